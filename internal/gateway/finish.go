@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
@@ -121,4 +122,29 @@ func (u *upgrader) awaitUnfinished(ctx context.Context, open *unfinished, busy f
 			}
 		}
 	}
+}
+
+const (
+	// pacingSnapshot is the snapshot version of the first release that paces connections to backends.
+	pacingSnapshot = 5
+	// maxQueueTime bounds the wait for the handshakes in the listen queues of backends.
+	maxQueueTime = 3 * time.Second
+)
+
+// rejectPaced tells the clients that wait for a listen queue to retry, if the next program would let them time out. Those
+// that are in that queue get their responses first.
+func (u *upgrader) rejectPaced(ctx context.Context) error {
+	var paced []*upstream.Pool
+	for _, s := range u.services.list {
+		if pool := s.pool(); pool != nil && u.version < pacingSnapshot {
+			u.onFailure(pool.RejectPaced())
+			paced = append(paced, pool)
+		}
+	}
+	wait, cancel := context.WithTimeout(ctx, maxQueueTime)
+	defer cancel()
+	for wait.Err() == nil && slices.ContainsFunc(paced, (*upstream.Pool).HasQueuedHandshakes) {
+		tasks.Pause(wait, finishPoll)
+	}
+	return context.Cause(ctx)
 }

@@ -34,9 +34,9 @@ func (g *Gateway) Upgrade(ctx context.Context, number int64, next *Outlook, exec
 		u.retireHeartbeats,   // everybody is served
 		u.awaitRequests,      // likewise
 		u.prepareConnections, // likewise
-		u.rejectPaced,        // likewise, but for clients that a rollback would fail
 		u.pauseRequests,      // new requests wait
 		u.pauseAccepts,       // new connections wait
+		u.rejectPaced,        // likewise
 		u.pauseControlPlane,  // operators and other members wait
 		u.pauseLoops,         // everybody waits
 	} {
@@ -127,19 +127,6 @@ func (u *upgrader) pauseRequests(ctx context.Context) error {
 	u.onFailure(u.management.pause())
 	u.onFailure(u.holdRequests(ctx))
 	return context.Cause(ctx)
-}
-
-// pacingSnapshot is the snapshot version of the first release that paces connections to backends.
-const pacingSnapshot = 5
-
-// rejectPaced tells the clients that wait for a listen queue to retry, if the next program would let them time out.
-func (u *upgrader) rejectPaced(context.Context) error {
-	for _, s := range u.services.list {
-		if pool := s.pool(); pool != nil && u.version < pacingSnapshot {
-			u.onFailure(pool.RejectPaced())
-		}
-	}
-	return nil
 }
 
 // pauseAccepts leaves new connections in the backlog, closes those that no snapshot can hold, and waits for TLS handshakes.

@@ -3,6 +3,7 @@ package upstream
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
@@ -162,6 +163,14 @@ func (p *Pool) RejectPaced() (undo func()) {
 		w.notify()
 	}
 	return func() { q.rejectsPaced.Store(false) }
+}
+
+// HasQueuedHandshakes reports whether some clients have no connection yet to an endpoint whose listen queue has just overflowed.
+func (p *Pool) HasQueuedHandshakes() bool {
+	const recently = 10 * time.Second
+	return p.HasPaced() && slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
+		return time.Since(e.Pacing().Until) < recently && int64(e.Leases()) > e.Figures().Connections
+	})
 }
 
 // rejects reports whether w may not wait, and if so gives it its error. Held lock: mu.
