@@ -113,8 +113,8 @@ func drillRollback(t *testing.T, p proxy) {
 		c := serialCell(p, 128)
 		c.limit, c.upgradable = true, true
 		c.midway = func(s *site) {
+			rolledBack = time.Now() // those that it tells to retry do so before it has ended
 			s.rollBack()
-			rolledBack = time.Now()
 		}
 		o := c.run(t)
 		o.failures = slices.DeleteFunc(o.failures, func(f failure) bool { return f.began.After(rolledBack) })
