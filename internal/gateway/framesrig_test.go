@@ -196,8 +196,12 @@ func (e *frameEnd) next() ws.Frame {
 	e.t.Helper()
 	for {
 		e.SetReadDeadline(time.Now().Add(patience))
-		f, err := ws.ReadFrame(e.in)
+		header, err := ws.ReadHeader(e.in)
 		if err != nil {
+			e.t.Fatal(err)
+		}
+		f := ws.Frame{Header: header, Payload: make([]byte, header.Length)}
+		if _, err := io.ReadFull(e.in, f.Payload); err != nil {
 			e.t.Fatal(err)
 		}
 		if ws.Cipher(f.Payload, f.Header.Mask, 0); !strings.HasPrefix(string(f.Payload), "\uf0ffA") {

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"fmt"
+	"io"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -38,8 +39,12 @@ func (w frameWire) take() (frames []string) {
 	w.t.Helper()
 	names := map[ws.OpCode]string{ws.OpText: "text", ws.OpPing: "ping", ws.OpPong: "pong", ws.OpClose: "close"}
 	for in := strings.NewReader(w.Text()); in.Len() > 0; {
-		f, err := ws.ReadFrame(in)
+		header, err := ws.ReadHeader(in)
 		if err != nil {
+			w.t.Fatal(err)
+		}
+		f := ws.Frame{Header: header, Payload: make([]byte, header.Length)}
+		if _, err := io.ReadFull(in, f.Payload); err != nil {
 			w.t.Fatal(err)
 		}
 		ws.Cipher(f.Payload, f.Header.Mask, 0)
