@@ -146,8 +146,12 @@ func (s *plainSocket) write(frame ws.Frame) error {
 
 func (s *plainSocket) receive() (message []byte, err error) {
 	for isCompressed := false; ; {
-		frame, err := ws.ReadFrame(s.conn)
+		header, err := ws.ReadHeader(s.conn)
 		if err != nil {
+			return nil, err
+		}
+		frame := ws.Frame{Header: header, Payload: make([]byte, header.Length)}
+		if _, err := io.ReadFull(s.conn, frame.Payload); err != nil {
 			return nil, err
 		}
 		if frame.Header.Masked {
