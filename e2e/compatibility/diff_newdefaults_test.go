@@ -31,7 +31,7 @@ func TestReleasesLibrariesWithNewDefaults(t *testing.T) {
 			o, upgraded := newObserver(t, s.app, latest), s
 			upgraded.defaults = unreleasedDefaults
 			was, is := o.observe(t, s, mix{latest, latest}), o.observe(t, upgraded, mix{tree, latest})
-			for _, failure := range compareResults(clientEvents(was), clientEvents(is), nil) {
+			for _, failure := range compareResults[correction](clientEvents(was), clientEvents(is), nil) {
 				t.Error(failure)
 			}
 		})
