@@ -161,7 +161,7 @@ func (s *Service) Pool() *upstream.Pool {
 // heard reports whether anybody wants a message. Safe for any goroutine.
 func (s *Service) heard() bool { return s.index != nil || s.subscribers.Load() > 0 }
 
-// publish hands a burst to every loop with subscribers. It is read-only from
+// publish hands a burst to every loop. It is read-only from
 // now on, and counted in from until all have delivered it. Safe for any
 // goroutine.
 func (s *Service) publish(p *parcel, from *flow) {
@@ -179,11 +179,8 @@ func (s *Service) hand(p *parcel, from *flow) {
 	p.Copied = s.o.DropOldest // nobody is cut then, however long it takes to read
 	from.add(p.Footprint())
 	p.left.Store(1)
+	// A loop without subscribers may just have told a client that it is open, and be about to subscribe it.
 	for _, w := range s.o.Workers() {
-		h := &s.hubs[w.Index]
-		if h.count.Load() == 0 && s.index == nil {
-			continue
-		}
 		p.left.Add(1)
 		if !w.Loop.Post(func() { s.hub(w).deliver(p) }) {
 			p.arrived()

@@ -1,18 +1,14 @@
 package broadcast
 
 import (
-	"sync/atomic"
-
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/paged"
 )
 
-// A hub is the subscribers of one loop. It belongs to that loop, but for
-// count.
+// A hub is the subscribers of one loop. It belongs to that loop.
 type hub struct {
-	subs  paged.List[*subscriber]
-	from  gatherer     // messages of its clients, when these are broadcast
-	count atomic.Int32 // of subs; safe for any goroutine
+	subs paged.List[*subscriber]
+	from gatherer // messages of its clients, when these are broadcast
 
 	late   backlog // empty unless some are behind
 	behind int     // subscribers that are
@@ -48,13 +44,11 @@ func (h *hub) configure(s *Service) {
 func (h *hub) add(s *subscriber) {
 	s.index, s.pass = h.subs.Len(), h.pass.number
 	h.subs.Append(s)
-	h.count.Add(1)
 	s.service().subscribers.Add(1)
 }
 
 // remove unsubscribes s, and fills its place so that the pass under way skips nobody.
 func (h *hub) remove(s *subscriber) {
-	h.count.Add(-1)
 	s.service().subscribers.Add(-1)
 	gap := s.index
 	fillFrom := func(i int) {
