@@ -84,13 +84,13 @@ var returnRules = map[string]func(*returnCell){
 	},
 	"any-credential": func(c *returnCell) {
 		c.service.properties += element("kz:client.credentials", "any")
-		c.roamer.credentials = []string{"Cookie: who=ann-0123456789abcdef; rl_session=1-0123456789abcdef; cart=1"}
+		c.roamer.credentials = []string{"Cookie: who=a1n2n3f4e5d6c7b8; rl_session=1a9b8c7d6e5f4a3b; cart=1"}
 		c.begin()
-		c.roamer.credentials[0] = "Cookie: who=ann-0123456789abcdef; rl_session=2-0123456789abcdef; cart=2"
+		c.roamer.credentials[0] = "Cookie: who=a1n2n3f4e5d6c7b8; rl_session=2a9b8c7d6e5f4a3b; cart=2"
 		c.leave()
 		c.wantResumes()
 		c.reload()
-		for _, other := range [][]string{nil, {"Cookie: who=bob-0123456789abcdef; rl_session=3-0123456789abcdef; cart=1"}} {
+		for _, other := range [][]string{nil, {"Cookie: who=b1o2b3f4e5d6c7b8; rl_session=3a9b8c7d6e5f4a3b; cart=1"}} {
 			intruder := *c.roamer
 			intruder.credentials = other
 			if intruder.by == byOffset {
