@@ -57,6 +57,9 @@ var redefined = map[string]string{
 	"TrustStore.Detected":           "package certs finds the type of a store",
 }
 
+// retyped translates the golden files of releases for settings whose Go type has changed.
+var retyped = strings.NewReplacer("AcceptOptions.Compression = true", "AcceptOptions.Compression = enabled")
+
 // A configuration means what it meant: what it leaves out has the same default.
 func TestReleasesDefaults(t *testing.T) {
 	t.Parallel()
@@ -77,7 +80,7 @@ func TestReleasesDefaults(t *testing.T) {
 			same++
 			is := strings.Split(string(harness.ReadFile(t, now)), "\n")
 			for line := range strings.Lines(string(harness.ReadFile(t, file))) {
-				line = strings.TrimSpace(line)
+				line = retyped.Replace(strings.TrimSpace(line))
 				m := setting.FindStringSubmatch(line)
 				if m == nil || slices.Contains(is, line) {
 					continue
