@@ -32,7 +32,7 @@ func (l *socketLink) ReportProgress(next int64) {
 
 // SilenceLimits implements [session.SilenceLimiter]. The grace period of a silent client runs while its link stays in use,
 // so any byte ends it.
-func (l *socketLink) SilenceLimits() (ping, limit time.Duration) {
+func (l *socketLink) SilenceLimits(link *session.WebSocket) (ping, limit time.Duration) {
 	s := (*Socket)(l)
 	ping, limit = s.options.Silence*3/4, s.options.Silence+s.options.Grace
 	switch {
@@ -42,8 +42,8 @@ func (l *socketLink) SilenceLimits() (ping, limit time.Duration) {
 		return ping, limit
 	}
 	busy := s.busyLimit(limit)
-	if unanswered := s.link.Unanswered(); unanswered > 0 { // no message is moving, so the silence began with the last packet
-		return ping, min(busy, limit+max(s.link.Silence()-unanswered, 0))
+	if unanswered := link.Unanswered(); unanswered > 0 { // no message is moving, so the silence began with the last packet
+		return ping, min(busy, limit+max(link.Silence()-unanswered, 0))
 	}
 	return ping, busy
 }

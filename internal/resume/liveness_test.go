@@ -154,3 +154,17 @@ func TestCutInAnOversizedMessageEndsTheSessionOnce(t *testing.T) {
 	next.want("~Xword 1006 session lost")
 	o.wantNothingLeft()
 }
+
+func TestUpgradeKeepsTheSilenceLimitBehindAMessage(t *testing.T) {
+	t.Parallel()
+	o := newOwner(t)
+	o.options.Silence = testSilence
+	p := o.begin()
+	o.service.send(wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: 1, Data: []byte{0}})
+	kept := o.upgrade(func(about *session.Kept, p session.Passage) {
+		o.options.Silence = testSilence // of the new process
+		o.RestoreSocket(about.What.(*SocketSnapshot), about, o.route, o.options, p)
+	})
+	p.Conn, p.socket = kept[0], o.Find(p.socket.id()).(*Socket)
+	p.wantGoneAfter(testSilence + testGrace)
+}

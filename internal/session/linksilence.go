@@ -9,7 +9,8 @@ import (
 // A SilenceLimiter is a [LinkReceiver] that limits the silence of its client. ws.inactivity.timeout takes precedence.
 type SilenceLimiter interface {
 	// SilenceLimits returns the silence after which the client is pinged, 0 for never, and that after which it is gone.
-	SilenceLimits() (ping, limit time.Duration)
+	// An upgrade calls it while it restores the link, before the receiver knows of it.
+	SilenceLimits(link *WebSocket) (ping, limit time.Duration)
 	// ClientGone is called when the client has been silent for the limit.
 	ClientGone()
 }
@@ -31,7 +32,7 @@ func (s *WebSocket) armLink() {
 	if !ok || s.State != StateOpen {
 		return
 	}
-	ping, limit := limiter.SilenceLimits()
+	ping, limit := limiter.SilenceLimits(s)
 	if ping <= 0 {
 		return
 	}
@@ -48,7 +49,7 @@ func (s *WebSocket) checkLink() {
 	if !ok {
 		return
 	}
-	switch ping, limit := limiter.SilenceLimits(); {
+	switch ping, limit := limiter.SilenceLimits(s); {
 	case ping <= 0:
 	case s.silence&pinged == 0 && s.Silence() >= ping-Tick:
 		s.silence |= pinged
