@@ -44,6 +44,8 @@ var unmoved = map[*metrics.Metric]string{
 	metrics.UpstreamResent:          "the same",
 	metrics.UpstreamGap:             "the same",
 	metrics.UpstreamDisplaced:       "no service hashes its clients; package gateway tests it",
+	metrics.UpstreamQueueDelay:      "no listen queue is full; package gateway tests it",
+	metrics.UpstreamDropped:         "the same",
 	metrics.AddressDrained:          "no backend is drained",
 	metrics.AddressesOmitted:        "no service has 100 addresses; TestSeriesOfAddressesAreBounded",
 	metrics.UpstreamRelayed:         "no service has kz:connect.relay; e2e/cluster tests it",
