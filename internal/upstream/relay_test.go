@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"runtime"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,13 +18,13 @@ import (
 // fakePeers offer all backends of a rig through each of the members, in that order.
 type fakePeers struct {
 	members []string
-	asked   int
+	asked   atomic.Int64
 }
 
 func (f *fakePeers) Offer() bool { return len(f.members) > 0 }
 
 func (f *fakePeers) Routes(b *Backend) (routes []Route) {
-	f.asked++
+	f.asked.Add(1)
 	for _, m := range f.members {
 		routes = append(routes, Route{Member: m, Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(b.Index + 1)}), 80)})
 	}
@@ -93,8 +94,8 @@ func TestPoolWithABackendRelaysNothing(t *testing.T) {
 		r.wantPath(t, "direct")
 		synctest.Wait()
 		allocs := testkit.AllocsPerRun(100, func() { r.serve(Request{}) })
-		if r.RelayStatus(); allocs > 0 || r.peers.asked > 0 {
-			t.Errorf("%v allocations, and %d lookups of routes", allocs, r.peers.asked)
+		if r.RelayStatus(); allocs > 0 || r.peers.asked.Load() > 0 {
+			t.Errorf("%v allocations, and %d lookups of routes", allocs, r.peers.asked.Load())
 		}
 	})
 }
