@@ -18,6 +18,7 @@ func sysAckState(fd int) ackState {
 	return ackState{
 		established: info.State == unix.BPF_TCP_ESTABLISHED,
 		zeroWindow:  info.Unacked == 0 && info.Notsent_bytes > 0 && info.Snd_wnd < info.Snd_mss,
+		hasUnsent:   info.Notsent_bytes > 0,
 		inFlight:    info.Unacked > 0,
 		// A receiver that is short of memory drops data, but answers each retransmission.
 		overdue: info.Probes > 1 || info.Retransmits > 0 && heard >= info.Last_data_sent+uint32(tick.Milliseconds()),

@@ -8,6 +8,7 @@ import "time"
 type ackState struct {
 	established bool
 	zeroWindow  bool          // the kernel's probes may be minutes apart
+	hasUnsent   bool          // the kernel holds data that it has not sent yet
 	inFlight    bool          // some data is unacknowledged
 	overdue     bool          // repeated data or probes are unanswered
 	age         time.Duration // of the latest packet from the peer

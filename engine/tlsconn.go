@@ -65,6 +65,9 @@ func (t *TLS) Pending() int { return t.c.Pending() }
 // Sending is [Conn.Sending].
 func (t *TLS) Sending() bool { return t.c.Sending() }
 
+// Backlog is [Conn.Backlog].
+func (t *TLS) Backlog() (mark int64, isBehind bool) { return t.c.Backlog() }
+
 // Unanswered is [Conn.Unanswered].
 func (t *TLS) Unanswered() time.Duration { return t.c.Unanswered() }
 

@@ -23,6 +23,7 @@ var unmoved = map[*metrics.Metric]string{
 
 	metrics.WSEBufferedBytes:        "a downstream request is always there",
 	metrics.SlowConsumers:           "takes megabytes; TestSlowConsumers",
+	metrics.SessionsIncomplete:      "nothing is lost; TestIncompleteDeliveryIsReported",
 	metrics.SendTimeouts:            "every client reads; TestSendTimeout",
 	metrics.SessionsLimit:           "no service has a limit",
 	metrics.ClientLimited:           "no service has a per-client limit; package gateway tests it",

@@ -316,10 +316,14 @@ func TestHandoverWithoutLogin(t *testing.T) {
 
 // What a client has said arrives although it leaves while no back end is there, and the gateway reloads.
 func TestHandoverOfAClientThatLeaves(t *testing.T) {
-	harness.BothWays(t, testHandoverOfAClientThatLeaves)
+	for name, waits := range map[string]bool{"and waits for the answer": true, "and gives up": false} {
+		t.Run(name, func(t *testing.T) {
+			harness.BothWays(t, func(t *testing.T) { testHandoverOfAClientThatLeaves(t, waits) })
+		})
+	}
 }
 
-func testHandoverOfAClientThatLeaves(t *testing.T) {
+func testHandoverOfAClientThatLeaves(t *testing.T, waits bool) {
 	r := harness.NewRig(t, 1)
 	b := backend.NewBackEnds(t, r, 1)
 	m := r.Run(0, backend.HandsOver(b, ""))
@@ -333,16 +337,20 @@ func testHandoverOfAClientThatLeaves(t *testing.T) {
 	if err := c.Send(harness.OpClose, []byte{0x0f, 0xa0}); err != nil {
 		t.Fatal(err)
 	}
-	if code, err := c.Ends(); code != 4000 {
-		t.Errorf("close %d, %v; want the client's 4000", code, err)
+	if m.Reload(); !waits {
+		c.Close()
 	}
-	m.Reload()
 	m.Reload()
 	b.ListenAgain()
 	next := b.Next("t")
 	next.Takes("b", "c")
 	if code := next.Ends(); code != 4000 {
 		t.Errorf("the back end is closed with %d, want the client's 4000", code)
+	}
+	if next.Close(); waits {
+		if code, err := c.Ends(); code != 4000 {
+			t.Errorf("close %d, %v; want the client's 4000", code, err)
+		}
 	}
 }
 
@@ -358,14 +366,16 @@ func TestHandoverOfAClientThatLeavesWithItsBackEnd(t *testing.T) {
 	if err := c.Send(harness.OpClose, []byte{0x0f, 0xa0}); err != nil {
 		t.Fatal(err)
 	}
-	if code, err := c.Ends(); code != 4000 {
-		t.Errorf("close %d, %v; want the client's 4000", code, err)
-	}
+	first.Ends()
 	first.Leaves("#1 t")
 	next := b.Next("t")
 	next.Takes("b")
 	if code := next.Ends(); code != 4000 {
 		t.Errorf("the back end is closed with %d, want the client's 4000", code)
+	}
+	next.Close()
+	if code, err := c.Ends(); code != 4000 {
+		t.Errorf("close %d, %v; want the client's 4000", code, err)
 	}
 }
 

@@ -185,7 +185,7 @@ func (s sessions) idsOf(ctx context.Context, c *closing) (ids []uint32, err erro
 	err = s.o.Sessions.Each(ctx, clientsIf(filters.ByClient()), func(batch []api.Session) bool {
 		for i := range batch {
 			b := &batch[i]
-			if b.Closing || len(c.IDs) > 0 && !named[b.ID] || !filters.Match(b) {
+			if b.Fenced || len(c.IDs) > 0 && !named[b.ID] || !filters.Match(b) {
 				continue
 			}
 			if ids = append(ids, b.ID); c.Max > 0 && len(ids) == c.Max {

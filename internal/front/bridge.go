@@ -44,11 +44,14 @@ func (b *bridge) fromClient(p []byte) {
 	if b.liveness != nil {
 		b.liveness.heard = true
 	}
+	if b.frames.closing() {
+		b.frames.clock.Heard(b.entry.Worker())
+	}
 	if s := b.frames.signals; s != nil && s.Progress {
 		b.reportUpload(len(p))
 	}
 	switch {
-	case b.frames.overdue:
+	case b.frames.isCutOff:
 	case b.hasHeartbeat():
 		b.filterHeartbeats(p)
 	default:
@@ -70,6 +73,9 @@ func (b *bridge) toServer(p []byte) {
 
 func (b *bridge) fromServer(p []byte) {
 	b.entry.Tunnelled(0, len(p))
+	if b.frames.closing() && b.hasClientClosed() {
+		b.frames.clock.Heard(b.entry.Worker())
+	}
 	if s := b.frames.signals; s != nil && s.AwaitsFirst {
 		p = b.dropLateGreeting(p)
 	}
@@ -91,7 +97,7 @@ func (b *bridge) sideEnded(side session.Party, err error) {
 
 // closeWebSocket starts the closing handshake. It reports false if the bridge carries no WebSocket.
 func (b *bridge) closeWebSocket(code wsproto.Code, reason string) bool {
-	if b.client.Conn == nil || b.server.Conn == nil || !b.frames.close(b.conn, code, reason, b.entry.Worker().CloseTimeout) {
+	if b.client.Conn == nil || b.server.Conn == nil || !b.frames.close(b.entry.Worker(), b.conn, code, reason) {
 		return false
 	}
 	b.entry.Ends(session.ByServer)
@@ -103,10 +109,11 @@ func (b *bridge) closeWebSocket(code wsproto.Code, reason string) bool {
 // the client's, or in the middle of a frame the end of the stream.
 func (b *bridge) cutOffClient(code wsproto.Code, reason string) {
 	server, open := b.server.Conn.(session.Transport)
-	if b.frames.state == passOpaque || b.frames.overdue || !open {
+	if b.frames.state == passOpaque || b.frames.isCutOff || !open {
 		return
 	}
-	b.frames.overdue = true
+	b.frames.isCutOff = true
+	b.conn.Resume() // its Close frame comes behind what is dropped
 	switch at := b.clientFrames; {
 	case at == nil || !at.AtBoundary():
 		session.CloseWrite(server)
@@ -115,15 +122,25 @@ func (b *bridge) cutOffClient(code wsproto.Code, reason string) {
 	}
 }
 
-// clientTimeout handles the timer of the client's connection.
+// clientTimeout handles the timer of the client's connection. A closing WebSocket waits for the client's Close frame, and
+// then for the server's.
 func (b *bridge) clientTimeout() {
-	switch {
-	case !b.frames.closing():
+	if !b.frames.closing() {
 		b.client.Timeout()
-	case b.frames.expired(b.conn, b.entry.Worker().CloseTimeout):
+		return
+	}
+	server, isOpen := b.server.Conn.(session.Transport)
+	unread, isPaused := b.entry.Out, isOpen && server.Over()
+	if b.hasClientClosed() && b.frames.state == passCloseSent {
+		unread, isPaused = b.entry.In, isOpen && session.Sending(server)
+	}
+	if b.frames.clock.HasExpired(b.entry.Worker(), b.conn, session.ReadTime(unread), isPaused) {
+		b.entry.Loses()
 		b.client.Close()
 	}
 }
+
+func (b *bridge) hasClientClosed() bool { return b.clientFrames != nil && b.clientFrames.SawClose() }
 
 // A bridgedClient is the client's connection as the splice writes to it.
 type bridgedClient struct {

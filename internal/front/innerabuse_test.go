@@ -99,8 +99,8 @@ func TestSlowReaderInside(t *testing.T) {
 	}
 	c.over = false
 	c.handler.Drained()
-	if c.paused {
-		t.Fatal("reading does not go on")
+	if pong := c.take(); c.paused || string(pong) != "\x8a\x00" {
+		t.Fatalf("paused %v, wrote % x; want reading to go on behind the Pong", c.paused, pong)
 	}
 	c.over = true
 	c.data(masked(wsproto.OpPing, true, nil))

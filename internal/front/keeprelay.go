@@ -71,7 +71,7 @@ func (b *bridge) keep(k *KeptRelay, expiry *accessDeadline, p session.Passage) (
 		k.Life, k.EndCode, k.EndReason = max(time.Until(expiry.at), 1), expiry.code, expiry.reason
 	}
 	k.Frames, k.Unframed, k.NearEOF, k.FarEOF = b.frames.snapshot(), !b.client.Framed, b.client.SawEOF, b.server.SawEOF
-	if k.CutOff = b.frames.overdue; b.clientFrames != nil {
+	if k.CutOff = b.frames.isCutOff; b.clientFrames != nil {
 		k.ClientFrames = b.clientFrames.Append(nil)
 	}
 	k.Near, k.Far = -1, -1
@@ -108,7 +108,7 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	y.join(&y.Entry, y.near.t, y.far.t, !k.Unframed)
 	y.client.SawEOF, y.server.SawEOF = k.NearEOF, k.FarEOF
 	y.frames.restore(k.Frames)
-	y.frames.overdue, y.clientFrames = k.CutOff, new(wsproto.Cursor)
+	y.frames.isCutOff, y.clientFrames = k.CutOff, new(wsproto.Cursor)
 	if _, known := y.clientFrames.Restore(k.ClientFrames); !known {
 		y.clientFrames = nil
 	}
@@ -117,6 +117,9 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	}
 	y.inner = k.Inner
 	y.watchSilence()
+	if y.near.t != nil && y.near.t.Pending() > 0 {
+		y.watchBacklog(backlogStep)
+	}
 	y.throttle(&y.near, session.Unframed, k.Throttle)
 	upgrade.restoreClaim(k, p)
 	if lost := k.lostEnd(y); lost != nil {

@@ -25,7 +25,7 @@ type KeptEmulated struct {
 	Pinged   time.Duration // since the last ping, or since there was nothing to ping for
 	Partial  any           // of a message for the client
 
-	Sequenced, Ping, PongOwed, Paused, PeerClosed, Served, Promised bool
+	Sequenced, Ping, PongOwed, Paused, PeerClosed, Served, Promised, TakesLast bool
 
 	Poll     *KeptPoll
 	Upload   *KeptUpload
@@ -52,9 +52,9 @@ type KeptUpload struct {
 func (s *emulated) Keep(p session.Passage) (any, bool) {
 	k := &KeptEmulated{
 		ID: s.id, Remote: s.remote, Encoding: uint8(s.enc), Up: s.upSeq.Keep(), Down: s.downSeq.Keep(),
-		Period: s.period, Pinged: s.since(s.pingTick), Partial: s.out.Keep(),
+		Period: session.DurationOf(s.period), Pinged: s.since(s.pingTick), Partial: s.out.Keep(),
 		Sequenced: s.is(modeSequenced), Ping: s.is(modePing), PongOwed: s.is(modePinged), Paused: s.is(modePaused),
-		PeerClosed: s.is(modePeerClosed), Served: s.is(modeServed), Promised: s.is(modePromised),
+		PeerClosed: s.is(modePeerClosed), Served: s.is(modeServed), Promised: s.is(modePromised), TakesLast: s.is(modeTakesLast),
 	}
 	var ok bool
 	if k.Receiver, ok = session.KeepReceiver(s.recv, p); !ok {
@@ -82,7 +82,7 @@ func (k *KeptEmulated) Busy() bool { return k.Partial != nil || k.Upload != nil 
 func (k *KeptEmulated) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	s := &emulated{
 		outlet: outlet{w: w, bound: boundOf(r)}, recv: session.Discard{}, route: r, id: k.ID, remote: k.Remote,
-		period: k.Period, pingTick: w.Ticks() - session.TicksOf(k.Pinged), enc: wse.Encoding(k.Encoding),
+		period: session.TicksOf(k.Period), pingTick: w.Ticks() - session.TicksOf(k.Pinged), enc: wse.Encoding(k.Encoding),
 	}
 	s.upSeq.Continue(k.Up)
 	s.downSeq.Continue(k.Down)
@@ -92,7 +92,7 @@ func (k *KeptEmulated) goOn(w *Worker, about *session.Kept, r *Route, p Passage)
 		on   bool
 	}{
 		{modeSequenced, k.Sequenced}, {modePing, k.Ping}, {modePinged, k.PongOwed}, {modePaused, k.Paused},
-		{modePeerClosed, k.PeerClosed}, {modeServed, k.Served}, {modePromised, k.Promised},
+		{modePeerClosed, k.PeerClosed}, {modeServed, k.Served}, {modePromised, k.Promised}, {modeTakesLast, k.TakesLast},
 	} {
 		s.set(m.mode, m.on)
 	}
@@ -101,6 +101,12 @@ func (k *KeptEmulated) goOn(w *Worker, about *session.Kept, r *Route, p Passage)
 	w.Continue(s, about, &r.Route)
 	s.tally = s.Tally
 	k.Outlet.goOn(&s.outlet, s, s, r, p)
+	if k.PongOwed && s.t != nil {
+		s.reading.Look(s.t) // for the next look
+	}
+	if s.State == session.StateClosing && s.t == nil && len(s.queued()) == 0 { // a response has carried our CLOSE
+		s.clock = new(session.CloseClock)
+	}
 	if k.Poll != nil {
 		k.Poll.goOn(s, p)
 	}

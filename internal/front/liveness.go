@@ -9,6 +9,8 @@ type liveness struct {
 	heard  bool // since the last look
 	silent int  // looks in a row at which the client had not been heard
 	stop   func()
+
+	reading session.ReadProgress
 }
 
 // looksPerTimeout is how often a client is looked at within the timeout. More would be more exact, and cost more.
@@ -40,7 +42,7 @@ func (b *bridge) look() {
 		return
 	}
 	// A client is excused while we do not read from it, and while the Ping cannot reach it. The send timeout bounds the latter.
-	if l.silent++; l.heard || b.server.Conn.Over() || b.conn.Over() || b.frames.pingOwed {
+	if l.silent++; l.heard || l.reading.Look(b.conn) || b.server.Conn.Over() || b.conn.Over() || b.frames.pingOwed {
 		l.heard, l.silent = false, 0
 	}
 	switch l.silent {

@@ -12,22 +12,25 @@ import (
 // body of the response that is under way, or a queue until the next one.
 type outlet struct {
 	w         *Worker
-	t         session.Transport // of the streaming response; nil while there is none
-	previous  session.Transport // of the response that has ended, while the client may still be reading it
-	queue     *buffers.Buffer   // what no response has carried yet
-	sent      int64             // bytes of the body under way
-	limit     int64             // bytes at which the body ends (.kb); 0 is never
-	bound     int32             // bytes that may be queued
-	high      int32             // high-water mark in bytes; 0 is queueHigh
-	lastWrite uint32            // ticks
-	held      bool              // nothing is written yet (.kf)
-	listed    *list.Element     // in Worker.waiting, while there is no response
-	stop      func()            // of the timer, while there is no response
-	due       uint32            // ticks at which that fires
-	expected  bool              // the client was told to come back
-	lagged    bool              // the client had not received the previous response at the last timeout
-	wasOver   bool              // Over was true without a transport that will tell its end
-	tally     *session.Tally    // where what is queued is counted
+	t         session.Transport    // of the streaming response; nil while there is none
+	previous  session.Transport    // of the response that has ended, while the client may still be reading it
+	queue     *buffers.Buffer      // what no response has carried yet
+	sent      int64                // bytes of the body under way
+	limit     int64                // bytes at which the body ends (.kb); 0 is never
+	bound     int32                // bytes that may be queued
+	high      int32                // high-water mark in bytes; 0 is queueHigh
+	lastWrite uint32               // ticks
+	due       uint32               // ticks at which the timer fires
+	listed    *list.Element        // in Worker.waiting, while there is no response
+	stop      func()               // of the timer, while there is no response
+	held      bool                 // nothing is written yet (.kf)
+	expected  bool                 // the client was told to come back
+	lagged    bool                 // the client had not received the previous response at the last timeout
+	wasOver   bool                 // Over was true without a transport that will tell its end
+	reading   session.ReadProgress // of an emulated WebSocket
+	tally     *session.Tally       // where what is queued is counted
+
+	clock *session.CloseClock // nil until a response has carried the CLOSE of an emulated WebSocket
 }
 
 const (
@@ -151,7 +154,9 @@ func (o *outlet) await(l *list.List, ch awaiting, d time.Duration) {
 			ch.Timeout()
 			return
 		}
-		o.lagged = sending
+		if o.lagged = sending; o.clock != nil {
+			o.clock.Held()
+		}
 		o.await(l, ch, d)
 	})
 	o.listed = o.w.waiting.add(l, ch)

@@ -19,10 +19,11 @@ func TestWSEWaitsForClientThatStillReads(t *testing.T) {
 		c.l.advance(6 * time.Second)
 	}
 	down.pending = 0
-	if c.l.advance(6 * time.Second); c.w.Count() != 1 {
-		t.Fatal("the session ended before the client had time to answer our CLOSE")
+	var waited time.Duration
+	for ; c.w.Count() > 0 && waited < time.Minute; waited += time.Second {
+		c.l.advance(time.Second)
 	}
-	if c.l.advance(6 * time.Second); c.w.Count() != 0 {
-		t.Error("the session outlives the close timeout")
+	if waited < 5*time.Second || waited > 8*time.Second {
+		t.Errorf("the session ended %v after the client had our CLOSE, want the close timeout", waited)
 	}
 }

@@ -1,8 +1,6 @@
 package front
 
 import (
-	"time"
-
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -15,9 +13,9 @@ type passthrough struct {
 	closeFrame []byte   // to be sent at the next frame boundary
 	signals    *Signals // nil unless the client is one of ours
 	state      passState
-	progressed bool // bytes were forwarded since the close timer was set
-	overdue    bool // the close timer has fired, or access has ended: the client's bytes are dropped
-	pingOwed   bool // a Ping is sent at the next frame boundary
+	clock      *session.CloseClock // nil until it is closing
+	isCutOff   bool                // access has ended: the client's bytes are dropped
+	pingOwed   bool                // a Ping is sent at the next frame boundary
 }
 
 // A passState is how far a passthrough is with closing. The numbers are part of its snapshot.
@@ -51,7 +49,7 @@ func (f *passthrough) forward(t session.Transport, p []byte) {
 	case passClosing:
 		n := f.cursor.SkipFrame(p)
 		t.Write(p[:n])
-		f.progressed = true
+		f.clock.Held() // the client cannot answer yet
 		if f.sendClose(t); n < len(p) {
 			f.forward(t, p[n:])
 		}
@@ -69,13 +67,12 @@ func (f *passthrough) ping(t session.Transport) {
 	}
 }
 
-// close starts the closing handshake and sets the timer of t, whose handler then asks expired. It reports false if the
-// bytes are not known to be WebSocket frames.
-func (f *passthrough) close(t session.Transport, code wsproto.Code, reason string, timeout time.Duration) bool {
+// close starts the closing handshake and the clock. It reports false if the bytes are not known to be WebSocket frames.
+func (f *passthrough) close(w *session.Worker, t session.Transport, code wsproto.Code, reason string) bool {
 	if f.state == passOpen {
-		f.state, f.closeFrame = passClosing, wsproto.AppendClose(nil, code, []byte(reason))
+		f.state, f.closeFrame, f.clock = passClosing, wsproto.AppendClose(nil, code, []byte(reason)), new(session.CloseClock)
 		f.sendClose(t)
-		t.SetTimeout(timeout)
+		f.clock.Start(w, t)
 	}
 	return f.closing()
 }
@@ -93,17 +90,6 @@ func (f *passthrough) sendClose(t session.Transport) {
 	f.state, f.closeFrame = passCloseSent, nil
 }
 
-// expired handles the close timer, and reports whether the connection is to end. A slow client gets more time for the
-// frame that it is receiving.
-func (f *passthrough) expired(t session.Transport, timeout time.Duration) bool {
-	if f.state == passCloseSent || !f.progressed && !t.Over() {
-		return true
-	}
-	f.progressed, f.overdue = false, true
-	t.SetTimeout(timeout)
-	return false
-}
-
 // snapshot returns the state for the next process; nil if the bytes are opaque.
 func (f *passthrough) snapshot() []byte {
 	if f.state == passOpaque {
@@ -115,6 +101,8 @@ func (f *passthrough) snapshot() []byte {
 // restore reads a snapshot. Without one, as after an upgrade from release 1.1.0, the bytes are opaque.
 func (f *passthrough) restore(snapshot []byte) {
 	if rest, ok := f.cursor.Restore(snapshot); ok && len(rest) > 0 && passState(rest[0]) <= passCloseSent {
-		f.state, f.closeFrame, f.progressed = passState(rest[0]), rest[1:], true
+		if f.state, f.closeFrame = passState(rest[0]), rest[1:]; f.closing() {
+			f.clock = new(session.CloseClock)
+		}
 	}
 }

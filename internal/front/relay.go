@@ -41,6 +41,8 @@ type relay struct {
 	bridge                    // once open
 	responses *OwnResponses   // of the balancer, in case no member takes the client
 	expiry    accessDeadline  // of an upgrade through a site that a reload has turned into a relay
+
+	reading *session.ReadProgress // nil unless the client may have a backlog
 }
 
 // A relayEnd is one of the two streams; it receives that stream's events.
@@ -63,6 +65,7 @@ func (e *relayEnd) Data(p []byte) {
 	switch y := e.r; {
 	case e == &y.far && y.open:
 		y.fromServer(p)
+		y.watchBacklog(len(p))
 	case e == &y.far:
 		y.readResponse(p)
 	case y.deaf:

@@ -117,6 +117,18 @@ func (y *relay) Revoke(code wsproto.Code, reason string) {
 	y.Close(code, reason)
 }
 
+// HasBacklog reports whether bytes wait for the client of c to make room. More may then wait at its backend, and a Close
+// frame would overtake those.
+func HasBacklog(c session.Conversation) bool {
+	t := ConnectionOf(c)
+	if t == nil {
+		return false
+	}
+	_, isBehind := session.Layer{Transport: t}.Backlog()
+	ch, isChannel := c.(session.Channel)
+	return isBehind || isChannel && ch.Over()
+}
+
 // ConnectionOf returns the connection of the client of c, or nil while it has none.
 func ConnectionOf(c session.Conversation) session.Transport {
 	var t session.Transport

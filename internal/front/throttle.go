@@ -32,7 +32,7 @@ const (
 
 // meter returns nil if nothing limits the upload.
 func (u *upload) meter() *clientlimit.Meter {
-	if u.s == nil || u.s.State != session.StateOpen {
+	if u.s == nil || u.s.Discards() {
 		return nil
 	}
 	return u.s.Meter()

@@ -2,7 +2,6 @@ package front
 
 import (
 	"net/netip"
-	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
@@ -34,18 +33,18 @@ type emulated struct {
 	remote   netip.AddrPort
 	upSeq    wse.Sequence
 	downSeq  wse.Sequence
-	period   time.Duration // heartbeat
-	pingTick uint32        // ticks of the last ping
-	code     wsproto.Code  // reported to the service, 0 while open
-	enc      wse.Encoding
+	period   uint32       // ticks between heartbeats
+	pingTick uint32       // ticks of the last ping
+	code     wsproto.Code // reported to the service, 0 while open
 	mode     emulatedMode
+	enc      wse.Encoding
 	commands commandRate
 }
 
 // Served is for [session.Served].
 func (s *emulated) Served() any { return s.recv }
 
-type emulatedMode uint8
+type emulatedMode uint16
 
 const (
 	modeSequenced  emulatedMode = 1 << iota
@@ -56,6 +55,8 @@ const (
 	modePeerClosed              // the client's CLOSE has arrived
 	modeServed                  // it has had a downstream
 	modePromised                // the idle timeout was granted
+	modePongDue                 // the client's ping has come while it had much to read
+	modeTakesLast               // the service gets the client's messages although our CLOSE is on its way
 )
 
 func (s *emulated) is(m emulatedMode) bool { return s.mode&m != 0 }
@@ -134,7 +135,9 @@ func (s *emulated) afterWrite(ok bool) {
 // Pause implements [session.Channel].
 func (s *emulated) Pause() {
 	s.Pauses()
-	s.set(modePaused, true)
+	if s.set(modePaused, true); s.clock != nil {
+		s.clock.Held()
+	}
 	if s.up != nil {
 		s.up.x.t.Pause()
 	}
@@ -165,6 +168,9 @@ func (s *emulated) EOF() { s.reset() }
 
 // Drained implements [session.Handler].
 func (s *emulated) Drained() {
+	if s.is(modePongDue) {
+		s.pong()
+	}
 	if s.code == 0 {
 		s.recv.Drained(s)
 	}

@@ -500,6 +500,24 @@ func TestWSEPing(t *testing.T) {
 	}
 }
 
+func TestWSEUploadOfALongMessageIsASignOfLife(t *testing.T) {
+	w, l := newTestWorker()
+	route, _ := echoRoute()
+	route.Options.Inactivity = 8 * time.Second
+	c := created(t, w, l, route, "cbm", "X-Accept-Commands: ping\r\n")
+	down := c.stream("", "")
+	message := c.frames(strings.Repeat("x", 1000))
+	up := httpRequest(w, route, fmt.Sprintf("POST %s HTTP/1.1\r\n%sContent-Length: %d\r\n\r\n", c.up, host, len(message)))
+	for i := range 9 {
+		up.data(message[i*100:][:100])
+		l.now = l.now.Add(4 * time.Second)
+		down.handler.Timeout()
+	}
+	if w.Count() != 1 || down.closed {
+		t.Error("the session has ended during the upload")
+	}
+}
+
 const pollHead = "HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\nContent-Length: %d\r\nContent-Type: application/octet-stream\r\n" +
 	"Date: " + testDate + "\r\nServer: Kaazing Gateway\r\nX-Content-Type-Options: nosniff\r\nX-Idle-Timeout: 60\r\n\r\n"
 

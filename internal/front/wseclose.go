@@ -8,18 +8,32 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// Close implements [session.Channel]: the downstream under way, or else the next one,
+// Close implements [session.Channel].
+func (s *emulated) Close(code wsproto.Code, reason string) {
+	if s.State != session.StateEnded {
+		s.CloseWrite(code, reason)
+		s.set(modeTakesLast, false)
+		s.Resume()
+	}
+}
+
+// Discards implements [session.GracefulCloser].
+func (s *emulated) Discards() bool {
+	return s.State == session.StateEnded || s.State == session.StateClosing && !s.is(modeTakesLast)
+}
+
+// CloseWrite implements [session.GracefulCloser]: the downstream under way, or else the next one,
 // carries our CLOSE, and the client's is awaited (protocol.md §6.7). A
 // code cannot be told.
-func (s *emulated) Close(wsproto.Code, string) {
+func (s *emulated) CloseWrite(wsproto.Code, string) bool {
 	if s.State != session.StateOpen {
-		return
+		return false
 	}
 	s.Ends(session.ByServer)
-	s.Resume()
 	if !s.sayClose() {
-		return
+		return true
 	}
+	s.set(modeTakesLast, true)
 	switch {
 	case s.t != nil:
 		s.reconnect()
@@ -28,6 +42,7 @@ func (s *emulated) Close(wsproto.Code, string) {
 	default:
 		s.after(s.w.options.DetachTimeout)
 	}
+	return true
 }
 
 // sayClose queues or sends our CLOSE, behind which nothing follows.
@@ -46,6 +61,7 @@ func (s *emulated) sayClose() bool {
 // peerClosed is told of the client's CLOSE.
 func (s *emulated) peerClosed() {
 	s.set(modePeerClosed, true)
+	s.set(modeTakesLast, false)
 	if s.State == session.StateOpen {
 		s.Ends(session.ByClient)
 		if !s.sayClose() {
@@ -138,7 +154,7 @@ func (s *emulated) arm() {
 
 // next is the time until a heartbeat or a ping is due.
 func (s *emulated) next() time.Duration {
-	d := s.period - s.since(s.lastWrite)
+	d := session.DurationOf(s.period) - s.since(s.lastWrite)
 	if half := s.route.Options.Inactivity / 2; half > 0 && s.is(modePing) {
 		d = min(d, half-s.since(s.pingTick))
 	}
@@ -161,6 +177,9 @@ func (s *emulated) Timeout() {
 	switch {
 	case s.State == session.StateEnded:
 		return
+	case s.clock != nil && !s.is(modePeerClosed) && !s.isCloseOverdue():
+		s.after(s.w.CloseInterval())
+		return
 	case s.State == session.StateClosing || s.t == nil && s.poll == nil:
 		s.Ends(session.ByIdling)
 		s.reset()
@@ -176,12 +195,19 @@ func (s *emulated) Timeout() {
 	s.arm()
 }
 
+// isHeld reports whether the client's next frame may be waiting in an upload that we do not read.
+func (s *emulated) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
+
+func (s *emulated) isCloseOverdue() bool {
+	return s.clock.HasExpired(s.w.Worker, nil, session.ReadTime(s.Out), s.isHeld())
+}
+
 // beat sends what is due to a client that hears nothing.
 func (s *emulated) beat() {
 	half := s.route.Options.Inactivity / 2
 	switch {
 	case half > 0 && s.is(modePing) && s.since(s.pingTick) >= half-session.Tick:
-		if s.is(modePinged) && (s.up == nil || !s.up.throttled) { // else its pong may wait in the upload
+		if isReading := s.t != nil && s.reading.Look(s.t); s.is(modePinged) && !isReading && !s.isHeld() {
 			s.Ends(session.ByIdling)
 			s.set(modePeerClosed, true)
 			s.sayClose()
@@ -193,7 +219,7 @@ func (s *emulated) beat() {
 		s.pingTick = s.w.Ticks()
 		s.w.Out = wse.AppendPing(s.w.Out[:0], s.enc)
 		s.write(s.w.Out)
-	case s.since(s.lastWrite) >= s.period-session.Tick:
+	case s.since(s.lastWrite) >= session.DurationOf(s.period)-session.Tick:
 		s.w.Out = wse.AppendNOP(s.w.Out[:0])
 		s.write(s.w.Out)
 	}

@@ -59,9 +59,9 @@ func (s *emulated) beatEvery(wish time.Duration) {
 	if s.is(modePromised) {
 		limit = min(limit, s.route.Options.Inactivity)
 	}
-	s.period = limit - limit/4
+	s.period = session.TicksOf(limit - limit/4)
 	if wish > 0 {
-		s.period = min(s.period, wish)
+		s.period = min(s.period, session.TicksOf(wish))
 	}
 }
 
@@ -128,7 +128,7 @@ func (x *exchange) stream(s *emulated, req *request) outcome {
 	x.recycle()
 	if wait {
 		s.held = true
-		t.SetTimeout(min(p.FirstFlush, s.period))
+		t.SetTimeout(min(p.FirstFlush, session.DurationOf(s.period)))
 		return ended
 	}
 	s.flushed()
@@ -175,7 +175,9 @@ func (s *emulated) responded() {
 	case s.is(modePeerClosed):
 		s.remove()
 	case s.State == session.StateClosing:
-		s.after(s.w.CloseTimeout)
+		s.clock = new(session.CloseClock)
+		s.clock.Start(s.w.Worker, nil)
+		s.after(s.w.CloseInterval())
 	}
 }
 

@@ -202,6 +202,8 @@ func (u *upload) decode(p []byte) error {
 			}
 		case u.s.floods(p[:n], &f, u.dec.Held()-held, u.opts.Layers):
 			return errCommands
+		case u.dec.Held() > held || f.Op == wse.OpText || f.Op == wse.OpBinary:
+			u.s.heard()
 		}
 		if !ok {
 			return nil
@@ -213,20 +215,25 @@ func (u *upload) decode(p []byte) error {
 	}
 }
 
+// heard notes that a message, or a part of one, has arrived. The client's pong or CLOSE may wait behind it.
+func (s *emulated) heard() {
+	if s.set(modePinged, false); s.clock != nil {
+		s.clock.Heard(s.w.Worker)
+	}
+}
+
 // frame handles one frame from the client.
 func (s *emulated) frame(f *wse.Frame) {
 	switch f.Op {
 	case wse.OpPing:
-		s.w.Out = wse.AppendPong(s.w.Out[:0], s.enc)
-		if s.State == session.StateOpen && !s.Over() {
-			s.write(s.w.Out)
-		}
+		s.pong()
 	case wse.OpPong:
 		s.set(modePinged, false)
 	case wse.OpClose:
 		s.peerClosed()
 	case wse.OpText, wse.OpBinary:
-		if s.State != session.StateOpen {
+		if s.Discards() {
+			s.Loses()
 			return
 		}
 		op := wsproto.OpBinary
@@ -329,4 +336,12 @@ func (x *exchange) unpause() {
 			x.uploading(nil)
 		}
 	})
+}
+
+// pong answers the client's latest ping, once it has little left to read.
+func (s *emulated) pong() {
+	if s.set(modePongDue, s.Over()); s.State == session.StateOpen && !s.is(modePongDue) {
+		s.w.Out = wse.AppendPong(s.w.Out[:0], s.enc)
+		s.write(s.w.Out)
+	}
 }

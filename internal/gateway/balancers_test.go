@@ -180,7 +180,7 @@ func TestFullMemberIsPassedOver(t *testing.T) {
 	if r := get(t, hostPort(p.ips[0], p.port), "/echo", hostPort(p.ips[0], p.port), upgrade...); r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {
 		t.Errorf("one client too many: %s, want 503 with Retry-After", r.Status)
 	}
-	p.gs[0].drain.leaveSlice(10, false)
+	p.gs[0].drain.leaveSlice(10, false, nil)
 	p.eventuallyOffers(1, 0, 1)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/draining"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/session"
@@ -115,18 +116,22 @@ const takerWait = 5 * time.Second
 
 // sendAway has the clients leave at the rate that the others can take, or faster if that would use more than half of the
 // time until the deadline. Clients that can move are asked to, as long as there is a member to move to. HTTP requests are
-// left to finish. It returns when done reports true, or at the deadline.
+// left to finish, and congested clients to catch up. It returns when done reports true, or at the deadline.
 func (d *drain) sendAway(ctx context.Context, deadline time.Time, done func(context.Context) bool) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	schedule := draining.NewSchedule(deadline, d.running().services.open())
 	for began := time.Now(); ctx.Err() == nil && !done(ctx); tasks.Pause(ctx, draining.Interval) {
 		d.detachSlice()
+		var spared session.Filter
+		if time.Since(began) < time.Until(deadline) { // the second half is for their closing handshakes
+			spared = front.HasBacklog
+		}
 		switch ready, delayed := d.takers(); {
 		case d.running().members.Alone():
-			d.leaveSlice(schedule.Batch(1), ready > 0) // there is nobody to be spared
+			d.leaveSlice(schedule.Batch(1), ready > 0, spared) // there is nobody to be spared
 		case ready > 0 || delayed == 0 || time.Since(began) > takerWait:
-			d.leaveSlice(schedule.Batch(ready), ready > 0)
+			d.leaveSlice(schedule.Batch(ready), ready > 0, spared)
 		}
 	}
 }
@@ -146,7 +151,7 @@ func (d *drain) letFinish(ctx context.Context, deadline time.Time) {
 		ready, _ := d.takers()
 		switch open, batch := d.running().services.open(), schedule.Batch(max(ready, 1)); {
 		case schedule.MustClose(open, batch):
-			d.leaveSlice(batch, ready > 0)
+			d.leaveSlice(batch, ready > 0, nil)
 		case ready == 0:
 		case schedule.MustMove(open, batch):
 			session.MoveSome(d.workers(), batch)
@@ -176,7 +181,7 @@ func (d *drain) finishRequests(ctx context.Context, deadline time.Time) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	for began := time.Now(); ; tasks.Pause(ctx, draining.Interval) {
-		d.leaveSlice(math.MaxInt/2, false) // a request may have become a WebSocket
+		d.leaveSlice(math.MaxInt/2, false, nil) // a request may have become a WebSocket
 		d.detachSlice()
 		open := d.running().services.open()
 		left, err := d.running().listeners.CloseIdle(ctx)
@@ -197,12 +202,12 @@ func (d *drain) moveAway(ctx context.Context, move func([]*session.Worker, int))
 }
 
 // leaveSlice has about n clients leave.
-func (d *drain) leaveSlice(n int, move bool) {
+func (d *drain) leaveSlice(n int, move bool, spared session.Filter) {
 	code := wsproto.Code(d.running().cfg.Gateway.DrainCloseCode)
 	if move {
-		session.SendAway(d.workers(), n, code)
+		session.SendAway(d.workers(), n, code, spared)
 	} else {
-		session.CloseSome(d.workers(), n, code)
+		session.CloseSome(d.workers(), n, code, spared)
 	}
 }
 

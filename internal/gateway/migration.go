@@ -114,14 +114,14 @@ func (m *migration) move(w *session.Worker, c session.Conversation) {
 		return
 	}
 	about, open := w.About(c)
-	bridge, isBridge := c.(session.Revoker)
-	if !open || about.Closing && !isBridge {
+	_, isBridge := c.(session.Revoker)
+	if !open || about.Fenced && !isBridge {
 		return
 	}
 	switch by, why := m.judge(w, c, s); {
 	case about.Closing:
-		if why != nil && why.isAboutAccess() { // its bytes pass for as long as it ignores the Close frame
-			bridge.Revoke(why.code, why.reason)
+		if why != nil && (why.isAboutAccess() || why == &serviceGone && !isBridge) { // its bytes pass for as long as it ignores the Close frame
+			session.Revoke(c, session.ByLogin, why.code, why.reason)
 		}
 	case why != nil:
 		by.countClosed(why)
@@ -182,7 +182,7 @@ func (m *migration) reviewRestored(w *front.Worker, routes []*successor) {
 	}
 	for c := range w.All() {
 		s := successors[w.RouteOf(c)]
-		if about, open := w.About(c); s == nil || !open || about.Closing {
+		if about, open := w.About(c); s == nil || !open || about.Fenced {
 			continue
 		}
 		by, why := s, m.connectionCloseReason(c, &s.route.Route)
@@ -212,7 +212,7 @@ func (m *migration) closeUntrusted() {
 	}
 	for i, w := range ls.Workers {
 		revoke := func(c session.Conversation) bool {
-			if about, open := w.About(c); open && !about.Closing && certificateCloseReason(c, ls) != nil {
+			if about, open := w.About(c); open && !about.Fenced && certificateCloseReason(c, ls) != nil {
 				m.withdraw(c, about.Route, &certificateWithdrawn)
 			}
 			return true

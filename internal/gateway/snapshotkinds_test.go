@@ -120,7 +120,7 @@ func (g *generator) anyWebSocket(port netip.AddrPort) *session.KeptWebSocket {
 
 func (g *generator) webSocket(receiver any) *session.KeptWebSocket {
 	k := g.anyWebSocket(g.web)
-	k.Receiver, k.Deflates, k.Mask, k.State = receiver, false, [4]byte{}, 0
+	k.Receiver, k.Deflates, k.Mask, k.State, k.Workload = receiver, false, [4]byte{}, 0, 0
 	if k.Deflate != nil && !k.Deflate.Open {
 		k.Deflate.Message = nil
 	}
@@ -133,6 +133,9 @@ func (g *generator) webSocket(receiver any) *session.KeptWebSocket {
 func (g *generator) dialedWebSocket() *session.KeptWebSocket {
 	k := g.anyWebSocket(netip.AddrPort{})
 	k.Heartbeat, k.Mover, k.Deflate, k.Extension, k.State = nil, "", nil, nil, k.State%2
+	if k.Workload /= 20; k.State == session.StateClosing && k.Closing == nil {
+		k.Closing = new(session.Closing)
+	}
 	return k
 }
 
@@ -349,7 +352,7 @@ func (g *generator) proxyLoop() *proxy.KeptLoop {
 	k, uri := random[proxy.KeptLoop](g.sample), g.backEndAt("tcp")
 	gone := &k.Leaving[0]
 	g.fitPair(gone, "tcp", g.byteStream(netip.AddrPort{}, nil))
-	gone.Left = random[proxy.KeptLeaver](g.sample)
+	gone.Left, gone.Close = random[proxy.KeptLeaver](g.sample), nil
 	if gone.Left.Service, gone.Left.Accept = "tcp", "tcp://"+g.raw.String(); !gone.Left.HasBye {
 		gone.Left.Code, gone.Left.Reason = 0, ""
 	}

@@ -28,8 +28,9 @@ func (g *generator) resumableCore(k *resume.CoreSnapshot, isAbsent bool) {
 }
 
 func (g *generator) resumableSocket() *resume.SocketSnapshot {
-	const opening, paused = 1, 2
+	const opening, paused, endDue = 1, 2, 2
 	k := random[resume.SocketSnapshot](g.sample)
+	k.MoreFlags &= endDue
 	k.Receiver, k.Out, k.Flags = g.life(g.pair("ws", g.dialedWebSocket())), g.replayBuffer(), opening|paused
 	k.Inbox = replay.AppendRecord(nil, &wsproto.Frame{Op: wsproto.OpText, Fin: true}).B
 	k.InboxWaiting, k.InboxWhole = len(k.Inbox), len(k.Inbox)

@@ -48,7 +48,10 @@ func costOf(f *wsproto.Frame) int {
 // receive handles an application frame, or an E.
 func (s *Socket) receive(f *wsproto.Frame, isEnd bool) {
 	whole := f.Op != wsproto.OpContinuation && f.Start() && f.Last()
-	if s.State == session.StateClosing || whole && s.in == nil && !s.is(paused) {
+	if s.isEndAcknowledged() { // which stands for a Close frame
+		return
+	}
+	if s.Discards() || whole && s.in == nil && !s.is(paused) {
 		s.take(f)
 		return
 	}
@@ -87,7 +90,9 @@ func (s *Socket) deliver() {
 	if in != nil && s.in == in {
 		s.compactInbox()
 	}
-	s.account()
+	if !s.finishCloseIfDone() {
+		s.account()
+	}
 }
 
 // beginMessage moves the first complete message out of those that wait.
@@ -158,7 +163,9 @@ func (s *Socket) take(f *wsproto.Frame) {
 		s.onClientEnd(c.closeCode())
 		return
 	}
-	if s.State == session.StateOpen {
+	if s.Discards() {
+		s.Loses()
+	} else {
 		s.recv.Frame(s, f)
 	}
 	switch s.owed += int32(min(cost, s.options.Window)); {
@@ -229,7 +236,9 @@ func (s *Socket) Resume() {
 	}
 	s.flags |= drainPosted
 	s.Worker().Loop.Post(func() {
-		s.flags &^= drainPosted
+		if s.flags &^= drainPosted; s.isEndAcknowledged() {
+			s.awaitClient() // the time that the service takes does not count
+		}
 		s.deliver()
 	})
 }

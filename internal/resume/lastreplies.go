@@ -15,8 +15,9 @@ func (s *Socket) onClientEnd(code wsproto.Code, reason []byte) {
 		s.acknowledge()
 	}
 	service, ok := session.Served(s).(session.CloseForwarder)
-	if ok && s.State == session.StateOpen && s.link != nil && service.ForwardClose(code, reason) {
+	if ok && s.State == session.StateOpen && s.link != nil && service.ForwardClose(s, code, reason) {
 		s.code = code
+		s.flags &^= endDue
 		s.ReleaseLimits() // the client may be connecting again already
 		return
 	}
@@ -25,17 +26,19 @@ func (s *Socket) onClientEnd(code wsproto.Code, reason []byte) {
 
 // awaitsLastReplies reports whether the client has ended the session, and the backend has not. Such a client does not
 // return.
-func (s *Socket) awaitsLastReplies() bool { return s.State == session.StateOpen && s.code != 0 }
+func (s *Socket) awaitsLastReplies() bool {
+	return s.State == session.StateOpen && s.code != 0 && !s.is(endDue)
+}
 
 // confirmEnd answers the client's E with a Close frame, behind the messages that waited for the window.
 func (s *Socket) confirmEnd(code wsproto.Code, reason []byte) {
-	for s.unsent > 0 && s.link != nil && s.State == session.StateOpen {
+	for s.unsent > 0 && s.link != nil && s.State != session.StateEnded {
 		s.transmitNext()
 	}
 	switch s.end(code, reason); {
 	case s.link == nil:
 	case s.is(opening):
-		s.link.AnswerClose(code, reason)
+		s.link.Close(code, string(reason))
 	case code == wsproto.CodeNoStatus && s.Route().Options.ForwardControl:
 		s.link.Close(code, "")
 	default:

@@ -11,8 +11,7 @@ import (
 // A forwarder is a service whose backend takes part in the closing handshake.
 type forwarder struct{ *service }
 
-func (forwarder) ForwardClose(wsproto.Code, []byte) bool { return true }
-func (forwarder) AwaitsLastReplies() bool                { return true }
+func (forwarder) ForwardClose(session.Channel, wsproto.Code, []byte) bool { return true }
 
 func (o *owner) beginAndClose() *peer {
 	p := o.begin()

@@ -15,13 +15,17 @@ import (
 // SendFrame implements [session.Channel].
 func (s *Socket) SendFrame(f *wsproto.Frame) {
 	if s.State != session.StateOpen {
+		s.Loses()
 		return
 	}
 	s.Out.Bytes += uint64(len(f.Data))
 	if !s.out.InMessage() {
 		s.Out.Messages++
 	}
-	s.enqueue(f)
+	if s.enqueue(f); s.is(endDue) && s.State == session.StateOpen && !s.out.InMessage() {
+		s.flags |= takesLast
+		s.sendEnd(s.code, "")
+	}
 }
 
 // SendShared implements [session.Channel].
@@ -61,7 +65,9 @@ func (s *Socket) maySend() bool {
 
 func (s *Socket) transmit(f *wsproto.Frame) {
 	last := f.Last()
-	s.link.SendFrame(f)
+	if s.link.SendFrame(f); s.link == nil {
+		return
+	}
 	if !last {
 		s.flags |= linkMidway
 		return
@@ -111,20 +117,12 @@ func (s *Socket) onAck(count uint64) {
 		return
 	}
 	switch {
-	case s.State == session.StateClosing && count == s.out.Count():
-		s.finishClose()
+	case s.finishCloseIfDone():
 		return
 	case s.State == session.StateClosing && progressed:
 		s.awaitClient() // a slow client is not cut off
 	}
 	s.flush()
-}
-
-// finishClose forgets a session whose client has acknowledged its end.
-func (s *Socket) finishClose() {
-	s.end(s.code, nil)
-	s.dropLink().Close(frameCode(s.code), "")
-	s.forget()
 }
 
 // Over implements [session.Channel].

@@ -89,19 +89,19 @@ type SocketSnapshot struct {
 	InboxWaiting, InboxWhole, Cost int
 	Attempt                        uint32
 	Code                           wsproto.Code
-	Flags                          uint8
+	Flags, MoreFlags               uint8
 	Deflated                       bool
 }
 
 // Keep implements [session.Keeper].
 func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
-	if !session.Reads(p, snapshotVersion) || s.deflated && !session.Reads(p, session.DeflateSnapshot) {
+	if !session.Reads(p, snapshotVersion) || s.is(deflated) && !session.Reads(p, session.DeflateSnapshot) {
 		return nil, false
 	}
 	k := &SocketSnapshot{
 		Core: s.snapshot(), Protocol: s.Protocol(), Mover: s.Worker().MoverOf(s),
 		Out: s.out.Snapshot(), Acked: s.acked, Taken: s.taken, Unsent: s.unsent, Owed: s.owed,
-		Attempt: s.attempt, Code: s.code, Flags: uint8(s.flags &^ (ackTimed | drainPosted)), Deflated: s.deflated,
+		Attempt: s.attempt, Code: s.code, Flags: uint8(s.flags &^ (ackTimed | drainPosted)), Deflated: s.is(deflated), MoreFlags: uint8(s.flags &^ deflated >> 8),
 	}
 	if in := s.in; in != nil {
 		k.Inbox, k.InboxWaiting, k.InboxWhole, k.Cost = slices.Clone(in.records.B[in.head:]), in.waiting-in.head, in.whole-in.head, in.cost
@@ -128,7 +128,10 @@ func (s *Socket) Evict() { s.terminate(wsproto.CodeServiceRestart, "") }
 func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session.Route, current *Options, p session.Passage) {
 	s := &Socket{
 		recv: session.Discard{}, protocol: unique.Make(k.Protocol), out: k.Out.Restore(), acked: k.Acked, taken: k.Taken,
-		unsent: k.Unsent, owed: k.Owed, attempt: k.Attempt, code: k.Code, flags: socketFlags(k.Flags), deflated: k.Deflated,
+		unsent: k.Unsent, owed: k.Owed, attempt: k.Attempt, code: k.Code, flags: socketFlags(k.Flags) | socketFlags(k.MoreFlags)<<8,
+	}
+	if k.Deflated {
+		s.flags |= deflated
 	}
 	if len(k.Inbox) > 0 {
 		s.in = &inbox{records: buffers.Clone(k.Inbox), waiting: k.InboxWaiting, whole: k.InboxWhole, cost: k.Cost}
@@ -153,7 +156,7 @@ func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session
 	if s.State == session.StateClosing && k.Receiver == nil {
 		return
 	}
-	if s.State == session.StateClosing {
+	if s.Discards() {
 		s.releaseService(s.code, nil)
 	}
 	if s.recv = r.Resume(s, k.Receiver, p); !s.is(paused) {

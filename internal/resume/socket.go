@@ -30,12 +30,10 @@ type Socket struct {
 	attempt uint32       // of the latest return
 	code    wsproto.Code // with which the session closes or has ended; see also awaitsLastReplies
 	flags   socketFlags
-
-	deflated bool // the backend compresses, so out may hold compressed messages
 }
 
 // socketFlags are independent conditions of a [Socket]. Their values are part of the upgrade snapshot.
-type socketFlags uint8
+type socketFlags uint16
 
 const (
 	opening     socketFlags = 1 << iota // the client has not answered the greeting, and may not know of the window yet
@@ -46,6 +44,9 @@ const (
 	ackOnDrain                          // the client has asked for one that covers what is in the inbox
 	ackTimed                            // the socket is in Table.owingAcks
 	drainPosted                         // a call of deliver has been posted
+	deflated                            // the backend compresses, so out may hold compressed messages
+	endDue                              // our E waits for the end of the message under way
+	takesLast                           // the service gets the client's messages although our E is on its way
 )
 
 func (s *Socket) is(f socketFlags) bool { return s.flags&f != 0 }
@@ -53,7 +54,10 @@ func (s *Socket) is(f socketFlags) bool { return s.flags&f != 0 }
 // AcceptSocket begins the session of a client whose handshake has asked for one by r, and is complete. It returns the
 // session, and the handler for what the client has sent behind its handshake.
 func (t *Table) AcceptSocket(conn session.Transport, route *session.Route, o *Options, r *Request, u *session.Upgrade) (*Socket, session.Handler) {
-	s := &Socket{recv: session.Discard{}, protocol: unique.Make(u.Protocol), flags: opening, deflated: u.Deflate}
+	s := &Socket{recv: session.Discard{}, protocol: unique.Make(u.Protocol), flags: opening}
+	if u.Deflate {
+		s.flags |= deflated
+	}
 	s.setClient(conn.RemoteAddr())
 	t.add(s, o)
 	t.w.Add(s, route, session.WebSockets)
@@ -74,7 +78,7 @@ func (t *Table) AcceptSocket(conn session.Transport, route *session.Route, o *Op
 func (s *Socket) Protocol() string { return s.protocol.Value() }
 
 // IsDeflated reports whether each connection of the session has to agree to permessage-deflate.
-func (s *Socket) IsDeflated() bool { return s.deflated }
+func (s *Socket) IsDeflated() bool { return s.is(deflated) }
 
 // Served is for [session.Served].
 func (s *Socket) Served() any { return s.recv }
@@ -94,29 +98,6 @@ func (s *Socket) Reassign(r *session.Route) {
 		s.link.ReassignLink(s)
 	}
 	s.recv = session.Transfer(r.Service, s, s.recv)
-}
-
-// Close implements [session.Channel]. The client gets the code behind all complete messages, also if it is absent.
-func (s *Socket) Close(code wsproto.Code, reason string) {
-	if s.State != session.StateOpen {
-		return
-	}
-	if s.awaitsLastReplies() {
-		s.confirmEnd(s.code, []byte(reason))
-		return
-	}
-	s.Ends(session.ByServer)
-	if s.is(linkMidway) { // nothing can follow on this connection; the client drops the part, and returns
-		s.dropLink().Close(wsproto.CodeAbnormal, "")
-	}
-	s.unsent = max(s.unsent-int32(s.out.PartialLen()), 0)
-	s.out.DropPartial()
-	s.dropInbox()
-	s.State, s.code = session.StateClosing, code
-	s.releaseService(code, nil)
-	s.awaitClient()
-	end := textFrame(appendCloseCode(appendSecretTag(nil, letterEnd, &s.secret), code, reason))
-	s.enqueue(&end)
 }
 
 // Abort implements [session.Channel].
@@ -168,9 +149,13 @@ const lingerCost = 512
 
 // end takes the session off the list. It lingers until the client's Close frame shows that the client knows.
 func (s *Socket) end(code wsproto.Code, reason []byte) {
-	if s.State == session.StateOpen {
+	if s.in != nil && s.in.head < len(s.in.records.B) || s.acked < s.out.Count() && code == wsproto.CodeAbnormal {
+		s.Loses()
+	}
+	if !s.Discards() {
 		s.releaseService(code, reason)
 	}
+	s.flags &^= takesLast
 	s.State, s.code, s.unsent = session.StateEnded, code, 0
 	s.out.Truncate()
 	s.dropInbox()
@@ -201,7 +186,12 @@ func (s *Socket) discard(why session.End) {
 
 // awaitClient starts the wait that goes with the state of the session, unless its client is absent already.
 func (s *Socket) awaitClient() {
+	if s.link == nil && s.is(takesLast) && s.in == nil { // the backend does not wait for an absent client's last messages
+		s.stopTaking(s.code)
+	}
 	switch {
+	case s.isEndAcknowledged(): // only the service is waited for
+		startWait(s, closing, s.options.Grace+noticeTime)
 	case s.State == session.StateEnded, s.link == nil && s.isWaiting(absent):
 	case s.link == nil && s.awaitsLastReplies():
 		s.end(s.code, nil)

@@ -55,9 +55,9 @@ func (l *socketLink) Drained(session.Channel) {
 	s.flush()
 }
 
-// DeferClose implements [session.CloseDeferrer]. The Close frame of a client that may not know yet that it has a session
+// ForwardClose implements [session.CloseForwarder]. The Close frame of a client that may not know yet that it has a session
 // stands for its E.
-func (l *socketLink) DeferClose(code wsproto.Code, reason []byte) bool {
+func (l *socketLink) ForwardClose(_ session.Channel, code wsproto.Code, reason []byte) bool {
 	s := (*Socket)(l)
 	if !s.is(opening) || s.State != session.StateOpen {
 		return false
@@ -196,13 +196,16 @@ func (s *Socket) attach(c *candidate, count uint64) {
 		s.dropLink().Abort()
 	}
 	missed, ok := s.out.After(count)
-	if !ok || s.deflated && !c.deflates {
+	if !ok || s.is(deflated) && !c.deflates {
 		s.terminate(wsproto.CodeAbnormal, lostReason)
 		c.refuse(TooOld, wsproto.CodeAbnormal)
 		return
 	}
 	if s.in != nil { // the client sends them again
 		s.cutInbox(s.in.waiting)
+	}
+	if s.is(takesLast) { // or keeps them for its next session
+		s.stopTaking(s.code)
 	}
 	s.link, s.unsent, s.owed = c.link, int32(len(missed)), 0
 	s.flags &^= opening

@@ -54,6 +54,8 @@ type dialed struct {
 	deflates bool
 	reached  bool // see WasReached
 
+	workload workload
+
 	hasFailedOffer bool // the handshake is repeated without compression
 }
 

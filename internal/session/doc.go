@@ -17,5 +17,23 @@
 // copies what it keeps. Bytes given to a send method may be reused as soon as
 // it returns.
 //
+// # Closing
+//
+// Each direction of a WebSocket is one ordered stream that ends with its Close
+// frame, and the other direction flows meanwhile:
+//
+//	         CloseWrite, Close           the frame under way ends
+//	  ┌─────────────────────────▶ due ─────────────────────────▶ closing
+//	  │                            ▲                                │
+//	open        AnswerClose, Close │               the peer's Close │
+//	  │                            │                                ▼
+//	  └─────────────────────▶ awaits answer                       ended
+//	    the peer's Close, if a [CloseForwarder] takes it
+//
+// Without a forwarder the peer's Close frame is echoed at once. From due on, a
+// [CloseClock] runs. After CloseWrite the peer's messages are still delivered,
+// and after Close they are discarded. A lost connection, a fault of the peer or
+// the clock ends the conversation from any state.
+//
 // The package opens no socket and starts no goroutine: those are the [Loop]'s.
 package session

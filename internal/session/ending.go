@@ -26,6 +26,8 @@ type Ending struct {
 	Code   wsproto.Code // of the first Close frame, or 1006; it means nothing for carriers without such frames
 	Reason string       // of that frame. It may be any text of a peer.
 	Err    error        // nil for an orderly end
+
+	Incomplete bool // messages that the gateway had accepted were discarded, or may not have arrived
 }
 
 // An UnreachedError is the Err of an [Ending] whose client got no connection to a backend.
@@ -82,6 +84,26 @@ func (e *Entry) note(n Ending) {
 	}
 	known.Code, known.Reason = cmp.Or(known.Code, n.Code), cmp.Or(known.Reason, n.Reason)
 	l.pending[e] = known
+}
+
+// Loses notes, once, that the conversation ends with messages that were not delivered.
+func (e *Entry) Loses() {
+	if l := &e.Worker().endings; e.Tally.Route != nil && e.index != linked && !e.told && !l.pending[e].Incomplete {
+		if l.pending == nil {
+			l.pending = make(map[*Entry]Ending)
+		}
+		known := l.pending[e]
+		known.Incomplete = true
+		l.pending[e] = known
+		e.Tally.Incomplete++
+	}
+}
+
+// Loses is [Entry.Loses] for a service, whose client may be nil.
+func Loses(ch Channel) {
+	if c, ok := ch.(Conversation); ok {
+		c.entry().Loses()
+	}
 }
 
 // EndedBy names who ends the conversation, unless it is ending already. err is nil for an orderly end. It changes no count,

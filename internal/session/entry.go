@@ -131,6 +131,9 @@ func (e *Entry) endsWith(why End, cause error) {
 	if e.end = why; cause != nil {
 		e.note(Ending{Err: cause})
 	}
+	if why == BySlowness {
+		e.Loses()
+	}
 	if why != ByIdling && why != ByLimit && why != BySlowness && why != ByLogin {
 		return
 	}
@@ -292,6 +295,7 @@ type About struct {
 	In, Out  Volume
 	Balanced bool // a balancer sent the client
 	Closing  bool
+	Fenced   bool          // it is closing, and no message of the client can reach the service any more
 	Ending   Ending        // zero while it is open
 	Absent   time.Duration // for how long a resumable session has been without its client; 0 if it has one
 	Access   Access        // only for [Worker].Ended
@@ -310,10 +314,13 @@ func (w *Worker) about(c Conversation) About {
 	a := About{
 		ID: e.id, Route: e.Route(), Carrier: e.Tally.Carrier, User: w.users[e],
 		Opened: w.began.Add(time.Duration(e.began) * Tick), Age: w.age(e), In: e.In, Out: e.Out,
-		Balanced: e.Arrival != Direct, Closing: e.State != StateOpen,
+		Balanced: e.Arrival != Direct, Closing: e.State != StateOpen, Fenced: e.State != StateOpen,
 	}
 	if s, ok := c.(*WebSocket); ok {
 		a.Heard = w.Loop.Now().Add(-s.silence.lasts(w))
+	}
+	if s, ok := c.(GracefulCloser); ok {
+		a.Fenced = s.Discards()
 	}
 	if r, ok := c.(interface{ AbsentFor() (time.Duration, bool) }); ok {
 		if d, isAbsent := r.AbsentFor(); isAbsent {

@@ -47,7 +47,7 @@ func (e *extension) receive(s *WebSocket, f *wsproto.Frame) {
 	}
 	for i := range out[:n] {
 		s.recv.Frame(s, &out[i])
-		if s.State != StateOpen {
+		if s.Discards() {
 			return
 		}
 	}

@@ -79,7 +79,7 @@ func (w *Worker) continueInflation() {
 	job := q.waiting[0]
 	s := job.ws
 	switch {
-	case s.State != StateOpen && !s.awaitsLastReplies():
+	case s.Discards():
 		q.cancel(job)
 	case q.step():
 		return

@@ -129,6 +129,7 @@ func StillServes(far, near Channel) {
 	if isFar && isNear {
 		Serves(far, near)
 		f.entry().began = n.entry().began // it may be a little younger
+		f.entry().Out = n.entry().In      // which the backend may have yet to read
 	}
 }
 

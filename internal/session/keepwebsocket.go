@@ -39,6 +39,8 @@ type KeptWebSocket struct {
 	Receiver  any     // of a client's; that of a back end belongs to the client's
 	State     State   // of that to a back end; that of a client is in its Kept
 	Throttle  *KeptThrottle
+	Closing   *Closing
+	Workload  time.Duration // of a backend
 }
 
 // A KeptDeflate has the compressed messages that are not complete, from the client and to it.
@@ -79,6 +81,9 @@ func (s *WebSocket) Keep(p Passage) (any, bool) {
 			k.PongOwed, k.Pong = true, slices.Clone(x.pong.B)
 		}
 		k.Marks = x.marks
+		if x.closing != nil {
+			k.Closing = new(*x.closing)
+		}
 		if x.deflate != nil {
 			k.Deflate = x.deflate.keep()
 		}
@@ -87,6 +92,9 @@ func (s *WebSocket) Keep(p Passage) (any, bool) {
 		}
 		if x.dialed != nil {
 			k.Mask, k.State, k.Deflates = x.dialed.mask, s.State, x.dialed.deflates
+			if k.Workload = x.dialed.workload.left(w.Ticks()); s.State == StateClosing {
+				k.Workload = s.readTime()
+			}
 		}
 	}
 	var ok bool
@@ -188,8 +196,9 @@ func (k *KeptWebSocket) restoreClient(s *WebSocket) {
 func (k *KeptWebSocket) ContinueDialed(w *Worker, d *Dialing, recv Receiver, p Passage) (s *WebSocket) {
 	p.Continue(k.Transport, func(t Transport) Handler {
 		s = &WebSocket{Entry: w.far(), t: t, recv: recv, extra: &extra{dialed: &dialed{Dialing: d, mask: k.Mask, deflates: k.Deflates}}}
-		k.restore(s)
 		s.State = k.State
+		s.extra.dialed.workload.add(w.Ticks(), k.Workload)
+		k.restore(s)
 		return s
 	})
 	return s
@@ -204,11 +213,14 @@ func (k *KeptWebSocket) restore(s *WebSocket) {
 	s.silence = silence((s.Worker().Ticks() - TicksOf(k.Silent)) << flagBits)
 	if k.Pinged {
 		s.silence |= pinged
+		s.isReading() // for the next look
 	}
 	if k.Paused {
 		s.silence |= paused
 	}
-	s.SetProgress(k.Progress)
+	if s.SetProgress(k.Progress); k.Paused {
+		s.reportPause()
+	}
 	s.out = outgoing{k.InFrame, k.InMessage}
 	if k.PingOwed {
 		s.more().ping = true
@@ -218,6 +230,14 @@ func (k *KeptWebSocket) restore(s *WebSocket) {
 	}
 	if k.PongOwed {
 		s.more().pong = buffers.Clone(k.Pong)
+	}
+	if k.Closing != nil {
+		s.more().closing = new(*k.Closing)
+	} else if s.State == StateClosing { // in the snapshot of release 1.5.1
+		s.more().closing = &Closing{Own: CloseFrame{Code: wsproto.CodeNormal}, Discards: !s.dials()}
+	}
+	if s.hasBegunClosing() {
+		s.extra.closing.clock.Start(s.Worker(), nil)
 	}
 }
 

@@ -43,28 +43,33 @@ func share(workers []*Worker, n int, job func(*Worker, *quota)) {
 func canLeave(c Conversation) bool { return c.entry().State == StateOpen && !endsItself(c) }
 
 // CloseSome closes up to n open conversations of the loop, in slices. HTTP requests in flight are left to finish.
-func (w *Worker) CloseSome(n int, code wsproto.Code) { w.closeSome(newQuota(n), code, false) }
+func (w *Worker) CloseSome(n int, code wsproto.Code) { w.closeSome(newQuota(n), code, nil) }
 
-// CloseSome is [Worker.CloseSome] for n conversations of all workers together. Safe for any goroutine; it does not wait.
-func CloseSome(workers []*Worker, n int, code wsproto.Code) {
-	share(workers, n, func(w *Worker, q *quota) { w.closeSome(q, code, false) })
+// A Filter selects conversations. nil selects none.
+type Filter func(Conversation) bool
+
+func (f Filter) has(c Conversation) bool { return f != nil && f(c) }
+
+// CloseSome is [Worker.CloseSome] for n conversations of all workers together, except the spared ones. Safe for any
+// goroutine; it does not wait.
+func CloseSome(workers []*Worker, n int, code wsproto.Code, spared Filter) {
+	share(workers, n, func(w *Worker, q *quota) { w.closeSome(q, code, spared) })
 }
 
-// SendAway has up to n clients leave. Each loop asks those that can move, and closes the others after them. Safe for any
-// goroutine; it does not wait.
-func SendAway(workers []*Worker, n int, code wsproto.Code) {
+// SendAway is CloseSome, but each loop first asks the clients that can move to do so, and closes only the others.
+func SendAway(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 	share(workers, n, func(w *Worker, q *quota) {
 		w.moveSome(q, true, func() {
 			if w.Count() > len(w.movers) {
-				w.closeSome(q, code, true)
+				w.closeSome(q, code, func(c Conversation) bool { _, moves := w.movers[c.entry()]; return moves || spared.has(c) })
 			}
 		})
 	})
 }
 
-func (w *Worker) closeSome(q *quota, code wsproto.Code, spareMovers bool) {
+func (w *Worker) closeSome(q *quota, code wsproto.Code, spared Filter) {
 	w.Walk(func(c Conversation) bool {
-		if _, moves := w.movers[c.entry()]; canLeave(c) && (!moves || !spareMovers) {
+		if canLeave(c) && !spared.has(c) {
 			q.spend(func() bool { return closeForDrain(c, code) })
 		}
 		return !q.isSpent()
@@ -103,17 +108,17 @@ func closeForDrain(c Conversation, code wsproto.Code) bool {
 	return CloseAfterFrame(c, code)
 }
 
-// CloseAfterFrame is Close without a reason, but a WebSocket in the middle of a frame gets the rest of that first, because
-// a Close frame cannot go inside another frame. It reports false if that is under way already.
+// CloseAfterFrame closes c on the gateway's own account. A WebSocket gets the rest of the frame under way, and what its
+// client has sent still reaches the service. It reports false if either side is closing already.
 func CloseAfterFrame(c Conversation, code wsproto.Code) bool {
-	if !IsInFrame(c) {
-		c.Close(code, "")
-		return true
+	if s, ok := c.(*WebSocket); ok && s.AwaitsAnswer() {
+		return false
 	}
-	x := c.(*WebSocket).more()
-	first := x.closeCode == 0
-	x.closeCode = code
-	return first
+	if s, ok := c.(GracefulCloser); ok {
+		return s.CloseWrite(code, "")
+	}
+	c.Close(code, "")
+	return true
 }
 
 // IsInFrame reports whether c is a WebSocket to which only a part of a frame has been sent.
@@ -142,11 +147,10 @@ func CloseThose(workers []*Worker, code wsproto.Code, which func(*Worker, Conver
 	}
 }
 
-// CloseNow closes c for a drain, even in the middle of a frame or a request, unless it is closing already.
+// CloseNow closes c for a drain, even in the middle of a request, unless it is closing already.
 func CloseNow(c Conversation, code wsproto.Code) {
-	if e := c.entry(); e.State == StateOpen {
-		e.Ends(ByDrain)
-		c.Close(code, "")
+	if c.entry().State == StateOpen {
+		closeForDrain(c, code)
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 func TestBatchesDoNotDependOnTheNumberOfLoops(t *testing.T) {
 	const clients, batch = 150, 50
 	for name, leave := range map[string]func([]*Worker){
-		"close":     func(all []*Worker) { CloseSome(all, batch, wsproto.CodeGoingAway) },
-		"send away": func(all []*Worker) { SendAway(all, batch, wsproto.CodeGoingAway) },
+		"close":     func(all []*Worker) { CloseSome(all, batch, wsproto.CodeGoingAway, nil) },
+		"send away": func(all []*Worker) { SendAway(all, batch, wsproto.CodeGoingAway, nil) },
 		"move":      func(all []*Worker) { MoveSome(all, batch) },
 		"release":   func(all []*Worker) { Release(all, clients, batch) },
 	} {
@@ -58,7 +58,7 @@ func TestLargeBatchIsClosedInSlices(t *testing.T) {
 	for range 4 * PerTurn {
 		tapes = append(tapes, upgraded(w, route))
 	}
-	SendAway([]*Worker{w}, 3*PerTurn, wsproto.CodeGoingAway)
+	SendAway([]*Worker{w}, 3*PerTurn, wsproto.CodeGoingAway, nil)
 	for _, want := range []int{PerTurn, PerTurn, PerTurn, 0} {
 		loop.turn()
 		if told := countTold(tapes); told != want {

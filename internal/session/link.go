@@ -21,25 +21,6 @@ type FaultReporter interface {
 	ReportFault(code wsproto.Code)
 }
 
-// A CloseDeferrer is a [LinkReceiver] that may have more to send after its client's Close frame.
-type CloseDeferrer interface {
-	// DeferClose reports whether the receiver calls [WebSocket.AnswerClose] itself.
-	DeferClose(code wsproto.Code, reason []byte) bool
-}
-
-// A CloseForwarder is a [Receiver] that can leave the closing handshake of its client to a backend.
-type CloseForwarder interface {
-	// ForwardClose reports whether it has done so. The client is then closed behind the backend's last message.
-	ForwardClose(code wsproto.Code, reason []byte) bool
-	// AwaitsLastReplies reports whether that is under way, so that messages are wanted after our Close frame.
-	AwaitsLastReplies() bool
-}
-
-func (s *WebSocket) awaitsLastReplies() bool {
-	r, ok := s.recv.(CloseForwarder)
-	return ok && s.State == StateClosing && r.AwaitsLastReplies()
-}
-
 // Failed implements [LinkReceiver].
 func (Discard) Failed(Channel, error) {}
 

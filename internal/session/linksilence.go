@@ -29,7 +29,7 @@ func (s *WebSocket) Unanswered() time.Duration { return Layer{s.t}.Unanswered() 
 // armLink sets the timer of a link whose receiver limits its silence.
 func (s *WebSocket) armLink() {
 	limiter, ok := s.recv.(SilenceLimiter)
-	if !ok || s.State != StateOpen {
+	if !ok || s.State != StateOpen || s.hasBegunClosing() {
 		return
 	}
 	ping, limit := limiter.SilenceLimits(s)

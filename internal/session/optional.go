@@ -21,6 +21,12 @@ type EOFReporter interface{ HasEOF() bool }
 // A SendReporter knows whether its peer has yet to receive bytes; see [Sending].
 type SendReporter interface{ Sending() bool }
 
+// A BacklogReporter knows how its peer gets on with what was written.
+type BacklogReporter interface {
+	// Backlog reports whether bytes wait for the peer to make room, and a mark that grows as the peer receives them.
+	Backlog() (mark int64, isBehind bool)
+}
+
 // An AckReporter knows whether the host of its peer acknowledges what is sent.
 type AckReporter interface {
 	// Unanswered returns the time since the peer's latest packet while retransmissions fail, and otherwise 0.
@@ -107,6 +113,14 @@ func (w Layer) CloseWithReset() {
 
 // Sending implements [SendReporter].
 func (w Layer) Sending() bool { return Sending(w.Transport) }
+
+// Backlog implements [BacklogReporter], if need be by the queue alone.
+func (w Layer) Backlog() (mark int64, isBehind bool) {
+	if t, ok := w.Transport.(BacklogReporter); ok {
+		return t.Backlog()
+	}
+	return -int64(w.Pending()), w.Pending() > 0
+}
 
 // Unanswered implements [AckReporter].
 func (w Layer) Unanswered() time.Duration {

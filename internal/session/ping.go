@@ -36,7 +36,8 @@ type pendingPings struct {
 	count  int
 	stop   func() // of the timer of limitPongWait; nil without one
 
-	isAnswered bool // by the gateway; the pongs that follow were still asked for
+	isAnswered  bool // by the gateway; the pongs that follow were still asked for
+	isOvertaken bool // a Ping of our own has followed, and the peer may answer only that
 }
 
 // ownPingPrefix and a hop count of one byte are the payload of a gateway's own Ping where pings are forwarded. Each
@@ -59,10 +60,15 @@ func (s *WebSocket) ownPing() []byte {
 	return []byte(ownPingPrefix + "\x00")
 }
 
+// AppendSignOfLife appends a client's Pong that the next gateway does not forward.
+func (w *Worker) AppendSignOfLife(dst []byte) []byte {
+	return wsproto.AppendMaskedFrame(dst, wsproto.OpPong, []byte(ownPingPrefix+"\x00"), w.Mask())
+}
+
 // forwardsPings reports whether s takes part in forwarding. KAAZING's extensions have pings of their own.
 func (s *WebSocket) forwardsPings() bool {
 	r := s.Route()
-	return r != nil && r.Options.ForwardControl && s.State == StateOpen && (s.extra == nil || s.extra.ext == nil)
+	return r != nil && r.Options.ForwardControl && s.State == StateOpen && (s.extra == nil || s.extra.ext == nil) && !s.AwaitsAnswer()
 }
 
 // pingPeer returns the WebSocket that gets the pings and pongs of s, or nil.
@@ -91,7 +97,7 @@ func (s *WebSocket) onPing(f *wsproto.Frame) {
 	}
 	w := s.Worker()
 	p := w.pendingPings[to]
-	p.from, p.latest, p.count, p.isAnswered = s, string(f.Data), p.count+1, false
+	p.from, p.latest, p.count, p.isAnswered, p.isOvertaken = s, string(f.Data), p.count+1, false, false
 	w.pendingPings[to] = p
 	if hops := hopCount(f.Data); hops != nil {
 		*hops++
@@ -147,7 +153,9 @@ func (s *WebSocket) forgetPendingPings(p pendingPings) {
 func (s *WebSocket) onPong(payload []byte) (isAnswer bool) {
 	if hops := hopCount(payload); hops != nil {
 		if *hops == 0 {
-			s.answered()
+			if s.answered(); s.Worker().pendingPings[s].isOvertaken {
+				s.answerPendingPing()
+			}
 			return false
 		}
 		*hops--

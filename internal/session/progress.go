@@ -77,7 +77,27 @@ func (s *WebSocket) HasProgress() bool { return s.silence&reports != 0 }
 func (s *WebSocket) reportUpload(n int) {
 	w := s.Worker()
 	now := w.Ticks()
-	if !IsUploadReportDue(now-TicksOf(s.silence.lasts(w)), now, n, !s.dec.Idle()) || s.State != StateOpen || s.t.Over() {
+	if IsUploadReportDue(now-TicksOf(s.silence.lasts(w)), now, n, !s.dec.Idle()) {
+		s.sendSignOfLife()
+	}
+}
+
+// reportPause sends signs of life for as long as we do not read from the client, whose heartbeat then waits behind its messages.
+func (s *WebSocket) reportPause() {
+	if !s.HasProgress() || s.more().reportsPause {
+		return
+	}
+	s.extra.reportsPause = true
+	s.Worker().Loop.After(reportInterval, func() {
+		if s.extra.reportsPause = false; s.silence&paused != 0 && s.State == StateOpen {
+			s.sendSignOfLife()
+			s.reportPause()
+		}
+	})
+}
+
+func (s *WebSocket) sendSignOfLife() {
+	if s.State != StateOpen || s.t.Over() {
 		return
 	}
 	if r, ok := s.recv.(ProgressReporter); !ok {

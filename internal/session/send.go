@@ -14,6 +14,7 @@ func (s *WebSocket) SendFrame(f *wsproto.Frame) {
 	x := s.extra
 	switch {
 	case s.State != StateOpen:
+		s.Loses()
 		return
 	case x == nil:
 		s.sendFrame(f)
@@ -44,9 +45,8 @@ func Forward(to Dialed, f *wsproto.Frame) {
 
 // afterFrame sends the control frames that have waited for the end of a data frame. s has an extra.
 func (s *WebSocket) afterFrame() {
-	s.payControl()
-	if code := s.extra.closeCode; code != 0 && !s.out.inFrame {
-		s.Close(code, "")
+	if s.payControl(); s.extra.closing != nil {
+		s.advanceClosing()
 	}
 }
 
@@ -59,6 +59,7 @@ func (s *WebSocket) sendMasked(f *wsproto.Frame, overwrite bool) {
 	w, d, payload := s.Worker(), s.extra.dialed, f.Data
 	w.Out = w.Out[:0]
 	if f.Off == 0 {
+		d.workload.add(w.Ticks(), frameTime(f))
 		d.mask = w.Mask()
 		w.Out = wsproto.AppendMaskedHeader(w.Out, f.Op, f.Fin, f.RSV1, f.Len, d.mask)
 	}
@@ -143,6 +144,7 @@ func (s *WebSocket) SendShared(m *Shared) {
 		if len(frames) >= longMessage && s.HasProgress() {
 			frames = s.announceBurst(m, frames)
 		}
+		s.payControl()
 		m.Send(s.t, frames)
 	}
 }

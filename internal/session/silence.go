@@ -1,6 +1,7 @@
 package session
 
 import (
+	"os"
 	"time"
 
 	"github.com/kzfast/kzfast/wsproto"
@@ -94,6 +95,9 @@ func (s *WebSocket) inactivity() time.Duration {
 // promised (protocol.md §2.4, §3.7).
 func (s *WebSocket) arm() {
 	limit := s.inactivity()
+	if s.hasBegunClosing() { // which has the timer
+		return
+	}
 	if limit <= 0 {
 		s.armLink()
 		return
@@ -109,12 +113,12 @@ func (s *WebSocket) arm() {
 func (s *WebSocket) Timeout() {
 	limit := s.inactivity()
 	switch {
-	case s.State == StateClosing:
-		s.closeTimedOut()
-		return
-	case s.State != StateOpen || s.shaking():
+	case s.State == StateEnded || s.shaking():
 		s.timedOut()
 		s.t.Abort()
+		return
+	case s.hasBegunClosing():
+		s.checkClosing()
 		return
 	case limit <= 0:
 		s.checkLink()
@@ -122,7 +126,7 @@ func (s *WebSocket) Timeout() {
 	}
 	switch s.silence.check(s.Worker(), limit) {
 	case dueEnd:
-		if s.keptWaiting() {
+		if s.isReading() || s.keptWaiting() {
 			s.silence.heard(s.Worker())
 			break
 		}
@@ -130,12 +134,28 @@ func (s *WebSocket) Timeout() {
 		s.t.Close()
 		return
 	case duePing:
+		s.isReading()
 		s.signal(wsx.Ping)
 	}
 	if s.promises() && s.extra.ext.quiet(s.Worker()) < Tick {
 		s.signal(wsx.Pong)
 	}
 	s.arm()
+}
+
+// timedOut ends the connection with a peer that has been silent for too long.
+func (s *WebSocket) timedOut() { s.lose(os.ErrDeadlineExceeded) }
+
+// isReading is [ReadProgress.Look]. A peer without a backlog costs no memory.
+func (s *WebSocket) isReading() bool {
+	if s.extra != nil {
+		return s.extra.reading.Look(s.t)
+	}
+	var first ReadProgress
+	if first.Look(s.t); first.IsBehind() {
+		s.more().reading = first
+	}
+	return false
 }
 
 // signal sends a Ping or Pong in the way the peer understands. A peer that does not read

@@ -63,11 +63,12 @@ const (
 type Counts struct {
 	In, Out Flow
 
-	Opened    uint64
-	Balanced  uint64 // those of Opened that a balancer sent
-	Closed    [NumEnds]uint64
-	Lifetimes Lifetimes
-	Fanout    uint64 // messages that went to many, times their receivers
+	Opened     uint64
+	Balanced   uint64 // those of Opened that a balancer sent
+	Closed     [NumEnds]uint64
+	Incomplete uint64 // see [Ending]
+	Lifetimes  Lifetimes
+	Fanout     uint64 // messages that went to many, times their receivers
 
 	ClientCodes Codes         // of WebSockets that the client ended
 	ServerCodes Codes         // of those that we ended
@@ -96,6 +97,7 @@ func (c *Counts) Add(d *Counts) {
 	addAll(c.Closed[:], d.Closed[:])
 	c.Lifetimes.add(&d.Lifetimes)
 	c.Fanout += d.Fanout
+	c.Incomplete += d.Incomplete
 	c.ClientCodes.add(&d.ClientCodes)
 	c.ServerCodes.add(&d.ServerCodes)
 	c.Faults.add(&d.Faults)

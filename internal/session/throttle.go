@@ -166,7 +166,7 @@ func (t *Throttle) pass(p []byte) (rest []byte) {
 }
 
 // isLifted reports whether the WebSocket only looks for its client's Close frame, and drops all messages.
-func (t *Throttle) isLifted() bool { return t.ws != nil && t.ws.State != StateOpen }
+func (t *Throttle) isLifted() bool { return t.ws != nil && t.ws.Discards() }
 
 // wake passes on what has become due, and reads again once nothing is held. It may be called at any time.
 func (t *Throttle) wake() {

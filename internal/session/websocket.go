@@ -19,7 +19,7 @@ type WebSocket struct {
 	held    *buffers.Buffer // a frame that has not arrived whole; nil when idle
 	extra   *extra          // nil for most
 	silence silence
-	rate    controlRate // of the peer; after our Close, of its reads
+	rate    controlRate // of the peer
 	out     outgoing
 }
 
@@ -32,10 +32,9 @@ type extra struct {
 	ping    bool            // a Ping is owed
 	marks   bool            // the client is told its places; see Places
 
-	closeWaits bool         // our Close frame had not reached the peer at the last timeout
-	tooBig     bool         // the peer was failed with 1009
-	closeCode  wsproto.Code // of a Close frame that waits for the end of the frame under way; 0 for none
-	discarded  int          // bytes since the end
+	reportsPause bool     // the timer of reportPause is set
+	closing      *Closing // nil until a Close frame is sent or received
+	reading      ReadProgress
 }
 
 // An Upgrade is what a handshake with a client agreed on.
@@ -140,7 +139,7 @@ const maxControl = 125 // RFC 6455 §5.5
 // Data implements [Handler]: the decoder cuts p into frames, unmasked where they lie, and
 // each goes to the service.
 func (s *WebSocket) Data(p []byte) {
-	if s.State == StateEnded || s.State == StateClosing && !s.mayStillSend() {
+	if s.State == StateEnded || s.hasBegunClosing() && !s.readWhileClosing(len(p)) {
 		return
 	}
 	w := s.Worker()
@@ -151,7 +150,7 @@ func (s *WebSocket) Data(p []byte) {
 		s.silence.heard(w)
 	}
 	w.reply.begin(s, p)
-	for at := 0; at < len(p) && s.State != StateEnded; {
+	for at := 0; at < len(p) && s.State != StateEnded && !s.AwaitsAnswer(); {
 		limits := s.limits()
 		if len(p)-at >= largeMove {
 			limits = s.keepingMask(limits)
@@ -203,7 +202,8 @@ func (s *WebSocket) frame(f *wsproto.Frame) {
 		}
 		return
 	}
-	if s.State != StateOpen && !s.awaitsLastReplies() {
+	if s.Discards() {
+		s.Loses()
 		return
 	}
 	if s.tooManyFragments() {
@@ -260,9 +260,29 @@ func (s *WebSocket) Drained() {
 		s.silence.heard(s.Worker())
 		s.extra.ping = s.out.inFrame
 	}
+	if s.payControl(); s.textPings() && s.extra.ext.owedPong && s.State == StateOpen {
+		s.extra.ext.pay(s)
+	}
 	if !s.told {
 		s.recv.Drained(s)
 	}
+}
+
+// Closed implements [Handler].
+func (s *WebSocket) Closed(err error) {
+	s.lose(err)
+	s.release()
+	if x := s.extra; x != nil {
+		x.settle()
+		if x.deflate != nil {
+			x.deflate.release()
+			x.deflate.out.release()
+			if x.deflate.job != nil {
+				s.Worker().inflations.cancel(x.deflate.job)
+			}
+		}
+	}
+	s.Worker().Remove(s)
 }
 
 // ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.
@@ -276,7 +296,10 @@ func (s *WebSocket) Pause() {
 	if s.silence&paused == 0 {
 		s.Pauses()
 	}
-	s.silence.pause()
+	if s.silence.pause(); s.hasBegunClosing() {
+		s.extra.closing.clock.Held()
+	}
+	s.reportPause()
 	s.t.Pause()
 }
 

@@ -180,16 +180,12 @@ func TestServerClose(t *testing.T) {
 }
 
 func TestServerCloseTimeout(t *testing.T) {
-	w, _ := newTestWorker()
+	w, l := newTestWorker()
 	route, _ := echoRoute()
 	c := upgraded(w, route)
 	w.CloseSome(1, wsproto.CodeGoingAway)
-	if c.timeout != 5*time.Second {
-		t.Fatalf("close timeout %v, want 5s", c.timeout)
-	}
-	c.handler.Timeout()
-	if !c.closed {
-		t.Fatal("not cut at the close timeout")
+	if waited := c.waitForCut(l, func() {}); waited != 5*time.Second {
+		t.Errorf("cut after %v, want 5s", waited)
 	}
 }
 

@@ -118,6 +118,9 @@ func (w *Worker) Add(c Conversation, r *Route, by Carrier) {
 func (w *Worker) Remove(c Conversation) {
 	e := c.entry()
 	e.drains()
+	if len(w.endings.pending) > 0 {
+		delete(w.endings.pending, e)
+	}
 	if e.index < 0 {
 		return
 	}
@@ -136,9 +139,6 @@ func (w *Worker) Remove(c Conversation) {
 	}
 	if len(w.clients) > 0 {
 		delete(w.clients, e)
-	}
-	if len(w.endings.pending) > 0 {
-		delete(w.endings.pending, e)
 	}
 	if len(w.pinged) > 0 {
 		delete(w.pinged, e)

@@ -59,7 +59,7 @@ func WriteCSV(out io.Writer, items any) error {
 
 func columnsOf(t reflect.Type) (columns []int, names []string) {
 	for i := range t.NumField() {
-		if name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ","); name != "" {
+		if name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ","); name != "" && name != "-" {
 			columns, names = append(columns, i), append(names, name)
 		}
 	}

@@ -23,6 +23,7 @@ type Session struct {
 	MessagesOut uint64         `json:"messagesOut"`
 	Balanced    bool           `json:"balanced"` // a balancer sent the client here
 	Closing     bool           `json:"closing,omitempty"`
+	Fenced      bool           `json:"-"`                    // nothing of the client reaches its service any more
 	AbsentSince time.Time      `json:"absentSince,omitzero"` // when a resumable session lost its client; zero while it has one
 }
 

@@ -44,7 +44,7 @@ func (ls *Listeners) closeIdleOn(loop int, counted chan<- Activity) {
 	own := Activity{Active: unasked + streams.Unfinished() + streams.ExpectsCalls(), New: streams.Silent()}
 	ls.Engine.Loop(loop).WalkConns(func(c *engine.Conn, h engine.Handler) {
 		switch state := front.CloseIfIdle(h); {
-		case state == front.ConnActive, c.Sending():
+		case state == front.ConnActive, c.Sending(), session.AwaitsBackendClose(h):
 			own.Active++
 		case state == front.ConnNew:
 			own.New++

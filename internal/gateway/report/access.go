@@ -82,6 +82,9 @@ func addEnding(r logs.Record, e *session.Ending, by session.Carrier) {
 		r.String("closedBy", ClosedBy(e, by))
 		r.String("cause", Cause(e))
 	}
+	if e.Incomplete {
+		r.String("delivery", "incomplete")
+	}
 }
 
 func addNames(r logs.Record, host, referrer []byte) {

@@ -99,6 +99,9 @@ func (m *series) sessions() {
 			m.Value(metrics.SessionsClosed, float64(n), m.service, m.transport, side, report.Ends[why])
 		}
 	}
+	if m.Incomplete > 0 {
+		m.Value(metrics.SessionsIncomplete, float64(m.Incomplete), m.service, m.transport, side)
+	}
 	if m.dialed {
 		return
 	}

@@ -50,7 +50,7 @@ func (t *Traffic) appendRow(rows []api.Session, a *session.About) []api.Session 
 	return append(rows, api.Session{
 		Member: t.Member, ID: a.ID, Service: c.Name, Type: c.Type, Transport: a.Carrier.String(), Client: a.Client, User: a.User, Opened: a.Opened, Active: a.Heard,
 		BytesIn: a.In.Bytes, BytesOut: a.Out.Bytes, MessagesIn: a.In.Messages, MessagesOut: a.Out.Messages,
-		Balanced: a.Balanced, Closing: a.Closing, AbsentSince: absentSince,
+		Balanced: a.Balanced, Closing: a.Closing, Fenced: a.Fenced, AbsentSince: absentSince,
 	})
 }
 
@@ -62,7 +62,7 @@ func (t *Traffic) Close(ctx context.Context, ids []uint32) (int, error) {
 	}
 	var closed atomic.Int64 // a loop that is late may still be at it when ctx ends
 	_, err := t.walk(ctx, selection.Start, func(w *session.Worker, c session.Conversation) bool {
-		if a, open := w.About(c); open && !a.Closing && wanted[a.ID] {
+		if a, open := w.About(c); open && !a.Fenced && wanted[a.ID] {
 			w.Kill(c)
 			closed.Add(1)
 		}

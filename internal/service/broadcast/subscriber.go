@@ -67,6 +67,9 @@ func (s *subscriber) catchUp() {
 		if s.ch.Over() {
 			return
 		}
+		if c, ok := s.ch.(interface{ IsClosing() bool }); ok && c.IsClosing() {
+			session.Loses(s.ch)
+		}
 		m := late.at(s.next)
 		if s.next++; len(m.Messages) > 0 || s.wantsPositions(m) {
 			s.ch.SendShared(m)

@@ -11,6 +11,7 @@ var _ session.PingForwarder = (*pair)(nil)
 type resumable interface {
 	// Link returns the present connection, or nil while the client is absent.
 	Link() *session.WebSocket
+	IsInMessage() bool
 }
 
 // hasControlFrames reports whether the client speaks WebSocket, and not as one of KAAZING Gateway's libraries does.

@@ -118,6 +118,19 @@ func TestOwnPingsDoNotLeak(t *testing.T) {
 	})
 }
 
+// RFC 6455 §5.5.3 lets a peer answer only the latest of several pings.
+func TestPongForOwnPingAnswersTheForwardedPingBeforeIt(t *testing.T) {
+	t.Parallel()
+	inBothDirections(t, func(_ *testing.T, r *rig, from, to frameWire) {
+		from.send(wsproto.OpPing, "first")
+		to.want("ping:first")
+		r.l.Advance(pingInterval)
+		to.Handler.Timeout()
+		to.send(wsproto.OpPong, strings.TrimPrefix(strings.Join(to.take(), ""), "ping:"))
+		from.want("pong:first")
+	})
+}
+
 func TestControlFramesRespectBackpressure(t *testing.T) {
 	t.Parallel()
 	for _, op := range []wsproto.Opcode{wsproto.OpPing, wsproto.OpPong} {

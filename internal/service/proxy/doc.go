@@ -9,6 +9,8 @@
 // other is paused; below half of the limit it goes on. Nothing is queued
 // anywhere else, and no goroutine belongs to a pair.
 //
-// When one side ends, the other is sent what is queued for it and closed. A
+// A Close frame travels behind the messages, and is answered only when the
+// other end has answered it; see close.go. When one side ends in another way,
+// the other is sent what is queued for it and closed. A
 // client whose back end was not reached or was lost is told so, see [Outage].
 package proxy

@@ -43,6 +43,8 @@ func (p *pair) backendHalfClosed(far *session.Stream) bool {
 func (p *pair) Timeout(far *session.Stream) {
 	near, ok := p.near.(*session.Stream)
 	switch {
+	case p.clientAwaitsAnswer():
+		p.answerOnceReceived(far)
 	case !ok || !far.HasEOF():
 	case p.sawData || p.nearPaused || near.Sending():
 		p.sawData = false
@@ -56,21 +58,4 @@ func (p *pair) Timeout(far *session.Stream) {
 func isHalfClosed(ch session.Channel, cause error) bool {
 	far, ok := ch.(*session.Stream)
 	return ok && far.HasEOF() && !errors.Is(cause, io.EOF)
-}
-
-// ForwardClose implements [session.CloseForwarder].
-func (p *pair) ForwardClose(code wsproto.Code, reason []byte) bool {
-	if _, ok := p.far.(*session.WebSocket); !ok || !p.isConnected() || p.closing {
-		return false
-	}
-	p.sawEOF, p.farPaused, p.closeFrame = true, false, &ending{p.codeForBackend(code), string(reason)}
-	p.far.Resume() // as Close would
-	p.far.Close(p.closeFrame.code, p.closeFrame.reason)
-	return true
-}
-
-// AwaitsLastReplies implements [session.CloseForwarder].
-func (p *pair) AwaitsLastReplies() bool {
-	_, isBytes := p.near.(*session.Stream)
-	return p.sawEOF && p.near != nil && !isBytes
 }

@@ -81,7 +81,7 @@ func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 	info := parseCloseInfo(code, reason, cause)
 	// Once the client has left, all that matters is messages that the backend says it has not processed. A Close frame
 	// with the client's own code is its echo (RFC 6455 §5.5.1).
-	hasLeft := p.near == nil || p.AwaitsLastReplies()
+	hasLeft := p.near == nil || p.clientAwaitsAnswer()
 	if hasLeft && (p.closeFrame == nil || code == p.closeFrame.code || !info.hasCount) {
 		return false
 	}

@@ -27,10 +27,11 @@ type KeptPair struct {
 	Vendor   bool
 	NearHeld bool
 	FarHeld  bool
-	Dialing  bool // it was queued, dialing or connected
-	Closing  bool // the client was told to end
-	Asked    bool // the client has half-closed
-	Deflate  bool // the client compresses
+	Dialing  bool                // it was queued, dialing or connected
+	Closing  bool                // the client was told to end
+	Asked    bool                // the client has half-closed
+	Deflate  bool                // the client compresses
+	Close    *session.CloseFrame // of a client that waits for the answer
 	Left     *KeptLeaver
 	Request  *KeptRequest      // that the backend has yet to agree to; nil for one of our own
 	Key      uint64            // by which the policy hash knows the client: its pin, or else its key
@@ -73,6 +74,9 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	}
 	if p.early != nil {
 		k.Early = slices.Clone(p.early.B)
+	}
+	if p.closeFrame != nil && p.near != nil {
+		k.Close = &session.CloseFrame{Code: p.closeFrame.code, Reason: p.closeFrame.reason}
 	}
 	if p.head != nil {
 		k.Head, k.HasHead = *p.head, true
@@ -133,6 +137,9 @@ func (p *pair) unpause() {
 
 func (s *Service) restorePair(w *session.Worker, k *KeptPair) *pair {
 	p := &pair{s: s, w: w, protocol: k.Protocol, vendor: k.Vendor, nearPaused: k.NearHeld, farPaused: k.FarHeld, closing: k.Closing, sawEOF: k.Asked, deflate: k.Deflate}
+	if k.Close != nil {
+		p.closeFrame = &ending{k.Close.Code, k.Close.Reason}
+	}
 	if k.HasHead {
 		p.head = &k.Head
 	}

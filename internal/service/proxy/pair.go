@@ -27,7 +27,7 @@ type pair struct {
 	handover   *handover  // nil without kz:handover
 	lease      upstream.Lease
 	began      time.Duration // when the dial began, or was done, by [clock]
-	closeFrame *ending       // near ended while early waits
+	closeFrame *ending       // of the client, for the backend
 	state      backendState
 	sends      uint8 // of the handshake that have failed, up to 2; see mayResend
 	vendor     bool  // near is KAAZING Gateway's client
@@ -70,7 +70,7 @@ func (p *pair) Connected(session.Channel) {
 		p.forwardEarly()
 	}
 	if p.closeFrame != nil {
-		p.far.Close(p.closeFrame.code, p.closeFrame.reason)
+		p.closeBackend()
 		return
 	}
 	if p.near == nil {
@@ -131,7 +131,7 @@ func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
 }
 
 func (p *pair) pauseFarIfOver() {
-	if !p.farPaused && p.near.Over() {
+	if !p.farPaused && p.near != nil && p.near.Over() { // the end of a frame may have completed the closing handshake
 		p.farPaused = true
 		p.far.Pause()
 	}
@@ -160,7 +160,7 @@ func (p *pair) ForwardsUnread(from session.Channel) bool {
 }
 
 func (p *pair) pauseNearIfOver() {
-	if !p.nearPaused && p.far.Over() {
+	if !p.nearPaused && p.far != nil && p.far.Over() {
 		p.nearPaused = true
 		p.near.Pause()
 	}
@@ -235,6 +235,12 @@ func (p *pair) Drained(ch session.Channel) {
 func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	if ch == p.near {
 		closeFrame := ending{p.codeForBackend(code), string(reason)}
+		if far, ok := p.far.(*session.WebSocket); ok && far.AwaitsAnswer() {
+			isEcho := isAnswerTo(p.closeCode(far.PeerCode()), code, ch)
+			p.near = nil
+			p.answerBackend(far, closeFrame, isEcho)
+			return
+		}
 		p.near = nil
 		if _, isBytes := ch.(*session.Stream); isBytes && p.isConnected() {
 			passReset(ch, p.far)
@@ -253,7 +259,9 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 		passReset(ch, p.near)
 	}
 	switch {
-	case p.isConnected() && (cause == nil || p.AwaitsLastReplies() || p.sawEOF && errors.Is(cause, io.EOF) || isHalfClosed(ch, cause)):
+	case p.isConnected() && p.clientAwaitsAnswer():
+		p.answerClient(ch, code, reason)
+	case p.isConnected() && (cause == nil || p.sawEOF && errors.Is(cause, io.EOF) || isHalfClosed(ch, cause)):
 		session.BackendEnded(p.near, nil)
 		p.end(p.closeCode(code), string(reason))
 	case p.isConnected():
@@ -305,14 +313,17 @@ func (p *pair) nearClosed(closeFrame ending) {
 func (p *pair) end(code wsproto.Code, reason string) {
 	p.DropHeld()
 	if p.near != nil {
-		p.near.Resume()
-		p.near.Close(code, reason)
+		near := p.near // which Close may end at once
+		near.Resume()
+		near.Close(code, reason)
 	}
 }
 
 // DropHeld implements [session.Withholder].
 func (p *pair) DropHeld() {
-	p.closing = true
+	if p.closing = true; p.early != nil {
+		session.Loses(p.near)
+	}
 	p.dropEarly()
 	switch {
 	case p.state == stateQueued:

@@ -1,0 +1,93 @@
+package resume
+
+import (
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// This file has the end of a [Socket] that the gateway or the backend begins. Our E stands for a Close frame, and the
+// client's acknowledgement of it for the answer.
+
+var _ session.GracefulCloser = (*Socket)(nil)
+
+// CloseWrite implements [session.GracefulCloser]. A client that is absent has nothing under way.
+func (s *Socket) CloseWrite(code wsproto.Code, reason string) bool {
+	switch {
+	case s.State != session.StateOpen || s.code != 0:
+		return false
+	case s.link == nil:
+		s.Close(code, reason)
+	case s.out.InMessage():
+		s.Ends(session.ByServer)
+		s.code = code
+		s.flags |= endDue
+	default:
+		s.flags |= takesLast
+		s.sendEnd(code, reason)
+	}
+	return true
+}
+
+// Discards implements [session.GracefulCloser].
+func (s *Socket) Discards() bool { return s.State != session.StateOpen && !s.is(takesLast) }
+
+// IsInMessage reports whether the service has sent a part of a message.
+func (s *Socket) IsInMessage() bool { return s.out.InMessage() }
+
+// Close implements [session.Channel]. The client gets the code behind all complete messages, also if it is absent.
+func (s *Socket) Close(code wsproto.Code, reason string) {
+	switch {
+	case s.awaitsLastReplies() && code == wsproto.CodeAbnormal: // the backend may have missed messages
+		s.Abort()
+	case s.awaitsLastReplies():
+		s.confirmEnd(s.code, []byte(reason))
+	case s.State == session.StateOpen:
+		if s.is(linkMidway) { // nothing can follow on this connection; the client drops the part, and returns
+			s.dropLink().Close(wsproto.CodeAbnormal, "")
+		}
+		s.unsent = max(s.unsent-int32(s.out.PartialLen()), 0)
+		s.out.DropPartial()
+		s.stopTaking(code)
+		s.sendEnd(code, reason)
+	case s.is(takesLast):
+		s.stopTaking(s.code)
+		s.finishCloseIfDone()
+	}
+}
+
+// stopTaking ends the delivery of the client's messages, and tells the service.
+func (s *Socket) stopTaking(code wsproto.Code) {
+	if s.in != nil {
+		s.Loses()
+	}
+	s.flags &^= takesLast
+	s.dropInbox()
+	s.releaseService(code, nil)
+}
+
+// sendEnd queues our E.
+func (s *Socket) sendEnd(code wsproto.Code, reason string) {
+	s.Ends(session.ByServer)
+	s.State, s.code = session.StateClosing, code
+	s.flags &^= endDue
+	end := textFrame(appendCloseCode(appendSecretTag(nil, letterEnd, &s.secret), code, reason))
+	s.enqueue(&end)
+	s.awaitClient()
+}
+
+func (s *Socket) isEndAcknowledged() bool {
+	return s.State == session.StateClosing && s.acked == s.out.Count()
+}
+
+// finishCloseIfDone forgets a session whose client has acknowledged its end, once the service has the client's messages.
+func (s *Socket) finishCloseIfDone() bool {
+	if !s.isEndAcknowledged() || s.in != nil && s.in.head < s.in.whole {
+		return false
+	}
+	s.end(s.code, nil)
+	if s.link != nil {
+		s.dropLink().Close(frameCode(s.code), "")
+	}
+	s.forget()
+	return true
+}

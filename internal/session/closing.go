@@ -1,0 +1,335 @@
+package session
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"os"
+
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A CloseFrame is the content of a Close frame. The zero value stands for none.
+type CloseFrame struct {
+	Code   wsproto.Code
+	Reason string
+}
+
+// A Closing is the state of a closing handshake; the package documentation has the diagram. It is its own snapshot.
+type Closing struct {
+	Own, Peer  CloseFrame // Own is sent at the next frame boundary, and [StateClosing] says that it has been
+	Discards   bool       // the peer's messages reach nobody
+	clock      CloseClock
+	discarded  int  // bytes
+	tooBig     bool // the peer was failed with 1009
+	hasAll     bool // the peer has closed the connection without a Close frame, but after receiving ours, and had no backlog
+	wasAwaited bool // our Close frame came from the other end, which waited for the answer
+}
+
+// A CloseForwarder is a [Receiver] that passes the Close frame of a peer on, behind that peer's messages.
+type CloseForwarder interface {
+	// ForwardClose reports whether it has done so. It may then go on sending to from, and has to close it in the end.
+	ForwardClose(from Channel, code wsproto.Code, reason []byte) bool
+}
+
+// A CloseReporter is a [CloseForwarder] that shows the waiting end that the other is making progress, since the waiting end may
+// be a gateway with a [CloseClock] of its own.
+type CloseReporter interface {
+	// IsAwaited reports whether the other end waits for the answer of slow.
+	IsAwaited(slow Channel) bool
+	StillClosing(slow Channel)
+}
+
+// ReportProgress sends a Pong to a peer that awaits our answer.
+func (s *WebSocket) ReportProgress() {
+	if s.AwaitsAnswer() && !s.t.Over() {
+		s.sendPong(nil)
+	}
+}
+
+// A GracefulCloser is a [Channel] whose directions end one after the other.
+type GracefulCloser interface {
+	// CloseWrite ends our direction behind what is queued, and behind the frame under way. The peer's messages are delivered
+	// until its own Close frame. It reports false if our direction is ending already.
+	CloseWrite(code wsproto.Code, reason string) bool
+	// Discards reports whether the peer's messages are dropped, as they are after Close.
+	Discards() bool
+}
+
+// closing returns the state of the closing handshake, and begins that if necessary.
+func (s *WebSocket) closing() *Closing {
+	x := s.more()
+	if x.closing == nil {
+		x.closing = new(Closing)
+	}
+	return x.closing
+}
+
+func (s *WebSocket) hasBegunClosing() bool { return s.extra != nil && s.extra.closing != nil }
+
+// Discards implements [GracefulCloser].
+func (s *WebSocket) Discards() bool {
+	return s.State == StateEnded || s.hasBegunClosing() && s.extra.closing.Discards
+}
+
+// AwaitsAnswer reports whether the peer has sent its Close frame, and ours depends on the service.
+func (s *WebSocket) AwaitsAnswer() bool {
+	return s.State == StateOpen && s.hasBegunClosing() && s.extra.closing.Peer.Code != 0
+}
+
+// PeerCode returns the code of the Close frame that awaits its answer.
+func (s *WebSocket) PeerCode() wsproto.Code { return s.closing().Peer.Code }
+
+// AwaitsBackendClose reports whether h is a WebSocket to a backend that has yet to answer our Close frame.
+func AwaitsBackendClose(h Handler) bool {
+	s, ok := h.(*WebSocket)
+	return ok && s.dials() && s.State == StateClosing
+}
+
+// HasReceivedAll reports whether a peer has closed its connection in place of an answer to our Close frame. One that may have
+// had a backlog is taken to have crashed instead.
+func (s *WebSocket) HasReceivedAll() bool { return s.hasBegunClosing() && s.extra.closing.hasAll }
+
+// CloseWrite implements [GracefulCloser].
+func (s *WebSocket) CloseWrite(code wsproto.Code, reason string) bool {
+	if s.State != StateOpen || s.closing().Own.Code != 0 {
+		return false
+	}
+	s.Ends(ByServer)
+	s.note(Ending{Code: code, Reason: reason})
+	s.closing().Own, s.closing().wasAwaited = CloseFrame{code, reason}, s.awaiter() != nil
+	s.closing().clock.Start(s.Worker(), s.t)
+	s.advanceClosing()
+	return true
+}
+
+// Close implements [Channel]: it is CloseWrite for a service that sends and wants nothing more. A frame under way would
+// never end, so in that case the connection does, which is 1006 for the peer.
+func (s *WebSocket) Close(code wsproto.Code, reason string) {
+	if s.State == StateEnded {
+		return
+	}
+	s.Ends(ByServer)
+	s.note(Ending{Code: code, Reason: reason})
+	switch s.closing().Discards = true; {
+	case s.shaking():
+		s.t.Abort()
+	case s.State == StateOpen && (s.out.inFrame || code == wsproto.CodeAbnormal):
+		s.cut()
+	default:
+		s.CloseWrite(code, reason)
+		s.Resume()
+	}
+}
+
+// cut closes the connection behind what is queued, without a Close frame.
+func (s *WebSocket) cut() {
+	if s.out.inFrame {
+		s.Loses()
+	}
+	s.sent()
+	s.keepClient()
+	s.State = StateEnded
+	s.t.Close()
+}
+
+// AnswerClose echoes the Close frame that a [CloseForwarder] has taken.
+func (s *WebSocket) AnswerClose() {
+	if s.AwaitsAnswer() {
+		s.Close(s.closing().Peer.Code, s.closing().Peer.Reason)
+	}
+}
+
+// advanceClosing sends our Close frame if that is due, and ends the conversation when both have passed.
+func (s *WebSocket) advanceClosing() {
+	c := s.closing()
+	if s.State == StateOpen && c.Own.Code != 0 && !s.out.inFrame {
+		s.payControl()
+		s.writeClose(c.Own.Code, []byte(c.Own.Reason))
+		s.State = StateClosing
+		c.clock.Start(s.Worker(), s.t)
+	}
+	if s.State == StateClosing && c.Peer.Code != 0 {
+		s.finish(c.Peer.Code, []byte(c.Peer.Reason), nil)
+		s.t.Close()
+	}
+}
+
+// onClose handles the peer's Close frame.
+func (s *WebSocket) onClose(payload []byte) {
+	code, reason, err := wsproto.ParseClose(payload)
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	forwarder, forwards := Served(s).(CloseForwarder)
+	if s.Ends(ByClient); len(reason) > 0 && !s.hasBegunClosing() {
+		s.note(Ending{Reason: string(reason)})
+	}
+	if !forwards && !s.hasBegunClosing() && !s.out.inFrame { // the commonest case allocates nothing
+		s.payControl()
+		s.writeClose(code, reason)
+		s.finish(code, reason, nil)
+		s.t.Close()
+		return
+	}
+	c := s.closing()
+	c.Peer = CloseFrame{code, string(reason)}
+	s.answerPendingPing()
+	switch {
+	case c.Own.Code != 0:
+		s.advanceClosing()
+	case forwards && forwarder.ForwardClose(s, code, reason):
+		s.ReleaseLimits() // the client may be connecting again already
+	default:
+		s.CloseWrite(code, c.Peer.Reason)
+	}
+}
+
+// awaiter returns the service if its other end waits for the peer's Close frame, and nil otherwise.
+func (s *WebSocket) awaiter() CloseReporter {
+	if r, ok := Served(s).(CloseReporter); ok && r.IsAwaited(s) {
+		return r
+	}
+	return nil
+}
+
+// checkClosing is [WebSocket.Timeout] during the closing handshake. A peer that waits for our answer owes us nothing.
+func (s *WebSocket) checkClosing() {
+	c := s.closing()
+	if c.Own.Code == 0 {
+		return
+	}
+	w, readTime := s.Worker(), s.readTime()
+	awaiter := s.awaiter()
+	switch {
+	case s.State == StateOpen: // we wait for the rest of a frame
+		readTime = maxReadTime
+	case awaiter != nil && c.clock.wasJustHeard(w): // the other end decides how long it waits for a peer that is at work
+		c.clock.Held()
+	case awaiter == nil && c.wasAwaited: // the other end has given up, and a direct connection would be closed
+		readTime = 0
+	}
+	if !c.clock.HasExpired(w, s.t, readTime, s.silence&paused != 0) {
+		if awaiter != nil && c.clock.HasProgressed(w) {
+			awaiter.StillClosing(s)
+		}
+		return
+	}
+	if s.Out.Messages > 0 {
+		s.Loses()
+	}
+	s.lose(os.ErrDeadlineExceeded)
+	s.t.CloseFast()
+}
+
+// readWhileClosing is called for each read of n bytes, and reports whether they are to be decoded.
+func (s *WebSocket) readWhileClosing(n int) bool {
+	c := s.closing()
+	if c.clock.Heard(s.Worker()); c.Peer.Code != 0 {
+		s.t.Pause() // nothing may follow a Close frame
+		return false
+	}
+	if c.Discards && !Sending(s.t) && !s.Discarded(n) {
+		s.lose(nil)
+		s.t.CloseFast()
+		return false
+	}
+	return true
+}
+
+// maxDiscarded is the number of bytes that a peer may send once nobody wants them: what was under way.
+const maxDiscarded = 4 << 20
+
+var errDiscarded = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too much input after the end of the WebSocket")}
+
+// Discarded counts such bytes, and reports whether the connection may stay. The transport calls it too. A peer whose
+// message was too big may finish sending it, so that it gets to read the close code.
+func (s *WebSocket) Discarded(n int) bool {
+	c := s.closing()
+	if c.discarded += n; c.tooBig || c.discarded <= maxDiscarded {
+		return true
+	}
+	if w := s.Worker(); w.CutOff != nil && !s.dials() {
+		w.CutOff(Cutoff{Route: s.Route(), Carrier: WebSockets, Client: s.RemoteAddr(), Why: ByLimit, Cause: errDiscarded})
+	}
+	return false
+}
+
+// Fail ends the connection for a fault of the peer's (RFC 6455 §7.1.7), with the
+// code of a [*wsproto.CloseError] or 1002. The peer's Close is not awaited.
+func (s *WebSocket) Fail(err error) {
+	code := wsproto.CodeProtocolError
+	if ce, ok := errors.AsType[*wsproto.CloseError](err); ok {
+		code = ce.Code
+	}
+	if s.State == StateClosing {
+		code = wsproto.CodeAbnormal
+	} else {
+		s.Tally.Faults.Count(int(code), 1)
+		s.closing().tooBig = code == wsproto.CodeTooBig
+		if r, ok := s.recv.(FaultReporter); ok {
+			r.ReportFault(code)
+		}
+		s.writeClose(code, nil)
+	}
+	s.finish(code, nil, err)
+	s.t.Close()
+}
+
+// writeClose queues a Close frame, unless that would end up inside a frame;
+// CodeNoStatus makes an empty one.
+func (s *WebSocket) writeClose(code wsproto.Code, reason []byte) {
+	if s.out.inFrame {
+		s.sent()
+		return
+	}
+	w := s.Worker()
+	s.Tally.Out.control(wsproto.OpClose, 1)
+	if s.dials() {
+		w.Out = wsproto.AppendMaskedClose(w.Out[:0], code, reason, w.Mask())
+	} else {
+		w.Out = wsproto.AppendClose(w.Out[:0], code, reason)
+	}
+	s.write(w.Out)
+}
+
+// EOF implements [Handler]. A peer may half-close behind its Close frame, and still read.
+func (s *WebSocket) EOF() {
+	if s.AwaitsAnswer() {
+		return
+	}
+	if s.State == StateClosing {
+		s.closing().hasAll = !Sending(s.t) && s.readTime() <= s.Worker().CloseTimeout
+	}
+	s.lose(io.ErrUnexpectedEOF)
+	s.t.Close()
+}
+
+// lose tells the service that the connection is gone. That is no fault of a peer that has sent its Close frame.
+func (s *WebSocket) lose(cause error) {
+	var peer CloseFrame
+	if s.hasBegunClosing() && s.extra.closing.Peer.Code != 0 {
+		peer, cause = s.extra.closing.Peer, nil
+	}
+	s.finish(cmp.Or(peer.Code, wsproto.CodeAbnormal), []byte(peer.Reason), cause)
+}
+
+// finish tells the service, once, that the conversation is over.
+func (s *WebSocket) finish(code wsproto.Code, reason []byte, cause error) {
+	s.State = StateEnded
+	defer s.answerPendingPing() // if the other side goes on, by a handover or a return
+	if s.told {
+		return
+	}
+	if s.index == linked {
+		s.finishLink(code, reason, cause)
+		return
+	}
+	s.Fails(cause)
+	s.Worker().Over(s, code)
+	if s.dials() {
+		s.extra.dialed.cause = cause
+	}
+	s.recv.Closed(s, code, reason)
+}

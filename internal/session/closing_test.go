@@ -1,0 +1,157 @@
+package session
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// Sending has the test say by pending whether the peer has received everything.
+func (t *tape) Sending() bool { return t.pending > 0 }
+
+// waitForCut fires the timer of t until the connection is closed, for an hour at most, and calls meanwhile before each.
+func (t *tape) waitForCut(l *stillLoop, meanwhile func()) time.Duration {
+	began := l.now
+	for !t.closed && !t.aborted && l.now.Sub(began) < time.Hour {
+		l.now = l.now.Add(t.timeout)
+		meanwhile()
+		t.handler.Timeout()
+	}
+	return l.now.Sub(began)
+}
+
+func TestCloseClockCountsOnlyThePeersOwnTime(t *testing.T) {
+	const timeout, slack = 5 * time.Second, 2 * time.Second
+	for name, tt := range map[string]struct {
+		before, meanwhile func(g *leg, since time.Duration)
+		want              time.Duration
+	}{
+		"silent": {want: timeout},
+		"still receiving": {want: 20*time.Minute + timeout, meanwhile: func(g *leg, since time.Duration) {
+			g.pending = int(max(20*time.Minute-since, 0))
+		}},
+		"with bytes to read": {want: 10*time.Second + timeout, before: func(g *leg, _ time.Duration) {
+			g.ch.SendFrame(chunk(payload(40<<10, 1), 0, 40<<10))
+		}},
+		"with much to read": {want: maxReadTime + timeout, before: func(g *leg, _ time.Duration) {
+			g.ch.SendFrame(chunk(payload(1<<20, 1), 0, 1<<20))
+		}},
+		"sending for ever": {want: maxReadTime + timeout, meanwhile: func(g *leg, _ time.Duration) { g.says(wsproto.OpText, "x") }},
+		"paused for a minute": {want: time.Minute + timeout, meanwhile: func(g *leg, since time.Duration) {
+			if g.ch.Resume(); since < time.Minute {
+				g.ch.Pause()
+			}
+		}},
+		"paused for ever": {want: maxHeldTime + timeout, meanwhile: func(g *leg, _ time.Duration) { g.ch.Pause() }},
+	} {
+		for _, side := range bothLegs {
+			t.Run(side.name+"/"+name, func(t *testing.T) {
+				g := side.open(t, 0)
+				if tt.before != nil {
+					tt.before(g, 0)
+				}
+				g.ch.(GracefulCloser).CloseWrite(wsproto.CodeGoingAway, "")
+				began := g.l.now
+				waited := g.waitForCut(g.l, func() {
+					if tt.meanwhile != nil {
+						tt.meanwhile(g, g.l.now.Sub(began))
+					}
+				})
+				if (waited-tt.want).Abs() > slack || g.aborted {
+					t.Errorf("cut after %v, want %v; reset: %v", waited, tt.want, g.aborted)
+				}
+			})
+		}
+	}
+}
+
+func TestWorkloadOfABackendPasses(t *testing.T) {
+	const began = 1<<32 - 50 // the ticks wrap
+	l := workload(began)
+	for range 20 {
+		l.add(began, time.Second)
+	}
+	for since, want := range map[time.Duration]time.Duration{0: 20 * time.Second, 15 * time.Second: 5 * time.Second, time.Hour: 0} {
+		if got := l.left(began + TicksOf(since)); got != want {
+			t.Errorf("after %v, %v are left, want %v", since, got, want)
+		}
+	}
+}
+
+func TestPausedClientGetsSignsOfLife(t *testing.T) {
+	g := bothLegs[0].open(t, 0)
+	g.ch.(*WebSocket).SetProgress(true)
+	pongsIn := func(seconds int) int {
+		for range seconds {
+			g.l.now = g.l.now.Add(time.Second)
+			for _, timer := range g.l.timers {
+				if fn := timer.fn; fn != nil {
+					timer.fn = nil
+					fn()
+				}
+			}
+		}
+		return len(g.heard(t))
+	}
+	g.ch.Pause()
+	g.ch.Resume()
+	g.ch.Pause()
+	if n := pongsIn(5); n != 5 {
+		t.Errorf("%d signs of life in a pause of 5 s", n)
+	}
+	g.ch.Resume()
+	if n := pongsIn(5); n != 0 {
+		t.Errorf("%d signs of life after the pause", n)
+	}
+}
+
+func TestCloseWaitsForTheEndOfAFrame(t *testing.T) {
+	p := payload(100_000, 1)
+	for _, side := range bothLegs {
+		for name, end := range map[string]func(*leg){
+			"ours":       func(g *leg) { g.ch.(GracefulCloser).CloseWrite(4000, "") },
+			"the peer's": func(g *leg) { g.says(wsproto.OpClose, "\x0f\xa0") },
+		} {
+			t.Run(side.name+"/"+name, func(t *testing.T) {
+				g := side.open(t, 0)
+				g.ch.SendFrame(chunk(p, 0, 60_000))
+				end(g)
+				g.ch.SendFrame(chunk(p, 60_000, 100_000))
+				if got := g.heard(t); len(got) != 2 || !bytes.Equal(got[0].Data, p) || string(got[1].Data) != "\x0f\xa0" {
+					t.Errorf("got %d frames, want the message and then the code", len(got))
+				}
+			})
+		}
+	}
+}
+
+func TestEmulatedBackendGetsLastBytesSlowly(t *testing.T) {
+	r, up, _ := opened(t)
+	up.handler.(*requester).Connected()
+	r.says(wsproto.OpBinary, "x")
+	r.content(0)
+	up.pending = 1
+	r.e.Close(wsproto.CodeNormal, "")
+	fireTimers := func() {
+		r.l.now = r.l.now.Add(time.Minute)
+		for _, timer := range r.l.timers {
+			if fn := timer.fn; fn != nil {
+				timer.fn = nil
+				fn()
+			}
+		}
+	}
+	for range 5 {
+		fireTimers()
+	}
+	if up.aborted {
+		t.Fatal("cut while it was receiving")
+	}
+	up.pending = 0
+	fireTimers()
+	if fireTimers(); !up.aborted {
+		t.Error("not cut although it has everything and does not answer")
+	}
+}
