@@ -42,7 +42,7 @@ type Loop struct {
 	lostPeers  map[*Conn]netip.AddrPort // of conns that have failed, until their handlers are told
 	tracked    map[*Conn]progress       // nil unless a sweep is due
 	servers    map[netip.AddrPort]*serverWatch
-	lastAcks   sync.Map             // the lastAck of each of these that has one; safe for any goroutine
+	lastAcks   sync.Map             // each of these that has a lastAck; safe for any goroutine
 	pacedDials map[*Conn]*dialWatch // that others may be waiting for
 	deferred   deferred
 	discards   discardPacer

@@ -54,6 +54,7 @@ type serverWatch struct {
 	acks     ackTracker   // of the sentinel
 	progress uint32       // the tick at which that last showed any
 	lastAck  atomic.Int64 // by Engine.elapsed; other goroutines find it in Loop.lastAcks
+	sampled  atomic.Int64 // the same for the latest sample
 	control  *controlConn // the latest, or nil
 	samples  int
 	alerted  bool // the silence of the sentinel has made suspects of the others
@@ -68,12 +69,14 @@ type watchedConn struct {
 
 // SilentFor returns how long ago the server at addr last acknowledged anything on a watched conn of any loop, or the
 // longest duration if that is not known. Samples are a second apart, and so are the probes of a quiet conn, so the result
-// for a working server can reach 2 s. Safe for any goroutine.
+// for a working server can reach 2 s. The time by which a sample is late does not count. Safe for any goroutine.
 func (e *Engine) SilentFor(addr netip.AddrPort) time.Duration {
 	silentFor := time.Duration(math.MaxInt64)
 	for _, l := range e.loop {
-		if at, ok := l.lastAcks.Load(addr); ok {
-			silentFor = min(silentFor, e.elapsed()-time.Duration(at.(*atomic.Int64).Load()))
+		if watch, ok := l.lastAcks.Load(addr); ok {
+			w := watch.(*serverWatch)
+			knownUntil := min(e.elapsed(), time.Duration(w.sampled.Load())+time.Second)
+			silentFor = min(silentFor, max(knownUntil-time.Duration(w.lastAck.Load()), 0))
 		}
 	}
 	return silentFor
@@ -124,6 +127,7 @@ func (w *serverWatch) sample() {
 		w.sentinel = nil
 	}
 	silent := w.isStalled(state) || state.isSilent()
+	w.sampled.Store(int64(w.loop.engine.elapsed()))
 	alert := silent && !w.alerted
 	w.alerted = silent
 	if e := w.loop.engine; w.control.isOpen() {
@@ -157,7 +161,7 @@ func (w *serverWatch) noteAck(state ackState) {
 		return
 	}
 	if w.lastAck.Store(at); previous == 0 {
-		w.loop.lastAcks.Store(w.addr, &w.lastAck)
+		w.loop.lastAcks.Store(w.addr, w)
 	}
 }
 
