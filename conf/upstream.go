@@ -22,6 +22,9 @@ type Upstream struct {
 	Unpaced bool            `conf:"kz:connect.pacing"`
 	Probe   string          `conf:"kz:connect.probe"` // health check path, which must respond with 2xx; if "", a successful connect suffices
 
+	Handshakes  int   `conf:"kz:connect.handshakes"` // unanswered ones at each address; 0 leaves the limit to pacing
+	RetryStatus []int `conf:"kz:connect.retry.status"`
+
 	RefuseUnhealthy bool `conf:"kz:connect.unhealthy"`
 	Rehome          bool `conf:"kz:connect.rehome"`
 	ResendOnce      bool `conf:"kz:connect.resend"`
@@ -40,8 +43,12 @@ var upstreamRows = []Entry{
 	row("kz:connect.weights", CSV, "", "Weights in the order of the connects, such as `2,1,0`. 0 marks a backup").unset("1 each").each(weightsFault),
 	row("kz:connect.maximum", Integer, "0", "Maximum connections per backend and member (`http.proxy`: requests in flight). 0 is unlimited").reading(countUpTo(1<<31 - 1)),
 	row("kz:connect.rate", Integer, "0", "Maximum new connections per second and backend (`http.proxy`: requests). 0 is unlimited").reading(countUpTo(1<<31 - 1)),
-	oneOf("kz:connect.pacing", "on", "While the listen queue of a backend drops connections, [clients wait for their turn](backend-connections.md#pacing). With `off`, the kernel repeats each connection by itself",
+	oneOf("kz:connect.pacing", "on", "While the listen queue of a backend drops connections, or clients give up on its handshakes, [clients wait for their turn](backend-connections.md#pacing). With `off`, all are connected at once",
 		means("on", false), means("off", true)),
+	row("kz:connect.handshakes", Integer, "0", "Maximum [unanswered WebSocket handshakes](backend-connections.md#unanswered-handshakes) per backend address and member. With 0, they are limited only once clients give up").
+		reading(countUpTo(1<<31 - 1)).on(handshakingBackends),
+	row("kz:connect.retry.status", Name, "", "Statuses after which a WebSocket handshake or an idempotent request [tries another backend](backend-selection.md#backends-that-fail-fast): any of `502 503 504`").
+		unset("none").reading(retryStatuses).on(handshakingBackends),
 	row("kz:connect.probe", Name, "", "Path for active [health checks](../load-balancing.md#health-checks), such as `/health`. A backend gets clients while it responds with 2xx. For gRPC backends, `grpc.health.v1` or `grpc.health.v1:SERVICE`").unset("only backends that have failed are checked"),
 	oneOf("kz:connect.unhealthy", "serve", "While every backend fails its `kz:connect.probe`: `serve` still forwards clients, `refuse` responds with 503 or close code 1013", means("serve", false), means("refuse", true)),
 	oneOf("kz:connect.resend", "repeatedly", "How often a request or WebSocket handshake that a backend may have received is [sent again](../load-balancing.md#retries): `once`, or `repeatedly`, which is twice for a request and to every backend for a handshake",
@@ -59,6 +66,25 @@ var dnsRetention = &syntax{forms: "write a duration from 0 to 10 min", parse: fu
 	d, ok := parseInterval(text)
 	return d, ok && d <= upstream.MaxDNSRetention
 }}
+
+var retryStatuses = &syntax{forms: "write one or more of 502, 503 and 504", parse: func(text string) (any, bool) {
+	var statuses []int
+	for item := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
+		status, ok := parseDigits(item)
+		if !ok || status < 502 || status > 504 {
+			return nil, false
+		}
+		statuses = append(statuses, int(status))
+	}
+	return statuses, len(statuses) > 0
+}}
+
+var handshakingBackends = scope{
+	name: "services with WebSocket backends, and to `http.proxy` without gRPC", warning: " unless the backends are ws:// or wss://, or the HTTP backends of an http.proxy; remove it",
+	includes: func(s *Service) bool {
+		return s.HTTPProxy != nil && !s.IsGRPC() || !slices.ContainsFunc(s.Connects, func(u URI) bool { return !strings.HasPrefix(u.Scheme, "ws") || strings.HasPrefix(u.Scheme, "wse") })
+	},
+}
 
 var hashingClients = scope{
 	name: "services with the policy `hash`", warning: " without <kz:connect.policy> hash; add that, or remove it",

@@ -198,7 +198,7 @@ func (v *visit) endUpgrade(err error) {
 // abandonVisit ends the visit of a client that has left or is being closed. It writes the access log, and tells the site.
 func (x *exchange) abandonVisit(why session.End) {
 	if a, ok := x.visit.visitor.(session.Abandonable); ok {
-		a.Abandoned()
+		a.Abandoned(x.visit)
 	}
 	x.visit.logInterruption(why)
 	x.dropVisit(why)

@@ -37,7 +37,7 @@ func (u *BackendUse) Add(later BackendUse) {
 // An Abandonable is a [Visitor] that wants to know of a client's departure before the access log has its line.
 type Abandonable interface {
 	// Abandoned is called before Left, if the visit ends early.
-	Abandoned()
+	Abandoned(visit Conversation)
 }
 
 // A loggedRequest is a conversation that writes its own line of the access log.

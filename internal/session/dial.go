@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -57,6 +58,7 @@ type dialed struct {
 	workload workload
 
 	hasFailedOffer bool // the handshake is repeated without compression
+	isRedirected   bool
 }
 
 // dialedLimits leave the size of a message to the other side of a proxy.
@@ -156,6 +158,22 @@ func (h handshake) Connected() {
 
 // WasReached reports whether the backend has accepted the connection, whatever became of the handshake.
 func (s *WebSocket) WasReached() bool { return s.extra.dialed.reached }
+
+// AwaitsResponse reports whether the backend has accepted the connection, and has yet to respond to the handshake.
+func (s *WebSocket) AwaitsResponse() bool {
+	return s.State == StateOpen && s.shaking() && s.WasReached() && !s.extra.dialed.isRedirected
+}
+
+// DetachHandshake ends a WebSocket that awaits its response, without telling its receiver. It returns the connection, which
+// needs a new handler, and the response so far.
+func (s *WebSocket) DetachHandshake() (t Transport, head []byte) {
+	if s.held != nil {
+		head = slices.Clone(s.held.B)
+	}
+	s.release()
+	s.State, s.told = StateEnded, true
+	return s.t, head
+}
 
 // Data implements [Handler]: it collects and checks the response head.
 func (h handshake) Data(p []byte) {
@@ -277,6 +295,7 @@ func (h handshake) redirected(r *http1.Response) bool {
 		return false
 	}
 	s.release()
+	d.isRedirected = true
 	s.t.SetHandler(leaving{s})
 	s.t.Pause()
 	d.Redirected(s.Worker(), to, func(to DialInfo, next *Dialing) {

@@ -23,8 +23,10 @@
 //	sticky.go      how a client is recognized, for sticky sessions
 //	limits.go      when an endpoint is full
 //	view.go        how the WebSockets of an http.proxy share its pool
-//	queue.go       clients that wait for a free endpoint
+//	queue.go       clients that wait for a free endpoint; lane.go: how requests and WebSockets take turns
 //	pacing.go      how connections are limited to what a listen queue takes
+//	handshakes.go  how handshakes are limited to what a backend answers in time
+//	status.go      what follows from a 5xx response
 //	health.go      which endpoints are probed, and when
 //	activecheck.go the result of an active check, which both routing and operators see
 //	displaced.go   which clients are no longer where their key belongs
@@ -42,5 +44,5 @@
 // Every gateway of a cluster (a member) has its own pools. They share no state, but hash clients alike.
 //
 // The package opens no connections itself: callers dial, and supply the probe. Acquiring and releasing a lease neither
-// locks nor allocates unless an attempt fails or clients are waiting.
+// locks nor allocates unless it is for a handshake, an attempt fails or clients are waiting.
 package upstream

@@ -42,6 +42,8 @@ type endpointState struct {
 	reachability
 	pacer pacing.Pacer // see pacing.go
 
+	requestErrors, handshakeErrors errorStreak
+
 	probe probeState // guarded by healthChecker.mu
 }
 

@@ -50,7 +50,18 @@ type retryState struct {
 	place      *pacing.Pacer // in whose window it has reserved a place for its next dial
 	placedAt   time.Time
 	awaits     *pacing.Pacer // the only one whose window it can use, if that is why it waits
-	repeats    int           // see pacing.Ticket.Repeats
+
+	requestState
+}
+
+// A requestState is the part of a [retryState] that lasts until the response.
+type requestState struct {
+	repeats int // see pacing.Ticket.Repeats
+
+	client      netip.Addr // this and the following: see handshakes.go
+	handshake   *pacing.Handshake
+	isHandshake bool
+	isHeldBack  bool
 }
 
 func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && r.failed.Has(e) }
@@ -126,7 +137,10 @@ func (l *Lease) takeSlot() error {
 			return l.retry.err
 		case !c.endpoint.reserve(l):
 			continue
-		case policy == RoundRobin || policy == LeastConnections:
+		case policy == LeastConnections:
+			c.endpoint.streakOf(l).notePick(&p.picks)
+			fallthrough
+		case policy == RoundRobin:
 			c.endpoint.advanceTurn(&p.round, c.weight)
 		case c.endpoint.Drained():
 			c.endpoint.pinnedRequests.Add(1)
@@ -160,7 +174,7 @@ func (l *Lease) AcquireAvoiding(e *Endpoint) error {
 		if err == nil || errors.Is(err, ErrBusy) {
 			return err
 		}
-		l.retry = nil
+		*l.retry = retryState{requestState: l.retry.requestState}
 	}
 	return l.Acquire()
 }
@@ -209,8 +223,11 @@ func (l *Lease) Reuse(idle *Lease) {
 func (l *Lease) holdConn() {
 	l.cancelPlace()
 	r := l.retry
-	if l.hasConn, l.retry = true, nil; r != nil && r.repeats > 0 { // the backend may yet drop the request
-		l.retry = &retryState{repeats: r.repeats}
+	if l.hasConn, l.retry = true, nil; r != nil && (r.repeats > 0 || r.isHandshake || l.rejected) { // the request may yet be sent again
+		skipped := r.skipped
+		if *r, l.retry = (retryState{requestState: r.requestState}), r; l.rejected {
+			r.skipped = skipped
+		}
 	}
 	l.endAttempt(succeeded)
 }
@@ -275,6 +292,7 @@ func (l *Lease) Idle() {
 	}
 	l.hasSlot = false
 	l.endpoint.addLeases(-l.slot())
+	l.endHandshake()
 	l.endAttempt(abandoned)
 	if l.pool.o.Maximum > 0 || !l.pool.IsActive() { // nobody else waits for a slot
 		l.pool.queue.dispatch()

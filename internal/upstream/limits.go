@@ -44,8 +44,10 @@ func (e *Endpoint) rateClock(l *Lease) *atomic.Int64 {
 	return &e.nextLease
 }
 
-// isFull reports whether the endpoint is at a limit for l, or its window is full.
-func (e *Endpoint) isFull(l *Lease) bool { return e.isAtLimit(l) || e.isWindowFull(l) }
+// isFull reports whether the endpoint is at a limit for l, or its pacer has no place.
+func (e *Endpoint) isFull(l *Lease) bool {
+	return e.isAtLimit(l) || e.isWindowFull(l) || e.holdsBack(l)
+}
 
 // isAtLimit reports whether the endpoint is at its connection limit or its rate limit for l.
 func (e *Endpoint) isAtLimit(l *Lease) bool {
@@ -64,7 +66,8 @@ func (e *Endpoint) reserve(l *Lease) bool {
 			break
 		}
 	}
-	if !e.reservePlace(l) {
+	if !e.reserveHandshake(l) || !e.reservePlace(l) {
+		l.cancelHandshake()
 		e.leases.Add(-l.slot())
 		return false
 	}

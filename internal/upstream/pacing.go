@@ -130,7 +130,7 @@ func (e *Endpoint) suspendPacing(err error) {
 // IsQueued reports whether the connection of l, which was dialed age ago, seems to await its turn at a backend that is
 // serving others. A timeout that is not the operator's should wait for that.
 func (l *Lease) IsQueued(age time.Duration) bool {
-	return l.endpoint.hasWindow() && l.endpoint.pacer.IsQueued(age)
+	return l.endpoint.hasWindow() && l.endpoint.pacer.IsQueued(age) || l.awaitsResponse()
 }
 
 // Pacing returns what is known about the listen queue of e.
@@ -140,7 +140,7 @@ func (e *Endpoint) Pacing() pacing.Status { return e.pacer.Status() }
 func (q *waitQueue) OnRoom(p *pacing.Pacer) {
 	if q.length.Load() > 0 {
 		q.mu.Lock()
-		q.serveAndUnlock(serving{first: q.waiters.Front(), room: p})
+		q.serveAndUnlock(serving{room: p})
 	}
 }
 
@@ -151,9 +151,8 @@ func (p *Pool) RejectPaced() (undo func()) {
 	q.rejectsPaced.Store(true)
 	var rejected []*waiter
 	q.mu.Lock()
-	for e := q.waiters.Front(); e != nil; {
-		w := e.Value.(*waiter)
-		if e = e.Next(); q.rejects(w) {
+	for w := range q.all() {
+		if q.rejects(w) {
 			q.remove(w)
 			rejected = append(rejected, w)
 		}
@@ -182,15 +181,16 @@ func (q *waitQueue) rejects(w *waiter) bool {
 	return true
 }
 
-// HasPaced reports whether a client of the service has ever waited for a listen queue.
+// HasPaced reports whether a client of the service has ever waited for the pacer of an endpoint.
 func (p *Pool) HasPaced() bool { return p.queue.hasPaced.Load() }
 
 // LongestWait returns how long the first client in the wait queue has waited.
 func (p *Pool) LongestWait() time.Duration {
 	p.queue.mu.Lock()
 	defer p.queue.mu.Unlock()
-	if first := p.queue.waiters.Front(); first != nil {
-		return time.Since(first.Value.(*waiter).since)
+	var longest time.Duration
+	for i := range p.queue.lanes {
+		longest = max(longest, p.queue.lanes[i].delay())
 	}
-	return 0
+	return longest
 }

@@ -98,7 +98,7 @@ func (c *choice) consider(i int) {
 	case isDown && l.healthyOnly, l.avoidsSilent(e):
 		c.mayBeFreed = c.mayBeFreed || l.healthyOnly
 	case !l.healthyOnly && (l.retry.hasFailed(e) || l.retry.wouldRepeat(e)), isDown && p.refuses(e):
-	case c.policy != Hash && (e.isAtLimit(l) || !l.awaitsWindow(c.policy) && e.isWindowFull(l)):
+	case c.policy != Hash && (e.isAtLimit(l) || !l.awaitsWindow(c.policy) && e.isWindowFull(l) || c.policy != InOrder && e.holdsBack(l)):
 		c.someFull = c.someFull || !isDown
 		c.primaryFull = c.primaryFull || !isDown && e.Backend.weight > 0
 		c.mayBeFreed = c.mayBeFreed || l.waitsForLastResort()
@@ -118,6 +118,8 @@ func (c *choice) result() (best candidate, shouldWait bool) {
 		return candidate{}, true
 	case c.policy == Hash && best.endpoint.isAtLimit(&c.lease): // a sticky client waits for its own endpoint
 		return candidate{}, best.tier < pinnedDown || c.lease.waitsForLastResort()
+	case best.endpoint.holdsBack(&c.lease): // a slow endpoint keeps its sticky clients, and is no reason to use a standby
+		return candidate{}, true
 	case c.primaryFull && best.tier > primary, c.someFull && best.tier > backup:
 		return candidate{}, true
 	}
@@ -157,6 +159,9 @@ func rank(e *Endpoint, isDown bool, l *Lease, policy Policy) candidate {
 	case RoundRobin, LeastConnections:
 		c.weight *= e.slowStartFactor()
 		c.score, c.tieBreak = e.scores(policy, c.weight)
+		if policy == LeastConnections && e.streakOf(l).sitsOut(l.pool) {
+			c.score += failingPenalty
+		}
 	}
 	return c
 }

@@ -19,8 +19,12 @@ type Options struct {
 	Weights []int  // by backend, nil for equal weights; 0 marks a backup
 	Maximum int    // leases on one endpoint; 0 is unlimited
 	Rate    int    // new leases a second on one endpoint; 0 is unlimited
-	// Unpaced lets connections go to an endpoint although its listen queue drops them; see pacing.go.
+	// Unpaced lets connections go to an endpoint that shows signs of overload; see pacing.go and handshakes.go.
 	Unpaced bool
+	// Handshakes limits the unanswered WebSocket handshakes at one endpoint; 0 leaves that to the pacer.
+	Handshakes int
+	// RetryStatus lists the statuses after which a request goes to another endpoint; see [Lease.RetryElsewhere].
+	RetryStatus []int
 	// SilentFor returns how long ago the host at an address last acknowledged anything; nil if that is not known.
 	SilentFor func(netip.AddrPort) time.Duration
 	// DrainKeepsSessions lets sessions that are pinned to a drained endpoint go on there; see [Drain].

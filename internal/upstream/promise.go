@@ -11,8 +11,12 @@ func (l *Lease) PromiseSlot() bool {
 	}
 	l.pool.queue.mu.Lock()
 	defer l.pool.queue.mu.Unlock()
-	for e, n := l.pool.queue.waiters.Front(), 0; e != nil && n < maxPromiseSearch; e, n = e.Next(), n+1 {
-		if w := e.Value.(*waiter); !w.isPromised && w.lease.needsSlotOf(l) {
+	n := 0
+	for w := range l.pool.queue.all() {
+		if n++; n > maxPromiseSearch {
+			break
+		}
+		if !w.isPromised && w.lease.needsSlotOf(l) {
 			w.isPromised = true
 			return true
 		}

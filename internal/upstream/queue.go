@@ -15,8 +15,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
-// A waitQueue holds the clients of a service for which no endpoint is free or healthy, from all event loops, in the order
-// of their deadlines. Whatever may free an endpoint calls dispatch, which acquires slots for the first waiters. A timer
+// A waitQueue holds the clients of a service for which no endpoint is free or healthy, from all event loops, each in
+// its [lane]. Whatever may free an endpoint calls dispatch, which acquires slots for the first waiters. A timer
 // covers the rest: deadlines, rate limits and DNS changes.
 //
 // A server that returns must not be overrun by all waiters at once, so only a window of them is connecting at any time.
@@ -33,10 +33,11 @@ type waitQueue struct {
 	rejectsPaced atomic.Bool // see Pool.RejectPaced
 
 	mu         sync.Mutex // guards what follows
-	waiters    list.List  // of *waiter
-	connecting int        // dequeued clients whose attempts have not ended
-	growth     int        // of the window beyond initialWindow
-	gaveUp     time.Time  // when a client last left after a long wait, or while it was connecting
+	lanes      [numLanes]lane
+	turn       int       // the lane that is served next
+	connecting int       // dequeued clients whose attempts have not ended
+	growth     int       // of the window beyond initialWindow
+	gaveUp     time.Time // when a client last left after a long wait, or while it was connecting
 	timer      *time.Timer
 	due        time.Time // of timer
 }
@@ -45,6 +46,8 @@ const (
 	initialWindow = 128
 	// overloadTime is how long the newest are served first after a client has given up.
 	overloadTime = time.Second
+	// waveInterval is that time in a storm of handshakes, whose clients arrive together and so give up together.
+	waveInterval = 15 * time.Second
 )
 
 // A waiter is one client in the queue.
@@ -52,6 +55,7 @@ type waiter struct {
 	lease   Lease // a copy on which the queue acquires; it goes back to the client with err
 	err     error
 	since   time.Time
+	lane    *lane
 	element *list.Element // nil once it has left the queue
 	notify  func()        // called once, on any goroutine, unless the waiter is canceled first
 
@@ -126,7 +130,7 @@ func (l *Lease) newWaiter(deadline time.Time) *waiter {
 	}
 	w := &waiter{lease: *l, since: cmp.Or(r.pacedSince, time.Now())}
 	w.lease.retry = &retryState{skipped: SetOf(r.skipped.list), received: slices.Clone(r.received), relayFailures: r.relayFailures, err: r.err, deadline: r.deadline}
-	w.lease.retry.pacedSince, w.lease.retry.bound, w.lease.retry.repeats = r.pacedSince, r.bound, r.repeats
+	w.lease.retry.pacedSince, w.lease.retry.bound, w.lease.retry.requestState = r.pacedSince, r.bound, r.requestState
 	return w
 }
 
@@ -135,25 +139,6 @@ func (l *Lease) IsWaiting() bool { return l.retry != nil && l.retry.waiter != ni
 
 // Waiting returns the number of clients in the wait queue.
 func (p *Pool) Waiting() int { return int(p.queue.length.Load()) }
-
-// insert adds w at the place for its deadline. Held lock: mu.
-func (q *waitQueue) insert(w *waiter) {
-	isLater := func(e *list.Element) bool { return e.Value.(*waiter).deadline().After(w.deadline()) }
-	// A new client belongs at the back, and one whose connection was dropped near the front.
-	for front, back := q.waiters.Front(), q.waiters.Back(); w.element == nil; {
-		switch {
-		case back == nil:
-			w.element = q.waiters.PushFront(w)
-		case !isLater(back):
-			w.element = q.waiters.InsertAfter(w, back)
-		case isLater(front):
-			w.element = q.waiters.InsertBefore(w, front)
-		default:
-			front, back = front.Next(), back.Prev()
-		}
-	}
-	q.count(w, 1)
-}
 
 func (q *waitQueue) count(w *waiter, delta int64) {
 	q.length.Add(delta)
@@ -169,18 +154,19 @@ func (q *waitQueue) enqueue(w *waiter) {
 		w.notify()
 		return
 	}
-	q.insert(w)
-	if q.waiters.Len() == 1 {
+	q.laneOf(&w.lease).insert(w)
+	q.count(w, 1)
+	if q.length.Load() == 1 {
 		defer q.state.health.wake() // probes are more frequent while clients wait
 	}
 	// A slot may have been freed since Acquire, while the queue was empty. Only sticky clients, and those of
 	// another kind, can overtake others.
 	if w.lease.isPaced() { // the window of an endpoint tells when those before it can go on
-		q.serveAndUnlock(serving{first: w.element, isAlone: true})
+		q.serveAndUnlock(serving{first: w, isAlone: true})
 		return
 	}
-	if w.element.Prev() == nil || q.state.active.Load().o.Policy == Hash || q.isMixed() {
-		q.serveAndUnlock(serving{first: w.element})
+	if w.element.Prev() == nil || q.state.active.Load().o.Policy == Hash || w.lane.isMixed() {
+		q.serveAndUnlock(serving{first: w})
 		return
 	}
 	q.mu.Unlock()
@@ -201,15 +187,15 @@ func (q *waitQueue) cancel(w *waiter) bool {
 }
 
 func (q *waitQueue) remove(w *waiter) {
-	q.waiters.Remove(w.element)
-	w.element = nil
+	w.lane.remove(w)
 	q.count(w, -1)
 }
 
-// isOverloaded reports whether the queue is long and clients are giving up. Held lock: mu.
-func (q *waitQueue) isOverloaded() bool {
-	oldest := q.waiters.Front()
-	return oldest != nil && time.Since(q.gaveUp) < overloadTime && time.Since(oldest.Value.(*waiter).since) >= overload.MaxDelay
+// noteDeparture records that a client has given up at a backend.
+func (q *waitQueue) noteDeparture() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.gaveUp = time.Now()
 }
 
 // attemptEnded makes room in the window.
@@ -220,46 +206,84 @@ func (q *waitQueue) attemptEnded(o outcome) {
 		q.gaveUp = time.Now()
 	}
 	switch {
-	case o == failed || q.waiters.Len() == 0:
+	case o == failed || q.length.Load() == 0:
 		q.growth = 0
 	case o == succeeded:
 		q.growth++
 	}
-	q.serveAndUnlock(serving{first: q.waiters.Front()})
+	q.serveAndUnlock(serving{})
 }
 
 // dispatch serves the waiters that can be served. With an empty queue it costs one atomic load.
 func (q *waitQueue) dispatch() {
 	if q.length.Load() > 0 {
 		q.mu.Lock()
-		q.serveAndUnlock(serving{first: q.waiters.Front()})
+		q.serveAndUnlock(serving{})
 	}
 }
 
 // A serving says which waiters may have become able to go on.
 type serving struct {
-	first   *list.Element
+	first   *waiter       // only those from this one on in its lane; may be nil
 	isAlone bool          // only that one
 	room    *pacing.Pacer // only those that can use this window, until it is full; may be nil
 }
 
-// serveAndUnlock ends the wait of those from s.first on that get an endpoint or a final error, and of all whose deadline
-// has passed. An overloaded queue is served from its end instead.
+// cursor returns the order in which s serves a lane: from its end if it is long and clients are giving up. Held lock: mu.
+func (q *waitQueue) cursor(n *lane, s serving) cursor {
+	lasts := overloadTime
+	if n == &q.lanes[heldBackLane] {
+		lasts = waveInterval
+	}
+	switch {
+	case n.first() == nil, s.first != nil && s.first.lane != n:
+		return cursor{}
+	case s.isAlone:
+		return cursor{s.first.element, func(*list.Element) *list.Element { return nil }}
+	case time.Since(q.gaveUp) < lasts && n.delay() >= overload.MaxDelay:
+		return cursor{n.waiters.Back(), (*list.Element).Prev}
+	}
+	return cursor{cmp.Or(s.first, n.first()).element, (*list.Element).Next}
+}
+
+// serveAndUnlock ends the wait of those among s that get an endpoint or a final error, and of all whose deadline has passed.
 func (q *waitQueue) serveAndUnlock(s serving) {
 	var served []*waiter
-	next := (*list.Element).Next
-	if s.isAlone {
-		next = func(*list.Element) *list.Element { return nil }
-	} else if q.isOverloaded() {
-		s.first, next = q.waiters.Back(), (*list.Element).Prev
+	var cursors [numLanes]cursor
+	for i := range cursors {
+		cursors[i] = q.cursor(&q.lanes[i], s)
 	}
-	for e := s.first; e != nil && q.connecting < initialWindow+q.growth; {
-		w := e.Value.(*waiter)
-		e = next(e)
-		if awaits := w.lease.retry.awaits; s.room != nil && awaits != nil && awaits != s.room {
+	for i, misses := q.turn, 0; misses < numLanes; i = (i + 1) % numLanes {
+		if w := q.serveNext(&cursors[i], s.room); w != nil {
+			served, q.turn, misses = append(served, w), (i+1)%numLanes, 0
+		} else {
+			cursors[i], misses = cursor{}, misses+1
+		}
+	}
+	for i := range q.lanes {
+		for w := q.lanes[i].first(); w != nil && !time.Now().Before(w.deadline()); w = q.lanes[i].first() {
+			if w.err = outage.ErrNoneFree; w.lease.isPaced() || w.lease.retry.isHeldBack {
+				w.err = outage.ErrBackedUp
+			}
+			w.lease.retry.err = w.err
+			q.remove(w)
+			served = append(served, w)
+		}
+	}
+	q.armTimer()
+	q.mu.Unlock()
+	for _, w := range served {
+		w.notify()
+	}
+}
+
+// serveNext removes and returns the next waiter at c that gets an endpoint or a final error, or nil. Held lock: mu.
+func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
+	for w := c.next(); w != nil && q.connecting < initialWindow+q.growth; w = c.next() {
+		if awaits := w.lease.retry.awaits; room != nil && awaits != nil && awaits != room {
 			continue
 		}
-		if s.room != nil && s.room.IsFull() {
+		if room != nil && room.IsFull() {
 			break
 		}
 		if w.lease.isPaced() && !time.Now().Before(w.deadline()) { // or one that is dropped each time would never end
@@ -268,33 +292,22 @@ func (q *waitQueue) serveAndUnlock(s serving) {
 		w.lease.followReload()
 		w.lease.retry.awaits = nil
 		w.err = w.lease.takeSlot()
-		if errors.Is(w.err, ErrBusy) {
-			if q.mayServeOthers(w) || q.mayServeOtherKind(w) {
-				continue
+		switch lane := q.laneOf(&w.lease); {
+		case !errors.Is(w.err, ErrBusy):
+			if w.err == nil && w.lease.retry.place == nil && !w.lease.retry.isHeldBack { // else the endpoint's pacer limits it
+				w.lease.dequeued = true
+				q.connecting++
 			}
-			break
+			q.remove(w)
+			return w
+		case lane != w.lane:
+			w.lane.remove(w)
+			lane.insert(w)
+		case !q.mayServeOthers(w) && !q.mayServeOtherKind(w):
+			return nil
 		}
-		if w.err == nil && w.lease.retry.place == nil { // else the endpoint's window limits it, which needs no response to go on
-			w.lease.dequeued = true
-			q.connecting++
-		}
-		q.remove(w)
-		served = append(served, w)
 	}
-	for e := q.waiters.Front(); e != nil && !time.Now().Before(e.Value.(*waiter).deadline()); e = q.waiters.Front() {
-		w := e.Value.(*waiter)
-		if w.err = outage.ErrNoneFree; w.lease.isPaced() {
-			w.err = outage.ErrBackedUp
-		}
-		w.lease.retry.err = w.err
-		q.remove(w)
-		served = append(served, w)
-	}
-	q.armTimer()
-	q.mu.Unlock()
-	for _, w := range served {
-		w.notify()
-	}
+	return nil
 }
 
 // mayServeOthers reports whether a waiter behind blocked may get an endpoint that blocked cannot use.
@@ -315,11 +328,15 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 
 // armTimer schedules the next dispatch that no event would cause.
 func (q *waitQueue) armTimer() {
-	first := q.waiters.Front()
-	if first == nil {
+	if q.length.Load() == 0 {
 		return
 	}
-	delay := min(time.Until(first.Value.(*waiter).deadline()), resolveInterval)
+	delay := resolveInterval
+	for i := range q.lanes {
+		if w := q.lanes[i].first(); w != nil {
+			delay = min(delay, time.Until(w.deadline()))
+		}
+	}
 	if rate := q.state.active.Load().o.Rate; rate > 0 {
 		delay = min(delay, max(min(time.Second/time.Duration(rate), rateBurst/2), time.Millisecond))
 	}

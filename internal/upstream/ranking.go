@@ -60,7 +60,7 @@ func (t *ranking) updateBound(i int) (changed bool) {
 	}
 }
 
-// boundOf ignores what changes with time alone, and can only make the rank worse: a slow start and the rate limit.
+// boundOf ignores what can only make the rank worse: a slow start, the rate limit, the pacer and a streak of errors.
 func (t *ranking) boundOf(e *Endpoint) (score, tieBreak uint64) {
 	b := e.Backend
 	isFull := b.pool.o.Maximum > 0 && e.Leases() >= b.pool.o.Maximum && !b.pool.view.SeparateLimits

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // A State is what the process knows about the backends of one service: their health, statistics and leases, and the
@@ -18,9 +20,12 @@ type State struct {
 	health      healthChecker
 	relays      relayTable
 	round       atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
+	picks       atomic.Uint64 // leases that LeastConnections has given out
 	retestUntil atomic.Int64  // in Unix nanoseconds; see onLastResort
 
 	routingChanged atomic.Int64 // in Unix nanoseconds; see Pool.RoutingChanged
+
+	firstMessages pacing.FirstMessages
 
 	strays  atomic.Pointer[strays]
 	stopped atomic.Bool

@@ -141,6 +141,15 @@ func (e *Endpoint) Answered(status int, elapsed time.Duration) {
 	}
 }
 
+// HandshakeRejected counts the response of a backend whose latency is that of its connections.
+func (e *Endpoint) HandshakeRejected(status int) {
+	if status >= http.StatusInternalServerError && !e.IsRelayed() {
+		e.stats.CountServerError()
+		e.Backend.CountServerError()
+		e.errors[StatusError].Add(1)
+	}
+}
+
 // Abandoned counts a client that has left without an HTTP response, if it has waited long. That is no failure, and makes
 // the endpoint slow only if a probe has to wait too.
 func (e *Endpoint) Abandoned(elapsed time.Duration) {

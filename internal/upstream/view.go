@@ -115,7 +115,7 @@ func (p *Pool) RestoreView(s *Snapshot) {
 // mayServeOtherKind reports whether a request waits behind the WebSocket blocked, or the reverse, and may get an endpoint.
 // The two can differ in their limits, and in whether they take an endpoint that is down. Held lock: mu.
 func (q *waitQueue) mayServeOtherKind(blocked *waiter) bool {
-	if !q.isMixed() {
+	if !blocked.lane.isMixed() {
 		return false
 	}
 	p := blocked.lease.pool
@@ -124,12 +124,6 @@ func (q *waitQueue) mayServeOtherKind(blocked *waiter) bool {
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
 		return (takesDown || !e.down.Load()) && !e.Drained() && !e.isFull(&other)
 	})
-}
-
-// isMixed reports whether clients of both the owner and the view are waiting. Held lock: mu.
-func (q *waitQueue) isMixed() bool {
-	framed := int(q.framed.Load())
-	return framed > 0 && framed < q.waiters.Len()
 }
 
 // WaitingFramed returns the number of clients in the wait queue that have Request.Framed.

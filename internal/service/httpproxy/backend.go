@@ -54,5 +54,9 @@ func (s *site) newLease(v session.Visit) upstream.Lease {
 	if o := &s.h.o.Upstream; o.Policy == upstream.Hash {
 		r = o.Sticky.RequestOf(v.RemoteAddr().Addr(), v.Request())
 	}
-	return s.h.upstreams.NewLease(r)
+	l := s.h.upstreams.NewLease(r)
+	if v.Request().Head.IsUpgrade() {
+		l.ExpectHandshake(v.RemoteAddr().Addr())
+	}
+	return l
 }

@@ -44,7 +44,7 @@ type connection struct {
 	early       *buffers.Buffer // what is sent once the backend is connected
 	buffer      *bodyBuffer     // what follows early; nil unless the body is buffered
 	unacked     *buffers.Buffer // what was sent on a new connection, until the backend has it; nil if it must not be repeated
-	requestHead []byte          // the head, if redirects are followed
+	requestHead []byte          // the head, if a redirect or a status may have it sent again
 	trailers    *trailers       // of a chunked body; nil for others
 	redirect    *redirect       // the last one that was followed; nil without
 
@@ -177,6 +177,9 @@ func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 	}
 	c.logAttempt(nil)
 	c.lease.Endpoint().Answered(r.Status, c.waited())
+	if c.lease.Responded(r.Status); c.retryElsewhere(r.Status) {
+		return
+	}
 	c.t.SetTimeout(0)
 	c.responding, c.body = true, r.Body()
 	if c.req.head {

@@ -91,7 +91,7 @@ func (c *connection) OnUnserved(err error) {
 
 // reuseIdle sends the request on an idle connection to the leased endpoint, and reports false if there is none.
 func (c *connection) reuseIdle() bool {
-	if c.v.IsRetry() || c.req.refusals > 0 {
+	if c.v.IsRetry() || c.req.refusals > 0 || !c.lease.MayReuse() {
 		return false
 	}
 	idle := c.h.idle(c.pool, c.lease.Endpoint(), c.v, c.req.noRetry)
@@ -184,7 +184,28 @@ func (c *connection) CanRetry() bool {
 	return c.v == nil || !c.req.noRetry && !c.responding && c.mayResend()
 }
 
-func (c *connection) mayResend() bool { return c.h.upstreams.MayResend(c.v.IsRetry()) }
+// mayResend reports whether a request that got no response may be sent again. Its visit counts those retries and c
+// those for a status, so a request gets only one of the two kinds.
+func (c *connection) mayResend() bool {
+	return c.req.resends == 0 && c.h.upstreams.MayResend(c.v.IsRetry())
+}
+
+// maxResends is how often a request is sent again at most because of a status.
+const maxResends = 2
+
+// retryElsewhere sends the request to another endpoint if the status of its response calls for that, and reports whether it has.
+func (c *connection) retryElsewhere(status int) bool {
+	canRepeat := len(c.requestHead) > 0 && !c.req.noRetry && !c.own && c.redirect == nil && !c.isHTTP2()
+	if !canRepeat || c.v.IsRetry() || c.req.resends == maxResends || !c.h.upstreams.MayResend(c.req.resends > 0) || !c.lease.RetryElsewhere(status) {
+		return false
+	}
+	c.req.resends++
+	c.logAttempt(c.lease.Err())
+	c.close()
+	c.t, c.reused, c.inherited, c.early = nil, false, false, buffers.Clone(c.requestHead)
+	c.attempt().Start()
+	return true
+}
 
 // retry has a request that got no response served again, and reports whether that is safe. After a reused connection,
 // which a server may close at any time, the same endpoint may get it. Otherwise another endpoint does, except that a

@@ -113,6 +113,9 @@ func (k *KeptRequest) Continue(v session.Visit, at session.Site, p session.Passa
 	}
 	if k.Stream < 0 {
 		c.early = buffers.Clone(k.Unsent)
+		if c.req.key != "" {
+			c.lease.ExpectHandshake(v.RemoteAddr().Addr())
+		}
 		if c.buffer == nil || !c.buffer.Collecting {
 			c.w.Loop.Post(c.restart) // when all loops have restored their leases, which count against the limits
 		}

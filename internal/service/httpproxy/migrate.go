@@ -65,6 +65,9 @@ func (t *upgradeClaim) Placement() session.Placement {
 	return session.Placement{Backend: t.lease.URI(), HashKey: r.Key, Pin: r.Pin, RelayedTo: t.lease.RelayedTo()}
 }
 
+// Abandoned implements [session.Abandonable].
+func (t *upgradeClaim) Abandoned(c session.Conversation) { t.lease.ClientLeft(c) }
+
 func (t *upgradeClaim) Left()                { t.lease.Release() }
 func (t *upgradeClaim) Content([]byte, bool) {}
 func (t *upgradeClaim) Drained()             {}

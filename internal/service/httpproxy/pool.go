@@ -94,7 +94,7 @@ func (s *site) take(v session.Visit) (c *connection, err error) {
 	} else {
 		err = lease.AcquireAvoiding(p.avoid)
 	}
-	if err == nil && !attached && !v.IsRetry() {
+	if err == nil && !attached && !v.IsRetry() && lease.MayReuse() {
 		c = h.idle(p, lease.Endpoint(), v, !v.Request().CanRetry())
 	}
 	switch {

@@ -21,6 +21,7 @@ type requestInfo struct {
 	noRetry         bool      // it must not be sent twice
 	grpc            bool      // it is a gRPC call
 	refusals        uint8     // how often a gRPC backend has refused it
+	resends         uint8     // how often the status of a response has sent it to another backend
 	hasToken        bool      // its subprotocols had a login token
 	upgrade         string    // the list of protocols that the backend may switch to, "" = none
 	key             string    // Sec-WebSocket-Key, "" unless there is exactly one

@@ -68,6 +68,7 @@ func (c *connection) switchProtocols(r *http1.Response, in []byte) {
 	}
 	c.logAttempt(nil)
 	c.lease.Endpoint().Answered(r.Status, c.waited())
+	c.lease.Responded(r.Status)
 	v, server, fields := c.v, c.t, c.site.responseFields(c, r)
 	server.SetTimeout(0)
 	v.SetVisitor(&upgradeClaim{c.lease})

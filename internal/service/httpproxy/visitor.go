@@ -38,13 +38,17 @@ func (c visitor) Left() {
 }
 
 // Abandoned implements [session.Abandonable].
-func (c visitor) Abandoned() {
+func (c visitor) Abandoned(session.Conversation) {
 	if c.t == nil || c.v == nil || c.responding { // queued or answered
 		return
 	}
 	c.logAttempt(nil)
 	if c.requestSent || c.stalled {
 		c.lease.Endpoint().Abandoned(c.waited())
+	}
+	if c.connected && !c.isHTTP2() && c.lease.Abandon() {
+		c.lease.Linger(c.t, bytesOf(c.held))
+		c.t = nil
 	}
 }
 

@@ -54,6 +54,9 @@ func (p *pair) init(client netip.AddrPort, req *session.Request) {
 }
 
 func (p *pair) attempt() upstream.Attempt {
+	if p.s.hasHandshakes {
+		p.lease.ExpectHandshake(p.clientAddr().Addr())
+	}
 	return upstream.Attempt{Lease: &p.lease, Loop: p.w.Loop, Caller: caller{p}}
 }
 
@@ -131,13 +134,33 @@ func (p *pair) forClient(t *Target, to session.DialInfo) session.DialInfo {
 	if p.head != nil {
 		to.Preamble = *p.head
 	}
-	switch {
-	case t.Reversed && p.near != nil:
-		to.Client = p.near.RemoteAddr()
-	case t.Reversed && p.handshake != nil:
-		to.Client = p.handshake.client
+	if t.Reversed {
+		to.Client = p.clientAddr()
 	}
 	return to
+}
+
+// clientAddr returns the zero value once the client has left.
+func (p *pair) clientAddr() (addr netip.AddrPort) {
+	if p.near != nil {
+		return p.near.RemoteAddr()
+	}
+	if p.handshake != nil {
+		return p.handshake.client
+	}
+	return addr
+}
+
+// abandonDial ends the dial of a client that has left, unless the pool wants to see the backend's response.
+func (p *pair) abandonDial() {
+	ws, ok := p.far.(*session.WebSocket)
+	if !ok || p.state != stateDialing || !ws.AwaitsResponse() || !p.lease.Abandon() {
+		p.far.Abort()
+		return
+	}
+	p.lease.Linger(ws.DetachHandshake())
+	p.far, p.state = nil, stateIdle
+	p.release()
 }
 
 func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Dialed {

@@ -32,8 +32,10 @@ type handshake struct {
 var _ session.HandshakeObserver = (*pair)(nil)
 
 // CanForwardHandshake reports whether every backend has a WebSocket handshake, whose response [Service.ForwardHandshake] can wait for.
-func (s *Service) CanForwardHandshake() bool {
-	return !slices.ContainsFunc(s.o.Targets, func(t Target) bool { return t.WebSocket == nil || t.WebSocket.Emulated })
+func (s *Service) CanForwardHandshake() bool { return s.hasHandshakes }
+
+func haveHandshakes(targets []Target) bool {
+	return !slices.ContainsFunc(targets, func(t Target) bool { return t.WebSocket == nil || t.WebSocket.Emulated })
 }
 
 // ForwardHandshake is a [session.HandshakeFunc] that tries each backend until one responds. Unless the client's request is
@@ -88,7 +90,7 @@ func (p *pair) cancelHandshake() {
 		if p.state == stateDialing && !p.s.ownsPool() {
 			p.lease.Endpoint().Abandoned(clock() - p.began)
 		}
-		p.far.Abort()
+		p.abandonDial()
 	default:
 		p.release()
 	}
@@ -193,12 +195,21 @@ func (p *pair) respondLater(a *session.HandshakeResponse) {
 	})
 }
 
-// onRejected forwards a response other than 101. The backend counts as healthy.
+// onRejected forwards a response other than 101, or tries another backend. The backend counts as healthy.
 func (p *pair) onRejected() {
 	p.state = stateIdle
 	p.logAttempt(nil)
-	p.countResponse(p.handshake.response.Status)
+	status := p.handshake.response.Status
+	p.countResponse(status)
 	p.lease.Connected(clock() - p.began)
+	if p.s.ownsPool() {
+		p.lease.Endpoint().HandshakeRejected(status)
+	}
+	if p.mayResend() && p.lease.RetryElsewhere(status) {
+		p.handshake.response = nil
+		p.dial()
+		return
+	}
 	p.lease.Release()
 	p.respond()
 }

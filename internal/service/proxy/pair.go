@@ -234,6 +234,9 @@ func (p *pair) Drained(ch session.Channel) {
 // Closed implements [session.Receiver].
 func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	if ch == p.near {
+		if p.isConnected() {
+			p.lease.ClientLeft(ch)
+		}
 		closeFrame := ending{p.codeForBackend(code), string(reason)}
 		if far, ok := p.far.(*session.WebSocket); ok && far.AwaitsAnswer() {
 			isEcho := isAnswerTo(p.closeCode(far.PeerCode()), code, ch)
@@ -305,7 +308,7 @@ func (p *pair) nearClosed(closeFrame ending) {
 		p.s.remember(p)
 		p.closeFrame = &ending{closeFrame.code, closeFrame.reason}
 	default:
-		p.far.Abort()
+		p.abandonDial()
 	}
 }
 

@@ -80,6 +80,8 @@ type Service struct {
 	*State
 	o         Options
 	upstreams *upstream.Pool
+
+	hasHandshakes bool // see CanForwardHandshake
 }
 
 // New makes a proxy service. The first one of a [State] is active at once; a later one awaits [Service.Activate].
@@ -87,7 +89,7 @@ func New(o Options) *Service {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Service{State: o.State, o: o}
+	s := &Service{hasHandshakes: haveHandshakes(o.Targets), State: o.State, o: o}
 	if s.State == nil {
 		s.State = NewState(1)
 	}

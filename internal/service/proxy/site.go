@@ -87,8 +87,9 @@ func (p *pair) isFailedHandshake(ch session.Channel) bool {
 	return !ok || p.isServerFault(rejected.Status)
 }
 
-// countResponse counts the response to a handshake as the site would, if there is one.
+// countResponse counts the response to a handshake for the pool, and as the site would if there is one.
 func (p *pair) countResponse(status int) {
+	p.lease.Responded(status)
 	if !p.s.ownsPool() {
 		p.lease.Endpoint().Answered(status, clock()-p.began)
 	}

@@ -119,16 +119,19 @@ func (b *BackEnd) Answered(status int, took time.Duration) {
 	}
 }
 
+// CountServerError counts a handshake that was rejected with a status of 500 or above.
+func (b *BackEnd) CountServerError() { b.errors.Add(1) }
+
 // CountAbandoned counts a client that has waited for [LateTime] or longer, and has left without a response.
 func (b *BackEnd) CountAbandoned() { b.abandoned.Add(1) }
 
 // Totals gives what has been counted for a [Course]. Waits are those for responses if http is set, else for connects.
 func (b *BackEnd) Totals(http bool) Totals {
-	n := Totals{Probes: [2]uint64{b.probes[0].Load(), b.probes[1].Load()}}
+	n := Totals{Probes: [2]uint64{b.probes[0].Load(), b.probes[1].Load()}, Errors: b.errors.Load()}
 	n.Worked, n.Failed, n.Lost = b.Trials()
 	if http {
 		n.Abandoned = b.abandoned.Load()
-		n.Timed, n.Late, n.Errors = b.timed.Load()+n.Abandoned, b.late.Load()+n.Abandoned, b.errors.Load()
+		n.Timed, n.Late = b.timed.Load()+n.Abandoned, b.late.Load()+n.Abandoned
 		return n
 	}
 	counts, _ := b.took.Snapshot()

@@ -24,7 +24,10 @@ func (u Unavailable) Error() string { return string(u) }
 // ErrNoneFree is for a client that has waited in vain for a back end to take one more.
 const ErrNoneFree = Unavailable("it is at its connection or rate limit")
 
-// ErrBackedUp is for a client that has waited in vain for room in the listen queue of a backend.
+// ErrRetried is for a request that goes to another backend because of the status of its response.
+const ErrRetried = Unavailable("it has responded with a status of kz:connect.retry.status")
+
+// ErrBackedUp is for a client that has waited in vain for a backend that is being paced.
 const ErrBackedUp = Unavailable("it does not accept connections as fast as clients arrive")
 
 // Exhausted reports whether err is for want of something that this machine or

@@ -7,6 +7,8 @@
 //
 // The window follows acknowledgments, not responses. So a server that logs clients in one by one always has a full queue,
 // and one that is slow but accepts them all is never held back. Several gateways can share a server without talking.
+//
+// A server that accepts every connection drops none. There, [Handshakes] limits how many await their response.
 package pacing
 
 import (
@@ -43,7 +45,8 @@ type Queue interface {
 
 // A Pacer has the window of one server address. It is safe for any goroutine, and the zero value needs only its Queue.
 type Pacer struct {
-	Queue Queue
+	Queue      Queue
+	Handshakes Handshakes
 
 	mu        sync.Mutex
 	inFlight  int // connects that are not acknowledged, with or without pacing
@@ -68,9 +71,9 @@ type Pacer struct {
 // A Status is what operators see of a [Pacer].
 type Status struct {
 	Drops uint64 // connections that the server has dropped, in total
-	// Since and Until are the latest period in which the server has dropped some connections and taken others. A host
+	// Period is the latest in which the server has dropped some connections and taken others. A host
 	// that is down takes none.
-	Since, Until time.Time
+	Period
 }
 
 // Status returns the present status.

@@ -1,0 +1,20 @@
+package session
+
+import "time"
+
+// WaitedForFirstReply returns the age of a conversation whose client has sent about one login, has got nothing, and has
+// left. It returns 0 for any other.
+func WaitedForFirstReply(client any) time.Duration {
+	const closeFrameBytes, maxLoginBytes = 8, 8 << 10 // an upgraded connection counts its Close frames too
+	c, ok := client.(Conversation)
+	if !ok {
+		return 0
+	}
+	e := c.entry()
+	hasSent := e.In.Messages > 0 || e.In.Bytes > closeFrameBytes
+	hasReply := e.Out.Messages > 0 || e.Out.Bytes > closeFrameBytes
+	if !hasSent || hasReply || e.In.Bytes > maxLoginBytes || e.end != notEnded && e.end != ByClient && e.end != ByFault {
+		return 0
+	}
+	return e.Worker().age(e)
+}

@@ -1,0 +1,110 @@
+package upstream
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/pacing"
+)
+
+// The pacer of an endpoint also limits its unanswered WebSocket handshakes; see [pacing.Handshakes]. A lease takes a place
+// there together with its slot, and returns it with the response.
+
+// ExpectHandshake says that the lease is for the WebSocket handshake of client, until [Lease.Responded].
+func (l *Lease) ExpectHandshake(client netip.Addr) {
+	r := l.retryState()
+	r.isHandshake, r.client = true, client
+}
+
+func (l *Lease) isHandshake() bool { return l.retry != nil && l.retry.isHandshake }
+
+// handshake returns the place that l holds, or nil.
+func (l *Lease) handshake() *pacing.Handshake {
+	if l.retry == nil {
+		return nil
+	}
+	return l.retry.handshake
+}
+
+func (p *Pool) handshakeLimit() pacing.Limit {
+	return pacing.Limit{Fixed: p.o.Handshakes, Adaptive: !p.o.Unpaced}
+}
+
+// holdsBack reports whether l is for a handshake that e has no place for.
+func (e *Endpoint) holdsBack(l *Lease) bool {
+	if !l.isHandshake() || !e.pacer.Handshakes.IsFull(l.retry.client, l.pool.handshakeLimit()) {
+		return false
+	}
+	l.retry.isHeldBack = true
+	l.pool.queue.hasPaced.Store(true)
+	return true
+}
+
+// reserveHandshake takes a place if l is for a handshake, and reports false if there is none.
+func (e *Endpoint) reserveHandshake(l *Lease) bool {
+	if !l.isHandshake() || l.pool.handshakeLimit() == (pacing.Limit{}) {
+		return true
+	}
+	l.retry.handshake = e.pacer.Handshakes.Begin(l.retry.client, l.pool.handshakeLimit())
+	return l.retry.handshake != nil
+}
+
+// cancelHandshake returns the place of l, and reports whether it had one.
+func (l *Lease) cancelHandshake() bool {
+	h := l.handshake()
+	if h != nil {
+		l.retry.handshake = nil
+		h.End()
+	}
+	return h != nil
+}
+
+// endHandshake gives the place of l to a waiting client.
+func (l *Lease) endHandshake() {
+	if l.cancelHandshake() && (l.pool.o.Handshakes > 0 || l.endpoint.pacer.Handshakes.IsLimited()) {
+		l.pool.queue.dispatch()
+	}
+}
+
+// Abandon records that the client has left a handshake that the backend has received. If it reports true, the caller must
+// pass the connection to [Lease.Linger].
+func (l *Lease) Abandon() (lingers bool) {
+	h := l.handshake()
+	if h == nil {
+		return false
+	}
+	l.pool.queue.noteDeparture()
+	l.endAttempt(abandoned)
+	maximum := l.pool.o.Maximum // scarce slots are for clients that are still there
+	return h.Abandon() && (maximum == 0 || 2*l.endpoint.Leases() <= maximum)
+}
+
+// awaitsResponse reports whether the backend is likely to respond to the handshake of l yet.
+func (l *Lease) awaitsResponse() bool { return l.handshake() != nil && l.handshake().IsQueued() }
+
+// MayReuse reports whether l may take an idle connection. A WebSocket never returns it, so a crowd of them would leave
+// none for requests, which would then wait behind that crowd in the backend's listen queue.
+func (l *Lease) MayReuse() bool {
+	if l.handshake() == nil {
+		return true
+	}
+	_, pending := l.endpoint.pacer.Handshakes.Status()
+	return pending <= 1 && l.pool.Waiting() == 0
+}
+
+// HeldBack returns when handshakes have last had to wait for e.
+func (e *Endpoint) HeldBack() pacing.Period {
+	full, _ := e.pacer.Handshakes.Status()
+	return full
+}
+
+// ClientLeft looks for a first message without a reply in a session that has ended; see [pacing.FirstMessages].
+func (l *Lease) ClientLeft(client any) {
+	if waited := session.WaitedForFirstReply(client); waited > 0 {
+		l.pool.firstMessages.Unanswered(waited)
+	}
+}
+
+// FirstMessages is [pacing.FirstMessages.Status] for the clients of the service.
+func (p *Pool) FirstMessages() (pacing.Period, time.Duration) { return p.firstMessages.Status() }

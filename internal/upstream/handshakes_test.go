@@ -1,0 +1,265 @@
+package upstream
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+)
+
+// A loginServer accepts every handshake, and runs a limited number of logins at a time.
+type loginServer struct {
+	workers int
+	login   time.Duration
+	random  bool // it serves its queue in random order, as database/sql does
+	cancels bool // it skips the logins of closed connections
+
+	mu    sync.Mutex
+	rand  *rand.Rand
+	busy  int
+	queue []*login
+}
+
+type login struct {
+	conn context.Context
+	done chan struct{}
+}
+
+func (s *loginServer) handshake(conn context.Context) <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := &login{conn, make(chan struct{})}
+	s.queue = append(s.queue, l)
+	s.startLogins()
+	return l.done
+}
+
+func (s *loginServer) startLogins() {
+	for s.busy < s.workers && len(s.queue) > 0 {
+		if s.random {
+			i := s.rand.IntN(len(s.queue))
+			s.queue[0], s.queue[i] = s.queue[i], s.queue[0]
+		}
+		l := s.queue[0]
+		if s.queue = s.queue[1:]; s.cancels && l.conn.Err() != nil {
+			continue
+		}
+		s.busy++
+		time.AfterFunc(s.login, func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			close(l.done)
+			s.busy--
+			s.startLogins()
+		})
+	}
+}
+
+// A responder is a backend: it returns the channel that is closed with its 101.
+type responder func(conn context.Context) <-chan struct{}
+
+func after(d time.Duration) responder {
+	return (&loginServer{workers: 1 << 30, login: d}).handshake
+}
+
+func never(context.Context) <-chan struct{} { return nil }
+
+// shake does what a service does for one handshake, and reports whether the client got its response in time.
+func shake(t *testing.T, p *Pool, client netip.Addr, patience time.Duration, server responder) bool {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	l := p.NewLease(Request{})
+	if l.ExpectHandshake(client); l.AcquireContext(ctx, time.Now().Add(30*time.Second)) != nil {
+		return false
+	}
+	l.Connected(0)
+	conn, closeConn := context.WithCancel(t.Context())
+	end := func() { closeConn(); l.Release() }
+	response := server(conn)
+	select {
+	case <-response:
+		l.Responded(101)
+		end()
+		return true
+	case <-ctx.Done():
+	}
+	go func() {
+		defer end()
+		for lingers := l.Abandon(); lingers && l.awaitsResponse(); {
+			select {
+			case <-response:
+				l.Responded(101)
+			case <-conn.Done():
+				return
+			case <-time.After(time.Second):
+			}
+		}
+	}()
+	return false
+}
+
+func clientAddr(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 1, byte(i >> 8), byte(i)}) }
+
+const stormEnd = 150 * time.Second
+
+// storm returns the time until all clients are in, at most about stormEnd. They retry with backoff at any member.
+func storm(t *testing.T, members []*Pool, clients int, patience time.Duration, server responder) time.Duration {
+	began := time.Now()
+	var all sync.WaitGroup
+	for i := range clients {
+		all.Go(func() {
+			random := rand.New(rand.NewPCG(1, uint64(i)))
+			for backoff := time.Second / 2; time.Since(began) < stormEnd; backoff = min(2*backoff, 5*time.Second) {
+				time.Sleep(time.Duration(random.Int64N(int64(backoff))))
+				if shake(t, members[random.IntN(len(members))], clientAddr(i), patience, server) {
+					return
+				}
+			}
+		})
+	}
+	all.Wait()
+	return time.Since(began)
+}
+
+// The server needs 20 s for all clients.
+func TestStormEndsAlthoughClientsGiveUp(t *testing.T) {
+	testkit.Slow(t)
+	for _, tt := range []struct {
+		name            string
+		o               Options
+		login, patience time.Duration
+		ratio           float64
+	}{
+		{"patient", Options{}, 200 * time.Millisecond, time.Minute, 1.02},
+		{"10 s", Options{}, 200 * time.Millisecond, 10 * time.Second, 2},
+		{"5 s", Options{}, 200 * time.Millisecond, 5 * time.Second, 3},
+		{"2 s", Options{}, 200 * time.Millisecond, 2 * time.Second, 3},
+		{"slow logins", Options{}, 2 * time.Second, 10 * time.Second, 3},
+		{"fixed limit", Options{Handshakes: 20}, 200 * time.Millisecond, 5 * time.Second, 1.5},
+	} {
+		for _, order := range []string{"fifo", "random", "canceling"} {
+			for members := 1; members <= 2; members++ {
+				t.Run(fmt.Sprintf("%s/%s/%d", tt.name, order, members), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						s := &loginServer{workers: int(50 * tt.login.Seconds()), login: tt.login, random: order == "random", cancels: order == "canceling", rand: rand.New(rand.NewPCG(2, 3))}
+						pools := []*Pool{newRig(t, 1, tt.o).Pool, newRig(t, 1, tt.o).Pool}[:members]
+						ratio := storm(t, pools, 1000, tt.patience, s.handshake).Seconds() / 20
+						if t.Logf("%.2f times the limit", ratio); ratio > tt.ratio {
+							t.Errorf("want at most %v", tt.ratio)
+						}
+						time.Sleep(2 * time.Minute)
+						e := pools[0].Endpoints()[0]
+						if _, pending := e.pacer.Handshakes.Status(); pending != 0 || e.Leases() != 0 {
+							t.Errorf("%d handshakes and %d leases are left", pending, e.Leases())
+						}
+						if took := storm(t, pools, 100, time.Minute, after(time.Second)); tt.o.Handshakes == 0 && took > 1500*time.Millisecond {
+							t.Errorf("later clients took %v", took)
+						}
+					})
+				})
+			}
+		}
+	}
+}
+
+func TestStormFeedsItselfWithoutPacing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &loginServer{workers: 2, login: 200 * time.Millisecond}
+		if took := storm(t, []*Pool{newRig(t, 1, Options{Unpaced: true}).Pool}, 200, 5*time.Second, s.handshake); took < stormEnd {
+			t.Errorf("all were in after %v", took)
+		}
+	})
+}
+
+func TestOutsiderSlowsNobody(t *testing.T) {
+	const login = 5 * time.Second
+	for name, tt := range map[string]struct {
+		addresses int
+		paths     []responder // of the outsider, each for 10 s
+	}{
+		"slow logins":          {1000, []responder{after(login)}},
+		"handshakes that hang": {1000, []responder{never}},
+		"a faked rise":         {1, []responder{after(time.Millisecond), after(login), never}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newRig(t, 1, Options{}).Pool
+				var outsider sync.WaitGroup
+				defer outsider.Wait()
+				outsider.Go(func() {
+					for i := range 1200 {
+						outsider.Go(func() { shake(t, p, clientAddr(5000+i%tt.addresses), 2*time.Second, tt.paths[i/200%len(tt.paths)]) })
+						time.Sleep(50 * time.Millisecond)
+					}
+				})
+				for range 6 {
+					time.Sleep(5 * time.Second)
+					if took := storm(t, []*Pool{p}, 200, time.Minute, after(login)); took > login+time.Second/2 {
+						t.Errorf("the others took %v", took)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestHangingHandshakesDoNotProlongAStorm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, s := newRig(t, 1, Options{}).Pool, &loginServer{workers: 10, login: 200 * time.Millisecond}
+		for i := range 200 {
+			time.AfterFunc(time.Duration(i)*time.Second/4, func() { shake(t, p, clientAddr(i), time.Minute, never) })
+		}
+		took := storm(t, []*Pool{p}, 1000, 5*time.Second, s.handshake)
+		if t.Log(took); took > time.Minute {
+			t.Error("want at most three times the limit")
+		}
+	})
+}
+
+func TestRequestsAndHandshakesTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newRig(t, 1, Options{Rate: 100}).Pool
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		clients.Go(func() { storm(t, []*Pool{p}, 1000, time.Minute, after(time.Millisecond)) })
+		for range 10 {
+			time.Sleep(time.Second / 2)
+			l, began := p.NewLease(Request{}), time.Now()
+			if err := l.AcquireContext(t.Context(), time.Time{}); err != nil || time.Since(began) > 30*time.Millisecond {
+				t.Errorf("a request has waited %v behind %d handshakes: %v", time.Since(began), p.Waiting(), err)
+			}
+			l.Connected(0)
+			l.Release()
+		}
+	})
+}
+
+func TestFailingEndpointIsNoSpareRoom(t *testing.T) {
+	for _, endpoints := range []int{3, minIndexed + 1} {
+		r := newRig(t, endpoints, Options{Policy: LeastConnections})
+		run := func(failing ...int) (failures int) {
+			for range 100 * endpoints {
+				if l := r.connect(Request{}); slices.Contains(failing, l.Backend().Index) {
+					l.Responded(503)
+					l.Release()
+					failures++
+				} else {
+					l.Responded(101)
+				}
+			}
+			return failures
+		}
+		if failures := run(0); failures > 20 {
+			t.Errorf("%d endpoints: the failing one got %d clients, and an equal share is 100", endpoints, failures)
+		}
+		run()
+		wants(t, "after its recovery", []int{r.Endpoints()[0].Leases()}, r.Endpoints()[1].Leases())
+	}
+}

@@ -1,0 +1,108 @@
+package upstream
+
+import (
+	"container/list"
+	"iter"
+	"time"
+)
+
+// A lane is the part of a [waitQueue] for one kind of client, in the order of their deadlines. The lanes take turns, so
+// that a page does not wait behind a storm of WebSockets. Its methods need the lock of the queue.
+type lane struct {
+	waiters list.List // of *waiter
+	framed  int       // of these, with Request.Framed
+}
+
+const (
+	requestLane   = iota // and connections without a handshake
+	handshakeLane        // WebSockets
+	heldBackLane         // WebSockets that have met a limit on unanswered handshakes, which may not apply to the others
+	numLanes
+)
+
+func (q *waitQueue) laneOf(l *Lease) *lane {
+	switch {
+	case l.retry.isHeldBack:
+		return &q.lanes[heldBackLane]
+	case l.retry.isHandshake:
+		return &q.lanes[handshakeLane]
+	}
+	return &q.lanes[requestLane]
+}
+
+// insert adds w at the place for its deadline.
+func (n *lane) insert(w *waiter) {
+	isLater := func(e *list.Element) bool { return waiterAt(e).deadline().After(w.deadline()) }
+	// A new client belongs at the back, and one whose connection was dropped near the front.
+	for front, back := n.waiters.Front(), n.waiters.Back(); w.element == nil; {
+		switch {
+		case back == nil:
+			w.element = n.waiters.PushFront(w)
+		case !isLater(back):
+			w.element = n.waiters.InsertAfter(w, back)
+		case isLater(front):
+			w.element = n.waiters.InsertBefore(w, front)
+		default:
+			front, back = front.Next(), back.Prev()
+		}
+	}
+	if w.lane = n; w.lease.framed {
+		n.framed++
+	}
+}
+
+func (n *lane) remove(w *waiter) {
+	n.waiters.Remove(w.element)
+	if w.element = nil; w.lease.framed {
+		n.framed--
+	}
+}
+
+// first returns the waiter with the earliest deadline, or nil.
+func (n *lane) first() *waiter { return waiterAt(n.waiters.Front()) }
+
+// delay returns how long the first waiter has waited.
+func (n *lane) delay() time.Duration {
+	if w := n.first(); w != nil {
+		return time.Since(w.since)
+	}
+	return 0
+}
+
+// isMixed reports whether clients of both the owner of a pool and its view are waiting.
+func (n *lane) isMixed() bool { return n.framed > 0 && n.framed < n.waiters.Len() }
+
+func waiterAt(e *list.Element) *waiter {
+	if e == nil {
+		return nil
+	}
+	return e.Value.(*waiter)
+}
+
+// A cursor walks a lane, from which the waiter that it has just returned may be removed.
+type cursor struct {
+	at   *list.Element
+	step func(*list.Element) *list.Element
+}
+
+// next returns nil at the end.
+func (c *cursor) next() *waiter {
+	w := waiterAt(c.at)
+	if w != nil {
+		c.at = c.step(c.at)
+	}
+	return w
+}
+
+// all yields each waiter, which may then be removed.
+func (q *waitQueue) all() iter.Seq[*waiter] {
+	return func(yield func(*waiter) bool) {
+		for i := range q.lanes {
+			for c := (cursor{q.lanes[i].waiters.Front(), (*list.Element).Next}); c.at != nil; {
+				if !yield(c.next()) {
+					return
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,46 @@
+package pacing
+
+import (
+	"sync"
+	"time"
+)
+
+// FirstMessages detects an overload that no handshake shows, because the login is the first message on the connection.
+// Many clients get no reply and leave for harmless reasons. Those that time out all leave after the same wait, and
+// so do their retries. It is safe for any goroutine, and the zero value is ready.
+type FirstMessages struct {
+	mu         sync.Mutex
+	timeout    time.Duration // the wait of the majority
+	departures fadingCount   // after that wait, less the others
+	status     Period
+}
+
+// Unanswered counts a client that has left after waiting that long for the reply to its first message.
+func (f *FirstMessages) Unanswered(waited time.Duration) {
+	if waited < minPatience || waited > maxQueued {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	now := time.Now()
+	switch {
+	case f.timeout == 0 || f.departures.at(now, 2*f.timeout) < 0.5:
+		f.timeout, f.departures, f.status = waited, fadingCount{1, now}, Period{}
+	case (waited - f.timeout).Abs() > f.timeout/10+minTarget:
+		f.departures.n--
+	case f.departures.add(now, 2*f.timeout) >= 2*minDepartures:
+		if f.status.Until = now; f.status.Since.IsZero() {
+			f.status.Since = now
+		}
+	}
+}
+
+// Status returns when clients and their retries have timed out, and after how long. Both are zero if they have not.
+func (f *FirstMessages) Status() (Period, time.Duration) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.status.Until.Sub(f.status.Since) <= f.timeout {
+		return Period{}, 0
+	}
+	return f.status, f.timeout
+}

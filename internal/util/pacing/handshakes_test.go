@@ -1,0 +1,54 @@
+package pacing
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestHandshakeIsQueuedWhileLaterOnesAreSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s Handshakes
+		h := s.Begin(netip.Addr{}, Limit{})
+		time.Sleep(5 * time.Second)
+		for _, step := range []struct {
+			took     time.Duration
+			isQueued bool
+		}{{time.Millisecond, false}, {5 * time.Second, true}, {maxQueued, false}} {
+			later := s.Begin(netip.Addr{}, Limit{})
+			time.Sleep(step.took)
+			if later.Answered(true); h.IsQueued() != step.isQueued {
+				t.Errorf("after a response in %v: queued %v", step.took, !step.isQueued)
+			}
+		}
+	})
+}
+
+func TestOnlyRepeatedTimeoutsOfFirstMessagesAreReported(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for name, tt := range map[string]struct {
+		interval, spread time.Duration
+		isReported       bool
+	}{
+		"clients time out and retry":    {50 * time.Millisecond, 200 * time.Millisecond, true},
+		"visitors leave a quiet feed":   {50 * time.Millisecond, 40 * time.Second, false},
+		"one crowd leaves":              {time.Millisecond, 1, false},
+		"a monitor connects repeatedly": {5 * time.Second, 1, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var f FirstMessages
+			wasReported := false
+			for range 1000 {
+				time.Sleep(tt.interval)
+				f.Unanswered(5*time.Second + time.Duration(random.Int64N(int64(tt.spread))))
+				_, timeout := f.Status()
+				wasReported = wasReported || timeout > 0
+			}
+			if wasReported != tt.isReported {
+				t.Errorf("%s: reported %v", name, wasReported)
+			}
+		})
+	}
+}
