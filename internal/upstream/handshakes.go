@@ -27,13 +27,13 @@ func (l *Lease) handshake() *pacing.Handshake {
 	return l.retry.handshake
 }
 
-func (p *Pool) handshakeLimit() pacing.Limit {
-	return pacing.Limit{Fixed: p.o.Handshakes, Adaptive: !p.o.Unpaced}
+func (l *Lease) handshakeLimit() pacing.Limit {
+	return pacing.Limit{Fixed: l.pool.o.Handshakes, Adaptive: !l.pool.o.Unpaced, HasWaited: !l.retry.deadline.IsZero()}
 }
 
 // holdsBack reports whether l is for a handshake that e has no place for.
 func (e *Endpoint) holdsBack(l *Lease) bool {
-	if !l.isHandshake() || !e.pacer.Handshakes.IsFull(l.retry.client, l.pool.handshakeLimit()) {
+	if !l.isHandshake() || !e.pacer.Handshakes.IsFull(l.retry.client, l.handshakeLimit()) {
 		return false
 	}
 	l.retry.isHeldBack = true
@@ -43,10 +43,10 @@ func (e *Endpoint) holdsBack(l *Lease) bool {
 
 // reserveHandshake takes a place if l is for a handshake, and reports false if there is none.
 func (e *Endpoint) reserveHandshake(l *Lease) bool {
-	if !l.isHandshake() || l.pool.handshakeLimit() == (pacing.Limit{}) {
+	if !l.isHandshake() || l.pool.o.Unpaced && l.pool.o.Handshakes == 0 {
 		return true
 	}
-	l.retry.handshake = e.pacer.Handshakes.Begin(l.retry.client, l.pool.handshakeLimit())
+	l.retry.handshake = e.pacer.Handshakes.Begin(l.retry.client, l.handshakeLimit())
 	return l.retry.handshake != nil
 }
 

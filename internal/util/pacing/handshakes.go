@@ -65,10 +65,11 @@ func (s *Handshakes) Status() (full Period, pending int) {
 	return s.status, s.pending.Len()
 }
 
-// A Limit configures [Handshakes].
+// A Limit says which limits of [Handshakes] apply to a client.
 type Limit struct {
-	Fixed    int // 0 for none
-	Adaptive bool
+	Fixed     int // 0 for none
+	Adaptive  bool
+	HasWaited bool // the client may take a place that time alone has freed
 }
 
 // IsFull reports whether a handshake of client has to wait.
@@ -84,8 +85,9 @@ func (s *Handshakes) IsFull(client netip.Addr, limit Limit) bool {
 func (s *Handshakes) isFull(now time.Time, client netip.Addr, limit Limit) bool {
 	s.dropHanging(now, limit)
 	n := s.pending.Len()
+	trickles := limit.HasWaited && now.Sub(s.admittedAt) >= trickleInterval
 	isFull := limit.Fixed > 0 && n >= limit.Fixed ||
-		limit.Adaptive && s.limits(now, client) && n >= minLimit+int(s.responses.at(now, s.target)) && now.Sub(s.admittedAt) < trickleInterval
+		limit.Adaptive && s.limits(now, client) && n >= minLimit+int(s.responses.at(now, s.target)) && !trickles
 	if isFull {
 		if now.Sub(s.status.Until) > holdTime {
 			s.status.Since = now
@@ -155,10 +157,6 @@ func (s *Handshakes) dropHanging(now time.Time, limit Limit) {
 			return
 		}
 		s.pending.Remove(e)
-		if s.IsLimited() && s.servedDial.After(began) && s.evidence.mean < s.target { // leaves room for the next that hangs
-			s.responses.add(now, s.target)
-			s.responses.n += max(float64(hangsAfter)/float64(s.target)-1, 0)
-		}
 	}
 }
 
