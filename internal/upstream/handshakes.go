@@ -17,6 +17,9 @@ func (l *Lease) ExpectHandshake(client netip.Addr) {
 	r.isHandshake, r.client = true, client
 }
 
+// ExpectHandover says that the handshake is for an established session that has lost its backend.
+func (l *Lease) ExpectHandover() { l.retryState().isHandover = true }
+
 func (l *Lease) isHandshake() bool { return l.retry != nil && l.retry.isHandshake }
 
 // handshake returns the place that l holds, or nil.

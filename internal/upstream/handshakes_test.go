@@ -223,6 +223,37 @@ func TestHangingHandshakesDoNotProlongAStorm(t *testing.T) {
 	})
 }
 
+func TestHangingHandshakesDoNotBlockAFixedLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newRig(t, 1, Options{Handshakes: 2}).Pool
+		for _, server := range []responder{after(time.Millisecond), never, never} {
+			shake(t, p, clientAddr(0), 300*time.Millisecond, server)
+		}
+		if took := storm(t, []*Pool{p}, 100, time.Minute, after(time.Millisecond)); took > 2*time.Second {
+			t.Errorf("the others took %v", took)
+		}
+	})
+}
+
+func TestRetryingClientsDoNotOvertakeAHandover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newRig(t, 1, Options{Handshakes: 1}).Pool
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		clients.Go(func() { storm(t, []*Pool{p}, 200, 2*time.Second, after(100*time.Millisecond)) })
+		for range 10 {
+			time.Sleep(time.Second / 2)
+			l := p.NewLease(Request{})
+			l.ExpectHandshake(clientAddr(0))
+			l.ExpectHandover()
+			if err := l.AcquireContext(t.Context(), time.Now().Add(time.Second)); err != nil {
+				t.Error(err)
+			}
+			l.Release()
+		}
+	})
+}
+
 func TestRequestsAndHandshakesTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRig(t, 1, Options{Rate: 100}).Pool

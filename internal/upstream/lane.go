@@ -17,11 +17,14 @@ const (
 	requestLane   = iota // and connections without a handshake
 	handshakeLane        // WebSockets
 	heldBackLane         // WebSockets that have met a limit on unanswered handshakes, which may not apply to the others
+	handoverLane         // established sessions, which cannot retry, and so must not be overtaken by those that do
 	numLanes
 )
 
 func (q *waitQueue) laneOf(l *Lease) *lane {
 	switch {
+	case l.retry.isHandover:
+		return &q.lanes[handoverLane]
 	case l.retry.isHeldBack:
 		return &q.lanes[heldBackLane]
 	case l.retry.isHandshake:

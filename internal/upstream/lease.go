@@ -50,6 +50,7 @@ type retryState struct {
 	place      *pacing.Pacer // in whose window it has reserved a place for its next dial
 	placedAt   time.Time
 	awaits     *pacing.Pacer // the only one whose window it can use, if that is why it waits
+	heldBy     *Endpoint     // the only one that it can use, if that has no place for its handshake
 
 	requestState
 }
@@ -61,6 +62,7 @@ type requestState struct {
 	client      netip.Addr // this and the following: see handshakes.go
 	handshake   *pacing.Handshake
 	isHandshake bool
+	isHandover  bool
 	isHeldBack  bool
 }
 

@@ -130,7 +130,7 @@ func (e *Endpoint) suspendPacing(err error) {
 // IsQueued reports whether the connection of l, which was dialed age ago, seems to await its turn at a backend that is
 // serving others. A timeout that is not the operator's should wait for that.
 func (l *Lease) IsQueued(age time.Duration) bool {
-	return l.endpoint.hasWindow() && l.endpoint.pacer.IsQueued(age) || l.awaitsResponse()
+	return l.endpoint.hasWindow() && l.endpoint.pacer.IsQueued(age) || !l.pool.o.Unpaced && l.awaitsResponse()
 }
 
 // Pacing returns what is known about the listen queue of e.
@@ -174,7 +174,7 @@ func (p *Pool) HasQueuedHandshakes() bool {
 
 // rejects reports whether w may not wait, and if so gives it its error. Held lock: mu.
 func (q *waitQueue) rejects(w *waiter) bool {
-	if !q.rejectsPaced.Load() || !w.lease.isPaced() || w.lease.healthyOnly {
+	if !q.rejectsPaced.Load() || !w.lease.isPaced() && !w.lease.retry.isHeldBack || w.lease.healthyOnly {
 		return false
 	}
 	w.err, w.lease.retry.err = outage.ErrBackedUp, outage.ErrBackedUp

@@ -119,6 +119,9 @@ func (c *choice) result() (best candidate, shouldWait bool) {
 	case c.policy == Hash && best.endpoint.isAtLimit(&c.lease): // a sticky client waits for its own endpoint
 		return candidate{}, best.tier < pinnedDown || c.lease.waitsForLastResort()
 	case best.endpoint.holdsBack(&c.lease): // a slow endpoint keeps its sticky clients, and is no reason to use a standby
+		if c.policy == Hash {
+			c.lease.retry.heldBy = best.endpoint
+		}
 		return candidate{}, true
 	case c.primaryFull && best.tier > primary, c.someFull && best.tier > backup:
 		return candidate{}, true

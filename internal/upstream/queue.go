@@ -279,8 +279,9 @@ func (q *waitQueue) serveAndUnlock(s serving) {
 
 // serveNext removes and returns the next waiter at c that gets an endpoint or a final error, or nil. Held lock: mu.
 func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
+	var full []*Endpoint // their other sticky clients need not try
 	for w := c.next(); w != nil && q.connecting < initialWindow+q.growth; w = c.next() {
-		if awaits := w.lease.retry.awaits; room != nil && awaits != nil && awaits != room {
+		if awaits := w.lease.retry.awaits; room != nil && awaits != nil && awaits != room || slices.Contains(full, w.lease.retry.heldBy) {
 			continue
 		}
 		if room != nil && room.IsFull() {
@@ -290,7 +291,7 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 			continue
 		}
 		w.lease.followReload()
-		w.lease.retry.awaits = nil
+		w.lease.retry.awaits, w.lease.retry.heldBy = nil, nil
 		w.err = w.lease.takeSlot()
 		switch lane := q.laneOf(&w.lease); {
 		case !errors.Is(w.err, ErrBusy):
@@ -305,6 +306,8 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 			lane.insert(w)
 		case !q.mayServeOthers(w) && !q.mayServeOtherKind(w):
 			return nil
+		case w.lease.retry.heldBy != nil:
+			full = append(full, w.lease.retry.heldBy)
 		}
 	}
 	return nil

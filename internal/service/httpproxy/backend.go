@@ -55,7 +55,7 @@ func (s *site) newLease(v session.Visit) upstream.Lease {
 		r = o.Sticky.RequestOf(v.RemoteAddr().Addr(), v.Request())
 	}
 	l := s.h.upstreams.NewLease(r)
-	if v.Request().Head.IsUpgrade() {
+	if head := v.Request().Head; head.IsUpgrade() && !head.HasBody() {
 		l.ExpectHandshake(v.RemoteAddr().Addr())
 	}
 	return l

@@ -91,7 +91,7 @@ func (c *connection) OnUnserved(err error) {
 
 // reuseIdle sends the request on an idle connection to the leased endpoint, and reports false if there is none.
 func (c *connection) reuseIdle() bool {
-	if c.v.IsRetry() || c.req.refusals > 0 || !c.lease.MayReuse() {
+	if c.v.IsRetry() || c.req.refusals+c.req.resends > 0 || !c.lease.MayReuse() {
 		return false
 	}
 	idle := c.h.idle(c.pool, c.lease.Endpoint(), c.v, c.req.noRetry)

@@ -56,6 +56,9 @@ func (p *pair) init(client netip.AddrPort, req *session.Request) {
 func (p *pair) attempt() upstream.Attempt {
 	if p.s.hasHandshakes {
 		p.lease.ExpectHandshake(p.clientAddr().Addr())
+		if p.handover != nil && p.handover.moved {
+			p.lease.ExpectHandover()
+		}
 	}
 	return upstream.Attempt{Lease: &p.lease, Loop: p.w.Loop, Caller: caller{p}}
 }

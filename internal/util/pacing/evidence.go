@@ -35,8 +35,13 @@ type evidence struct {
 
 	departures fadingCount
 	unsampled  int
-	patience   time.Duration  // the mean wait of the latest clients that gave up
-	sources    []netip.Prefix // of those clients; one more than maxSources stands for all
+	patience   time.Duration // the mean wait of the latest clients that gave up
+	sources    []source      // of those clients; one more than maxSources stands for all
+}
+
+type source struct {
+	network netip.Prefix
+	since   time.Time
 }
 
 func (e *evidence) addResponse(now time.Time, took time.Duration) {
@@ -60,7 +65,7 @@ func (e *evidence) addDeparture(now time.Time, client netip.Addr, waited time.Du
 	n := e.departures.add(now, departureWindow)
 	e.patience = blend(e.patience, waited, 1/n)
 	if !e.concerns(client) {
-		e.sources = append(e.sources, sourceOf(client))
+		e.sources = append(e.sources, source{networkOf(client), now})
 	}
 	if n < minDepartures {
 		e.unsampled = 0
@@ -71,20 +76,18 @@ func (e *evidence) addDeparture(now time.Time, client netip.Addr, waited time.Du
 }
 
 func (e *evidence) forgetOldClients(now time.Time) {
-	if e.departures.at(now, departureWindow) < 1 {
-		e.sources = nil
-	}
+	e.sources = slices.DeleteFunc(e.sources, func(s source) bool { return now.Sub(s.since) > departureWindow })
 }
 
 // concerns reports whether client may be one of those that give up and retry. An outsider can thus slow only itself.
 func (e *evidence) concerns(client netip.Addr) bool {
-	return len(e.sources) > maxSources || slices.Contains(e.sources, sourceOf(client))
+	return len(e.sources) > maxSources || slices.ContainsFunc(e.sources, func(s source) bool { return s.network == networkOf(client) })
 }
 
-func sourceOf(client netip.Addr) netip.Prefix {
+func networkOf(client netip.Addr) netip.Prefix {
 	client = client.Unmap()
-	source, _ := client.Prefix(min(client.BitLen(), 64))
-	return source
+	network, _ := client.Prefix(min(client.BitLen(), 64))
+	return network
 }
 
 // judge reports whether the server is overloaded, and the delay to aim for. One rise of the latency counts once.

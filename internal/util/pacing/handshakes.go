@@ -11,7 +11,7 @@ import (
 const (
 	// minLimit is the number of unanswered handshakes that the adaptive limit always allows.
 	minLimit = 4
-	// trickleInterval is how often a handshake passes a full adaptive limit, in case all the others hang.
+	// trickleInterval is how often a handshake passes a full limit, in case all the others hang.
 	trickleInterval = time.Second
 	// limitHoldTime is how long the adaptive limit lasts after a client last had to wait. Others may be in their backoff.
 	limitHoldTime = 10 * time.Second
@@ -86,7 +86,8 @@ func (s *Handshakes) isFull(now time.Time, client netip.Addr, limit Limit) bool 
 	s.dropHanging(now, limit)
 	n := s.pending.Len()
 	trickles := limit.HasWaited && now.Sub(s.admittedAt) >= trickleInterval
-	isFull := limit.Fixed > 0 && n >= limit.Fixed ||
+	allHang := trickles && s.evidence.mean > 0 && now.Sub(s.admittedAt) >= s.hangsAfter()
+	isFull := limit.Fixed > 0 && n >= limit.Fixed && !allHang ||
 		limit.Adaptive && s.limits(now, client) && n >= minLimit+int(s.responses.at(now, s.target)) && !trickles
 	if isFull {
 		if now.Sub(s.status.Until) > holdTime {
@@ -139,21 +140,24 @@ func (h *Handshake) Answered(isAccepted bool) {
 		s.slowAt = now
 	}
 	if s.IsLimited() {
-		if s.responses.add(now, s.target); !h.isAbandoned {
+		if s.responses.add(now, s.target); isAccepted && !h.isAbandoned {
 			s.target += min(now.Sub(s.evidence.answeredAt), took) / targetGrowth
 		}
 	}
-	s.evidence.addResponse(now, took)
-	s.judge(now)
+	if isAccepted { // any slow URL would do for a rejection
+		s.evidence.addResponse(now, took)
+		s.judge(now)
+	}
 }
+
+func (s *Handshakes) hangsAfter() time.Duration { return 4*s.evidence.mean + minTarget }
 
 // dropHanging frees the places of handshakes that take far longer than the others. A fixed limit also protects a frozen
 // server, so there it takes a response to a later handshake.
 func (s *Handshakes) dropHanging(now time.Time, limit Limit) {
-	hangsAfter := 4*s.evidence.mean + minTarget
 	for e := s.pending.Front(); e != nil && s.evidence.mean > 0; e = s.pending.Front() {
 		began := e.Value.(*Handshake).began
-		if now.Sub(began) < hangsAfter || limit.Fixed > 0 && s.servedDial.Sub(began) < minPatience {
+		if now.Sub(began) < s.hangsAfter() || limit.Fixed > 0 && s.servedDial.Sub(began) < minPatience {
 			return
 		}
 		s.pending.Remove(e)
