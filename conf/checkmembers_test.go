@@ -88,13 +88,13 @@ func TestBalancerMissing(t *testing.T) {
 	}
 }
 
-// The vendor's two members, as the documentation has them.
-func TestVendorMembers(t *testing.T) {
-	a, ds := Load("testdata/vendor/cluster-member-1-config.xml", Options{})
+// The balancers of the two sample members allow different origins.
+func TestLegacyMembers(t *testing.T) {
+	a, ds := Load("testdata/legacy/cluster-member-1-config.xml", Options{})
 	if ds.Failed() {
 		t.Fatal(ds)
 	}
-	b, ds := Load("testdata/vendor/cluster-member-2-config.xml", Options{})
+	b, ds := Load("testdata/legacy/cluster-member-2-config.xml", Options{})
 	if ds.Failed() {
 		t.Fatal(ds)
 	}
@@ -105,12 +105,12 @@ func TestVendorMembers(t *testing.T) {
 }
 
 // -D moves the samples to one laptop, where they pass the host check.
-func TestVendorMemberOverridden(t *testing.T) {
+func TestLegacyMemberOverridden(t *testing.T) {
 	o := Options{
 		GatewayOpts: "-Xmx1g -Dgateway.ip.address=192.0.2.99 -Dgateway.hostname=localhost",
 		Define:      map[string]string{"gateway.ip.address": "127.0.0.4", "node.hostname": "127.0.0.4"},
 	}
-	c, ds := Load("testdata/vendor/cluster-member-1-config.xml", o)
+	c, ds := Load("testdata/legacy/cluster-member-1-config.xml", o)
 	if ds.Failed() {
 		t.Fatal(ds)
 	}
@@ -123,7 +123,7 @@ func TestVendorMemberOverridden(t *testing.T) {
 	if got := c.Service("echo").Accepts[0]; got.URI.String() != "ws://127.0.0.4:8001/echo" || got.Bind.Socket() != "127.0.0.4:8001" {
 		t.Errorf("echo accepts %v on %v", got.URI, got.Bind)
 	}
-	_, ds = Load("testdata/vendor/cluster-member-1-config.xml", Options{Strict: true})
+	_, ds = Load("testdata/legacy/cluster-member-1-config.xml", Options{Strict: true})
 	if got := ruleList(ds.Errors()); got != "KZ-4 error" {
 		t.Errorf("strict: %q, want the jms service refused", got)
 	}

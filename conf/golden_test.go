@@ -16,7 +16,7 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 // findings, and the model when there is one, with NAME.golden. A comment
 // <!-- test: -Dname=value -strict --> in the file sets options.
 func TestGolden(t *testing.T) {
-	for _, pattern := range []string{"testdata/*.xml", "testdata/vendor/*-config.xml"} {
+	for _, pattern := range []string{"testdata/*.xml", "testdata/legacy/*-config.xml"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("no files match %s: %v", pattern, err)

@@ -24,7 +24,7 @@ func oldHome(t *testing.T, config string) (conf string) {
 	for name, from := range map[string]string{
 		"conf/gateway-config.xml": config,
 		"conf/users.xml":          "../../internal/setup/migrate/testdata/users.xml",
-		"conf/jaas-config.xml":    "../../conf/testdata/vendor/jaas-config.xml",
+		"conf/jaas-config.xml":    "../../conf/testdata/legacy/jaas-config.xml",
 		"web/base/index.html":     "",
 		"web/extras/index.html":   "",
 	} {
@@ -49,12 +49,12 @@ func oldHome(t *testing.T, config string) (conf string) {
 // What 'kzfast migrate' writes starts and answers, whatever the release it was written for.
 func TestMigratedConfigurationsRun(t *testing.T) {
 	testkit.Slow(t)
-	const vendor = "../../conf/testdata/vendor/"
+	const legacy = "../../conf/testdata/legacy/"
 	files, err := filepath.Glob("../../internal/setup/migrate/testdata/[2de]*.xml")
 	if err != nil || len(files) < 9 {
 		t.Fatal(files, err)
 	}
-	for _, f := range append(files, vendor+"gateway-config.xml", vendor+"cluster-member-1-config.xml") {
+	for _, f := range append(files, legacy+"gateway-config.xml", legacy+"cluster-member-1-config.xml") {
 		t.Run(filepath.Base(f), func(t *testing.T) {
 			t.Parallel()
 			dir, port, gossip := oldHome(t, f), strconv.Itoa(freeport.New(t)), strconv.Itoa(freeport.New(t))
@@ -78,7 +78,7 @@ func TestMigratedConfigurationsRun(t *testing.T) {
 			for name, value := range map[string]string{
 				"host": "localhost", "port": port, "gossip": gossip, "feed": gossip,
 				"gateway.hostname": gateway, "node.hostname": "localhost", "gateway.ip.address": "127.0.0.1",
-				"gateway.port": port, "gateway.base.port": port, "gateway.extras.port": port, "cluster.port": gossip,
+				"client.port": port, "cluster.port": gossip,
 			} {
 				args = append(args, "-D", name+"="+value)
 			}
@@ -125,7 +125,7 @@ func TestMigrationPage(t *testing.T) {
 // The files of several members go to a folder, which is made.
 func TestMigrateToNewFolder(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "new", "conf")
-	p := launch(t, false, "migrate", "-o", folder, "../../conf/testdata/vendor/cluster-member-1-config.xml", "../../conf/testdata/vendor/cluster-member-2-config.xml")
+	p := launch(t, false, "migrate", "-o", folder, "../../conf/testdata/legacy/cluster-member-1-config.xml", "../../conf/testdata/legacy/cluster-member-2-config.xml")
 	text := p.rest()
 	if files, err := os.ReadDir(folder); err != nil || len(files) != 2 {
 		t.Errorf("%v, %v\n%s", files, err, text)

@@ -2,8 +2,8 @@
   <security>
     <keystore>
       <type>JCEKS</type>
-      <file>vendor/keystore.db</file>
-      <password-file>vendor/keystore.pw</password-file>
+      <file>legacy/keystore.db</file>
+      <password-file>legacy/keystore.pw</password-file>
     </keystore>
     <realm>
       <name>demo</name>

@@ -2,7 +2,7 @@
   <security>
     <keystore>
       <type>PEM</type>
-      <file>vendor/keystore.db</file>
+      <file>legacy/keystore.db</file>
       <password-file>nowhere.pw</password-file>
     </keystore>
     <truststore>

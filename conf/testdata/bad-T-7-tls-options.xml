@@ -1,7 +1,7 @@
 <gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway">
   <security>
     <keystore>
-      <file>vendor/keystore.db</file>
+      <file>legacy/keystore.db</file>
     </keystore>
   </security>
   <service>

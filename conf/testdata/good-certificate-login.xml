@@ -1,11 +1,11 @@
 <gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway">
   <security>
     <keystore>
-      <file>vendor/keystore.db</file>
-      <password-file>vendor/keystore.pw</password-file>
+      <file>legacy/keystore.db</file>
+      <password-file>legacy/keystore.pw</password-file>
     </keystore>
     <truststore>
-      <file>vendor/keystore.db</file>
+      <file>legacy/keystore.db</file>
     </truststore>
     <realm>
       <name>machines</name>

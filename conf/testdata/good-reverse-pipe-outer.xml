@@ -29,11 +29,11 @@
   </service>
   <security>
     <keystore>
-      <file>vendor/keystore.db</file>
-      <password-file>vendor/keystore.pw</password-file>
+      <file>legacy/keystore.db</file>
+      <password-file>legacy/keystore.pw</password-file>
     </keystore>
     <truststore>
-      <file>vendor/keystore.db</file>
+      <file>legacy/keystore.db</file>
     </truststore>
   </security>
 </gateway-config>

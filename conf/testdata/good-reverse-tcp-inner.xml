@@ -35,8 +35,8 @@
   </service>
   <security>
     <keystore>
-      <file>vendor/keystore.db</file>
-      <password-file>vendor/keystore.pw</password-file>
+      <file>legacy/keystore.db</file>
+      <password-file>legacy/keystore.pw</password-file>
     </keystore>
   </security>
 </gateway-config>

@@ -5,7 +5,7 @@
     </keystore>
     <truststore>
       <type>JKS</type>
-      <file>vendor/keystore.db</file>
+      <file>legacy/keystore.db</file>
       <password-file>nowhere.pw</password-file>
     </truststore>
     <realm>

@@ -23,7 +23,7 @@ func TestCommandCenterBelowPath(t *testing.T) {
 	m, desk, front := r.Members[0], harness.FreePort(), fmt.Sprintf("%s.240:%d", r.Network, harness.FreePort())
 	r.Run(0, harness.Svc("echo", "echo", "ws", "/echo", "", "")+
 		"<security><realm><name>staff</name><authentication><http-challenge-scheme>Basic</http-challenge-scheme><login-modules><login-module><type>file</type><success>required</success>"+
-		"<options><file>"+harness.Absolute(t, "../conf/testdata/vendor/jaas-config.xml")+"</file></options></login-module></login-modules></authentication></realm></security>"+
+		"<options><file>"+harness.Absolute(t, "../conf/testdata/legacy/jaas-config.xml")+"</file></options></login-module></login-modules></authentication></realm></security>"+
 		fmt.Sprintf("<kz:gateway><kz:admin.listen>{ip}:%d</kz:admin.listen><kz:admin.realm>staff</kz:admin.realm></kz:gateway>", desk))
 
 	config := fmt.Sprintf("daemon off; pid nginx.pid; error_log stderr; events {} http { access_log off; server { listen %s; "+

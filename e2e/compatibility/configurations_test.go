@@ -3,7 +3,6 @@
 package compatibility
 
 import (
-	"bytes"
 	"io/fs"
 	"os/exec"
 	"path/filepath"
@@ -60,6 +59,9 @@ var redefined = map[string]string{
 // retyped translates the golden files of releases for settings whose Go type has changed.
 var retyped = strings.NewReplacer("AcceptOptions.Compression = true", "AcceptOptions.Compression = enabled")
 
+// renamed translates the test data of releases in which the keystore and the users had another directory and password.
+var renamed = strings.NewReplacer("vendor/", "legacy/", "Password = ab987c", "Password = warehouse")
+
 // A configuration means what it meant: what it leaves out has the same default.
 func TestReleasesDefaults(t *testing.T) {
 	t.Parallel()
@@ -73,14 +75,16 @@ func TestReleasesDefaults(t *testing.T) {
 		same := 0
 		for _, file := range files {
 			now := "../conf/testdata/" + filepath.Base(file)
-			xml := func(golden string) []byte { return harness.ReadFile(t, strings.TrimSuffix(golden, "golden")+"xml") }
-			if found, _ := filepath.Glob(now); found == nil || !bytes.Equal(xml(file), xml(now)) {
+			xml := func(golden string) string {
+				return renamed.Replace(string(harness.ReadFile(t, strings.TrimSuffix(golden, "golden")+"xml")))
+			}
+			if found, _ := filepath.Glob(now); found == nil || xml(file) != xml(now) {
 				continue // another configuration
 			}
 			same++
 			is := strings.Split(string(harness.ReadFile(t, now)), "\n")
 			for line := range strings.Lines(string(harness.ReadFile(t, file))) {
-				line = retyped.Replace(strings.TrimSpace(line))
+				line = renamed.Replace(retyped.Replace(strings.TrimSpace(line)))
 				m := setting.FindStringSubmatch(line)
 				if m == nil || slices.Contains(is, line) {
 					continue

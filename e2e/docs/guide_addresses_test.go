@@ -25,40 +25,40 @@ const guideHosts = `127.0.0.1 localhost
 172.19.19.5 member2.example.com example.com
 `
 
-// commandCenterOfGuide is added to the vendor's sample members: the directory with the Command
+// commandCenterOfGuide is added to the sample members: the directory with the Command
 // Center, and the management service (management.md §2.1).
 const commandCenterOfGuide = `
   <service>
     <name>commandcenter-directory</name>
-    <accept>http://${gateway.hostname}:${gateway.base.port}/commandcenter</accept>
+    <accept>http://${gateway.hostname}:${operator.port}/commandcenter</accept>
     <type>directory</type>
     <properties>
       <directory>/commandcenter</directory>
       <welcome-file>index.html</welcome-file>
     </properties>
     <accept-options>
-      <tcp.bind>${gateway.ip.address}:${gateway.base.port}</tcp.bind>
+      <tcp.bind>${gateway.ip.address}:${operator.port}</tcp.bind>
     </accept-options>
-    <realm-name>demo</realm-name>
+    <realm-name>staff</realm-name>
   </service>
   <service>
     <name>SNMP Management</name>
-    <accept>ws://${node.hostname}:${gateway.base.port}/snmp</accept>
+    <accept>ws://${node.hostname}:${operator.port}/snmp</accept>
     <type>management.snmp</type>
     <accept-options>
-      <tcp.bind>${gateway.ip.address}:${gateway.base.port}</tcp.bind>
+      <tcp.bind>${gateway.ip.address}:${operator.port}</tcp.bind>
     </accept-options>
-    <realm-name>demo</realm-name>
+    <realm-name>staff</realm-name>
     <authorization-constraint>
       <require-role>ADMINISTRATOR</require-role>
     </authorization-constraint>
     <cross-site-constraint>
-      <allow-origin>http://${gateway.hostname}:${gateway.base.port}</allow-origin>
+      <allow-origin>http://${gateway.hostname}:${operator.port}</allow-origin>
     </cross-site-constraint>
   </service>
   <security>`
 
-// TestWithChromiumGuideAddresses runs the vendor's sample cluster at its own addresses, each member on a host
+// TestWithChromiumGuideAddresses runs the sample cluster at the addresses of KAAZING's guide, each member on a host
 // of its own, and opens the Command Center and KAAZING Gateway's page where the guide has them.
 func TestWithChromiumGuideAddresses(t *testing.T) {
 	t.Parallel()
@@ -80,9 +80,9 @@ func TestWithChromiumGuideAddresses(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, file := range []string{"jaas-config.xml", "keystore.db", "keystore.pw"} {
-			write(filepath.Join(folder, file), string(harness.ReadFile(t, "../conf/testdata/vendor/"+file)))
+			write(filepath.Join(folder, file), string(harness.ReadFile(t, "../conf/testdata/legacy/"+file)))
 		}
-		text := string(harness.ReadFile(t, fmt.Sprintf("../conf/testdata/vendor/cluster-member-%d-config.xml", i+1)))
+		text := string(harness.ReadFile(t, fmt.Sprintf("../conf/testdata/legacy/cluster-member-%d-config.xml", i+1)))
 		file := filepath.Join(folder, "gateway-config.xml")
 		write(file, strings.Replace(text, "<security>", commandCenterOfGuide, 1))
 		members = append(members, harness.Start(t, dir, name, nil, l.Command(i, hosts, harness.Kzfast(t), "-config", file)...))

@@ -23,7 +23,7 @@ func TestWithChromiumGuide(t *testing.T) {
 	ctx := chrome.NewBrowser(t)
 	r := harness.NewRig(t, 2)
 	r.Settings = "<kz:key-file>" + harness.ClusterKey(t) + "</kz:key-file>"
-	users := harness.Absolute(t, "../conf/testdata/vendor/jaas-config.xml")
+	users := harness.Absolute(t, "../conf/testdata/legacy/jaas-config.xml")
 	desk := harness.FreePort()
 	r.RunCluster(harness.Svc("echo", "echo", "ws", "/echo", "", "<realm-name>staff</realm-name><authorization-constraint><require-valid-user/></authorization-constraint>") +
 		"<security><realm><name>staff</name><authentication><http-challenge-scheme>Basic</http-challenge-scheme><login-modules><login-module><type>file</type><success>required</success>" +

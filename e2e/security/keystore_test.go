@@ -18,14 +18,14 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
-// TestWithJavaKeyStore runs the vendor's sample cluster with wss and https for ws and http.
+// TestWithJavaKeyStore runs the sample cluster with wss and https for ws and http.
 // Its key store is of the type that the samples name, made by keytool, with a certificate for
 // the public name and one for the members' addresses.
 func TestWithJavaKeyStore(t *testing.T) {
 	t.Parallel()
-	const vendor = "../conf/testdata/vendor/"
+	const legacy = "../conf/testdata/legacy/"
 	r := harness.NewRig(t, 2)
-	keystore, password := filepath.Join(r.Dir, "keystore.db"), strings.TrimSpace(string(harness.ReadFile(t, vendor+"keystore.pw")))
+	keystore, password := filepath.Join(r.Dir, "keystore.db"), strings.TrimSpace(string(harness.ReadFile(t, legacy+"keystore.pw")))
 	roots := x509.NewCertPool()
 	keytool := func(args ...string) []byte {
 		t.Helper()
@@ -36,7 +36,7 @@ func TestWithJavaKeyStore(t *testing.T) {
 		keytool("-genkeypair", "-alias", alias, "-keyalg", "EC", "-dname", "CN="+alias, "-ext", "san="+names, "-keypass", password)
 	}
 	roots.AppendCertsFromPEM(keytool("-list", "-rfc"))
-	for name, text := range map[string][]byte{"keystore.pw": []byte(password), "jaas-config.xml": harness.ReadFile(t, vendor+"jaas-config.xml")} {
+	for name, text := range map[string][]byte{"keystore.pw": []byte(password), "jaas-config.xml": harness.ReadFile(t, legacy+"jaas-config.xml")} {
 		if err := os.WriteFile(filepath.Join(r.Dir, name), text, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +46,7 @@ func TestWithJavaKeyStore(t *testing.T) {
 		text := strings.NewReplacer("ws://", "wss://", "http://$", "https://$", fmt.Sprintf("member%d.example.com", i+1), m.IP, own, m.IP,
 			"<type>balancer</type>", `<type>balancer</type><properties><kz:balancer.policy xmlns:kz="urn:kzfast:config:1">random</kz:balancer.policy></properties>`,
 			"224.2.2.44:44444", r.Group, ">8001<", ">"+harness.Itoa(r.Port)+"<", fmt.Sprintf(">%d<", 5942+i), ">"+harness.Itoa(r.Gossip)+"<").
-			Replace(string(harness.ReadFile(t, fmt.Sprintf("%scluster-member-%d-config.xml", vendor, i+1))))
+			Replace(string(harness.ReadFile(t, fmt.Sprintf("%scluster-member-%d-config.xml", legacy, i+1))))
 		file := filepath.Join(r.Dir, m.Name+".xml")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

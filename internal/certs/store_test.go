@@ -54,7 +54,7 @@ func TestFormats(t *testing.T) {
 		{Options{File: "trust.jceks"}, "", 1},
 		{Options{File: "trust.p12"}, "", 1},
 		{Options{File: "plain.pem"}, "", 1},
-		{Options{File: "../../../conf/testdata/vendor/keystore.db", PasswordFile: "../../../conf/testdata/vendor/keystore.pw"}, "", 1},
+		{Options{File: "../../../conf/testdata/legacy/keystore.db", PasswordFile: "../../../conf/testdata/legacy/keystore.pw"}, "", 1},
 	} {
 		t.Run(c.o.File, func(t *testing.T) {
 			c.o.File, c.o.Password = filepath.Join("testdata", c.o.File), "changeit"
@@ -147,7 +147,7 @@ func TestErrors(t *testing.T) {
 
 // A damaged store is an error, never a panic, wherever it is cut or changed.
 func TestDamagedStore(t *testing.T) {
-	for _, file := range []string{"testdata/store.jks", "testdata/trust.jceks", "../../conf/testdata/vendor/keystore.db"} {
+	for _, file := range []string{"testdata/store.jks", "testdata/trust.jceks", "../../conf/testdata/legacy/keystore.db"} {
 		whole, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

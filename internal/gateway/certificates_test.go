@@ -139,7 +139,7 @@ func TestListCertificates(t *testing.T) {
 	}
 	cfg := &conf.Config{
 		Services:   []*conf.Service{{Accepts: []*conf.Accept{accept("www.example.com"), accept("example.org")}}},
-		KeyStore:   &conf.Store{File: "../certs/testdata/store.jks", PasswordFile: "../../conf/testdata/vendor/keystore.pw", Present: true, Pos: conf.Pos{File: "m.xml", Line: 3, Col: 5}},
+		KeyStore:   &conf.Store{File: "../certs/testdata/store.jks", PasswordFile: "../../conf/testdata/legacy/keystore.pw", Present: true, Pos: conf.Pos{File: "m.xml", Line: 3, Col: 5}},
 		TrustStore: &conf.Store{File: "../certs/testdata/trust.jks", Present: true},
 	}
 	if _, err := check.ListCertificates(cfg); err == nil || !strings.HasPrefix(err.Error(), "m.xml:3:5: ") || !strings.Contains(err.Error(), "password is wrong") {

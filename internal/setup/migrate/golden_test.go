@@ -28,13 +28,13 @@ func (host) LookupHost(name string) ([]netip.Addr, error) {
 func (host) Interfaces() ([]conf.Interface, error) { return nil, nil }
 func (host) OpensMissing(netip.Addr) bool          { return false }
 
-const vendor = "../../../conf/testdata/vendor/"
+const legacy = "../../../conf/testdata/legacy/"
 
-// Each namespace has a file, beside the vendor's samples and its default configuration.
+// Each namespace has a file, beside the samples of a cluster and of a single gateway.
 func TestGolden(t *testing.T) {
 	sets := map[string][]string{
-		"cluster": {vendor + "cluster-member-1-config.xml", vendor + "cluster-member-2-config.xml"},
-		"default": {vendor + "gateway-config.xml"},
+		"cluster": {legacy + "cluster-member-1-config.xml", legacy + "cluster-member-2-config.xml"},
+		"default": {legacy + "gateway-config.xml"},
 	}
 	files, err := filepath.Glob("testdata/*.xml")
 	if err != nil || len(files) < 10 {

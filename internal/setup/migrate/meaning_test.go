@@ -121,7 +121,7 @@ func TestMeaningOfEachNamespace(t *testing.T) {
 
 func FuzzMigrate(f *testing.F) {
 	testkit.Slow(f)
-	for _, text := range examples(f, "testdata/*.xml", "../../../conf/testdata/*.xml", vendor+"*.xml") {
+	for _, text := range examples(f, "testdata/*.xml", "../../../conf/testdata/*.xml", legacy+"*.xml") {
 		f.Add(text)
 	}
 	f.Fuzz(keepsMeaning)

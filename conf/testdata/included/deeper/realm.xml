@@ -6,7 +6,7 @@
       <login-module>
         <type>file</type>
         <success>required</success>
-        <options><file>vendor/jaas-config.xml</file></options>
+        <options><file>legacy/jaas-config.xml</file></options>
       </login-module>
     </login-modules>
   </authentication>
