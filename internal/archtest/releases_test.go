@@ -71,3 +71,26 @@ func TestGuidesNameNoOldRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestChangelogSummarizesEachRelease(t *testing.T) {
+	const maxBullets = 25
+	changelog, err := os.ReadFile("../../CHANGELOG.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, section := range strings.Split(string(changelog), "\n## ")[1:] {
+		release, body, _ := strings.Cut(section, "\n\n")
+		if release == "Unreleased" {
+			continue
+		}
+		if summary, _, _ := strings.Cut(body, "\n\n"); strings.HasPrefix(summary, "- ") || strings.HasSuffix(summary, ":") {
+			t.Errorf("%s does not begin with a summary", release)
+		}
+		if before, _, found := strings.Cut(body, "\nSecurity:\n"); found && strings.Contains(before, "\n- ") {
+			t.Errorf("%s does not list security first", release)
+		}
+		if n := strings.Count(body, "\n- "); n > maxBullets {
+			t.Errorf("%s has %d bullets, limit %d", release, n, maxBullets)
+		}
+	}
+}
