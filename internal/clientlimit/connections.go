@@ -16,7 +16,17 @@ const shards = 64
 // A key is a 64-bit hash with a secret seed, so that no client can choose to collide with another. 0 is no key.
 type counts [shards]struct {
 	mu   sync.Mutex
-	open map[uint64]int32
+	open map[uint64]count
+}
+
+// A count is the connections of one key. A client that has closed one may be connecting again already, so those have
+// some room beyond the limit: as much again, and at least minClosingRoom.
+type count struct{ all, closing int32 }
+
+const minClosingRoom = 8
+
+func (n count) isFull(most int) bool {
+	return int(n.all)-min(int(n.closing), max(most, minClosingRoom)) >= most
 }
 
 // add counts a connection unless the key has most already.
@@ -28,13 +38,13 @@ func (c *counts) add(key uint64, most int) (added bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := s.open[key]
-	if int(n) >= most {
+	if n.isFull(most) {
 		return false
 	}
 	if s.open == nil {
-		s.open = make(map[uint64]int32)
+		s.open = make(map[uint64]count)
 	}
-	s.open[key] = n + 1
+	s.open[key] = count{n.all + 1, n.closing}
 	return true
 }
 
@@ -42,18 +52,19 @@ func (c *counts) has(key uint64, most int) bool {
 	s := &c[key%shards]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return key != 0 && int(s.open[key]) >= most
+	return key != 0 && s.open[key].isFull(most)
 }
 
-func (c *counts) remove(key uint64) {
+// adjust changes the count of a key that has a connection.
+func (c *counts) adjust(key uint64, by count) {
 	if key == 0 {
 		return
 	}
 	s := &c[key%shards]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if n := s.open[key]; n > 1 {
-		s.open[key] = n - 1
+	if n := s.open[key]; n.all+by.all > 0 {
+		s.open[key] = count{n.all + by.all, n.closing + by.closing}
 	} else {
 		delete(s.open, key)
 	}
@@ -64,6 +75,7 @@ type Claim struct {
 	counts     *counts
 	addr, user uint64
 	next       *Claim // under the limits of another service; nil for nearly all
+	isClosing  bool
 }
 
 // claimFor returns the keys that l counts, without counting them.
@@ -102,7 +114,7 @@ func (l *Limits) Reserve(addr netip.Addr, user string) (_ Claim, exceeded Option
 		return Claim{}, Connections
 	}
 	if added := c.counts.add(c.user, l.UserConnections); !added {
-		c.counts.remove(c.addr)
+		c.counts.adjust(c.addr, count{all: -1})
 		return Claim{}, UserConnections
 	}
 	return c, None
@@ -147,9 +159,21 @@ func (c *Claim) Join(other Claim) {
 	case c.IsZero():
 		*c = other
 	default:
-		c.next = &Claim{other.counts, other.addr, other.user, c.next}
+		c.next = &Claim{other.counts, other.addr, other.user, c.next, other.isClosing}
 	}
 }
+
+// MarkClosing counts the connection as one that its client has closed.
+func (c *Claim) MarkClosing() {
+	for at := c; at != nil && !at.IsZero() && !at.isClosing; at = at.next {
+		at.isClosing = true
+		at.counts.adjust(at.addr, count{closing: 1})
+		at.counts.adjust(at.user, count{closing: 1})
+	}
+}
+
+// IsClosing reports whether [Claim.MarkClosing] was called.
+func (c *Claim) IsClosing() bool { return c.isClosing }
 
 // IsZero reports whether c counts nowhere.
 func (c *Claim) IsZero() bool { return c.counts == nil }
@@ -169,8 +193,12 @@ func (c *Claim) Release() {
 }
 
 func (c *Claim) release() {
-	c.counts.remove(c.addr)
-	c.counts.remove(c.user)
+	by := count{all: -1}
+	if c.isClosing {
+		by.closing = -1
+	}
+	c.counts.adjust(c.addr, by)
+	c.counts.adjust(c.user, by)
 	if c.next != nil {
 		c.next.release()
 	}

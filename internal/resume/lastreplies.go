@@ -18,7 +18,7 @@ func (s *Socket) onClientEnd(code wsproto.Code, reason []byte) {
 	if ok && s.State == session.StateOpen && s.link != nil && service.ForwardClose(s, code, reason) {
 		s.code = code
 		s.flags &^= endDue
-		s.ReleaseLimits() // the client may be connecting again already
+		s.CountAsClosing()
 		return
 	}
 	s.confirmEnd(code, reason)

@@ -47,6 +47,14 @@ func (e *Entry) ReleaseLimits() {
 	}
 }
 
+// CountAsClosing lets the client connect again while the conversation waits for the answer to its Close frame.
+func (e *Entry) CountAsClosing() {
+	if c, ok := e.Worker().limits.claims[e]; ok {
+		c.MarkClosing()
+		e.hold(c)
+	}
+}
+
 func (l *clientLimits) release(e *Entry) {
 	c := l.claims[e]
 	c.Release()
@@ -68,9 +76,13 @@ func Recount(c Conversation, user string) {
 		return
 	}
 	addr := c.RemoteAddr().Addr()
-	claim := limits.Recount(w.limits.claims[e], addr, user)
+	old := w.limits.claims[e]
+	claim := limits.Recount(old, addr, user)
 	for _, o := range owners {
 		claim.Join(o.Options.Clients.Recount(clientlimit.Claim{}, addr, user))
+	}
+	if old.IsClosing() {
+		claim.MarkClosing()
 	}
 	delete(w.limits.claims, e)
 	e.Hold(&claim)

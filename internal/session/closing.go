@@ -116,6 +116,8 @@ func (s *WebSocket) Close(code wsproto.Code, reason string) {
 		s.t.Abort()
 	case s.State == StateOpen && (s.out.inFrame || code == wsproto.CodeAbnormal):
 		s.cut()
+	case s.AwaitsAnswer() && code == wsproto.CodeNormal && s.isIncomplete(): // the answer would confirm the delivery
+		s.cut()
 	default:
 		s.CloseWrite(code, reason)
 		s.Resume()
@@ -137,6 +139,14 @@ func (s *WebSocket) cut() {
 func (s *WebSocket) AnswerClose() {
 	if s.AwaitsAnswer() {
 		s.Close(s.closing().Peer.Code, s.closing().Peer.Reason)
+	}
+}
+
+// cutIfOrphaned ends a peer that awaits an answer, if a service of another type has replaced the one that owed it.
+func (s *WebSocket) cutIfOrphaned() {
+	if _, forwards := Served(s).(CloseForwarder); !forwards && s.AwaitsAnswer() {
+		s.Loses()
+		s.Close(wsproto.CodeAbnormal, "")
 	}
 }
 
@@ -180,7 +190,7 @@ func (s *WebSocket) onClose(payload []byte) {
 	case c.Own.Code != 0:
 		s.advanceClosing()
 	case forwards && forwarder.ForwardClose(s, code, reason):
-		s.ReleaseLimits() // the client may be connecting again already
+		s.CountAsClosing()
 	default:
 		s.CloseWrite(code, c.Peer.Reason)
 	}

@@ -88,7 +88,7 @@ func (e *Entry) note(n Ending) {
 
 // Loses notes, once, that the conversation ends with messages that were not delivered.
 func (e *Entry) Loses() {
-	if l := &e.Worker().endings; e.Tally.Route != nil && e.index != linked && !e.told && !l.pending[e].Incomplete {
+	if l := &e.Worker().endings; e.Tally.Route != nil && e.index != linked && !e.told && !e.isIncomplete() {
 		if l.pending == nil {
 			l.pending = make(map[*Entry]Ending)
 		}
@@ -99,6 +99,8 @@ func (e *Entry) Loses() {
 	}
 }
 
+func (e *Entry) isIncomplete() bool { return e.Worker().endings.pending[e].Incomplete }
+
 // Loses is [Entry.Loses] for a service, whose client may be nil.
 func Loses(ch Channel) {
 	if c, ok := ch.(Conversation); ok {
@@ -106,9 +108,12 @@ func Loses(ch Channel) {
 	}
 }
 
-// EndedBy names who ends the conversation, unless it is ending already. err is nil for an orderly end. It changes no count,
+// EndedBy names who ends the conversation, unless it is ending already. err is nil for an orderly end. It does not count the end,
 // so [Entry.Ends] still has to follow.
 func (e *Entry) EndedBy(who Party, err error) {
+	if err != nil && e.Tally.Carrier != Requests && e.Worker().endBy(err) == BySlowness { // of either side
+		e.Loses()
+	}
 	if e.keepClient(); e.end != notEnded {
 		return
 	}

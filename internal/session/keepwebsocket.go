@@ -161,6 +161,7 @@ func (k *KeptWebSocket) Continue(w *Worker, about *Kept, r *Route, p Passage) {
 		if k.Heartbeat != nil {
 			s.recv = &heartbeat{Receiver: s.recv, ws: s, text: k.Heartbeat}
 		}
+		s.cutIfOrphaned()
 		return s.HandlerFor(s)
 	})
 }

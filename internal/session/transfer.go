@@ -73,6 +73,7 @@ func (s *WebSocket) Reassign(r *Route) {
 		recv = &h.Receiver
 	}
 	*recv = Transfer(r.Service, s, *recv)
+	s.cutIfOrphaned()
 }
 
 // applyOptions makes the options of r those of the client's connection.
