@@ -26,7 +26,7 @@ type KeptOutlet struct {
 
 func (o *outlet) keep(p session.Passage) (k KeptOutlet, ok bool) {
 	k = KeptOutlet{
-		Stream: -1, Sent: o.sent, Limit: o.limit, Queue: slices.Clone(o.queued()), High: int(o.high),
+		Stream: -1, Sent: o.sent, Limit: int64(o.limit), Queue: slices.Clone(o.queued()), High: int(o.high),
 		Quiet: session.DurationOf(o.w.Ticks() - o.lastWrite), Held: o.held, WasOver: o.wasOver, Expected: o.expected,
 	}
 	if o.listed != nil {
@@ -46,7 +46,7 @@ func (o *outlet) keep(p session.Passage) (k KeptOutlet, ok bool) {
 
 // goOn makes o, which writes to the client of ch, what k was. Without a response ch waits.
 func (k *KeptOutlet) goOn(o *outlet, ch awaiting, h session.Handler, r *Route, p Passage) {
-	o.limit, o.sent, o.high, o.wasOver = k.Limit, k.Sent, int32(k.High), k.WasOver
+	o.limit, o.sent, o.high, o.wasOver = bodyLimit(k.Limit), k.Sent, int32(k.High), k.WasOver
 	o.lastWrite = o.w.Ticks() - session.TicksOf(k.Quiet)
 	if len(k.Queue) > 0 {
 		o.queue = buffers.Clone(k.Queue)

@@ -102,7 +102,7 @@ func (k *KeptEmulated) goOn(w *Worker, about *session.Kept, r *Route, p Passage)
 	s.tally = s.Tally
 	k.Outlet.goOn(&s.outlet, s, s, r, p)
 	if k.PongOwed && s.t != nil {
-		s.reading.Look(s.t) // for the next look
+		s.reading.Look(w.Worker, s.t) // for the next look
 	}
 	if s.State == session.StateClosing && s.t == nil && len(s.queued()) == 0 { // a response has carried our CLOSE
 		s.clock = new(session.CloseClock)

@@ -42,7 +42,7 @@ func (b *bridge) look() {
 		return
 	}
 	// A client is excused while we do not read from it, and while the Ping cannot reach it. The send timeout bounds the latter.
-	if l.silent++; l.heard || l.reading.Look(b.conn) || b.server.Conn.Over() || b.conn.Over() || b.frames.pingOwed {
+	if l.silent++; l.heard || l.reading.Look(b.entry.Worker(), b.conn) || b.server.Conn.Over() || b.conn.Over() || b.frames.pingOwed {
 		l.heard, l.silent = false, 0
 	}
 	switch l.silent {

@@ -2,6 +2,7 @@ package front
 
 import (
 	"container/list"
+	"math"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -16,18 +17,18 @@ type outlet struct {
 	previous  session.Transport    // of the response that has ended, while the client may still be reading it
 	queue     *buffers.Buffer      // what no response has carried yet
 	sent      int64                // bytes of the body under way
-	limit     int64                // bytes at which the body ends (.kb); 0 is never
+	limit     int32                // bytes at which the body ends (.kb); 0 is never
 	bound     int32                // bytes that may be queued
 	high      int32                // high-water mark in bytes; 0 is queueHigh
 	lastWrite uint32               // ticks
 	due       uint32               // ticks at which the timer fires
-	listed    *list.Element        // in Worker.waiting, while there is no response
-	stop      func()               // of the timer, while there is no response
 	held      bool                 // nothing is written yet (.kf)
 	expected  bool                 // the client was told to come back
 	lagged    bool                 // the client had not received the previous response at the last timeout
 	wasOver   bool                 // Over was true without a transport that will tell its end
 	reading   session.ReadProgress // of an emulated WebSocket
+	listed    *list.Element        // in Worker.waiting, while there is no response
+	stop      func()               // of the timer, while there is no response
 	tally     *session.Tally       // where what is queued is counted
 
 	clock *session.CloseClock // nil until a response has carried the CLOSE of an emulated WebSocket
@@ -120,7 +121,7 @@ func (w *Worker) dropScratch() { w.Out, w.text, w.res.Body = nil, nil, nil }
 // attach makes t, whose head has been sent, the response under way; sent bytes
 // of its body are out.
 func (o *outlet) attach(t session.Transport, sent int, limit int64) {
-	o.t, o.sent, o.limit, o.lastWrite = t, int64(sent), limit, o.w.Ticks()
+	o.t, o.sent, o.limit, o.lastWrite = t, int64(sent), bodyLimit(limit), o.w.Ticks()
 	o.previous = nil
 	t.SetHighWater(int(o.high))
 }
@@ -178,7 +179,10 @@ func (o *outlet) disarm() {
 }
 
 // full reports that the body has the size at which it ends.
-func (o *outlet) full() bool { return o.t != nil && o.limit > 0 && o.sent >= o.limit }
+func (o *outlet) full() bool { return o.t != nil && o.limit > 0 && o.sent >= int64(o.limit) }
+
+// bodyLimit caps n at 2 GiB. A body may always end sooner than its client has asked.
+func bodyLimit(n int64) int32 { return int32(min(n, math.MaxInt32)) }
 
 // Over implements [session.Channel].
 func (o *outlet) Over() bool {

@@ -21,7 +21,7 @@ func (y *relay) watchBacklog(n int) {
 		return
 	}
 	y.reading = new(session.ReadProgress)
-	y.reading.Look(y.near.t)
+	y.reading.Look(y.w.Worker, y.near.t)
 	y.w.Loop.After(backlogInterval, y.reportReading)
 }
 
@@ -29,10 +29,11 @@ func (y *relay) reportReading() {
 	if y.near.t == nil || y.far.t == nil {
 		return
 	}
-	if at := y.clientFrames; y.reading.Look(y.near.t) && at != nil && at.AtBoundary() && !at.SawClose() && !y.frames.isCutOff && !y.far.t.Over() {
+	isReading := y.reading.Look(y.w.Worker, y.near.t)
+	if at := y.clientFrames; isReading && at != nil && at.AtBoundary() && !at.SawClose() && !y.frames.isCutOff && !y.far.t.Over() {
 		y.far.t.Write(y.w.AppendSignOfLife(nil))
 	}
-	if y.reading.IsBehind() {
+	if isReading || y.reading.IsBehind() {
 		y.w.Loop.After(backlogInterval, y.reportReading)
 	} else {
 		y.reading = nil

@@ -207,7 +207,7 @@ func (s *emulated) beat() {
 	half := s.route.Options.Inactivity / 2
 	switch {
 	case half > 0 && s.is(modePing) && s.since(s.pingTick) >= half-session.Tick:
-		if isReading := s.t != nil && s.reading.Look(s.t); s.is(modePinged) && !isReading && !s.isHeld() {
+		if isReading := s.t != nil && s.reading.Look(s.w.Worker, s.t); s.is(modePinged) && !isReading && !s.isHeld() {
 			s.Ends(session.ByIdling)
 			s.set(modePeerClosed, true)
 			s.sayClose()

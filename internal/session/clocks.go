@@ -32,8 +32,8 @@ func ReadTime(v Volume) time.Duration {
 	return byteTime(v.Bytes) + time.Duration(min(v.Messages, math.MaxUint32))*clientTimePerMessage
 }
 
-// A workload is the tick by which the slowest backend has worked through all that it was sent. A client has none, to save
-// memory, and is assumed to have all its messages still to read.
+// A workload is the tick by which the slowest peer has worked through what it was sent. To save memory, a closing client
+// has none, and is assumed to have all its messages still to read.
 type workload uint32
 
 func (l workload) left(now uint32) time.Duration {
@@ -129,17 +129,24 @@ func (c *CloseClock) wasJustHeard(w *Worker) bool {
 // A ReadProgress tells whether a peer is working through a backlog, behind which our Ping may wait. Acknowledgements
 // without a backlog prove nothing, since the kernel sends them for a hung application too.
 type ReadProgress struct {
-	mark uint32 // twice that of its backlog at the last look, plus 1 if it had one
+	mark   uint32   // twice that of its backlog at the last look, plus 1 if it had one
+	unread workload // what it has received of a backlog, and may still have in its own buffers
 }
 
-// Look reports whether the peer at t had a backlog at the last look, and has received some of it since.
-func (r *ReadProgress) Look(t Transport) bool {
-	last := *r
+// Look reports whether the peer at t had a backlog at the last look, and has received some of it since. Its kernel takes
+// data in large, rare steps, so each step goes on counting for as long as it may take to read, up to maxReadTime.
+func (r *ReadProgress) Look(w *Worker, t Transport) bool {
+	last, now := *r, w.Ticks()
 	mark, isBehind := Layer{t}.Backlog()
 	if r.mark = uint32(mark) << 1; isBehind {
 		r.mark++
 	}
-	return last.IsBehind() && int32(r.mark-last.mark) > 0
+	step := (int32(r.mark-last.mark) + 1) / 2
+	if !last.IsBehind() || step <= 0 {
+		return r.unread.left(now) > 0
+	}
+	r.unread.add(now, min(byteTime(uint64(step)), maxReadTime-r.unread.left(now)))
+	return true
 }
 
 // IsBehind reports whether the peer had a backlog at the last look.

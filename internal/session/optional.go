@@ -72,6 +72,7 @@ type Accepted interface {
 	Transport
 	EOFReporter
 	SendReporter
+	BacklogReporter
 	ResetChecker
 	Addresser
 	Controller

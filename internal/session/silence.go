@@ -76,10 +76,11 @@ func (s *silence) allow(w *Worker, limit time.Duration) {
 
 // next is the time until check has something else to say.
 func (s silence) next(w *Worker, limit time.Duration) time.Duration {
+	half := limit / 2
 	if s&pinged == 0 {
-		limit /= 2
+		limit = half
 	}
-	return max(limit-s.lasts(w), time.Millisecond)
+	return max(min(limit-s.lasts(w), half), time.Millisecond) // a Pong may start the next silence at any time
 }
 
 // inactivity is the timeout of that name, 0 for none.
@@ -130,11 +131,16 @@ func (s *WebSocket) Timeout() {
 			s.silence.heard(s.Worker())
 			break
 		}
+		if s.isBehind() {
+			s.Loses()
+		}
 		s.timedOut()
 		s.t.Close()
 		return
 	case duePing:
-		s.isReading()
+		if s.isReading(); s.isBehind() { // its progress is measured from here, and it has the whole timeout for that
+			s.silence.asked(s.Worker())
+		}
 		s.signal(wsx.Ping)
 	}
 	if s.promises() && s.extra.ext.quiet(s.Worker()) < Tick {
@@ -149,14 +155,16 @@ func (s *WebSocket) timedOut() { s.lose(os.ErrDeadlineExceeded) }
 // isReading is [ReadProgress.Look]. A peer without a backlog costs no memory.
 func (s *WebSocket) isReading() bool {
 	if s.extra != nil {
-		return s.extra.reading.Look(s.t)
+		return s.extra.reading.Look(s.Worker(), s.t)
 	}
 	var first ReadProgress
-	if first.Look(s.t); first.IsBehind() {
+	if first.Look(s.Worker(), s.t); first.IsBehind() {
 		s.more().reading = first
 	}
 	return false
 }
+
+func (s *WebSocket) isBehind() bool { return s.extra != nil && s.extra.reading.IsBehind() }
 
 // signal sends a Ping or Pong in the way the peer understands. A peer that does not read
 // is pinged when it does.
