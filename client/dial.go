@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -34,6 +35,9 @@ type dialer struct {
 	o   Options
 	uri string // the original one
 
+	probes  bool          // a held handshake may outlast AnswerTimeout, which the caller has not set
+	maxWait time.Duration // for one host, even if it holds the handshake
+
 	// What the attempt under way began with.
 	origin    *url.URL
 	header    http.Header
@@ -60,11 +64,12 @@ type dialer struct {
 }
 
 func newDialer(uri string, o Options) (*dialer, error) {
+	probes, limit := o.AnswerTimeout == 0, cmp.Or(o.HandshakeTimeout, maxWait)
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
-	d := &dialer{o: o, uri: uri, cursor: cursor{unpinned: make(chan struct{}, 1)}, preparing: new(sync.Mutex)}
+	d := &dialer{o: o, uri: uri, probes: probes, maxWait: limit, cursor: cursor{unpinned: make(chan struct{}, 1)}, preparing: new(sync.Mutex)}
 	d.word = strconv.FormatUint(rand.Uint64(), 36)
 	// What cannot be sent is told now, not at every attempt.
 	return d, d.begin(Attempt{URI: uri, Header: o.Header, Subprotocols: o.Subprotocols})
@@ -180,9 +185,11 @@ func (d *dialer) target(from *url.URL, r *redirect) (*url.URL, error) {
 }
 
 // hop connects to one host: an open connection, a redirect, or an error.
-func (d *dialer) hop(ctx context.Context, u *url.URL) (c *Conn, next *redirect, err error) {
-	ctx, cancel := context.WithTimeout(ctx, d.o.HandshakeTimeout)
+func (d *dialer) hop(parent context.Context, u *url.URL) (c *Conn, next *redirect, err error) {
+	parent, cancel := context.WithTimeout(parent, d.maxWait)
 	defer cancel()
+	ctx, stop := withIdleTimeout(parent, d.o.HandshakeTimeout)
+	defer stop()
 	defer func() {
 		if c == nil {
 			d.cursor.unpin()
@@ -191,7 +198,7 @@ func (d *dialer) hop(ctx context.Context, u *url.URL) (c *Conn, next *redirect, 
 	if d.inBand {
 		u = withToken(u)
 	}
-	first, err := d.reach(ctx, u)
+	first, err := d.reach(ctx, u, ctx.restart)
 	if err != nil {
 		if ctx.Err() != nil {
 			err = ctx.Err()

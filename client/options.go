@@ -53,12 +53,13 @@ type Options struct {
 	// for concurrent use.
 	TrustRedirect func(to *url.URL) bool
 	// HandshakeTimeout bounds the connection to one host, from the name lookup
-	// to its answer, whatever the number of its addresses; 0 means 10 s.
+	// to its answer, whatever the number of its addresses. 0 means 10 s, and up
+	// to 2 minutes while a gateway shows that it holds the handshake.
 	HandshakeTimeout time.Duration
 	// AnswerTimeout is how long one address may take for each step: to accept,
 	// for TLS, and to answer; 0 means 3 s. Other addresses are tried meanwhile.
 	// After two attempts without an answer in time it is twice, then four times
-	// as long.
+	// as long. With 0, each sign that a gateway holds the handshake restarts it.
 	AnswerTimeout time.Duration
 	// DirectiveTimeout is how long an InBand client waits for a directive
 	// before it takes the server for one that sends none; 0 means 3 s.

@@ -3,21 +3,26 @@ package client
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"net/url"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 )
 
 // How long the addresses that follow wait for one that is being connected
 // (RFC 8305 §5), and for one that is connected and does not answer: a stopped
-// process still accepts.
+// process still accepts. One that holds the handshake has its lead from its
+// latest sign of life.
 const (
 	connectLead = 250 * time.Millisecond
 	answerLead  = time.Second
+	heldLead    = 2 * time.Second
 )
 
 // A contact is a connection to one address of a host, with its answer.
@@ -37,11 +42,16 @@ type race struct {
 	route route
 	turn  chan struct{} // taken by the contact that asks
 	asks  chan struct{} // it has begun to
+	held  chan struct{} // a member has shown that it holds a handshake
 	ends  chan *contact
+
+	probeDelay time.Duration
+	onHeld     func()
 }
 
-// reach returns the first contact that answers. The others have ended.
-func (d *dialer) reach(ctx context.Context, u *url.URL) (*contact, error) {
+// reach returns the first contact that answers. The others have ended. onHeld is called whenever a member shows that it
+// holds the handshake.
+func (d *dialer) reach(ctx context.Context, u *url.URL, onHeld func()) (*contact, error) {
 	w, err := d.route(ctx, u)
 	if err != nil {
 		return nil, err
@@ -51,7 +61,10 @@ func (d *dialer) reach(ctx context.Context, u *url.URL) (*contact, error) {
 		return nil, w.wrapError(err)
 	}
 	d.order(addrs)
-	r := &race{d, w, make(chan struct{}, 1), make(chan struct{}), make(chan *contact)}
+	r := &race{d, w, make(chan struct{}, 1), make(chan struct{}), make(chan struct{}, 1), make(chan *contact), probeDelay, onHeld}
+	if len(addrs) > 1 { // in time to spare the backend a second handshake through the next address
+		r.probeDelay = answerLead / 2
+	}
 	return r.run(ctx, addrs)
 }
 
@@ -83,6 +96,9 @@ func (r *race) run(ctx context.Context, addrs []netip.Addr) (*contact, error) {
 			next.Reset(connectLead)
 		case <-r.asks:
 			next.Reset(answerLead)
+		case <-r.held:
+			next.Reset(heldLead)
+			r.onHeld()
 		case c := <-r.ends:
 			ended++
 			if c.err == nil {
@@ -156,10 +172,26 @@ func (r *race) ask(ctx context.Context, c *contact) (err error) {
 	}
 	c.asked = true
 	r.asks <- struct{}{}
-	ctx, cancel := context.WithTimeout(ctx, r.d.patience())
+	return r.awaitAnswer(ctx, c)
+}
+
+// awaitAnswer sends the handshake, and waits until the member responds or has been silent for too long.
+func (r *race) awaitAnswer(parent context.Context, c *contact) (err error) {
+	var probing sync.WaitGroup
+	defer probing.Wait()
+	ctx, cancel := withIdleTimeout(parent, r.d.patience())
 	defer cancel()
+	var token string
+	if r.d.probes {
+		token = strings.ToLower(rand.Text()[:tokenLen])
+		probe := waitProbe{r.d, r.route, c.addr, token, func() {
+			ctx.restart()
+			signal(r.held)
+		}}
+		probing.Go(func() { probe.run(ctx, r.probeDelay) })
+	}
 	release := bound(ctx, c.raw)
-	c.answer, c.rest, err = r.d.shake(c.raw, r.route.to)
+	c.answer, c.rest, err = r.d.shake(c.raw, r.route.to, token)
 	if late := release(); late != nil {
 		return fmt.Errorf("%s does not answer: %w", r.route.describe(c.addr), late)
 	}

@@ -31,6 +31,7 @@ func returnDelay(failures int, retryAfter, left time.Duration) time.Duration {
 func (d *dialer) forReturns(id string, session *Conn) *dialer {
 	r := &dialer{o: d.o, uri: d.uri, origin: d.origin, header: d.header, protocols: d.protocols, preparing: d.preparing, word: d.word, sessionID: id, session: session}
 	r.o.TLS, r.o.InBand, r.o.Rand = d.tlsConfig(), false, rand.Float64
+	r.probes, r.maxWait = d.probes, d.maxWait
 	return r
 }
 

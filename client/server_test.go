@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -26,6 +27,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type world struct {
 	t  testing.TB
 	wg sync.WaitGroup
+
+	probed func(*peer) // serves wait probes, which count neither in dials nor in paths; nil responds 404
 
 	mu    sync.Mutex
 	names map[string][]netip.Addr
@@ -74,7 +77,7 @@ func (w *world) dial(ctx context.Context, _, address string) (net.Conn, error) {
 		return nil, errors.New("connection refused")
 	}
 	ours, theirs := net.Pipe()
-	w.wg.Go(func() { w.run(theirs, serve) })
+	w.wg.Go(func() { w.run(dialedConn{theirs, address}, serve) })
 	return ours, nil
 }
 
@@ -84,10 +87,35 @@ func (w *world) run(c net.Conn, serve func(*peer)) {
 	if p.head() != nil {
 		return
 	}
+	if _, isProbe := p.req.QueryParam(".kwait"); isProbe {
+		w.serveProbe(p)
+		return
+	}
 	w.mu.Lock()
 	w.paths = append(w.paths, string(p.req.Authority)+string(p.req.Target))
 	w.mu.Unlock()
 	serve(p)
+}
+
+func (w *world) serveProbe(p *peer) {
+	w.mu.Lock()
+	for i, address := range slices.Backward(w.dials) {
+		if c, ok := p.Conn.(dialedConn); ok && c.address == address {
+			w.dials = slices.Delete(w.dials, i, i+1)
+			break
+		}
+	}
+	w.mu.Unlock()
+	if w.probed == nil {
+		p.status("404 Not Found")
+		return
+	}
+	w.probed(p)
+}
+
+type dialedConn struct {
+	net.Conn
+	address string
 }
 
 func (w *world) visited() string {

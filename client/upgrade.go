@@ -53,14 +53,17 @@ func newAnswer(r *http1.Response) *answer {
 func (a *answer) cookies() []*http.Cookie { return (&http.Response{Header: a.header}).Cookies() }
 
 // shake sends the handshake for u and reads the answer; rest holds what came
-// behind it.
-func (d *dialer) shake(c net.Conn, u *url.URL) (a *answer, rest []byte, err error) {
+// behind it. token names the handshake for a [waitProbe], unless it is empty.
+func (d *dialer) shake(c net.Conn, u *url.URL, token string) (a *answer, rest []byte, err error) {
 	h, err := d.handshake(u)
 	if err != nil {
 		return nil, nil, err
 	}
 	if d.follows() {
 		h.Headers = append(h.Headers, http1.Field{Name: []byte(positionHeader), Value: []byte(d.cursor.pin())})
+	}
+	if token != "" {
+		h.Headers = append(h.Headers, http1.Field{Name: []byte(waitHeader), Value: []byte(token)})
 	}
 	request, err := h.Append(nil)
 	if err != nil {

@@ -23,6 +23,8 @@
 //
 // By ".kresume=WORD" it asks for a session that outlasts its connection; see Session. The function
 // fetch does the same for an event stream; see Download.
+//
+// By ".kh=wait_TOKEN" it names its handshake, so that it can ask whether that is queued; see WaitProbe.
 
 /** U+F0FF. Minifiers write an escape as the character itself, which a page without a charset misreads. */
 const MARK = String.fromCharCode(...new Uint16Array([0xf0ff]));
@@ -51,7 +53,7 @@ const DEFAULTS = {
   maxDelay: 30000,
   lossDelay: 1000, // upper bound of the first wait after an abrupt loss
   stableAfter: 5000, // an open time after which n starts at 0 again
-  connectTimeout: 3000, // per socket, until its handshake is done; from the second retry on twice that, then four times
+  connectTimeout: undefined, // per socket, until its handshake is done; from the second retry on twice that, then four times
   directiveTimeout: 3000, // a server silent for so long after that speaks no directives
   heartbeat: 4500, // a server silent for so long is suspected; it is asked halfway
   replaceTimeout: 0, // how long a suspected connection without a session waits for its replacement
@@ -59,6 +61,13 @@ const DEFAULTS = {
   resume: true, // ask for a session that outlasts its connection
   moves: true, // the server may ask us to go to another member; false for Client alone
 };
+
+// Handshakes. Times are in ms.
+const CONNECT_TIMEOUT = 3000; // unless connectTimeout is set; each sign that a member holds the handshake restarts it
+const MAX_WAIT = 120000; // after which such signs count no more
+const PROBE_DELAY = 1000; // from a handshake to its first probe
+const PROBE_PAUSE = 250; // between two probes
+const MAX_PROBES = 8; // in a row that miss the handshake; a load balancer may send each to another member
 
 const MAX_PATIENCE = 60000; // ms; the most that the heartbeat grows to, and how long that lasts at most
 const SLOWEST_UPLOAD = 65536; // bytes in a quarter of a heartbeat, to a server that reports no progress
@@ -326,9 +335,11 @@ export class ReconnectingWebSocket extends EventTarget {
 
   #dial(url) {
     this.#visited.add(url.name);
+    const limit = (this.#o.connectTimeout ?? CONNECT_TIMEOUT) * 2 ** Math.min(2, Math.max(0, this.#retries - 1));
+    const restartTimeout = () => this.#wait(limit, () => this.#lost(1006, 'connect timeout'));
     let ws;
     try {
-      ws = this.#connect(url, this.#o.moves ? `${url.href}&.kpos=${this.#place.say()}` : url.href, this.#protocols);
+      ws = this.#connect(url, this.#o.moves ? `${url.href}&.kpos=${this.#place.say()}` : url.href, this.#protocols, restartTimeout);
     } catch (e) {
       const reason = String(e?.message ?? e);
       if (!this.#return(1006, reason, true)) this.#finish(1006, reason);
@@ -348,25 +359,31 @@ export class ReconnectingWebSocket extends EventTarget {
       mine(() => this.#refused(url, res, hasCredentials))();
       req.destroy();
     });
-    const limit = this.#o.connectTimeout * 2 ** Math.min(2, Math.max(0, this.#retries - 1));
-    this.#wait(limit, () => this.#lost(1006, 'connect timeout'));
+    restartTimeout();
   }
 
-  /** @param {ReturnType<typeof address>} url @param {string} href @param {string[]} protocols @returns {any} a WebSocket */
-  #connect(url, href, protocols) {
+  /**
+   * @param {ReturnType<typeof address>} url @param {string} href @param {string[]} protocols
+   * @param {() => void} onHeld called whenever the member shows that it holds the handshake @returns {any} a WebSocket
+   */
+  #connect(url, href, protocols, onHeld) {
     const cookie = this.#cookies.of(url, this.#clock.now());
-    const ws = new this.#o.WebSocket(href, protocols, ...(cookie ? [{ headers: { Cookie: cookie } }] : []));
+    const { WebSocket, kzfast, connectTimeout } = this.#o;
+    const probe = kzfast && connectTimeout === undefined && canProbe(WebSocket) ? new WaitProbe(url, cookie, this.#clock, onHeld) : null;
+    if (probe) href += `${href.includes('?') ? '&' : '?'}.kh=wait_${probe.token}`;
+    const ws = new WebSocket(href, protocols, ...(cookie ? [{ headers: { Cookie: cookie } }] : []));
+    probe?.watch(ws);
     ws.binaryType = 'arraybuffer';
     ws.on?.('upgrade', (res) => TCP_SOCKETS.set(ws, res.socket));
     return ws;
   }
 
-  /** @param {string} id of a session @returns {Promise<() => any>} what opens a WebSocket to return to it, with fresh credentials */
+  /** @param {string} id of a session @returns {Promise<(onHeld: () => void) => any>} what opens a WebSocket to return to it, with fresh credentials */
   async #reconnectSession(id) {
     const [source, protocols] = await this.#renew();
     const url = address(source, globalThis.location?.href);
     const href = `${url.href}${url.query ? '&' : '?'}.kh=${this.#word}&.kh=progress&.kresume=${this.#word}.${id}`;
-    return () => this.#connect(url, href, subprotocols(protocols));
+    return (onHeld) => this.#connect(url, href, subprotocols(protocols), onHeld);
   }
 
   // listen hears ws as long as it is our socket.
@@ -767,6 +784,102 @@ export class ReconnectingWebSocket extends EventTarget {
   }
 }
 
+/** @param {any} WebSocket @returns {boolean} whether it is the runtime's class or that of the package 'ws', rather than a mock */
+const canProbe = ({ prototype: p }) => Boolean(p?.addEventListener && (p.setSocket || p[Symbol.toStringTag] === 'WebSocket'));
+
+/**
+ * A WaitProbe tells a member that has queued a handshake from a frozen one. It is a plain request, because a browser opens
+ * one WebSocket at a time. The member streams a sign of life each second while it holds the handshake with our token.
+ */
+class WaitProbe {
+  token = word(Math.random);
+  /** @type {any} */ #ws;
+  /** @type {unknown} */ #timer;
+  #url;
+  #cookie;
+  #clock;
+  #onHeld;
+  #deadline;
+  #misses = 0;
+  #abort = new AbortController();
+
+  /** @param {ReturnType<typeof address>} url @param {string} cookie @param {typeof CLOCK} clock @param {() => void} onHeld */
+  constructor(url, cookie, clock, onHeld) {
+    // Older gateways respond 404 below /;a/ without asking a backend.
+    this.#url = `${url.name.split('?')[0].replace(/\/$/, '')}/;a/wait?.kwait=${this.token}`;
+    this.#cookie = cookie;
+    this.#clock = clock;
+    this.#onHeld = onHeld;
+    this.#deadline = clock.now() + MAX_WAIT;
+  }
+
+  /** @param {any} ws whose handshake has the token */
+  watch(ws) {
+    this.#ws = ws;
+    const stop = () => {
+      this.#clock.clearTimeout(this.#timer);
+      this.#abort.abort();
+    };
+    for (const type of ['open', 'error', 'close']) ws.addEventListener(type, stop);
+    this.#schedule(PROBE_DELAY);
+  }
+
+  get #isWanted() { return this.#ws.readyState === 0 && !this.#abort.signal.aborted && this.#clock.now() < this.#deadline; }
+
+  /** @param {number} ms */
+  #schedule(ms) {
+    if (this.#isWanted) this.#timer = this.#clock.setTimeout(() => this.#isWanted && this.#send(), ms);
+  }
+
+  async #send() {
+    if (this.#ws._req?.writableFinished === false) return this.#schedule(PROBE_PAUSE); // 'ws' is still busy with TCP or TLS
+    let isUnderstood = false;
+    try {
+      const { status, token, read } = await (this.#ws.setSocket ? this.#requestWithWs() : this.#requestWithFetch());
+      isUnderstood = token === this.token;
+      while (isUnderstood && status === 200 && !(await read()).done && this.#isWanted) {
+        this.#misses = 0;
+        this.#onHeld();
+      }
+    } catch { /* the handshake's timeout decides */ }
+    if (isUnderstood && this.#isWanted && ++this.#misses < MAX_PROBES) this.#schedule(PROBE_PAUSE);
+    else this.#abort.abort();
+  }
+
+  /** @typedef {{ status: number, token: unknown, read: () => Promise<{ done?: boolean }> }} ProbeResponse */
+
+  /** @returns {Promise<ProbeResponse>} */
+  async #requestWithFetch() {
+    const { status, headers, body } = await globalThis.fetch(this.#url.replace('ws', 'http'), { redirect: 'manual', signal: this.#abort.signal });
+    const reader = body?.getReader();
+    return { status, token: headers.get('Kz-Wait'), read: () => reader.read() };
+  }
+
+  /** Strips a handshake down to a plain request, which thus has the application's agent and TLS options. @returns {Promise<ProbeResponse>} */
+  #requestWithWs() {
+    return new Promise((resolve, reject) => {
+      let isPlain = false;
+      /** @param {any} req */
+      const finishRequest = (req) => {
+        if (isPlain) return req.destroy(); // the application's class follows redirects
+        isPlain = true;
+        for (const name of req.getHeaderNames()) if (name !== 'host' && name !== 'user-agent') req.removeHeader(name);
+        if (this.#cookie) req.setHeader('Cookie', this.#cookie); // by which a load balancer may choose the member
+        req.setHeader('Connection', 'close');
+        req.end();
+      };
+      const ws = new this.#ws.constructor(this.#url, [], { finishRequest });
+      ws.on('error', reject).on('unexpected-response', (_, res) => {
+        const chunks = res[Symbol.asyncIterator]();
+        resolve({ status: res.statusCode, token: res.headers['kz-wait'], read: () => chunks.next() });
+      });
+      this.#abort.signal.onabort?.(); // ends the previous request
+      this.#abort.signal.onabort = () => ws.terminate();
+      if (!isPlain) ws.terminate(); // the class has dropped our options, and has sent nothing yet
+    });
+  }
+}
+
 /** @type {WeakMap<object, { bytesRead?: number }>} under the WebSockets of the package 'ws' */
 const TCP_SOCKETS = /* @__PURE__ */ new WeakMap();
 
@@ -945,8 +1058,8 @@ class Session {
   /**
    * @param {any} ws a WebSocket that has asked with word
    * @param {string} word
-   * @param {{ heartbeat: number, patience: number, connectTimeout: number, maxQueued?: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
-   * @param {(id: string) => Promise<() => any>} reconnect
+   * @param {{ heartbeat: number, patience: number, connectTimeout?: number, maxQueued?: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
+   * @param {(id: string) => Promise<(onHeld: () => void) => any>} reconnect
    */
   constructor(ws, word, o, reconnect) {
     this.#ws = this.#first = ws;
@@ -1163,7 +1276,7 @@ class Session {
     this.#limitAttempt();
     this.#reconnect(this.#id).then((connect) => {
       if (!isCurrent()) return;
-      const ws = this.#next = connect();
+      const ws = this.#next = connect(() => this.#limitAttempt());
       ws.onopen = () => ws === this.#next && this.#after('reply', REPLY_TIME, () => (++this.#mute < 2 ? this.#retry() : this.#refused()));
       ws.onerror = () => (ws === this.#next ? this.#retry() : ws === this.#ws && this.#lost());
       ws.on?.('unexpected-response', (req, res) => {
@@ -1174,7 +1287,7 @@ class Session {
     }).catch(() => isCurrent() && this.#retry());
   }
 
-  #limitAttempt() { this.#after('attempt', this.#o.connectTimeout * 2 ** Math.min(3, this.#failures), () => this.#retry()); }
+  #limitAttempt() { this.#after('attempt', (this.#o.connectTimeout ?? CONNECT_TIMEOUT) * 2 ** Math.min(3, this.#failures), () => this.#retry()); }
 
   /** Takes the failure of an attempt to return. @param {number} requested the Retry-After in ms */
   #retry(requested = 0) {
@@ -1282,7 +1395,7 @@ function abandon(ws, inOrder) {
  * @param {{ fetch?: typeof globalThis.fetch, silence?: number, connectTimeout?: number }} options see kzfast.d.ts
  * @returns {typeof globalThis.fetch}
  */
-export function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = SILENCE, connectTimeout = DEFAULTS.connectTimeout } = {}) {
+export function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = SILENCE, connectTimeout = CONNECT_TIMEOUT } = {}) {
   return async function resumingFetch(input, init) {
     const request = input instanceof Request ? input : undefined;
     const url = new URL(request?.url ?? String(input), globalThis.location?.href);

@@ -25,6 +25,7 @@ func (x *exchange) asked(req *request) {
 // served counts the answer of that status to the request of d. begins says that it
 // begins a conversation.
 func (x *exchange) served(d *delivery, status, bytes int, begins bool) {
+	x.endPending()
 	var route *session.Route
 	if d.route != nil {
 		route = &d.route.Route

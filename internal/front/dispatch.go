@@ -10,6 +10,9 @@ import (
 // serve gives a request to the carrier that speaks its form: upgrade for a WebSocket handshake, serveSite for a site, and
 // collect for the rest. Every carrier calls [exchange.admit] before a service sees anything.
 func (x *exchange) serve(req *request) outcome {
+	if req.target.IsHandshake {
+		x.notePending(req.Head)
+	}
 	if x.port.FromMembers {
 		return x.serveRelayedReturn(req)
 	}
@@ -24,6 +27,8 @@ func (x *exchange) serve(req *request) outcome {
 		return x.alive()
 	case resolve.PlaceProof:
 		return x.prove(t.Path)
+	case resolve.PlaceWaitProbe:
+		return x.serveWaitProbe(req)
 	case resolve.PlaceSlash:
 		return x.addSlash(req)
 	case resolve.PlaceNotUpgraded:

@@ -48,6 +48,7 @@ type exchange struct {
 	next      int       // is where the next request begins in the bytes at hand
 	admission admission
 	handshake *backendHandshake // asks its backend; nil for most
+	pending   *pendingHandshake // nil unless it is a handshake whose sender wants signs of life
 	wait      *await            // tracks its body in stateReadingBody
 	tried     []string          // are the members to which it was relayed in vain
 }
@@ -67,12 +68,14 @@ const (
 	stateDone                                 // for the end of the connection
 )
 
-// setState is for changes that may end stateNew, in which the worker counts the connection.
+// setState is for changes that may end stateNew, in which the worker counts the connection, or that end the exchange.
 func (x *exchange) setState(s exchangeState) {
 	if x.state == stateNew {
 		x.w.silent.Add(-1)
 	}
-	x.state = s
+	if x.state = s; s == stateDone {
+		x.endPending()
+	}
 }
 
 // Open starts an exchange on a new connection or HTTP/2 stream, and returns it as the handler of its events. Package

@@ -36,6 +36,7 @@ type relay struct {
 	early     int             // where in sent the request ends
 	source    *delivery       // of a request for an event stream; nil for a WebSocket, and once open
 	isReturn  bool            // member is the owner of a resumable session, and no other can be asked
+	isTimed   bool            // memberSilence applies
 	open      bool            // the member's answer is on its way to the client
 	deaf      bool            // the client has nothing to say: it was refused, or reads events
 	bridge                    // once open
@@ -43,6 +44,7 @@ type relay struct {
 	expiry    accessDeadline  // of an upgrade through a site that a reload has turned into a relay
 
 	reading *session.ReadProgress // nil unless the client may have a backlog
+	pending *pendingHandshake     // of the client, until the member responds
 }
 
 // A relayEnd is one of the two streams; it receives that stream's events.

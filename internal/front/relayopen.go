@@ -59,14 +59,14 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	// If the member refuses, it says so to the client and closes.
 	w.Out = append(w.Out, "Connection: close\r\n\r\n"...)
 	request := bytes.Clone(w.Out)
-	y.near.t = x.t
+	y.near.t, y.pending, x.pending = x.t, x.pending, nil
 	x.t.SetTimeout(0)
 	x.t.SetHandler(&y.near)
 	w.Add(y, &route.Route, session.Relays)
 	y.Hold(&x.admission.claim)
 	w.Identify(y, &req.Request)
-	patience := 3 * memberTimeout
-	if a.Patient {
+	patience := memberSilence
+	if y.isTimed = !a.Patient; a.Patient {
 		patience = 0
 	}
 	w.Loop.Dial(session.DialInfo{Addr: a.Dial, Path: a.DialPath, Timeout: memberTimeout}, func(t session.Transport) session.Handler {
@@ -84,9 +84,12 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 const RelayedClient = headers.RelayedClient
 
 // memberTimeout bounds connecting to another member, after which the next is
-// tried. For its answer it has three times as long, connecting included, unless a back end of
-// its own decides on that.
+// tried.
 const memberTimeout = time.Second
+
+// memberSilence bounds the wait for a member's response, connecting included, unless a backend of its own decides on that.
+// Each interim response restarts it.
+const memberSilence = 3 * waitInterval
 
 // appendRelayed renders the client's request for the member, up to its last lines.
 // The member may trust us to name the client: what the client says of that is left out.
@@ -116,6 +119,9 @@ func (y *relay) readResponse(p []byte) {
 	for end >= 0 && interim(statusOf(y.answer.B[:end])) {
 		y.answer.B = append(y.answer.B[:0], y.answer.B[end+2:]...)
 		end = headEnd(y.answer.B)
+		if y.isTimed {
+			y.far.t.SetTimeout(memberSilence)
+		}
 	}
 	switch {
 	case end < 0 && len(y.answer.B) > maxRelayedHead:
@@ -239,7 +245,7 @@ func (y *relay) back() *exchange {
 	y.ReleaseLimits()
 	x := y.w.takeExchange()
 	x.t, x.w, x.port, x.state = y.near.t, y.w, y.port, stateReady
-	y.near.t = nil
+	y.near.t, y.pending, x.pending = nil, nil, y.pending
 	x.t.SetHandler(x)
 	return x
 }
@@ -266,6 +272,8 @@ func headEnd(b []byte) int {
 
 // drop releases what was kept until the member's answer.
 func (y *relay) drop() {
+	y.pending.end()
+	y.pending = nil
 	if y.answer != nil {
 		buffers.Put(y.answer)
 		y.answer = nil

@@ -91,6 +91,7 @@ func appendHead(dst []byte, status int, reason []byte, fields []http1.Field) []b
 // countResponse notes the status of the response whose head is being sent, and counts it with its latency.
 func (v *visit) countResponse(status int) {
 	v.status = status
+	v.x.endPending()
 	v.x.admission.releaseSubrequests() // which only a retry would need
 	v.Tally.Statuses.Count(status, 1)
 	v.Tally.Answers.Observe(time.Since(v.x.since))

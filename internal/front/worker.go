@@ -45,6 +45,8 @@ type Options struct {
 	Current func(*session.Route) *Route
 	// Resumable is the same for all generations; it may be nil if no route is resumable.
 	Resumable *resume.Registry
+	// Pending is the same for all generations too.
+	Pending *PendingHandshakes
 	// Owners is nil without a cluster.
 	Owners Owners
 
@@ -75,6 +77,9 @@ func (o *Options) fill() {
 	}
 	if o.Resumable == nil {
 		o.Resumable = new(resume.Registry)
+	}
+	if o.Pending == nil {
+		o.Pending = new(PendingHandshakes)
 	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()

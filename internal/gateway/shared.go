@@ -9,6 +9,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/backenddrain"
 	"github.com/kzfast/kzfast/internal/gateway/backendrelay"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
@@ -34,6 +35,7 @@ type shared struct {
 	registry      registry.Registry
 	names         *resolver.Resolver
 	resumable     resume.Registry
+	pending       front.PendingHandshakes
 	owners        *returns.Owners
 	relays        *backendrelay.Relays
 	clientLimits  *clientlimit.Tables

@@ -134,6 +134,7 @@ func (g *Gateway) frontOptions() *front.Options {
 		Trusts:        g.listeners.Trusts,
 		Current:       g.migration.currentRoute,
 		Resumable:     &g.resumable,
+		Pending:       &g.pending,
 		Owners:        g.owners,
 		Holding:       g.listeners.Holds,
 		ResetOnExit:   accept.ResetOnExit,

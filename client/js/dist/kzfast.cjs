@@ -51,7 +51,7 @@ const DEFAULTS = {
   // upper bound of the first wait after an abrupt loss
   stableAfter: 5e3,
   // an open time after which n starts at 0 again
-  connectTimeout: 3e3,
+  connectTimeout: void 0,
   // per socket, until its handshake is done; from the second retry on twice that, then four times
   directiveTimeout: 3e3,
   // a server silent for so long after that speaks no directives
@@ -66,6 +66,11 @@ const DEFAULTS = {
   moves: true
   // the server may ask us to go to another member; false for Client alone
 };
+const CONNECT_TIMEOUT = 3e3;
+const MAX_WAIT = 12e4;
+const PROBE_DELAY = 1e3;
+const PROBE_PAUSE = 250;
+const MAX_PROBES = 8;
 const MAX_PATIENCE = 6e4;
 const SLOWEST_UPLOAD = 65536;
 const SLOWEST_DOWNLOAD = 8192;
@@ -343,9 +348,11 @@ class ReconnectingWebSocket extends EventTarget {
   }
   #dial(url) {
     this.#visited.add(url.name);
+    const limit = (this.#o.connectTimeout ?? CONNECT_TIMEOUT) * 2 ** Math.min(2, Math.max(0, this.#retries - 1));
+    const restartTimeout = () => this.#wait(limit, () => this.#lost(1006, "connect timeout"));
     let ws;
     try {
-      ws = this.#connect(url, this.#o.moves ? `${url.href}&.kpos=${this.#place.say()}` : url.href, this.#protocols);
+      ws = this.#connect(url, this.#o.moves ? `${url.href}&.kpos=${this.#place.say()}` : url.href, this.#protocols, restartTimeout);
     } catch (e) {
       const reason = String(e?.message ?? e);
       if (!this.#return(1006, reason, true)) this.#finish(1006, reason);
@@ -364,23 +371,29 @@ class ReconnectingWebSocket extends EventTarget {
       mine(() => this.#refused(url, res, hasCredentials))();
       req.destroy();
     });
-    const limit = this.#o.connectTimeout * 2 ** Math.min(2, Math.max(0, this.#retries - 1));
-    this.#wait(limit, () => this.#lost(1006, "connect timeout"));
+    restartTimeout();
   }
-  /** @param {ReturnType<typeof address>} url @param {string} href @param {string[]} protocols @returns {any} a WebSocket */
-  #connect(url, href, protocols) {
+  /**
+   * @param {ReturnType<typeof address>} url @param {string} href @param {string[]} protocols
+   * @param {() => void} onHeld called whenever the member shows that it holds the handshake @returns {any} a WebSocket
+   */
+  #connect(url, href, protocols, onHeld) {
     const cookie = this.#cookies.of(url, this.#clock.now());
-    const ws = new this.#o.WebSocket(href, protocols, ...cookie ? [{ headers: { Cookie: cookie } }] : []);
+    const { WebSocket, kzfast, connectTimeout } = this.#o;
+    const probe = kzfast && connectTimeout === void 0 && canProbe(WebSocket) ? new WaitProbe(url, cookie, this.#clock, onHeld) : null;
+    if (probe) href += `${href.includes("?") ? "&" : "?"}.kh=wait_${probe.token}`;
+    const ws = new WebSocket(href, protocols, ...cookie ? [{ headers: { Cookie: cookie } }] : []);
+    probe?.watch(ws);
     ws.binaryType = "arraybuffer";
     ws.on?.("upgrade", (res) => TCP_SOCKETS.set(ws, res.socket));
     return ws;
   }
-  /** @param {string} id of a session @returns {Promise<() => any>} what opens a WebSocket to return to it, with fresh credentials */
+  /** @param {string} id of a session @returns {Promise<(onHeld: () => void) => any>} what opens a WebSocket to return to it, with fresh credentials */
   async #reconnectSession(id) {
     const [source, protocols] = await this.#renew();
     const url = address(source, globalThis.location?.href);
     const href = `${url.href}${url.query ? "&" : "?"}.kh=${this.#word}&.kh=progress&.kresume=${this.#word}.${id}`;
-    return () => this.#connect(url, href, subprotocols(protocols));
+    return (onHeld) => this.#connect(url, href, subprotocols(protocols), onHeld);
   }
   // listen hears ws as long as it is our socket.
   #listen(ws, url) {
@@ -754,6 +767,90 @@ class ReconnectingWebSocket extends EventTarget {
     this.#offline?.abort();
   }
 }
+const canProbe = ({ prototype: p }) => Boolean(p?.addEventListener && (p.setSocket || p[Symbol.toStringTag] === "WebSocket"));
+class WaitProbe {
+  token = word(Math.random);
+  /** @type {any} */
+  #ws;
+  /** @type {unknown} */
+  #timer;
+  #url;
+  #cookie;
+  #clock;
+  #onHeld;
+  #deadline;
+  #misses = 0;
+  #abort = new AbortController();
+  /** @param {ReturnType<typeof address>} url @param {string} cookie @param {typeof CLOCK} clock @param {() => void} onHeld */
+  constructor(url, cookie, clock, onHeld) {
+    this.#url = `${url.name.split("?")[0].replace(/\/$/, "")}/;a/wait?.kwait=${this.token}`;
+    this.#cookie = cookie;
+    this.#clock = clock;
+    this.#onHeld = onHeld;
+    this.#deadline = clock.now() + MAX_WAIT;
+  }
+  /** @param {any} ws whose handshake has the token */
+  watch(ws) {
+    this.#ws = ws;
+    const stop = () => {
+      this.#clock.clearTimeout(this.#timer);
+      this.#abort.abort();
+    };
+    for (const type of ["open", "error", "close"]) ws.addEventListener(type, stop);
+    this.#schedule(PROBE_DELAY);
+  }
+  get #isWanted() {
+    return this.#ws.readyState === 0 && !this.#abort.signal.aborted && this.#clock.now() < this.#deadline;
+  }
+  /** @param {number} ms */
+  #schedule(ms) {
+    if (this.#isWanted) this.#timer = this.#clock.setTimeout(() => this.#isWanted && this.#send(), ms);
+  }
+  async #send() {
+    if (this.#ws._req?.writableFinished === false) return this.#schedule(PROBE_PAUSE);
+    let isUnderstood = false;
+    try {
+      const { status, token, read } = await (this.#ws.setSocket ? this.#requestWithWs() : this.#requestWithFetch());
+      isUnderstood = token === this.token;
+      while (isUnderstood && status === 200 && !(await read()).done && this.#isWanted) {
+        this.#misses = 0;
+        this.#onHeld();
+      }
+    } catch {
+    }
+    if (isUnderstood && this.#isWanted && ++this.#misses < MAX_PROBES) this.#schedule(PROBE_PAUSE);
+    else this.#abort.abort();
+  }
+  /** @typedef {{ status: number, token: unknown, read: () => Promise<{ done?: boolean }> }} ProbeResponse */
+  /** @returns {Promise<ProbeResponse>} */
+  async #requestWithFetch() {
+    const { status, headers, body } = await globalThis.fetch(this.#url.replace("ws", "http"), { redirect: "manual", signal: this.#abort.signal });
+    const reader = body?.getReader();
+    return { status, token: headers.get("Kz-Wait"), read: () => reader.read() };
+  }
+  /** Strips a handshake down to a plain request, which thus has the application's agent and TLS options. @returns {Promise<ProbeResponse>} */
+  #requestWithWs() {
+    return new Promise((resolve, reject) => {
+      let isPlain = false;
+      const finishRequest = (req) => {
+        if (isPlain) return req.destroy();
+        isPlain = true;
+        for (const name of req.getHeaderNames()) if (name !== "host" && name !== "user-agent") req.removeHeader(name);
+        if (this.#cookie) req.setHeader("Cookie", this.#cookie);
+        req.setHeader("Connection", "close");
+        req.end();
+      };
+      const ws = new this.#ws.constructor(this.#url, [], { finishRequest });
+      ws.on("error", reject).on("unexpected-response", (_, res) => {
+        const chunks = res[Symbol.asyncIterator]();
+        resolve({ status: res.statusCode, token: res.headers["kz-wait"], read: () => chunks.next() });
+      });
+      this.#abort.signal.onabort?.();
+      this.#abort.signal.onabort = () => ws.terminate();
+      if (!isPlain) ws.terminate();
+    });
+  }
+}
 const TCP_SOCKETS = /* @__PURE__ */ new WeakMap();
 class Liveness {
   patience;
@@ -936,8 +1033,8 @@ class Session {
   /**
    * @param {any} ws a WebSocket that has asked with word
    * @param {string} word
-   * @param {{ heartbeat: number, patience: number, connectTimeout: number, maxQueued?: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
-   * @param {(id: string) => Promise<() => any>} reconnect
+   * @param {{ heartbeat: number, patience: number, connectTimeout?: number, maxQueued?: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
+   * @param {(id: string) => Promise<(onHeld: () => void) => any>} reconnect
    */
   constructor(ws, word2, o, reconnect) {
     this.#ws = this.#first = ws;
@@ -1143,7 +1240,7 @@ class Session {
     this.#limitAttempt();
     this.#reconnect(this.#id).then((connect) => {
       if (!isCurrent()) return;
-      const ws = this.#next = connect();
+      const ws = this.#next = connect(() => this.#limitAttempt());
       ws.onopen = () => ws === this.#next && this.#after("reply", REPLY_TIME, () => ++this.#mute < 2 ? this.#retry() : this.#refused());
       ws.onerror = () => ws === this.#next ? this.#retry() : ws === this.#ws && this.#lost();
       ws.on?.("unexpected-response", (req, res) => {
@@ -1154,7 +1251,7 @@ class Session {
     }).catch(() => isCurrent() && this.#retry());
   }
   #limitAttempt() {
-    this.#after("attempt", this.#o.connectTimeout * 2 ** Math.min(3, this.#failures), () => this.#retry());
+    this.#after("attempt", (this.#o.connectTimeout ?? CONNECT_TIMEOUT) * 2 ** Math.min(3, this.#failures), () => this.#retry());
   }
   /** Takes the failure of an attempt to return. @param {number} requested the Retry-After in ms */
   #retry(requested = 0) {
@@ -1246,7 +1343,7 @@ function abandon(ws, inOrder) {
   if (!inOrder && ws.terminate) ws.terminate();
   else ws.close(...ws.readyState === 1 ? [1e3] : []);
 }
-function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = SILENCE, connectTimeout = DEFAULTS.connectTimeout } = {}) {
+function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = SILENCE, connectTimeout = CONNECT_TIMEOUT } = {}) {
   return async function resumingFetch(input, init) {
     const request = input instanceof Request ? input : void 0;
     const url = new URL(request?.url ?? String(input), globalThis.location?.href);

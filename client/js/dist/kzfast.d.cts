@@ -45,7 +45,10 @@ export interface Options {
    * service with kz:client.grace: the socket then stays open while it reconnects, and loses no message.
    */
   resume?: boolean;
-  /** For one socket's handshake; default 3000. The second retry has twice, later ones four times as long. */
+  /**
+   * For one socket's handshake. The second retry has twice, later ones four times as long. If it is not set, the client
+   * waits 3000, and up to 2 minutes while a gateway shows that it holds the handshake.
+   */
   connectTimeout?: number;
   /** Retry n waits random(0, min(maxDelay, baseDelay * 2**n)); default 500. */
   baseDelay?: number;

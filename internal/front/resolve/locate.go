@@ -3,9 +3,22 @@ package resolve
 import (
 	"bytes"
 	"net/http"
+
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 const policyPath = "/clientaccesspolicy.xml"
+
+// WaitToken returns the token of the handshake that a wait probe asks about, or nil for any other request. It takes both the
+// path and the query, so an application without KAAZING's conventions keeps that path.
+func (t *Target[R]) WaitToken() []byte {
+	token, ok := bytes.CutPrefix(t.head.RawQuery, []byte(".kwait="))
+	if !ok || !session.IsWord(token) || !bytes.HasSuffix(t.head.Path, []byte("/;a/wait")) ||
+		string(t.head.Method) != http.MethodGet || t.IsHandshake || t.head.HasBody() {
+		return nil
+	}
+	return token
+}
 
 // locate sets Place and Route by Path (protocol.md §1.2).
 func (t *Target[R]) locate() {

@@ -84,12 +84,17 @@ const (
 	PlaceServer                   // the server itself, as by OPTIONS *
 	PlaceSlash                    // /app for the accept /app/
 	PlaceNotUpgraded              // plain HTTP for a WebSocket service
+	PlaceWaitProbe                // asks whether a handshake is still pending; see [Target.WaitToken]
 	PlaceMalformed                // see Fault
 )
 
 // Resolve makes t the target of a request.
 func (t *Target[R]) Resolve(head *http1.Request, routes *Routes[R], client Client[R]) {
 	t.begin(head, routes, client)
+	if t.WaitToken() != nil {
+		t.Place = PlaceWaitProbe
+		return
+	}
 	if !t.locateWithoutMethod() {
 		t.Path = head.Path
 		t.locate()
