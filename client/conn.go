@@ -63,6 +63,7 @@ type Conn struct {
 	// See liveness.go.
 	controlDue       chan struct{} // holds a token while a Ping or Pong is owed
 	owesPing         atomic.Bool
+	hasSentClose     atomic.Bool
 	isSendingControl atomic.Bool
 	replaceTimeout   atomic.Int64                       // nanoseconds for which a suspected connection stays in use; set by who receives suspicions
 	suspicions       chan context.Context               // has the latest suspicion
@@ -161,6 +162,8 @@ func (c *Conn) awaitsResponse() bool {
 // to Options.CloseTimeout, and returns when its goroutines have ended.
 // What arrives until then can still be read. code must be one that may be sent, or
 // 1005 for a close frame without code; reason is cut after 123 bytes. The first call decides.
+//
+// If messages were sent and the peer does not answer in time, they may be lost, and Read reports 1006.
 func (c *Conn) Close(code wsproto.Code, reason string) error {
 	if code != wsproto.CodeNoStatus && !code.Sendable() {
 		return errors.New("client: close code " + code.String() + " may not be sent")
@@ -181,7 +184,11 @@ func (c *Conn) Close(code wsproto.Code, reason string) error {
 		select {
 		case <-c.done:
 		case <-timer.C:
-			c.end(&CloseError{Code: code, Reason: reason})
+			if c.lastSend.Load() > 0 {
+				c.lost(errUnconfirmed)
+			} else {
+				c.end(&CloseError{Code: code, Reason: reason})
+			}
 		}
 	}
 	<-c.done

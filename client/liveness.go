@@ -102,6 +102,8 @@ func (c *Conn) listen(last *pulse) time.Duration {
 	heard := c.lastLife.Load()
 	silent := time.Since(c.born) - time.Duration(heard)
 	switch {
+	case c.hasSentClose.Load(): // no Ping may follow, so silence means nothing; CloseTimeout applies
+		return c.o.Ping
 	case c.held.Load():
 		if c.replaceTimeout.Load() == math.MaxInt64 { // the gateway would take the silence of a session for an absence
 			c.owesPing.Store(true)

@@ -9,7 +9,10 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-var errClosing = errors.New("client: connection is closing")
+var (
+	errClosing     = errors.New("client: connection is closing")
+	errUnconfirmed = errors.New("no answer to the Close frame")
+)
 
 // sendClose writes a Close frame; a peer that does not take it within Options.CloseTimeout is lost.
 func (c *Conn) sendClose(code wsproto.Code, reason string) {
@@ -48,6 +51,9 @@ func (c *Conn) write(ctx context.Context, op wsproto.Opcode, payload []byte) err
 		c.lost(err)
 		<-c.done
 		return c.err
+	}
+	if c.said {
+		c.hasSentClose.Store(true)
 	}
 	return nil
 }

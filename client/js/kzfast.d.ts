@@ -202,6 +202,9 @@ export class ReconnectingWebSocket extends EventTarget {
   /**
    * Ends the socket for good. The close event follows when the server has answered, after 3 s
    * at most. Package ws and Deno deliver messages until then, browsers do not.
+   *
+   * If messages were sent to a gateway, its answer confirms their delivery. The client then waits
+   * 40 s, or as long as the runtime allows, and reports 1006 if no answer comes.
    */
   close(code?: number, reason?: string): void;
   /** Gives up the connection, or the wait for one, and connects at once; after the end, too. */

@@ -35,6 +35,9 @@ const RETRY = new Set([1001, 1005, 1006, 1011, 1012, 1013, 1014]);
 /** Close codes by which a server says that it goes and others stay. */
 const PLANNED = new Set([1001, 1012, 1013]);
 
+/** @param {number} code of a close event @returns {boolean} whether the connection or the backend was lost; Deno has 0 for 1006 */
+const isLoss = (code) => code === 0 || code === 1006 || (code >= 1011 && code <= 1014);
+
 /** How often in a row that is believed: a back end that is full also says something and goes. */
 const MAX_BRIEF = 5;
 const MAX_QUEUED = 1000; // messages kept without a session, unless maxQueued is set
@@ -87,6 +90,8 @@ const MOVE_CHECK = 50;
 const MAX_DEFERRALS = 10;
 
 const CLOSING = 3000; // ms; how long a server may take for its last answers after close()
+const CONFIRMING = 40000; // ms; the same if the answer confirms messages: a gateway gives a silent backend up to 35 s
+const UNCONFIRMED = { code: 1006, reason: 'delivery not confirmed' };
 const CLOSE_EVENT = 50; // ms; a close event that has not followed an error by then will not come
 
 // Resumable sessions and streams. Times are in ms.
@@ -151,6 +156,7 @@ export class ReconnectingWebSocket extends EventTarget {
   #minWait = 0;
   #returned = false; // from a member that did not take us, since the last connection
   #directed = true; // we ask to be sent to a member; else whoever answers serves us, or relays
+  #isGateway = false; // a server has greeted us, so its answer to our Close confirms our messages
   #served = false; // the connection has carried a message to us
   #beat = null; // what server and client say to show that they live; null for never
   #liveness;
@@ -275,18 +281,25 @@ export class ReconnectingWebSocket extends EventTarget {
     ws?.close(code, reason);
     if (this.#state === 'closed') return; // a mock tells of the end before it returns
     this.#stop();
-    const farewell = () => {
+    let timer;
+    const farewell = (end = { code, reason }) => {
       if (this.#farewell !== farewell) return;
       this.#farewell = null;
       this.#clock.clearTimeout(timer);
       if (ws) ws.onmessage = null;
-      this.#ended({ code, reason });
+      this.#ended(end);
     };
     this.#farewell = farewell;
-    const timer = ws && this.#clock.setTimeout(farewell, CLOSING);
     if (!ws) return queueMicrotask(farewell);
     ws.onmessage = (e) => this.#late(e, this.#marks);
-    ws.onclose = farewell;
+    const needsAnswer = (this.#isGateway || ws.hasBegun) && this.#lastSend > -Infinity;
+    ws.onclose = (e) => (needsAnswer && isLoss(e?.code) && e.code !== code ? farewell(UNCONFIRMED) : farewell());
+    const awaitAnswer = () => {
+      const unsent = ws.bufferedAmount;
+      timer = this.#clock.setTimeout(() => (ws.bufferedAmount < unsent ? awaitAnswer() : farewell(UNCONFIRMED)), CONFIRMING);
+    };
+    if (needsAnswer) awaitAnswer();
+    else timer = this.#clock.setTimeout(() => farewell(), CLOSING);
   }
 
   /** Gives up the connection, or the wait for one, and connects at once; after the end, too. */
@@ -401,6 +414,7 @@ export class ReconnectingWebSocket extends EventTarget {
       return;
     }
     const text = this.#o.kzfast ? directive(event.data) : null;
+    this.#isGateway ||= text !== null;
     if (text === null || text === 'N') {
       this.#opened(url);
       if (text === null && this.#state === 'open') this.#heard(event);
@@ -1085,6 +1099,9 @@ class Session {
   get extensions() { return this.#first.extensions; }
 
   get bufferedAmount() { return this.#outbox.unsent + (this.#ws?.bufferedAmount ?? 0); }
+
+  /** Whether a gateway has granted the session. */
+  get hasBegun() { return this.#isResumable; }
 
   get connection() { return this.#ws; }
 

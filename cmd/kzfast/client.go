@@ -105,7 +105,9 @@ func runClient(ctx context.Context, uri string, f clientFlags, in io.Reader, out
 	defer cancel()
 	t := newTalk(f, newReporter(f.json, out, errOut))
 	states, messages := make(chan client.State), make(chan client.Message)
-	o := client.Options{TLS: trust, InBand: f.inBand, Origin: f.origin, Header: header, Subprotocols: f.offer, CloseTimeout: time.Second}
+	o := client.Options{TLS: trust, InBand: f.inBand, Origin: f.origin, Header: header, Subprotocols: f.offer, CloseTimeout: maxClose}
+	progress := make(progressDialer, 1)
+	o.DialContext, o.Proxy = progress.dial, http.ProxyFromEnvironment
 	c, err := client.New(uri, o, client.Handlers{
 		State:   func(s client.State) { pass(ctx, states, s) },
 		Message: func(m client.Message) { pass(ctx, messages, m) },
@@ -123,7 +125,13 @@ func runClient(ctx context.Context, uri string, f clientFlags, in io.Reader, out
 		go readLines(ctx, in, lines)
 	}
 	err = t.loop(ctx, lines, states, messages, ended)
-	c.Close(closeNormal, "")
+	end := closer{c, states, messages, ended, progress}
+	if err != nil || ctx.Err() != nil || !t.hasUnconfirmedLines() {
+		end.closeBriefly()
+	} else if lost := end.confirmDelivery(ctx, t); lost != nil {
+		t.r.failed(fmt.Errorf("the last lines may not have arrived: %w", lost))
+		err = errReported
+	}
 	cancel()
 	t.r.summary(t)
 	return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/client"
@@ -37,7 +38,8 @@ type outgoing struct {
 	at   time.Time // when it was made, also when it is sent again
 }
 
-// A letter is a message on its way to one connection.
+// A letter is a message on its way to one connection. The zero value marks the end of the input: once the writer takes
+// it, all lines are written.
 type letter struct {
 	conn *client.Conn
 	text string
@@ -88,6 +90,7 @@ func (t *talk) loop(ctx context.Context, lines <-chan string, states <-chan clie
 		case line, ok := <-ready:
 			if !ok {
 				lines, t.input, t.heard = nil, false, time.Now()
+				t.outbox = append(t.outbox, letter{})
 				continue
 			}
 			if t.conn == nil {
@@ -134,10 +137,16 @@ func (t *talk) done() bool {
 	if t.count > 0 {
 		return t.back+t.wrong >= t.count
 	}
-	if t.input || t.held != nil || len(t.members) == 0 {
+	if t.input || t.held != nil || len(t.outbox) > 0 || len(t.members) == 0 {
 		return false
 	}
 	return len(t.owed) == 0 || time.Since(t.heard) > linger
+}
+
+// hasUnconfirmedLines reports whether the answer to the Close frame has to show that the lines have arrived. Replies are
+// weaker evidence, but must do for other servers, some of which never answer that frame.
+func (t *talk) hasUnconfirmedLines() bool {
+	return t.count == 0 && t.conn != nil && t.asked > 0 && (len(t.owed) > 0 || strings.HasPrefix(t.conn.Header().Get("Server"), "kzfast"))
 }
 
 // silent reports whether the counted messages have stopped coming back.
@@ -250,6 +259,8 @@ func (t *talk) message(m client.Message) {
 // state that follows it.
 func deliver(ctx context.Context, letters <-chan letter) {
 	for l := range letters {
-		_ = l.conn.Write(ctx, client.Message{Text: true, Data: []byte(l.text)})
+		if l.conn != nil {
+			_ = l.conn.Write(ctx, client.Message{Text: true, Data: []byte(l.text)})
+		}
 	}
 }

@@ -26,6 +26,7 @@ module.exports = __toCommonJS(kzfast_exports);
 const MARK = String.fromCharCode(...new Uint16Array([61695]));
 const RETRY = /* @__PURE__ */ new Set([1001, 1005, 1006, 1011, 1012, 1013, 1014]);
 const PLANNED = /* @__PURE__ */ new Set([1001, 1012, 1013]);
+const isLoss = (code) => code === 0 || code === 1006 || code >= 1011 && code <= 1014;
 const MAX_BRIEF = 5;
 const MAX_QUEUED = 1e3;
 const DEFAULTS = {
@@ -84,6 +85,8 @@ const FEED_WITHIN = 1e4;
 const MOVE_CHECK = 50;
 const MAX_DEFERRALS = 10;
 const CLOSING = 3e3;
+const CONFIRMING = 4e4;
+const UNCONFIRMED = { code: 1006, reason: "delivery not confirmed" };
 const CLOSE_EVENT = 50;
 const MESSAGE_COST = 16;
 const EARLY_BYTES = 1 << 20;
@@ -152,6 +155,8 @@ class ReconnectingWebSocket extends EventTarget {
   // from a member that did not take us, since the last connection
   #directed = true;
   // we ask to be sent to a member; else whoever answers serves us, or relays
+  #isGateway = false;
+  // a server has greeted us, so its answer to our Close confirms our messages
   #served = false;
   // the connection has carried a message to us
   #beat = null;
@@ -291,18 +296,25 @@ class ReconnectingWebSocket extends EventTarget {
     ws?.close(code, reason);
     if (this.#state === "closed") return;
     this.#stop();
-    const farewell = () => {
+    let timer;
+    const farewell = (end = { code, reason }) => {
       if (this.#farewell !== farewell) return;
       this.#farewell = null;
       this.#clock.clearTimeout(timer);
       if (ws) ws.onmessage = null;
-      this.#ended({ code, reason });
+      this.#ended(end);
     };
     this.#farewell = farewell;
-    const timer = ws && this.#clock.setTimeout(farewell, CLOSING);
     if (!ws) return queueMicrotask(farewell);
     ws.onmessage = (e) => this.#late(e, this.#marks);
-    ws.onclose = farewell;
+    const needsAnswer = (this.#isGateway || ws.hasBegun) && this.#lastSend > -Infinity;
+    ws.onclose = (e) => needsAnswer && isLoss(e?.code) && e.code !== code ? farewell(UNCONFIRMED) : farewell();
+    const awaitAnswer = () => {
+      const unsent = ws.bufferedAmount;
+      timer = this.#clock.setTimeout(() => ws.bufferedAmount < unsent ? awaitAnswer() : farewell(UNCONFIRMED), CONFIRMING);
+    };
+    if (needsAnswer) awaitAnswer();
+    else timer = this.#clock.setTimeout(() => farewell(), CLOSING);
   }
   /** Gives up the connection, or the wait for one, and connects at once; after the end, too. */
   reconnect(code = 1e3, reason = "") {
@@ -411,6 +423,7 @@ class ReconnectingWebSocket extends EventTarget {
       return;
     }
     const text = this.#o.kzfast ? directive(event.data) : null;
+    this.#isGateway ||= text !== null;
     if (text === null || text === "N") {
       this.#opened(url);
       if (text === null && this.#state === "open") this.#heard(event);
@@ -1062,6 +1075,10 @@ class Session {
   }
   get bufferedAmount() {
     return this.#outbox.unsent + (this.#ws?.bufferedAmount ?? 0);
+  }
+  /** Whether a gateway has granted the session. */
+  get hasBegun() {
+    return this.#isResumable;
   }
   get connection() {
     return this.#ws;
