@@ -45,7 +45,10 @@ export interface Options {
    * service with kz:client.grace: the socket then stays open while it reconnects, and loses no message.
    */
   resume?: boolean;
-  /** For one socket's handshake; default 3000. The second retry has twice, later ones four times as long. */
+  /**
+   * For one socket's handshake. The second retry has twice, later ones four times as long. If it is not set, the client
+   * waits 3000, and up to 2 minutes while a gateway shows that it holds the handshake.
+   */
   connectTimeout?: number;
   /** Retry n waits random(0, min(maxDelay, baseDelay * 2**n)); default 500. */
   baseDelay?: number;
@@ -199,6 +202,9 @@ export class ReconnectingWebSocket extends EventTarget {
   /**
    * Ends the socket for good. The close event follows when the server has answered, after 3 s
    * at most. Package ws and Deno deliver messages until then, browsers do not.
+   *
+   * If messages were sent to a gateway, its answer confirms their delivery. The client then waits
+   * 40 s, or as long as the runtime allows, and reports 1006 if no answer comes.
    */
   close(code?: number, reason?: string): void;
   /** Gives up the connection, or the wait for one, and connects at once; after the end, too. */

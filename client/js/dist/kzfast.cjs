@@ -26,6 +26,7 @@ module.exports = __toCommonJS(kzfast_exports);
 const MARK = String.fromCharCode(...new Uint16Array([61695]));
 const RETRY = /* @__PURE__ */ new Set([1001, 1005, 1006, 1011, 1012, 1013, 1014]);
 const PLANNED = /* @__PURE__ */ new Set([1001, 1012, 1013]);
+const isLoss = (code) => code === 0 || code === 1006 || code >= 1011 && code <= 1014;
 const MAX_BRIEF = 5;
 const MAX_QUEUED = 1e3;
 const DEFAULTS = {
@@ -51,7 +52,7 @@ const DEFAULTS = {
   // upper bound of the first wait after an abrupt loss
   stableAfter: 5e3,
   // an open time after which n starts at 0 again
-  connectTimeout: 3e3,
+  connectTimeout: void 0,
   // per socket, until its handshake is done; from the second retry on twice that, then four times
   directiveTimeout: 3e3,
   // a server silent for so long after that speaks no directives
@@ -66,6 +67,11 @@ const DEFAULTS = {
   moves: true
   // the server may ask us to go to another member; false for Client alone
 };
+const CONNECT_TIMEOUT = 3e3;
+const MAX_WAIT = 12e4;
+const PROBE_DELAY = 1e3;
+const PROBE_PAUSE = 250;
+const MAX_PROBES = 8;
 const MAX_PATIENCE = 6e4;
 const SLOWEST_UPLOAD = 65536;
 const SLOWEST_DOWNLOAD = 8192;
@@ -79,6 +85,8 @@ const FEED_WITHIN = 1e4;
 const MOVE_CHECK = 50;
 const MAX_DEFERRALS = 10;
 const CLOSING = 3e3;
+const CONFIRMING = 4e4;
+const UNCONFIRMED = { code: 1006, reason: "delivery not confirmed" };
 const CLOSE_EVENT = 50;
 const MESSAGE_COST = 16;
 const EARLY_BYTES = 1 << 20;
@@ -147,6 +155,8 @@ class ReconnectingWebSocket extends EventTarget {
   // from a member that did not take us, since the last connection
   #directed = true;
   // we ask to be sent to a member; else whoever answers serves us, or relays
+  #isGateway = false;
+  // a server has greeted us, so its answer to our Close confirms our messages
   #served = false;
   // the connection has carried a message to us
   #beat = null;
@@ -286,18 +296,25 @@ class ReconnectingWebSocket extends EventTarget {
     ws?.close(code, reason);
     if (this.#state === "closed") return;
     this.#stop();
-    const farewell = () => {
+    let timer;
+    const farewell = (end = { code, reason }) => {
       if (this.#farewell !== farewell) return;
       this.#farewell = null;
       this.#clock.clearTimeout(timer);
       if (ws) ws.onmessage = null;
-      this.#ended({ code, reason });
+      this.#ended(end);
     };
     this.#farewell = farewell;
-    const timer = ws && this.#clock.setTimeout(farewell, CLOSING);
     if (!ws) return queueMicrotask(farewell);
     ws.onmessage = (e) => this.#late(e, this.#marks);
-    ws.onclose = farewell;
+    const needsAnswer = (this.#isGateway || ws.hasBegun) && this.#lastSend > -Infinity;
+    ws.onclose = (e) => needsAnswer && isLoss(e?.code) && e.code !== code ? farewell(UNCONFIRMED) : farewell();
+    const awaitAnswer = () => {
+      const unsent = ws.bufferedAmount;
+      timer = this.#clock.setTimeout(() => ws.bufferedAmount < unsent ? awaitAnswer() : farewell(UNCONFIRMED), CONFIRMING);
+    };
+    if (needsAnswer) awaitAnswer();
+    else timer = this.#clock.setTimeout(() => farewell(), CLOSING);
   }
   /** Gives up the connection, or the wait for one, and connects at once; after the end, too. */
   reconnect(code = 1e3, reason = "") {
@@ -343,9 +360,11 @@ class ReconnectingWebSocket extends EventTarget {
   }
   #dial(url) {
     this.#visited.add(url.name);
+    const limit = (this.#o.connectTimeout ?? CONNECT_TIMEOUT) * 2 ** Math.min(2, Math.max(0, this.#retries - 1));
+    const restartTimeout = () => this.#wait(limit, () => this.#lost(1006, "connect timeout"));
     let ws;
     try {
-      ws = this.#connect(url, this.#o.moves ? `${url.href}&.kpos=${this.#place.say()}` : url.href, this.#protocols);
+      ws = this.#connect(url, this.#o.moves ? `${url.href}&.kpos=${this.#place.say()}` : url.href, this.#protocols, restartTimeout);
     } catch (e) {
       const reason = String(e?.message ?? e);
       if (!this.#return(1006, reason, true)) this.#finish(1006, reason);
@@ -364,23 +383,29 @@ class ReconnectingWebSocket extends EventTarget {
       mine(() => this.#refused(url, res, hasCredentials))();
       req.destroy();
     });
-    const limit = this.#o.connectTimeout * 2 ** Math.min(2, Math.max(0, this.#retries - 1));
-    this.#wait(limit, () => this.#lost(1006, "connect timeout"));
+    restartTimeout();
   }
-  /** @param {ReturnType<typeof address>} url @param {string} href @param {string[]} protocols @returns {any} a WebSocket */
-  #connect(url, href, protocols) {
+  /**
+   * @param {ReturnType<typeof address>} url @param {string} href @param {string[]} protocols
+   * @param {() => void} onHeld called whenever the member shows that it holds the handshake @returns {any} a WebSocket
+   */
+  #connect(url, href, protocols, onHeld) {
     const cookie = this.#cookies.of(url, this.#clock.now());
-    const ws = new this.#o.WebSocket(href, protocols, ...cookie ? [{ headers: { Cookie: cookie } }] : []);
+    const { WebSocket, kzfast, connectTimeout } = this.#o;
+    const probe = kzfast && connectTimeout === void 0 && canProbe(WebSocket) ? new WaitProbe(url, cookie, this.#clock, onHeld) : null;
+    if (probe) href += `${href.includes("?") ? "&" : "?"}.kh=wait_${probe.token}`;
+    const ws = new WebSocket(href, protocols, ...cookie ? [{ headers: { Cookie: cookie } }] : []);
+    probe?.watch(ws);
     ws.binaryType = "arraybuffer";
     ws.on?.("upgrade", (res) => TCP_SOCKETS.set(ws, res.socket));
     return ws;
   }
-  /** @param {string} id of a session @returns {Promise<() => any>} what opens a WebSocket to return to it, with fresh credentials */
+  /** @param {string} id of a session @returns {Promise<(onHeld: () => void) => any>} what opens a WebSocket to return to it, with fresh credentials */
   async #reconnectSession(id) {
     const [source, protocols] = await this.#renew();
     const url = address(source, globalThis.location?.href);
     const href = `${url.href}${url.query ? "&" : "?"}.kh=${this.#word}&.kh=progress&.kresume=${this.#word}.${id}`;
-    return () => this.#connect(url, href, subprotocols(protocols));
+    return (onHeld) => this.#connect(url, href, subprotocols(protocols), onHeld);
   }
   // listen hears ws as long as it is our socket.
   #listen(ws, url) {
@@ -398,6 +423,7 @@ class ReconnectingWebSocket extends EventTarget {
       return;
     }
     const text = this.#o.kzfast ? directive(event.data) : null;
+    this.#isGateway ||= text !== null;
     if (text === null || text === "N") {
       this.#opened(url);
       if (text === null && this.#state === "open") this.#heard(event);
@@ -754,6 +780,90 @@ class ReconnectingWebSocket extends EventTarget {
     this.#offline?.abort();
   }
 }
+const canProbe = ({ prototype: p }) => Boolean(p?.addEventListener && (p.setSocket || p[Symbol.toStringTag] === "WebSocket"));
+class WaitProbe {
+  token = word(Math.random);
+  /** @type {any} */
+  #ws;
+  /** @type {unknown} */
+  #timer;
+  #url;
+  #cookie;
+  #clock;
+  #onHeld;
+  #deadline;
+  #misses = 0;
+  #abort = new AbortController();
+  /** @param {ReturnType<typeof address>} url @param {string} cookie @param {typeof CLOCK} clock @param {() => void} onHeld */
+  constructor(url, cookie, clock, onHeld) {
+    this.#url = `${url.name.split("?")[0].replace(/\/$/, "")}/;a/wait?.kwait=${this.token}`;
+    this.#cookie = cookie;
+    this.#clock = clock;
+    this.#onHeld = onHeld;
+    this.#deadline = clock.now() + MAX_WAIT;
+  }
+  /** @param {any} ws whose handshake has the token */
+  watch(ws) {
+    this.#ws = ws;
+    const stop = () => {
+      this.#clock.clearTimeout(this.#timer);
+      this.#abort.abort();
+    };
+    for (const type of ["open", "error", "close"]) ws.addEventListener(type, stop);
+    this.#schedule(PROBE_DELAY);
+  }
+  get #isWanted() {
+    return this.#ws.readyState === 0 && !this.#abort.signal.aborted && this.#clock.now() < this.#deadline;
+  }
+  /** @param {number} ms */
+  #schedule(ms) {
+    if (this.#isWanted) this.#timer = this.#clock.setTimeout(() => this.#isWanted && this.#send(), ms);
+  }
+  async #send() {
+    if (this.#ws._req?.writableFinished === false) return this.#schedule(PROBE_PAUSE);
+    let isUnderstood = false;
+    try {
+      const { status, token, read } = await (this.#ws.setSocket ? this.#requestWithWs() : this.#requestWithFetch());
+      isUnderstood = token === this.token;
+      while (isUnderstood && status === 200 && !(await read()).done && this.#isWanted) {
+        this.#misses = 0;
+        this.#onHeld();
+      }
+    } catch {
+    }
+    if (isUnderstood && this.#isWanted && ++this.#misses < MAX_PROBES) this.#schedule(PROBE_PAUSE);
+    else this.#abort.abort();
+  }
+  /** @typedef {{ status: number, token: unknown, read: () => Promise<{ done?: boolean }> }} ProbeResponse */
+  /** @returns {Promise<ProbeResponse>} */
+  async #requestWithFetch() {
+    const { status, headers, body } = await globalThis.fetch(this.#url.replace("ws", "http"), { redirect: "manual", signal: this.#abort.signal });
+    const reader = body?.getReader();
+    return { status, token: headers.get("Kz-Wait"), read: () => reader.read() };
+  }
+  /** Strips a handshake down to a plain request, which thus has the application's agent and TLS options. @returns {Promise<ProbeResponse>} */
+  #requestWithWs() {
+    return new Promise((resolve, reject) => {
+      let isPlain = false;
+      const finishRequest = (req) => {
+        if (isPlain) return req.destroy();
+        isPlain = true;
+        for (const name of req.getHeaderNames()) if (name !== "host" && name !== "user-agent") req.removeHeader(name);
+        if (this.#cookie) req.setHeader("Cookie", this.#cookie);
+        req.setHeader("Connection", "close");
+        req.end();
+      };
+      const ws = new this.#ws.constructor(this.#url, [], { finishRequest });
+      ws.on("error", reject).on("unexpected-response", (_, res) => {
+        const chunks = res[Symbol.asyncIterator]();
+        resolve({ status: res.statusCode, token: res.headers["kz-wait"], read: () => chunks.next() });
+      });
+      this.#abort.signal.onabort?.();
+      this.#abort.signal.onabort = () => ws.terminate();
+      if (!isPlain) ws.terminate();
+    });
+  }
+}
 const TCP_SOCKETS = /* @__PURE__ */ new WeakMap();
 class Liveness {
   patience;
@@ -936,8 +1046,8 @@ class Session {
   /**
    * @param {any} ws a WebSocket that has asked with word
    * @param {string} word
-   * @param {{ heartbeat: number, patience: number, connectTimeout: number, maxQueued?: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
-   * @param {(id: string) => Promise<() => any>} reconnect
+   * @param {{ heartbeat: number, patience: number, connectTimeout?: number, maxQueued?: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
+   * @param {(id: string) => Promise<(onHeld: () => void) => any>} reconnect
    */
   constructor(ws, word2, o, reconnect) {
     this.#ws = this.#first = ws;
@@ -965,6 +1075,10 @@ class Session {
   }
   get bufferedAmount() {
     return this.#outbox.unsent + (this.#ws?.bufferedAmount ?? 0);
+  }
+  /** Whether a gateway has granted the session. */
+  get hasBegun() {
+    return this.#isResumable;
   }
   get connection() {
     return this.#ws;
@@ -1143,7 +1257,7 @@ class Session {
     this.#limitAttempt();
     this.#reconnect(this.#id).then((connect) => {
       if (!isCurrent()) return;
-      const ws = this.#next = connect();
+      const ws = this.#next = connect(() => this.#limitAttempt());
       ws.onopen = () => ws === this.#next && this.#after("reply", REPLY_TIME, () => ++this.#mute < 2 ? this.#retry() : this.#refused());
       ws.onerror = () => ws === this.#next ? this.#retry() : ws === this.#ws && this.#lost();
       ws.on?.("unexpected-response", (req, res) => {
@@ -1154,7 +1268,7 @@ class Session {
     }).catch(() => isCurrent() && this.#retry());
   }
   #limitAttempt() {
-    this.#after("attempt", this.#o.connectTimeout * 2 ** Math.min(3, this.#failures), () => this.#retry());
+    this.#after("attempt", (this.#o.connectTimeout ?? CONNECT_TIMEOUT) * 2 ** Math.min(3, this.#failures), () => this.#retry());
   }
   /** Takes the failure of an attempt to return. @param {number} requested the Retry-After in ms */
   #retry(requested = 0) {
@@ -1246,7 +1360,7 @@ function abandon(ws, inOrder) {
   if (!inOrder && ws.terminate) ws.terminate();
   else ws.close(...ws.readyState === 1 ? [1e3] : []);
 }
-function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = SILENCE, connectTimeout = DEFAULTS.connectTimeout } = {}) {
+function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = SILENCE, connectTimeout = CONNECT_TIMEOUT } = {}) {
   return async function resumingFetch(input, init) {
     const request = input instanceof Request ? input : void 0;
     const url = new URL(request?.url ?? String(input), globalThis.location?.href);
