@@ -1,6 +1,11 @@
 package h2server
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
 
 const (
 	// abandonBurst is how many requests a client may abandon at once.
@@ -12,6 +17,8 @@ const (
 	abandonsPerResponse = 3
 	// minAbandonInterval bounds that, since some responses cost a client nothing: 500 a second in all.
 	minAbandonInterval = 2 * time.Millisecond
+	// oldestInterval is how often a token goes to the oldest waiting request: half of those that need no response.
+	oldestInterval = 2 * abandonInterval
 )
 
 // A pacer limits how fast one connection abandons requests. An abandoned request frees its stream at once while its
@@ -21,9 +28,14 @@ const (
 // counts none of them. Every request takes a token before it reaches its handler, and only a response returns it.
 // Without a token a request waits, and costs nothing if it is abandoned meanwhile. The connection stays open, since a
 // browser that shows a map abandons requests just as fast.
+//
+// Requests wait only if their client is giving up, so the newest go first (see package overload). The oldest would expire
+// before their responses, and earn no tokens. They still get a fixed share, or that map would starve a patient request.
 type pacer struct {
 	// The times at which its two token buckets will be full again. Responses add to the first one.
 	allowance, ceiling time.Time
+	// The same for the share of the oldest requests, which holds one tick's worth.
+	oldestShare time.Time
 }
 
 // take takes a token from both buckets, and reports whether they had one.
@@ -37,39 +49,59 @@ func (p *pacer) take(now time.Time) bool {
 	return true
 }
 
+// takeOldestShare reports whether the token that was just taken goes to the oldest request.
+func (p *pacer) takeOldestShare(now time.Time) bool {
+	used := max(p.oldestShare.Sub(now), 0) + oldestInterval
+	if used > session.Tick {
+		return false
+	}
+	p.oldestShare = now.Add(used)
+	return true
+}
+
 // refund returns the tokens of a request whose response has begun.
 func (p *pacer) refund() {
 	p.allowance = p.allowance.Add(-(1 + abandonsPerResponse) * abandonInterval)
 	p.ceiling = p.ceiling.Add(-minAbandonInterval)
 }
 
-// deferRequest has a new stream wait for a token, behind the others that do. Its body is held as for a paused handler.
+// deferRequest has a new stream wait for a token. Its body is held as for a paused handler.
 func (c *Conn) deferRequest(s *Stream, head []byte) {
 	s.deferredHead, s.state, s.held = int32(len(head)), streamPaused, append([]byte(nil), head...)
 	c.deferred++
-	c.wake(c.w.loop.Now().Add(abandonInterval))
 	if report := c.options.OnPaced; report != nil && c.reportedAt != c.w.loop.Now().Unix() {
 		c.reportedAt = c.w.loop.Now().Unix()
 		report(c.t)
 	}
+	c.startDeferred(c.w.loop.Now()) // a short deadline would pass before the next tick
 }
 
-// startDeferred gives the waiting requests their handlers, oldest first, as far as there are tokens.
+// startDeferred gives the waiting requests their handlers, as far as there are tokens.
 func (c *Conn) startDeferred(now time.Time) {
-	for _, s := range c.streams {
-		if !s.isDeferred() {
-			continue
-		}
+	for c.deferred > 0 {
 		if !c.pacer.take(now) {
 			c.wake(now.Add(abandonInterval))
 			return
 		}
+		s := c.nextDeferred(now)
 		head := s.held[:s.deferredHead]
 		s.held = s.held[len(head):]
 		s.stopDeferring()
 		s.Resume()
 		s.start(head)
 	}
+}
+
+// nextDeferred returns the waiting request that gets the next token. There must be one.
+func (c *Conn) nextDeferred(now time.Time) *Stream {
+	if c.pacer.takeOldestShare(now) {
+		return c.streams[slices.IndexFunc(c.streams, (*Stream).isDeferred)]
+	}
+	i := len(c.streams) - 1
+	for !c.streams[i].isDeferred() {
+		i--
+	}
+	return c.streams[i]
 }
 
 func (s *Stream) isDeferred() bool { return s.deferredHead > 0 }
