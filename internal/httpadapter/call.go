@@ -82,12 +82,10 @@ func (c *call) run(r *http.Request) {
 		}
 	}()
 	if slots := c.site.slots; slots != nil {
-		select {
-		case slots <- struct{}{}:
-			defer func() { <-slots }() // before finish, which may wait for the client
-		case <-c.gone:
+		if !slots.AcquireUnless(c.gone, c.halfClosed) {
 			return
 		}
+		defer slots.Release() // before finish, which may wait for the client
 	}
 	c.site.handler.ServeHTTP(w, r)
 }

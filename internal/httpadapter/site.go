@@ -20,6 +20,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 // Options of a [Site].
@@ -43,14 +44,14 @@ type Options struct {
 type Site struct {
 	handler http.Handler
 	options Options
-	slots   chan struct{} // holds one for each request that the handler has; nil without a limit
+	slots   *overload.Semaphore // one for each request that the handler has; nil without a limit
 }
 
 // New returns the site of h.
 func New(h http.Handler, o Options) *Site {
 	s := &Site{handler: h, options: o}
 	if o.MaxConcurrent > 0 {
-		s.slots = make(chan struct{}, o.MaxConcurrent)
+		s.slots = overload.NewPatientSemaphore(o.MaxConcurrent)
 	}
 	return s
 }

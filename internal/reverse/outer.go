@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 // OuterOptions configure a rendezvous at which this gateway listens.
@@ -52,10 +53,20 @@ type outerShard struct {
 
 // A waitQueue holds the waiting clients of one name on one loop, and the tunnels that can serve them.
 type waitQueue struct {
-	waiters list.List    // of *waiter, oldest first
-	links   []*outerLink // that accept clients
-	cursor  int          // of the round robin over links
-	idle    []*outerIdleConn
+	waiters  list.List // of *waiter, oldest first
+	patience overload.Patience
+	links    []*outerLink // that accept clients
+	cursor   int          // of the round robin over links
+	idle     []*outerIdleConn
+}
+
+// next returns the client to serve next. The queue must not be empty.
+func (q *waitQueue) next() *waiter {
+	oldest := q.waiters.Front().Value.(*waiter)
+	if q.patience.ServesNewest(time.Since(oldest.started)) {
+		return q.waiters.Back().Value.(*waiter)
+	}
+	return oldest
 }
 
 // NewOuter returns an Outer on the loops of e. From then on, dialing the address of a name on e goes through a tunnel.
@@ -115,7 +126,7 @@ func (o *Outer) tunnelRemoved(n *OuterName, peer netip.Addr, state State) {
 func (sh *outerShard) dispatch(n *OuterName) {
 	q := &sh.queues[n.index]
 	for q.waiters.Len() > 0 && sh.canDispatch(n) {
-		w := q.waiters.Front().Value.(*waiter)
+		w := q.next()
 		if len(q.links) > 0 {
 			q.cursor = (q.cursor + 1) % len(q.links)
 			q.links[q.cursor].offer(w)

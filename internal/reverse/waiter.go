@@ -111,6 +111,7 @@ func (w *waiter) For(client netip.AddrPort) { w.client = client }
 
 // Release implements [engine.Carrier]: the dial has failed or was canceled.
 func (w *waiter) Release(bool) {
+	w.shard.queues[w.name.index].patience.GiveUp(time.Since(w.started))
 	w.stopWaiting()
 	w.dequeue()
 	if w.offer != nil {

@@ -3,7 +3,7 @@
 // A first-in first-out queue collapses under overload: it grows until each client is served just as it gives up, and
 // then all the work is wasted. The queues of this package are first-in first-out while they are short, and serve the
 // newest client first once the oldest has waited for [MaxDelay]. The excess then waits until it leaves or times out,
-// and the others are served at once.
+// and the others are served at once. With a [Patience], the order changes only while clients give up.
 package overload
 
 import (
@@ -19,7 +19,8 @@ const AlarmDelay = 5 * time.Second
 
 // A Queue holds waiting values. The zero value is empty. It is not safe for concurrent use.
 type Queue[T any] struct {
-	entries list.List // of *Entry[T], the oldest first
+	entries  list.List // of *Entry[T], the oldest first
+	patience *Patience // may be nil
 }
 
 // An Entry is the place of a value in a [Queue].
@@ -47,7 +48,7 @@ func (q *Queue[T]) Pop() T {
 }
 
 func (q *Queue[T]) next() *Entry[T] {
-	if q.Delay() >= MaxDelay {
+	if q.patience.ServesNewest(q.Delay()) {
 		return q.entries.Back().Value.(*Entry[T])
 	}
 	return q.entries.Front().Value.(*Entry[T])

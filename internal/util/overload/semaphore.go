@@ -17,29 +17,64 @@ type Semaphore struct {
 // NewSemaphore returns a semaphore with n slots.
 func NewSemaphore(n int) *Semaphore { return &Semaphore{free: n} }
 
+// NewPatientSemaphore is [NewSemaphore] with the order of a [Patience].
+func NewPatientSemaphore(n int) *Semaphore {
+	s := NewSemaphore(n)
+	s.waiters.patience = new(Patience)
+	return s
+}
+
 // Acquire waits for a slot, which the caller must release. If ctx ends first, it returns the error of ctx.
 func (s *Semaphore) Acquire(ctx context.Context) error {
+	if s.AcquireUnless(ctx.Done(), nil) {
+		return nil
+	}
+	return ctx.Err()
+}
+
+// AcquireUnless is Acquire for a wait that ends when canceled is closed. It reports whether the caller has a slot.
+//
+// doubted may be nil. It is closed if the client has probably given up but must still be served, as after a half-close.
+func (s *Semaphore) AcquireUnless(canceled, doubted <-chan struct{}) bool {
 	s.mu.Lock()
 	if s.free > 0 {
 		s.free--
 		s.mu.Unlock()
-		return nil
+		return true
 	}
 	granted := make(chan struct{})
 	entry := s.waiters.Push(granted)
 	s.mu.Unlock()
 	select {
 	case <-granted:
-		return nil
-	case <-ctx.Done():
+	case <-canceled:
+	case <-doubted:
+		if s.waiters.patience != nil && time.Since(entry.since) >= MaxDelay {
+			s.addDoubtful(1)
+			defer s.addDoubtful(-1)
+		}
+	}
+	select {
+	case <-granted:
+		return true
+	case <-canceled:
 	}
 	s.mu.Lock()
 	waiting := s.waiters.Remove(entry)
+	if p := s.waiters.patience; p != nil {
+		p.GiveUp(time.Since(entry.since))
+	}
 	s.mu.Unlock()
 	if !waiting {
 		s.Release()
 	}
-	return ctx.Err()
+	return false
+}
+
+func (s *Semaphore) addDoubtful(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiters.patience.doubtful += n
 }
 
 // Release frees a slot.
