@@ -15,10 +15,8 @@ import (
 // A Loop is a [session.Loop] in a bubble, with a network that has no delay and no backpressure. Its clock and its timers
 // are as coarse as those of the engine.
 type Loop struct {
-	// Accept returns the server's handler for a connection that is dialed.
-	Accept func(session.Transport) session.Handler
-
-	dials int
+	servers map[string]func(session.Transport) session.Handler // by address
+	dials   int
 
 	mu        sync.Mutex
 	posts     []func()
@@ -28,7 +26,7 @@ type Loop struct {
 
 // NewLoop returns a loop that ends with the test.
 func NewLoop(t *testing.T) *Loop {
-	l := new(Loop)
+	l := &Loop{servers: make(map[string]func(session.Transport) session.Handler)}
 	t.Cleanup(func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -84,13 +82,18 @@ func (l *Loop) AfterExactly(d time.Duration, fn func()) (stop func()) {
 	}
 }
 
+// Listen has accept handle the connections that are dialed to addr. It must be called before the first client.
+func (l *Loop) Listen(addr string, accept func(session.Transport) session.Handler) {
+	l.servers[addr] = accept
+}
+
 // Dial implements [session.Loop]. The server's listen queue always has room.
 func (l *Loop) Dial(to session.DialInfo, open func(session.Transport) session.Handler) {
 	watch := to.Pacing.Watch(to.Timeout)
 	if watch.IsActive() {
 		l.Post(func() { _, _ = watch.Check(pacing.State{Connected: true, Acknowledged: true}) })
 	}
-	l.Connect(open, l.Accept)
+	l.Connect(open, l.servers[to.Addr.String()])
 }
 
 // Connect opens a connection between two handlers. Each client has an address of its own. Loop only.

@@ -26,7 +26,7 @@ const (
 	disturbanceStart = 5
 	disturbanceEnd   = 11
 	verdictStart     = disturbanceEnd + 4 // so the first second that counts ends 5 s after the disturbance
-	runEnd           = verdictStart + 10
+	verdictSeconds   = 10
 )
 
 const (
@@ -54,6 +54,8 @@ type Scenario struct {
 	ServiceTime time.Duration // of one job at the server
 	Workers     int           // jobs that the server does at a time, in the order of arrival; 0 is unlimited
 	Only        Disturbance   // "" runs each
+	// Backlog postpones the verdict, for a server that has to finish work which no limit has kept from it.
+	Backlog time.Duration
 }
 
 // An Attempt makes one request, and reports whether it has succeeded. The client gives up when ctx ends, and a later success
@@ -89,7 +91,7 @@ type run struct {
 	clients sync.WaitGroup
 
 	mu        sync.Mutex
-	successes [runEnd]int // by second
+	successes []int // by second
 	failures  int
 }
 
@@ -97,7 +99,7 @@ func (s Scenario) measure(t *testing.T, d Disturbance, setup Setup) *run {
 	var r *run
 	synctest.Test(t, func(t *testing.T) {
 		server := &Server{serviceTime: s.ServiceTime, freeAt: make([]time.Time, s.Workers)}
-		r = &run{Scenario: s, attempt: setup(t, server)}
+		r = &run{Scenario: s, attempt: setup(t, server), successes: make([]int, verdictStart+int(s.Backlog.Seconds())+verdictSeconds)}
 		r.start = time.Now()
 		if d == Freeze {
 			server.freeze(r.start.Add(disturbanceStart*time.Second), r.start.Add(disturbanceEnd*time.Second))
@@ -110,10 +112,12 @@ func (s Scenario) measure(t *testing.T, d Disturbance, setup Setup) *run {
 
 func (r *run) second() int { return int(time.Since(r.start) / time.Second) }
 
+func (r *run) hasEnded() bool { return r.second() >= len(r.successes) }
+
 // sendClients is an open loop: clients arrive however the earlier ones fare.
 func (r *run) sendClients(ctx context.Context, d Disturbance) {
 	random := rand.New(rand.NewPCG(1, 1))
-	for r.second() < runEnd {
+	for !r.hasEnded() {
 		rate := utilization * float64(r.Capacity)
 		if d == Surge && r.second() >= disturbanceStart && r.second() < disturbanceEnd {
 			rate *= surgeFactor
@@ -125,7 +129,7 @@ func (r *run) sendClients(ctx context.Context, d Disturbance) {
 }
 
 func (r *run) client(ctx context.Context, backoff time.Duration) {
-	for i := 0; i < maxAttempts && r.second() < runEnd && !r.try(ctx); i++ {
+	for i := 0; i < maxAttempts && !r.hasEnded() && !r.try(ctx); i++ {
 		time.Sleep(backoff << i)
 	}
 }
@@ -140,14 +144,14 @@ func (r *run) try(ctx context.Context) bool {
 	defer r.mu.Unlock()
 	if !ok {
 		r.failures++
-	} else if r.second() < runEnd {
+	} else if !r.hasEnded() {
 		r.successes[r.second()]++
 	}
 	return ok
 }
 
 func (r *run) verdict() error {
-	baseline, worst := slices.Min(r.successes[baselineStart:disturbanceStart]), slices.Min(r.successes[verdictStart:])
+	baseline, worst := slices.Min(r.successes[baselineStart:disturbanceStart]), slices.Min(r.successes[len(r.successes)-verdictSeconds:])
 	switch offered := utilization * float64(r.Capacity); {
 	case float64(baseline) < required*offered:
 		return fmt.Errorf("bad scenario: %d of %.0f clients a second succeed before the disturbance", baseline, offered)

@@ -36,15 +36,21 @@ func Serve(t testing.TB, route *front.Route) *Server {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = e.Stop(context.Background()) })
-	route.Path, route.Origins = "/", &origin.Policy{Open: true}
-	port := new(front.Port)
-	port.Routes.Store(&front.Routes{Router: only{route}})
+	port := Port(route)
 	w := front.NewWorker(Loop{e.Loop(0)}, 0, &front.Options{Server: "Kaazing Gateway"})
 	l, err := e.Listen(netip.MustParseAddrPort("127.0.0.1:0"), engine.ListenOptions{Open: func(c *engine.Conn) engine.Handler { return w.Open(c, port) }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return &Server{l.Addr().String(), e}
+}
+
+// Port returns a port that leads every request to route, which it completes.
+func Port(route *front.Route) *front.Port {
+	route.Path, route.Origins = "/", &origin.Policy{Open: true}
+	port := new(front.Port)
+	port.Routes.Store(&front.Routes{Router: only{route}})
+	return port
 }
 
 // ServeSite is [Serve] for a route without options.
