@@ -10,12 +10,13 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// A program is the server that a backend runs: node/login.js or python/login.py.
+// A program is the server that a backend runs: node/login.js, python/login.py or a poolServer.
 type program string
 
 const (
 	node   program = "node"
 	python program = "python"
+	pooled program = "pool"
 )
 
 // A backendSpec describes each replica of a backend.
@@ -26,6 +27,7 @@ type backendSpec struct {
 	parallel  bool          // a login does not block the server
 	tls       bool
 	roundTrip time.Duration // from the members; any but 0 needs root
+	pool      poolSpec      // replaces the fields above for the program pooled
 }
 
 // A backend is one replica.
@@ -35,11 +37,12 @@ type backend struct {
 	host     int // in the lab
 }
 
-// startBackend starts b, or starts it again, and waits until it listens.
-func (s *site) startBackend(b *backend) {
+// backendCommand returns the command line of b.
+func (s *site) backendCommand(b *backend) (argv []string) {
 	s.t.Helper()
-	var argv []string
 	switch s.backend.program {
+	case pooled:
+		return childCommand(s.t, child{Backend: &poolServer{Pool: s.backend.pool, Addr: b.addr, Refuses: s.oneRefuses && b == s.backends[0]}})
 	case node:
 		harness.Need(s.t, harness.NodeModules)
 		argv = []string{"node", harness.Absolute(s.t, "node/login.js")}
@@ -54,6 +57,13 @@ func (s *site) startBackend(b *backend) {
 	if s.backend.tls {
 		argv = append(argv, s.keystore)
 	}
+	return argv
+}
+
+// startBackend starts b, or starts it again, and waits until it listens.
+func (s *site) startBackend(b *backend) {
+	s.t.Helper()
+	argv := s.backendCommand(b)
 	if s.lab != nil {
 		argv = append([]string{"ip", "netns", "exec", s.lab.Namespace(b.host)}, argv...)
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"os"
 	"sync"
@@ -44,9 +45,15 @@ func (s *site) open(addr string, secure bool, name string) (*socket, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn.SetDeadline(time.Now().Add(clientTimeout))
+	return logIn(conn, addr, name, clientTimeout)
+}
+
+// logIn makes an attempt on conn, and closes conn if it fails. The timeout applies to the handshake.
+func logIn(conn net.Conn, addr, name string, timeout time.Duration) (_ *socket, err error) {
+	conn.SetDeadline(time.Now().Add(timeout))
 	ws := &socket{WSConn: &harness.WSConn{Conn: conn, In: bufio.NewReaderSize(conn, 256)}}
 	if err = ws.handshake(addr, name); err == nil {
+		conn.SetDeadline(time.Now().Add(clientTimeout))
 		ws.backend, err = ws.ask()
 	}
 	if err != nil {

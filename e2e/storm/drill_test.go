@@ -19,6 +19,7 @@ var (
 	drillLogin   = flag.Duration("login", 4*time.Millisecond, "time for which a serial login blocks the backend")
 	drillProgram = flag.String("backend", "", "node or python for every serial cell; by default Python has the queue of 5, and Node the others")
 	drillLogs    = flag.Bool("logs", false, "keep the logs of a storm that misses the limit")
+	drillOverlap = flag.Int("overlap", 16, "most overload cells that run at a time")
 	drillRounds  = flag.Int("rounds", 3, "most rounds of a comparison with the latest release")
 )
 
@@ -36,6 +37,7 @@ func TestDrill(t *testing.T) {
 		t.Skip("the drill runs by make storm")
 	}
 	t.Cleanup(func() { results.check(t) })
+	drillOverloads(t)
 	for _, p := range []proxy{nginx, haproxy} { // the longest come first
 		for _, queue := range listenQueues {
 			againstLimit(t, fmt.Sprintf("peer/%s/queue=%d", p, queue), serialCell(p, queue))

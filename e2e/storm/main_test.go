@@ -1,7 +1,8 @@
 //go:build linux
 
 // Package storm shows what a failover storm does to ordinary backends: servers in Node and Python whose logins take
-// time and whose listen queues overflow. It has the drill of make storm, the row of make bench, and small storms as tests.
+// time and whose listen queues overflow, and one in Go whose logins wait for a database pool.
+// It has the drill of make storm, the row of make bench, and small storms as tests.
 package storm
 
 import (
@@ -11,7 +12,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	runIfChild()
 	harness.Main(func() int {
+		defer overloadResults.print()
 		defer results.print()
 		return m.Run()
 	})

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -106,8 +107,27 @@ func (s *site) startPeers(peer perimeter.Peer) {
 		addrs = append(addrs, b.addr)
 	}
 	for _, m := range s.rig.Members {
-		m.Process = (&perimeter.PeerDrill{T: s.t, Dir: harness.TestFolder(s.t), Front: m.Addr(), Backs: addrs}).Start(peer)
+		m.Process = (&perimeter.PeerDrill{T: s.t, Dir: harness.TestFolder(s.t), Front: m.Addr(), Backs: addrs}).Start(s.edited(peer))
 	}
+}
+
+// edited returns peer with the cell's changes to its configuration file, which is the last argument of its command.
+func (s *site) edited(peer perimeter.Peer) perimeter.Peer {
+	return perimeter.Peer{Name: peer.Name, Argv: func(d *perimeter.PeerDrill) []string {
+		argv := peer.Argv(d)
+		file := argv[len(argv)-1]
+		text := string(harness.ReadFile(s.t, file))
+		for edit := range slices.Chunk(s.peerEdits, 2) {
+			if !strings.Contains(text, edit[0]) {
+				s.t.Fatalf("the configuration of %s lacks %q", peer.Name, edit[0])
+			}
+			text = strings.Replace(text, edit[0], edit[1], 1)
+		}
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			s.t.Fatal(err)
+		}
+		return argv
+	}}
 }
 
 func (s *site) startMembers() {
@@ -129,7 +149,8 @@ func (s *site) startMembers() {
 	s.rig.SeeOneAnother()
 }
 
-// config returns the file of member i. It sets no limit and no timeout, and release 1.4.0 can read it.
+// config returns the file of member i. Unless the cell has properties, it sets no limit and no timeout, and
+// release 1.4.0 can read it.
 func (s *site) config(i int, keyFile string) string {
 	m := s.rig.Members[i]
 	cluster := harness.Elements("name", s.rig.Cluster, "accept", m.ID())
@@ -143,10 +164,14 @@ func (s *site) config(i int, keyFile string) string {
 		service += harness.Elements("connect", s.uri(b.addr, s.backend.tls))
 	}
 	service += harness.Elements("type", string(s.proxy))
+	properties := slices.Clone(s.properties)
 	if s.isSticky() {
-		service += harness.Props("kz:connect.policy", "hash", "kz:connect.hash", "cookie:session")
+		properties = append(properties, "kz:connect.policy", "hash", "kz:connect.hash", "cookie:session")
 	} else if s.replicas > 1 {
-		service += harness.Props("kz:connect.policy", "least-connections")
+		properties = append(properties, "kz:connect.policy", "least-connections")
+	}
+	if len(properties) > 0 {
+		service += harness.Props(properties...)
 	}
 
 	body := harness.Elements("cluster", cluster, "service", service)
@@ -159,7 +184,7 @@ func (s *site) config(i int, keyFile string) string {
 }
 
 // isSticky reports whether a cookie pins sessions to replicas.
-func (c cell) isSticky() bool { return c.proxy == httpProxy && c.replicas > 1 }
+func (c cell) isSticky() bool { return c.proxy == httpProxy && c.replicas > 1 && !c.oneRefuses }
 
 func (c cell) uri(addr string, secure bool) string {
 	scheme := "ws"

@@ -26,6 +26,10 @@ type cell struct {
 	backend   backendSpec
 	replicas  int // 0 is 1
 
+	properties []string // of the service: names and values
+	peerEdits  []string // of a peer's configuration: old and new texts
+	oneRefuses bool     // the first replica of the program pooled responds with 503
+
 	restart    bool        // the backend is killed and started again, and no member dies
 	hostDies   bool        // the first replica is unplugged in the middle of the storm; needs root
 	midway     func(*site) // is called in the middle of the storm
