@@ -136,7 +136,7 @@ type failure struct {
 // cause describes the failure without its addresses.
 func (f failure) cause() string {
 	err := f.err
-	if errors.Is(err, os.ErrDeadlineExceeded) {
+	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
 		return "timeout"
 	}
 	for errors.Unwrap(err) != nil {
