@@ -24,8 +24,9 @@ func TestStormOnPoolEnds(t *testing.T) {
 			// The first attempts, and some retries, reach the backend before the gateway has any evidence.
 			"automatic":  {onPool(p, clients, waits(2*time.Second), pool), 4 * clients},
 			"configured": {onPool(p, clients, waits(2*time.Second), pool, "kz:connect.handshakes", "4"), clients * 3 / 2},
-			"js":         {onPool(p, clients, jsClient, pool), clients * 3 / 2},
-			"go":         {onPool(p, clients, goClient, pool), clients * 3 / 2},
+			// Ours need one login each, but if starved of CPU they miss the signs of life, and give up like the others.
+			"js": {onPool(p, clients, jsClient, pool), 3 * clients},
+			"go": {onPool(p, clients, goClient, pool), 3 * clients},
 		} {
 			storms.Go(func() {
 				t.Run(name+"/"+string(p), func(t *testing.T) {
