@@ -80,7 +80,7 @@ func familyOf(a netip.Addr) string {
 }
 
 // Resolve gives the socket addresses to open (§5.3): all of an accept host,
-// the first of a bind host, all of an interface, 0.0.0.0 and [::] for a port alone;
+// the first of a bind host (but see [Bind.IsOwnName]), all of an interface, 0.0.0.0 and [::] for a port alone;
 // IPv4 first, without repetitions; none of a pipe. It may block on name servers.
 func (b Bind) Resolve(r Resolver) ([]netip.AddrPort, error) {
 	if b.Pipe != "" {
@@ -90,7 +90,9 @@ func (b Bind) Resolve(r Resolver) ([]netip.AddrPort, error) {
 		return withPort([]netip.Addr{netip.IPv4Unspecified(), netip.IPv6Unspecified()}, b.Port), nil
 	}
 	addrs, err := resolve(r, b.Host, b.Iface)
-	if err == nil && b.Option != "" && b.Iface == "" {
+	if err == nil && b.IsOwnName() {
+		addrs, err = b.ownAddrs(r, addrs)
+	} else if err == nil && b.Option != "" && b.Iface == "" {
 		addrs = addrs[:1]
 	}
 	return withPort(addrs, b.Port), err

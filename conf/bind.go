@@ -15,6 +15,9 @@ type Bind struct {
 	Iface  string // of @iface:port, lower case
 	Port   int
 	Pipe   string // name of a pipe, instead of all but Option
+
+	member        *Cluster // set if Host is its own name, and kz:addresses applies
+	besideBackend bool     // with member: a backend has the same port on loopback
 }
 
 // Any reports whether the bind is a port alone or a wildcard address.

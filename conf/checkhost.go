@@ -54,17 +54,19 @@ func (h *host) local(a netip.Addr) bool {
 	})
 }
 
-// reached gives the addresses at which a cluster accept is open: the first of
+// reached returns a function for the addresses at which an accept of c is open: one of
 // a name or an interface, all of a wildcard.
-func (h *host) reached(name, iface string) []netip.Addr {
-	addrs, err := resolve(h.r, name, iface)
-	if err != nil {
-		return nil // checkCluster says so
+func (h *host) reached(c *Cluster) func(name, iface string) []netip.Addr {
+	return func(name, iface string) []netip.Addr {
+		at, err := c.AcceptAddr(URI{Host: name, Iface: iface}, h.r)
+		if err != nil {
+			return nil // checkCluster says so
+		}
+		if !at.IsUnspecified() {
+			return []netip.Addr{at}
+		}
+		return keep(h.addrs, func(a netip.Addr) bool { return at.Is6() || a.Is4() })
 	}
-	if !addrs[0].IsUnspecified() {
-		return addrs[:1]
-	}
-	return slices.DeleteFunc(slices.Clone(h.addrs), func(a netip.Addr) bool { return addrs[0].Is4() && !a.Is4() })
 }
 
 // every gives all addresses of a host, none when it cannot be resolved.
@@ -83,7 +85,7 @@ func addrList(addrs []netip.Addr) string {
 
 // CheckHost holds the configuration against this host: names resolve,
 // addresses are local, interfaces exist, strangers cannot join (B-4, B-5, B-6,
-// C-7, C-11, C-12, H-9, KZ-18, O-2). It opens no socket and may block on name
+// C-7, C-11, C-12, C-15, H-9, KZ-18, O-2). It opens no socket and may block on name
 // servers.
 func (c *Config) CheckHost(r Resolver) Diagnostics {
 	rep := report{file: c.File}
@@ -168,11 +170,14 @@ func addrPorts(addrs []netip.AddrPort) string {
 }
 
 func (h *host) checkCluster(rep *report, c *Cluster) {
-	if x := c.mostExposed(h.reached); x.reach > c.mostExposed(written).reach {
-		c.checkStrangers(rep, c.Pos, x, c.alone(c.addresses(h.reached), h.every))
+	if x := c.mostExposed(h.reached(c)); x.reach > c.mostExposed(written).reach {
+		c.checkStrangers(rep, c.Pos, x, c.alone(c.addresses(h.reached(c)), h.every))
+	}
+	if cause, remedy := c.CheckLoopback(h.r); cause != "" {
+		rep.warnf(c.Pos, "C-15", "%s; %s", cause, remedy)
 	}
 	for _, u := range c.Accepts {
-		addrs, err := resolve(h.r, u.Host, u.Iface)
+		a, err := c.AcceptAddr(u, h.r)
 		if _, unknown := err.(*UnknownInterfaceError); unknown {
 			rep.errorf(c.Pos, "B-5", "cluster accept %s: %v", u, err)
 			continue
@@ -181,7 +186,7 @@ func (h *host) checkCluster(rep *report, c *Cluster) {
 			rep.errorf(c.Pos, "C-11", "cluster accept %s: %v; correct the host", u, err)
 			continue
 		}
-		if a := addrs[0]; !h.local(a) && !h.r.OpensMissing(a) {
+		if !h.local(a) && !h.r.OpensMissing(a) {
 			rep.errorf(c.Pos, "C-7", "cluster accept %s: %s is not an address of this host (local addresses: %s); accept on one of them", u, a, addrList(h.addrs))
 		}
 	}

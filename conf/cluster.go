@@ -17,7 +17,8 @@ type Cluster struct {
 
 	MemberName         string    `conf:"kz:name"` // else the first accept URI; "" when that is an interface or the wildcard: the member's address; stable over restarts
 	Profile            Profile   `conf:"kz:profile"`
-	Advertise          string    `conf:"kz:advertise"`           // "" the accept
+	Advertise          string    `conf:"kz:advertise"` // "" the accept
+	ReachableAddresses bool      `conf:"kz:addresses"`
 	MulticastInterface string    `conf:"kz:multicast.interface"` // "" the one that owns the accept address
 	MulticastTTL       int       `conf:"kz:multicast.ttl"`
 	KeyFile            string    // absolute; "" none
@@ -54,6 +55,8 @@ var clusterBlock = blockOf("cluster",
 	oneOf("kz:profile", "fast", "Timing of failure detection",
 		means("fast", FastProfile), means("lan", LANProfile), means("wan", WANProfile)).needs(NewProcess),
 	row("kz:advertise", Name, "", "`host` or `host:port` at which other members reach this member").unset("the accept; for a wildcard, the source address towards the other members").perHost().needs(NewProcess),
+	oneOf("kz:addresses", "resolved", "Where a member listens whose `accept` has a host name. `reachable` takes [all local addresses of that name](host-network.md), or all of the host if the name resolves to loopback",
+		means("resolved", false), means("reachable", true)).perHost(),
 	row("kz:multicast.interface", Name, "", "Interface for multicast discovery").unset("the interface of the accept").perHost().needs(NewProcess),
 	row("kz:multicast.ttl", Integer, "32", "TTL of discovery datagrams").within(1, 255).needs(NewProcess),
 	row("kz:shared.logins", Switch, "enabled", "After a failover, admit the failed member's clients before checking them with the authentication server again. Requires `kz:key-file`").needs(NewProcess),

@@ -93,7 +93,7 @@ func (c *Cluster) OnlyNamed(r Resolver) bool {
 	}
 	find := written
 	if h, err := newHost(r); err == nil {
-		find = h.reached
+		find = h.reached(c)
 	}
 	return c.mostExposed(find).reach == fromAll
 }

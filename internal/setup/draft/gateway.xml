@@ -30,6 +30,10 @@
     <!-- Authenticates members and encrypts their traffic; use the same file on all hosts: security.md -->
     <kz:key-file>cluster.key</kz:key-file>
 {{- end}}
+{{- if .SetsAddresses}}
+    <!-- Listens at all addresses of this member's name, or of the host if /etc/hosts maps the name to loopback: reference/host-network.md -->
+    <kz:addresses>reachable</kz:addresses>
+{{- end}}
   </cluster>
 {{- end}}
 {{- if or .TrustedProxies .Conventions (and .Members .SharesBind (not .ListensEverywhere))}}

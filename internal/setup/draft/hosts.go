@@ -157,3 +157,6 @@ func (p *Plan) ListensEverywhere() bool {
 
 // Own is the address at which clients reach one member.
 func (p *Plan) Own() string { return p.address(p.front.at("${member}")) }
+
+// SetsAddresses reports whether kz:addresses is written.
+func (p *Plan) SetsAddresses() bool { return p.Reachable && slices.ContainsFunc(p.Members, isDNSName) }

@@ -32,6 +32,8 @@ type Plan struct {
 	Defaults conf.DefaultsVersion
 	// Portable leaves out the options that release 1.3.0 would refuse, unless the configuration names a version.
 	Portable bool
+	// Reachable sets kz:addresses if members have names. Commands from before that option must not bind more than they did.
+	Reachable bool
 
 	handover    string // value of kz:handover; "" none
 	grace       string // value of kz:client.grace; "" none
