@@ -119,7 +119,11 @@ func localAddrs() string {
 // isLocal reports whether a is an address of this machine.
 func isLocal(a netip.Addr) bool {
 	addrs, _ := net.InterfaceAddrs()
-	return a.IsLoopback() || slices.ContainsFunc(addrs, func(l net.Addr) bool {
+	return a.IsLoopback() || hasAddr(addrs, a)
+}
+
+func hasAddr(addrs []net.Addr, a netip.Addr) bool {
+	return slices.ContainsFunc(addrs, func(l net.Addr) bool {
 		p, err := netip.ParsePrefix(l.String())
 		return err == nil && p.Addr() == a
 	})

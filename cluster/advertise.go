@@ -22,14 +22,15 @@ func (o *Options) findAddress() (netip.Addr, error) {
 		return p.Reached, nil
 	}
 	if o.Multicast.IsValid() && o.Interface != "" {
-		if i, err := net.InterfaceByName(o.Interface); err == nil {
-			addrs, _ := i.Addrs()
-			if a := o.firstUsable(addrs); a.IsValid() {
-				return a, nil
-			}
+		if a := o.addressOn(o.Interface); a.IsValid() {
+			return a, nil
 		}
 	}
-	if a := o.commonSource(o.seedAddrs()); a.IsValid() {
+	seeds := o.seedAddrs()
+	others := slices.DeleteFunc(slices.Clone(seeds), func(a netip.AddrPort) bool { // our own name, as /etc/hosts has it
+		return len(o.Seeds) > 1 && a.Addr().IsLoopback() && a.Port() == o.Bind.Port()
+	})
+	if a := o.commonSource(others); a.IsValid() {
 		return a, nil
 	}
 	for _, remote := range []string{"192.0.2.1:9", "[2001:db8::1]:9"} {
@@ -39,6 +40,9 @@ func (o *Options) findAddress() (netip.Addr, error) {
 	}
 	addrs, _ := net.InterfaceAddrs()
 	if a := o.firstUsable(addrs); a.IsValid() {
+		return a, nil
+	}
+	if a := o.commonSource(seeds); a.IsValid() { // loopback, until the network is up
 		return a, nil
 	}
 	return netip.Addr{}, fmt.Errorf("cluster accept %s: no address to advertise could be found; set an explicit one (this machine has %s)", o.Bind.Addr(), localAddrs())
@@ -116,33 +120,12 @@ func (o *Options) firstUsable(addrs []net.Addr) netip.Addr {
 	return netip.Addr{}
 }
 
-// Elsewhere returns the address at which the others reach this member if it differs from the advertised one. Otherwise, or if
-// the address is configured, it returns zero. It checks the routes to linked members and to recently joined seeds.
-func (c *Cluster) Elsewhere() netip.Addr {
-	if !c.o.found.IsValid() {
+// addressOn returns an address of the named interface that can be advertised, or zero.
+func (o *Options) addressOn(name string) netip.Addr {
+	i, err := net.InterfaceByName(name)
+	if err != nil {
 		return netip.Addr{}
 	}
-	peers := c.heal.joinedAt(time.Now())
-	for _, m := range c.Others() {
-		if m.Linked {
-			peers = append(peers, m.Addr)
-		}
-	}
-	own := c.self.Addr.Addr()
-	if slices.ContainsFunc(peers, func(a netip.AddrPort) bool { return c.o.sourceTo(a) == own }) {
-		return netip.Addr{}
-	}
-	return c.o.commonSource(peers)
-}
-
-// joinedAt returns the addresses at which a join recently succeeded.
-func (h *healer) joinedAt(now time.Time) (list []netip.AddrPort) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for a, c := range h.known {
-		if now.Sub(c.met) < 2*satisfied {
-			list = append(list, a)
-		}
-	}
-	return list
+	addrs, _ := i.Addrs()
+	return o.firstUsable(addrs)
 }

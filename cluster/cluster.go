@@ -45,6 +45,9 @@ type Cluster struct {
 
 	backendRelays relays
 
+	foundOn   string                     // the interface of the address that a wildcard accept advertises
+	elsewhere atomic.Pointer[netip.Addr] // the latest result of Elsewhere
+
 	members   atomic.Pointer[[]Member]
 	instances atomic.Pointer[instances]
 	leaving   atomic.Bool
@@ -116,7 +119,7 @@ func newCluster(o Options, seeds []seed) *Cluster {
 		Started: time.UnixMilli(int64(epoch)), Product: o.Product, Self: true,
 	}
 	c := &Cluster{
-		o: o, self: self, name: name, log: o.Logger,
+		o: o, self: self, name: name, log: o.Logger, foundOn: interfaceWith(o.found),
 		reg: newRegistry(self, meta{instance: instance, product: o.Product, writes: string(formats.Written())}),
 		box: newMailbox(), deliver: newDelivery(o.Events), heal: newHealer(seeds),
 		sends: make(chan struct{}, maxSends), remeta: make(chan struct{}, 1), met: make(chan struct{}), done: make(chan struct{}),
@@ -138,7 +141,7 @@ func newCluster(o Options, seeds []seed) *Cluster {
 		c.allowed = newAllowlist(seeds, c.o.own, o.Before)
 	}
 	c.heal.own, c.heal.join, c.heal.find, c.heal.log, c.heal.told = o.own, c.pushPull, o.lookup, o.Logger, &c.told
-	c.heal.allowed = c.allowed
+	c.heal.allowed, c.heal.bound = c.allowed, o.Bind.Addr()
 	c.heal.missed = func(a netip.AddrPort, reason string) {
 		c.box.put(func() {
 			c.dispatch([]Event{{Kind: NotJoined, Member: Member{ID: idOf(nameOf(a)), Addr: a}, Reason: reason}})

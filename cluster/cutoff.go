@@ -13,7 +13,7 @@ func (h *healer) isCutOff() bool {
 		}
 	}
 	for addr, c := range h.known {
-		if !h.online[addr] && !c.heard && c.met.IsZero() && (c.tries == 0 || c.timedOut) {
+		if !h.online[addr] && !c.heard && c.met.IsZero() && (c.tries == 0 || c.latest == noAnswer) {
 			return true
 		}
 	}

@@ -58,12 +58,13 @@ type candidate struct {
 	joining bool
 	paused  bool // its kernel took our last call, and nobody answered
 
-	timedOut bool // the latest join got no answer
+	latest result // of the latest join
 }
 
 // A healer looks for missing members until it is closed.
 type healer struct {
 	own     func(netip.AddrPort) bool
+	bound   netip.Addr // of the cluster port
 	allowed *allowlist // is told which addresses the seeds have
 	join    func(addr netip.AddrPort) error
 	find    lookup
@@ -89,7 +90,8 @@ type healer struct {
 	first   chan struct{} // closed when the first other member was met
 	joined  bool
 
-	unresolved map[seed]bool // the latest lookup has failed, or the first has not ended
+	unresolved map[seed]bool             // the latest lookup has failed, or the first has not ended
+	resolved   map[seed][]netip.AddrPort // the latest answer with any address
 }
 
 func newHealer(seeds []seed) *healer {
@@ -97,7 +99,7 @@ func newHealer(seeds []seed) *healer {
 		seeds: seeds, known: make(map[netip.AddrPort]*candidate), online: make(map[netip.AddrPort]bool),
 		wake: make(chan struct{}, 1), first: make(chan struct{}),
 	}
-	h.unresolved = make(map[seed]bool)
+	h.unresolved, h.resolved = make(map[seed]bool), make(map[seed][]netip.AddrPort)
 	for _, s := range seeds {
 		h.unresolved[s] = s.named()
 	}
@@ -168,6 +170,12 @@ func (h *healer) resolve(s seed) {
 	h.allowed.set(s, found, time.Now())
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if len(found) > 0 {
+		h.resolved[s] = found
+	}
+	if h.bound != netip.IPv6Unspecified() { // the only socket that speaks both families
+		found = preferFamily(found, h.bound)
+	}
 	for _, a := range found {
 		h.named(a, true)
 	}
@@ -347,7 +355,7 @@ func (h *healer) ended(c *candidate, end result) (news bool) {
 	defer h.mu.Unlock()
 	defer h.nudge()
 	h.joins--
-	c.joining, c.timedOut = false, end == noAnswer
+	c.joining, c.latest = false, end
 	if end == joined {
 		h.meet()
 		c.met, c.fails, c.told, c.paused = time.Now(), 0, "", false

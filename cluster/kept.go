@@ -57,8 +57,9 @@ func (p *Past) Close() {
 func (c *Cluster) Past() *Past {
 	rec, _, self := c.reg.current()
 	p := &Past{Instance: self.Instance, Epoch: self.Epoch, Record: rec.raw, Others: c.reg.keep(), Named: c.allowed.snapshot()}
-	if p.Reached = c.o.found; p.Reached.IsValid() {
-		p.Reached = cmp.Or(c.Elsewhere(), p.Reached)
+	p.Reached = c.o.found
+	if at := c.elsewhere.Load(); at != nil {
+		p.Reached = cmp.Or(*at, p.Reached)
 	}
 	for i := range p.Others {
 		p.Others[i].Link = c.links.keptFile(p.Others[i].Name)

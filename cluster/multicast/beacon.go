@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,6 +37,12 @@ type Beacon struct {
 	wg     sync.WaitGroup
 	asked  chan struct{} // a query wants an answer
 	heard  atomic.Bool   // another member
+	reopen chan struct{}
+	senders
+
+	// Owned by run.
+	seq  uint64           // of the latest announcement
+	hint <-chan time.Time // fires once, after hintAfter
 
 	newest map[uint64]uint64 // highest sequence number by instance; the reader's
 }
@@ -47,7 +54,7 @@ func Start(o Options) (*Beacon, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
 	}
-	b := &Beacon{o: o, asked: make(chan struct{}, 1), newest: make(map[uint64]uint64)}
+	b := &Beacon{o: o, asked: make(chan struct{}, 1), reopen: make(chan struct{}, 1), hint: time.After(hintAfter), newest: make(map[uint64]uint64)}
 	for _, secret := range o.Keys {
 		b.keys = append(b.keys, newKey(secret, o.Cluster))
 	}
@@ -76,46 +83,66 @@ func (b *Beacon) open() (*socket, error) {
 	return open(b.o.Group, on, b.o.TTL)
 }
 
-// run announces on s, or on a socket that it opens as soon as it can.
-func (b *Beacon) run(s *socket) {
-	for s == nil {
-		select {
-		case <-b.ctx.Done():
-			return
-		case <-time.After(retryEvery):
-		}
-		s, _ = b.open()
+// Reopen has the beacon choose its interfaces and join the group again, and ask who else is there. It does not wait.
+func (b *Beacon) Reopen() {
+	select {
+	case b.reopen <- struct{}{}:
+	default:
 	}
-	b.wg.Go(func() { b.hear(s) })
-	b.talk(s)
-	s.Close()
+}
+
+// run announces on s, which may be nil, and on the sockets that replace it.
+func (b *Beacon) run(s *socket) {
+	for {
+		if s != nil {
+			var reader sync.WaitGroup
+			reader.Go(func() { b.hear(s) })
+			b.talk(s)
+			s.Close()
+			reader.Wait()
+		} else {
+			select {
+			case <-b.ctx.Done():
+			case <-b.reopen:
+			case <-time.After(retryEvery):
+			}
+		}
+		if b.ctx.Err() != nil {
+			return
+		}
+		next, err := b.open()
+		if err != nil && s != nil {
+			b.o.Logger.Warn("multicast group not joined", "err", err, "retry", retryEvery)
+		}
+		s = next
+	}
 }
 
 // talk follows the schedule: queries first, announces often and then seldom. A
 // query of another member brings the next announce forward.
 func (b *Beacon) talk(s *socket) {
 	var due, answered time.Time
-	begun, seq := time.Now(), uint64(0)
-	next, hint := time.NewTimer(0), time.NewTimer(hintAfter)
+	begun, next := time.Now(), time.NewTimer(0)
 	defer next.Stop()
-	defer hint.Stop()
 	for turn := 0; ; {
 		select {
 		case <-b.ctx.Done():
 			return
-		case <-hint.C:
+		case <-b.reopen:
+			return
+		case <-b.hint:
 			if !b.heard.Load() {
 				b.o.Logger.Info("no other member heard by multicast", "group", b.o.Group, "after", hintAfter,
 					"hint", "container and cloud networks often drop multicast; tcp connects work everywhere")
 			}
 		case <-next.C:
-			d := datagram{kind: announce, instance: b.o.Instance, seq: max(uint64(time.Now().UnixMicro()), seq+1), addr: b.o.Self}
+			d := datagram{kind: announce, instance: b.o.Instance, seq: max(uint64(time.Now().UnixMicro()), b.seq+1), addr: b.o.Self}
 			if turn < len(queryAt) {
 				d.kind = query
 			}
 			s.send(d.encode(&b.keys[0]))
 			b.o.Count("out", "ok")
-			seq = d.seq
+			b.seq = d.seq
 			turn++
 			wait := pause(turn, time.Since(begun))
 			due = time.Now().Add(wait)
@@ -158,6 +185,9 @@ func (b *Beacon) hear(s *socket) {
 		}
 		d, err := parse(buf[:n], b.keys)
 		b.o.Count("in", b.verdict(&d, err))
+		if source, ok := from.(*net.UDPAddr); ok {
+			b.record(netip.AddrPortFrom(source.AddrPort().Addr().Unmap(), d.addr.Port()), d.instance == b.o.Instance, err)
+		}
 		// One line per minute whatever the sender does.
 		if err != nil && !errors.Is(err, errForeign) && logged.First("", time.Now()) {
 			b.o.Logger.Warn("beacon refused", "from", from.String(), "err", err)

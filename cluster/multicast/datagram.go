@@ -27,13 +27,15 @@ const (
 	query    kind = 2 // here I am, and who else is?
 )
 
-// Reasons to drop a datagram. The first is legal: another cluster, or another
+// Reasons to drop a datagram. The first three are legal: another cluster, or another
 // program, uses the same group.
 var (
-	errForeign  = errors.New("another cluster's or program's datagram")
-	errShape    = errors.New("malformed datagram")
-	errMAC      = errors.New("signature does not verify")
-	errProtocol = errors.New("no common beacon protocol")
+	errForeign   = errors.New("another cluster's or program's datagram")
+	errOtherName = fmt.Errorf("%w: another cluster name", errForeign)
+	errOtherKey  = fmt.Errorf("%w: another key", errForeign)
+	errShape     = errors.New("malformed datagram")
+	errMAC       = errors.New("signature does not verify")
+	errProtocol  = errors.New("no common beacon protocol")
 )
 
 // A front is what every datagram begins with.
@@ -101,8 +103,10 @@ func parse(b []byte, keys []key) (datagram, error) {
 		return datagram{}, errForeign
 	case int(f.Length) != len(b) || len(b) > maxDatagram || body <= frontLen:
 		return datagram{}, errShape
+	case at < 0 && slices.ContainsFunc(keys, func(k key) bool { return hmac.Equal(b[body:], k.sign(b[:body])) }):
+		return datagram{}, errOtherName
 	case at < 0:
-		return datagram{}, errForeign
+		return datagram{}, errOtherKey
 	case !hmac.Equal(b[body:], keys[at].sign(b[:body])):
 		return datagram{}, errMAC
 	case f.Min > protocolMax || f.Max < protocolMin:

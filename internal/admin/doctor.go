@@ -47,6 +47,12 @@ func withoutContradicted(list []api.Finding) []api.Finding {
 func (s *Server) examine(ctx context.Context) []api.Finding {
 	list := s.o.Doctor.Examine(ctx)
 	for _, a := range s.alarms.Pending() {
+		if a.Name == "member_address" && a.Severity == api.Critical { // the others are not to blame for being out of reach
+			list = slices.DeleteFunc(list, func(f api.Finding) bool { return f.Check == "seeds" || f.Check == "multicast" })
+		}
+		if a.Name == api.MemberMissing { // the check of the seeds has the cause
+			continue
+		}
 		if a.Name == alarms.ConfigurationsDiffer && !s.stillDiffer(ctx) {
 			continue
 		}

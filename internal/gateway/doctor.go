@@ -58,7 +58,7 @@ func (g *Gateway) doctor() *doctor {
 		{"configuration", "", d.checkNotes},
 	}
 	d.troubles = []func(time.Time) []api.Trouble{g.backends.Troubles, g.services.handoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.troubles}
-	d.troubles = append(d.troubles, g.report.Troubles, g.relayed.Troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
+	d.troubles = append(d.troubles, g.network.Troubles, g.report.Troubles, g.relayed.Troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
 	return d
 }
 

@@ -235,13 +235,17 @@ func (g builder) buildSubjects() (err error) {
 	if c := g.cfg.Cluster; c != nil && c.SharedLogins {
 		g.logins.Clients = registry.LookupFunc(g.scope, nil, func() *logincache.Clients { return logincache.New(g.log, c.Keys) })
 	}
+	var running *cluster.Cluster
+	if !g.isFirst() {
+		running = g.current.Load().members.Joined
+	}
 	var past *cluster.Past
 	if g.before != nil {
 		past = g.before.Member
 	}
 	if g.members, err = members.New(members.Options{
 		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.tasks, Panics: &g.panics, Dialer: g.dial, Verify: g.verifyRelays, Heard: g.handleEvent, Remedy: g.remedy,
-		Moved: g.moved, Past: past, Lifetime: g.lifetime, Scope: g.scope,
+		Past: past, Running: running, Lifetime: g.lifetime, Scope: g.scope,
 	}, g.given.Version); err != nil {
 		return err
 	}

@@ -1,16 +1,69 @@
 package gateway
 
-import "os"
+import (
+	"cmp"
+	"errors"
+	"net/netip"
+	"os"
+	"slices"
 
-// moved starts a reload, so that this member advertises the address at which the others reach it. If the reload would also
-// pick up a changed configuration or executable, it is left to the operator, whom an alarm notifies.
-func (g *Gateway) moved() {
-	if g.given.Reloads == nil || g.cfg.Changed() || ProgramChanged() {
-		return
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/hostwatch"
+	"github.com/kzfast/kzfast/internal/service/broadcast"
+)
+
+// A hostNetwork connects a generation to the watcher of the host's network.
+type hostNetwork struct{ *Gateway }
+
+// watched returns what depends on the network, or nil if nothing does.
+func (g hostNetwork) watched() *hostwatch.Gateway {
+	sockets, joined := accept.Network{Listeners: g.listeners}, g.members.Joined
+	if joined == nil && len(sockets.Watched()) == 0 && !slices.ContainsFunc(g.cfg.Services, receivesDatagrams) {
+		return nil
 	}
-	if _, err := g.given.Reloads.Reload(false); err != nil {
-		g.log.Warn("not reloaded for a new address", "err", err)
+	w := &hostwatch.Gateway{
+		Member: g.members.ID, Rejoin: g.rejoin, Reload: g.reload, Elsewhere: func() netip.Addr { return netip.Addr{} },
+		Listeners: func() []hostwatch.Listener { return append(sockets.Watched(), g.members.Listeners()...) },
 	}
+	if joined != nil {
+		w.Elsewhere = joined.Elsewhere
+	}
+	if g.process.reloads > 0 {
+		w.Reloaded = g.process.loaded
+	}
+	return w
+}
+
+func receivesDatagrams(s *conf.Service) bool {
+	return slices.ContainsFunc(s.Accepts, func(a *conf.Accept) bool { return a.URI.Scheme == "udp" }) ||
+		s.Type == "broadcast" && slices.ContainsFunc(s.Connects, func(u conf.URI) bool { return s.Carrier(u).URI.Scheme == "udp" })
+}
+
+func (g hostNetwork) rejoin(changed bool) error {
+	if changed && g.members.Joined != nil {
+		g.members.Joined.NetworkChanged()
+	}
+	err := accept.Network{Listeners: g.listeners}.Rejoin()
+	for _, s := range g.services.list {
+		if b, ok := s.run.(*broadcast.Service); ok {
+			err = cmp.Or(err, b.Rejoin())
+		}
+	}
+	return err
+}
+
+// reload starts a reload. If that would also pick up a changed configuration or executable, it is left to the operator,
+// whom an alarm notifies.
+func (g hostNetwork) reload() error {
+	switch {
+	case g.given.Reloads == nil:
+		return errors.ErrUnsupported
+	case g.cfg.Changed() || ProgramChanged():
+		return errors.New("the configuration or the binary has changed on disk; run 'kzfast reload' to apply that too")
+	}
+	_, err := g.given.Reloads.Reload(false)
+	return err
 }
 
 // runningProgram describes the executable of this process, or is nil if that is not known.

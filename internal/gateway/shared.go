@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/backenddrain"
 	"github.com/kzfast/kzfast/internal/gateway/backendrelay"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
+	"github.com/kzfast/kzfast/internal/gateway/hostwatch"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/gateway/returns"
@@ -33,6 +34,7 @@ type shared struct {
 	// and the cluster. Each generation looks up its part while it is built.
 	registry      registry.Registry
 	names         *resolver.Resolver
+	network       *hostwatch.Watcher
 	resumable     resume.Registry
 	owners        *returns.Owners
 	relays        *backendrelay.Relays
@@ -54,6 +56,7 @@ func newShared(o *Options) *shared {
 	s := &shared{lifetime: tasks.New(), report: &report.Reporter{Log: o.Logger, Journal: new(record.Journal)}, clientLimits: clientlimit.NewTables(), owners: new(returns.Owners)}
 	s.relays = backendrelay.New()
 	s.names = cmp.Or(o.Resolver, new(resolver.Resolver))
+	s.network = hostwatch.New(o.Logger, s.names)
 	s.panics.Logger, s.panics.Tell = o.Logger, s.report.Panicked
 	s.drain = &drain{shared: s, log: o.Logger}
 	s.backendDrains = backenddrain.New(backenddrain.Options{Log: o.Logger, Tasks: s.lifetime, Panics: &s.panics, Workers: s.drain.workers})

@@ -49,6 +49,8 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	if all, clients, ctx := g.members.Joined, g.logins.Clients, g.lifetime.Ctx; all != nil && clients != nil {
 		g.lifetime.Go(func() { clients.Run(ctx, all) })
 	}
+	network, lifetime := g.network, g.lifetime
+	lifetime.Go(func() { network.Run(lifetime.Ctx) })
 	g.startTasks()
 	return nil
 }
@@ -65,6 +67,7 @@ func (g *Gateway) startServices() {
 
 func (g *Gateway) startTasks() {
 	g.migration.serving.Store(true)
+	g.network.Configure(hostNetwork{g}.watched())
 	g.members.StartACME(g.acme)
 	if g.backends.HasRooms() {
 		g.tasks.Go(func() {

@@ -28,6 +28,9 @@ type Alarm struct {
 	Since    time.Time `json:"since"`
 }
 
+// MemberMissing is the name of the alarm for a configured member that has never joined.
+const MemberMissing = "member_missing"
+
 // ownAlarms are about the member that raises them. Any other is about the cluster, and
 // the same whoever raises it.
 var ownAlarms = map[string]bool{

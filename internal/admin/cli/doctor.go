@@ -68,9 +68,14 @@ func (t *talk) printFindings(list []api.Finding) {
 	t.print(out)
 }
 
-// rank puts faults before notes, and notes before passed checks.
+// rank puts faults before notes, and notes before passed checks. Faults that keep a cluster from forming come first,
+// because they cause many others.
 func rank(f api.Finding) int {
 	switch {
+	case isFault(f) && f.Check == "member address":
+		return -2
+	case isFault(f) && (f.Check == "seeds" || f.Check == "multicast"):
+		return -1
 	case isFault(f):
 		return 0
 	case f.Severity != "":

@@ -58,7 +58,8 @@ func (k *socket) options() engine.ListenOptions {
 // program has taken. Of a port alone, IPv4 is enough. With kz:bind.optional, nothing is needed.
 func (k *socket) optional(err error) bool {
 	taken := errors.Is(err, syscall.EADDRINUSE) && k.accept.URI.Host == k.addr.Addr().String()
-	return !k.required || k.ipv6Only || k.addr.Addr().Is6() && k.accept.Bind.Option == "" && !taken
+	tentative := k.accept.Bind.IsOwnName() && k.addr.Addr().Is6() && errors.Is(err, syscall.EADDRNOTAVAIL)
+	return !k.required || tentative || k.ipv6Only || k.addr.Addr().Is6() && k.accept.Bind.Option == "" && !taken
 }
 
 func (ls *Listeners) open(k *socket) (err error) {

@@ -4,6 +4,7 @@ package accept
 
 import (
 	"log/slog"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/hostwatch"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/h2server"
@@ -45,15 +47,16 @@ type Listeners struct {
 
 	sockets          []*socket
 	socketAt         map[socketKey]*socket
-	filtersAddresses bool                   // any service does
-	anyPortOf        map[*front.Route]*port // one of the ports at which each route is bound
-	both             map[uint16]bool        // ports at which one socket for [::] hears IPv4 too
-	mayHaveOwners    bool                   // some port may; see owners.go
-	verifiesClients  bool                   // a socket asks for client certificates
-	binding          sync.Mutex             // guards what sockets listen with, and closed; loops never take it
-	closed           bool                   // nothing listens any more
-	drained          atomic.Bool            // see ClientPorts
-	holding          atomic.Bool            // see Upgrade.AvoidHTTP2
+	resolved         map[conf.Bind][]netip.AddrPort // of the binds that depend on the host
+	filtersAddresses bool                           // any service does
+	anyPortOf        map[*front.Route]*port         // one of the ports at which each route is bound
+	both             map[uint16]bool                // ports at which one socket for [::] hears IPv4 too
+	mayHaveOwners    bool                           // some port may; see owners.go
+	verifiesClients  bool                           // a socket asks for client certificates
+	binding          sync.Mutex                     // guards what sockets listen with, and closed; loops never take it
+	closed           bool                           // nothing listens any more
+	drained          atomic.Bool                    // see ClientPorts
+	holding          atomic.Bool                    // see Upgrade.AvoidHTTP2
 	pacing           pacingLog
 }
 
@@ -78,4 +81,40 @@ func (ls *Listeners) planHTTP2() {
 			}
 		}
 	}
+}
+
+// dependsOnHost reports whether b names an interface or a host name, whose addresses may change.
+func dependsOnHost(b conf.Bind) bool {
+	_, err := netip.ParseAddr(b.Host)
+	return b.Iface != "" || err != nil && b.Host != "" && b.Host != "localhost"
+}
+
+// Network is the view of the listeners that the watcher of the host's network has.
+type Network struct{ *Listeners }
+
+// Watched describes the binds that depend on the host.
+func (ls Network) Watched() (list []hostwatch.Listener) {
+	ls.binding.Lock()
+	defer ls.binding.Unlock()
+	if ls.closed {
+		return nil
+	}
+	for b, planned := range ls.resolved {
+		l := hostwatch.Listener{Name: b.String(), Grows: b.IsOwnName()}
+		for _, a := range planned {
+			k := ls.socketAt[socketKey{a, false}]
+			if skipped := k != nil && k.listener == nil && !k.shut; !skipped || !l.Grows || a.Addr().IsUnspecified() {
+				l.Addrs = append(l.Addrs, a.Addr())
+			}
+		}
+		l.Resolve = func(r conf.Resolver) (addrs []netip.Addr) {
+			now, _ := b.Resolve(r) // without addresses there is nothing to follow
+			for _, a := range now {
+				addrs = append(addrs, a.Addr())
+			}
+			return addrs
+		}
+		list = append(list, l)
+	}
+	return list
 }

@@ -135,6 +135,7 @@ func (ls *Listeners) newPort(secure bool) *port {
 func (ls *Listeners) Plan() error {
 	ls.anyPortOf, ls.socketAt = make(map[*front.Route]*port), make(map[socketKey]*socket)
 	ls.filtersAddresses = filtersAddresses(ls.Config)
+	ls.resolved = make(map[conf.Bind][]netip.AddrPort)
 	var all, below []spot
 	names := conf.Remembered(conf.SystemResolver{})
 	for _, s := range ls.Config.Services {
@@ -149,6 +150,9 @@ func (ls *Listeners) Plan() error {
 			if _, err := ls.RouteFor(s, a); err != nil {
 				return err
 			}
+			if dependsOnHost(a.Bind) {
+				ls.resolved[a.Bind] = addrs
+			}
 			for _, addr := range addrs {
 				all = append(all, spot{placed{s, a}, addr})
 			}
@@ -160,7 +164,7 @@ func (ls *Listeners) Plan() error {
 	all = append(all, below...) // the socket of a name has the options of that name's own accept
 	ls.both = make(map[uint16]bool)
 	for _, x := range all {
-		if x.addr.Addr() == netip.IPv6Unspecified() && x.accept.Bind.Host != "" && x.accept.URI.Scheme != "udp" {
+		if x.addr.Addr() == netip.IPv6Unspecified() && x.accept.Bind.Host != "" && !x.accept.Bind.IsOwnName() && x.accept.URI.Scheme != "udp" {
 			ls.both[x.addr.Port()] = true
 		}
 	}

@@ -25,3 +25,15 @@ func (ls *Listeners) datagramOptions(k *socket) datagrams.Options {
 	}
 	return o
 }
+
+// Rejoin renews the memberships of multicast groups that have ended with their interface.
+func (ls Network) Rejoin() (err error) {
+	ls.binding.Lock()
+	defer ls.binding.Unlock()
+	for _, k := range ls.sockets {
+		if d := k.datagrams; d != nil && !ls.closed && !k.shut {
+			err = cmp.Or(err, d.Conn.Rejoin(k.addr.Addr(), d.Interface))
+		}
+	}
+	return err
+}

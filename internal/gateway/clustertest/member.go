@@ -79,7 +79,7 @@ func (m *Member) options() members.Options {
 	return members.Options{
 		Config: &conf.Config{Cluster: m.Settings}, Transport: m.Endpoint, Tasks: group, Lifetime: group,
 		Log: log, Report: &report.Reporter{Log: log, Journal: new(record.Journal)}, Panics: &panics.Catcher{Logger: log},
-		Dialer: &dial.Dialer{Log: log, Tasks: group, Names: new(resolver.Resolver)}, Verify: func(string) {}, Moved: func() {},
+		Dialer: &dial.Dialer{Log: log, Tasks: group, Names: new(resolver.Resolver)}, Verify: func(string) {},
 	}
 }
 

@@ -2,6 +2,7 @@ package members
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,7 +26,7 @@ func (m *Members) Troubles(now time.Time) (list []api.Trouble) {
 				" to clients, in firewalls and at an address they can reach; or set <kz:balancer.mode> to relay, which never redirects",
 		}})
 	}
-	return append(append(list, m.addrWatch.troubles(m.ID)...), m.releaseAlarms(now)...)
+	return slices.Concat(list, m.loopbackAlarm(), m.unmetSeeds(), m.releaseAlarms(now))
 }
 
 // nameOf is how operators know a member.

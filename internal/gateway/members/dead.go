@@ -19,4 +19,5 @@ func (m *Members) gone(e cluster.Event) {
 	o.advert, o.claim = nil, nil
 	eventLog{m}.memberDown(e, last)
 	m.forgetReplaced(o.name)
+	m.forgetOldAddresses(e.Member.Instance)
 }

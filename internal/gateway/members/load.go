@@ -20,7 +20,6 @@ func (m *Members) Run(l Load, r Room) {
 		return
 	}
 	m.Tasks.Go(func() { m.tellLoad(l) })
-	m.Tasks.Go(func() { m.addrWatch.watch(m) })
 	if m.claims != nil {
 		m.Tasks.Go(m.settle)
 	}

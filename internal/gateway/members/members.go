@@ -36,9 +36,9 @@ type Options struct {
 	Dialer   *dial.Dialer
 	Verify   func(id string)     // checks the relayed connections to a member that may be dead
 	Heard    func(cluster.Event) // every event, in order
-	Moved    func()              // the others reach this member elsewhere than it says
 	Scope    *registry.Scope
 	Past     *cluster.Past                                               // of an upgrade; nil: none
+	Running  *cluster.Cluster                                            // in a reload; nil: none
 	Remedy   func(network string, addr netip.AddrPort, err error) string // for an address that cannot be opened
 
 	Transport cluster.Transport // a simulated network, for the cluster port and for probes; nil: the real one
@@ -53,10 +53,11 @@ type Members struct {
 	Offer func(balance.State, map[[2]string]bool) *balance.Advert // see [Advert].Offer
 	ACME  *acme.Manager                                           // whose challenges members answer for each other; nil without
 
-	release   string          // that it runs
-	joining   cluster.Options // how the cluster is joined
-	ownHost   func() string   // see findHost
-	addrWatch addrWatcher
+	release string          // that it runs
+	joining cluster.Options // how the cluster is joined
+	ownHost func() string   // see findHost
+
+	loopbackCause, loopbackRemedy string // see [conf.Cluster.CheckLoopback]
 }
 
 // An other is another member, under its id. What it said of itself is remembered when it is gone.
@@ -91,12 +92,18 @@ func (s *State) other(id string) *other {
 func New(o Options, version string) (m *Members, err error) {
 	m = &Members{Options: o, release: version}
 	m.ownHost = sync.OnceValue(m.findHost)
-	id := StandaloneID
-	if o.Config.Cluster != nil {
-		if m.joining, err = clusterOptions(o.Config.Cluster, o.Log, version); err != nil {
+	if c := o.Config.Cluster; c != nil {
+		if m.joining, err = clusterOptions(c, o.Log, version); err != nil {
 			return nil, err
 		}
 		m.joining.Before, m.joining.Transport = o.Past, o.Transport
+		m.loopbackCause, m.loopbackRemedy = c.CheckLoopback(conf.SystemResolver{})
+	}
+	if o.Running != nil { // it keeps its address for as long as the host has that
+		m.joining.Before = &cluster.Past{Reached: o.Running.Self().Addr.Addr()}
+	}
+	id := StandaloneID
+	if o.Config.Cluster != nil {
 		id, _ = m.joining.MemberID() // the start says what is wrong with them
 	}
 	m.State = registry.LookupFunc(o.Scope, nil, func() *State { return newState(id, &o) })
@@ -207,6 +214,7 @@ func (m *Members) online(e cluster.Event) {
 	m.newcomers.recordJoin(id, o.since)
 	m.HearChallenges(id, acme.Unheard)
 	eventLog{m}.memberUp(e, restarted)
+	m.forgetOldAddresses(e.Member.Instance)
 }
 
 // changed takes over what a member says about itself.

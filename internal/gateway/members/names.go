@@ -101,6 +101,9 @@ func ownAddresses(b conf.Bind) (list []netip.Addr) {
 	if !b.Any() {
 		at, _ := b.Resolve(conf.SystemResolver{})
 		for _, a := range at {
+			if a.Addr().IsUnspecified() {
+				return HostAddresses()
+			}
 			list = append(list, a.Addr())
 		}
 		return list

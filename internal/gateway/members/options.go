@@ -18,10 +18,11 @@ var profiles = []cluster.Profile{conf.FastProfile: cluster.Fast, conf.LANProfile
 
 // clusterOptions translates the cluster element.
 func clusterOptions(c *conf.Cluster, log *slog.Logger, version string) (cluster.Options, error) {
-	bind, err := clusterAddr(c.Accepts[0])
+	addr, err := c.AcceptAddr(c.Accepts[0], conf.SystemResolver{})
 	if err != nil {
 		return cluster.Options{}, fmt.Errorf("%s: cluster accept %s: %w", c.Pos, c.Accepts[0], err)
 	}
+	bind := netip.AddrPortFrom(addr, uint16(c.Accepts[0].Port))
 	o := cluster.Options{
 		Name: c.Name, Bind: bind, Interface: c.MulticastInterface, TTL: c.MulticastTTL,
 		Keys: c.Keys, Profile: profiles[c.Profile], Product: version,

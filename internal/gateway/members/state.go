@@ -63,11 +63,12 @@ func Obstacle(old, m *Members) string {
 		o.Logger, o.Events, o.Before = nil, nil, nil
 		return o
 	}
+	moved := old.Joined != nil && old.Joined.Elsewhere().IsValid() // also tells the next process where to
 	switch {
 	case before != nil && now != nil && conf.Changed(conf.NewProcess, before, now) != "",
 		!reflect.DeepEqual(membership(old.joining), membership(m.joining)): // which also depends on what names resolve to
 		return "<cluster> has changed"
-	case old.Joined != nil && old.Joined.Elsewhere().IsValid():
+	case moved:
 		return "the other members reach this one at another address"
 	}
 	return ""

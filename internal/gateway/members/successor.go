@@ -29,3 +29,17 @@ func (m *Members) forgetReplaced(name string) {
 		}
 	}
 }
+
+// forgetOldAddresses forgets the failures of a process that is online at a new address. Held lock: mu.
+func (m *Members) forgetOldAddresses(instance uint64) {
+	if m.Joined == nil {
+		return
+	}
+	lives := slices.DeleteFunc(m.Joined.Others(), func(o cluster.Other) bool { return o.Instance != instance })
+	i := slices.IndexFunc(lives, func(o cluster.Other) bool { return o.Online })
+	for _, old := range lives {
+		if i >= 0 && !old.Online && !old.Left && m.Joined.Forget(old.ID) == nil {
+			m.Log.Info("member moved", "from", old.ID, "member", lives[i].ID)
+		}
+	}
+}

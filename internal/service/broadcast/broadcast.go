@@ -3,6 +3,7 @@ package broadcast
 import (
 	"log/slog"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -50,12 +51,12 @@ type BackEnd struct {
 // A Service is a broadcast service.
 type Service struct {
 	*State
-	o        Options
-	sources  []source
-	backends []*upstream.Backend // of all sources
-	pool     *upstream.Pool      // of those that are dialed; nil without any
-	listens  bool                // for datagrams; unlike sources, a reload does not change it
-	index    *feedIndex          // nil when nobody comes back to its place
+	o         Options
+	sources   []source
+	backends  []*upstream.Backend // of all sources
+	pool      *upstream.Pool      // of those that are dialed; nil without any
+	listeners []*listener         // unlike sources, a reload does not change them
+	index     *feedIndex          // nil when nobody comes back to its place
 }
 
 // A source receives the messages of a back end.
@@ -82,7 +83,8 @@ func New(o Options) *Service {
 	var dialled []BackEnd
 	for _, b := range o.BackEnds {
 		if b.UDP {
-			s.sources, s.listens = append(s.sources, newListener(s, b)), true
+			l := newListener(s, b)
+			s.sources, s.listeners = append(s.sources, l), append(s.listeners, l)
 		} else {
 			dialled = append(dialled, b)
 		}
@@ -152,10 +154,16 @@ func (s *Service) BackEnds() []*upstream.Backend { return s.backends }
 // Pool returns the pool of the back ends; nil if any of them sends datagrams, and so needs no connection.
 // Safe for any goroutine.
 func (s *Service) Pool() *upstream.Pool {
-	if s.listens {
+	if len(s.listeners) > 0 {
 		return nil
 	}
 	return s.pool
+}
+
+// HasFeed reports whether any source may deliver messages. A source of datagrams that is merely silent counts.
+// Safe for any goroutine.
+func (s *Service) HasFeed() bool {
+	return s.pool != nil && s.pool.Healthy() || slices.ContainsFunc(s.listeners, func(l *listener) bool { return l.down.Up() && !l.deaf.Load() })
 }
 
 // heard reports whether anybody wants a message. Safe for any goroutine.

@@ -1,9 +1,11 @@
 package broadcast
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -23,6 +25,7 @@ type listener struct {
 	done   sync.WaitGroup
 	flow   flow
 	free   chan struct{} // the hubs have caught up
+	deaf   atomic.Bool   // the interface of its group is gone
 
 	opening sync.Mutex  // guards socket, but before start
 	socket  *udp.Socket // nil while there is none
@@ -113,6 +116,7 @@ func (l *listener) open() (*udp.Socket, error) {
 	}
 	if l.socket, err = udp.NewSocket(c); err == nil {
 		l.down.Connected(0)
+		_ = l.socket.Rejoin(addrs[0].Addr(), l.s.o.Interface) // notes the interface that Listen has joined on
 	}
 	return l.socket, err
 }
@@ -122,4 +126,24 @@ func (l *listener) close() {
 	defer l.opening.Unlock()
 	l.socket.Close()
 	l.socket = nil
+}
+
+// Rejoin renews the memberships of multicast groups that have ended with their interface. Safe for any goroutine.
+func (s *Service) Rejoin() (err error) {
+	for _, l := range s.listeners {
+		err = cmp.Or(err, l.rejoin())
+	}
+	return err
+}
+
+func (l *listener) rejoin() error {
+	l.opening.Lock()
+	defer l.opening.Unlock()
+	addrs := l.addrs()
+	if l.socket == nil || len(addrs) == 0 {
+		return nil
+	}
+	err := l.socket.Rejoin(addrs[0].Addr(), l.s.o.Interface)
+	l.deaf.Store(err != nil)
+	return err
 }

@@ -56,8 +56,17 @@ func join(c *net.UDPConn, group netip.Addr, name string) (err error) {
 			return err
 		}
 	}
+	return membershipOf(c, group).JoinGroup(on, &net.UDPAddr{IP: group.AsSlice()})
+}
+
+type membership interface {
+	JoinGroup(*net.Interface, net.Addr) error
+	LeaveGroup(*net.Interface, net.Addr) error
+}
+
+func membershipOf(c *net.UDPConn, group netip.Addr) membership {
 	if group.Is4() {
-		return ipv4.NewPacketConn(c).JoinGroup(on, &net.UDPAddr{IP: group.AsSlice()})
+		return ipv4.NewPacketConn(c)
 	}
-	return ipv6.NewPacketConn(c).JoinGroup(on, &net.UDPAddr{IP: group.AsSlice()})
+	return ipv6.NewPacketConn(c)
 }

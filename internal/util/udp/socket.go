@@ -17,6 +17,8 @@ type Socket struct {
 	*net.UDPConn
 	raw     syscall.RawConn
 	dealing sync.Mutex // held while a datagram is dealt with, and by Hold
+
+	joinedOn net.Interface // as of the latest Rejoin
 }
 
 // NewSocket makes a Socket of c.

@@ -1,0 +1,121 @@
+package cluster
+
+import (
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/cluster/multicast"
+)
+
+const (
+	routeProbeTimeout = 500 * time.Millisecond
+	maxRouteProbes    = 4 // for each source address
+)
+
+// Elsewhere returns the address that a member with a wildcard accept should advertise in place of its present one. It
+// returns zero if the present one is right or configured, or if no better one is known. It may block for half a second.
+//
+// A route alone is no evidence, because the default route takes over while an interface is down. Another member must answer
+// by way of the new address, or that must have replaced the old one on its interface.
+func (c *Cluster) Elsewhere() (addr netip.Addr) {
+	own := c.o.found
+	if !own.IsValid() {
+		return netip.Addr{}
+	}
+	defer func() { c.elsewhere.Store(&addr) }()
+	if slices.ContainsFunc(c.Others(), func(m Other) bool { return m.Linked && c.o.sourceTo(m.Addr) == own }) {
+		return netip.Addr{}
+	}
+	if addr = betterSource(own, c.possibleMembers(), c.o.sourceTo, acceptsConnections); !addr.IsValid() && !isLocal(own) {
+		if next := c.o.addressOn(c.foundOn); next.Is4() == own.Is4() && next != own {
+			addr = next
+		}
+	}
+	return addr
+}
+
+// possibleMembers returns the addresses at which other members are or may be, in random order.
+func (c *Cluster) possibleMembers() []netip.AddrPort {
+	c.heal.mu.Lock()
+	list := slices.Collect(maps.Keys(c.heal.known))
+	c.heal.mu.Unlock()
+	list = append(list, c.Announcers(multicast.Member)...) // they may advertise a wrong address too
+	return slices.DeleteFunc(list, c.o.own)
+}
+
+// betterSource returns the source address by which most peers answer, or zero if none does or one answers by way of own.
+func betterSource(own netip.Addr, peers []netip.AddrPort, sourceTo func(netip.AddrPort) netip.Addr, answers func(netip.AddrPort) bool) (best netip.Addr) {
+	routes := make(map[netip.Addr][]netip.AddrPort)
+	for _, p := range peers {
+		if from := sourceTo(p); from.IsValid() && (from == own || !from.IsLoopback()) && len(routes[from]) < maxRouteProbes {
+			routes[from] = append(routes[from], p)
+		}
+	}
+	if len(routes) == 1 && routes[own] != nil {
+		return netip.Addr{}
+	}
+	answered := make(chan netip.Addr, len(peers))
+	var probes sync.WaitGroup
+	for from, list := range routes {
+		for _, p := range list {
+			probes.Go(func() {
+				if answers(p) {
+					answered <- from
+				}
+			})
+		}
+	}
+	probes.Wait()
+	close(answered)
+	votes := make(map[netip.Addr]int)
+	for from := range answered {
+		if from == own {
+			return netip.Addr{}
+		}
+		if votes[from]++; votes[from] > votes[best] || votes[from] == votes[best] && from.Less(best) {
+			best = from
+		}
+	}
+	return best
+}
+
+func acceptsConnections(a netip.AddrPort) bool {
+	conn, err := net.DialTimeout("tcp", a.String(), routeProbeTimeout)
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+	}
+	return err == nil
+}
+
+// interfaceWith returns the name of the interface that has a, or "".
+func interfaceWith(a netip.Addr) string {
+	if !a.IsValid() {
+		return ""
+	}
+	all, _ := net.Interfaces()
+	for _, i := range all {
+		if addrs, _ := i.Addrs(); hasAddr(addrs, a) {
+			return i.Name
+		}
+	}
+	return ""
+}
+
+// NetworkChanged has the member join its multicast group on the interfaces that the host has now.
+func (c *Cluster) NetworkChanged() {
+	if c.beacon != nil {
+		c.beacon.Reopen()
+	}
+}
+
+// Announcers returns the gateways of one kind that were recently heard in the multicast group.
+func (c *Cluster) Announcers(kind multicast.Sender) []netip.AddrPort {
+	if c.beacon == nil {
+		return nil
+	}
+	return c.beacon.Recent(kind)
+}

@@ -1,0 +1,66 @@
+package cluster
+
+import (
+	"net/netip"
+	"slices"
+)
+
+// Missing returns the addresses of one seed at which no member is online. A host with addresses of both families is one
+// member, so only one family counts.
+func (c *Cluster) Missing(seed []netip.AddrPort) []netip.AddrPort {
+	members := c.Members()
+	isPresent := func(a netip.AddrPort) bool {
+		return slices.ContainsFunc(members, func(m Member) bool { return m.Addr == a }) || c.heal.isAlias(a) || c.o.own(a)
+	}
+	family := c.self.Addr.Addr()
+	if i := slices.IndexFunc(members, func(m Member) bool { return slices.Contains(seed, m.Addr) }); i >= 0 {
+		family = members[i].Addr.Addr()
+	}
+	return slices.DeleteFunc(preferFamily(seed, family), isPresent)
+}
+
+// preferFamily returns a new slice with the addresses of the same family as like, or with all if there is none.
+func preferFamily(addrs []netip.AddrPort, like netip.Addr) []netip.AddrPort {
+	if same := slices.DeleteFunc(slices.Clone(addrs), func(a netip.AddrPort) bool { return a.Addr().Is4() != like.Is4() }); len(same) > 0 {
+		return same
+	}
+	return slices.Clone(addrs)
+}
+
+// isAlias reports whether a leads to a member that advertises another address.
+func (h *healer) isAlias(a netip.AddrPort) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	c := h.known[a]
+	return c != nil && !c.member && c.latest == joined && len(h.online) > 0
+}
+
+// A JoinState is what the attempts to join at one address have shown.
+type JoinState struct {
+	Met       bool // a member has been there
+	OtherKey  bool // the latest attempt has failed because of the cluster key
+	OtherName bool // or because of the cluster name or an allowlist
+}
+
+// JoinState returns what is known of an address.
+func (c *Cluster) JoinState(a netip.AddrPort) JoinState {
+	s := JoinState{Met: slices.ContainsFunc(c.Others(), func(o Other) bool { return o.Addr == a })}
+	c.heal.mu.Lock()
+	defer c.heal.mu.Unlock()
+	if k := c.heal.known[a]; k != nil {
+		s.Met, s.OtherKey, s.OtherName = s.Met || k.member || !k.met.IsZero(), k.latest == otherKey, k.latest == otherCluster
+	}
+	return s
+}
+
+// HasNeverMet reports whether one of [Options].Seeds has never resolved, or has an address at which no member has ever been.
+func (c *Cluster) HasNeverMet(hostPort string) bool {
+	s, _ := parseSeed(hostPort) // Start has checked it
+	c.heal.mu.Lock()
+	addrs := c.heal.resolved[s]
+	c.heal.mu.Unlock()
+	if a, err := netip.ParseAddrPort(hostPort); err == nil {
+		addrs = []netip.AddrPort{unmap(a)}
+	}
+	return len(addrs) == 0 || slices.ContainsFunc(c.Missing(addrs), func(a netip.AddrPort) bool { return !c.JoinState(a).Met })
+}
