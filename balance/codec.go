@@ -36,6 +36,7 @@ const (
 	tagWeight
 	tagDisabled
 	tagPlain
+	tagNoFeed
 )
 
 // Append appends the canonical wire form of a to dst and returns the result.
@@ -75,7 +76,8 @@ func (e *Entry) append(dst []byte) []byte {
 	for _, t := range e.Disabled {
 		dst = formats.AppendText(dst, tagDisabled, t)
 	}
-	return formats.AppendNumber(dst, tagPlain, truth(e.Plain))
+	dst = formats.AppendNumber(dst, tagPlain, truth(e.Plain))
+	return formats.AppendNumber(dst, tagNoFeed, truth(e.NoFeed))
 }
 
 // DecodeAdvert reads the wire form written by [Advert.Append] of this or any
@@ -176,6 +178,10 @@ func (e *Entry) field(tag uint64, v []byte) (err error) {
 		var n uint64
 		n, err = formats.Number(v, 1)
 		e.Plain = n == 1
+	case tagNoFeed:
+		var n uint64
+		n, err = formats.Number(v, 1)
+		e.NoFeed = n == 1
 	}
 	return err
 }

@@ -5,6 +5,9 @@ import (
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/service/broadcast"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 // A serviceState is the part of a service that outlasts reloads. It is also the key of the service's other objects in the
@@ -13,6 +16,7 @@ type serviceState struct {
 	halted    atomic.Bool // by an operator
 	withdrawn atomic.Bool // it is neither advertised nor takes clients, because it is halted or its backends are down
 	presence  presence
+	feed      members.Feed
 
 	pendingUp atomic.Pointer[bool] // the argument of a call of backendsChanged that waits for the lock
 }
@@ -82,11 +86,42 @@ func (s *service) lacksBackends() bool {
 	return p != nil && p.Unavailable()
 }
 
+// lacksFeed reports whether the service is a broadcast whose sources are all down.
+func (s *service) lacksFeed() bool {
+	b, ok := s.run.(*broadcast.Service)
+	return ok && !b.HasFeed()
+}
+
+// feedMoveRate is how many clients a second are asked to move to a member that has their feed.
+const feedMoveRate = 1000
+
+// sampleFeeds has each broadcast without a feed leave its clients to the members that have it; see [members.Feed].
+func (l *services) sampleFeeds() {
+	changed, yielding := false, make(map[*session.Route]bool)
+	for _, s := range l.list {
+		lost := len(s.conf.Balances) > 0 && s.lacksFeed()
+		changed = s.feed.Sample(lost, lost && l.members.OthersHaveFeed(s.conf.Balances)) || changed
+		if s.feed.Yields() {
+			for _, r := range s.routes {
+				yielding[&r.Route] = true
+			}
+		}
+	}
+	if changed {
+		l.members.Own.Republish()
+	} else if len(yielding) > 0 { // the other balancers know by now
+		session.MoveThose(l.traffic.Sessions, feedMoveRate, func(c session.Conversation) bool {
+			about, _ := session.WorkerOf(c).About(c)
+			return about.Balanced && yielding[about.Route]
+		})
+	}
+}
+
 // hasBackends returns an error if a running service has no healthy backend. It has the backends monitored from now on:
 // a member that its load balancer avoids gets no client that would notice their return.
 func (l *services) hasBackends() (err error) {
 	for _, s := range l.list {
-		if s.monitorHealth(); err == nil && !s.halted.Load() && !s.isHealthy() {
+		if s.monitorHealth(); err == nil && !s.halted.Load() && (!s.isHealthy() || s.lacksFeed()) {
 			err = fmt.Errorf("service %q has no healthy backend", s.conf.Name)
 		}
 	}

@@ -32,6 +32,7 @@ func (m *Members) Arrived(c front.Client) { m.Arrivals.Add(balance.VisitorAt(c.R
 type Load struct {
 	Sessions func() int  // of our own services: those that balancers tunnel to other members count there
 	Release  func(n int) // sends so many of our clients back to the balancers; nil keeps them
+	Sample   func()      // is called before each sample; may be nil
 }
 
 // tellLoad runs until the gateway stops. A sample is the number of sessions
@@ -44,6 +45,9 @@ func (m *Members) tellLoad(l Load) {
 		case <-m.Tasks.Ctx.Done():
 			return
 		case <-t.C:
+			if l.Sample != nil {
+				l.Sample()
+			}
 			n := uint64(l.Sessions())
 			b := binary.AppendUvarint(nil, n)
 			size := len(b)

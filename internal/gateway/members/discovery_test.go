@@ -1,0 +1,36 @@
+package members
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/cluster/multicast"
+)
+
+func TestMulticastDiagnosis(t *testing.T) {
+	hears := func(kinds ...multicast.Sender) func(multicast.Sender) []netip.AddrPort {
+		return func(kind multicast.Sender) []netip.AddrPort {
+			if slices.Contains(kinds, kind) {
+				return []netip.AddrPort{netip.MustParseAddrPort("10.0.0.2:5942")}
+			}
+			return nil
+		}
+	}
+	for want, facts := range map[string]multicastFacts{
+		"[]":                               {heard: hears(multicast.Self, multicast.Member, multicast.OtherKey), hasKey: true},
+		"different cluster key":            {heard: hears(multicast.Self, multicast.OtherKey), hasKey: true, isAlone: true},
+		"different cluster name":           {heard: hears(multicast.Self, multicast.OtherName), hasKey: true, isAlone: true},
+		"while this member has none":       {heard: hears(multicast.Self, multicast.OtherKey), isAlone: true},
+		"its own announcements":            {heard: hears(), hasMet: true, hasHeard: true},
+		"IPv6 multicast is not supported":  {heard: hears(multicast.Self), isAlone: true, isIPv6Only: true},
+		"warning no other member announce": {heard: hears(multicast.Self), hasMet: true, hasHeard: true},
+		"info no other member announce":    {heard: hears(multicast.Self), hasMet: true, hasHeard: true, isAlone: true},
+	} {
+		if got := fmt.Sprint(facts.judge()); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %q", got, want)
+		}
+	}
+}
