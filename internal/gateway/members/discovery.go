@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/cluster/multicast"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
@@ -100,10 +101,22 @@ func (m *Members) CheckMulticast(context.Context) []api.Finding {
 	}
 	own := slices.DeleteFunc(HostAddresses(), func(a netip.Addr) bool { return !a.IsGlobalUnicast() })
 	return multicastFacts{
-		group: m.joining.Multicast, heard: m.Joined.Announcers, hasKey: len(m.joining.Keys) > 0, isAlone: m.Alone(), hasMet: len(m.Joined.Others()) > 0,
+		group: m.joining.Multicast, heard: m.announcers, hasKey: len(m.joining.Keys) > 0, isAlone: m.Alone(), hasMet: len(m.Joined.Others()) > 0,
 		hasHeard:   m.Joined.Stats().Beacons[[2]string{"in", "ok"}] > 0,
 		isIPv6Only: m.Joined.Self().Addr.Addr().Is6() && !slices.ContainsFunc(own, netip.Addr.Is4),
 	}.judge()
+}
+
+// announcers returns the gateways that were recently heard. Once this member knows the hosts of its partners, a gateway with
+// another key or name on any other host belongs to a cluster that merely shares the group.
+func (m *Members) announcers(kind multicast.Sender) []netip.AddrPort {
+	list, partners := m.Joined.Announcers(kind), m.Joined.Others()
+	if len(partners) == 0 || kind == multicast.Self || kind == multicast.Member {
+		return list
+	}
+	return slices.DeleteFunc(list, func(a netip.AddrPort) bool {
+		return !slices.ContainsFunc(partners, func(o cluster.Other) bool { return o.Addr.Addr() == a.Addr() })
+	})
 }
 
 type multicastFacts struct {
