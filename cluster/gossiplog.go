@@ -23,7 +23,8 @@ const (
 	textNoKey    = "remote state is encrypted and encryption is not configured"
 	textOnlyKey  = "encryption is configured but remote state is not encrypted"
 	textNotTaken = "gnoring alive message for" // the delegate has said why
-	textDial     = "dial tcp"                  // of package net: there is no connection
+	textNoRoute  = "network is unreachable"
+	textDial     = "dial tcp" // of package net: there is no connection
 )
 
 var (
@@ -69,6 +70,8 @@ func explain(err error) (text string, why result) {
 		return "the member accepts connections but does not respond: its process is paused, or its machine overloaded", noAnswer
 	case isTimeout(err) || strings.Contains(s, "i/o timeout"):
 		return "no response: the host is down or a firewall drops TCP", noAnswer
+	case strings.Contains(s, textNoRoute):
+		return textNoRoute + ": this host has no route there, or has lost its address", otherFault
 	case errors.Is(err, io.EOF) || strings.HasSuffix(strings.TrimSpace(s), "EOF") || strings.Contains(s, "connection reset") || strings.Contains(s, "broken pipe"):
 		return "the member closed the connection: wrong cluster name or key, its connects do not list this member, or it is too busy", otherCluster
 	}
@@ -122,6 +125,8 @@ func (g *gossipLog) Write(p []byte) (int, error) {
 		refused("key", "gossip refused: members do not have the same cluster key")
 	case strings.Contains(text, errUnlike.Error()):
 		refused("unlike", "gossip refused: no member sends this")
+	case level >= slog.LevelInfo && strings.Contains(text, textNoRoute): // memberlist says it of every packet
+		refused("route", "gossip not sent: this host has no route to a member")
 	case from == "", level < slog.LevelInfo, g.once.First("line "+from+" "+clip(text, 40), time.Now()):
 		g.tell(level, "gossip reported", slog.String("text", clip(text, 300)))
 	}

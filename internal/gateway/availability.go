@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
@@ -115,6 +116,17 @@ func (l *services) sampleFeeds() {
 			return about.Balanced && yielding[about.Route]
 		})
 	}
+}
+
+// blameFeedPaths corrects the alarms about feeds that other members receive, and returns list.
+func (l *services) blameFeedPaths(list []api.Trouble) []api.Trouble {
+	for i, t := range list {
+		if s := l.byName[t.About]; t.Name == "back_end_down" && s != nil && s.feed.Yields() {
+			list[i].Text += "; other members have the feed, and take new clients"
+			list[i].Remedy = "check the routes and firewalls between " + l.members.ID + " and the backend"
+		}
+	}
+	return list
 }
 
 // hasBackends returns an error if a running service has no healthy backend. It has the backends monitored from now on:

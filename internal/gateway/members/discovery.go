@@ -74,6 +74,8 @@ func (m *Members) absent(u conf.URI, a netip.AddrPort) api.Finding {
 	switch state := m.Joined.JoinState(a); {
 	case state.OtherKey:
 		return report.Finding(api.Critical, sameKey, "the gateway at %s has a different cluster key, or only one side has a key", u)
+	case state.OtherName && len(m.joining.Keys) > 0:
+		return report.Finding(api.Critical, sameName, "the gateway at %s has a different cluster name", u)
 	case state.OtherName:
 		return report.Finding(api.Critical, sameName+"; without a cluster key, every member must list all others in <connect>",
 			"the gateway at %s has a different cluster name, or its <connect> does not list this member", u)
