@@ -13,6 +13,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/util/panics"
@@ -51,8 +52,8 @@ func (g *Gateway) doctor() *doctor {
 		{"client ports", "this member can reach all ports that clients are sent to", g.members.Reach.Check},
 		{"certificates", "all parts of the certificate files are used", g.stores.Check},
 		{"back ends", "all backends that are in use respond", g.backends.Check},
-		{"seeds", "all configured members have joined", g.members.CheckSeeds},
-		{"multicast", "members receive each other's multicast announcements", g.members.CheckMulticast},
+		{"seeds", "all configured members have joined", members.Discovery{Members: g.members}.CheckSeeds},
+		{"multicast", "members receive each other's multicast announcements", members.Discovery{Members: g.members}.CheckMulticast},
 		{"udp", "members reach each other over UDP and TCP", g.members.CheckUDP},
 		{"member names", "member names are unique", g.members.CheckMemberNames},
 		{"configuration", "", d.checkNotes},

@@ -23,8 +23,11 @@ const (
 	useSeeds = "list the members with <connect>tcp://host:port</connect>"
 )
 
+// Discovery explains why members have not found each other.
+type Discovery struct{ *Members }
+
 // seedsToFind returns the tcp connects, without those that are the name of this member or of one that is online.
-func (m *Members) seedsToFind() []conf.URI {
+func (m Discovery) seedsToFind() []conf.URI {
 	if m.Joined == nil {
 		return nil
 	}
@@ -41,7 +44,7 @@ func (m *Members) seedsToFind() []conf.URI {
 }
 
 // CheckSeeds probes every address in <connect> at which no member is online.
-func (m *Members) CheckSeeds(context.Context) (list []api.Finding) {
+func (m Discovery) CheckSeeds(context.Context) (list []api.Finding) {
 	for _, u := range m.seedsToFind() {
 		addrs, err := u.Resolve(conf.SystemResolver{})
 		if err != nil {
@@ -56,7 +59,7 @@ func (m *Members) CheckSeeds(context.Context) (list []api.Finding) {
 }
 
 // absent says why no member has joined from an address.
-func (m *Members) absent(u conf.URI, a netip.AddrPort) api.Finding {
+func (m Discovery) absent(u conf.URI, a netip.AddrPort) api.Finding {
 	c, err := net.DialTimeout("tcp", a.String(), doorTimeout)
 	_, literal := u.Addr()
 	switch refused := errors.Is(err, syscall.ECONNREFUSED); {
@@ -84,7 +87,7 @@ func (m *Members) absent(u conf.URI, a netip.AddrPort) api.Finding {
 }
 
 // unmetSeeds returns an alarm for each member that <connect> names and that has never been online.
-func (m *Members) unmetSeeds() (list []api.Trouble) {
+func (m Discovery) unmetSeeds() (list []api.Trouble) {
 	for _, u := range m.seedsToFind() {
 		if m.Joined.HasNeverMet(u.Authority()) {
 			list = append(list, api.Trouble{Lasts: time.Minute, Alarm: api.Alarm{
@@ -97,7 +100,7 @@ func (m *Members) unmetSeeds() (list []api.Trouble) {
 }
 
 // CheckMulticast judges by the announcements of the last seconds.
-func (m *Members) CheckMulticast(context.Context) []api.Finding {
+func (m Discovery) CheckMulticast(context.Context) []api.Finding {
 	if m.Joined == nil || !m.joining.Multicast.IsValid() {
 		return []api.Finding{{Text: "multicast is not in use"}}
 	}
@@ -111,7 +114,7 @@ func (m *Members) CheckMulticast(context.Context) []api.Finding {
 
 // announcers returns the gateways that were recently heard. Once this member knows the hosts of its partners, a gateway with
 // another key or name on any other host belongs to a cluster that merely shares the group.
-func (m *Members) announcers(kind multicast.Sender) []netip.AddrPort {
+func (m Discovery) announcers(kind multicast.Sender) []netip.AddrPort {
 	list, partners := m.Joined.Announcers(kind), m.Joined.Others()
 	if len(partners) == 0 || kind == multicast.Self || kind == multicast.Member {
 		return list
