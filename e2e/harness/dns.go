@@ -120,10 +120,14 @@ func (z *Zone) answer(server int, m *dnsmessage.Message) DNSMode {
 		m.RCode = dnsmessage.RCodeServerFailure
 	case mode == DNSForgetful || z.addrs[name] == nil:
 		m.RCode = dnsmessage.RCodeNameError
-	case q.Type == dnsmessage.TypeA:
+	default:
+		header := dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class, TTL: 1}
 		for _, a := range z.addrs[name] {
-			m.Answers = append(m.Answers, dnsmessage.Resource{
-				Header: dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class, TTL: 1}, Body: &dnsmessage.AResource{A: a.As4()}})
+			if q.Type == dnsmessage.TypeA && a.Is4() {
+				m.Answers = append(m.Answers, dnsmessage.Resource{Header: header, Body: &dnsmessage.AResource{A: a.As4()}})
+			} else if q.Type == dnsmessage.TypeAAAA && a.Is6() {
+				m.Answers = append(m.Answers, dnsmessage.Resource{Header: header, Body: &dnsmessage.AAAAResource{AAAA: a.As16()}})
+			}
 		}
 	}
 	return mode

@@ -1,0 +1,133 @@
+//go:build linux
+
+package hosts
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+// A position identifies a cell of the matrix.
+type position struct {
+	harm      harm
+	discovery discovery
+	victim    int
+}
+
+func (p position) String() string {
+	return fmt.Sprintf("%s.%s.gw%d", p.harm.name, p.discovery, p.victim+1)
+}
+
+func (p position) newCell(t *testing.T, with programs) *cell {
+	return newCell(t, p.discovery, p.victim, with)
+}
+
+// wantPass fails the test if the cell has a fault.
+func (p position) wantPass(t *testing.T, with programs) {
+	if err := p.newCell(t, with).play(p.harm.script); err != nil {
+		t.Error(err)
+	}
+}
+
+func matrix(rows []harm) (all []position) {
+	for _, h := range rows {
+		for _, d := range []discovery{byName, byAddress, byMulticast} {
+			if h.only == nil || slices.Contains(h.only, d) {
+				all = append(all, position{h, d, 0}, position{h, d, 1})
+			}
+		}
+	}
+	return all
+}
+
+func named(t *testing.T, rows []harm, names ...string) []position {
+	found := slices.DeleteFunc(matrix(rows), func(p position) bool { return !slices.Contains(names, p.String()) })
+	if len(found) != len(names) {
+		t.Fatalf("of the cells %v, only %v exist", names, found)
+	}
+	return found
+}
+
+// selected returns the quick cells, or all with -matrix.
+func selected(t *testing.T, rows []harm, quick ...string) []position {
+	if *fullMatrix {
+		return matrix(rows)
+	}
+	return named(t, rows, quick...)
+}
+
+// runCells runs a subtest for each cell. They mostly wait, so -width limits them instead of -parallel.
+func runCells(t *testing.T, cells []position, test func(*testing.T, position)) {
+	var running sync.WaitGroup
+	slots := make(chan struct{}, max(*width, 1))
+	for _, p := range cells {
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			t.Run(p.String(), func(t *testing.T) { test(t, p) })
+		})
+	}
+	running.Wait()
+}
+
+func TestHosts(t *testing.T) {
+	t.Parallel()
+	tree := only(harness.Kzfast(t))
+	runCells(t, selected(t, harms,
+		"debian-hosts-on-both.names.gw1", "dual-stack.names.gw2", "dhcp.addresses.gw2", "ifdown-ifup.multicast.gw1",
+		"late-interface.multicast.gw2", "blocked-feed.names.gw1", "wrong-key.names.gw1", "wrong-key.multicast.gw2",
+	), func(t *testing.T, p position) { p.wantPass(t, tree) })
+}
+
+// A cluster in the middle of an upgrade passes every cell that 1.5.0 passes alone, whichever member is harmed.
+func TestHostsMixedWithRelease150(t *testing.T) {
+	t.Parallel()
+	old, tree := harness.Release150.Program(t), harness.Kzfast(t)
+	runCells(t, selected(t, harms, "dhcp-renewal.multicast.gw1", "none.names.gw2"), func(t *testing.T, p position) {
+		var alone error
+		if *fullMatrix { // it is known to pass the quick cells
+			t.Run("alone", func(t *testing.T) { alone = p.newCell(t, only(old)).play(p.harm.script) })
+		}
+		if alone != nil {
+			t.Skipf("1.5.0 fails alone: %v", alone)
+		}
+		t.Run("old-victim", func(t *testing.T) { p.wantPass(t, programs{victim: old, partner: tree, author: old}) })
+		t.Run("old-partner", func(t *testing.T) { p.wantPass(t, programs{victim: tree, partner: old, author: old}) })
+	})
+}
+
+// faultsOf150 has the promise that 1.5.0 breaks in a cell, for each of its known faults.
+var faultsOf150 = map[string]string{
+	"debian-hosts-on-both.names.gw1":  "healing",
+	"dual-stack.names.gw2":            "healing",
+	"dhcp.addresses.gw2":              "healing",
+	"ifdown-ifup.multicast.gw1":       "healing",
+	"late-interface.multicast.gw2":    "healing",
+	"blocked-feed.names.gw1":          "feed",
+	"wrong-key.names.gw1":             "diagnosis",
+	"wrong-key.multicast.gw2":         "diagnosis",
+	"blocked-multicast.multicast.gw1": "diagnosis",
+	"absent-partner.names.gw1":        "alarm",
+	"ipv6-multicast.multicast.gw1":    "diagnosis",
+}
+
+func TestHostsFindsTheFaultsOfRelease150(t *testing.T) {
+	harness.ChecksTool(t, "e2e/hosts")
+	t.Parallel()
+	old := only(harness.Release150.Program(t))
+	runCells(t, named(t, harms, slices.Collect(maps.Keys(faultsOf150))...), func(t *testing.T, p position) {
+		c := p.newCell(t, old)
+		c.limit = healingTime
+		err := c.play(p.harm.script)
+		if want := faultsOf150[p.String()]; err == nil || !strings.HasPrefix(err.Error(), want+":") {
+			t.Fatalf("got %v, want a fault in %s", err, want)
+		}
+		t.Log(err)
+	})
+}
