@@ -83,6 +83,7 @@ func skewed(offset time.Duration) func(*cell) {
 		c.wantWhole()
 		c.wantSkew(offset)
 		c.wantCookiesHonored(c.collectCookies())
+		c.wantOutsiderRefused()
 		c.wantTokensJudgedAt(offset)
 	}
 }
@@ -110,7 +111,7 @@ func corrected(offset time.Duration) func(*cell) {
 		c.wantWhole()
 		c.addBystanders()
 		c.wantSkew(offset)
-		c.wantNoMistakenIdentity(c.collectCookies())
+		c.wantOutsiderRefused()
 		c.victim.setClock(0)
 		c.wantCookiesHonored(c.collectCookies())
 		c.wantTokensJudgedAt(0)

@@ -19,8 +19,8 @@ var (
 	base64URL = base64.RawURLEncoding.EncodeToString
 )
 
-// addCredentialServices adds /who, whose backend says which member has brought which client, and /private, which needs a
-// token. /who also has a rate limit, which must not count a step of the clock as time.
+// addCredentialServices adds /who, whose backend says which member has brought which client, /internal, which admits
+// only the members' own addresses, and /private, which needs a token.
 func (c *cell) addCredentialServices() {
 	c.serve(outside, ":9002", func(w http.ResponseWriter, r *http.Request) {
 		member, _, _ := net.SplitHostPort(r.RemoteAddr)
@@ -30,7 +30,9 @@ func (c *cell) addCredentialServices() {
 		})(w, r)
 	})
 	c.addServices("/who", `<properties><kz:balancer.affinity>cookie</kz:balancer.affinity></properties>`,
-		`<connect>ws://`+outsideIP+`:9002/</connect><type>proxy</type><properties><kz:connect.rate>100</kz:connect.rate></properties>`)
+		`<connect>ws://`+outsideIP+`:9002/</connect><type>proxy</type>`)
+	c.addServices("/internal", `<properties><kz:balancer.policy>round-robin</kz:balancer.policy></properties>`,
+		`<type>echo</type><accept-options><kz:client.allow>10.77.0.1,10.77.0.2</kz:client.allow></accept-options>`)
 
 	for _, h := range c.hosts {
 		c.serve(h.index, ":9003", func(w http.ResponseWriter, _ *http.Request) {
@@ -106,13 +108,22 @@ func (c *cell) wantCookiesHonored(cookies map[*host]string) {
 	}
 }
 
-// wantNoMistakenIdentity allows a client to lose its affinity or be refused, but not to pass for the member that relays it.
-func (c *cell) wantNoMistakenIdentity(cookies map[*host]string) {
-	for issuer, cookie := range cookies {
-		v, err := c.hosts[1-issuer.index].visit("Cookie: " + cookie)
-		c.t.Logf("with the cookie of %s: member %q, error %v", issuer, v.member, err)
-		if err == nil && v.client != outsideIP {
-			c.require("voucher", fmt.Errorf("the backend gets the client %s from %s", v.client, v.member))
+// wantOutsiderRefused requires that a relayed client does not get the access of the member that relays it, even if
+// the voucher is out of date.
+func (c *cell) wantOutsiderRefused() {
+	for _, h := range c.hosts {
+		for range 4 { // every other one is relayed
+			c.require("voucher", poll(c.limit, func() error {
+				ws, r, err := harness.Knock(c.dialTLS, h.addrs[0]+":443", "wss://"+publicName+"/internal")
+				if err != nil {
+					return err
+				}
+				ws.Close()
+				if r.Status == http.StatusSwitchingProtocols {
+					c.require("voucher", fmt.Errorf("%s admits a client from outside kz:client.allow", h))
+				}
+				return nil
+			}))
 		}
 	}
 }
