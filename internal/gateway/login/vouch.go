@@ -142,7 +142,8 @@ func readFields(b []byte) (c RelayedClient, made time.Time, err error) {
 }
 
 // Relayed returns the client for whom another member relays r. says reports whether r says
-// that it is relayed, and ok whether a member has said so.
+// that it is relayed, and ok whether a member has said so. If the voucher is genuine but out of date, as
+// between members whose clocks differ, ok is false and c is set.
 func (v Vouchers) Relayed(r *http1.Request) (c RelayedClient, says, ok bool) {
 	text, says := r.Header(front.RelayedClient)
 	if !says {
