@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
 // Options configure a [Directory]. The zero value works.
@@ -108,7 +110,7 @@ func (d *Directory) Set(id string, a *Advert) {
 	if old == nil {
 		d.recordReturn(id)
 	}
-	m.load.sample(&own, d.o.now().UnixNano())
+	m.load.sample(&own, monotonic.Nanos(d.o.now()))
 	if old != nil && sameOffer(old, &own) {
 		return
 	}
@@ -181,7 +183,7 @@ func (d *Directory) SetOpen(id string, until time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if m := d.members[id]; m != nil {
-		m.load.openUntil.Store(until.UnixNano())
+		m.load.openUntil.Store(monotonic.Nanos(until))
 	}
 }
 

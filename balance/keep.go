@@ -1,5 +1,7 @@
 package balance
 
+import "github.com/kzfast/kzfast/internal/util/monotonic"
+
 // A KeptSent is how many clients this balancer has sent to a target, on its way into
 // the new process.
 type KeptSent struct {
@@ -26,7 +28,7 @@ func (d *Directory) KeepSent() (list []KeptSent) {
 func (d *Directory) Open() (ids []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	now := d.o.now().UnixNano()
+	now := monotonic.Nanos(d.o.now())
 	for id, m := range d.members {
 		if m.load.openUntil.Load() > now {
 			ids = append(ids, id)

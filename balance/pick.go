@@ -7,6 +7,8 @@ import (
 	"sort"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
 // Policy is how a client without affinity gets its target.
@@ -106,7 +108,7 @@ func (d *Directory) avoided(g *group, q *Query, t *Target) bool {
 
 // Admits reports whether clients get in at t's member for all we know.
 func (d *Directory) Admits(t *Target) bool {
-	return t.Local || t.load.openUntil.Load() > d.o.now().UnixNano()
+	return t.Local || t.load.openUntil.Load() > monotonic.Nanos(d.o.now())
 }
 
 // sticky returns the target affinity asks for, nil if it asks for none.
@@ -200,8 +202,8 @@ func (d *Directory) lighter(g *group, a, b *Target) *Target {
 // believed and the mean of the others takes its place.
 const loadTTL = 5 * time.Second
 
-// staleBefore is the Unix time in nanoseconds before which samples are not believed.
-func (d *Directory) staleBefore() int64 { return d.o.now().Add(-loadTTL).UnixNano() }
+// staleBefore is the monotonic time in nanoseconds before which samples are not believed.
+func (d *Directory) staleBefore() int64 { return monotonic.Nanos(d.o.now().Add(-loadTTL)) }
 
 // loadOf is the member's sampled count, or the mean of the believable ones when
 // its own is stale, plus the clients sent there since.

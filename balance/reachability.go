@@ -5,9 +5,11 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// What a member has told of arrivals, and when, in Unix nanoseconds.
+// What a member has told of arrivals, and when, in monotonic nanoseconds.
 type arrivals struct {
 	known atomic.Int64 // whoever was sent there before, and arrived at once, has been named
 	many  atomic.Int64 // the latest report that did not name all
@@ -53,7 +55,7 @@ func (w way) key() uint32      { return uint32(w >> 32) }
 func (w way) visitor() Visitor { return Visitor(w >> 48) }
 func (w way) state() int       { return int(w >> 30 & 3) }
 
-// since is the time in Unix nanoseconds, given one later than it by less than three years.
+// since is the time in monotonic nanoseconds, given one later than it by less than three years.
 func (w way) since(now int64) int64 {
 	const unit = int64(100 * time.Millisecond)
 	return now - (now/unit-int64(w))&(1<<30-1)*unit
@@ -68,7 +70,7 @@ func (d *Directory) Redirected(v Visitor, t *Target) {
 	if v == 0 {
 		return
 	}
-	now, key := d.o.now().UnixNano(), t.load.wayOf(v)
+	now, key := monotonic.Nanos(d.o.now()), t.load.wayOf(v)
 	p := d.ways.place(key)
 	// One whose arrival may have been in a lost report is awaited anew.
 	if w := way(p.Load()); w.key() == key && w.holds(now) && (w.state() == closedTo || t.load.arrivals.many.Load() < w.since(now)) {
@@ -87,7 +89,7 @@ func (w way) holds(now int64) bool {
 // comes back, and the member has told since that it did not arrive. Who arrives nowhere, such as a monitor
 // that only looks at redirects, finds no way closed.
 func (d *Directory) closed(g *group, v Visitor, t *Target) bool {
-	now := d.o.now().UnixNano()
+	now := monotonic.Nanos(d.o.now())
 	if !d.ways.shut(v, t.load, now) {
 		return false
 	}
@@ -136,7 +138,7 @@ func (d *Directory) HearArrivals(member string, report []byte) {
 	if m == nil || len(report) < 2 {
 		return
 	}
-	now, a, number, named := d.o.now().UnixNano(), &m.load.arrivals, report[0], report[2:]
+	now, a, number, named := monotonic.Nanos(d.o.now()), &m.load.arrivals, report[0], report[2:]
 	if n := 2 * int(report[1]); number != a.number || n > len(named) {
 		a.many.Store(now)
 	} else if n > 0 {
@@ -179,7 +181,7 @@ func (d *Directory) Unreached() (list []Unreached) {
 	const several = 3
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	now := d.o.now().UnixNano()
+	now := monotonic.Nanos(d.o.now())
 	for _, id := range d.order {
 		a := &d.members[id].load.arrivals
 		u, returned := d.count(d.members[id].load, now)

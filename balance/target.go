@@ -58,10 +58,10 @@ func (t *Target) Authority() string { return net.JoinHostPort(t.Host, strconv.It
 // A load is what is known about how busy a member is; all its targets share it.
 type load struct {
 	conns   atomic.Uint32
-	sampled atomic.Int64  // Unix nanoseconds
+	sampled atomic.Int64  // monotonic nanoseconds
 	earlier atomic.Uint32 // conns a second before
 	since   atomic.Int64  // when earlier was set
-	// openUntil is the time in Unix nanoseconds until which the member is known to
+	// openUntil is the time in monotonic nanoseconds until which the member is known to
 	// take clients; 0 means that nothing is known.
 	openUntil atomic.Int64
 	drawn     atomic.Uint64 // clients this balancer ever sent to the member
