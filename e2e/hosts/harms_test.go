@@ -76,10 +76,10 @@ func debianHostsOnBoth(c *cell) {
 
 func debianHostsWithoutDNS(c *cell) {
 	debianHostsOnBoth(c)
-	c.zone.SetModes(harness.DNSForgetful)
 	for i, h := range c.hosts {
+		c.zone.Set(h.name)
 		other := c.hosts[1-i]
-		h.write("hosts", h.read("hosts")+other.addrs[0]+" "+other.name+" "+publicName+"\n")
+		h.write("hosts", h.read("hosts")+other.addrs[0]+" "+other.name+"\n")
 	}
 }
 

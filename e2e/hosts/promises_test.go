@@ -93,6 +93,9 @@ func (c *cell) wantWhole() {
 			return c.checkServes()
 		}))
 		healed, before := time.Since(began), c.joins()
+		if healed > c.limit {
+			c.require("healing", fmt.Errorf("it took %v", healed))
+		}
 		if !harness.Holds(steadyTime, func() bool { return c.joins() != before }) && c.checkWhole() == nil {
 			c.t.Logf("whole after %.1f s", healed.Seconds())
 			return
