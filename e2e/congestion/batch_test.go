@@ -54,11 +54,20 @@ func (r *runner) run(t *testing.T, scripts []*script) {
 func (r *runner) attempt(t *testing.T, batch []*script, isLast bool) (repeat []*script) {
 	t.Run(fmt.Sprintf("from-%d", batch[0].number), func(t *testing.T) {
 		ledgers, stall := playBatch(t, batch, r.program)
+		mayRepeat := stall > maxStall && !isLast
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		for _, l := range ledgers {
+			if l.openErr != nil {
+				if mayRepeat {
+					repeat = append(repeat, l.script)
+				} else {
+					t.Errorf("%v: %v", l.script, l.openErr)
+				}
+				continue
+			}
 			findings := l.findings()
-			if len(findings) > 0 && stall > maxStall && !isLast && !slices.ContainsFunc(findings, isTimeless) {
+			if len(findings) > 0 && mayRepeat && !slices.ContainsFunc(findings, isTimeless) {
 				t.Logf("script %d is repeated: %s, but the machine stalled for %v", l.number, findings[0].rule, stall)
 				repeat = append(repeat, l.script)
 			} else {
@@ -69,9 +78,10 @@ func (r *runner) attempt(t *testing.T, batch []*script, isLast bool) (repeat []*
 	return repeat
 }
 
-// isTimeless reports whether no expired timeout can explain f.
+// isTimeless reports whether no expired timeout can explain f. An end that has sent nothing gets its own code after one too.
 func isTimeless(f finding) bool {
-	return f.rule == corrupt || f.isDataLoss() && !isAbnormal(f.clientSaw.told) && !isAbnormal(f.backendSaw.told)
+	mayHaveTimedOut := func(a account) bool { return isAbnormal(a.told) || a.closedFirst && len(a.sent) == 0 }
+	return f.rule == corrupt || f.isDataLoss() && !mayHaveTimedOut(f.clientSaw) && !mayHaveTimedOut(f.backendSaw)
 }
 
 // playBatch plays scripts that share a deployment. It also returns the longest stall of the machine meanwhile.
@@ -101,7 +111,7 @@ func playBatch(t *testing.T, batch []*script, program string) ([]*ledger, time.D
 		players.Go(func() {
 			err := c.open(ctx)
 			if opened.Done(); err != nil {
-				t.Errorf("%v: %v", c.script, err)
+				ledgers[i] = &ledger{script: c.script, openErr: err}
 				return
 			}
 			ledgers[i] = c.play(starts[i])
@@ -119,7 +129,6 @@ func playBatch(t *testing.T, batch []*script, program string) ([]*ledger, time.D
 	players.Wait()
 	cancel()
 
-	ledgers = slices.DeleteFunc(ledgers, func(l *ledger) bool { return l == nil })
 	for _, l := range ledgers {
 		l.actedAt = actedAt
 	}

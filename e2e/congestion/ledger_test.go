@@ -49,6 +49,7 @@ type ledger struct {
 	startedAt             time.Time
 	actedAt               time.Time // when the operator's action began
 	hung                  bool
+	openErr               error // why the script could not begin
 }
 
 func (l *ledger) String() string {
