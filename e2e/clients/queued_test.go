@@ -23,6 +23,7 @@ const forwardsHandshake = "<connect-options><kz:connect.request>client</kz:conne
 // TestClientsWaitForAHeldHandshake holds each handshake for longer than clients and relays wait for a silent member.
 func TestClientsWaitForAHeldHandshake(t *testing.T) {
 	t.Parallel()
+	harness.Need(t, harness.NodeModules)
 	node := harness.Installed(t, "node", "nodejs")
 	r := harness.NewRig(t, 2)
 	slow := backend.Holding(t, r.Network+".240", func() { time.Sleep(4 * time.Second) })
@@ -46,7 +47,7 @@ func TestClientsWaitForAHeldHandshake(t *testing.T) {
 			harness.Svc("login", "echo", "ws", "/login", "", harness.Options("kz:forward.auth", "http://"+slow+"/")) +
 			"<security><keystore><file>" + store + "</file></keystore></security>"
 	})
-	r.Formed(r.Members...)
+	r.Members[0].WaitFor("target list: [ws://"+member+"/relay]", 0, harness.Patience)
 	trust := &tls.Config{RootCAs: x509.NewCertPool()}
 	trust.RootCAs.AppendCertsFromPEM(harness.ReadFile(t, ca))
 

@@ -30,6 +30,7 @@ func TestPageAsksNobodyElse(t *testing.T) {
 	known := map[string]bool{
 		"http://www.w3.org": true, // a name, not an address
 		"ws://localhost":    true, "ws://127.0.0.1": true, "ws://127.0.0.4": true, "ws://127.0.0.5": true,
+		"http://localhost": true, "http://127.0.0.1": true, "http://127.0.0.4": true, "http://127.0.0.5": true,
 	}
 	for name, text := range pages(t) {
 		for _, u := range foreign.FindAllString(text, -1) {
