@@ -68,6 +68,8 @@ const DEFAULTS = {
 // Handshakes. Times are in ms.
 const CONNECT_TIMEOUT = 3000; // unless connectTimeout is set; each sign that a member holds the handshake restarts it
 const MAX_WAIT = 120000; // after which such signs count no more
+const STALL = 200; // a timeout that fires later than this begins again
+const MAX_STALLS = 2; // in a row
 const PROBE_DELAY = 1000; // from a handshake to its first probe
 const PROBE_PAUSE = 250; // between two probes
 const MAX_PROBES = 8; // in a row that miss the handshake; a load balancer may send each to another member
@@ -346,10 +348,20 @@ export class ReconnectingWebSocket extends EventTarget {
   // renews reports whether the next attempt may have a new token.
   #renews() { return typeof this.#source === 'function' || typeof this.#o.protocols === 'function'; }
 
+  get #probes() { return this.#o.kzfast && this.#o.connectTimeout === undefined && canProbe(this.#o.WebSocket); }
+
   #dial(url) {
     this.#visited.add(url.name);
     const limit = (this.#o.connectTimeout ?? CONNECT_TIMEOUT) * 2 ** Math.min(2, Math.max(0, this.#retries - 1));
-    const restartTimeout = () => this.#wait(limit, () => this.#lost(1006, 'connect timeout'));
+    const restartTimeout = (stalls = 0) => {
+      const due = this.#clock.now() + limit;
+      this.#wait(limit, () => {
+        // Timers run before input, so a busy process may not have read a sign of life. Those of a hidden page are always late.
+        const hasStalled = this.#probes && this.#clock.now() - due > STALL && !globalThis.document?.hidden;
+        if (hasStalled && stalls < MAX_STALLS) restartTimeout(stalls + 1);
+        else this.#lost(1006, 'connect timeout');
+      });
+    };
     let ws;
     try {
       ws = this.#connect(url, this.#o.moves ? `${url.href}&.kpos=${this.#place.say()}` : url.href, this.#protocols, restartTimeout);
@@ -381,10 +393,9 @@ export class ReconnectingWebSocket extends EventTarget {
    */
   #connect(url, href, protocols, onHeld) {
     const cookie = this.#cookies.of(url, this.#clock.now());
-    const { WebSocket, kzfast, connectTimeout } = this.#o;
-    const probe = kzfast && connectTimeout === undefined && canProbe(WebSocket) ? new WaitProbe(url, cookie, this.#clock, onHeld) : null;
+    const probe = this.#probes ? new WaitProbe(url, cookie, this.#clock, onHeld) : null;
     if (probe) href += `${href.includes('?') ? '&' : '?'}.kh=wait_${probe.token}`;
-    const ws = new WebSocket(href, protocols, ...(cookie ? [{ headers: { Cookie: cookie } }] : []));
+    const ws = new this.#o.WebSocket(href, protocols, ...(cookie ? [{ headers: { Cookie: cookie } }] : []));
     probe?.watch(ws);
     ws.binaryType = 'arraybuffer';
     ws.on?.('upgrade', (res) => TCP_SOCKETS.set(ws, res.socket));

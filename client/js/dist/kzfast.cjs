@@ -69,6 +69,8 @@ const DEFAULTS = {
 };
 const CONNECT_TIMEOUT = 3e3;
 const MAX_WAIT = 12e4;
+const STALL = 200;
+const MAX_STALLS = 2;
 const PROBE_DELAY = 1e3;
 const PROBE_PAUSE = 250;
 const MAX_PROBES = 8;
@@ -358,10 +360,20 @@ class ReconnectingWebSocket extends EventTarget {
   #renews() {
     return typeof this.#source === "function" || typeof this.#o.protocols === "function";
   }
+  get #probes() {
+    return this.#o.kzfast && this.#o.connectTimeout === void 0 && canProbe(this.#o.WebSocket);
+  }
   #dial(url) {
     this.#visited.add(url.name);
     const limit = (this.#o.connectTimeout ?? CONNECT_TIMEOUT) * 2 ** Math.min(2, Math.max(0, this.#retries - 1));
-    const restartTimeout = () => this.#wait(limit, () => this.#lost(1006, "connect timeout"));
+    const restartTimeout = (stalls = 0) => {
+      const due = this.#clock.now() + limit;
+      this.#wait(limit, () => {
+        const hasStalled = this.#probes && this.#clock.now() - due > STALL && !globalThis.document?.hidden;
+        if (hasStalled && stalls < MAX_STALLS) restartTimeout(stalls + 1);
+        else this.#lost(1006, "connect timeout");
+      });
+    };
     let ws;
     try {
       ws = this.#connect(url, this.#o.moves ? `${url.href}&.kpos=${this.#place.say()}` : url.href, this.#protocols, restartTimeout);
@@ -391,10 +403,9 @@ class ReconnectingWebSocket extends EventTarget {
    */
   #connect(url, href, protocols, onHeld) {
     const cookie = this.#cookies.of(url, this.#clock.now());
-    const { WebSocket, kzfast, connectTimeout } = this.#o;
-    const probe = kzfast && connectTimeout === void 0 && canProbe(WebSocket) ? new WaitProbe(url, cookie, this.#clock, onHeld) : null;
+    const probe = this.#probes ? new WaitProbe(url, cookie, this.#clock, onHeld) : null;
     if (probe) href += `${href.includes("?") ? "&" : "?"}.kh=wait_${probe.token}`;
-    const ws = new WebSocket(href, protocols, ...cookie ? [{ headers: { Cookie: cookie } }] : []);
+    const ws = new this.#o.WebSocket(href, protocols, ...cookie ? [{ headers: { Cookie: cookie } }] : []);
     probe?.watch(ws);
     ws.binaryType = "arraybuffer";
     ws.on?.("upgrade", (res) => TCP_SOCKETS.set(ws, res.socket));

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import test from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import WebSocket from 'ws';
-import { quiet } from './quiet.js';
+import { Clock, quiet } from './quiet.js';
 
 // The WebSocket of a runtime, whose handshake gets no response.
 class Unanswered extends EventTarget {
@@ -53,6 +53,17 @@ for (const [name, respond, leavesAt, probes, options] of [
     }
   });
 }
+
+test('a process that is too busy to read waits three times as long at most', (t) => {
+  t.mock.method(globalThis, 'fetch', () => new Promise(() => {}));
+  const clock = new Clock();
+  const late = { ...clock, setTimeout: (fn, ms) => clock.setTimeout(fn, ms && ms + 500) };
+  const { closes } = quiet({ WebSocket: Unanswered, retry: false, clock: late });
+  clock.advance(3 * 3500 - 1);
+  assert.equal(closes.length, 0);
+  clock.advance(1);
+  assert.equal(closes.length, 1);
+});
 
 test("with the package 'ws', a probe is a plain request without credentials, and ends with the handshake", async (t) => {
   class Authorized extends WebSocket {
