@@ -30,7 +30,7 @@ func (c *cell) addCredentialServices() {
 		})(w, r)
 	})
 	c.addServices("/who", `<properties><kz:balancer.affinity>cookie</kz:balancer.affinity></properties>`,
-		`<connect>ws://`+outsideIP+`:9002/</connect><type>proxy</type>`)
+		`<connect>ws://`+outsideIP+`:9002/</connect><type>proxy</type><properties><kz:connect.rate>100</kz:connect.rate></properties>`)
 	c.addServices("/internal", `<properties><kz:balancer.policy>round-robin</kz:balancer.policy></properties>`,
 		`<type>echo</type><accept-options><kz:client.allow>10.77.0.1,10.77.0.2</kz:client.allow></accept-options>`)
 

@@ -1,6 +1,10 @@
 package upstream
 
-import "time"
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/util/monotonic"
+)
 
 // The policy Hash places a client once. When a backend returns or is added, or weights change, new clients with the same
 // key may get another endpoint, their home. The earlier ones are then displaced, and a room has two copies.
@@ -12,9 +16,9 @@ func (p *Pool) HasHomes() bool {
 }
 
 // RoutingChanged returns the last time that the pool may have displaced clients.
-func (p *Pool) RoutingChanged() time.Time { return time.Unix(0, p.routingChanged.Load()) }
+func (p *Pool) RoutingChanged() time.Time { return monotonic.Time(p.routingChanged.Load()) }
 
-func (s *State) noteRoutingChange() { s.routingChanged.Store(time.Now().UnixNano()) }
+func (s *State) noteRoutingChange() { s.routingChanged.Store(monotonic.Now()) }
 
 // HomeOf returns the home of client if that is a displaced [Leaseholder] of the pool, and nil otherwise. A client whose own
 // endpoint is down or drained, but would be its home otherwise, is not displaced. HomeOf must be called on the client's

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/util/monotonic"
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
@@ -29,8 +30,8 @@ type endpointState struct {
 	down      atomic.Bool   // it has failed, and has not worked since
 	responds  atomic.Bool   // it is down for what it has said, and no probe has failed since
 	turn      atomic.Uint64 // the lowest is next in round robin; each lease adds the inverse of the weight
-	slowStart atomic.Int64  // when its slow start began, in Unix nanoseconds; 0 outside of one
-	nextLease atomic.Int64  // when the rate limit allows the next lease, in Unix nanoseconds
+	slowStart atomic.Int64  // when its slow start began, in monotonic nanoseconds; 0 outside of one
+	nextLease atomic.Int64  // when the rate limit allows the next lease, in monotonic nanoseconds
 
 	nextViewLease atomic.Int64 // the same for a View with limits of its own
 
@@ -104,7 +105,7 @@ func (e *Endpoint) isIn(list []*Endpoint) bool {
 	return slices.ContainsFunc(list, func(other *Endpoint) bool { return other.endpointState == e.endpointState })
 }
 
-func (e *Endpoint) beginSlowStart() { e.slowStart.Store(time.Now().UnixNano()) }
+func (e *Endpoint) beginSlowStart() { e.slowStart.Store(monotonic.Now()) }
 
 // slowStartFactor returns the part of its weight that the endpoint has at present.
 func (e *Endpoint) slowStartFactor() float64 {
@@ -112,7 +113,7 @@ func (e *Endpoint) slowStartFactor() float64 {
 	if began == 0 {
 		return 1
 	}
-	part := float64(time.Now().UnixNano()-began) / float64(slowStartTime)
+	part := float64(monotonic.Now()-began) / float64(slowStartTime)
 	if part >= 1 {
 		e.slowStart.CompareAndSwap(began, 0)
 		return 1

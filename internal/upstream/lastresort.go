@@ -1,6 +1,10 @@
 package upstream
 
-import "time"
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/util/monotonic"
+)
 
 // retestTime is the least time between two retests of a pool, and how long sticky clients allow for their probes.
 const retestTime = time.Second
@@ -20,8 +24,8 @@ func (p *Pool) onLastResort(e *Endpoint) {
 // again. They keep their sticky clients meanwhile, or all would move to the one that responds first.
 func (p *Pool) retestIfAllDown() {
 	now, previous := time.Now(), p.retestUntil.Load()
-	until := now.Add(retestTime).UnixNano()
-	if now.UnixNano() < previous || p.Healthy() || !p.retestUntil.CompareAndSwap(previous, until) {
+	until := monotonic.Nanos(now.Add(retestTime))
+	if monotonic.Nanos(now) < previous || p.Healthy() || !p.retestUntil.CompareAndSwap(previous, until) {
 		return
 	}
 	for _, e := range p.Endpoints() {

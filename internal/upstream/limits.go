@@ -3,6 +3,8 @@ package upstream
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
 // A slots counts the leases on an endpoint: all in its low half, and those with Request.Framed again in its high half.
@@ -36,7 +38,7 @@ func (l *Lease) isAtMaximum(s slots) bool {
 	}
 }
 
-// rateClock holds the time at which the rate limit allows the next lease of the kind of l, in Unix nanoseconds.
+// rateClock holds the time at which the rate limit allows the next lease of the kind of l, in monotonic nanoseconds.
 func (e *Endpoint) rateClock(l *Lease) *atomic.Int64 {
 	if l.framed && l.pool.view.SeparateLimits {
 		return &e.nextViewLease
@@ -52,7 +54,7 @@ func (e *Endpoint) isFull(l *Lease) bool {
 // isAtLimit reports whether the endpoint is at its connection limit or its rate limit for l.
 func (e *Endpoint) isAtLimit(l *Lease) bool {
 	o := &l.pool.o
-	return o.Maximum > 0 && l.isAtMaximum(slots(e.leases.Load())) || o.Rate > 0 && e.rateClock(l).Load() > time.Now().Add(rateBurst).UnixNano()
+	return o.Maximum > 0 && l.isAtMaximum(slots(e.leases.Load())) || o.Rate > 0 && e.rateClock(l).Load() > monotonic.Nanos(time.Now().Add(rateBurst))
 }
 
 // reserve counts l against the limits. It fails if another goroutine has taken the last slot.
@@ -73,7 +75,7 @@ func (e *Endpoint) reserve(l *Lease) bool {
 	}
 	for rate, clock := l.pool.o.Rate, e.rateClock(l); rate > 0; {
 		next := clock.Load()
-		if clock.CompareAndSwap(next, max(next, time.Now().UnixNano())+int64(time.Second)/int64(rate)) {
+		if clock.CompareAndSwap(next, max(next, monotonic.Now())+int64(time.Second)/int64(rate)) {
 			break
 		}
 	}

@@ -21,9 +21,9 @@ type State struct {
 	relays      relayTable
 	round       atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
 	picks       atomic.Uint64 // leases that LeastConnections has given out
-	retestUntil atomic.Int64  // in Unix nanoseconds; see onLastResort
+	retestUntil atomic.Int64  // in monotonic nanoseconds; see onLastResort
 
-	routingChanged atomic.Int64 // in Unix nanoseconds; see Pool.RoutingChanged
+	routingChanged atomic.Int64 // in monotonic nanoseconds; see Pool.RoutingChanged
 
 	firstMessages pacing.FirstMessages
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
 // Marking an endpoint down is easily undone, but moving a session is not. So a timeout counts for less than a refusal:
@@ -16,7 +17,7 @@ import (
 //     sticky clients.
 //   - A sticky client that has timed out does not move to an endpoint that does not answer either.
 
-// A reachability is the evidence about an endpoint that these rules need. Times are in Unix nanoseconds.
+// A reachability is the evidence about an endpoint that these rules need. Times are in monotonic nanoseconds.
 type reachability struct {
 	connectedAt    atomic.Int64 // when a new connection last succeeded
 	suspectedUntil atomic.Int64 // while it is down, it keeps its sticky clients until then
@@ -28,26 +29,26 @@ type reachability struct {
 func (p *Pool) SetConnectTimeout(d time.Duration) { p.connectTimeout = d }
 
 func (r *reachability) noteConnected() {
-	r.connectedAt.Store(time.Now().UnixNano())
+	r.connectedAt.Store(monotonic.Now())
 	r.unanswered.Store(false)
 }
 
 func (r *reachability) connectedWithin(d time.Duration) bool {
-	return time.Now().UnixNano()-r.connectedAt.Load() < int64(d)
+	return monotonic.Now()-r.connectedAt.Load() < int64(d)
 }
 
 // suspect lets e, which is about to be marked down, keep its sticky clients until a connect that began at that time
 // would have timed out.
 func (p *Pool) suspect(e *Endpoint, began time.Time) {
 	if !e.down.Load() {
-		e.suspectedUntil.Store(began.Add(p.connectTimeout).UnixNano())
+		e.suspectedUntil.Store(monotonic.Nanos(began.Add(p.connectTimeout)))
 	}
 }
 
 // hasFailed reports whether e is down, and not only suspected. It reads down twice, because markUp may clear the flag
 // and then the suspicion between two reads.
 func (e *Endpoint) hasFailed() bool {
-	return e.down.Load() && time.Now().UnixNano() >= e.suspectedUntil.Load() && e.down.Load()
+	return e.down.Load() && monotonic.Now() >= e.suspectedUntil.Load() && e.down.Load()
 }
 
 // isOverloaded reports whether a client's attempt has timed out with err while other clients got through. Those of the
