@@ -64,8 +64,8 @@ type Entry struct {
 	// Plain: targets with a secure scheme are reached in plain text, because TLS ends in front
 	// of the member. Members of earlier releases do not know it.
 	Plain bool
-	// NoFeed marks a broadcast that has lost its feed. Members of earlier releases do not set it.
-	NoFeed bool
+	// HasFeed marks a broadcast that is receiving its feed. Members of earlier releases do not set it.
+	HasFeed bool
 	// Weight is the share of clients under [Weighted]; 0 counts as 1.
 	Weight uint16
 }
@@ -126,7 +126,7 @@ func compareEntries(a, b Entry) int {
 		slices.Compare(a.Disabled, b.Disabled),
 		cmp.Compare(a.Weight, b.Weight),
 		cmp.Compare(truth(a.Plain), truth(b.Plain)),
-		cmp.Compare(truth(a.NoFeed), truth(b.NoFeed)),
+		cmp.Compare(truth(a.HasFeed), truth(b.HasFeed)),
 	)
 }
 

@@ -36,7 +36,7 @@ const (
 	tagWeight
 	tagDisabled
 	tagPlain
-	tagNoFeed
+	tagHasFeed
 )
 
 // Append appends the canonical wire form of a to dst and returns the result.
@@ -77,7 +77,7 @@ func (e *Entry) append(dst []byte) []byte {
 		dst = formats.AppendText(dst, tagDisabled, t)
 	}
 	dst = formats.AppendNumber(dst, tagPlain, truth(e.Plain))
-	return formats.AppendNumber(dst, tagNoFeed, truth(e.NoFeed))
+	return formats.AppendNumber(dst, tagHasFeed, truth(e.HasFeed))
 }
 
 // DecodeAdvert reads the wire form written by [Advert.Append] of this or any
@@ -178,10 +178,10 @@ func (e *Entry) field(tag uint64, v []byte) (err error) {
 		var n uint64
 		n, err = formats.Number(v, 1)
 		e.Plain = n == 1
-	case tagNoFeed:
+	case tagHasFeed:
 		var n uint64
 		n, err = formats.Number(v, 1)
-		e.NoFeed = n == 1
+		e.HasFeed = n == 1
 	}
 	return err
 }

@@ -15,7 +15,7 @@ func TestRecorded(t *testing.T) {
 			Backends: []byte("backends"),
 			Entries: []Entry{{
 				Balance: echo, Service: "own echo", Type: "echo", Targets: []string{"ws://10.0.0.1:8001/echo"},
-				Disabled: []string{"ws://10.0.0.1:8002/echo"}, Plain: true, NoFeed: true, Weight: 7,
+				Disabled: []string{"ws://10.0.0.1:8002/echo"}, Plain: true, HasFeed: true, Weight: 7,
 			}},
 		}
 		return a.Append(nil)

@@ -3,6 +3,7 @@ package gateway
 import (
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
@@ -100,8 +101,12 @@ const feedMoveRate = 1000
 func (l *services) sampleFeeds() {
 	changed, yielding := false, make(map[*session.Route]bool)
 	for _, s := range l.list {
+		var redialDelay time.Duration
+		if b := s.conf.Broadcast; b != nil {
+			redialDelay = b.ReconnectDelay
+		}
 		lost := len(s.conf.Balances) > 0 && s.lacksFeed()
-		changed = s.feed.Sample(lost, lost && l.members.OthersHaveFeed(s.conf.Balances)) || changed
+		changed = s.feed.Sample(lost, lost && l.members.OthersHaveFeed(s.conf.Balances), redialDelay) || changed
 		if s.feed.Yields() {
 			for _, r := range s.routes {
 				yielding[&r.Route] = true

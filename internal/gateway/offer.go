@@ -26,7 +26,7 @@ func (l *services) offer(state balance.State, off map[[2]string]bool) *balance.A
 			continue
 		}
 		for _, b := range s.conf.Balances {
-			e := balance.Entry{Balance: b.String(), Service: s.conf.Name, Type: s.conf.Type, Weight: uint16(s.conf.Weight), NoFeed: s.feed.IsLost()}
+			e := balance.Entry{Balance: b.String(), Service: s.conf.Name, Type: s.conf.Type, Weight: uint16(s.conf.Weight), HasFeed: s.conf.Broadcast != nil && !s.feed.IsLost()}
 			for _, t := range s.conf.Accepts {
 				// Behind a bind of its own, the URI leads to what ends TLS.
 				e.Plain = e.Plain || t.URI.Secure() && !t.TLS && t.Bind.Option == ""

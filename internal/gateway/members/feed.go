@@ -3,13 +3,14 @@ package members
 import (
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
 )
 
-// yieldAfter is for how many samples in a row another member must have the feed. When the feed itself fails, that gives
-// all members the time to say so.
+// yieldAfter is for how many samples in a row another member must have the feed, beyond the delay between two dials.
+// When the feed itself fails or returns, that gives all members the time to notice.
 const yieldAfter = 3
 
 // A Feed decides whether a broadcast is a target of its balancers. One that has lost its feed yields to members that have it.
@@ -17,17 +18,19 @@ const yieldAfter = 3
 // Safe for any goroutine.
 type Feed struct {
 	lost   atomic.Bool
+	yields atomic.Bool
 	behind atomic.Int64 // samples in a row in which only others had the feed
 }
 
-// Sample records the present state, and reports whether the advert has to change.
-func (f *Feed) Sample(lost, othersHaveIt bool) (changed bool) {
+// Sample records the present state once a second, and reports whether the advert has to change.
+func (f *Feed) Sample(lost, othersHaveIt bool, redialDelay time.Duration) (changed bool) {
 	yielded := f.Yields()
 	if lost && othersHaveIt {
 		f.behind.Add(1)
 	} else {
 		f.behind.Store(0)
 	}
+	f.yields.Store(f.behind.Load() >= yieldAfter+int64(redialDelay/time.Second))
 	return f.lost.Swap(lost) != lost || f.Yields() != yielded
 }
 
@@ -35,7 +38,7 @@ func (f *Feed) Sample(lost, othersHaveIt bool) (changed bool) {
 func (f *Feed) IsLost() bool { return f.lost.Load() }
 
 // Yields reports whether the service leaves its clients to other members.
-func (f *Feed) Yields() bool { return f.behind.Load() >= yieldAfter }
+func (f *Feed) Yields() bool { return f.yields.Load() }
 
 // OthersHaveFeed reports whether each balancer has a target with a feed at another member that takes clients.
 func (s *State) OthersHaveFeed(balancers []conf.URI) bool {
@@ -47,7 +50,7 @@ func (s *State) OthersHaveFeed(balancers []conf.URI) bool {
 			continue
 		}
 		for _, e := range o.advert.Entries {
-			served[e.Balance] = served[e.Balance] || len(e.Targets) > 0 && !e.NoFeed
+			served[e.Balance] = served[e.Balance] || len(e.Targets) > 0 && e.HasFeed
 		}
 	}
 	return !slices.ContainsFunc(balancers, func(u conf.URI) bool { return !served[u.String()] })
