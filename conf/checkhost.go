@@ -3,6 +3,8 @@ package conf
 import (
 	"net/netip"
 	"slices"
+
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // A host answers whether addresses are local.
@@ -34,6 +36,28 @@ func (r remembered) LookupHost(name string) ([]netip.Addr, error) {
 
 // Remembered asks r for each name once. It is not safe for several goroutines.
 func Remembered(r Resolver) Resolver { return remembered{r, make(map[string]answer)} }
+
+// withCache returns r for the names of other hosts, for which a silent name server must not delay each step of a start.
+func withCache(r Resolver) Resolver {
+	switch r := r.(type) {
+	case remembered:
+		return withCache(r.Resolver)
+	case SystemResolver:
+		return cachedResolver{}
+	}
+	return r
+}
+
+type cachedResolver struct{ SystemResolver }
+
+func (cachedResolver) LookupHost(name string) ([]netip.Addr, error) {
+	addrs, settled := resolver.Default.Cached(name)
+	if !settled {
+		resolver.Default.Prepare(name)
+		addrs, _ = resolver.Default.Cached(name)
+	}
+	return addrs, nil
+}
 
 func newHost(r Resolver) (*host, error) {
 	r = Remembered(r)

@@ -58,7 +58,7 @@ func (b Bind) ownAddrs(r Resolver, named []netip.Addr) ([]netip.Addr, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case !isLoopbackName(named) || areAllLoopback(b.member.partners(r)):
+	case !isLoopbackName(named) || b.member.isOnOneHost(named, b.member.partners(r)):
 		return h.bindable(named), nil
 	case b.besideBackend: // a wildcard would take the backend's port
 		return slices.Concat(named[:1], keep(h.addrs, netip.Addr.IsGlobalUnicast)), nil
@@ -78,7 +78,7 @@ func (c *Cluster) AcceptAddr(u URI, r Resolver) (netip.Addr, error) {
 	partners := c.partners(r)
 	needsIPv6 := slices.ContainsFunc(partners, func(p []netip.Addr) bool { return p[0].Is6() })
 	switch {
-	case areAllLoopback(partners), isLoopbackName(named) && len(c.Accepts) > 1: // a wildcard would overlap the other accepts
+	case c.isOnOneHost(named, partners), isLoopbackName(named) && len(c.Accepts) > 1: // a wildcard would overlap the other accepts
 		return named[0], nil
 	case isLoopbackName(named) && needsIPv6:
 		return netip.IPv6Unspecified(), nil
@@ -99,13 +99,19 @@ func (c *Cluster) AcceptAddr(u URI, r Resolver) (netip.Addr, error) {
 	}), nil
 }
 
+// isOnOneHost reports whether all members run on this machine, given the addresses of the member's name. A partner that
+// does not resolve is no reason to leave a loopback address that the operator has chosen.
+func (c *Cluster) isOnOneHost(named []netip.Addr, partners [][]netip.Addr) bool {
+	return areAllLoopback(partners) || len(partners) == 0 && isLoopbackName(named) && named[0] != debianSelf && !c.usesMulticast()
+}
+
 // partners returns the addresses of each other member that the connects name and that resolves, IPv4 first.
 func (c *Cluster) partners(r Resolver) (list [][]netip.Addr) {
 	for _, u := range c.Connects {
 		if u.Scheme != "tcp" || u.Authority() == c.Accepts[0].Authority() {
 			continue
 		}
-		if addrs, err := resolve(r, u.Host, u.Iface); err == nil {
+		if addrs, err := resolve(withCache(r), u.Host, u.Iface); err == nil {
 			list = append(list, addrs)
 		}
 	}
