@@ -92,14 +92,15 @@ type Listener struct {
 }
 
 // newAddrs returns the addresses for whose sake l needs a reload, sorted. An address that is only gone needs none: its socket
-// works again when it returns.
+// works again when it returns. Nor does one of several that is replaced, as temporary IPv6 addresses are all the time.
 func (l *Listener) newAddrs(h *host, names conf.Resolver) (added []string) {
 	lost := slices.DeleteFunc(slices.Clone(l.Addrs), h.has)
 	if len(lost) == 0 && !l.Grows {
 		return nil
 	}
 	for _, a := range l.Resolve(names) {
-		replaces := slices.ContainsFunc(lost, func(old netip.Addr) bool { return old.Is4() == a.Is4() })
+		isAlike := func(old netip.Addr) bool { return old.Is4() == a.Is4() && old.IsGlobalUnicast() == a.IsGlobalUnicast() }
+		replaces := slices.ContainsFunc(lost, isAlike) && !slices.ContainsFunc(l.Addrs, func(old netip.Addr) bool { return isAlike(old) && h.has(old) })
 		if (replaces || l.Grows) && !slices.Contains(l.Addrs, a) && h.has(a) && h.canBind(a) {
 			added = append(added, a.String())
 		}

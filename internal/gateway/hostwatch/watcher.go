@@ -4,6 +4,7 @@
 package hostwatch
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -24,6 +25,7 @@ const (
 	settlePeriod = 500 * time.Millisecond // between polls while a change settles
 	settleTime   = 3 * time.Second        // for which a change must last
 	reloadGap    = 10 * time.Second       // after any reload
+	retryGap     = 30 * time.Second       // after one that has failed; it doubles
 	alarmAfter   = 10 * time.Second
 )
 
@@ -129,14 +131,14 @@ func (w *Watcher) follow(g *Gateway) {
 		w.drift, w.driftSince, w.obstacle = drift, time.Now(), ""
 	}
 	switch {
-	case time.Since(w.driftSince) < settleTime || w.drift == w.reloadedOn:
+	case time.Since(w.driftSince) < settleTime || w.drift == w.reloadedOn && !w.isRetryDue(g):
 	case w.drift == "":
 		w.reloadedOn = ""
 	case time.Since(g.Reloaded) >= reloadGap && time.Since(w.reloadedAt) >= reloadGap:
 		w.reload(g)
 	}
 	if w.drift != "" {
-		alarm = api.Alarm{Severity: api.Warning, Text: w.drift, Remedy: "run 'kzfast reload' on that member"}
+		alarm = api.Alarm{Severity: cmp.Or(alarm.Severity, api.Warning), Text: w.drift, Remedy: "run 'kzfast reload' on that member"}
 	}
 	var list []api.Trouble
 	if alarm.Text != "" {
@@ -150,6 +152,11 @@ func (w *Watcher) follow(g *Gateway) {
 		}})
 	}
 	w.troubles.Store(&list)
+}
+
+// isRetryDue reports whether the reload for the present drift has failed, and its backoff has passed.
+func (w *Watcher) isRetryDue(g *Gateway) bool {
+	return g.Reloaded.Before(w.reloadedAt) && time.Since(w.reloadedAt) >= retryGap+w.reloadedAt.Sub(w.driftSince)
 }
 
 func (w *Watcher) reload(g *Gateway) {

@@ -32,6 +32,16 @@ func (h *fakeHost) Interfaces() ([]conf.Interface, error) {
 	return []conf.Interface{{Name: "eth0", Addrs: addrsOf(&h.now)}}, nil
 }
 
+func TestTemporaryAddressNeedsNoReload(t *testing.T) {
+	stable, old, next := netip.MustParseAddr("fd00::1"), netip.MustParseAddr("fd00::2"), netip.MustParseAddr("fd00::3")
+	now := []netip.Addr{stable, next}
+	h := &host{interfaces: []conf.Interface{{Addrs: now}}, canBind: func(netip.Addr) bool { return true }}
+	l := Listener{Addrs: []netip.Addr{stable, old}, Resolve: func(conf.Resolver) []netip.Addr { return now }}
+	if added := l.newAddrs(h, nil); added != nil {
+		t.Errorf("a reload for %v", added)
+	}
+}
+
 func TestWatcher(t *testing.T) {
 	const a, b, slow = "10.0.0.1", "10.0.0.2", 6 * time.Second
 	for name, c := range map[string]struct {
@@ -83,6 +93,9 @@ func TestWatcher(t *testing.T) {
 					h.now.Store(addrs)
 				}
 				for _, wait := range []time.Duration{11 * time.Second, time.Hour} {
+					if c.fails && wait == time.Hour {
+						c.reloads += 6 // with backoff
+					}
 					if time.Sleep(wait); h.reloads.Load() != c.reloads {
 						t.Errorf("%d reloads after %v, want %d", h.reloads.Load(), wait, c.reloads)
 					}
