@@ -141,7 +141,7 @@ func (f multicastFacts) judge() []api.Finding {
 	case f.isAlone && len(otherName) > 0:
 		return found(api.Warning, sameName, "the gateway at %s announces itself at %s with a different cluster name", otherName[0].Addr(), f.group)
 	case f.isAlone && len(otherKey) > 0 && f.hasKey:
-		return found(api.Critical, "if it belongs to this cluster, "+sameKey, "the gateway at %s announces itself at %s with a different cluster key, or with none", otherKey[0].Addr(), f.group)
+		return found(api.Warning, "if it belongs to this cluster, "+sameKey, "the gateway at %s announces itself at %s with a different cluster key, or with none", otherKey[0].Addr(), f.group)
 	case f.isAlone && len(otherKey) > 0:
 		return found(api.Warning, sameName+", and a key file on all or none",
 			"the gateway at %s announces itself at %s with a different cluster name, or has a key while this member has none", otherKey[0].Addr(), f.group)
