@@ -37,6 +37,7 @@ type relay struct {
 	source    *delivery       // of a request for an event stream; nil for a WebSocket, and once open
 	isReturn  bool            // member is the owner of a resumable session, and no other can be asked
 	isTimed   bool            // memberSilence applies
+	wasHeld   bool            // the member has extended it, so another gets a chance if its backend fails
 	open      bool            // the member's answer is on its way to the client
 	deaf      bool            // the client has nothing to say: it was refused, or reads events
 	bridge                    // once open

@@ -120,6 +120,7 @@ func (y *relay) readResponse(p []byte) {
 		y.answer.B = append(y.answer.B[:0], y.answer.B[end+2:]...)
 		end = headEnd(y.answer.B)
 		if y.isTimed {
+			y.wasHeld = true
 			y.far.t.SetTimeout(memberSilence)
 		}
 	}
@@ -135,7 +136,7 @@ func (y *relay) readResponse(p []byte) {
 		agrees = 200
 	}
 	switch {
-	case status == 503 && y.retries(), status == 410 && y.isReturn && y.asks():
+	case (status == 503 || y.wasHeld && (status == 502 || status == 504)) && y.retries(), status == 410 && y.isReturn && y.asks():
 		far := y.far.t
 		y.again()
 		far.Abort()
