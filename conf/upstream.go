@@ -67,8 +67,11 @@ var dnsRetention = &syntax{forms: "write a duration from 0 to 10 min", parse: fu
 	return d, ok && d <= upstream.MaxDNSRetention
 }}
 
-var retryStatuses = &syntax{forms: "write one or more of 502, 503 and 504", parse: func(text string) (any, bool) {
+var retryStatuses = &syntax{forms: "write one or more of 502, 503 and 504, or none", parse: func(text string) (any, bool) {
 	var statuses []int
+	if strings.EqualFold(text, "none") {
+		return statuses, true
+	}
 	for item := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
 		status, ok := parseDigits(item)
 		if !ok || status < 502 || status > 504 {

@@ -178,6 +178,37 @@ func TestStormFeedsItselfWithoutPacing(t *testing.T) {
 	})
 }
 
+func TestStormEndsAtOneLoginASecond(t *testing.T) {
+	for _, usual := range []time.Duration{50 * time.Millisecond, time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			pools, s := []*Pool{newRig(t, 1, Options{}).Pool}, &loginServer{workers: 1, login: 1100 * time.Millisecond}
+			storm(t, pools, 1, time.Minute, after(usual))
+			took := storm(t, pools, 20, 5*time.Second, s.handshake)
+			if t.Log(took); took > 4*22*time.Second {
+				t.Errorf("usually %v: want at most four times the limit", usual)
+			}
+		})
+	}
+}
+
+func TestLimitEndsAtAServerThatHasOnlyBecomeSlower(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const login = 4 * time.Second
+		pools := []*Pool{newRig(t, 1, Options{}).Pool}
+		storm(t, pools, 1, time.Minute, after(50*time.Millisecond))
+		var impatient sync.WaitGroup
+		defer impatient.Wait()
+		impatient.Go(func() { storm(t, pools, 20, 1500*time.Millisecond, after(login)) })
+		var delay time.Duration
+		for range 15 {
+			delay += storm(t, pools, 30, 10*time.Second, after(login)) - login - time.Second/2
+		}
+		if t.Log(delay); delay > 5*login {
+			t.Error("the limit has outlasted its trial, or has returned")
+		}
+	})
+}
+
 func TestOutsiderSlowsNobody(t *testing.T) {
 	const login = 5 * time.Second
 	for name, tt := range map[string]struct {

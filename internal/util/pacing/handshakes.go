@@ -10,9 +10,10 @@ import (
 
 const (
 	// minLimit is the number of unanswered handshakes that the adaptive limit always allows.
-	minLimit = 4
-	// trickleInterval is how often a handshake passes a full limit, in case all the others hang.
-	trickleInterval = time.Second
+	minLimit = 2
+	// One handshake passes a full limit now and then, in case all the others hang. The interval is the time of
+	// trickleResponses within these bounds, or the trickle alone would overload a very slow server.
+	minTrickle, maxTrickle, trickleResponses = time.Second, 8 * time.Second, 4
 	// limitHoldTime is how long the adaptive limit lasts after a client last had to wait. Others may be in their backoff.
 	limitHoldTime = 10 * time.Second
 
@@ -36,6 +37,8 @@ type Handshakes struct {
 	evidence   evidence
 	target     time.Duration
 	responses  fadingCount // within target
+	trial      trial
+	gap        time.Duration // that the server has needed for its latest response
 	admittedAt time.Time
 	slowAt     time.Time // of the latest response that took reorderTime or more
 	servedDial time.Time // when the latest handshake began that has had its response
@@ -85,7 +88,7 @@ func (s *Handshakes) IsFull(client netip.Addr, limit Limit) bool {
 func (s *Handshakes) isFull(now time.Time, client netip.Addr, limit Limit) bool {
 	s.dropHanging(now, limit)
 	n := s.pending.Len()
-	trickles := limit.HasWaited && now.Sub(s.admittedAt) >= trickleInterval
+	trickles := limit.HasWaited && now.Sub(s.admittedAt) >= min(max(trickleResponses*s.gap, minTrickle), maxTrickle)
 	allHang := trickles && s.evidence.mean > 0 && now.Sub(s.admittedAt) >= s.hangsAfter()
 	isFull := limit.Fixed > 0 && n >= limit.Fixed && !allHang ||
 		limit.Adaptive && s.limits(now, client) && n >= minLimit+int(s.responses.at(now, s.target)) && !trickles
@@ -139,14 +142,16 @@ func (h *Handshake) Answered(isAccepted bool) {
 	if s.servedDial = latest(s.servedDial, h.began); took >= reorderTime {
 		s.slowAt = now
 	}
+	s.gap = min(now.Sub(s.evidence.answeredAt), took)
 	if s.IsLimited() {
 		if s.responses.add(now, s.target); isAccepted && !h.isAbandoned {
-			s.target += min(now.Sub(s.evidence.answeredAt), took) / targetGrowth
+			s.target += s.gap / targetGrowth
 		}
 	}
 	if isAccepted { // any slow URL would do for a rejection
 		s.evidence.addResponse(now, took)
 		s.judge(now)
+		s.review(now, h)
 	}
 }
 
@@ -167,8 +172,36 @@ func (s *Handshakes) dropHanging(now time.Time, limit Limit) {
 // judge begins the adaptive limit, or tightens it again, if the server is overloaded.
 func (s *Handshakes) judge(now time.Time) {
 	if target, isOverloaded := s.evidence.judge(now); isOverloaded && (!s.IsLimited() || target < s.target) {
-		s.target, s.responses = target, fadingCount{}
+		s.target, s.responses, s.trial = target, fadingCount{}, trial{began: now}
 		s.isLimited.Store(true)
+	}
+}
+
+// A trial finds out whether the adaptive limit lowers the latency. If not, the server has only become slower, and has no queue.
+type trial struct {
+	began     time.Time
+	flushedAt time.Time     // when the server was done with the earlier handshakes; zero until then
+	peak      time.Duration // of the mean latency
+	asSlow    int           // later responses in a row that were about as slow
+}
+
+// review ends an adaptive limit that has failed its trial, given a handshake that has just been accepted.
+func (s *Handshakes) review(now time.Time, h *Handshake) {
+	t, took, oldest := &s.trial, now.Sub(h.began), s.pending.Front()
+	t.peak = max(t.peak, s.evidence.mean)
+	switch {
+	case !s.IsLimited(), h.began.Before(latest(t.began, t.flushedAt)):
+	case t.flushedAt.IsZero():
+		if oldest == nil || !oldest.Value.(*Handshake).began.Before(t.began) {
+			t.flushedAt = now
+		}
+	case took <= s.target || took < t.peak*3/4 || s.evidence.usual < t.peak/3:
+		t.asSlow = 0
+	default:
+		if t.asSlow++; t.asSlow == minLimit {
+			s.evidence.usual = s.evidence.mean
+			s.isLimited.Store(false)
+		}
 	}
 }
 
