@@ -7,9 +7,9 @@ const impatientFor = time.Second
 
 // A Patience keeps a long queue in the order of arrival until its clients give up. It is for queues whose clients may wait
 // indefinitely, of which the oldest would otherwise starve. The zero value is ready. It is not safe for concurrent use.
-type Patience struct{
-gaveUp time.Time
-doubtful int // clients in the queue that have probably given up
+type Patience struct {
+	gaveUp   time.Time
+	doubtful int // clients in the queue that have probably given up
 }
 
 // GiveUp records that a client has left unserved after that wait.
