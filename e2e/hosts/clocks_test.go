@@ -38,7 +38,7 @@ func TestHostsClocks(t *testing.T) {
 		clock = append(clock, harness.Change{File: "cmd/kzfast/test" + file, After: string(harness.ReadFile(t, "hosts/testdata/"+file))})
 	}
 	adjustable := harness.LaterRelease(t, "9.0.0-clock", clock...)
-	runCells(t, selected(t, clockHarms, "ahead.multicast.gw1", "step-back.names.gw2"), func(t *testing.T, p position) {
+	runCells(t, selected(t, clockHarms, "far-ahead.multicast.gw1", "step-back.names.gw2"), func(t *testing.T, p position) {
 		c := p.newCell(t, programs{victim: adjustable, partner: adjustable, author: harness.Kzfast(t)})
 		for _, h := range c.hosts {
 			h.env = []string{"TEST_CLOCK_FILE=" + filepath.Join(h.dir, "clock")}

@@ -69,10 +69,8 @@ func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport
 		return t
 	}
 	client, certain := p.proxies.client(peer, login.ValuesOf(r))
-	if c.Addr.IsValid() && !trusted { // the voucher is out of date, so the peer is not the client
-		certain = false
-	}
-	if !certain && p.filtersAddresses { // as the proxy, a client could hide from the lists
+	hasStaleVoucher := c.Addr.IsValid() && !trusted
+	if hasStaleVoucher || !certain && p.filtersAddresses { // as the member or the proxy, a client could hide from the lists
 		client = netip.AddrPortFrom(clientlimit.UnknownAddr, 0)
 	}
 	return forwarded{accepted: t.(accepted), client: client, byProxy: true, trusted: trusted}
