@@ -70,14 +70,16 @@ func (l *Lease) endHandshake() {
 	}
 }
 
-// Abandon records that the client has left a handshake that the backend has received. If it reports true, the caller must
+// Abandon records that the client has left a request that the backend has received. If it reports true, the caller must
 // pass the connection to [Lease.Linger].
 func (l *Lease) Abandon() (lingers bool) {
+	if l.pool.Waiting() > 0 {
+		l.pool.queue.noteDeparture()
+	}
 	h := l.handshake()
 	if h == nil {
 		return false
 	}
-	l.pool.queue.noteDeparture()
 	l.endAttempt(abandoned)
 	maximum := l.pool.o.Maximum // scarce slots are for clients that are still there
 	return h.Abandon() && (maximum == 0 || 2*l.endpoint.Leases() <= maximum)

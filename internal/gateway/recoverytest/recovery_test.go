@@ -46,11 +46,16 @@ func (c backendCase) viaHTTPProxy(scheme, request string) func(*rig) recovery.At
 
 func TestRecoveryOfWebSocketHandshakes(t *testing.T) {
 	testkit.Slow(t)
+	surge, freeze := pooled, pooled
+	surge.Only = recovery.Surge
+	freeze.Only, freeze.Backlog = recovery.Freeze, 8*time.Second // a frozen backend gives no evidence, and gets every attempt
 	for _, c := range []backendCase{
 		{"no limit", unlimited, upstream.Options{}},
 		{"maximum", pooled, upstream.Options{Maximum: workers}},
 		{"rate", limited, upstream.Options{Rate: capacity}},
 		{"fixed limit", pooled, upstream.Options{Handshakes: workers}},
+		{"adaptive limit", surge, upstream.Options{}},
+		{"late adaptive limit", freeze, upstream.Options{}},
 	} {
 		run(t, c.name+"/proxy", c.scenario, func(r *rig) recovery.Attempt { return r.clients(r.proxy(c.options), handshake) })
 		run(t, c.name+"/http.proxy", c.scenario, c.viaHTTPProxy("http", handshake))
@@ -61,6 +66,7 @@ func TestRecoveryOfRequests(t *testing.T) {
 	testkit.Slow(t)
 	for _, c := range []backendCase{
 		{"no limit", unlimited, upstream.Options{}},
+		{"maximum", pooled, upstream.Options{Maximum: workers}},
 		{"rate", limited, upstream.Options{Rate: capacity}},
 	} {
 		run(t, c.name+"/http", c.scenario, c.viaHTTPProxy("http", page))

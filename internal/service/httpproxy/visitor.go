@@ -46,7 +46,7 @@ func (c visitor) Abandoned(session.Conversation) {
 	if c.requestSent || c.stalled {
 		c.lease.Endpoint().Abandoned(c.waited())
 	}
-	if c.connected && !c.isHTTP2() && c.lease.Abandon() {
+	if c.connected && c.lease.Abandon() && !c.isHTTP2() {
 		c.lease.Linger(c.t, bytesOf(c.held))
 		c.t = nil
 	}

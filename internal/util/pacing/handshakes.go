@@ -146,6 +146,8 @@ func (h *Handshake) Answered(isAccepted bool) {
 	if s.IsLimited() {
 		if s.responses.add(now, s.target); isAccepted && !h.isAbandoned {
 			s.target += s.gap / targetGrowth
+		} else if h.isAbandoned && took >= minPatience { // the target may have outgrown the patience of clients
+			s.target = max(s.trial.target, min(s.target, s.evidence.patience*3/4))
 		}
 	}
 	if isAccepted { // any slow URL would do for a rejection
@@ -172,7 +174,7 @@ func (s *Handshakes) dropHanging(now time.Time, limit Limit) {
 // judge begins the adaptive limit, or tightens it again, if the server is overloaded.
 func (s *Handshakes) judge(now time.Time) {
 	if target, isOverloaded := s.evidence.judge(now); isOverloaded && (!s.IsLimited() || target < s.target) {
-		s.target, s.responses, s.trial = target, fadingCount{}, trial{began: now}
+		s.target, s.responses, s.trial = target, fadingCount{}, trial{began: now, target: target}
 		s.isLimited.Store(true)
 	}
 }
@@ -180,6 +182,7 @@ func (s *Handshakes) judge(now time.Time) {
 // A trial finds out whether the adaptive limit lowers the latency. If not, the server has only become slower, and has no queue.
 type trial struct {
 	began     time.Time
+	target    time.Duration // at that time
 	flushedAt time.Time     // when the server was done with the earlier handshakes; zero until then
 	peak      time.Duration // of the mean latency
 	asSlow    int           // later responses in a row that were about as slow
