@@ -3,6 +3,7 @@
 package clients
 
 import (
+	"bufio"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -99,7 +101,7 @@ func TestWaitProbeLastsAsLongAsItsHandshake(t *testing.T) {
 			}
 		}
 	}
-	for _, name := range []string{"proxy", "site", "abandoned"} {
+	for _, name := range []string{"proxy", "site", "abandoned", "upgraded"} {
 		c, err := harness.Plain(m.Addr())
 		if err != nil {
 			t.Fatal(err)
@@ -107,6 +109,9 @@ func TestWaitProbeLastsAsLongAsItsHandshake(t *testing.T) {
 		defer c.Close()
 		fmt.Fprint(c, harness.UpgradeRequest(m.Addr(), "/"+name, "Kz-Wait: "+name))
 		harness.Await(t, arrived)
+		if name == "upgraded" {
+			m.ReloadReport("--restart")
+		}
 		probe("other", http.StatusNoContent)()
 		awaitFirst, awaitSecond := probe(name, http.StatusOK), probe(name, http.StatusOK)
 		awaitFirst() // which the second has replaced
@@ -117,5 +122,18 @@ func TestWaitProbeLastsAsLongAsItsHandshake(t *testing.T) {
 		}
 		awaitSecond()
 		probe(name, http.StatusNoContent)()
+	}
+
+	// A shutdown would refuse this handshake after its wait, so it must not hold it.
+	c, err := harness.Plain(m.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	fmt.Fprint(c, harness.UpgradeRequest(m.Addr(), "/proxy"))
+	harness.Await(t, arrived)
+	m.Signal(syscall.SIGTERM)
+	if line, err := bufio.NewReader(c).ReadString('\n'); !strings.Contains(line, " 503 ") {
+		t.Errorf("at a shutdown: got %q, %v", line, err)
 	}
 }

@@ -119,6 +119,12 @@ func (h *backendHandshake) Close(code wsproto.Code, _ string) {
 	}
 }
 
+// IsDrainedHandshake reports whether c waits for a backend's response, after which a drain would refuse it.
+func IsDrainedHandshake(_ *session.Worker, c session.Conversation) bool {
+	h, ok := c.(*backendHandshake)
+	return ok && h.route.Draining.Load()
+}
+
 // RemoteAddr implements [session.Conversation].
 func (h *backendHandshake) RemoteAddr() netip.AddrPort {
 	if h.x.handshake != h {

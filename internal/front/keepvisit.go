@@ -102,6 +102,7 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 			v.visitor = visitor
 			v.limitSilence()
 			v.watchLogin()
+			v.restorePending()
 		}
 		return v.x
 	})

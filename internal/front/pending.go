@@ -53,6 +53,17 @@ func (x *exchange) notePending(head *http1.Request) {
 	}
 }
 
+// restorePending is notePending for a request that a binary upgrade has brought.
+func (v *visit) restorePending() {
+	if v.status != 0 || v.retryLen == 0 || v.x == nil {
+		return
+	}
+	var head http1.Request
+	if n, err := head.Parse(bytes.Clone(v.x.heldBytes()), v.w.options.Head); n > 0 && err == nil && head.IsUpgrade() {
+		v.x.notePending(&head)
+	}
+}
+
 // endPending is called when the response begins, or the connection ends.
 func (x *exchange) endPending() {
 	x.pending.end()

@@ -79,6 +79,7 @@ func (d *drain) closeRoutes(ctx context.Context) {
 		d.settle(ctx)
 	}
 	d.refuseNew(true)
+	session.CloseThose(d.workers(), wsproto.CodeGoingAway, front.IsDrainedHandshake)
 	d.settle(ctx)
 }
 
