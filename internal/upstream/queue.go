@@ -34,19 +34,18 @@ type waitQueue struct {
 
 	mu         sync.Mutex // guards what follows
 	lanes      [numLanes]lane
-	turn       int       // the lane that is served next
-	connecting int       // dequeued clients whose attempts have not ended
-	growth     int       // of the window beyond initialWindow
-	gaveUp     time.Time // when a client last left after a long wait, or while it was connecting
+	turn       int               // the lane that is served next
+	connecting int               // dequeued clients whose attempts have not ended
+	growth     int               // of the window beyond initialWindow
+	patience   overload.Patience // a client that leaves after its turn counts however short its wait was
 	timer      *time.Timer
 	due        time.Time // of timer
 }
 
 const (
 	initialWindow = 128
-	// overloadTime is how long the newest are served first after a client has given up.
-	overloadTime = time.Second
-	// waveInterval is that time in a storm of handshakes, whose clients arrive together and so give up together.
+	// waveInterval is how long the newest are served first after a departure in a storm of handshakes, whose clients
+	// arrive together and so give up together.
 	waveInterval = 15 * time.Second
 )
 
@@ -179,9 +178,7 @@ func (q *waitQueue) cancel(w *waiter) bool {
 	waiting := w.element != nil
 	if waiting {
 		q.remove(w)
-		if time.Since(w.since) >= overload.MaxDelay {
-			q.gaveUp = time.Now()
-		}
+		q.patience.GiveUp(time.Since(w.since))
 	}
 	return waiting
 }
@@ -195,7 +192,7 @@ func (q *waitQueue) remove(w *waiter) {
 func (q *waitQueue) noteDeparture() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.gaveUp = time.Now()
+	q.patience.GiveUp(overload.MaxDelay)
 }
 
 // attemptEnded makes room in the window.
@@ -203,7 +200,7 @@ func (q *waitQueue) attemptEnded(o outcome) {
 	q.mu.Lock()
 	q.connecting--
 	if o == abandoned {
-		q.gaveUp = time.Now()
+		q.patience.GiveUp(overload.MaxDelay)
 	}
 	switch {
 	case o == failed || q.length.Load() == 0:
@@ -231,16 +228,12 @@ type serving struct {
 
 // cursor returns the order in which s serves a lane: from its end if it is long and clients are giving up. Held lock: mu.
 func (q *waitQueue) cursor(n *lane, s serving) cursor {
-	lasts := overloadTime
-	if n == &q.lanes[heldBackLane] {
-		lasts = waveInterval
-	}
 	switch {
 	case n.first() == nil, s.first != nil && s.first.lane != n:
 		return cursor{}
 	case s.isAlone:
 		return cursor{s.first.element, func(*list.Element) *list.Element { return nil }}
-	case time.Since(q.gaveUp) < lasts && n.delay() >= overload.MaxDelay:
+	case q.patience.ServesNewest(n.delay()), n == &q.lanes[heldBackLane] && q.patience.ServesNewestFor(n.delay(), waveInterval):
 		return cursor{n.waiters.Back(), (*list.Element).Prev}
 	}
 	return cursor{cmp.Or(s.first, n.first()).element, (*list.Element).Next}

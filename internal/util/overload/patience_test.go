@@ -38,3 +38,25 @@ func TestPatientSemaphoreKeepsItsOrderUntilAClientGivesUp(t *testing.T) {
 		wantNext("later", 2)
 	})
 }
+
+func TestDoubtfulClientIsNotOvertakenForever(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, served, halfClosed := NewPatientSemaphore(0), make(chan bool), make(chan struct{})
+		wait := func(doubted chan struct{}) {
+			if s.AcquireUnless(t.Context().Done(), doubted) {
+				served <- doubted != nil
+			}
+		}
+		go wait(halfClosed)
+		time.Sleep(time.Second)
+		close(halfClosed)
+		for i := range overtakesPerDoubt + 1 {
+			go wait(nil)
+			synctest.Wait()
+			s.Release()
+			if got, want := <-served, i == overtakesPerDoubt; got != want {
+				t.Errorf("turn %d: served the half-closed client: %t, want %t", i, got, want)
+			}
+		}
+	})
+}

@@ -44,6 +44,7 @@ func (q *Queue[T]) Peek() T { return q.next().value }
 func (q *Queue[T]) Pop() T {
 	e := q.next()
 	q.Remove(e)
+	q.patience.noteServed()
 	return e.value
 }
 

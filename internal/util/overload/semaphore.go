@@ -74,7 +74,7 @@ func (s *Semaphore) AcquireUnless(canceled, doubted <-chan struct{}) bool {
 func (s *Semaphore) addDoubtful(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.waiters.patience.doubtful += n
+	s.waiters.patience.addDoubtful(n)
 }
 
 // Release frees a slot.
