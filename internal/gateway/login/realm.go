@@ -24,7 +24,6 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/failover"
-	"github.com/kzfast/kzfast/internal/util/overload"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
@@ -57,10 +56,10 @@ type realm struct {
 	identity     string
 	certificates bool // a module wants those that clients show
 
-	ctx    context.Context     // ends with the gateway
-	atOnce context.Context     // for checks that ask nobody
-	queue  chan struct{}       // has a place for each login under way; nil when no module asks a server
-	asking *overload.Semaphore // bounds those that ask
+	ctx    context.Context // ends with the gateway
+	atOnce context.Context // for checks that ask nobody
+	queue  chan struct{}   // has a place for each login under way; nil when no module asks a server
+	asking *gate           // bounds those that ask
 	down   *outage.BackEnd
 	logins sync.WaitGroup
 	*loginCounts
@@ -103,7 +102,7 @@ func (l *Logins) realmOf(c *conf.Realm) (*realm, error) {
 			continue
 		}
 		if r.queue == nil {
-			r.queue, r.asking = make(chan struct{}, maxLogins), overload.NewSemaphore(maxAsking)
+			r.queue, r.asking = make(chan struct{}, maxLogins), newGate(maxAsking)
 			r.down = outage.New(l.log, "login server of realm "+c.Name)
 		}
 	}
@@ -229,14 +228,18 @@ func (r *realm) judge(client auth.Client, authorization []byte, roles []string) 
 	began := time.Now()
 	queued, leave := context.WithTimeout(r.ctx, loginTimeout)
 	defer leave()
-	if r.asking.Acquire(queued) != nil {
+	place := r.asking.acquire(queued)
+	if place == nil {
 		return overloaded
 	}
-	defer r.asking.Release()
+	defer r.asking.release(place)
 	// A server that got only what the queue has left of the time would be blamed for being late.
 	ctx, cancel := context.WithTimeout(r.ctx, max(loginTimeout-time.Since(began), askTimeout))
 	defer cancel()
 	res := r.Check(ctx, client, authorization, roles)
+	if res.Status != auth.Unavailable {
+		place.Answered(res.Status == auth.OK)
+	}
 	switch {
 	case res.Status == auth.Unavailable && !res.KeyPending:
 		return r.unavailable(res.Err)

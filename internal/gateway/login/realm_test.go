@@ -16,7 +16,6 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
-	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 type deadServer struct{}
@@ -32,7 +31,7 @@ func TestBadCredentialsDoNotEndAnOutage(t *testing.T) {
 		r := &realm{
 			loginCounts: new(loginCounts),
 			Realm:       auth.Realm{Modules: []auth.Module{{Login: deadServer{}}}}, ctx: t.Context(),
-			queue: make(chan struct{}, 1), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.NewTextHandler(&log, nil)), "dead"),
+			queue: make(chan struct{}, 1), asking: newGate(1), down: outage.New(slog.New(slog.NewTextHandler(&log, nil)), "dead"),
 		}
 		defer r.end()
 		r.check(auth.Client{}, []byte("Basic am9lOng="), nil)
@@ -53,7 +52,7 @@ func TestUserOfFileSaysNothingOfServer(t *testing.T) {
 			{Success: auth.Sufficient, Login: auth.NewUsers([]auth.User{{Name: "joe", Password: "secret"}})}, {Login: deadServer{}},
 		}},
 		ctx: t.Context(), atOnce: auth.AtOnce(t.Context()),
-		queue: make(chan struct{}, 1), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.DiscardHandler), "dead"),
+		queue: make(chan struct{}, 1), asking: newGate(1), down: outage.New(slog.New(slog.DiscardHandler), "dead"),
 	}
 	defer r.end()
 	stranger := r.check(auth.Client{}, []byte("Basic "+base64.StdEncoding.EncodeToString([]byte("stranger:secret"))), nil)
@@ -80,7 +79,7 @@ func TestMetricsShowLoginsThatWait(t *testing.T) {
 		r := &realm{
 			loginCounts: new(loginCounts),
 			Realm:       auth.Realm{Modules: []auth.Module{{Login: slowServer{}}}}, ctx: t.Context(),
-			queue: make(chan struct{}, maxLogins), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.DiscardHandler), "slow"),
+			queue: make(chan struct{}, maxLogins), asking: newGate(1), down: outage.New(slog.New(slog.DiscardHandler), "slow"),
 		}
 		defer r.end()
 		for i := range 3 {
@@ -104,7 +103,7 @@ func TestLoginsKeepGoodputUnderOverload(t *testing.T) {
 		r := &realm{
 			loginCounts: new(loginCounts),
 			Realm:       auth.Realm{Modules: []auth.Module{{Login: slowServer{}}}}, ctx: t.Context(),
-			queue: make(chan struct{}, maxLogins), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.DiscardHandler), "slow"),
+			queue: make(chan struct{}, maxLogins), asking: newGate(1), down: outage.New(slog.New(slog.DiscardHandler), "slow"),
 		}
 		defer r.end()
 		const seconds = 8
@@ -143,7 +142,7 @@ func TestServerIsNotBlamedForTheQueue(t *testing.T) {
 		r := &realm{
 			loginCounts: new(loginCounts),
 			Realm:       auth.Realm{Modules: []auth.Module{{Login: steadyServer{}}}}, ctx: t.Context(),
-			queue: make(chan struct{}, 6), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.DiscardHandler), "steady"),
+			queue: make(chan struct{}, 6), asking: newGate(1), down: outage.New(slog.New(slog.DiscardHandler), "steady"),
 		}
 		var refused atomic.Int32
 		for range 8 {

@@ -10,7 +10,6 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/recovery"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
-	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 type simulatedServer struct{ *recovery.Server }
@@ -33,13 +32,14 @@ func TestRecoveryOfLogins(t *testing.T) {
 		"parallel server": {Capacity: maxAsking, Timeout: 3 * time.Second, ServiceTime: time.Second},
 		"full queue":      {Capacity: 8 * maxAsking, Timeout: 500 * ms, ServiceTime: 125 * ms, Only: recovery.Freeze},
 		"pool of ten":     {Capacity: 100, Timeout: 3 * time.Second, ServiceTime: 100 * ms, Workers: 10},
+		"slow pool":       {Capacity: 16, Timeout: 3 * time.Second, ServiceTime: 250 * ms, Workers: 4, Backlog: 30 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			recovery.Run(t, s, func(t *testing.T, server *recovery.Server) recovery.Attempt {
 				r := &realm{
 					loginCounts: new(loginCounts),
 					Realm:       auth.Realm{Modules: []auth.Module{{Login: simulatedServer{server}}}}, ctx: t.Context(),
-					queue: make(chan struct{}, maxLogins), asking: overload.NewSemaphore(maxAsking), down: outage.New(slog.New(slog.DiscardHandler), name),
+					queue: make(chan struct{}, maxLogins), asking: newGate(maxAsking), down: outage.New(slog.New(slog.DiscardHandler), name),
 				}
 				t.Cleanup(r.end)
 				return func(context.Context) bool { // a login goes on when its client leaves

@@ -75,6 +75,15 @@ func (e *evidence) addDeparture(now time.Time, client netip.Addr, waited time.Du
 	return e.unsampled%sampleEvery == 1
 }
 
+// TimedOut counts a client that has waited in vain for a place as one that has given up.
+func (s *Handshakes) TimedOut(client netip.Addr, waited time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	s.evidence.addDeparture(now, client, waited)
+	s.judge(now)
+}
+
 func (e *evidence) forgetOldClients(now time.Time) {
 	e.sources = slices.DeleteFunc(e.sources, func(s source) bool { return now.Sub(s.since) > departureWindow })
 }
