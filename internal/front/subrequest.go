@@ -129,6 +129,9 @@ func (s *subrequest) admits() bool { return s.state == subrequestAnswered && s.s
 func (s *subrequest) cancel() {
 	if v := s.visitor; v != nil {
 		s.visitor = nil
+		if a, ok := v.(session.Abandonable); ok {
+			a.Abandoned(nil)
+		}
 		v.Left()
 	}
 }
@@ -228,6 +231,9 @@ func (s *subrequest) RemoteAddr() netip.AddrPort   { return s.x.remoteAddr() }
 func (s *subrequest) LocalAddr() netip.AddrPort    { return s.x.localAddr() }
 func (s *subrequest) IsRetry() bool                { return s.retries > 0 }
 func (s *subrequest) SetVisitor(v session.Visitor) { s.visitor = v }
+
+// Subrequest tells the site that this is no long poll, so a late response is a sign of overload.
+func (*subrequest) Subrequest() {}
 
 // A subrequest has no body, asks for no upgrade, and takes its response as fast as that comes.
 

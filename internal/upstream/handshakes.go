@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -16,6 +17,17 @@ func (l *Lease) ExpectHandshake(client netip.Addr) {
 	r := l.retryState()
 	r.isHandshake, r.client = true, client
 }
+
+// ExpectSubrequest says that the lease asks an authentication server about client. That is never a long poll, so it is
+// limited like a handshake.
+func (l *Lease) ExpectSubrequest(client netip.Addr) {
+	if slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool { return e.pacer.Handshakes.Samples() }) {
+		l.ExpectHandshake(client)
+		l.retry.isSubrequest = true
+	}
+}
+
+func (l *Lease) isSubrequest() bool { return l.retry != nil && l.retry.isSubrequest }
 
 // ExpectHandover says that the handshake is for an established session that has lost its backend.
 func (l *Lease) ExpectHandover() { l.retryState().isHandover = true }
@@ -91,7 +103,7 @@ func (l *Lease) awaitsResponse() bool { return l.handshake() != nil && l.handsha
 // MayReuse reports whether l may take an idle connection. A WebSocket never returns it, so a crowd of them would leave
 // none for requests, which would then wait behind that crowd in the backend's listen queue.
 func (l *Lease) MayReuse() bool {
-	if l.handshake() == nil {
+	if l.handshake() == nil || l.isSubrequest() {
 		return true
 	}
 	_, pending := l.endpoint.pacer.Handshakes.Status()

@@ -59,11 +59,12 @@ type retryState struct {
 type requestState struct {
 	repeats int // see pacing.Ticket.Repeats
 
-	client      netip.Addr // this and the following: see handshakes.go
-	handshake   *pacing.Handshake
-	isHandshake bool
-	isHandover  bool
-	isHeldBack  bool
+	client       netip.Addr // this and the following: see handshakes.go
+	handshake    *pacing.Handshake
+	isHandshake  bool
+	isSubrequest bool // it counts as a handshake
+	isHandover   bool
+	isHeldBack   bool
 }
 
 func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && r.failed.Has(e) }

@@ -13,7 +13,7 @@ import (
 // Responded records the status of the final response to the request or handshake of l.
 func (l *Lease) Responded(status int) {
 	l.endpoint.streakOf(l).record(status, &l.pool.picks)
-	isAccepted := status == http.StatusSwitchingProtocols
+	isAccepted := status == http.StatusSwitchingProtocols || status/100 == 2 && l.isSubrequest()
 	if h := l.handshake(); h != nil {
 		h.Answered(isAccepted)
 		l.endHandshake()
@@ -53,7 +53,7 @@ const (
 
 // streakOf returns the streak for the kind of l. A server may serve its pages, and fail its WebSockets.
 func (e *Endpoint) streakOf(l *Lease) *errorStreak {
-	if l.isHandshake() {
+	if l.isHandshake() && !l.isSubrequest() {
 		return &e.handshakeErrors
 	}
 	return &e.requestErrors

@@ -76,8 +76,8 @@ func TestRecoveryOfRequests(t *testing.T) {
 
 func TestRecoveryOfForwardAuth(t *testing.T) {
 	testkit.Slow(t)
+	timeout := 5 * time.Second
 	clients := func(r *rig) recovery.Attempt {
-		const timeout = 5 * time.Second
 		server := r.httpProxy("http", httpproxy.Options{ResponseTimeout: timeout, Upstream: upstream.Options{ResendOnce: true}})
 		return r.clients(&front.Route{
 			Site:        httpadapter.New(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), httpadapter.Options{}),
@@ -85,6 +85,13 @@ func TestRecoveryOfForwardAuth(t *testing.T) {
 		}, page)
 	}
 	run(t, "parallel server", unlimited, clients)
+	surge, freeze := pooled, pooled
+	surge.Only = recovery.Surge
+	freeze.Only, freeze.Backlog = recovery.Freeze, 9*time.Second // as for handshakes
+	run(t, "pool", surge, clients)
+	run(t, "frozen pool", freeze, clients)
+	timeout, surge.Timeout = time.Second, time.Minute
+	run(t, "pool and patient clients", surge, clients)
 }
 
 // A relayer relays every client to the same member.

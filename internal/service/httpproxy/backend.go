@@ -57,6 +57,14 @@ func (s *site) newLease(v session.Visit) upstream.Lease {
 	l := s.h.upstreams.NewLease(r)
 	if head := v.Request().Head; head.IsUpgrade() && !head.HasBody() {
 		l.ExpectHandshake(v.RemoteAddr().Addr())
+	} else if isSubrequest(v) {
+		l.ExpectSubrequest(v.RemoteAddr().Addr())
 	}
 	return l
+}
+
+// isSubrequest reports whether v is the gateway's own request to an authentication server.
+func isSubrequest(v session.Visit) bool {
+	_, ok := v.(interface{ Subrequest() })
+	return ok
 }

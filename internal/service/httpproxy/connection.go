@@ -311,6 +311,10 @@ func (c *connection) Timeout() {
 		c.req.expectsContinue, c.req.continueSent = false, true
 		c.v.Inform(100, []byte("Continue"), nil)
 		c.armTimeout()
+	case c.connected && isSubrequest(c.v): // the gateway is the client that gives up
+		c.lease.Endpoint().Unanswered(os.ErrDeadlineExceeded)
+		c.abandon()
+		c.abort(os.ErrDeadlineExceeded)
 	default:
 		c.fail(os.ErrDeadlineExceeded)
 	}

@@ -46,9 +46,14 @@ func (c visitor) Abandoned(session.Conversation) {
 	if c.requestSent || c.stalled {
 		c.lease.Endpoint().Abandoned(c.waited())
 	}
+	c.abandon()
+}
+
+// abandon records that nobody waits for the response. The lease may take the connection, to see when it comes.
+func (c *connection) abandon() {
 	if c.connected && c.lease.Abandon() && !c.isHTTP2() {
 		c.lease.Linger(c.t, bytesOf(c.held))
-		c.t = nil
+		c.t, c.connected = nil, false
 	}
 }
 

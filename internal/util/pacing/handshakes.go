@@ -31,6 +31,7 @@ const (
 // gateways share the server. The target grows while clients are served, which ends a limit that was not needed.
 type Handshakes struct {
 	isLimited atomic.Bool // the adaptive limit applies
+	sampler   sampler
 
 	mu         sync.Mutex
 	pending    list.List // of *Handshake, the oldest first
@@ -142,6 +143,7 @@ func (h *Handshake) Answered(isAccepted bool) {
 	if s.servedDial = latest(s.servedDial, h.began); took >= reorderTime {
 		s.slowAt = now
 	}
+	s.sampler.isSlow.Store(took >= minTarget)
 	s.gap = min(now.Sub(s.evidence.answeredAt), took)
 	if s.IsLimited() {
 		if s.responses.add(now, s.target); isAccepted && !h.isAbandoned {
@@ -217,6 +219,9 @@ func (h *Handshake) Abandon() (lingers bool) {
 	defer s.mu.Unlock()
 	now := time.Now()
 	h.isAbandoned = true
+	if now.Sub(h.began) >= minPatience {
+		s.sampler.takeAll()
+	}
 	if !s.IsLimited() {
 		s.evidence.forgetOldClients(now)
 	}
