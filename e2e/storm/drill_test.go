@@ -19,7 +19,7 @@ var (
 	drillLogin   = flag.Duration("login", 4*time.Millisecond, "time for which a serial login blocks the backend")
 	drillProgram = flag.String("backend", "", "node or python for every serial cell; by default Python has the queue of 5, and Node the others")
 	drillLogs    = flag.Bool("logs", false, "keep the logs of a storm that misses the limit")
-	drillOverlap = flag.Int("overlap", 16, "most overload cells that run at a time")
+	drillOverlap = flag.Int("overlap", 3, "most overload cells that run at a time")
 	drillRounds  = flag.Int("rounds", 3, "most rounds of a comparison with the latest release")
 )
 
