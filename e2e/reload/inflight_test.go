@@ -141,6 +141,12 @@ func (s *scriptedSite) accept(line string) *wire {
 		s.t.Fatalf("%s does not arrive: %v", line, err)
 	}
 	w := newWire(s.t, c)
+	const probe = "GET / " // late responses have the gateway measure the backend's latency
+	_ = w.SetDeadline(harness.Deadline())
+	if start, _ := w.in.Peek(len(probe)); string(start) == probe {
+		_, _ = io.WriteString(w, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
+		return s.accept(line)
+	}
 	w.expectHead(strings.Replace(line[:len(line)-1], " ", " /", 1))
 	return w
 }

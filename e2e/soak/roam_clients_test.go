@@ -44,6 +44,8 @@ type roamer struct {
 	network  *roamNetwork
 	name     string
 	received atomic.Int64
+
+	hasLostOwner bool // so each of its requests starts over; guarded by cluster.mu
 }
 
 // silence is how long a client waits on a silent connection. If the machine is merely slow, it returns needlessly.
@@ -222,6 +224,11 @@ func (r *roamer) readByEventID(ctx context.Context) error {
 			timeout = r.silence()
 		} else if time.Since(began) >= timeout { // unlike a reset, that may be a slow machine
 			timeout = min(2*timeout, 8*r.silence())
+			r.cluster.mu.Lock()
+			if r.hasLostOwner {
+				r.cluster.requests[r.name]--
+			}
+			r.cluster.mu.Unlock()
 		}
 		<-retry.C
 	}

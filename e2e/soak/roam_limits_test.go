@@ -110,6 +110,7 @@ func TestOnlyTheClientsOfAKilledOwnerLoseTheirSessions(t *testing.T) {
 	w.mu.Lock()
 	for _, r := range w.roamers[len(kinds):] {
 		delete(w.requests, r.name)
+		r.hasLostOwner = true
 	}
 	w.mu.Unlock()
 	victim.Kill()
