@@ -110,7 +110,8 @@ func TestWaitProbeLastsAsLongAsItsHandshake(t *testing.T) {
 		fmt.Fprint(c, harness.UpgradeRequest(m.Addr(), "/"+name, "Kz-Wait: "+name))
 		harness.Await(t, arrived)
 		if name == "upgraded" {
-			m.Upgrade(harness.Kzfast(t), harness.Kzfast(t))
+			m.ReplaceProgram()
+			m.Reload()
 		}
 		probe("other", http.StatusNoContent)()
 		awaitFirst, awaitSecond := probe(name, http.StatusOK), probe(name, http.StatusOK)
