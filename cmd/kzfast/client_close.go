@@ -55,7 +55,7 @@ func (c *closer) confirmDelivery(ctx context.Context, t *talk) error {
 		case <-c.states:
 		case m := <-c.messages:
 			t.message(m)
-		case <-c.ended:
+		case <-c.ended: //nolint:errcheck // it says only that the client was closed; the connection has the result
 			return closeFailure(ctx, t.conn)
 		case <-ctx.Done():
 			return nil
