@@ -42,6 +42,8 @@ func (p handshakePath) start(t *testing.T, properties string, backends ...*gated
 		"<connect-options>%s</connect-options></service>", p.scheme, at, connects, p.service, properties, p.options)), at
 }
 
+func appPool(g *Gateway) *upstream.Pool { return g.services.byName["app"].pool() }
+
 // A gatedBackend responds to a request for /login when it gets a token, and never to a message.
 type gatedBackend struct {
 	at     string

@@ -91,8 +91,6 @@ func (c *countedConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func appPool(g *Gateway) *upstream.Pool { return g.services.byName["app"].pool() }
-
 func appDrops(g *Gateway) uint64 { return appPool(g).Endpoints()[0].Pacing().Drops }
 
 // crowd starts that many clients of the cell, each of which must be served. The result waits for them.
