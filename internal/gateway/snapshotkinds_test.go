@@ -130,6 +130,15 @@ func (g *generator) webSocket(receiver any) *session.KeptWebSocket {
 	return k
 }
 
+// echoWebSocket is for a service that forwards no Close frame, so its answer is due as soon as the client's has come.
+func (g *generator) echoWebSocket(receiver any) *session.KeptWebSocket {
+	k := g.webSocket(receiver)
+	if c := k.Closing; c != nil && c.Own.Code == 0 {
+		c.Own = c.Peer
+	}
+	return k
+}
+
 func (g *generator) dialedWebSocket() *session.KeptWebSocket {
 	k := g.anyWebSocket(netip.AddrPort{})
 	k.Heartbeat, k.Mover, k.Deflate, k.Extension, k.State = nil, "", nil, nil, k.State%2
@@ -464,8 +473,8 @@ func (g *generator) all() {
 		{"tcp", g.proxyLoop()}, {"feed", feed}, {"udp feed", g.feedLoop("udp")},
 		{"at " + g.meeting, g.tunnels(true)}, {"to " + g.backEndAt("ws"), g.tunnels(false)},
 	}
-	g.conversation("echo", session.WebSockets, g.webSocket(nil))
-	g.conversation("echo", session.WebSockets, g.webSocket(g.inner()))
+	g.conversation("echo", session.WebSockets, g.echoWebSocket(nil))
+	g.conversation("echo", session.WebSockets, g.echoWebSocket(g.inner()))
 	g.conversation("ws", session.WebSockets, g.webSocket(g.life(g.pair("ws", g.dialedWebSocket()))))
 	g.conversation("ws", session.WebSockets, g.webSocket(g.life(g.closingPair())))
 	g.conversation("ws", session.WebSockets, g.webSocket(g.life(g.travellingPair())))

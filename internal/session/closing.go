@@ -144,7 +144,7 @@ func (s *WebSocket) AnswerClose() {
 
 // cutIfOrphaned ends a peer that awaits an answer, if a service of another type has replaced the one that owed it.
 func (s *WebSocket) cutIfOrphaned() {
-	if _, forwards := Served(s).(CloseForwarder); !forwards && s.AwaitsAnswer() {
+	if _, forwards := Served(s).(CloseForwarder); !forwards && s.AwaitsAnswer() && s.closing().Own.Code == 0 {
 		s.Loses()
 		s.Close(wsproto.CodeAbnormal, "")
 	}
