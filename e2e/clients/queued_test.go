@@ -101,7 +101,7 @@ func TestWaitProbeLastsAsLongAsItsHandshake(t *testing.T) {
 			}
 		}
 	}
-	for _, name := range []string{"proxy", "site", "abandoned", "upgraded"} {
+	for _, name := range []string{"proxy", "site", "upgraded", "abandoned"} {
 		c, err := harness.Plain(m.Addr())
 		if err != nil {
 			t.Fatal(err)
