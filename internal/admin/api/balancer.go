@@ -48,8 +48,9 @@ type Question struct {
 
 // A Choice is the answer of a balancer, with the reason for each target.
 type Choice struct {
-	Target  string    `json:"target"` // "" when there is none
-	Action  string    `json:"action"` // redirect, serve, relay, none
+	Target  string    `json:"target"`           // "" when there is none
+	Action  string    `json:"action"`           // redirect, serve, relay, none
+	Reason  string    `json:"reason,omitempty"` // for the action
 	Reasons []Verdict `json:"reasons"`
 }
 

@@ -90,6 +90,9 @@ func (t *talk) printChoice(c api.Choice) {
 	default:
 		t.println(clean(c.Action + " " + c.Target))
 	}
+	if c.Reason != "" {
+		t.note("%s", clean(c.Reason))
+	}
 	if len(c.Reasons) == 0 {
 		return
 	}

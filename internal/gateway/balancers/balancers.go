@@ -125,12 +125,6 @@ func verified(s *conf.Service, a *conf.Accept) bool {
 	return a.TLS && s.AcceptOptions.TLS.RequiresCertificate()
 }
 
-// mayServe reports whether the client has shown a certificate, or r requires none.
-func (b *balancer) mayServe(r *front.Route, shown bool) bool {
-	at := b.all.Refusals.ByRoute[r]
-	return shown || !verified(at.Service, at.Accept)
-}
-
 var kinds = map[front.ClientKind]balance.Kind{
 	front.ClientPlain: balance.KindP, front.ClientDirective: balance.KindL,
 	front.ClientInner: balance.KindP, front.ClientEmulated: balance.KindE, front.ClientHTTP: balance.KindH, front.ClientEvents: balance.KindH,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/gateway/refusals"
@@ -43,7 +44,7 @@ type situation struct {
 	facts  string // separated by commas
 }
 
-func (s situation) has(fact string) bool { return slices.Contains(strings.Split(s.facts, ", "), fact) }
+func (s situation) has(fact string) bool { return strings.Contains(s.facts, fact) }
 
 func (s situation) table(uri, scheme string) *balance.Directory {
 	table := balance.New(balance.Options{SelfID: "here", Even: s.has("rebalancing")})
@@ -189,5 +190,35 @@ func TestExceptions(t *testing.T) {
 		{"follower", auto, balance.Auto, "draining here, draining there, unserved"}: "404",
 	} {
 		s.expect(t, want)
+	}
+}
+
+func TestExplainGivesTheDecisionAndItsReason(t *testing.T) {
+	const auto = conf.RedirectOrRelay
+	for s, want := range map[situation]decision{
+		{"ordinary", auto, balance.Auto, "draining here"}:                 {action: front.ActionRelay, reason: reasonOrdinary},
+		{"ordinary", conf.RedirectAll, balance.Auto, ""}:                  {action: front.ActionRedirect, reason: reasonMode},
+		{"HTTP", auto, balance.Auto, ""}:                                  {action: front.ActionRedirect, reason: reasonHTTP},
+		{"ordinary", auto, balance.Auto, "TLS, draining here"}:            {action: front.ActionRedirect, reason: reasonNoRelay},
+		{"ordinary", auto, balance.Auto, "full"}:                          {action: front.ActionServe, reason: reasonFull},
+		{"ordinary", auto, balance.Auto, "full, over the limit"}:          {reason: reasonFull},
+		{"ordinary", auto, balance.Auto, "draining here, draining there"}: {reason: reasonNoTarget},
+	} {
+		b, q := s.build(t)
+		b.all.list, b.conf = []*balancer{b}, new(conf.BalancerProperties)
+		got, err := b.all.Explain(api.Question{Balancer: b.uri, Secure: q.Secure})
+		if err != nil || got.Action != actions[want.action] || got.Reason != string(want.reason) {
+			t.Errorf("%+v: %+v, %v; want %+v", s, got, err, want)
+		}
+	}
+}
+
+func TestServingAndRedirectingAllocateNothing(t *testing.T) {
+	for _, client := range []string{"ordinary", "follower", "Go client"} {
+		b, q := situation{client, conf.RedirectOrRelay, balance.Auto, ""}.build(t)
+		var a front.Answer
+		if n := testing.AllocsPerRun(1000, func() { b.Balance(q, &a) }); n != 0 {
+			t.Errorf("%s: %v allocations", client, n)
+		}
 	}
 }

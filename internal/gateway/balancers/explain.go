@@ -23,8 +23,7 @@ var actions = map[front.Action]string{
 	front.ActionNone: "none", front.ActionRedirect: "redirect", front.ActionServe: "serve", front.ActionRelay: "relay",
 }
 
-// Explain implements [admin.Balancer]. The balancer itself answers, as it would a client,
-// but counts nothing.
+// Explain implements [admin.Balancer]. It calls [decide] with trial queries, which the table does not count.
 func (l *Balancers) Explain(question api.Question) (c api.Choice, err error) {
 	i := slices.IndexFunc(l.list, func(b *balancer) bool { return b.uri == question.Balancer })
 	if i < 0 {
@@ -35,37 +34,34 @@ func (l *Balancers) Explain(question api.Question) (c api.Choice, err error) {
 	if err != nil {
 		return c, &api.Problem{Status: http.StatusBadRequest, Title: err.Error()}
 	}
-	q, a, stays := b.query(sq, time.Now()), new(front.Answer), b.stays(sq)
-	ask := func(q balance.Query, trial uint32) *balance.Target {
-		q.Trial = trial
-		return b.choose(&q, sq, a, stays)
+	f, targets := b.facts(sq, time.Now()), clientTable{b, sq.Transport}
+	f.query.Trial, f.query.Counted = 1, true
+	q, d := f.query, decide(&f, targets)
+	c.Action, c.Reason = actions[d.action], string(d.reason)
+	if d.target != nil {
+		c.Target = d.target.URI
 	}
-	chosen := ask(q, 1)
-	here := a.Action == front.ActionServe
-	c.Action = actions[a.Action]
-	if chosen != nil {
-		c.Target = chosen.URI
-	}
-	fresh, sent := q, make(map[*balance.Target]int)
-	fresh.Cookie = balance.Cookie{}
-	for n := range uint32(trials) {
-		sent[ask(fresh, n+1)]++
+	sent := make(map[*balance.Target]int)
+	for f.query.Cookie = (balance.Cookie{}); f.query.Trial <= trials; f.query.Trial++ {
+		sent[decide(&f, targets).target]++
 	}
 	_, prospects := l.Table.Survey()
 	for _, p := range prospects[b.uri] {
 		verdict := api.Verdict{Target: p.URI, Member: p.Member, Chance: float64(sent[p.Target]) / trials, Reason: l.Table.Why(&q, &p)}
 		if verdict.Reason == "" {
-			verdict.Reason = b.speaks(&q, &p, p.Target == chosen, here, verdict.Chance)
+			verdict.Reason = b.speaks(&q, &p, d, verdict.Chance)
 		}
 		c.Reasons = append(c.Reasons, verdict)
 	}
 	return c, nil
 }
 
-// speaks says what decides between the targets that are in order. here means that this
-// member serves the client.
-func (b *balancer) speaks(q *balance.Query, p *balance.Prospect, chosen, here bool, chance float64) string {
+// speaks says what decides between the targets that are in order.
+func (b *balancer) speaks(q *balance.Query, p *balance.Prospect, d decision, chance float64) string {
+	chosen, here := p.Target == d.target, d.action == front.ActionServe
 	switch {
+	case d.reason == reasonFull:
+		return string(d.reason)
 	case q.Cookie.Outcome(p.Target) == balance.Hit && chosen:
 		return "the affinity cookie names its member"
 	case q.Cookie.Outcome(p.Target) == balance.Hit && here && b.affinity == balance.ByFreeCookie:

@@ -25,8 +25,8 @@ func TestBalancerSecure(t *testing.T) {
 			{Balance: "ws://b:80/", Service: "s", Type: "echo", Targets: []string{"ws://plain:80/", "wss://tls:443/"}, Weight: 1},
 		}})
 		l := slog.New(slog.DiscardHandler)
-		all := &Balancers{Options: Options{Table: table, Log: l, Refusals: refusals.New("", l, nil, nil, nil), Sent: func(*balance.Target) {}}}
-		b := &balancer{counts: new(counts), all: all, uri: "ws://b:80/", class: balance.WS, mode: conf.RedirectAll, secure: c.setting}
+		all := &Balancers{Options: Options{Table: table, Log: l, Refusals: refusals.New("", l, nil, nil, nil), Full: func() bool { return false }, Sent: func(*balance.Target) {}}}
+		b := &balancer{counts: new(counts), all: all, Route: new(front.Route), uri: "ws://b:80/", class: balance.WS, mode: conf.RedirectAll, secure: c.setting}
 		var r http1.Request
 		if _, err := r.Parse([]byte("GET / HTTP/1.1\r\nHost: b\r\n\r\n"), http1.Limits{}); err != nil {
 			t.Fatal(err)
