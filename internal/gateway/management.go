@@ -90,13 +90,15 @@ func (m *management) serveSocket() {
 }
 
 // logSocketTaken reports that another gateway has the socket. The default path derives from the configuration's, so members
-// that run one file on one machine share it. That is no fault if they have a key, with which they pass commands on.
+// that run one file on one machine share it. With a key, they pass commands on to each other.
 func (m *management) logSocketTaken(path string) {
-	if c := m.cfg.Cluster; c != nil && len(c.Keys) > 0 && m.cfg.Gateway.Operators.Socket == "" {
-		m.log.Info("admin socket taken", "path", path, "remedy", "none if another member runs this file: commands go to that one, and reach this one with --member")
-		return
+	level, remedy := slog.LevelInfo, "none if another member runs this file: commands go to that one, and reach this one with --member"
+	if c := m.cfg.Cluster; c == nil || m.cfg.Gateway.Operators.Socket != "" {
+		level, remedy = slog.LevelWarn, "if both gateways are meant to run, give each its own path in <kz:admin.socket>; otherwise stop the other one"
+	} else if len(c.Keys) == 0 {
+		remedy += " if the cluster has a key"
 	}
-	m.log.Warn("admin socket taken", "path", path, "remedy", "if both gateways are meant to run, give each its own path in <kz:admin.socket>; otherwise stop the other one")
+	m.log.Log(m.tasks.Ctx, level, "admin socket taken", "path", path, "remedy", remedy)
 }
 
 // serveWithoutFiles answers 'kzfast healthcheck' where there can be no socket at path.
