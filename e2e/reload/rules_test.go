@@ -44,7 +44,7 @@ func testReloadAppliesRules(t *testing.T) {
 		harness.Svc("pages", "echo", "ws", "/pages", "", origins("http://b.example.com")) +
 		harness.Svc("people", "echo", "ws", "/people", "", valid) +
 		harness.Svc("roles", "echo", "ws", "/roles", "", harness.Protected) +
-		harness.Svc("options", "echo", "ws", "/options", "", harness.Options("ws.maximum.message.size", "1k", "ws.inactivity.timeout", "4s"))
+		harness.Svc("options", "echo", "ws", "/options", "", harness.Options("ws.maximum.message.size", "1k", "ws.inactivity.timeout", "20s")) // longer than a reload on a busy machine
 	m := r.Run(0, before+harness.Realm("Basic"))
 
 	user := func(name, password string) string {

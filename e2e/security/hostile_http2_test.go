@@ -28,6 +28,7 @@ func TestRepeatedHostIsRefusedAndLogged(t *testing.T) {
 	m := startSite(t, func(http.ResponseWriter, *http.Request) {})
 	c := dialFrames(t, m)
 	c.request(true, repeatedHost())
+	c.redial(m) // encoding that request can take longer than the gateway waits for it
 	if c.flush(); c.status() != "431" {
 		t.Error("no 431")
 	}

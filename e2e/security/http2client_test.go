@@ -68,6 +68,13 @@ func dialFrames(t *testing.T, m *harness.Member) *frameClient {
 	return c
 }
 
+// redial replaces a connection on which nothing has been sent.
+func (c *frameClient) redial(m *harness.Member) {
+	c.conn = dialSite(c.t, m, "h2")
+	c.Framer = http2.NewFramer(&c.out, c.conn)
+	c.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
+}
+
 func pseudoHeaders(method, path string, more ...string) []string {
 	return append([]string{":method", method, ":scheme", "https", ":authority", siteHost, ":path", path}, more...)
 }

@@ -43,10 +43,21 @@ func TestFollowerIsNotRedirectedToTheMemberItHasReached(t *testing.T) {
 func (p *pair) wantOnlyRedirects() {
 	p.t.Helper()
 	for _, tokens := range []string{"follow", "follow, followed", "follow, always", "follow, optional, always"} {
-		if served, redirected := p.placements(40, "Kz-Redirect: "+tokens); served > 0 || redirected[0] == 0 || redirected[1] == 0 {
-			p.t.Errorf("%s: %d served, %v redirected; want redirects to both members", tokens, served, redirected)
-		}
+		p.wantRedirectsToBoth("Kz-Redirect: " + tokens)
 	}
+}
+
+// wantRedirectsToBoth checks that such clients are never served. They follow no redirect, so the balancer avoids the first
+// member that misses them until the other one misses them too.
+func (p *pair) wantRedirectsToBoth(header string) {
+	p.t.Helper()
+	eventually(p.t, header+" is redirected to both members", func() bool {
+		served, redirected := p.placements(40, header)
+		if served > 0 {
+			p.t.Fatalf("%s: %d served", header, served)
+		}
+		return redirected[0] > 0 && redirected[1] > 0
+	})
 }
 
 func TestKeptFollowerLearnsItsMember(t *testing.T) {
@@ -81,8 +92,9 @@ func TestFollowerStaysInAStorm(t *testing.T) {
 				Balance: "ws://" + p.front + "/echo", Service: "echo", Type: "echo", Targets: []string{"ws://" + hostPort(tt.network+"3", p.port) + "/echo"},
 			}}})
 			table.Drop("third")
-			served, redirected := p.placements(40, mayFollow)
-			if tt.stays && served != 40 || !tt.stays && (served > 0 || redirected[0] == 0 || redirected[1] == 0) {
+			if !tt.stays {
+				p.wantRedirectsToBoth(mayFollow)
+			} else if served, redirected := p.placements(40, mayFollow); served != 40 {
 				t.Errorf("%d served, %v redirected", served, redirected)
 			}
 			p.wantOnlyRedirects()

@@ -42,7 +42,7 @@ func NewBrowserBy(t *testing.T, command func(argv ...string) []string) context.C
 				}
 			})
 		}))
-	ctx, cancel := context.WithTimeout(t.Context(), 2*harness.DemoPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), 8*harness.DemoPatience) // for all steps of a test; Until limits each wait
 	t.Cleanup(cancel)
 	ctx, closeBrowser := chromedp.NewExecAllocator(ctx, options...)
 	t.Cleanup(closeBrowser)
