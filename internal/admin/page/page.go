@@ -15,6 +15,7 @@ import (
 	"encoding/hex"
 	"io/fs"
 	"net/http"
+	"sync"
 )
 
 //go:embed web
@@ -35,13 +36,16 @@ func sub(files fs.FS, folder string) fs.FS {
 // Handler serves the files. They are in the binary and have no time of change:
 // a tag of all files tells browsers whether they have the present ones.
 func Handler() http.Handler {
-	tag, serve := tagOf(Files), http.FileServerFS(Files)
+	serve := http.FileServerFS(Files)
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		rw.Header().Set("ETag", tag)
+		rw.Header().Set("ETag", tag())
 		rw.Header().Set("Cache-Control", "no-cache")
 		serve.ServeHTTP(rw, r)
 	})
 }
+
+// tag is computed for the first request, and not at each start and reload.
+var tag = sync.OnceValue(func() string { return tagOf(Files) })
 
 func tagOf(files fs.FS) string {
 	all := sha256.New()
