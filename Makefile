@@ -1,5 +1,6 @@
 GO        ?= go
 BIN       := bin/kzfast
+CONFIG    ?= conf/examples/member.xml
 FUZZ      ?= Fuzz
 FUZZTIME  ?= 30s
 TOOL      := tool -modfile=$(CURDIR)/.ci/tools.mod
@@ -39,7 +40,7 @@ preview: ## show the Command Center of a made-up cluster on port 8137, with its 
 film: ## film the demo for README.md: a member is killed, and its clients come back (the machine must be quiet)
 	$(GO) -C e2e test -count=1 -run '^TestFilm$$' ./browser -args -film $(CURDIR)/docs/demo.webp
 
-run: build ## run one member: make run CONFIG=member.xml
+run: build ## run one member, from conf/examples/member.xml or CONFIG
 	$(BIN) -config $(CONFIG)
 
 test: ## the quick tests of every package, and an end-to-end test of each main job; offline after make deps

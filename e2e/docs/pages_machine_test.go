@@ -16,10 +16,12 @@ import (
 // those of this one, with changes that are kept in memory, and it sees no process but its own.
 const machine = `
 set -e
-input=$0 disk=$1 kzfast=$2
+input=$0 disk=$1 kzfast=$2 examples=$3
 exec 3<>"$input" </dev/null
 mount -t tmpfs tmpfs "$disk"
 mkdir -p "$disk/work" "$disk/root" "$disk/new/home/reader" "$disk/new/etc" "$disk/new/usr/local/bin"
+mkdir -p "$disk/new/usr/src/kzfast/conf/examples"
+cp "$examples"/*.xml "$disk/new/usr/src/kzfast/conf/examples"
 cp "$kzfast" "$disk/new/usr/local/bin/kzfast"
 printf '#!/bin/sh\nexec "$@"\n' >"$disk/new/usr/local/bin/sudo"
 chmod +x "$disk/new/usr/local/bin/sudo"
@@ -35,7 +37,7 @@ exec chroot . sh -c 'cd /home/reader && exec bash -e /dev/fd/3'
 `
 
 // openMachine starts a shell in an empty folder of a machine of its own, which finds kzfast, and a
-// sudo that needs no password.
+// sudo that needs no password. $CLONE stands for the reader's clone, and has the example configurations.
 func openMachine(t *testing.T) *manual.Shell {
 	t.Helper()
 	l, dir := harness.NewLab(t, 1), harness.TestFolder(t)
@@ -47,8 +49,12 @@ func openMachine(t *testing.T) *manual.Shell {
 	if err := os.Mkdir(disk, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	s.Process = harness.Start(t, dir, "shell", []string{"PATH=/usr/local/bin:" + os.Getenv("PATH"), "XDG_RUNTIME_DIR="},
-		"ip", "netns", "exec", l.Namespace(0), "unshare", "--pid", "--fork", "--kill-child", "sh", "-c", machine, s.Input, disk, harness.Kzfast(t))
+	source, err := filepath.Abs(examples)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Process = harness.Start(t, dir, "shell", []string{"PATH=/usr/local/bin:" + os.Getenv("PATH"), "XDG_RUNTIME_DIR=", "CLONE=/usr/src/kzfast"},
+		"ip", "netns", "exec", l.Namespace(0), "unshare", "--pid", "--fork", "--kill-child", "sh", "-c", machine, s.Input, disk, harness.Kzfast(t), source)
 	if said, ok := s.Try(tellMissing); !ok {
 		t.Skipf("there can be no machine for this page: %s", said)
 	}
@@ -56,7 +62,7 @@ func openMachine(t *testing.T) *manual.Shell {
 }
 
 // oneAddressPages must work on macOS and FreeBSD too, whose only IPv4 loopback address is 127.0.0.1.
-var oneAddressPages = []string{"README.md", "docs/quickstart.md"}
+var oneAddressPages = []string{"README.md", "docs/quickstart.md", "conf/examples/README.md"}
 
 // openOneAddressMachine is openMachine without the rest of 127.0.0.0/8.
 func openOneAddressMachine(t *testing.T) *manual.Shell {
