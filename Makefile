@@ -21,10 +21,10 @@ GOFILES    = $$(git ls-files '*.go' 2>/dev/null || find . -name '*.go')
 export CGO_ENABLED := 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
-.PHONY: help build demo preview film run test slow foreign deps short e2e check lint fmt tidy cover golden record docs cross libraries fuzz autobahn predecessor bench benchall benchquick benchcmp soak storm scale dist release clean FORCE
+.PHONY: help build demo preview film run test slow foreign deps short e2e check lint fmt tidy cover golden record docs cross libraries fuzz autobahn predecessor bench benchpublish benchall benchquick benchcmp soak storm scale dist release clean FORCE
 
 help: ## list the targets
-	@awk -F':.*## ' '/^[a-z0-9]+:.*## /{printf "  %-11s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^[a-z0-9]+:.*## /{printf "  %-12s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
 
 build: $(BIN) ## build bin/kzfast
 
@@ -128,13 +128,19 @@ record: ## write what this release writes, for the tests of later ones: make rec
 	@test -n "$(RELEASE)" || { echo "record: say RELEASE=1.0.0"; exit 1; }
 	RECORD=$(RELEASE) $(GO) test ./... -run '^TestRecorded' -count=1
 
-# The row failover is a storm of e2e/storm, which needs the members and backends of that module.
-FAILOVER = $(GO) -C e2e test -count=1 -v -run '^TestBenchRow$$' -parallel 3 ./storm -args -row
-bench: ## the tables of BENCHMARKS.md, beside nginx and HAProxy (22 minutes); make bench ROW=browser-page or ROW=failover only prints that row (a minute)
-ifeq ($(ROW),failover)
-	$(FAILOVER) $(if $(filter -update,$(BENCHFLAGS)),-out ../BENCHMARKS.md && $(GO) -C bench run ./cmd/bench -headline -update)
+bench: ## a load test that needs only Go, beside nginx and HAProxy if installed (90 s after the build; less with SHORT=1); with ROW or BENCHFLAGS, the same as benchpublish
+ifeq ($(ROW)$(BENCHFLAGS),)
+	@$(GO) -C bench run ./cmd/loadtest $(if $(SHORT),-short)
 else
-	$(if $(ROW)$(filter -workloads% -only% -quick -update -tunnels -list -headline=false,$(BENCHFLAGS)),,$(FAILOVER) -out ../BENCHMARKS.md)
+bench: benchpublish
+endif
+
+FAILOVER = $(GO) -C bench run ./cmd/bench -failover
+benchpublish: ## rewrite the tables of BENCHMARKS.md (half an hour; the machine must be quiet); ROW=browser-page or ROW=failover only prints that row
+ifeq ($(ROW),failover)
+	$(FAILOVER) $(BENCHFLAGS)
+else
+	$(if $(ROW)$(filter -workloads% -only% -quick -update -tunnels -list -headline=false,$(BENCHFLAGS)),,$(FAILOVER) -update)
 	$(GO) -C bench run ./cmd/bench -headline $(if $(ROW)$(filter -workloads% -only% -quick,$(BENCHFLAGS)),,-out ../BENCHMARKS.md) $(ROWFLAGS) $(BENCHFLAGS)
 endif
 
@@ -145,7 +151,7 @@ benchquick: ## does every benchmark work? (minutes)
 	$(GO) -C bench run ./cmd/bench -quick $(BENCHFLAGS)
 	$(GO) -C bench run ./cmd/bench -quick -headline $(BENCHFLAGS)
 
-benchcmp: ## this commit against BASE (main): the rows of make bench, or ROW, with both taking turns; refuses a dirty tree
+benchcmp: ## this commit against BASE (main): the rows of make benchpublish, or ROW, with both taking turns; refuses a dirty tree
 	@test -z "$$(git status --porcelain)" || { echo "benchcmp: commit or remove your changes first"; exit 1; }
 	rm -rf bin/base && git clone -q . bin/base && git -C bin/base checkout -q $(BASE)
 	$(GO) -C bench run ./cmd/bench -headline -base ../bin/base -only base,kzfast -rounds 12 -json ../bin/benchcmp.json $(ROWFLAGS) $(BENCHFLAGS)

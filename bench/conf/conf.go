@@ -63,3 +63,10 @@ var (
 	Clusters = []string{"127.0.0.1:21085", "127.0.0.2:21085", "127.0.0.3:21085"} // where members meet
 	Backs    = []string{BackWS, "127.0.0.2:21090", "127.0.0.3:21090"}
 )
+
+// LocalMembers is a cluster that needs no address but 127.0.0.1. Its balancer URI names Front.
+var LocalMembers = []struct{ Balancer, Echo, Gossip string }{
+	{Front, "127.0.0.1:21083", "127.0.0.1:21086"},
+	{"127.0.0.1:21081", "127.0.0.1:21084", "127.0.0.1:21087"},
+	{"127.0.0.1:21082", "127.0.0.1:21085", "127.0.0.1:21088"},
+}

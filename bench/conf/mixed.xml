@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Every service of the table of make bench, in one gateway that mixed traffic can age. Give the certificate and the
+<!-- Every service of the table of make benchpublish, in one gateway that mixed traffic can age. Give the certificate and the
      directory of files: -D store=FILE.pem -D pages=DIR. The runner removes the comment marks around an option that a row needs. -->
 <gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway" xmlns:kz="urn:kzfast:config:1">
   <!-- <kz:gateway><kz:access.log>${log}</kz:access.log></kz:gateway> -->

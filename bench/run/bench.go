@@ -49,6 +49,8 @@ type Bench struct {
 
 	busyBefore float64 // set if AwaitQuiet gave up
 	pin        bool
+	files      int               // limit of open files; 0 is enough for any server
+	env        []string          // added to the environment of servers
 	unbuilt    map[string]error  // by server
 	asleep     map[Role]*process // on Java, between their turns
 	port       int               // of the next one on Java

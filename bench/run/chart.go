@@ -29,21 +29,21 @@ func chart(rows []ratioRow) []byte {
 	}
 	y, group := chartTop, -1
 	for _, row := range rows {
-		if row.isSelf || row.fault != "" {
+		if row.IsSelf || row.Fault != "" {
 			continue
 		}
-		if row.group != group {
-			y, group = y+lineHeight*3/2, row.group
+		if row.group() != group {
+			y, group = y+lineHeight*3/2, row.group()
 			text(labelsEnd, y, `text-anchor="end" font-weight="bold"`, groups[group].title)
 		}
 		y += lineHeight
-		length := doubling * min(max(math.Log2(row.ratio), -longestBar), longestBar)
-		text(labelsEnd, y, `text-anchor="end"`, strings.ReplaceAll(row.title, "`", ""))
-		fmt.Fprintf(&bars, `<rect x="%.0f" y="%d" width="%.0f" height="12" fill="%s"/>`+"\n", parity+min(length, 0), y-10, max(math.Abs(length), 1), barColors[row.outcome()])
+		length := doubling * min(max(math.Log2(row.Ratio.Median), -longestBar), longestBar)
+		text(labelsEnd, y, `text-anchor="end"`, strings.ReplaceAll(row.Title, "`", ""))
+		fmt.Fprintf(&bars, `<rect x="%.0f" y="%d" width="%.0f" height="12" fill="%s"/>`+"\n", parity+min(length, 0), y-10, max(math.Abs(length), 1), barColors[row.Ratio.outcome()])
 		if length > 0 { // the figure stands on the side without a bar
-			text(parity-6, y, `text-anchor="end"`, formatRatio(row.ratio)+"× "+row.peer)
+			text(parity-6, y, `text-anchor="end"`, formatRatio(row.Ratio.Median)+"× "+row.Peer)
 		} else {
-			text(parity+6, y, `text-anchor="start"`, formatRatio(row.ratio)+"× "+row.peer)
+			text(parity+6, y, `text-anchor="start"`, formatRatio(row.Ratio.Median)+"× "+row.Peer)
 		}
 	}
 	text(parity-6, lineHeight, `text-anchor="end" font-weight="bold"`, "kzfast costs less")
@@ -55,6 +55,6 @@ func chart(rows []ratioRow) []byte {
 		fmt.Fprintf(&grid, `<path d="M%d %dV%d" stroke="#e4e8ec"/>`+"\n", x, chartTop, y+6)
 	}
 	return fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%[1]d" height="%[2]d" viewBox="0 0 %[1]d %[2]d" font-family="sans-serif" font-size="12" fill="#1f2328">`+"\n"+
-		`<title>kzfast's cost divided by that of the best other server, written by make bench</title>`+"\n"+
+		`<title>kzfast's cost divided by that of the best other server, written by make benchpublish</title>`+"\n"+
 		`<rect width="100%%" height="100%%" fill="#fff"/>`+"\n%[3]s%[4]s</svg>\n", chartWidth, y+lineHeight, grid.Bytes(), bars.Bytes())
 }

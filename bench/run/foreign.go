@@ -106,7 +106,7 @@ const haproxyDefaults = `defaults
 
 const haproxyConf = `global
 	nbthread 1
-	maxconn 9500
+	maxconn %d
 ` + haproxyDefaults + `
 frontend front
 	bind %s backlog 4096%s
@@ -136,7 +136,11 @@ func haproxy(b *Bench, r Role) []string {
 	default:
 		return nil
 	}
-	file := b.write("haproxy."+string(r)+".cfg", fmt.Sprintf(haproxyConf, conf.Front, secure, does, servers))
+	maxconn := 9500
+	if b.files > 0 { // HAProxy does not start without two descriptors for each
+		maxconn = min(maxconn, b.files/2-50)
+	}
+	file := b.write("haproxy."+string(r)+".cfg", fmt.Sprintf(haproxyConf, maxconn, conf.Front, secure, does, servers))
 	return []string{b.haproxyProgram(), "-db", "-f", file}
 }
 

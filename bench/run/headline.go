@@ -21,12 +21,12 @@ const roundsPerProcess = 6
 func (b *Bench) CheckHeadline() error {
 	for _, name := range b.Workloads {
 		if !slices.ContainsFunc(contests(), func(c contest) bool { return c.isNamed(name) }) {
-			return fmt.Errorf("no row %q in the table of make bench; -list names them", name)
+			return fmt.Errorf("no row %q in the table of make benchpublish; -list names them", name)
 		}
 	}
 	for _, name := range b.Servers {
 		if !strings.HasPrefix(name, own) && !slices.Contains(headlineServers, name) {
-			return fmt.Errorf("no server %q in the table of make bench; it has %s", name, strings.Join(headlineServers, ", "))
+			return fmt.Errorf("no server %q in the table of make benchpublish; it has %s", name, strings.Join(headlineServers, ", "))
 		}
 	}
 	return nil

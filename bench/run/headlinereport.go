@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/bench/load"
 )
 
-var headlineMarks = marks{"<!-- headline:begin, written by make bench -->", "<!-- headline:end -->"}
+var headlineMarks = marks{"<!-- headline:begin, written by make benchpublish -->", "<!-- headline:end -->"}
 
 // serverTitles are what a reader calls the servers.
 var serverTitles = map[string]string{own: "kzfast", otherCheckout: "base", twin: "an identical kzfast", "uwebsockets": "uWebSockets",

@@ -24,11 +24,14 @@ func threeMembers(args []string) []string {
 
 // killMembers ends three members at once, as those that end in order take leave of one another for seconds. Only their
 // shell is waited for, so their addresses tell when they are gone.
-func (p *process) killMembers() {
+func (p *process) killMembers() { p.killAndRelease(conf.Members...) }
+
+// killAndRelease kills the process group, and waits until nothing accepts on addrs.
+func (p *process) killAndRelease(addrs ...string) {
 	p.signal(syscall.SIGKILL)
 	p.stop()
 	end := time.Now().Add(10 * time.Second)
-	for _, addr := range conf.Members {
+	for _, addr := range addrs {
 		for time.Now().Before(end) {
 			c, err := net.Dial("tcp", addr)
 			if err != nil {
@@ -46,15 +49,22 @@ func (p *process) formed(ctx context.Context) error {
 	for _, m := range conf.Members {
 		targets = append(targets, "ws://"+m+"/echo")
 	}
-	all := "target list: [" + strings.Join(targets, ", ") + "]"
-	for end := time.Now().Add(20 * time.Second); ctx.Err() == nil && time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	if err := p.awaitLog(ctx, "target list: ["+strings.Join(targets, ", ")+"]", len(conf.Members)); err != nil {
+		return fmt.Errorf("the members do not find one another: %w", err)
+	}
+	return nil
+}
+
+// awaitLog waits until the process has logged want at least n times.
+func (p *process) awaitLog(ctx context.Context, want string, n int) error {
+	for end := time.Now().Add(time.Minute); ctx.Err() == nil && time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		text, err := os.ReadFile(p.log)
 		if err != nil {
 			return err
 		}
-		if strings.Count(string(text), all) >= len(conf.Members) {
+		if strings.Count(string(text), want) >= n {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s: the members do not find one another", p.log)
+	return fmt.Errorf("%s lacks %q", p.log, want)
 }

@@ -69,6 +69,7 @@ func (b *Bench) launch(name string, cpu int, args []string, gctrace bool) (*proc
 	p.cmd.Env = append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(b.Procs))
 	// Caddy saves its configuration and state there, and only later releases have an option against it.
 	p.cmd.Env = append(p.cmd.Env, "XDG_CONFIG_HOME="+b.Out, "XDG_DATA_HOME="+b.Out)
+	p.cmd.Env = append(p.cmd.Env, b.env...)
 	if gctrace {
 		p.cmd.Env = append(p.cmd.Env, "GODEBUG=gctrace=1")
 	}

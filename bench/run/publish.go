@@ -3,11 +3,8 @@ package run
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -37,39 +34,24 @@ func (r *Report) Publish(root, path string) error {
 	if strings.Contains(r.provenance(), uncommitted) {
 		return ErrUncommitted
 	}
-	rows := append(failoverRow(file(path)), r.ratioRows()...)
 	return errors.Join(
-		headlineMarks.write(path, ratioTables(rows)+r.provenance()),
-		os.WriteFile(filepath.Join(root, chartFile), chart(rows), 0o644),
-		r.WriteHeadlineMarkdown(filepath.Join(root, goalsPage)),
-		headlineMarks.write(filepath.Join(root, readmePage), readmeTable(rows)))
+		updatePublished(root, func(p *publication) { p.Rows, p.Provenance = r.ratioRows(), r.provenance() }),
+		r.WriteHeadlineMarkdown(filepath.Join(root, goalsPage)))
 }
 
 // ErrUncommitted refuses figures that nobody could repeat.
-var ErrUncommitted = errors.New("no table written: the working tree has uncommitted changes. Commit them, then run make bench")
-
-var failoverRatio = regexp.MustCompile(`(?s)<!-- failover:begin.*\| ([0-9.]+)× (\w+) \|.*<!-- failover:end`)
-
-// failoverRow reads the result of the storm, which package e2e/storm has written into page.
-func failoverRow(page string) []ratioRow {
-	m := failoverRatio.FindStringSubmatch(page)
-	if m == nil {
-		return nil
-	}
-	ratio, _ := strconv.ParseFloat(m[1], 64)
-	return []ratioRow{{name: "failover", group: groupOf("failover"), title: "failover: time until the last of 3,000 clients is back", ratio: ratio, peer: m[2]}}
-}
+var ErrUncommitted = errors.New("no table written: the working tree has uncommitted changes. Commit them, then measure again")
 
 // ratioTables are the tables for users: the comparison with other products by groups, and that of kzfast with itself.
 func ratioTables(rows []ratioRow) string {
 	lines, self := [][]string{ratioHead}, [][]string{{"kzfast compared with itself", "ratio", "to"}}
 	for i, row := range rows {
-		if row.isSelf {
+		if row.IsSelf {
 			self = append(self, row.cells())
 			continue
 		}
-		if i == 0 || rows[i-1].group != row.group {
-			lines = append(lines, []string{"**" + groups[row.group].title + "**", "", ""})
+		if i == 0 || rows[i-1].group() != row.group() {
+			lines = append(lines, []string{"**" + groups[row.group()].title + "**", "", ""})
 		}
 		lines = append(lines, row.cells())
 	}
@@ -86,13 +68,13 @@ func ratioTables(rows []ratioRow) string {
 var ratioHead = []string{"CPU time, unless named", "ratio", "to"}
 
 // readmeRows are fixed, so that no run can choose its best ones.
-var readmeRows = []string{"failover", "browser-message", "message-64k", "calm-1000", "browser-idle-ws", "browser-page", "browser-post", "grpc-call", "file-300k", "tls-full"}
+var readmeRows = []string{"failover", "failover-tuned", "browser-message", "message-64k", "calm-1000", "browser-idle-ws", "browser-page", "browser-post", "grpc-call", "file-300k", "tls-full"}
 
 // readmeTable repeats a few rows, with the score of all.
 func readmeTable(rows []ratioRow) string {
 	lines := [][]string{ratioHead}
 	for _, row := range rows {
-		if slices.Contains(readmeRows, row.name) {
+		if slices.Contains(readmeRows, row.Name) {
 			lines = append(lines, row.cells())
 		}
 	}
@@ -105,10 +87,10 @@ func readmeTable(rows []ratioRow) string {
 func score(rows []ratioRow) string {
 	var count [lost + 1]int
 	for _, row := range rows {
-		if !row.isSelf && row.fault == "" {
-			count[row.outcome()]++
+		if !row.IsSelf && row.Fault == "" {
+			count[row.Ratio.outcome()]++
 		}
 	}
-	return fmt.Sprintf("Of %d rows in all, kzfast wins %d, ties %d (within %.0f%%) and loses %d.",
-		count[won]+count[tied]+count[lost], count[won], count[tied], 100*equalWithin, count[lost])
+	return fmt.Sprintf("Of %d rows in all, kzfast wins %d, ties %d (within noise) and loses %d.",
+		count[won]+count[tied]+count[lost], count[won], count[tied], count[lost])
 }

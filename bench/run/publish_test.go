@@ -14,17 +14,15 @@ import (
 func published(t *testing.T, r *Report) (map[string]string, error) {
 	t.Helper()
 	root := t.TempDir()
-	if err := os.MkdirAll(filepath.Join(root, filepath.Dir(goalsPage)), 0o755); err != nil {
+	err := errors.Join(os.MkdirAll(filepath.Join(root, filepath.Dir(goalsPage)), 0o755), os.Mkdir(filepath.Join(root, "bench"), 0o755),
+		writeJSON(filepath.Join(root, publishedFile), publication{Failover: sampleFailover()}))
+	if err != nil {
 		t.Fatal(err)
 	}
-	storm := "<!-- failover:begin -->\n| 3000 clients | 14.8 s | 1.08× | 0.49× HAProxy | 0; HAProxy 0 |\n<!-- failover:end -->\n"
-	if err := os.WriteFile(filepath.Join(root, ratiosPage), []byte(storm), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	err := r.Publish(root, filepath.Join(root, ratiosPage))
+	err = r.Publish(root, filepath.Join(root, ratiosPage))
 	pages := map[string]string{}
 	for _, page := range []string{ratiosPage, goalsPage, readmePage, chartFile} {
-		if text := file(filepath.Join(root, page)); text != "" && text+"\n" != storm {
+		if text := file(filepath.Join(root, page)); text != "" {
 			pages[page] = strings.Join(strings.Fields(text), " ")
 		}
 	}
@@ -50,7 +48,7 @@ func TestOneRunWritesThreePages(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantAll(t, pages[ratiosPage], "| **Proxy requests** | | | | page over HTTP/2 | **1.30×** | HAProxy |", "| POST of 2 kB | failed |", "| event over HTTP/2 | not measured |", "at most 3.0%")
-	wantAll(t, pages[readmePage], "| page over HTTP/2 | **1.30×** | HAProxy |", "is back | 0.49× | HAProxy |", "Of 2 rows in all, kzfast wins 1, ties 0 (within 5%) and loses 1.")
+	wantAll(t, pages[readmePage], "| page over HTTP/2 | **1.30×** | HAProxy |", "as installed | 0.49× | HAProxy |", "Of 3 rows in all, kzfast wins 1, ties 1 (within noise) and loses 1.")
 	wantAll(t, pages[chartFile], ">page over HTTP/2<", ">1.30× HAProxy<", ">0.49× HAProxy<")
 	if err := xml.Unmarshal([]byte(pages[chartFile]), new(struct{})); err != nil {
 		t.Errorf("the chart: %v", err)
@@ -71,7 +69,7 @@ func TestPublishedRatioIsThatOfTheWorseLoad(t *testing.T) {
 		t.Fatal(err)
 	}
 	others, self, _ := strings.Cut(pages[ratiosPage], "kzfast compared with itself")
-	wantAll(t, others, "| page over HTTP/2 | 1.00× | nginx |", "| POST of 2 kB | not measured |", "wins 1, ties 1 (within 5%) and loses 0")
+	wantAll(t, others, "| page over HTTP/2 | 1.00×, tie | nginx |", "| POST of 2 kB | not measured |", "wins 1, ties 2 (within noise) and loses 0")
 	wantAll(t, self, "| compressed script of 900 kB | 1.20× | kzfast, precompressed |")
 }
 
@@ -86,8 +84,8 @@ func TestUncommittedChangesBlockThePages(t *testing.T) {
 
 func TestEveryRowHasAGroup(t *testing.T) {
 	for _, row := range new(Report).ratioRows() {
-		if row.group < 0 {
-			t.Errorf("%s is in no group", row.name)
+		if row.group() < 0 {
+			t.Errorf("%s is in no group", row.Name)
 		}
 	}
 }

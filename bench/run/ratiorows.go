@@ -1,7 +1,6 @@
 package run
 
 import (
-	"math"
 	"slices"
 	"strings"
 )
@@ -34,43 +33,25 @@ func groupOf(row string) int {
 
 // A ratioRow is a row for users: kzfast's cost divided by that of the best other server, under the worse of its loads.
 type ratioRow struct {
-	name, title string
-	group       int
-	ratio       float64
-	peer        string
-	isSelf      bool   // the peer is kzfast too
-	fault       string // why there is no ratio
+	Name, Title string
+	Ratio       ratio
+	Peer        string
+	IsSelf      bool   `json:",omitempty"` // the peer is kzfast too
+	Fault       string `json:",omitempty"` // why there is no ratio
 }
 
-type outcome int
-
-const (
-	won outcome = iota
-	tied
-	lost
-)
-
-// outcome judges the ratio as it is printed. A difference within the method's own error is a tie.
-func (row ratioRow) outcome() outcome {
-	switch percent := math.Round(100 * row.ratio); {
-	case percent < 100-100*equalWithin:
-		return won
-	case percent > 100+100*equalWithin:
-		return lost
-	}
-	return tied
-}
+func (row ratioRow) group() int { return groupOf(row.Name) }
 
 // cells shows a loss against another product in bold.
 func (row ratioRow) cells() []string {
-	text := formatRatio(row.ratio) + "×"
+	text := row.Ratio.String()
 	switch {
-	case row.fault != "":
-		return []string{row.title, row.fault, ""}
-	case row.outcome() == lost && !row.isSelf:
+	case row.Fault != "":
+		return []string{row.Title, row.Fault, ""}
+	case row.Ratio.outcome() == lost && !row.IsSelf:
 		text = "**" + text + "**"
 	}
-	return []string{row.title, text, row.peer}
+	return []string{row.Title, text, row.Peer}
 }
 
 // ratioRows lists the rows by group. Those that compare kzfast with itself come last.
@@ -88,26 +69,26 @@ func (r *Report) ratioRows() []ratioRow {
 			}
 		}
 	}
-	slices.SortStableFunc(rows, func(a, b ratioRow) int { return a.group - b.group })
+	slices.SortStableFunc(rows, func(a, b ratioRow) int { return a.group() - b.group() })
 	return append(rows, self...)
 }
 
 // ratioRow leaves no ratio if a server has failed, since that might have been the best, or if one of two loads is missing.
 func (r *Report) ratioRow(c contest, l headlineLine, peers []string) ratioRow {
-	row := ratioRow{name: c.name, title: l.title, group: groupOf(c.name), isSelf: programOf(peers[0]) == own}
+	row := ratioRow{Name: c.name, Title: l.title, IsSelf: programOf(peers[0]) == own}
 	for _, load := range contests() {
 		if load.name != c.name && load.name != c.name+byH2load {
 			continue
 		}
-		best, ratio := r.bestOf(load, l.figure, peers)
+		best, worst := r.bestOf(load, l.figure, peers)
 		switch {
 		case slices.ContainsFunc(r.samplesOf(load.name), func(s Sample) bool { return s.Error != "" && (s.Server == own || slices.Contains(peers, s.Server)) }):
-			row.fault = "failed"
+			row.Fault = "failed"
 			return row
 		case best == "":
-			row.fault = "not measured"
-		case ratio > row.ratio:
-			row.ratio, row.peer = ratio, c.titleOf(best)
+			row.Fault = "not measured"
+		case worst > row.Ratio.Median:
+			row.Ratio, row.Peer = ratioOf(r.series(load.name, own, l.figure.of).over(r.series(load.name, best, l.figure.of))), c.titleOf(best)
 		}
 	}
 	return row

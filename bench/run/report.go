@@ -1,7 +1,6 @@
 package run
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -27,13 +26,7 @@ type marks struct{ begin, end string }
 var tableMarks = marks{"<!-- bench:begin, written by make benchall -->", "<!-- bench:end -->"}
 
 // WriteJSON stores the whole report.
-func (r *Report) WriteJSON(path string) error {
-	b, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(path, append(b, '\n'), 0o644)
-}
+func (r *Report) WriteJSON(path string) error { return writeJSON(path, r) }
 
 // WriteStat stores the samples in Go's benchmark format, for benchstat:
 //

@@ -2,9 +2,7 @@ package run
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 )
@@ -17,13 +15,9 @@ type Rerun struct {
 
 // ReadReport reads what [Report.WriteJSON] stored.
 func ReadReport(path string) (*Report, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
 	r := new(Report)
-	if err := json.Unmarshal(text, r); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+	if err := readJSON(path, r); err != nil {
+		return nil, err
 	}
 	return r, nil
 }

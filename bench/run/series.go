@@ -56,6 +56,8 @@ func (g gauge) hasRatios() bool { return g.kind == relative || g.kind == equal }
 // A series is a figure by round.
 type series map[int]float64
 
+func seriesOf(figures []float64) series { return maps.Collect(slices.All(figures)) }
+
 func (r *Report) series(workload, server string, figure func(*load.Result) float64) series {
 	s := series{}
 	for _, x := range r.Samples {
@@ -104,6 +106,15 @@ func (s series) spread(format func(float64) string, unit string) string {
 		text += fmt.Sprintf(" (%s–%s)", format(quantile(v, 0.25)), format(quantile(v, 0.75)))
 	}
 	return text
+}
+
+// extremes formats the median with its unit, and the range. s must not be empty.
+func (s series) extremes(format func(float64) string, unit string) string {
+	v := s.sorted()
+	if v[0] == v[len(v)-1] {
+		return format(v[0]) + unit
+	}
+	return fmt.Sprintf("%s%s (%s–%s)", format(median(v)), unit, format(v[0]), format(v[len(v)-1]))
 }
 
 // interval returns bounds that contain the true median with a probability of at least 95%, whatever the

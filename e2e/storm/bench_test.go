@@ -8,135 +8,162 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"runtime"
-	"strings"
+	"sync"
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/bench/proc"
+	"github.com/kzfast/kzfast/bench/load"
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
 var (
-	benchRow = flag.Bool("row", false, "run TestBenchRow, the row failover of make bench")
-	benchOut = flag.String("out", "", "Markdown `file` that gets the row between its failover marks; empty: print only")
+	benchRow     = flag.String("row", "", "run TestBenchRow for make bench ROW=failover, and write its results to this `file`")
+	benchNginx   = flag.String("nginx", "nginx", "nginx `program` of TestBenchRow")
+	benchHAProxy = flag.String("haproxy", "haproxy", "HAProxy `program` of TestBenchRow")
 )
 
 const (
-	beginMark = "<!-- failover:begin, written by make bench -->\n"
-	endMark   = "<!-- failover:end -->"
+	nodeQueue   = 511 // Node's default listen queue
+	benchCutoff = 50 * time.Second
 
-	// maxBusy is the share of two cores that other processes may use, as for the other rows of make bench.
-	maxBusy = 0.05
+	// tunedMargin is a tuned peer's rate, relative to the backend's. Below 1 the backend would idle, and above 1.2 the excess
+	// of 3,000 clients would overflow its listen queue. Any rate in between gives the best possible time.
+	tunedMargin = 1.08
 )
 
-// TestBenchRow plays one storm through kzfast, nginx and HAProxy side by side, each with a backend of its own.
+// A contender is a proxy with its tuning.
+type contender struct {
+	load.StormProxy
+	cell cell
+}
+
+// contenders returns kzfast, and the peers as installed and limited to a rate of new clients a second.
+func contenders(clients, rate int) []*contender {
+	with := func(name string, p proxy, setting string, edits ...string) *contender {
+		backend := backendSpec{program: node, queue: nodeQueue, login: *drillLogin}
+		return &contender{load.StormProxy{Name: name, Setting: setting}, cell{proxy: p, clients: clients, backend: backend, peerEdits: edits}}
+	}
+	limitReq := fmt.Sprintf("limit_req_zone $server_port zone=all:1m rate=%dr/s; limit_req zone=all burst=%d;", rate, clients)
+	rateLimit := fmt.Sprintf("rate-limit sessions %d", rate)
+	return []*contender{
+		with("kzfast", httpProxy, ""),
+		with("nginx", nginx, ""),
+		with("HAProxy", haproxy, ""),
+		with("nginx", nginx, limitReq, "http {", "http { "+limitReq),
+		with("HAProxy", haproxy, rateLimit, "frontend front", "frontend front\n\t"+rateLimit),
+	}
+}
+
+// TestBenchRow measures the backend's limit, tunes the peers for it, and plays the rounds.
 func TestBenchRow(t *testing.T) {
-	if !*benchRow {
+	if *benchRow == "" {
 		t.Skip("the row runs by make bench")
 	}
-	if *benchOut != "" && changes(t) != "" {
-		t.Fatal("no row written: the working tree has uncommitted changes. Commit them, then run make bench")
-	}
-	proxies := []proxy{httpProxy, nginx, haproxy}
-	outcomes := make([]outcome, len(proxies))
-	began, before := time.Now(), othersCPU(t)
-	t.Run("storms", func(t *testing.T) {
-		for i, p := range proxies {
-			t.Run(string(p), func(t *testing.T) {
-				t.Parallel()
-				c := serialCell(p, 511)
-				c.limit = true
-				outcomes[i] = c.run(t)
-				fmt.Printf("%-10s %v\n", p, outcomes[i])
-			})
-		}
-	})
-	busy := (othersCPU(t) - before).Seconds() / time.Since(began).Seconds() / 2
-	for i, o := range outcomes {
-		if o.took == 0 || o.missing > 0 {
-			t.Fatalf("no row: the storm through %s was skipped or did not end", proxies[i])
+	*harness.Install = true // fetches the backend's npm packages, if they are missing
+	putInPath(t, "nginx", *benchNginx)
+	putInPath(t, "haproxy", *benchHAProxy)
+	step := func(name string, f func(*testing.T)) {
+		var done bool
+		if !t.Run(name, func(t *testing.T) { f(t); done = true }) || !done {
+			t.Fatalf("%s failed or was skipped", name)
 		}
 	}
-	text := formatRow(outcomes[0], outcomes[1], outcomes[2]) + provenance(t)
-	fmt.Print("\n", text)
-	if *benchOut == "" {
-		return
+	storms := load.Storms{Clients: *drillClients, Login: *drillLogin, Cutoff: benchCutoff}
+	step("limit", func(t *testing.T) { storms.Limit = limitSideBySide(t, contenders(storms.Clients, 1)) })
+	all := contenders(storms.Clients, int(tunedMargin*float64(storms.Clients)/storms.Limit.Seconds()))
+	for round := range *drillRounds {
+		step(fmt.Sprintf("round=%d", round+1), func(t *testing.T) { playSideBySide(t, all, round, benchCutoff) })
+		if all[0].Seconds[round] >= benchCutoff.Seconds() {
+			t.Fatalf("kzfast's clients were not back after %v", benchCutoff)
+		}
 	}
-	if busy > maxBusy {
-		t.Fatalf("no row written: other processes used %.0f%% of two cores, and %.0f%% are allowed", 100*busy, 100*maxBusy)
+	for _, c := range all {
+		storms.Proxies = append(storms.Proxies, c.StormProxy)
 	}
-	writeBetweenMarks(t, *benchOut, text)
+	if err := os.WriteFile(*benchRow, []byte(toJSON(t, storms)), 0o644); err != nil {
+		t.Fatal(err)
+	}
 }
 
-// changes lists the uncommitted changes, apart from those of the pages that make bench writes.
-func changes(t *testing.T) string {
-	return harness.Output(t, exec.Command("git", "-C", "..", "status", "--porcelain", "--untracked-files=no", "--",
-		":!BENCHMARKS.md", ":!README.md", ":!docs/benchmarks.svg", ":!docs/dev/benchmarks.md"))
-}
-
-func othersCPU(t *testing.T) time.Duration {
+// putInPath makes program the one that the test finds under name.
+func putInPath(t *testing.T, name, program string) {
 	t.Helper()
-	cpu, err := proc.OthersCPU(os.Getpid())
+	dir := t.TempDir()
+	path, err := exec.LookPath(program)
+	if err == nil {
+		err = os.Symlink(path, filepath.Join(dir, name))
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	return cpu
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 }
 
-func formatRow(ours, ofNginx, ofHAProxy outcome) string {
-	name, peer := "nginx", ofNginx
-	if ofHAProxy.took < peer.took {
-		name, peer = "HAProxy", ofHAProxy
+// limitSideBySide returns the median limit of the contenders' backends, while all are at work as they are in a round.
+func limitSideBySide(t *testing.T, all []*contender) time.Duration {
+	var sites []*site
+	for _, c := range all {
+		s := newSite(t, c.cell)
+		files := s.backendFiles()
+		closeAll(s.populate()) // warms Node up, as in a round
+		harness.Eventually(t, harness.Patience, func() bool { return s.backendFiles() <= files+bystanderCount }, "the backend keeps closed connections")
+		sites = append(sites, s)
 	}
-	ratio := func(base time.Duration) float64 { return ours.took.Seconds() / base.Seconds() }
-	return "| Failover storm | last client back | to the backend's limit | to the better peer | failed attempts |\n|---|---|---|---|---|\n" +
-		fmt.Sprintf("| %d clients, serial login of %v | %.1f s | %.2f× | %.2f× %s | %d; %s %d |\n", *drillClients, *drillLogin,
-			ours.took.Seconds(), ratio(ours.limit), ratio(peer.took), name, len(ours.failures), name, len(peer.failures))
+	limits := make(harness.Spread, len(sites))
+	var measuring sync.WaitGroup
+	for i, s := range sites {
+		measuring.Go(func() { limits[i] = s.measureLimit() })
+	}
+	measuring.Wait()
+	t.Log("the backends need", []time.Duration(limits))
+	return limits.At(0.5)
 }
 
-func provenance(t *testing.T) string {
-	t.Helper()
-	version := func(program string) []byte {
-		out, _ := exec.Command(harness.Installed(t, program, program), "-v").CombinedOutput()
-		return regexp.MustCompile(`\d+\.\d+\.\d+`).Find(out)
+// playSideBySide adds one storm to each contender. The storms mostly sleep, so they overlap. What needs the CPU does not:
+// all sites are set up before the first storm and checked after the last, and the clients arrive in turns, in rotating order.
+func playSideBySide(t *testing.T, all []*contender, round int, cutoff time.Duration) {
+	sites, crowds, began := make([]*site, len(all)), make([]*crowd, len(all)), make([]time.Time, len(all))
+	for i, c := range all {
+		sites[i] = newSite(t, c.cell)
+		crowds[i] = sites[i].newCrowd(sites[i].populate())
 	}
-	commit := harness.Output(t, exec.Command("git", "rev-parse", "--short=12", "HEAD"))
-	if changes(t) != "" {
-		commit += ", with uncommitted changes"
+	for turn := range all {
+		i := (round + turn) % len(all)
+		began[i] = sites[i].trigger()
+		time.Sleep(3 * firstBackoff)
 	}
-	return fmt.Sprintf("\nMeasured %s on %d cores, commit %s, Node %s, nginx %s, HAProxy %s.\n",
-		time.Now().UTC().Format("2006-01-02 15:04 MST"), runtime.NumCPU(), commit, version("node"), version("nginx"), version("haproxy"))
+	isBack := func(i int) bool { return crowds[i].back.Load() == int64(sites[i].clients) }
+	for i, c := range all {
+		for !isBack(i) && time.Since(began[i]) < cutoff {
+			time.Sleep(100 * time.Millisecond)
+		}
+		took := cutoff
+		crowds[i].mu.Lock()
+		if isBack(i) {
+			took = min(took, crowds[i].last.Sub(began[i]))
+		}
+		c.Seconds, c.Failed = append(c.Seconds, took.Seconds()), c.Failed+len(crowds[i].failures)
+		crowds[i].mu.Unlock()
+		t.Logf("%s %s: %d clients back, %s", c.Name, c.Setting, crowds[i].back.Load(), harness.Seconds(took))
+	}
+	for i, s := range sites {
+		if !isBack(i) {
+			s.killGroup(s.survivors[0]) // ends the attempts that still wait
+		} else if n := s.countConnected(crowds[i].sockets); n < s.clients {
+			t.Errorf("%s kept %d of %d clients", all[i].Name, n, s.clients)
+		}
+	}
 }
 
-func writeBetweenMarks(t *testing.T, file, text string) {
-	t.Helper()
-	before, rest, _ := strings.Cut(string(harness.ReadFile(t, file)), beginMark)
-	_, after, found := strings.Cut(rest, endMark)
-	if !found {
-		t.Fatalf("%s lacks the marks %q and %q", file, beginMark, endMark)
-	}
-	if err := os.WriteFile(file, []byte(before+beginMark+text+endMark+after), 0o644); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func TestBenchRowReplacesItsSection(t *testing.T) {
+// At one client a second, a tuned peer cannot finish before the cutoff, however fast or slow the machine is.
+func TestTunedPeersLimitTheRate(t *testing.T) {
 	t.Parallel()
-	page := harness.ReadFile(t, "../BENCHMARKS.md")
-	file := filepath.Join(t.TempDir(), "BENCHMARKS.md")
-	if err := os.WriteFile(file, page, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	text := formatRow(outcome{took: 15 * time.Second, limit: 12 * time.Second},
-		outcome{took: time.Minute}, outcome{took: 30 * time.Second, failures: make([]failure, 7)})
-	if want := "| 15.0 s | 1.25× | 0.50× HAProxy | 0; HAProxy 7 |\n"; !strings.HasSuffix(text, want) {
-		t.Errorf("got\n%swant a row that ends with %s", text, want)
-	}
-	writeBetweenMarks(t, file, text)
-	want := regexp.MustCompile("(?s)"+beginMark+".*"+endMark).ReplaceAllLiteralString(string(page), beginMark+text+endMark)
-	if got := string(harness.ReadFile(t, file)); got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
+	const cutoff = 2 * time.Second
+	tuned := contenders(30, 1)[3:]
+	playSideBySide(t, tuned, 0, cutoff)
+	for _, c := range tuned {
+		if c.Seconds[0] != cutoff.Seconds() {
+			t.Errorf("%s with %q let all clients in within %.1f s", c.Name, c.Setting, c.Seconds[0])
+		}
 	}
 }

@@ -20,7 +20,7 @@ var (
 	drillProgram = flag.String("backend", "", "node or python for every serial cell; by default Python has the queue of 5, and Node the others")
 	drillLogs    = flag.Bool("logs", false, "keep the logs of a storm that misses the limit")
 	drillOverlap = flag.Int("overlap", 3, "most overload cells that run at a time")
-	drillRounds  = flag.Int("rounds", 3, "most rounds of a comparison with the latest release")
+	drillRounds  = flag.Int("rounds", 3, "most rounds of a comparison with the latest release; rounds of TestBenchRow")
 )
 
 // The goals, as ratios to the limit and to the latest release.

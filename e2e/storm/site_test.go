@@ -107,7 +107,11 @@ func (s *site) startPeers(peer perimeter.Peer) {
 		addrs = append(addrs, b.addr)
 	}
 	for _, m := range s.rig.Members {
-		m.Process = (&perimeter.PeerDrill{T: s.t, Dir: harness.TestFolder(s.t), Front: m.Addr(), Backs: addrs}).Start(s.edited(peer))
+		p := peer
+		if m != s.victim { // a rate limit would only slow the setup
+			p = s.edited(peer)
+		}
+		m.Process = (&perimeter.PeerDrill{T: s.t, Dir: harness.TestFolder(s.t), Front: m.Addr(), Backs: addrs}).Start(p)
 	}
 }
 
@@ -216,9 +220,11 @@ func (s *site) dial(addr string, secure bool) (net.Conn, error) {
 	return tls.Client(conn, config), nil
 }
 
-// killVictim kills the whole process group, because the peers have workers.
-func (s *site) killVictim() {
-	if err := syscall.Kill(-s.victim.Cmd.Process.Pid, syscall.SIGKILL); err != nil {
+func (s *site) killVictim() { s.killGroup(s.victim) }
+
+// killGroup kills the whole process group, because the peers have workers.
+func (s *site) killGroup(m *harness.Member) {
+	if err := syscall.Kill(-m.Cmd.Process.Pid, syscall.SIGKILL); err != nil {
 		s.t.Fatal(err)
 	}
 }

@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"os"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 )
 
 var (
 	figure     = regexp.MustCompile(`\d+(?:[.,]\d+)*`)
-	tableRatio = regexp.MustCompile(`(?m)^\|[^|]+\| \**([0-9.]+)×`)
+	tableRatio = regexp.MustCompile(`(?m)^\|[^|]+\| \**([0-9.]+)×(, tie|\*\*)?`)
 )
 
 func between(text, begin, end string) string {
@@ -52,16 +51,16 @@ func differingFigures(readme, benchmarks string) (faults []string) {
 func scoreOf(table string) string {
 	var wins, ties, losses int
 	for _, m := range tableRatio.FindAllStringSubmatch(table, -1) {
-		switch ratio, _ := strconv.ParseFloat(m[1], 64); {
-		case ratio < 0.95:
+		switch m[2] {
+		case "":
 			wins++
-		case ratio > 1.05:
+		case "**":
 			losses++
 		default:
 			ties++
 		}
 	}
-	return fmt.Sprintf("Of %d rows in all, kzfast wins %d, ties %d (within 5%%) and loses %d.", wins+ties+losses, wins, ties, losses)
+	return fmt.Sprintf("Of %d rows in all, kzfast wins %d, ties %d (within noise) and loses %d.", wins+ties+losses, wins, ties, losses)
 }
 
 func TestReadmeRepeatsTheFiguresOfTheBenchmarks(t *testing.T) {

@@ -31,8 +31,11 @@ func measureHeadline(ctx context.Context, b *run.Bench, build bool, out, stored 
 func updateHeadline(ctx context.Context, b *run.Bench, build bool, out, stored string) error {
 	path := filepath.Join(b.Out, tableFile)
 	table, err := run.ReadReport(path)
+	if errors.Is(err, os.ErrNotExist) && len(b.Workloads) == 0 && out == "" {
+		return run.Republish(b.Root)
+	}
 	if err != nil {
-		return fmt.Errorf("-update needs the results of make bench: %w", err)
+		return fmt.Errorf("-update needs the results of make benchpublish: %w", err)
 	}
 	if len(b.Workloads) > 0 {
 		r, err := measureRows(ctx, b, build, true, stored)

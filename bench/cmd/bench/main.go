@@ -3,6 +3,7 @@
 //
 //	go run ./cmd/bench -headline -out ../BENCHMARKS.md
 //	go run ./cmd/bench -headline -workloads file-300k -rounds 6
+//	go run ./cmd/bench -failover
 //	go run ./cmd/bench -tunnels
 //	go run ./cmd/bench -quick -only kzfast,floor-c -workloads echo,echo-16k
 //
@@ -34,7 +35,7 @@ func main() {
 
 func command() error {
 	b := &run.Bench{Log: os.Stderr}
-	var headline, summary, tunnels, quick, list, update bool
+	var headline, summary, failover, tunnels, quick, list, update bool
 	var only, workloads, out, stored string
 	build := true
 	flag.StringVar(&b.Root, "root", "..", "repository")
@@ -42,11 +43,12 @@ func command() error {
 	flag.StringVar(&out, "out", "", "markdown `file` whose benchmark section is replaced; empty: print only")
 	flag.StringVar(&stored, "json", "", "`file` for all samples; empty: bench/out/results.json")
 	flag.BoolVar(&summary, "summary", false, "the same as -headline")
-	flag.BoolVar(&headline, "headline", false, "the table of make bench, with aged servers and tuned peers: 21 minutes")
+	flag.BoolVar(&headline, "headline", false, "the table of make benchpublish, with aged servers and tuned peers: 21 minutes")
 	flag.BoolVar(&update, "update", false, "with -headline: measure -workloads again, if any, and rewrite the pages with the other rows of the last table")
 	flag.StringVar(&b.HandshakeNginx, "handshake-nginx", "", "nginx `program` with ML-KEM for the headline's new TLS clients; empty: as -nginx")
 	flag.StringVar(&b.Nginx, "nginx", "", "nginx `program`; empty: conda-forge's for -headline, by micromamba, or else the system's")
 	flag.StringVar(&b.HAProxy, "haproxy", "", "HAProxy `program`; empty: that of Debian unstable for -headline, or else the system's")
+	flag.BoolVar(&failover, "failover", false, "the failover storm, instead of all else: seven minutes; -update publishes it")
 	flag.BoolVar(&tunnels, "tunnels", false, "reverse connectivity beside frp and chisel, instead of all else: three minutes")
 	flag.BoolVar(&quick, "quick", false, "one round, short cells, a tenth of the idle connections: does it work?")
 	flag.StringVar(&only, "only", "", "`servers` to measure, with commas; empty: all")
@@ -70,7 +72,7 @@ func command() error {
 		return nil
 	}
 	b.Servers, b.Workloads = names(only), names(workloads)
-	headline = (headline || summary) && !tunnels
+	headline = (headline || summary) && !tunnels && !failover
 	if err := b.CheckHeadline(); headline && err != nil {
 		if b.CheckNames() != nil {
 			return err
@@ -78,7 +80,7 @@ func command() error {
 		fmt.Fprintln(os.Stderr, "bench: only the long table of make benchall has these names, so it runs instead")
 		headline, out = false, ""
 	}
-	if update && (!headline || quick || only != "") {
+	if update && !failover && (!headline || quick || only != "") {
 		return errors.New("-update takes rows of -headline, without -quick and -only")
 	}
 	if quick {
@@ -117,6 +119,9 @@ func command() error {
 		return err
 	}
 	defer turn.Close()
+	if failover {
+		return b.Failover(ctx, build, update, os.Stdout)
+	}
 	if tunnels {
 		return measureTunnels(ctx, b, build, out, stored)
 	}

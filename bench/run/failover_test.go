@@ -1,0 +1,98 @@
+package run
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/bench/load"
+)
+
+func sampleFailover() *failover {
+	return &failover{
+		Machine: "on another machine", Node: "1.2.3",
+		NoBackend: clusterStorms{Clients: []float64{2990, 3010, 3020}, Seconds: []float64{0.9, 0.7, 0.8}},
+		Backend: load.Storms{Clients: 3000, Cutoff: 50 * time.Second, Proxies: []load.StormProxy{
+			{Name: "kzfast", Seconds: []float64{14.7, 14, 15}},
+			{Name: "nginx", Seconds: []float64{50, 50, 50}, Failed: 1200},
+			{Name: "HAProxy", Seconds: []float64{30, 30, 30}},
+			{Name: "nginx", Setting: "limit_req", Seconds: []float64{14.7, 15, 14}},
+			{Name: "HAProxy", Setting: "rate-limit sessions 230", Seconds: []float64{16, 16, 16}},
+		}},
+	}
+}
+
+var publishedFiles = []string{publishedFile, ratiosPage, readmePage, chartFile}
+
+// copyOfPages returns a directory with the repository's published files.
+func copyOfPages(t *testing.T) string {
+	t.Helper()
+	root := t.TempDir()
+	for _, name := range publishedFiles {
+		text, err := os.ReadFile(filepath.Join("../..", name))
+		to := filepath.Join(root, name)
+		if err := errors.Join(err, os.MkdirAll(filepath.Dir(to), 0o755), os.WriteFile(to, text, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return root
+}
+
+func TestPagesShowThePublishedData(t *testing.T) {
+	root := copyOfPages(t)
+	if err := Republish(root); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range publishedFiles {
+		if file(filepath.Join(root, name)) != file(filepath.Join("../..", name)) {
+			t.Errorf("%s differs from what %s gives: run make bench BENCHFLAGS=-update", name, publishedFile)
+		}
+	}
+}
+
+func TestFailoverKeepsTheOtherRowsAndTheirMachine(t *testing.T) {
+	root := copyOfPages(t)
+	var before publication
+	if err := errors.Join(readJSON(filepath.Join(root, publishedFile), &before), sampleFailover().publish(root)); err != nil {
+		t.Fatal(err)
+	}
+	squeeze := func(s string) string { return strings.Join(strings.Fields(s), " ") }
+	wantAll(t, squeeze(file(filepath.Join(root, readmePage))), "as installed | 0.49× | HAProxy |", "backend | 1.00×, tie | tuned nginx |", "in 14.7 s", "0.80 s without a backend")
+	page := squeeze(file(filepath.Join(root, ratiosPage)))
+	wantAll(t, page, "| kzfast | none | 14.7 s (14.0–15.0) |", "| nginx | none | >50 s | below 0.29× | 1,200 |", "`rate-limit sessions 230`",
+		"0.80 s (0.70–0.90)", "Measured on another machine, Node 1.2.3.", "All other rows: "+squeeze(before.Provenance))
+	for _, row := range before.Rows {
+		wantAll(t, page, strings.Join(row.cells()[:2], " | "))
+	}
+}
+
+func TestWeakFailoverIsNotPublished(t *testing.T) {
+	busy := sampleFailover()
+	busy.Busy = 0.2
+	if busy.publish(copyOfPages(t)) == nil {
+		t.Error("the storm of a busy machine was published")
+	}
+	for _, b := range []*Bench{{Rounds: 4}, {Rounds: 5, Scale: 10}} {
+		if err := b.Failover(t.Context(), false, true, io.Discard); err == nil || !strings.Contains(err.Error(), "at least 5 rounds") {
+			t.Errorf("%d rounds at scale %d: got %v, want a refusal", b.Rounds, b.Scale, err)
+		}
+	}
+}
+
+func TestTieDependsOnTheNoise(t *testing.T) {
+	for want, cases := range map[outcome][][]float64{
+		won:  {{0.94}, {0.78, 0.79, 0.8, 0.81, 1.3}},
+		tied: {{0.95}, {1.05}, {0.6, 0.7, 0.8, 1, 1.1}, {0.9, 1, 1.2, 1.3, 1.4}},
+		lost: {{1.06}, {0.7, 1.19, 1.2, 1.21, 1.22}},
+	} {
+		for _, rounds := range cases {
+			if got := ratioOf(seriesOf(rounds)).outcome(); got != want {
+				t.Errorf("%v: got outcome %d, want %d", rounds, got, want)
+			}
+		}
+	}
+}
