@@ -7,6 +7,7 @@ type Storms struct {
 	Clients int
 	Login   time.Duration // for which each client blocks the backend
 	Limit   time.Duration // that the backend needs for all logins without a proxy
+	Rate    int           // new clients a second that the tuned peers admit
 	Cutoff  time.Duration // at which a storm is stopped
 	Proxies []StormProxy  // kzfast comes first
 }

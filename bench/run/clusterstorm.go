@@ -37,6 +37,7 @@ const localMemberConf = `<gateway-config xmlns="http://xmlns.kaazing.org/2014/09
     <balance>ws://%[2]s/echo</balance>
     <type>echo</type>
   </service>
+  <kz:gateway xmlns:kz="urn:kzfast:config:1"><kz:balance.port-mapping>allowed</kz:balance.port-mapping></kz:gateway>
 </gateway-config>
 `
 
@@ -72,7 +73,7 @@ func (b *Bench) clusterStorm(ctx context.Context, storms *clusterStorms) error {
 			return err
 		}
 	}
-	clients := min(len(members)*stormClients, b.files*3/4) / max(b.Scale, 1)
+	clients := min(len(members)*stormClients/max(b.Scale, 1), b.files*3/4)
 	moved, took, err := killUnderClients(ctx, clients, members[0], conf.LocalMembers[0].Echo)
 	if err != nil {
 		return err

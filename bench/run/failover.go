@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/kzfast/kzfast/bench/load"
@@ -45,17 +46,16 @@ func (b *Bench) Failover(ctx context.Context, build, publish bool, w io.Writer) 
 	}
 	defer end()
 	if build {
-		err = b.logged(ctx, "e2e", "go", "test", "-vet=off", "-c", "-o", b.bin("storm.test"), "./storm").Run()
-	}
-	if err != nil || b.Rounds == 0 {
-		return err
+		if err := b.logged(ctx, "e2e", "go", "test", "-vet=off", "-c", "-o", b.bin("storm.test"), "./storm").Run(); err != nil {
+			return fmt.Errorf("building e2e/storm: %w", err)
+		}
 	}
 	if publish {
 		if b.AwaitQuiet(ctx); b.busyBefore > 0 {
 			return errors.New("the machine is busy")
 		}
 	}
-	if err := b.measureFailover(ctx, f); err != nil {
+	if err := b.measureFailover(ctx, f); err != nil || b.Rounds == 0 {
 		return err
 	}
 	fmt.Fprint(w, "\n", f.section())
@@ -80,6 +80,9 @@ func (b *Bench) measureFailover(ctx context.Context, f *failover) error {
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("the storms on a backend: %w", err)
 	}
+	if b.Rounds == 0 {
+		return nil
+	}
 	f.Busy = others()
 	return readJSON(results, &f.Backend)
 }
@@ -88,5 +91,18 @@ func (f *failover) publish(root string) error {
 	if f.Busy > maxBusy {
 		return fmt.Errorf("no table written: other processes used %.0f%% of two cores, and %.0f%% are allowed", 100*f.Busy, 100*maxBusy)
 	}
+	if !f.isTunedFairly() {
+		return fmt.Errorf("no table written: the backend's speed changed during the run, so %d clients a second was unfair to the tuned peers. Measure again", f.Backend.Rate)
+	}
 	return updatePublished(root, func(p *publication) { p.Failover = f })
+}
+
+// isTunedFairly reports whether the rate would have let a peer match kzfast, and kept at least one near the backend's limit.
+func (f *failover) isTunedFairly() bool {
+	const nearLimit = 1.25
+	s := f.Backend
+	took := func(p load.StormProxy) float64 { return median(seriesOf(p.Seconds).sorted()) }
+	return float64(s.Clients)/float64(s.Rate) <= took(s.Proxies[0]) && slices.ContainsFunc(s.Proxies, func(p load.StormProxy) bool {
+		return p.Setting != "" && took(p) <= max(nearLimit*s.Limit.Seconds(), took(s.Proxies[0]))
+	})
 }

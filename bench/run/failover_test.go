@@ -16,7 +16,7 @@ func sampleFailover() *failover {
 	return &failover{
 		Machine: "on another machine", Node: "1.2.3",
 		NoBackend: clusterStorms{Clients: []float64{2990, 3010, 3020}, Seconds: []float64{0.9, 0.7, 0.8}},
-		Backend: load.Storms{Clients: 3000, Cutoff: 50 * time.Second, Proxies: []load.StormProxy{
+		Backend: load.Storms{Clients: 3000, Limit: 14 * time.Second, Rate: 230, Cutoff: 50 * time.Second, Proxies: []load.StormProxy{
 			{Name: "kzfast", Seconds: []float64{14.7, 14, 15}},
 			{Name: "nginx", Seconds: []float64{50, 50, 50}, Failed: 1200},
 			{Name: "HAProxy", Seconds: []float64{30, 30, 30}},
@@ -71,10 +71,17 @@ func TestFailoverKeepsTheOtherRowsAndTheirMachine(t *testing.T) {
 }
 
 func TestWeakFailoverIsNotPublished(t *testing.T) {
-	busy := sampleFailover()
-	busy.Busy = 0.2
-	if busy.publish(copyOfPages(t)) == nil {
-		t.Error("the storm of a busy machine was published")
+	for name, spoil := range map[string]func(*failover){
+		"a busy machine": func(f *failover) { f.Busy = 0.2 },
+		"too low a rate": func(f *failover) { f.Backend.Rate = 190 },
+		"too high a rate": func(f *failover) {
+			f.Backend.Proxies[3].Seconds, f.Backend.Proxies[4].Seconds = []float64{30}, []float64{30}
+		},
+	} {
+		f := sampleFailover()
+		if spoil(f); f.publish(copyOfPages(t)) == nil {
+			t.Errorf("a storm with %s was published", name)
+		}
 	}
 	for _, b := range []*Bench{{Rounds: 4}, {Rounds: 5, Scale: 10}} {
 		if err := b.Failover(t.Context(), false, true, io.Discard); err == nil || !strings.Contains(err.Error(), "at least 5 rounds") {

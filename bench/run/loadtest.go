@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -38,7 +39,7 @@ type loadLine struct {
 
 // loadCases sizes the loads for a limit of open files. kzfast admits connections up to 80% of that limit.
 func loadCases(files, scale int) []loadCase {
-	direct, proxied := min(files*3/4, maxIdle)/scale, min(files*7/20, maxPairs)/scale
+	direct, proxied := min(files*3/4, maxIdle/scale), min(files*7/20, maxPairs/scale)
 	active := min(1000/scale, proxied)
 	rate := func(title string) []loadLine { return []loadLine{{title, cpuTime, true}} }
 	idle := func(name string, role Role, clients int) loadCase {
@@ -146,7 +147,7 @@ func findInstalled(program string) string {
 }
 
 // idleSamples measures the idle cases side by side: they mostly wait, and use different ports.
-func (b *Bench) idleSamples(ctx context.Context, cases []loadCase, servers []string) (all []Sample) {
+func (b *Bench) idleSamples(ctx context.Context, cases []loadCase, servers []string) []Sample {
 	samples := make([][]Sample, len(cases))
 	var running sync.WaitGroup
 	for i, c := range cases {
@@ -155,10 +156,7 @@ func (b *Bench) idleSamples(ctx context.Context, cases []loadCase, servers []str
 		}
 	}
 	running.Wait()
-	for _, s := range samples {
-		all = append(all, s...)
-	}
-	return all
+	return slices.Concat(samples...)
 }
 
 // loadRound gives each server that plays the role one turn, in a new process.

@@ -48,7 +48,7 @@ func (r *loadReport) write(w io.Writer) error {
 		}
 	}
 	if r.isShort {
-		fmt.Fprintln(w, "This short run only shows that everything works. Its figures are rough, and overstate memory.")
+		fmt.Fprintln(w, "This short run only shows that everything works. Its figures are rough, especially for memory.")
 	}
 	var err error
 	reported := map[string]bool{}

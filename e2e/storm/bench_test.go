@@ -60,6 +60,10 @@ func TestBenchRow(t *testing.T) {
 		t.Skip("the row runs by make bench")
 	}
 	*harness.Install = true // fetches the backend's npm packages, if they are missing
+	harness.Need(t, harness.NodeModules)
+	if *drillRounds == 0 {
+		return
+	}
 	putInPath(t, "nginx", *benchNginx)
 	putInPath(t, "haproxy", *benchHAProxy)
 	step := func(name string, f func(*testing.T)) {
@@ -70,7 +74,8 @@ func TestBenchRow(t *testing.T) {
 	}
 	storms := load.Storms{Clients: *drillClients, Login: *drillLogin, Cutoff: benchCutoff}
 	step("limit", func(t *testing.T) { storms.Limit = limitSideBySide(t, contenders(storms.Clients, 1)) })
-	all := contenders(storms.Clients, int(tunedMargin*float64(storms.Clients)/storms.Limit.Seconds()))
+	storms.Rate = int(tunedMargin * float64(storms.Clients) / storms.Limit.Seconds())
+	all := contenders(storms.Clients, storms.Rate)
 	for round := range *drillRounds {
 		step(fmt.Sprintf("round=%d", round+1), func(t *testing.T) { playSideBySide(t, all, round, benchCutoff) })
 		if all[0].Seconds[round] >= benchCutoff.Seconds() {

@@ -18,7 +18,7 @@ import (
 )
 
 func main() {
-	short := flag.Bool("short", false, "one brief round with a tenth of the clients")
+	short := flag.Bool("short", false, "one brief round with fewer clients")
 	build := flag.Bool("build", true, "build kzfast and the load generator first")
 	flag.Parse()
 	if err := loadTest(*short, *build); err != nil {
