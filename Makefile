@@ -128,7 +128,7 @@ record: ## write what this release writes, for the tests of later ones: make rec
 	@test -n "$(RELEASE)" || { echo "record: say RELEASE=1.0.0"; exit 1; }
 	RECORD=$(RELEASE) $(GO) test ./... -run '^TestRecorded' -count=1
 
-bench: ## a load test that needs only Go, beside nginx and HAProxy if installed (90 s after the build; less with SHORT=1); with ROW or BENCHFLAGS, the same as benchpublish
+bench: ## a load test that needs only Go, beside nginx and HAProxy if installed (two minutes after the build; less with SHORT=1); with ROW or BENCHFLAGS, the same as benchpublish
 ifeq ($(ROW)$(BENCHFLAGS),)
 	@$(GO) -C bench run ./cmd/loadtest $(if $(SHORT),-short)
 else

@@ -7,7 +7,7 @@ type Storms struct {
 	Clients int
 	Login   time.Duration // for which each client blocks the backend
 	Limit   time.Duration // that the backend needs for all logins without a proxy
-	Rate    int           // new clients a second that the tuned peers admit
+	Rates   []int         // in each round, the new clients a second that the tuned peers admit
 	Cutoff  time.Duration // at which a storm is stopped
 	Proxies []StormProxy  // kzfast comes first
 }
@@ -15,7 +15,7 @@ type Storms struct {
 // A StormProxy is one proxy's part in [Storms].
 type StormProxy struct {
 	Name    string
-	Setting string    // tuned for the backend; empty as installed
+	Setting string    // tuned for the backend, with RATE for the rate; empty as installed
 	Seconds []float64 // in each round, until the last client was back or until the cutoff
 	Failed  int       // attempts, in all rounds
 }

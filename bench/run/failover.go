@@ -92,17 +92,17 @@ func (f *failover) publish(root string) error {
 		return fmt.Errorf("no table written: other processes used %.0f%% of two cores, and %.0f%% are allowed", 100*f.Busy, 100*maxBusy)
 	}
 	if !f.isTunedFairly() {
-		return fmt.Errorf("no table written: the backend's speed changed during the run, so %d clients a second was unfair to the tuned peers. Measure again", f.Backend.Rate)
+		return errors.New("no table written: the backend's speed varied so much that the rates were unfair to the tuned peers. Measure again")
 	}
 	return updatePublished(root, func(p *publication) { p.Failover = f })
 }
 
-// isTunedFairly reports whether the rate would have let a peer match kzfast, and kept at least one near the backend's limit.
+// isTunedFairly reports whether the median rate would have let a peer match kzfast, and kept at least one near the backend's limit.
 func (f *failover) isTunedFairly() bool {
 	const nearLimit = 1.25
 	s := f.Backend
 	took := func(p load.StormProxy) float64 { return median(seriesOf(p.Seconds).sorted()) }
-	return float64(s.Clients)/float64(s.Rate) <= took(s.Proxies[0]) && slices.ContainsFunc(s.Proxies, func(p load.StormProxy) bool {
+	return float64(s.Clients)/float64(slices.Sorted(slices.Values(s.Rates))[len(s.Rates)/2]) <= took(s.Proxies[0]) && slices.ContainsFunc(s.Proxies, func(p load.StormProxy) bool {
 		return p.Setting != "" && took(p) <= max(nearLimit*s.Limit.Seconds(), took(s.Proxies[0]))
 	})
 }

@@ -16,7 +16,7 @@ func sampleFailover() *failover {
 	return &failover{
 		Machine: "on another machine", Node: "1.2.3",
 		NoBackend: clusterStorms{Clients: []float64{2990, 3010, 3020}, Seconds: []float64{0.9, 0.7, 0.8}},
-		Backend: load.Storms{Clients: 3000, Limit: 14 * time.Second, Rate: 230, Cutoff: 50 * time.Second, Proxies: []load.StormProxy{
+		Backend: load.Storms{Clients: 3000, Limit: 14 * time.Second, Rates: []int{230, 220, 231}, Cutoff: 50 * time.Second, Proxies: []load.StormProxy{
 			{Name: "kzfast", Seconds: []float64{14.7, 14, 15}},
 			{Name: "nginx", Seconds: []float64{50, 50, 50}, Failed: 1200},
 			{Name: "HAProxy", Seconds: []float64{30, 30, 30}},
@@ -64,7 +64,7 @@ func TestFailoverKeepsTheOtherRowsAndTheirMachine(t *testing.T) {
 	wantAll(t, squeeze(file(filepath.Join(root, readmePage))), "as installed | 0.49× | HAProxy |", "backend | 1.00×, tie | tuned nginx |", "in 14.7 s", "0.80 s without a backend")
 	page := squeeze(file(filepath.Join(root, ratiosPage)))
 	wantAll(t, page, "| kzfast | none | 14.7 s (14.0–15.0) |", "| nginx | none | >50 s | below 0.29× | 1,200 |", "`rate-limit sessions 230`",
-		"0.80 s (0.70–0.90)", "Measured on another machine, Node 1.2.3.", "All other rows: "+squeeze(before.Provenance))
+		"from 220 to 231", "0.80 s (0.70–0.90)", "Measured on another machine, Node 1.2.3.", "All other rows: "+squeeze(before.Provenance))
 	for _, row := range before.Rows {
 		wantAll(t, page, strings.Join(row.cells()[:2], " | "))
 	}
@@ -73,7 +73,7 @@ func TestFailoverKeepsTheOtherRowsAndTheirMachine(t *testing.T) {
 func TestWeakFailoverIsNotPublished(t *testing.T) {
 	for name, spoil := range map[string]func(*failover){
 		"a busy machine": func(f *failover) { f.Busy = 0.2 },
-		"too low a rate": func(f *failover) { f.Backend.Rate = 190 },
+		"too low a rate": func(f *failover) { f.Backend.Rates = []int{190} },
 		"too high a rate": func(f *failover) {
 			f.Backend.Proxies[3].Seconds, f.Backend.Proxies[4].Seconds = []float64{30}, []float64{30}
 		},

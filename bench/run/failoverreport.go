@@ -2,6 +2,7 @@ package run
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/kzfast/kzfast/bench/load"
@@ -74,6 +75,7 @@ func (f *failover) section() string {
 	align(&s, lines)
 	fmt.Fprintf(&s, "\nMedians and ranges of %d rounds with %s clients (about %s without a backend). A login takes %v, and the backend alone needs %.1f s.\n",
 		len(f.NoBackend.Seconds), withCommas(storms.Clients), f.NoBackend.clients(), storms.Login, storms.Limit.Seconds())
+	fmt.Fprintf(&s, "`RATE` followed the backend's speed, from %d to %d clients a second.\n", slices.Min(storms.Rates), slices.Max(storms.Rates))
 	fmt.Fprintf(&s, "Measured %s, Node %s.\n", f.Machine, f.Node)
 	return s.String()
 }

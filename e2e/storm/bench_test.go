@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -34,27 +35,36 @@ const (
 // A contender is a proxy with its tuning.
 type contender struct {
 	load.StormProxy
-	cell cell
+	cell    cell
+	section string // of the peer's configuration, at whose start the setting goes
 }
 
-// contenders returns kzfast, and the peers as installed and limited to a rate of new clients a second.
-func contenders(clients, rate int) []*contender {
-	with := func(name string, p proxy, setting string, edits ...string) *contender {
+// contenders returns kzfast, the peers as installed, and the peers that limit the rate of new clients once they are tuned.
+func contenders(clients int) []*contender {
+	with := func(name string, p proxy, section, setting string) *contender {
 		backend := backendSpec{program: node, queue: nodeQueue, login: *drillLogin}
-		return &contender{load.StormProxy{Name: name, Setting: setting}, cell{proxy: p, clients: clients, backend: backend, peerEdits: edits}}
+		return &contender{load.StormProxy{Name: name, Setting: setting}, cell{proxy: p, clients: clients, backend: backend}, section}
 	}
-	limitReq := fmt.Sprintf("limit_req_zone $server_port zone=all:1m rate=%dr/s; limit_req zone=all burst=%d;", rate, clients)
-	rateLimit := fmt.Sprintf("rate-limit sessions %d", rate)
 	return []*contender{
-		with("kzfast", httpProxy, ""),
-		with("nginx", nginx, ""),
-		with("HAProxy", haproxy, ""),
-		with("nginx", nginx, limitReq, "http {", "http { "+limitReq),
-		with("HAProxy", haproxy, rateLimit, "frontend front", "frontend front\n\t"+rateLimit),
+		with("kzfast", httpProxy, "", ""),
+		with("nginx", nginx, "", ""),
+		with("HAProxy", haproxy, "", ""),
+		with("nginx", nginx, "http {", fmt.Sprintf("limit_req_zone $server_port zone=all:1m rate=${RATE}r/s; limit_req zone=all burst=%d;", clients)),
+		with("HAProxy", haproxy, "frontend front", "rate-limit sessions ${RATE}"),
 	}
 }
 
-// TestBenchRow measures the backend's limit, tunes the peers for it, and plays the rounds.
+// tune sets the number of new clients a second for the contenders that have a setting.
+func tune(all []*contender, rate int) {
+	for _, c := range all {
+		if c.Setting != "" {
+			c.cell.peerEdits = []string{c.section, c.section + "\n\t" + strings.ReplaceAll(c.Setting, "${RATE}", harness.Itoa(rate))}
+		}
+	}
+}
+
+// TestBenchRow plays the rounds. A machine's speed drifts, so the peers are tuned for the backend's limit at first, and then
+// for the best time of the previous round.
 func TestBenchRow(t *testing.T) {
 	if *benchRow == "" {
 		t.Skip("the row runs by make bench")
@@ -73,13 +83,18 @@ func TestBenchRow(t *testing.T) {
 		}
 	}
 	storms := load.Storms{Clients: *drillClients, Login: *drillLogin, Cutoff: benchCutoff}
-	step("limit", func(t *testing.T) { storms.Limit = limitSideBySide(t, contenders(storms.Clients, 1)) })
-	storms.Rate = int(tunedMargin * float64(storms.Clients) / storms.Limit.Seconds())
-	all := contenders(storms.Clients, storms.Rate)
+	all := contenders(storms.Clients)
+	step("limit", func(t *testing.T) { storms.Limit = limitSideBySide(t, all) })
+	best := storms.Limit.Seconds()
 	for round := range *drillRounds {
+		storms.Rates = append(storms.Rates, int(tunedMargin*float64(storms.Clients)/best))
+		tune(all, storms.Rates[round])
 		step(fmt.Sprintf("round=%d", round+1), func(t *testing.T) { playSideBySide(t, all, round, benchCutoff) })
-		if all[0].Seconds[round] >= benchCutoff.Seconds() {
+		if best = all[0].Seconds[round]; best >= benchCutoff.Seconds() {
 			t.Fatalf("kzfast's clients were not back after %v", benchCutoff)
+		}
+		for _, c := range all {
+			best = min(best, c.Seconds[round])
 		}
 	}
 	for _, c := range all {
@@ -164,7 +179,8 @@ func playSideBySide(t *testing.T, all []*contender, round int, cutoff time.Durat
 func TestTunedPeersLimitTheRate(t *testing.T) {
 	t.Parallel()
 	const cutoff = 2 * time.Second
-	tuned := contenders(30, 1)[3:]
+	tuned := contenders(30)[3:]
+	tune(tuned, 1)
 	playSideBySide(t, tuned, 0, cutoff)
 	for _, c := range tuned {
 		if c.Seconds[0] != cutoff.Seconds() {
