@@ -10,29 +10,14 @@ import (
 
 	"github.com/panjf2000/gnet/v2/pkg/socket"
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // A Handler is told what happens on one conn. All methods run on the conn's loop,
 // never while a method of the conn is on the stack. A panic costs the conn: it is reset,
 // Closed gets a [*PanicError], the stack is logged and counted.
-//
-// It is an alias of its method set, so that a package may declare the same
-// interface for itself and take a Conn without importing this one.
-type Handler = interface {
-	// Data lends received bytes. p is the loop's buffer: the callee may change it,
-	// and must copy what it keeps beyond its return.
-	Data(p []byte)
-	// EOF says that the peer sends no more; bytes may still be written to it. A
-	// handler with nothing more to send calls Close.
-	EOF()
-	// Drained says that Over was true and the queue has fallen to LowWater.
-	Drained()
-	// Timeout says that the timer set by SetTimeout fired; it is disarmed.
-	Timeout()
-	// Closed is called exactly once, after everything else. err is nil when the
-	// conn ended because we closed it.
-	Closed(err error)
-}
+type Handler = transport.Handler
 
 // Connected is implemented by handlers of dialled conns that want to know when the
 // connection is established.
@@ -87,6 +72,7 @@ const (
 // while nothing is queued. Methods run on its loop, unless they say otherwise;
 // after Closed they do nothing.
 type Conn struct {
+	transport.Defaults
 	loop    atomic.Pointer[Loop] // atomic only for the table's look-ups on other loops
 	handler Handler
 	out     *outbound // gathered or queued bytes, nil when there are none

@@ -26,8 +26,8 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
-// transport is what a session needs of either kind of conn.
-type transport interface {
+// testTransport is what a session needs of either kind of conn.
+type testTransport interface {
 	Write([]byte)
 	Send([]byte)
 	Pending() int
@@ -50,11 +50,11 @@ type transport interface {
 }
 
 var (
-	_ transport = (*Conn)(nil)
-	_ transport = (*TLS)(nil)
-	_ Handler   = (*TLS)(nil)
-	_ Moved     = (*TLS)(nil)
-	_ net.Conn  = (*memConn)(nil)
+	_ testTransport = (*Conn)(nil)
+	_ testTransport = (*TLS)(nil)
+	_ Handler       = (*TLS)(nil)
+	_ Moved         = (*TLS)(nil)
+	_ net.Conn      = (*memConn)(nil)
 )
 
 type tlsFuncs struct {

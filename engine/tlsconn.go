@@ -71,6 +71,10 @@ func (t *TLS) Backlog() (mark int64, isBehind bool) { return t.c.Backlog() }
 // Unanswered is [Conn.Unanswered].
 func (t *TLS) Unanswered() time.Duration { return t.c.Unanswered() }
 
+// WriteSize and ResetStream are those of [Conn]. TLS embeds no defaults, which would hide a new ability of its socket.
+func (t *TLS) WriteSize() int               { return t.c.WriteSize() }
+func (t *TLS) ResetStream(code uint32) bool { return t.c.ResetStream(code) }
+
 // HasEOF is [Conn.HasEOF], for a close_notify as well.
 func (t *TLS) HasEOF() bool { return t.flags&(endOwed|endTold) == endOwed|endTold }
 

@@ -40,22 +40,15 @@ func (k stack) hold(c *engine.Conn, over *TLS, open opener) *shaking {
 			s.client.shaker = over.forProbes()
 		}
 	}
-	s.out = &OverTLS{session.Layer{Transport: s}}
+	s.out = &OverTLS{s}
 	s.above = open(s.out)
 	return s
 }
 
 // An OverTLS is the transport of a connection that was dialled over TLS.
 type OverTLS struct {
-	session.Layer // of the shaking, then of the TLS
+	session.Transport // of the shaking, then of the TLS
 }
-
-var (
-	_ = []session.Outgoing{(*engine.Conn)(nil), (*engine.TLS)(nil), (*shaking)(nil), (*OverTLS)(nil)}
-	_ = []session.CloseWriter{(*engine.Conn)(nil), (*engine.TLS)(nil), (*shaking)(nil), (*OverTLS)(nil)}
-
-	_ session.Placeholder = (*OverTLS)(nil)
-)
 
 // CloseWrite ends our direction with a close_notify. It is for a connection that is established.
 func (o *OverTLS) CloseWrite() { session.CloseWrite(o.Transport) }

@@ -132,7 +132,7 @@ func (b *bridge) clientTimeout() {
 	server, isOpen := b.server.Conn.(session.Transport)
 	unread, isPaused := b.entry.Out, isOpen && server.Over()
 	if b.hasClientClosed() && b.frames.state == passCloseSent {
-		unread, isPaused = b.entry.In, isOpen && session.Sending(server)
+		unread, isPaused = b.entry.In, isOpen && server.Sending()
 	}
 	if b.frames.clock.HasExpired(b.entry.Worker(), b.conn, session.ReadTime(unread), isPaused) {
 		b.entry.Loses()

@@ -230,7 +230,7 @@ func (x *exchange) remoteAddr() netip.AddrPort {
 // localAddr is remoteAddr for the address that the client has connected to.
 func (x *exchange) localAddr() netip.AddrPort {
 	if !x.local.IsValid() {
-		x.local = session.LocalAddr(x.t)
+		x.local = x.t.LocalAddr()
 	}
 	return x.local
 }

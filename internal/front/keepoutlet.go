@@ -57,7 +57,7 @@ func (k *KeptOutlet) goOn(o *outlet, ch awaiting, h session.Handler, r *Route, p
 		p.Continue(k.Stream, func(t session.Transport) session.Handler {
 			r.Tune(t)
 			if o.t, o.held = t, k.Held; k.Padding > 0 {
-				z := &padded{Layer: session.Layer{Transport: t}, outlet: o, block: k.Padding}
+				z := &padded{Transport: t, outlet: o, block: k.Padding}
 				z.gzip.Continue(k.Sum, k.Size)
 				o.t = z
 			}

@@ -149,7 +149,7 @@ func (o *outlet) await(l *list.List, ch awaiting, d time.Duration) {
 	o.disarm()
 	o.due, o.expected = o.w.Ticks()+session.TicksOf(d), l == &o.w.waiting.expected
 	o.stop = o.w.Loop.After(d, func() {
-		sending := session.Sending(o.previous)
+		sending := o.previous != nil && o.previous.Sending()
 		if !sending && !o.lagged {
 			o.previous = nil
 			ch.Timeout()

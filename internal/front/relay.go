@@ -156,9 +156,9 @@ func (w *Worker) VerifyTunnels(member string) {
 		if !ok || y.member != member || y.far.t == nil {
 			return true
 		}
-		if t, ok := y.far.t.(session.Outgoing); ok && y.open {
-			t.Verify()
-		} else if !y.open {
+		if y.open {
+			y.far.t.Verify()
+		} else {
 			// The balancer now prefers any other member. If there is none, this one may have been only slow.
 			y.tried = slices.DeleteFunc(y.tried, func(m string) bool { return m == member })
 			y.far.t.Abort()

@@ -1,8 +1,4 @@
 package front
 
-import "github.com/kzfast/kzfast/internal/session"
-
-var _ session.StreamResetter = (*visit)(nil)
-
-// ResetStream implements [session.StreamResetter].
-func (v *visit) ResetStream(code uint32) bool { return session.ResetStream(v.x.t, code) }
+// ResetStream passes the reset of a gRPC backend on to an HTTP/2 client. The visit still has to be cut.
+func (v *visit) ResetStream(code uint32) bool { return v.x.t.ResetStream(code) }

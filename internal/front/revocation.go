@@ -124,7 +124,7 @@ func HasBacklog(c session.Conversation) bool {
 	if t == nil {
 		return false
 	}
-	_, isBehind := session.Layer{Transport: t}.Backlog()
+	_, isBehind := t.Backlog()
 	ch, isChannel := c.(session.Channel)
 	return isBehind || isChannel && ch.Over()
 }

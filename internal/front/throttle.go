@@ -76,7 +76,7 @@ func (x *exchange) throttleUpload(m *clientlimit.Meter, rest []byte) outcome {
 
 // wakeUpload continues a throttled upstream request. The connection is read again only when all held bytes have passed.
 func (x *exchange) wakeUpload() {
-	if session.CheckReset(x.t) {
+	if x.t.CheckReset() {
 		return
 	}
 	if s := x.up.s; s != nil && s.is(modePaused) {

@@ -2,7 +2,6 @@ package front
 
 import (
 	"errors"
-	"math"
 	"strconv"
 	"time"
 
@@ -165,11 +164,9 @@ func (v *visit) Over() bool { return v.Room() == 0 }
 
 // Room implements [session.Visit].
 func (v *visit) Room() int {
-	room := math.MaxInt
+	room := v.x.t.WriteSize()
 	if v.mustStream() {
 		room = cheapWrite
-	} else if t, ok := v.x.t.(session.WriteSizer); ok {
-		room = t.WriteSize()
 	}
 	switch {
 	case v.x.t.Over(), v.encoding != nil && v.encoding.yielding:

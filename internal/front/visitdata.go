@@ -104,7 +104,7 @@ func (v *visit) restartBodyTimer() {
 }
 
 // CheckReset implements [session.Visit].
-func (v *visit) CheckReset() bool { return v.paused && session.CheckReset(v.x.t) }
+func (v *visit) CheckReset() bool { return v.paused && v.x.t.CheckReset() }
 
 // failBody ends the visit of a client whose request body breaks the protocol or the limit.
 func (v *visit) failBody(err error) {

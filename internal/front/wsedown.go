@@ -101,7 +101,7 @@ func (x *exchange) stream(s *emulated, req *request) outcome {
 	wse.DownstreamHead(r, s.enc, p, s.idle(), false)
 	var t session.Transport = x.t
 	if p.BlockPadding > 0 && req.via == httpxe.Plain {
-		z := &padded{Layer: session.Layer{Transport: x.t}, outlet: &s.outlet, block: p.BlockPadding}
+		z := &padded{Transport: x.t, outlet: &s.outlet, block: p.BlockPadding}
 		r.Add([]byte("Content-Encoding"), []byte("gzip"))
 		w.render()
 		x.t.Write(z.gzip.AppendHead(w.Out))
@@ -185,7 +185,7 @@ func (s *emulated) responded() {
 // block of some kilobytes has come: gzip, and padding behind each write
 // (protocol.md §6.5, ".kbp").
 type padded struct {
-	session.Layer
+	session.Transport
 	gzip  wse.Gzip
 	block int // bytes of padding
 
@@ -197,8 +197,6 @@ type padded struct {
 // maxPaddingBurst is the number of bytes of padding from which the writes of one turn of the loop share a block.
 // Otherwise each echo of a message of two bytes would cost as much padding as its client has asked for.
 const maxPaddingBurst = 64 << 10
-
-var _ session.Accepted = (*padded)(nil)
 
 // Write implements [session.Transport].
 func (t *padded) Write(p []byte) { t.pass(p, t.Transport.Write) }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-
-	"github.com/kzfast/kzfast/internal/session"
 )
 
 // A page load can have hundreds of large responses in flight. Once they fill the connection's budget, each queues about one
@@ -20,8 +18,6 @@ const (
 
 var errQueueFull = fmt.Errorf("the HTTP/2 connection has more than %d MiB of unread responses", maxQueued>>20)
 
-var _ session.WriteSizer = (*Stream)(nil)
-
 func (c *Conn) isCongested() bool { return c.queued > queueBudget }
 
 // highWaterMark is the length of the queue above which Over reports true. A handler's own mark always applies, since it
@@ -33,7 +29,7 @@ func (s *Stream) highWaterMark() int {
 	return cmp.Or(s.highWater, defaultHighWater)
 }
 
-// WriteSize implements [session.WriteSizer].
+// WriteSize implements [session.Transport].
 func (s *Stream) WriteSize() int {
 	if s.c.isCongested() {
 		return mostContent

@@ -2,7 +2,7 @@ package h2server
 
 import "github.com/kzfast/kzfast/internal/httpproto/http2"
 
-// ResetStream implements [session.StreamResetter], for a handler that passes on the reset of a backend. The client is not
+// ResetStream implements [session.Transport], for a handler that passes on the reset of a backend. The client is not
 // blamed for the frames that it has sent meanwhile, which for a stream of small messages can be thousands.
 func (s *Stream) ResetStream(code uint32) bool {
 	if c := s.c; !s.hasEnded() && s.request == requestOpen && len(c.lingering) < maxStreams {

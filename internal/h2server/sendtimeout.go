@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
-	"github.com/kzfast/kzfast/internal/session"
 )
 
 // The send timeout is for a client that does not read a stream. On a slow link a stream may get nowhere for much longer,
@@ -40,7 +39,7 @@ func (s *Stream) armSendTimeout(d time.Duration) {
 // send timeout decides.
 func (s *Stream) sendTimedOut() {
 	c, timeout := s.c, s.c.options.SendTimeout
-	isMoving := c.w.loop.Now().Sub(c.creditAt) < timeout || c.t.Over() || session.Sending(c.t)
+	isMoving := c.w.loop.Now().Sub(c.creditAt) < timeout || c.t.Over() || c.t.Sending()
 	switch {
 	case s.sendWindow > 0 && isMoving, s.isInSocket():
 		s.restartSendTimeout()

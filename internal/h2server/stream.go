@@ -8,11 +8,14 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // A Stream is one request and its response. It implements [session.Transport] for a handler that reads
 // and writes HTTP/1.1. The request says `Connection: close`, so the handler closes the stream once it has responded.
 type Stream struct {
+	transport.Defaults // The socket is shared, and is read even while the stream is paused.
+
 	c      *Conn
 	h      session.Handler
 	id     uint32
@@ -185,19 +188,25 @@ func (s *Stream) SetTimeout(d time.Duration) {
 // Sending reports whether the client has yet to receive bytes that were written.
 func (s *Stream) Sending() bool { return !s.hasEnded() && (s.out.len() > 0 || s.isInSocket()) }
 
+// Backlog implements [session.Transport]. Only the connection shows what the client has received.
+func (s *Stream) Backlog() (mark int64, isBehind bool) {
+	mark, isBehind = s.c.t.Backlog()
+	return mark, isBehind || s.Pending() > 0
+}
+
 // isInSocket reports whether the last bytes of s have yet to reach the client. Once another stream has written behind
 // them that is unknown, and a busy connection must not keep a stalled stream alive.
 func (s *Stream) isInSocket() bool {
-	return s.c.lastWriter == s.id && session.Sending(s.c.t)
+	return s.c.lastWriter == s.id && s.c.t.Sending()
 }
 
 // SetHandler implements [session.Transport].
 func (s *Stream) SetHandler(h session.Handler) { s.h = h }
 
-// LocalAddr implements [session.Addresser]. It asks the transport once for all streams, since that takes a system call.
+// LocalAddr implements [session.Transport]. It asks the transport once for all streams, since that takes a system call.
 func (s *Stream) LocalAddr() netip.AddrPort {
 	if !s.c.local.IsValid() {
-		s.c.local = session.LocalAddr(s.c.t)
+		s.c.local = s.c.t.LocalAddr()
 	}
 	return s.c.local
 }

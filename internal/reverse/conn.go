@@ -15,8 +15,6 @@ import (
 type Socket interface {
 	session.Transport
 	session.CloseWriter
-	session.SendReporter
-	Verify()
 	Keep() (engine.Kept, bool)
 	Loop() *engine.Loop
 	Move(to *engine.Loop, prefix []byte)

@@ -103,7 +103,7 @@ func (c *CloseClock) HasExpired(w *Worker, t Transport, readTime time.Duration, 
 		c.Start(w, t)
 	}
 	throttle, _ := t.(*Throttle)
-	isHeld := (isPaused || throttle != nil && throttle.waiting) && DurationOf(now-c.began) < maxHeldTime || Sending(t)
+	isHeld := (isPaused || throttle != nil && throttle.waiting) && DurationOf(now-c.began) < maxHeldTime || t != nil && t.Sending()
 	if isHeld || c.wasHeld && DurationOf(now-c.began) < maxHeldTime {
 		c.received = now
 	}
@@ -137,7 +137,7 @@ type ReadProgress struct {
 // data in large, rare steps, so each step goes on counting for as long as it may take to read, up to maxReadTime.
 func (r *ReadProgress) Look(w *Worker, t Transport) bool {
 	last, now := *r, w.Ticks()
-	mark, isBehind := Layer{t}.Backlog()
+	mark, isBehind := t.Backlog()
 	if r.mark = uint32(mark) << 1; isBehind {
 		r.mark++
 	}

@@ -240,7 +240,7 @@ func (s *WebSocket) readWhileClosing(n int) bool {
 		s.t.Pause() // nothing may follow a Close frame
 		return false
 	}
-	if c.Discards && !Sending(s.t) && !s.Discarded(n) {
+	if c.Discards && !s.t.Sending() && !s.Discarded(n) {
 		s.lose(nil)
 		s.t.CloseFast()
 		return false
@@ -310,7 +310,7 @@ func (s *WebSocket) EOF() {
 		return
 	}
 	if s.State == StateClosing {
-		s.closing().hasAll = !Sending(s.t) && s.readTime() <= s.Worker().CloseTimeout
+		s.closing().hasAll = !s.t.Sending() && s.readTime() <= s.Worker().CloseTimeout
 	}
 	s.lose(io.ErrUnexpectedEOF)
 	s.t.Close()

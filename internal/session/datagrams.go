@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // A datagramStream carries datagrams over a stream, each with a two-byte length prefix. It is the transport of a [Stream] and
 // the handler of the underlying transport.
 type datagramStream struct {
-	Layer
+	Transport
 	Handler
 	partial []byte // an incomplete datagram
 }
@@ -19,7 +20,7 @@ type datagramStream struct {
 // AsDatagrams wraps open so that it receives a datagram transport instead of the underlying stream.
 func AsDatagrams(open func(Transport) Handler) func(Transport) Handler {
 	return func(t Transport) Handler {
-		d := &datagramStream{Layer: Layer{t}}
+		d := &datagramStream{Transport: t}
 		d.Handler = open(d)
 		return d
 	}
@@ -95,7 +96,7 @@ func (d *datagramStream) Lend(p []byte) { d.Write(p) }
 
 // Unqueued is what the transports of datagrams have in common: nothing waits to be sent, and
 // nothing is a stream.
-type Unqueued struct{}
+type Unqueued struct{ transport.Defaults }
 
 // Pending and Over implement [Transport].
 func (Unqueued) Pending() int { return 0 }

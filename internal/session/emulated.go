@@ -192,7 +192,7 @@ func (e *Emulated) awaitClose() {
 	})
 }
 
-func (e *Emulated) isSending() bool { return e.up != nil && e.up.connected && Sending(e.up.t) }
+func (e *Emulated) isSending() bool { return e.up != nil && e.up.connected && e.up.t.Sending() }
 
 // settle lets go of the connections when both sides have said all.
 func (e *Emulated) settle() {

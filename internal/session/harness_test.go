@@ -5,11 +5,13 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A tape is a Transport that records what a session does with it.
 type tape struct {
+	transport.Defaults
 	out     bytes.Buffer
 	sends   int // calls that would be system calls
 	lends   int // those of them that lent
@@ -27,6 +29,7 @@ func (t *tape) Write(p []byte)             { t.out.Write(p) }
 func (t *tape) Send(p []byte)              { t.sends++; t.out.Write(p) }
 func (t *tape) Lend(p []byte)              { t.lends++; t.Send(p) }
 func (t *tape) Pending() int               { return t.pending }
+func (t *tape) Backlog() (int64, bool)     { return -int64(t.pending), t.pending > 0 }
 func (t *tape) Over() bool                 { return t.over }
 func (t *tape) SetLimit(n int)             { t.limit = n }
 func (t *tape) SetHighWater(int)           {}

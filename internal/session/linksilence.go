@@ -23,8 +23,8 @@ func (s *WebSocket) Silence() time.Duration {
 	return s.silence.lasts(s.Worker())
 }
 
-// Unanswered implements [AckReporter].
-func (s *WebSocket) Unanswered() time.Duration { return Layer{s.t}.Unanswered() }
+// Unanswered is [Transport].Unanswered.
+func (s *WebSocket) Unanswered() time.Duration { return s.t.Unanswered() }
 
 // armLink sets the timer of a link whose receiver limits its silence.
 func (s *WebSocket) armLink() {

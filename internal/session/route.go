@@ -65,11 +65,8 @@ func (r *Route) Open(ch Channel, o *Request) Receiver {
 // transport that is not a socket has none to be tuned.
 func (r *Route) Tune(t Transport) {
 	t.SetLimit(r.Options.PendingLimit)
-	if r.Options.Tune == nil {
-		return
-	}
-	if c, ok := t.(Controller); ok {
-		_ = c.Control(r.Options.Tune)
+	if r.Options.Tune != nil {
+		_ = t.Control(r.Options.Tune)
 	}
 }
 

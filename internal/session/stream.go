@@ -120,13 +120,10 @@ func (s *Stream) Timeout() {
 }
 
 // HasEOF reports whether the peer has ended its direction.
-func (s *Stream) HasEOF() bool {
-	t, ok := s.t.(EOFReporter)
-	return ok && t.HasEOF()
-}
+func (s *Stream) HasEOF() bool { return s.t.HasEOF() }
 
-// Sending is [Sending] for the transport of s.
-func (s *Stream) Sending() bool { return Sending(s.t) }
+// Sending is [Transport].Sending.
+func (s *Stream) Sending() bool { return s.t.Sending() }
 
 // ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.
 func (s *Stream) ReadsToEnd() {}
@@ -190,8 +187,8 @@ func (s *Stream) IsDatagrams() bool { return s.message != nil }
 
 // CloseWithReset has a byte stream end in a reset, behind what is queued, if its transport can. Close must follow.
 func (s *Stream) CloseWithReset() {
-	if t, ok := s.t.(Resetter); ok && !s.IsDatagrams() {
-		t.CloseWithReset()
+	if !s.IsDatagrams() {
+		s.t.CloseWithReset()
 	}
 }
 

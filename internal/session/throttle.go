@@ -20,7 +20,7 @@ import (
 // The connection is read only while neither the throttle nor the handler wants a pause. A FIN takes effect behind
 // the backlog; a reset drops it.
 type Throttle struct {
-	Layer
+	Transport
 	Handler
 	w       *Worker
 	route   *Route     // whose limits apply; nil for none
@@ -63,7 +63,7 @@ func (e *Entry) Throttled(t Transport, h Handler, f Framing) Transport {
 }
 
 func newThrottle(t Transport, h Handler, f Framing) *Throttle {
-	th := &Throttle{Layer: Layer{t}, Handler: h, framing: f}
+	th := &Throttle{Transport: t, Handler: h, framing: f}
 	th.ws, _ = h.(*WebSocket)
 	return th
 }
@@ -171,7 +171,7 @@ func (t *Throttle) isLifted() bool { return t.ws != nil && t.ws.Discards() }
 // wake passes on what has become due, and reads again once nothing is held. It may be called at any time.
 func (t *Throttle) wake() {
 	t.disarm()
-	if !t.waiting || t.paused || t.isInflating() || t.route != nil && CheckReset(t.Transport) {
+	if !t.waiting || t.paused || t.isInflating() || t.route != nil && t.CheckReset() {
 		return
 	}
 	rest := t.pass(t.held)
@@ -267,7 +267,7 @@ func (t *Throttle) Discarded(n int) bool {
 }
 
 // HasEOF reports whether the handler has been told that the client sends no more.
-func (t *Throttle) HasEOF() bool { return t.Layer.HasEOF() && !t.eof }
+func (t *Throttle) HasEOF() bool { return t.Transport.HasEOF() && !t.eof }
 
 // Pause implements [Transport].
 func (t *Throttle) Pause() {

@@ -127,9 +127,9 @@ func invoke(t session.Transport, method string) (results []any) {
 // Each row lists the abilities that reach the connection at the bottom of a stack. No other ability may.
 func TestAbilitiesOfWrapperStacks(t *testing.T) {
 	var (
-		queries   = []string{"HasEOF", "Sending", "Backlog", "Unanswered", "CheckReset", "LocalAddr", "Control", "CloseWithReset"}
+		queries   = []string{"HasEOF", "Sending", "Backlog", "Unanswered", "CheckReset", "LocalAddr", "Control", "CloseWithReset", "WriteSize", "ResetStream", "Verify", "Retired"}
 		halfClose = slices.Concat(queries, []string{"CloseWrite"})
-		all       = slices.Concat(halfClose, []string{"SendFile", "SpliceFrom", "WriteSize", "ResetStream"})
+		all       = slices.Concat(halfClose, []string{"SendFile", "SpliceFrom"})
 		shared    = []string{"Backlog", "LocalAddr"} // a stream leaves the socket of its siblings alone
 	)
 	for name, tt := range map[string]struct {
@@ -149,9 +149,6 @@ func TestAbilitiesOfWrapperStacks(t *testing.T) {
 		"dialed TLS, gRPC":           {[]layer{viaDialedTLS, viaGRPC}, queries},
 	} {
 		for _, ability := range all {
-			if (ability == "WriteSize" || ability == "ResetStream") && len(tt.reach) < len(all) {
-				continue // only a request's own connection is asked
-			}
 			spy := new(spyConn)
 			spy.Remote = netip.MustParseAddrPort("10.0.0.1:4000")
 			top := stackOn(spy, tt.layers)

@@ -3,11 +3,9 @@ package accept
 import (
 	"bytes"
 	"crypto/x509"
-	"math"
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/clientlimit"
@@ -41,22 +39,6 @@ type forwarded struct {
 func (f forwarded) RemoteAddr() netip.AddrPort { return f.client }
 
 var _ front.Proxied = forwarded{}
-
-// CloseWithReset implements [session.Resetter].
-func (f forwarded) CloseWithReset() { session.Layer{Transport: f.accepted}.CloseWithReset() }
-
-// Unanswered implements [session.AckReporter].
-func (f forwarded) Unanswered() time.Duration {
-	return session.Layer{Transport: f.accepted}.Unanswered()
-}
-
-// WriteSize implements [session.WriteSizer].
-func (f forwarded) WriteSize() int {
-	if t, ok := f.accepted.(session.WriteSizer); ok {
-		return t.WriteSize()
-	}
-	return math.MaxInt
-}
 
 // IsTrusted implements [front.TrustedPeer].
 func (f forwarded) IsTrusted() bool { return f.trusted }

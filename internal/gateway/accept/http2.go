@@ -106,21 +106,6 @@ func (s stream) under() accepted { return s.Under().(accepted) }
 // Loop implements [accepted].
 func (s stream) Loop() *engine.Loop { return s.under().Loop() }
 
-// CheckReset implements [accepted]. The connection of a paused stream is still read, and so notices a reset by itself.
-func (stream) CheckReset() bool { return false }
-
-// Backlog implements [accepted]. Only the connection shows what the client has received.
-func (s stream) Backlog() (mark int64, isBehind bool) {
-	mark, isBehind = s.under().Backlog()
-	return mark, isBehind || s.Pending() > 0
-}
-
-// HasEOF implements [accepted]. Only byte streams ask, and HTTP/2 carries none.
-func (stream) HasEOF() bool { return false }
-
-// Control implements [accepted]: the socket is not for this request alone.
-func (stream) Control(func(fd int) error) error { return errShared }
-
 // SendFile implements [accepted]: the bytes have to be framed.
 func (stream) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
 

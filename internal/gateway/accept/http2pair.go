@@ -1,16 +1,12 @@
 package accept
 
 import (
-	"errors"
-
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/util/splice"
 )
 
 // A stream cannot leave its loop. Where a connection would go to another loop, one end
 // of a pair of sockets does, and a joint carries the bytes to and fro.
-
-var errShared = errors.New("other requests use the same socket")
 
 // Move implements [accepted]; see [stream.pair].
 func (s stream) Move(*engine.Loop, []byte) { s.Abort() }

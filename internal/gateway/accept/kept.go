@@ -123,7 +123,7 @@ func (p *Passage) Port(number int, t session.Transport) *front.Port {
 	if k == nil {
 		return nil
 	}
-	if at := k.portOf(t.(accepted).LocalAddr()); at != nil {
+	if at := k.portOf(t.LocalAddr()); at != nil {
 		return &at.Port
 	}
 	return nil

@@ -11,16 +11,13 @@ import (
 
 // An accepted is a client's connection: a socket, or TLS over one.
 type accepted interface {
-	session.Accepted
+	session.Transport
 	session.CloseWriter
 	session.FileSender
 	session.SpliceSink
 	Loop() *engine.Loop
 	Move(to *engine.Loop, prefix []byte)
 }
-
-// Each wrapper embeds the interface, so none can turn a feature off by leaving out a method.
-var _ = []accepted{(*engine.Conn)(nil), (*engine.TLS)(nil), stream{}, forwarded{}, proxyClient{}, paired{}}
 
 // Move continues a connection on another loop, where the session lives that
 // its request is for.
@@ -40,6 +37,8 @@ func (ls *Listeners) Move(t session.Transport, p *front.Port, loop int, prefix [
 // An arrival is a connection between two loops. Its worker there opens it
 // anew; what it had not served before is the first it reads.
 type arrival struct {
+	session.Ignore // nothing is read on the way
+
 	ls   *Listeners
 	t    session.Transport
 	port *front.Port
@@ -49,14 +48,6 @@ type arrival struct {
 func (a *arrival) Moved(l *engine.Loop) {
 	a.t.SetHandler(a.ls.Workers[l.Index()].Open(a.t, a.port))
 }
-
-// Data, EOF, Drained, Timeout and Closed implement [engine.Handler]: nothing
-// is read on the way.
-func (a *arrival) Data([]byte)  {}
-func (a *arrival) EOF()         {}
-func (a *arrival) Drained()     {}
-func (a *arrival) Timeout()     {}
-func (a *arrival) Closed(error) {}
 
 // Loop lends an engine loop to the sessions on it.
 type Loop struct{ *engine.Loop }

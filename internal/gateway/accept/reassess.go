@@ -20,7 +20,7 @@ func (ls Reassessment) RoutesOf(c session.Conversation, own *front.Route) (found
 	}
 	p := ls.anyPortOf[own] // an emulated WebSocket has no connection between two requests
 	if t := front.ConnectionOf(c); t != nil {
-		_, p = ls.portAt(session.LocalAddr(t))
+		_, p = ls.portAt(t.LocalAddr())
 	}
 	if p == nil {
 		return nil, nil

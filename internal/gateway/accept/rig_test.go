@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/front/resolve"
@@ -160,7 +161,12 @@ type fakeConn struct {
 }
 
 // unsupported stands for the methods of a socket that no test calls.
-type unsupported struct{ accepted }
+type unsupported interface {
+	session.FileSender
+	session.SpliceSink
+	Loop() *engine.Loop
+	Move(*engine.Loop, []byte)
+}
 
 func (c *fakeConn) Write(p []byte) {
 	copy(c.first[min(c.written, len(c.first)):], p)
@@ -171,9 +177,6 @@ func (c *fakeConn) Write(p []byte) {
 
 func (c *fakeConn) Send(p []byte)           { c.Write(p) }
 func (c *fakeConn) Lend(p []byte)           { c.Write(p) }
-func (*fakeConn) HasEOF() bool              { return false }
-func (*fakeConn) Sending() bool             { return false }
-func (*fakeConn) CheckReset() bool          { return false }
 func (*fakeConn) LocalAddr() netip.AddrPort { return netip.AddrPortFrom(netip.IPv6Loopback(), 80) }
 
 func (c *fakeConn) text() []byte { return c.first[:min(c.written, len(c.first))] }

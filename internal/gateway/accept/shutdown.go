@@ -55,13 +55,9 @@ func (ls *Listeners) closeIdleOn(loop int, counted chan<- Activity) {
 // ResetOnExit is [front.Options.ResetOnExit]. A connection without a socket of its own needs nothing: its HTTP/2 stream
 // or its tunnel lacks an orderly end when the process dies.
 func ResetOnExit(t session.Transport, reset bool) {
-	c, ok := t.(accepted)
-	if !ok {
-		return
-	}
 	var linger unix.Linger
 	if reset {
 		linger.Onoff = 1
 	}
-	_ = c.Control(func(fd int) error { return unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &linger) })
+	_ = t.Control(func(fd int) error { return unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &linger) })
 }

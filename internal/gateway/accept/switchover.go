@@ -153,7 +153,7 @@ func (l *lineage) successorOf(old *socket, p *port) func(session.Transport) *fro
 		ls, local := l.current.Load(), addr
 		k, _ := ls.socketFor(addr, false)
 		if addr.Addr().IsUnspecified() && engine.PipeName(addr) == "" && (k == nil || len(k.ports) > 1 || k.ports[netip.Addr{}] == nil) {
-			local = t.(accepted).LocalAddr()
+			local = t.LocalAddr()
 			k, _ = ls.socketFor(local, false)
 		}
 		if k == nil || k.requiresCertificate() && !certified {

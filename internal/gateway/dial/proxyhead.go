@@ -18,7 +18,11 @@ const userTLV proxyproto.PP2Type = 0xE1
 
 // ProxyHead is the head that tells a back end who the client is; nil when the name does not fit.
 func ProxyHead(client netip.AddrPort, o *session.Request) []byte {
-	return headFor(client, session.LocalAddr(o.Client), o.Principal)
+	var local netip.AddrPort
+	if o.Client != nil {
+		local = o.Client.LocalAddr()
+	}
+	return headFor(client, local, o.Principal)
 }
 
 // RequestHead is [ProxyHead] for the HTTP request with that context, or for a probe.

@@ -26,7 +26,7 @@ func (h *Handler) RequestFields(r *session.Request) (fields []http1.Field) {
 	}
 	if h.o.Forwarded == mode.Inject {
 		fields = headers.InjectedBy(h.o.OmitsForwarded).AppendFields(fields, &headers.Client{
-			Addr: r.Client.RemoteAddr().Addr(), Local: session.LocalAddr(r.Client).Addr(), Host: r.Host, Secure: r.Secure, Relayed: relayed, Received: received,
+			Addr: r.Client.RemoteAddr().Addr(), Local: r.Client.LocalAddr().Addr(), Host: r.Host, Secure: r.Secure, Relayed: relayed, Received: received,
 		})
 	}
 	if h.o.DescribesWebSockets {

@@ -61,7 +61,7 @@ func (c *connection) StreamReset(code http2.Code) {
 	err, h, responding := resetError(code), c.h, c.responding
 	c.logFailure(err)
 	v := c.finishRequest()
-	if session.ResetStream(v, uint32(code)) || responding {
+	if client, ok := v.(interface{ ResetStream(code uint32) bool }); ok && client.ResetStream(uint32(code)) || responding {
 		session.BackendEnded(v, err)
 		v.Cut()
 		return

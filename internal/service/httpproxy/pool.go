@@ -118,7 +118,7 @@ func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Visit, noRetry 
 	}
 	for s := p.stack(key); s != nil && s.newest != nil; {
 		switch c := s.newest; {
-		case h.o.Trust != nil && c.trust != h.o.Trust(), key.client.IsValid() && session.Retired(c.t):
+		case h.o.Trust != nil && c.trust != h.o.Trust(), key.client.IsValid() && c.t.Retired():
 			c.close()
 		case noRetry && !c.isFresh():
 			return nil

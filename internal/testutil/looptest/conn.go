@@ -7,20 +7,16 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/dialinfo"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
-// A Handler is session.Handler.
-type Handler = interface {
-	Data(p []byte)
-	EOF()
-	Drained()
-	Timeout()
-	Closed(err error)
-}
+// A Handler receives the events of a [Conn].
+type Handler = transport.Handler
 
 // A Conn is a session.Transport that records what is done with it. The test
 // plays its peer and the socket.
 type Conn struct {
+	transport.Defaults
 	Remote    netip.AddrPort
 	Dialed    dialinfo.Info // zero for one that was accepted
 	Handler   Handler

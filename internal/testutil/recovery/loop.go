@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
@@ -113,6 +114,7 @@ func (l *Loop) Connect(client, server func(session.Transport) session.Handler) {
 
 // A conn is one end of a connection.
 type conn struct {
+	transport.Defaults
 	loop      *Loop
 	peer      *conn
 	remote    netip.AddrPort

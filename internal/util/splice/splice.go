@@ -16,15 +16,13 @@ type Conn interface {
 	Pause()
 	Resume()
 	Close()
+	CloseWithReset()
 	Abort()
 	SetTimeout(d time.Duration)
 }
 
 // A closeWriter is a [Conn] that can half-close.
 type closeWriter interface{ CloseWrite() }
-
-// A resetter is a [Conn] that can reset behind what is queued.
-type resetter interface{ CloseWithReset() }
 
 // An End is one side of a splice.
 type End struct {
@@ -110,7 +108,7 @@ func (e *End) Closed(err error) {
 
 // ClosedAfterData is [End.Closed], but delivers what is queued before it passes on a reset.
 func (e *End) ClosedAfterData(err error) {
-	if to, ok := e.peer.Conn.(resetter); ok && err != nil && !e.SawEOF {
+	if to := e.peer.Conn; to != nil && err != nil && !e.SawEOF {
 		to.CloseWithReset()
 		err = nil
 	}
