@@ -37,13 +37,13 @@ func (c *Conn) CloseFast() {
 }
 
 // CloseWrite sends our FIN behind what is queued; reading goes on. Later writes
-// are dropped.
-func (c *Conn) CloseWrite() {
-	if c.flags&flagNoWrite != 0 {
-		return
+// are dropped. It reports true, since every conn can half-close.
+func (c *Conn) CloseWrite() bool {
+	if c.flags&flagNoWrite == 0 {
+		c.flags |= flagHalfClose
+		c.touch()
 	}
-	c.flags |= flagHalfClose
-	c.touch()
+	return true
 }
 
 // Abort resets the connection at once and drops what is queued. Closed(nil)

@@ -38,7 +38,7 @@ type testTransport interface {
 	Resume()
 	Close()
 	CloseFast()
-	CloseWrite()
+	CloseWrite() bool
 	Abort()
 	SetTimeout(time.Duration)
 	SetHandler(Handler)

@@ -121,9 +121,9 @@ func (t *TLS) CloseFast() {
 }
 
 // CloseWrite sends a close_notify and is [Conn.CloseWrite].
-func (t *TLS) CloseWrite() {
+func (t *TLS) CloseWrite() bool {
 	t.notifyClose()
-	t.c.CloseWrite()
+	return t.c.CloseWrite()
 }
 
 func (t *TLS) notifyClose() {

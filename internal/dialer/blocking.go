@@ -162,7 +162,7 @@ func (c *blockingConn) Write(p []byte) (int, error) {
 // CloseWrite half-closes the connection, if it can.
 func (c *blockingConn) CloseWrite() error {
 	c.loop.Post(func() {
-		c.sentEOF = session.CloseWrite(c.t)
+		c.sentEOF = c.t.CloseWrite()
 		c.closeIfDone()
 	})
 	return nil

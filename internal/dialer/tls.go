@@ -11,6 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
@@ -40,18 +41,18 @@ func (k stack) hold(c *engine.Conn, over *TLS, open opener) *shaking {
 			s.client.shaker = over.forProbes()
 		}
 	}
-	s.out = &OverTLS{s}
+	s.out = &OverTLS{transport.Filter{Transport: s}}
 	s.above = open(s.out)
 	return s
 }
 
 // An OverTLS is the transport of a connection that was dialled over TLS.
 type OverTLS struct {
-	session.Transport // of the shaking, then of the TLS
+	transport.Filter // of the shaking, then of the TLS
 }
 
 // CloseWrite ends our direction with a close_notify. It is for a connection that is established.
-func (o *OverTLS) CloseWrite() { session.CloseWrite(o.Transport) }
+func (o *OverTLS) CloseWrite() bool { return o.Transport.CloseWrite() }
 
 // Socket is what it stands for once it is connected.
 func (o *OverTLS) Socket() session.Transport { return o.Transport }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/splice"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -31,7 +32,7 @@ func (b *bridge) join(e *session.Entry, client, server session.Transport, framed
 	b.client = splice.End{Framed: framed, Linger: halfCloseLinger}
 	b.server = splice.End{Framed: framed, Linger: halfCloseLinger}
 	if client != nil {
-		b.client.Conn = bridgedClient{client, &b.frames}
+		b.client.Conn = bridgedClient{transport.Filter{Transport: client}, &b.frames}
 	}
 	if server != nil {
 		b.server.Conn = server
@@ -116,7 +117,7 @@ func (b *bridge) cutOffClient(code wsproto.Code, reason string) {
 	b.conn.Resume() // its Close frame comes behind what is dropped
 	switch at := b.clientFrames; {
 	case at == nil || !at.AtBoundary():
-		session.CloseWrite(server)
+		server.CloseWrite()
 	case !at.SawClose():
 		server.Send(wsproto.AppendMaskedClose(nil, code, []byte(reason), b.entry.Worker().Mask()))
 	}
@@ -144,22 +145,16 @@ func (b *bridge) hasClientClosed() bool { return b.clientFrames != nil && b.clie
 
 // A bridgedClient is the client's connection as the splice writes to it.
 type bridgedClient struct {
-	session.Transport
+	transport.Filter
 	frames *passthrough
 }
-
-var _ session.CloseWriter = bridgedClient{}
 
 func (c bridgedClient) Send(p []byte) { c.frames.forward(c.Transport, p) }
 
 // Close does not wait for the client's FIN: a client that notices only failed writes must not be read from any more.
 func (c bridgedClient) Close() { c.CloseFast() }
 
-func (c bridgedClient) CloseWrite() {
-	if !session.CloseWrite(c.Transport) {
-		c.Close()
-	}
-}
+func (c bridgedClient) CloseWrite() bool { return c.Transport.CloseWrite() }
 
 // A bridgedServer is the handler of a back end's connection behind an upgrade.
 type bridgedServer struct {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
@@ -57,7 +58,7 @@ func (k *KeptOutlet) goOn(o *outlet, ch awaiting, h session.Handler, r *Route, p
 		p.Continue(k.Stream, func(t session.Transport) session.Handler {
 			r.Tune(t)
 			if o.t, o.held = t, k.Held; k.Padding > 0 {
-				z := &padded{Transport: t, outlet: o, block: k.Padding}
+				z := &padded{Filter: transport.Filter{Transport: t}, outlet: o, block: k.Padding}
 				z.gzip.Continue(k.Sum, k.Size)
 				o.t = z
 			}

@@ -55,7 +55,7 @@ func (f *passthrough) forward(t session.Transport, p []byte) {
 		}
 	case passCloseSent:
 		if f.cursor.Skip(p); f.cursor.SawClose() { // the server has replied to the client's Close frame
-			session.CloseWrite(t)
+			t.CloseWrite()
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // throttle puts the traffic limits of the route on an upgrade through a site; h handles the client's connection. A relay
@@ -15,7 +16,7 @@ func (b *bridge) throttle(h session.Handler, f session.Framing, k *session.KeptT
 	}
 	t, ok := k.Restore(b.entry, b.conn, h, f).(*session.Throttle) // not every transport is comparable
 	if ok {
-		b.conn, b.client.Conn = t, bridgedClient{t, &b.frames}
+		b.conn, b.client.Conn = t, bridgedClient{transport.Filter{Transport: t}, &b.frames}
 	}
 	return session.HandlerOf(b.conn, h)
 }

@@ -240,7 +240,7 @@ func (v *visit) CloseWrite() {
 	v.close = true
 	v.finishBody()
 	v.setUnframed(false)
-	session.CloseWrite(v.x.t)
+	v.x.t.CloseWrite()
 }
 
 func (v *visit) Pause() {

@@ -115,22 +115,20 @@ func (v *visit) writeChunk(p []byte) {
 
 // SendFile implements [session.Visit].
 func (v *visit) SendFile(fd int, offset int64, n int) (int, error) {
-	t, ok := v.x.t.(session.FileSender)
-	if !ok || !v.isVerbatim() {
+	if !v.isVerbatim() {
 		return 0, errors.ErrUnsupported
 	}
-	sent, err := t.SendFile(fd, offset, n)
+	sent, err := v.x.t.SendFile(fd, offset, n)
 	v.wrote(sent)
 	return sent, err
 }
 
 // SpliceFrom implements [session.Visit].
 func (v *visit) SpliceFrom(fd, n int) int {
-	t, ok := v.x.t.(session.SpliceSink)
-	if !ok || !v.isVerbatim() || v.pacer != nil {
+	if !v.isVerbatim() || v.pacer != nil {
 		return 0
 	}
-	moved := t.SpliceFrom(fd, n)
+	moved := v.x.t.SpliceFrom(fd, n)
 	if moved > 0 {
 		v.wrote(moved)
 	}

@@ -56,7 +56,7 @@ func (v *visit) forwardBody(p []byte) (rest []byte) {
 	return p[n:]
 }
 
-// Splice implements [session.Splicer] for the content of a request body. Its framing, and the refusal of a body that is
+// Splice implements engine.Splicer for the content of a request body. Its framing, and the refusal of a body that is
 // too large, are left to Data.
 func (x *exchange) Splice(fd int) int {
 	v := x.visit

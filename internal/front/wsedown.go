@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
@@ -101,7 +102,7 @@ func (x *exchange) stream(s *emulated, req *request) outcome {
 	wse.DownstreamHead(r, s.enc, p, s.idle(), false)
 	var t session.Transport = x.t
 	if p.BlockPadding > 0 && req.via == httpxe.Plain {
-		z := &padded{Transport: x.t, outlet: &s.outlet, block: p.BlockPadding}
+		z := &padded{Filter: transport.Filter{Transport: x.t}, outlet: &s.outlet, block: p.BlockPadding}
 		r.Add([]byte("Content-Encoding"), []byte("gzip"))
 		w.render()
 		x.t.Write(z.gzip.AppendHead(w.Out))
@@ -185,7 +186,7 @@ func (s *emulated) responded() {
 // block of some kilobytes has come: gzip, and padding behind each write
 // (protocol.md §6.5, ".kbp").
 type padded struct {
-	session.Transport
+	transport.Filter
 	gzip  wse.Gzip
 	block int // bytes of padding
 

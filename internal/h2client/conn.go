@@ -5,6 +5,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
@@ -56,7 +57,7 @@ type Options struct {
 // A Conn is an HTTP/2 connection to a server, and belongs to its loop. It is a [session.Transport] that takes an HTTP/1.1
 // request and delivers an HTTP/1.1 response, after which [Conn.EndCall] makes room for the next.
 type Conn struct {
-	session.Transport
+	transport.Filter
 	o Options
 	h Handler
 
@@ -95,7 +96,7 @@ type call struct {
 
 // Open begins HTTP/2 on t, which may still be connecting. It returns the transport for h, and the handler for t.
 func Open(t session.Transport, h Handler, o Options) (*Conn, session.Handler) {
-	c := &Conn{Transport: t, o: o, h: h, nextID: 1, window: http2.FirstWindow, initialWindow: http2.FirstWindow}
+	c := &Conn{Filter: transport.Filter{Transport: t}, o: o, h: h, nextID: 1, window: http2.FirstWindow, initialWindow: http2.FirstWindow}
 	c.dialed = time.Now()
 	out := http2.AppendSettings(append(c.frames(), http2.Preface...),
 		http2.Setting{ID: http2.EnablePush},

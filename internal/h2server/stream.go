@@ -152,10 +152,11 @@ func (s *Stream) Close() {
 }
 
 // CloseWrite ends a response that has neither a length nor chunks. The request body is still delivered.
-func (s *Stream) CloseWrite() {
+func (s *Stream) CloseWrite() bool {
 	if s.response == responseStreaming && s.body.Endless() {
 		s.sendBody(nil, true)
 	}
+	return true
 }
 
 // CloseFast is Close.

@@ -14,7 +14,6 @@ import (
 // A Socket is the connection under a tunnel: an [engine.Conn], or TLS over one.
 type Socket interface {
 	session.Transport
-	session.CloseWriter
 	Keep() (engine.Kept, bool)
 	Loop() *engine.Loop
 	Move(to *engine.Loop, prefix []byte)

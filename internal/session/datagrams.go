@@ -12,7 +12,7 @@ import (
 // A datagramStream carries datagrams over a stream, each with a two-byte length prefix. It is the transport of a [Stream] and
 // the handler of the underlying transport.
 type datagramStream struct {
-	Transport
+	transport.Filter
 	Handler
 	partial []byte // an incomplete datagram
 }
@@ -20,7 +20,7 @@ type datagramStream struct {
 // AsDatagrams wraps open so that it receives a datagram transport instead of the underlying stream.
 func AsDatagrams(open func(Transport) Handler) func(Transport) Handler {
 	return func(t Transport) Handler {
-		d := &datagramStream{Transport: t}
+		d := &datagramStream{Filter: transport.Filter{Transport: t}}
 		d.Handler = open(d)
 		return d
 	}

@@ -32,7 +32,7 @@ type HalfCloser interface{ HalfClosed() }
 
 // A ContentSplicer is a [Visitor] that passes the content of its request on unchanged.
 type ContentSplicer interface {
-	// SpliceContent is [SpliceSink].SpliceFrom for the next n bytes of the content. If it moves any, Content is called
+	// SpliceContent is [Transport].SpliceFrom for the next n bytes of the content. If it moves any, Content is called
 	// without them.
 	SpliceContent(fd, n int) (moved int)
 }
@@ -70,10 +70,10 @@ type Visit interface {
 	Switch(reason []byte, fields []http1.Field, server Transport, first []byte)
 	// Write sends content, framed as the head has announced.
 	Write(p []byte)
-	// SendFile is [FileSender].SendFile for bytes that Write would get. It is unsupported for a body that the visit has to
+	// SendFile is [Transport].SendFile for bytes that Write would get. It is unsupported for a body that the visit has to
 	// frame or change.
 	SendFile(fd int, offset int64, n int) (sent int, err error)
-	// SpliceFrom is [SpliceSink].SpliceFrom for such bytes. It moves none of such a body, or of one that has a rate.
+	// SpliceFrom is [Transport].SpliceFrom for such bytes. It moves none of such a body, or of one that has a rate.
 	SpliceFrom(fd, n int) (moved int)
 	// CloseWrite half-closes the client's connection behind an unframed response. The client may go on sending.
 	CloseWrite()

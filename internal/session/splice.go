@@ -14,7 +14,7 @@ type Forwarder interface {
 	Forwarded(from *Stream)
 }
 
-// Splice implements [Splicer]. What is moved at once counts as one message, as a read does.
+// Splice implements engine.Splicer. What is moved at once counts as one message, as a read does.
 func (s *Stream) Splice(fd int) int {
 	r, ok := s.recv.(Forwarder)
 	if !ok || s.told || s.message != nil {
@@ -24,11 +24,7 @@ func (s *Stream) Splice(fd int) int {
 	if to == nil || to.message != nil {
 		return 0
 	}
-	sink, ok := Unthrottled(to.t).(SpliceSink) // a throttle limits only what its client sends
-	if !ok {
-		return 0
-	}
-	moved := sink.SpliceFrom(fd, math.MaxInt)
+	moved := Unthrottled(to.t).SpliceFrom(fd, math.MaxInt) // a throttle limits only what its client sends
 	if moved > 0 {
 		message := shape{int64(moved), moved, wsproto.OpBinary}
 		count(&s.In, &s.Tally.In, message, 1)

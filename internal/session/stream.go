@@ -180,7 +180,7 @@ func (s *Stream) SendShared(m *Shared) {
 
 // CloseWrite tells the peer, behind what is queued, that we have said all. It reports false
 // when there is no way to.
-func (s *Stream) CloseWrite() bool { return s.message == nil && CloseWrite(s.t) }
+func (s *Stream) CloseWrite() bool { return s.message == nil && s.t.CloseWrite() }
 
 // IsDatagrams reports whether s carries datagrams, and no byte stream.
 func (s *Stream) IsDatagrams() bool { return s.message != nil }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -20,7 +21,7 @@ import (
 // The connection is read only while neither the throttle nor the handler wants a pause. A FIN takes effect behind
 // the backlog; a reset drops it.
 type Throttle struct {
-	Transport
+	transport.Filter
 	Handler
 	w       *Worker
 	route   *Route     // whose limits apply; nil for none
@@ -63,7 +64,7 @@ func (e *Entry) Throttled(t Transport, h Handler, f Framing) Transport {
 }
 
 func newThrottle(t Transport, h Handler, f Framing) *Throttle {
-	th := &Throttle{Transport: t, Handler: h, framing: f}
+	th := &Throttle{Filter: transport.Filter{Transport: t}, Handler: h, framing: f}
 	th.ws, _ = h.(*WebSocket)
 	return th
 }
@@ -253,12 +254,8 @@ func (t *Throttle) Close()     { t.drop(); t.Transport.Close() }
 func (t *Throttle) CloseFast() { t.drop(); t.Transport.CloseFast() }
 func (t *Throttle) Abort()     { t.drop(); t.Transport.Abort() }
 
-// CloseWrite half-closes the connection, or closes one that cannot.
-func (t *Throttle) CloseWrite() {
-	if !CloseWrite(t.Transport) {
-		t.Close()
-	}
-}
+// CloseWrite implements [Transport]. A throttle holds no outgoing bytes.
+func (t *Throttle) CloseWrite() bool { return t.Transport.CloseWrite() }
 
 // Discarded tells the handler of bytes that have come after Close, and reports whether the connection may stay.
 func (t *Throttle) Discarded(n int) bool {

@@ -76,23 +76,45 @@ type Transport interface {
 	ResetStream(code uint32) bool
 	// Control calls fn with the socket, to set options. It fails if the transport has no socket of its own.
 	Control(fn func(fd int) error) error
+
+	// The remaining methods bypass Write and Close, so a [Filter] refuses them.
+
+	// CloseWrite half-closes the connection behind what is queued. It reports false if the transport cannot.
+	CloseWrite() bool
+	// SendFile sends up to n bytes of the file fd from offset, and queues nothing: if it sends none, Handler.Drained or
+	// Handler.Closed follows. After [errors.ErrUnsupported] the caller has to read and Write the bytes.
+	// With n = 0 it only tells whether it is supported.
+	SendFile(fd int, offset int64, n int) (sent int, err error)
+	// SpliceFrom moves up to n bytes from the socket fd, which an engine.Splicer was given, behind what has been written.
+	// It moves none if there are none, if it cannot, or if it finds that the transport is Over.
+	SpliceFrom(fd, n int) (moved int)
 }
 
 // Defaults implements the abilities that a [Transport] may lack. It takes no memory unless it is a struct's last field.
 type Defaults struct{}
 
-func (Defaults) LocalAddr() netip.AddrPort     { return netip.AddrPort{} }
-func (Defaults) HasEOF() bool                  { return false }
-func (Defaults) Sending() bool                 { return false }
-func (Defaults) Backlog() (int64, bool)        { return 0, false }
-func (Defaults) Unanswered() time.Duration     { return 0 }
-func (Defaults) WriteSize() int                { return math.MaxInt }
-func (Defaults) Retired() bool                 { return false }
-func (Defaults) Verify()                       {}
-func (Defaults) CheckReset() bool              { return false }
-func (Defaults) CloseWithReset()               {}
-func (Defaults) ResetStream(uint32) bool       { return false }
-func (Defaults) Control(func(int) error) error { return errors.ErrUnsupported }
+func (Defaults) LocalAddr() netip.AddrPort             { return netip.AddrPort{} }
+func (Defaults) HasEOF() bool                          { return false }
+func (Defaults) Sending() bool                         { return false }
+func (Defaults) Backlog() (int64, bool)                { return 0, false }
+func (Defaults) Unanswered() time.Duration             { return 0 }
+func (Defaults) WriteSize() int                        { return math.MaxInt }
+func (Defaults) Retired() bool                         { return false }
+func (Defaults) Verify()                               {}
+func (Defaults) CheckReset() bool                      { return false }
+func (Defaults) CloseWithReset()                       {}
+func (Defaults) ResetStream(uint32) bool               { return false }
+func (Defaults) Control(func(int) error) error         { return errors.ErrUnsupported }
+func (Defaults) CloseWrite() bool                      { return false }
+func (Defaults) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
+func (Defaults) SpliceFrom(int, int) int               { return 0 }
+
+// A Filter is embedded by a wrapper that changes, holds or meters bytes. It refuses whatever would bypass that wrapper.
+type Filter struct{ Transport }
+
+func (Filter) CloseWrite() bool                      { return false }
+func (Filter) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
+func (Filter) SpliceFrom(int, int) int               { return 0 }
 
 // A Handler receives the events of one [Transport], on its loop.
 type Handler = interface {

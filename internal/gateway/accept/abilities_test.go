@@ -39,7 +39,7 @@ func (c *spyConn) CloseWithReset()                       { c.saw("CloseWithReset
 func (c *spyConn) ResetStream(uint32) bool               { return c.saw("ResetStream") }
 func (c *spyConn) Verify()                               { c.saw("Verify") }
 func (c *spyConn) Retired() bool                         { return c.saw("Retired") }
-func (c *spyConn) CloseWrite()                           { c.saw("CloseWrite") }
+func (c *spyConn) CloseWrite() bool                      { return c.saw("CloseWrite") }
 func (c *spyConn) SendFile(int, int64, int) (int, error) { c.saw("SendFile"); return 7, nil }
 func (c *spyConn) SpliceFrom(int, int) int               { c.saw("SpliceFrom"); return 7 }
 
@@ -108,12 +108,9 @@ func viaGRPC(t session.Transport) session.Transport {
 	return c
 }
 
-// invoke calls a method of t with zero arguments, and returns the results. It does nothing if t lacks the method.
+// invoke calls a method of t with zero arguments, and returns the results.
 func invoke(t session.Transport, method string) (results []any) {
 	m := reflect.ValueOf(t).MethodByName(method)
-	if !m.IsValid() {
-		return nil
-	}
 	args := make([]reflect.Value, m.Type().NumIn())
 	for i := range args {
 		args[i] = reflect.Zero(m.Type().In(i))

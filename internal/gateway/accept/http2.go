@@ -3,7 +3,6 @@ package accept
 import (
 	"cmp"
 	"crypto/tls"
-	"errors"
 	"log/slog"
 	"net/netip"
 	"slices"
@@ -105,12 +104,6 @@ func (s stream) under() accepted { return s.Under().(accepted) }
 
 // Loop implements [accepted].
 func (s stream) Loop() *engine.Loop { return s.under().Loop() }
-
-// SendFile implements [accepted]: the bytes have to be framed.
-func (stream) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
-
-// SpliceFrom implements [accepted], and moves nothing for the same reason.
-func (stream) SpliceFrom(int, int) int { return 0 }
 
 // streamOf returns the stream that t is, whoever it speaks for.
 func streamOf(t session.Transport) (s stream, ok bool) {

@@ -12,9 +12,6 @@ import (
 // An accepted is a client's connection: a socket, or TLS over one.
 type accepted interface {
 	session.Transport
-	session.CloseWriter
-	session.FileSender
-	session.SpliceSink
 	Loop() *engine.Loop
 	Move(to *engine.Loop, prefix []byte)
 }

@@ -162,8 +162,6 @@ type fakeConn struct {
 
 // unsupported stands for the methods of a socket that no test calls.
 type unsupported interface {
-	session.FileSender
-	session.SpliceSink
 	Loop() *engine.Loop
 	Move(*engine.Loop, []byte)
 }

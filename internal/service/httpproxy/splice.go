@@ -2,12 +2,9 @@ package httpproxy
 
 import "github.com/kzfast/kzfast/internal/session"
 
-var (
-	_ session.Splicer        = (*connection)(nil)
-	_ session.ContentSplicer = visitor{}
-)
+var _ session.ContentSplicer = visitor{}
 
-// Splice implements [session.Splicer] for the response body. Heads and the framing of chunks are left to Data.
+// Splice implements engine.Splicer for the response body. Heads and the framing of chunks are left to Data.
 // So is the last byte: only a read shows that a backend has sent more than it announced, which the next request would take
 // for its response.
 func (c *connection) Splice(fd int) int {
@@ -24,11 +21,10 @@ func (c *connection) Splice(fd int) int {
 // SpliceContent implements [session.ContentSplicer]. The filter of trailers has to see a whole body, and the first bytes
 // behind Expect: 100-continue end the wait for the backend.
 func (c visitor) SpliceContent(fd, n int) int {
-	t, ok := c.t.(session.SpliceSink)
-	if !ok || c.early != nil || c.buffer != nil || c.req.expectsContinue {
+	if c.t == nil || c.early != nil || c.buffer != nil || c.req.expectsContinue {
 		return 0
 	}
-	moved := t.SpliceFrom(fd, n)
+	moved := c.t.SpliceFrom(fd, n)
 	if c.trailers != nil {
 		c.trailers.body.Skip(moved)
 	}

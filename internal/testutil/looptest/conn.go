@@ -43,7 +43,7 @@ func (c *Conn) SetHighWater(n int)         { c.HighWater = n }
 func (c *Conn) Pause()                     { c.Paused = true }
 func (c *Conn) Resume()                    { c.Paused = false }
 func (c *Conn) Close()                     { c.Closed = true }
-func (c *Conn) CloseWrite()                { c.SaidAll = true }
+func (c *Conn) CloseWrite() bool           { c.SaidAll = true; return true }
 func (c *Conn) CloseFast()                 { c.Closed = true }
 func (c *Conn) Abort()                     { c.Aborted = true }
 func (c *Conn) SetTimeout(time.Duration)   {}

@@ -16,13 +16,11 @@ type Conn interface {
 	Pause()
 	Resume()
 	Close()
+	CloseWrite() bool
 	CloseWithReset()
 	Abort()
 	SetTimeout(d time.Duration)
 }
-
-// A closeWriter is a [Conn] that can half-close.
-type closeWriter interface{ CloseWrite() }
 
 // An End is one side of a splice.
 type End struct {
@@ -66,12 +64,10 @@ func (e *End) Drained() {
 // EOF forwards a half-close. When both sides have half-closed, or the other cannot, both are closed.
 func (e *End) EOF() {
 	e.SawEOF = true
-	to, ok := e.peer.Conn.(closeWriter)
-	if !ok || e.peer.SawEOF {
+	if to := e.peer.Conn; to == nil || e.peer.SawEOF || !to.CloseWrite() {
 		e.Close()
 		return
 	}
-	to.CloseWrite()
 	e.peer.restartLinger()
 }
 

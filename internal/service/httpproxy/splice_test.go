@@ -1,0 +1,5 @@
+package httpproxy
+
+import "github.com/kzfast/kzfast/engine"
+
+var _ engine.Splicer = (*connection)(nil)
