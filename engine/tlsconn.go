@@ -6,6 +6,8 @@ import (
 	"crypto/tls"
 	"net/netip"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // ConnectionState returns what the handshake agreed on. With our record layer most of it is known
@@ -19,6 +21,14 @@ func (t *TLS) ConnectionState() tls.ConnectionState {
 		return m.conn.ConnectionState()
 	}
 	return tls.ConnectionState{Version: t.version(), HandshakeComplete: true, CipherSuite: suites[t.suite].id}
+}
+
+// Peer returns the certificate that the handshake has verified, if any.
+func (t *TLS) Peer() (p transport.Peer) {
+	if chains := t.ConnectionState().VerifiedChains; len(chains) > 0 {
+		p.Chain, p.TLSChain = chains[0], chains[0]
+	}
+	return p
 }
 
 // writable reports whether the peer can still be sent something.

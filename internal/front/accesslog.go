@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
@@ -64,8 +65,8 @@ func (x *exchange) logMalformed(head []byte) {
 		return
 	}
 	peer := x.t
-	if t, ok := peer.(Proxied); ok && t.Proxy() != nil {
-		peer = t.Proxy()
+	if p := x.t.Peer(); p.NamedBy == transport.Header {
+		peer = p.Via
 	}
 	x.w.LogMalformed(head, peer.RemoteAddr(), x.w.res.Status, len(x.w.res.Body))
 }

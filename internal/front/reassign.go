@@ -5,6 +5,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // Reconfigure gives w the options of a new generation. The loops are parked meanwhile.
@@ -46,19 +47,13 @@ func (x *exchange) followReloads() (open bool) {
 	return true
 }
 
-// A Proxied is a transport that [Port].Forwarded has returned.
-type Proxied interface {
-	// Proxy returns the connection with its peer's own address, or nil unless a proxy's header has named the client.
-	Proxy() session.Transport
-}
-
 // findClient gives the connection the address of the client of r. If the port trusts no proxy any more, the client of an
 // earlier request is forgotten.
 func (x *exchange) findClient(r *http1.Request) {
 	if x.port.Forwarded != nil {
 		x.t, x.client = x.port.Forwarded(x.t, r), netip.AddrPort{}
-	} else if t, ok := x.t.(Proxied); ok && t.Proxy() != nil {
-		x.t, x.client = t.Proxy(), netip.AddrPort{}
+	} else if p := x.t.Peer(); p.NamedBy == transport.Header {
+		x.t, x.client = p.Via, netip.AddrPort{}
 	}
 }
 

@@ -11,17 +11,11 @@ import (
 // maxRequestID bounds an ID that a proxy in front has assigned, in bytes.
 const maxRequestID = 128
 
-// A TrustedPeer is a transport that [Port].Forwarded has returned.
-type TrustedPeer interface {
-	// IsTrusted reports whether the current request comes from a trusted proxy, or from a member that has proved it.
-	IsTrusted() bool
-}
-
 // assignRequestID makes the request's ID the only value of its header in r, so that everything that forwards headers
 // forwards the ID. A request that is parsed again, after a wait or for a retry, keeps its ID.
 func (x *exchange) assignRequestID(r *http1.Request) {
 	w, name := x.w, x.w.options.RequestIDHeader
-	if peer, ok := x.t.(TrustedPeer); x.requestID == "" && ok && peer.IsTrusted() {
+	if x.requestID == "" && x.t.Peer().Trusted {
 		x.requestID = receivedRequestID(r, name)
 	}
 	if x.requestID == "" {

@@ -131,25 +131,20 @@ func HasBacklog(c session.Conversation) bool {
 
 // ConnectionOf returns the connection of the client of c, or nil while it has none.
 func ConnectionOf(c session.Conversation) session.Transport {
-	var t session.Transport
 	switch c := c.(type) {
 	case *backendHandshake:
-		t = c.x.t
+		return c.x.t
 	case *relay:
-		t = c.near.t
+		return c.near.t
 	case *upgradeRelay:
-		t = c.near.t
+		return c.near.t
 	case *eventStream:
-		t = c.t
+		return c.t
 	case *emulated:
-		if t = c.t; c.poll != nil {
-			t = c.poll.t
+		if c.poll != nil {
+			return c.poll.t
 		}
-	default:
-		t = session.ConnectionOf(c)
+		return c.t
 	}
-	if z, ok := t.(*padded); ok {
-		return z.Transport
-	}
-	return session.Unthrottled(t)
+	return session.ConnectionOf(c)
 }

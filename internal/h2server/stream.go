@@ -214,3 +214,10 @@ func (s *Stream) LocalAddr() netip.AddrPort {
 
 // RemoteAddr implements [session.Transport].
 func (s *Stream) RemoteAddr() netip.AddrPort { return s.c.remote }
+
+// Peer implements [session.Transport].
+func (s *Stream) Peer() transport.Peer {
+	p := s.c.t.Peer()
+	p.NamedBy, p.Addr, p.Via, p.Trusted = transport.HTTP2, s.c.remote, s.c.t, false
+	return p
+}

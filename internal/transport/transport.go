@@ -51,6 +51,8 @@ type Transport interface {
 
 	// The remaining methods have [Defaults].
 
+	// Peer says who the client is. It makes no system call.
+	Peer() Peer
 	// LocalAddr is the address to which the client has connected, or zero if that is unknown.
 	LocalAddr() netip.AddrPort
 	// HasEOF reports whether the peer has half-closed the connection.
@@ -93,6 +95,7 @@ type Transport interface {
 // Defaults implements the abilities that a [Transport] may lack. It takes no memory unless it is a struct's last field.
 type Defaults struct{}
 
+func (Defaults) Peer() Peer                            { return Peer{} }
 func (Defaults) LocalAddr() netip.AddrPort             { return netip.AddrPort{} }
 func (Defaults) HasEOF() bool                          { return false }
 func (Defaults) Sending() bool                         { return false }

@@ -1,38 +1,33 @@
 package accept
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // CertificateOn returns the verified certificate of the client at the other end of t, with those
 // of its authorities up to a trusted one; nil without. That of a proxy or member which speaks for its
 // clients belongs to none of them.
-func CertificateOn(t front.Client) []*x509.Certificate {
-	switch t := t.(type) {
-	case *engine.TLS:
-		return verifiedChain(t.ConnectionState())
-	case proxyClient: // TLS goes through the load balancer
-		return CertificateOn(t.accepted)
-	case forwarded:
-		return t.chain
-	case paired:
-		return t.chain
-	case stream:
-		return CertificateOn(t.under())
+func CertificateOn(t front.Client) []*x509.Certificate { return unlessMember(peerOf(t).Chain) }
+
+// peerOf returns the zero value for a client that has an address and no connection.
+func peerOf(c front.Client) transport.Peer {
+	if t, ok := c.(session.Transport); ok {
+		return t.Peer()
 	}
-	return nil
+	return transport.Peer{}
 }
 
-func verifiedChain(s tls.ConnectionState) []*x509.Certificate {
-	if len(s.VerifiedChains) == 0 || trust.IsMember(s.VerifiedChains[0]) {
+func unlessMember(chain []*x509.Certificate) []*x509.Certificate {
+	if len(chain) == 0 || trust.IsMember(chain) {
 		return nil
 	}
-	return s.VerifiedChains[0]
+	return chain
 }
 
 // Trusts reports false if the peer of t has shown a certificate whose authority is not in the truststore any more. Whoever
@@ -42,19 +37,8 @@ func (ls *Listeners) Trusts(t front.Client) bool {
 	if !ls.verifiesClients || authorities == nil {
 		return true
 	}
-	for {
-		switch wrapper := t.(type) {
-		case proxyClient:
-			t = wrapper.accepted
-		case forwarded:
-			t = wrapper.accepted
-		case stream:
-			t = wrapper.under()
-		default:
-			chain := CertificateOn(t)
-			return chain == nil || authorities.Trusts(chain)
-		}
-	}
+	chain := unlessMember(peerOf(t).TLSChain)
+	return chain == nil || authorities.Trusts(chain)
 }
 
 // VerifiesClients reports whether any socket asks for client certificates. ls may be nil.

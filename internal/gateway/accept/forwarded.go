@@ -9,11 +9,11 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/clientlimit"
-	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // proxies are the networks of the proxies in front of an accept. What they say about
@@ -25,40 +25,44 @@ func (n proxies) trust(a netip.Addr) bool {
 	return slices.ContainsFunc(n, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// A forwarded is a connection whose peer speaks for its clients.
+// A forwarded is a connection whose peer speaks for a client. Its fields are those of [transport.Peer].
 type forwarded struct {
 	accepted
-	client netip.AddrPort
-	chain  []*x509.Certificate // that the client has shown to a peer which says so, see [CertificateOn]
-
-	byProxy bool // a trusted proxy has named the client in a header, and not a member
-	trusted bool // the peer is a trusted proxy, or a member that has proved it
+	client  netip.AddrPort
+	chain   []*x509.Certificate
+	by      transport.Source
+	trusted bool
 }
 
 // RemoteAddr implements [session.Transport].
 func (f forwarded) RemoteAddr() netip.AddrPort { return f.client }
 
-var _ front.Proxied = forwarded{}
-
-// IsTrusted implements [front.TrustedPeer].
-func (f forwarded) IsTrusted() bool { return f.trusted }
-
-// Proxy implements [front.Proxied].
-func (f forwarded) Proxy() session.Transport {
-	if !f.byProxy {
-		return nil
+// Peer implements [session.Transport].
+func (f forwarded) Peer() transport.Peer {
+	p := transport.Peer{NamedBy: f.by, Addr: f.client, Via: f.accepted, Trusted: f.trusted, Chain: f.chain, TLSChain: f.accepted.Peer().TLSChain}
+	switch f.by {
+	case transport.Preamble: // TLS goes through the load balancer
+		p.Chain = p.TLSChain
+	case transport.HTTP2: // the TLS is beyond a socket pair
+		p.TLSChain = p.Chain
 	}
-	return f.accepted
+	return p
+}
+
+// senderOf returns the connection of the proxy or member that has named the client of the current request, or t and false.
+func senderOf(t session.Transport) (sender session.Transport, isForwarded bool) {
+	if p := t.Peer(); p.NamedBy == transport.Header || p.NamedBy == transport.Member {
+		return p.Via, true
+	}
+	return t, false
 }
 
 // clientOf is [front.Port.Forwarded]. The request before may have been another client's.
 func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport {
-	if f, ok := t.(forwarded); ok {
-		t = f.accepted
-	}
+	t, _ = senderOf(t)
 	c, relayed, ok := p.vouchers.Relayed(r)
 	if ok {
-		return forwarded{accepted: t.(accepted), client: c.Addr, chain: c.Chain, trusted: true}
+		return forwarded{accepted: t.(accepted), client: c.Addr, chain: c.Chain, by: transport.Member, trusted: true}
 	}
 	peer := t.RemoteAddr()
 	trusted := p.proxies.trust(peer.Addr())
@@ -70,7 +74,7 @@ func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport
 	if hasStaleVoucher || !certain && p.filtersAddresses { // as the member or the proxy, a client could hide from the lists
 		client = netip.AddrPortFrom(clientlimit.UnknownAddr, 0)
 	}
-	return forwarded{accepted: t.(accepted), client: client, byProxy: true, trusted: trusted}
+	return forwarded{accepted: t.(accepted), client: client, by: transport.Header, trusted: trusted}
 }
 
 // filtersAddresses reports whether any service allows or denies networks. A client may be relayed to it from any port.

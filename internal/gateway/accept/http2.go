@@ -100,16 +100,12 @@ func (ls *Listeners) leaveHTTP2() (left int) {
 // A stream is a request over HTTP/2, as a connection of its own.
 type stream struct{ *h2server.Stream }
 
-func (s stream) under() accepted { return s.Under().(accepted) }
-
 // Loop implements [accepted].
-func (s stream) Loop() *engine.Loop { return s.under().Loop() }
+func (s stream) Loop() *engine.Loop { return s.Under().(accepted).Loop() }
 
 // streamOf returns the stream that t is, whoever it speaks for.
 func streamOf(t session.Transport) (s stream, ok bool) {
-	if f, is := t.(forwarded); is {
-		t = f.accepted
-	}
+	t, _ = senderOf(t)
 	s, ok = t.(stream)
 	return s, ok
 }

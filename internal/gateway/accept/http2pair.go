@@ -2,6 +2,7 @@ package accept
 
 import (
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/splice"
 )
 
@@ -10,9 +11,6 @@ import (
 
 // Move implements [accepted]; see [stream.pair].
 func (s stream) Move(*engine.Loop, []byte) { s.Abort() }
-
-// A paired is the end of a pair on another loop than its stream.
-type paired struct{ forwarded }
 
 // pair puts a joint behind s and returns its far end.
 func (s stream) pair() (accepted, error) {
@@ -25,7 +23,7 @@ func (s stream) pair() (accepted, error) {
 	s.SetTimeout(0)
 	s.SetHandler(&b.stream)
 	s.Resume()
-	return paired{forwarded{accepted: far, client: s.RemoteAddr(), chain: CertificateOn(s)}}, nil
+	return forwarded{accepted: far, client: s.RemoteAddr(), chain: CertificateOn(s), by: transport.HTTP2}, nil
 }
 
 // A joint splices a stream to a socket on its loop, and is the handler of the socket.

@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
@@ -51,36 +52,35 @@ type Passage struct {
 
 // Keep implements [session.Passage].
 func (p *Passage) Keep(t session.Transport) (int, bool) {
+	if t == nil {
+		return len(p.Streams) - 1, false
+	}
 	var s KeptStream
 	ok := false
-	for {
-		switch at := t.(type) {
-		case proxyClient:
-			s.Client, s.Proxied, t = at.client, true, at.accepted
-			continue
-		case forwarded:
-			s.Client, s.ByProxy, t = at.client, at.byProxy, at.accepted
-			continue
-		case *dialer.OverTLS:
-			t = at.Transport
-			continue
-		case *engine.Conn:
-			s.Conn, ok = at.Keep()
-		case *engine.TLS:
-			s.Conn, ok = at.Keep()
-			if !ok || !p.Reads(2) && s.Conn.TLS.IsExtended() {
-				p.Refused = tls.VersionName(at.ConnectionState().Version)
-			}
-		case *dialer.UDPConn:
-			var b dialer.KeptUDP
-			b, ok = at.Keep()
-			s.Conn.FD, s.BackEnd, s.Paused = b.FD, b.Addr, b.Paused
-		case *datagrams.Client:
-			s.Conn.FD, s.UDP, ok = -1, at.Keep(), true
-		case stream, paired:
+	for peer := t.Peer(); peer.Via != nil; peer = t.Peer() {
+		if peer.NamedBy == transport.HTTP2 {
 			p.Refused = "HTTP/2"
+			return len(p.Streams) - 1, false
 		}
-		break
+		s.Proxied, s.ByProxy = peer.NamedBy == transport.Preamble, s.ByProxy || peer.NamedBy == transport.Header
+		s.Client, t = peer.Addr, peer.Via
+	}
+	switch at := t.(type) {
+	case *dialer.OverTLS:
+		return p.Keep(at.Transport)
+	case *engine.Conn:
+		s.Conn, ok = at.Keep()
+	case *engine.TLS:
+		s.Conn, ok = at.Keep()
+		if !ok || !p.Reads(2) && s.Conn.TLS.IsExtended() {
+			p.Refused = tls.VersionName(at.ConnectionState().Version)
+		}
+	case *dialer.UDPConn:
+		var b dialer.KeptUDP
+		b, ok = at.Keep()
+		s.Conn.FD, s.BackEnd, s.Paused = b.FD, b.Addr, b.Paused
+	case *datagrams.Client:
+		s.Conn.FD, s.UDP, ok = -1, at.Keep(), true
 	}
 	if ok && !p.Reads(2) && s.Conn.IsExtended() {
 		ok, p.Refused = false, cmp.Or(p.Refused, tls.VersionName(tls.VersionTLS12)) // of the tunnel, if not its own
@@ -140,8 +140,10 @@ func (p *Passage) resume(number int, prefix []byte, open func(accepted) session.
 		switch {
 		case s.Proxied:
 			return asClient(s.Client, t)
+		case s.Client.IsValid() && s.ByProxy:
+			return forwarded{accepted: t, client: s.Client, by: transport.Header}
 		case s.Client.IsValid():
-			return forwarded{accepted: t, client: s.Client, byProxy: s.ByProxy}
+			return forwarded{accepted: t, client: s.Client, by: transport.Member}
 		}
 		return t
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // withMutualTLS calls fn, on a loop, with a connection from 127.0.0.1 whose peer has a certificate for "peer".
@@ -65,9 +66,7 @@ func identityOf(t session.Transport, reloaded *Listeners) identity {
 	if chain := CertificateOn(t); chain != nil {
 		id.certificate = chain[0].Subject.CommonName
 	}
-	if p, ok := t.(front.Proxied); ok {
-		id.trusted, id.byHeader = t.(front.TrustedPeer).IsTrusted(), p.Proxy() != nil
-	}
+	id.trusted, id.byHeader = t.Peer().Trusted, t.Peer().NamedBy == transport.Header
 	if proxy, ok := (Reassessment{reloaded}).untrustedProxy(t); ok {
 		id.proxy = proxy.Addr().String()
 	}
@@ -109,6 +108,7 @@ func TestClientsOfWrapperStacks(t *testing.T) {
 		"PROXY":                       {[]layer{viaPROXY}, identity{addr: inner, certificate: "peer", proxy: local}},
 		"header":                      {[]layer{viaHeader}, identity{addr: named, trusted: true, byHeader: true, proxy: local}},
 		"PROXY, header":               {[]layer{viaPROXY, viaHeader}, identity{addr: named, trusted: true, byHeader: true, proxy: local}},
+		"header, throttle":            {[]layer{viaHeader, viaThrottle}, identity{addr: named, trusted: true, byHeader: true, proxy: local}},
 		"member":                      {[]layer{viaMember}, identity{addr: relayed, certificate: "user", trusted: true}},
 		"bad voucher":                 {[]layer{badVoucher}, identity{addr: local, byHeader: true, proxy: local}},
 		"member, next request":        {[]layer{viaMember, stranger}, identity{addr: local, certificate: "peer"}},

@@ -12,18 +12,15 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
-
-// A proxyClient is a client whose connection a load balancer has opened, and has said so
-// by the PROXY protocol. All that is sent over it is the client's.
-type proxyClient struct{ forwarded }
 
 // asClient gives t the address of the client behind it, unless that is the zero one.
 func asClient(client netip.AddrPort, t accepted) accepted {
 	if !client.IsValid() {
 		return t
 	}
-	return proxyClient{forwarded{accepted: t, client: client}}
+	return forwarded{accepted: t, client: client, by: transport.Preamble}
 }
 
 // behindProxies puts the PROXY protocol, if the socket has it, under TLS and under what open

@@ -45,19 +45,19 @@ func hostsIn(uris []conf.URI) (hosts headers.Hosts) {
 
 // publicOf is [front.Port.Public]. A member that vouches for r has checked the host against its balancer.
 func (p *port) publicOf(t session.Transport, route *front.Route, r *http1.Request) (host, scheme []byte) {
-	f, ok := t.(forwarded)
+	sender, ok := senderOf(t)
 	if !ok {
 		return nil, nil
 	}
 	_, _, vouched := p.vouchers.Relayed(r)
-	if !vouched && !p.proxies.trust(f.accepted.RemoteAddr().Addr()) {
+	if !vouched && !p.proxies.trust(sender.RemoteAddr().Addr()) {
 		return nil, nil
 	}
 	fields := r.Headers()
 	if !vouched {
 		var ignored []byte
 		if fields, ignored = route.Hosts.Filter(fields, nil); ignored != nil {
-			p.logIgnoredHost(f, route, ignored)
+			p.logIgnoredHost(sender, route, ignored)
 		}
 	}
 	host, _ = http1.Find(fields, headers.ForwardedHost)
@@ -100,13 +100,13 @@ func orParam(value, element []byte, name string) []byte {
 }
 
 // logIgnoredHost logs once a minute for each service, since any client of the proxy may be the cause.
-func (p *port) logIgnoredHost(f forwarded, route *front.Route, host []byte) {
+func (p *port) logIgnoredHost(sender session.Transport, route *front.Route, host []byte) {
 	suppressed, ok := p.ignoredHosts.Allow(route.Name, 1, time.Minute, time.Now())
 	if !ok {
 		return
 	}
 	p.log.Warn("forwarded host ignored", "service", route.Name, "host", fmt.Sprintf("%.255s", host),
-		"proxy", f.accepted.RemoteAddr().Addr(), "suppressed", suppressed, "remedy", ignoredHostRemedy)
+		"proxy", sender.RemoteAddr().Addr(), "suppressed", suppressed, "remedy", ignoredHostRemedy)
 }
 
 const ignoredHostRemedy = "if the host is yours, add an <accept> with it to the service (behind a balancer: to the balancer, and as a <balance> to the service), " +

@@ -6,6 +6,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // A Reassessment tells a reload how the new listeners would see a client that has come to the old ones.
@@ -54,23 +55,20 @@ func (ls Reassessment) AddressOf(c session.Conversation) netip.AddrPort {
 
 // untrustedProxy returns the nearest of the proxies that have named the client of t and that ls would not believe.
 func (ls Reassessment) untrustedProxy(t session.Transport) (proxy netip.AddrPort, found bool) {
-	switch t := t.(type) {
-	case stream:
-		return ls.untrustedProxy(t.under())
-	case proxyClient:
-		k, _ := ls.portAt(t.LocalAddr())
-		if k == nil || engine.PipeName(k.addr) != "" { // a tunnel names its clients, whatever proxies are trusted
-			return proxy, false
-		}
-		o, peer := &k.owner.AcceptOptions, t.accepted.RemoteAddr()
-		return peer, !o.ProxyProtocol || !proxies(o.TrustedProxies).trust(peer.Addr())
-	case forwarded:
-		if proxy, found = ls.untrustedProxy(t.accepted); found || !t.byProxy {
-			return proxy, found
-		}
-		_, p := ls.portAt(t.LocalAddr())
-		peer := t.accepted.RemoteAddr()
-		return peer, p != nil && !p.proxies.trust(peer.Addr())
+	peer := t.Peer()
+	if peer.Via == nil {
+		return proxy, false
+	}
+	if proxy, found = ls.untrustedProxy(peer.Via); found || peer.NamedBy != transport.Header && peer.NamedBy != transport.Preamble {
+		return proxy, found
+	}
+	proxy = peer.Via.RemoteAddr()
+	switch k, p := ls.portAt(t.LocalAddr()); {
+	case peer.NamedBy == transport.Header:
+		return proxy, p != nil && !p.proxies.trust(proxy.Addr())
+	case k != nil && engine.PipeName(k.addr) == "": // a tunnel names its clients, whatever proxies are trusted
+		o := &k.owner.AcceptOptions
+		return proxy, !o.ProxyProtocol || !proxies(o.TrustedProxies).trust(proxy.Addr())
 	}
 	return proxy, false
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // An Inlet is the listener for clients that arrive through a reverse tunnel under one name. Any loop may call its methods.
@@ -55,15 +56,13 @@ func (in *Inlet) Open(c *engine.Conn, client netip.AddrPort) engine.Handler {
 
 // SocketOf strips the wrappers that give t a proxied client's address. It returns nil for an HTTP/2 stream.
 func SocketOf(t session.Transport) session.Transport {
-	switch t := t.(type) {
-	case proxyClient:
-		return SocketOf(t.accepted)
-	case forwarded:
-		return SocketOf(t.accepted)
-	case *engine.Conn, *engine.TLS:
-		return t
+	switch p := t.Peer(); {
+	case p.NamedBy == transport.HTTP2:
+		return nil
+	case p.Via != nil:
+		return SocketOf(p.Via)
 	}
-	return nil
+	return t
 }
 
 // Carry makes x the carrier of the socketless conn that had this fd in the old process.

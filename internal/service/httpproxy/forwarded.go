@@ -5,6 +5,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // forwards reports whether use-forwarded lets a field of the client pass as it is.
@@ -32,17 +33,11 @@ func (s *site) receivedFields(r *session.Request) []http1.Field {
 	if !s.checksHosts(r.Head) {
 		return fields
 	}
-	if len(hosts.Domains) > 0 && !isTrustedPeer(r.Client) {
+	if len(hosts.Domains) > 0 && (r.Client == nil || !r.Client.Peer().Trusted) {
 		hosts = &headers.Hosts{Names: hosts.Names}
 	}
 	fields, _ = hosts.Filter(fields, r.Host)
 	return fields
-}
-
-// isTrustedPeer reports whether the request comes from a trusted proxy, or from a member that has proved it.
-func isTrustedPeer(client session.Transport) bool {
-	t, ok := client.(interface{ IsTrusted() bool })
-	return ok && t.IsTrusted()
 }
 
 // appendForwarded tells the backend who the client is, if use-forwarded says so. c lacks the addresses.
@@ -56,6 +51,5 @@ func (s *site) appendForwarded(dst []byte, v session.Visit, c headers.Client) []
 
 // isFromTrustedProxy reports whether a trusted proxy has named the client in a header.
 func isFromTrustedProxy(client session.Transport) bool {
-	t, ok := client.(interface{ Proxy() session.Transport })
-	return ok && t.Proxy() != nil
+	return client != nil && client.Peer().NamedBy == transport.Header
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // An addressedClient is a connection of which only the client's address is known, and whether a trusted proxy has named that.
@@ -21,11 +22,11 @@ func (c addressedClient) RemoteAddr() netip.AddrPort {
 	return netip.AddrPortFrom(netip.MustParseAddr(c.addr), 1)
 }
 
-func (c addressedClient) Proxy() session.Transport {
+func (c addressedClient) Peer() (p transport.Peer) {
 	if c.isProxied {
-		return c
+		p.NamedBy = transport.Header
 	}
-	return nil
+	return p
 }
 
 func TestDescribeClient(t *testing.T) {
