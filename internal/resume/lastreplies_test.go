@@ -12,6 +12,8 @@ import (
 type forwarder struct{ *service }
 
 func (forwarder) ForwardClose(session.Channel, wsproto.Code, []byte) bool { return true }
+func (forwarder) IsAwaited(session.Channel) bool                          { return false }
+func (forwarder) StillClosing(session.Channel)                            {}
 
 func (o *owner) beginAndClose() *peer {
 	p := o.begin()

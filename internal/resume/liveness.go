@@ -9,10 +9,7 @@ import (
 
 // This file has the signs of life of a [Socket], in both directions.
 
-var (
-	_ session.ProgressReporter = (*socketLink)(nil)
-	_ session.SilenceLimiter   = (*socketLink)(nil)
-)
+var _ session.ProgressReporter = (*socketLink)(nil)
 
 const (
 	// slowestLink is the rate in bytes a second at which a client is assumed to receive a message.
@@ -30,7 +27,7 @@ func (l *socketLink) ReportProgress(next int64) {
 	s.sendControl(session.AppendAnnounced(appendNumber(appendSecretTag(s.table.scratch[:0], letterAck, &s.secret), s.taken), next))
 }
 
-// SilenceLimits implements [session.SilenceLimiter]. The grace period of a silent client runs while its link stays in use,
+// SilenceLimits implements [session.LinkReceiver]. The grace period of a silent client runs while its link stays in use,
 // so any byte ends it.
 func (l *socketLink) SilenceLimits(link *session.WebSocket) (ping, limit time.Duration) {
 	s := (*Socket)(l)
@@ -58,7 +55,7 @@ func (s *Socket) busyLimit(limit time.Duration) time.Duration {
 	return max(limit, clientAckTime) + time.Duration(inFlight.Longest())*time.Second/slowestLink
 }
 
-// ClientGone implements [session.SilenceLimiter].
+// ClientGone implements [session.LinkReceiver].
 func (l *socketLink) ClientGone() { expire((*Socket)(l)) }
 
 // appendSilence appends to a prompt for how many milliseconds the present link has been silent, or a long time if there

@@ -9,14 +9,14 @@ import (
 // Pings and pongs travel on the link, outside of the window: they are neither counted nor kept for a return.
 
 var (
-	_ session.PingForwarder = (*socketLink)(nil)
-	_ session.AbsenceTimer  = (*socketLink)(nil)
+	_ session.PingForwarder  = (*socketLink)(nil)
+	_ session.CloseForwarder = (*socketLink)(nil)
 )
 
 // Link returns the connection of the client, or nil while the client is absent.
 func (s *Socket) Link() *session.WebSocket { return s.link }
 
-// AbsentAfter implements [session.AbsenceTimer].
+// AbsentAfter implements [session.LinkReceiver].
 func (l *socketLink) AbsentAfter() time.Duration { return l.options.Silence }
 
 // PingPeer implements [session.PingForwarder]. The link is read while the service is paused, so backpressure cannot hold

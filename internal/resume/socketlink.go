@@ -70,6 +70,10 @@ func (l *socketLink) ForwardClose(_ session.Channel, code wsproto.Code, reason [
 	return true
 }
 
+// IsAwaited and StillClosing implement [session.CloseForwarder]. No other end waits for the Close frame of a link.
+func (*socketLink) IsAwaited(session.Channel) bool { return false }
+func (*socketLink) StillClosing(session.Channel)   {}
+
 // Closed implements [session.LinkReceiver]. Any other Close frame ends no session, because proxies invent them.
 func (l *socketLink) Closed(session.Channel, wsproto.Code, []byte) {
 	s := (*Socket)(l)
@@ -80,7 +84,7 @@ func (l *socketLink) Closed(session.Channel, wsproto.Code, []byte) {
 	}
 }
 
-// ReportFault implements [session.FaultReporter]. To the client, a Close frame alone ends only the connection.
+// ReportFault implements [session.LinkReceiver]. To the client, a Close frame alone ends only the connection.
 func (l *socketLink) ReportFault(code wsproto.Code) { (*Socket)(l).sendLost(code, "") }
 
 // Failed implements [session.LinkReceiver]. A client that has broken the protocol or a limit would do so again.
@@ -123,6 +127,7 @@ const proofTimeout = 5 * time.Second
 
 // A candidate is the connection of a return until its first message. The session knows nothing of it.
 type candidate struct {
+	session.Discard
 	socket *Socket
 	link   *session.WebSocket
 	word   []byte
@@ -180,9 +185,6 @@ func (c *candidate) refuse(why Result, code wsproto.Code) {
 	c.link.SendFrames(wsproto.AppendFrame(nil, wsproto.OpText, appendCloseCode(appendWordTag(nil, letterLost, c.word), code, reason)))
 	c.link.Close(frameCode(code), "")
 }
-
-// Drained implements [session.LinkReceiver].
-func (c *candidate) Drained(session.Channel) {}
 
 // Closed implements [session.LinkReceiver].
 func (c *candidate) Closed(session.Channel, wsproto.Code, []byte) { c.stop() }

@@ -58,6 +58,9 @@ type Service interface {
 }
 
 // A Wrapper is a [Receiver] that stands between a conversation and the receiver of its service.
+//
+// Optional interfaces are looked up on [Served], so a wrapper need not forward them. Only those that handle frames,
+// [Forwarder] and [ProgressReporter], are looked up on the outermost receiver: a heartbeat has to read every frame.
 type Wrapper interface{ Unwrap() Receiver }
 
 // Served is what a service has made for a conversation: its [Receiver], or its [Visitor]; nil for one that no service

@@ -30,13 +30,9 @@ type Closing struct {
 type CloseForwarder interface {
 	// ForwardClose reports whether it has done so. It may then go on sending to from, and has to close it in the end.
 	ForwardClose(from Channel, code wsproto.Code, reason []byte) bool
-}
-
-// A CloseReporter is a [CloseForwarder] that shows the waiting end that the other is making progress, since the waiting end may
-// be a gateway with a [CloseClock] of its own.
-type CloseReporter interface {
 	// IsAwaited reports whether the other end waits for the answer of slow.
 	IsAwaited(slow Channel) bool
+	// StillClosing shows that end, which may be a gateway with a [CloseClock] of its own, that slow is making progress.
 	StillClosing(slow Channel)
 }
 
@@ -197,8 +193,8 @@ func (s *WebSocket) onClose(payload []byte) {
 }
 
 // awaiter returns the service if its other end waits for the peer's Close frame, and nil otherwise.
-func (s *WebSocket) awaiter() CloseReporter {
-	if r, ok := Served(s).(CloseReporter); ok && r.IsAwaited(s) {
+func (s *WebSocket) awaiter() CloseForwarder {
+	if r, ok := Served(s).(CloseForwarder); ok && r.IsAwaited(s) {
 		return r
 	}
 	return nil
@@ -278,7 +274,7 @@ func (s *WebSocket) Fail(err error) {
 	} else {
 		s.Tally.Faults.Count(int(code), 1)
 		s.closing().tooBig = code == wsproto.CodeTooBig
-		if r, ok := s.recv.(FaultReporter); ok {
+		if r, ok := Served(s).(LinkReceiver); ok {
 			r.ReportFault(code)
 		}
 		s.writeClose(code, nil)

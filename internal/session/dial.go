@@ -207,7 +207,7 @@ func (h handshake) Data(p []byte) {
 		s.t.Abort()
 		return
 	}
-	if c, ok := s.recv.(HandshakeObserver); ok {
+	if c, ok := Served(s).(HandshakeObserver); ok {
 		c.HandshakeAccepted(&r, protocol)
 	}
 	if d.hasFailedOffer {
@@ -220,7 +220,7 @@ func (h handshake) Data(p []byte) {
 	s.t.SetHandler(s)
 	s.silence.heard(s.Worker())
 	s.arm()
-	if c, ok := s.recv.(Connecter); ok {
+	if c, ok := Served(s).(Connecter); ok {
 		c.Connected(s)
 	}
 	if n < len(rest.B) {
@@ -232,7 +232,7 @@ func (h handshake) Data(p []byte) {
 // refused gives an answer that opens no WebSocket to the receiver, and reports whether that waits
 // for more of it.
 func (h handshake) refused(r *http1.Response, content []byte, ended bool) bool {
-	c, ok := h.recv.(HandshakeObserver)
+	c, ok := Served(h.WebSocket).(HandshakeObserver)
 	return ok && c.HandshakeRejected(r, content, ended)
 }
 
@@ -256,13 +256,9 @@ func (h handshake) EOF() {
 // CanRepeat tells the transport that the handshake may go to another connection if the backend has not received it.
 func (h handshake) CanRepeat() bool { return true }
 
-// A QueueWatcher is a [Receiver] that knows whether its dialed channel awaits its turn at a backend that is serving others.
-// The default timeout of the handshake does not end such a wait.
-type QueueWatcher interface{ IsQueued() bool }
-
 // Timeout implements [Handler].
 func (h handshake) Timeout() {
-	if q, ok := h.recv.(QueueWatcher); ok && h.extra.dialed.ConnectTimeout == 0 && h.WasReached() && h.held == nil && q.IsQueued() {
+	if q, ok := Served(h.WebSocket).(HandshakeObserver); ok && h.extra.dialed.ConnectTimeout == 0 && h.WasReached() && h.held == nil && q.IsQueued() {
 		h.t.SetTimeout(time.Second)
 		return
 	}

@@ -97,7 +97,7 @@ func (e *Emulated) created(content []byte) (err error) {
 	}
 	e.down = e.askDown(nil)
 	e.listen()
-	if c, ok := e.recv.(Connecter); ok {
+	if c, ok := Unwrap(e.recv).(Connecter); ok {
 		c.Connected(e)
 	}
 	e.flush()

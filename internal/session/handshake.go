@@ -38,4 +38,6 @@ type HandshakeObserver interface {
 	// HandshakeRejected gets any response but a 101, with the body so far. Unless the body has ended, it reports whether
 	// it waits for more. Closed follows.
 	HandshakeRejected(r *http1.Response, body []byte, ended bool) (waits bool)
+	// IsQueued reports whether the handshake awaits its turn at a busy backend. The default timeout does not end that wait.
+	IsQueued() bool
 }

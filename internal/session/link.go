@@ -1,6 +1,10 @@
 package session
 
-import "github.com/kzfast/kzfast/wsproto"
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/wsproto"
+)
 
 // A link is a [WebSocket] that carries another conversation for a while: see package resume. Its traffic is counted, but
 // it is not listed, and its end is not the end of a conversation.
@@ -13,16 +17,24 @@ type LinkReceiver interface {
 	Receiver
 	// Failed says that the connection is lost. err is a [*wsproto.CloseError] if the client has broken a rule.
 	Failed(link Channel, err error)
-}
-
-// A FaultReporter is a [LinkReceiver] that has a last message for a client that has broken a rule.
-type FaultReporter interface {
-	// ReportFault is called before the Close frame with that code is sent.
+	// ReportFault may send a last message to a client that has broken a rule, before the Close frame with that code.
 	ReportFault(code wsproto.Code)
+	// SilenceLimits returns the silence after which the client is pinged, 0 for never, and that after which it is gone.
+	// An upgrade calls it while it restores the link, before the receiver knows of it. ws.inactivity.timeout takes precedence.
+	SilenceLimits(link *WebSocket) (ping, limit time.Duration)
+	// ClientGone is called when the client has been silent for the limit.
+	ClientGone()
+	// AbsentAfter returns the silence after which the client counts as absent while its link is open, or 0 for never. The
+	// receiver then ends the session of a vanished client itself, so a backend need not miss a Pong to learn of that.
+	AbsentAfter() time.Duration
 }
 
-// Failed implements [LinkReceiver].
-func (Discard) Failed(Channel, error) {}
+// Failed implements [LinkReceiver], as the following methods do.
+func (Discard) Failed(Channel, error)                         {}
+func (Discard) ReportFault(wsproto.Code)                      {}
+func (Discard) SilenceLimits(*WebSocket) (_, _ time.Duration) { return 0, 0 }
+func (Discard) ClientGone()                                   {}
+func (Discard) AbsentAfter() time.Duration                    { return 0 }
 
 // AcceptLink begins a link on t, whose handshake at r is complete.
 func (w *Worker) AcceptLink(t Transport, r *Route, deflate bool, recv LinkReceiver) *WebSocket {
@@ -63,7 +75,7 @@ func (s *WebSocket) finishLink(code wsproto.Code, reason []byte, cause error) {
 	if cause == nil && code != wsproto.CodeAbnormal {
 		s.recv.Closed(s, code, reason)
 	} else {
-		s.recv.(LinkReceiver).Failed(s, cause)
+		Served(s).(LinkReceiver).Failed(s, cause)
 	}
 }
 

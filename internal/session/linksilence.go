@@ -6,15 +6,6 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// A SilenceLimiter is a [LinkReceiver] that limits the silence of its client. ws.inactivity.timeout takes precedence.
-type SilenceLimiter interface {
-	// SilenceLimits returns the silence after which the client is pinged, 0 for never, and that after which it is gone.
-	// An upgrade calls it while it restores the link, before the receiver knows of it.
-	SilenceLimits(link *WebSocket) (ping, limit time.Duration)
-	// ClientGone is called when the client has been silent for the limit.
-	ClientGone()
-}
-
 // Silence returns the time since the peer's last sign of life.
 func (s *WebSocket) Silence() time.Duration {
 	if s.silence&paused != 0 {
@@ -28,7 +19,7 @@ func (s *WebSocket) Unanswered() time.Duration { return s.t.Unanswered() }
 
 // armLink sets the timer of a link whose receiver limits its silence.
 func (s *WebSocket) armLink() {
-	limiter, ok := s.recv.(SilenceLimiter)
+	limiter, ok := Served(s).(LinkReceiver)
 	if !ok || s.State != StateOpen || s.hasBegunClosing() {
 		return
 	}
@@ -45,7 +36,7 @@ func (s *WebSocket) armLink() {
 
 // checkLink is [WebSocket.Timeout] for such a link.
 func (s *WebSocket) checkLink() {
-	limiter, ok := s.recv.(SilenceLimiter)
+	limiter, ok := Served(s).(LinkReceiver)
 	if !ok {
 		return
 	}

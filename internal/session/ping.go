@@ -18,14 +18,7 @@ type PingForwarder interface {
 	ControlForwarded(from Channel)
 }
 
-// An AbsenceTimer is a [LinkReceiver] whose client may count as absent while its link is still open. It then ends the
-// session of a vanished client itself, so a backend need not miss a Pong to learn of that.
-type AbsenceTimer interface {
-	// AbsentAfter returns the silence after which it does, or 0 for never.
-	AbsentAfter() time.Duration
-}
-
-// pongWait is how long the client of an [AbsenceTimer] has for a Pong. It exceeds most round trips, and is half of the
+// pongWait is how long the client of a link has for a Pong. It exceeds most round trips, and is half of the
 // shortest timeout that backends commonly use.
 const pongWait = 500 * time.Millisecond
 
@@ -109,7 +102,7 @@ func (s *WebSocket) onPing(f *wsproto.Frame) {
 
 // limitPongWait has the pending Ping of a link answered after pongWait, or at once if its client is absent.
 func (s *WebSocket) limitPongWait() {
-	r, ok := s.recv.(AbsenceTimer)
+	r, ok := Served(s).(LinkReceiver)
 	if !ok || r.AbsentAfter() == 0 {
 		return
 	}

@@ -6,16 +6,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A BlindReceiver is a [Receiver] that may have no use for the payload of a frame. It can then be given a frame that still has
-// the client's mask, which [Forward] exchanges for ours in one pass over the payload instead of two.
-type BlindReceiver interface {
-	// ForwardsUnread reports whether the payload of the next frame of from goes to [Forward] and nowhere else.
-	ForwardsUnread(from Channel) bool
-}
-
 // keepingMask returns the limits for the next frame. They leave it masked if nobody reads it.
 func (s *WebSocket) keepingMask(limits *wsproto.Limits) *wsproto.Limits {
-	if r, ok := s.recv.(BlindReceiver); !ok || s.extra != nil || !r.ForwardsUnread(s) {
+	if r, ok := s.recv.(Forwarder); !ok || s.extra != nil || !r.ForwardsUnread(s) {
 		return limits
 	}
 	kept := &s.Worker().maskKept

@@ -57,7 +57,7 @@ func DialStream(w *Worker, to DialInfo, recv Receiver) *Stream {
 
 // Connected is called by the transport of a dialled stream.
 func (s *Stream) Connected() {
-	if c, ok := s.recv.(Connecter); ok {
+	if c, ok := Served(s).(Connecter); ok {
 		c.Connected(s)
 	}
 }
@@ -85,12 +85,14 @@ type Replier interface {
 	// SaidAll is told that the peer of ch sends no more. It reports whether the
 	// conversation goes on until somebody closes ch.
 	SaidAll(ch Channel) bool
+	// Timeout follows [Stream.SetTimeout].
+	Timeout(s *Stream)
 }
 
 // EOF implements [Handler]: the end of one direction is the end of both, but for a [Replier].
 func (s *Stream) EOF() {
 	s.Ends(ByClient)
-	if r, ok := s.recv.(Replier); ok && !s.told && r.SaidAll(s) {
+	if r, ok := Served(s).(Replier); ok && !s.told && r.SaidAll(s) {
 		return
 	}
 	s.cause = io.EOF
@@ -106,15 +108,12 @@ func (s *Stream) Drained() {
 	}
 }
 
-// A Timed is a [Receiver] that sets the timer of a stream.
-type Timed interface{ Timeout(s *Stream) }
-
-// SetTimeout has the receiver, a [Timed], told once after d.
+// SetTimeout has the receiver, a [Replier], told once after d.
 func (s *Stream) SetTimeout(d time.Duration) { s.t.SetTimeout(d) }
 
 // Timeout implements [Handler].
 func (s *Stream) Timeout() {
-	if r, ok := s.recv.(Timed); ok && !s.told {
+	if r, ok := Served(s).(Replier); ok && !s.told {
 		r.Timeout(s)
 	}
 }

@@ -137,12 +137,6 @@ func (r *timedReceiver) Keep(p session.Passage) (any, bool) {
 	return k, ok
 }
 
-// SaidAll implements [session.Replier].
-func (r *timedReceiver) SaidAll(ch session.Channel) bool {
-	next, ok := r.Receiver.(session.Replier)
-	return ok && next.SaidAll(ch)
-}
-
 // Closed implements [session.Receiver].
 func (r *timedReceiver) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	r.stop()

@@ -33,7 +33,7 @@ func (p *pair) ForwardClose(from session.Channel, code wsproto.Code, reason []by
 	return true
 }
 
-// IsAwaited implements [session.CloseReporter].
+// IsAwaited implements [session.CloseForwarder].
 func (p *pair) IsAwaited(slow session.Channel) bool {
 	if slow != p.near {
 		return p.clientAwaitsAnswer()
@@ -42,7 +42,7 @@ func (p *pair) IsAwaited(slow session.Channel) bool {
 	return ok && far.AwaitsAnswer()
 }
 
-// StillClosing implements [session.CloseReporter].
+// StillClosing implements [session.CloseForwarder].
 func (p *pair) StillClosing(slow session.Channel) {
 	waiting := p.near
 	if slow == p.near {

@@ -152,9 +152,7 @@ func (p *pair) fromClient(f *wsproto.Frame) {
 	p.pauseNearIfOver()
 }
 
-var _ session.BlindReceiver = (*pair)(nil)
-
-// ForwardsUnread implements [session.BlindReceiver]. It mirrors fromClient.
+// ForwardsUnread implements [session.Forwarder]. It mirrors fromClient.
 func (p *pair) ForwardsUnread(from session.Channel) bool {
 	return from == p.near && p.isConnected() && p.handover == nil
 }
