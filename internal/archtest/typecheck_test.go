@@ -47,6 +47,7 @@ func typeCheck(t *testing.T, patterns []string, visit func(*checkedPackage)) {
 			continue
 		}
 		info := &types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{}}
+		info.Types = map[ast.Expr]types.TypeAndValue{}
 		checked := &checkedPackage{path: p.ImportPath, set: set, info: info}
 		for _, name := range p.GoFiles {
 			f, err := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, 0)
