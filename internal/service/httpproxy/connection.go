@@ -13,27 +13,35 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// A connection is a connection to a backend, which carries one request at a time. It belongs to its loop.
+// A connection runs one exchange at a time on a socket to a backend, and belongs to its loop. The next request replaces
+// the whole exchange, and a retry the whole socket.
 type connection struct {
 	h       *Handler
 	pool    *pool
 	w       *session.Worker
-	t       session.Transport // nil before it is dialed
 	backend *backend
-	lease   upstream.Lease // counts the connection, and the request under way
+	lease   upstream.Lease // counts the socket, and the request under way
+	own     bool           // it belongs to one client
+	socket
+	exchange
+}
 
-	since       time.Time     // when it was dialed, or became idle
-	idleTimeout time.Duration // how long it may stay idle
-	entry       *poolEntry    // nil until it is first idle
-	trust       any           // see Options.Trust
-	client      netip.Addr    // whom a tunnel has named for it; zero for other backends
-	announced   bool          // the backend has said that it outlasts idleTimeout
-	connected   bool          // the dial has succeeded
-	reused      bool          // it has carried a request
-	own         bool          // it belongs to one client
-	inherited   bool          // the old process has dialed it, perhaps with other settings: it enters no pool
+// A socket is the state that lasts from a dial to the close.
+type socket struct {
+	t           session.Transport // nil before it is dialed
+	since       time.Time         // when it was dialed, or became idle
+	idleTimeout time.Duration     // how long it may stay idle
+	entry       *poolEntry        // nil until it is first idle
+	trust       any               // see Options.Trust
+	client      netip.Addr        // whom a tunnel has named for it; zero for other backends
+	announced   bool              // the backend has said that it outlasts idleTimeout
+	connected   bool              // the dial has succeeded
+	reused      bool              // it has carried a request
+	inherited   bool              // the old process has dialed it, perhaps with other settings: it enters no pool
+}
 
-	// Of the request under way.
+// An exchange is the state of one request and its response.
+type exchange struct {
 	v           session.Visit // nil while the connection is idle
 	site        *site
 	host        []byte // the authority in the client's request
@@ -69,10 +77,7 @@ const (
 
 // begin gives c a request.
 func (c *connection) begin(s *site, v session.Visit, r *http1.Request) {
-	c.site, c.v = s, v
-	c.host, c.requestHead = append(c.host[:0], r.Authority...), c.requestHead[:0]
-	c.requestSent, c.stalled, c.responding, c.keepAlive, c.dechunk, c.duplex, c.responseDone, c.trailers = false, false, false, false, false, false, false, nil
-	c.throttled = false
+	c.exchange = exchange{v: v, site: s, host: append(c.host[:0], r.Authority...), public: c.public[:0], requestHead: c.requestHead[:0]}
 	if r.Chunked {
 		c.trailers = &trailers{s: s, owners: session.OwnersOf(v), body: http1.BodyOf(r)}
 	}
@@ -268,14 +273,18 @@ func (c *connection) finishRequest() session.Visit {
 	return v
 }
 
-// close ends a connection that carries no request.
+// close ends the connection in order. Its request, if it has one, is the caller's to finish.
 func (c *connection) close() {
-	c.release()
-	if c.t == nil {
-		return
+	c.v = nil
+	c.closeSocket(session.Transport.Close)
+}
+
+// closeSocket releases the connection, and calls end for its transport, which reports no further event.
+func (c *connection) closeSocket(end func(session.Transport)) {
+	if c.release(); c.t != nil {
+		c.t.SetHandler(session.Ignore{})
+		end(c.t)
 	}
-	c.t.SetHandler(session.Ignore{})
-	c.t.Close()
 }
 
 // release frees the lease, the pool entry and the buffers of a connection that has ended. It is idempotent.

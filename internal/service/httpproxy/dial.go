@@ -53,7 +53,7 @@ func (c *connection) BeginWait() (time.Time, bool) {
 
 // Dial connects to the leased endpoint, or to where a redirect leads.
 func (c *connection) Dial() {
-	c.since, c.trust = time.Now(), nil
+	c.since = time.Now()
 	if c.h.o.Trust != nil {
 		c.trust = c.h.o.Trust()
 	}
@@ -100,7 +100,7 @@ func (c *connection) reuseIdle() bool {
 	}
 	c.lease.Reuse(&idle.lease)
 	idle.leavePool()
-	c.t, c.since, c.trust, c.client, c.connected, c.reused = idle.t, idle.since, idle.trust, idle.client, true, true
+	c.socket = idle.socket
 	c.t.SetHandler(c)
 	c.sendBuffered()
 	return true
@@ -120,16 +120,14 @@ func (c *connection) CanRepeat() bool { return c.unacked != nil }
 
 // Acknowledged is called once the backend has received the request.
 func (c *connection) Acknowledged() {
-	if c.unacked != nil {
-		buffers.Put(c.unacked)
-		c.unacked = nil
-	}
+	buffers.Put(c.unacked)
+	c.unacked = nil
 }
 
 // onDialError goes on to the next address.
 func (c *connection) onDialError(err error) {
 	c.t.SetHandler(session.Ignore{})
-	c.t = nil
+	c.socket = socket{}
 	c.attempt().Fail(upstream.Unreachable, err)
 }
 
@@ -201,8 +199,8 @@ func (c *connection) retryElsewhere(status int) bool {
 	}
 	c.req.resends++
 	c.logAttempt(c.lease.Err())
-	c.close()
-	c.t, c.reused, c.inherited, c.early = nil, false, false, buffers.Clone(c.requestHead)
+	c.closeSocket(session.Transport.Close)
+	c.socket, c.early = socket{}, buffers.Clone(c.requestHead)
 	c.attempt().Start()
 	return true
 }

@@ -48,10 +48,9 @@ func (c *connection) onDisconnect(err error) {
 	case !c.connected:
 		c.onDialError(err)
 	case c.unacked != nil && upstream.IsDropped(err):
-		c.early, c.unacked, c.connected = c.unacked, nil, false
+		c.early, c.unacked = c.unacked, nil
 		c.onDialError(err)
 	case !c.responding && c.retry():
-		c.v = nil
 		c.close()
 	case c.throttled, !c.requestSent && !c.stalled && !c.req.expectsContinue: // servers give up on clients that are slow to read or send
 		c.abort(err)
@@ -94,7 +93,6 @@ func (c *connection) abort(err error) {
 	if c.stalled {
 		visitor{c}.Left() // an orderly close would wait for the backend to read
 	} else {
-		c.v = nil
 		c.close()
 	}
 	switch {

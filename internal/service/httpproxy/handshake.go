@@ -60,7 +60,7 @@ func describeClient(fields []http1.Field, r *session.Request) []http1.Field {
 // session to the leased endpoint. It runs on the loop of w, and its result is valid until that handles another response.
 func (h *Handler) ResponseRewriter(w *session.Worker, r *session.Request) func(*upstream.Lease, *http1.Response) []http1.Field {
 	s := h.siteOf(r)
-	c := &connection{h: h, pool: h.poolOf(w), w: w, site: s, host: bytes.Clone(r.Head.Authority)}
+	c := &connection{h: h, pool: h.poolOf(w), w: w, exchange: exchange{site: s, host: bytes.Clone(r.Head.Authority)}}
 	c.req.hints = s.hintsOf(r, r.Head)
 	if h.o.PublicHost || h.o.Forwarded == mode.Inject {
 		c.public = bytes.Clone(r.Host)

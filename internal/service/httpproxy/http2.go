@@ -95,6 +95,6 @@ func (c *connection) resend(request []byte, refusal error) {
 		avoid = nil
 	}
 	c.release()
-	c.t, c.reused, c.stalled, c.early = nil, false, false, early
+	c.socket, c.stalled, c.early = socket{}, false, early
 	c.attempt().Continue(c.lease.AcquireAvoiding(avoid))
 }

@@ -261,11 +261,9 @@ func (p *pool) empty() {
 
 // Evict implements [idle.Conn]. The descriptor is free at the end of the turn.
 func (c *connection) Evict() {
-	c.release()
-	c.t.SetHandler(session.Ignore{})
 	if c.h.o.Resources().ReserveTimeWait(c.lease.Endpoint().Addr) {
-		c.t.CloseFast()
+		c.closeSocket(session.Transport.CloseFast)
 	} else {
-		c.t.Abort()
+		c.closeSocket(session.Transport.Abort)
 	}
 }

@@ -55,7 +55,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 		a.upgrade = offeredProtocols(r)
 	}
 	public, secure := req.Host, req.Secure
-	if c.public = c.public[:0]; h.o.PublicHost || h.o.Forwarded == mode.Inject {
+	if h.o.PublicHost || h.o.Forwarded == mode.Inject {
 		c.public = append(c.public, public...)
 	}
 	named, trailers, relayed := false, false, s.relayed(r)

@@ -53,7 +53,7 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 	w.Out = s.appendRequest(w.Out[:0], c, r)
 	c.logAttempt(nil)
 	if (h.o.Redirects > 0 || len(h.o.Upstream.RetryStatus) > 0) && !r.HasBody() {
-		c.requestHead = append(c.requestHead[:0], w.Out...)
+		c.requestHead = append(c.requestHead, w.Out...)
 	}
 	if r.LogsInConnection("Authorization", "Proxy-Authorization") { // no other client may have it afterwards
 		c.own = true

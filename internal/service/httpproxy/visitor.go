@@ -29,12 +29,7 @@ func (c visitor) Left() {
 		return
 	}
 	c.v = nil
-	c.release()
-	if c.t == nil {
-		return
-	}
-	c.t.SetHandler(session.Ignore{})
-	c.t.Abort()
+	c.closeSocket(session.Transport.Abort)
 }
 
 // Abandoned implements [session.Abandonable].
