@@ -15,12 +15,13 @@ import (
 type ForwardAuth struct {
 	// ID is equal for all rules that ask the same question, also across reloads. A request asks it only once.
 	ID       string
-	Site     session.Site  // proxies to the server
 	Target   []byte        // of the subrequest, with the query of the server's URL
 	Headers  []string      // go from a 2xx response to the backend, in place of the client's
 	Users    []string      // the first of these headers that a 2xx response has names the user
 	Identity []string      // Headers and Users; the server does not get the client's own
-	Timeout  time.Duration // bounds a subrequest, if Site has not given up before
+	Timeout  time.Duration // bounds a subrequest, if the proxy has not given up before
+	// Send gives a subrequest to the proxy for the server. It returns nil if that fails at once.
+	Send func(session.Requester) session.Visitor
 }
 
 // NeedsLogin reports whether the clients of r have to authenticate, at a realm or at an authentication server.

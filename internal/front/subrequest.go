@@ -2,8 +2,6 @@ package front
 
 import (
 	"bytes"
-	"errors"
-	"math"
 	"net/netip"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -11,7 +9,7 @@ import (
 )
 
 // A subrequest asks an authentication server about the request of an exchange, and keeps the response until that request
-// is answered. It is the [session.Visit] of a site that proxies to the server, and so gets the pool, the pacing and the
+// is answered. It is the [session.Requester] of a site that proxies to the server, and so gets the pool, the pacing and the
 // retries of any backend. The worker reuses it.
 type subrequest struct {
 	x    *exchange
@@ -63,10 +61,7 @@ type subrequestPool struct {
 	request session.Request
 	head    http1.Request
 	text    []byte
-	reply   http1.Reply
 }
-
-var _ session.Visit = (*subrequest)(nil)
 
 // subrequestTo returns the subrequest of the current request for auth, which may be a new one.
 func (x *exchange) subrequestTo(auth *ForwardAuth, about subject) *subrequest {
@@ -100,7 +95,7 @@ func (s *subrequest) send(auth *ForwardAuth, req *request) {
 	p.request = session.Request{Client: req.Client, Head: &p.head, Method: methodGet, Fields: fields}
 
 	s.auth, s.state = auth, subrequestSending
-	visitor := auth.Site.Visit(s)
+	visitor := auth.Send(s)
 	switch {
 	case visitor == nil:
 		s.state = subrequestFailed
@@ -153,7 +148,7 @@ func (a *admission) releaseSubrequests() {
 	}
 }
 
-// Respond implements [session.Visit], as the following methods do.
+// Respond implements [session.Requester], as the following methods do.
 func (s *subrequest) Respond(status int, _ []byte, fields []http1.Field, _ bool) {
 	s.status, s.fields, s.text, s.body, s.isTruncated = status, s.fields[:0], s.text[:0], nil, false
 	if status/100 != 2 {
@@ -197,10 +192,7 @@ func (s *subrequest) Write(p []byte) {
 }
 
 func (s *subrequest) End() { s.finish(subrequestAnswered) }
-
-// Answer sends no reply: a proxy generates one only if its backend has failed.
-func (s *subrequest) Answer() { s.finish(subrequestFailed) }
-func (s *subrequest) Cut()    { s.finish(subrequestFailed) }
+func (s *subrequest) Cut() { s.finish(subrequestFailed) }
 
 func (s *subrequest) Retry() bool {
 	if s.state != subrequestWaiting || s.retries == maxRetries {
@@ -209,12 +201,6 @@ func (s *subrequest) Retry() bool {
 	s.retries++
 	s.finish(subrequestUnsent)
 	return true
-}
-
-func (s *subrequest) Reply() *http1.Reply {
-	r := &s.x.w.subrequests.reply
-	r.Reset()
-	return r
 }
 
 func (s *subrequest) Attach(c session.Companion) {
@@ -231,21 +217,3 @@ func (s *subrequest) RemoteAddr() netip.AddrPort   { return s.x.remoteAddr() }
 func (s *subrequest) LocalAddr() netip.AddrPort    { return s.x.localAddr() }
 func (s *subrequest) IsRetry() bool                { return s.retries > 0 }
 func (s *subrequest) SetVisitor(v session.Visitor) { s.visitor = v }
-
-// Subrequest tells the site that this is no long poll, so a late response is a sign of overload.
-func (*subrequest) Subrequest() {}
-
-// A subrequest has no body, asks for no upgrade, and takes its response as fast as that comes.
-
-func (*subrequest) Over() bool                                              { return false }
-func (*subrequest) Room() int                                               { return math.MaxInt }
-func (*subrequest) CheckReset() bool                                        { return false }
-func (*subrequest) SpliceFrom(int, int) int                                 { return 0 }
-func (*subrequest) SendFile(int, int64, int) (int, error)                   { return 0, errors.ErrUnsupported }
-func (*subrequest) Inform(int, []byte, []http1.Field)                       {}
-func (*subrequest) Stream(int64)                                            {}
-func (*subrequest) Switch([]byte, []http1.Field, session.Transport, []byte) {}
-func (*subrequest) Duplex()                                                 {}
-func (*subrequest) CloseWrite()                                             {}
-func (*subrequest) Pause()                                                  {}
-func (*subrequest) Resume()                                                 {}

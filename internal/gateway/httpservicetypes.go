@@ -97,21 +97,21 @@ func (g builder) buildForwardAuth(s *service) error {
 	if err != nil {
 		return fmt.Errorf("kz:forward.auth: %w", err)
 	}
-	site := g.services.authServers[key]
-	if site == nil {
+	if g.services.authServers[key] == nil {
 		proxy := &service{conf: c, serviceState: registry.Lookup[serviceState](g.scope, key)}
 		if err := makeHTTPProxy(g.Gateway, proxy); err != nil {
 			return fmt.Errorf("kz:forward.auth: %w", err)
 		}
-		s.authProxy, site = proxy.run, proxy.run.(*httpproxy.Handler).At(u, nil)
-		g.services.authServers[key] = site
+		h := proxy.run.(*httpproxy.Handler)
+		h.At(u, nil)
+		s.authProxy, g.services.authServers[key] = h, h
 	}
 	target := f.Server.Path
 	if f.Server.Query != "" {
 		target += "?" + f.Server.Query
 	}
 	s.forwardAuth = &front.ForwardAuth{
-		ID: digest(f.Server.String(), f.Headers, f.Users), Site: site, Target: []byte(target), Headers: f.Headers, Users: f.Users,
+		ID: digest(f.Server.String(), f.Headers, f.Users), Send: g.services.authServers[key].Subrequest, Target: []byte(target), Headers: f.Headers, Users: f.Users,
 		Identity: slices.Concat(f.Headers, f.Users),
 		Timeout:  2*f.Timeout + time.Second, // the proxy, which logs the failure, times the connect and the response head
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/service/directory"
+	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -41,7 +42,7 @@ type services struct {
 	byName      map[string]*service
 	renamed     map[string]*service     // by its name in the previous configuration; nil for one that is gone
 	routeOf     map[string]*front.Route // by canonical accept URI
-	authServers map[authServerKey]session.Site
+	authServers map[authServerKey]*httpproxy.Handler
 	accepted    map[string]int // how many routes have each accept URI
 }
 
@@ -49,7 +50,7 @@ func newServices(g *Gateway) *services {
 	return &services{
 		shared: g.shared, cfg: g.cfg, log: g.log, members: g.members, listeners: g.listeners, traffic: g.traffic, refusals: g.refusals, tunnels: g.tunnels,
 		byConf: make(map[*conf.Service]*service), byName: make(map[string]*service), renamed: make(map[string]*service),
-		authServers: make(map[authServerKey]session.Site),
+		authServers: make(map[authServerKey]*httpproxy.Handler),
 		routeOf:     make(map[string]*front.Route), accepted: make(map[string]int), relayed: g.relayed, accepts: accept.NewIndex(g.cfg),
 	}
 }

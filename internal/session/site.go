@@ -37,11 +37,11 @@ type ContentSplicer interface {
 	SpliceContent(fd, n int) (moved int)
 }
 
-// A Visit is a plain HTTP request at a [Site]. Its methods are for the loop.
+// A Requester has an HTTP request and takes its response: a [Visit], or a subrequest of the gateway. Its methods are for the loop.
 //
-// Whoever answers in his own time calls Stream or Respond once, then Write, and End behind the last byte.
-// After End, Answer, Cut, Left and a successful Retry, the visit belongs to another request.
-type Visit interface {
+// A site calls Respond once, then Write, and End behind the last byte. After End, Cut, Left and a successful Retry, the
+// requester belongs to another request.
+type Requester interface {
 	// Request is valid until Site.Visit returns.
 	Request() *Request
 	Worker() *Worker
@@ -49,6 +49,34 @@ type Visit interface {
 	// LocalAddr is where the client has connected; zero if that is not known.
 	LocalAddr() netip.AddrPort
 
+	// Respond sends the head of a backend, which passes as it is. unframed says that the content has neither a length nor
+	// chunks, and ends with the connection. fields have no word on the connection; they may be changed.
+	Respond(status int, reason []byte, fields []http1.Field, unframed bool)
+	// Write sends content, framed as the head has announced.
+	Write(p []byte)
+	// End says that the answer is complete.
+	End()
+	// Cut ends a response that is missing or incomplete. A client can tell that from how its connection ends.
+	Cut()
+
+	// SetVisitor makes v receive all further events.
+	SetVisitor(v Visitor)
+	// Retry serves the request again. It reports false if part of the response has been sent, if the request has been
+	// retried twice, or if it must not reach a backend more than once.
+	Retry() bool
+	// IsRetry reports whether the request is being served again.
+	IsRetry() bool
+
+	// Attach gives the client's connection something to close when it ends, in place of what it had;
+	// Attached is that.
+	Attach(c Companion)
+	Attached() Companion
+}
+
+// A Visit is a client's plain HTTP request at a [Site]. It adds what takes a connection: a request body, backpressure,
+// interim responses and upgrades. Stream may take the place of Respond, and Answer ends the visit as End does.
+type Visit interface {
+	Requester
 	// Reply is an answer to fill in, whose fields live until it has been sent by Answer, or by the
 	// return of Site.Visit.
 	Reply() *http1.Reply
@@ -62,14 +90,9 @@ type Visit interface {
 	// Stream sends the head of Reply, as Answer would, for a body of length bytes that follows by Write or SendFile. With a
 	// negative length the server frames the body.
 	Stream(length int64)
-	// Respond is Stream for the head of a backend, which passes as it is. unframed says that the content has neither a length nor
-	// chunks, and ends with the connection. fields have no word on the connection; they may be changed.
-	Respond(status int, reason []byte, fields []http1.Field, unframed bool)
 	// Switch responds with 101, and splices the client to server, whose first bytes have been read already. The site gives
 	// up server, and hears of the visit only once more, by Left.
 	Switch(reason []byte, fields []http1.Field, server Transport, first []byte)
-	// Write sends content, framed as the head has announced.
-	Write(p []byte)
 	// SendFile is [Transport].SendFile for bytes that Write would get. It is unsupported for a body that the visit has to
 	// frame or change.
 	SendFile(fd int, offset int64, n int) (sent int, err error)
@@ -87,23 +110,6 @@ type Visit interface {
 	Resume()
 	// CheckReset reports whether a paused client has reset its connection, which nothing else would notice. Left follows.
 	CheckReset() bool
-	// End says that the answer is complete.
-	End()
-	// Cut ends the client's connection so that the client can tell that the response is incomplete.
-	Cut()
-
-	// SetVisitor makes v receive all further events.
-	SetVisitor(v Visitor)
-	// Retry serves the request again. It reports false if part of the response has been sent, if the request has been
-	// retried twice, or if it must not reach a backend more than once.
-	Retry() bool
-	// IsRetry reports whether the request is being served again.
-	IsRetry() bool
-
-	// Attach gives the client's connection something to close when it ends, in place of what it had;
-	// Attached is that.
-	Attach(c Companion)
-	Attached() Companion
 }
 
 // IsYielding reports whether v is Over only until the next turn of the loop, and not because its client is slow.

@@ -78,10 +78,10 @@ func TestRecoveryOfForwardAuth(t *testing.T) {
 	testkit.Slow(t)
 	timeout := 5 * time.Second
 	clients := func(r *rig) recovery.Attempt {
-		server := r.httpProxy("http", httpproxy.Options{ResponseTimeout: timeout, Upstream: upstream.Options{ResendOnce: true}})
+		server, _ := r.httpHandler("http", httpproxy.Options{ResponseTimeout: timeout, Upstream: upstream.Options{ResendOnce: true}})
 		return r.clients(&front.Route{
 			Site:        httpadapter.New(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), httpadapter.Options{}),
-			ForwardAuth: &front.ForwardAuth{ID: "auth", Site: server, Target: []byte("/"), Timeout: 2*timeout + time.Second},
+			ForwardAuth: &front.ForwardAuth{ID: "auth", Send: server.Subrequest, Target: []byte("/"), Timeout: 2*timeout + time.Second},
 		}, page)
 	}
 	run(t, "parallel server", unlimited, clients)

@@ -56,6 +56,11 @@ func probe(context.Context, netip.AddrPort) error { return nil }
 
 // httpProxy returns the site of an http.proxy service. scheme is http or grpc.
 func (r *rig) httpProxy(scheme string, o httpproxy.Options) session.Site {
+	_, site := r.httpHandler(scheme, o)
+	return site
+}
+
+func (r *rig) httpHandler(scheme string, o httpproxy.Options) (*httpproxy.Handler, session.Site) {
 	if scheme == "grpc" {
 		w, options := h2server.NewWorker(r.loop), &h2server.Options{Head: 16 << 10, Idle: time.Minute, SendTimeout: time.Minute}
 		options.Open = func(s *h2server.Stream) session.Handler { return r.acceptAtBackend(s) }
@@ -67,7 +72,7 @@ func (r *rig) httpProxy(scheme string, o httpproxy.Options) session.Site {
 	h := httpproxy.New(o)
 	h.Start()
 	r.t.Cleanup(h.Stop)
-	return h.At(&url.URL{Scheme: "http", Host: "a", Path: "/"}, nil)
+	return h, h.At(&url.URL{Scheme: "http", Host: "a", Path: "/"}, nil)
 }
 
 // proxy returns the route of a proxy service that forwards handshakes.

@@ -49,7 +49,7 @@ func (h *Handler) addBackends(o *Options) {
 func (h *Handler) Pool() *upstream.Pool { return h.upstreams }
 
 // newLease returns the lease for the request of v, which holds nothing yet.
-func (s *site) newLease(v session.Visit) upstream.Lease {
+func (s *site) newLease(v session.Requester, isSubrequest bool) upstream.Lease {
 	var r upstream.Request
 	if o := &s.h.o.Upstream; o.Policy == upstream.Hash {
 		r = o.Sticky.RequestOf(v.RemoteAddr().Addr(), v.Request())
@@ -57,14 +57,8 @@ func (s *site) newLease(v session.Visit) upstream.Lease {
 	l := s.h.upstreams.NewLease(r)
 	if head := v.Request().Head; head.IsUpgrade() && !head.HasBody() {
 		l.ExpectHandshake(v.RemoteAddr().Addr())
-	} else if isSubrequest(v) {
+	} else if isSubrequest {
 		l.ExpectSubrequest(v.RemoteAddr().Addr())
 	}
 	return l
-}
-
-// isSubrequest reports whether v is the gateway's own request to an authentication server.
-func isSubrequest(v session.Visit) bool {
-	_, ok := v.(interface{ Subrequest() })
-	return ok
 }

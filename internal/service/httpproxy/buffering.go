@@ -45,8 +45,8 @@ func (h *Handler) hasBufferRoom(w *session.Worker, n int64) bool {
 // beginBuffering is Visit for a request whose body is collected.
 func (s *site) beginBuffering(v session.Visit, r *http1.Request) session.Visitor {
 	h, w := s.h, v.Worker()
-	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: &h.backends[0], lease: s.newLease(v)}
-	c.begin(s, v, r)
+	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: &h.backends[0], lease: s.newLease(v, false)}
+	c.begin(s, v, v, r)
 	if r.Expect100 { // collect responds to it
 		r.DeleteHeader("Expect")
 	}
@@ -60,7 +60,7 @@ func (s *site) beginBuffering(v session.Visit, r *http1.Request) session.Visitor
 func (c *connection) collect(p []byte, whole bool) {
 	if c.req.expectsContinue {
 		if c.req.expectsContinue, c.req.continueSent = false, true; len(p) == 0 {
-			c.v.Inform(100, []byte("Continue"), nil)
+			c.visit.Inform(100, []byte("Continue"), nil)
 		}
 	}
 	b := c.buffer
@@ -75,7 +75,7 @@ func (c *connection) collect(p []byte, whole bool) {
 	case b.Length <= c.h.o.BufferBytes && c.h.hasBufferRoom(c.w, 0):
 		return
 	default:
-		c.v.Pause()
+		c.visit.Pause()
 	}
 	b.Collecting = false
 	c.w.Loop.Post(c.restart) // which may respond with an error, as a visitor must not do while it is given content
@@ -111,7 +111,7 @@ func (c *connection) drainBuffer() {
 	last := b.pop()
 	defer buffers.Put(last)
 	c.buffer = nil
-	c.v.Resume()
+	c.visit.Resume()
 	c.send(last.B, b.Complete) // after which c may carry another request
 }
 

@@ -42,7 +42,8 @@ type socket struct {
 
 // An exchange is the state of one request and its response.
 type exchange struct {
-	v           session.Visit // nil while the connection is idle
+	v           session.Requester // nil while the connection is idle
+	visit       session.Visit     // v if that is a client; nil for a subrequest, which has no body and no backpressure
 	site        *site
 	host        []byte // the authority in the client's request
 	public      []byte // the public host, if the backend has been told it
@@ -76,8 +77,8 @@ const (
 )
 
 // begin gives c a request.
-func (c *connection) begin(s *site, v session.Visit, r *http1.Request) {
-	c.exchange = exchange{v: v, site: s, host: append(c.host[:0], r.Authority...), public: c.public[:0], requestHead: c.requestHead[:0]}
+func (c *connection) begin(s *site, v session.Requester, visit session.Visit, r *http1.Request) {
+	c.exchange = exchange{v: v, visit: visit, site: s, host: append(c.host[:0], r.Authority...), public: c.public[:0], requestHead: c.requestHead[:0]}
 	if r.Chunked {
 		c.trailers = &trailers{s: s, owners: session.OwnersOf(v), body: http1.BodyOf(r)}
 	}
@@ -85,7 +86,7 @@ func (c *connection) begin(s *site, v session.Visit, r *http1.Request) {
 
 // sendBuffered sends the buffered part of the request to the backend.
 func (c *connection) sendBuffered() {
-	if c.v.CheckReset() {
+	if c.visit != nil && c.visit.CheckReset() {
 		return
 	}
 	c.t.Write(c.early.B)
@@ -98,8 +99,14 @@ func (c *connection) sendBuffered() {
 		c.drainBuffer()
 		return
 	}
-	c.v.Resume()
+	c.resumeClient()
 	c.armTimeout()
+}
+
+func (x *exchange) resumeClient() {
+	if x.visit != nil {
+		x.visit.Resume()
+	}
 }
 
 // armTimeout bounds the wait for the backend. While it is the client's turn to send, there is no limit here.
@@ -155,7 +162,9 @@ func (c *connection) readHeads(in []byte) {
 			c.forwardResponse(r, in)
 			return
 		}
-		c.forwardInterim(r)
+		if c.visit != nil {
+			c.forwardInterim(r)
+		}
 	}
 }
 
@@ -168,7 +177,7 @@ func (c *connection) forwardInterim(r *http1.Response) {
 		c.req.expectsContinue, c.req.continueSent = false, true
 		c.armTimeout()
 	}
-	c.v.Inform(r.Status, r.Reason, c.site.responseFields(c, r))
+	c.visit.Inform(r.Status, r.Reason, c.site.responseFields(c, r))
 }
 
 // forwardResponse forwards the head of the final response, and in, which follows it.
@@ -198,8 +207,8 @@ func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 	c.idleTimeout, c.announced = c.h.idleTimeoutOf(r)
 	// After an error or a redirect nobody wants the body, and a client that waits for 100 will not send it. A gRPC call
 	// ends with its response.
-	if c.duplex = r.Status < 300 && !c.req.expectsContinue && !c.backend.isGRPC; c.duplex {
-		c.v.Duplex()
+	if c.duplex = c.visit != nil && r.Status < 300 && !c.req.expectsContinue && !c.backend.isGRPC; c.duplex {
+		c.visit.Duplex()
 	}
 	fields := c.site.responseFields(c, r)
 	if r.Status == 206 && c.retryWithoutRange(fields) {
@@ -243,22 +252,22 @@ func (c *connection) endResponse() {
 		return
 	}
 	if c.responseDone = true; c.isUnframed() {
-		c.v.CloseWrite()
+		c.visit.CloseWrite()
 	}
 }
 
 // pauseIfClientSlow stops reading while the client is slow.
 func (c *connection) pauseIfClientSlow() {
-	if c.v.Over() {
-		c.throttled = c.throttled || !session.IsYielding(c.v)
+	if c.visit != nil && c.visit.Over() {
+		c.throttled = c.throttled || !session.IsYielding(c.visit)
 		c.t.Pause()
 	}
 }
 
 // finishRequest detaches the request, whose response is complete, and keeps the connection alive if it can.
-func (c *connection) finishRequest() session.Visit {
+func (c *connection) finishRequest() session.Requester {
 	v := c.v
-	c.v, c.reused = nil, true
+	c.v, c.visit, c.reused = nil, nil, true
 	isReusable := c.endRequest()
 	c.lease.Idle()
 	switch {
@@ -275,7 +284,7 @@ func (c *connection) finishRequest() session.Visit {
 
 // close ends the connection in order. Its request, if it has one, is the caller's to finish.
 func (c *connection) close() {
-	c.v = nil
+	c.v, c.visit = nil, nil
 	c.closeSocket(session.Transport.Close)
 }
 
@@ -305,7 +314,7 @@ func (c *connection) Drained() {
 	case c.v == nil:
 	case c.buffer == nil:
 		c.armTimeout()
-		c.v.Resume()
+		c.resumeClient()
 	case c.early == nil:
 		c.drainBuffer()
 	}
@@ -318,9 +327,9 @@ func (c *connection) Timeout() {
 		c.onIdleTimeout()
 	case c.req.expectsContinue:
 		c.req.expectsContinue, c.req.continueSent = false, true
-		c.v.Inform(100, []byte("Continue"), nil)
+		c.visit.Inform(100, []byte("Continue"), nil)
 		c.armTimeout()
-	case c.connected && isSubrequest(c.v): // the gateway is the client that gives up
+	case c.connected && c.visit == nil: // the gateway is the client that gives up
 		c.lease.Endpoint().Unanswered(os.ErrDeadlineExceeded)
 		c.abandon()
 		c.abort(os.ErrDeadlineExceeded)

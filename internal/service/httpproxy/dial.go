@@ -46,7 +46,7 @@ func (c *connection) BeginWait() (time.Time, bool) {
 		c.req.queued = time.Now()
 	}
 	if c.req.expectsContinue { // stops the timeout for a body that the client may not send yet
-		c.v.Pause()
+		c.visit.Pause()
 	}
 	return c.req.queued.Add(cmp.Or(max(c.h.o.ResponseTimeout, 0), noTimeout)), true
 }

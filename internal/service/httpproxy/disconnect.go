@@ -89,21 +89,21 @@ func truncationError(err error) error {
 // abort ends the connection, and responds with an error or cuts the response under way.
 func (c *connection) abort(err error) {
 	c.logFailure(err)
-	v, isGRPC := c.v, c.isRejectedGRPC(err)
+	v, visit, isGRPC := c.v, c.visit, c.isRejectedGRPC(err)
 	if c.stalled {
 		visitor{c}.Left() // an orderly close would wait for the backend to read
 	} else {
 		c.close()
 	}
 	switch {
-	case c.responding:
+	case c.responding, visit == nil:
 		session.BackendEnded(v, truncationError(err))
 		v.Cut()
 		return
 	case isGRPC:
-		c.h.rejectGRPC(v.Reply(), c.backend)
+		c.h.rejectGRPC(visit.Reply(), c.backend)
 	default:
-		c.h.fail(v.Reply(), err)
+		c.h.fail(visit.Reply(), err)
 	}
-	v.Answer()
+	visit.Answer()
 }

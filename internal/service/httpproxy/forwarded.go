@@ -41,7 +41,7 @@ func (s *site) receivedFields(r *session.Request) []http1.Field {
 }
 
 // appendForwarded tells the backend who the client is, if use-forwarded says so. c lacks the addresses.
-func (s *site) appendForwarded(dst []byte, v session.Visit, c headers.Client) []byte {
+func (s *site) appendForwarded(dst []byte, v session.Requester, c headers.Client) []byte {
 	if s.h.o.Forwarded != mode.Inject {
 		return dst
 	}

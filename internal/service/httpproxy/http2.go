@@ -58,16 +58,16 @@ func (e resetError) Error() string {
 
 // StreamReset implements [h2client.Handler]. A reset concerns one call, and says nothing about the backend's health.
 func (c *connection) StreamReset(code http2.Code) {
-	err, h, responding := resetError(code), c.h, c.responding
+	err, h, visit, responding := resetError(code), c.h, c.visit, c.responding
 	c.logFailure(err)
 	v := c.finishRequest()
-	if client, ok := v.(interface{ ResetStream(code uint32) bool }); ok && client.ResetStream(uint32(code)) || responding {
+	if client, ok := v.(interface{ ResetStream(code uint32) bool }); ok && client.ResetStream(uint32(code)) || responding || visit == nil {
 		session.BackendEnded(v, err)
 		v.Cut()
 		return
 	}
-	h.fail(v.Reply(), err)
-	v.Answer()
+	h.fail(visit.Reply(), err)
+	visit.Answer()
 }
 
 // Refused implements [h2client.Handler]. If the call cannot be sent again, its client is told that it may retry.

@@ -139,7 +139,7 @@ func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
 	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: backend, own: k.Own && backend.upstream.Index >= 0, socket: socket{reused: k.Reused}}
 	c.lease = h.upstreams.NewLease(upstream.Request{Key: k.Key, Pin: k.Pin, NewSession: k.NewSession})
 	c.exchange = exchange{
-		v: v, site: s, host: k.Host, public: k.Public, requestHead: k.Head, requestSent: k.Sent, stalled: k.Stalled,
+		v: v, visit: v, site: s, host: k.Host, public: k.Public, requestHead: k.Head, requestSent: k.Sent, stalled: k.Stalled,
 		req: requestInfo{
 			at: w.Loop.Now().Add(-a.Age), head: a.Head, http10: a.HTTP10, expectsContinue: a.Waits, continueSent: a.Told, noRetry: a.Once, grpc: a.GRPC,
 			upgrade: a.Upgrade, key: a.Key, hasToken: a.HasToken, login: headers.Login{User: a.User, Roles: a.Roles}, hints: k.Hints,

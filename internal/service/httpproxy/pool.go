@@ -83,8 +83,8 @@ func newServiceBudget(o *Options) *idle.Budget {
 
 // take returns a connection for the request of v, with the result of acquiring its lease. The connection is an idle
 // one, or has yet to be dialed.
-func (s *site) take(v session.Visit) (c *connection, err error) {
-	h, w, lease := s.h, v.Worker(), s.newLease(v)
+func (s *site) take(v session.Requester, lease upstream.Lease) (c *connection, err error) {
+	h, w := s.h, v.Worker()
 	p := h.poolOf(w)
 	own, attached := v.Attached().(*connection)
 	attached = attached && own.h == h
@@ -111,7 +111,7 @@ func (s *site) take(v session.Visit) (c *connection, err error) {
 
 // idle takes an idle connection to an endpoint out of p, or returns nil. noRetry says that the request cannot be retried.
 // A connection through a tunnel serves only the client address that the inner gateway was told.
-func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Visit, noRetry bool) *connection {
+func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Requester, noRetry bool) *connection {
 	key := idleKey{endpoint: at}
 	if h.backends[at.Backend.Index].Reversed {
 		key.client = v.RemoteAddr().Addr()

@@ -46,7 +46,7 @@ func (c *connection) followRedirect(r *http1.Response) bool {
 	to.Scheme, to.Fragment = schemes[to.Scheme], ""
 	next := &connection{h: c.h, pool: c.pool, w: c.w, backend: c.backend, lease: c.h.upstreams.NewLease(upstream.Request{})}
 	next.exchange = exchange{
-		v: c.v, site: c.site, host: c.host, public: c.public, req: c.req, requestSent: c.requestSent,
+		v: c.v, visit: c.visit, site: c.site, host: c.host, public: c.public, req: c.req, requestSent: c.requestSent,
 		redirect: &redirect{to: to, count: count + 1}, requestHead: c.redirectedHead(to), early: buffers.Get(0),
 	}
 	c.close()

@@ -33,23 +33,32 @@ func (h *Handler) At(u *url.URL, neighbors func(path string) []string) session.S
 }
 
 // Visit implements [session.Site].
-func (s *site) Visit(v session.Visit) session.Visitor {
+func (s *site) Visit(v session.Visit) session.Visitor { return s.serve(v, v) }
+
+// Subrequest is Visit, at the first site of h, for the gateway's own GET without a body. It returns nil if that fails at once.
+func (h *Handler) Subrequest(v session.Requester) session.Visitor { return h.sites[0].serve(v, nil) }
+
+func (s *site) serve(v session.Requester, visit session.Visit) session.Visitor {
 	h, w, r := s.h, v.Worker(), v.Request().Head
 	if status := s.refuses(v, r); status != 0 {
-		v.Reply().Fail(status, "")
+		if visit != nil {
+			visit.Reply().Fail(status, "")
+		}
 		return nil
 	}
-	if h.o.BufferBytes > 0 && s.shouldBuffer(v, r) {
-		return s.beginBuffering(v, r)
+	if h.o.BufferBytes > 0 && s.shouldBuffer(visit, r) {
+		return s.beginBuffering(visit, r)
 	}
-	c, err := s.take(v)
+	c, err := s.take(v, s.newLease(v, visit == nil))
 	if err != nil && !errors.Is(err, upstream.ErrBusy) {
 		c.lease.CountUnserved(err)
-		w.LogBackend(v, upstream.Unserved(err))
-		h.fail(v.Reply(), err)
+		if visit != nil {
+			w.LogBackend(v, upstream.Unserved(err))
+			h.fail(visit.Reply(), err)
+		}
 		return nil
 	}
-	c.begin(s, v, r)
+	c.begin(s, v, visit, r)
 	w.Out = s.appendRequest(w.Out[:0], c, r)
 	c.logAttempt(nil)
 	if (h.o.Redirects > 0 || len(h.o.Upstream.RetryStatus) > 0) && !r.HasBody() {
@@ -74,7 +83,7 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 }
 
 // refuses gives the status for a request that is not for any back end, or 0.
-func (s *site) refuses(v session.Visit, r *http1.Request) int {
+func (s *site) refuses(v session.Requester, r *http1.Request) int {
 	if string(v.Request().Method) == http.MethodConnect {
 		return http.StatusMethodNotAllowed
 	}

@@ -9,10 +9,10 @@ var _ session.ContentSplicer = visitor{}
 // for its response.
 func (c *connection) Splice(fd int) int {
 	n := c.body.Ahead() - 1
-	if c.v == nil || !c.responding || n <= 0 {
+	if c.visit == nil || !c.responding || n <= 0 {
 		return 0
 	}
-	moved := c.v.SpliceFrom(fd, n)
+	moved := c.visit.SpliceFrom(fd, n)
 	c.body.Skip(moved)
 	c.pauseIfClientSlow()
 	return moved
@@ -30,7 +30,7 @@ func (c visitor) SpliceContent(fd, n int) int {
 	}
 	if c.t.Over() {
 		c.armTimeout()
-		c.v.Pause()
+		c.visit.Pause()
 	}
 	return moved
 }

@@ -69,10 +69,10 @@ func (c *connection) switchProtocols(r *http1.Response, in []byte) {
 	c.logAttempt(nil)
 	c.lease.Endpoint().Answered(r.Status, c.waited())
 	c.lease.Responded(r.Status)
-	v, server, fields := c.v, c.t, c.site.responseFields(c, r)
+	v, server, fields := c.visit, c.t, c.site.responseFields(c, r)
 	server.SetTimeout(0)
 	v.SetVisitor(&upgradeClaim{c.lease})
-	c.v, c.t, c.lease = nil, nil, upstream.Lease{}
-	c.release()
+	c.t, c.lease = nil, upstream.Lease{}
+	c.close()
 	v.Switch(r.Reason, fields, server, in)
 }

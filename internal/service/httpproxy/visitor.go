@@ -28,7 +28,7 @@ func (c visitor) Left() {
 		c.finishRequest()
 		return
 	}
-	c.v = nil
+	c.v, c.visit = nil, nil
 	c.closeSocket(session.Transport.Abort)
 }
 
@@ -58,8 +58,8 @@ func (c *connection) send(p []byte, whole bool) {
 	switch {
 	case c.responseDone && whole:
 		c.finishRequest().End()
-	case c.early == nil && c.t.Over():
-		c.v.Pause()
+	case c.visit != nil && c.early == nil && c.t.Over():
+		c.visit.Pause()
 	}
 }
 
@@ -72,7 +72,7 @@ func (c *connection) sendContent(p []byte, whole bool) {
 	}
 	if c.early != nil {
 		if c.early = buffers.Append(c.early, p); len(c.early.B) > maxEarly && !whole {
-			c.v.Pause()
+			c.visit.Pause()
 		}
 	} else if len(p) > 0 {
 		c.t.Write(p)
@@ -86,7 +86,7 @@ func (c *connection) sendContent(p []byte, whole bool) {
 
 // Divert implements [session.Divertible].
 func (c visitor) Divert(to session.Visit) {
-	c.v, c.dechunk = to, true
+	c.v, c.visit, c.dechunk = to, to, true
 	c.host, c.public, c.requestHead = nil, nil, nil // only the response head needs them
 }
 
