@@ -21,6 +21,8 @@ type Gateway struct {
 	SendTimeout        time.Duration `conf:"kz:send.timeout"`
 	SilenceTimeout     time.Duration `conf:"kz:silence.timeout"` // 0 leaves it to the kernel
 	IdleOnDemand       bool          `conf:"kz:idle.connections"`
+	BackendRedials     int           `conf:"kz:backend.redials"`
+	BackendMaxAge      time.Duration `conf:"kz:backend.max.age"` // 0 is unlimited
 	ProxyHeartbeat     bool          `conf:"kz:proxy.heartbeat"`
 	EmulatedIdle       time.Duration `conf:"kz:wse.idle.timeout"`
 	DatagramIdle       time.Duration `conf:"kz:udp.idle.timeout"`
@@ -52,6 +54,8 @@ var gatewayBlock = blockOf("kz:gateway",
 	row("kz:send.timeout", Interval, "90 s", "Reset a connection whose client or backend reads nothing for this long while data is waiting").zeroIsDefault().needs(NewProcess),
 	row("kz:silence.timeout", Interval, "0", "Close a backend connection on which the backend's host acknowledges nothing for this long, and for 3 s at least. A slow or frozen process is not [silent](backend-connections.md#silent-backends). 0 leaves it to the kernel. Linux only").since(Defaults14, "8 s", always),
 	oneOf("kz:idle.connections", "limited", "[Idle backend connections](backend-connections.md#idle-connections) of a service without `http.keepalive.connections`: `limited` to that option's default for each address, or `on-demand`", means("limited", false), means("on-demand", true)).since(Defaults14, "on-demand", always),
+	row("kz:backend.redials", Integer, "0", "How often a refused connection is dialed again at once before its address counts as down. For [backends behind a virtual IP](backend-connections.md#backends-behind-a-virtual-ip)").within(0, 100),
+	row("kz:backend.max.age", Interval, "0", "Age after which a pooled connection to a backend or an authentication server [gets no further request](backend-connections.md#backends-behind-a-virtual-ip). 0 is unlimited"),
 	row("kz:proxy.heartbeat", Switch, "disabled", "Give kzfast.js a heartbeat [through `http.proxy`](protocol.md#through-httpproxy). It then notices a silent member").since(Defaults14, "enabled", always),
 	row("kz:ws.close.timeout", Interval, "5 s", "[Timeout for a peer's close frame](limits.md#the-closing-handshake), once it has received the gateway's").zeroIsDefault(),
 	row("kz:wse.idle.timeout", Interval, "60 s", "Timeout for an emulated WebSocket without requests").zeroIsDefault(),

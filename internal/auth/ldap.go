@@ -36,11 +36,11 @@ type LDAP struct {
 	TLS     *tls.Config           // nil: passwords go out in clear
 	Roots   func() *x509.CertPool // what a new connection trusts, in the place of TLS.RootCAs; nil for those
 	Timeout time.Duration         // for each server
+	Dialer  failover.Dialer
 	// Told hears how each server did that was asked: err is nil when it has answered. nil is nobody.
 	Told func(server string, err error)
 
 	silent failover.Silent[string] // of Servers
-	dialer failover.Dialer
 }
 
 // Check reports what is wrong with Filter.
@@ -73,7 +73,7 @@ func (m *LDAP) Login(ctx context.Context, credentials *Credentials) ([]string, e
 		if err != nil {
 			return err
 		}
-		err = m.dialer.Try(ctx, m.address(u), m.Timeout, func(ctx context.Context, c net.Conn) error {
+		err = m.Dialer.Try(ctx, m.address(u), m.Timeout, func(ctx context.Context, c net.Conn) error {
 			defer c.Close()
 			defer context.AfterFunc(ctx, func() { c.Close() })()
 			conn, err := m.open(ctx, c, u.Hostname())

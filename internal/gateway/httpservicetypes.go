@@ -38,7 +38,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		Relayed: front.RelayedClient, Hidden: access.IsPass, Reserved: c.ForwardAuth.Headers,
 		CompatErrors: p.CompatErrors, ConnectTimeout: p.ConnectTimeout, ResponseTimeout: p.ResponseTimeout,
 		Redirects: c.ConnectOptions.MaximumRedirects, Elsewhere: g.dial.PageElsewhere(c), Identity: c.ForwardAuth.Headers,
-		NoKeepAlive: !c.ConnectOptions.Keepalive, KeepAliveTimeout: c.ConnectOptions.KeepaliveTimeout,
+		NoKeepAlive: !c.ConnectOptions.Keepalive, KeepAliveTimeout: c.ConnectOptions.KeepaliveTimeout, MaxAge: g.cfg.Gateway.BackendMaxAge,
 		Resources: func() httpproxy.Resources { return g.process.engine },
 		Logger:    g.log.With("service", c.Name),
 	}

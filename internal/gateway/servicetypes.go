@@ -86,7 +86,7 @@ func upstreamOptions(c *conf.Service, u *conf.Upstream, g *Gateway) upstream.Opt
 	}
 	return upstream.Options{
 		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.Probe != "", Accepts: identityOf(c).accepts,
-		Handshakes: u.Handshakes, RetryStatus: u.RetryStatus,
+		Handshakes: u.Handshakes, RetryStatus: u.RetryStatus, Redials: g.cfg.Gateway.BackendRedials,
 		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, ResendOnce: u.ResendOnce, Resolver: g.names, Hosts: hosts,
 		SilentFor:    func(addr netip.AddrPort) time.Duration { return g.process.engine.SilentFor(addr) },
 		DNSRetention: max(u.DNSRetention, time.Nanosecond), // the pool takes 0 for the longest

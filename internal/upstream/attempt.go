@@ -83,10 +83,14 @@ const (
 )
 
 // Fail records that the dial has ended with err, and goes on to the next endpoint if the caller allows that. A connection
-// that [IsDropped] has not failed: its client waits for its turn, and the caller is not asked.
+// that [IsDropped] has not failed: its client waits for its turn, and the caller is not asked. Nor has one that is redialed.
 func (a Attempt) Fail(f Failure, err error) {
 	if l := a.Lease; l.releaseIfDropped(err) {
 		a.Wait()
+		return
+	}
+	if a.Lease.takeRedial(err) {
+		a.Caller.Dial()
 		return
 	}
 	isStalled := a.Lease.isStalled(err)
@@ -134,6 +138,9 @@ func (l *Lease) Connect(ctx context.Context, deadline time.Time, dial DialFunc) 
 		}
 		began := time.Now()
 		c, err := dial(ctx, l)
+		for err != nil && ctx.Err() == nil && l.takeRedial(err) {
+			c, err = dial(ctx, l)
+		}
 		switch {
 		case err == nil:
 			l.Connected(time.Since(began))

@@ -30,6 +30,7 @@
 //	health.go      which endpoints are probed, and when
 //	activecheck.go the result of an active check, which both routing and operators see
 //	displaced.go   which clients are no longer where their key belongs
+//	redial.go      why one refusal behind a virtual IP is no failure
 //	relookup.go    how a client follows a backend to a new address
 //	omitted.go     sticky sessions on addresses that a DNS answer omits
 //	lastresort.go  what follows when a client reaches an endpoint that is down

@@ -121,6 +121,7 @@ func (h *healthChecker) markUp(e *Endpoint) {
 		e.noteConnected()
 	}
 	e.responds.Store(false)
+	e.refusesAll.Store(false)
 	h.state.noteRoutingChange()
 	h.changed()
 }

@@ -44,6 +44,8 @@ type retryState struct {
 
 	received      []*Endpoint // may have got the request; see wouldRepeat
 	relayFailures int
+	redials       int // this and the following: see takeRedial
+	wasLost       bool
 
 	bound      *Endpoint     // see Lease.Bind
 	pacedSince time.Time     // zero unless the lease is paced; see pacing.go

@@ -31,6 +31,8 @@ type Options struct {
 	DrainKeepsSessions bool
 	// ResendOnce limits a request to two sends; see [Pool.MayResend].
 	ResendOnce bool
+	// Redials is how often a refused connection is dialed again before its endpoint counts as down; see redial.go.
+	Redials int
 
 	ActiveChecks bool // healthy endpoints are probed too, and must respond
 	// RefuseUnhealthy keeps clients from endpoints that fail their active check even if no other is left.
@@ -84,6 +86,9 @@ func New(backends []*Backend, o Options, log *slog.Logger) *Pool {
 	for i, b := range backends {
 		b.pool, b.Index, b.weight = p, i, 1
 		p.indexBackend(b.URI, b)
+		if o.Redials > 0 && b.Probe != nil {
+			b.Probe = withRedials(b.Probe, o.Redials)
+		}
 		if o.Weights != nil {
 			b.weight = float64(o.Weights[i])
 		}

@@ -22,6 +22,7 @@ type reachability struct {
 	connectedAt    atomic.Int64 // when a new connection last succeeded
 	suspectedUntil atomic.Int64 // while it is down, it keeps its sticky clients until then
 	unanswered     atomic.Bool  // the latest connect has timed out, or is a test that is still pending
+	refusesAll     atomic.Bool  // it has refused all redials of a client, and has not worked since
 }
 
 // SetConnectTimeout tells a pool that no client uses yet how long its clients wait for a connection. Without it, an
@@ -31,6 +32,7 @@ func (p *Pool) SetConnectTimeout(d time.Duration) { p.connectTimeout = d }
 func (r *reachability) noteConnected() {
 	r.connectedAt.Store(monotonic.Now())
 	r.unanswered.Store(false)
+	r.refusesAll.Store(false)
 }
 
 func (r *reachability) connectedWithin(d time.Duration) bool {

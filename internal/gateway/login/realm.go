@@ -38,6 +38,8 @@ type Logins struct {
 	Scope     *registry.Scope
 	Operators access.Users    // nil: none has a password
 	Lifetime  context.Context // of checks, which may outlast their generation
+	Redials   int             // kz:backend.redials
+	MaxAge    time.Duration   // kz:backend.max.age
 
 	realms map[*conf.Realm]*realm     // that protect a service
 	denied map[roleKey]*atomic.Uint64 // users who lacked a role
@@ -140,10 +142,10 @@ func (l *Logins) newLogin(m *conf.LoginModule) (auth.Login, error) {
 	if m.Type == "ldap" {
 		return l.newLDAP(m)
 	}
-	dialer := &failover.Dialer{Timeout: askTimeout}
+	dialer := &failover.Dialer{Timeout: askTimeout, Redials: l.Redials}
 	client := &http.Client{
 		Timeout: askTimeout,
-		Transport: l.stores.Renewing(&http.Transport{
+		Transport: l.stores.Renewing(l.MaxAge, &http.Transport{
 			Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, MaxIdleConnsPerHost: maxAsking, IdleConnTimeout: time.Minute,
 		}),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -163,7 +165,7 @@ func (l *Logins) newLDAP(c *conf.LoginModule) (auth.Login, error) {
 	m := &auth.LDAP{
 		Servers: strings.Fields(o["userProvider"]), Identity: o["authIdentity"], Filter: o["userFilter"], Role: o["authzIdentity"],
 		SearchAs: o["java.naming.security.principal"], SearchPassword: o["java.naming.security.credentials"],
-		Roots: l.stores.Roots, Timeout: askTimeout,
+		Roots: l.stores.Roots, Timeout: askTimeout, Dialer: failover.Dialer{Redials: l.Redials},
 	}
 	if c.TLS {
 		m.TLS = new(tls.Config)

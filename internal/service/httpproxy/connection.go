@@ -30,6 +30,7 @@ type connection struct {
 type socket struct {
 	t           session.Transport // nil before it is dialed
 	since       time.Time         // when it was dialed, or became idle
+	expires     int64             // see Options.MaxAge; in monotonic nanoseconds, 0 for never
 	idleTimeout time.Duration     // how long it may stay idle
 	entry       *poolEntry        // nil until it is first idle
 	trust       any               // see Options.Trust

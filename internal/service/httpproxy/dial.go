@@ -3,6 +3,7 @@ package httpproxy
 import (
 	"cmp"
 	"io"
+	"math/rand/v2"
 	"net/netip"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
 // noTimeout stands for a wait without a limit. The queue is ordered by deadline, so a request keeps its place in an upgrade.
@@ -54,6 +56,9 @@ func (c *connection) BeginWait() (time.Time, bool) {
 // Dial connects to the leased endpoint, or to where a redirect leads.
 func (c *connection) Dial() {
 	c.since = time.Now()
+	if age := c.h.o.MaxAge; age > 0 { // with jitter, so that the connections of a burst do not expire together
+		c.expires = monotonic.Nanos(c.since.Add(age - rand.N(age)/4))
+	}
 	if c.h.o.Trust != nil {
 		c.trust = c.h.o.Trust()
 	}
@@ -212,7 +217,7 @@ func (c *connection) retry() bool {
 	if !c.mayResend() {
 		return false
 	}
-	if !c.reused && len(c.h.upstreams.Endpoints()) == 1 && !c.h.upstreams.IsReplaced(c.lease.Endpoint()) {
+	if !c.reused && len(c.h.upstreams.Endpoints()) == 1 && !c.h.upstreams.MayBeVirtual() && !c.h.upstreams.IsReplaced(c.lease.Endpoint()) {
 		return false
 	}
 	if (!c.reused || c.h.upstreams.ResendsElsewhere()) && !c.lease.IsSticky() {

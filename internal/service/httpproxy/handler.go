@@ -114,6 +114,8 @@ type Options struct {
 	// KeepAliveTimeout is how long an idle back-end connection is kept. The back end must
 	// not end it first: a request that cannot be repeated would fail.
 	KeepAliveTimeout time.Duration
+	// MaxAge is how long after its dial a pooled connection may get a request; 0 is no limit.
+	MaxAge time.Duration
 	// KeepAliveConnections limits the idle connections of all loops together; 0 leaves that to Resources.
 	KeepAliveConnections int
 	// KeepAlivePerAddress limits the connections to one endpoint that stay idle for a second or more; 0 is no limit.

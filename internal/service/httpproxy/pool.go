@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/idle"
+	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
 // Resources are what the idle connections of all services draw on. The engine implements them.
@@ -120,6 +121,9 @@ func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Requester, noRe
 		switch c := s.newest; {
 		case h.o.Trust != nil && c.trust != h.o.Trust(), key.client.IsValid() && c.t.Retired():
 			c.close()
+		case c.expires != 0 && monotonic.Now() >= c.expires: // one for each request, since a stack may hold thousands
+			c.Evict()
+			return nil
 		case noRetry && !c.isFresh():
 			return nil
 		default:

@@ -3,10 +3,12 @@ package failover
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/resolver"
@@ -16,6 +18,7 @@ import (
 type Dialer struct {
 	Timeout  time.Duration      // total for all addresses of a name
 	Resolver *resolver.Resolver // nil means that of the process
+	Redials  int                // of an address that refuses, since a virtual IP may lead to another server next time
 	// Connect, unless nil, replaces [resolver.Resolver.Dial].
 	Connect func(context.Context, netip.AddrPort) (net.Conn, error)
 
@@ -27,6 +30,9 @@ type Dialer struct {
 func (d *Dialer) Try(ctx context.Context, server string, timeout time.Duration, try func(context.Context, net.Conn) error) error {
 	attempt := func(ctx context.Context, addr netip.AddrPort) error {
 		c, err := d.connect(ctx, addr)
+		for i := 0; i < d.Redials && errors.Is(err, syscall.ECONNREFUSED); i++ {
+			c, err = d.connect(ctx, addr)
+		}
 		if err != nil {
 			return err
 		}
