@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -26,6 +27,12 @@ type Remote struct {
 	logs          throttle.Throttle
 	isNameAssumed atomic.Bool // and the log has said so
 }
+
+// ErrNoUser is in the error for a server that has admitted a token without naming its user.
+var ErrNoUser = errors.New("responded without Remote-User")
+
+// NoUserRemedy is what an operator does about [ErrNoUser].
+const NoUserRemedy = "have the server send Remote-User, or use <kz:forward.auth>, which admits by any 2xx"
 
 // maxDiscarded is how many bytes of a response body are read, so that its connection can be used again.
 const maxDiscarded = 64 << 10
@@ -58,7 +65,7 @@ func (m *Remote) Login(ctx context.Context, c *Credentials) ([]string, error) {
 		user = c.Name
 	}
 	if user == "" {
-		return nil, fmt.Errorf("%s responded without Remote-User", m.URL)
+		return nil, fmt.Errorf("%s %w", m.URL, ErrNoUser)
 	}
 	principals := []string{user}
 	for _, line := range res.Header.Values("Remote-Groups") {
@@ -79,7 +86,7 @@ func (m *Remote) logMissingUser(status int, c *Credentials) {
 	case m.Logger == nil:
 	case c.Name == "" && m.logs.First(message, time.Now()):
 		m.Logger.Warn(message, "url", secrets.Hide(m.URL), "status", status, "result", "the client gets 503",
-			"remedy", "have the server send Remote-User, or use <kz:forward.auth>, which admits by any 2xx")
+			"remedy", NoUserRemedy)
 	case c.Name != "" && !m.isNameAssumed.Swap(true):
 		m.Logger.Info(message, "url", secrets.Hide(m.URL), "status", status, "result", "clients are logged in under the name that they give")
 	}

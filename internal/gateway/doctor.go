@@ -52,6 +52,7 @@ func (g *Gateway) doctor() *doctor {
 		{"client ports", "this member can reach all ports that clients are sent to", g.members.Reach.Check},
 		{"certificates", "all parts of the certificate files are used", g.stores.Check},
 		{"back ends", "all backends that are in use respond", g.backends.Check},
+		{"login servers", "", g.logins.Check},
 		{"seeds", "all configured members have joined", members.Discovery{Members: g.members}.CheckSeeds},
 		{"multicast", "members receive each other's multicast announcements", members.Discovery{Members: g.members}.CheckMulticast},
 		{"udp", "members reach each other over UDP and TCP", g.members.CheckUDP},

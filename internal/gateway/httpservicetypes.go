@@ -1,9 +1,12 @@
 package gateway
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"net/url"
 	"os"
 	"slices"
@@ -15,10 +18,12 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/service/directory"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/session"
@@ -105,6 +110,12 @@ func (g builder) buildForwardAuth(s *service) error {
 		h := proxy.run.(*httpproxy.Handler)
 		h.At(u, nil)
 		s.authProxy, g.services.authServers[key] = h, h
+		b := h.Pool().Backends()[0]
+		probe := b.Probe
+		b.Probe = func(ctx context.Context, addr netip.AddrPort) error { return outage.Unpinnable(probe(ctx, addr)) }
+		g.logins.Watch(login.Server{URL: key.url.String(), Of: "service " + s.conf.Name, At: s.conf.Pos, Probe: func(ctx context.Context) error {
+			return cmp.Or(b.Recheck(ctx), ctx.Err())
+		}})
 	}
 	target := f.Server.Path
 	if f.Server.Query != "" {

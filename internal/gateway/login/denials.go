@@ -2,10 +2,13 @@ package login
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
 var remedies = [auth.NumDenials]string{
@@ -32,8 +35,13 @@ func denialOf(res *auth.Result) *front.Denial {
 		d.Reason, d.Remedy = "this user or client has too many failed logins", "correct the client's password, and wait for the limit to pass"
 	case res.KeyPending:
 		d.Reason, d.Remedy = "the token's signing key has not been fetched yet", "have the client try again in 10 s"
+	case errors.Is(res.Err, auth.ErrNoUser):
+		d.Reason, d.Remedy = "the authentication server "+auth.ErrNoUser.Error(), auth.NoUserRemedy
 	case res.Status == auth.Unavailable:
 		d.Reason, d.Remedy = "the authentication server is unreachable or overloaded", "see 'kzfast alarms' and the log"
+		if res.Err != nil { // not in the reason, by which refusals are throttled
+			d.Remedy = report.Excerpt([]byte(outage.Reason(res.Err))) + "; " + d.Remedy
+		}
 	case res.Lacks != "":
 		d.Reason, d.Remedy = fmt.Sprintf("the role %q is missing", res.Lacks), "give the user this role, or change <require-role>"
 	default:

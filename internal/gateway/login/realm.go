@@ -43,6 +43,8 @@ type Logins struct {
 
 	realms map[*conf.Realm]*realm     // that protect a service
 	denied map[roleKey]*atomic.Uint64 // users who lacked a role
+
+	servers []Server
 }
 
 // New makes the logins of one gateway, which end with t.
@@ -96,6 +98,7 @@ func (l *Logins) realmOf(c *conf.Realm) (*realm, error) {
 			return nil, err
 		}
 		r.Modules = append(r.Modules, auth.Module{Success: m.Flag, Login: login})
+		l.watchModule(c, login)
 		switch login.(type) {
 		case *auth.Certificate:
 			r.certificates = true
@@ -185,7 +188,7 @@ func (l *Logins) outages(servers []string) func(server string, err error) {
 	}
 	return func(server string, err error) {
 		if err != nil {
-			down[server].Failed(err, 0)
+			down[server].Failed(outage.Unpinnable(err), 0)
 		} else {
 			down[server].Works()
 		}
@@ -244,7 +247,7 @@ func (r *realm) judge(client auth.Client, authorization []byte, roles []string) 
 	}
 	switch {
 	case res.Status == auth.Unavailable && !res.KeyPending:
-		return r.unavailable(res.Err)
+		return r.unavailable(outage.Unpinnable(res.Err))
 	case res.Status == auth.OK: // a refusal may not have needed the server
 		r.down.Works()
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
@@ -133,6 +134,9 @@ func (c *connection) Acknowledged() {
 func (c *connection) onDialError(err error) {
 	c.t.SetHandler(session.Ignore{})
 	c.socket = socket{}
+	if c.visit == nil { // an authentication server
+		err = outage.Unpinnable(err)
+	}
 	c.attempt().Fail(upstream.Unreachable, err)
 }
 

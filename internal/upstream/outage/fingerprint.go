@@ -22,6 +22,18 @@ func (e NotPinnedError) Error() string {
 	return "its certificate is not pinned: if the backend has a new one, add " + string(e) + " to kz:connect.fingerprint"
 }
 
+// Unpinnable marks err as that of a server to which kz:connect.fingerprint does not apply, so that [Reason] has other advice.
+func Unpinnable(err error) error {
+	if pinRemedy(err) == "" {
+		return err
+	}
+	return unpinnableError{err}
+}
+
+type unpinnableError struct{ error }
+
+func (e unpinnableError) Unwrap() error { return e.error }
+
 // pinRemedy returns the end of a reason for a self-signed certificate that has failed verification, and otherwise "".
 func pinRemedy(err error) string {
 	failed, ok := errors.AsType[*tls.CertificateVerificationError](err)
@@ -31,6 +43,9 @@ func pinRemedy(err error) string {
 	leaf := failed.UnverifiedCertificates[0]
 	if !bytes.Equal(leaf.RawIssuer, leaf.RawSubject) {
 		return ""
+	}
+	if errors.As(err, new(unpinnableError)) {
+		return "; this self-signed certificate must be current, name the host and be in the file of <security><truststore>, which replaces the system's CAs"
 	}
 	return "; to trust this self-signed certificate, set kz:connect.fingerprint to " + Fingerprint(leaf)
 }
