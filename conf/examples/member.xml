@@ -14,7 +14,7 @@
   </properties>
 
   <!-- A member joins through any seed that is running, and learns of the others by gossip.
-       Without a key, any process on this machine can join, and commands such as reload reach only the first member.
+       Without a key, any process on this machine can join, and commands such as reload reach only one member.
        Set one in the variable KZFAST_CLUSTER_KEY, or with kz:key-file as in multicast.xml. -->
   <cluster>
     <name>example</name>
