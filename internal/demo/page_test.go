@@ -1,6 +1,8 @@
 package demo
 
 import (
+	"fmt"
+	"image"
 	"io/fs"
 	"regexp"
 	"strings"
@@ -82,5 +84,20 @@ func TestPageHasWhatItsScriptsUse(t *testing.T) {
 				t.Errorf("%s imports %s, which is not there", name, m[1])
 			}
 		}
+	}
+}
+
+// A box of its own would make the balancer look like a single point of failure.
+func TestPictureHasTheMembersInsideTheBalancer(t *testing.T) {
+	box := func(id string) image.Rectangle {
+		var x, y, w, h int
+		_, rect, _ := strings.Cut(regexp.MustCompile(`.*id="`+id+`".*`).FindString(pages(t)["index.html"]), "<rect ")
+		if _, err := fmt.Sscanf(rect, `x="%d" y="%d" width="%d" height="%d"`, &x, &y, &w, &h); err != nil {
+			t.Fatalf("%s: %v", id, err)
+		}
+		return image.Rect(x, y, x+w, y+h)
+	}
+	if members, balancer := box("box-member-1").Union(box("box-member-2")), box("picture-balancer"); !members.In(balancer) {
+		t.Errorf("the members at %v are outside the balancer at %v", members, balancer)
 	}
 }
