@@ -21,7 +21,7 @@ var httpRedirectType = &serviceType{
 	name: "http.redirect", called: "redirect", needs: "accept properties", takes: usual,
 	accepts: httpSchemes,
 	properties: blockOf("http.redirect properties",
-		row("location", URIValue, "", "Target URI of the redirect. A [wildcard host](hosts.md#redirects) keeps the client's subdomain").times(1, 1).breaking("S-11", ""),
+		row("location", URIValue, "", "Target URI of the redirect. A [wildcard host](hosts.md#redirects) keeps the client's subdomain, and `https://*/` its whole host").times(1, 1).breaking("S-11", ""),
 		row("cache-control", Text, "", "`Cache-Control` of the response. Several elements are combined").times(0, Many),
 		row("status-code", Integer, "300", "HTTP status of the response").except("308", "with `kz:keep.path`").since(Defaults14, "302", fixedTarget).within(300, 399).breaking("S-11", ""),
 		oneOf("kz:keep.path", "off", "Append the request's path and query to `location`. If that has a path, even `/`, it replaces the accept's", means("on", true), means("off", false)),
@@ -44,7 +44,7 @@ func (l *loader) checkRedirect(n *node, s *Service, p settings) {
 	u, err := url.Parse(r.Location)
 	isURI := err == nil && isFieldValue(r.Location) && !strings.Contains(r.Location, " ") && (u.Host != "" || u.Path != "")
 	if isURI && net.ParseIP(u.Hostname()).IsUnspecified() {
-		l.warnf(at, "S-11", "%s: <location> sends clients to %s, which stands for any host only in an accept; write the name that clients use", l.service(n), u.Hostname())
+		l.warnf(at, "S-11", "%s: <location> sends clients to %s, which stands for any host only in an accept; write the name that clients use, or * to keep it", l.service(n), u.Hostname())
 	}
 	switch variable := locationVariable.FindString(r.Location); {
 	case variable != "" && isURI:
@@ -60,7 +60,7 @@ func (l *loader) checkRedirect(n *node, s *Service, p settings) {
 	}
 }
 
-const keepPathRemedy = "write the target's host, as in https://www.example.com/, and add <kz:keep.path>on</kz:keep.path> for the path and query"
+const keepPathRemedy = "write the target's host, as in https://www.example.com/ or https://*/ for the client's, and add <kz:keep.path>on</kz:keep.path> for the path and query"
 
 var (
 	// locationVariable matches what nginx, Caddy, Apache or HAProxy would replace. Other dollar signs are common in queries.

@@ -14,6 +14,8 @@ var (
 	asteriskInHost = regexp.MustCompile(`^([\w+]+://)?[^/?@]*\*[^/?@]*($|[/?])`)
 	// wildcardHost matches one whose only asterisk is the first label.
 	wildcardHost = regexp.MustCompile(`^([\w+]+://)?\*\.[^/?@*.:][^/?@*]*($|[/?])`)
+	// requestHost matches a location whose whole host is an asterisk, which stands for the host of the request.
+	requestHost = regexp.MustCompile(`^[\w+]+://\*(:\d+)?($|[/?])`)
 	// domainName matches a name whose last label is no number, so that no address can end in it.
 	domainName = regexp.MustCompile(`^([\w-]+\.)*[\w-]*[a-z_-][\w-]*\.?$`)
 )
@@ -76,7 +78,7 @@ func (l *loader) checkWildcardLocation(n *node, s *Service, at Pos) {
 	location := s.Redirect.Location
 	isExact := func(a *Accept) bool { return !a.URI.IsWildcard() }
 	switch exact := slices.IndexFunc(s.Accepts, isExact); {
-	case !strings.Contains(location, "://") || !hasAsteriskInHost(location):
+	case !strings.Contains(location, "://") || !hasAsteriskInHost(location) || requestHost.MatchString(location):
 	case !slices.ContainsFunc(s.Accepts, func(a *Accept) bool { return !isExact(a) }):
 		l.warnf(at, "KZ-16", "%s: <location> sends its asterisk literally, because no accept has a wildcard host; accept one such as http://*.example.com/", l.service(n))
 	case !hasWildcardHost(location):

@@ -1,8 +1,8 @@
 // Package httpredirect answers every request with one configured redirect
 // (protocol.md §8.6, config.md §12.1 row "http.redirect").
 //
-// It answers on the event loops. A request can add its path and query to the location. It changes the host only by the labels
-// that a wildcard has matched.
+// It answers on the event loops. A request can add its path and query to the location. It changes the host only where the
+// location has an asterisk.
 //
 //	h, err := httpredirect.New(httpredirect.Options{Location: "https://www.example.com/"})
 package httpredirect
@@ -32,7 +32,7 @@ type Options struct {
 	Accept   string
 
 	// Host is that of the accept URI. If it is a wildcard, and so is the host of Location, the labels that it matches in a
-	// request replace the asterisk in Location.
+	// request replace the asterisk in Location. If the host of Location is only an asterisk, the request's host replaces it.
 	Host string
 
 	// Status is 300 to 399.
@@ -48,6 +48,7 @@ type Handler struct {
 	fields   []http1.Field // Location is the last
 	target   *target       // nil unless the path is kept
 	domain   string        // of the accept's wildcard; "" unless the location has one too
+	anyHost  bool          // the location's host is only an asterisk
 	status   int
 	reason   string
 	withBody *httpadapter.Site // discards a request body before the response
@@ -78,11 +79,17 @@ func New(o Options) (*Handler, error) {
 	if domain, ok := strings.CutPrefix(o.Host, http1.WildcardPrefix); ok && wildcardLocation.MatchString(o.Location) {
 		h.domain = domain
 	}
+	h.anyHost = anyHostLocation.MatchString(o.Location)
 	h.withBody = httpadapter.New(h, httpadapter.Options{Layout: http1.LayoutCloseLast, NoClient: true})
 	return h, nil
 }
 
-var wildcardLocation = regexp.MustCompile(`^[\w+]+://\*\.`)
+var (
+	wildcardLocation = regexp.MustCompile(`^[\w+]+://\*\.`)
+	anyHostLocation  = regexp.MustCompile(`^[\w+]+://\*(:\d+)?($|[/?])`)
+	// plainHost matches a name or an IP address, which cannot end the authority of a URL or add a user to it.
+	plainHost = regexp.MustCompile(`^([\w-]+(\.[\w-]+)*|\[[0-9a-f:]+\])$`)
+)
 
 // location returns where a request is redirected to. It is nil if the wildcard does not match authority.
 func (h *Handler) location(authority, path, query []byte) []byte {
@@ -90,10 +97,15 @@ func (h *Handler) location(authority, path, query []byte) []byte {
 	if h.target != nil {
 		to = h.target.location(path, query)
 	}
-	if h.domain == "" {
+	if h.domain == "" && !h.anyHost {
 		return to
 	}
-	labels := http1.MatchWildcard(h.domain, http1.TrimPort(http1.AppendAuthority(nil, authority)))
+	labels := http1.TrimPort(http1.AppendAuthority(nil, authority))
+	if !h.anyHost {
+		labels = http1.MatchWildcard(h.domain, labels)
+	} else if !plainHost.Match(labels) {
+		return nil
+	}
 	if labels == nil {
 		return nil
 	}

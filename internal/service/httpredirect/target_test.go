@@ -47,3 +47,22 @@ func FuzzLocationStaysOnItsHost(f *testing.F) {
 		}
 	})
 }
+
+func TestAsteriskKeepsTheHost(t *testing.T) {
+	h, err := New(Options{Location: "https://*:8443/", Status: 308, KeepPath: true, Accept: "/", Host: "0.0.0.0"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for authority, host := range map[string]string{
+		"Shop.Example.:80": "shop.example", "localhost": "localhost", "192.0.2.1:80": "192.0.2.1", "[2001:DB8::1]:80": "[2001:db8::1]",
+		"": "", "a@b": "", "a/b": "", `a\b`: "", "a\n": "", "a:1:2": "",
+	} {
+		want := ""
+		if host != "" {
+			want = "https://" + host + ":8443/*?q"
+		}
+		if got := string(h.location([]byte(authority), []byte("/*"), []byte("q"))); got != want {
+			t.Errorf("%q: got %q, want %q", authority, got, want)
+		}
+	}
+}
