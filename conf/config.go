@@ -49,6 +49,8 @@ type Config struct {
 	balanced       map[URI][]*Service
 	hash           string
 	notes          []string
+	hints          Diagnostics
+	otherBlocks    []writtenBlock
 	variables      map[string]string
 }
 

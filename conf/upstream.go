@@ -161,6 +161,8 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 	}
 	l.checkProbe(n, s, p, u.Probe)
 	l.checkRelay(n, s, p, u)
+	l.hintStandbys(n, s, p, u)
+	l.hintStrippedPath(n, s)
 	if u.RefuseUnhealthy && u.Probe == "" && !n.one("properties").spoilt("kz:connect.probe") {
 		l.errorf(p.pos("kz:connect.unhealthy"), "KZ-16", "%s: <kz:connect.unhealthy> refuse needs a health check; add <kz:connect.probe>/health</kz:connect.probe>, or remove <kz:connect.unhealthy>", l.service(n))
 	}

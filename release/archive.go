@@ -25,6 +25,9 @@ func (r *release) archive(p platform) error {
 			return err
 		}
 	}
+	if err := t.addAll(name+"/schema", filepath.Join(r.work, "schema")); err != nil {
+		return err
+	}
 	if p.system == "windows" {
 		return r.zip(name, t)
 	}

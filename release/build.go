@@ -110,7 +110,7 @@ func (r *release) build(p platform) error {
 	return nil
 }
 
-// describe has a program that runs on this machine say its version and write its manual pages and the
+// describe has a program that runs on this machine say its version and write its manual pages, the schema and the
 // completions for shells. The release itself may be for other machines.
 func (r *release) describe() error {
 	here := platform{runtime.GOOS, runtime.GOARCH}
@@ -128,6 +128,9 @@ func (r *release) describe() error {
 		return fmt.Errorf("%s says %q, not %q", program, said, want)
 	}
 	if _, err := r.ask(program, "man", filepath.Join(r.work, "man")); err != nil {
+		return err
+	}
+	if _, err := r.ask(program, "types", "--schema-dir", filepath.Join(r.work, "schema")); err != nil {
 		return err
 	}
 	if err := os.Mkdir(filepath.Join(r.work, "completions"), 0o755); err != nil {

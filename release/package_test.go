@@ -16,7 +16,7 @@ func newer(t *testing.T) string {
 		t.Fatal(err)
 	}
 	files := unpacked(t)
-	for _, name := range []string{"completions", "man", licenceFile} {
+	for _, name := range []string{"completions", "man", "schema", licenceFile} {
 		run(t, "cp", "-r", filepath.Join(files, name), r.work)
 	}
 	run(t, "cp", "-r", files, r.folder(here))
@@ -46,7 +46,7 @@ func debianPackage(t *testing.T, next string) {
 		t.Errorf("systemd-analyze verify: %s", out)
 	}
 	m.run("systemd-analyze security --threshold=20 kzfast.service") // 2.0
-	m.run("kzfast check /etc/kzfast/member.xml; kzfast members; kzfast doctor; kzfast commandcenter --print; test -e /usr/share/man/man1/kzfast.1.gz")
+	m.run("kzfast check /etc/kzfast/member.xml; kzfast members; kzfast doctor; kzfast commandcenter --print; test -s /usr/share/kzfast/kzfast.xsd; test -e /usr/share/man/man1/kzfast.1.gz")
 
 	client := converse(t, m.shell("exec kzfast client ws://localhost:8080/echo"))
 	client.say("before")

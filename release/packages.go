@@ -100,6 +100,13 @@ func (r *release) contents(p platform, zsh string) (files.Contents, error) {
 	add("usr/share/fish/vendor_completions.d/kzfast.fish", filepath.Join(r.work, "completions/kzfast.fish"), 0o644)
 	add("usr/share/doc/kzfast/copyright", filepath.Join(r.source, "LICENSE"), 0o644)
 	add("usr/share/doc/kzfast/"+licenceFile, filepath.Join(r.work, licenceFile), 0o644)
+	schema, err := os.ReadDir(filepath.Join(r.work, "schema"))
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range schema {
+		add("usr/share/kzfast/"+f.Name(), filepath.Join(r.work, "schema", f.Name()), 0o644)
+	}
 	pages, err := os.ReadDir(filepath.Join(r.work, "man"))
 	if err != nil {
 		return nil, err

@@ -28,6 +28,8 @@ it also shows what the host names of balancers resolve to.
 
 --defaults VERSION also lists the options whose values that version changes in each file.
 
+Notes on standard error point out what is valid but rarely meant. They change no exit status.
+
 Exit status: 0 valid, 255 invalid, 2 usage error.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {

@@ -275,7 +275,7 @@ func TestNotesLeaveTheOutputOfCheckAlone(t *testing.T) {
 	var notes strings.Builder
 	cmd := s.command("check", "--strict", "--resolve", "site.xml")
 	cmd.Stderr = &notes
-	if out, err := cmd.Output(); err != nil || string(out) != "1 file(s): 0 error(s), 0 warning(s)\n" || strings.Count(notes.String(), "note: ") != 2 {
+	if out, err := cmd.Output(); err != nil || string(out) != "1 file(s): 0 error(s), 0 warning(s)\n" || strings.Count(notes.String(), "note: ") != 3 {
 		t.Errorf("got %q and the notes %q, %v", out, &notes, err)
 	}
 }

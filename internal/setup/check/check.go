@@ -60,7 +60,7 @@ func checkFiles(files []string, o conf.Options, here bool, build Builder, change
 			if here {
 				all = append(all, predictWarnings(cfg, directories)...)
 			}
-			for _, note := range Notes(cfg) {
+			for _, note := range append(Notes(cfg), cfg.Hints()...) {
 				_, _ = fmt.Fprintln(notes, "note:", note)
 			}
 			if changes != nil {
@@ -95,7 +95,7 @@ func Failure(found conf.Diagnostics) error {
 }
 
 // Report writes what [Files] finds, and a summary. It reports whether there is no error. If changes is not nil,
-// it gets the options whose values o.Defaults change. notes gets [Notes]. Unless build is nil,
+// it gets the options whose values o.Defaults change. notes gets [Notes] and hints. Unless build is nil,
 // it is tried on each file without errors.
 func Report(out, changes, notes io.Writer, files []string, o conf.Options, here bool, build Builder) bool {
 	faults := checkFiles(files, o, here, build, changes, notes)

@@ -1,0 +1,58 @@
+package conf
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// Hints returns notes on what is legal, harmless and rarely meant. Only 'kzfast check' shows them, and each goes away
+// once the file spells the choice out.
+func (c *Config) Hints() (lines []string) {
+	for _, h := range c.hints {
+		lines = append(lines, fmt.Sprintf("%s: %s", h.Pos, h.Text))
+	}
+	return lines
+}
+
+func (l *loader) hintf(at Pos, format string, args ...any) {
+	l.hints = append(l.hints, Diagnostic{Pos: at, Text: fmt.Sprintf(format, args...)})
+}
+
+func (l *loader) hintOldestDefaults() {
+	if len(l.namedVersions) == 0 && l.version == Defaults13 {
+		text := fmt.Sprintf("without %[1]s, the oldest defaults apply; add %[1]s=%[2]q to <gateway-config> ('kzfast check --defaults %[2]s' lists what that changes), or %[1]s=%[3]q to keep them",
+			defaultsAttribute, LatestDefaults, Defaults13)
+		l.cfg.hints = append(l.cfg.hints, Diagnostic{Pos: l.root.pos, Text: text})
+	}
+}
+
+func (l *loader) hintStandbys(n *node, s *Service, p settings, u *Upstream) {
+	if len(s.Connects) > 1 && u.Policy == upstream.InOrder && !p.has("kz:connect.policy") {
+		l.hintf(n.pos, "%s: the first reachable backend gets all clients, and the others are standbys; "+
+			"add <kz:connect.policy>round-robin</kz:connect.policy> to <properties> to use all %d, or in-order to keep this", l.service(n), len(s.Connects))
+	}
+}
+
+// hintStrippedPath finds a connect that is written without a path, with which nginx and Caddy would keep the request's.
+// It quotes the connect with its parameters, so that the remedy can be pasted.
+func (l *loader) hintStrippedPath(n *node, s *Service) {
+	for _, c := range n.all("connect") {
+		u, err := l.parseConnect(c.text, l.typeOf(n))
+		if err != nil || u.Path != "/" || u.Query != "" || u.IsGRPC() || s.reverses(u) || strings.HasSuffix(c.text, "/") {
+			continue
+		}
+		backend := collapse(rawText(c))
+		if u.Socket != "" {
+			backend = strings.TrimSuffix(backend, ":") + ":"
+		}
+		for _, a := range s.Accepts {
+			if path := a.URI.Path; len(path) > 1 {
+				l.hintf(c.pos, "%s: the accept's path is stripped, so the backend gets %s as /; write <connect>%s%[2]s</connect> to keep it, or <connect>%[3]s/</connect> to strip it",
+					l.service(n), path, backend)
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,72 @@
+package conf
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func proxyTo(kind, accept, more string, connects ...string) string {
+	return element("service", element("name", "app")+element("accept", accept)+
+		element("connect", strings.Join(connects, "</connect><connect>"))+element("type", kind)+more)
+}
+
+func withVersion(t *testing.T, version, body string) *Config {
+	t.Helper()
+	c, found := Parse("a.xml", []byte(`<gateway-config kz:defaults="`+version+`">`+body+"</gateway-config>"), Options{})
+	if c == nil {
+		t.Fatal(found)
+	}
+	return c
+}
+
+func TestStrippedPathGetsAHintWithTwoRemedies(t *testing.T) {
+	remedy := regexp.MustCompile(`<connect>(.*?)</connect>`)
+	for _, c := range []struct{ kind, accept, connect, more, kept string }{
+		{"http.proxy", "http://h:1/ws", "http://b:2", "", "/ws"},
+		{"http.proxy", "http://h:1/ws", "http://b:2", element("properties", element("kz:client.grace", "30 s")), "/ws"},
+		{"http.proxy", "http://h:1/api/", "${app:-http://b:2}", "", "/api/"},
+		{"http.proxy", "http://h:1/api/", "http://unix:/run/app.sock", "", "/api/"},
+		{"proxy", "ws://h:1/ws", "ws://b:2", "", "/ws"},
+		{"proxy", "ws://h:1/ws", "tcp://b:2", "", ""},
+		{"http.proxy", "http://h:1/", "http://b:2", "", ""},
+		{"http.proxy", "http://h:1/a.B/", "grpc://b:2", "", ""},
+	} {
+		hints := withVersion(t, "1.5", proxyTo(c.kind, c.accept, c.more, c.connect)).Hints()
+		remedies := remedy.FindAllStringSubmatch(strings.Join(hints, ""), -1)
+		if len(remedies) != 2*min(len(c.kept), 1) {
+			t.Fatalf("%+v: got %q", c, hints)
+		}
+		for i, r := range remedies {
+			fixed := withVersion(t, "1.5", proxyTo(c.kind, c.accept, c.more, r[1]))
+			if got, want := fixed.Services[0].Connects[0].Path, []string{c.kept, "/"}[i]; got != want || fixed.Hints() != nil {
+				t.Errorf("%s: path %s, want %s; hints %q", r[1], got, want, fixed.Hints())
+			}
+		}
+	}
+}
+
+func TestStandbyGetsAHintUnlessThePolicyIsWritten(t *testing.T) {
+	for kind, scheme := range map[string]string{"http.proxy": "http", "proxy": "tcp"} {
+		for more, want := range map[string]int{
+			"": 1,
+			element("properties", element("kz:connect.policy", "in-order")):         0,
+			element("connect-options", element("kz:connect.policy", "round-robin")): 0,
+		} {
+			c := withVersion(t, "1.5", proxyTo(kind, scheme+"://h:1", more, scheme+"://a:2", scheme+"://b:2"))
+			if len(c.Hints()) != want || c.Notes() != nil {
+				t.Errorf("%s %s: got %q and %q, want %d hints", kind, more, c.Hints(), c.Notes(), want)
+			}
+		}
+	}
+}
+
+func TestOldestDefaultsGetAHintUnlessTheyAreNamed(t *testing.T) {
+	if got := mustParse(t, "a.xml", "").Hints(); len(got) != 1 || !strings.Contains(got[0], `kz:defaults="1.5"`) {
+		t.Errorf("got %q", got)
+	}
+	byFlag, _ := Parse("a.xml", []byte(document("")), Options{Defaults: Defaults15})
+	if got := append(byFlag.Hints(), withVersion(t, "1.3", "").Hints()...); got != nil {
+		t.Errorf("got %q", got)
+	}
+}
