@@ -264,3 +264,5 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("exit status %d, want %d", got, want)
 	}
 }
+
+func (p *played) Defaults() []api.Setting { return nil }

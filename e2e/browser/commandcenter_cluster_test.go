@@ -40,6 +40,7 @@ type madeUp struct {
 	stopped  map[string]bool // services
 	disabled map[string]bool // balancer and target
 	drained  map[string]bool // back ends
+	troubles []api.Trouble
 }
 
 type madeUpCluster struct{ members []*madeUp }
@@ -152,6 +153,7 @@ func (t moment) figures(n int) *api.Figures {
 		BytesInTotal: t.grown(240_000*k, 5), BytesOutTotal: t.grown(3_100_000*k, 6), MessagesIn: t.grown(900*k, 5), MessagesOut: t.grown(14_000*k, 6),
 		HandshakeP99: t.wave(.0021, .0064, 11), Connections: n + 12, QueuedBytes: int64(t.wave(0, 90_000, 8)), CPU: t.wave(.09, .31, 17), Memory: uint64(t.wave(310e6, 360e6, 90)),
 		MemoryLimit: 2 << 30, Files: n + 41, FilesLimit: 65536, Goroutines: 64, LoopLag: t.wave(.00008, .0009, 5),
+		NewSessionsTotal: t.grown(12*k, 0), ServerErrorsTotal: t.grown(.4*k, 7),
 	}
 }
 
@@ -222,6 +224,7 @@ func (m *madeUp) Services() (list []api.Service) {
 	}
 	add("echo", "echo", api.Service{Balances: []string{chrome.MadeUpBalancer}})
 	quotes := api.Service{Connects: []string{"tcp://quotes-1.internal:7000", "tcp://quotes-2.internal:7000"}, Realm: "traders", Refused: 212}
+	quotes.AddFailure(502, "other", "no response from the backend: "+chrome.HostileUser, 120)
 	for i, uri := range quotes.Connects {
 		b := api.Target{URI: uri, State: "active", Sessions: (int(open["quotes"]) + i) / 2}
 		if m.drained[uri] {
@@ -338,6 +341,10 @@ func (m *madeUp) Configuration() api.Configuration {
 	return c
 }
 
+func (m *madeUp) Defaults() []api.Setting {
+	return []api.Setting{{Path: "service wiki/properties/kz:response.timeout", Value: "60 s"}}
+}
+
 func (m *madeUp) Certificates() []api.Certificate {
 	in := func(days int) time.Time { return time.Now().Truncate(time.Hour).AddDate(0, 0, days).Add(2 * time.Hour) }
 	one := func(alias string, days int, names ...string) api.Certificate {
@@ -407,7 +414,11 @@ func (m *madeUp) open() []api.Session {
 }
 
 // Examine implements [admin.Doctor].
-func (m *madeUp) Troubles(time.Time) []api.Trouble { return nil }
+func (m *madeUp) Troubles(time.Time) []api.Trouble {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return append([]api.Trouble(nil), m.troubles...)
+}
 
 func (m *madeUp) Examine(context.Context) []api.Finding {
 	return []api.Finding{

@@ -33,6 +33,7 @@ func (s *Server) endpoints() []endpoint {
 		{"GET /api/v1/sessions", viewer, talk.page},
 		{"GET /api/v1/sessions/closed", viewer, s.closedSessions},
 		{"GET /api/v1/config", viewer, list(s.others, set.configuration)},
+		{"GET /api/v1/config/defaults", viewer, list(s.others, set.defaults)},
 		{"GET /api/v1/config/diff", viewer, set.differences},
 		{"GET /api/v1/certificates", viewer, list(s.others, set.certificates)},
 		{"GET /api/v1/events", viewer, s.events},

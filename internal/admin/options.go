@@ -92,6 +92,7 @@ func AllClients(uint32) bool { return true }
 // Settings is the configuration in effect, without secrets.
 type Settings interface {
 	Configuration() api.Configuration
+	Defaults() []api.Setting // of the options that the configuration does not set
 	Certificates() []api.Certificate
 }
 

@@ -65,6 +65,7 @@ func (c *current) Balancers() []api.BalancerURI               { return c.Load().
 func (c *current) Explain(q api.Question) (api.Choice, error) { return c.Load().Balancer.Explain(q) }
 func (c *current) Tunnels() []api.Tunnel                      { return c.Load().Tunnels.Tunnels() }
 func (c *current) Configuration() api.Configuration           { return c.Load().Settings.Configuration() }
+func (c *current) Defaults() []api.Setting                    { return c.Load().Settings.Defaults() }
 func (c *current) Certificates() []api.Certificate            { return c.Load().Settings.Certificates() }
 
 func (c *current) Each(ctx context.Context, clients func(id uint32) bool, yield func([]api.Session) bool) error {

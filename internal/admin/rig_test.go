@@ -332,3 +332,5 @@ type pipeAddr struct{}
 
 func (pipeAddr) Network() string { return "pipe" }
 func (pipeAddr) String() string  { return "pipe" }
+
+func (f *fake) Defaults() []api.Setting { return nil }

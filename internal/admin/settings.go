@@ -15,6 +15,12 @@ func (s settings) configuration(*http.Request) ([]api.Configuration, error) {
 	return []api.Configuration{s.o.Settings.Configuration()}, nil
 }
 
+func (s settings) defaults(*http.Request) ([]api.Configuration, error) {
+	c := s.o.Settings.Configuration()
+	c.Settings = s.o.Settings.Defaults()
+	return []api.Configuration{c}, nil
+}
+
 // differences lists the settings that are not the same on all members and should be.
 func (s settings) differences(r *http.Request) (any, error) {
 	all := *r

@@ -212,5 +212,13 @@ func (s settings) Configuration() api.Configuration {
 	return c
 }
 
+// Defaults implements [admin.Settings].
+func (s settings) Defaults() (list []api.Setting) {
+	for _, d := range s.cfg.DefaultSettings() {
+		list = append(list, api.Setting(d))
+	}
+	return list
+}
+
 // Certificates implements [admin.Settings].
 func (s settings) Certificates() []api.Certificate { return s.stores.View(s.member) }

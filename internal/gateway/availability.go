@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // A serviceState is the part of a service that outlasts reloads. It is also the key of the service's other objects in the
@@ -19,6 +20,7 @@ type serviceState struct {
 	withdrawn atomic.Bool // it is neither advertised nor takes clients, because it is halted or its backends are down
 	presence  presence
 	feed      members.Feed
+	failures  upstream.Failures
 
 	pendingUp atomic.Pointer[bool] // the argument of a call of backendsChanged that waits for the lock
 }

@@ -46,6 +46,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		NoKeepAlive: !c.ConnectOptions.Keepalive, KeepAliveTimeout: c.ConnectOptions.KeepaliveTimeout, MaxAge: g.cfg.Gateway.BackendMaxAge,
 		Resources: func() httpproxy.Resources { return g.process.engine },
 		Logger:    g.log.With("service", c.Name),
+		Failures:  &s.failures,
 	}
 	if name := g.cfg.Gateway.RequestIDHeader; name != "" {
 		o.Reserved = append(slices.Clip(o.Reserved), name)

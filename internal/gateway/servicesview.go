@@ -54,6 +54,7 @@ func (l *services) service(c *conf.Service, traffic *api.Service) (s api.Service
 		s.State, s.Reason = "withdrawn", "its backend is down"
 	}
 	run.backends.Show(&s)
+	l.explainFailures(&s, run)
 	return s
 }
 

@@ -87,6 +87,10 @@ type Figures struct {
 	FilesLimit     int     `json:"filesLimit"`
 	Goroutines     int     `json:"goroutines"`
 	LoopLag        float64 `json:"loopLag"` // seconds until the slowest event loop answered
+
+	// The history is stored by position, so new figures go last.
+	NewSessionsTotal  uint64 `json:"newSessionsTotal"`  // OpenedTotal without plain HTTP requests
+	ServerErrorsTotal uint64 `json:"serverErrorsTotal"` // responses with a status of 500 or above
 }
 
 // Is tells whether somebody means m by its id, name or instance.

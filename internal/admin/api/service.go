@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A Service is one service of one member.
 type Service struct {
@@ -26,6 +29,24 @@ type Service struct {
 	BackEnds    []Target  `json:"backEnds,omitempty"`
 	Health      Health    `json:"health,omitempty"`   // "": well
 	Troubles    []string  `json:"troubles,omitempty"` // why it is not, each with its remedy
+	Failures    []Failure `json:"failures,omitempty"`
+}
+
+// A Failure counts the responses with 502, 503 or 504 that have had one cause, since the start.
+type Failure struct {
+	Status int    `json:"status"`
+	Cause  string `json:"cause"` // refused, timeout, draining, ...
+	Text   string `json:"text"`  // explains the latest
+	Count  uint64 `json:"count"`
+}
+
+// AddFailure adds count responses to the failures of s.
+func (s *Service) AddFailure(status int, cause, text string, count uint64) {
+	if i := slices.IndexFunc(s.Failures, func(f Failure) bool { return f.Status == status && f.Cause == cause }); i >= 0 {
+		s.Failures[i].Count += count
+	} else if count > 0 {
+		s.Failures = append(s.Failures, Failure{status, cause, text, count})
+	}
 }
 
 // A Health tells how a service does that takes clients.

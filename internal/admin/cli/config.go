@@ -18,7 +18,9 @@ func newConfig(o Options) *cobra.Command {
 	c := command(o, &cobra.Command{
 		Use:   "config",
 		Short: "Show the effective configuration, without secrets",
-		Args:  cobra.NoArgs,
+		Long: `Show the effective configuration, without secrets: first the settings of the file, then the
+defaults of all other options that have an effect. JSON output has only the former.`,
+		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		m, err := t.member(member)
 		if err != nil {
@@ -32,6 +34,9 @@ func newConfig(o Options) *cobra.Command {
 			out := &table{titles: []string{">LINE", "SETTING", "VALUE"}}
 			for _, c := range l.Items {
 				t.println(clean(c.File) + "\n")
+				if !set {
+					c.Settings = append(c.Settings, t.defaults(m.ID)...)
+				}
 				for _, s := range c.Settings {
 					line := "default"
 					if s.Line > 0 {
@@ -50,6 +55,16 @@ func newConfig(o Options) *cobra.Command {
 	c.memberFlag(&member, "show the configuration of this `member`")
 	c.AddCommand(newConfigDiff(o))
 	return c.Command
+}
+
+// defaults returns those of a member. Failing to get them is no error, since older releases list none.
+func (t *talk) defaults(member string) []api.Setting {
+	l, err := get[api.List[api.Configuration]](t.gateway, "config/defaults", url.Values{"member": {member}})
+	if err != nil || len(l.Items) == 0 {
+		t.note("this member did not list its defaults; see 'kzfast types'")
+		return nil
+	}
+	return l.Items[0].Settings
 }
 
 func newConfigDiff(o Options) *cobra.Command {

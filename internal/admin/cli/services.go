@@ -20,6 +20,7 @@ func newServices(o Options) *cobra.Command {
 		Long: `List the services of all members, with their traffic since the start. A service is up
 while it accepts clients, impaired while a backend is unhealthy, and failing when all
 backends are. ERRORS counts sessions that ended abnormally, such as without a close frame.
+Responses with 502, 503 and 504 follow on standard error, counted by cause.
 
 With --backends, list each backend, and below a name each of its addresses. SERVED, the mean
 LATENCY and ERRORS cover the last minute.
@@ -54,6 +55,7 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 					t.printDrained(&s)
 				}
 			}
+			t.printFailures(l.Items, names)
 			if slices.ContainsFunc(l.Items, func(s api.Service) bool { return chosen(s.Name, names) && balances(&s) }) {
 				t.note("'kzfast services --backends' shows the latency and errors of each backend")
 			}
@@ -77,6 +79,23 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 		return err
 	}
 	return c.Command
+}
+
+// printFailures writes to standard error, because scripts read the table of services.
+func (t *talk) printFailures(services []api.Service, names []string) {
+	out := &table{titles: []string{"SERVICE", "STATUS", ">COUNT", "MEMBER", "CAUSE"}}
+	for _, s := range services {
+		for _, f := range s.Failures {
+			if chosen(s.Name, names) {
+				out.add(s.Name, fmt.Sprint(f.Status), fmt.Sprint(f.Count), s.Member, f.Text)
+			}
+		}
+	}
+	if len(out.rows) > 0 {
+		_, _ = fmt.Fprintln(t.cmd.ErrOrStderr(), "\nFailed requests since the start:")
+		out.nameMembers(t.called)
+		out.write(t.cmd.ErrOrStderr(), false)
+	}
 }
 
 // balances reports whether s has several backends or addresses.

@@ -188,19 +188,30 @@ type KeptScale struct {
 type KeptColumn struct {
 	Step   int64
 	Values []float64
+	Later  []float64 // of the figures after keptFigures
+}
+
+// keptFigures is the number of figures in release 1.5.1, which discards a history that names others.
+const keptFigures = 20
+
+// padded returns one value for each figure, NaN for those that are missing.
+func padded(values, later []float64) []float64 {
+	all := slices.Repeat([]float64{math.NaN()}, len(figureNames))
+	copy(all[copy(all, values):], later)
+	return all
 }
 
 // Keep describes h for the time after a reload.
 func (h *History) Keep() KeptHistory {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	k := KeptHistory{Figures: figureNames, Before: h.before, At: h.at}
+	k := KeptHistory{Figures: figureNames[:keptFigures], Before: h.before, At: h.at}
 	for i := range h.scales {
 		s := &h.scales[i]
 		of := KeptScale{Step: s.step, Last: s.last, Samples: s.samples}
 		for step := max(s.last-int64(len(s.columns))+1, 0); step <= s.last; step++ {
 			if column := *s.at(step); column != nil {
-				of.Columns = append(of.Columns, KeptColumn{step, slices.Clone(column)})
+				of.Columns = append(of.Columns, KeptColumn{step, slices.Clone(column[:keptFigures]), slices.Clone(column[keptFigures:])})
 			}
 		}
 		k.Scales = append(k.Scales, of)
@@ -210,12 +221,12 @@ func (h *History) Keep() KeptHistory {
 
 // resume takes over the figures that this release has too.
 func (h *History) resume(k *KeptHistory) {
-	if !slices.Equal(k.Figures, figureNames) {
+	if !slices.Equal(k.Figures, figureNames[:keptFigures]) {
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.before, h.at = k.Before, k.At
+	h.before, h.at = padded(k.Before, nil), k.At
 	for i := range h.scales {
 		s := &h.scales[i]
 		for _, of := range k.Scales {
@@ -224,8 +235,8 @@ func (h *History) resume(k *KeptHistory) {
 			}
 			s.last, s.samples = of.Last, of.Samples
 			for _, c := range of.Columns {
-				if of.Last-c.Step < int64(len(s.columns)) && len(c.Values) == len(figureNames) {
-					*s.at(c.Step) = c.Values
+				if of.Last-c.Step < int64(len(s.columns)) && len(c.Values) == keptFigures {
+					*s.at(c.Step) = padded(c.Values, c.Later)
 				}
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -66,6 +67,8 @@ type counts struct {
 	byWhy    [front.NumReasons]atomic.Uint64
 	byOption [clientlimit.NumOptions]atomic.Uint64
 
+	unavailable [front.NumReasons]atomic.Uint64 // those of byWhy that got 503
+
 	pages     refusedPages
 	oversized refusedPages      // by the reason of a limit in place of an origin
 	logged    throttle.Throttle // by reason and status, or by limit
@@ -92,6 +95,9 @@ func (c *Counter) Add(f *front.Refusal) {
 	}
 	r.byWhy[f.Reason].Add(1)
 	r.byOption[f.Option].Add(1)
+	if f.Answer() == http.StatusServiceUnavailable {
+		r.unavailable[f.Reason].Add(1)
+	}
 	page, isUnlisted := "", f.Reason == front.OriginRefused && f.Method == nil
 	if isUnlisted {
 		if page = origin.Canonical(f.Origin); page != "" {

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"net/http"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
@@ -15,6 +16,7 @@ type totals struct {
 	requests, opened, closed uint64
 	bytesIn, bytesOut        uint64
 	messagesIn, messagesOut  uint64
+	sessions, serverErrors   uint64
 
 	openedAt   []openedAt
 	handshakes latency.Times // of the last minute
@@ -36,6 +38,15 @@ func (t *Traffic) totalsOf(w *session.Worker) *totals {
 		}
 		for _, s := range &a.Statuses {
 			sum.requests += s.Count
+			switch {
+			case s.Code >= http.StatusInternalServerError:
+				sum.serverErrors += s.Count
+			case s.Code == http.StatusSwitchingProtocols && a.Carrier == session.Requests: // through an http.proxy
+				sum.sessions += s.Count
+			}
+		}
+		if a.Carrier != session.Requests {
+			sum.sessions += a.Opened
 		}
 		sum.opened += a.Opened
 		sum.closed += a.Opened - a.Open()
@@ -56,6 +67,8 @@ func (t *Traffic) Sum(f *api.Figures) {
 	var handshakes latency.Times
 	for _, sum := range ask(t.Sessions, t.census.totals, t.totalsOf) {
 		f.RequestsTotal += sum.requests
+		f.NewSessionsTotal += sum.sessions
+		f.ServerErrorsTotal += sum.serverErrors
 		f.OpenedTotal += sum.opened
 		f.ClosedTotal += sum.closed
 		f.BytesInTotal += sum.bytesIn

@@ -1,12 +1,14 @@
 package traffic
 
 import (
+	"net/http"
+
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// ByService is what has gone through each service.
+// ByService is what has gone through each service. Its failures have no causes yet.
 func (t *Traffic) ByService() map[*conf.Service]*api.Service {
 	all := make(map[*conf.Service]*api.Service)
 	for _, c := range t.counts() {
@@ -24,6 +26,11 @@ func (t *Traffic) ByService() map[*conf.Service]*api.Service {
 		s.BytesOut += c.Out.Bytes
 		s.MessagesIn += c.In.Count()
 		s.MessagesOut += c.Out.Count()
+		for _, k := range &c.Statuses {
+			if k.Code >= http.StatusBadGateway && k.Code <= http.StatusGatewayTimeout {
+				s.AddFailure(k.Code, "", "", k.Count)
+			}
+		}
 		s.Errors += c.Closed[session.ByFault]
 		if c.LastFaultAt.After(s.LastErrorAt) {
 			s.LastError, s.LastErrorAt = c.LastFault.Error(), c.LastFaultAt

@@ -134,6 +134,8 @@ type Options struct {
 	BufferBytes, BufferTotal int64
 	BufferUsage              *BufferUsage
 
+	Failures *upstream.Failures // nil counts nothing
+
 	// Logger is told when the back end fails and works again; nil = none.
 	Logger *slog.Logger
 }

@@ -20,6 +20,7 @@ func (h *Handler) fail(r *http1.Reply, err error) {
 	if status == http.StatusServiceUnavailable {
 		r.Add([]byte("Retry-After"), []byte("1"))
 	}
+	h.o.Failures.Count(status, err)
 	r.Fail(status, "")
 }
 

@@ -223,6 +223,7 @@ func (p *pair) onUnreachable(err error) {
 	p.countUnserved(err)
 	p.logBackend(upstream.Unserved(err))
 	a := &session.HandshakeResponse{Status: outage.Status(err)}
+	p.s.o.Failures.Count(a.Status, err)
 	if a.Status == http.StatusServiceUnavailable {
 		a.Fields = []http1.Field{{Name: []byte("Retry-After"), Value: []byte("1")}}
 	}

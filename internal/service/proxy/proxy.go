@@ -64,6 +64,8 @@ type Options struct {
 	Memory   int           // bytes of its latest messages that are kept for each client, for a handover
 	Wait     time.Duration // how long a client waits for a backend that takes nobody now
 	Logger   *slog.Logger  // nil discards
+
+	Failures *upstream.Failures // nil counts nothing
 	// ForwardEmptyClose passes a Close frame without a code on as it is, instead of 1000.
 	ForwardEmptyClose bool
 	// BackendCompression offers a client's permessage-deflate to backends even with a handover.

@@ -44,6 +44,7 @@ func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user strin
 	httpadapter.BeginForwarding(ctx)
 	if err != nil {
 		httpadapter.LogBackend(ctx, upstream.Unserved(err))
+		s.o.Failures.Count(http.StatusBadGateway, err)
 		httpadapter.Fail(w, http.StatusBadGateway)
 		return
 	}
@@ -153,6 +154,7 @@ func (s *Service) roundTrip(w flushWriter, r *http.Request, body *upload, respon
 		if r.Context().Err() == nil && !body.failed.Load() { // else the client has gone, or is at fault
 			e.Refused(err)
 		}
+		s.o.Failures.Count(http.StatusBadGateway, err)
 		httpadapter.Fail(w, http.StatusBadGateway)
 		return
 	}

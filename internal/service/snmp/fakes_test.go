@@ -105,3 +105,5 @@ func (f *fake) open(id uint32, user string) {
 		Opened: f.self.Started.Add(time.Duration(id) * time.Millisecond), BytesIn: uint64(id), BytesOut: 2 * uint64(id),
 	})
 }
+
+func (f *fake) Defaults() []api.Setting { return nil }

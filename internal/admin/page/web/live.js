@@ -3,7 +3,7 @@
 import { useEffect, useState } from './html.js';
 import { Problem, ask, change, onSignedOut, path } from './api.js';
 import { held, onHold } from './hold.js';
-import { FIGURES, History, RANGES } from './history.js';
+import { FIGURES, History, LATER_FIGURES, RANGES } from './history.js';
 
 const PATIENCE = 4000; // ms without news until the connection counts as cut
 const KEPT = 1000; // events and refusals
@@ -154,6 +154,7 @@ document.addEventListener('visibilitychange', () => {
 const rates = {
   opened: 'openedTotal', requests: 'requestsTotal', redirects: 'redirectsTotal', refused: 'refusedTotal',
   bytesIn: 'bytesInTotal', bytesOut: 'bytesOutTotal', messagesIn: 'messagesInTotal', messagesOut: 'messagesOutTotal',
+  newSessions: 'newSessionsTotal', serverErrors: 'serverErrorsTotal',
 };
 
 function takeCluster(c) {
@@ -169,16 +170,17 @@ const SEVERITIES = ['critical', 'warning', 'info'];
 
 // together makes one alarm of those that several members raise for the same reason, and
 // puts the worst first. One about a member is shown with that member, not with its witness.
+// The subject of an alarm for a local backend ends in " of MEMBER", and its text may have that member's numbers.
 function together(alarms, ids) {
-  const groups = Object.values(Object.groupBy(alarms, (a) => [a.severity, a.name, a.about, a.text].join('\n')));
-  return groups.map((of) => ({ ...of[0], since: of.map((a) => a.since).sort()[0], members: ids.has(of[0].about) ? [of[0].about] : of.map((a) => a.member).filter(Boolean) }))
+  const groups = Object.values(Object.groupBy(alarms, (a) => [a.severity, a.name, a.about?.replace(` of ${a.member}`, '')].join('\n')));
+  return groups.map((of) => ({ ...of[0], each: of, since: of.map((a) => a.since).sort()[0], members: ids.has(of[0].about) ? [of[0].about] : of.map((a) => a.member).filter(Boolean) }))
     .sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) || ids.has(b.about) - ids.has(a.about) || Date.parse(b.since) - Date.parse(a.since));
 }
 
 // present has the figures of a member, and how fast those grow that only ever grow. Its own
 // clock says when they were read: other members pass them on later.
 function present(m, told) {
-  const now = Object.fromEntries(FIGURES.map((f) => [f, m.figures?.[f] ?? null]));
+  const now = Object.fromEntries([...FIGURES, ...LATER_FIGURES].map((f) => [f, m.figures?.[f] ?? null]));
   if (!m.figures) return now;
   const at = Date.parse(m.process?.time ?? told);
   let list = samples.get(m.id) ?? [];
@@ -188,7 +190,7 @@ function present(m, told) {
   samples.set(m.id, list);
   const first = list[0], last = list.at(-1), seconds = (last.at - first.at) / 1000;
   for (const [name, total] of Object.entries(rates)) {
-    now[name] = seconds > 0.5 ? Math.max(0, last.figures[total] - first.figures[total]) / seconds : live.history.recent(name, m.id);
+    now[name] = seconds > 0.5 && total in first.figures && total in last.figures ? Math.max(0, last.figures[total] - first.figures[total]) / seconds : live.history.recent(name, m.id);
   }
   return now;
 }
@@ -197,8 +199,8 @@ function present(m, told) {
 export async function show(range) {
   const history = new History(range, Date.now());
   try {
-    const a = await ask(path('timeseries', { figure: FIGURES.join(','), range: range.seconds }));
-    history.load(a.items ?? []);
+    const answers = await Promise.all([FIGURES, LATER_FIGURES].map((f) => ask(path('timeseries', { figure: f.join(','), range: range.seconds }))));
+    history.load(answers.flatMap((a) => a.items ?? []));
     if (!live.history.loaded && range === RANGES[1] && history.known() < 60) return show(RANGES[0]); // the members are young
   } catch (e) {
     if (!(e instanceof Problem)) throw e;

@@ -125,7 +125,9 @@ const compare = (a, b) => (typeof a === 'string' ? a.localeCompare(b, 'en', { nu
 export const Alarm = ({ of }) => html`
   <li class=${`alarm ${of.severity}`} data-test="alarm">
     <${State} of=${of.severity} />
-    <div><strong>${sentence(of.text)}</strong>${of.remedy && html`<p>${sentence(of.remedy)}</p>`}</div>
+    <div><strong>${sentence(of.text)}</strong>${of.remedy && html`<p>${sentence(of.remedy)}</p>`}
+      ${of.each?.some((a) => a.text !== of.text || a.remedy !== of.remedy) && html`<details><summary>On each member</summary>${of.each.map((a) => html`
+        <p key=${a.member}><${Member} id=${a.member} /> ${sentence(a.text)} ${a.remedy !== of.remedy && sentence(a.remedy)}</p>`)}</details>`}</div>
     <small>${of.members.map((m) => html`<${Member} key=${m} id=${m} />`)}<span><${For} since=${of.since} /></span></small>
   </li>`;
 

@@ -31,8 +31,13 @@ function InEffect({ member, search, all, set }) {
     return html`<${Card} title=${html`<code>${c.file}</code>`} tools=${html`
         <label class="check"><input type="checkbox" checked=${!!all} onChange=${(e) => set({ all: e.target.checked ? 'yes' : '' })} /> show defaults</label>
         ${names.length > 1 && html`<${Choice} label="Member" options=${names} value=${c.member} onChoose=${(id) => set({ member: id })} />`}`}>
-      <${Settings} of=${c.settings} search=${search} all=${all} /><//>`;
+      ${all ? html`<${WithDefaults} key=${c.member} of=${c} search=${search} />` : html`<${Settings} of=${c.settings} search=${search} />`}<//>`;
   }}<//>`;
+}
+
+function WithDefaults({ of, search }) {
+  const answer = useAnswer(path(['config', 'defaults'], { member: of.member }), 30);
+  return html`<${Answer} of=${answer}>${(a) => html`<${Settings} of=${(of.settings ?? []).concat(a.items[0]?.settings ?? [])} search=${search} all />`}<//>`;
 }
 
 // Settings are grouped by the first part of their path: a service, a realm, the cluster.

@@ -17,7 +17,7 @@ function All() {
     { name: 'Member', by: nameOf, show: (m) => html`<${Member} id=${m.id} />`, kind: 'title' },
     { name: 'State', by: (m) => m.state, show: (m) => html`<${State} of=${stateOf(m)} /> <small><${For} since=${m.since} /></small>` },
     { name: 'Sessions', num: true, by: (m) => m.sessions, show: (m) => (gone(m) ? '–' : count(m.figures?.sessions ?? m.sessions)) },
-    { name: 'New sessions/s', num: true, by: (m) => now.get(m.id)?.opened, show: (m) => rate(now.get(m.id)?.opened) },
+    { name: 'New sessions/s', num: true, by: (m) => now.get(m.id)?.newSessions, show: (m) => rate(now.get(m.id)?.newSessions) },
     { name: 'CPU', num: true, by: (m) => m.figures?.cpu, show: (m) => percent(m.figures?.cpu) },
     { name: 'Memory', num: true, by: (m) => m.figures?.memory, show: (m) => bytes(m.figures?.memory) },
     { name: 'Uptime', num: true, by: (m) => ago(m.started), show: (m) => (gone(m) ? '–' : html`<${Ago} at=${m.started} words="" />`) },
@@ -66,7 +66,7 @@ function Detail({ id }) {
     </section>`}
     <${Card} title="History" tools=${html`<${Range} />`}><div class="charts">
       <${Chart} title="Sessions" lines=${line('sessions')} unit=${count} />
-      <${Chart} title="New sessions per second" lines=${line('opened')} unit=${rate} />
+      <${Chart} title="New sessions per second" lines=${line('newSessions')} unit=${rate} />
       <${Chart} title="Traffic" lines=${two('bytesIn', 'bytesOut')} unit=${byteRate} />
       <${Chart} title="Messages per second" lines=${two('messagesIn', 'messagesOut')} unit=${rate} />
       <${Chart} title="CPU" note="of all cores" lines=${line('cpu')} unit=${percent} />

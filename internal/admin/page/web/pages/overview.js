@@ -23,7 +23,9 @@ export function Overview() {
     <${Card} title="History" tools=${html`<${Range} />`}>
       <div class="charts">
         <${Chart} title="Sessions" figure="sessions" unit=${count} />
-        <${Chart} title="New sessions per second" figure="opened" unit=${rate} />
+        <${Chart} title="New sessions per second" figure="newSessions" unit=${rate} />
+        <${Chart} title="Requests per second" figure="requests" unit=${rate} />
+        <${Chart} title="5xx responses per second" figure="serverErrors" unit=${rate} />
         <${Chart} title="Outbound traffic" figure="bytesOut" unit=${byteRate} />
         <${Chart} title="CPU" note="of all cores" figure="cpu" unit=${percent} />
       </div>
@@ -68,8 +70,10 @@ function Figures() {
     <a class="figure" href=${href} data-test=${`figure-${name.split(' ')[0].toLowerCase()}`}>
       <h2>${name}</h2><p class="value">${value}</p><p class="about">${note}</p><${Spark} values=${values} colour=${colour} /></a>`;
   return html`<section class="figures" aria-label="The cluster now">
-    ${figure('Sessions', '#/sessions', count(total('sessions')), 'open now', history.sum(['sessions'], ids))}
-    ${figure('New sessions', '#/sessions?sort=-opened', rate(total('opened')), 'per second', history.sum(['opened'], ids))}
+    ${figure('Sessions', '#/sessions', count(total('sessions')), 'open now, with requests in flight', history.sum(['sessions'], ids))}
+    ${figure('New sessions', '#/sessions?sort=-opened', rate(total('newSessions')), 'per second', history.sum(['newSessions'], ids))}
+    ${figure('Requests', '#/services', rate(total('requests')), 'per second, with handshakes', history.sum(['requests'], ids))}
+    ${figure('5xx responses', '#/services', rate(total('serverErrors')), 'per second', history.sum(['serverErrors'], ids), 'var(--bad)')}
     ${figure('Redirects', '#/balancer', rate(total('redirects')), 'per second', history.sum(['redirects'], ids))}
     ${figure('Traffic', '#/services', byteRate(total('bytesIn', 'bytesOut')),
       html`<span title="from clients">in ${bytes(total('bytesIn'))}</span> · <span title="to clients">out ${bytes(total('bytesOut'))}</span>`,
@@ -92,7 +96,7 @@ function Tile({ of: m }) {
           ${f ? html`<dl>
             <div><dt>CPU</dt><dd><${Share} of=${f.cpu} text=${percent(f.cpu)} colour=${colourOf(m.id)} /></dd></div>
             <div><dt>Memory</dt><dd>${f.memoryLimit ? html`<${Share} of=${f.memory / f.memoryLimit} text=${bytes(f.memory)} colour=${colourOf(m.id)} />` : bytes(f.memory)}</dd></div>
-            <div><dt>New sessions/s</dt><dd>${rate(now?.opened)}</dd></div></dl>` : html`<p class="about wide">${sentence(m.silent || 'no metrics yet')}</p>`}
+            <div><dt>New sessions/s</dt><dd>${rate(now?.newSessions)}</dd></div></dl>` : html`<p class="about wide">${sentence(m.silent || 'no metrics yet')}</p>`}
         <//>`}
     </a>`;
 }

@@ -14,6 +14,8 @@ const KINDS = { webSocket: 'WebSocket', emulated: 'emulated WebSocket', events: 
 const all = (kinds) => Object.values(kinds ?? {}).reduce((a, b) => a + b, 0);
 const why = (s) => [s.reason, ...(s.troubles ?? [])].filter(Boolean).join('; ');
 const sum = (rows, f) => rows.reduce((n, r) => n + (f(r) ?? 0), 0);
+const failures = (of) => of.flatMap((s) => (s.failures ?? []).map((f) => ({ ...f, member: s.member })));
+const failed = (g) => sum(failures(g.of), (f) => f.count);
 
 export function Services({ route }) {
   const answer = useAnswer(path('services'), 3);
@@ -43,6 +45,7 @@ function List({ groups, query }) {
       { name: 'Bytes out', num: true, by: (g) => sum(g.of, (s) => s.bytesOut), show: (g) => bytes(sum(g.of, (s) => s.bytesOut)) },
       { name: 'Refused', num: true, by: (g) => sum(g.of, (s) => s.refused), show: (g) => count(sum(g.of, (s) => s.refused)) },
       { name: 'Errors', num: true, by: (g) => sum(g.of, (s) => s.errors), show: (g) => count(sum(g.of, (s) => s.errors)) },
+      { name: '502–504', num: true, by: failed, show: (g) => count(failed(g)) },
     ]} />` : html`<${Empty}>${groups.length ? html`No service matches. <a href="#/services">Show all</a>` : 'The configuration has no services.'}<//>`}<//>`;
 }
 
@@ -71,6 +74,13 @@ function Detail({ of: { name, type, of }, reload }) {
       { name: 'Errors', num: true, by: (s) => s.errors, show: (s) => count(s.errors) },
       mayChange() && of.length > 1 && { name: 'Actions', quiet: true, head: html`<span class="hidden">Actions</span>`, kind: 'actions', show: (s) => html`<${Buttons} name=${name} of=${[s]} member=${s.member} reload=${reload} />` },
     ]} /><//>
+    ${failures(of).length > 0 && html`<${Card} title="Failed requests" note="since the start">
+      <${Table} label="Failed requests" test="failures" rows=${failures(of)} keyOf=${(f) => `${f.member} ${f.status} ${f.cause}`} columns=${[
+        { name: 'Member', by: (f) => f.member, kind: 'title', show: (f) => html`<${Member} id=${f.member} />` },
+        { name: 'Status', by: (f) => f.status, show: (f) => f.status },
+        { name: 'Count', num: true, by: (f) => f.count, show: (f) => count(f.count) },
+        { name: 'Cause', by: (f) => f.cause, show: (f) => f.text },
+      ]} /><//>`}
     <${BackEnds} name=${name} of=${of} reload=${reload} />
     ${errors.length > 0 && html`<${Card} title="Recent errors"><ul class="plain">${errors.map((s) => html`
       <li key=${s.member}><${Member} id=${s.member} /> <small><${Ago} at=${s.lastErrorAt} /></small><br />${s.lastError}</li>`)}</ul><//>`}
