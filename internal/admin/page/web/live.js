@@ -184,13 +184,13 @@ function present(m, told) {
   if (!m.figures) return now;
   const at = Date.parse(m.process?.time ?? told);
   let list = samples.get(m.id) ?? [];
-  if (list.at(-1)?.instance !== m.instance) list = [];
-  if (!(list.at(-1)?.at >= at)) list.push({ at, instance: m.instance, figures: m.figures });
+  if (list.at(-1)?.instance !== m.instance || list.at(-1)?.version !== m.version) list = [];
+  if (!(list.at(-1)?.at >= at)) list.push({ at, instance: m.instance, version: m.version, figures: m.figures });
   while (list.length > 2 && at - list[0].at > 1000 * SMOOTH) list.shift();
   samples.set(m.id, list);
   const first = list[0], last = list.at(-1), seconds = (last.at - first.at) / 1000;
   for (const [name, total] of Object.entries(rates)) {
-    now[name] = seconds > 0.5 && total in first.figures && total in last.figures ? Math.max(0, last.figures[total] - first.figures[total]) / seconds : live.history.recent(name, m.id);
+    now[name] = seconds > 0.5 ? Math.max(0, last.figures[total] - first.figures[total]) / seconds : live.history.recent(name, m.id);
   }
   return now;
 }

@@ -22,7 +22,7 @@ export function Overview() {
     <section aria-label="Members" class="tiles">${cluster.members.map((m) => html`<${Tile} key=${m.id} of=${m} />`)}</section>
     <${Card} title="History" tools=${html`<${Range} />`}>
       <div class="charts">
-        <${Chart} title="Sessions" figure="sessions" unit=${count} />
+        <${Chart} title="Open sessions and requests" figure="sessions" unit=${count} />
         <${Chart} title="New sessions per second" figure="newSessions" unit=${rate} />
         <${Chart} title="Requests per second" figure="requests" unit=${rate} />
         <${Chart} title="5xx responses per second" figure="serverErrors" unit=${rate} />
@@ -70,9 +70,9 @@ function Figures() {
     <a class="figure" href=${href} data-test=${`figure-${name.split(' ')[0].toLowerCase()}`}>
       <h2>${name}</h2><p class="value">${value}</p><p class="about">${note}</p><${Spark} values=${values} colour=${colour} /></a>`;
   return html`<section class="figures" aria-label="The cluster now">
-    ${figure('Sessions', '#/sessions', count(total('sessions')), 'open now, with requests in flight', history.sum(['sessions'], ids))}
+    ${figure('Sessions and requests', '#/sessions', count(total('sessions')), 'open now', history.sum(['sessions'], ids))}
     ${figure('New sessions', '#/sessions?sort=-opened', rate(total('newSessions')), 'per second', history.sum(['newSessions'], ids))}
-    ${figure('Requests', '#/services', rate(total('requests')), 'per second, with handshakes', history.sum(['requests'], ids))}
+    ${figure('Requests', '#/services', rate(total('requests')), 'per second', history.sum(['requests'], ids))}
     ${figure('5xx responses', '#/services', rate(total('serverErrors')), 'per second', history.sum(['serverErrors'], ids), 'var(--bad)')}
     ${figure('Redirects', '#/balancer', rate(total('redirects')), 'per second', history.sum(['redirects'], ids))}
     ${figure('Traffic', '#/services', byteRate(total('bytesIn', 'bytesOut')),
