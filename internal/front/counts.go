@@ -31,7 +31,7 @@ func (x *exchange) served(d *delivery, status, bytes int, begins bool) {
 		route = &d.route.Route
 	}
 	t := x.w.Tally(route, d.carrier)
-	t.Statuses.Count(status, 1)
+	t.CountStatus(status)
 	if x.since.IsZero() { // it was no request
 		return
 	}

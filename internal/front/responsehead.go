@@ -93,6 +93,6 @@ func (v *visit) countResponse(status int) {
 	v.status = status
 	v.x.endPending()
 	v.x.admission.releaseSubrequests() // which only a retry would need
-	v.Tally.Statuses.Count(status, 1)
+	v.Tally.CountStatus(status)
 	v.Tally.Answers.Observe(time.Since(v.x.since))
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"sort"
 	"time"
 )
@@ -33,11 +34,20 @@ type Codes [20]struct {
 	Count uint64
 }
 
-// Count adds n to a code.
-func (c *Codes) Count(code int, n uint64) {
+// outageStatuses always get a place, since they may first occur long after all others.
+var outageStatuses = []int{500, 502, 503, 504}
+
+// CountStatus counts a response.
+func (c *Counts) CountStatus(status int) { c.Statuses.Count(status, 1, outageStatuses...) }
+
+// Count adds n to a code, and keeps a place free for each of the reserved codes.
+func (c *Codes) Count(code int, n uint64, reserved ...int) {
 	last := len(c) - 1
 	for i := range c[:last] {
 		if c[i].Count == 0 {
+			if !slices.Contains(reserved, code) && last-i <= c.missing(reserved) {
+				break
+			}
 			c[i].Code = code
 		}
 		if c[i].Code == code {
@@ -48,10 +58,21 @@ func (c *Codes) Count(code int, n uint64) {
 	c[last].Count += n
 }
 
-func (c *Codes) add(d *Codes) {
+// missing returns how many of codes have no place yet.
+func (c *Codes) missing(codes []int) int {
+	n := len(codes)
+	for _, k := range c {
+		if slices.Contains(codes, k.Code) {
+			n--
+		}
+	}
+	return n
+}
+
+func (c *Codes) add(d *Codes, reserved ...int) {
 	for _, k := range d {
 		if k.Count > 0 {
-			c.Count(k.Code, k.Count)
+			c.Count(k.Code, k.Count, reserved...)
 		}
 	}
 }

@@ -106,7 +106,7 @@ func (c *Counts) Add(d *Counts) {
 	c.Reconnects += d.Reconnects
 	c.Buffered += d.Buffered
 	c.Queued += d.Queued
-	c.Statuses.add(&d.Statuses)
+	c.Statuses.add(&d.Statuses, outageStatuses...)
 	c.Answers.Add(&d.Answers)
 	c.Handshakes.Add(&d.Handshakes)
 	if d.LastFaultAt.After(c.LastFaultAt) {

@@ -156,3 +156,25 @@ func TestRoundTripsAreMeasured(t *testing.T) {
 		t.Errorf("sent %v, received %v, round trips %v", n.Out.Control, n.In.Control, n.RTT)
 	}
 }
+
+func TestOutagesAreCountedAfterManyOtherStatuses(t *testing.T) {
+	var live, old, sum Counts
+	for status := 400; status < 430; status++ {
+		live.CountStatus(status)
+		old.Statuses.Count(status, 1) // release 1.5.1 fills every place
+	}
+	for _, status := range outageStatuses {
+		live.CountStatus(status)
+	}
+	sum.Add(&old)
+	sum.Add(&live)
+	got := make(map[int]uint64)
+	for _, k := range sum.Statuses {
+		got[k.Code] += k.Count
+	}
+	for status, want := range map[int]uint64{500: 1, 502: 1, 503: 1, 504: 1, 414: 2, 0: 30} {
+		if got[status] != want {
+			t.Errorf("status %d: got %d, want %d", status, got[status], want)
+		}
+	}
+}
