@@ -24,9 +24,8 @@ const (
 type response struct {
 	http1.Reply
 	delivery
-	by        author
-	edited    bool          // it has the route's headers already
-	responses *OwnResponses // takes the place of the route's; nil for none
+	by     author
+	edited bool // it has the route's headers already
 }
 
 // An author is who answers, which decides on Date and Server (protocol.md §1.5).
@@ -71,7 +70,7 @@ func ownFields(fields []http1.Field) []http1.Field {
 
 func (r *response) begin(d delivery) {
 	r.Reset()
-	r.delivery, r.by, r.edited, r.responses = d, byService, false, nil
+	r.delivery, r.by, r.edited = d, byService, false
 }
 
 // render appends the worker's response to w.Out, as its request asks for it.

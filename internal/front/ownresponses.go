@@ -23,8 +23,6 @@ var nameContentType = []byte("Content-Type")
 func (w *Worker) customize() {
 	r, own := &w.res, w.options.Responses
 	switch {
-	case r.responses != nil:
-		own = r.responses
 	case r.route != nil && r.route.Responses != nil:
 		own = r.route.Responses
 	case own == nil:

@@ -41,7 +41,7 @@ type relay struct {
 	open      bool            // the member's answer is on its way to the client
 	deaf      bool            // the client has nothing to say: it was refused, or reads events
 	bridge                    // once open
-	responses *OwnResponses   // of the balancer, in case no member takes the client
+	route     *Route          // of the request, in case no member takes the client; nil once one has responded
 	expiry    accessDeadline  // of an upgrade through a site that a reload has turned into a relay
 
 	reading *session.ReadProgress // nil unless the client may have a backlog

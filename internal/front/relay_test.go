@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -221,6 +222,10 @@ func TestRelayGivesUp(t *testing.T) {
 			}
 			if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 503 ") || !strings.Contains(got, "Retry-After: 1") || strings.Contains(got, "Set-Cookie") {
 				t.Errorf("client got %q, want 503 with Retry-After and no cookie", got)
+			}
+			// A member that sends a 503 counts it itself.
+			if got := w.Tally(&route.Route, session.WebSockets).Statuses[0]; name != "full" && (got.Code != 503 || got.Count != 1) {
+				t.Errorf("the route has counted %+v, want one 503", got)
 			}
 		})
 	}

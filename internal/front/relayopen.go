@@ -39,7 +39,7 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	if y.renewed = int32(len(y.cookie)); len(a.SetCookie) > 0 {
 		y.cookie = http1.AppendField(y.cookie, "Set-Cookie", a.SetCookie)
 	}
-	y.charged, y.requestID, y.responses = slices.Clone(x.admission.charged), x.requestID, route.Responses
+	y.charged, y.requestID, y.route = slices.Clone(x.admission.charged), x.requestID, route
 	if mover := session.Mover(r); mover != "" { // the member greets, and echoes heartbeats
 		y.frames.signals = &Signals{Mover: mover}
 	}
@@ -230,13 +230,13 @@ func (y *relay) again() {
 
 // giveUp tells the client that no member takes it for now.
 func (y *relay) giveUp() {
-	d := delivery{upgrade: true, close: true}
+	d := delivery{route: y.route, carrier: session.WebSockets, upgrade: true, close: true}
 	if y.source != nil {
 		d = *y.source
 	}
 	x := y.back()
 	y.w.res.begin(d)
-	y.w.res.by, y.w.res.responses = byNobody, y.responses
+	y.w.res.by = byNobody
 	x.unavailable()
 	x.answer()
 }
@@ -279,5 +279,5 @@ func (y *relay) drop() {
 		buffers.Put(y.answer)
 		y.answer = nil
 	}
-	y.sent, y.cookie, y.tried, y.source, y.charged, y.requestID = nil, nil, nil, nil, nil, ""
+	y.sent, y.cookie, y.tried, y.source, y.route, y.charged, y.requestID = nil, nil, nil, nil, nil, nil, ""
 }
