@@ -2,6 +2,7 @@ package conf
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -49,8 +50,12 @@ func (l *loader) hintStrippedPath(n *node, s *Service) {
 		}
 		for _, a := range s.Accepts {
 			if path := a.URI.Path; len(path) > 1 {
-				l.hintf(c.pos, "%s: the accept's path is stripped, so the backend gets %s as /; write <connect>%s%[2]s</connect> to keep it, or <connect>%[3]s/</connect> to strip it",
-					l.service(n), path, backend)
+				keep := fmt.Sprintf("write <connect>%s%s</connect>", backend, path)
+				if slices.ContainsFunc(s.Accepts, func(b *Accept) bool { return b.URI.Path != path }) {
+					keep = "use one service for each path"
+				}
+				l.hintf(c.pos, "%s: the accept's path is stripped, so the backend gets %s as /; %s to keep it, or write <connect>%s/</connect> to strip it",
+					l.service(n), path, keep, backend)
 				return
 			}
 		}

@@ -46,6 +46,19 @@ func TestStrippedPathGetsAHintWithTwoRemedies(t *testing.T) {
 	}
 }
 
+func TestStrippedPathIsOfferedOnlyIfAllAcceptsShareIt(t *testing.T) {
+	for other, want := range map[string]string{
+		"http://h:1/b": "one service for each path to keep it",
+		"http://h:1/":  "one service for each path to keep it",
+		"http://h:3/a": "<connect>http://b:2/a</connect> to keep it",
+	} {
+		hints := withVersion(t, "1.5", proxyTo("http.proxy", other+"</accept><accept>http://h:1/a", "", "http://b:2")).Hints()
+		if len(hints) != 1 || !strings.Contains(hints[0], want) {
+			t.Errorf("%s: got %q, want %q", other, hints, want)
+		}
+	}
+}
+
 func TestStandbyGetsAHintUnlessThePolicyIsWritten(t *testing.T) {
 	for kind, scheme := range map[string]string{"http.proxy": "http", "proxy": "tcp"} {
 		for more, want := range map[string]int{
