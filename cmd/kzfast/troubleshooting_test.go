@@ -46,11 +46,17 @@ func TestGuideAnswersSurprisingConfigurations(t *testing.T) {
 	}
 }
 
+// It is not parallel: a program cannot be executed while a forked child still has it open for writing.
 func TestFailedRequestsAreCountedByCause(t *testing.T) {
-	t.Parallel()
 	app := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {
 			<-r.Context().Done()
+		}
+		if r.URL.Path == "/garbled" {
+			conn, _, _ := http.NewResponseController(w).Hijack()
+			_, _ = conn.Write([]byte("not HTTP\r\n\r\n"))
+			_ = conn.Close()
+			return
 		}
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}))
@@ -65,23 +71,26 @@ func TestFailedRequestsAreCountedByCause(t *testing.T) {
 		to(app.Listener.Addr().String(), httpProxyXML("http"+web+"/busy", "/", "")),
 		httpProxyXML("http"+web+"/login", "/", to(dead, needsSSO)),
 		httpProxyXML("http"+web+"/well", "/admin", ""),
+		to(app.Listener.Addr().String(), httpProxyXML("http"+web+"/garbled", "/garbled", "")),
 	)
+	s.install(s.dir)
 	s.start("", "-config", "site.xml")
 	for range 120 {
 		s.getsThrough(s.places.Replace("http" + web + "/dead"))
 	}
-	for _, url := range []string{"ws%s/ws", "http%s/slow", "http%s/busy", "http%s/login", "http%s/well", "ws%s/well"} {
+	for _, url := range []string{"ws%s/ws", "http%s/slow", "http%s/busy", "http%s/login", "http%s/well", "ws%s/well", "http%s/garbled"} {
 		s.getsThrough(s.places.Replace(fmt.Sprintf(url, web)))
 	}
 	s.expect(0, "", "reload")
 
-	want := map[string]uint64{"s0 502 refused": 120, "s1 502 refused": 1, "s2 504 timeout": 1, "s3 503 passed_on": 1, "s4 503 login": 1}
+	want := map[string]uint64{"s0 502 refused": 120, "s1 502 refused": 1, "s2 504 timeout": 1, "s3 503 passed_on": 1, "s4 503 login": 1, "s6 502 other": 1}
+	total := uint64(125)
 	read := func(command string, into any) {
 		if err := json.Unmarshal(testkit.Must(s.command(command, "-o", "json").Output()), into); err != nil {
 			t.Fatal(err)
 		}
 	}
-	testkit.Eventually(t, "the failures are counted", func() bool {
+	isCounted := func() bool {
 		var services api.List[api.Service]
 		var cluster api.Cluster
 		read("services", &services)
@@ -90,17 +99,33 @@ func TestFailedRequestsAreCountedByCause(t *testing.T) {
 		for _, service := range services.Items {
 			for _, f := range service.Failures {
 				got[fmt.Sprint(service.Name, " ", f.Status, " ", f.Cause)] = f.Count
+				if strings.HasPrefix(f.Text, "no response") != (f.Cause == "refused" || f.Cause == "timeout") {
+					t.Errorf("cause %s has the text %q", f.Cause, f.Text)
+				}
 			}
 		}
 		t.Log(got, figures.ServerErrorsTotal, figures.NewSessionsTotal)
-		return maps.Equal(got, want) && figures.ServerErrorsTotal == 124 && figures.NewSessionsTotal == 1
-	})
+		return maps.Equal(got, want) && figures.ServerErrorsTotal == total && figures.NewSessionsTotal == 1
+	}
+	testkit.Eventually(t, "the failures are counted", isCounted)
 	s.wantAnswer("502", `s0 +502 +120 .*connection refused`)
 	s.wantAnswer("503", `s4 +503 +1 .*login`)
 	s.wantAnswer("504", `s2 +504 +1 `)
 	if out := string(testkit.Must(s.command("services").Output())); strings.Contains(out, "CAUSE") {
 		t.Errorf("standard output has a second table:\n%s", out)
 	}
+
+	s.install(s.dir) // a new program turns the reload into an upgrade
+	s.expect(0, "", "reload")
+	s.getsThrough(s.places.Replace("http" + web + "/dead"))
+	s.getsThrough(s.places.Replace("http" + web + "/busy"))
+	s.expect(0, "", "reload")
+	total += 2
+	want = map[string]uint64{
+		"s0 502 before_upgrade": 120, "s1 502 before_upgrade": 1, "s2 504 before_upgrade": 1, "s3 503 before_upgrade": 1,
+		"s4 503 before_upgrade": 1, "s6 502 before_upgrade": 1, "s0 502 refused": 1, "s3 503 passed_on": 1,
+	}
+	testkit.Eventually(t, "earlier failures blame no backend", isCounted)
 }
 
 func TestAnyHostIsRedirectedToHTTPS(t *testing.T) {

@@ -22,6 +22,8 @@ type serviceState struct {
 	feed      members.Feed
 	failures  upstream.Failures
 
+	failedBefore [3]atomic.Uint64 // responses with 502, 503 and 504 before the last upgrade
+
 	pendingUp atomic.Pointer[bool] // the argument of a call of backendsChanged that waits for the lock
 }
 

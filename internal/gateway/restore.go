@@ -114,6 +114,11 @@ func (g *Gateway) restoreConversations(l *engine.Loop, r *restoredLoop, routes [
 		}
 		return routes[number].routeForCounters()
 	}
+	for i := range r.Tallies {
+		if k := &r.Tallies[i]; !k.Dialed {
+			g.services.inheritFailures(counts(k.Route), &k.Counts.Statuses)
+		}
+	}
 	w.ContinueTallies(r.Tallies, counts, func() { g.restoreLoop(w, r, routes) })
 }
 

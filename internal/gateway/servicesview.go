@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/service/proxy"
+	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )
@@ -157,22 +159,41 @@ func (l *services) handoverLoops(now time.Time) (list []api.Trouble) {
 	return list
 }
 
+// inheritFailures notes the failures that the process before an upgrade has counted at r, which may be nil.
+func (l *services) inheritFailures(r *session.Route, statuses *session.Codes) {
+	if r == nil {
+		return
+	}
+	c, _ := l.traffic.Service(r)
+	if run := l.byConf[c]; run != nil {
+		for _, k := range statuses {
+			if i := k.Code - http.StatusBadGateway; i >= 0 && i < len(run.failedBefore) {
+				run.failedBefore[i].Add(k.Count)
+			}
+		}
+	}
+}
+
 // explainFailures splits the failures of s, which the loops have counted by status, by their causes. What the gateway has
 // not caused has come from behind it. The causes are counted first and read last, so a race blames no backend.
 func (l *services) explainFailures(s *api.Service, run *service) {
 	totals := s.Failures
 	s.Failures = nil
 	run.failures.Each(func(status int, cause, reason string, count uint64) {
-		s.AddFailure(status, cause, "no response from the backend: "+reason, count)
+		if cause != "unavailable" && cause != "other" { // the backend was not asked, or may have responded
+			reason = "no response from the backend: " + reason
+		}
+		s.AddFailure(status, cause, reason, count)
 	})
+	for i := range run.failedBefore {
+		s.AddFailure(http.StatusBadGateway+i, "before_upgrade", "sent before the last upgrade, which does not keep causes", run.failedBefore[i].Load())
+	}
 	for _, r := range run.routes {
 		l.refusals.ByRoute[r].ShowFailures(s)
 	}
 	cause, text := "passed_on", "passed on from a backend, a login server or another member"
 	if run.conf.FixedResponse != nil {
 		cause, text = "configured", "the service has this status-code"
-	} else if l.management.upgraded {
-		text += ", or sent before the last upgrade"
 	}
 	for _, rest := range totals {
 		for _, f := range s.Failures {
