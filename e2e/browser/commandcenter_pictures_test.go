@@ -32,6 +32,7 @@ func drawOverview(t *testing.T, ctx context.Context) {
 	chrome.LogIn(t, ctx, "ann", chrome.MadeUpPassword)
 	chrome.Until(t, ctx, `document.querySelector('.charts')`)
 	chrome.Do(t, ctx, "show 5 minutes", chromedp.Click(".card .choice button"))
+	chrome.Until(t, ctx, chrome.Shows(".card .choice [aria-pressed=true]", "5 minutes"))
 	chrome.Until(t, ctx, `document.querySelectorAll('.tile .share').length === 6 && ![...document.querySelectorAll('.figure .value')].some(v => v.textContent === '–')`)
 	chrome.Picture(t, ctx, "commandcenter")
 }

@@ -236,6 +236,9 @@ func (h *History) resume(k *KeptHistory) {
 			s.last, s.samples = of.Last, of.Samples
 			for _, c := range of.Columns {
 				if of.Last-c.Step < int64(len(s.columns)) && len(c.Values) == keptFigures {
+					if len(c.Later) == 0 { // release 1.5.1 shows opened as newSessions
+						c.Later = []float64{c.Values[slices.Index(figureNames, "opened")]}
+					}
 					*s.at(c.Step) = padded(c.Values, c.Later)
 				}
 			}

@@ -192,19 +192,26 @@ function present(m, told) {
   for (const [name, total] of Object.entries(rates)) {
     now[name] = seconds > 0.5 ? Math.max(0, last.figures[total] - first.figures[total]) / seconds : live.history.recent(name, m.id);
   }
+  // Releases before 1.6 do not count these, and the API reports zeros for them.
+  if (/^v?1\.[0-5]\./.test(m.version)) return { ...now, newSessions: now.opened, serverErrors: null };
   return now;
 }
 
+let loading = null; // the history that was asked for last; a slower, earlier one must not replace it
+
 /** Loads the history of a range, and shows it from then on. */
 export async function show(range) {
-  const history = new History(range, Date.now());
+  const history = loading = new History(range, Date.now());
   try {
     const answers = await Promise.all([FIGURES, LATER_FIGURES].map((f) => ask(path('timeseries', { figure: f.join(','), range: range.seconds }))));
-    history.load(answers.flatMap((a) => a.items ?? []));
+    if (history !== loading) return undefined;
+    const [series, later] = answers.map((a) => a.items ?? []);
+    const ofOlder = series.filter((s) => s.figure === 'opened' && !later.some((l) => l.member === s.member));
+    history.load([...series, ...later, ...ofOlder.map((s) => ({ ...s, figure: 'newSessions' }))]);
     if (!live.history.loaded && range === RANGES[1] && history.known() < 60) return show(RANGES[0]); // the members are young
   } catch (e) {
     if (!(e instanceof Problem)) throw e;
-    if (live.history.range === range) return; // what is there is better than nothing
+    if (history !== loading || live.history.range === range) return; // what is there is better than nothing
   }
   history.loaded = true;
   live.history = history;
