@@ -1426,6 +1426,8 @@ function abandon(ws, inOrder) {
 export function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = SILENCE, connectTimeout = CONNECT_TIMEOUT } = {}) {
   return async function resumingFetch(input, init) {
     const request = input instanceof Request ? input : undefined;
+    // The runtime hashes the whole body before it returns the response, so we could neither resume nor decode it.
+    if (init?.integrity ?? request?.integrity) return send(input, init);
     const url = new URL(request?.url ?? String(input), globalThis.location?.href);
     const headers = new Headers(init?.headers ?? request?.headers);
     const method = (init?.method ?? request?.method ?? 'GET').toUpperCase();
@@ -1531,15 +1533,24 @@ function withResume(href, value) {
   return url.href;
 }
 
+/** @returns {ReadableWritablePair} in Node.js 20.16 and later, a decoder that needs no trailer, like that of its own fetch */
+function gzipDecoder() {
+  const { process, Bun, Deno } = /** @type {any} */ (globalThis);
+  const zlib = process?.versions?.node && !Bun && !Deno && process.getBuiltinModule?.('zlib');
+  if (!zlib) return new DecompressionStream('gzip');
+  return process.getBuiltinModule('stream').Duplex.toWeb(zlib.createGunzip({ finishFlush: zlib.constants.Z_SYNC_FLUSH }));
+}
+
 /**
  * Decompresses a body. Unlike with pipeThrough alone, its errors and a cancellation pass unchanged in every runtime.
  * @param {ReadableStream} body @returns {ReadableStream}
  */
 function gunzip(body) {
   const source = body.getReader();
-  const { readable, writable } = new DecompressionStream('gzip');
+  const { readable, writable } = gzipDecoder();
   const [input, output] = [writable.getWriter(), readable.getReader()];
-  let isUnfinished = false;
+  let hasEnded = false;
+  let isFlushed = false;
   let wake = () => {};
   const feed = async (controller) => {
     let tail = [];
@@ -1548,11 +1559,11 @@ function gunzip(body) {
       await input.write(next.value);
       if (controller.desiredSize <= 0) await new Promise((resolve) => { wake = () => resolve(null); });
     }
-    // The standard fetch accepts a body that is empty or ends after a flush. The decoder fails, and may drop the output of
-    // its last chunk, so we add one that has none.
-    const isFlushed = String(tail) === String(EMPTY_BLOCK.slice(-4));
-    if (isFlushed) await input.write(new Uint8Array(EMPTY_BLOCK));
-    isUnfinished = isFlushed || tail.length === 0;
+    // The standard fetch accepts gzip that ends early. A DecompressionStream fails, and may drop the output of its last
+    // chunk, so we add one that has none.
+    const endsInFlush = String(tail) === String(EMPTY_BLOCK.slice(-4));
+    await input.write(new Uint8Array(endsInFlush ? EMPTY_BLOCK : []));
+    [hasEnded, isFlushed] = [true, endsInFlush || tail.length === 0];
     await input.close();
   };
   const drain = async (controller) => {
@@ -1561,8 +1572,9 @@ function gunzip(body) {
   const cancel = () => { for (const reader of [source, output]) reader.cancel().catch(() => {}); };
   return new ReadableStream({
     start(controller) {
-      // Node may report corrupt data only after the last write.
-      const tasks = [feed, drain].map((task) => task(controller).catch((e) => { if (!isUnfinished || e?.code === 'Z_DATA_ERROR') throw e; }));
+      // Node may report corrupt data only after the last write, and an empty chunk does not save the output of its DecompressionStream.
+      const isLoss = (e) => !hasEnded || e?.code === 'Z_DATA_ERROR' || ((e?.cause ?? e)?.code === 'Z_BUF_ERROR' && !isFlushed);
+      const tasks = [feed, drain].map((task) => task(controller).catch((e) => { if (isLoss(e)) throw e; }));
       Promise.all(tasks).then(() => controller.close()).catch((e) => {
         controller.error(e);
         cancel();

@@ -1374,6 +1374,7 @@ function abandon(ws, inOrder) {
 function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = SILENCE, connectTimeout = CONNECT_TIMEOUT } = {}) {
   return async function resumingFetch(input, init) {
     const request = input instanceof Request ? input : void 0;
+    if (init?.integrity ?? request?.integrity) return send(input, init);
     const url = new URL(request?.url ?? String(input), globalThis.location?.href);
     const headers = new Headers(init?.headers ?? request?.headers);
     const method = (init?.method ?? request?.method ?? "GET").toUpperCase();
@@ -1460,11 +1461,21 @@ function withResume(href, value) {
   url.search = [...others, ...value ? [`.kresume=${value}`] : []].join("&");
   return url.href;
 }
+function gzipDecoder() {
+  const { process, Bun, Deno } = (
+    /** @type {any} */
+    globalThis
+  );
+  const zlib = process?.versions?.node && !Bun && !Deno && process.getBuiltinModule?.("zlib");
+  if (!zlib) return new DecompressionStream("gzip");
+  return process.getBuiltinModule("stream").Duplex.toWeb(zlib.createGunzip({ finishFlush: zlib.constants.Z_SYNC_FLUSH }));
+}
 function gunzip(body) {
   const source = body.getReader();
-  const { readable, writable } = new DecompressionStream("gzip");
+  const { readable, writable } = gzipDecoder();
   const [input, output] = [writable.getWriter(), readable.getReader()];
-  let isUnfinished = false;
+  let hasEnded = false;
+  let isFlushed = false;
   let wake = () => {
   };
   const feed = async (controller) => {
@@ -1476,9 +1487,9 @@ function gunzip(body) {
         wake = () => resolve(null);
       });
     }
-    const isFlushed = String(tail) === String(EMPTY_BLOCK.slice(-4));
-    if (isFlushed) await input.write(new Uint8Array(EMPTY_BLOCK));
-    isUnfinished = isFlushed || tail.length === 0;
+    const endsInFlush = String(tail) === String(EMPTY_BLOCK.slice(-4));
+    await input.write(new Uint8Array(endsInFlush ? EMPTY_BLOCK : []));
+    [hasEnded, isFlushed] = [true, endsInFlush || tail.length === 0];
     await input.close();
   };
   const drain = async (controller) => {
@@ -1490,8 +1501,9 @@ function gunzip(body) {
   };
   return new ReadableStream({
     start(controller) {
+      const isLoss2 = (e) => !hasEnded || e?.code === "Z_DATA_ERROR" || (e?.cause ?? e)?.code === "Z_BUF_ERROR" && !isFlushed;
       const tasks = [feed, drain].map((task) => task(controller).catch((e) => {
-        if (!isUnfinished || e?.code === "Z_DATA_ERROR") throw e;
+        if (isLoss2(e)) throw e;
       }));
       Promise.all(tasks).then(() => controller.close()).catch((e) => {
         controller.error(e);

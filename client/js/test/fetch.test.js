@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import test from 'node:test';
@@ -172,7 +173,27 @@ for (const length of [0, 1, 1e6]) {
   });
 }
 
-for (const [name, body] of Object.entries({ truncated: gzipSync('abcdef').subarray(0, 14), corrupt: flushed('abcdef').fill(0xff, 10, 12) })) {
+for (const missing of [1, 4, 8, 9, 12]) {
+  test(`gzip without its last ${missing} bytes gives what the standard fetch gives`, async (t) => {
+    for (const text of ['abcdef', 'abc'.repeat(1e5)]) {
+      const responds = (headers) => (r) => r.writeHead(200, headers).end(gzipSync(text).subarray(0, -missing));
+      const { url } = await serve(t, responds({ 'Content-Encoding': 'gzip' }), responds({ ...STREAM, ...GZIP }));
+      const want = await (await globalThis.fetch(url)).text();
+      assert.equal(await (await fetch(url)).text(), want);
+    }
+  });
+}
+
+test('integrity is checked against the decoded body', async (t) => {
+  const responds = (r) => r.writeHead(200, r.req.headers['kz-decodes'] ? GZIP : { 'Content-Encoding': 'gzip' }).end(gzipSync('a'));
+  const { url } = await serve(t, responds, responds, responds);
+  const hashOf = (text) => ({ integrity: `sha256-${createHash('sha256').update(text).digest('base64')}` });
+  assert.equal(await (await fetch(url, hashOf('a'))).text(), 'a');
+  assert.equal(await (await fetch(new Request(url, hashOf('a')))).text(), 'a');
+  await assert.rejects(fetch(url, hashOf('b')));
+});
+
+for (const [name, body] of Object.entries({ mislabeled: Buffer.from('this is plain text'), corrupt: flushed('abcdef').fill(0xff, 10, 12) })) {
   test(`${name} gzip fails`, async (t) => {
     const { url } = await serve(t, (r) => r.writeHead(200, GZIP).end(body));
     await assert.rejects((await fetch(url)).text());
