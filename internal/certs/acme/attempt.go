@@ -28,11 +28,13 @@ const notOffered = "no solvers available"
 // certmagic and acmez drop the types of errors and the headers of responses. It belongs to the host's goroutine.
 type attempt struct {
 	host       string
+	expires    time.Time // the end of the current certificate; zero without one
 	isDeferred bool      // the schedule has stopped it
 	retryAfter time.Time // the latest time that an error response has named
 
-	presented string    // the type of the challenge that was presented
-	validated time.Time // when the CA was about to be asked to validate it
+	presented    string    // the type of the challenge that was presented
+	validated    time.Time // when the CA was about to be asked to validate it
+	isAuthorized bool      // no validation is outstanding, and the order is being finalized
 
 	leaf *x509.Certificate // what the CA has issued
 }
@@ -63,7 +65,8 @@ func (a *attempt) observe(r *http.Response) {
 	} else {
 		return
 	}
-	if at := time.Now().Add(min(max(wait, time.Minute), maxRetryAfter)); at.After(a.retryAfter) {
+	wait = max(wait, beforeExpiry(time.Minute, time.Until(a.expires)))
+	if at := time.Now().Add(min(wait, maxRetryAfter)); at.After(a.retryAfter) {
 		a.retryAfter = at
 	}
 }
@@ -90,6 +93,9 @@ func (o *Options) challengeTypes(host string, s schedule) (types []string) {
 func (i *issuer) order(ctx context.Context, obtain func(map[string]acmez.Solver) error) error {
 	a := attemptOf(ctx)
 	a.retryAfter = time.Time{} // a pause that concerned renewal information
+	if b := i.storage.read(ctx, a.host); b != nil {
+		a.expires = b.leaf.NotAfter
+	}
 	before := i.storage.replica.schedule(a.host)
 	types := i.o.challengeTypes(a.host, before)
 	var err error
@@ -118,6 +124,8 @@ func (a *attempt) outcome(ctx context.Context, s schedule, types []string, err e
 	}
 	switch {
 	case a.validated.IsZero():
+	case a.isAuthorized:
+		s.Challenge, s.Failures, s.Reason = a.presented, 0, ""
 	case errors.Is(ctx.Err(), context.Canceled) && !errors.As(err, new(acme.Problem)): // by a reload or a stop
 		s, err = s.afterInterruptedValidation(), errInterrupted
 	default:
@@ -126,7 +134,7 @@ func (a *attempt) outcome(ctx context.Context, s schedule, types []string, err e
 		if p, ok := errors.AsType[acme.Problem](err); ok && len(types) > 1 && p.Resource != nil && p.Type != acme.ProblemTypeDNS {
 			s.Challenge, firstWait = types[(slices.Index(types, a.presented)+1)%len(types)], otherChallengeWait
 		}
-		s = s.afterFailedValidation(a.validated, firstWait)
+		s = s.afterFailedValidation(a.validated, beforeExpiry(firstWait, time.Until(a.expires)))
 	}
 	if a.retryAfter.After(s.Next) {
 		s.Next = a.retryAfter
@@ -135,6 +143,15 @@ func (a *attempt) outcome(ctx context.Context, s schedule, types []string, err e
 		s.Reason = reason(err)
 	}
 	return s
+}
+
+// A finalizingCSR tells the attempt that its validation has succeeded, since acmez asks for the CSR only then.
+type finalizingCSR struct{ acmez.CSRSource }
+
+// CSR implements [acmez.CSRSource].
+func (s finalizingCSR) CSR(ctx context.Context, names []acme.Identifier) (*x509.CertificateRequest, error) {
+	attemptOf(ctx).isAuthorized = true
+	return s.CSRSource.CSR(ctx, names)
 }
 
 // A countedSolver counts a validation as interrupted before it begins, in case this member dies or is upgraded meanwhile.
@@ -160,7 +177,7 @@ func (s countedSolver) Wait(ctx context.Context, c acme.Challenge) error {
 		return err
 	}
 	a := attemptOf(ctx)
-	a.validated = time.Now()
+	a.validated, a.isAuthorized = time.Now(), false
 	s.storage.publish(ctx, a.host, s.storage.replica.schedule(a.host).afterInterruptedValidation())
 	return nil
 }

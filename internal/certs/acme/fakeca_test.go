@@ -29,15 +29,16 @@ const fakeURL = "https://ca.test"
 type fakeCA struct {
 	mu sync.Mutex
 
-	offers      []string                 // challenge types
-	problem     func(kind string) string // why a validation fails, or ""
-	validating  func()                   // is called when a validation begins; may be nil
-	refusal     int                      // the status of responses to new orders, or 0
-	retryAfter  string                   // their header
-	midnight    bool                     // certificates start at the beginning of the day
-	revoked     int                      // certificates up to this serial number are due
-	age         time.Duration            // of new certificates
-	deactivated bool                     // the account
+	offers      []string                   // challenge types
+	problem     func(kind string) string   // why a validation fails, or ""
+	validating  func()                     // is called when a validation begins; may be nil
+	refusal     int                        // the status of responses to new orders, or 0
+	retryAfter  string                     // their header
+	midnight    bool                       // certificates start at the beginning of the day
+	revoked     int                        // certificates up to this serial number are due
+	age         time.Duration              // of new certificates
+	deactivated bool                       // the account
+	isDown      func(resource string) bool // whether a request gets 503, with retryAfter; may be nil
 
 	orders   []*fakeOrder
 	requests []time.Time // for new orders, also refused ones
@@ -89,6 +90,12 @@ func (ca *fakeCA) serve(w http.ResponseWriter, path []string, payload []byte) an
 		CSR         string
 	}
 	json.Unmarshal(payload, &q)
+	if ca.isDown != nil && ca.isDown(path[0]) {
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.Header().Set("Retry-After", ca.retryAfter)
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return acme.Problem{Type: acme.ProblemTypeServerInternal, Detail: "down for maintenance"}
+	}
 	switch path[0] {
 	case "directory":
 		return object{"newNonce": fakeURL + "/nonce", "newAccount": fakeURL + "/account", "newOrder": fakeURL + "/new", "renewalInfo": fakeURL + "/ari"}

@@ -114,7 +114,7 @@ func (i *issuer) obtain(ctx context.Context, client *acmez.Client, csr *x509.Cer
 	if err != nil {
 		return none, err
 	}
-	order.Replaces = i.before(ctx, client.Client, csr)
+	order.CSR, order.Replaces = finalizingCSR{order.CSR}, i.before(ctx, client.Client, csr)
 	chains, err := client.ObtainCertificate(ctx, order)
 	a := attemptOf(ctx)
 	if p := (acme.Problem{}); order.Replaces != nil && errors.As(err, &p) && p.Type != acme.ProblemTypeRateLimited && a.presented == "" && a.retryAfter.IsZero() {

@@ -135,11 +135,20 @@ func (s schedule) retry(failed int, left time.Duration) time.Duration {
 	share := max(left/10, 0)
 	switch {
 	case s.wait() <= 0:
-		return backoff.Exponential(time.Minute, min(max(cmp.Or(share, lookEvery), time.Minute), time.Hour), failed)
+		return beforeExpiry(backoff.Exponential(time.Minute, min(max(cmp.Or(share, lookEvery), time.Minute), time.Hour), failed), left)
 	case s.Failures >= weekOfFailures:
 		return max(s.wait(), min(cmp.Or(share, 24*time.Hour), 24*time.Hour))
 	}
 	return s.wait()
+}
+
+// beforeExpiry shortens a wait of our own choosing, so that several attempts fit into the remaining lifetime of the certificate.
+// left is not positive without a valid one.
+func beforeExpiry(wait, left time.Duration) time.Duration {
+	if left <= 0 {
+		return wait
+	}
+	return min(wait, max(left/4, time.Second))
 }
 
 func (r *replica) schedule(host string) schedule {

@@ -214,7 +214,7 @@ func TestRetryAfterHoldsTheCluster(t *testing.T) {
 
 func TestRetriesFollowTheRemainingLifetime(t *testing.T) {
 	for left, want := range map[time.Duration]time.Duration{
-		30 * 24 * time.Hour: time.Hour, 2 * time.Hour: 12 * time.Minute, time.Minute: time.Minute, -time.Hour: lookEvery,
+		30 * 24 * time.Hour: time.Hour, 2 * time.Hour: 12 * time.Minute, 5 * time.Minute: time.Minute, time.Minute: 15 * time.Second, time.Second: time.Second, -time.Hour: lookEvery,
 	} {
 		if got := (schedule{}).retry(20, left); got != want {
 			t.Errorf("%v left: a wait of %v, want %v", left, got, want)
