@@ -81,7 +81,7 @@ func (f *follower) refresh() {
 func (f *follower) load(now time.Time) error {
 	before, changed := f.s.now.Load(), false
 	var faults []error
-	var refused []string
+	var refused, updated []string
 	for _, x := range f.files {
 		news := x.load()
 		if x.err != nil && x.o.Later && len(x.holds.pairs) == 0 { // it counts as missing, since whoever writes it replaces it
@@ -97,7 +97,7 @@ func (f *follower) load(now time.Time) error {
 		case news && x.err != nil:
 			faults = append(faults, x.err)
 		case news:
-			changed = true
+			changed, updated = true, append(updated, x.o.File)
 			for _, text := range x.unused() {
 				f.s.log.Warn("part of a certificate file not used", "reason", text)
 			}
@@ -114,7 +114,9 @@ func (f *follower) load(now time.Time) error {
 			case changed && why != nil:
 				faults = append(faults, why...)
 			case changed:
-				f.s.log.Info("certificates changed", "file", f.files[0].o.File)
+				for _, file := range updated {
+					f.s.log.Info("certificates changed", "file", file)
+				}
 			}
 		}
 		f.s.now.Store(next)

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"log/slog"
 	"testing"
 	"time"
 )
@@ -31,4 +32,14 @@ func TestOnlyChangedFilesAreParsedAgain(t *testing.T) {
 	if got := name(x.holds.pairs[0].leaf); got != "second.example.com" {
 		t.Errorf("after a change, the certificate is for %s", got)
 	}
+}
+
+func TestLogNamesTheChangedFile(t *testing.T) {
+	first, second, until := t.TempDir()+"/first.pem", t.TempDir()+"/second.pem", time.Now().AddDate(1, 0, 0)
+	put(t, first, made(t, until, "first"))
+	put(t, second, made(t, until, "second"))
+	log := new(lines)
+	open(t, Options{File: first, More: []Options{{File: second}}, Log: slog.New(slog.NewTextHandler(log, nil))})
+	put(t, second, made(t, until, "second"))
+	log.await(t, `"certificates changed" file=`+second)
 }
