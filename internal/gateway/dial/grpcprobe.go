@@ -2,6 +2,8 @@ package dial
 
 import (
 	"bytes"
+	"compress/gzip"
+	"compress/zlib"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -77,7 +79,34 @@ func healthRequest(service string) []byte {
 	if service != "" {
 		message = append(binary.AppendUvarint([]byte{1<<3 | wireBytes}, uint64(len(service))), service...)
 	}
+	return withPrefix(message)
+}
+
+func withPrefix(message []byte) []byte {
 	return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...)
+}
+
+// decompress returns body with its message uncompressed. Some servers compress although the client has offered no encoding.
+func decompress(body []byte, encoding string) (_ []byte, err error) {
+	if len(body) < grpcPrefixLen || body[0] != 1 {
+		return body, nil
+	}
+	var r io.Reader = bytes.NewReader(body[grpcPrefixLen:])
+	switch encoding {
+	case "gzip":
+		r, err = gzip.NewReader(r)
+	case "deflate":
+		r, err = zlib.NewReader(r)
+	default:
+		return nil, fmt.Errorf("its response has the grpc-encoding %.32q, and only gzip and deflate are supported", encoding)
+	}
+	if err == nil {
+		body, err = io.ReadAll(io.LimitReader(r, maxHealthResponse))
+	}
+	if err != nil || len(body) == maxHealthResponse {
+		return nil, errHealthResponse
+	}
+	return withPrefix(body), nil
 }
 
 func expectServing(r *http.Response) error {
@@ -94,6 +123,9 @@ func expectServing(r *http.Response) error {
 	}
 	if code := trailers.Get("Grpc-Status"); code != "0" {
 		return upstream.BadResponse(fmt.Sprintf("it responded to %s with grpc-status %.8q: %.64q", conf.GRPCHealth, code, trailers.Get("Grpc-Message")))
+	}
+	if body, err = decompress(body, r.Header.Get("Grpc-Encoding")); err != nil {
+		return upstream.BadResponse(err.Error())
 	}
 	status, err := parseHealthResponse(body)
 	switch name, isKnown := servingStatuses[status]; {

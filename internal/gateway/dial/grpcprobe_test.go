@@ -1,7 +1,14 @@
 package dial
 
 import (
+	"bytes"
+	"compress/gzip"
+	"compress/zlib"
 	"encoding/binary"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
 	"testing"
 )
 
@@ -43,4 +50,31 @@ func FuzzHealthResponse(f *testing.F) {
 			t.Errorf("got %d, %v", got, err)
 		}
 	})
+}
+
+func TestCompressedHealthResponse(t *testing.T) {
+	for _, tt := range []struct{ encoding, message, want string }{
+		{"gzip", "\x08\x01", "<nil>"},
+		{"deflate", "\x08\x01", "<nil>"},
+		{"gzip", "\x08\x02", "NOT_SERVING"},
+		{"gzip", strings.Repeat("\x08\x01", maxHealthResponse), "no HealthCheckResponse"},
+		{"snappy", "\x08\x01", `grpc-encoding "snappy"`},
+	} {
+		var compressed bytes.Buffer
+		var w io.WriteCloser = gzip.NewWriter(&compressed)
+		if tt.encoding == "deflate" {
+			w = zlib.NewWriter(&compressed)
+		}
+		io.WriteString(w, tt.message)
+		w.Close()
+		body := framed(compressed.String())
+		body[0] = 1
+		err := expectServing(&http.Response{
+			StatusCode: http.StatusOK, Header: http.Header{"Grpc-Encoding": {tt.encoding}},
+			Body: io.NopCloser(bytes.NewReader(body)), Trailer: http.Header{"Grpc-Status": {"0"}},
+		})
+		if !strings.Contains(fmt.Sprint(err), tt.want) {
+			t.Errorf("%s of %.8q: got %v, want %s", tt.encoding, tt.message, err, tt.want)
+		}
+	}
 }
