@@ -1,6 +1,10 @@
 package gateway
 
-import "testing"
+import (
+	"fmt"
+	"os"
+	"testing"
+)
 
 func TestManyFilesAreNotListed(t *testing.T) {
 	var c fileCounter
@@ -16,5 +20,23 @@ func TestManyFilesAreNotListed(t *testing.T) {
 	}
 	if n := listFiles(); n < 3 {
 		t.Errorf("%d files are listed in %s", n, filesDirectory)
+	}
+}
+
+// On macOS, the first pipe makes the runtime open a kqueue, which precedes the later pipes in the list.
+func TestFilesBehindAPollerAreListed(t *testing.T) {
+	const pipes = 50
+	for range pipes {
+		r, w, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { r.Close(); w.Close() })
+		if _, err := os.Stat(fmt.Sprint(filesDirectory, "/", r.Fd())); err != nil {
+			t.Skipf("%s lists only the standard streams: %v", filesDirectory, err)
+		}
+	}
+	if n := listFiles(); n < 2*pipes {
+		t.Errorf("%d files are listed while %d pipes are open", n, pipes)
 	}
 }

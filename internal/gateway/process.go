@@ -92,10 +92,16 @@ func (c *fileCounter) estimate(sockets int, list func() int) int {
 	return sockets + int(c.others.Load())
 }
 
-// listFiles returns 0 when the files cannot be listed.
+// listFiles returns 0 when the files cannot be listed. It reads only their names: on macOS, os.ReadDir also calls lstat,
+// and stops at the first kqueue.
 func listFiles() int {
-	list, _ := os.ReadDir(filesDirectory)
-	return len(list)
+	dir, err := os.Open(filesDirectory)
+	if err != nil {
+		return 0
+	}
+	defer dir.Close()
+	names, _ := dir.Readdirnames(0)
+	return len(names)
 }
 
 // A cpuMeter tells the share of its usable cores that the process has used lately.

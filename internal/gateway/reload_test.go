@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"os"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -317,11 +316,11 @@ func TestChangesThatNeedANewProcessAreNamed(t *testing.T) {
 }
 
 func countFiles(t *testing.T) int {
-	list, err := os.ReadDir("/dev/fd")
-	if err != nil {
+	n := listFiles()
+	if n == 0 {
 		t.Skip("no /dev/fd to count open files by")
 	}
-	return len(list)
+	return n
 }
 
 // It runs alone, as it counts the goroutines and files of the process.
