@@ -45,6 +45,7 @@ type Conn struct {
 	growth int // of the windows of all streams; see maxGrowth
 
 	lingering []lingering // oldest first
+	lastReset uint32      // the highest stream that we have reset; see sendReset
 
 	due         time.Time // of the timer; zero: it is not set
 	idle        time.Time // when the wait for a request ends; zero: there is one

@@ -17,15 +17,15 @@ var differencesFromXNet = []struct {
 	{false, refusedWith("no Host header"), "routes are chosen by host (RFC 9113 §8.3.1)"},
 	{false, refusedWith("in the method", "unknown method", "a blank in the request line"), "the request line must be valid HTTP/1.1"},
 	{false, refusedWith("in the request target", "segment in the path"), "a backend could take the path for another one"},
-	{false, refusedWith("Bad Request: authority"), "the authority must be a host and a port"},
+	{false, refusedWith("Bad Request: authority", "whitespace around the header host"), "the authority must be a host and a port"},
 	{false, refusedWith("does not begin with a slash"), "* is only for OPTIONS (RFC 9113 §8.3.1)"},
-	{false, refusedWith("blanks around it"), "RFC 9113 §8.2.1 forbids them"},
 	{false, refusedWith("content-length"), "the length frames the body for the backend, so it must be one number, and true"},
 	{false, refusedWith("the header te", "out of place", "CONNECT with a path"), "x/net overlooks these fields if they are empty"},
 	{false, hasTrailers, "trailers are validated like headers, since they are forwarded"},
 	{false, refusedWith("net/http: bad trailer key"), "we pass a Trailer field on as it is, and a backend may refuse it"},
 	{true, hasOtherScheme, "the scheme follows from the port, so :scheme is ignored"},
 	{true, hasRepeatedTE, "RFC 9113 §8.2.2 restricts only the value of te"},
+	{true, hasRespelledTE, "the value of te is a token, whose case and surrounding whitespace do not matter"},
 	{true, hasRedundantHost, "host fields are left out if they equal :authority, in any case of letters"},
 	{true, hasDroppedTrailers, "a cookie trailer, and all trailers of a body with a length, are not forwarded, and so not examined"},
 	{true, hasForbiddenTrailer, "as for HTTP/1.1, it is http.proxy that drops the trailers which route or frame a request"},
@@ -56,6 +56,10 @@ func hasForbiddenTrailer(s sentRequest, _ string) bool {
 }
 
 func hasRepeatedTE(s sentRequest, _ string) bool { return len(s.values("te")) > 1 }
+
+func hasRespelledTE(s sentRequest, _ string) bool {
+	return s.has("te", func(v string) bool { return v != "trailers" && strings.EqualFold(strings.Trim(v, " \t"), "trailers") })
+}
 
 func hasOtherScheme(s sentRequest, _ string) bool {
 	return s.has(":scheme", func(scheme string) bool { return scheme != "https" && scheme != "http" })

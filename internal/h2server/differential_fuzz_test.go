@@ -68,6 +68,11 @@ func see(r *http.Request) *seenRequest {
 	for _, name := range []string{"Connection", "Content-Length", "Expect", "Host", "Trailer"} { // which servers consume
 		delete(header, name)
 	}
+	for _, values := range header {
+		for i := range values {
+			values[i] = strings.Trim(values[i], " \t") // which x/net leaves to the handler
+		}
+	}
 	cookies := slices.Collect(strings.SplitSeq(header.Get("Cookie"), ";"))
 	for i := range cookies {
 		cookies[i] = strings.TrimSpace(cookies[i])

@@ -21,9 +21,16 @@ func (s *Stream) reset(code http2.Code) {
 		return
 	}
 	if !s.c.ended {
-		s.c.wrote(http2.AppendWord(s.c.buffer(), http2.ResetStream, s.id, uint32(code)))
+		s.c.sendReset(s.id, code)
 	}
 	s.end(s.closeErr)
+}
+
+// sendReset writes RST_STREAM. A whole window of DATA may be on its way, and has to be discarded however long it takes
+// (RFC 9113 §5.1). That is done for all closed streams up to this one, which needs no memory for each.
+func (c *Conn) sendReset(stream uint32, code http2.Code) {
+	c.lastReset = max(c.lastReset, stream)
+	c.wrote(http2.AppendWord(c.buffer(), http2.ResetStream, stream, uint32(code)))
 }
 
 // end frees what the stream holds, without a frame to the client. The handler gets Closed(err) later.

@@ -61,7 +61,7 @@ func (s *Stream) translateError(r *http1.Response) bool {
 	if _, has := http1.Find(r.Headers(), "grpc-status"); has {
 		return false
 	}
-	lines := appendGRPCStatus(nil, grpcCodeOf(r.Status), fmt.Sprintf("gateway: %d %s", r.Status, http.StatusText(r.Status)))
+	lines := appendGRPCStatus(nil, grpcCodeOf(r.Status), s.errorMessage(r.Status))
 	for _, f := range r.Headers() {
 		if len(f.Name) < len("Content-") || !http1.EqualFold(f.Name[:len("Content-")], "Content-") {
 			lines = fmt.Appendf(lines, "%s: %s\n", f.Name, f.Value)
@@ -76,6 +76,16 @@ func (s *Stream) translateError(r *http1.Response) bool {
 	}
 	s.sendTrailersOnly(lines)
 	return true
+}
+
+// errorMessage returns the grpc-message for an HTTP error. gRPC clients drop the port from :authority when they are told which
+// name to expect in the certificate, and UNIMPLEMENTED alone would send their users looking for a missing method.
+func (s *Stream) errorMessage(status int) string {
+	message := fmt.Sprintf("gateway: %d %s", status, http.StatusText(status))
+	if status == http.StatusNotFound && s.lacksPort && s.LocalAddr().Port() != 80 && s.LocalAddr().Port() != 443 {
+		message += "; the call's :authority has no port: if the accept URI has one, add it to the client's authority or ssl_target_name_override"
+	}
+	return message
 }
 
 // endInterruptedCall completes the response to a gRPC call that its handler has given up. The status follows the messages

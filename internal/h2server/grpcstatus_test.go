@@ -92,3 +92,18 @@ func TestInterruptedCallDeliversQueuedMessages(t *testing.T) {
 		t.Errorf("got %v, want grpc-status 14", a.heads)
 	}
 }
+
+func TestMessageNamesAMissingPort(t *testing.T) {
+	for _, tt := range []struct {
+		authority, status string
+		want              bool
+	}{{"host", "404", true}, {"[::1]", "404", true}, {"host:8443", "404", false}, {"[::1]:8443", "404", false}, {"host", "503", false}} {
+		r := newRig(t, func(h *served) { h.Write([]byte(errorPage(tt.status, ""))) })
+		r.options().GRPC = true
+		r.ask(1, true, ":method", "POST", ":scheme", "https", ":path", "/a.B/C", ":authority", tt.authority, "content-type", "application/grpc")
+		r.say()
+		if got := r.answer(1).header("grpc-message"); strings.Contains(got, ":authority has no port") != tt.want {
+			t.Errorf("%s for %s: got %q", tt.status, tt.authority, got)
+		}
+	}
+}

@@ -51,6 +51,6 @@ func (c *Conn) resetLingering(now time.Time) {
 			c.wake(l.resetAt)
 			return
 		}
-		c.wrote(http2.AppendWord(c.buffer(), http2.ResetStream, l.id, uint32(http2.NoError)))
+		c.sendReset(l.id, http2.NoError)
 	}
 }

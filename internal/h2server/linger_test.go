@@ -40,3 +40,42 @@ func TestEarlyResponseIsNotResetAtOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestFramesThatCrossOurResetAreDiscarded(t *testing.T) {
+	for name, end := range map[string]func(*rig){
+		"early response": func(r *rig) {
+			r.ask(3, false, get("/")...)
+			r.say()
+			text("early")(r.opened[1])
+			r.loop.Time = r.loop.Time.Add(2 * lingerTime)
+			r.conn.Handler.Timeout()
+		},
+		"aborted": func(r *rig) { r.ask(3, false, get("/")...); r.say(); r.opened[1].Abort() },
+		"refused": func(r *rig) { r.ask(3, false, get("/", "te", "gzip")...) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, text("ok"))
+			r.ask(1, false, get("/")...)
+			end(r)
+			if r.say(); !r.answer(3).reset {
+				t.Fatal("the stream was not reset")
+			}
+			r.answer(3).reset = false
+			for range 2 * connWindow / 100 {
+				_ = r.framer.WriteData(3, false, make([]byte, 100))
+			}
+			r.ask(3, true, "a", "b")
+			_ = r.framer.WriteData(1, true, nil)
+			r.say()
+			if r.want(1, "200", "ok"); r.answer(3).reset || len(r.away) > 0 {
+				t.Errorf("reset again: %v, GOAWAY: %v", r.answer(3).reset, r.away)
+			}
+			for range maxStrain + 1 {
+				_ = r.framer.WriteData(3, true, nil)
+			}
+			if r.say(); len(r.away) != 1 {
+				t.Error("empty frames are not limited")
+			}
+		})
+	}
+}

@@ -68,7 +68,9 @@ func (c *Conn) fieldBlock(h http2.Header, block []byte) error {
 		return http2.Error{Code: http2.ProtocolError, Text: "a request whose stream ID is not above the earlier ones"}
 	case h.Stream <= c.last && c.discard(h):
 		return nil
-	case h.Stream <= c.last: // trailers that crossed our reset
+	case h.Stream <= c.lastReset: // trailers that crossed our reset
+		return c.strained(1)
+	case h.Stream <= c.last:
 		return c.refuse(h.Stream, http2.StreamClosed)
 	}
 	c.last = h.Stream
@@ -87,10 +89,9 @@ func (c *Conn) fieldBlock(h http2.Header, block []byte) error {
 	return nil
 }
 
-// refuse resets a stream that is not open. That it has ended is a fault of the stream alone: we may have
-// ended it, and the client may not have heard yet.
+// refuse resets a stream that is not open.
 func (c *Conn) refuse(stream uint32, code http2.Code) error {
-	c.wrote(http2.AppendWord(c.buffer(), http2.ResetStream, stream, uint32(code)))
+	c.sendReset(stream, code)
 	return c.strained(1)
 }
 
@@ -102,6 +103,7 @@ func (c *Conn) open(h http2.Header, r *http2.Request) {
 	if h.Has(http2.EndStream) {
 		s.request = requestComplete
 	}
+	s.lacksPort = s.isGRPC && r.LacksPort()
 	c.streams = append(c.streams, s)
 	c.active++
 	c.idle = time.Time{}
@@ -141,8 +143,11 @@ func (c *Conn) content(h http2.Header, frame []byte) error {
 		s.receiveData(h, frame, p)
 	case h.Stream > c.last, h.Stream%2 == 0:
 		return http2.Error{Code: http2.ProtocolError, Text: "content for a stream that was never open"}
-	case !c.discard(h):
+	case c.discard(h):
+	case h.Stream > c.lastReset:
 		err = c.refuse(h.Stream, http2.StreamClosed)
+	case len(p) == 0 && h.Has(http2.EndStream):
+		err = c.strained(1)
 	}
 	c.giveRoom()
 	return err

@@ -22,6 +22,8 @@ type Stream struct {
 	isHead bool // The method is HEAD, so the response has no body whatever its headers say.
 	isGRPC bool // The request is a gRPC call on a port with [Options.GRPC].
 
+	lacksPort bool // The :authority of that call has no port.
+
 	state    streamState
 	request  requestState
 	response responseState

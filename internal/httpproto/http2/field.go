@@ -47,13 +47,12 @@ func newField(name []byte) field {
 	return field{line: append(name, ": "...), nameLen: uint32(len(name)), kind: kind}
 }
 
-// end completes the line, and checks its value (RFC 9113 §8.2.1).
+// end completes the line, and checks its value (RFC 9113 §8.2.1). It allows whitespace around the value, which gRPC
+// libraries leave in metadata and error messages.
 func (f *field) end() {
 	f.line = append(f.line, "\r\n"...)
 	v := f.value()
-	isBlank := func(c byte) bool { return c == ' ' || c == '\t' }
-	f.invalidValue = len(v) > 0 && (isBlank(v[0]) || isBlank(v[len(v)-1]) ||
-		bytes.IndexByte(v, '\n') >= 0 || bytes.IndexByte(v, '\r') >= 0 || bytes.IndexByte(v, 0) >= 0)
+	f.invalidValue = bytes.IndexByte(v, '\n') >= 0 || bytes.IndexByte(v, '\r') >= 0 || bytes.IndexByte(v, 0) >= 0
 }
 
 func kindOf(name []byte) fieldKind {

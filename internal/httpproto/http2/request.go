@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // A Request makes the head of an HTTP/1.1 request, or the trailers of one, from the fields of a
@@ -44,6 +46,12 @@ func (r *Request) BeginTrailers(limit int) {
 // HasPseudo reports whether a pseudo header was added, which tells a head from trailers (RFC 9113 §8.1).
 func (r *Request) HasPseudo() bool { return r.has != 0 }
 
+// LacksPort reports whether :authority names a host without a port.
+func (r *Request) LacksPort() bool {
+	a := r.pseudo[authority]
+	return len(a) > 0 && len(http1.TrimPort(a)) == len(a)
+}
+
 func (r *Request) fail(why string) {
 	if r.fault == "" {
 		r.fault = why
@@ -65,7 +73,7 @@ func (r *Request) add(f field) {
 	switch {
 	case r.fault != "" || r.full():
 	case f.invalidValue:
-		r.fail("a header with a line break or blanks around it")
+		r.fail("a header with a line break or a null byte")
 	case f.kind <= unknownPseudo:
 		r.addPseudo(f)
 	case r.began || r.requestLine():
@@ -115,17 +123,24 @@ func (r *Request) requestLine() bool {
 	return true
 }
 
+// addField writes a field without the whitespace around its value, so that rules and backends see the same. The fields
+// that route or frame the request must have none.
 func (r *Request) addField(f field) {
+	value := http1.TrimBlanks(f.value())
+	r.omitted += len(f.value()) - len(value)
 	switch f.kind {
 	case invalidName:
 		r.fail("the header name " + quote(f.name()))
 	case connectionSpecific:
 		r.fail("the header " + string(f.name()))
 	case te:
-		if string(f.value()) != "trailers" {
+		if !http1.EqualFold(value, "trailers") {
 			r.fail("the header te: " + quote(f.value()))
 		}
 	case host:
+		if len(value) != len(f.value()) {
+			r.fail("whitespace around the header host")
+		}
 		if len(r.pseudo[authority]) > 0 {
 			if !bytes.EqualFold(r.pseudo[authority], f.value()) {
 				r.fail("the header host is not :authority")
@@ -137,7 +152,7 @@ func (r *Request) addField(f field) {
 		if len(r.cookie) > 0 {
 			r.cookie = append(r.cookie, "; "...)
 		}
-		r.cookie = append(r.cookie, f.value()...)
+		r.cookie = append(r.cookie, value...)
 		return
 	case contentLength:
 		n, err := strconv.ParseUint(string(f.value()), 10, 63)
@@ -146,7 +161,7 @@ func (r *Request) addField(f field) {
 		}
 		r.Length = int64(n)
 	}
-	r.Text = append(r.Text, f.line...)
+	r.Text = append(append(append(r.Text, f.line[:f.nameLen+2]...), value...), "\r\n"...)
 }
 
 // End writes the end of the head. ended says that no content follows. The client is told
