@@ -11,12 +11,16 @@ const maxInterim = 8
 // sizeLine begins a chunk whose size is not known yet. Its digits are enough for maxStreamWindow.
 const sizeLine = "000000\r\n"
 
+// errLength is for a malformed response (RFC 9113 §8.1.1). Its client gets no length, and so could not notice.
+var errLength = protocolError("a response body that does not match its content-length")
+
 // A response is the direction of a call from the server to the handler.
 type response struct {
 	text      *buffers.Buffer // the HTTP/1.1 that waits for the handler; nil without
 	delivered int             // bytes at the front of text that the handler has got
 	chunk     int             // the size of the open chunk at the end of text, which the next DATA frame extends; 0 if there is none
 	recv      recvWindow
+	bodyLeft  int64 // bytes that content-length still promises, or -1
 	interim   int
 	code      http2.Code // of the reset
 
@@ -45,8 +49,7 @@ func (c *Conn) onHeaderBlock(h http2.Header, block []byte) error {
 	case k.hasHead && (r.Status != 0 || !isEnd):
 		return protocolError("a second response head")
 	case k.hasHead:
-		k.complete(r.Lines)
-		return nil
+		return k.complete(r.Lines)
 	case r.Status == 0, r.Status == 101:
 		return protocolError("a response without a valid :status")
 	case r.Status < 200:
@@ -54,6 +57,12 @@ func (c *Conn) onHeaderBlock(h http2.Header, block []byte) error {
 			return protocolError("interim responses without a final one")
 		}
 	default:
+		if k.bodyLeft = -1; r.AllowsBody(k.isHead) {
+			k.bodyLeft = r.Length
+		}
+		if isEnd && k.bodyLeft > 0 {
+			return errLength
+		}
 		k.hasHead, k.isComplete = true, isEnd
 	}
 	k.text = buffers.Grow(k.text, len(r.Lines)+256) // with room for a small message and its trailers
@@ -78,11 +87,15 @@ func (c *Conn) onData(h http2.Header, p []byte) error {
 		return protocolError("DATA before the response head")
 	case k.recv.used+h.Length > k.recv.size():
 		return http2.Error{Code: http2.FlowControlError, Text: "more DATA than the window allows"}
+	case k.bodyLeft >= 0:
+		if k.bodyLeft -= int64(len(p)); k.bodyLeft < 0 {
+			return errLength
+		}
 	}
 	k.recv.used += h.Length
 	k.appendContent(p)
 	if h.Has(http2.EndStream) {
-		k.complete(nil)
+		return k.complete(nil)
 	}
 	return nil
 }
@@ -111,9 +124,13 @@ func (r *response) closeChunk() {
 }
 
 // complete ends the body with its trailers.
-func (r *response) complete(trailers []byte) {
+func (r *response) complete(trailers []byte) error {
+	if r.bodyLeft > 0 {
+		return errLength
+	}
 	r.closeChunk()
 	r.text = buffers.Grow(r.text, len("0\r\n\r\n")+len(trailers))
 	r.text.B = append(append(append(r.text.B, "0\r\n"...), trailers...), "\r\n"...)
 	r.isComplete = true
+	return nil
 }

@@ -1,7 +1,6 @@
 package http2
 
 import (
-	"bytes"
 	"fmt"
 	"strconv"
 
@@ -11,6 +10,7 @@ import (
 // A Response holds a header block from a server: the head of a response, or its trailers. It is used again and again.
 type Response struct {
 	Status int    // 0 in trailers
+	Length int64  // what content-length announces, or -1
 	Lines  []byte // the fields in the syntax of HTTP/1.1, without those that frame a body or concern the connection
 
 	scratch []byte
@@ -18,7 +18,7 @@ type Response struct {
 
 // DecodeResponse decodes a complete header block into r. An error ends the connection, and so do fields of more than limit bytes.
 func (d *Decoder) DecodeResponse(r *Response, block []byte, limit int) error {
-	r.Status, r.Lines = 0, r.Lines[:0]
+	r.Status, r.Length, r.Lines = 0, -1, r.Lines[:0]
 	size := 0
 	return d.eachField(block, &r.scratch, limit, func(f field) error {
 		if size += len(f.line); size > limit {
@@ -53,10 +53,10 @@ func (d *Decoder) eachField(block []byte, scratch *[]byte, allowance int, add fu
 	return err
 }
 
-// add takes the next field. It allows blanks around a value, which gRPC servers leave in their error messages.
+// add takes the next field.
 func (r *Response) add(f field) error {
 	switch {
-	case f.kind == invalidName, f.invalidValue && bytes.ContainsAny(f.value(), "\r\n\x00"):
+	case f.kind == invalidName, f.invalidValue:
 		return Error{ProtocolError, "the invalid response header " + quote(f.name())}
 	case f.kind <= unknownPseudo:
 		status, ok := http1.Decimal(f.value())
@@ -64,10 +64,21 @@ func (r *Response) add(f field) error {
 			return Error{ProtocolError, "the invalid or misplaced pseudo header " + quote(f.name())}
 		}
 		r.Status = int(status)
+	case f.kind == contentLength && r.Status >= 200:
+		n, ok := http1.Decimal(http1.TrimBlanks(f.value()))
+		if !ok || r.Length >= 0 && n != r.Length {
+			return Error{ProtocolError, "the invalid or conflicting content-length " + quote(f.value())}
+		}
+		r.Length = n
 	case f.kind != connectionSpecific && f.kind != contentLength:
 		r.Lines = append(r.Lines, f.line...)
 	}
 	return nil
+}
+
+// AllowsBody reports whether content may follow r. isHead says that the request's method was HEAD.
+func (r *Response) AllowsBody(isHead bool) bool {
+	return !isHead && r.Status >= 200 && r.Status != 204 && r.Status != 304
 }
 
 // AppendHead appends r as the head of an HTTP/1.1 response. A body is announced in chunks, which leave room for trailers.
@@ -76,7 +87,9 @@ func (r *Response) AppendHead(dst []byte, isEnd, isHead bool) []byte {
 	dst = strconv.AppendInt(append(dst, "HTTP/1.1 "...), int64(r.Status), 10)
 	dst = append(append(dst, " \r\n"...), r.Lines...)
 	switch {
-	case isHead, r.Status < 200, r.Status == 204, r.Status == 304:
+	case isHead && r.Length >= 0:
+		dst = append(strconv.AppendInt(append(dst, "Content-Length: "...), r.Length, 10), "\r\n"...)
+	case !r.AllowsBody(isHead):
 	case isEnd:
 		dst = append(dst, "Content-Length: 0\r\n"...)
 	default:
