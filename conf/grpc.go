@@ -19,6 +19,13 @@ func (s *Service) IsGRPC() bool {
 	return s.HTTPProxy != nil && slices.ContainsFunc(s.Connects, URI.IsGRPC)
 }
 
+var (
+	pingIntervalRow = row("kz:grpc.ping.interval", Interval, "0", "How long a backend may be silent during a call before it gets a [keepalive ping](grpc.md#keepalive-pings). By default, gRPC servers permit no less than 5 minutes. 0 disables pings").
+			on(scope{name: "gRPC backends", includes: (*Service).IsGRPC})
+	pingTimeoutRow = row("kz:grpc.ping.timeout", Interval, "20 s", "Timeout for the response to a keepalive ping").zeroIsDefault().
+			on(needing("kz:grpc.ping.interval", "set that, or remove it", func(s *Service) bool { return s.HTTPProxy.PingInterval > 0 }))
+)
+
 // GRPCHealth is the value of kz:connect.probe that selects gRPC's health checking protocol. A colon and the name of a
 // service may follow.
 const GRPCHealth = "grpc.health.v1"

@@ -21,8 +21,10 @@ type HTTPProxyProperties struct {
 	OmitsForwarded      bool               `conf:"kz:forwarded.header"`
 	CompatErrors        bool               `conf:"kz:errors"` // 504 for every connect failure
 	ConnectTimeout      time.Duration      `conf:"kz:connect.timeout"`
-	ResponseTimeout     time.Duration      `conf:"kz:response.timeout"` // until the response head; 0 none
-	Handover            mode.Handover      `conf:"kz:handover"`         // a proxy of its own then takes the WebSockets
+	ResponseTimeout     time.Duration      `conf:"kz:response.timeout"`   // until the response head; 0 none
+	PingInterval        time.Duration      `conf:"kz:grpc.ping.interval"` // 0 sends none
+	PingTimeout         time.Duration      `conf:"kz:grpc.ping.timeout"`
+	Handover            mode.Handover      `conf:"kz:handover"` // a proxy of its own then takes the WebSockets
 	SharedWebSockets    bool               `conf:"kz:handover.websockets"`
 	ForwardControl      bool               `conf:"kz:control.frames"`
 	ForwardsDots        bool               `conf:"kz:request.dot.segments"`
@@ -67,6 +69,7 @@ var httpProxyType = &serviceType{
 		oneOf("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", means("standard", false), means("compat", true)),
 		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend").zeroIsDefault(),
 		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it, and is the default for gRPC backends").reading(timeLimit),
+		pingIntervalRow, pingTimeoutRow,
 		requestBufferRow,
 		oneOf("kz:request.dot.segments", "refuse", "Paths with a `.` or `..` segment, such as keys of S3 and Matrix: `refuse` responds with 400, and `forward` [passes them on unchanged](proxied-requests.md#dot-segments-and-double-slashes) unless they could lead to another route",
 			means("refuse", false), means("forward", true)),

@@ -51,6 +51,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 	if name := g.cfg.Gateway.RequestIDHeader; name != "" {
 		o.Reserved = append(slices.Clip(o.Reserved), name)
 	}
+	o.PingInterval, o.PingTimeout = p.PingInterval, p.PingTimeout
 	o.BufferBytes, o.BufferTotal, o.BufferUsage = p.RequestBuffer, g.cfg.Gateway.RequestBufferTotal, registry.Lookup[httpproxy.BufferUsage](g.scope, nil)
 	o.Upstream.State = registry.LookupFunc(g.scope, s.serviceState, upstream.NewState)
 	if limit := c.ConnectOptions.KeepaliveConnections; c.ConnectOptions.KeepaliveLimitSet {

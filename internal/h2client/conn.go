@@ -44,6 +44,8 @@ type Scratch struct {
 	frames   []byte
 	response http2.Response
 	growth   int // of the windows of all calls; see maxGrowth
+
+	minPingInterval time.Duration // raised when a server complains of too many pings
 }
 
 // Options configure a connection.
@@ -52,6 +54,9 @@ type Options struct {
 	Scratch *Scratch
 	Secure  bool          // the :scheme of requests is https
 	Timeout time.Duration // for the server's SETTINGS, once the transport is connected; 0 is none
+
+	PingInterval time.Duration // of silence during a call, after which the server gets a PING; 0 sends none
+	PingTimeout  time.Duration // for any frame after that PING
 }
 
 // A Conn is an HTTP/2 connection to a server, and belongs to its loop. It is a [session.Transport] that takes an HTTP/1.1
@@ -69,6 +74,7 @@ type Conn struct {
 	initialWindow int64 // of a new stream
 	noTable       bool  // the next header block begins with [http2.NoTable]
 	ack           pingAck
+	keepalive     keepalive
 
 	// What we receive.
 	partial *buffers.Buffer // the beginning of a frame; nil without
@@ -165,5 +171,6 @@ func (c *Conn) goAway(code http2.Code) {
 
 func (c *Conn) markClosed() {
 	c.isLeaving, c.isClosed = true, true
+	c.keepalive.stop()
 	c.dropCall()
 }

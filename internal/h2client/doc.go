@@ -4,7 +4,7 @@
 //	Handler ─ POST /a HTTP/1.1 … ─▶ Conn ─ HEADERS, DATA ─▶ Transport
 //	        ◀─ HTTP/1.1 200, chunks, trailers ─┘
 //
-// A connection carries one call at a time, in both directions at once. It never multiplexes, and never sends a PING.
+// A connection carries one call at a time, in both directions at once. It never multiplexes.
 //
 // # Backpressure
 //

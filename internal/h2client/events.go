@@ -25,6 +25,7 @@ func (e events) Data(p []byte) {
 	if c.isClosed {
 		return
 	}
+	c.noteAlive()
 	if err := c.read(p); err != nil {
 		c.end(err)
 		return

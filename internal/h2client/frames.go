@@ -190,5 +190,8 @@ func (c *Conn) onGoAway(p []byte) error {
 	if last := binary.BigEndian.Uint32(p) & maxStreamID; c.call.id > last {
 		c.call.reset(http2.RefusedStream)
 	}
+	if string(p[8:]) == "too_many_pings" {
+		return c.onTooManyPings()
+	}
 	return nil
 }

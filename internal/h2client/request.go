@@ -67,6 +67,7 @@ func (c *Conn) beginCall(out, p []byte) (_, rest []byte) {
 	k.id, k.sendWindow = c.nextID, c.initialWindow
 	k.isHead = http1.HasPrefix(p, "HEAD ")
 	c.nextID += 2
+	c.startKeepalive()
 	if len(p) <= maxReplay {
 		k.replay = buffers.Append(buffers.Get(len(p)+256), p) // with room for a small message
 	}

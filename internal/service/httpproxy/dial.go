@@ -100,7 +100,7 @@ func (c *connection) reuseIdle() bool {
 	if c.v.IsRetry() || c.req.refusals+c.req.resends > 0 || !c.lease.MayReuse() {
 		return false
 	}
-	idle := c.h.idle(c.pool, c.lease.Endpoint(), c.v, c.req.noRetry)
+	idle := c.h.idle(c.pool, c.lease.Endpoint(), c.isCall(), c.v, c.req.noRetry)
 	if idle == nil {
 		return false
 	}

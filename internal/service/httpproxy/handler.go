@@ -128,6 +128,8 @@ type Options struct {
 	// ResponseTimeout bounds the wait for a free back end, for it to take more of the request body, and for the response
 	// head after the request has been sent; 0 = none, since long polls wait for minutes.
 	ResponseTimeout time.Duration
+	// PingInterval and PingTimeout configure the keepalive pings to gRPC backends; an interval of 0 sends none.
+	PingInterval, PingTimeout time.Duration
 
 	// BufferBytes is the size of the largest request body that is collected before a backend is chosen; 0 streams all.
 	// Collecting stops when BufferUsage, which all handlers share, exceeds BufferTotal bytes.

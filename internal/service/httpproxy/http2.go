@@ -29,6 +29,7 @@ func (c *connection) open(t session.Transport) (h session.Handler) {
 	}
 	c.t, h = h2client.Open(t, c, h2client.Options{
 		Loop: c.w.Loop, Scratch: &c.pool.http2, Secure: c.backend.Connect.Scheme == "grpcs", Timeout: c.h.o.ConnectTimeout,
+		PingInterval: c.h.o.PingInterval, PingTimeout: c.h.o.PingTimeout,
 	})
 	return h
 }
@@ -38,6 +39,9 @@ func (c *connection) isHTTP2() bool {
 	_, ok := c.t.(*h2client.Conn)
 	return ok && c.connected
 }
+
+// isCall reports whether the request is a gRPC call to a gRPC backend.
+func (c *connection) isCall() bool { return c.req.grpc && c.backend.isGRPC }
 
 // endRequest reports whether the connection can carry another request. Over HTTP/2, it cancels what is left of this one.
 func (c *connection) endRequest() (isReusable bool) {

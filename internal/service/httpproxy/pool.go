@@ -45,6 +45,7 @@ func (h *Handler) poolOf(w *session.Worker) *pool {
 type idleKey struct {
 	endpoint *upstream.Endpoint
 	client   netip.Addr // see connection.client
+	isCall   bool       // gRPC over HTTP/2: a multiplexer such as cmux picks the server by the first request of a connection
 }
 
 // An idleStack has the idle connections of one key. The newest is reused first, so that a surplus times out. The stack
@@ -96,7 +97,7 @@ func (s *site) take(v session.Requester, lease upstream.Lease) (c *connection, e
 		err = lease.AcquireAvoiding(p.avoid)
 	}
 	if err == nil && !attached && !v.IsRetry() && lease.MayReuse() {
-		c = h.idle(p, lease.Endpoint(), v, !v.Request().CanRetry())
+		c = h.idle(p, lease.Endpoint(), h.backends[0].isGRPC && isGRPC(v.Request().Head), v, !v.Request().CanRetry())
 	}
 	switch {
 	case c != nil:
@@ -112,8 +113,8 @@ func (s *site) take(v session.Requester, lease upstream.Lease) (c *connection, e
 
 // idle takes an idle connection to an endpoint out of p, or returns nil. noRetry says that the request cannot be retried.
 // A connection through a tunnel serves only the client address that the inner gateway was told.
-func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Requester, noRetry bool) *connection {
-	key := idleKey{endpoint: at}
+func (h *Handler) idle(p *pool, at *upstream.Endpoint, isCall bool, v session.Requester, noRetry bool) *connection {
+	key := idleKey{endpoint: at, isCall: isCall}
 	if h.backends[at.Backend.Index].Reversed {
 		key.client = v.RemoteAddr().Addr()
 	}
@@ -159,7 +160,7 @@ func (p *pool) put(c *connection) {
 		c.close()
 		return
 	}
-	if key := (idleKey{c.lease.Endpoint(), c.client}); c.entry == nil || c.entry.stack.key != key {
+	if key := (idleKey{c.lease.Endpoint(), c.client, c.isCall()}); c.entry == nil || c.entry.stack.key != key {
 		c.leavePool()
 		c.entry = p.newEntry(key)
 	}

@@ -121,8 +121,8 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 	default:
 		dst = appendField(dst, "Host", b.Connect.Host)
 	}
+	a.grpc = (trailers || b.isGRPC) && isGRPC(r)
 	if trailers {
-		a.grpc = isGRPC(r)
 		dst = append(dst, "TE: trailers\r\n"...)
 	}
 	own := len(dst)

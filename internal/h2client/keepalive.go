@@ -1,0 +1,99 @@
+package h2client
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http2"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// The kernel of a frozen server still answers TCP's keepalive probes, so only a PING can tell it from a quiet one. gRPC servers
+// disconnect a client that pings too often, or between calls.
+
+const (
+	// permittedPingInterval is the shortest interval that gRPC servers permit by default.
+	permittedPingInterval = 5 * time.Minute
+	// pingChecks is the number of timers that make up the timeout. A stall of our own loop uses up only one.
+	pingChecks = 4
+)
+
+var (
+	errPingTimeout  = fmt.Errorf("it has not answered a keepalive ping: %w", os.ErrDeadlineExceeded)
+	errTooManyPings = errors.New("it permits fewer keepalive pings (too_many_pings); raise kz:grpc.ping.interval")
+)
+
+// keepalive is the state of our own pings.
+type keepalive struct {
+	stopTimer  func()        // nil while no timer is set
+	readAt     time.Time     // when the server last sent anything
+	interval   time.Duration // that preceded the latest PING
+	checksLeft int           // 0 unless the server has been silent since a PING
+	mark       int64         // of the transport's backlog at the latest check
+}
+
+func (k *keepalive) stop() {
+	if k.stopTimer != nil {
+		k.stopTimer()
+		k.stopTimer = nil
+	}
+}
+
+func (c *Conn) noteAlive() { c.keepalive.readAt, c.keepalive.checksLeft = c.o.Loop.Now(), 0 }
+
+func (c *Conn) pingInterval() time.Duration {
+	return max(c.o.PingInterval, c.o.Scratch.minPingInterval)
+}
+
+// untilPing adds a tick, by which the loop's clock may have been late.
+func (c *Conn) untilPing() time.Duration {
+	return c.pingInterval() + session.Tick - c.o.Loop.Now().Sub(c.keepalive.readAt)
+}
+
+// startKeepalive sets the timer for the next PING. It outlasts the call, so most calls find it set.
+func (c *Conn) startKeepalive() {
+	if c.o.PingInterval > 0 && c.keepalive.stopTimer == nil {
+		c.keepalive.stopTimer = c.o.Loop.After(max(c.untilPing(), session.Tick), c.onKeepaliveTimer)
+	}
+}
+
+func (c *Conn) onKeepaliveTimer() {
+	k := &c.keepalive
+	switch k.stopTimer = nil; {
+	case k.checksLeft > 0:
+		k.checksLeft--
+		c.awaitPingAck()
+	case c.call.id == 0 || !c.isReceiving(c.call.id):
+	case c.untilPing() > 0:
+		c.startKeepalive()
+	default:
+		c.send(append(http2.Header{Length: 8, Type: http2.Ping}.Append(c.frames()), make([]byte, 8)...))
+		k.interval, k.checksLeft = c.pingInterval(), pingChecks
+		c.awaitPingAck()
+	}
+}
+
+// awaitPingAck sets the timer for the next check, or ends the connection after the last.
+func (c *Conn) awaitPingAck() {
+	k := &c.keepalive
+	mark, isBehind := c.Backlog()
+	if isBehind && mark > k.mark { // the PING may be queued behind an upload that is making progress
+		k.checksLeft = pingChecks
+	}
+	if k.mark = mark; k.checksLeft > 0 {
+		k.stopTimer = c.o.Loop.After(c.o.PingTimeout/pingChecks, c.onKeepaliveTimer)
+		return
+	}
+	c.isClosed = true
+	c.Transport.Abort() // unlike c.Abort, it keeps what the handler has yet to get
+	c.end(errPingTimeout)
+}
+
+// onTooManyPings slows down the pings of all connections that share the [Scratch], before their calls are lost too.
+func (c *Conn) onTooManyPings() error {
+	s := c.o.Scratch
+	s.minPingInterval = max(s.minPingInterval, 2*c.keepalive.interval, permittedPingInterval)
+	return errTooManyPings
+}
