@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -150,6 +151,11 @@ func TestOneRenewalReachesAllMembers(t *testing.T) {
 					s.Within(s.lifetime/2, "an order", func() bool { return len(s.ordered()) >= orders })
 					s.Within(10*time.Second, "a new certificate", func() bool { return s.Member(1).ACME.StoredVersion(public) > before })
 					s.wantOrders(orders)
+					for _, m := range s.Running() {
+						if failure := m.ACME.Failure(public); strings.Contains(failure, "another member") {
+							s.T.Errorf("member %d reports the failure %q", m.Number, failure)
+						}
+					}
 				}
 			})
 		})

@@ -242,6 +242,9 @@ func (m *Manager) maintain(host string) (end time.Time, err error) {
 	m.load(host) // if the files are damaged or lost, the election finds another member's copy
 	if !m.replica.get(host).unsaved {
 		end, err = m.look(host)
+		if e := m.replica.get(host); e.unsaved { // a lost election is no failure, even if a shared folder leaves nothing to save
+			end, err = e.leaf.NotAfter, nil
+		}
 		m.load(host)
 		m.replica.setClaim(host, false) // only now, so that the others find either the claim or the certificate
 	}
