@@ -129,7 +129,7 @@ func (c *Conn) EndCall() (isReusable bool) {
 		c.send(http2.AppendWord(c.frames(), http2.ResetStream, k.id, uint32(http2.Cancel)))
 	}
 	c.dropCall()
-	return !c.isLeaving && c.nextID <= maxStreamID && !c.Transport.Over()
+	return !c.isLeaving && !c.keepalive.isUnanswered() && c.nextID <= maxStreamID && !c.Transport.Over()
 }
 
 func (c *Conn) dropCall() {

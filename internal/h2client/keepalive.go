@@ -41,7 +41,17 @@ func (k *keepalive) stop() {
 	}
 }
 
-func (c *Conn) noteAlive() { c.keepalive.readAt, c.keepalive.checksLeft = c.o.Loop.Now(), 0 }
+func (k *keepalive) isUnanswered() bool { return k.checksLeft > 0 }
+
+// noteAlive takes anything from the server for the answer to a PING.
+func (c *Conn) noteAlive() {
+	k := &c.keepalive
+	if k.readAt = c.o.Loop.Now(); k.isUnanswered() {
+		k.checksLeft = 0
+		k.stop()
+		c.startKeepalive()
+	}
+}
 
 func (c *Conn) pingInterval() time.Duration {
 	return max(c.o.PingInterval, c.o.Scratch.minPingInterval)
@@ -62,7 +72,7 @@ func (c *Conn) startKeepalive() {
 func (c *Conn) onKeepaliveTimer() {
 	k := &c.keepalive
 	switch k.stopTimer = nil; {
-	case k.checksLeft > 0:
+	case k.isUnanswered():
 		k.checksLeft--
 		c.awaitPingAck()
 	case c.call.id == 0 || !c.isReceiving(c.call.id):

@@ -105,3 +105,18 @@ func TestPingWaitsBehindASlowUpload(t *testing.T) {
 	r.pass(20 * time.Second)
 	r.wantEvents("closed: " + errPingTimeout.Error())
 }
+
+func TestLongTimeoutDoesNotDelayTheNextPing(t *testing.T) {
+	r := newPingedCall(t)
+	r.o.PingTimeout = time.Hour
+	for range 2 {
+		r.server.WritePing(true, [8]byte{})
+		r.wantPingAfter(time.Minute)
+	}
+}
+
+func TestConnectionWithAnUnansweredPingIsNotReused(t *testing.T) {
+	if newPingedCall(t).EndCall() {
+		t.Error("the connection is reusable")
+	}
+}
