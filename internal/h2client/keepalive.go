@@ -20,9 +20,10 @@ const (
 	pingChecks = 4
 )
 
+// The errors with which keepalive pings end a connection.
 var (
-	errPingTimeout  = fmt.Errorf("it has not answered a keepalive ping: %w", os.ErrDeadlineExceeded)
-	errTooManyPings = errors.New("it permits fewer keepalive pings (too_many_pings); raise kz:grpc.ping.interval")
+	ErrPingTimeout  = fmt.Errorf("it has not answered a keepalive ping: %w", os.ErrDeadlineExceeded)
+	ErrTooManyPings = errors.New("it permits fewer keepalive pings (too_many_pings)")
 )
 
 // keepalive is the state of our own pings.
@@ -98,12 +99,12 @@ func (c *Conn) awaitPingAck() {
 	}
 	c.isClosed = true
 	c.Transport.Abort() // unlike c.Abort, it keeps what the handler has yet to get
-	c.end(errPingTimeout)
+	c.end(ErrPingTimeout)
 }
 
 // onTooManyPings slows down the pings of all connections that share the [Scratch], before their calls are lost too.
 func (c *Conn) onTooManyPings() error {
 	s := c.o.Scratch
 	s.minPingInterval = max(s.minPingInterval, 2*c.keepalive.interval, permittedPingInterval)
-	return errTooManyPings
+	return ErrTooManyPings
 }

@@ -48,7 +48,7 @@ func TestFrozenServerEndsTheCall(t *testing.T) {
 	r.pass(20*time.Second - session.Tick)
 	r.wantEvents()
 	r.pass(session.Tick)
-	r.wantEvents("closed: " + errPingTimeout.Error())
+	r.wantEvents("closed: " + ErrPingTimeout.Error())
 	if r.wantText(responseHead); !r.socket.Aborted {
 		t.Error("the socket waits for the server")
 	}
@@ -74,7 +74,7 @@ func TestTooManyPingsSlowsOtherCalls(t *testing.T) {
 	r, other := newPingedCall(t), newPingedCall(t)
 	other.o.Scratch = r.o.Scratch
 	r.server.WriteGoAway(1, x.ErrCodeEnhanceYourCalm, []byte("too_many_pings"))
-	r.wantEvents("closed: " + errTooManyPings.Error())
+	r.wantEvents("closed: " + ErrTooManyPings.Error())
 	other.server.WritePing(true, [8]byte{})
 	other.wantPingAfter(permittedPingInterval)
 }
@@ -103,7 +103,7 @@ func TestPingWaitsBehindASlowUpload(t *testing.T) {
 	}
 	r.wantEvents()
 	r.pass(20 * time.Second)
-	r.wantEvents("closed: " + errPingTimeout.Error())
+	r.wantEvents("closed: " + ErrPingTimeout.Error())
 }
 
 func TestLongTimeoutDoesNotDelayTheNextPing(t *testing.T) {

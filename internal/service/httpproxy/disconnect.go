@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/kzfast/kzfast/internal/h2client"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
@@ -52,6 +53,11 @@ func (c *connection) onDisconnect(err error) {
 		c.onDialError(err)
 	case !c.responding && c.retry():
 		c.close()
+	case errors.Is(err, h2client.ErrPingTimeout):
+		c.fail(err)
+	case errors.Is(err, h2client.ErrTooManyPings):
+		c.warnOfPings()
+		c.abort(err)
 	case c.throttled, !c.requestSent && !c.stalled && !c.req.expectsContinue: // servers give up on clients that are slow to read or send
 		c.abort(err)
 	case errors.Is(err, io.EOF):

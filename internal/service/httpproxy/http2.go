@@ -102,3 +102,11 @@ func (c *connection) resend(request []byte, refusal error) {
 	c.socket, c.stalled, c.early = socket{}, false, early
 	c.attempt().Continue(c.lease.AcquireAvoiding(avoid))
 }
+
+// warnOfPings logs a fault of the configuration, which says nothing about the backend's health.
+func (c *connection) warnOfPings() {
+	if c.h.logs.First("pings", c.w.Loop.Now()) {
+		c.h.o.Logger.Warn("backend ended a call with too_many_pings", "backend", c.backend.upstream.Figures().URI,
+			"remedy", "raise kz:grpc.ping.interval, or permit more keepalive pings in the server")
+	}
+}
