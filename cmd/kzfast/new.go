@@ -73,6 +73,8 @@ func newNew() *cobra.Command {
 	f.add(cmd)
 	// Not the latest version: scripts rely on the meaning of the file, and release 1.4.0 would refuse it.
 	cmd.Flags().StringVar(&version, "defaults", conf.Defaults14.String(), "`version` of the defaults that the file relies on; 1.3 writes each option, so that release 1.3.0 can run it")
+	cmd.Flags().BoolVar(&f.floating, "floating", false, "clients connect to an address that moves between the --hosts, as with keepalived")
+	cmd.MarkFlagsMutuallyExclusive("floating", "firewall")
 	cmd.Flags().BoolVar(&f.force, "force", false, "overwrite an existing configuration")
 	return cmd
 }
@@ -100,9 +102,9 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 	if err := choose(f.firewall); err != nil {
 		return err
 	}
-	asked := !f.firewall && !slices.ContainsFunc(planFlags, func(name string) bool { return name != "firewall" && cmd.Flags().Changed(name) })
+	asked := !f.firewall && !f.floating && !slices.ContainsFunc(planFlags, func(name string) bool { return name != "firewall" && cmd.Flags().Changed(name) })
 	asRun := file == "-" // which shows what 'kzfast run' uses
-	plan := &draft.Plan{Firewall: f.firewall, Defaults: defaults, Portable: true, KeepForwarded: asRun, Reachable: !asRun}
+	plan := &draft.Plan{Firewall: f.firewall, Floating: f.floating, Defaults: defaults, Portable: true, KeepForwarded: asRun, Reachable: !asRun}
 	var err error
 	if asked {
 		d := newDialog(cmd.InOrStdin(), cmd.ErrOrStderr())

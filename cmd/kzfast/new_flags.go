@@ -21,7 +21,7 @@ type newFlags struct {
 	forwardAuth, forwardAuthPath                               string
 	forwardAuthHeaders                                         []string
 	acme                                                       draft.ACME
-	firewall, sticky, noRedirect, compression, force           bool
+	firewall, sticky, noRedirect, compression, floating, force bool
 	named                                                      bool // FILE is given
 }
 

@@ -58,6 +58,9 @@ func nextCommands(file string, beside []string, p *draft.Plan) string {
 		say("Start the "+members+", each on its host", start(filepath.Base(file))...)
 		changed = "Reload after editing the file, one host at a time"
 	}
+	if p.Floating {
+		b.WriteString("\nHave keepalived track /serving on the probe port, with nopreempt: see recipes/keepalived.md in the manual.\n")
+	}
 	if p.Privileged() && file != serviceFile {
 		b.WriteString("\nPorts below 1024 need root or CAP_NET_BIND_SERVICE, which the systemd unit grants.\n")
 	}

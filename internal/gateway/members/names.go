@@ -26,16 +26,21 @@ func (m *Members) CheckPublicNames(ctx context.Context) (list []api.Finding) {
 	seen := make(map[string]bool)
 	for _, a := range publicAccepts(m.Config) {
 		host, bind := a.URI.Host, a.Bind
-		if _, literal := a.URI.Addr(); literal || host == "localhost" || host == "" || a.URI.IsWildcard() || a.URI.Iface != "" || bind.Pipe != "" || seen[host+bind.Socket()] {
+		if host == "localhost" || host == "" || a.URI.IsWildcard() || a.URI.Iface != "" || bind.Pipe != "" || seen[host+bind.Socket()] {
 			continue
 		}
 		seen[host+bind.Socket()] = true
-		leads := m.everyAddress(ctx, host)
 		own := ownAddresses(bind)
+		if addr, literal := a.URI.Addr(); literal {
+			list = append(list, checkFloating(ctx, a, []netip.Addr{addr}, own)...)
+			continue
+		}
+		leads := m.everyAddress(ctx, host)
 		hit := func(addrs []netip.Addr) bool {
 			return slices.ContainsFunc(leads, func(a netip.Addr) bool { return slices.Contains(addrs, a) })
 		}
 		if !hit(others) && !hit(own) {
+			list = append(list, checkFloating(ctx, a, leads, own)...)
 			continue
 		}
 		if len(own) > 0 && !hit(own) {

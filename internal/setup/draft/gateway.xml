@@ -116,11 +116,16 @@
 
 </gateway-config>
 {{- define "process"}}
-{{- if or (not .Versioned) .ProbeListen .AccessLog}}
+{{- if or (not .Versioned) .ProbeListen .AccessLog .Floating}}
 
   <kz:gateway>
 {{- if not .Versioned}}
     <kz:log.timestamps>enabled</kz:log.timestamps>
+{{- end}}
+{{- if .Floating}}
+    <!-- The floating address moves once this member has closed its clients, so it does that quickly: recipes/keepalived.md -->
+    <kz:drain.mode>gradual</kz:drain.mode>
+    <kz:drain.timeout>5s</kz:drain.timeout>
 {{- end}}
 {{- with .ProbeListen}}
     <!-- Serves /health, /ready and /metrics without authentication, so keep this port private: monitoring.md -->

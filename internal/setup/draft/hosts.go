@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -31,6 +32,8 @@ func (p *Plan) Hosts(answer string) error {
 	}
 	hosts = distinct(hosts)
 	switch {
+	case p.Floating && allLocal(hosts):
+		return errors.New("a floating address moves between hosts; list their own addresses, such as 10.0.0.1,10.0.0.2")
 	case len(hosts) != 1 || isDNSName(hosts[0]):
 	case len(bare) > 1:
 		return fmt.Errorf("%s is listed twice; each host needs its own address", hosts[0])
@@ -68,7 +71,7 @@ func distinct(hosts []string) (list []string) {
 
 // checkHosts says why the hosts cannot serve one group of fronts.
 func (p *Plan) checkHosts(hosts []string) error {
-	everywhere := len(hosts) < 2 && p.Named() || wildcard(p.front.Host)
+	everywhere := (len(hosts) < 2 || p.Floating) && p.Named() || wildcard(p.front.Host)
 	switch {
 	case everywhere && !p.Firewall && p.behindAt("localhost", p.front.Port):
 		return frontError("the backend uses port %s of this machine, so the gateway would connect to itself; let clients connect to another port", p.front.Port)
@@ -109,6 +112,7 @@ func (p *Plan) checkMembers(hosts []string) error {
 			return fmt.Errorf("%s is local to each host; use the address at which the other hosts reach it", h)
 		case p.behindAt(h, p.front.Port):
 			return frontError("%s:%s is the backend's address, so the gateway would connect to itself; let clients connect to another port", h, p.front.Port)
+		case !p.Firewall && !slices.ContainsFunc(p.routes, p.redirectsTo): // no client sees the host's own name
 		case p.certificate.isNamed() && p.certificate.fault(h) != nil:
 			return frontError("clients are redirected to each host over wss: %w; use a certificate for all hosts, or names that it covers", p.certificate.fault(h))
 		case p.front.Secure && !p.certificate.isNamed() && !p.ForDevelopment() && p.private(h):
@@ -144,15 +148,18 @@ func (p *Plan) OnOneMachine() bool { return len(p.Members) > 0 && !p.Named() }
 
 // Balanced reports whether a balancer sends clients to the members' own addresses. Behind a port alone or one DNS name,
 // clients cannot be expected to reach those, and each member serves the clients that come to it. So it does behind a
-// wildcard host, whose clients would lose their host names in a redirect.
-func (p *Plan) Balanced() bool {
-	return len(p.Members) > 0 && !p.back.HTTP() && !wildcard(p.front.Host) && !slices.ContainsFunc(p.frontHosts(), isPattern)
+// wildcard host, whose clients would lose their host names in a redirect, and behind a floating address.
+func (p *Plan) Balanced() bool { return len(p.Members) > 0 && p.redirectsTo(p.back) }
+
+// redirectsTo reports whether a route gets a balancer if the members are listed.
+func (p *Plan) redirectsTo(b backEnd) bool {
+	return !p.Floating && !b.HTTP() && !wildcard(p.front.Host) && !slices.ContainsFunc(p.frontHosts(), isPattern)
 }
 
 // ListensEverywhere reports whether clients are accepted at all addresses of the host. Members on loopback addresses share
 // one host, so each takes only its own.
 func (p *Plan) ListensEverywhere() bool {
-	return p.Named() && (len(p.Members) == 0 || slices.ContainsFunc(p.socketHosts(), wildcard) && !allLocal(p.Members))
+	return p.Named() && (len(p.Members) == 0 || p.Floating || slices.ContainsFunc(p.socketHosts(), wildcard) && !allLocal(p.Members))
 }
 
 // Own is the address at which clients reach one member.

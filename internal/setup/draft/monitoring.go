@@ -19,6 +19,9 @@ type monitoring struct {
 
 // SetProbeListen takes the address of /health, /ready and /metrics as PORT, :PORT or HOST:PORT, or nothing. It follows Hosts.
 func (p *Plan) SetProbeListen(answer string) error {
+	if answer == "" && p.Floating {
+		answer = "127.0.0.1:9001" // for keepalived
+	}
 	if answer == "" || strings.EqualFold(answer, "off") {
 		return nil
 	}

@@ -22,6 +22,8 @@ type Plan struct {
 	Wildcard bool
 	// KeyInEnvironment says that the cluster key is in [conf.ClusterKeyVariable], and in no file.
 	KeyInEnvironment bool
+	// Floating says that clients connect to an address that moves between the hosts.
+	Floating bool
 	// Sticky keeps each client on one backend.
 	Sticky bool
 	// NoRedirect leaves port 80 closed beside port 443.
