@@ -99,7 +99,7 @@ func (p *played) Each(_ context.Context, _ func(uint32) bool, yield func([]api.S
 	return nil
 }
 
-func (p *played) Close(_ context.Context, ids []uint32) (int, error) {
+func (p *played) Close(_ context.Context, ids []uint32, _ uint16) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	before := len(p.sessions)
@@ -128,7 +128,7 @@ func (p *played) Drain(deadline time.Duration, force bool) error {
 		return errors.New("no other member takes clients; drain it with force")
 	}
 	if deadline > 0 {
-		p.Close(context.Background(), []uint32{1, 2, 3, 4, 5, 6, 7})
+		p.Close(context.Background(), []uint32{1, 2, 3, 4, 5, 6, 7}, 1000)
 	}
 	return p.become(api.Draining)
 }
@@ -156,6 +156,8 @@ func (p *played) Examine(context.Context) []api.Finding {
 	return []api.Finding{{Member: "tcp://10.0.0.1:5942", Check: "clock", Text: "right"}, {Member: "tcp://10.0.0.1:5942", Check: "udp", Severity: api.Warning, Text: "blocked", Remedy: "open the port"}}
 }
 func (p *played) Ready(netip.Addr) error { return nil }
+
+func (p *played) Serving() error { return nil }
 
 func (p *played) HasBackends() error { return nil }
 

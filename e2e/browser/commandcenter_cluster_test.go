@@ -310,7 +310,7 @@ func (m *madeUp) Each(_ context.Context, _ func(uint32) bool, yield func([]api.S
 	return nil
 }
 
-func (m *madeUp) Close(_ context.Context, ids []uint32) (int, error) {
+func (m *madeUp) Close(_ context.Context, ids []uint32, _ uint16) (int, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	before := len(m.sessions)

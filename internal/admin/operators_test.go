@@ -17,6 +17,7 @@ import (
 type condition struct{ err error }
 
 func (w condition) Alive(context.Context) error { return w.err }
+func (w condition) Serving() error              { return nil }
 func (w condition) HasBackends() error          { return nil }
 func (w condition) Ready(netip.Addr) error      { return w.err }
 

@@ -82,8 +82,8 @@ type Sessions interface {
 	// addresses of those clients only whose session's id is in clients, as that costs more
 	// than all else; the function runs on event loops. nil is for none, see [AllClients].
 	Each(ctx context.Context, clients func(id uint32) bool, yield func([]api.Session) bool) error
-	// Close ends those of ids that are open, in order, and counts them.
-	Close(ctx context.Context, ids []uint32) (int, error)
+	// Close ends those of ids that are open, in order, and counts them. WebSockets get the close code.
+	Close(ctx context.Context, ids []uint32, code uint16) (int, error)
 }
 
 // AllClients is for [Sessions] whose clients' addresses are all wanted.

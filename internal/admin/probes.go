@@ -23,12 +23,14 @@ type Condition interface {
 	// Ready says why no clients should be sent to this member, nil when they should. poller is the address of whoever
 	// asks, or zero if that cannot be a load balancer.
 	Ready(poller netip.Addr) error
+	// Serving returns an error if the member neither accepts clients nor has any left to close.
+	Serving() error
 	// HasBackends returns an error if a service has no healthy backend.
 	HasBackends() error
 }
 
 // ServeProbes answers load balancers and orchestrators at l until ctx ends, without a
-// login: with /health and /ready, and with /metrics if that is wanted.
+// login: with /health, /ready and /serving, and with /metrics if that is wanted.
 func (s *Server) ServeProbes(ctx context.Context, l net.Listener, metrics bool) (wait func()) {
 	return s.ServeOpen(ctx, l, s.probes(metrics))
 }
@@ -37,6 +39,7 @@ func (s *Server) probes(metrics bool) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /health", s.health)
 	mux.HandleFunc("GET /ready", s.ready)
+	mux.HandleFunc("GET /serving", s.serving)
 	if metrics {
 		mux.Handle("GET /metrics", s.scrape)
 	}
@@ -50,6 +53,15 @@ func (s *Server) health(rw http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), aliveTime)
 	defer cancel()
 	say(rw, s.o.Condition.Alive(ctx))
+}
+
+// serving is the check for a floating address, which takes all open connections with it when it moves.
+func (s *Server) serving(rw http.ResponseWriter, r *http.Request) {
+	if err := s.o.Condition.Serving(); err != nil {
+		say(rw, err)
+		return
+	}
+	s.health(rw, r)
 }
 
 func (s *Server) ready(rw http.ResponseWriter, r *http.Request) {

@@ -72,11 +72,12 @@ func (c *current) Each(ctx context.Context, clients func(id uint32) bool, yield 
 	return c.Load().Sessions.Each(ctx, clients, yield)
 }
 
-func (c *current) Close(ctx context.Context, ids []uint32) (int, error) {
-	return c.Load().Sessions.Close(ctx, ids)
+func (c *current) Close(ctx context.Context, ids []uint32, code uint16) (int, error) {
+	return c.Load().Sessions.Close(ctx, ids, code)
 }
 
 func (c *current) Alive(ctx context.Context) error           { return c.Load().Condition.Alive(ctx) }
+func (c *current) Serving() error                            { return c.Load().Condition.Serving() }
 func (c *current) HasBackends() error                        { return c.Load().Condition.HasBackends() }
 func (c *current) Ready(poller netip.Addr) error             { return c.Load().Condition.Ready(poller) }
 func (c *current) Examine(ctx context.Context) []api.Finding { return c.Load().Doctor.Examine(ctx) }

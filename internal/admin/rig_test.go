@@ -199,7 +199,7 @@ func (f *fake) Each(_ context.Context, _ func(uint32) bool, yield func([]api.Ses
 	return nil
 }
 
-func (f *fake) Close(_ context.Context, ids []uint32) (n int, err error) {
+func (f *fake) Close(_ context.Context, ids []uint32, _ uint16) (n int, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	before := len(f.sessions)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/selection"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
 // sessions has the endpoints for conversations.
@@ -86,8 +88,9 @@ func clientsIf(wanted bool) func(uint32) bool {
 // ids if there are any.
 type closing struct {
 	Filter []string            `json:"filter,omitempty"`
-	IDs    map[string][]uint32 `json:"ids,omitempty"` // by member
-	Max    int                 `json:"max,omitempty"` // 0: no limit
+	IDs    map[string][]uint32 `json:"ids,omitempty"`  // by member
+	Max    int                 `json:"max,omitempty"`  // 0: no limit
+	Code   wsproto.Code        `json:"code,omitempty"` // 0: 1000
 	DryRun bool                `json:"dryRun,omitempty"`
 }
 
@@ -98,6 +101,9 @@ func (s sessions) closeMany(r *http.Request) (any, error) {
 	}
 	if len(c.Filter) == 0 && len(c.IDs) == 0 && c.Max < 1 && !c.DryRun {
 		return nil, &api.Problem{Status: http.StatusBadRequest, Title: "this would close every session", Detail: "give a filter, IDs, or a limit in max"}
+	}
+	if c.Code != 0 && !c.Code.Sendable() {
+		return nil, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("%d cannot be sent as a close code", c.Code), Detail: "use 1000, 1001, 1012, or a code from 3000 to 4999"}
 	}
 	return s.closeAll(r, c)
 }
@@ -116,7 +122,7 @@ func (s sessions) closeOne(r *http.Request) (any, error) {
 		return nil, err
 	}
 	return s.changeOn(r, self, others, nil, fmt.Sprintf("close session %d", id), func() (api.Done, error) {
-		n, err := s.o.Sessions.Close(r.Context(), []uint32{uint32(id)})
+		n, err := s.o.Sessions.Close(r.Context(), []uint32{uint32(id)}, uint16(wsproto.CodeNormal))
 		if err == nil && n == 0 {
 			err = &api.Problem{Status: http.StatusNotFound, Title: "the session no longer exists"}
 		}
@@ -168,7 +174,7 @@ func (s sessions) closeOwn(r *http.Request, c *closing) (api.Done, error) {
 		what += " with " + strings.Join(c.Filter, ", ")
 	}
 	return s.change(r, what, func() (api.Done, error) {
-		n, err := s.o.Sessions.Close(r.Context(), ids)
+		n, err := s.o.Sessions.Close(r.Context(), ids, uint16(cmp.Or(c.Code, wsproto.CodeNormal)))
 		return closed(n, false), err
 	})
 }

@@ -136,6 +136,9 @@ func TestClosing(t *testing.T) {
 		if code := g.ask("DELETE sessions/member-3/1", nil); code != http.StatusNotFound {
 			t.Errorf("closed twice: status %d", code)
 		}
+		if code := g.ask(`POST sessions/close {"max":1,"code":1005}`, nil); code != http.StatusBadRequest || left() != 32 {
+			t.Errorf("a reserved close code: status %d, %d sessions left", code, left())
+		}
 		if code := g.ask("POST sessions/close {}", nil); code != http.StatusBadRequest || left() != 32 {
 			t.Errorf("all closed by accident: status %d, %d left", code, left())
 		}

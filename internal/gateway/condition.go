@@ -58,6 +58,17 @@ func (c *condition) touchLoops() error {
 	return nil
 }
 
+// Serving implements [admin.Condition].
+func (c *condition) Serving() error {
+	if c.own.Now() == api.Starting {
+		return errors.New("the member is starting")
+	}
+	if c.services.drain.isComplete() {
+		return errors.New("the member has drained")
+	}
+	return nil
+}
+
 // HasBackends implements [admin.Condition].
 func (c *condition) HasBackends() error { return c.services.hasBackends() }
 

@@ -184,6 +184,15 @@ func (d *drain) restore(k *keptDrain) {
 	d.beginPause(*k)
 }
 
+// isComplete reports whether a drain or shutdown refuses new sessions, and has ended those that it is going to end.
+func (d *drain) isComplete() bool {
+	order := d.snapshot()
+	isOverdue := order != nil && !order.Until.IsZero() && time.Since(order.Until) > lastFlush
+	d.availability.Lock()
+	defer d.availability.Unlock()
+	return d.refusing && (isOverdue || d.running().services.open() == 0)
+}
+
 // isPaused reports whether an operator drains the member.
 func (d *drain) isPaused() bool { return d.snapshot() != nil }
 

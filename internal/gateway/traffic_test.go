@@ -107,7 +107,7 @@ func TestTrafficIsMeasured(t *testing.T) {
 			get(t, at, down, at, "X-Sequence-No: 2")
 			get(t, at, down, at, "X-Sequence-No: 3")
 			for _, row := range sessionsOf(t, g) {
-				if _, err := g.traffic.Close(t.Context(), []uint32{row.ID}); row.Transport != "wse" || err != nil {
+				if _, err := g.traffic.Close(t.Context(), []uint32{row.ID}, 1000); row.Transport != "wse" || err != nil {
 					t.Errorf("%+v is open; %v", row, err)
 				}
 			}
@@ -203,7 +203,7 @@ func TestSessionsAreListedAndClosed(t *testing.T) {
 	if slow.Transport != "http" || slow.Type != "http.proxy" {
 		t.Errorf("the request is %+v", slow)
 	}
-	if n, err := g.traffic.Close(t.Context(), []uint32{his.ID, slow.ID, 1<<31 - 1}); n != 2 || err != nil {
+	if n, err := g.traffic.Close(t.Context(), []uint32{his.ID, slow.ID, 1<<31 - 1}, 1000); n != 2 || err != nil {
 		t.Errorf("%d closed, %v", n, err)
 	}
 	if code := closed(t, joe); code != 1000 {

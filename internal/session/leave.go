@@ -127,9 +127,9 @@ func IsInFrame(c Conversation) bool {
 	return ok && s.out.inFrame
 }
 
-// Kill closes c for an operator. The client is told the normal end, after which most stay away.
-func (w *Worker) Kill(c Conversation) {
-	Revoke(c, ByOperator, wsproto.CodeNormal, "closed by an operator")
+// Kill closes c for an operator.
+func (w *Worker) Kill(c Conversation, code wsproto.Code) {
+	Revoke(c, ByOperator, code, "closed by an operator")
 }
 
 // CloseThose closes the open conversations for which which reports true, HTTP requests included. Safe for any goroutine;

@@ -77,7 +77,7 @@ func TestEndsAreCounted(t *testing.T) {
 			c.data(masked(wsproto.OpBinary, true, make([]byte, wsproto.DefaultMaxMessage+1)))
 		}, ByLimit},
 		"the member is drained":   {func(w *Worker, _ *stillLoop, _ *tape) { w.CloseSome(1, wsproto.CodeGoingAway) }, ByDrain},
-		"an operator closes it":   {func(w *Worker, _ *stillLoop, _ *tape) { w.Kill(slices.Collect(w.All())[0]) }, ByOperator},
+		"an operator closes it":   {func(w *Worker, _ *stillLoop, _ *tape) { w.Kill(slices.Collect(w.All())[0], wsproto.CodeNormal) }, ByOperator},
 		"the service closes it":   {func(w *Worker, _ *stillLoop, _ *tape) { slices.Collect(w.All())[0].Close(wsproto.CodeNormal, "") }, ByServer},
 		"the client reads slowly": {func(w *Worker, _ *stillLoop, _ *tape) { Because(slices.Collect(w.All())[0].(Channel), BySlowness) }, BySlowness},
 		"the client is silent": {func(_ *Worker, l *stillLoop, c *tape) {

@@ -4,17 +4,32 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
+// normalClosure is the default close code. It is not sent, because members of earlier releases refuse a request with a code.
+const normalClosure = 1000
+
+// maxKickBatch keeps a request's session IDs within [api.MaxBodyBytes].
+const maxKickBatch = 4000
+
+type kickFlags struct {
+	yes        bool
+	most, rate int
+	code       uint16
+}
+
 func newKick(o Options) *cobra.Command {
-	var yes bool
-	var most int
+	var k kickFlags
 	var member string
 	c := command(o, &cobra.Command{
 		Use:   "kick ID | FILTER...",
@@ -22,14 +37,23 @@ func newKick(o Options) *cobra.Command {
 		Long: `Close the session with an ID from 'kzfast sessions', or all sessions that match the
 filters. Clients may reconnect. The exit status is 1 if nothing matches.
 
+Many clients stay away after the default close code. To have them reconnect, a few at a time:
+
+  kzfast kick --member gw1 --max 300 --code 1012 --rate 20 service=chat
+
 ` + aboutFilters,
 		Args: cobra.MinimumNArgs(1),
 	}, func(t *talk, filters []string) error {
 		if _, err := strconv.ParseUint(filters[0], 10, 32); err == nil && len(filters) == 1 {
 			filters = []string{"id=" + filters[0]}
 		}
-		if most < 0 {
-			return fail(Usage, "--max %d: want 0 or more", most)
+		switch {
+		case k.most < 0:
+			return fail(Usage, "--max %d: want 0 or more", k.most)
+		case k.rate < 0:
+			return fail(Usage, "--rate %d: want 0 or more", k.rate)
+		case !wsproto.Code(k.code).Sendable():
+			return fail(Usage, "--code %d: want a close code that may be sent, such as 1000, 1001, 1012, or 3000 to 4999", k.code)
 		}
 		if member != "" {
 			filters = append(filters, "member="+member)
@@ -38,32 +62,34 @@ filters. Clients may reconnect. The exit status is 1 if nothing matches.
 		if err != nil {
 			return err
 		}
-		return t.kick(filters, most, yes)
+		return t.kick(filters, k)
 	})
 	f := c.Flags()
-	f.BoolVarP(&yes, "yes", "y", false, "skip the confirmation")
-	f.IntVar(&most, "max", 0, "maximum `number` of sessions to close; 0 closes all")
+	f.BoolVarP(&k.yes, "yes", "y", false, "skip the confirmation")
+	f.IntVar(&k.most, "max", 0, "maximum `number` of sessions to close; 0 closes all")
+	f.Uint16Var(&k.code, "code", normalClosure, "close `code` for WebSockets; 1012 asks clients to reconnect")
+	f.IntVar(&k.rate, "rate", 0, "`number` of sessions to close per second; 0 closes them at once")
 	c.memberFlag(&member, "only sessions of this `member`")
 	c.offer(filterStarts)
 	return c.Command
 }
 
-func (t *talk) kick(filters []string, most int, yes bool) error {
+func (t *talk) kick(filters []string, k kickFlags) error {
 	page, err := t.sessions(url.Values{"filter": filters}, 5)
 	if err != nil {
 		return err
 	}
 	t.missing(page.Missing)
 	n := page.Matched
-	if most > 0 {
-		n = min(n, most)
+	if k.most > 0 {
+		n = min(n, k.most)
 	}
 	switch {
 	case n == 0:
 		return fail(No, "no session matches")
 	case page.Matched > 1 && len(filters) == 1 && strings.HasPrefix(filters[0], "id="):
 		return fail(Usage, "%d members have a session with this id; choose one with --member", page.Matched)
-	case !yes:
+	case !k.yes:
 		l := sessionTable(page.Items)
 		l.nameMembers(t.called)
 		l.write(t.cmd.ErrOrStderr(), t.colour)
@@ -71,7 +97,52 @@ func (t *talk) kick(filters []string, most int, yes bool) error {
 			return err
 		}
 	}
-	return t.do(http.MethodPost, "sessions/close", nil, map[string]any{"filter": filters, "max": n})
+	var done api.Done
+	if k.rate > 0 {
+		done, err = t.closeGradually(filters, n, k)
+	} else {
+		done, err = t.closeSessions(map[string]any{"filter": filters, "max": n}, k.code)
+	}
+	if err != nil {
+		return err
+	}
+	if len(done.Missing) > len(page.Missing) {
+		t.missing(done.Missing)
+	}
+	return t.printDone(done)
+}
+
+func (t *talk) closeSessions(request map[string]any, code uint16) (done api.Done, err error) {
+	if code != normalClosure {
+		request["code"] = code
+	}
+	err = t.send(http.MethodPost, "sessions/close", nil, request, &done)
+	return done, err
+}
+
+// closeGradually chooses n sessions first, so that a client that reconnects is not closed again.
+func (t *talk) closeGradually(filters []string, n int, k kickFlags) (all api.Done, err error) {
+	page, err := t.allSessions(url.Values{"filter": filters})
+	if err != nil {
+		return all, err
+	}
+	var pause time.Duration
+	for batch := range slices.Chunk(page.Items[:min(n, len(page.Items))], min(k.rate, maxKickBatch)) {
+		tasks.Pause(t.ctx, pause)
+		pause = time.Second * time.Duration(len(batch)) / time.Duration(k.rate)
+		ids := make(map[string][]uint32)
+		for _, s := range batch {
+			ids[s.Member] = append(ids[s.Member], s.ID)
+		}
+		done, err := t.closeSessions(map[string]any{"filter": filters, "ids": ids}, k.code)
+		if err != nil {
+			t.note("stopped after %s", count(all.Count, "session"))
+			return all, err
+		}
+		all.Count, all.Missing = all.Count+done.Count, done.Missing
+	}
+	all.Text = count(all.Count, "session") + " closed"
+	return all, nil
 }
 
 // do asks for a change and prints what was done.

@@ -8,6 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/selection"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A loop looks at conversations for sliceTime in one go: about 2,000 of them, or 500 if the
@@ -55,7 +56,7 @@ func (t *Traffic) appendRow(rows []api.Session, a *session.About) []api.Session 
 }
 
 // Close implements [admin.Sessions].
-func (t *Traffic) Close(ctx context.Context, ids []uint32) (int, error) {
+func (t *Traffic) Close(ctx context.Context, ids []uint32, code uint16) (int, error) {
 	wanted := make(map[uint32]bool, len(ids))
 	for _, id := range ids {
 		wanted[id] = true
@@ -63,7 +64,7 @@ func (t *Traffic) Close(ctx context.Context, ids []uint32) (int, error) {
 	var closed atomic.Int64 // a loop that is late may still be at it when ctx ends
 	_, err := t.walk(ctx, selection.Start, func(w *session.Worker, c session.Conversation) bool {
 		if a, open := w.About(c); open && !a.Fenced && wanted[a.ID] {
-			w.Kill(c)
+			w.Kill(c, wsproto.Code(code))
 			closed.Add(1)
 		}
 		return true

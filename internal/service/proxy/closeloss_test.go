@@ -66,7 +66,7 @@ func TestDiscardedMessagesAreNotConfirmed(t *testing.T) {
 	r := newWebSocketRig(t)
 	client, near := acceptSender(t, r, session.Options{})
 	near.send(wsproto.OpClose, normalClose)
-	r.w.Kill(client) // before the backend is connected
+	r.w.Kill(client, wsproto.CodeNormal) // before the backend is connected
 	wantCutAndCounted(t, near, client.Tally)
 }
 

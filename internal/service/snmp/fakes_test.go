@@ -23,15 +23,15 @@ type fake struct {
 	err      error // of changes
 }
 
-func (f *fake) Self() api.Member                                   { return f.self }
-func (f *fake) Others() []api.Member                               { return f.others }
-func (f *fake) Cluster() string                                    { return f.name }
-func (f *fake) Dial(context.Context, string) (net.Conn, error)     { return nil, net.ErrClosed }
-func (f *fake) Services() []api.Service                            { return f.services }
-func (f *fake) Balancers() []api.BalancerURI                       { return f.targets }
-func (f *fake) Explain(api.Question) (c api.Choice, _ error)       { return c, nil }
-func (f *fake) Configuration() api.Configuration                   { return api.Configuration{Settings: f.settings} }
-func (f *fake) Close(_ context.Context, ids []uint32) (int, error) { return len(ids), nil }
+func (f *fake) Self() api.Member                                             { return f.self }
+func (f *fake) Others() []api.Member                                         { return f.others }
+func (f *fake) Cluster() string                                              { return f.name }
+func (f *fake) Dial(context.Context, string) (net.Conn, error)               { return nil, net.ErrClosed }
+func (f *fake) Services() []api.Service                                      { return f.services }
+func (f *fake) Balancers() []api.BalancerURI                                 { return f.targets }
+func (f *fake) Explain(api.Question) (c api.Choice, _ error)                 { return c, nil }
+func (f *fake) Configuration() api.Configuration                             { return api.Configuration{Settings: f.settings} }
+func (f *fake) Close(_ context.Context, ids []uint32, _ uint16) (int, error) { return len(ids), nil }
 
 func (f *fake) Certificates() []api.Certificate {
 	return []api.Certificate{{Alias: "own", Names: []string{"a.example", "b.example"}, Subject: "CN=a", Issuer: "CN=ca"}, {Alias: "ca", Trusted: true}}
