@@ -87,3 +87,12 @@ func (a *Arrivals) Append(dst []byte) []byte {
 	}
 	return dst
 }
+
+// SkipArrivals returns what follows the report at the start of b.
+func SkipArrivals(b []byte) []byte {
+	size := 2
+	if len(b) >= size && b[1] != manyVisitors {
+		size += 2 * int(b[1])
+	}
+	return b[min(size, len(b)):]
+}

@@ -36,11 +36,14 @@ type Options struct {
 // belong off the event loops. [Directory.Pick], [Directory.PickNear] and
 // [Directory.Snapshot] never wait.
 type Directory struct {
-	o     Options
-	even  atomic.Bool // see Options.Even
-	table atomic.Pointer[table]
-	picks selections
-	ways  ways
+	o    Options
+	even atomic.Bool // see Options.Even
+
+	// NoLoadRelays keeps the policy Auto from relaying clients to even out the load.
+	NoLoadRelays atomic.Bool
+	table        atomic.Pointer[table]
+	picks        selections
+	ways         ways
 
 	losses losses
 

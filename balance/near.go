@@ -38,7 +38,7 @@ func (d *Directory) keeps(g *group, p Policy, here *Target) bool {
 	case Local:
 		return true
 	case Auto: // a member that asks clients to leave does not take them back
-		return !d.even.Load() || g.surplus() == 0
+		return !d.even.Load() || d.NoLoadRelays.Load() || g.surplus() == 0
 	}
 	return !g.busier(here, d.staleBefore())
 }

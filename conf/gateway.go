@@ -28,7 +28,8 @@ type Gateway struct {
 	DatagramIdle       time.Duration `conf:"kz:udp.idle.timeout"`
 	MaximumConnections int           `conf:"kz:maximum.connections"` // 0: from the fd limit
 	RequestBufferTotal int64         `conf:"kz:request.buffer.total"`
-	RebalanceRate      int           `conf:"kz:rebalance.rate"`   // clients a second; 0: none
+	RebalanceRate      int           `conf:"kz:rebalance.rate"` // clients a second; 0: none
+	RebalancesAll      bool          `conf:"kz:rebalance.clients"`
 	ServerHeader       string        `conf:"kz:server.header"`    // else Config.Product
 	BridgeDirectory    string        `conf:"kz:bridge.directory"` // absolute; "" serves no bridge pages
 	AccessLog          string        `conf:"kz:access.log"`       // stdout or an absolute path; "" for none
@@ -61,7 +62,8 @@ var gatewayBlock = blockOf("kz:gateway",
 	row("kz:wse.idle.timeout", Interval, "60 s", "Timeout for an emulated WebSocket without requests").zeroIsDefault(),
 	row("kz:udp.idle.timeout", Interval, "60 s", "Idle timeout of a UDP client, unless `ws.inactivity.timeout` is set").zeroIsDefault(),
 	row("kz:maximum.connections", Integer, "0", "Maximum open connections").unset("80% of the open-file limit").within(0, 1<<31-1),
-	row("kz:rebalance.rate", Integer, "0", "Clients per second that an overloaded member sends back to the balancer. Only clients that follow redirects are moved. 0 disables it").within(0, 100000),
+	row("kz:rebalance.rate", Integer, "0", "Clients per second that a member with more than its share sends to the others. 0 disables [rebalancing](draining.md#rebalancing)").within(0, 100000),
+	oneOf("kz:rebalance.clients", "redirected", "Which clients are rebalanced: those that a balancer has `redirected`, or `all` WebSockets, which are closed with 1012 and must reconnect", means("redirected", false), means("all", true)),
 	row("kz:kernel.buffer", Size, "1M", "Size of the kernel's receive buffer for each connection. A client can send half of it per round trip. Unsent data in the kernel is limited to an eighth of this size, or to the whole size in a download. 0 leaves the buffers to the kernel, as is always the case for tunnels and their ports").needs(NewProcess),
 	requestBufferTotalRow,
 	row("kz:reload.on-change", Switch, "disabled", "Reload when the configuration, its includes, user files or key files change on disk. Cluster members stagger their reloads over up to 5 s"),
@@ -104,6 +106,9 @@ func (l *loader) resolveGateway() {
 	}
 	l.locate(&g.BridgeDirectory, &g.Operators.Socket, &g.Operators.TokenFile)
 	l.checkRequestID(s, g)
+	if g.RebalancesAll && g.RebalanceRate == 0 {
+		l.errorf(s.pos("kz:rebalance.clients"), "KZ-16", "<kz:rebalance.clients> all needs a rate; set <kz:rebalance.rate> to the clients per second that a member may close, such as 50")
+	}
 	if !sendableCode(g.DrainCloseCode) {
 		l.errorf(s.pos("kz:drain.close.code"), "KZ-16", "<kz:drain.close.code> %d may not be sent in a close frame; use 1001, 1012 or a code from 3000 to 4999", g.DrainCloseCode)
 	}

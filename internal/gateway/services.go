@@ -138,12 +138,3 @@ func (l *services) closedTo(r *front.Route, page string) []*conf.Service {
 func linked(balancer, s *conf.Service) bool {
 	return slices.ContainsFunc(balancer.Accepts, func(a *conf.Accept) bool { return slices.Contains(s.Balances, a.URI) })
 }
-
-// rebalancer gives what sends clients back to the balancers when this member has more than its share; nil if it keeps them.
-func (l *services) rebalancer() func(surplus int) {
-	rate := l.cfg.Gateway.RebalanceRate
-	if rate == 0 {
-		return nil
-	}
-	return func(surplus int) { session.Release(l.traffic.Sessions, surplus, rate) }
-}

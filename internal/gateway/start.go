@@ -75,7 +75,8 @@ func (g *Gateway) startTasks() {
 		})
 	}
 	g.tasks.Go(func() { g.relayed.Run(g.tasks.Ctx, g.members.Joined, g.members.Own.Republish) })
-	g.members.Run(members.Load{Sessions: g.services.served, Release: g.services.rebalancer(), Sample: g.services.sampleFeeds}, g.listeners)
+	g.rebalancer.start(g)
+	g.members.Run(members.Load{Sessions: g.services.served, Release: g.releaseFollowers, Sample: g.services.sampleFeeds}, g.listeners)
 }
 
 func (g *Gateway) startLoops() error {

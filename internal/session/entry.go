@@ -41,6 +41,9 @@ func (e *Entry) entry() *Entry { return e }
 // Route is what the conversation belongs to.
 func (e *Entry) Route() *Route { return e.Tally.Route }
 
+// CarrierOf returns what carries c.
+func CarrierOf(c Conversation) Carrier { return c.entry().Tally.Carrier }
+
 // Worker is the loop's worker, for dialling and timers.
 func (e *Entry) Worker() *Worker { return e.Tally.worker }
 

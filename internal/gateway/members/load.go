@@ -36,7 +36,7 @@ type Load struct {
 }
 
 // tellLoad runs until the gateway stops. A sample is the number of sessions
-// as a varint, which the next one corrects, and who has arrived since the last (see [balance.Arrivals]).
+// as a varint, which the next one corrects, who has arrived since the last (see [balance.Arrivals]), and a [Share].
 func (m *Members) tellLoad(l Load) {
 	t := time.NewTicker(loadPeriod)
 	defer t.Stop()
@@ -52,7 +52,7 @@ func (m *Members) tellLoad(l Load) {
 			b := binary.AppendUvarint(nil, n)
 			size := len(b)
 			b = m.Arrivals.Append(b)
-			m.Joined.Load(b)
+			m.Joined.Load(m.appendShare(b))
 			m.Table.HearArrivals(m.ID, b[size:])
 			m.Own.republishLoad(uint32(n))
 			if l.Release != nil { // when we have more than our share of them, as after a restart of another member
@@ -71,7 +71,7 @@ func (m *Members) onLoad(id string, b []byte) {
 	}
 	sample := *o.advert
 	sample.Conns = uint32(n)
-	o.advert = &sample
+	o.advert, o.share = &sample, parseShare(balance.SkipArrivals(b[size:]))
 	m.Table.Set(id, &sample)
 	m.Table.HearArrivals(id, b[size:])
 }

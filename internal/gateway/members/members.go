@@ -67,6 +67,7 @@ type other struct {
 	state    balance.State // Starting until it has said something
 	since    time.Time     // of state
 	unlinked bool
+	share    *Share // nil until it has reported one
 
 	advert *balance.Advert // what counts of its offers; nil while there is none
 	claim  *claim          // all that it offers, if not everything counts

@@ -28,6 +28,7 @@ type State struct {
 
 	mu     sync.Mutex // held for each event; guards what follows
 	active *Members
+	share  Share   // of this member
 	claims *claims // nil: every target counts
 	// banner are the members of the first banner until the events have come
 	// that far; then nil.

@@ -1,0 +1,66 @@
+package rebalance
+
+import (
+	"math"
+	"slices"
+)
+
+// tolerance is the fraction of its share by which a member of an even cluster may deviate.
+const tolerance = 0.1
+
+// A Member takes part in rebalancing.
+type Member struct {
+	ID      string
+	Clients int
+	Weight  int // at least 1
+	IsFull  bool
+}
+
+func (m Member) isSame(other Member) bool { return m.ID == other.ID && m.Weight == other.Weight }
+
+// A distribution compares the members' clients with their shares.
+type distribution struct {
+	surplus map[string]int // by ID, for the members above their share
+	deficit map[string]int // and for those below it
+	isEven  bool
+}
+
+// measure divides the clients by weight. If there are fewer than expected, the shares include the missing ones.
+func measure(members []Member, expected int) distribution {
+	missing := max(expected-total(members), 0)
+	unit := perWeight(members, missing)
+	members = slices.DeleteFunc(slices.Clone(members), func(m Member) bool { // it cannot take its share
+		return m.IsFull && float64(m.Clients) < unit*float64(m.Weight)
+	})
+	unit = perWeight(members, missing)
+	d := distribution{surplus: make(map[string]int), deficit: make(map[string]int), isEven: true}
+	for _, m := range members {
+		share := unit * float64(m.Weight)
+		excess := float64(m.Clients) - share
+		if excess >= 1 { // a fraction of a client would be passed around forever
+			d.surplus[m.ID] = int(excess)
+		} else if excess < 0 {
+			d.deficit[m.ID] = int(math.Ceil(-excess))
+		}
+		d.isEven = d.isEven && math.Abs(excess) <= max(tolerance*share, 1)
+	}
+	d.isEven = d.isEven || len(d.surplus) == 0
+	return d
+}
+
+func perWeight(members []Member, missing int) float64 {
+	weights := 0
+	for _, m := range members {
+		weights += m.Weight
+	}
+	return float64(total(members)+missing) / float64(max(weights, 1))
+}
+
+func total(members []Member) (clients int) {
+	for _, m := range members {
+		clients += m.Clients
+	}
+	return clients
+}
+
+func divideUp(a, b int) int { return (a + b - 1) / b }

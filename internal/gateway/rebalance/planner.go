@@ -1,0 +1,168 @@
+// Package rebalance decides how many clients a member closes so that its cluster evens out. It touches no connection and
+// reads no clock. Every member runs the same plan on the same counts, so none has to lead.
+//
+// Nobody can tell an ordinary client where to reconnect. The plan therefore closes clients in rounds, and continues only
+// while the emptier members gain from them:
+//
+//	idle ─a member joins─▶ settle ─▶ close ─▶ await the returns ─even, or no gain─▶ idle
+//	                                   ▲──────────────┘
+package rebalance
+
+import (
+	"slices"
+	"time"
+)
+
+// Tick is the interval between two calls of [Planner.Step], and the unit of the times below.
+const Tick = time.Second
+
+const (
+	settleTicks = 10 // for load balancers to notice a change of members, and for the clients of a stopped one to return
+	roundTicks  = 10 // the longest time for which a round closes clients
+	reportTicks = 3  // for the members to count and report
+	returnTicks = 30 // for closed clients to reconnect
+	retryTicks  = 60 // for a slow load balancer to notice; the second retry waits twice as long
+	maxAttempts = 3
+
+	firstDivisor = 8 // the first round closes an eighth of the surplus
+
+	// Among n members, a load balancer that ignores load needs n closes to move one client. A move pays for three times
+	// as many, and an attempt ends at a debt of 10n, which bad luck alone rarely reaches.
+	creditPerMove = 3
+	maxDebt       = 10
+)
+
+// An Event is a change of the plan that operators should know of. Its value is the log message.
+type Event string
+
+// The events.
+const (
+	Started  Event = "rebalancing started"
+	Finished Event = "rebalancing finished"
+	NoEffect Event = "rebalancing stopped: clients do not reach the emptier members"
+	NoReturn Event = "rebalancing stopped: closed clients do not reconnect"
+)
+
+// A Planner is one member's copy of the plan. It is not safe for concurrent use.
+type Planner struct {
+	Self   string // the ID of this member
+	Report func(Event)
+
+	known    []Member
+	attempts int      // left until another member joins
+	delay    int      // ticks until the next attempt
+	attempt  *attempt // nil between attempts
+}
+
+// An attempt is a series of rounds.
+type attempt struct {
+	peak    int            // the most clients that the cluster has had; those that are missing may be reconnecting
+	deficit map[string]int // the lowest so far, of each member that began with one
+	debt    int            // closes that no move has paid for
+	divisor int
+
+	// Of the current round.
+	quota  int // clients that this member has yet to close
+	closes int // clients that all members close
+	before int // clients in the cluster at its start
+	waited int // ticks since the last close; negative before that
+}
+
+// IsActive reports whether an attempt is under way.
+func (p *Planner) IsActive() bool { return p.attempt != nil }
+
+// Step returns how many clients to close now, at most rate. It keeps members. isSteady is false while clients are moving
+// for another reason, or the counts are incomplete.
+func (p *Planner) Step(members []Member, isSteady bool, rate int) int {
+	hasJoined := slices.ContainsFunc(members, func(m Member) bool { return !slices.ContainsFunc(p.known, m.isSame) })
+	if hasJoined {
+		p.attempts = maxAttempts
+	}
+	if hasJoined || len(members) != len(p.known) || !isSteady {
+		p.attempt, p.delay = nil, settleTicks
+	}
+	p.known = members
+	if p.delay = max(p.delay-1, 0); p.delay > 0 || p.attempts == 0 {
+		return 0
+	}
+	if p.attempt == nil {
+		p.start(rate)
+	} else if p.attempt.advance(total(members)) {
+		p.endRound(rate)
+	}
+	a := p.attempt
+	if a == nil {
+		return 0
+	}
+	n := min(a.quota, rate, measure(members, a.peak).surplus[p.Self])
+	a.quota -= n
+	return n
+}
+
+func (p *Planner) start(rate int) {
+	d := measure(p.known, 0)
+	if d.isEven {
+		p.attempts = 0
+		return
+	}
+	p.Report(Started)
+	p.attempt = &attempt{peak: total(p.known), deficit: d.deficit, divisor: firstDivisor}
+	p.startRound(d, rate)
+}
+
+func (p *Planner) startRound(d distribution, rate int) {
+	a := p.attempt
+	a.quota, a.closes, a.waited, a.before = 0, 0, 0, total(p.known)
+	for id, surplus := range d.surplus {
+		n := min(divideUp(surplus, a.divisor), roundTicks*rate)
+		a.closes += n
+		a.waited = min(a.waited, 1-divideUp(n, rate))
+		if id == p.Self {
+			a.quota = n
+		}
+	}
+}
+
+// advance counts a tick, and reports whether the round is over: most of its clients are back, or have had their time.
+func (a *attempt) advance(clients int) bool {
+	a.waited++
+	a.peak = max(a.peak, clients)
+	return a.waited >= returnTicks || a.waited >= reportTicks && a.before-clients <= a.closes/4
+}
+
+func (p *Planner) endRound(rate int) {
+	a, clients := p.attempt, total(p.known)
+	d, present := measure(p.known, a.peak), measure(p.known, 0)
+	gain := 0
+	for id, lowest := range a.deficit {
+		gain += max(lowest-d.deficit[id], 0)
+	}
+	debt := max(a.debt+a.closes-creditPerMove*len(p.known)*gain, -a.closes)
+	if (present.isEven || debt > 0) && clients < a.peak && a.waited < returnTicks { // the last returns may change the verdict
+		return
+	}
+	for id, lowest := range a.deficit {
+		a.deficit[id] = min(lowest, d.deficit[id])
+	}
+	if a.debt = debt; debt <= 0 {
+		a.divisor = max(a.divisor/2, 1)
+	}
+	switch {
+	case present.isEven:
+		p.stop(Finished, 0)
+	case gain == 0 && a.before-clients > a.closes*3/4:
+		p.stop(NoReturn, 0)
+	case a.debt >= maxDebt*len(p.known):
+		p.stop(NoEffect, p.attempts-1)
+	case len(d.surplus) > 0:
+		p.startRound(d, rate)
+	default: // the missing clients have left for good
+		a.peak, a.deficit = clients, present.deficit
+		p.startRound(present, rate)
+	}
+}
+
+func (p *Planner) stop(why Event, attempts int) {
+	p.Report(why)
+	p.attempt, p.attempts, p.delay = nil, attempts, retryTicks*(maxAttempts-attempts)
+}
