@@ -42,7 +42,6 @@ type shared struct {
 	relays        *backendrelay.Relays
 	clientLimits  *clientlimit.Tables
 	drain         *drain
-	rebalancer    rebalancer
 	backendDrains *backenddrain.Drains
 	management    *management
 	report        *report.Reporter

@@ -75,8 +75,7 @@ func (g *Gateway) startTasks() {
 		})
 	}
 	g.tasks.Go(func() { g.relayed.Run(g.tasks.Ctx, g.members.Joined, g.members.Own.Republish) })
-	g.rebalancer.start(g)
-	g.members.Run(members.Load{Sessions: g.services.served, Release: g.releaseFollowers, Sample: g.services.sampleFeeds}, g.listeners)
+	g.members.Run(members.Load{Sessions: g.services.served, Workers: g.traffic.Sessions, Sample: g.services.sampleFeeds}, g.listeners)
 }
 
 func (g *Gateway) startLoops() error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 // loadPeriod is how often a member tells the others how many sessions it has,
@@ -20,6 +21,7 @@ func (m *Members) Run(l Load, r Room) {
 		return
 	}
 	m.Tasks.Go(func() { m.tellLoad(l) })
+	m.startRebalancer(l.Workers)
 	if m.claims != nil {
 		m.Tasks.Go(m.settle)
 	}
@@ -30,9 +32,9 @@ func (m *Members) Arrived(c front.Client) { m.Arrivals.Add(balance.VisitorAt(c.R
 
 // A Load says what the members tell each other about their clients.
 type Load struct {
-	Sessions func() int  // of our own services: those that balancers tunnel to other members count there
-	Release  func(n int) // sends so many of our clients back to the balancers; nil keeps them
-	Sample   func()      // is called before each sample; may be nil
+	Sessions func() int        // of our own services: those that balancers tunnel to other members count there
+	Workers  []*session.Worker // have the clients that rebalancing sends away
+	Sample   func()            // is called before each sample; may be nil
 }
 
 // tellLoad runs until the gateway stops. A sample is the number of sessions
@@ -55,9 +57,7 @@ func (m *Members) tellLoad(l Load) {
 			m.Joined.Load(m.appendShare(b))
 			m.Table.HearArrivals(m.ID, b[size:])
 			m.Own.republishLoad(uint32(n))
-			if l.Release != nil { // when we have more than our share of them, as after a restart of another member
-				l.Release(m.Table.Surplus())
-			}
+			m.releaseFollowers(l.Workers)
 		}
 	}
 }

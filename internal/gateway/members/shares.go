@@ -34,8 +34,8 @@ func parseShare(b []byte) *Share {
 	return &Share{int(n), int(weight)}
 }
 
-// ExchangeShares reports own from now on, and returns the arguments for [rebalance.Planner.Step].
-func (s *State) ExchangeShares(own Share) (list []rebalance.Member, isSteady bool) {
+// exchangeShares reports own from now on, and returns the arguments for [rebalance.Planner.Step].
+func (s *State) exchangeShares(own Share) (list []rebalance.Member, isSteady bool) {
 	state, _, isFull, _ := s.Own.Snapshot()
 	if isSteady = state == balance.Up && own.Weight > 0; isSteady {
 		list = append(list, rebalance.Member{ID: s.ID, Clients: own.WebSockets, Weight: own.Weight, IsFull: isFull})

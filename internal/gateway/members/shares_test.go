@@ -46,11 +46,11 @@ func TestWhoTakesPartInRebalancing(t *testing.T) {
 		"earlier release":    {other{advert: advert, state: balance.Up}, 1, false},
 	} {
 		s := &State{ID: "a", Own: &Advert{state: balance.Up}, others: map[string]*other{"b": &test.other}}
-		if list, isSteady := s.ExchangeShares(*busy); len(list) != test.members || isSteady != test.isSteady {
+		if list, isSteady := s.exchangeShares(*busy); len(list) != test.members || isSteady != test.isSteady {
 			t.Errorf("%s: %v, steady %v; want %d members, steady %v", name, list, isSteady, test.members, test.isSteady)
 		}
 		s.Own.state = balance.Draining
-		if _, isSteady := s.ExchangeShares(*busy); isSteady {
+		if _, isSteady := s.exchangeShares(*busy); isSteady {
 			t.Errorf("%s: steady while this member drains", name)
 		}
 	}

@@ -25,6 +25,7 @@ type State struct {
 	incompatible outsiders     // their release is not understood here
 	leftOut      outsiders     // no connect names them
 	newcomers    newcomers
+	rebalancer   rebalancer
 
 	mu     sync.Mutex // held for each event; guards what follows
 	active *Members
