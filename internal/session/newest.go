@@ -8,11 +8,13 @@ import (
 // SendBackNewest is [SendBack] for the n newest clients, except resumable sessions. A client that has come straight back
 // is thus the next to go, and no other is disturbed in its place.
 func SendBackNewest(ctx context.Context, workers []*Worker, n int, which func(Conversation) bool) error {
+	last := LastID()
+	rank := func(c Conversation) uint32 { return (last - c.entry().id) & (1<<31 - 1) } // IDs wrap around
 	byLoop := make([][]uint32, len(workers))
 	err := WalkAll(ctx, workers, func(w *Worker, c Conversation) bool {
 		if canLeave(c) && !isResumable(c) && which(c) {
 			i := slices.Index(workers, w)
-			byLoop[i] = append(byLoop[i], c.entry().id)
+			byLoop[i] = append(byLoop[i], rank(c))
 		}
 		return true
 	})
@@ -21,9 +23,9 @@ func SendBackNewest(ctx context.Context, workers []*Worker, n int, which func(Co
 	}
 	newest := slices.Concat(byLoop...)
 	slices.Sort(newest)
-	newest = newest[max(len(newest)-n, 0):]
+	newest = newest[:min(n, len(newest))]
 	_, err = SendBack(ctx, workers, n, func(c Conversation) bool {
-		_, found := slices.BinarySearch(newest, c.entry().id)
+		_, found := slices.BinarySearch(newest, rank(c))
 		return found
 	})
 	return err

@@ -21,7 +21,7 @@ func (m *Members) Run(l Load, r Room) {
 		return
 	}
 	m.Tasks.Go(func() { m.tellLoad(l) })
-	m.startRebalancer(l.Workers)
+	m.rebalancer.start(m, l.Workers)
 	if m.claims != nil {
 		m.Tasks.Go(m.settle)
 	}
@@ -57,7 +57,7 @@ func (m *Members) tellLoad(l Load) {
 			m.Joined.Load(m.appendShare(b))
 			m.Table.HearArrivals(m.ID, b[size:])
 			m.Own.republishLoad(uint32(n))
-			m.releaseFollowers(l.Workers)
+			m.rebalancer.releaseFollowers(m, l.Workers)
 		}
 	}
 }

@@ -21,15 +21,15 @@ type rebalancer struct {
 	isActive atomic.Bool
 }
 
-// startRebalancer runs the rebalancer from the first generation that needs it.
-func (m *Members) startRebalancer(workers []*session.Worker) {
+// start runs the rebalancer from the first generation that needs it.
+func (r *rebalancer) start(m *Members, workers []*session.Worker) {
 	isOn := m.Config.Gateway.RebalancesAll
 	m.Table.NoLoadRelays.Store(isOn) // relaying a closed client would not relieve this member
 	if !isOn {
 		return
 	}
 	s, ctx, log, panics := m.State, m.Lifetime.Ctx, m.Log, m.Panics // the goroutine must not hold on to m
-	m.rebalancer.once.Do(func() {
+	r.once.Do(func() {
 		m.Lifetime.Go(func() { _ = panics.Run("rebalancing", func() error { s.rebalance(ctx, log, workers); return nil }) })
 	})
 }
@@ -69,8 +69,8 @@ func memberWeight(c *conf.Config) int {
 }
 
 // releaseFollowers sends clients that follow redirects back to the balancers, unless the rebalancer is using the rate.
-func (m *Members) releaseFollowers(workers []*session.Worker) {
-	if rate := m.Config.Gateway.RebalanceRate; rate > 0 && !m.rebalancer.isActive.Load() {
+func (r *rebalancer) releaseFollowers(m *Members, workers []*session.Worker) {
+	if rate := m.Config.Gateway.RebalanceRate; rate > 0 && !r.isActive.Load() {
 		session.Release(workers, m.Table.Surplus(), rate)
 	}
 }

@@ -46,11 +46,12 @@ func (s *State) exchangeShares(own Share) (list []rebalance.Member, isSteady boo
 	for id, o := range s.others {
 		switch {
 		case o.advert == nil: // gone
-		case o.unlinked || o.share == nil:
+		case o.share == nil:
 			isSteady = false
 		case o.state != balance.Up && o.state != balance.Full:
 			isSteady = isSteady && o.share.WebSockets == 0
 		case o.share.Weight > 0:
+			isSteady = isSteady && !o.unlinked // it stays listed, or the return of its link would count as a join
 			list = append(list, rebalance.Member{ID: id, Clients: o.share.WebSockets, Weight: o.share.Weight, IsFull: o.state == balance.Full})
 		}
 	}

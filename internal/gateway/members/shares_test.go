@@ -42,7 +42,7 @@ func TestWhoTakesPartInRebalancing(t *testing.T) {
 		"without the option": {other{advert: advert, state: balance.Up, share: &Share{}}, 1, true},
 		"drained":            {other{advert: advert, state: balance.Draining, share: &Share{0, 1}}, 1, true},
 		"draining":           {other{advert: advert, state: balance.Draining, share: busy}, 1, false},
-		"unlinked":           {other{advert: advert, state: balance.Up, share: busy, unlinked: true}, 1, false},
+		"unlinked":           {other{advert: advert, state: balance.Up, share: busy, unlinked: true}, 2, false},
 		"earlier release":    {other{advert: advert, state: balance.Up}, 1, false},
 	} {
 		s := &State{ID: "a", Own: &Advert{state: balance.Up}, others: map[string]*other{"b": &test.other}}

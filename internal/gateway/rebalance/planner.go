@@ -39,7 +39,7 @@ type Event string
 const (
 	Started  Event = "rebalancing started"
 	Finished Event = "rebalancing finished"
-	NoEffect Event = "rebalancing stopped: clients do not reach the emptier members"
+	NoEffect Event = "rebalancing stopped: clients cannot be closed, or do not reach the emptier members"
 	NoReturn Event = "rebalancing stopped: closed clients do not reconnect"
 )
 
@@ -48,10 +48,11 @@ type Planner struct {
 	Self   string // the ID of this member
 	Report func(Event)
 
-	known    []Member
-	attempts int      // left until another member joins
-	delay    int      // ticks until the next attempt
-	attempt  *attempt // nil between attempts
+	known      []Member
+	hasStarted bool     // the last event is Started
+	attempts   int      // left until another member joins
+	delay      int      // ticks until the next attempt
+	attempt    *attempt // nil between attempts
 }
 
 // An attempt is a series of rounds.
@@ -102,10 +103,11 @@ func (p *Planner) Step(members []Member, isSteady bool, rate int) int {
 func (p *Planner) start(rate int) {
 	d := measure(p.known, 0)
 	if d.isEven {
-		p.attempts = 0
+		p.stop(Finished, 0)
 		return
 	}
 	p.Report(Started)
+	p.hasStarted = true
 	p.attempt = &attempt{peak: total(p.known), deficit: d.deficit, divisor: firstDivisor}
 	p.startRound(d, rate)
 }
@@ -163,6 +165,9 @@ func (p *Planner) endRound(rate int) {
 }
 
 func (p *Planner) stop(why Event, attempts int) {
-	p.Report(why)
+	if p.hasStarted {
+		p.Report(why)
+	}
+	p.hasStarted = false
 	p.attempt, p.attempts, p.delay = nil, attempts, retryTicks*(maxAttempts-attempts)
 }

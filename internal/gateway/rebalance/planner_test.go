@@ -133,3 +133,19 @@ func TestPauseAndJoinInTheMiddle(t *testing.T) {
 		s.wantAtMost("closes", s.closes, 120*13/10)
 	})
 }
+
+func TestEndIsReportedAfterPause(t *testing.T) {
+	var last Event
+	p := Planner{Self: "a", Report: func(e Event) { last = e }}
+	for _, phase := range []struct {
+		clients int
+		want    Event
+	}{{0, Started}, {100, Finished}} {
+		for tick := range settleTicks {
+			p.Step([]Member{{ID: "a", Clients: 100, Weight: 1}, {ID: "b", Clients: phase.clients, Weight: 1}}, tick > 0, 10)
+		}
+		if last != phase.want {
+			t.Errorf("got %q, want %q", last, phase.want)
+		}
+	}
+}
