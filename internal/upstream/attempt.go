@@ -89,7 +89,7 @@ func (a Attempt) Fail(f Failure, err error) {
 		a.Wait()
 		return
 	}
-	if a.Lease.takeRedial(err) {
+	if a.Lease.takeRedial(f, err) {
 		a.Caller.Dial()
 		return
 	}
@@ -138,7 +138,7 @@ func (l *Lease) Connect(ctx context.Context, deadline time.Time, dial DialFunc) 
 		}
 		began := time.Now()
 		c, err := dial(ctx, l)
-		for err != nil && ctx.Err() == nil && l.takeRedial(err) {
+		for err != nil && ctx.Err() == nil && l.takeRedial(Unreachable, err) {
 			c, err = dial(ctx, l)
 		}
 		switch {

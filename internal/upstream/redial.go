@@ -16,7 +16,7 @@ import (
 func (p *Pool) MayBeVirtual() bool { return p.o.Redials > 0 }
 
 // takeRedial reports whether l, whose dial has ended with err, should dial its endpoint again, and counts that.
-func (l *Lease) takeRedial(err error) bool {
+func (l *Lease) takeRedial(f Failure, err error) bool {
 	e := l.endpoint
 	if !l.pool.MayBeVirtual() || e.IsRelayed() || e.refusesAll.Load() {
 		return false
@@ -31,6 +31,10 @@ func (l *Lease) takeRedial(err error) bool {
 	case isLost(err) && !r.wasLost && !r.hasAttempted() && len(l.pool.Endpoints()) == 1:
 		// The server may have got the handshake, so this is the one resend that would otherwise go to another endpoint.
 		r.wasLost = true
+		e.Dropped()
+		if f == HandshakeFailed {
+			l.noteReceived()
+		}
 		return true
 	}
 	return false

@@ -91,6 +91,19 @@ func TestOneServerBehindAVirtualIPIsNoBrokenPath(t *testing.T) {
 	}
 }
 
+func TestLostHandshakeIsCountedAndNotRelayed(t *testing.T) {
+	v := newVirtualIP(t, 5, errOff, 99)
+	c := &virtualClient{at: v, lease: v.NewLease(Request{})}
+	defer c.lease.Release()
+	if err := c.lease.Acquire(); err != nil {
+		t.Fatal(err)
+	}
+	c.attempt().Fail(HandshakeFailed, io.EOF)
+	if lost := v.Endpoints()[0].Errors(LostError); lost != 1 || c.dials != 6 || c.err == nil {
+		t.Errorf("%d lost, %d redials, error %v; want 1, 6 and an error", lost, c.dials, c.err)
+	}
+}
+
 func TestDeadAddressIsNotRedialedUntilItReturns(t *testing.T) {
 	v := newVirtualIP(t, 5, errOff, 0)
 	v.SetPeers(nil)
