@@ -2,22 +2,33 @@ package auth
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"net/url"
 )
 
-// Probe sends the server a request without credentials. Any response will do.
+// Probe sends the server a request without credentials.
 func (m *Remote) Probe(ctx context.Context) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, m.URL, nil)
 	if err != nil {
 		return err
 	}
 	res, err := m.Client.Do(r)
-	if err == nil {
-		res.Body.Close()
+	if err != nil {
+		return err
 	}
-	return err
+	res.Body.Close()
+	return CheckProbeStatus(res.StatusCode)
+}
+
+// CheckProbeStatus fails for the statuses with which a reverse proxy reports that its server is down. Any other status
+// may be how a working server rejects a request without credentials.
+func CheckProbeStatus(status int) error {
+	if status < http.StatusBadGateway || status > http.StatusGatewayTimeout {
+		return nil
+	}
+	return fmt.Errorf("it responded with %d %s", status, http.StatusText(status))
 }
 
 // Probe fetches the issuer's keys, and discards them.

@@ -231,7 +231,7 @@ func (g builder) readSnapshot() (err error) {
 func (g builder) buildSubjects() (err error) {
 	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores, Names: g.names}
 	g.logins = login.New(g.log, g.tasks, g.stores, accept.CertificateOn)
-	g.logins.Lifetime, g.logins.Scope = g.lifetime.Ctx, g.scope
+	g.logins.Lifetime, g.logins.Scope, g.logins.Panics = g.lifetime.Ctx, g.scope, &g.panics
 	g.logins.Redials, g.logins.MaxAge = g.cfg.Gateway.BackendRedials, g.cfg.Gateway.BackendMaxAge
 	if c := g.cfg.Cluster; c != nil && c.SharedLogins {
 		g.logins.Clients = registry.LookupFunc(g.scope, nil, func() *logincache.Clients { return logincache.New(g.log, c.Keys) })

@@ -21,6 +21,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/login"
@@ -112,12 +113,9 @@ func (g builder) buildForwardAuth(s *service) error {
 		h := proxy.run.(*httpproxy.Handler)
 		h.At(u, nil)
 		s.authProxy, g.services.authServers[key] = h, h
-		b := h.Pool().Backends()[0]
-		probe := b.Probe
-		b.Probe = func(ctx context.Context, addr netip.AddrPort) error { return outage.Unpinnable(probe(ctx, addr)) }
-		g.logins.Watch(login.Server{URL: key.url.String(), Of: "service " + s.conf.Name, At: s.conf.Pos, Probe: func(ctx context.Context) error {
-			return cmp.Or(b.Recheck(ctx), ctx.Err())
-		}})
+		if err := g.watchAuthServer(s.conf, c, h.Pool().Backends()[0]); err != nil {
+			return fmt.Errorf("kz:forward.auth: %w", err)
+		}
 	}
 	target := f.Server.Path
 	if f.Server.Query != "" {
@@ -128,6 +126,33 @@ func (g builder) buildForwardAuth(s *service) error {
 		Identity: slices.Concat(f.Headers, f.Users),
 		Timeout:  2*f.Timeout + time.Second, // the proxy, which logs the failure, times the connect and the response head
 	}
+	return nil
+}
+
+// watchAuthServer has the doctor probe b, the authentication server that user reaches through proxy. The pool's health
+// check accepts any response, so a second request, which does not affect routing, checks the status.
+func (g builder) watchAuthServer(user, proxy *conf.Service, b *upstream.Backend) error {
+	u, probe := proxy.Connects[0], b.Probe
+	path, err := g.dial.Path(proxy, u)
+	if err != nil {
+		return err
+	}
+	b.Probe = func(ctx context.Context, addr netip.AddrPort) error { return outage.Unpinnable(probe(ctx, addr)) }
+	g.logins.Watch(login.Server{URL: u.String(), Of: "service " + user.Name, At: user.Pos, Probe: func(ctx context.Context) (failure error) {
+		if err := b.Recheck(ctx); err != nil {
+			return err
+		}
+		for _, addr := range b.Addrs() {
+			status, err := g.dial.Status(ctx, proxy, u, session.DialInfo{Addr: addr, Path: path, IsProbe: true})
+			if err != nil { // Recheck has decided whether the server is reachable
+				continue
+			}
+			if failure = auth.CheckProbeStatus(status); failure == nil {
+				return nil
+			}
+		}
+		return cmp.Or(failure, ctx.Err())
+	}})
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
@@ -40,6 +41,24 @@ func TestDoctorNamesDeadLoginServers(t *testing.T) {
 	t.Parallel()
 	at, server := localAddr(t), localAddr(t)
 	start(t, loginsOfEveryKind(at, server, "")).wantFailingLoginServers(t, server, "connection refused", "realm http", "realm jwt", "realm ldap", "service forward")
+}
+
+func TestDoctorNamesADeadLoginServerBehindAProxy(t *testing.T) {
+	t.Parallel()
+	var status atomic.Int64
+	status.Store(200)
+	at, server := localAddr(t), backendURL(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(int(status.Load())) })
+	g := start(t, "<security>"+realmOfServer("http", "Basic", "kz:http", "<url>"+server+"</url>")+"</security>"+guarded(at, "http")+forwardAuthEcho(at, server))
+	both := []string{"realm http", "service forward"}
+	for code, users := range map[int][]string{401: nil, 500: nil, 502: both, 503: both, 504: both} {
+		status.Store(int64(code))
+		g.wantFailingLoginServers(t, server, http.StatusText(code), users...)
+		for _, h := range g.services.authServers {
+			if !h.Pool().Healthy() {
+				t.Errorf("status %d has marked the server down", code)
+			}
+		}
+	}
 }
 
 func TestAdviceForASelfSignedLoginServerWorks(t *testing.T) {

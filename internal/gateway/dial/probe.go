@@ -174,24 +174,41 @@ func expectResponse(conn net.Conn, request string) error {
 
 // expectSuccess sends a request for path and fails unless the final response has a 2xx status.
 func expectSuccess(conn net.Conn, request, path string) error {
+	status, err := fetchStatus(conn, request)
+	if err == nil && status/100 != 2 {
+		return upstream.BadResponse(fmt.Sprintf("it responded to %s with %d %s", path, status, http.StatusText(status)))
+	}
+	return err
+}
+
+// Status returns the status of a GET for u, a backend of c that expects no PROXY header.
+func (d *Dialer) Status(ctx context.Context, c *conf.Service, u conf.URI, to session.DialInfo) (int, error) {
+	conn, err := d.dialProbe(ctx, to)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	return fetchStatus(conn, probeRequest(c, u, targetOf(u)))
+}
+
+// fetchStatus sends a request and returns the status of the final response.
+func fetchStatus(conn net.Conn, request string) (int, error) {
 	if _, err := io.WriteString(conn, request); err != nil {
-		return err
+		return 0, err
 	}
 	lines, status := textproto.NewReader(bufio.NewReader(conn)), 0
 	for status < 200 {
 		line, err := lines.ReadLine()
 		if err != nil {
-			return err
+			return 0, err
 		}
 		if _, err = fmt.Sscanf(line, "HTTP/1.%d %d", new(int), &status); err != nil {
-			return upstream.BadResponse(fmt.Sprintf("it responded with %.64q", line))
+			return 0, upstream.BadResponse(fmt.Sprintf("it responded with %.64q", line))
 		}
 		if _, err = lines.ReadMIMEHeader(); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	if status/100 != 2 {
-		return upstream.BadResponse(fmt.Sprintf("it responded to %s with %d %s", path, status, http.StatusText(status)))
-	}
-	return nil
+	return status, nil
 }

@@ -2,7 +2,7 @@ package login
 
 import (
 	"context"
-	"slices"
+	"errors"
 	"sync"
 	"time"
 
@@ -10,16 +10,18 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
 // A Server is an authentication server that [Logins.Check] probes.
 type Server struct {
-	URL      string
-	Of       string   // the realm or service that uses it, such as "realm staff"
-	At       conf.Pos // of that
-	Probe    func(context.Context) error
-	HasSpare bool // logins work without it
+	URL   string
+	Of    string   // the realm or service that uses it, such as "realm staff"
+	At    conf.Pos // of that
+	Probe func(context.Context) error
+
+	replicaOf *auth.LDAP // the module whose other servers can stand in for it, if any
 }
 
 // probeTimeout is shorter than an examination of the doctor.
@@ -38,7 +40,7 @@ func (l *Logins) watchModule(c *conf.Realm, module auth.Login) {
 		l.Watch(Server{URL: m.Keys, Of: of, At: c.Pos, Probe: m.Probe})
 	case *auth.LDAP:
 		for _, url := range m.Servers {
-			l.Watch(Server{URL: url, Of: of, At: c.Pos, HasSpare: len(m.Servers) > 1, Probe: func(ctx context.Context) error { return m.Probe(ctx, url) }})
+			l.Watch(Server{URL: url, Of: of, At: c.Pos, replicaOf: m, Probe: func(ctx context.Context) error { return m.Probe(ctx, url) }})
 		}
 	}
 }
@@ -47,26 +49,48 @@ func (l *Logins) watchModule(c *conf.Realm, module auth.Login) {
 func (l *Logins) Check(ctx context.Context) []api.Finding {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	findings := make([][]api.Finding, len(l.servers))
+	errs := make([]error, len(l.servers))
 	var probes sync.WaitGroup
 	for i, s := range l.servers {
-		probes.Go(func() { findings[i] = s.check(ctx) })
+		probes.Go(func() {
+			errs[i] = l.Panics.Run("probe of the authentication server of "+s.Of, func() error { return s.check(ctx) })
+		})
 	}
 	probes.Wait()
-	return slices.Concat(findings...)
+	works := make(map[*auth.LDAP]bool)
+	for i, s := range l.servers {
+		if errs[i] == nil && s.replicaOf != nil {
+			works[s.replicaOf] = true
+		}
+	}
+	var findings []api.Finding
+	for i, s := range l.servers {
+		if errs[i] != nil {
+			findings = append(findings, s.finding(errs[i], works[s.replicaOf]))
+		}
+	}
+	return findings
 }
 
-func (s Server) check(ctx context.Context) []api.Finding {
+// errSlow is the result for a server that may only be far away: a login waits much longer than a probe.
+var errSlow = errors.New("no response within " + probeTimeout.String())
+
+// check probes s. A timeout becomes errSlow, unless the server is already marked down.
+func (s Server) check(ctx context.Context) error {
 	err := s.Probe(ctx)
-	if err == nil {
-		return nil
+	if err != nil && !errors.Is(err, upstream.ErrNoResponse) && (ctx.Err() != nil || outage.ResultOf(err) == outage.Timeout) {
+		return errSlow
 	}
+	return err
+}
+
+func (s Server) finding(err error, hasSpare bool) api.Finding {
 	severity, reason := api.Critical, outage.Reason(outage.Unpinnable(err))
 	switch {
-	case ctx.Err() != nil, outage.ResultOf(err) == outage.Timeout: // it may only be far away: a login waits much longer
-		severity, reason = api.Info, "no response within "+probeTimeout.String()
-	case s.HasSpare:
+	case errors.Is(err, errSlow):
+		severity = api.Info
+	case hasSpare:
 		severity = api.Warning
 	}
-	return []api.Finding{report.Finding(severity, report.RemedyAt(reason, s.Of, s.At), "the authentication server of %s failed its check: %s (%s)", s.Of, s.URL, reason)}
+	return report.Finding(severity, report.RemedyAt(reason, s.Of, s.At), "the authentication server of %s failed its check: %s (%s)", s.Of, s.URL, reason)
 }

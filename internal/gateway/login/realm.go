@@ -24,6 +24,7 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/failover"
+	"github.com/kzfast/kzfast/internal/util/panics"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
@@ -36,6 +37,7 @@ type Logins struct {
 
 	Clients   *logincache.Clients // of all members; nil if none is known
 	Scope     *registry.Scope
+	Panics    *panics.Catcher
 	Operators access.Users    // nil: none has a password
 	Lifetime  context.Context // of checks, which may outlast their generation
 	Redials   int             // kz:backend.redials
