@@ -96,7 +96,7 @@ func (f *firewall) filterStreams() {
 		case <-f.ctx.Done():
 			return
 		case c := <-f.Transport.StreamCh():
-			if !f.allowed.allowsHost(hostOf(c.RemoteAddr())) {
+			if _, isBarrier := c.(barrier); !isBarrier && !f.allowed.allowsHost(hostOf(c.RemoteAddr())) {
 				f.reject(c)
 				continue
 			}

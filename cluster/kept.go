@@ -77,6 +77,7 @@ func (c *Cluster) Hold(ctx context.Context, pause time.Duration) (goOn func()) {
 		return func() {}
 	}
 	end, release := c.announcePause(pause), c.sockets.hold()
+	c.sockets.flush()
 	c.mux.awaitNone(ctx, holdCallTime, func(s *stream) bool { return s.opening.Load() })
 	c.mux.awaitNone(ctx, holdGossipTime, func(s *stream) bool { return s.gossip })
 	return func() {
@@ -88,7 +89,8 @@ func (c *Cluster) Hold(ctx context.Context, pause time.Duration) (goOn func()) {
 // These bound how long Hold waits for streams that are open.
 const (
 	// A call carries an operator's command, which is not repeated. The admin server waits for it only after the TLS handshake.
-	holdCallTime = 500 * time.Millisecond
+	// This is how long the calling member waits for its response.
+	holdCallTime = 2 * time.Second
 	// Another member repeats gossip that is lost.
 	holdGossipTime = 100 * time.Millisecond
 )

@@ -94,7 +94,9 @@ func (m *mux) run() {
 		case <-m.done:
 			return
 		case c := <-m.Transport.StreamCh():
-			if s := m.admit(c); s != nil {
+			if _, isBarrier := c.(barrier); isBarrier {
+				c.Close()
+			} else if s := m.admit(c); s != nil {
 				m.wg.Go(func() { m.assign(s) })
 			}
 		}

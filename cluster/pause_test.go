@@ -3,6 +3,9 @@
 package cluster
 
 import (
+	"log/slog"
+	"net"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -108,4 +111,23 @@ func TestHoldWaitsUntilAnAcceptedCallIsRead(t *testing.T) {
 	if _, err := accepted.Read(make([]byte, 1)); err != nil || accepted.(*Call).stream.opening.Load() {
 		t.Errorf("after a read with error %v, Hold would still wait for the call", err)
 	}
+}
+
+func TestFlushWaitsForTheMux(t *testing.T) {
+	t.Parallel()
+	s := testkit.Must(listen([]netip.Addr{netip.MustParseAddr("127.0.0.1")}, 0, nil, slog.New(slog.DiscardHandler)))
+	defer testkit.Must(net.Dial("tcp", s.tcp[0].Addr().String())).Close()
+	release, flushed := s.hold(), make(chan struct{})
+	go func() {
+		s.flush()
+		close(flushed)
+	}()
+	select {
+	case <-flushed:
+		t.Error("flush returned although nothing receives the accepted connections")
+	case <-time.After(20 * time.Millisecond):
+	}
+	defer newMux(s, false, nil).Shutdown()
+	<-flushed
+	release()
 }

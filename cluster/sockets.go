@@ -33,6 +33,8 @@ type sockets struct {
 	wg      sync.WaitGroup
 	before  *Past        // whose sockets are taken over; nil: there are none
 	held    sync.RWMutex // while it is locked, what arrives stays with the kernel
+
+	accepting sync.RWMutex // read-locked from Accept until the connection is handed on; locked after held
 }
 
 // listen binds every address. Port 0 takes a free one.
@@ -132,14 +134,9 @@ func (s *sockets) wait() {
 func (s *sockets) accept(ln *net.TCPListener) {
 	pause := time.Duration(0)
 	for {
-		c, err := ln.Accept()
+		err := s.acceptOne(ln)
 		if err == nil {
 			pause = 0
-			select {
-			case s.streams <- c:
-			case <-s.ctx.Done():
-				c.Close()
-			}
 			continue
 		}
 		if errors.Is(err, net.ErrClosed) {
@@ -157,6 +154,46 @@ func (s *sockets) accept(ln *net.TCPListener) {
 		case <-time.After(pause):
 		case <-s.ctx.Done():
 		}
+	}
+}
+
+func (s *sockets) acceptOne(ln *net.TCPListener) error {
+	s.accepting.RLock()
+	defer s.accepting.RUnlock()
+	c, err := ln.Accept()
+	if err != nil {
+		return err
+	}
+	select {
+	case s.streams <- c:
+	case <-s.ctx.Done():
+		c.Close()
+	}
+	return nil
+}
+
+// A barrier follows the accepted connections through the firewall to the mux, which closes it. Its Conn is nil.
+type barrier struct {
+	net.Conn
+	reached func()
+}
+
+// Close implements [net.Conn].
+func (b barrier) Close() error {
+	b.reached()
+	return nil
+}
+
+// flush waits until the mux has seen every accepted connection. The sockets must be held.
+func (s *sockets) flush() {
+	s.accepting.Lock()
+	defer s.accepting.Unlock()
+	ctx, reached := context.WithCancel(s.ctx)
+	defer reached()
+	select {
+	case s.streams <- barrier{reached: reached}:
+		<-ctx.Done()
+	case <-ctx.Done():
 	}
 }
 

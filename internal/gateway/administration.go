@@ -70,10 +70,12 @@ func (g *Gateway) administer() error {
 }
 
 // How long a reload waits for operators' requests in flight: at first, when a command may be asking other members, and
-// once clients wait too.
+// once clients wait too. A command from another member may have only just arrived then, so it gets as long as that
+// member waits for the response.
 const (
-	commandGrace     = 3 * time.Second
-	lastCommandGrace = 100 * time.Millisecond
+	commandGrace       = 3 * time.Second
+	lastCommandGrace   = 100 * time.Millisecond
+	memberCommandGrace = 2 * time.Second
 )
 
 // pause has new commands wait in the kernel's accept queue until resume is called or the new process serves them, and
@@ -87,6 +89,10 @@ func (m *management) pause() (resume func()) {
 // blockChanges makes sure that nothing is confirmed that the snapshot lacks. Commands can also come from other members,
 // and through a directory service.
 func (m *management) blockChanges() (unblock func()) {
+	m.listeners.WaitFor(memberCommandGrace, func(c net.Conn) bool {
+		call, ok := c.(interface{ Private() bool })
+		return ok && call.Private()
+	})
 	m.listeners.Wait(lastCommandGrace)
 	m.changes.Lock()
 	return m.changes.Unlock

@@ -88,8 +88,11 @@ func (l *Listeners) setPaused(paused bool) {
 }
 
 // Wait returns when no watched server has a request in flight, or after timeout.
-func (l *Listeners) Wait(timeout time.Duration) {
-	for end := time.Now().Add(timeout); l.servers.isBusy() && time.Now().Before(end); {
+func (l *Listeners) Wait(timeout time.Duration) { l.WaitFor(timeout, nil) }
+
+// WaitFor is Wait for the connections that match. A nil function matches all.
+func (l *Listeners) WaitFor(timeout time.Duration, match func(net.Conn) bool) {
+	for end := time.Now().Add(timeout); l.servers.isBusy(match) && time.Now().Before(end); {
 		time.Sleep(time.Millisecond)
 	}
 }
@@ -107,8 +110,13 @@ func (s *servers) setBusy(c net.Conn, busy bool) {
 	s.busy[c] = struct{}{}
 }
 
-func (s *servers) isBusy() bool {
+func (s *servers) isBusy(match func(net.Conn) bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.busy) > 0
+	for c := range s.busy {
+		if match == nil || match(c) {
+			return true
+		}
+	}
+	return false
 }

@@ -45,11 +45,12 @@ func TestPauseFinishesRequestsAndQueuesNewOnes(t *testing.T) {
 
 	resume := all.Pause()
 	request("/late")
-	if all.Wait(50 * time.Millisecond); !all.servers.isBusy() || len(began) > 0 {
-		t.Fatalf("busy: %v, with a request in flight; %d requests accepted in the pause", all.servers.isBusy(), len(began))
+	if all.Wait(50 * time.Millisecond); !all.servers.isBusy(nil) || len(began) > 0 {
+		t.Fatalf("busy: %v, with a request in flight; %d requests accepted in the pause", all.servers.isBusy(nil), len(began))
 	}
+	all.WaitFor(time.Hour, func(net.Conn) bool { return false })
 	close(finish)
-	if all.Wait(time.Minute); all.servers.isBusy() {
+	if all.Wait(time.Minute); all.servers.isBusy(nil) {
 		t.Error("the pause waits for a stream")
 	}
 	if response, err := io.ReadAll(slow); err != nil || len(response) == 0 {
