@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
@@ -113,6 +114,11 @@ func (s *shaking) Closed(err error) {
 		err = os.ErrDeadlineExceeded
 	case errors.Is(err, io.EOF):
 		err = outage.ErrNoHandshake
+	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		// A server whose full listen queue has dropped the first segment after a SYN cookie resets the second.
+		if w := s.pacing.Watch(0); w.IsPaced() && w.MayRepeat() {
+			err = &pacing.DroppedError{Dialed: s.dialed, WasConnected: true}
+		}
 	}
 	if s.begun && s.client.ended != nil && err != nil {
 		s.client.ended(err)

@@ -55,6 +55,16 @@ func (b *narrowBackend) control(fn func(fd int) error) {
 	})
 }
 
+// isFull reports whether the listen queue of a TCP backend is full.
+func (b *narrowBackend) isFull() (full bool) {
+	b.control(func(fd int) error {
+		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+		full = err == nil && info.Unacked > info.Sacked // for a listener, the queue's length and the backlog
+		return err
+	})
+	return full
+}
+
 func (b *narrowBackend) Accept() (net.Conn, error) {
 	select {
 	case <-b.tokens:
@@ -134,7 +144,10 @@ func TestEveryKindOfClientWaitsForAListenQueue(t *testing.T) {
 						t.Errorf("the backend has heard %d of %d clients; %d wait; healthy: %v", b.heard.Load(), clients, pool.Waiting(), pool.Healthy())
 					}
 				}()
-				defer c.crowd(clients)()
+				// Clients that race for the last place before any pacing may get a SYN cookie and a reset: a documented limit.
+				defer c.crowd(2)()
+				eventually(t, "the listen queue is full", func() bool { return c.way.socket || b.isFull() })
+				defer c.crowd(clients - 2)()
 				eventually(t, "clients wait", func() bool { return appPool(g).Waiting() > 0 })
 				b.acceptEvery(5 * time.Millisecond)
 			})
