@@ -43,6 +43,8 @@ type observer struct {
 	raw    bool        // TCP instead of HTTP
 	feed   bool        // it reads nothing, and repeats its observation
 	checks chan observation
+
+	onClient func() // if set, is called for each request or stream that is not a health check
 }
 
 func (b *observer) serve(c net.Conn) {
@@ -70,6 +72,11 @@ func (b *observer) serve(c net.Conn) {
 	}
 	in := bufio.NewReader(c)
 	if b.raw {
+		if b.onClient != nil && !b.feed {
+			if _, err := in.Peek(1); err == nil {
+				b.onClient()
+			}
+		}
 		b.serveMessages(c, in, o, false)
 		return
 	}
@@ -80,6 +87,9 @@ func (b *observer) serveHTTP(c net.Conn, in *bufio.Reader, o observation) {
 	r, err := http.ReadRequest(in)
 	if err != nil {
 		return
+	}
+	if b.onClient != nil && r.Header.Get("Accept") != "*/*" { // only health checks send that
+		b.onClient()
 	}
 	o.RealIP = r.Header.Get("X-Real-IP")
 	if key := r.Header.Get("Sec-WebSocket-Key"); key != "" {

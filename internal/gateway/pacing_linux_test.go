@@ -27,7 +27,7 @@ type narrowBackend struct {
 	net.Listener
 	t      *testing.T
 	tokens chan struct{}
-	heard  atomic.Int64 // connections on which it has received something
+	heard  atomic.Int64 // connections on which it has received a client's request or data
 }
 
 func (c *wayCell) listenNarrow() (b *narrowBackend, authority string) {
@@ -42,7 +42,9 @@ func (c *wayCell) listenNarrow() (b *narrowBackend, authority string) {
 	b.control(func(fd int) error { return unix.Listen(fd, 1) })
 	handle(c.t, b, func(conn net.Conn) {
 		defer context.AfterFunc(c.t.Context(), func() { conn.Close() })() // a filter may keep the gateway's close from it
-		c.backend.serve(&countedConn{Conn: conn, heard: &b.heard})
+		backend := *c.backend
+		backend.onClient = func() { b.heard.Add(1) }
+		backend.serve(conn)
 	})
 	return b, authority
 }
@@ -85,20 +87,6 @@ func (b *narrowBackend) acceptEvery(period time.Duration) {
 			}
 		}
 	}()
-}
-
-type countedConn struct {
-	net.Conn
-	heard *atomic.Int64
-}
-
-func (c *countedConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	if n > 0 && c.heard != nil {
-		c.heard.Add(1)
-		c.heard = nil
-	}
-	return n, err
 }
 
 func appDrops(g *Gateway) uint64 { return appPool(g).Endpoints()[0].Pacing().Drops }
@@ -290,6 +278,9 @@ func TestUnacknowledgedRequestIsRepeatedOnlyIfThatIsSafe(t *testing.T) {
 			g := c.run(c.service(c.at, c.connects(at), "", ""))
 			wait := c.crowd(1)
 			eventually(t, "the drop is noticed", func() bool {
+				if tt.isRepeated && !appPool(g).HasPaced() { // a drop is counted before its socket stops retransmitting
+					return false
+				}
 				return slices.ContainsFunc(appPool(g).Endpoints(), func(e *upstream.Endpoint) bool { return e.Pacing().Drops > 0 })
 			})
 			b.control(func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_DETACH_FILTER, 0) })
