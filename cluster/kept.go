@@ -89,8 +89,8 @@ func (c *Cluster) Hold(ctx context.Context, pause time.Duration) (goOn func()) {
 // These bound how long Hold waits for streams that are open.
 const (
 	// A call carries an operator's command, which is not repeated. The admin server waits for it only after the TLS handshake.
-	// This is how long the calling member waits for its response.
-	holdCallTime = 2 * time.Second
+	// New clients wait meanwhile, and anyone who reaches the port can open a stream.
+	holdCallTime = 500 * time.Millisecond
 	// Another member repeats gossip that is lost.
 	holdGossipTime = 100 * time.Millisecond
 )
