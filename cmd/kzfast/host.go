@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/run"
 	"github.com/kzfast/kzfast/internal/setup/check"
 )
@@ -20,6 +21,8 @@ const rehearsalFlag = run.RehearsalFlag
 
 // tryBuild is the part of a start that check runs too.
 var tryBuild check.Builder = run.TryBuild
+
+var buildOffline = gateway.Offline
 
 // shareSecret lets the group of a folder read a file that root has written there, if the folder is
 // closed to others: it is that of the user that the gateway runs as, such as /etc/kzfast.

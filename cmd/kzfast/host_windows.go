@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/cli"
 	"github.com/kzfast/kzfast/internal/setup/check"
 )
@@ -16,6 +17,10 @@ var errNoHost = &cli.Failure{Status: exitFailed, Text: "a gateway runs on Linux,
 
 // tryBuild is nil where no gateway can be built.
 var tryBuild check.Builder
+
+func buildOffline(*conf.Config) (func(api.Inquiry) (*api.Explanation, error), func(), error) {
+	return nil, nil, errNoHost
+}
 
 func shareSecret(string) error { return nil }
 

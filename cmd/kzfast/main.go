@@ -85,7 +85,7 @@ func newRoot() *cobra.Command {
 	root.SetHelpCommandGroupID(prepare)
 	root.SetCompletionCommandGroupID(prepare)
 	asking := cli.Options{Version: version, SocketOf: socketOf, Types: conf.ServiceTable}
-	root.AddCommand(append(cli.Commands(asking), newProfile(asking))...)
+	root.AddCommand(append(cli.Commands(asking), newProfile(asking), newExplain(asking))...)
 	for _, c := range []*cobra.Command{newCerts(), newCheck(), newClient(), newDemo(), newFeed(), newInit(), newKeys(), newMigrate(), newNew(), newRun(), newTypes(), newVersion(), newManual()} {
 		c.GroupID = prepare
 		root.AddCommand(c)

@@ -49,6 +49,7 @@ func (s *Server) endpoints() []endpoint {
 		{"GET /api/v1/stacks", admin, log.stacks},
 		{"GET /api/v1/profiles/{kind}", admin, s.profile},
 		{"GET /api/v1/members/{id}/reload", viewer, steer.reloaded},
+		{"POST /api/v1/explain", admin, s.explain}, // it shows which files exist, also behind a login
 
 		{"DELETE /api/v1/sessions/{member}/{id}", admin, talk.closeOne},
 		{"POST /api/v1/sessions/close", admin, talk.closeMany},

@@ -21,6 +21,7 @@ type Realm struct {
 	Scheme      Scheme
 	Modules     []Module
 	Failures    *Failures // limits those who guess passwords; nil for no limit
+	ReadOnly    bool      // checks respect Failures, but add nothing to it
 }
 
 // Status is the outcome of a check.
@@ -66,10 +67,7 @@ type Result struct {
 // longer than ctx.
 func (r *Realm) Check(ctx context.Context, client Client, authorization []byte, requiredRoles []string) Result {
 	c, ours, ok := r.Scheme.parse(authorization)
-	refused := Result{Status: Challenge}
-	if ours && r.Scheme == ApplicationToken || r.Scheme == Silent {
-		refused.Status = Forbidden
-	}
+	refused := r.refusal(ours)
 	guessable := ok && r.Scheme.basic() && r.Failures != nil
 	if guessable && r.Failures.exceeded(c.Name, client.Addr) {
 		refused.Status, refused.User, ok, guessable = Limited, c.Name, false, false
@@ -89,7 +87,7 @@ func (r *Realm) Check(ctx context.Context, client Client, authorization []byte, 
 		return Result{Status: Later}
 	}
 	switch {
-	case !guessable:
+	case !guessable, r.ReadOnly:
 	case err == nil && v.good:
 		r.Failures.passed(c.Name, client.Addr)
 	case v.bad: // also when another module could not find out
@@ -101,14 +99,33 @@ func (r *Realm) Check(ctx context.Context, client Client, authorization []byte, 
 	case err != nil:
 		refused.Denial, refused.Expired = v.denial, v.denial == TokenExpired
 		return refused
-	case !plain(v.user):
+	}
+	return r.authorize(&v, c.Expires, requiredRoles, refused)
+}
+
+// Assume is Check for a client that has proved to be user.
+func (r *Realm) Assume(user string, roles, requiredRoles []string) Result {
+	return r.authorize(&verdict{user: user, roles: roles, asked: true}, time.Time{}, requiredRoles, r.refusal(true))
+}
+
+// refusal is the result of a failed login. ours says that the credentials have the realm's scheme.
+func (r *Realm) refusal(ours bool) Result {
+	if ours && r.Scheme == ApplicationToken || r.Scheme == Silent {
+		return Result{Status: Forbidden}
+	}
+	return Result{Status: Challenge}
+}
+
+// authorize decides about a user who has logged in.
+func (r *Realm) authorize(v *verdict, expires time.Time, requiredRoles []string, refused Result) Result {
+	if !plain(v.user) {
 		refused.Denial = UnusableName
 		return refused
 	}
 	refused.User, refused.Lacks = v.user, missing(append(v.names, v.roles...), requiredRoles)
 	switch {
 	case refused.Lacks == "":
-		return Result{Principal: v.user, Roles: v.roles, Expires: c.Expires}
+		return Result{Principal: v.user, Roles: v.roles, Expires: expires}
 	case !v.asked, r.Scheme == Bearer: // other credentials change nothing; RFC 6750 §3.1
 		refused.Status = Forbidden
 	}

@@ -107,8 +107,15 @@ type user struct {
 // l may be nil.
 func (l *Limits) Reserve(addr netip.Addr, user string) (_ Claim, exceeded Option) {
 	c := l.claimFor(addr, user)
-	if c.counts == nil {
+	switch {
+	case c.counts == nil:
 		return c, None
+	case l.readOnly && c.counts.has(c.addr, l.Connections):
+		return Claim{}, Connections
+	case l.readOnly && c.counts.has(c.user, l.UserConnections):
+		return Claim{}, UserConnections
+	case l.readOnly:
+		return Claim{}, None
 	}
 	if added := c.counts.add(c.addr, l.Connections); !added {
 		return Claim{}, Connections

@@ -53,7 +53,9 @@ func (t *Tables) update(c client, fn func(fullAt time.Duration) time.Duration) {
 			fullest = b
 		}
 	}
-	*fullest = bucket{c, fn(0)}
+	if fullAt := fn(0); fullAt != 0 {
+		*fullest = bucket{c, fullAt}
+	}
 }
 
 // Handshake takes a token for a handshake from addr, or returns how long the client has to wait for one. A refused
@@ -78,11 +80,14 @@ func (l *Limits) take(service uint64, addr netip.Addr, now time.Time) (wait time
 	each := time.Duration(float64(time.Second) / l.Handshakes.PerSecond)
 	refill, at := time.Duration(min(float64(each)*l.Handshakes.Burst, longest)), now.Sub(epoch)
 	l.tables.update(c, func(fullAt time.Duration) time.Duration {
-		fullAt = min(max(fullAt, at), at+refill) // a slower rate may have set it before a reload
-		if wait = max(fullAt+each-refill-at, 0); wait > 0 {
+		current := min(max(fullAt, at), at+refill) // a slower rate may have set it before a reload
+		switch wait = max(current+each-refill-at, 0); {
+		case l.readOnly:
 			return fullAt
+		case wait > 0:
+			return current
 		}
-		return fullAt + each
+		return current + each
 	})
 	return wait
 }

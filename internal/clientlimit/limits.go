@@ -73,6 +73,7 @@ type Limits struct {
 	tables   *Tables
 	service  uint64 // hash of the name, equal in all processes
 	networks Networks
+	readOnly bool
 }
 
 // Limits returns nil if r limits nothing.
@@ -106,4 +107,14 @@ func (l *Limits) clientAt(addr netip.Addr) (c client, ok bool) {
 func canonical(addr netip.Addr) (_ netip.Addr, isIP bool) {
 	addr = addr.Unmap().WithZone("")
 	return addr, addr.IsValid() && !addr.IsUnspecified()
+}
+
+// ReadOnly returns limits whose Handshake and Reserve decide as those of l do, but take nothing. l may be nil.
+func (l *Limits) ReadOnly() *Limits {
+	if l == nil {
+		return nil
+	}
+	c := *l
+	c.readOnly = true
+	return &c
 }

@@ -84,7 +84,11 @@ func (w *Worker) apply(req *request, set ruleSet) verdict {
 		if set&(1<<r) == 0 || rules[r].applies&req.purpose == 0 {
 			continue
 		}
-		if v := rules[r].check(w, req); v != admitted {
+		v := rules[r].check(w, req)
+		if w.dry != nil {
+			w.reportRule(r, req, v)
+		}
+		if v != admitted {
 			return v
 		}
 	}

@@ -21,7 +21,7 @@ func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.H
 	}
 	if a = &x.w.agreed; !route.Forwards && len(req.Protocols) < 2 { // the backend has no choice
 		a.Protocol, known = route.Subprotocols.choose(offered)
-	} else if known {
+	} else if known && x.w.dry == nil {
 		a, then = x.backendResponse(req)
 	}
 	switch {
@@ -31,6 +31,9 @@ func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.H
 		return nil, answered
 	case a != nil:
 		req.Protocol, req.Begun = a.Protocol, a.Begun
+	}
+	if x.w.endsDryRun(route, &req.Request) {
+		return nil, ended
 	}
 	return a, then
 }

@@ -178,8 +178,7 @@ func (x *exchange) ask(req *request, kind ClientKind, suffix []byte) *Answer {
 		Request: req.Head, Client: kind, Secure: x.port.Secure, Suffix: suffix, Path: req.target.Path, Subpath: req.target.Subpath(), Transport: x.t, Avoid: x.tried,
 		Admitted: waitedAt != nil && waitedAt != req.route,
 	}
-	req.route.Balancer.Balance(&w.query, &w.answer)
-	return &w.answer
+	return w.askBalancer(req.route)
 }
 
 // directive lets the handshake succeed and sends the client on inside the

@@ -124,7 +124,9 @@ func (w *Worker) phase(i *inner) *session.Route {
 		p = &phase{route: i.route}
 		p.Service = p
 		p.Options = session.Options{Limits: wsproto.Limits{MaxMessage: wsx.MaxRequest}, Inactivity: i.route.Options.Inactivity}
-		p.Options.Clients, p.Options.Limited = i.route.Options.Clients, i.route.Options.Limited
+		if w.dry == nil {
+			p.Options.Clients, p.Options.Limited = i.route.Options.Clients, i.route.Options.Limited
+		}
 		w.phases[i.route] = p
 	}
 	p.next = i
@@ -240,6 +242,9 @@ func (i *inner) serve(r *wsx.Request, req *session.Request) {
 		i.refuse(errSubprotocol)
 		return
 	}
+	if req.Protocol = protocol; i.w.endsDryRun(i.route, req) {
+		return
+	}
 	claim := i.admission.claim.Take()
 	granted := r.Extensions(i.route.extensions())
 	var resp http1.Reply
@@ -255,7 +260,7 @@ func (i *inner) serve(r *wsx.Request, req *session.Request) {
 	i.t.Resume()
 	i.t.SetTimeout(0)
 	i.ws.SetHandler(i.ws)
-	req.Protocol, req.Target, req.Owners = protocol, session.TargetOf(i.ws), session.OwnersOf(i.ws)
+	req.Target, req.Owners = session.TargetOf(i.ws), session.OwnersOf(i.ws)
 	i.ws.Continue(&i.route.Route, &session.Upgrade{Request: *req, Extensions: granted})
 	i.ws.Hold(&claim)
 }

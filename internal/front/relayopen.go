@@ -25,6 +25,9 @@ func (x *exchange) relay(req *request, a *Answer) outcome {
 	if then, ok := x.admit(req); !ok {
 		return then
 	}
+	if x.w.endsDryRun(req.route, &req.Request) {
+		return ended
+	}
 	return x.startRelay(req, a)
 }
 

@@ -30,6 +30,9 @@ func isCrossOrigin(r *http1.Request) bool {
 
 // meet completes the handshake at a rendezvous endpoint.
 func (x *exchange) meet(req *request) outcome {
+	if x.w.endsDryRun(req.route, &req.Request) {
+		return ended
+	}
 	route, r, early := req.route, req.Head, req.early()
 	w, protocol := x.w, route.Meeting.Subprotocol()
 	a := wsproto.Answer{Protocol: first(headers.Offered(r), func(name string) bool { return name == protocol }), Server: w.server(route), Date: w.Date()}

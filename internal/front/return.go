@@ -41,6 +41,9 @@ func (x *exchange) serveReturn(req *request) (then outcome, ok bool) {
 	if r.Intent == resume.ResumeBytes && string(req.Method) == http.MethodOptions {
 		return x.allowReturn(req), true
 	}
+	if w.dry != nil { // which knows no sessions
+		return ended, true
+	}
 	var result resume.Result
 	if isLocal {
 		then, result = x.continueSession(req, named.Route.Aliases)

@@ -109,12 +109,12 @@ func checkNetwork(_ *Worker, req *request) verdict {
 }
 
 // checkRate applies kz:client.handshake.rate, once for each request. The outer handshake has paid for the inner one.
-func checkRate(_ *Worker, req *request) verdict {
+func checkRate(w *Worker, req *request) verdict {
 	limits, charged := req.route.Options.Clients, req.admission.charged
 	if limits == nil || !limits.Handshakes.IsSet() || req.form == formInner || slices.Contains(charged, limits.Service) {
 		return admitted
 	}
-	if wait := limits.Handshake(req.Client.RemoteAddr().Addr(), time.Now()); wait > 0 {
+	if wait := w.limitsOf(req.route).Handshake(req.Client.RemoteAddr().Addr(), time.Now()); wait > 0 {
 		return req.refuse(Refusal{Reason: AtClientLimit, Option: clientlimit.HandshakeRate, retryAfter: wait})
 	}
 	req.admission.charged = append(charged, limits.Service)
@@ -227,7 +227,7 @@ func checkBody(_ *Worker, req *request) verdict {
 func exceeds(size, limit int64) bool { return limit > 0 && size > limit }
 
 // checkLogin has the route's guard judge the credentials. Those of an extended handshake come inside.
-func checkLogin(_ *Worker, req *request) verdict {
+func checkLogin(w *Worker, req *request) verdict {
 	route, a := req.route, req.admission
 	if route.Guard == nil || req.form == formOuter && !req.atOwner {
 		return admitted
@@ -239,7 +239,7 @@ func checkLogin(_ *Worker, req *request) verdict {
 		if req.waiter != nil {
 			later = req.waiter.onLogin(route)
 		}
-		l, now := route.Guard.Check(req.Client, credentials, later)
+		l, now := w.askGuard(req, credentials, later)
 		if !now {
 			a.waitedAt = route
 			return pending
@@ -316,7 +316,7 @@ func checkConnections(w *Worker, req *request) verdict {
 		if i > 0 {
 			route = req.owners[i-1]
 		}
-		limits := route.Options.Clients
+		limits := w.limitsOf(route)
 		if !kept.IsZero() {
 			claim.Join(limits.Recount(clientlimit.Claim{}, client, req.Principal))
 			continue

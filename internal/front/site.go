@@ -55,7 +55,7 @@ func (x *exchange) startVisit(req *request) outcome {
 	}
 	v.terms.DecodesGzip, v.terms.FollowsRedirect = req.resume.DecodesGzip, req.resume.FollowsRedirect
 	v.expiry = req.accessDeadline()
-	v.visitor = req.route.Site.Visit(v)
+	v.visitor = x.w.visitSite(req.route, v)
 	return x.runVisit(v, req)
 }
 
@@ -101,6 +101,10 @@ func (x *exchange) beginVisit(req *request) *visit {
 	}
 	v.hasEarlyBytes = len(req.early()) > 0
 	v.countsBytes, v.addsLastEventID = req.resume.Intent == resume.BeginBytes, req.addsLastEventID
+	if w.dry != nil {
+		v.Entry = w.Unlisted(&route.Route)
+		return v
+	}
 	if route.Admin || req.purpose == forReturn { // operators who look on do not hold up a drain, and a stream is listed itself
 		v.Entry = w.Unlisted(&route.Route)
 	} else {

@@ -95,7 +95,7 @@ func (s *subrequest) send(auth *ForwardAuth, req *request) {
 	p.request = session.Request{Client: req.Client, Head: &p.head, Method: methodGet, Fields: fields}
 
 	s.auth, s.state = auth, subrequestSending
-	visitor := auth.Send(s)
+	visitor := s.x.w.askAuthServer(req.route, s)
 	switch {
 	case visitor == nil:
 		s.state = subrequestFailed

@@ -98,6 +98,7 @@ type Worker struct {
 	MoveTo func(t session.Transport, p *Port, loop int, prefix []byte)
 
 	options *Options
+	dry     DryRun // nil for a worker that serves
 
 	name    []byte // Options.Server
 	req     http1.Request

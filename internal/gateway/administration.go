@@ -46,7 +46,7 @@ func (g *Gateway) views() admin.Options {
 		Journal:   g.report.Journal, Logger: g.log, Panics: &g.panics,
 		Users: g.logins.Operators, TokenFile: o.TokenFile, Hosts: knownHosts(g.cfg), Profiles: o.Profiles,
 		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.given.Metrics), Listeners: &g.management.listeners,
-		Changes: g.management.changes.RLocker(),
+		Changes: g.management.changes.RLocker(), Explain: g.explain,
 	}
 }
 

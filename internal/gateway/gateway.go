@@ -54,6 +54,7 @@ type Options struct {
 	Returned string             // why the new process has given Before back, if it has
 
 	readOnly bool // of [TryBuild]
+	offline  bool // of [Offline]
 }
 
 // A Gateway is one running member, or a standalone gateway, with one configuration: a generation, which a [Reload]
@@ -246,7 +247,7 @@ func (g builder) buildSubjects() (err error) {
 	}
 	if g.members, err = members.New(members.Options{
 		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.tasks, Panics: &g.panics, Dialer: g.dial, Verify: g.verifyRelays, Heard: g.handleEvent, Remedy: g.remedy,
-		Past: past, Running: running, Lifetime: g.lifetime, Scope: g.scope,
+		Past: past, Running: running, Lifetime: g.lifetime, Scope: g.scope, Offline: g.given.offline,
 	}, g.given.Version); err != nil {
 		return err
 	}
@@ -261,7 +262,7 @@ func (g builder) buildSubjects() (err error) {
 	}
 	g.listeners = &accept.Listeners{Options: accept.Options{
 		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Stores: g.stores, Vouchers: vouchers, Secret: g.secret, Scope: g.scope, Continued: g.before != nil || !g.isFirst(),
-		Refused: g.refusals.Add, RouteFor: g.routeFor,
+		Refused: g.refusals.Add, RouteFor: g.routeFor, Offline: g.given.offline,
 	}}
 	g.backends = &backends.Monitor{Config: g.cfg, Member: g.members.ID}
 	if g.tunnels, err = tunnels.New(tunnels.Options{
@@ -313,6 +314,9 @@ func (g *Gateway) verifyRelays(member string) {
 
 // buildACME makes what obtains certificates, and the folders that it will put them in.
 func (g builder) buildACME(previous *Gateway) error {
+	if g.given.offline {
+		return nil
+	}
 	o, found := check.Obtaining(g.cfg)
 	if err := check.Failure(found); err != nil || o == nil {
 		return err

@@ -194,6 +194,7 @@ func makeDirectory(g *Gateway, s *service) error {
 		Indexes: p.Indexes, FollowLinks: p.FollowLinks, DotFiles: p.ServeDotfiles, Ranges: p.Range,
 		ExactValidators: p.ExactValidators, Dates: registry.Lookup[directory.Dates](g.scope, nil),
 		MIME: s.conf.MIME, DropQuery: !s.conf.AcceptOptions.KeepQuery, Precompressed: s.conf.AcceptOptions.HTTPCompression,
+		Logger: g.log.With("service", s.conf.Name),
 	}
 	for _, l := range p.Locations {
 		at := directory.Location{Patterns: l.Patterns}

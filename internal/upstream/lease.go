@@ -120,15 +120,19 @@ func (l *Lease) Acquire() error {
 	return l.takeSlot()
 }
 
+func (l *Lease) policy() Policy {
+	if l.pool.o.Policy == Hash && l.newSession {
+		return LeastConnections
+	}
+	return l.pool.o.Policy
+}
+
 // takeSlot is Acquire for a lease that holds nothing, without regard to the wait queue.
 func (l *Lease) takeSlot() error {
 	if l.retry != nil && l.retry.bound != nil {
 		return l.takeBoundSlot()
 	}
-	p, policy := l.pool, l.pool.o.Policy
-	if policy == Hash && l.newSession {
-		policy = LeastConnections
-	}
+	p, policy := l.pool, l.policy()
 	for {
 		awaitedLookup := p.awaitsLookup.Load()
 		c, shouldWait := p.pickOrRelay(l, policy)

@@ -82,10 +82,11 @@ type talk struct {
 type asking struct {
 	*cobra.Command
 	where
+	file *string // the flag --file, which replaces the gateway; nil for most commands
 }
 
 func command(o Options, c *cobra.Command, run func(t *talk, args []string) error) *asking {
-	a := &asking{c, where{socketOf: o.SocketOf}}
+	a := &asking{Command: c, where: where{socketOf: o.SocketOf}}
 	a.add(c)
 	format := "text"
 	c.Flags().StringVarP(&format, "format", "o", format, "output `format`: text or json")
@@ -94,12 +95,18 @@ func command(o Options, c *cobra.Command, run func(t *talk, args []string) error
 		if format != "text" && format != "json" {
 			return fail(Usage, "-o %s: want text or json", format)
 		}
-		g, err := a.find(cmd.Context())
-		if err != nil {
+		t := &talk{cmd: cmd, out: cmd.OutOrStdout(), json: format == "json"}
+		t.colour = terminal(t.out) && os.Getenv("NO_COLOR") == ""
+		if a.file != nil && *a.file != "" {
+			t.names = names{}
+			return run(t, args)
+		}
+		var err error
+		if t.gateway, err = a.find(cmd.Context()); err != nil && a.file != nil {
+			return fmt.Errorf("%w\nTo read a configuration instead, use --file FILE", err)
+		} else if err != nil {
 			return err
 		}
-		t := &talk{gateway: g, cmd: cmd, out: cmd.OutOrStdout(), json: format == "json"}
-		t.colour = terminal(t.out) && os.Getenv("NO_COLOR") == ""
 		return run(t, args)
 	}
 	return a

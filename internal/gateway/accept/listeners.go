@@ -34,6 +34,7 @@ type Options struct {
 	Obtained  *acme.Options
 	Secret    []byte // of this process, for session tickets where the cluster has no key
 	Continued bool   // clients of the process before wait
+	Offline   bool   // they are only planned, and need neither their addresses nor their certificates
 	Refused   func(*front.Refusal)
 	RouteFor  func(*conf.Service, *conf.Accept) (*front.Route, error)
 }

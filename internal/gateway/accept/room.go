@@ -14,7 +14,7 @@ func (ls *Listeners) passing() int {
 }
 
 // Full reports that there is no room for another conversation. The connection that wants one counts.
-func (ls *Listeners) Full() bool { return ls.Engine.Full(ls.passing()) }
+func (ls *Listeners) Full() bool { return !ls.Offline && ls.Engine.Full(ls.passing()) }
 
 // HasRoom reports whether there is room for more than the clients that have come.
 func (ls *Listeners) HasRoom() bool { return ls.Engine.HasRoom(ls.passing()) }

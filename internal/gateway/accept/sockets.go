@@ -144,7 +144,9 @@ func (ls *Listeners) Plan() error {
 		}
 		for _, a := range s.Accepts {
 			addrs, err := addressesOf(a, names)
-			if err != nil {
+			if err != nil && ls.Offline {
+				addrs = []netip.AddrPort{netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(a.Bind.Port))}
+			} else if err != nil {
 				return fmt.Errorf("%s: service %q: accept %s: %w", a.Pos, s.Name, a.URI, err)
 			}
 			if _, err := ls.RouteFor(s, a); err != nil {
@@ -256,20 +258,24 @@ func (ls *Listeners) bindAccept(p *port, c *conf.Service, a *conf.Accept) error 
 	if err != nil {
 		return err
 	}
-	kind := resolve.KindHTTP
-	if balance.ClassOf(a.URI.Scheme) == balance.WS && r.Site == nil {
-		kind = resolve.KindWebSocket
-	}
 	p.widen(&c.AcceptOptions, r.Site != nil, ls.Config.Gateway.FirstByteTimeout == 0)
 	p.grpc, p.h2c = p.grpc || c.IsGRPC(), p.h2c || c.AcceptOptions.CleartextHTTP2
 	p.Head.DotSegments = p.Head.DotSegments || r.ForwardsDots
 	if r.Balancer != nil {
 		p.routes.behind[r] = routesBehind(ls, a.URI)
 	}
-	p.addRoute(a.URI, binding{path: a.URI.Path, kind: kind, route: r})
+	p.addRoute(a.URI, bindingOf(a, r))
 	ls.anyPortOf[r] = p
 	ls.mayHaveOwners = ls.mayHaveOwners || p.routes.mayHaveOwners()
 	return nil
+}
+
+func bindingOf(a *conf.Accept, r *front.Route) binding {
+	kind := resolve.KindHTTP
+	if balance.ClassOf(a.URI.Scheme) == balance.WS && r.Site == nil {
+		kind = resolve.KindWebSocket
+	}
+	return binding{path: a.URI.Path, kind: kind, route: r}
 }
 
 // addRoute enters a binding into all tables of a port that no client uses yet.

@@ -18,7 +18,7 @@ import (
 // certificates, and makes the TLS of each socket.
 func (ls *Listeners) planTLS() (err error) {
 	accepts := check.TLSAccepts(ls.Config)
-	if len(accepts) == 0 && !ls.Config.Gateway.Operators.TLS {
+	if ls.Offline || len(accepts) == 0 && !ls.Config.Gateway.Operators.TLS {
 		return nil
 	}
 	obtained := check.ObtainedFiles(ls.Obtained)

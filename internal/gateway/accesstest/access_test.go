@@ -31,16 +31,19 @@ func TestAccessAtLength(t *testing.T) {
 func testCases(t *testing.T, seed uint64, n, requests int) {
 	o := accessmodel.Options{Port: freeport.New(t), Seed: seed}
 	lab := accessmodel.NewLab(t, o.Port)
+	explainer := newExplainer(t, lab, o.Port)
 	var findings []accessmodel.Finding
 	sent, arrived := 0, make(map[accessmodel.Carrier]int)
 	for c := range accessmodel.Cases(o, n, requests) {
-		observations := lab.Run(t, c, inProcess(t))
+		observations := lab.Run(t, c, explainer.start)
+		explainer.compare(observations)
 		findings = append(findings, accessmodel.Judge(observations...)...)
 		for _, o := range observations {
 			sent++
 			arrived[o.Request.Carrier] += len(o.Arrivals)
 		}
 	}
+	explainer.report()
 	t.Logf("%d requests; arrived: %v", sent, arrived)
 	for carrier, count := range arrived {
 		if count == 0 {
@@ -68,7 +71,7 @@ func FuzzAccess(f *testing.F) {
 	})
 }
 
-// inProcess is the only function that touches the gateway's Go API.
+// inProcess runs the gateway in the test's process.
 func inProcess(t *testing.T) accessmodel.Starter {
 	return func(file string) (stop func()) {
 		cfg, faults := check.Load(file, conf.Options{})

@@ -34,6 +34,11 @@ func (l *Balancers) Explain(question api.Question) (c api.Choice, err error) {
 	if err != nil {
 		return c, &api.Problem{Status: http.StatusBadRequest, Title: err.Error()}
 	}
+	c, _ = b.explain(sq)
+	return c, nil
+}
+
+func (b *balancer) explain(sq *front.Query) (c api.Choice, d decision) {
 	f, targets := b.facts(sq, time.Now()), clientTable{b, sq.Transport}
 	f.query.Trial, f.query.Counted = 1, true
 	q, d := f.query, decide(&f, targets)
@@ -45,15 +50,15 @@ func (l *Balancers) Explain(question api.Question) (c api.Choice, err error) {
 	for f.query.Cookie = (balance.Cookie{}); f.query.Trial <= trials; f.query.Trial++ {
 		sent[decide(&f, targets).target]++
 	}
-	_, prospects := l.Table.Survey()
+	_, prospects := b.all.Table.Survey()
 	for _, p := range prospects[b.uri] {
-		verdict := api.Verdict{Target: p.URI, Member: p.Member, Chance: float64(sent[p.Target]) / trials, Reason: l.Table.Why(&q, &p)}
+		verdict := api.Verdict{Target: p.URI, Member: p.Member, Chance: float64(sent[p.Target]) / trials, Reason: b.all.Table.Why(&q, &p)}
 		if verdict.Reason == "" {
 			verdict.Reason = b.speaks(&q, &p, d, verdict.Chance)
 		}
 		c.Reasons = append(c.Reasons, verdict)
 	}
-	return c, nil
+	return c, d
 }
 
 // speaks says what decides between the targets that are in order.

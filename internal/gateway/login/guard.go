@@ -70,7 +70,7 @@ func (g *guard) decide(res auth.Result, native bool) front.Login {
 			res = auth.Result{Status: auth.Challenge, Lacks: g.roles[i], User: res.Principal}
 		}
 	}
-	if i := slices.Index(g.roles, res.Lacks); i >= 0 {
+	if i := slices.Index(g.roles, res.Lacks); i >= 0 && g.lacking != nil {
 		g.lacking[i].Add(1)
 	}
 	switch res.Status {

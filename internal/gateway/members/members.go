@@ -27,6 +27,8 @@ const StandaloneID = "tcp://standalone:0"
 
 // Options say who this member is and whom its news concern.
 type Options struct {
+	Offline bool // the member never joins, so its cluster addresses need not exist
+
 	Config   *conf.Config
 	Log      *slog.Logger
 	Report   *report.Reporter
@@ -93,7 +95,7 @@ func (s *State) other(id string) *other {
 func New(o Options, version string) (m *Members, err error) {
 	m = &Members{Options: o, release: version}
 	m.ownHost = sync.OnceValue(m.findHost)
-	if c := o.Config.Cluster; c != nil {
+	if c := o.Config.Cluster; c != nil && !o.Offline {
 		if m.joining, err = clusterOptions(c, o.Log, version); err != nil {
 			return nil, err
 		}
@@ -104,7 +106,7 @@ func New(o Options, version string) (m *Members, err error) {
 		m.joining.Before = &cluster.Past{Reached: o.Running.Self().Addr.Addr()}
 	}
 	id := StandaloneID
-	if o.Config.Cluster != nil {
+	if o.Config.Cluster != nil && !o.Offline {
 		id, _ = m.joining.MemberID() // the start says what is wrong with them
 	}
 	m.State = registry.LookupFunc(o.Scope, nil, func() *State { return newState(id, &o) })

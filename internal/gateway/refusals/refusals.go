@@ -3,6 +3,7 @@
 package refusals
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -54,6 +55,9 @@ func (c *Counter) Watch(r *front.Route, s *conf.Service, a *conf.Accept) {
 // RouteOf returns the route that has r in it, or nil.
 func (c *Counter) RouteOf(r *session.Route) *front.Route { return c.routes[r] }
 
+// Routes returns the watched routes in the order of the configuration. The caller must not modify the list.
+func (c *Counter) Routes() []*front.Route { return c.order }
+
 // OfAccept counts the clients turned away at one accept URI. Each reason has a line in the
 // log and in the journal a second at most. Any goroutine may use it.
 type OfAccept struct {
@@ -98,9 +102,8 @@ func (c *Counter) Add(f *front.Refusal) {
 	if f.Answer() == http.StatusServiceUnavailable {
 		r.unavailable[f.Reason].Add(1)
 	}
-	page, isUnlisted := "", f.Reason == front.OriginRefused && f.Method == nil
-	if isUnlisted {
-		if page = origin.Canonical(f.Origin); page != "" {
+	if isUnlisted(f) {
+		if page := origin.Canonical(f.Origin); page != "" {
 			r.pages.add(page, func() uint64 { return c.opened(f.Route) }, time.Now())
 		}
 	}
@@ -108,10 +111,7 @@ func (c *Counter) Add(f *front.Refusal) {
 	if !ok {
 		return
 	}
-	text, remedy, at := r.explain(f)
-	if isUnlisted {
-		remedy = c.letIn(f.Route, page)
-	}
+	text, remedy, at := c.Explain(f)
 	c.note(f, r.Service, text, remedy, at, others+1)
 	if f.Reason == front.NoTarget {
 		return // the balancer has a line of its own for that
@@ -146,6 +146,16 @@ func (c *Counter) Add(f *front.Refusal) {
 	}
 	c.log.Log(context.Background(), levelOf(f.Reason), "client refused", append(about, "see", "kzfast refusals")...)
 }
+
+// Explain returns the reason for f, its remedy, and the place in the configuration that has decided.
+func (c *Counter) Explain(f *front.Refusal) (text, remedy string, at conf.Pos) {
+	if text, remedy, at = cmp.Or(c.ByRoute[f.Route], c.ByRoute[nil]).explain(f); isUnlisted(f) {
+		remedy = c.letIn(f.Route, origin.Canonical(f.Origin))
+	}
+	return text, remedy, at
+}
+
+func isUnlisted(f *front.Refusal) bool { return f.Reason == front.OriginRefused && f.Method == nil }
 
 // note puts a client, or several of the last second, into the journal.
 func (c *Counter) note(f *front.Refusal, s *conf.Service, text, remedy string, at conf.Pos, count int) {

@@ -42,13 +42,14 @@ func (h *Handler) failOrFallBack(w http.ResponseWriter, r *http.Request, t targe
 		h.fail(w, r, status)
 		return
 	}
-	opened, info, status := h.open(h.fallback)
+	opened, info, status := h.lookUp(h.fallback)
 	if status != 0 {
 		h.fail(w, r, status)
 		return
 	}
 	defer opened.Close()
 	if info.isDir() {
+		h.report(h.fallback, errNotRegular)
 		h.fail(w, r, http.StatusNotFound)
 		return
 	}

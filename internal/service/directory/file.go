@@ -137,6 +137,7 @@ func (h *Handler) serveVariant(w http.ResponseWriter, r *http.Request, original 
 		}
 	}
 	f, opened := v.file, v.opened
+	h.report(f.name, nil)
 	h.setSum(f, h.memory.checksum(f, opened))
 	h.noteDevice(f, opened)
 	h.keep(v.key, f, opened)

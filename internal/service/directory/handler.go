@@ -24,6 +24,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net/http"
 	"os"
 	"path"
@@ -101,6 +102,9 @@ type Options struct {
 	// Layout is that of the response heads.
 	Layout http1.Layout
 
+	// Logger gets a debug message for each file that is not served; nil = none.
+	Logger *slog.Logger
+
 	// now is the clock for Expires and cache lifetimes; nil = time.Now.
 	now func() time.Time
 }
@@ -130,6 +134,9 @@ type Handler struct {
 	revalidateHTML  bool
 	exactValidators bool
 	dates           *Dates
+
+	options Options
+	observe func(file string, err error) // see Observed
 }
 
 // New checks o and returns its handler. The error names the faulty option. With
@@ -140,7 +147,7 @@ func New(o Options) (*Handler, error) {
 		welcome: o.Welcome, fallback: o.Fallback, errorPages: o.ErrorPages,
 		indexes: o.Indexes, dotFiles: o.DotFiles, ranges: o.Ranges, dropQuery: o.DropQuery,
 		mime: o.MIME, memory: o.Memory, layout: o.Layout, now: o.now, precompressed: o.Precompressed, revalidateHTML: o.RevalidateHTML,
-		exactValidators: o.ExactValidators, dates: o.Dates,
+		exactValidators: o.ExactValidators, dates: o.Dates, options: o,
 	}
 	h.disk = httpadapter.New(h, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: h.needsHeader, NoClient: true, Layout: o.Layout})
 	if h.now == nil {
@@ -183,13 +190,14 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	t, status := resolve(h.prefix, cmp.Or(r.URL.RawPath, r.URL.EscapedPath()))
 	if status == 0 && t.hidden && !h.dotFiles {
+		h.report(t.name, errDotFile)
 		status = http.StatusNotFound
 	}
 	if status != 0 {
 		h.failOrFallBack(w, r, t, status)
 		return
 	}
-	f, info, status := h.open(t.name)
+	f, info, status := h.lookUp(t.name)
 	if status != 0 {
 		h.failOrFallBack(w, r, t, status)
 		return
@@ -203,6 +211,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case info.isDir():
 		h.serveDirectory(w, r, t, f)
 	case t.slash:
+		h.report(t.name, errFileSlash)
 		h.fail(w, r, http.StatusNotFound)
 	default:
 		h.serveFile(w, r, t.sent, t.name, f, info)
@@ -222,7 +231,7 @@ func (h *Handler) redirect(w http.ResponseWriter, r *http.Request, t target) {
 func (h *Handler) serveDirectory(w http.ResponseWriter, r *http.Request, t target, dir *os.File) {
 	if h.welcome != "" {
 		name := path.Join(t.name, h.welcome)
-		f, info, status := h.open(name)
+		f, info, status := h.lookUp(name)
 		if status == 0 {
 			defer f.Close()
 			if !info.isDir() {
@@ -235,6 +244,7 @@ func (h *Handler) serveDirectory(w http.ResponseWriter, r *http.Request, t targe
 		}
 	}
 	if !h.indexes {
+		h.report(t.name, errNoIndex)
 		h.failOrFallBack(w, r, t, http.StatusNotFound)
 		return
 	}
@@ -243,16 +253,24 @@ func (h *Handler) serveDirectory(w http.ResponseWriter, r *http.Request, t targe
 
 // open returns a regular file or a directory, or the status that is owed.
 func (h *Handler) open(name string) (*os.File, state, int) {
+	f, info, err := h.openFile(name)
+	if err != nil {
+		return nil, info, statusOf(err)
+	}
+	return f, info, 0
+}
+
+func (h *Handler) openFile(name string) (*os.File, state, error) {
 	f, err := h.files.Open(name)
 	if err != nil {
-		return nil, state{}, statusOf(err)
+		return nil, state{}, err
 	}
 	info, err := stateIn(f)
 	if err != nil || info.kind != syscall.S_IFREG && !info.isDir() {
 		f.Close()
-		return nil, state{}, statusOf(err)
+		return nil, state{}, cmp.Or(err, errNotRegular)
 	}
-	return f, info, 0
+	return f, info, nil
 }
 
 // statusOf tells our own trouble from whatever a path can be made to cause.

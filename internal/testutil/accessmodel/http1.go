@@ -28,6 +28,11 @@ func (r *Request) http1(id string) string {
 		when(r.Host != "", "Host: "+r.Host+"\r\n") + header.String() + "\r\n" + body
 }
 
+// HTTP1 returns all that the client of r sends in HTTP/1, including the request inside an extended handshake.
+func (r *Request) HTTP1(id string) string {
+	return r.http1(id) + when(r.Inner != "", string(clientFrame(r.Inner)))
+}
+
 func chunked(body string) string { return fmt.Sprintf("%x\r\n%s\r\n0\r\n\r\n", len(body), body) }
 
 // exchangeHTTP1 sends r with a pipelined follow-up request, and reads both responses. After an upgrade the follow-up would

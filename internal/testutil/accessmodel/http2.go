@@ -43,7 +43,8 @@ func (r *Request) exchangeHTTP2(conn net.Conn, id string) Response {
 	return res
 }
 
-func (c *http2Client) write(stream uint32, r *Request, id string) error {
+// HTTP2Header returns the fields of r in HTTP/2, with names that have yet to be put in lower case.
+func (r *Request) HTTP2Header(id string) Header {
 	header := Header{{":method", r.Method}, {":scheme", "http"}, {":authority", r.host()}, {":path", r.Target}}
 	if r.Authority != "" {
 		header.add("host", r.Host)
@@ -51,9 +52,13 @@ func (c *http2Client) write(stream uint32, r *Request, id string) error {
 	if header = append(header, r.headerWith(id)...); r.Body != "" && !r.IsChunked {
 		header.add("content-length", strconv.Itoa(len(r.Body)))
 	}
+	return header
+}
+
+func (c *http2Client) write(stream uint32, r *Request, id string) error {
 	c.block.Reset()
 	var errs []error
-	for _, f := range header {
+	for _, f := range r.HTTP2Header(id) {
 		errs = append(errs, c.encoder.WriteField(hpack.HeaderField{Name: strings.ToLower(f.Name), Value: f.Value}))
 	}
 	errs = append(errs, c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: stream, BlockFragment: c.block.Bytes(), EndHeaders: true, EndStream: r.Body == ""}))

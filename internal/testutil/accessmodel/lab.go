@@ -15,6 +15,8 @@ import (
 type Lab struct {
 	// Backend is the address to which proxies connect. A test may replace that of the mock.
 	Backend string
+	// Inspect, unless it is nil, is called after each response, while the gateway runs. It may read only Request and ID.
+	Inspect func(*Observation)
 
 	address string // of the gateway
 	dir     string
@@ -27,6 +29,7 @@ type Lab struct {
 type Observation struct {
 	Config    *Config
 	Request   *Request
+	ID        string // tells the mock servers which request they have got
 	Response  Response
 	Arrivals  []Arrival
 	Questions []Question
@@ -91,8 +94,11 @@ func (l *Lab) Run(t testing.TB, c Case, start Starter) []*Observation {
 	func() {
 		defer start(l.writeFile(t, "gateway.xml", l.configXML(c.Config)))()
 		for i, r := range c.Requests {
-			observations[i] = &Observation{Config: c.Config, Request: r}
-			observations[i].Response = r.send(l.address, l.journal.begin(observations[i]))
+			o := &Observation{Config: c.Config, Request: r}
+			observations[i], o.ID = o, l.journal.begin(o)
+			if o.Response = r.send(l.address, o.ID); l.Inspect != nil {
+				l.Inspect(o)
+			}
 		}
 	}()
 	l.backend.awaitIdle(t)

@@ -32,8 +32,13 @@ func startLoginServer(t testing.TB, j *journal) *loginServer {
 }
 
 func (l *loginServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	q := Question{Role: r.URL.Path[1:], Method: r.Header.Get("X-Forwarded-Method"), Target: r.Header.Get("X-Forwarded-Uri")}
+	q := AnswerLogin(w, r)
 	l.journal.record(r.Header.Get(idHeader), func(o *Observation) { o.Questions = append(o.Questions, q) })
+}
+
+// AnswerLogin responds as the login server does, and returns what r has asked.
+func AnswerLogin(w http.ResponseWriter, r *http.Request) Question {
+	q := Question{Role: r.URL.Path[1:], Method: r.Header.Get("X-Forwarded-Method"), Target: r.Header.Get("X-Forwarded-Uri")}
 	user := ""
 	if cookie, err := r.Cookie(sessionCookie); err == nil {
 		user = cookie.Value
@@ -45,6 +50,7 @@ func (l *loginServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(userHeader, user)
 		w.Header().Set(rolesHeader, strings.Join(rolesOf[user], ","))
 	}
+	return q
 }
 
 // admits is the policy of the login server. Like real ones it depends on method and path: everybody may read stylesheets,

@@ -1,0 +1,32 @@
+package gateway
+
+import (
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/gateway/explain"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// explain says what g would do with a request now, and changes nothing.
+func (g *Gateway) explain(q api.Inquiry) (*api.Explanation, error) {
+	return explain.Request(explain.Gateway{
+		Config: g.cfg, Listeners: g.listeners, Refusals: g.refusals, Front: g.frontOptions(),
+		ServiceOf: func(c *conf.Service) session.Service { return g.services.byConf[c].ws },
+		Subrequest: func(f *conf.ForwardAuth, v session.Requester) (upstream.Preview, []byte) {
+			return g.services.authServers[authServerKey{f.AsService().Connects[0], f.Timeout}].PreviewSubrequest(v)
+		},
+	}, q)
+}
+
+// Offline builds the gateway of cfg without starting it, and returns a function that explains requests until discard is
+// called. cfg may be meant for another host.
+func Offline(cfg *conf.Config) (explain func(api.Inquiry) (*api.Explanation, error), discard func(), err error) {
+	g, discard, err := buildUnstarted(cfg, true)
+	if err != nil {
+		return nil, nil, err
+	}
+	g.activate()
+	g.members.Own.FillTable()
+	return g.explain, discard, nil
+}

@@ -1,0 +1,25 @@
+package login
+
+import (
+	"github.com/kzfast/kzfast/internal/auth"
+	"github.com/kzfast/kzfast/internal/front"
+)
+
+// Preview is Check for a client without a certificate. It counts nothing, and reports false if a server has to be asked.
+func (g *guard) Preview(client front.Client, authorization []byte) (l front.Login, now bool) {
+	realm := g.realm.Realm
+	realm.ReadOnly = true
+	res := realm.Check(g.realm.atOnce, auth.Client{Addr: front.ClientOf(client.RemoteAddr())}, authorization, g.roles)
+	return g.uncounted().decide(res, false), res.Status != auth.Later
+}
+
+// Assume is Preview for a client that has proved to be user.
+func (g *guard) Assume(user string, roles []string) front.Login {
+	return g.uncounted().decide(g.realm.Assume(user, roles, g.roles), false)
+}
+
+func (g *guard) uncounted() *guard {
+	c := *g
+	c.lacking = nil
+	return &c
+}

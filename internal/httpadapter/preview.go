@@ -1,0 +1,28 @@
+package httpadapter
+
+import (
+	"cmp"
+	"net/http"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// Preview runs h on the caller's goroutine, and returns the head of its response to the request of v. Both bodies are omitted.
+func Preview(h http.Handler, v session.Visit) (status int, header http.Header) {
+	s := New(h, Options{})
+	c, w := newCall(s, v), &headRecorder{header: make(http.Header)}
+	r := s.requestOf(c, v)
+	defer c.cancel()
+	r.Body = http.NoBody
+	h.ServeHTTP(w, r)
+	return cmp.Or(w.status, http.StatusOK), w.header
+}
+
+type headRecorder struct {
+	status int
+	header http.Header
+}
+
+func (w *headRecorder) Header() http.Header       { return w.header }
+func (w *headRecorder) WriteHeader(status int)    { w.status = status }
+func (w *headRecorder) Write([]byte) (int, error) { return 0, http.ErrBodyNotAllowed }
