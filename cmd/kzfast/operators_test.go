@@ -268,3 +268,7 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 func (p *played) Defaults() []api.Setting { return nil }
+
+func (*played) ExplainRequest(api.Inquiry) (*api.Explanation, error) {
+	return new(api.Explanation), nil
+}

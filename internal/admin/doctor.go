@@ -13,6 +13,8 @@ import (
 // A Doctor looks for what is wrong with a set-up, and takes a second for it at most.
 type Doctor interface {
 	Examine(ctx context.Context) []api.Finding
+	// ExplainRequest says what the member would do with a request, and changes nothing.
+	ExplainRequest(q api.Inquiry) (*api.Explanation, error)
 }
 
 // doctor is the endpoint: what each member finds, with the alarms that are raised or are

@@ -13,5 +13,5 @@ func (s *Server) explain(r *http.Request) (any, error) {
 	if err := api.ReadBody(r, &q); err != nil {
 		return nil, err
 	}
-	return s.current.Load().Explain(q)
+	return s.o.Doctor.ExplainRequest(q)
 }

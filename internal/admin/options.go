@@ -35,8 +35,6 @@ type Options struct {
 	Logger   *slog.Logger
 	Panics   *panics.Catcher // of the gateway; nil: the server has one of its own
 
-	Explain func(api.Inquiry) (*api.Explanation, error)
-
 	Condition Condition
 	Doctor    Doctor
 	Troubles  Troubles

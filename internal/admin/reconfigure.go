@@ -83,6 +83,10 @@ func (c *current) Ready(poller netip.Addr) error             { return c.Load().C
 func (c *current) Examine(ctx context.Context) []api.Finding { return c.Load().Doctor.Examine(ctx) }
 func (c *current) Troubles(now time.Time) []api.Trouble      { return c.Load().Troubles.Troubles(now) }
 
+func (c *current) ExplainRequest(q api.Inquiry) (*api.Explanation, error) {
+	return c.Load().Doctor.ExplainRequest(q)
+}
+
 func (c *current) LetsCallsFinish() bool { return c.Load().Steering.LetsCallsFinish() }
 
 func (c *current) Linger(deadline time.Duration) time.Duration {

@@ -334,3 +334,7 @@ func (pipeAddr) Network() string { return "pipe" }
 func (pipeAddr) String() string  { return "pipe" }
 
 func (f *fake) Defaults() []api.Setting { return nil }
+
+func (f *fake) ExplainRequest(api.Inquiry) (*api.Explanation, error) {
+	return new(api.Explanation), nil
+}

@@ -34,6 +34,7 @@ func (g *Gateway) views() admin.Options {
 	seen := g.tunnels.View()
 	g.backends.Through(seen.Reached)
 	d, with := g.doctor(), withTunnels{g.services, g.balancers, seen}
+	d.explain = g.explain
 	if len(g.cfg.Meetings) > 0 {
 		d.examinations = append(d.examinations, examination{"tunnels", "all names have a tunnel, except any reported separately", seen.Check})
 		d.troubles = append(d.troubles, seen.Troubles)
@@ -46,7 +47,7 @@ func (g *Gateway) views() admin.Options {
 		Journal:   g.report.Journal, Logger: g.log, Panics: &g.panics,
 		Users: g.logins.Operators, TokenFile: o.TokenFile, Hosts: knownHosts(g.cfg), Profiles: o.Profiles,
 		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.given.Metrics), Listeners: &g.management.listeners,
-		Changes: g.management.changes.RLocker(), Explain: g.explain,
+		Changes: g.management.changes.RLocker(),
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 
 // A doctor looks for faults: thoroughly when an operator asks, and once a second for alarms.
 type doctor struct {
+	explain      func(api.Inquiry) (*api.Explanation, error)
 	cfg          *conf.Config
 	panics       *panics.Catcher
 	member       string
@@ -152,4 +153,9 @@ func (d *doctor) checkNotes(context.Context) (list []api.Finding) {
 		list = append(list, report.Finding(api.Info, remedy, "%s", text))
 	}
 	return list
+}
+
+// ExplainRequest implements [admin.Doctor].
+func (d *doctor) ExplainRequest(q api.Inquiry) (*api.Explanation, error) {
+	return d.explain(q)
 }

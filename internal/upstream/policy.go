@@ -194,3 +194,30 @@ func mix(id, key uint64) uint64 {
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
 }
+
+// A Preview says where a client would go now.
+type Preview struct {
+	Backend   int       // by index; the first if there is no endpoint
+	Endpoint  *Endpoint // nil with Err or IsRelayed
+	Err       error     // as from [Lease.Acquire]
+	IsDown    bool      // the endpoint is a last resort
+	IsRelayed bool      // the pool is cut off, and another member would connect the client
+}
+
+// Preview is [Lease.Acquire] without taking a slot or a turn. It ignores pacing.
+func (l *Lease) Preview() Preview {
+	for _, b := range l.pool.backends {
+		if b.CanRelayWithout((*Endpoint).Drained) {
+			return Preview{Backend: b.Index, IsRelayed: true}
+		}
+	}
+	trial := l.pool.NewLease(l.Request())
+	switch c, shouldWait := l.pool.pick(l.pool.current(), &trial, trial.policy()); {
+	case shouldWait:
+		return Preview{Err: ErrBusy}
+	case c.endpoint == nil:
+		return Preview{Err: trial.noEndpoint()}
+	default:
+		return Preview{Backend: c.endpoint.Backend.Index, Endpoint: c.endpoint, IsDown: c.endpoint.down.Load()}
+	}
+}

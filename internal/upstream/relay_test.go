@@ -300,3 +300,17 @@ func TestFirstOfferIsUsedAtOnce(t *testing.T) {
 		r.wantPath(t, "b")
 	})
 }
+
+func TestPreviewKnowsOfRelays(t *testing.T) {
+	withRelays(t, 1, Options{}, func(t *testing.T, r *relayRig) {
+		l := r.NewLease(Request{})
+		if got := l.Preview(); got.IsRelayed || got.Endpoint == nil {
+			t.Errorf("with a backend: %+v", got)
+		}
+		r.setCutOff(true)
+		r.wantPath(t, "a")
+		if got := l.Preview(); !got.IsRelayed {
+			t.Errorf("cut off: %+v", got)
+		}
+	})
+}

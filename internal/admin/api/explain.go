@@ -33,7 +33,7 @@ const (
 	OutcomeRelay       Outcome = "relay"       // to a member
 	OutcomeLogin       Outcome = "login"       // the client has to log in, or a login server decides
 	OutcomeRefuse      Outcome = "refuse"      // with an error of the gateway
-	OutcomeUnavailable Outcome = "unavailable" // admitted, but no backend is up
+	OutcomeUnavailable Outcome = "unavailable" // for now: no backend or member, a drain, or no room
 	OutcomeUnknown     Outcome = "unknown"     // it depends on more than this request
 )
 

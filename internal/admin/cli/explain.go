@@ -61,7 +61,7 @@ func NewExplain(o Options, ofFile func(file string, q api.Inquiry) (*api.Explana
 		} else if err != nil {
 			return err
 		}
-		return t.reportExplanation(e, expect)
+		return explainer{t}.reportExplanation(e, expect)
 	})
 	c.file = &file
 	f := c.Flags()
@@ -69,7 +69,7 @@ func NewExplain(o Options, ofFile func(file string, q api.Inquiry) (*api.Explana
 	f.StringVarP(&q.Method, "method", "X", "", "request `method` (default GET)")
 	f.StringArrayVarP(&q.Headers, "header", "H", nil, "request `header` as 'Name: value'; repeatable")
 	f.StringVar(&raw, "raw", "", "`file` with the exact bytes of an HTTP/1.1 request; the URL only selects the listener")
-	f.TextVar(&q.Client, "client", netip.Addr{}, "IP `address` of the client (default 203.0.113.1)")
+	f.TextVar(&q.Client, "client", netip.Addr{}, "IP `address` of the client (default 203.0.113.1, or that of a loopback listener)")
 	f.StringVar(&q.User, "user", "", "assume that the client has logged in with this `name`")
 	f.StringSliceVar(&q.Roles, "role", nil, "a `role` of that user; repeatable")
 	f.IntSliceVar(&q.AuthStatus, "auth-status", nil, "assume this `status` from the forward authentication server")
@@ -81,8 +81,11 @@ func NewExplain(o Options, ofFile func(file string, q api.Inquiry) (*api.Explana
 	return c.Command
 }
 
+// An explainer prints explanations.
+type explainer struct{ *talk }
+
 // reportExplanation prints e, and returns the error that sets the exit status.
-func (t *talk) reportExplanation(e *api.Explanation, expect string) error {
+func (t explainer) reportExplanation(e *api.Explanation, expect string) error {
 	outcome := string(e.Outcome)
 	if e.Status != 0 {
 		outcome += fmt.Sprintf(" (%d %s)", e.Status, http.StatusText(e.Status))
@@ -102,7 +105,7 @@ func (t *talk) reportExplanation(e *api.Explanation, expect string) error {
 }
 
 // printEscapedJSON also escapes the control characters beyond ASCII, which JSON allows and a terminal obeys.
-func (t *talk) printEscapedJSON(v any) error {
+func (t explainer) printEscapedJSON(v any) error {
 	data, err := json.MarshalIndent(v, "", "  ")
 	var b strings.Builder
 	for _, c := range string(data) {
@@ -118,7 +121,7 @@ func (t *talk) printEscapedJSON(v any) error {
 	return err
 }
 
-func (t *talk) printExplanation(e *api.Explanation, outcome string) {
+func (t explainer) printExplanation(e *api.Explanation, outcome string) {
 	t.printField("Outcome", outcome)
 	t.printField("Reason", e.Reason)
 	t.printField("Remedy", e.Remedy)
@@ -163,7 +166,7 @@ func (t *talk) printExplanation(e *api.Explanation, outcome string) {
 	}
 }
 
-func (t *talk) printForwarded(label string, f *api.Forwarded) {
+func (t explainer) printForwarded(label string, f *api.Forwarded) {
 	t.println("")
 	t.printField(label, append([]string{strings.TrimSpace(f.Method + " " + f.URL)}, f.Headers...)...)
 	t.printField("Address", f.Address)
@@ -173,7 +176,7 @@ func (t *talk) printForwarded(label string, f *api.Forwarded) {
 }
 
 // printField prints the lines that are not empty, with the label before the first.
-func (t *talk) printField(label string, lines ...string) {
+func (t explainer) printField(label string, lines ...string) {
 	for _, line := range lines {
 		if line != "" {
 			fmt.Fprintf(t.out, "%-9s %s\n", label, strings.ReplaceAll(clean(line), "\n", "�"))

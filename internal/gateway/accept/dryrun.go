@@ -26,7 +26,7 @@ type DryListener struct {
 
 // ListenerFor returns where a client of u would arrive, or nil. It asks no name server: the listener is the one with the
 // address in u, or else the one whose accepts fit best. Its own port may differ, as with tcp.bind.
-func (ls *Listeners) ListenerFor(u conf.URI) (best *DryListener) {
+func ListenerFor(ls *Listeners, u conf.URI) (best *DryListener) {
 	ip, _ := u.Addr()
 	direct, local := ls.socketFor(netip.AddrPortFrom(ip, uint16(u.Port)), u.Scheme == "udp")
 	var bestFit []float64
@@ -48,6 +48,9 @@ func (ls *Listeners) ListenerFor(u conf.URI) (best *DryListener) {
 		}
 		isDirect := ip.IsValid() && k == direct && p == k.portOf(netip.AddrPortFrom(local, 0))
 		hasHost := slices.ContainsFunc(accepts, func(x placed) bool { return x.accept.URI.Authority() == u.Authority() })
+		if ip.IsValid() && !ip.IsLoopback() && l.Addr.Addr().IsLoopback() && !hasHost { // no NAT leads there
+			return
+		}
 		fit := []float64{report.Number(isDirect), report.Number(l.Secure == u.Secure()), report.Number(hasHost), float64(matched), report.Number(l.Addr.Addr().Is4())}
 		if slices.Compare(fit, bestFit) > 0 {
 			best, bestFit = l, fit

@@ -39,7 +39,7 @@ type run struct {
 	Gateway
 	q      api.Inquiry
 	e      api.Explanation
-	loop   accept.DryLoop
+	loop   dryLoop
 	worker *front.Worker
 
 	winners   []*front.Route // a balancer, and the route that serves
@@ -58,26 +58,51 @@ func Request(g Gateway, q api.Inquiry) (*api.Explanation, error) {
 	}
 	r := &run{Gateway: g, q: q, e: api.Explanation{Accepts: []api.AcceptMatch{}, Rules: []api.RuleResult{}}}
 	r.worker = front.NewDryWorker(&r.loop, g.Front, r, r.refused)
-	switch l := g.Listeners.ListenerFor(u); {
+	switch l := accept.ListenerFor(g.Listeners, u); {
 	case l == nil:
-		r.conclude(api.OutcomeRefuse, fmt.Sprintf("no accept has the port %d", u.Port))
+		r.conclude(api.OutcomeRefuse, "no accept listens at "+u.Authority())
 		r.listAccepts(nil)
 	case l.Secure != u.Secure(), u.Raw() && l.Raw == nil:
 		r.conclude(api.OutcomeRefuse, fmt.Sprintf("the listener at %s does not speak %s", report.Address(l.Addr), u.Scheme))
 		r.listAccepts(nil)
-	case l.Verifier != nil && q.User == "":
-		r.conclude(api.OutcomeLogin, "the TLS handshake requires a client certificate (ssl.verify-client, "+r.placeOf(l.Verifier, "ssl.verify-client")+")")
-		r.e.Remedy = assumeLogin
 	default:
 		r.serve(l, request)
+		if l.Verifier != nil && q.User == "" {
+			r.requireCertificate(l.Verifier)
+		}
 	}
 	return &r.e, nil
+}
+
+// requireCertificate keeps only the routing, since the client does not get past the TLS handshake.
+func (r *run) requireCertificate(c *conf.Service) {
+	e := r.e
+	r.e = api.Explanation{
+		Outcome: api.OutcomeLogin, Reason: "the TLS handshake requires a client certificate (ssl.verify-client)", Remedy: assumeLogin,
+		Listener: e.Listener, Request: e.Request, Client: e.Client, Accepts: e.Accepts, MoreAccepts: e.MoreAccepts,
+		Rules: []api.RuleResult{{Rule: "certificate", Service: c.Name, Config: r.placeOf(c, "ssl.verify-client"), Result: "refused"}},
+	}
+	if cmp.Or(r.winners...) == nil { // a certificate would not help
+		r.e.Outcome, r.e.Reason, r.e.Remedy = e.Outcome, e.Reason, e.Remedy
+	}
+}
+
+// outcomeOf tells a refusal that lasts from one that ends with an outage, a drain or an overload.
+func outcomeOf(status int) api.Outcome {
+	if status == http.StatusServiceUnavailable {
+		return api.OutcomeUnavailable
+	}
+	return api.OutcomeRefuse
 }
 
 func (r *run) conclude(o api.Outcome, reason string) { r.e.Outcome, r.e.Reason = o, reason }
 
 func (r *run) serve(l *accept.DryListener, request []byte) {
-	conn := &accept.DryConn{Remote: netip.AddrPortFrom(cmp.Or(r.q.Client, defaultClient).Unmap(), 0), Local: l.Addr}
+	client := defaultClient
+	if l.Addr.Addr().IsLoopback() {
+		client = l.Addr.Addr()
+	}
+	conn := &dryConn{Remote: netip.AddrPortFrom(cmp.Or(r.q.Client, client).Unmap(), 0), Local: l.Addr}
 	r.e.Listener, r.e.Client = report.Address(l.Addr), conn.Remote.Addr().String()
 	if l.Raw != nil {
 		r.winners = append(r.winners, l.Raw)
@@ -106,7 +131,7 @@ func (r *run) readResponse(written []byte) {
 	switch {
 	case e.Outcome != "":
 	case e.Status >= http.StatusBadRequest:
-		e.Outcome = api.OutcomeRefuse
+		e.Outcome = outcomeOf(e.Status)
 	case e.Status >= http.StatusMultipleChoices:
 		e.Outcome = api.OutcomeRedirect
 	case e.Status >= http.StatusOK:

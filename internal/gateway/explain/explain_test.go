@@ -26,7 +26,7 @@ var commands = []struct {
 	{"http://@GW/api/users?q=1 -X PUT -H X-A:b", 0, "Backend PUT http://@APP/one/users?q=1|X-A: b|gateway.xml:4 wins|gateway.xml:2 loses another accept|Others http://@APP/two/|round-robin"},
 	{"http://@GW/api -H Host:other.test", 1, "404|loses another host"},
 	{"https://@GW/", 1, "does not speak https"},
-	{"http://127.0.0.1:1/", 1, "no accept has the port 1"},
+	{"http://127.0.0.1:1/", 1, "no accept listens at 127.0.0.1:1"},
 	{"http://@GW/echo", 1, "it takes only WebSockets"},
 	{"http://@GW/api/../x", 1, "400"},
 	{"http://@GW/api -X CONNECT", 1, "refuse"},
@@ -42,8 +42,8 @@ var commands = []struct {
 	{"http://@GW/sso/x", 1, "Outcome login|Auth GET http://@APP/check?key=(secret)|X-Forwarded-Uri: /sso/x"},
 	{"http://@GW/sso/x --user ann -H Remote-User:root", 0, "Remote-User: ann"},
 	{"http://@GW/sso/x --auth-status 403", 1, "refuse (403"},
-	{"http://@GW/limited/", 1, "403|gateway.xml:9 refused"},
-	{"http://@GW/limited/ --client 127.0.0.1", 0, "rate limited|connections limited"},
+	{"http://@GW/limited/ --client 192.0.2.7", 1, "403|gateway.xml:9 refused"},
+	{"http://@GW/limited/", 0, "rate limited|connections limited"},
 	{"http://@GW/limited/ --client 127.0.0.1 -X POST -H Content-Length:11", 1, "413|gateway.xml:10 refused"},
 	{"http://@GW/api -X POST -H Content-Length:11 -H Expect:100-continue", 0, "Outcome forward"},
 	{"ws://@GW/chat -H Origin:https://other.test", 1, "403|origin chat"},
@@ -88,7 +88,9 @@ func TestFileIsExplainedWithoutEffects(t *testing.T) {
 	r := newRig(t)
 	before := testkit.Must(os.ReadDir(r.dir))
 	r.explain("https://app.test/x --file @DIR/elsewhere.xml", 0, "Listener 0.0.0.0:8443", "X-Forwarded-Proto: https")
-	r.explain("wss://app.test:9443/ --file @DIR/elsewhere.xml --expect login", 0, "client certificate", "elsewhere.xml:5")
+	r.explain("wss://app.test:9443/ --file @DIR/elsewhere.xml --expect login", 0, "client certificate", "elsewhere.xml:4 wins", "elsewhere.xml:5 refused")
+	r.explain("wss://typo.test:9443/ --file @DIR/elsewhere.xml --expect login", 1, "another host")
+	r.explain(strings.Replace(r.expand("http://@GW/"), "127.0.0.1", "192.0.2.1", 1)+" -H Host:@GW"+ofFile, 1, "no accept listens")
 	r.explain("wss://app.test:9443/ --file @DIR/elsewhere.xml --user ann", 0)
 	r.runCommands(ofFile)
 	if after := testkit.Must(os.ReadDir(r.dir)); len(after) != len(before) {
@@ -126,6 +128,8 @@ func TestRunningGatewayIsExplainedWithoutEffects(t *testing.T) {
 	r.explain("http://@GW/api/x"+ofGateway, 0, "GET http://@APP/two/x")
 	r.request("POST", "http://@ADMIN/api/v1/backends/drain", "Bearer "+adminToken, `{"backEnd": "tcp://@APP", "force": true}`)
 	r.explain("tcp://@TCP"+ofGateway, 1, "Outcome unavailable", "drained")
+	r.request("POST", "http://@ADMIN/api/v1/services/echo/stop", "Bearer "+adminToken, "")
+	r.explain("ws://@GW/echo"+ofGateway, 1, "unavailable (503", "withdrawn")
 }
 
 func TestRemoteOperatorCannotTestPasswords(t *testing.T) {

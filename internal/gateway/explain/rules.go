@@ -58,7 +58,7 @@ func (r *run) refused(f *front.Refusal) {
 	if r.isStopped {
 		return
 	}
-	r.isStopped, r.e.Outcome, r.e.Backend = true, api.OutcomeRefuse, nil
+	r.isStopped, r.e.Outcome, r.e.Backend = true, outcomeOf(f.Answer()), nil
 	if f.Reason != front.BadRequest || f.Err != nil { // else only the status tells
 		r.e.Reason, r.e.Remedy, _ = r.Refusals.Explain(f)
 	}

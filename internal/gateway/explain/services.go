@@ -39,7 +39,7 @@ func (r *run) Balance(route *front.Route, q *front.Query, a *front.Answer) {
 	r.winners, r.e.Balancer = append(r.winners, route), new(route.Balancer.(balancer).Preview(q, a))
 	switch a.Action {
 	case front.ActionNone:
-		r.conclude(api.OutcomeRefuse, r.e.Balancer.Reason)
+		r.conclude(api.OutcomeUnavailable, r.e.Balancer.Reason)
 	case front.ActionRedirect:
 		r.conclude(api.OutcomeRedirect, "")
 	}
@@ -101,6 +101,8 @@ func (r *run) forward(route *front.Route, policy upstream.Policy, to upstream.Pr
 	r.e.Backend, r.e.Outcome = b, api.OutcomeForward
 	switch {
 	case r.Listeners.Offline: // names may only resolve on the gateway's own host
+	case to.IsRelayed:
+		r.e.Reason = "this member cannot reach the backends, so another member connects the client to one of them"
 	case errors.Is(to.Err, upstream.ErrBusy):
 		r.e.Reason = "the client has to wait, since " + to.Err.Error()
 	case to.Err != nil:

@@ -1,6 +1,8 @@
 package gateway
 
 import (
+	"log/slog"
+
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway/explain"
@@ -29,4 +31,22 @@ func Offline(cfg *conf.Config) (explain func(api.Inquiry) (*api.Explanation, err
 	g.activate()
 	g.members.Own.FillTable()
 	return g.explain, discard, nil
+}
+
+// TryBuild returns the error that [New] would. It creates no directory, so it cannot tell whether kz:storage is writable.
+func TryBuild(cfg *conf.Config) error {
+	_, discard, err := buildUnstarted(cfg, false)
+	if err == nil {
+		discard()
+	}
+	return err
+}
+
+func buildUnstarted(cfg *conf.Config, offline bool) (g *Gateway, discard func(), err error) {
+	g, err = newGeneration(cfg, Options{Logger: slog.New(slog.DiscardHandler), readOnly: true, offline: offline}, nil)
+	return g, func() {
+		(&Reload{next: g}).Discard()
+		g.lifetime.Cancel()
+		g.names.Stop()
+	}, err
 }

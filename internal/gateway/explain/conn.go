@@ -1,0 +1,50 @@
+package explain
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
+)
+
+// A dryConn is a connection without a socket, for a dry run. It keeps what is written to it.
+type dryConn struct {
+	transport.Defaults
+	Remote, Local netip.AddrPort
+	Written       []byte
+}
+
+// Write implements [session.Transport], as the following methods do.
+func (c *dryConn) Write(p []byte)             { c.Written = append(c.Written, p...) }
+func (c *dryConn) Send(p []byte)              { c.Write(p) }
+func (c *dryConn) Lend(p []byte)              { c.Write(p) }
+func (c *dryConn) RemoteAddr() netip.AddrPort { return c.Remote }
+func (c *dryConn) LocalAddr() netip.AddrPort  { return c.Local }
+func (*dryConn) Pending() int                 { return 0 }
+func (*dryConn) Over() bool                   { return false }
+func (*dryConn) SetHighWater(int)             {}
+func (*dryConn) SetLimit(int)                 {}
+func (*dryConn) SetTimeout(time.Duration)     {}
+func (*dryConn) SetHandler(session.Handler)   {}
+func (*dryConn) Pause()                       {}
+func (*dryConn) Resume()                      {}
+func (*dryConn) Close()                       {}
+func (*dryConn) CloseFast()                   {}
+func (*dryConn) Abort()                       {}
+
+// Loop and Move are what a listener expects of its connections.
+func (*dryConn) Loop() *engine.Loop        { return nil }
+func (*dryConn) Move(*engine.Loop, []byte) {}
+
+// A dryLoop is the [session.Loop] of a dry run. It runs nothing, and every dial gives the same connection.
+type dryLoop struct{ Dialed dryConn }
+
+// Dial implements [session.Loop], as the following methods do.
+func (l *dryLoop) Dial(_ session.DialInfo, open func(session.Transport) session.Handler) {
+	open(&l.Dialed)
+}
+func (*dryLoop) Post(func()) bool                   { return true }
+func (*dryLoop) Now() time.Time                     { return time.Now() }
+func (*dryLoop) After(time.Duration, func()) func() { return func() {} }
