@@ -431,3 +431,7 @@ func (m *madeUp) Examine(context.Context) []api.Finding {
 		{Member: m.id(), Check: "clock", Severity: api.Info, Text: "it is 40 ms ahead", Remedy: "nothing has to be done below 2 s"},
 	}
 }
+
+func (*madeUp) ExplainRequest(api.Inquiry) (*api.Explanation, error) {
+	return new(api.Explanation), nil
+}

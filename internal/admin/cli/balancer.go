@@ -93,12 +93,16 @@ func (t *talk) printChoice(c api.Choice) {
 	if c.Reason != "" {
 		t.note("%s", clean(c.Reason))
 	}
-	if len(c.Reasons) == 0 {
+	printVerdicts(t, c.Reasons)
+}
+
+func printVerdicts(t *talk, list []api.Verdict) {
+	if len(list) == 0 {
 		return
 	}
 	t.println("")
 	out := &table{titles: []string{"TARGET", ">CHANCE", "MEMBER", "WHY"}}
-	for _, v := range c.Reasons {
+	for _, v := range list {
 		out.add(v.Target, fmt.Sprintf("%.0f%%", 100*v.Chance), v.Member, v.Reason)
 	}
 	t.print(out)

@@ -82,7 +82,7 @@ type talk struct {
 type asking struct {
 	*cobra.Command
 	where
-	file *string // the flag --file, which replaces the gateway; nil for most commands
+	readsFile bool // with --file, it needs no gateway
 }
 
 func command(o Options, c *cobra.Command, run func(t *talk, args []string) error) *asking {
@@ -97,12 +97,12 @@ func command(o Options, c *cobra.Command, run func(t *talk, args []string) error
 		}
 		t := &talk{cmd: cmd, out: cmd.OutOrStdout(), json: format == "json"}
 		t.colour = terminal(t.out) && os.Getenv("NO_COLOR") == ""
-		if a.file != nil && *a.file != "" {
+		if a.readsFile && cmd.Flags().Changed("file") {
 			t.names = names{}
 			return run(t, args)
 		}
 		var err error
-		if t.gateway, err = a.find(cmd.Context()); err != nil && a.file != nil {
+		if t.gateway, err = a.find(cmd.Context()); err != nil && a.readsFile {
 			return fmt.Errorf("%w\nTo read a configuration instead, use --file FILE", err)
 		} else if err != nil {
 			return err

@@ -42,10 +42,13 @@ func NewExplain(o Options, ofFile func(file string, q api.Inquiry) (*api.Explana
 		Use: "explain URL", Short: "Show what the gateway would do with a request", Long: aboutExplain, GroupID: Group, Args: cobra.ExactArgs(1),
 		Example: "  kzfast explain http://localhost:8000/api/users\n  kzfast explain https://example.com/admin/ --file gateway.xml --expect login",
 	}, func(t *talk, args []string) (err error) {
-		if status, _ := strconv.Atoi(expect); expect != "" && (status < 100 || status > 599) && !slices.Contains(outcomes, api.Outcome(expect)) {
+		if status, _ := strconv.Atoi(expect); t.cmd.Flags().Changed("expect") && (status < 100 || status > 599) && !slices.Contains(outcomes, api.Outcome(expect)) {
 			return fail(Usage, "--expect %q: want an HTTP status, or one of %v", expect, outcomes)
 		}
-		if q.URL = args[0]; raw != "" {
+		if t.cmd.Flags().Changed("file") && file == "" {
+			return fail(Usage, "--file is empty; name a configuration file")
+		}
+		if q.URL = args[0]; t.cmd.Flags().Changed("raw") {
 			if q.Raw, err = os.ReadFile(raw); err != nil || len(q.Raw) == 0 {
 				return fail(Usage, "--raw %q: want a readable file with an HTTP/1.1 request", raw)
 			}
@@ -63,7 +66,7 @@ func NewExplain(o Options, ofFile func(file string, q api.Inquiry) (*api.Explana
 		}
 		return explainer{t}.reportExplanation(e, expect)
 	})
-	c.file = &file
+	c.readsFile = true
 	f := c.Flags()
 	f.StringVarP(&file, "file", "f", "", "read this configuration `file` instead of asking a running gateway")
 	f.StringVarP(&q.Method, "method", "X", "", "request `method` (default GET)")
@@ -151,8 +154,9 @@ func (t explainer) printExplanation(e *api.Explanation, outcome string) {
 		}
 	}
 	if e.Balancer != nil {
-		fmt.Fprint(t.out, "\nBalancer  ")
-		t.printChoice(*e.Balancer)
+		t.println("")
+		t.printField("Balancer", e.Balancer.Action+" "+e.Balancer.Target, e.Balancer.Reason)
+		printVerdicts(t.talk, e.Balancer.Reasons)
 	}
 	for _, f := range e.Subrequests {
 		t.printForwarded("Auth", &f)

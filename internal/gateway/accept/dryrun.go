@@ -24,6 +24,9 @@ type DryListener struct {
 	port *port
 }
 
+// PlainRefusal is the response of a TLS listener to plain HTTP.
+func PlainRefusal() []byte { return []byte(plainRefusal) }
+
 // ListenerFor returns where a client of u would arrive, or nil. It asks no name server: the listener is the one with the
 // address in u, or else the one whose accepts fit best. Its own port may differ, as with tcp.bind.
 func ListenerFor(ls *Listeners, u conf.URI) (best *DryListener) {
@@ -48,7 +51,7 @@ func ListenerFor(ls *Listeners, u conf.URI) (best *DryListener) {
 		}
 		isDirect := ip.IsValid() && k == direct && p == k.portOf(netip.AddrPortFrom(local, 0))
 		hasHost := slices.ContainsFunc(accepts, func(x placed) bool { return x.accept.URI.Authority() == u.Authority() })
-		if ip.IsValid() && !ip.IsLoopback() && l.Addr.Addr().IsLoopback() && !hasHost { // no NAT leads there
+		if ip.IsValid() && !isDirect && !hasHost && (ip.IsLoopback() || l.Addr.Addr().IsLoopback()) { // no NAT leads there
 			return
 		}
 		fit := []float64{report.Number(isDirect), report.Number(l.Secure == u.Secure()), report.Number(hasHost), float64(matched), report.Number(l.Addr.Addr().Is4())}

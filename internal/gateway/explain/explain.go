@@ -65,6 +65,9 @@ func Request(g Gateway, q api.Inquiry) (*api.Explanation, error) {
 	case l.Secure != u.Secure(), u.Raw() && l.Raw == nil:
 		r.conclude(api.OutcomeRefuse, fmt.Sprintf("the listener at %s does not speak %s", report.Address(l.Addr), u.Scheme))
 		r.listAccepts(nil)
+		if l.Secure && l.Raw == nil && !u.Raw() {
+			r.readResponse(accept.PlainRefusal())
+		}
 	default:
 		r.serve(l, request)
 		if l.Verifier != nil && q.User == "" {
@@ -114,7 +117,7 @@ func (r *run) serve(l *accept.DryListener, request []byte) {
 	}
 	r.worker.Open(conn, l.Port).Data(request)
 	if t, req := r.worker.LastRequest(); t != nil {
-		r.e.Request, r.e.Client = fmt.Sprintf("%s %s%s", t.Method, t.Authority, t.Path), req.Client.RemoteAddr().Addr().String()
+		r.e.Request, r.e.Client = fmt.Sprintf("%s %s%s", t.Method, t.Authority, cmp.Or(string(t.RawPath), string(req.Head.RawPath))), req.Client.RemoteAddr().Addr().String()
 		r.winners = append(r.winners, t.Route)
 		r.listAccepts(l)
 	}

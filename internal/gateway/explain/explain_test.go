@@ -65,6 +65,8 @@ var commands = []struct {
 	{"http://@GW/empty/", 1, "@DIR/web/empty/index.html no such file"},
 	{"http://@GW/index.html/", 1, "ends in a slash"},
 	{"http://@GW/.env", 1, "kz:dotfiles"},
+	{"http://@GW/api/a%3Fb", 0, "Request GET @GW/api/a%3Fb"},
+	{"http://@GW/ --expect=", 2, "one of"},
 	{"/admin/", 2, "want a URL"},
 	{"http://@GW/ -H nocolon", 2, "Name: value"},
 	{"http://@GW/ -H A:b\r\nC:d", 2, "one line"},
@@ -92,6 +94,9 @@ func TestFileIsExplainedWithoutEffects(t *testing.T) {
 	r.explain("wss://typo.test:9443/ --file @DIR/elsewhere.xml --expect login", 1, "another host")
 	r.explain(strings.Replace(r.expand("http://@GW/"), "127.0.0.1", "192.0.2.1", 1)+" -H Host:@GW"+ofFile, 1, "no accept listens")
 	r.explain("wss://app.test:9443/ --file @DIR/elsewhere.xml --user ann", 0)
+	r.explain("https://[::1]:8443/ --file @DIR/elsewhere.xml", 1, "no accept listens")
+	r.explain("http://@GW/ --file=", 2, "--file is empty")
+	r.explain("http://app.test:8443/ --file @DIR/elsewhere.xml --expect 400", 0, "does not speak http")
 	r.runCommands(ofFile)
 	if after := testkit.Must(os.ReadDir(r.dir)); len(after) != len(before) {
 		t.Errorf("files: %v, want %v", after, before)

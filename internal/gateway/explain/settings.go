@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -40,7 +41,11 @@ func optionOf(s conf.Setting) string {
 // placeOf returns the file and line of the first of these options, or else of c.
 func (r *run) placeOf(c *conf.Service, options ...string) string {
 	if list := r.settings(c, options...); list != nil {
-		return report.Place(conf.Pos{File: cmp.Or(list[0].File, r.Config.File), Line: list[0].Line})
+		file := cmp.Or(list[0].File, r.Config.File)
+		if abs, _ := filepath.Abs(c.Pos.File); abs == file { // spell it as for the accepts
+			file = c.Pos.File
+		}
+		return report.Place(conf.Pos{File: file, Line: list[0].Line})
 	}
 	return report.Place(c.Pos)
 }
