@@ -142,6 +142,9 @@ func newCluster(o Options, seeds []seed) *Cluster {
 	}
 	c.heal.own, c.heal.join, c.heal.find, c.heal.log, c.heal.told = o.own, c.pushPull, o.lookup, o.Logger, &c.told
 	c.heal.allowed, c.heal.bound = c.allowed, o.Bind.Addr()
+	if o.Ephemeral {
+		c.heal.looked = c.forgetUnlisted
+	}
 	c.heal.missed = func(a netip.AddrPort, reason string) {
 		c.box.put(func() {
 			c.dispatch([]Event{{Kind: NotJoined, Member: Member{ID: idOf(nameOf(a)), Addr: a}, Reason: reason}})

@@ -69,6 +69,7 @@ type healer struct {
 	join    func(addr netip.AddrPort) error
 	find    lookup
 	missed  func(a netip.AddrPort, reason string) // told once of an address where nobody lets us join, until the reason changes
+	looked  func()                                // called after each lookup of a seed, without mu
 	log     *slog.Logger
 	told    *throttle.Throttle
 	tried   tally
@@ -97,7 +98,7 @@ type healer struct {
 func newHealer(seeds []seed) *healer {
 	h := &healer{
 		seeds: seeds, known: make(map[netip.AddrPort]*candidate), online: make(map[netip.AddrPort]bool),
-		wake: make(chan struct{}, 1), first: make(chan struct{}),
+		wake: make(chan struct{}, 1), first: make(chan struct{}), looked: func() {},
 	}
 	h.unresolved, h.resolved = make(map[seed]bool), make(map[seed][]netip.AddrPort)
 	for _, s := range seeds {
@@ -158,7 +159,7 @@ func (h *healer) look(now time.Time) {
 			continue
 		}
 		h.looking++
-		h.wg.Go(func() { h.resolve(s) })
+		h.wg.Go(func() { h.resolve(s); h.looked() })
 	}
 }
 

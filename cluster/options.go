@@ -29,6 +29,10 @@ type Options struct {
 	// strangers can reach, and does nothing when there are Keys.
 	OnlySeeds bool
 
+	// Ephemeral says that members never return, and that Seeds list all that exist. One that is gone is
+	// forgotten when no seed has its address any more.
+	Ephemeral bool
+
 	Multicast netip.AddrPort // group to find members on; zero = none
 	Interface string         // its interface; "" = the one that owns Bind
 	TTL       int            // its hops, 1 to 255

@@ -156,6 +156,7 @@ func (d *drain) letFinish(ctx context.Context, deadline time.Time) {
 		case ready == 0:
 		case schedule.MustMove(open, batch):
 			session.MoveSome(d.workers(), batch)
+		case d.running().members.IsRollingOut(d.minLinger()): // they might have to move again
 		default:
 			session.MoveUnlessResumable(d.workers(), batch)
 		}

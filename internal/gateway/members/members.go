@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -59,6 +60,8 @@ type Members struct {
 	joining cluster.Options // how the cluster is joined
 	ownHost func() string   // see findHost
 
+	templateHash string // see templateHashVariable
+
 	loopbackCause, loopbackRemedy string // see [conf.Cluster.CheckLoopback]
 }
 
@@ -93,13 +96,14 @@ func (s *State) other(id string) *other {
 
 // New makes those of a configuration. It changes nothing of the running one.
 func New(o Options, version string) (m *Members, err error) {
-	m = &Members{Options: o, release: version}
+	m = &Members{Options: o, release: version, templateHash: os.Getenv(templateHashVariable)}
 	m.ownHost = sync.OnceValue(m.findHost)
 	if c := o.Config.Cluster; c != nil && !o.Offline {
 		if m.joining, err = clusterOptions(c, o.Log, version); err != nil {
 			return nil, err
 		}
 		m.joining.Before, m.joining.Transport = o.Past, o.Transport
+		m.joining.Ephemeral = m.templateHash != ""
 		m.loopbackCause, m.loopbackRemedy = c.CheckLoopback(conf.SystemResolver{})
 	}
 	if o.Running != nil { // it keeps its address for as long as the host has that
