@@ -1,6 +1,13 @@
 # docs/kubernetes.md explains what to set first, and how to change values without dropping clients.
 
-# Public host names, with the port unless it is 80 or 443. If empty, the gateway serves localhost:8080, for kubectl port-forward.
+# Deployment is recommended: it starts all new pods before the old ones stop. A StatefulSet replaces one pod at a time.
+# To move a running release from one to the other, upgrade it to Both first.
+workload: StatefulSet
+
+# Whether the new image checks the configuration before Helm changes anything. If null, it does unless the workload is StatefulSet.
+checkConfig: null
+
+# Public host names or wildcards, with the port unless it is 80 or 443. If empty, the gateway serves localhost:8080, for kubectl port-forward.
 hosts: []
 
 # The services at those hosts.
@@ -8,14 +15,19 @@ services:
   - name: echo
     type: echo
   # - name: chat                       # at ws://HOST/chat
-  #   connect: ws://chat:7000/         # the backend; tcp://chat:7000 for plain TCP
+  #   connect: ws://chat:7000/         # the backend; tcp://chat:7000 for plain TCP; a list for several
   #   path: /chat                      # /NAME
   #   type: proxy                      # proxy, or another type from docs/reference/configuration.md
   #   origins: [https://example.com]   # allowed cross-site origins
   #   realm: users                     # requires a login; define the realm in "xml"
-  #   properties: {maximum.pending.bytes: 1M}   # a list repeats the element
+  #   properties: {maximum.pending.bytes: 1M}   # a list repeats the element, and a map nests elements
+  #   acceptOptions: {kz:client.connections: 10}
+  #   connectOptions: {kz:connect.host: back-end}
+  #   elements: {authorization-constraint: {require-role: staff}}   # any other children of <service>
+  #   hosts: [chat.example.com]        # instead of the hosts above
+  #   accept: ["tcp://0.0.0.0:1883"]   # instead of hosts and path; see service.extraPorts
 
-# Additional XML configuration: a <security> with realms, or a <service> that the list above cannot express.
+# Additional XML configuration: a <security> with realms, or more services.
 xml: ""
 
 # Additional files next to the configuration, such as users.xml. They are not stored as secrets: mount secrets with "volumes".
@@ -32,6 +44,12 @@ defaults: ""
 acceptOptions:
   ws.inactivity.timeout: 60s
 
+# Other children of <service-defaults>, such as connect-options: {http.keepalive.timeout: 2s}.
+serviceDefaults: {}
+
+# More children of <cluster>, such as kz:profile: lan.
+cluster: {}
+
 # The kz:gateway settings of docs/reference/configuration.md, without the prefix kz:.
 gateway:
   drain.linger: 5s # time for load balancers to notice a terminating pod
@@ -41,6 +59,8 @@ gateway:
 tls:
   # A secret with tls.crt and tls.key, as cert-manager writes them: clients use wss.
   secretName: ""
+  # With secretName, also serve clients without TLS at port 80. It needs the workload Deployment.
+  keepPlaintext: false
   # An Ingress or a load balancer terminates TLS: clients use wss, and the gateway receives plaintext.
   terminated: false
 
@@ -55,6 +75,7 @@ image:
 service:
   type: LoadBalancer
   port: null # 443 with tls.secretName, else 80
+  extraPorts: [] # for services with their own "accept": [{name: mqtt, port: 1883}]
   externalTrafficPolicy: Cluster # Local preserves client IP addresses, and needs deregistrationSeconds
   # Seconds that the cloud's load balancer needs to stop using a node or a pod. A terminating pod stays ready and accepts
   # clients for that long. It replaces gateway.drain.linger, unless it is 0. A change replaces the pods.

@@ -1,3 +1,26 @@
+{{- /* The files in /etc/kzfast. */ -}}
+{{- define "kzfast.files" -}}
+member.xml: |2
+  {{- if .Values.config }}
+  {{- if not (contains "probe.listen" .Values.config) }}
+  {{- fail "config: the pods are asked at port 9001 whether they are ready; add <kz:probe.listen>9001</kz:probe.listen> to its <kz:gateway>" }}
+  {{- end }}
+  {{- .Values.config | nindent 2 }}
+  {{- else }}
+  {{- include "kzfast.config" . | nindent 2 }}
+  {{- end }}
+{{- with .Values.xml }}
+more.xml: |
+  <gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
+    {{- . | trim | nindent 4 }}
+  </gateway-config>
+{{- end }}
+{{- range $name, $text := .Values.files }}
+{{ $name }}: |2
+  {{- $text | nindent 2 }}
+{{- end }}
+{{- end }}
+
 {{- define "kzfast.config" -}}
 <gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1" xmlns:xi="http://www.w3.org/2001/XInclude">
   <cluster>
@@ -6,6 +29,9 @@
     <connect>tcp://{{ include "kzfast.name" . }}-members:5942</connect>
     <kz:name>${hostname}</kz:name>
     <kz:key-file>/etc/kzfast-key/cluster.key</kz:key-file>
+    {{- with .Values.cluster }}
+    {{- include "kzfast.elements" . | trim | nindent 4 }}
+    {{- end }}
   </cluster>
   <service-defaults>
     <accept-options>
@@ -19,6 +45,9 @@
       {{- include "kzfast.elements" . | trim | nindent 6 }}
       {{- end }}
     </accept-options>
+    {{- with .Values.serviceDefaults }}
+    {{- include "kzfast.elements" . | trim | nindent 4 }}
+    {{- end }}
   </service-defaults>
   {{- include "kzfast.services" . | trim | nindent 2 }}
   {{- if .Values.xml }}
@@ -47,85 +76,8 @@
     {{- $gateway = merge (dict "drain.linger" (printf "%ds" (int .))) $gateway }}
     {{- end }}
     {{- range $name, $value := omit $gateway "drain.mode" }}
-    <kz:{{ $name }}>{{ include "kzfast.text" $value }}</kz:{{ $name }}>
+    {{- include "kzfast.elements" (dict (print "kz:" $name) $value) | trim | nindent 4 }}
     {{- end }}
   </kz:gateway>
 </gateway-config>
-{{- end }}
-
-{{- /* The services of the values, with a balancer in front of each that speaks WebSocket. */ -}}
-{{- define "kzfast.services" -}}
-{{- $secure := or .Values.tls.secretName .Values.tls.terminated }}
-{{- $hosts := .Values.hosts | default (list "localhost:8080") }}
-{{- $inside := include "kzfast.inside" . }}
-{{- range .Values.services }}
-{{- $path := .path | default (printf "/%s" .name) }}
-{{- $type := .type | default "proxy" }}
-{{- $http := has $type (list "http.proxy" "http.redirect" "directory") }}
-{{- $public := list }}
-{{- range $hosts }}
-{{- $public = append $public (printf "%s%s://%s%s" (ternary "http" "ws" $http) (ternary "s" "" (not (not $secure))) . $path) }}
-{{- end }}
-{{- if not $http }}
-{{- $public = append $public (printf "ws://%s%s" $inside $path) }}
-<service>
-  <name>{{ include "kzfast.text" .name }} for everybody</name>
-  {{- range $public }}
-  <accept>{{ include "kzfast.text" . }}</accept>
-  {{- end }}
-  <type>balancer</type>
-  <properties>
-    <!-- clients cannot reach a pod's own address -->
-    <kz:balancer.mode>relay</kz:balancer.mode>
-    <!-- and pods reach one another in plain text -->
-    <kz:balancer.secure>false</kz:balancer.secure>
-    <!-- the Kubernetes service has chosen already -->
-    <kz:balancer.policy>local</kz:balancer.policy>
-    <kz:balancer.affinity>none</kz:balancer.affinity>
-  </properties>
-  {{- with include "kzfast.access" . }}
-  {{- trim . | nindent 2 }}
-  {{- end }}
-</service>
-{{- end }}
-<service>
-  <name>{{ include "kzfast.text" .name }}</name>
-  {{- if $http }}
-  {{- range $public }}
-  <accept>{{ include "kzfast.text" . }}</accept>
-  {{- end }}
-  {{- else }}
-  <accept>ws://${POD_IP}:8080{{ include "kzfast.text" $path }}</accept>
-  {{- end }}
-  {{- with .connect }}
-  <connect>{{ include "kzfast.text" . }}</connect>
-  {{- end }}
-  {{- if not $http }}
-  {{- range $public }}
-  <balance>{{ include "kzfast.text" . }}</balance>
-  {{- end }}
-  {{- end }}
-  <type>{{ $type }}</type>
-  {{- with .properties }}
-  <properties>
-    {{- include "kzfast.elements" . | trim | nindent 4 }}
-  </properties>
-  {{- end }}
-  {{- with include "kzfast.access" . }}
-  {{- trim . | nindent 2 }}
-  {{- end }}
-</service>
-{{- end }}
-{{- end }}
-
-{{- /* Who may use a service: the same at its balancer. */ -}}
-{{- define "kzfast.access" -}}
-{{- with .realm }}
-<realm-name>{{ include "kzfast.text" . }}</realm-name>
-{{- end }}
-{{- range .origins }}
-<cross-site-constraint>
-  <allow-origin>{{ include "kzfast.text" . }}</allow-origin>
-</cross-site-constraint>
-{{- end }}
 {{- end }}

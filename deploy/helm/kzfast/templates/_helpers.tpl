@@ -37,11 +37,17 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ include "kzfast.name" . }}-members.{{ .Release.Namespace }}.svc:8080
 {{- end }}
 
-{{- /* Elements of a map: NAME: VALUE becomes <NAME>VALUE</NAME>, and a list becomes one for each item. */ -}}
+{{- /* Elements of a map: NAME: VALUE becomes <NAME>VALUE</NAME>, a list becomes one for each item, and a map is nested. */ -}}
 {{- define "kzfast.elements" -}}
 {{- range $name, $value := . }}
 {{- range ternary $value (list $value) (kindIs "slice" $value) }}
+{{- if kindIs "map" . }}
+<{{ $name }}>
+  {{- include "kzfast.elements" . | trim | nindent 2 }}
+</{{ $name }}>
+{{- else }}
 <{{ $name }}>{{ include "kzfast.text" . }}</{{ $name }}>
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -54,5 +60,5 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- $text = int64 . | toString }}
 {{- end }}
 {{- end }}
-{{- $text | replace "&" "&amp;" | replace "<" "&lt;" }}
+{{- $text | replace "&" "&amp;" | replace "<" "&lt;" | replace "\n" "&#10;" }}
 {{- end }}

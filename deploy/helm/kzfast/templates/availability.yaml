@@ -16,7 +16,7 @@ metadata:
   name: {{ include "kzfast.name" $ }}
   labels: {{- include "kzfast.labels" $ | nindent 4 }}
 spec:
-  scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: {{ include "kzfast.name" $ }}}
+  scaleTargetRef: {apiVersion: apps/v1, kind: {{ include "kzfast.workload" $ | replace "Both" "StatefulSet" }}, name: {{ include "kzfast.name" $ }}}
   minReplicas: {{ .minReplicas }}
   maxReplicas: {{ .maxReplicas }}
   {{- if not (or .targetCPUUtilizationPercentage .targetSessions) }}

@@ -10,7 +10,11 @@
 {{- fail "httpRoute: the Gateway sends plain HTTP, which tls.secretName turns off; give the certificate to the Gateway, and set tls.terminated instead" }}
 {{- end }}
 {{- $hostnames := list }}
-{{- range $.Values.hosts }}
+{{- $hosts := $.Values.hosts }}
+{{- range $.Values.services }}
+{{- $hosts = concat $hosts (.hosts | default list) }}
+{{- end }}
+{{- range $hosts }}
 {{- $hostnames = append $hostnames (splitList ":" . | first | lower) }}
 {{- end }}
 apiVersion: gateway.networking.k8s.io/v1

@@ -11,7 +11,13 @@ spec:
   ingress:
     - ports:
         - port: clients
+        {{- if ne (include "kzfast.workload" .) "StatefulSet" }}
+        - port: clients-tls
+        {{- end }}
         - port: metrics
+        {{- range .Values.service.extraPorts }}
+        - {port: {{ .targetPort | default .port }}, protocol: {{ .protocol | default "TCP" }}}
+        {{- end }}
     - from:
         - podSelector:
             matchLabels: {{- include "kzfast.selector" . | nindent 14 }}

@@ -31,9 +31,41 @@ spec:
   {{- end }}
   selector: {{- include "kzfast.selector" . | nindent 4 }}
   ports:
-    - name: clients
-      port: {{ include "kzfast.port" . }}
-      targetPort: clients
+    {{- $workload := include "kzfast.workload" . }}
+    {{- $port := include "kzfast.port" . | int }}
+    {{- $name := "clients" }}
+    {{- $target := "clients" }}
+    {{- if and .Values.tls.secretName (eq $workload "Both") }}
+    {{- $target = 8443 }}{{/* which the two workloads name differently */}}
+    {{- else if and .Values.tls.secretName (eq $workload "Deployment") }}
+    {{- $name = "clients-tls" }}
+    {{- $target = "clients-tls" }}
+    {{- end }}
+    {{- if ne $workload "StatefulSet" }}
+    {{- /* kube-proxy finds endpoints by the port's name, so a renamed port would have none for a moment. */}}
+    {{- range lookup "v1" "Service" .Release.Namespace (include "kzfast.name" .) | dig "spec" "ports" list }}
+    {{- if and (eq (int .port) $port) (hasPrefix "clients" .name) }}
+    {{- $name = .name }}
+    {{- end }}
+    {{- end }}
+    {{- end }}
+    - name: {{ $name }}
+      port: {{ $port }}
+      targetPort: {{ $target }}
       {{- if (.Values.httpRoute).enabled }}
       appProtocol: kubernetes.io/ws # some Gateways pass upgrades on only with this
       {{- end }}
+    {{- if and .Values.tls.secretName .Values.tls.keepPlaintext }}
+    {{- if ne $workload "Deployment" }}
+    {{- fail "tls.keepPlaintext needs workload=Deployment; docs/kubernetes.md explains how to move a release there" }}
+    {{- end }}
+    {{- if or .Values.tls.terminated (ne $port 443) }}
+    {{- fail "tls.keepPlaintext serves the ports 80 and 443; leave out service.port and tls.terminated" }}
+    {{- end }}
+    - name: {{ ternary "clients-plain" "clients" (eq $name "clients") }}
+      port: 80
+      targetPort: clients
+    {{- end }}
+    {{- with .Values.service.extraPorts }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}

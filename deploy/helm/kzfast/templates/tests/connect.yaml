@@ -1,7 +1,9 @@
 {{- /* A service that anybody can connect to by WebSocket. */ -}}
 {{- $paths := list }}
 {{- range .Values.services }}
-{{- if not (or $.Values.config .realm (has .type (list "http.proxy" "http.redirect"))) }}
+{{- $options := merge dict (.acceptOptions | default dict) ($.Values.acceptOptions | default dict) }}
+{{- $hasLogin := or .realm (not (has (get $options "kz:forward.auth" | toString | lower) (list "" "off"))) }}
+{{- if not (or $.Values.config .accept (include "kzfast.isHTTP" .) $hasLogin (pick $options "kz:client.allow" "kz:client.deny")) }}
 {{- $paths = append $paths (.path | default (printf "/%s" .name)) }}
 {{- end }}
 {{- end }}
