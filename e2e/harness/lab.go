@@ -130,19 +130,24 @@ func (l *Lab) Inside(i int) Dialer {
 // Enter runs fn on a thread that is in the namespace of member i. A thread
 // that cannot be brought back ends.
 func (l *Lab) Enter(i int, fn func() error) error {
+	return EnterNetwork("/run/netns/"+l.Namespace(i), fn)
+}
+
+// EnterNetwork is [Lab.Enter] for the network namespace at a path.
+func EnterNetwork(namespace string, fn func() error) error {
 	result := make(chan error)
-	go func() { result <- l.onThread(i, fn) }()
+	go func() { result <- onThread(namespace, fn) }()
 	return <-result
 }
 
-func (l *Lab) onThread(i int, fn func() error) error {
+func onThread(namespace string, fn func() error) error {
 	runtime.LockOSThread()
 	home, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		return err
 	}
 	defer home.Close()
-	there, err := os.Open("/run/netns/" + l.Namespace(i))
+	there, err := os.Open(namespace)
 	if err != nil {
 		return err
 	}

@@ -5,8 +5,8 @@ metadata: {name: chat}
 data:
   chat.xml: |
     <gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway">
-      <service><name>chat</name><accept>ws://chat:7000/</accept><type>echo</type><accept-options><ws.bind>7000</ws.bind></accept-options></service>
-      <service><name>page</name><accept>http://chat:7000/page</accept><type>http.redirect</type><properties><location>/</location><status-code>302</status-code></properties><accept-options><http.bind>7000</http.bind></accept-options></service>
+      <service><name>chat</name><accept>ws://chat:7000/</accept><accept>ws://gw.example.com/</accept><type>echo</type><accept-options><ws.bind>7000</ws.bind></accept-options></service>
+      <service><name>page</name><accept>http://chat:7000/page</accept><accept>http://gw.example.com/api</accept><type>http.redirect</type><properties><location>/</location><status-code>302</status-code></properties><accept-options><http.bind>7000</http.bind></accept-options></service>
     </gateway-config>
 ---
 apiVersion: v1

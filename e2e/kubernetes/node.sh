@@ -2,25 +2,25 @@
 # A Kubernetes cluster of one machine, from the programs that everybody runs, with its files in this folder.
 # Runs as the first process of namespaces of its own:
 #
-#   unshare --net --mount --pid --fork --kill-child --mount-proc node.sh KZFAST PAUSE
+#   unshare --net --uts --ipc --mount --pid --fork --kill-child --mount-proc node.sh KZFAST PAUSE
 #
 # and is then a shell that reads its commands from the pipe "input".
 set -e
 exec 3<>input </dev/null
 here=$PWD node=10.99.0.1
-export KUBECONFIG=$here/kubeconfig
+export KUBECONFIG=$here/kubeconfig HOME=$here
 
-# until COMMAND... tries once in a while, for two minutes.
+# until COMMAND... tries once in a while, for at least five minutes.
 until_done() {
-  for _ in {1..600}; do "$@" &>/dev/null && return; sleep 0.2; done
-  echo "there can be no Kubernetes here: $* fails"
+  for _ in {1..600}; do "$@" &>/dev/null && return; sleep 0.5; done
+  echo "the node has not started: $* fails"
+  tail -n 5 {etcd,apiserver,containerd,kubelet}.log
   exit 1
 }
 
+source "$(dirname "$0")/isolate.sh"
 printf "127.0.0.1 localhost\n" >hosts
 mount --bind hosts /etc/hosts
-mkdir -p /run/netns
-mount -t tmpfs tmpfs /run/netns # so that the namespaces of pods end with this one
 ip link set lo up
 ip link add node0 type bridge
 ip address add $node/24 dev node0
@@ -54,6 +54,8 @@ root = "$here/containerd"
 state = "$here/run"
 [grpc]
   address = "$here/containerd.sock"
+[plugins."io.containerd.internal.v1.opt"]
+  path = "$here/opt"
 [plugins."io.containerd.grpc.v1.cri"]
   sandbox_image = "pause:1"
   disable_apparmor = true
@@ -81,11 +83,13 @@ END
 until_done ctr --address "$here/containerd.sock" version
 image docker.io/library/pause:1 "$2"
 image docker.io/library/chat:1 "$1"
-image "docker.io/library/kzfast:$("$1" version | cut -d ' ' -f 2)" "$1"
-image docker.io/library/kzfast:NEXT "$1" # which docs/kubernetes.md updates to
+# The names in docs/kubernetes.md. The chart's default name is missing, so a step that drops image.repository fails.
+ctr --address "$here/containerd.sock" --namespace k8s.io images tag docker.io/library/chat:1 \
+  registry.example.com/kzfast:{"$("$1" version | cut -d ' ' -f 2)",NEXT}
 
 until_done kubectl get --raw /readyz
-kube-controller-manager --kubeconfig kubeconfig --service-account-private-key-file=accounts.key --leader-elect=false --cert-dir=certificates &>controllers.log &
+kube-controller-manager --kubeconfig kubeconfig --service-account-private-key-file=accounts.key --leader-elect=false --cert-dir=certificates \
+  --flex-volume-plugin-dir="$here/plugins" --node-monitor-grace-period=10m &>controllers.log &
 kube-scheduler --kubeconfig kubeconfig --leader-elect=false --cert-dir=certificates &>scheduler.log &
 kube-proxy --kubeconfig kubeconfig --hostname-override=node --proxy-mode=iptables --cluster-cidr=10.244.0.0/16 \
   --conntrack-max-per-core=0 --conntrack-min=0 --conntrack-tcp-timeout-established=0s --conntrack-tcp-timeout-close-wait=0s &>proxy.log &
@@ -108,6 +112,8 @@ containerRuntimeEndpoint: unix://$here/containerd.sock
 cgroupDriver: cgroupfs
 cgroupsPerQOS: false
 enforceNodeAllocatable: []
+protectKernelDefaults: true
+volumePluginDir: $here/plugins
 failSwapOn: false
 clusterDNS: [$node]
 clusterDomain: cluster.local

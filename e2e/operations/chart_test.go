@@ -14,6 +14,7 @@ import (
 	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
 	apps "k8s.io/api/apps/v1"
 	autoscaling "k8s.io/api/autoscaling/v2"
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
@@ -50,6 +51,8 @@ func TestWithHelmChart(t *testing.T) {
 		"all set":     {"--values", "kubernetes/all.yaml"},
 		"TLS ahead":   {"--set", "tls.terminated=true,hosts={gw.example.com},service.type=ClusterIP"},
 		"route":       {"--values", "kubernetes/route.yaml"},
+		"Deployment":  {"--values", "kubernetes/deployment.yaml"},
+		"both":        {"--values", "kubernetes/all.yaml", "--set", "workload=Both"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -72,6 +75,7 @@ func TestWithHelmChart(t *testing.T) {
 				}
 				into := map[string]any{
 					"ConfigMap": new(core.ConfigMap), "Secret": new(core.Secret), "Service": new(core.Service), "Pod": new(core.Pod),
+					"Deployment": new(apps.Deployment), "Job": new(batch.Job),
 					"StatefulSet": new(apps.StatefulSet), "PodDisruptionBudget": new(policy.PodDisruptionBudget),
 					"HorizontalPodAutoscaler": new(autoscaling.HorizontalPodAutoscaler), "NetworkPolicy": new(networking.NetworkPolicy),
 					"ServiceMonitor": new(monitoring.ServiceMonitor), "PrometheusRule": new(monitoring.PrometheusRule), "HTTPRoute": new(gatewayapi.HTTPRoute),
@@ -87,7 +91,7 @@ func TestWithHelmChart(t *testing.T) {
 				}
 				found[kind.Kind] = true
 			}
-			if want := map[string]int{"nothing set": 7, "all set": 10, "TLS ahead": 7, "route": 9}[name]; len(found) != want {
+			if want := map[string]int{"nothing set": 7, "all set": 10, "TLS ahead": 7, "route": 9, "Deployment": 9, "both": 12}[name]; len(found) != want {
 				t.Errorf("%d kinds of objects, want %d: %v", len(found), want, found)
 			}
 			checkMounted(t, config.Data)
@@ -179,7 +183,8 @@ func TestWithHelmChartSetsDrainModeAndDefaultsInThePod(t *testing.T) {
 // These values need a Gateway or a metrics adapter, which the cluster of TestWithKubernetes lacks.
 func TestWithHelmChartTakesTheValuesOfTheManual(t *testing.T) {
 	t.Parallel()
-	blocks := regexp.MustCompile("(?s)"+t.Name()+" -->\\s*```yaml\n(.*?)```").FindAllSubmatch(harness.ReadFile(t, "../docs/kubernetes.md"), -1)
+	pages := slices.Concat(harness.ReadFile(t, "../docs/kubernetes.md"), harness.ReadFile(t, "../docs/reference/helm-chart.md"))
+	blocks := regexp.MustCompile("(?s)"+t.Name()+" -->\\s*```yaml\n(.*?)```").FindAllSubmatch(pages, -1)
 	if len(blocks) == 0 {
 		t.Fatal("the page has no values for this test")
 	}
@@ -204,7 +209,7 @@ func checkMounted(t *testing.T, files map[string]string) {
 			t.Fatal(err)
 		}
 	}
-	for _, args := range [][]string{{"keys", "--make", "cluster.key"}, {"certs", "--make", "gw.example.com", "alt.example.com"}, {"check", "member.xml"}} {
+	for _, args := range [][]string{{"keys", "--make", "cluster.key"}, {"certs", "--make", "gw.example.com", "alt.example.com", "*.app.example.com"}, {"check", "member.xml"}} {
 		cmd := exec.Command(harness.Kzfast(t), args...)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "POD_IP=10.244.0.2")
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -222,6 +227,9 @@ func TestWithHelmChartRefuses(t *testing.T) {
 		"services[0].name=a<b":  "/services/0/name",
 		"config=<a/>":           "add <kz:probe.listen>9001</kz:probe.listen>",
 		"services[0].type=smtp": "/services/0/type",
+
+		"tls.secretName=a,tls.keepPlaintext=true":                                     "needs workload=Deployment",
+		"tls.secretName=a,tls.keepPlaintext=true,workload=Deployment,service.port=80": "leave out service.port",
 
 		`gateway.probe\.listen=9002`: "leave probe.listen out",
 
