@@ -47,8 +47,10 @@ func TestEphemeralMembersAreForgottenWhenDNSDropsThem(t *testing.T) {
 		}
 		ephemeral.heal.mu.Lock()
 		defer ephemeral.heal.mu.Unlock()
-		if known := ephemeral.heal.known; len(known) != 1 {
-			t.Errorf("still looking for %v", known)
+		for a, c := range ephemeral.heal.known {
+			if a != at(2) && !c.heard { // the lasting member still gossips about the others
+				t.Errorf("still looking for %v", a)
+			}
 		}
 	})
 }

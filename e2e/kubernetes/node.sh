@@ -114,6 +114,7 @@ cgroupsPerQOS: false
 enforceNodeAllocatable: []
 protectKernelDefaults: true
 volumePluginDir: $here/plugins
+podLogsDir: $here/pods
 failSwapOn: false
 clusterDNS: [$node]
 clusterDomain: cluster.local

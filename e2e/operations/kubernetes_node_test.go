@@ -68,10 +68,13 @@ func newNode(t *testing.T) *manual.Shell {
 		t.Fatal(err)
 	}
 	s.Process = harness.Start(t, dir, "shell", []string{"PATH=" + strings.Join([]string{dir, programs, os.Getenv("PATH"), "/usr/sbin"}, ":")},
-		isolated(t, harness.Absolute(t, "kubernetes/node.sh"), harness.Kzfast(t), pause)...)
+		isolated(t, harness.Absolute(t, "kubernetes/node.sh"), filepath.Join(dir, "kzfast"), pause)...)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("the shell said:\n%s", s.Tail(60))
+			logs, _ := filepath.Glob(filepath.Join(dir, "pods/*/*/*.log"))
+			tails, _ := exec.Command("tail", append([]string{"-n", "15"}, logs...)...).Output() // a pod may just have gone
+			t.Logf("the pods said:\n%s", tails)
 		}
 		s.Kill()
 		for _, group := range []string{"/sys/fs/cgroup/*/k8s.io/*", "/sys/fs/cgroup/k8s.io/*"} { // left by the containers, without a process

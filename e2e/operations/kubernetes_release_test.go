@@ -67,9 +67,9 @@ func (r *helmRelease) decode(command string, into any) {
 }
 
 func (r *helmRelease) members(pod string) []api.Member {
-	var list api.List[api.Member]
-	r.decode("kubectl exec "+pod+" -- kzfast members -o json", &list)
-	return list.Items
+	var cluster api.Cluster
+	r.decode("kubectl exec "+pod+" -- kzfast members -o json", &cluster)
+	return cluster.Members
 }
 
 // connect starts the clients, once every pod has loaded the guide's services.

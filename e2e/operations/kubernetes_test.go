@@ -79,6 +79,8 @@ func (r *helmRelease) follow(heading string, steps func()) {
 			r.wantRefusal("--set workload=Deployment", "workload=Both")
 			r.measure(heading, 1, steps)
 			r.wantRefusal("--set workload=StatefulSet", "workload=Both")
+			r.measure("Open port 80 beside 443", 1, func() { r.Run(upgradeRelease + "--set tls.keepPlaintext=true") })
+			r.measure("Close port 80", 1, func() { r.Run(upgradeRelease + "--set tls.keepPlaintext=false") })
 			r.clients.stop()
 		}
 	default:
