@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
-	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -50,6 +49,12 @@ func newServiceClients(t *testing.T, network, ip string) *serviceClients {
 	c.stop = func() { cancel(); c.running.Wait() }
 	t.Cleanup(c.stop)
 	return c
+}
+
+// pause reports whether the clients are still running afterwards.
+func (c *serviceClients) pause(d time.Duration) bool {
+	time.Sleep(d)
+	return c.ctx.Err() == nil
 }
 
 // dial connects to a port of the Service, with TLS if that is 443.
@@ -90,7 +95,7 @@ func (c *serviceClients) open(port string) (*harness.WSConn, error) {
 func (c *serviceClients) startWebSockets(port string) {
 	for i := range ordinaryClients {
 		c.running.Go(func() {
-			for tasks.Pause(c.ctx, rand.N(time.Second)); c.ctx.Err() == nil; tasks.Pause(c.ctx, rand.N(time.Second)) {
+			for c.pause(rand.N(time.Second)) {
 				ws, err := c.open(port)
 				if c.count(err); err == nil {
 					c.hold(i, ws)
@@ -115,7 +120,7 @@ func (c *serviceClients) hold(client int, ws *harness.WSConn) {
 func (c *serviceClients) startRequests(port string) (hasOpened func() bool) {
 	var opened atomic.Bool
 	c.running.Go(func() {
-		for ; c.ctx.Err() == nil; tasks.Pause(c.ctx, 100*time.Millisecond) {
+		for c.pause(100 * time.Millisecond) {
 			conn, err := c.dial(port)
 			if err == nil {
 				opened.Store(true)
