@@ -18,6 +18,7 @@ until_done() {
   exit 1
 }
 
+# shellcheck source=/dev/null
 source "$(dirname "$0")/isolate.sh"
 printf "127.0.0.1 localhost\n" >hosts
 mount --bind hosts /etc/hosts

@@ -228,8 +228,9 @@ func TestWithHelmChartRefuses(t *testing.T) {
 		"config=<a/>":           "add <kz:probe.listen>9001</kz:probe.listen>",
 		"services[0].type=smtp": "/services/0/type",
 
-		"tls.secretName=a,tls.keepPlaintext=true":                                     "needs workload=Deployment",
-		"tls.secretName=a,tls.keepPlaintext=true,workload=Deployment,service.port=80": "leave out service.port",
+		"tls.secretName=a,tls.keepPlaintext=true,workload=Deployment,hosts={gw:30080}":           "names without a port",
+		"tls.secretName=a,tls.keepPlaintext=true,hosts={gw}":                                     "needs workload=Deployment",
+		"tls.secretName=a,tls.keepPlaintext=true,workload=Deployment,service.port=80,hosts={gw}": "leave out service.port",
 
 		`gateway.probe\.listen=9002`: "leave probe.listen out",
 

@@ -49,7 +49,7 @@ func TestWithHelmChartKeepsTheObjectsOfTheLatestRelease(t *testing.T) {
 func TestWithHelmChartLeadsPortsOnlyToTheirProtocol(t *testing.T) {
 	t.Parallel()
 	const plain, secure, both = "tls.secretName=", "tls.secretName=a", "tls.secretName=a,tls.keepPlaintext=true"
-	const common = "workload=Deployment,httpRoute.enabled=false,tls.terminated=false,service.port=null,"
+	const common = "workload=Deployment,hosts={gw},httpRoute.enabled=false,tls.terminated=false,service.port=null,"
 	for _, tt := range []struct{ service, pod, want string }{
 		{both, plain, "[80:8080]"},
 		{both, both, "[443:8443 80:8080]"},

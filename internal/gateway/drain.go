@@ -148,15 +148,18 @@ func (d *drain) letFinish(ctx context.Context, deadline time.Time) {
 	defer cancel()
 	schedule := draining.NewSchedule(deadline, d.running().services.open())
 	for ; ctx.Err() == nil && !d.isEmpty(ctx); tasks.Pause(ctx, draining.Interval) {
-		d.detachSlice()
 		ready, _ := d.takers()
-		switch open, batch := d.running().services.open(), schedule.Batch(max(ready, 1)); {
+		open, batch := d.running().services.open(), schedule.Batch(max(ready, 1))
+		if !schedule.MustMove(open, batch) && d.running().members.IsRollingOut(d.minLinger()) {
+			continue // clients might have to move again
+		}
+		d.detachSlice()
+		switch {
 		case schedule.MustClose(open, batch):
 			d.leaveSlice(batch, ready > 0, nil)
 		case ready == 0:
 		case schedule.MustMove(open, batch):
 			session.MoveSome(d.workers(), batch)
-		case d.running().members.IsRollingOut(d.minLinger()): // they might have to move again
 		default:
 			session.MoveUnlessResumable(d.workers(), batch)
 		}

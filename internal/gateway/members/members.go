@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -123,6 +124,10 @@ func (m *Members) Join(ctx context.Context, restore func()) error {
 	c := m.Config.Cluster
 	if c == nil {
 		return nil
+	}
+	if !strings.Contains(c.MemberName, m.templateHash) {
+		m.Log.Warn("member name lacks the pod template hash, so a rollout may move clients twice",
+			"name", c.MemberName, "remedy", "set <kz:name> to ${hostname}, and shorten a Deployment's name to 47 characters")
 	}
 	m.joining.Events = m.State.deliver
 	began := time.Now()

@@ -39,7 +39,7 @@ func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*sess
 	planner := rebalance.Planner{Self: s.ID, Report: func(e rebalance.Event) { log.Info(string(e)) }}
 	for ; ctx.Err() == nil; tasks.Pause(ctx, rebalance.Tick) {
 		s.mu.Lock()
-		c := s.active.Config
+		m, c := s.active, s.active.Config
 		s.mu.Unlock()
 		var own Share
 		if c.Gateway.RebalancesAll {
@@ -50,6 +50,7 @@ func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*sess
 			own = Share{WebSockets: n, Weight: memberWeight(c)}
 		}
 		list, isSteady := s.exchangeShares(own)
+		isSteady = isSteady && !m.IsRollingOut(c.Gateway.DrainLinger)
 		if n := planner.Step(list, isSteady, c.Gateway.RebalanceRate); n > 0 {
 			_ = session.SendBackNewest(ctx, workers, n, front.CanRebalance) // fails only in a shutdown
 		}

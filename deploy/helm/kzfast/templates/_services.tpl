@@ -12,6 +12,9 @@
 {{- range .hosts | default $hosts }}
 {{- $public = append $public (printf "%s%s://%s%s" (ternary "http" "ws" $http) (ternary "s" "" (not (not $secure))) . $path) }}
 {{- if and $.Values.tls.secretName $.Values.tls.keepPlaintext }}
+{{- if contains ":" (trimSuffix ":443" .) }}
+{{- fail (printf "tls.keepPlaintext serves the ports 80 and 443, but the host %s names another; set hosts to names without a port" .) }}
+{{- end }}
 {{- $public = append $public (printf "%s://%s%s" (ternary "http" "ws" $http) (splitList ":" . | first) $path) | uniq }}
 {{- end }}
 {{- end }}

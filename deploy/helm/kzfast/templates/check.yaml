@@ -1,4 +1,4 @@
-{{- /* The new image checks the new configuration before Helm changes anything else. */ -}}
+{{- /* The new image checks the new configuration before Helm changes anything else. A rollback may lead to a revision that has failed the check. */ -}}
 {{- if ternary .Values.checkConfig (ne (include "kzfast.workload" .) "StatefulSet") (kindIs "bool" .Values.checkConfig) }}
 {{- $name := printf "%s-check" (include "kzfast.name" . | trunc 57) }}
 {{- $pod := include "kzfast.pod" (merge (dict "kind" "Job") (pick . "Values" "Release" "Chart")) | fromYaml }}
@@ -8,7 +8,7 @@ metadata:
   name: {{ $name }}
   labels: {{- include "kzfast.labels" . | nindent 4 }}
   annotations:
-    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
     helm.sh/hook-weight: "-1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 data:
@@ -22,7 +22,7 @@ metadata:
   name: {{ $name }}
   labels: {{- include "kzfast.labels" . | nindent 4 }}
   annotations:
-    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:
