@@ -102,7 +102,6 @@ func (r *helmRelease) misspellOption() {
 	if said := r.output("helm rollback kzfast 3 --wait || true"); !strings.Contains(said, "kz:drain.timeuot") {
 		r.T.Fatalf("a rollback was not checked:\n%s", said)
 	}
-	r.T.Log(r.output("helm history kzfast"))
 	r.Run("helm rollback kzfast 2 --wait")
 	if after := r.output(show); after != before {
 		r.T.Errorf("the failed upgrade has changed\n%s\nto\n%s", before, after)
