@@ -10,6 +10,8 @@ import (
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
+var _ transport.Transport = (*TLS)(nil)
+
 // ConnectionState returns what the handshake agreed on. With our record layer most of it is known
 // only in the function given to [Handshaker.Open]: later there are the version, the
 // cipher suite and, if the client showed a certificate, all.
@@ -25,6 +27,9 @@ func (t *TLS) ConnectionState() tls.ConnectionState {
 
 // Peer returns the certificate that the handshake has verified, if any.
 func (t *TLS) Peer() (p transport.Peer) {
+	if t.lib == nil { // most connections; this runs for each request
+		return p
+	}
 	if chains := t.ConnectionState().VerifiedChains; len(chains) > 0 {
 		p.Chain, p.TLSChain = chains[0], chains[0]
 	}

@@ -15,12 +15,15 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	r, secure := sq.Request, b.secure.Or(sq.Secure)
 	f := facts{
 		query: balance.Query{Balancer: b.uri, Secure: secure, Class: b.class, Policy: b.policy, Affinity: b.affinity, Avoid: sq.Avoid},
-		kind:  sq.Client, follows: front.Follows(r), mode: b.mode, policy: b.policy, full: b.all.Full(), storm: b.all.Table.IsStorm(now),
+		kind:  sq.Client, follows: front.Follows(r), mode: b.mode, policy: b.policy, storm: b.all.Table.IsStorm(now),
 		canRetry:   !sq.Admitted && b.policy == balance.Local && front.CanDeferMove(r),
 		innerLogin: b.Route.Guard != nil && r.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol),
 	}
 	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && front.IsRedirectOptional(r)
-	f.overLimit = f.full && b.all.OverLimit()
+	if redirects, _ := f.redirects(); !redirects || f.optional { // reads the counters of all loops, which a redirect can do without
+		f.full = b.all.Full()
+		f.overLimit = f.full && b.all.OverLimit()
+	}
 	f.surplus = f.canRetry && b.all.Table.DefersMove(&f.query)
 	if b.all.known != 0 && front.NamesPlace(r) {
 		f.newcomers = b.all.Newcomers(b.all.known)
