@@ -25,6 +25,7 @@ const (
 	maxAttempts = 3
 
 	firstDivisor = 8 // the first round closes an eighth of the surplus
+	minMissing   = 4 // fewer clients may have left by chance, or have been counted twice during a move
 
 	// Among n members, a load balancer that ignores load needs n closes to move one client. A move pays for three times
 	// as many, and an attempt ends at a debt of 10n, which bad luck alone rarely reaches.
@@ -152,7 +153,7 @@ func (p *Planner) endRound(rate int) {
 	switch {
 	case present.isEven:
 		p.stop(Finished, 0)
-	case gain == 0 && a.before-clients > a.closes*3/4:
+	case gain == 0 && a.before-clients > a.closes*3/4 && a.peak-clients >= minMissing:
 		p.stop(NoReturn, 0)
 	case a.debt >= maxDebt*len(p.known):
 		p.stop(NoEffect, p.attempts-1)

@@ -149,3 +149,21 @@ func TestEndIsReportedAfterPause(t *testing.T) {
 		}
 	}
 }
+
+// One client may leave by chance, or have been counted twice during its move.
+func TestOneMissingClientDoesNotEndThePlan(t *testing.T) {
+	var last Event
+	p := Planner{Self: "a", Report: func(e Event) { last = e }}
+	a, b, closes := 12, 0, 0
+	for range 600 {
+		for range p.Step([]Member{{ID: "a", Clients: a, Weight: 1}, {ID: "b", Clients: b, Weight: 1}}, true, 5) {
+			a--
+			if closes++; closes > 1 {
+				b++
+			}
+		}
+	}
+	if last != Finished || a > b+1 {
+		t.Errorf("%d and %d clients after %q", a, b, last)
+	}
+}
