@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -98,7 +99,7 @@ func (m *management) logSocketTaken(path string) {
 	} else if len(c.Keys) == 0 {
 		remedy += " if the cluster has a key"
 	}
-	m.log.Log(m.tasks.Ctx, level, "admin socket taken", "path", path, "remedy", remedy)
+	m.log.Log(context.Background(), level, "admin socket taken", "path", path, "remedy", remedy)
 }
 
 // serveWithoutFiles answers 'kzfast healthcheck' where there can be no socket at path.

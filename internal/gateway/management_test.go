@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// Members that run one file on one machine share its admin socket, which is a fault only if they cannot pass commands on.
+// Members that run one file on one machine share its admin socket, which is no fault.
 func TestTakenAdminSocketIsLogged(t *testing.T) {
 	keyed := &conf.Cluster{Keys: [][]byte{make([]byte, 32)}}
 	for name, c := range map[string]struct {
@@ -18,7 +18,7 @@ func TestTakenAdminSocketIsLogged(t *testing.T) {
 	}{
 		"cluster":         {keyed, "", "INFO", "--member"},
 		"configured path": {keyed, "admin.sock", "WARN", "its own path"},
-		"no key":          {new(conf.Cluster), "", "WARN", "its own path"},
+		"no key":          {new(conf.Cluster), "", "INFO", "if the cluster has a key"},
 		"no cluster":      {nil, "", "WARN", "its own path"},
 	} {
 		var log strings.Builder
