@@ -150,7 +150,7 @@ func (e *Entry) possibleChildren() (rows []*Entry) {
 }
 
 // markup matches the Markdown of the reference. Its group is the text of a link.
-var markup = regexp.MustCompile("\\[([^]]*)\\]\\([^)]*\\)|\\. †")
+var markup = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)|\. †`)
 
 func plainText(markdown string) string {
 	return strings.ReplaceAll(markup.ReplaceAllString(markdown, "$1"), "`", "")
