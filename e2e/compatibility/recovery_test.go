@@ -19,9 +19,11 @@ func TestRecoveryTestFindsTheStuckConnectionOfRelease150(t *testing.T) {
 	const driver, test = "internal/testutil/recovery", "internal/h2server/recovery_test.go"
 	harness.ChecksTool(t, driver, test, "e2e/compatibility/recovery_test.go")
 	source := harness.Release150.Source(t)
+	replace := func(dir string) error {
+		return errors.Join(os.RemoveAll(filepath.Join(source, dir)), os.CopyFS(filepath.Join(source, dir), os.DirFS(filepath.Join("..", dir))))
+	}
 	if err := errors.Join(
-		os.RemoveAll(filepath.Join(source, driver)),
-		os.CopyFS(filepath.Join(source, driver), os.DirFS(filepath.Join("..", driver))),
+		replace(driver), replace("internal/transport"),
 		os.WriteFile(filepath.Join(source, test), harness.ReadFile(t, filepath.Join("..", test)), 0o600),
 	); err != nil {
 		t.Fatal(err)
