@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/kzfast/kzfast/bench/load"
+	"github.com/kzfast/kzfast/bench/proc"
 )
 
 // minStormRounds is the fewest rounds of the failover storm that are published.
@@ -66,6 +67,9 @@ func (b *Bench) Failover(ctx context.Context, build, publish bool, w io.Writer) 
 }
 
 func (b *Bench) measureFailover(ctx context.Context, f *failover) error {
+	if err := proc.AdoptOrphans(); err != nil {
+		return err
+	}
 	others := watchOthers()
 	for round := range b.Rounds {
 		if err := b.clusterStorm(ctx, &f.NoBackend); err != nil {

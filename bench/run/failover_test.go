@@ -103,3 +103,11 @@ func TestTieDependsOnTheNoise(t *testing.T) {
 		}
 	}
 }
+
+func TestFailoverRowTakesTheBetterPeerOfEachRound(t *testing.T) {
+	f := sampleFailover()
+	f.Backend.Proxies[1].Seconds, f.Backend.Proxies[2].Seconds = []float64{30, 50, 50}, []float64{50, 50, 30}
+	if row := f.rows()[0]; row.Ratio.String() != "0.49×" || row.Peer != "HAProxy or nginx" {
+		t.Errorf("%v to %s", row.Ratio, row.Peer)
+	}
+}

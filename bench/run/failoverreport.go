@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,16 +24,25 @@ func (f *failover) rows() []ratioRow {
 	if f == nil {
 		return rows
 	}
-	for _, p := range f.Backend.Proxies[1:] {
-		row, peer := &rows[0], p.Name
-		if p.Setting != "" {
-			row, peer = &rows[1], "tuned "+p.Name
-		}
-		if r := ratioOf(f.ratiosTo(p)); r.Median >= row.Ratio.Median {
-			row.Ratio, row.Peer, row.Fault = r, peer, ""
-		}
+	for i, prefix := range []string{"", "tuned "} {
+		best := f.bestPeer(prefix != "")
+		rows[i].Ratio, rows[i].Peer, rows[i].Fault = ratioOf(f.ratiosTo(best)), prefix+best.Name, ""
 	}
 	return rows
+}
+
+// bestPeer has the shortest time of each round. An untuned peer's time doubles with one more TCP retransmission, so
+// its own median would flatter kzfast by chance.
+func (f *failover) bestPeer(isTuned bool) (best load.StormProxy) {
+	peers := slices.DeleteFunc(slices.Clone(f.Backend.Proxies[1:]), func(p load.StormProxy) bool { return (p.Setting != "") != isTuned })
+	var names []string
+	for round := range peers[0].Seconds {
+		p := slices.MinFunc(peers, func(a, b load.StormProxy) int { return cmp.Compare(a.Seconds[round], b.Seconds[round]) })
+		best.Seconds, names = append(best.Seconds, p.Seconds[round]), append(names, p.Name)
+	}
+	slices.Sort(names)
+	best.Name = strings.Join(slices.Compact(names), " or ")
+	return best
 }
 
 // summary gives kzfast's own times, for the README.
