@@ -40,7 +40,7 @@ func (r *loadReport) write(w io.Writer) error {
 	fmt.Fprintf(w, "\nMachine: %d x %s, up to %s open files. Rounds: %d; figures are medians.\n", r.Machine.CPUs, cmp.Or(r.Machine.CPU, "CPU"), withCommas(r.files), r.rounds)
 	fmt.Fprintln(w, "Each server uses one core. The load generator can limit a rate, so the server's CPU time per operation follows it.")
 	if len(r.servers()) > 1 {
-		fmt.Fprintln(w, "A ratio is kzfast's CPU time, latency or memory divided by the peer's: below 1, kzfast is ahead. A dash: the peer has no such service.")
+		fmt.Fprintln(w, "A ratio is kzfast's CPU time, latency or memory divided by the peer's in the same round: below 1, kzfast is ahead. A dash: the peer has no such service.")
 	}
 	for _, peer := range loadTestPeers {
 		if !slices.Contains(r.servers(), peer) {
