@@ -80,7 +80,7 @@ func TestWithJavaKeyStore(t *testing.T) {
 	door := func(string) (net.Conn, error) {
 		return tls.Dial("tcp4", r.Members[0].Addr(), &tls.Config{RootCAs: roots, ServerName: "example.com"})
 	}
-	for range 16 {
+	for range 64 { // enough to make this member the busier one, even if the clients above still count for the other
 		c, err := harness.Open(door, "", uri)
 		if err != nil {
 			t.Fatal(err)
