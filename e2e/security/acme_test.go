@@ -4,6 +4,7 @@ package security
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -86,8 +87,9 @@ func TestACMERenewal(t *testing.T) {
 	}
 	a.Kill()
 	m.WaitFor("certificate not renewed", 0, harness.Patience)
-	for _, part := range []string{"host=" + host, "connection refused", "next_try=1m0s"} {
-		if line := m.Text(strings.Index(m.Text(0), "certificate not renewed")); !strings.Contains(line, part) {
+	// The retry comes within a quarter of the certificate's remaining lifetime.
+	for _, part := range []string{"host=" + host, "connection refused", "next_try=[1-8]s"} {
+		if line := m.Text(strings.Index(m.Text(0), "certificate not renewed")); !regexp.MustCompile(part).MatchString(line) {
 			t.Errorf("the log does not say %q:\n%s", part, line)
 		}
 	}
