@@ -165,7 +165,7 @@ func (c *connection) rewriteHead(rewrite func(*http1.Request) []byte) error {
 	}
 	head := rewrite(&r)
 	if len(c.requestHead) > 0 {
-		c.requestHead = head
+		c.requestHead = append(c.requestHead[:0], head...) // a copy, since head may go to the buffer pool with c.early
 	}
 	c.early.B = append(head[:len(head):len(head)], c.early.B[n:]...)
 	return nil
