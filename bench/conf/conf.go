@@ -31,6 +31,8 @@ const (
 	FrontTLS = Member
 	FrontTCP = "127.0.0.3:21080" // passes bytes to Origin
 	Balancee = "127.0.0.4:21080" // where its redirects lead
+
+	BalanceeTLS = "127.0.0.5:21080" // and those over TLS
 )
 
 // EventPorts is the first of the ports on which load generators are the backend of event streams, one for each server.
@@ -43,10 +45,14 @@ const ReplicaPort = 21095
 const (
 	BackGRPC   = "127.0.0.1:21096"
 	AuthServer = "127.0.0.1:21097" // admits every request
+	BackBrief  = "127.0.0.1:21098" // reads a request's body, and responds with two bytes
 )
 
 // FleetPorts is the first of the 60 ports of the web servers for the rows with many backends.
 const FleetPorts = 21100
+
+// IdlePorts is the first of the ports of servers whose memory is measured side by side, one for each round.
+const IdlePorts = 21200
 
 // TunnelPorts is the first of the ports of tunnels, which have two each.
 const TunnelPorts = 21060

@@ -11,7 +11,7 @@ import (
 
 // TestAddresses holds the files to the addresses the runner uses.
 func TestAddresses(t *testing.T) {
-	known := slices.Concat([]string{BackTCP, Source, BackHTTP, Origin, Balancee, Public, Direct}, Members, Clusters, Backs)
+	known := slices.Concat([]string{BackTCP, Source, BackHTTP, Origin, Balancee, BalanceeTLS, Public, Direct}, Members, Clusters, Backs)
 	entries, err := Files.ReadDir(".")
 	if err != nil || len(entries) == 0 {
 		t.Fatalf("no files: %v", err)

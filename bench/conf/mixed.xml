@@ -28,6 +28,25 @@
     <type>echo</type>
   </service>
   <service>
+    <name>balancer-tls</name>
+    <accept>wss://127.0.0.2:21080/member</accept>
+    <type>balancer</type>
+  </service>
+  <service>
+    <name>member-tls</name>
+    <accept>wss://127.0.0.5:21080/member</accept>
+    <balance>wss://127.0.0.2:21080/member</balance>
+    <type>echo</type>
+  </service>
+  <!-- <service>
+    <name>broadcast</name>
+    <accept>ws://127.0.0.1:21080/all</accept>
+    <accept>wss://127.0.0.2:21080/all</accept>
+    <connect>tcp://127.0.0.1:21091</connect>
+    <type>broadcast</type>
+    <properties><on.client.message>broadcast</on.client.message></properties>
+  </service> -->
+  <service>
     <name>page</name>
     <accept>http://127.0.0.1:21080/page/</accept>
     <connect>http://127.0.0.1:21093/page/</connect>

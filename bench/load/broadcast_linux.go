@@ -91,37 +91,52 @@ func (g *generator) subscribers(f *fan, appendMessage *func([]byte, uint32, uint
 }
 
 func (g *generator) publish(f *fan, appendMessage func([]byte, uint32, uint32) []byte) error {
-	run := func(d time.Duration) error {
-		end := time.Now().Add(d)
-		for time.Now().Before(end) {
-			b := g.scratch[:0]
-			for range g.o.Burst {
-				b = appendMessage(b, 0, f.seq)
-				f.seq++
-			}
-			g.scratch = b
-			f.want += int64(g.o.Burst * g.o.Conns)
-			if err := f.send(b); err != nil {
-				return fmt.Errorf("publishing: %w", err)
-			}
-			if err := g.until("deliveries", func() int64 { return f.count }, func() bool { return f.count >= f.want }); err != nil {
-				return err
-			}
-		}
-		return nil
+	round := func(end time.Time) (int64, error) { return f.round(end, appendMessage) }
+	if g.o.Next != nil {
+		return g.rounds(round)
 	}
-	if err := run(g.o.Warmup); err != nil {
+	if _, err := round(time.Now().Add(g.o.Warmup)); err != nil {
 		return err
 	}
 	s, err := g.begin()
 	if err != nil {
 		return err
 	}
-	before := f.count
-	if err := run(g.o.Duration); err != nil {
+	n, err := round(s.from.Add(g.o.Duration))
+	if err != nil {
 		return err
 	}
-	return g.end(s, f.count-before)
+	return g.end(s, n)
+}
+
+// round publishes bursts until end, and returns the number of deliveries. Each burst is one sample of latency,
+// which ends when the last subscriber has read it.
+func (f *fan) round(end time.Time, appendMessage func([]byte, uint32, uint32) []byte) (int64, error) {
+	g, before, record := f.g, f.count, newRecord()
+	if g.o.NextBurst != nil {
+		g.o.Burst = g.o.NextBurst()
+	}
+	for more := true; more; more = time.Now().Before(end) {
+		b := g.scratch[:0]
+		for range g.o.Burst {
+			b = appendMessage(b, 0, f.seq)
+			f.seq++
+		}
+		g.scratch = b
+		f.want += int64(g.o.Burst * g.o.Conns)
+		sent := time.Now()
+		if err := f.send(b); err != nil {
+			return 0, fmt.Errorf("publishing: %w", err)
+		}
+		if err := g.until("deliveries", func() int64 { return f.count }, func() bool { return f.count >= f.want }); err != nil {
+			return 0, err
+		}
+		_ = record.RecordValue(max(time.Since(sent).Nanoseconds(), 1))
+	}
+	if g.o.Next != nil {
+		g.result.Latency = latency(record)
+	}
+	return f.count - before, nil
 }
 
 // accept waits for the server to dial; a gateway tries every three seconds.

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -125,6 +126,9 @@ func (g *generator) checkRedirect(r *wire.Response) error {
 	if r.Status != 302 || !strings.HasPrefix(r.Header("Location"), g.o.Location) || r.Header("Location") == "" {
 		return fmt.Errorf("redirect: got status %d, location %q; want 302, %q", r.Status, r.Header("Location"), g.o.Location)
 	}
+	if g.o.Cookie && r.Header("Set-Cookie") == "" {
+		return errors.New("redirect: the response sets no cookie")
+	}
 	return nil
 }
 
@@ -163,6 +167,9 @@ func (u *churner) progress() int64 { return u.count }
 
 func (g *generator) churn() error {
 	u := &churner{g: g, budget: -1}
+	if g.o.Queued {
+		return g.rounds(u.queuedRound)
+	}
 	if g.o.Next != nil {
 		return g.rounds(u.round)
 	}

@@ -15,6 +15,8 @@ type flood struct {
 	first [][]byte // what each of six sends
 	start time.Time
 	tried int
+
+	answered int64 // with a ServerHello
 }
 
 // startFlood lets n strangers come, the first round of them within a second.
@@ -42,8 +44,16 @@ func (f *flood) turn(now time.Time) error {
 	return nil
 }
 
-func (f *flood) data(*conn, []byte) error { return nil }
-func (f *flood) gone(*conn, error) error  { return nil }
+func (f *flood) data(c *conn, p []byte) error {
+	const handshakeRecord, serverHello = 22, 2
+	if !c.open && len(p) > 5 && p[0] == handshakeRecord && p[5] == serverHello {
+		f.answered++
+	}
+	c.open = true
+	return nil
+}
+
+func (f *flood) gone(*conn, error) error { return nil }
 
 // hello is the first message of a TLS handshake.
 func (g *generator) hello() []byte {

@@ -63,6 +63,9 @@ type Options struct {
 	Gzip     bool   `json:"gzip"`     // page: ask for gzip, and accept nothing else
 	Page     string `json:"page"`     // page: file with what the server must answer
 
+	Cookie bool `json:"cookie,omitempty"` // redirect: the response must set a cookie
+	Queued bool `json:"queued,omitempty"` // redirect in rounds: the process PID is stopped while Conns clients connect
+
 	Browser *Browser `json:"browser,omitempty"` // nil: clients send only the headers that they must
 
 	Warmup   time.Duration `json:"warmup"`             // before the measured interval
@@ -74,9 +77,11 @@ type Options struct {
 
 	Ready func() `json:"-"` // stay: called when all connections are open
 
-	// Next, if set, turns a run of echo, page, hold, redirect or handshake into rounds on the same connections: one of
+	// Next, if set, turns a run of echo, page, hold, broadcast, redirect or handshake into rounds on the same connections: one of
 	// Warmup, then one of Duration each time it returns true. It gets the result of each.
 	Next func(*Result) bool `json:"-"`
+
+	NextBurst func() int `json:"-"` // broadcast: if set, it replaces Burst before each round
 }
 
 // waiting is the most clients that wait at once in mode overload.
@@ -87,7 +92,7 @@ func (o *Options) hasRounds() bool {
 	if o.Mode == Echo || o.Mode == Page || o.Mode == Hold {
 		return o.Kind == "ws" && !o.Deflate
 	}
-	return o.Mode == Browse || o.Mode == Events || (o.Mode == Redirect || o.Mode == Handshake) && o.Rate == 0
+	return o.Mode == Broadcast || o.Mode == Browse || o.Mode == Events || (o.Mode == Redirect || o.Mode == Handshake) && o.Rate == 0
 }
 
 // maxConns is what 16 bits of a message's tag can name; the descriptor limit
@@ -149,6 +154,8 @@ func (o *Options) complete() (target, error) {
 		return t, fmt.Errorf("rate %d, patience %v: want 1 to %d clients waiting at once", o.Rate, o.Patience, maxConns)
 	case o.Next != nil && !o.hasRounds():
 		return t, fmt.Errorf("mode %q: rounds need plain WebSockets, pages over HTTP/1.1, or redirects or handshakes without a rate", o.Mode)
+	case o.Queued && (o.Mode != Redirect || o.Next == nil || o.PID <= 0):
+		return t, fmt.Errorf("mode %q, pid %d: queued clients need the mode redirect, rounds and the server's process", o.Mode, o.PID)
 	case o.Size < tagBytes:
 		return t, fmt.Errorf("size %d: a message needs %d bytes for its tag", o.Size, tagBytes)
 	case o.Letter < 1 || o.Letter > 4 || (o.Size-tagBytes)%o.Letter != 0:

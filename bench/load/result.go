@@ -21,9 +21,10 @@ type Result struct {
 
 	Arrived     int64  `json:"arrived,omitempty"`     // overload: clients that came in the interval
 	Wakeups     int64  `json:"wakeups,omitempty"`     // hold, in rounds: how often a thread of the server woke in the interval
+	Handshakes  int64  `json:"handshakes,omitempty"`  // flood, in rounds: strangers that got a ServerHello
 	KeyExchange string `json:"keyExchange,omitempty"` // of the last TLS handshake
 
-	Latency *Latency `json:"latency,omitempty"` // open loop only
+	Latency *Latency `json:"latency,omitempty"` // open loop, and broadcast in rounds
 	Calm    *Latency `json:"calm,omitempty"`    // the same before the flood
 	Memory  *Memory  `json:"memory,omitempty"`  // idle only
 	Stay    *Stay    `json:"stay,omitempty"`    // stay only

@@ -62,6 +62,7 @@ func (e *echoer) endFlood() error {
 	if e.flood == nil {
 		return nil
 	}
+	e.g.result.Handshakes = e.flood.answered
 	for _, c := range e.flood.conns {
 		e.g.reset(c)
 	}

@@ -45,7 +45,7 @@ type Bench struct {
 
 	Limit time.Duration // after which no cell is begun but those of the first round; 0 is none
 
-	OtherRounds int // at most, for the headline's rows other than those of browsers and of messages under load; 0 is no limit
+	OtherRounds int // at most, for the headline's rows other than leadingRows; 0 is no limit
 
 	busyBefore float64 // set if AwaitQuiet gave up
 	pin        bool
@@ -337,7 +337,7 @@ func (b *Bench) loadCommand(ctx context.Context, o load.Options, more ...string)
 	if o.Also != 0 {
 		args = append(args, "-also", strconv.Itoa(o.Also))
 	}
-	for flag, on := range map[string]bool{"-hybrid": o.Hybrid, "-split": o.Split, "-gzip": o.Gzip} {
+	for flag, on := range map[string]bool{"-hybrid": o.Hybrid, "-split": o.Split, "-gzip": o.Gzip, "-cookie": o.Cookie, "-queued": o.Queued} {
 		if on {
 			args = append(args, flag)
 		}

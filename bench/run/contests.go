@@ -13,6 +13,7 @@ import (
 // A contest is a workload of the headline table: one load, played against kzfast and its peers in turn.
 type contest struct {
 	name   string
+	partOf string // the row for users that shows the worst ratio of its parts; empty if this is that row
 	setup  setup
 	load   load.Options // Page is the name of a file in [Bench.pages]; a Duration is the shortest turn that will do
 	peers  []string
@@ -45,8 +46,11 @@ const (
 	tunedHAProxy = "haproxy-tuned"
 )
 
-// redirectTarget is the Location of every redirect in mixed.xml.
-const redirectTarget = "http://" + conf.Balancee + "/member"
+// The Locations of the redirects in mixed.xml.
+const (
+	redirectTarget = "http://" + conf.Balancee + "/member"
+	secureTarget   = "https://" + conf.BalanceeTLS + "/member"
+)
 
 func messages(url string, conns, size int) load.Options {
 	return load.Options{Mode: load.Echo, URL: url, Conns: conns, Size: size}
@@ -77,7 +81,7 @@ func cpuLine(title string, limit float64, peer string) []headlineLine {
 // contests lists all, in the order of the table.
 func contests() []contest {
 	return withH2load(slices.Concat(proxiedSiteContests(), grpcContests(), staticSiteContests(), siteSizeContests(),
-		messageContests(), calmContests(), httpContests(), fleetContests(), newClientContests(), idleContests(), checkContests()))
+		broadcastContests(), messageContests(), calmContests(), httpContests(), fleetContests(), newClientContests(), idleContests(), checkContests()))
 }
 
 func messageContests() []contest {
@@ -148,15 +152,22 @@ func newClientContests() []contest {
 	full := load.Options{Mode: load.Handshake, URL: proxiedWSS, Conns: 64}
 	resumed := full
 	resumed.Resume = true
-	redirect := load.Options{Mode: load.Redirect, URL: "ws://" + conf.Front + "/member", Conns: 64, Location: redirectTarget}
+	redirect := load.Options{Mode: load.Redirect, URL: "ws://" + conf.Front + "/member", Conns: 64, Location: redirectTarget, Cookie: true}
+	queued, secure := redirect, redirect
+	queued.Conns, queued.Queued = 500, true
+	secure.URL, secure.Location, secure.Resume = "wss://"+conf.FrontTLS+"/member", secureTarget, true
+	balancers := []string{"nginx", tunedNginx, "haproxy"}
 	storm := messages(proxiedWSS, 100, 125)
 	storm.Rate, storm.Flood, storm.Duration = 5000, 3000, time.Second // the strangers of a flood arrive within a second
 	return []contest{
-		{name: "redirect", load: redirect, peers: defaultPeers, lines: cpuLine("new client, redirected to a member", 0, "")},
+		{name: "redirect", load: redirect, peers: balancers, lines: cpuLine("new client, redirected to a member", 0.65, betterPeer)},
+		{name: "redirect-queued", load: queued, peers: balancers, lines: cpuLine("redirect, with 500 clients waiting", 0.65, betterPeer)},
+		{name: "redirect-resumed", setup: handshakes, load: secure, peers: balancers, lines: cpuLine("redirect over TLS, resumed session", 0.95, betterPeer)},
 		{name: "tls-full", setup: handshakes, load: full, peers: defaultPeers, lines: cpuLine("new TLS client, full handshake", 1.05, "nginx")},
 		{name: "tls-resumed", setup: handshakes, load: resumed, peers: defaultPeers, lines: cpuLine("new TLS client, resumed session", 1, "nginx")},
-		{name: "storm", load: storm, peers: defaultPeers, lines: []headlineLine{{"p99 latency of established clients in a storm of handshakes", p99, goal{limit: 0.3}}}},
-		{name: "overload", setup: overloaded, load: load.Options{Mode: load.Overload, URL: proxiedWSS, Conns: 16}, peers: defaultPeers, rounds: roundsPerProcess,
+		{name: "storm", load: storm, peers: defaultPeers, lines: []headlineLine{{"p99 latency of established clients in a storm of handshakes", p99Ratio, goal{0.5, betterPeer}}}},
+		{name: "storm-two", setup: twoLoops, load: storm, peers: defaultPeers, lines: []headlineLine{{"p99 latency in that storm, two loops", p99Ratio, goal{0.5, betterPeer}}}},
+		{name: "overload", setup: overloaded, load: load.Options{Mode: load.Overload, URL: proxiedWSS, Conns: 16}, peers: defaultPeers, rounds: 3,
 			lines: []headlineLine{{"clients admitted under overload, as a share of capacity", goodput, goal{limit: 80}}}},
 	}
 }
@@ -169,8 +180,8 @@ func idleContests() []contest {
 	upgrade := load.Options{Mode: load.Stays, URL: echoedWS, Conns: 10, Extra: 14990, Rate: 1000}
 	return []contest{
 		{name: "wakeups", setup: twoLoops, load: held, peers: defaultPeers, rounds: roundsPerProcess, lines: []headlineLine{{"wake-ups a second while idle, two loops", wakeups, goal{limit: 30}}}},
-		{name: "idle", setup: fresh, load: idle(echoedWS, 15000), peers: []string{"uwebsockets"}, rounds: 1, lines: []headlineLine{{"memory per idle client, no backend", memory, goal{limit: 262}}}},
-		{name: "idle-tls", setup: fresh, load: idle(echoedWSS, 10000), rounds: 1, lines: []headlineLine{{"memory per idle TLS client, no backend", memory, goal{limit: 550}}}},
+		{name: "idle", setup: fresh, load: idle(echoedWS, 15000), peers: []string{"uwebsockets"}, lines: []headlineLine{{"memory per idle client, no backend", memory, goal{1, "uwebsockets"}}}},
+		{name: "idle-tls", setup: fresh, load: idle(echoedWSS, 10000), lines: []headlineLine{{"memory per idle TLS client, no backend", memory, goal{limit: 550}}}},
 		{name: "idle-proxy", setup: fresh, load: idle(proxiedWS, maxPairs), peers: defaultPeers, rounds: 1, lines: []headlineLine{{"memory per idle client, with its backend connection", memory, goal{}}}},
 		{name: "upgrade", setup: upgrading, load: upgrade, rounds: roundsPerProcess, lines: []headlineLine{{"stall in an upgrade, per connection", stall, goal{limit: 14}}}},
 	}
@@ -187,10 +198,18 @@ func checkContests() []contest {
 }
 
 // isNamed reports whether name is that of c, or of a family such as "calm" that is no contest itself. The name of a row
-// also selects its repetition by h2load.
+// also selects its parts.
 func (c contest) isNamed(name string) bool {
 	isContest := func(c contest) bool { return c.name == name }
-	return isContest(c) || c.name == name+byH2load || strings.HasPrefix(c.name, name+"-") && !slices.ContainsFunc(contests(), isContest)
+	return isContest(c) || c.partOf == name || c.name == name+byH2load || strings.HasPrefix(c.name, name+"-") && !slices.ContainsFunc(contests(), isContest)
+}
+
+// leadingRows get all rounds of a run that limits the others to [Bench.OtherRounds]. A name also stands for its family.
+var leadingRows = []string{"redirect", "storm", "broadcast", "busy", "message", "idle", "browser-message", "browser-page", "browser-post", "file-300k", "file-10m"}
+
+// inFamily reports whether row has one of the names, with or without a suffix.
+func inFamily(row string, names []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return row == name || strings.HasPrefix(row, name+"-") })
 }
 
 // contests lists those that were asked for.

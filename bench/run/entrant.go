@@ -17,7 +17,7 @@ import (
 )
 
 // headlineServers listen on headlinePort and the ports after it, in this order.
-var headlineServers = []string{own, otherCheckout, twin, "nginx", tunedNginx, "haproxy", tunedHAProxy, "uwebsockets", fewerRoutes}
+var headlineServers = []string{own, otherCheckout, twin, "nginx", tunedNginx, "haproxy", tunedHAProxy, "uwebsockets", fewerRoutes, nchan}
 
 const headlinePort = 21040
 
@@ -31,6 +31,9 @@ type entrant struct {
 
 	process *process // nil unless it runs
 	err     error    // of starting and ageing it
+
+	subscribers  *player // of a broadcast; nil for none
+	subscribedTo string  // their URL
 }
 
 func (e *entrant) isKzfast() bool { return strings.HasPrefix(e.name, own) || e.name == otherCheckout }
@@ -45,10 +48,16 @@ func programOf(server string) string {
 
 // newEntrant writes the configuration of a server, unless the server is missing.
 func (b *Bench) newEntrant(ctx context.Context, name string, s setup) *entrant {
-	e := &entrant{name: name, setup: s, port: headlinePort + slices.Index(headlineServers, name)}
+	return b.newEntrantAt(ctx, name, s, headlinePort+slices.Index(headlineServers, name))
+}
+
+func (b *Bench) newEntrantAt(ctx context.Context, name string, s setup, port int) *entrant {
+	e := &entrant{name: name, setup: s, port: port}
 	servers := b.servers()
 	e.leftOut = b.missing(servers[slices.IndexFunc(servers, func(s Server) bool { return s.Name == e.program() })])
 	switch {
+	case name == nchan:
+		e.args, e.leftOut = b.nchanCommand(e)
 	case e.leftOut != "":
 	case s == cluster:
 		e.port, e.args = 0, threeMembers(kzfast(own, "", map[Role]string{PublicEcho: "public"})(b, PublicEcho))
@@ -62,6 +71,9 @@ func (b *Bench) newEntrant(ctx context.Context, name string, s setup) *entrant {
 		e.args = b.mixedHAProxy(e)
 	default:
 		e.args = []string{b.bin(name), "-addr", atPort(e.port, conf.Front)}
+		if s == broadcasting {
+			e.args = append(e.args, "-mode", "pubsub", "-tls", atPort(e.port, conf.FrontTLS), "-cert", b.store())
+		}
 	}
 	if e.leftOut != "" {
 		b.say("%s: left out: %s", name, e.leftOut)
@@ -75,7 +87,7 @@ func (b *Bench) mixedKzfast(ctx context.Context, e *entrant) (args []string, rej
 	if err != nil {
 		panic(err) // a file of ours
 	}
-	if option, ok := map[setup]string{accessLog: "kz:access.log", compression: "kz:compression"}[e.setup]; ok {
+	if option, ok := map[setup]string{accessLog: "kz:access.log", compression: "kz:compression", broadcasting: "service>[^!]*</service"}[e.setup]; ok {
 		text = regexp.MustCompile(`<!-- (<.*`+option+`.*>) -->`).ReplaceAll(text, []byte("$1"))
 	}
 	if e.setup == manyBackends {
@@ -124,7 +136,7 @@ func (b *Bench) enter(ctx context.Context, e *entrant) (err error) {
 	case e.setup.isSite():
 		err = e.process.awaitPage(ctx, "https://"+front+"/"+e.routes()[0].Name)
 	case e.isKzfast(): // it binds its addresses one by one
-		for _, addr := range []string{conf.FrontTLS, conf.FrontTCP, conf.Balancee} {
+		for _, addr := range []string{conf.FrontTLS, conf.FrontTCP, conf.Balancee, conf.BalanceeTLS} {
 			if err == nil {
 				err = e.process.ready(ctx, atPort(e.port, addr))
 			}
@@ -156,6 +168,7 @@ func (e *entrant) kill() {
 	}
 	e.process.kill()
 	e.process = nil
+	e.unsubscribe()
 }
 
 // aimedAt completes the options of a load with what depends on the server.

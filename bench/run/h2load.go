@@ -2,6 +2,7 @@ package run
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -38,6 +39,7 @@ func withH2load(list []contest) (all []contest) {
 		}
 		line := c.lines[0]
 		line.title += ", by h2load"
+		c.partOf = cmp.Or(c.partOf, c.name)
 		c.name, c.load, c.second, c.lines = c.name+byH2load, asH2load(c.load), asH2load(c.second), []headlineLine{line}
 		all = append(all, c)
 	}

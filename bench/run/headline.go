@@ -84,7 +84,7 @@ func (b *Bench) runStages(ctx context.Context) (all []Sample) {
 			if ctx.Err() != nil || first > 0 && b.Limit > 0 && time.Since(start) > b.Limit {
 				return all
 			}
-			list := slices.DeleteFunc(b.contests(), func(c contest) bool { return c.setup != s || first >= b.roundsOf(c) })
+			list := slices.DeleteFunc(b.contests(), func(c contest) bool { return c.setup != s || first >= b.endOfPass(c, first) })
 			if len(list) == 0 {
 				continue
 			}
@@ -115,10 +115,21 @@ func (b *Bench) roundsOf(c contest) int {
 	if c.rounds > 0 {
 		return min(c.rounds, b.Rounds)
 	}
-	if b.OtherRounds > 0 && !c.setup.isSite() && !strings.HasPrefix(c.name, "busy") && !strings.HasPrefix(c.name, "message") {
+	if b.OtherRounds > 0 && !inFamily(c.name, leadingRows) {
 		return min(b.OtherRounds, b.Rounds)
 	}
 	return b.Rounds
+}
+
+// endOfPass is the round before which a pass that begins with first ends. Rounds of idle clients overlap, so the first pass has them all.
+func (b *Bench) endOfPass(c contest, first int) int {
+	switch {
+	case c.load.Mode != load.Idle:
+		return min(first+roundsPerProcess, b.roundsOf(c))
+	case first == 0:
+		return b.roundsOf(c)
+	}
+	return first
 }
 
 // runStage starts the servers of one setup, ages them, and plays roundsPerProcess rounds of each contest.
@@ -160,11 +171,11 @@ func (b *Bench) runContest(ctx context.Context, c contest, entrants []*entrant, 
 	turns := make([]turn, len(entrants))
 	for i, e := range entrants {
 		var stop func()
-		turns[i], stop = b.turnOf(ctx, e, options[i])
+		turns[i], stop = b.turnOf(ctx, c, e, options[i])
 		defer stop()
 	}
 	others := watchOthers()
-	for round := first; round < min(first+roundsPerProcess, b.roundsOf(c)) && ctx.Err() == nil; round++ {
+	for round := first; round < b.endOfPass(c, first) && ctx.Err() == nil; round++ {
 		for _, i := range turnOrder(round, len(entrants)) {
 			s := Sample{Workload: c.name, Server: entrants[i].name, Round: round + 1, Note: note}
 			if err := turns[i](&s); err != nil {
@@ -191,7 +202,7 @@ func (b *Bench) runContest(ctx context.Context, c contest, entrants []*entrant, 
 type turn func(*Sample) error
 
 // turnOf prepares the turns of e. Most loads keep their connections until stop.
-func (b *Bench) turnOf(ctx context.Context, e *entrant, o load.Options) (t turn, stop func()) {
+func (b *Bench) turnOf(ctx context.Context, c contest, e *entrant, o load.Options) (t turn, stop func()) {
 	stop = func() {}
 	switch {
 	case e.err != nil:
@@ -203,7 +214,9 @@ func (b *Bench) turnOf(ctx context.Context, e *entrant, o load.Options) (t turn,
 	case o.Mode == load.Overload:
 		return b.inNewProcess(ctx, e, o, b.overload), stop
 	case o.Mode == load.Idle:
-		return b.inNewProcess(ctx, e, o, b.measureOnce), stop
+		return b.idleTurns(ctx, c, e), stop
+	case o.Mode == load.Broadcast:
+		return b.broadcastTurns(ctx, e, o), stop
 	case o.Mode == load.Stays:
 		return func(s *Sample) error { return b.upgrade(ctx, e, o, s) }, stop
 	}
@@ -243,7 +256,7 @@ func (b *Bench) contestOptions(c contest, e *entrant) load.Options {
 	if e.isKzfast() { // the others give no memory back
 		o.Settle = b.Settle
 	}
-	if o.Mode == load.Idle {
+	if o.Mode == load.Idle || o.Mode == load.Broadcast {
 		o.Conns /= max(b.Scale, 1)
 	}
 	return b.aimedAt(e, o)

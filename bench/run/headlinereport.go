@@ -13,10 +13,10 @@ import (
 var headlineMarks = marks{"<!-- headline:begin, written by make benchpublish -->", "<!-- headline:end -->"}
 
 // serverTitles are what a reader calls the servers.
-var serverTitles = map[string]string{own: "kzfast", otherCheckout: "base", twin: "an identical kzfast", "uwebsockets": "uWebSockets",
+var serverTitles = map[string]string{own: "kzfast", otherCheckout: "base", twin: "an identical kzfast", "uwebsockets": "uWebSockets", nchan: "nchan",
 	"nginx": "nginx", tunedNginx: "tuned nginx", "haproxy": "HAProxy", tunedHAProxy: "tuned HAProxy", fewerRoutes: "kzfast with 1,000 routes", betterPeer: "the better peer"}
 
-// peerColumns are the servers with a column of their own. The remaining peer of a contest is in the column "other".
+// peerColumns are the servers with a column of their own. The remaining peers of a contest are in the column "other".
 var peerColumns = append([]string{otherCheckout}, allPeers...)
 
 func (c contest) titleOf(server string) string {
@@ -105,13 +105,13 @@ func (r *Report) tableLine(c contest, l headlineLine) []string {
 	for _, server := range peerColumns {
 		cells = append(cells, r.cell(c, l.figure, server))
 	}
-	var other string
+	var others []string
 	for _, server := range c.peers {
 		if text := r.cell(c, l.figure, server); text != "" && !slices.Contains(peerColumns, server) {
-			other = c.titleOf(server) + ": " + text
+			others = append(others, c.titleOf(server)+": "+text)
 		}
 	}
-	return slices.Concat(cells, []string{other}, r.goalCells(c, l), []string{fmt.Sprint(len(r.series(c.name, own, l.figure.of)))})
+	return slices.Concat(cells, []string{strings.Join(others, "; ")}, r.goalCells(c, l), []string{fmt.Sprint(len(r.series(c.name, own, l.figure.of)))})
 }
 
 // WriteHeadline writes the table, without the columns that are empty, and the conditions of the run.
@@ -143,7 +143,12 @@ func (r *Report) WriteHeadline(w io.Writer) {
 
 // conditions is what the run found out about itself: key exchanges, the load reached, absences and failures.
 func (r *Report) conditions() []string {
-	notes := slices.Concat(r.keyExchanges(), r.capacities())
+	notes := slices.Concat(r.keyExchanges(), r.capacities(), r.broadcastConditions())
+	for _, c := range contests() {
+		if c.load.Flood > 0 {
+			notes = append(notes, r.byServer(c.name, "handshakes answered in a round", func(r *load.Result) float64 { return float64(r.Handshakes) })...)
+		}
+	}
 	if rows, highest := r.busyRows(); len(rows) > 0 {
 		notes = append(notes, fmt.Sprintf("**Busy machine**: other processes used up to %.0f%% of two cores during %s.", 100*highest, strings.Join(rows, ", ")))
 	}
@@ -160,6 +165,20 @@ func (r *Report) conditions() []string {
 		}
 	}
 	return notes
+}
+
+// byServer returns a note with each server's median of a figure, or none if the row was not measured.
+func (r *Report) byServer(row, title string, figure func(*load.Result) float64) []string {
+	var parts []string
+	for _, server := range headlineServers {
+		if s := r.series(row, server, figure); len(s) > 0 {
+			parts = append(parts, fmt.Sprintf("%s %.0f", serverTitles[server], median(s.sorted())))
+		}
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("`%s`, %s: %s.", row, title, strings.Join(parts, ", "))}
 }
 
 func (r *Report) keyExchanges() []string {

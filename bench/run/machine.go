@@ -53,7 +53,8 @@ func (b *Bench) Describe(ctx context.Context) Machine {
 	for _, name := range tunnelPeers {
 		m.Versions = append(m.Versions, name+": "+b.toolVersion(name))
 	}
-	for _, args := range [][]string{{"nginx", b.nginxProgram(), "-v"}, {"haproxy", b.haproxyProgram(), "-v"}, {"caddy", "caddy", "version"}} {
+	for _, args := range [][]string{{"nginx", b.nginxProgram(), "-v"}, {"haproxy", b.haproxyProgram(), "-v"}, {"caddy", "caddy", "version"},
+		{nchan, debianNginx, "-v"}, {"nchan", "dpkg-query", "--show", nchanPackage}} {
 		if v := b.output(ctx, args[1:]...); v != "" {
 			m.Versions = append(m.Versions, args[0]+": "+v)
 		}

@@ -9,7 +9,10 @@ import (
 )
 
 // These are the configurations of nginx and HAProxy that correspond to mixed.xml. A tuned server has buffers of 64 kB;
-// nginx then buffers no bodies, and HAProxy splices.
+// nginx then buffers no bodies and closes the connection after a redirect, and HAProxy splices.
+
+// peerCookie is as long as the balancer's. It is a constant, whereas kzfast dates and signs its own.
+const peerCookie = `"gwha-00000000=1.00.00000000.000000000000.0000000000000000000000; Max-Age=86400; HttpOnly"`
 
 var mixedNginx = template.Must(template.New("nginx").Parse(`	access_log {{if .Log}}{{.Log}}{{else}}off{{end}};
 {{- if .Tuned}}
@@ -30,7 +33,7 @@ var mixedNginx = template.Must(template.New("nginx").Parse(`	access_log {{if .Lo
 {{- end}}
 	server {
 		listen ` + conf.Front + ` backlog=4096{{if gt .Loops 1}} reuseport{{end}};
-		listen ` + conf.FrontTLS + ` backlog=4096{{.TLS}};
+		listen ` + conf.FrontTLS + ` backlog=4096{{if gt .Loops 1}} reuseport{{end}}{{.TLS}};
 		location /echo { proxy_pass http://` + conf.BackWS + nginxUpgrade + ` }
 		location /page/ { proxy_pass http://page; }
 		location /origin/ { proxy_pass http://origin; }
@@ -40,6 +43,10 @@ var mixedNginx = template.Must(template.New("nginx").Parse(`	access_log {{if .Lo
 {{- range $scheme, $_ := .Fleets}}
 		location /fleet-{{$scheme}}/ { proxy_pass {{$scheme}}://fleet-{{$scheme}}; proxy_ssl_protocols TLSv1.3; }
 {{- end}}
+{{- if .Nchan}}
+		location = /all { nchan_pubsub websocket; nchan_channel_id all; nchan_store_messages off; nchan_subscriber_first_message newest; }
+{{- end}}
+		location = /member { {{if .Tuned}}keepalive_timeout 0; {{end}}add_header Set-Cookie ` + peerCookie + `; return 302 {{.Member}}; }
 		location /file/ { root {{.Out}}; }
 		location / { return 302 ` + redirectTarget + `; }
 	}
@@ -65,7 +72,7 @@ frontend front
 	log stdout format raw local0
 	option httplog
 {{- end}}
-	http-request redirect code 302 location ` + redirectTarget + ` if { path /member }
+	http-request redirect code 302 location {{.Member}} set-cookie ` + peerCookie + ` if { path /member }
 	use_backend echo if { path /echo }
 	use_backend page if { path_beg /page/ }
 	default_backend origin
@@ -89,6 +96,8 @@ type peerSettings struct {
 	Levels []int  // of gzip; empty for no compression
 	TLS    string
 	Out    string
+	Member string // where the balancer redirects to
+	Nchan  bool
 	Fleets map[string][]string
 	Pages  string
 	Routes []route
@@ -98,12 +107,14 @@ type peerSettings struct {
 }
 
 func (b *Bench) peerConfig(e *entrant, mixed, ofSite *template.Template, tls string) (text string, loops int) {
-	s := peerSettings{Tuned: e.name != e.program(), Loops: 1, TLS: fmt.Sprintf(tls, b.store()), Out: b.Out}
+	s := peerSettings{Tuned: e.name != e.program(), Loops: 1, TLS: fmt.Sprintf(tls, b.store()), Out: b.Out, Member: redirectTarget, Nchan: e.name == nchan}
 	switch e.setup {
 	case twoLoops:
 		s.Loops = 2
 	case manyBackends:
 		s.Loops, s.Fleets = fleetLoops, fleets()
+	case handshakes:
+		s.Member = secureTarget
 	case accessLog:
 		s.Log = b.accessLog(e)
 	case compression:

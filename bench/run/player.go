@@ -37,9 +37,12 @@ func (b *Bench) startPlayer(ctx context.Context, o load.Options) *player {
 	return p
 }
 
-func (p *player) play() (r *load.Result, err error) {
+func (p *player) play() (*load.Result, error) { return p.playWith("") }
+
+// playWith requests a round with a line of input for the generator.
+func (p *player) playWith(line string) (r *load.Result, err error) {
 	if p.err == nil {
-		_, p.err = io.WriteString(p.next, "\n")
+		_, p.err = io.WriteString(p.next, line+"\n")
 	}
 	if p.err == nil {
 		r, p.err = p.result()
@@ -55,6 +58,8 @@ func (p *player) result() (*load.Result, error) {
 	switch {
 	case r.Error != "":
 		return r, errors.New(r.Error)
+	case r.Options.Flood > 0 && r.Handshakes == 0:
+		return r, errors.New("the server answered no handshake of the storm")
 	case r.Options.Mode != load.Hold && (r.Messages == 0 || r.ServerCPU == 0):
 		return r, errors.New("no response, or none from the process that was measured")
 	}

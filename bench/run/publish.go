@@ -68,13 +68,13 @@ func ratioTables(rows []ratioRow) string {
 var ratioHead = []string{"CPU time, unless named", "ratio", "to"}
 
 // readmeRows are fixed, so that no run can choose its best ones.
-var readmeRows = []string{"failover", "failover-tuned", "browser-message", "message-64k", "calm-1000", "browser-idle-ws", "browser-page", "browser-post", "grpc-call", "file-300k", "tls-full"}
+var readmeRows = []string{"failover", "failover-tuned", "redirect", "broadcast", "browser-message", "message-64k", "calm-1000", "browser-idle-ws", "browser-page", "browser-post", "grpc-call", "file-300k", "tls-full"}
 
 // readmeTable repeats a few rows, with the score of all.
 func readmeTable(rows []ratioRow) string {
 	lines := [][]string{ratioHead}
-	for _, row := range rows {
-		if slices.Contains(readmeRows, row.Name) {
+	for i, row := range rows {
+		if isFirstLine := i == 0 || rows[i-1].Name != row.Name; isFirstLine && slices.Contains(readmeRows, row.Name) {
 			lines = append(lines, row.cells())
 		}
 	}

@@ -53,7 +53,7 @@ func TestOneRunWritesThreePages(t *testing.T) {
 	if err := xml.Unmarshal([]byte(pages[chartFile]), new(struct{})); err != nil {
 		t.Errorf("the chart: %v", err)
 	}
-	wantAll(t, pages[goalsPage], "| 0.65× | 1.30× | ≤ 0.8× the better peer | **missed** | 1 |", "| FAILED | ≤ 0.85× the better peer | FAILED |")
+	wantAll(t, pages[goalsPage], "| 0.65× | 1.30× | ≤ 0.8× the better peer | **missed** | 1 |", "| FAILED | ≤ 0.9× the better peer | FAILED |")
 	if strings.Contains(pages[ratiosPage], "≤") {
 		t.Errorf("goals on the users' page: %s", pages[ratiosPage])
 	}
@@ -91,14 +91,14 @@ func TestEveryRowHasAGroup(t *testing.T) {
 }
 
 func TestBusyRowBlocksThePagesUntilMeasuredAgain(t *testing.T) {
-	r := &Report{Machine: Machine{Commit: "first"}, Samples: append(againstBoth("browser-page", 8, 0), againstBoth("browser-post", 5, 0.2)...)}
-	if pages, err := published(t, r); err == nil || !strings.HasSuffix(err.Error(), "ROW=browser-post,browser-post-h2load") || len(pages) > 0 {
+	r := &Report{Machine: Machine{Commit: "first"}, Samples: append(againstBoth("browser-page", 8, 0), againstBoth("browser-cookies", 5, 0.2)...)}
+	if pages, err := published(t, r); err == nil || !strings.HasSuffix(err.Error(), "ROW=browser-cookies,browser-cookies-h2load") || len(pages) > 0 {
 		t.Fatalf("got %v and %v, want a refusal that names the row", pages, err)
 	}
 	wantAll(t, headlineOf(r.Samples), "| 0.25× | 0.50× |", "**Busy machine**")
 	for _, commit := range []string{"second", "third"} {
 		path := filepath.Join(t.TempDir(), "table.json")
-		r.Update(&Report{Machine: Machine{Commit: commit}, Samples: againstBoth("browser-post", 9, 0)})
+		r.Update(&Report{Machine: Machine{Commit: commit}, Samples: againstBoth("browser-cookies", 9, 0)})
 		err := r.WriteJSON(path)
 		if err == nil {
 			r, err = ReadReport(path)
@@ -111,7 +111,7 @@ func TestBusyRowBlocksThePagesUntilMeasuredAgain(t *testing.T) {
 	if err != nil || strings.Contains(pages[ratiosPage], "commit second") {
 		t.Fatalf("got %v and %s", err, pages[ratiosPage])
 	}
-	wantAll(t, pages[ratiosPage], "| page over HTTP/2 | 0.80× |", "| POST of 2 kB | 0.90× |", "commit first", "commit third, nginx missing, HAProxy missing: `browser-post`, `browser-post-h2load`.")
+	wantAll(t, pages[ratiosPage], "| page over HTTP/2 | 0.80× |", "| page with 4 kB of cookies | 0.90× |", "commit first", "commit third, nginx missing, HAProxy missing: `browser-cookies`, `browser-cookies-h2load`.")
 }
 
 func TestFailedStageFailsOnlyItsRows(t *testing.T) {

@@ -1,9 +1,6 @@
 package run
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // groups order the table of BENCHMARKS.md by what a user does. A name also stands for its family, as in ROW.
 var groups = []struct {
@@ -11,12 +8,13 @@ var groups = []struct {
 	rows  []string
 }{
 	{"Lose a member: the failover storm", []string{"failover"}},
+	{"Redirect and connect new clients", []string{"redirect", "tls", "storm"}},
+	{"Broadcast to 10,000 subscribers", []string{"broadcast"}},
 	{"Send messages", []string{"browser-message", "browser-event", "busy", "message", "echo", "browser-latency"}},
 	{"Hold many clients", []string{"browser-idle", "idle"}},
 	{"Proxy requests", []string{"browser-page", "browser-cookies", "browser-post", "browser-jwt", "forward-auth", "grpc", "browser-routes", "browser-backends",
 		"page", "backends", "download", "http-redirect"}},
 	{"Serve files", []string{"browser-file", "browser-deep-link", "browser-script", "browser-many-files", "file"}},
-	{"Connect new clients", []string{"redirect", "tls", "storm"}},
 	{"Send few messages", []string{"calm"}},
 	{"Run a large configuration", []string{"growth"}},
 }
@@ -24,14 +22,14 @@ var groups = []struct {
 // groupOf returns the index of a row's group, or -1.
 func groupOf(row string) int {
 	for i, g := range groups {
-		if slices.ContainsFunc(g.rows, func(name string) bool { return row == name || strings.HasPrefix(row, name+"-") }) {
+		if inFamily(row, g.rows) {
 			return i
 		}
 	}
 	return -1
 }
 
-// A ratioRow is a row for users: kzfast's cost divided by that of the best other server, under the worse of its loads.
+// A ratioRow is a row for users: kzfast's cost divided by that of the best other server, with the worst of its loads and backends.
 type ratioRow struct {
 	Name, Title string
 	Ratio       ratio
@@ -61,7 +59,7 @@ func (r *Report) ratioRows() []ratioRow {
 		for _, l := range c.lines {
 			peers := r.rivals(c, l)
 			switch {
-			case len(peers) == 0 || strings.HasSuffix(c.name, byH2load):
+			case len(peers) == 0 || c.partOf != "":
 			case programOf(peers[0]) == own:
 				self = append(self, r.ratioRow(c, l, peers))
 			default:
@@ -73,11 +71,11 @@ func (r *Report) ratioRows() []ratioRow {
 	return append(rows, self...)
 }
 
-// ratioRow leaves no ratio if a server has failed, since that might have been the best, or if one of two loads is missing.
+// ratioRow leaves no ratio if a server has failed, since that might have been the best, or if one of its parts is missing.
 func (r *Report) ratioRow(c contest, l headlineLine, peers []string) ratioRow {
 	row := ratioRow{Name: c.name, Title: l.title, IsSelf: programOf(peers[0]) == own}
 	for _, load := range contests() {
-		if load.name != c.name && load.name != c.name+byH2load {
+		if load.name != c.name && load.partOf != c.name {
 			continue
 		}
 		best, worst := r.bestOf(load, l.figure, peers)

@@ -22,13 +22,20 @@ func ReadReport(path string) (*Report, error) {
 	return r, nil
 }
 
-// Update replaces the rows that later has measured, whether they got better or worse.
+// Update replaces the rows that later has measured, whether they got better or worse. Rows that only complete a
+// report, with the same commit on the same machine, are no rerun.
 func (r *Report) Update(later *Report) {
 	var rows []string
 	for _, c := range later.measured() {
 		rows = append(rows, c.name)
 	}
 	replaced := func(row string) bool { return slices.Contains(rows, row) }
+	first := r.Machine
+	first.When = later.Machine.When
+	if first.summary() == later.Machine.summary() && !slices.ContainsFunc(r.Samples, func(s Sample) bool { return replaced(s.Workload) }) {
+		r.Samples = append(r.Samples, later.Samples...)
+		return
+	}
 	r.Samples = append(slices.DeleteFunc(r.Samples, func(s Sample) bool { return replaced(s.Workload) }), later.Samples...)
 	for i := range r.Reruns {
 		r.Reruns[i].Rows = slices.DeleteFunc(r.Reruns[i].Rows, replaced)

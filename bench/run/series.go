@@ -38,9 +38,8 @@ const equalWithin = 0.05
 var (
 	cpuTime     = gauge{(*load.Result).PerMillion, " µs", relative, statUnit{"cpu-ns/op", 1e3}}
 	sameCPUTime = gauge{(*load.Result).PerMillion, " µs", equal, cpuTime.stat}
-	p99         = gauge{func(r *load.Result) float64 { return r.Latency.P99 / 1000 }, " ms", absolute, statUnit{"p99-ns", 1e6}}
 	longestWait = gauge{func(r *load.Result) float64 { return r.Latency.Max / 1000 }, " ms", absolute, statUnit{"max-ns", 1e6}}
-	p99Ratio    = gauge{p99.of, " ms", relative, p99.stat}
+	p99Ratio    = gauge{func(r *load.Result) float64 { return r.Latency.P99 / 1000 }, " ms", relative, statUnit{"p99-ns", 1e6}}
 	roundTrip   = gauge{func(r *load.Result) float64 { return r.Latency.P50 / 1000 }, " ms", relative, statUnit{"p50-ns", 1e6}}
 	startTime   = gauge{func(r *load.Result) float64 { return r.Startup.Start.Seconds() }, " s", relative, statUnit{"start-ns", 1e9}}
 	reloadTime  = gauge{func(r *load.Result) float64 { return r.Startup.Reload.Seconds() }, " s", relative, statUnit{"reload-ns", 1e9}}

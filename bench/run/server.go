@@ -84,7 +84,7 @@ func Servers() []Server {
 		list = append(list, Server{Name: p.name, Go: true, command: plain(p.name, p.roles...)})
 	}
 	return append(list,
-		Server{Name: "uwebsockets", Get: "install g++, zlib1g-dev and cargo", command: plain("uwebsockets", Echo, PackedFan)},
+		Server{Name: "uwebsockets", Get: "install g++, libssl-dev, zlib1g-dev and cargo", command: plain("uwebsockets", Echo, PackedFan)},
 		Server{Name: "nginx", Proxy: true, Get: "apt-get install nginx", command: nginx},
 		Server{Name: "haproxy", Proxy: true, Get: "apt-get install haproxy", command: haproxy},
 		Server{Name: "caddy", Get: "apt-get install caddy", command: caddy},

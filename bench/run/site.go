@@ -39,7 +39,7 @@ func (e *entrant) routes() []route {
 	case e.setup == scrapedSite:
 		return append(numbered(hugeSite), route{"echo", []string{conf.BackWS}})
 	}
-	return []route{{"app", pages}, {"private", pages}, {"echo", []string{conf.BackWS}}, {"events", []string{e.eventBackend()}}}
+	return []route{{"app", pages}, {"private", pages}, {"submit", []string{conf.BackBrief}}, {"echo", []string{conf.BackWS}}, {"events", []string{e.eventBackend()}}}
 }
 
 func (e *entrant) eventBackend() string {
@@ -65,6 +65,9 @@ func (b *Bench) startSiteBackend(ctx context.Context, st *stage, s setup) error 
 		addrs, port := replicas(), fmt.Sprint(conf.ReplicaPort)
 		hosts := strings.ReplaceAll(strings.Join(addrs, ","), ":"+port, "")
 		addr, args = addrs[len(addrs)-1], []string{b.bin("floor-c"), "page", hosts, port, b.page()}
+	case site, freshSite:
+		host, port := split(conf.BackBrief)
+		addr, args = conf.BackBrief, []string{b.bin("floor-c"), "page", host, port, filepath.Join(b.pages(), briefFile)}
 	case grpcSite:
 		addr, args = conf.BackGRPC, []string{b.bin("grpcorigin"), conf.BackGRPC}
 	case signOnSite: // after a response with a body, nginx would close the connection
@@ -125,6 +128,7 @@ func (b *Bench) siteKzfast(ctx context.Context, e *entrant) (args []string, reje
 var siteNginx = template.Must(template.New("nginx").Parse(`	access_log off;
 	types { text/javascript js; image/png png; }
 	keepalive_requests 1000000000;
+	client_body_buffer_size 128k;
 	map $http_upgrade $upgrading { default upgrade; "" ""; }
 	proxy_http_version 1.1;
 	proxy_read_timeout 1h;

@@ -50,10 +50,13 @@ func proxiedSiteContests() []contest {
 	row := func(name string, s setup, o load.Options, title string, limit float64) contest {
 		return contest{name: name, setup: s, load: o, peers: defaultPeers, lines: cpuLine(title, limit, betterPeer)}
 	}
+	brief := row("browser-post-brief", site, pageVisits("/submit/items/*", load.Browser{Body: 2000}), "POST of 2 kB, brief response", 0.9)
+	brief.partOf, brief.load.Page = "browser-post", briefFile
 	return []contest{
 		row("browser-page", site, pageVisits(path, document), "page over HTTP/2", 0.8),
 		row("browser-cookies", site, pageVisits(path, load.Browser{Dest: "document", Cookies: 4000}), "page with 4 kB of cookies", 1.2),
-		row("browser-post", site, pageVisits(path, load.Browser{Body: 2000}), "POST of 2 kB", 0.85),
+		row("browser-post", site, pageVisits(path, load.Browser{Body: 2000}), "POST of 2 kB", 0.9),
+		brief,
 		row("browser-event", site, events, "event over HTTP/2", 0.75),
 		row("browser-message", site, browserMessages(500), "WebSocket message over TLS", 0.72),
 		{name: "browser-jwt", setup: site, load: pageVisits("/private/items/*", load.Browser{Tokens: tokensFile}), peers: []string{"haproxy"},

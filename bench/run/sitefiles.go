@@ -27,6 +27,7 @@ const (
 	siteScript = "site/scripts/0.js"
 	siteBundle = "site/bundle.js"
 
+	briefFile     = "brief.txt" // what conf.BackBrief responds with
 	tokensFile    = "tokens.txt"
 	keySetFile    = "jwks.json"
 	publicKeyFile = "issuer.pem"
@@ -44,7 +45,7 @@ func (b *Bench) makeSite(list []contest) error {
 	image := make([]byte, 4000)
 	_, _ = source.Read(image) // never fails
 	text := catalog(rand.New(source), 900e3)
-	files := map[string][]byte{siteIndex: text[:480], siteBundle: text, "site/precompressed.js": text, "site/precompressed.js.zst": zstd.EncodeTo(nil, text)}
+	files := map[string][]byte{briefFile: []byte("ok"), siteIndex: text[:480], siteBundle: text, "site/precompressed.js": text, "site/precompressed.js.zst": zstd.EncodeTo(nil, text)}
 	for _, c := range list {
 		switch browser := c.load.Browser; {
 		case c.load.Page == siteImage:

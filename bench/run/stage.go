@@ -24,6 +24,7 @@ const (
 	compression  // gzip for proxied responses
 	manyBackends // and many loops or workers; see fleet.go
 	handshakes   // nginx is one that has ML-KEM
+	broadcasting // every client gets what one of them sends
 	cluster      // kzfast is three members
 	upgrading    // kzfast runs a copy of its binary, which is replaced
 	fresh        // not aged, because clients that reuse freed memory would seem to need none
@@ -143,6 +144,9 @@ func mixedTraffic() []load.Options {
 
 // age sends all of mixedTraffic at once. A server that only echoes gets the plain messages.
 func (b *Bench) age(ctx context.Context, e *entrant) error {
+	if e.setup == broadcasting && !e.isKzfast() { // uWebSockets then has no echo
+		return nil
+	}
 	traffic := mixedTraffic()
 	errs := make([]error, len(traffic))
 	var loads sync.WaitGroup

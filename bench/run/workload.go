@@ -88,7 +88,7 @@ func Workloads() []Workload {
 		{Name: "echo-100", Title: "echo, 125 B, 100 connections, one in flight", Role: Echo, Load: echo(100, 1, 125), Metric: CPU, Base: "floor-c", Target: Target{1.05, ahead}},
 		{Name: "echo-16k", Title: "echo, 16 KiB, 100 connections, one in flight", Role: Echo, Load: echo(100, 1, 16<<10), Metric: CPU, Base: "floor-c", Target: Target{1.15, ahead}},
 		{Name: "echo-paced", Title: "echo, 125 B, 1,000 connections, 20,000 messages a second, open loop", Role: Echo, Load: paced, Metric: CPU, Base: "floor-c"},
-		{Name: "redirect", Title: "new connection, upgrade request, 302, close; 64 at once", Role: Redirect, Load: load.Options{Mode: load.Redirect, Conns: 64, Location: Redirect.location()}, Metric: CPU, Base: "floor-c", Target: Target{1.15, []string{"nginx"}}},
+		{Name: "redirect", Title: "new connection, upgrade request, 302, close; 64 at once", Role: Redirect, Load: load.Options{Mode: load.Redirect, Conns: 64, Location: Redirect.location()}, Metric: CPU, Base: "floor-c", Target: Target{1.7, []string{"nginx"}}},
 		{Name: "handshake", Title: "new connection, upgrade request, 101, close; 64 at once", Role: Echo, Load: load.Options{Mode: load.Handshake, Conns: 64}, Metric: CPU, Base: "floor-c", Target: Target{1.14, nil}},
 		{Name: "idle", Title: "15,000 idle connections after one echo each; then 100,000 opened and closed beside them", Role: Echo, Load: idle(15000, 100000), Metric: Memory, Once: true, Target: Target{300, nil}},
 		{Name: "gc", Title: "garbage collection with 15,000 idle connections and echo, 125 B, on 100 more", Role: Echo, Load: gc, Metric: GC, Once: true},

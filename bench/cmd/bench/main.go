@@ -43,7 +43,7 @@ func command() error {
 	flag.StringVar(&out, "out", "", "markdown `file` whose benchmark section is replaced; empty: print only")
 	flag.StringVar(&stored, "json", "", "`file` for all samples; empty: bench/out/results.json")
 	flag.BoolVar(&summary, "summary", false, "the same as -headline")
-	flag.BoolVar(&headline, "headline", false, "the table of make benchpublish, with aged servers and tuned peers: 21 minutes")
+	flag.BoolVar(&headline, "headline", false, "the table of make benchpublish, with aged servers and tuned peers: half an hour")
 	flag.BoolVar(&update, "update", false, "with -headline: measure -workloads again, if any, and rewrite the pages with the other rows of the last table")
 	flag.StringVar(&b.HandshakeNginx, "handshake-nginx", "", "nginx `program` with ML-KEM for the headline's new TLS clients; empty: as -nginx")
 	flag.StringVar(&b.Nginx, "nginx", "", "nginx `program`; empty: conda-forge's for -headline, by micromamba, or else the system's")
@@ -91,7 +91,7 @@ func command() error {
 	case headline && quick:
 		err = preset(map[string]string{"rounds": "1", "duration": "300ms", "warmup": "100ms", "settle": "300ms"})
 	case headline: // kzfast returns the memory of a burst within three periods of 5 s
-		if !isSet("rounds") && workloads == "" {
+		if !isSet("rounds") && (workloads == "" || out != "" || update) {
 			b.OtherRounds = 6
 		}
 		err = preset(map[string]string{"rounds": "12", "duration": "300ms", "warmup": "200ms", "settle": "15s"})

@@ -10,6 +10,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/kzfast/kzfast/bench/load"
@@ -44,6 +45,8 @@ func main() {
 	flag.IntVar(&o.Burst, "burst", 1, "broadcast: messages per write")
 	flag.BoolVar(&o.Brief, "brief", false, "idle: no reading when all are closed")
 	flag.StringVar(&o.Location, "location", "", "redirect, page: what Location must start with")
+	flag.BoolVar(&o.Cookie, "cookie", false, "redirect: the response must set a cookie")
+	flag.BoolVar(&o.Queued, "queued", false, "redirect with -rounds: stop the process -pid while -conns clients connect")
 	flag.DurationVar(&o.Warmup, "warmup", time.Second, "time before the measured interval")
 	flag.DurationVar(&o.Duration, "duration", 5*time.Second, "measured interval")
 	flag.DurationVar(&o.Settle, "settle", 2*time.Second, "idle: wait before each memory reading")
@@ -52,7 +55,7 @@ func main() {
 	flag.BoolVar(&o.Hybrid, "hybrid", false, "offer the key exchange X25519MLKEM768 before X25519")
 	flag.DurationVar(&o.Patience, "patience", time.Second, "overload: how long a client waits")
 	flag.Func("browser", "send a browser's headers; `JSON` of load.Browser, such as {}", func(s string) error { return json.Unmarshal([]byte(s), &o.Browser) })
-	rounds := flag.Bool("rounds", false, "keep the connections after the warm-up, and measure a round for each line of input; prints each result")
+	rounds := flag.Bool("rounds", false, "keep the connections after the warm-up, and measure a round for each line of input, which may give a new -burst; prints each result")
 	flag.Parse()
 	if flag.NArg() > 0 {
 		fmt.Fprintf(os.Stderr, "load: unknown argument %q\n", flag.Arg(0))
@@ -65,6 +68,12 @@ func main() {
 	if *rounds {
 		in := bufio.NewScanner(os.Stdin)
 		o.Next = func(r *load.Result) bool { return out.Encode(r) == nil && in.Scan() }
+		o.NextBurst = func() int {
+			if n, err := strconv.Atoi(in.Text()); err == nil {
+				o.Burst = n
+			}
+			return max(o.Burst, 1)
+		}
 	}
 	r, err := load.Run(o)
 	if *rounds && err == nil {

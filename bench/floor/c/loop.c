@@ -204,11 +204,11 @@ void loop_source(const char *host, int port, long (*input)(int, uint8_t *, size_
 	source_input = input;
 }
 
-static void listen_on(const char *host, int port)
+int listener(const char *host, int port, int flags)
 {
 	struct sockaddr_in a = address(host, port);
 	int one = 1;
-	int lfd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	int lfd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
 	if (lfd < 0)
 		die("socket");
 	setsockopt(lfd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
@@ -216,6 +216,12 @@ static void listen_on(const char *host, int port)
 		die("bind");
 	if (listen(lfd, 4096) < 0)
 		die("listen");
+	return lfd;
+}
+
+static void listen_on(const char *host, int port)
+{
+	int lfd = listener(host, port, SOCK_NONBLOCK);
 	conns[lfd].listens = 1;
 	watch(lfd, EPOLL_CTL_ADD, EPOLLIN);
 }

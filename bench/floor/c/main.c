@@ -19,8 +19,7 @@ int main(int argc, char **argv)
 	if (!strcmp(argv[1], "tcpecho"))
 		m = &mode_tcpecho;
 	else if (!strcmp(argv[1], "redirect")) {
-		m = &mode_redirect;
-		redirect_to(argc > 4 ? argv[4] : "http://127.0.0.2/echo");
+		redirect_run(argv[2], atoi(argv[3]), argc > 4 ? argv[4] : "http://127.0.0.2/echo");
 	} else if (!strcmp(argv[1], "broadcast")) {
 		m = &mode_broadcast;
 		if (argc > 5)

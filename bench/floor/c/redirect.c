@@ -1,25 +1,23 @@
-/* Accept, read one request head, answer 302, close. */
-#define _GNU_SOURCE
+/* A redirect in four blocking system calls, with the response and the FIN in one segment.
+ * This is a lower bound and no usable server: one silent client stalls it. */
 #include "floor.h"
 
 #include <stdio.h>
-#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
-static char answer[512];
-static size_t answer_len;
-
-void redirect_to(const char *location)
+void redirect_run(const char *host, int port, const char *location)
 {
-	answer_len = snprintf(answer, sizeof answer,
-			      "HTTP/1.1 302 Found\r\nLocation: %s\r\nContent-Length: 0\r\n\r\n", location);
+	char request[4096], response[512];
+	int length = snprintf(response, sizeof response,
+			      "HTTP/1.1 302 Found\r\nLocation: %.400s\r\nContent-Length: 0\r\n\r\n", location);
+	int lfd = listener(host, port, 0);
+	for (;;) {
+		int fd = accept(lfd, NULL, NULL);
+		if (fd < 0)
+			continue;
+		if (recv(fd, request, sizeof request, 0) > 0)
+			send(fd, response, length, MSG_MORE);
+		close(fd);
+	}
 }
-
-static long redirect_input(int fd, uint8_t *p, size_t n)
-{
-	if (!memmem(p, n, "\r\n\r\n", 4))
-		return 0;
-	conn_send(fd, answer, answer_len);
-	return -1;
-}
-
-const struct mode mode_redirect = {redirect_input, NULL};
