@@ -48,7 +48,7 @@ func (b *Bench) writeStore(key crypto.Signer) error {
 		NotBefore:    now.Add(-time.Hour),
 		NotAfter:     now.AddDate(0, 3, 0), // kzfast warns of less than 30 days
 	}
-	for _, addr := range []string{conf.Front, conf.Member} {
+	for _, addr := range []string{conf.Front, conf.Member, conf.BalanceeTLS} {
 		c.IPAddresses = append(c.IPAddresses, netip.MustParseAddrPort(addr).Addr().AsSlice())
 	}
 	cert, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)

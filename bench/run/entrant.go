@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -98,7 +99,8 @@ func (b *Bench) mixedKzfast(ctx context.Context, e *entrant) (args []string, rej
 	program := b.bin(e.program())
 	if out, err := exec.CommandContext(ctx, program, slices.Concat([]string{"check", config}, defines)...).CombinedOutput(); err != nil {
 		first, _, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
-		first, _, _ = strings.Cut(first, ";") // a list of all options may follow
+		first = cmp.Or(regexp.MustCompile(`.* error: .*`).FindString(string(out)), first) // notes and warnings may precede it
+		first, _, _ = strings.Cut(first, ";")                                             // a list of all options may follow
 		return nil, "`kzfast check` rejects the configuration: " + strings.ReplaceAll(first, b.Out+"/", "")
 	}
 	if e.setup == upgrading {
