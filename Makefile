@@ -136,7 +136,7 @@ bench: benchpublish
 endif
 
 FAILOVER = $(GO) -C bench run ./cmd/bench -failover
-benchpublish: ## rewrite the tables of BENCHMARKS.md (half an hour; the machine must be quiet); ROW=browser-page or ROW=failover only prints that row
+benchpublish: ## rewrite the tables of BENCHMARKS.md (40 minutes; the machine must be quiet); ROW=browser-page or ROW=failover only prints that row
 ifeq ($(ROW),failover)
 	$(FAILOVER) $(BENCHFLAGS)
 else

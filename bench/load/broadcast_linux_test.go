@@ -117,3 +117,19 @@ func (f *fanOut) source(addr string, stop chan struct{}) {
 		}
 	}
 }
+
+func TestBroadcastRoundsChangeTheBurst(t *testing.T) {
+	server := &fanOut{bend: func(_ int, b []byte) []byte { return b }}
+	o := short(Broadcast, listen(t, server.serve))
+	o.Warmup, o.Duration = 0, 1 // one burst in each round
+	bursts := []int{1, 8}
+	o.NextBurst = func() int { return bursts[0] }
+	o.Next = func(r *Result) bool {
+		if r.Messages != int64(bursts[0]*o.Conns) || r.Options.Burst != bursts[0] || r.Latency.P99 == 0 {
+			t.Errorf("burst of %d: got %+v", bursts[0], r)
+		}
+		bursts = bursts[1:]
+		return len(bursts) > 0
+	}
+	verify(t, o, "")
+}

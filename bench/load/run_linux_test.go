@@ -132,6 +132,9 @@ func TestRedirect(t *testing.T) {
 			verify(t, o, c.want)
 		})
 	}
+	o := short(Redirect, listen(t, serve(cases[0].answer)))
+	o.Cookie = true
+	verify(t, o, "sets no cookie")
 }
 
 func TestIdle(t *testing.T) {

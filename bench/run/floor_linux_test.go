@@ -53,6 +53,7 @@ func TestFloor(t *testing.T) {
 		{"echo 100 kB", Echo, echo(load.Options{Size: 100000, Depth: 5})},
 		{"handshake", Echo, load.Options{Mode: load.Handshake, Conns: 8}},
 		{"redirect", Redirect, load.Options{Mode: load.Redirect, Conns: 8, Location: Redirect.location()}},
+		{"redirect queued", Redirect, load.Options{Mode: load.Redirect, Conns: 8, Queued: true, Next: func(*load.Result) bool { return false }}},
 		{"broadcast", Broadcast, load.Options{Mode: load.Broadcast, Conns: 30, Burst: 8}},
 		{"page", Page, load.Options{Mode: load.Page, Conns: 8}},
 		{"broadcast tcp", Broadcast, load.Options{Mode: load.Broadcast, Conns: 30, Burst: 8, Publish: free(t)}},

@@ -121,3 +121,13 @@ func TestFailedStageFailsOnlyItsRows(t *testing.T) {
 		t.Errorf("got %+v, want a failed sample from each stage", samples)
 	}
 }
+
+func TestPartsOfOneCommitMakeOneTable(t *testing.T) {
+	r := &Report{Samples: againstBoth("browser-post", 7, 0)}
+	r.Update(&Report{Samples: againstBoth("browser-post-brief", 12, 0)})
+	pages, err := published(t, r)
+	if err != nil || len(r.Reruns) > 0 || strings.Contains(pages[ratiosPage], "brief") {
+		t.Fatalf("got %v, reruns %v and %s", err, r.Reruns, pages[ratiosPage])
+	}
+	wantAll(t, pages[ratiosPage], "| POST of 2 kB | **1.20×** | HAProxy |")
+}
