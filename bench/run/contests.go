@@ -181,7 +181,7 @@ func idleContests() []contest {
 	return []contest{
 		{name: "wakeups", setup: twoLoops, load: held, peers: defaultPeers, rounds: roundsPerProcess, lines: []headlineLine{{"wake-ups a second while idle, two loops", wakeups, goal{limit: 30}}}},
 		{name: "idle", setup: fresh, load: idle(echoedWS, 15000), peers: []string{"uwebsockets"}, lines: []headlineLine{{"memory per idle client, no backend", memory, goal{1, "uwebsockets"}}}},
-		{name: "idle-tls", setup: fresh, load: idle(echoedWSS, 10000), lines: []headlineLine{{"memory per idle TLS client, no backend", memory, goal{limit: 550}}}},
+		{name: "idle-tls", setup: fresh, load: idle(echoedWSS, 10000), rounds: 3, lines: []headlineLine{{"memory per idle TLS client, no backend", memory, goal{limit: 550}}}},
 		{name: "idle-proxy", setup: fresh, load: idle(proxiedWS, maxPairs), peers: defaultPeers, rounds: 1, lines: []headlineLine{{"memory per idle client, with its backend connection", memory, goal{}}}},
 		{name: "upgrade", setup: upgrading, load: upgrade, rounds: roundsPerProcess, lines: []headlineLine{{"stall in an upgrade, per connection", stall, goal{limit: 14}}}},
 	}

@@ -31,14 +31,13 @@ func (b *Bench) overlapIdle(ctx context.Context, c contest, e *entrant) ([]*load
 	stagger := timeToConnect(b.contestOptions(c, e))
 	var rounds sync.WaitGroup
 	for round := range results {
-		server := e
 		if round > 0 {
 			select {
 			case <-time.After(stagger):
 			case <-ctx.Done():
 			}
-			server = b.newEntrantAt(ctx, e.name, e.setup, conf.IdlePorts+round)
 		}
+		server := b.newEntrantAt(ctx, e.name, e.setup, conf.IdlePorts+round) // replaces the last round's configuration file
 		if server.leftOut != "" || ctx.Err() != nil {
 			errs[round] = cmp.Or(ctx.Err(), errors.New(server.leftOut))
 			continue
@@ -57,7 +56,7 @@ func (b *Bench) overlapIdle(ctx context.Context, c contest, e *entrant) ([]*load
 // timeToConnect is an estimate for a slow core.
 func timeToConnect(o load.Options) time.Duration {
 	if o.Cert != "" {
-		return time.Duration(o.Conns) * 700 * time.Microsecond
+		return time.Duration(o.Conns) * 1200 * time.Microsecond
 	}
-	return time.Duration(o.Conns) * 120 * time.Microsecond
+	return time.Duration(o.Conns) * 150 * time.Microsecond
 }
