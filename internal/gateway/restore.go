@@ -116,7 +116,7 @@ func (g *Gateway) restoreConversations(l *engine.Loop, r *restoredLoop, routes [
 	}
 	for i := range r.Tallies {
 		if k := &r.Tallies[i]; !k.Dialed {
-			g.services.inheritFailures(counts(k.Route), &k.Counts.Statuses)
+			g.services.inheritFailures(counts(k.Route), &k.Counts)
 		}
 	}
 	w.ContinueTallies(r.Tallies, counts, func() { g.restoreLoop(w, r, routes) })

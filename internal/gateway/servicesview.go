@@ -160,15 +160,15 @@ func (l *services) handoverLoops(now time.Time) (list []api.Trouble) {
 }
 
 // inheritFailures notes the failures that the process before an upgrade has counted at r, which may be nil.
-func (l *services) inheritFailures(r *session.Route, statuses *session.Codes) {
+func (l *services) inheritFailures(r *session.Route, counts *session.Counts) {
 	if r == nil {
 		return
 	}
 	c, _ := l.traffic.Service(r)
 	if run := l.byConf[c]; run != nil {
-		for _, k := range statuses {
-			if i := k.Code - http.StatusBadGateway; i >= 0 && i < len(run.failedBefore) {
-				run.failedBefore[i].Add(k.Count)
+		for status, n := range counts.AllStatuses {
+			if i := status - http.StatusBadGateway; i >= 0 && i < len(run.failedBefore) {
+				run.failedBefore[i].Add(n)
 			}
 		}
 	}

@@ -458,8 +458,12 @@ func (g *generator) tally(service string, by session.Carrier, dialed bool) sessi
 	k.Route, k.Carrier, k.Dialed = g.routeOf(service), by, dialed
 	c.Opened -= c.Open()
 	c.Buffered, c.Queued, c.LastFaultAt = 0, 0, time.Time{}
-	for _, codes := range []*session.Codes{&c.ClientCodes, &c.ServerCodes, &c.Faults, &c.Statuses} {
+	for _, codes := range []*session.Codes{&c.ClientCodes, &c.ServerCodes, &c.Faults} {
 		clear(codes[1:])
+	}
+	clear(c.Statuses[:])
+	for i := range c.Statuses { // Outages is used only once they are full
+		c.CountStatus(400 + i)
 	}
 	return *k
 }

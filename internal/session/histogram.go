@@ -1,7 +1,6 @@
 package session
 
 import (
-	"slices"
 	"sort"
 	"time"
 )
@@ -34,45 +33,56 @@ type Codes [20]struct {
 	Count uint64
 }
 
-// outageStatuses always get a place, since they may first occur long after all others.
-var outageStatuses = []int{500, 502, 503, 504}
-
-// CountStatus counts a response.
-func (c *Counts) CountStatus(status int) { c.Statuses.Count(status, 1, outageStatuses...) }
-
-// Count adds n to a code, and keeps a place free for each of the reserved codes.
-func (c *Codes) Count(code int, n uint64, reserved ...int) {
+// place returns the index at which a code is counted, and assigns a free one to a new code.
+func (c *Codes) place(code int) int {
 	last := len(c) - 1
 	for i := range c[:last] {
 		if c[i].Count == 0 {
-			if !slices.Contains(reserved, code) && last-i <= c.missing(reserved) {
-				break
-			}
 			c[i].Code = code
 		}
 		if c[i].Code == code {
-			c[i].Count += n
+			return i
+		}
+	}
+	return last
+}
+
+// Count adds n to a code.
+func (c *Codes) Count(code int, n uint64) { c[c.place(code)].Count += n }
+
+func (c *Codes) add(d *Codes) {
+	for _, k := range d {
+		if k.Count > 0 {
+			c.Count(k.Code, k.Count)
+		}
+	}
+}
+
+// firstOutage is the status at index 0 of [Counts.Outages].
+const firstOutage = 500
+
+// CountStatus counts a response.
+func (c *Counts) CountStatus(status int) { c.addStatus(status, 1) }
+
+func (c *Counts) addStatus(status int, n uint64) {
+	k := &c.Statuses[c.Statuses.place(status)]
+	if i := status - firstOutage; k.Code != status && i >= 0 && i < len(c.Outages) {
+		c.Outages[i] += n
+	} else {
+		k.Count += n
+	}
+}
+
+// AllStatuses yields each status that has occurred, with its count. Status 0 stands for those without a place.
+func (c *Counts) AllStatuses(yield func(status int, n uint64) bool) {
+	for _, k := range &c.Statuses {
+		if k.Count > 0 && !yield(k.Code, k.Count) {
 			return
 		}
 	}
-	c[last].Count += n
-}
-
-// missing returns how many of codes have no place yet.
-func (c *Codes) missing(codes []int) int {
-	n := len(codes)
-	for _, k := range c {
-		if slices.Contains(codes, k.Code) {
-			n--
-		}
-	}
-	return n
-}
-
-func (c *Codes) add(d *Codes, reserved ...int) {
-	for _, k := range d {
-		if k.Count > 0 {
-			c.Count(k.Code, k.Count, reserved...)
+	for i, n := range &c.Outages {
+		if n > 0 && !yield(firstOutage+i, n) {
+			return
 		}
 	}
 }

@@ -80,7 +80,8 @@ type Counts struct {
 	Buffered   int64  // bytes that wait for the next request of their client
 	Queued     int64  // bytes that wait for clients which read slowly; [Worker.Tallies] fills it in
 
-	Statuses   Codes         // of answers
+	Statuses   Codes         // of answers; see [Counts.AllStatuses]
+	Outages    [5]uint64     // 500 to 504, if they first occur when Statuses is full; snapshots fix its length
 	Answers    latency.Times // from the head of a request to that of its answer
 	Handshakes latency.Times // the same for those that began a conversation
 
@@ -106,7 +107,9 @@ func (c *Counts) Add(d *Counts) {
 	c.Reconnects += d.Reconnects
 	c.Buffered += d.Buffered
 	c.Queued += d.Queued
-	c.Statuses.add(&d.Statuses, outageStatuses...)
+	for status, n := range d.AllStatuses {
+		c.addStatus(status, n)
+	}
 	c.Answers.Add(&d.Answers)
 	c.Handshakes.Add(&d.Handshakes)
 	if d.LastFaultAt.After(c.LastFaultAt) {

@@ -161,18 +161,18 @@ func TestOutagesAreCountedAfterManyOtherStatuses(t *testing.T) {
 	var live, old, sum Counts
 	for status := 400; status < 430; status++ {
 		live.CountStatus(status)
-		old.Statuses.Count(status, 1) // release 1.5.1 fills every place
+		old.Statuses.Count(status, 1) // as in release 1.5.1
 	}
-	for _, status := range outageStatuses {
+	for _, status := range []int{500, 502, 503, 504, 505} {
 		live.CountStatus(status)
 	}
 	sum.Add(&old)
 	sum.Add(&live)
 	got := make(map[int]uint64)
-	for _, k := range sum.Statuses {
-		got[k.Code] += k.Count
+	for status, n := range sum.AllStatuses {
+		got[status] = n
 	}
-	for status, want := range map[int]uint64{500: 1, 502: 1, 503: 1, 504: 1, 414: 2, 0: 30} {
+	for status, want := range map[int]uint64{500: 1, 502: 1, 503: 1, 504: 1, 418: 2, 0: 23} {
 		if got[status] != want {
 			t.Errorf("status %d: got %d, want %d", status, got[status], want)
 		}

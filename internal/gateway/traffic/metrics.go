@@ -65,10 +65,8 @@ func (m *series) delays(what *metrics.Metric, d *latency.Times, labels ...string
 }
 
 func (m *series) answers() {
-	for _, s := range m.Statuses {
-		if s.Count > 0 {
-			m.Value(metrics.HTTPRequests, float64(s.Count), m.service, m.transport, codeName(s.Code))
-		}
+	for status, n := range m.AllStatuses {
+		m.Value(metrics.HTTPRequests, float64(n), m.service, m.transport, codeName(status))
 	}
 	if len(m.Statuses) > 0 && m.Statuses[0].Count > 0 {
 		m.delays(metrics.HTTPRequestDuration, &m.Answers, m.service, m.transport)

@@ -36,13 +36,13 @@ func (t *Traffic) totalsOf(w *session.Worker) *totals {
 		if _, known := t.Service(a.Route); !known || a.Dialed {
 			continue
 		}
-		for _, s := range &a.Statuses {
-			sum.requests += s.Count
+		for status, n := range a.AllStatuses {
+			sum.requests += n
 			switch {
-			case s.Code >= http.StatusInternalServerError:
-				sum.serverErrors += s.Count
-			case s.Code == http.StatusSwitchingProtocols && a.Carrier == session.Requests: // through an http.proxy
-				sum.sessions += s.Count
+			case status >= http.StatusInternalServerError:
+				sum.serverErrors += n
+			case status == http.StatusSwitchingProtocols && a.Carrier == session.Requests: // through an http.proxy
+				sum.sessions += n
 			}
 		}
 		if a.Carrier != session.Requests {

@@ -26,9 +26,9 @@ func (t *Traffic) ByService() map[*conf.Service]*api.Service {
 		s.BytesOut += c.Out.Bytes
 		s.MessagesIn += c.In.Count()
 		s.MessagesOut += c.Out.Count()
-		for _, k := range &c.Statuses {
-			if k.Code >= http.StatusBadGateway && k.Code <= http.StatusGatewayTimeout {
-				s.AddFailure(k.Code, "", "", k.Count)
+		for status, n := range c.AllStatuses {
+			if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout {
+				s.AddFailure(status, "", "", n)
 			}
 		}
 		s.Errors += c.Closed[session.ByFault]
