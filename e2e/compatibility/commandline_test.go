@@ -62,7 +62,8 @@ var commandLines = []string{
 	"check {samples}/good-services.xml {samples}/bad-C-1-name.xml",
 	"client", "client nonsense", "client ws://127.0.0.1:9/ --message hello --timeout 1ms", "client ws://127.0.0.1:9/ -n 1 -r 1 -q --json --timeout 1ms",
 	"demo nonsense", "demo --clients -1", "profile", "profile nowhere",
-	"certs {samples}/good-empty.xml", "migrate {samples}/vendor/gateway-config.xml -o -", "new - --behind echo --front ws://127.0.0.1:8080/",
+	"certs {samples}/good-empty.xml", "new - --behind echo --front ws://127.0.0.1:8080/",
+	"migrate {samples}/vendor/gateway-config.xml -o -", "migrate {samples}/legacy/gateway-config.xml -o -", // moved in 1.6.0
 	"healthcheck --socket nowhere.sock", "members --nonsense", "members --socket nowhere.sock", "alarms --socket nowhere.sock",
 }
 
