@@ -60,6 +60,8 @@ func (e *Edit) AppendSourceLines(dst []byte, s Source) []byte {
 		line := append(append(dst, name...), ": "...)
 		if full := e.appendSourceValue(line, name, s); len(full) > len(line) {
 			dst = append(full, "\r\n"...)
+		} else {
+			dst = full[:len(dst)] // keeps a buffer that has grown, or every request would allocate one
 		}
 	}
 	return dst
