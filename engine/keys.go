@@ -9,8 +9,11 @@ import (
 )
 
 const (
-	// keysMax is how many conns of a loop may have keys at once, about 2 KB each.
-	keysMax = 4096
+	// Between minKeys and maxKeys conns of a loop may have keys at once, depending on the free memory. A broadcast to more
+	// has to derive keys for each message. maxKeys bounds the time of a sweep.
+	minKeys, maxKeys = 4096, 65536
+	// keyBytes is what the keys of one conn cost, with the collector's overhead.
+	keyBytes = 4 << 10
 	// newcomerKeys is how many more conns keep the keys of their handshakes: those of one round trip at a core's full rate.
 	newcomerKeys = 256
 	// keysIdle is how long keys stay unused, at most twice as long.
@@ -58,13 +61,15 @@ func (l *Loop) keysOf(t *TLS) *keys {
 		return t.keys
 	}
 	l.sweepLater()
-	if len(l.keys) >= keysMax {
+	if len(l.keys) >= l.keysLimit() {
 		l.dropKeys(l.keys[rand.IntN(len(l.keys))].t)
 	}
 	t.keys = &keys{t: t, at: int32(len(l.keys)), used: true}
 	l.keys = append(l.keys, t.keys)
 	return t.keys
 }
+
+func (l *Loop) keysLimit() int { return int(min(max(l.engine.limits.keys.Load(), minKeys), maxKeys)) }
 
 func (l *Loop) dropKeys(t *TLS) {
 	k := t.keys
@@ -90,14 +95,14 @@ func (l *Loop) sweepLater() {
 	}
 }
 
-// sweepKeys drops what has not been used since the last sweep.
+// sweepKeys drops what has not been used since the last sweep, and what exceeds a lowered limit.
 func (l *Loop) sweepKeys() {
 	l.sweeping = false
 	for _, list := range [...][]*keys{l.keys, l.newcomers.keys[:]} {
 		for _, k := range slices.Backward(list) {
 			switch {
 			case k == nil:
-			case k.used:
+			case k.used && len(l.keys) <= l.keysLimit():
 				k.used, k.rx.updates = false, 0
 				l.sweepLater()
 			default:

@@ -10,10 +10,10 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
-// However many conns are busy, a loop holds keys for keysMax of them.
+// However many conns are busy, a loop holds keys for minKeys of them.
 func TestKeysAreBounded(t *testing.T) {
-	l := &Loop{sweeping: true}
-	conns := make([]TLS, keysMax+500)
+	l := &Loop{engine: new(Engine), sweeping: true}
+	conns := make([]TLS, minKeys+500)
 	for i := range conns {
 		l.keysOf(&conns[i])
 	}
@@ -29,14 +29,14 @@ func TestKeysAreBounded(t *testing.T) {
 			}
 		}
 	}
-	if have != len(l.keys) || have > keysMax || have < keysMax-100 {
+	if have != len(l.keys) || have > minKeys || have < minKeys-100 {
 		t.Errorf("%d conns have keys, the loop knows %d", have, len(l.keys))
 	}
 }
 
 func TestStormKeepsFewKeysAndDisplacesNoBusyConns(t *testing.T) {
-	l := &Loop{sweeping: true}
-	busy, storm := make([]TLS, keysMax), make([]TLS, 3*keysMax)
+	l := &Loop{engine: new(Engine), sweeping: true}
+	busy, storm := make([]TLS, minKeys), make([]TLS, 3*minKeys)
 	withKeys := func(conns []TLS) (n int) {
 		for i := range conns {
 			if conns[i].keys != nil {
@@ -72,7 +72,7 @@ func TestKeysDoNotShareTheSizeClassOfIdleConns(t *testing.T) {
 
 // Peers that do not finish their records cost what they have sent.
 func TestPartsAreBounded(t *testing.T) {
-	l := &Loop{}
+	l := &Loop{engine: new(Engine)}
 	var held []*part
 	large := 0
 	for range 100 {

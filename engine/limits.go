@@ -22,6 +22,7 @@ type limits struct {
 	accept     atomic.Int64 // of Engine.live: from there on clients are refused at once
 	resample   atomic.Int64 // of Engine.live: from there on the last sample is too old
 	handshakes atomic.Int64 // TLS handshakes at a time
+	keys       atomic.Int64 // TLS conns of one loop that may have their keys derived
 	pending    atomic.Int64 // queued bytes of all conns, at most Options.MaxPending
 
 	reached chan struct{} // see Engine.AtLimit

@@ -157,6 +157,7 @@ func (w *memoryWatcher) sample() error {
 	e.limits.accept.Store(max(conns+spare, min(w.exhaustedAt, conns)+minSpare))
 	e.limits.resample.Store(conns + max(step/4, 1))
 	e.limits.handshakes.Store(max((free-reserve/2)/2/memory.HandshakeBytes, minHandshakes))
+	e.limits.keys.Store(room / 4 / keyBytes / int64(e.opts.Loops))
 	e.limits.pending.Store(min(e.maxPending(u.Budget), max(pending+(free-reserve/4)/2, reserve/8)))
 	w.fitRuntime(u)
 	w.state.Store(&MemoryState{u, full})
