@@ -10,7 +10,10 @@ import "time"
 // its processor until the runtime's monitor thread takes it away, which doubles the cost of an occasional message.
 //
 // While the engine is busy, all loops run gnet's Polling. The scheduler asks the netpoller only when it has nothing
-// else to run, so a parked loop would wait behind TLS handshakes and behind other loops.
+// else to run, so a parked loop would wait behind other loops.
+//
+// In a storm of TLS handshakes, loops park however busy they are, and the handshakes give way to them. A loop that blocks in
+// epoll_wait would lose its processor to a handshake, and its thread would then have to wait for the kernel's scheduler too.
 
 // busySpell is how long the engine stays busy. Only a parked loop knows how much it sleeps, so the loops park again afterwards,
 // and measure anew.
@@ -25,4 +28,13 @@ func (e *Engine) setBusy() {
 	for _, l := range e.loop {
 		l.parking.interrupt()
 	}
+}
+
+// setStorm starts or extends a storm, which overrides a busy spell. Safe for any goroutine.
+func (e *Engine) setStorm() {
+	now := e.uptime()
+	if time.Duration(e.stormUntil.Load()) > now+busySpell { // every loop reads this cache line
+		return
+	}
+	e.stormUntil.Store(int64(now + 2*busySpell))
 }

@@ -9,6 +9,8 @@ func (l *Loop) openParking() {}
 
 func (l *Loop) parkIfCalm() {}
 
+func (e *Engine) giveWay() bool { return false }
+
 func (p *parking) interrupt() {}
 
 func (p *parking) close() {}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"runtime"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unsafe"
@@ -14,6 +15,9 @@ import (
 
 // calmEvents is the most events that a calm loop takes in one poll.
 const calmEvents = 64
+
+// stormTurn is how long a loop that still has events may keep the handshakes of a storm waiting.
+const stormTurn = time.Millisecond
 
 // A waitMode is how a loop waits for events.
 type waitMode uint8
@@ -37,6 +41,10 @@ type parking struct {
 	gate   *os.File
 	gateFD int // File.Fd may make the file blocking
 	poller int
+
+	// Written by the loop, and read by giveWay.
+	asleep atomic.Bool
+	polls  atomic.Uint32
 
 	// Owned by the loop.
 	mode   waitMode
@@ -79,18 +87,24 @@ func (l *Loop) parkIfCalm() {
 func (l *Loop) runCalm(any) (stopped error) {
 	p := &l.parking
 	gate, err := p.gate.SyscallConn()
-	if err = errors.Join(err, p.gate.SetReadDeadline(time.Time{}), p.setGate(unix.EPOLL_CTL_MOD, unix.EPOLLIN)); err != nil {
+	if err = errors.Join(err, p.setGate(unix.EPOLL_CTL_MOD, unix.EPOLLIN)); err != nil {
 		p.mode = cannotPark
 		return nil
 	}
 	p.mode = parked
-	if !l.engine.isBusy() { // from here on, setBusy interrupts the read
-		idleSince := l.engine.uptime()
-		_ = gate.Read(func(uintptr) (done bool) {
-			done, stopped = l.serveReady(&idleSince)
-			return done
-		})
+	idleSince := l.engine.uptime()
+	serve := func(uintptr) (done bool) {
+		p.asleep.Store(false)
+		p.polls.Add(1)
+		done, stopped = l.serveReady(&idleSince)
+		p.asleep.Store(true)
+		return done
 	}
+	for interrupted := true; interrupted && p.mode == parked; {
+		_ = p.gate.SetReadDeadline(time.Time{}) // from here on, setBusy interrupts the read
+		interrupted = !l.engine.isBusy() && errors.Is(gate.Read(serve), os.ErrDeadlineExceeded)
+	}
+	p.asleep.Store(false)
 	_ = p.setGate(unix.EPOLL_CTL_MOD, 0)
 	if p.mode == parked {
 		p.mode = polling
@@ -100,10 +114,11 @@ func (l *Loop) runCalm(any) (stopped error) {
 }
 
 // serveReady handles the events that are ready, and reports whether the calm is over. An event that arrives after the poll
-// makes the gate readable again, so only a full poll is followed by another.
+// makes the gate readable again, so only a full poll has to be followed by another.
 func (l *Loop) serveReady(idleSince *time.Duration) (done bool, err error) {
 	p := &l.parking
-	for began := l.engine.uptime(); ; began = *idleSince {
+	woken := l.engine.uptime()
+	for began := woken; ; began = *idleSince {
 		events := p.events[:sysPollNow(p.poller, p.events[:])]
 		l.batch.beginPoll()
 		for i := range events {
@@ -114,13 +129,21 @@ func (l *Loop) serveReady(idleSince *time.Duration) (done bool, err error) {
 		l.endPoll()
 		slept := began - *idleSince
 		*idleSince = l.engine.uptime()
-		if p.load.add(slept, *idleSince-began) {
+		storm := l.engine.isStormAt(*idleSince)
+		if !storm && p.load.add(slept, *idleSince-began) {
 			l.engine.setBusy()
 			return true, nil
+		}
+		if storm && len(events) > 0 && *idleSince-woken < stormTurn {
+			continue // a backend may have responded meanwhile
 		}
 		if len(events) < len(p.events) {
 			return l.engine.isBusyAt(*idleSince), nil
 		}
+		if storm && !l.engine.giveWay() {
+			runtime.Gosched()
+		}
+		woken = l.engine.uptime()
 	}
 }
 
@@ -138,13 +161,17 @@ func sysPollNow(epoll int, events []unix.EpollEvent) int {
 
 // followPoller puts a poller that has replaced the loop's own behind the gate.
 func (p *parking) followPoller() {
-	if p.mode != cannotPark && p.setGate(unix.EPOLL_CTL_ADD, 0) != nil {
+	var events uint32
+	if p.mode == parked {
+		events = unix.EPOLLIN
+	}
+	if p.mode != cannotPark && p.setGate(unix.EPOLL_CTL_ADD, events) != nil {
 		p.mode = cannotPark
 	}
-	p.interrupt() // the next runCalm opens the gate
+	p.interrupt()
 }
 
-// interrupt makes a parked loop runnable at once, without the netpoller, and ends its runCalm. Safe for any goroutine.
+// interrupt makes a parked loop runnable at once, without the netpoller. Safe for any goroutine.
 func (p *parking) interrupt() { _ = p.gate.SetReadDeadline(time.Unix(1, 0)) }
 
 func (p *parking) close() { _ = p.gate.Close() }

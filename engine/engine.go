@@ -21,10 +21,11 @@ type Engine struct {
 	start time.Time
 	quit  chan struct{}
 
-	coarse    atomic.Pointer[moment] // see Loop.Now
-	busyUntil atomic.Int64           // the uptime at which the busy spell ends; see setBusy
-	activity  activity
-	ahead     atomic.Int64 // nanoseconds by which Advance has turned the clock
+	coarse     atomic.Pointer[moment] // see Loop.Now
+	busyUntil  atomic.Int64           // the uptime at which the busy spell ends; see setBusy
+	stormUntil atomic.Int64           // the same for a storm of handshakes; see setStorm
+	activity   activity
+	ahead      atomic.Int64 // nanoseconds by which Advance has turned the clock
 
 	_        [64]byte     // every message reads the cache lines above, and every accept writes the next
 	live     atomic.Int64 // conns, connecting ones included
@@ -38,6 +39,8 @@ type Engine struct {
 	ports    ports
 	idle     idleConns
 	starved  atomic.Bool // accept found no descriptor, and none was seen free since
+
+	nextCheck atomic.Uint32 // see giveWay
 
 	inherited map[netip.AddrPort][]int // listening sockets that wait for Listen; see Inherit
 	pipes     sync.Map                 // of *Listener, by netip.AddrPort

@@ -106,13 +106,20 @@ func (h *Handshaker) forClient(hello *tls.ClientHelloInfo) (*tls.Config, error) 
 		}
 	}
 	config = config.Clone()
-	secrets, issuer := &hello.Conn.(*memConn).meet.secrets, h.server
+	meet := hello.Conn.(*memConn).meet
+	secrets, issuer := &meet.secrets, h.server
 	config.KeyLogWriter = secrets
 	if h.opts.TicketKeys != nil {
 		config.SetSessionTicketKeys(h.opts.TicketKeys())
 		issuer = config
 	}
 	config.WrapSession = secrets.wrapSession(issuer)
+	if get, e := config.GetCertificate, meet.handshake.loop.engine; get != nil {
+		config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			e.giveWay() // between the key exchange and the signature. KeyLogWriter would not do: it runs under a global lock
+			return get(hello)
+		}
+	}
 	return config, nil
 }
 

@@ -110,10 +110,13 @@ func (s *handshake) start() {
 
 // run is the handshake's goroutine.
 func (s *handshake) run() {
-	if n, _ := s.h.slots.waiting(); n > 0 { // one handshake follows the other, and parked loops would get no turn
-		s.loop.engine.setBusy()
+	if n, _ := s.h.slots.waiting(); n > 0 {
+		s.loop.engine.setStorm()
+		if !s.h.opts.Client { // otherwise an admitted client waits for it
+			memory.Collector.AwaitCollection()
+		}
 	}
-	runtime.Gosched() // see slots.resume
+	s.letLoopsRun()
 	growStack()
 	m := s.t.lib
 	err := m.shake()
@@ -125,6 +128,13 @@ func (s *handshake) run() {
 	s.loop.engine.running.Add(-1)
 	s.h.slots.finish()
 	s.end(Shaken{Peer: m.meet.remote, Err: err, Version: state.Version, Resumed: state.DidResume}, r)
+}
+
+// letLoopsRun is called whenever the handshake gets a slot. The scheduler would keep the loops waiting behind many handshakes.
+func (s *handshake) letLoopsRun() {
+	if !s.loop.engine.giveWay() {
+		runtime.Gosched() // for those that are not parked
+	}
 }
 
 // growStack enlarges the stack in one step while there is nothing to copy. The key exchange would otherwise have it

@@ -133,6 +133,7 @@ func (m *meeting) read(p []byte, c *Conn) (int, error) {
 		m.more.Wait()
 		m.Unlock()
 		m.handshake.h.slots.resume()
+		m.handshake.letLoopsRun()
 		m.Lock()
 	}
 	if m.left == 0 {

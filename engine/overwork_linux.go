@@ -23,7 +23,11 @@ func (o *overwork) add(slept, worked time.Duration) (busy bool) {
 }
 
 func (e *Engine) isBusyAt(uptime time.Duration) bool {
-	return uptime < time.Duration(e.busyUntil.Load())
+	return uptime < time.Duration(e.busyUntil.Load()) && !e.isStormAt(uptime)
+}
+
+func (e *Engine) isStormAt(uptime time.Duration) bool {
+	return uptime < time.Duration(e.stormUntil.Load())
 }
 
 func (e *Engine) isBusy() bool { return e.isBusyAt(e.uptime()) }

@@ -3,7 +3,6 @@
 package engine
 
 import (
-	"runtime"
 	"sync"
 	"time"
 
@@ -64,8 +63,7 @@ func (s *slots) yield() {
 	s.dispatch()
 }
 
-// resume waits for a slot after yield. It then lets busy event loops go first, which the scheduler would keep
-// waiting behind many handshakes.
+// resume waits for a slot after yield.
 func (s *slots) resume() {
 	s.mu.Lock()
 	if s.free > 0 {
@@ -77,7 +75,6 @@ func (s *slots) resume() {
 		s.mu.Unlock()
 		<-free
 	}
-	runtime.Gosched()
 }
 
 // finish frees the slot of a handshake that has ended.

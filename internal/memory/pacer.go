@@ -25,6 +25,7 @@ const (
 type Pacer struct {
 	handshakes atomic.Uint64
 	batches    chan struct{} // signaled for every stormHandshakes
+	marking    markWatch
 
 	mu          sync.Mutex
 	suspensions int // see [Pacer.Suspend]
