@@ -3,6 +3,7 @@
 package engine
 
 import (
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -29,7 +30,7 @@ type acceptor struct {
 	loop     *Loop
 	listener *Listener
 	fd       int
-	accept   func(fd int) (int, syscall.Errno)
+	accept   func(fd int) (int, netip.AddrPort, syscall.Errno)
 	failures int     // of accept, in a row
 	off      bool    // not watched until the back-off is over
 	onHold   bool    // not watched until HoldAccept ends
@@ -59,11 +60,16 @@ func (a *acceptor) takeBatch() syscall.Errno {
 	lock := &a.loop.engine.reserve.locks[a.loop.Index()%reserveLocks]
 	lock.RLock()
 	defer lock.RUnlock()
+	// On Linux an accept that finds nobody still allocates a socket and frees it, so asking is cheaper. Later clients cause a new event.
+	queued := sysQueued(a.fd)
 	for range acceptBatch {
-		fd, errno := a.accept(a.fd)
+		fd, peer, errno := a.accept(a.fd)
 		if errno == 0 {
 			a.failures = 0
-			a.admit(fd)
+			a.admit(fd, peer)
+			if queued--; queued == 0 {
+				return syscall.EAGAIN
+			}
 			continue
 		}
 		switch errno {
@@ -80,7 +86,7 @@ func (a *acceptor) takeBatch() syscall.Errno {
 }
 
 // admit makes a conn of an accepted fd, or refuses it.
-func (a *acceptor) admit(fd int) {
+func (a *acceptor) admit(fd int, peer netip.AddrPort) {
 	l := a.loop
 	if limit := l.engine.exceeded(); limit != "" {
 		a.refuse(fd)
@@ -92,6 +98,7 @@ func (a *acceptor) admit(fd int) {
 		_ = setKeepAlive(fd, &l.engine.opts) // a pipe has no probes
 	}
 	c := l.newConn(fd, a.listener.port)
+	*l.arrivals.slot(c) = arrival{c, peer}
 	l.admit(c, a.listener.opts.Open)
 	a.fresh = append(a.fresh, c)
 }
@@ -182,7 +189,7 @@ func (a *acceptor) refuseWaiting() bool {
 	r.release()
 	defer r.take()
 	for range refuseBatch {
-		fd, errno := a.accept(a.fd)
+		fd, _, errno := a.accept(a.fd)
 		if errno == syscall.ECONNABORTED {
 			continue
 		}
@@ -207,7 +214,7 @@ func (a *acceptor) refuse(fd int) {
 		}
 	}
 	if len(p) > 0 {
-		sysSend(fd, p)
+		sysSendMore(fd, p)
 	}
 	sysShutdown(fd)
 	sysRecv(fd, l.buf)

@@ -123,10 +123,10 @@ func TestAcceptErrors(t *testing.T) {
 			var left atomic.Int32
 			onLoop(t, e.Loop(0), func() {
 				left.Store(3)
-				ln.acceptors[0].accept = func(fd int) (int, syscall.Errno) {
+				ln.acceptors[0].accept = func(fd int) (int, netip.AddrPort, syscall.Errno) {
 					if left.Add(-1) >= 0 {
 						e.Loop(0).Post(func() { e.Advance(backoffMax) })
-						return -1, errno
+						return -1, netip.AddrPort{}, errno
 					}
 					return sysAccept(fd)
 				}
@@ -149,7 +149,7 @@ func TestSuspendedListenerDisturbsNobody(t *testing.T) {
 	old := dial(t, sick.Addr())
 	roundTrip(t, old, []byte("before"))
 	onLoop(t, e.Loop(0), func() {
-		sick.acceptors[0].accept = func(int) (int, syscall.Errno) { return -1, syscall.EMFILE }
+		sick.acceptors[0].accept = func(int) (int, netip.AddrPort, syscall.Errno) { return -1, netip.AddrPort{}, syscall.EMFILE }
 	})
 	waiting := dial(t, sick.Addr())
 	testkit.Eventually(t, "an accept error", func() bool { return e.Stats().AcceptErrors > 0 })

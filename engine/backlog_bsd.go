@@ -17,3 +17,6 @@ func somaxconn() int {
 	}
 	return unix.SOMAXCONN
 }
+
+// sysQueued is 0, for unknown.
+func sysQueued(int) int { return 0 }

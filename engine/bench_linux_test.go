@@ -206,7 +206,7 @@ func benchFloor() {
 		for _, ev := range events[:max(n, 0)] {
 			fd := int(ev.Fd)
 			if fd == lfd {
-				if c, errno := sysAccept(lfd); errno == 0 {
+				if c, _, errno := sysAccept(lfd); errno == 0 {
 					_ = unix.EpollCtl(ep, unix.EPOLL_CTL_ADD, c, &unix.EpollEvent{Fd: int32(c), Events: unix.EPOLLIN})
 				}
 				continue

@@ -69,6 +69,25 @@ func (c *Conn) CheckReset() bool {
 	return c.flags&flagDead != 0
 }
 
+// minSegment is the size of a TCP segment that every peer accepts (RFC 9293 §3.7.1).
+const minSegment = 536
+
+// sendWithFIN sends the gathered output of a socket that is ending, so that its last bytes and the FIN share a packet.
+// A close must not take the place of the shutdown: with unread input, it would drop those bytes and send a reset.
+func (c *Conn) sendWithFIN(l *Loop) {
+	p := c.out.head()
+	leavesAtOnce := len(p) <= minSegment && c.hasSentNothing(l)
+	n, errno := sysSendMore(int(c.fd), p)
+	if c.sent(l, n, len(p), errno); n < len(p) {
+		return
+	}
+	c.flags |= flagFinSent
+	sysShutdown(int(c.fd))
+	if leavesAtOnce && c.flags&flagClosing != 0 && !c.lingers() { // finish would ask the kernel
+		c.release(nil)
+	}
+}
+
 // finish is called when c has nothing left to send and was told to end.
 func (c *Conn) finish(l *Loop) {
 	if l.resetting[c] {

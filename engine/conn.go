@@ -247,7 +247,7 @@ func (c *Conn) LocalAddr() netip.AddrPort {
 	return c.orPipe(addrPort(sa))
 }
 
-// RemoteAddr asks the kernel for the peer's address, zero when it has none or c has ended. Only
+// RemoteAddr returns the peer's address, zero when it has none or c has ended. Only
 // Linux still knows it after a reset. That of a conn that came through a pipe is the pipe's.
 // A conn that has failed knows its peer until Closed returns.
 func (c *Conn) RemoteAddr() netip.AddrPort {
@@ -256,6 +256,9 @@ func (c *Conn) RemoteAddr() netip.AddrPort {
 	}
 	if c.isCarried() {
 		return c.Loop().carriedOf(c).by.Addr()
+	}
+	if addr, ok := c.Loop().arrivals.peer(c); ok {
+		return addr
 	}
 	addr := c.orPipe(sysPeer(int(c.fd)))
 	if !addr.IsValid() && c.port() == 0 {

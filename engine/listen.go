@@ -154,11 +154,11 @@ func (a *acceptor) finish() {
 	}
 	defer a.close()
 	for range a.loop.engine.opts.Backlog {
-		fd, errno := a.accept(a.fd)
+		fd, peer, errno := a.accept(a.fd)
 		if errno != 0 {
 			return
 		}
-		a.admit(fd)
+		a.admit(fd, peer)
 	}
 }
 

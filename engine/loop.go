@@ -44,6 +44,7 @@ type Loop struct {
 	servers    map[netip.AddrPort]*serverWatch
 	lastAcks   sync.Map             // each of these that has a lastAck; safe for any goroutine
 	pacedDials map[*Conn]*dialWatch // that others may be waiting for
+	arrivals   arrivals
 	deferred   deferred
 	discards   discardPacer
 	batch      batch

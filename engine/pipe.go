@@ -59,7 +59,7 @@ func (e *Engine) connectPipe(addr netip.AddrPort, l *Loop) (int, error) {
 // take accepts one end of a pair.
 func (a *acceptor) take(fd int) {
 	a.fresh = a.fresh[:0]
-	a.admit(fd)
+	a.admit(fd, netip.AddrPort{})
 	a.readFresh()
 }
 

@@ -64,6 +64,7 @@ func (l *Loop) track(c *Conn) {
 		l.tracked = make(map[*Conn]progress)
 		l.After(l.engine.opts.sweepInterval(), l.sweepTracked)
 	}
+	l.arrivals.forget(c)
 	c.flags |= flagTracked
 	l.tracked[c] = progress{advanced: l.engine.elapsed()}
 }
@@ -74,6 +75,7 @@ func (o *Options) sweepInterval() time.Duration {
 }
 
 func (l *Loop) untrack(c *Conn) {
+	l.arrivals.forget(c)
 	if c.flags&flagTracked != 0 {
 		c.flags &^= flagTracked
 		delete(l.tracked, c)

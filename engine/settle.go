@@ -53,6 +53,9 @@ func (c *Conn) settle(l *Loop) {
 	}
 	switch {
 	case c.out == nil || c.flags&flagBlocked != 0:
+	case c.out.n > 0 && c.flags&(flagClosing|flagHalfClose) != 0 && c.fd >= 0 && !l.resetting[c]:
+		l.batch.direct++
+		c.sendWithFIN(l)
 	case c.out.n > 0 && l.batch.wants(c):
 		l.addToBatch(c)
 	default:
@@ -70,7 +73,7 @@ func (c *Conn) settle(l *Loop) {
 			l.current = nil
 		}
 	}
-	if c.out == nil && c.flags&(flagHalfClose|flagClosing) != 0 {
+	if c.out == nil && c.flags&(flagHalfClose|flagClosing) != 0 && c.flags&flagDead == 0 {
 		c.finish(l)
 	}
 	if c.flags&flagDead != 0 {

@@ -47,9 +47,9 @@ func sysSend(fd int, p []byte) (int, syscall.Errno) {
 }
 
 // sysAccept takes one connection, non-blocking and close-on-exec.
-func sysAccept(fd int) (int, syscall.Errno) {
-	n, _, err := socket.Accept(fd)
-	return n, errnoOf(err)
+func sysAccept(fd int) (int, netip.AddrPort, syscall.Errno) {
+	n, peer, err := socket.Accept(fd)
+	return n, addrPort(peer), errnoOf(err)
 }
 
 func sysClose(fd int) { _ = unix.Close(fd) }

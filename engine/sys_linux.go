@@ -39,13 +39,19 @@ func sysSend(fd int, p []byte) (int, syscall.Errno) {
 	}
 }
 
-// sysAccept takes one connection, non-blocking and close-on-exec, without its address.
-func sysAccept(fd int) (int, syscall.Errno) {
-	n, _, e := syscall.RawSyscall6(unix.SYS_ACCEPT4, uintptr(fd), 0, 0, unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0, 0)
+// sysAccept takes one connection, non-blocking and close-on-exec. An address with a zone is left to sysPeer.
+func sysAccept(fd int) (conn int, peer netip.AddrPort, errno syscall.Errno) {
+	var six unix.RawSockaddrInet6
+	size := uint32(unsafe.Sizeof(six))
+	n, _, e := syscall.RawSyscall6(unix.SYS_ACCEPT4, uintptr(fd), uintptr(unsafe.Pointer(&six)), uintptr(unsafe.Pointer(&size)),
+		unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0, 0)
 	if e != 0 {
-		return -1, e
+		return -1, peer, e
 	}
-	return int(n), 0
+	if six.Scope_id == 0 {
+		peer = rawAddrPort(&six)
+	}
+	return int(n), peer, 0
 }
 
 // sysPeer is the address of the peer. [unix.Getpeername] asks the kernel twice and

@@ -75,7 +75,7 @@ func (c *Conn) send(p []byte, lent bool) {
 		c.sendFailed(l, errno)
 		return
 	}
-	l.portOf(c).bytesOut += int64(n)
+	c.countSent(l, n)
 	if n == gathered+len(p) {
 		c.dropOut(l)
 		return

@@ -120,12 +120,16 @@ func (x *exchange) answer() bool {
 	r.close = r.close || unneeded
 	w.Out = w.Out[:0]
 	w.render()
-	x.t.Send(w.Out)
+	if r.close {
+		x.t.Write(w.Out) // leaves with the FIN
+	} else {
+		x.t.Send(w.Out)
+	}
 	x.served(&r.delivery, r.Status, len(r.Body), r.carrier == session.Emulations && r.Status == 201)
 	x.settled(r.route)
 	x.lastEmulated = r.carrier == session.Emulations
 	switch {
-	case unneeded:
+	case unneeded && !x.pipelined:
 		x.setState(stateDone)
 		x.releaseHeld()
 		x.t.CloseFast()

@@ -197,7 +197,7 @@ func (x *exchange) directive(req *request, a *Answer) outcome {
 	w.Out = answer.Append(w.Out[:0], r)
 	w.Out = wsx.AppendRedirect(w.Out, a.Location)
 	w.Out = wsproto.AppendClose(w.Out, wsproto.CodeNormal, nil)
-	x.t.Send(w.Out)
+	x.t.Write(w.Out) // leaves with the FIN
 	x.served(&w.res.delivery, 101, 0, false)
 	x.end()
 	return ended
