@@ -133,7 +133,7 @@ func TestPartialFrameHoldsAboutWhatHasArrived(t *testing.T) {
 	route, _ := echoRoute()
 	c := upgraded(w, route)
 	c.data(masked(wsproto.OpBinary, true, letters(maxHeld))[:100])
-	if held := cap(c.handler.(*WebSocket).held.B); held > 400 {
+	if held := cap(c.handler.(*WebSocket).heldBytes()); held > 400 {
 		t.Errorf("%d bytes are held for 100 that have arrived", held)
 	}
 }

@@ -167,9 +167,7 @@ func (s *WebSocket) AwaitsResponse() bool {
 // DetachHandshake ends a WebSocket that awaits its response, without telling its receiver. It returns the connection, which
 // needs a new handler, and the response so far.
 func (s *WebSocket) DetachHandshake() (t Transport, head []byte) {
-	if s.held != nil {
-		head = slices.Clone(s.held.B)
-	}
+	head = slices.Clone(s.heldBytes())
 	s.release()
 	s.State, s.told = StateEnded, true
 	return s.t, head
@@ -178,9 +176,12 @@ func (s *WebSocket) DetachHandshake() (t Transport, head []byte) {
 // Data implements [Handler]: it collects and checks the response head.
 func (h handshake) Data(p []byte) {
 	s, d := h.WebSocket, h.extra.dialed
-	s.held = buffers.Append(s.held, p)
+	if s.in == nil {
+		s.borrowIncoming(s.Worker())
+	}
+	s.in.held = buffers.Append(s.in.held, p)
 	var r http1.Response
-	n, err := r.ParseFinal(&s.held.B, http1.Limits{})
+	n, err := r.ParseFinal(&s.in.held.B, http1.Limits{})
 	if err == nil && n == 0 {
 		return
 	}
@@ -193,7 +194,7 @@ func (h handshake) Data(p []byte) {
 	}
 	var protocol string
 	if err == nil {
-		if r.Status != 101 && h.refused(&r, s.held.B[n:], false) {
+		if r.Status != 101 && h.refused(&r, s.in.held.B[n:], false) {
 			return
 		}
 		protocol, err = d.shake.Check(&r)
@@ -215,8 +216,9 @@ func (h handshake) Data(p []byte) {
 	}
 	d.deflates = d.shake.Deflated
 	d.shake, d.to = nil, nil
-	rest := s.held
-	s.held = nil
+	rest := s.in.held
+	s.in.held = nil
+	s.returnIncoming(s.Worker())
 	s.t.SetHandler(s)
 	s.silence.heard(s.Worker())
 	s.arm()
@@ -238,12 +240,12 @@ func (h handshake) refused(r *http1.Response, content []byte, ended bool) bool {
 
 // ends gives the receiver what has come of an answer that goes on until the connection ends.
 func (h handshake) ends() {
-	if h.held == nil || h.told {
+	if h.heldBytes() == nil || h.told {
 		return
 	}
 	var r http1.Response
-	if n, err := r.Parse(h.held.B, http1.Limits{}); n > 0 && err == nil {
-		h.refused(&r, h.held.B[n:], true)
+	if n, err := r.Parse(h.heldBytes(), http1.Limits{}); n > 0 && err == nil {
+		h.refused(&r, h.heldBytes()[n:], true)
 	}
 }
 
@@ -258,7 +260,7 @@ func (h handshake) CanRepeat() bool { return true }
 
 // Timeout implements [Handler].
 func (h handshake) Timeout() {
-	if q, ok := Served(h.WebSocket).(HandshakeObserver); ok && h.extra.dialed.ConnectTimeout == 0 && h.WasReached() && h.held == nil && q.IsQueued() {
+	if q, ok := Served(h.WebSocket).(HandshakeObserver); ok && h.extra.dialed.ConnectTimeout == 0 && h.WasReached() && h.heldBytes() == nil && q.IsQueued() {
 		h.t.SetTimeout(time.Second)
 		return
 	}

@@ -69,11 +69,8 @@ func (s *WebSocket) Keep(p Passage) (any, bool) {
 	}
 	w := s.Worker()
 	k := &KeptWebSocket{
-		Decoder: s.dec.Keep(), Silent: s.silence.lasts(w), Pinged: s.silence&pinged != 0, Paused: s.silence&paused != 0,
-		InFrame: s.out.inFrame, InMessage: s.out.inMessage, Progress: s.HasProgress(),
-	}
-	if s.held != nil {
-		k.Held = slices.Clone(s.held.B)
+		Decoder: s.decoder().Keep(), Silent: s.silence.lasts(w), Pinged: s.silence&pinged != 0, Paused: s.silence&paused != 0,
+		InFrame: s.out.inFrame, InMessage: s.out.inMessage, Progress: s.HasProgress(), Held: slices.Clone(s.heldBytes()),
 	}
 	if x := s.extra; x != nil {
 		k.PingOwed = x.ping
@@ -207,10 +204,12 @@ func (k *KeptWebSocket) ContinueDialed(w *Worker, d *Dialing, recv Receiver, p P
 
 // restore gives s what any WebSocket has.
 func (k *KeptWebSocket) restore(s *WebSocket) {
-	s.dec.Continue(k.Decoder)
+	s.borrowIncoming(s.Worker())
+	s.in.dec.Continue(k.Decoder)
 	if k.Held != nil {
-		s.held = buffers.Clone(k.Held)
+		s.in.held = buffers.Clone(k.Held)
 	}
+	s.returnIncoming(s.Worker())
 	s.silence = silence((s.Worker().Ticks() - TicksOf(k.Silent)) << flagBits)
 	if k.Pinged {
 		s.silence |= pinged

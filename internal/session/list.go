@@ -10,7 +10,8 @@ type list struct {
 	cursors []*Cursor // those that are open
 }
 
-const pageSize = 512
+// pageSize leaves room for the allocator's header in 8 KiB. With 512 entries, a page would take 9,472 bytes.
+const pageSize = 511
 
 func (l *list) at(i int) *Conversation { return &l.pages[i/pageSize][i%pageSize] }
 

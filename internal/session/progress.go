@@ -77,7 +77,7 @@ func (s *WebSocket) HasProgress() bool { return s.silence&reports != 0 }
 func (s *WebSocket) reportUpload(n int) {
 	w := s.Worker()
 	now := w.Ticks()
-	if IsUploadReportDue(now-TicksOf(s.silence.lasts(w)), now, n, !s.dec.Idle()) {
+	if IsUploadReportDue(now-TicksOf(s.silence.lasts(w)), now, n, !s.decoder().Idle()) {
 		s.sendSignOfLife()
 	}
 }

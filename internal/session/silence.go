@@ -187,5 +187,5 @@ func (s *WebSocket) signal(what wsx.Signal) {
 // way has not ended, and that is not the peer's doing: it reads, and owes no part of
 // a message itself.
 func (s *WebSocket) keptWaiting() bool {
-	return s.extra != nil && s.extra.ping && !s.t.Over() && s.dec.Idle()
+	return s.extra != nil && s.extra.ping && !s.t.Over() && s.decoder().Idle()
 }

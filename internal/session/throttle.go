@@ -147,7 +147,7 @@ func (t *Throttle) pass(p []byte) (rest []byte) {
 	case t.isLifted():
 		n = len(p)
 	case t.ws != nil:
-		cursor := t.ws.dec.Cursor()
+		cursor := t.ws.decoder().Cursor()
 		n, count = cursor.SkipMessages(p[:n], messages)
 	case t.framing == Frames:
 		n, count = t.cursor.SkipMessages(p[:n], messages)

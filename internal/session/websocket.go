@@ -15,9 +15,8 @@ type WebSocket struct {
 	Entry
 	t       Transport
 	recv    Receiver
-	dec     wsproto.Decoder
-	held    *buffers.Buffer // a frame that has not arrived whole; nil when idle
-	extra   *extra          // nil for most
+	in      *incoming // nil between messages
+	extra   *extra    // nil for most
 	silence silence
 	rate    controlRate // of the peer
 	out     outgoing
@@ -155,7 +154,10 @@ func (s *WebSocket) Data(p []byte) {
 		if len(p)-at >= largeMove {
 			limits = s.keepingMask(limits)
 		}
-		n, ok, err := s.dec.Next(p[at:], limits, &w.frame)
+		if s.in == nil {
+			s.borrowIncoming(w)
+		}
+		n, ok, err := s.in.dec.Next(p[at:], limits, &w.frame)
 		at += n
 		if err != nil {
 			s.Fail(err)
@@ -164,7 +166,7 @@ func (s *WebSocket) Data(p []byte) {
 		if !ok {
 			break
 		}
-		w.reply.at(at, s.dec.HeaderBytes(), &w.frame)
+		w.reply.at(at, s.in.dec.HeaderBytes(), &w.frame)
 		if !w.reply.joins(&w.frame) {
 			w.reply.change(&w.frame)
 		}
@@ -174,6 +176,7 @@ func (s *WebSocket) Data(p []byte) {
 			break
 		}
 	}
+	s.returnIncoming(w)
 	w.reply.done()
 }
 
@@ -236,20 +239,13 @@ func (s *WebSocket) gather(f *wsproto.Frame, limit int64) bool {
 	if f.Whole() || f.Len > limit {
 		return true
 	}
-	s.held = appendChunk(s.held, f)
+	s.in.held = appendChunk(s.in.held, f)
 	if !f.End() {
 		return false
 	}
-	f.Off, f.Data = 0, s.held.B
+	f.Off, f.Data = 0, s.in.held.B
 	s.Worker().reply.detach()
 	return true
-}
-
-func (s *WebSocket) release() {
-	if s.held != nil {
-		buffers.Put(s.held)
-		s.held = nil
-	}
 }
 
 // Drained implements [Handler]. A peer that could not be pinged has proved that it is
@@ -324,6 +320,6 @@ func (s *WebSocket) Abort() {
 
 // tooManyFragments reports whether the message under way is torn to pieces.
 func (s *WebSocket) tooManyFragments() bool {
-	n := s.dec.Fragments()
-	return n > maxFragments && s.dec.Announced() < int64(n)*minFragment && !s.dials()
+	n := s.in.dec.Fragments()
+	return n > maxFragments && s.in.dec.Announced() < int64(n)*minFragment && !s.dials()
 }

@@ -64,6 +64,8 @@ type Worker struct {
 	chunks   [2]wsproto.Frame // what an extension makes of frame
 	reply    reply
 
+	spareIncoming *incoming // nil while a WebSocket has it
+
 	inflations inflationQueue
 }
 
