@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -34,8 +35,15 @@ func sendInBulk(fd, n int, o *Options, send func()) {
 	}
 }
 
+// limitUnsent makes a raw system call, which leaves the runtime's monitor thread asleep.
 func limitUnsent(fd, bytes int) error {
-	return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, max(bytes, 1))
+	limit := int32(max(bytes, 1))
+	_, _, errno := unix.RawSyscall6(unix.SYS_SETSOCKOPT, uintptr(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT,
+		uintptr(unsafe.Pointer(&limit)), unsafe.Sizeof(limit), 0)
+	if errno != 0 {
+		return errno
+	}
+	return nil
 }
 
 // grantedReceive returns how large a receive buffer the kernel grants of n bytes

@@ -39,6 +39,38 @@ func serveFile(t *testing.T, e *Engine, head, content []byte) (server *Conn, rea
 	}
 }
 
+func TestSendFileFromMemory(t *testing.T) {
+	file := testkit.Must(unix.MemfdCreate("test", unix.MFD_CLOEXEC))
+	defer unix.Close(file)
+	pair := testkit.Must(unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0))
+	defer unix.Close(pair[0])
+	defer unix.Close(pair[1])
+	if !isMemoryFile(file) {
+		t.Error("a memfd is not recognized as a memory file")
+	}
+	const offset, content = 5 << 30, "beyond 32 bits"
+	testkit.Must(unix.Pwrite(file, []byte(content), offset))
+	got := make([]byte, 100)
+	if n, errno := sysSendFile(pair[0], file, offset, len(got)); n != len(content) || errno != 0 {
+		t.Fatalf("sent %d bytes with errno %d, want %d bytes", n, errno, len(content))
+	}
+	if got = got[:testkit.Must(unix.Read(pair[1], got))]; string(got) != content {
+		t.Errorf("got %q, want %q", got, content)
+	}
+}
+
+func TestFileOnDiskIsNotAMemoryFile(t *testing.T) {
+	f := testkit.Must(os.Create(filepath.Join(t.TempDir(), "file")))
+	defer f.Close()
+	var fs unix.Statfs_t
+	if err := unix.Fstatfs(int(f.Fd()), &fs); err != nil {
+		t.Fatal(err)
+	}
+	if fs.Type != unix.TMPFS_MAGIC && isMemoryFile(int(f.Fd())) {
+		t.Errorf("a file on a file system of type %#x counts as a memory file", fs.Type)
+	}
+}
+
 func TestHeadSharesItsPacketWithTheFile(t *testing.T) {
 	c, read := serveFile(t, start(t, Options{Loops: 1}), []byte("head"), noise(500))
 	read()

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"math/bits"
 	"syscall"
 	"unsafe"
 
@@ -15,8 +16,15 @@ func sysSendMore(fd int, p []byte) (int, syscall.Errno) {
 	return result(syscall.RawSyscall6(unix.SYS_SENDTO, uintptr(fd), uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), unix.MSG_NOSIGNAL|unix.MSG_MORE, 0, 0))
 }
 
-// sysSendFile is no raw system call: if a page has been evicted after all, the rest of the process goes on meanwhile.
+// sysSendFile tells the scheduler of the call only for a file on disk, so that the rest of the process goes on if a page
+// has been evicted after all. That is costly: the call lasts long enough for the runtime to hand the processor to another thread.
 func sysSendFile(socket, file int, offset int64, n int) (int, syscall.Errno) {
+	if bits.UintSize == 64 && isMemoryFile(file) { // elsewhere, SYS_SENDFILE takes a 32-bit offset
+		sent, errno := result(syscall.RawSyscall6(unix.SYS_SENDFILE, uintptr(socket), uintptr(file), uintptr(unsafe.Pointer(&offset)), uintptr(n), 0, 0))
+		if errno != syscall.EINTR {
+			return sent, errno
+		}
+	}
 	for {
 		sent, err := syscall.Sendfile(socket, file, &offset, n)
 		var errno syscall.Errno
@@ -27,6 +35,12 @@ func sysSendFile(socket, file int, offset int64, n int) (int, syscall.Errno) {
 			return 0, errno
 		}
 	}
+}
+
+// isMemoryFile reports whether fd is a memfd or a file in tmpfs. Files on disk have no seals.
+func isMemoryFile(fd int) bool {
+	_, _, errno := syscall.RawSyscall(unix.SYS_FCNTL, uintptr(fd), unix.F_GET_SEALS, 0)
+	return errno == 0
 }
 
 // sysSplice moves up to n bytes between a socket and a pipe.
