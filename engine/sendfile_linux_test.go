@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/internal/util/memfile"
 )
 
 // serveFile sends head and a file with content to a new client, and returns that client's conn as well.
@@ -19,14 +20,21 @@ func serveFile(t *testing.T, e *Engine, head, content []byte) (server *Conn, rea
 	}
 	f := testkit.Must(os.Open(name))
 	t.Cleanup(func() { f.Close() })
+	return serveDescriptor(t, e, int(f.Fd()), head, content, func(*Conn) {})
+}
+
+// serveDescriptor is serveFile for an open file. It calls prepare on the loop before it sends.
+func serveDescriptor(t *testing.T, e *Engine, fd int, head, content []byte, prepare func(*Conn)) (server *Conn, read func()) {
+	t.Helper()
 	offset, began := 0, make(chan *Conn, 1)
 	send := func(c *Conn) {
-		n, err := c.SendFile(int(f.Fd()), int64(offset), len(content)-offset)
+		n, err := c.SendFile(fd, int64(offset), len(content)-offset)
 		if offset += n; err != nil || offset < len(content) && !c.Over() {
 			t.Errorf("at byte %d: %v, and Over is %v", offset, err, c.Over())
 		}
 	}
 	h := &funcs{drained: send, data: func(c *Conn, _ []byte) {
+		prepare(c)
 		c.Write(head)
 		send(c)
 		began <- c
@@ -40,35 +48,44 @@ func serveFile(t *testing.T, e *Engine, head, content []byte) (server *Conn, rea
 }
 
 func TestSendFileFromMemory(t *testing.T) {
-	file := testkit.Must(unix.MemfdCreate("test", unix.MFD_CLOEXEC))
-	defer unix.Close(file)
-	pair := testkit.Must(unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0))
-	defer unix.Close(pair[0])
-	defer unix.Close(pair[1])
-	if !isMemoryFile(file) {
-		t.Error("a memfd is not recognized as a memory file")
-	}
-	const offset, content = 5 << 30, "beyond 32 bits"
-	testkit.Must(unix.Pwrite(file, []byte(content), offset))
-	got := make([]byte, 100)
-	if n, errno := sysSendFile(pair[0], file, offset, len(got)); n != len(content) || errno != 0 {
-		t.Fatalf("sent %d bytes with errno %d, want %d bytes", n, errno, len(content))
-	}
-	if got = got[:testkit.Must(unix.Read(pair[1], got))]; string(got) != content {
-		t.Errorf("got %q, want %q", got, content)
+	for name, tt := range map[string]struct{ size, sendBuffer, unsent int }{
+		"the socket has room":            {100_001, 200_000, 1 << 20},
+		"the socket has too little room": {300_001, 64 << 10, 1 << 20},
+		"the socket takes only a part":   {390_001, 200_000, 1000},
+		"the file exceeds the pipe":      {2*maxSplice + 1, 200_000, 1 << 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			content := noise(tt.size)
+			file := testkit.Must(memfile.New(content))
+			t.Cleanup(func() { file.Close() })
+			e := start(t, Options{Loops: 1})
+			prepare := func(c *Conn) {
+				_ = unix.SetsockoptInt(int(c.fd), unix.SOL_SOCKET, unix.SO_SNDBUF, tt.sendBuffer)
+				_ = limitUnsent(int(c.fd), tt.unsent)
+			}
+			// Both clients share the pipe of the loop.
+			_, readFirst := serveDescriptor(t, e, int(file), []byte("first"), content, prepare)
+			_, readSecond := serveDescriptor(t, e, int(file), []byte("second"), content, prepare)
+			readSecond()
+			readFirst()
+			if s := exactStats(e); s.ZeroCopyBytes != int64(2*tt.size) {
+				t.Errorf("%d bytes were sent without a copy, want %d", s.ZeroCopyBytes, 2*tt.size)
+			}
+		})
 	}
 }
 
-func TestFileOnDiskIsNotAMemoryFile(t *testing.T) {
-	f := testkit.Must(os.Create(filepath.Join(t.TempDir(), "file")))
-	defer f.Close()
-	var fs unix.Statfs_t
-	if err := unix.Fstatfs(int(f.Fd()), &fs); err != nil {
+func TestSendFileOutlivesItsMemoryFile(t *testing.T) {
+	content := noise(minSplice)
+	file := testkit.Must(memfile.New(content))
+	_, read := serveDescriptor(t, start(t, Options{Loops: 1}), int(file), []byte("head"), content, func(c *Conn) {
+		_ = unix.SetsockoptInt(int(c.fd), unix.SOL_SOCKET, unix.SO_SNDBUF, 4*len(content)) // one call sends it all
+	})
+	if err := file.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if fs.Type != unix.TMPFS_MAGIC && isMemoryFile(int(f.Fd())) {
-		t.Errorf("a file on a file system of type %#x counts as a memory file", fs.Type)
-	}
+	defer testkit.Must(memfile.New(make([]byte, len(content)))).Close()
+	read()
 }
 
 func TestHeadSharesItsPacketWithTheFile(t *testing.T) {

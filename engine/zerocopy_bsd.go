@@ -9,6 +9,7 @@ const hasZeroCopy = false
 
 func sysSendMore(fd int, p []byte) (int, syscall.Errno)     { return sysSend(fd, p) }
 func sysSendFile(int, int, int64, int) (int, syscall.Errno) { return 0, syscall.ENOSYS }
+func sysVmsplice(int, []byte) int                           { return 0 }
 func sysSplice(int, int, int) (int, syscall.Errno)          { return 0, syscall.ENOSYS }
 func sysSplicePipe(int) (r, w int, ok bool)                 { return 0, 0, false }
 func sysSendRoom(int) (sendRoom, syscall.Errno)             { return sendRoom{}, syscall.ENOSYS }

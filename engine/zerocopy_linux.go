@@ -7,6 +7,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/util/memfile"
 )
 
 const hasZeroCopy = true
@@ -19,7 +21,7 @@ func sysSendMore(fd int, p []byte) (int, syscall.Errno) {
 // sysSendFile tells the scheduler of the call only for a file on disk, so that the rest of the process goes on if a page
 // has been evicted after all. That is costly: the call lasts long enough for the runtime to hand the processor to another thread.
 func sysSendFile(socket, file int, offset int64, n int) (int, syscall.Errno) {
-	if bits.UintSize == 64 && isMemoryFile(file) { // elsewhere, SYS_SENDFILE takes a 32-bit offset
+	if bits.UintSize == 64 && memfile.Content(file) != nil { // elsewhere, SYS_SENDFILE takes a 32-bit offset
 		sent, errno := result(syscall.RawSyscall6(unix.SYS_SENDFILE, uintptr(socket), uintptr(file), uintptr(unsafe.Pointer(&offset)), uintptr(n), 0, 0))
 		if errno != syscall.EINTR {
 			return sent, errno
@@ -37,10 +39,12 @@ func sysSendFile(socket, file int, offset int64, n int) (int, syscall.Errno) {
 	}
 }
 
-// isMemoryFile reports whether fd is a memfd or a file in tmpfs. Files on disk have no seals.
-func isMemoryFile(fd int) bool {
-	_, _, errno := syscall.RawSyscall(unix.SYS_FCNTL, uintptr(fd), unix.F_GET_SEALS, 0)
-	return errno == 0
+// sysVmsplice puts references to the pages of p into a pipe, and returns the number of bytes, or 0 for an error.
+func sysVmsplice(pipe int, p []byte) int {
+	vector := unix.Iovec{Base: &p[0]}
+	vector.SetLen(len(p))
+	n, _ := result(syscall.RawSyscall6(unix.SYS_VMSPLICE, uintptr(pipe), uintptr(unsafe.Pointer(&vector)), 1, unix.SPLICE_F_NONBLOCK, 0, 0))
+	return n
 }
 
 // sysSplice moves up to n bytes between a socket and a pipe.

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/download"
+	"github.com/kzfast/kzfast/internal/util/memfile"
 )
 
 // sendfile needs a descriptor, so a [Memory] holds one for each of a few popular files, for maxAge at most:
@@ -40,7 +41,7 @@ func descriptorLimit() int32 {
 
 // A descriptor is what a kept file holds open.
 type descriptor struct {
-	file   io.Closer // a memory file as an *os.File, or a *download.Shared
+	file   io.Closer // a memfile.File or a *download.Shared
 	bytes  int64     // that it takes of the memory
 	expiry *time.Timer
 }
@@ -69,7 +70,7 @@ func (m *Memory) addMemoryFile(k *kept) {
 	if k.descriptor.Load() != nil || !m.hasDescriptors() || m.inFiles.Load()+k.size > m.limit/memoryFileShare || !m.makeRoom(k.size) {
 		return
 	}
-	if file, err := newMemoryFile(k.content); err == nil {
+	if file, err := memfile.New(k.content); err == nil {
 		m.hold(k, file, k.size)
 	}
 }
@@ -100,12 +101,12 @@ func (m *Memory) release(d *descriptor) {
 	m.inFiles.Add(-d.bytes)
 }
 
-// memoryFile returns nil if k has none. It stays open while the caller is a user of k.
-func (k *kept) memoryFile() *os.File {
+// memoryFile returns a descriptor, or -1 if k has none. It stays open while the caller is a user of k.
+func (k *kept) memoryFile() int {
 	if d := k.descriptor.Load(); d != nil {
-		return d.file.(*os.File)
+		return int(d.file.(memfile.File))
 	}
-	return nil
+	return -1
 }
 
 // shared returns the descriptor of a large file.

@@ -1,10 +1,6 @@
 package directory
 
-import (
-	"os"
-
-	"github.com/kzfast/kzfast/internal/session"
-)
+import "github.com/kzfast/kzfast/internal/session"
 
 // A sending gives a client a longer file out of memory, in pieces as it reads them.
 type sending struct {
@@ -14,25 +10,27 @@ type sending struct {
 	visit  session.Visit
 	response
 
-	content      []byte   // of the whole file
-	file         *os.File // the same for sendfile; nil if content is copied
-	offset, left int      // of what is still to be sent
+	content      []byte // of the whole file
+	file         int    // the same as a memory file, if hasFile
+	hasFile      bool
+	offset, left int // of what is still to be sent
 }
 
 // Content implements [session.Visitor]: the request is complete.
 func (s *sending) Content([]byte, bool) {
 	s.begin(s.visit)
 	s.file = s.memoryFile()
+	s.hasFile = s.file >= 0
 	s.Drained()
 }
 
-// memoryFile returns the file to send from, or nil if that does not pay yet or the connection cannot use one.
-func (s *sending) memoryFile() *os.File {
+// memoryFile returns the file to send from, or -1 if that does not pay yet or the connection cannot use one.
+func (s *sending) memoryFile() int {
 	k := s.k
 	if _, err := s.visit.SendFile(-1, 0, 0); err != nil || k == nil || s.left <= maxWhole {
-		return nil
+		return -1
 	}
-	if k.memoryFile() == nil && k.copies.Load() < memoryFileUntil && k.copies.Add(1)%memoryFileAfter == 0 {
+	if k.memoryFile() < 0 && k.copies.Load() < memoryFileUntil && k.copies.Add(1)%memoryFileAfter == 0 {
 		s.memory.addMemoryFile(k)
 	}
 	return k.memoryFile()
@@ -56,11 +54,11 @@ func (s *sending) Drained() {
 
 // send sends up to n bytes, and returns how many.
 func (s *sending) send(n int) int {
-	if s.file != nil {
-		if sent, err := s.visit.SendFile(int(s.file.Fd()), int64(s.offset), n); err == nil {
+	if s.hasFile {
+		if sent, err := s.visit.SendFile(s.file, int64(s.offset), n); err == nil {
 			return sent
 		}
-		s.file = nil
+		s.hasFile = false
 	}
 	n = min(n, maxWhole)
 	s.visit.Write(s.content[s.offset:][:n])

@@ -1,0 +1,34 @@
+//go:build darwin || dragonfly || freebsd || linux || openbsd
+
+// Package memfile keeps immutable bytes in anonymous files, which Linux can send without a copy.
+//
+// Each file is also mapped, because the kernel finds pages faster by address than by offset. A socket keeps the pages that it
+// has been given, so a file may be closed before they are sent. That would not be safe with pages of the Go heap.
+package memfile
+
+import (
+	"errors"
+	"sync"
+
+	"golang.org/x/sys/unix"
+)
+
+// mappings has the content of each open [File], by descriptor.
+var mappings sync.Map
+
+// A File is the descriptor of a memory file.
+type File int
+
+// Content returns the read-only mapping of fd, or nil if fd is not an open [File]. It is valid until the file is closed.
+func Content(fd int) []byte {
+	found, _ := mappings.Load(fd)
+	content, _ := found.([]byte)
+	return content
+}
+
+// Close releases f. It must be called only once.
+func (f File) Close() error {
+	content := Content(int(f))
+	mappings.Delete(int(f)) // before the number can be reused
+	return errors.Join(unix.Munmap(content), unix.Close(int(f)))
+}
