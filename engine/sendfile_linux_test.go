@@ -58,7 +58,7 @@ func TestSendFileFromMemory(t *testing.T) {
 			content := noise(tt.size)
 			file := testkit.Must(memfile.New(content))
 			t.Cleanup(func() { file.Close() })
-			e := start(t, Options{Loops: 1})
+			e := start(t, Options{Loops: 1, KernelBuffer: 32 << 20}) // so large that SendFile leaves tt.unsent alone
 			prepare := func(c *Conn) {
 				_ = unix.SetsockoptInt(int(c.fd), unix.SOL_SOCKET, unix.SO_SNDBUF, tt.sendBuffer)
 				_ = limitUnsent(int(c.fd), tt.unsent)
