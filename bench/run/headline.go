@@ -221,6 +221,9 @@ func (b *Bench) turnOf(ctx context.Context, c contest, e *entrant, o load.Option
 		return func(s *Sample) error { return b.upgrade(ctx, e, o, s) }, stop
 	}
 	p := b.startPlayer(ctx, o)
+	if o.Flood > 0 {
+		return aloneTurns(p, o.PID)
+	}
 	if e.setup == scrapedSite {
 		return func(s *Sample) error { return playDuringScrape(ctx, e, p, s) }, p.stop
 	}
@@ -253,6 +256,9 @@ func (b *Bench) contestOptions(c contest, e *entrant) load.Options {
 		o = c.second
 	}
 	o.Warmup, o.Duration = b.Warmup, max(o.Duration, b.Duration)
+	if o.Flood > 0 { // the generator stalls while the kernel grows its descriptor table
+		o.Warmup = o.Duration
+	}
 	if e.isKzfast() { // the others give no memory back
 		o.Settle = b.Settle
 	}

@@ -22,7 +22,6 @@ type exchange struct {
 	halfClosed   bool // the client sends no more, and may wait for its response
 	lastEmulated bool // the last response belonged to an emulated WebSocket
 	bodyUnread   bool // the body of the current request has not been read to the end; see [exchange.answer]
-	pipelined    bool // more input has followed the head of the current request
 
 	gen    uint32         // counts the connections that this exchange was used for
 	client netip.AddrPort // see [exchange.remoteAddr]
@@ -179,7 +178,7 @@ func (x *exchange) serveRequests(p []byte) {
 			return
 		}
 		x.setState(stateReady)
-		x.next, x.bodyUnread, x.pipelined = n, w.req.HasBody(), n < len(p)
+		x.next, x.bodyUnread = n, w.req.HasBody()
 		x.findClient(&w.req)
 		if w.options.RequestIDHeader != "" {
 			x.assignRequestID(&w.req)
