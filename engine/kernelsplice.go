@@ -95,7 +95,7 @@ type sendRoom struct {
 	sawFIN   bool // the peer has ended its direction
 }
 
-// A splicePipe is the pipe of a loop. It is empty between two calls of [Conn.SpliceFrom].
+// A splicePipe is the pipe of a loop. It is empty between two calls of [Conn.SpliceFrom] or [Conn.SendFile].
 type splicePipe struct {
 	r, w  int
 	state splicePipeState

@@ -51,10 +51,10 @@ func (c *Conn) SendFile(fd int, offset int64, n int) (sent int, err error) {
 }
 
 // sendFile sends a memory file from its mapping if the socket has room for all n bytes, which saves a tenth of the CPU time.
-// Everything else is left to sendfile, as is a memory file if a sandbox refuses vmsplice.
+// Everything else is left to sendfile, as is a memory file where the loop has no ring: a seccomp filter may punish vmsplice too.
 func (c *Conn) sendFile(l *Loop, file int, offset int64, n int) (int, syscall.Errno) {
 	socket, pipe, filled := int(c.fd), &l.splicePipe, 0
-	if content := memfile.Content(file); minSplice <= n && n <= c.spliceLimit(l) && offset+int64(n) <= int64(len(content)) {
+	if content := memfile.Content(file); l.batch.ring != nil && minSplice <= n && n <= c.spliceLimit(l) && offset+int64(n) <= int64(len(content)) {
 		if room, _ := sysSendRoom(socket); n <= room.bytes && pipe.open(l) {
 			filled = sysVmsplice(pipe.w, content[offset:][:n])
 		}
@@ -65,6 +65,7 @@ func (c *Conn) sendFile(l *Loop, file int, offset int64, n int) (int, syscall.Er
 	sent, errno := sysSplice(pipe.r, socket, filled)
 	if sent < filled { // the rest must not reach another conn
 		pipe.close()
+		pipe.state = splicePipeUnavailable // until its timer fires
 	}
 	return sent, errno
 }
