@@ -90,7 +90,7 @@ func TestLoadOnOneLoopEndsParkingOfAllWhileItLasts(t *testing.T) {
 	awaitMode(t, other, parked)
 }
 
-func TestQueuedHandshakesMakeTheEngineBusy(t *testing.T) {
+func TestQueuedHandshakesAreAStorm(t *testing.T) {
 	e := start(t, Options{Loops: 1})
 	started, goOn := make(chan struct{}, 3), make(chan struct{})
 	defer close(goOn)
@@ -108,8 +108,8 @@ func TestQueuedHandshakesMakeTheEngineBusy(t *testing.T) {
 	before := e.uptime()
 	goOn <- struct{}{}
 	receive(t, "the second handshake", started)
-	if !e.isBusyAt(before + busySpell - 1) {
-		t.Error("a handshake with another behind it starts no busy spell")
+	if !e.isStormAt(before + busySpell - 1) {
+		t.Error("a handshake with another behind it starts no storm")
 	}
 }
 
@@ -136,6 +136,7 @@ func TestNothingIsLostBetweenCalmAndBusy(t *testing.T) {
 		} else {
 			senders.Go(func() { endSpell(e) })
 		}
+		senders.Go(func() { e.giveWay() })
 		ran := make(chan struct{}, len(e.loop))
 		for i, l := range e.loop {
 			senders.Go(func() {

@@ -125,16 +125,19 @@ func TestCloseDeadline(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			e := start(t, Options{Loops: 1, CloseTimeout: 200 * time.Millisecond, SendTimeout: time.Second})
-			closed := make(chan error, 1)
+			closed, closing := make(chan error, 1), make(chan *Conn, 1)
 			ln := listen(t, e, func(c *Conn) Handler {
 				smallBuffers(c)
 				return (&funcs{
-					data:   func(c *Conn, _ []byte) { c.Write(pattern(tc.n)); c.Close() },
+					data:   func(c *Conn, _ []byte) { c.Write(pattern(tc.n)); c.Close(); closing <- c },
 					closed: func(_ *Conn, err error) { closed <- err },
 				}).on(c)
 			})
 			nc := dial(t, ln.Addr())
 			nc.Write([]byte("go"))
+			if c := receive(t, "Close", closing); tc.want == nil { // the peer's kernel delays the ACK of a FIN, in real time
+				until(t, c.Loop(), "the peer acknowledges the bytes", func() bool { return c.unacked() == 0 })
+			}
 			if err := receiveLater(t, e, "Closed", closed); !errors.Is(err, tc.want) {
 				t.Errorf("Closed(%v), want %v", err, tc.want)
 			}

@@ -75,7 +75,7 @@
 // Handler; to the handler it has the methods of a Conn, so that the handler need
 // not know which of the two it has. Only handshakes run on goroutines, which end with
 // them; HandshakeOptions.Max of them compute at once. The others wait without a goroutine, and
-// under overload the newest starts first.
+// under overload the newest starts first. A handshake gives way to loops that have events: see giveway_linux.go.
 //
 //	            ┌─ AEAD ciphers: records ─ secrets, counters; keys while busy
 //	crypto/tls ─┤

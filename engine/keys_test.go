@@ -103,3 +103,21 @@ func TestJoinLongPart(t *testing.T) {
 		t.Errorf(integrity.Marker+"%d bytes, want %d", len(got), len(early)+len("end"))
 	}
 }
+
+func TestFreeMemoryDecidesHowManyConnsKeepKeys(t *testing.T) {
+	for limit, want := range map[int64]int{32 << 20: minKeys, 64 << 30: maxKeys} {
+		e := start(t, Options{Loops: 1, readMemory: (&fakeMemory{limit: limit}).read})
+		if got := e.Loop(0).keysLimit(); got != want {
+			t.Errorf("with %d bytes: keys for %d conns, want %d", limit, got, want)
+		}
+	}
+	l := &Loop{engine: new(Engine), sweeping: true}
+	l.engine.limits.keys.Store(maxKeys)
+	subscribers := make([]TLS, 10_000)
+	for i := range subscribers {
+		l.keysOf(&subscribers[i])
+	}
+	if len(l.keys) != len(subscribers) {
+		t.Errorf("%d of %d subscribers have keys", len(l.keys), len(subscribers))
+	}
+}

@@ -26,6 +26,8 @@ type response struct {
 	delivery
 	by     author
 	edited bool // it has the route's headers already
+
+	pipelined bool // the client has sent more behind its request, and may go on
 }
 
 // An author is who answers, which decides on Date and Server (protocol.md §1.5).
@@ -70,7 +72,7 @@ func ownFields(fields []http1.Field) []http1.Field {
 
 func (r *response) begin(d delivery) {
 	r.Reset()
-	r.delivery, r.by, r.edited = d, byService, false
+	r.delivery, r.by, r.edited, r.pipelined = d, byService, false, false
 }
 
 // render appends the worker's response to w.Out, as its request asks for it.
@@ -129,7 +131,7 @@ func (x *exchange) answer() bool {
 	x.settled(r.route)
 	x.lastEmulated = r.carrier == session.Emulations
 	switch {
-	case unneeded && !x.pipelined:
+	case unneeded && !r.pipelined:
 		x.setState(stateDone)
 		x.releaseHeld()
 		x.t.CloseFast()

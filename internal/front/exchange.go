@@ -196,6 +196,7 @@ func (x *exchange) serveRequests(p []byte) {
 			}
 			return
 		}
+		w.res.pipelined = x.next < len(p)
 		if !x.answer() {
 			return
 		}

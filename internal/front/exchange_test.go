@@ -213,6 +213,30 @@ func TestRedirectStorm(t *testing.T) {
 	}
 }
 
+type lingerWatcher struct {
+	session.Transport
+	isFast bool
+}
+
+func (w *lingerWatcher) CloseFast() { w.isFast = true }
+
+func TestRedirectedClientThatHasSentMoreGetsALingeringClose(t *testing.T) {
+	w, _ := newTestWorker()
+	route, _ := balancerRoute(Answer{Action: ActionRedirect, Location: []byte("http://b/echo")})
+	for range maxKept {
+		w.storms()
+	}
+	for more, wantFast := range map[string]bool{"": true, "GET": false} {
+		c := connect(w, route)
+		watcher := &lingerWatcher{Transport: c}
+		c.handler.(*exchange).t = watcher
+		c.data([]byte(upgradeHead + more))
+		if watcher.isFast != wantFast || c.closed == wantFast {
+			t.Errorf("with %q behind the request: fast close %v, lingering close %v", more, watcher.isFast, c.closed)
+		}
+	}
+}
+
 // Members ask each other whether clients get in.
 func TestOptionsOfTheServer(t *testing.T) {
 	w, _ := newTestWorker()

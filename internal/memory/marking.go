@@ -24,6 +24,7 @@ func (p *Pacer) AwaitCollection() {
 }
 
 // A markWatch detects the collector's mark phase, which the runtime does not report: there has been a pause since the last cycle ended.
+// It misses a phase that began before it noticed that end.
 type markWatch struct {
 	mu             sync.Mutex
 	samples        []metrics.Sample
@@ -57,9 +58,12 @@ func (w *markWatch) isWorthWaiting() bool {
 // observe takes the runtime's counters, and reports whether a mark phase younger than maxMarkWait is under way.
 func (w *markWatch) observe(cycles, pauses uint64, now time.Time) bool {
 	if cycles != w.cycles {
+		if !w.since.IsZero() { // the runtime counts a cycle's second pause a moment after the cycle
+			pauses = max(pauses, w.pauses+2)
+		}
 		w.cycles, w.pauses, w.since = cycles, pauses, time.Time{}
 	}
-	if pauses == w.pauses {
+	if pauses <= w.pauses {
 		return false
 	}
 	if w.since.IsZero() {
