@@ -120,7 +120,7 @@ func (l *Loop) serveReady(idleSince *time.Duration) (done bool, err error) {
 	woken := l.engine.uptime()
 	for began := woken; ; began = *idleSince {
 		events := p.events[:sysPollNow(p.poller, p.events[:])]
-		l.batch.beginPoll()
+		l.batch.beginPoll(l.engine.isStormAt(began))
 		for i := range events {
 			if err := l.event(int(events[i].Fd), events[i].Events, 0); err != nil {
 				return true, err
@@ -148,7 +148,13 @@ func (l *Loop) serveReady(idleSince *time.Duration) (done bool, err error) {
 }
 
 // beginPoll stands in for the marker: a calm loop sees where its polls end, and calls endPoll itself.
-func (b *batch) beginPoll() { b.marked, b.events = true, 0 }
+// In a storm it polls so often that the size of a poll says nothing about its load, so it always sends in batches.
+func (b *batch) beginPoll(storm bool) {
+	b.marked, b.events = true, 0
+	if storm {
+		b.mean = max(b.mean, busyFrom*meanScale)
+	}
+}
 
 // sysPollNow is epoll_wait without a wait. A system call that the scheduler knows of would wake its monitor thread.
 func sysPollNow(epoll int, events []unix.EpollEvent) int {

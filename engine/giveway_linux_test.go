@@ -58,3 +58,23 @@ func TestStormParksBusyLoopsAndStarvesNone(t *testing.T) {
 	thaw()
 	wantRead(t, c, []byte("frozen"))
 }
+
+func TestLoopSendsInBatchesWhileAStormLasts(t *testing.T) {
+	e := start(t, Options{Loops: 1, Sends: SendNoRing})
+	var batched atomic.Bool
+	echo := funcs{data: func(c *Conn, p []byte) {
+		batched.Store(e.loop[0].batch.wants(c))
+		c.Send(p)
+	}}
+	c := dial(t, listen(t, e, echo.on).Addr())
+	for _, storm := range []time.Duration{time.Hour, 0} {
+		e.stormUntil.Store(int64(storm))
+		awaitMode(t, e.loop[0], parked)
+		for range 2 * probeEvery {
+			roundTrip(t, c, []byte("one at a time"))
+		}
+		if got := batched.Load(); got != (storm > 0) {
+			t.Errorf("in a storm of %v, batched = %v", storm, got)
+		}
+	}
+}
