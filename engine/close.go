@@ -174,6 +174,7 @@ func (c *Conn) unlink(l *Loop) {
 		l.engine.table.clear(int(c.fd))
 	}
 	l.wheel.disarm(c)
+	l.arrivals.forget(c)
 	l.untrack(c)
 	delete(l.resetting, c)
 	c.dropOut(l)

@@ -70,6 +70,7 @@ func (l *Loop) sendMove(m move) {
 	}
 	armed := c.timer.next != nil
 	l.wheel.disarm(c)
+	l.arrivals.forget(c)
 	l.untrack(c)
 	l.portOf(c).conns--
 	c.loop.Store(m.to)

@@ -75,7 +75,6 @@ func (o *Options) sweepInterval() time.Duration {
 }
 
 func (l *Loop) untrack(c *Conn) {
-	l.arrivals.forget(c)
 	if c.flags&flagTracked != 0 {
 		c.flags &^= flagTracked
 		delete(l.tracked, c)
