@@ -161,6 +161,10 @@ func (r *Request) addField(f field) {
 		}
 		r.Length = int64(n)
 	}
+	if len(value) == len(f.value()) {
+		r.Text = append(r.Text, f.line...)
+		return
+	}
 	r.Text = append(append(append(r.Text, f.line[:f.nameLen+2]...), value...), "\r\n"...)
 }
 
