@@ -76,7 +76,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		NoServer:     !o.ServerHeader,
 	}
 	r.Request, r.NoConventions = requestRules(c), o.NoConventions
-	r.Options.Reserves = reservedHeaders(c, r.Request)
+	r.Options.Reserves = reservedHeaders(c, &r.Request)
 	if c.FixedResponse != nil && c.FixedResponse.Status >= http.StatusBadRequest {
 		r.Refuses = c.FixedResponse.Status
 	}

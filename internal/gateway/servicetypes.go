@@ -121,7 +121,7 @@ func requestRules(c *conf.Service) (r headers.Rules) {
 }
 
 // reservedHeaders returns [session.Options].Reserves.
-func reservedHeaders(c *conf.Service, r headers.Rules) func(name []byte) bool {
+func reservedHeaders(c *conf.Service, r *headers.Rules) func(name []byte) bool {
 	return func(name []byte) bool {
 		return r.Edit.Drops(name) || r.FiltersForwarding && headers.ResemblesForwarding(name) ||
 			slices.ContainsFunc(c.ForwardAuth.Headers, func(listed string) bool { return headers.Alike(name, listed) })
