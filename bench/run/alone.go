@@ -12,21 +12,15 @@ import (
 // would count as the latency of the next server on that core.
 func aloneTurns(p *player, server int) (t turn, stop func()) {
 	pids, err := proc.Tree(server)
-	signal := func(s syscall.Signal) (err error) {
-		for _, pid := range pids {
-			err = errors.Join(err, syscall.Kill(pid, s))
-		}
-		return err
-	}
-	err = errors.Join(err, awaitIdle(pids), signal(syscall.SIGSTOP))
+	err = errors.Join(err, awaitIdle(pids), proc.Signal(pids, syscall.SIGSTOP))
 	t = func(s *Sample) error {
-		if err = errors.Join(err, signal(syscall.SIGCONT), awaitIdle(pids)); err == nil {
+		if err = errors.Join(err, proc.Signal(pids, syscall.SIGCONT), awaitIdle(pids)); err == nil {
 			s.Result, err = p.play()
 		}
-		return errors.Join(err, awaitIdle(pids), signal(syscall.SIGSTOP))
+		return errors.Join(err, awaitIdle(pids), proc.Signal(pids, syscall.SIGSTOP))
 	}
 	return t, func() {
-		_ = signal(syscall.SIGCONT)
+		_ = proc.Signal(pids, syscall.SIGCONT)
 		p.stop()
 	}
 }
