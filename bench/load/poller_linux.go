@@ -44,7 +44,8 @@ func (p *poller) wait(timeout time.Duration) []unix.EpollEvent {
 // await sleeps until an event is ready, or for timeout, which epoll would round to milliseconds.
 func (p *poller) await(timeout time.Duration) {
 	t := unix.NsecToTimespec(max(timeout, 0).Nanoseconds())
-	_, _ = unix.Ppoll([]unix.PollFd{{Fd: int32(p.fd), Events: unix.POLLIN}}, &t, nil)
+	fd := unix.PollFd{Fd: int32(p.fd), Events: unix.POLLIN}
+	_, _, _ = syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&fd)), 1, uintptr(unsafe.Pointer(&t)), 0, 0, 0)
 }
 
 // yield lets other processes that are ready run on this core.

@@ -159,6 +159,9 @@ func newClientContests() []contest {
 	balancers := []string{"nginx", tunedNginx, "haproxy"}
 	storm := messages(proxiedWSS, 100, 125)
 	storm.Rate, storm.Flood, storm.Duration = 5000, 3000, time.Second // the strangers of a flood arrive within a second
+	// A generator that shares its core with a loop gets half of it. If it needed more, the row would measure its own backlog.
+	sharedStorm := storm
+	sharedStorm.Rate = 1000
 	return []contest{
 		{name: "redirect", load: redirect, peers: balancers, lines: cpuLine("new client, redirected to a member", 0.65, betterPeer)},
 		{name: "redirect-queued", load: queued, peers: balancers, lines: cpuLine("redirect, with 500 clients waiting", 0.65, betterPeer)},
@@ -166,7 +169,7 @@ func newClientContests() []contest {
 		{name: "tls-full", setup: handshakes, load: full, peers: defaultPeers, lines: cpuLine("new TLS client, full handshake", 1.05, "nginx")},
 		{name: "tls-resumed", setup: handshakes, load: resumed, peers: defaultPeers, lines: cpuLine("new TLS client, resumed session", 1, "nginx")},
 		{name: "storm", load: storm, peers: defaultPeers, lines: []headlineLine{{"p99 latency of established clients in a storm of handshakes", p99Ratio, goal{0.5, betterPeer}}}},
-		{name: "storm-two", setup: twoLoops, load: storm, peers: defaultPeers, lines: []headlineLine{{"p99 latency in that storm, two loops", p99Ratio, goal{0.5, betterPeer}}}},
+		{name: "storm-two", setup: twoLoops, load: sharedStorm, peers: defaultPeers, lines: []headlineLine{{"p99 latency in that storm, two loops", p99Ratio, goal{0.5, betterPeer}}}},
 		{name: "overload", setup: overloaded, load: load.Options{Mode: load.Overload, URL: proxiedWSS, Conns: 16}, peers: defaultPeers, rounds: 3,
 			lines: []headlineLine{{"clients admitted under overload, as a share of capacity", goodput, goal{limit: 80}}}},
 	}
@@ -181,7 +184,7 @@ func idleContests() []contest {
 	return []contest{
 		{name: "wakeups", setup: twoLoops, load: held, peers: defaultPeers, rounds: roundsPerProcess, lines: []headlineLine{{"wake-ups a second while idle, two loops", wakeups, goal{limit: 30}}}},
 		{name: "idle", setup: fresh, load: idle(echoedWS, 15000), peers: []string{"uwebsockets"}, lines: []headlineLine{{"memory per idle client, no backend", memory, goal{1, "uwebsockets"}}}},
-		{name: "idle-tls", setup: fresh, load: idle(echoedWSS, 10000), rounds: 3, lines: []headlineLine{{"memory per idle TLS client, no backend", memory, goal{limit: 550}}}},
+		{name: "idle-tls", setup: fresh, load: idle(echoedWSS, 10000), lines: []headlineLine{{"memory per idle TLS client, no backend", memory, goal{limit: 550}}}},
 		{name: "idle-proxy", setup: fresh, load: idle(proxiedWS, maxPairs), peers: defaultPeers, rounds: 1, lines: []headlineLine{{"memory per idle client, with its backend connection", memory, goal{}}}},
 		{name: "upgrade", setup: upgrading, load: upgrade, rounds: roundsPerProcess, lines: []headlineLine{{"stall in an upgrade, per connection", stall, goal{limit: 14}}}},
 	}

@@ -108,7 +108,7 @@ func siteSizeContests() []contest {
 		return contest{name: name, setup: freshSite, load: o, peers: defaultPeers, rounds: 1, lines: []headlineLine{{title, memory, goal{limit: limit}}}}
 	}
 	probe := browserMessages(10)
-	probe.Rate, probe.Duration = 1000, 1500*time.Millisecond
+	probe.Rate, probe.Duration = 1000, 4*time.Second // a scrape can take 1.5 s on a slow core
 	return []contest{
 		idle("browser-idle-h2", pageVisits("/app/items/*", load.Browser{Dest: "document"}), "memory per idle HTTP/2 client", 6900),
 		idle("browser-idle-ws", browserMessages(0), "memory per idle WebSocket over TLS", 3000),
