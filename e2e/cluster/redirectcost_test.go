@@ -73,7 +73,7 @@ func TestRedirectTakesFiveSystemCalls(t *testing.T) {
 	t.Parallel()
 	program := harness.Installed(t, "strace", "strace")
 	m := memberWithOneLoop(t)
-	strace := harness.Start(t, t.TempDir(), "strace", nil, program, "-f", "-e", "trace=%desc,%net", "-e", "status=successful,failed", "-p", strconv.Itoa(m.Cmd.Process.Pid))
+	strace := harness.Start(t, t.TempDir(), "strace", nil, program, "-f", "-y", "-e", "trace=%desc,%net", "-e", "status=successful,failed", "-p", strconv.Itoa(m.Cmd.Process.Pid))
 	harness.Eventually(t, harness.Patience, func() bool { return strace.Ended() || strings.Contains(strace.Text(0), "attached") }, "strace does not attach")
 	if strace.Ended() {
 		t.Skipf("this system does not allow ptrace: %s", strace.Text(0))
@@ -92,22 +92,20 @@ func TestRedirectTakesFiveSystemCalls(t *testing.T) {
 	}
 }
 
-var tracedCall = regexp.MustCompile(`(\w+)\((?:\d+, EPOLL_CTL_\w+, )?(\d+)\b(.*)\) += (-?\d+)`)
+// tracedCall matches a call and the inode of its last socket, which for accept4 is the result. A descriptor would not do:
+// strace may report its reuse before another thread's close.
+var tracedCall = regexp.MustCompile(`(\w+)\(.*<socket:\[(\d+)\]>(.*)`)
 
 // callsOfEndedRedirects counts the sequences of system calls on sockets whose response has waited for the FIN.
 func callsOfEndedRedirects(trace string) map[string]int {
-	counts, calls, ends := map[string]int{}, map[string]string{}, map[string]bool{}
+	counts, calls, ends := map[string]int{}, map[string][]string{}, map[string]bool{}
+	trace = strings.ReplaceAll(trace, " <unfinished ...>\n", "") // strace breaks a line when another thread has an event during the call
 	for _, match := range tracedCall.FindAllStringSubmatch(trace, -1) {
-		name, fd, args, result := match[1], match[2], match[3], match[4]
-		if name == "accept4" {
-			calls[result] = name
-			continue
-		}
-		calls[fd] += " " + name
-		ends[fd] = ends[fd] || strings.Contains(args, "MSG_MORE")
-		if name == "close" && ends[fd] {
-			counts[calls[fd]]++
-			ends[fd] = false
+		name, socket, args := match[1], match[2], match[3]
+		calls[socket] = append(calls[socket], name)
+		ends[socket] = ends[socket] || strings.Contains(args, "MSG_MORE")
+		if name == "close" && ends[socket] {
+			counts[strings.Join(calls[socket], " ")]++
 		}
 	}
 	return counts
