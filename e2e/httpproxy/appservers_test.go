@@ -65,6 +65,8 @@ func TestWithJupyter(t *testing.T) {
 	const hashOfSecret = "sha256:5e884898da28:59b644301c5330c307cc4ae0647a5548ce0d1fb1d0ba696f4f76c601dce377c8"
 	a.Serve([]string{"PYTHONPATH=" + packages, "JUPYTER_CONFIG_DIR=" + a.Dir, "JUPYTER_DATA_DIR=" + a.Dir, "JUPYTER_RUNTIME_DIR=" + a.Dir, "IPYTHONDIR=" + a.Dir},
 		"python3", "-m", "jupyter_server", "--ip", a.Host, "--port", a.Port, "--no-browser", "--allow-root",
+		// With TCP, other tests can take a kernel's ports before it binds them. The default path is too long for a Unix socket.
+		"--KernelManager.transport=ipc", "--KernelManager.ip=kernel",
 		"--IdentityProvider.token=", "--PasswordIdentityProvider.hashed_password="+hashOfSecret)
 	for _, front := range []string{"http", "https"} {
 		a.Client("login: 302\ncomputed: 42\nkernel: ok\na page of another site: 403\n", backend.AppFile(t, "jupyter.mjs"), a.Behind("http", front), "secret")
