@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-	"time"
 )
 
 // A Broker is a message broker of the system's packages. It may be restarted,
@@ -26,7 +25,7 @@ func (b *Broker) Run(t *testing.T) *Broker {
 	t.Helper()
 	b.Process = Start(t, b.Dir, b.Name, b.Env, b.Argv...)
 	for _, addr := range b.Addrs {
-		Eventually(t, 90*time.Second, func() bool { return b.Ended() || Reachable(addr) }, "%s does not listen on %s", b.Name, addr)
+		Eventually(t, 3*Patience, func() bool { return b.Ended() || Reachable(addr) }, "%s does not listen on %s", b.Name, addr)
 	}
 	if b.Ended() {
 		t.Fatalf("%s has ended:\n%s", b.Name, b.Tail(20))

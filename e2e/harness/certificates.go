@@ -102,6 +102,7 @@ func (r *Rig) DialOver(m *Member, host string, port, secure int, roots *x509.Cer
 	r.T.Helper()
 	v := &Visit{R: r}
 	o := client.Options{
+		Pong: Patience, // a busy machine must not look like a lost connection
 		TLS: &tls.Config{RootCAs: roots, VerifyConnection: func(s tls.ConnectionState) error {
 			v.Issued = s.PeerCertificates[0].SerialNumber.String()
 			return nil
