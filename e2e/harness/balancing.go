@@ -240,6 +240,11 @@ func (f *Fleet) Visits(n int, cookie string) (to map[*Member]int, set int) {
 		if m == nil {
 			f.T.Fatalf("status %d, location %q", r.Status, r.Location())
 		}
+		if to[m] == 0 { // balancers avoid a member at which a client does not arrive
+			if _, err := Ask(Plain, m.Addr(), r.Location()); err != nil {
+				f.T.Fatal(err)
+			}
+		}
 		to[m]++
 		if r.Cookie() != "" {
 			set++
