@@ -34,6 +34,9 @@ func (l *Lease) ExpectHandover() { l.retryState().isHandover = true }
 
 func (l *Lease) isHandshake() bool { return l.retry != nil && l.retry.isHandshake }
 
+// isHeldBack reports whether l has met a limit on unanswered handshakes.
+func (l *Lease) isHeldBack() bool { return l.retry != nil && !l.retry.heldBackAt.IsZero() }
+
 // handshake returns the place that l holds, or nil.
 func (l *Lease) handshake() *pacing.Handshake {
 	if l.retry == nil {
@@ -43,7 +46,11 @@ func (l *Lease) handshake() *pacing.Handshake {
 }
 
 func (l *Lease) handshakeLimit() pacing.Limit {
-	return pacing.Limit{Fixed: l.pool.o.Handshakes, Adaptive: !l.pool.o.Unpaced, HasWaited: !l.retry.deadline.IsZero()}
+	limit := pacing.Limit{Fixed: l.pool.o.Handshakes, Adaptive: !l.pool.o.Unpaced, HasWaited: !l.retry.deadline.IsZero()}
+	if l.isHeldBack() {
+		limit.Waited = time.Since(l.retry.heldBackAt)
+	}
+	return limit
 }
 
 // holdsBack reports whether l is for a handshake that e has no place for.
@@ -51,7 +58,9 @@ func (e *Endpoint) holdsBack(l *Lease) bool {
 	if !l.isHandshake() || !e.pacer.Handshakes.IsFull(l.retry.client, l.handshakeLimit()) {
 		return false
 	}
-	l.retry.isHeldBack = true
+	if !l.isHeldBack() {
+		l.retry.heldBackAt = time.Now()
+	}
 	l.pool.queue.hasPaced.Store(true)
 	return true
 }

@@ -209,6 +209,115 @@ func TestLimitEndsAtAServerThatHasOnlyBecomeSlower(t *testing.T) {
 	})
 }
 
+// When nobody is served, a slow backend looks like an overloaded one, and only a limit can tell.
+func TestUselessLimitEndsAndReturnsEverMoreRarely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const login = 3 * time.Second
+		p := newRig(t, 1, Options{}).Pool
+		storm(t, []*Pool{p}, 1, time.Minute, after(50*time.Millisecond))
+		var impatient sync.WaitGroup
+		defer impatient.Wait()
+		impatient.Go(func() { storm(t, []*Pool{p}, 100, time.Second, after(login)) })
+		var trials, pauses []time.Duration
+		for since, wasLimited := time.Now(), false; len(trials) < 4; time.Sleep(100 * time.Millisecond) {
+			isLimited := p.Endpoints()[0].pacer.Handshakes.IsLimited()
+			switch {
+			case time.Since(since) > time.Minute:
+				t.Fatalf("limited: %v for a minute, after trials of %v", isLimited, trials)
+			case isLimited == wasLimited:
+				continue
+			case isLimited:
+				pauses = append(pauses, time.Since(since))
+			default:
+				trials = append(trials, time.Since(since))
+			}
+			since, wasLimited = time.Now(), isLimited
+		}
+		if t.Log(trials, pauses); slices.Max(trials) > 4*login || pauses[3] < 3*pauses[1] {
+			t.Error("want trials of at most four logins' time, and pauses that double")
+		}
+	})
+}
+
+func TestPatientClientOutwaitsTheLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const login, timeout = 5 * time.Second, time.Second
+		p := newRig(t, 1, Options{}).Pool
+		storm(t, []*Pool{p}, 1, time.Minute, after(50*time.Millisecond))
+		var impatient sync.WaitGroup
+		defer impatient.Wait()
+		impatient.Go(func() { storm(t, []*Pool{p}, 100, timeout, after(login)) })
+		for i := 0; p.Waiting() == 0; i++ {
+			if time.Sleep(time.Second); i == 60 {
+				t.Fatal("no limit has begun")
+			}
+		}
+		if took := storm(t, []*Pool{p}, 50, time.Minute, after(login)); took > login+2*timeout {
+			t.Errorf("patient clients took %v", took)
+		}
+	})
+}
+
+func TestThawStartsNoLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, thaw := newRig(t, 1, Options{}).Pool, time.Now().Add(15*time.Second)
+		backend := func(conn context.Context) <-chan struct{} {
+			if left := time.Until(thaw); left < 10*time.Second {
+				return after(max(left, 0) + 100*time.Millisecond)(conn)
+			}
+			return after(100 * time.Millisecond)(conn)
+		}
+		var clients sync.WaitGroup
+		for i := range 1500 {
+			clients.Go(func() { shake(t, p, clientAddr(i), 2*time.Second, backend) })
+			time.Sleep(20 * time.Millisecond)
+		}
+		if clients.Wait(); p.HasPaced() {
+			t.Error("a client had to wait")
+		}
+	})
+}
+
+// Some clients are still served in these overloads, so the backend has to show its queue.
+func TestStormEndsBesidePatientClients(t *testing.T) {
+	testkit.Slow(t)
+	for name, tt := range map[string]struct {
+		interval time.Duration // between impatient clients; the backend needs 20 ms
+		within   time.Duration
+	}{
+		"in a burst":    {time.Millisecond, time.Minute},
+		"one after one": {15 * time.Millisecond, 2 * time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p, s := newRig(t, 1, Options{}).Pool, &loginServer{workers: 10, login: 200 * time.Millisecond}
+				var patient, impatient sync.WaitGroup
+				defer patient.Wait()
+				for i := range 600 {
+					patient.Go(func() {
+						if time.Sleep(time.Duration(i) * time.Second / 5); !shake(t, p, clientAddr(5000+i), time.Minute, s.handshake) {
+							t.Errorf("patient client %d has failed", i)
+						}
+					})
+				}
+				began := time.Now()
+				for i := range 1000 {
+					time.Sleep(tt.interval)
+					impatient.Go(func() {
+						for time.Since(began) < stormEnd && !shake(t, p, clientAddr(i), 3*time.Second, s.handshake) {
+							time.Sleep(time.Duration(1000+i) * 2 * time.Millisecond)
+						}
+					})
+				}
+				impatient.Wait()
+				if t.Log(time.Since(began)); time.Since(began) > tt.within {
+					t.Errorf("want at most %v", tt.within)
+				}
+			})
+		})
+	}
+}
+
 func TestOutsiderSlowsNobody(t *testing.T) {
 	const login = 5 * time.Second
 	for name, tt := range map[string]struct {

@@ -25,7 +25,7 @@ func (q *waitQueue) laneOf(l *Lease) *lane {
 	switch {
 	case l.retry.isHandover:
 		return &q.lanes[handoverLane]
-	case l.retry.isHeldBack:
+	case l.isHeldBack():
 		return &q.lanes[heldBackLane]
 	case l.retry.isHandshake:
 		return &q.lanes[handshakeLane]

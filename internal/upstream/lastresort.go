@@ -59,5 +59,5 @@ func (h *healthChecker) retest(now time.Time) {
 // endpoints that are down, and does not wait once an attempt of its own has failed. A paced client waits in any case:
 // a window is full only while the backend takes connections.
 func (l *Lease) waitsForLastResort() bool {
-	return !l.healthyOnly && (l.isPaced() || l.retry != nil && l.retry.isHeldBack || l.pool.o.ActiveChecks && l.Err() == nil)
+	return !l.healthyOnly && (l.isPaced() || l.retry != nil && l.isHeldBack() || l.pool.o.ActiveChecks && l.Err() == nil)
 }

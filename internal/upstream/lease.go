@@ -66,7 +66,7 @@ type requestState struct {
 	isHandshake  bool
 	isSubrequest bool // it counts as a handshake
 	isHandover   bool
-	isHeldBack   bool
+	heldBackAt   time.Time
 }
 
 func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && r.failed.Has(e) }

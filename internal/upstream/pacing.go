@@ -174,7 +174,7 @@ func (p *Pool) HasQueuedHandshakes() bool {
 
 // rejects reports whether w may not wait, and if so gives it its error. Held lock: mu.
 func (q *waitQueue) rejects(w *waiter) bool {
-	if !q.rejectsPaced.Load() || !w.lease.isPaced() && !w.lease.retry.isHeldBack || w.lease.healthyOnly {
+	if !q.rejectsPaced.Load() || !w.lease.isPaced() && !w.lease.isHeldBack() || w.lease.healthyOnly {
 		return false
 	}
 	w.err, w.lease.retry.err = outage.ErrBackedUp, outage.ErrBackedUp

@@ -219,11 +219,17 @@ func (q *waitQueue) dispatch() {
 	}
 }
 
+func (q *waitQueue) onTimer() {
+	q.mu.Lock()
+	q.serveAndUnlock(serving{isTimer: true})
+}
+
 // A serving says which waiters may have become able to go on.
 type serving struct {
 	first   *waiter       // only those from this one on in its lane; may be nil
 	isAlone bool          // only that one
 	room    *pacing.Pacer // only those that can use this window, until it is full; may be nil
+	isTimer bool          // also those for which only time has passed
 }
 
 // cursor returns the order in which s serves a lane: from its end if it is long and clients are giving up. Held lock: mu.
@@ -253,9 +259,15 @@ func (q *waitQueue) serveAndUnlock(s serving) {
 			cursors[i], misses = cursor{}, misses+1
 		}
 	}
+	if s.isTimer { // a client that has been held back for long may pass, whatever the order of its lane
+		oldest := cursor{q.lanes[heldBackLane].waiters.Front(), (*list.Element).Next}
+		for w := q.serveNext(&oldest, nil); w != nil; w = q.serveNext(&oldest, nil) {
+			served = append(served, w)
+		}
+	}
 	for i := range q.lanes {
 		for w := q.lanes[i].first(); w != nil && !time.Now().Before(w.deadline()); w = q.lanes[i].first() {
-			if w.err = outage.ErrNoneFree; w.lease.isPaced() || w.lease.retry.isHeldBack {
+			if w.err = outage.ErrNoneFree; w.lease.isPaced() || w.lease.isHeldBack() {
 				w.err = outage.ErrBackedUp
 			}
 			w.lease.retry.err = w.err
@@ -288,7 +300,7 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 		w.err = w.lease.takeSlot()
 		switch lane := q.laneOf(&w.lease); {
 		case !errors.Is(w.err, ErrBusy):
-			if w.err == nil && w.lease.retry.place == nil && !w.lease.retry.isHeldBack { // else the endpoint's pacer limits it
+			if w.err == nil && w.lease.retry.place == nil && !w.lease.isHeldBack() { // else the endpoint's pacer limits it
 				w.lease.dequeued = true
 				q.connecting++
 			}
@@ -340,7 +352,7 @@ func (q *waitQueue) armTimer() {
 	due := now.Add(delay)
 	switch {
 	case q.timer == nil:
-		q.timer = time.AfterFunc(delay, q.dispatch)
+		q.timer = time.AfterFunc(delay, q.onTimer)
 	case now.Before(q.due) && q.due.Before(due): // a pending timer is never put off
 		return
 	default:

@@ -10,22 +10,26 @@ import (
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
+// assumedPatience is how long the client of a login is taken to wait, since a realm is not told when it leaves.
+const assumedPatience = loginTimeout / 4
+
 // A gate limits the logins at the servers of a realm: always to a fixed number, and to the adaptive limit of
-// [pacing.Handshakes] during an overload. A realm is not told when a client leaves, so its evidence is the logins that
-// time out in the queue. The limit then applies to every address. A gate is safe for any goroutine.
+// [pacing.Handshakes] during an overload. That limit rests on assumedPatience, so it applies only while logins time out
+// in the queue, and then to every address. A gate is safe for any goroutine.
 type gate struct {
 	unanswered pacing.Handshakes
 
-	mu      sync.Mutex
-	free    int
-	waiters overload.Queue[chan *pacing.Handshake]
+	mu         sync.Mutex
+	free       int
+	timedOutAt time.Time // of the latest login that got no place
+	waiters    overload.Queue[chan *pacing.Handshake]
 }
 
 func newGate(n int) *gate { return &gate{free: n} }
 
 // acquire waits for a place, which the caller must release. It returns nil if ctx ends first.
 func (g *gate) acquire(ctx context.Context) *pacing.Handshake {
-	began, granted := time.Now(), make(chan *pacing.Handshake, 1)
+	granted := make(chan *pacing.Handshake, 1)
 	g.mu.Lock()
 	entry := g.waiters.Push(granted)
 	g.dispatch()
@@ -40,7 +44,7 @@ func (g *gate) acquire(ctx context.Context) *pacing.Handshake {
 	if !g.waiters.Remove(entry) {
 		return <-granted
 	}
-	g.unanswered.TimedOut(netip.Addr{}, time.Since(began))
+	g.timedOutAt = time.Now()
 	return nil
 }
 
@@ -55,7 +59,7 @@ func (g *gate) release(place *pacing.Handshake) {
 // dispatch gives the free places to waiters. It needs no timer, since every login has a timeout. Held lock: mu.
 func (g *gate) dispatch() {
 	for g.free > 0 && g.waiters.Len() > 0 {
-		place := g.unanswered.Begin(netip.Addr{}, pacing.Limit{Adaptive: true, HasWaited: true})
+		place := g.unanswered.Begin(netip.Addr{}, pacing.Limit{Adaptive: time.Since(g.timedOutAt) < loginTimeout, HasWaited: true})
 		if place == nil {
 			return
 		}

@@ -243,7 +243,9 @@ func (r *realm) judge(client auth.Client, authorization []byte, roles []string) 
 	// A server that got only what the queue has left of the time would be blamed for being late.
 	ctx, cancel := context.WithTimeout(r.ctx, max(loginTimeout-time.Since(began), askTimeout))
 	defer cancel()
+	departure := time.AfterFunc(assumedPatience, func() { place.Abandon() })
 	res := r.Check(ctx, client, authorization, roles)
+	departure.Stop()
 	if res.Status != auth.Unavailable {
 		place.Answered(res.Status == auth.OK)
 	}

@@ -47,8 +47,8 @@ func (c backendCase) viaHTTPProxy(scheme, request string) func(*rig) recovery.At
 func TestRecoveryOfWebSocketHandshakes(t *testing.T) {
 	testkit.Slow(t)
 	surge, freeze := pooled, pooled
-	surge.Only = recovery.Surge
-	freeze.Only, freeze.Backlog = recovery.Freeze, 8*time.Second // a frozen backend gives no evidence, and gets every attempt
+	surge.Only, surge.Backlog = recovery.Surge, 5*time.Second // the backend gets every attempt until it shows its queue
+	freeze.Only, freeze.Backlog = recovery.Freeze, 10*time.Second // a frozen backend gives no evidence, and gets every attempt
 	for _, c := range []backendCase{
 		{"no limit", unlimited, upstream.Options{}},
 		{"maximum", pooled, upstream.Options{Maximum: workers}},
@@ -86,8 +86,8 @@ func TestRecoveryOfForwardAuth(t *testing.T) {
 	}
 	run(t, "parallel server", unlimited, clients)
 	surge, freeze := pooled, pooled
-	surge.Only = recovery.Surge
-	freeze.Only, freeze.Backlog = recovery.Freeze, 9*time.Second // as for handshakes
+	surge.Only, surge.Backlog = recovery.Surge, 13*time.Second // as for handshakes
+	freeze.Only, freeze.Backlog = recovery.Freeze, 11*time.Second
 	run(t, "pool", surge, clients)
 	run(t, "frozen pool", freeze, clients)
 	timeout, surge.Timeout = time.Second, time.Minute

@@ -2,8 +2,6 @@ package pacing
 
 import (
 	"math"
-	"net/netip"
-	"slices"
 	"time"
 )
 
@@ -14,59 +12,98 @@ const (
 	minDepartures, departureWindow = 8, 5 * time.Second
 	// sampleEvery is the number of departures for each handshake that is kept open to measure the latency.
 	sampleEvery = 16
-	// maxSources is the number of addresses up to which departures concern only those addresses.
-	maxSources = 4
-
-	// The target delay begins at minTarget above the usual latency, and grows by 1 s in targetGrowth seconds.
-	minTarget, targetGrowth = 250 * time.Millisecond, 20
+	// A server serves nobody once it has not done so for unservedTime, while unservedClients have given up.
+	unservedTime, unservedClients = 2 * time.Second, 32
+	// quickShare is how many clients a long queue in random order serves at once, for each one that gives up.
+	quickShare = 1.0 / 16
+	// minCollapse is how long a collapse has to last. A server that thaws after a freeze looks like one for a moment.
+	minCollapse = time.Second
+	// After a limit that has not helped, a collapse is ignored for a pause that doubles within these bounds.
+	minPause, maxPause = 5 * time.Second, 5 * time.Minute
+	// minRise is the least rise of the latency that counts.
+	minRise = 250 * time.Millisecond
 	// usualWindow is how long the usual latency takes to follow a server that has become slower for good.
 	usualWindow = 5 * time.Minute
 )
 
-// An evidence decides whether a server is failing its clients because it has too many handshakes. Clients must be giving
-// up, and its latency must have multiplied. Anyone can fake the first, but only a queue explains both: logins that are
-// slow in parallel keep their latency, and handshakes that hang have none.
+// An evidence decides whether a server is failing its clients because it has too many handshakes.
+//
+// A latency that rises while clients give up does not show that: logins that run in parallel vary and drift too, and some
+// clients are impatient. A limit would fail the others. So it takes one of these as well:
+//
+//   - the order of the responses shows a queue (see [queueOrder]);
+//   - the [backlog] keeps growing;
+//   - the server has collapsed: however long clients wait, most of them fail. A limit then has little to lose.
 type evidence struct {
-	mean       time.Duration // latency of the latest responses; 0 before the first
+	// Of all accepted handshakes.
+	mean       time.Duration // latency of the latest; 0 before the first
 	latest     time.Duration
-	usual      time.Duration // the lowest mean since provenAt
+	usual      time.Duration // about the lowest mean
 	answeredAt time.Time
-	provenAt   time.Time
+	lateAt     time.Time // of the latest whose client had left
+	order      queueOrder
+	backlog    backlog
 
+	// Of the clients that were served.
+	served     fadingCount
+	quick      fadingCount // at about the usual latency
+	peakRate   float64     // in a second
+	servedAt   time.Time
+	servedWait time.Duration // the mean of the latest
+
+	// Of the clients that gave up.
 	departures fadingCount
+	patience   time.Duration // the mean wait of the latest
+	unserved   int           // since servedAt
 	unsampled  int
-	patience   time.Duration // the mean wait of the latest clients that gave up
-	sources    []source      // of those clients; one more than maxSources stands for all
+
+	outcomes    *outcomes // nil until a client has waited for minPatience
+	collapsedAt time.Time // zero unless the server seems to have collapsed
+	pause       time.Duration
+	pausedUntil time.Time
 }
 
-type source struct {
-	network netip.Prefix
-	since   time.Time
+// addResponse counts an accepted handshake.
+func (e *evidence) addResponse(now time.Time, h *Handshake) {
+	took := now.Sub(h.began)
+	e.addLatency(now, took)
+	e.order.add(now, h.began)
+	if h.isAbandoned {
+		e.lateAt = now
+		return
+	}
+	e.peakRate = max(e.peakRate, e.served.add(now, departureWindow)/departureWindow.Seconds())
+	e.servedAt, e.servedWait, e.unserved = now, blend(e.servedWait, took, 1.0/16), 0
+	if !e.hasRisen(took) {
+		e.quick.add(now, departureWindow)
+	}
+	if took >= minPatience {
+		e.outcomesAt(now).addServed(took)
+	}
 }
 
-func (e *evidence) addResponse(now time.Time, took time.Duration) {
+func (e *evidence) addLatency(now time.Time, took time.Duration) {
 	gap := min(now.Sub(e.answeredAt), time.Second)
-	if e.answeredAt = now; e.mean == 0 {
+	if e.mean == 0 {
 		e.mean, e.usual = took, took
 	}
 	weight := max(1.0/16, gap.Seconds()/2)
 	if took < e.mean/8 && e.latest < e.mean/8 { // the queue is gone
 		weight = 0.5
 	}
-	e.mean, e.latest = blend(e.mean, took, weight), took
-	e.usual = min(e.mean, blend(e.usual, e.mean, gap.Seconds()/usualWindow.Seconds()))
+	e.mean, e.latest, e.answeredAt = blend(e.mean, took, weight), took, now
+	if !e.fails(now, 1) {
+		e.usual = blend(e.usual, e.mean, gap.Seconds()/usualWindow.Seconds())
+	}
+	e.usual = min(e.usual, e.mean)
 }
 
-// addDeparture counts a client that has given up, and reports whether its handshake is one of the sample.
-func (e *evidence) addDeparture(now time.Time, client netip.Addr, waited time.Duration) (isSample bool) {
-	if waited < minPatience {
-		return false
-	}
+// addDeparture counts a client that has given up after that wait, and reports whether its handshake is one of the sample.
+func (e *evidence) addDeparture(now time.Time, waited time.Duration) (isSample bool) {
 	n := e.departures.add(now, departureWindow)
 	e.patience = blend(e.patience, waited, 1/n)
-	if !e.concerns(client) {
-		e.sources = append(e.sources, source{networkOf(client), now})
-	}
+	e.outcomesAt(now).addDeparted(waited)
+	e.unserved++
 	if n < minDepartures {
 		e.unsampled = 0
 		return false
@@ -75,39 +112,85 @@ func (e *evidence) addDeparture(now time.Time, client netip.Addr, waited time.Du
 	return e.unsampled%sampleEvery == 1
 }
 
-// TimedOut counts a client that has waited in vain for a place as one that has given up.
-func (s *Handshakes) TimedOut(client netip.Addr, waited time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	now := time.Now()
-	s.evidence.addDeparture(now, client, waited)
-	s.judge(now)
-}
-
-func (e *evidence) forgetOldClients(now time.Time) {
-	e.sources = slices.DeleteFunc(e.sources, func(s source) bool { return now.Sub(s.since) > departureWindow })
-}
-
-// concerns reports whether client may be one of those that give up and retry. An outsider can thus slow only itself.
-func (e *evidence) concerns(client netip.Addr) bool {
-	return len(e.sources) > maxSources || slices.ContainsFunc(e.sources, func(s source) bool { return s.network == networkOf(client) })
-}
-
-func networkOf(client netip.Addr) netip.Prefix {
-	client = client.Unmap()
-	network, _ := client.Prefix(min(client.BitLen(), 64))
-	return network
-}
-
-// judge reports whether the server is overloaded, and the delay to aim for. One rise of the latency counts once.
-func (e *evidence) judge(now time.Time) (target time.Duration, isOverloaded bool) {
-	hasRisen := e.mean >= 2*e.usual+minTarget && e.mean >= e.patience/4 && now.Sub(e.answeredAt) < departureWindow
-	if !hasRisen || e.departures.at(now, departureWindow) < minDepartures {
-		return 0, false
+func (e *evidence) outcomesAt(now time.Time) *outcomes {
+	if e.outcomes == nil {
+		e.outcomes = new(outcomes)
 	}
-	target = min(e.usual*3/2+minTarget, e.patience*3/4)
-	e.usual, e.provenAt = e.mean, now
-	return target, true
+	e.outcomes.fade(now)
+	return e.outcomes
+}
+
+// isOverloaded reports whether a limit should begin. longestWait tells how long the oldest client has waited so far.
+func (e *evidence) isOverloaded(now time.Time, longestWait func() time.Duration) bool {
+	isWasting := e.isWasting(now)
+	if isWasting && e.usual < e.patience/2 && e.hasQueue(now) {
+		return true
+	}
+	if !isWasting || now.Before(e.pausedUntil) || !e.hasCollapsed(now, longestWait) {
+		e.collapsedAt = time.Time{}
+		return false
+	}
+	if e.collapsedAt.IsZero() {
+		e.collapsedAt = now
+	}
+	return now.Sub(e.collapsedAt) >= minCollapse
+}
+
+// isWasting reports whether the server has become slower, and mostly works for clients that have left.
+func (e *evidence) isWasting(now time.Time) bool {
+	return e.fails(now, 1) && now.Sub(e.lateAt) < departureWindow && e.hasRisen(e.mean)
+}
+
+func (e *evidence) hasRisen(latency time.Duration) bool { return latency >= 2*e.usual+minRise }
+
+func (e *evidence) hasQueue(now time.Time) bool {
+	return e.order.showsQueue(now) || e.backlog.keepsGrowing() && e.isSlowForAll(now)
+}
+
+// isSlowForAll tells a queue from a server that is slow for only some of its clients.
+func (e *evidence) isSlowForAll(now time.Time) bool {
+	return e.quick.at(now, departureWindow) <= quickShare*e.departures.at(now, departureWindow)
+}
+
+// hasCollapsed reports whether waiting has stopped to pay. A long queue in random order still serves a few by luck.
+func (e *evidence) hasCollapsed(now time.Time, longestWait func() time.Duration) bool {
+	servesByLuck := e.fails(now, 2) && e.isSlowForAll(now) && e.usual <= e.patience/4 && e.servedWait <= e.patience
+	if !servesByLuck && !e.servesNobody(now) {
+		return false
+	}
+	waits := e.outcomesAt(now)
+	return !waits.rewardPatience() && longestWait() <= waits.longestPatience()
+}
+
+// fails reports whether at least that many clients give up for each one that is served.
+func (e *evidence) fails(now time.Time, ratio float64) bool {
+	if e.departures.n < minDepartures { // the usual case needs no arithmetic
+		return false
+	}
+	return e.departures.at(now, departureWindow) >= max(minDepartures, ratio*e.served.at(now, departureWindow))
+}
+
+func (e *evidence) servesNobody(now time.Time) bool {
+	return now.Sub(e.servedAt) >= unservedTime && e.unserved >= unservedClients
+}
+
+// isTimely reports whether clients would easily wait for a response that takes that long.
+func (e *evidence) isTimely(took time.Duration) bool { return took < e.patience*3/4 }
+
+// takePeakRate returns the highest rate at which the server has served clients, and forgets it: it may be out of date.
+func (e *evidence) takePeakRate() float64 {
+	rate := e.peakRate
+	e.peakRate = 0
+	return rate
+}
+
+// refute records that a limit has not helped.
+func (e *evidence) refute(now time.Time) {
+	if now.Sub(e.pausedUntil) > maxPause {
+		e.pause = 0
+	}
+	e.pause = min(max(2*e.pause, minPause), maxPause)
+	e.pausedUntil, e.order, e.backlog.rounds = now.Add(e.pause), queueOrder{}, 0
 }
 
 func blend(mean, sample time.Duration, weight float64) time.Duration {

@@ -26,7 +26,7 @@ func (f *FirstMessages) Unanswered(waited time.Duration) {
 	switch {
 	case f.timeout == 0 || f.departures.at(now, 2*f.timeout) < 0.5:
 		f.timeout, f.departures, f.status = waited, fadingCount{1, now}, Period{}
-	case (waited - f.timeout).Abs() > f.timeout/10+minTarget:
+	case (waited - f.timeout).Abs() > f.timeout/10+minRise:
 		f.departures.n--
 	case f.departures.add(now, 2*f.timeout) >= 2*minDepartures:
 		if f.status.Until = now; f.status.Since.IsZero() {

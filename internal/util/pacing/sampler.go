@@ -13,7 +13,7 @@ const sampleInterval = 100 * time.Millisecond
 // A sampler picks the requests that take a place among the [Handshakes]. Its times are monotonic.
 type sampler struct {
 	next, allUntil atomic.Int64
-	isSlow         atomic.Bool // the latest response took minTarget or more
+	isSlow         atomic.Bool // the latest response took minRise or more
 }
 
 func (s *sampler) takeAll() { s.allUntil.Store(monotonic.Now() + int64(limitHoldTime)) }

@@ -1,0 +1,99 @@
+package pacing
+
+import (
+	"container/list"
+	"net/netip"
+	"time"
+)
+
+const (
+	// A server that has responded slowly within slowWithin may serve its queue in any order, for up to maxQueued.
+	slowWithin, maxQueued = 10 * time.Second, time.Minute
+	// minLinger is how long an abandoned handshake stays open at a server that shows no progress.
+	minLinger = 30 * time.Second
+)
+
+// A Handshake is a place among the unanswered [Handshakes] of a server. It is safe for any goroutine.
+type Handshake struct {
+	of          *Handshakes
+	element     *list.Element
+	client      netip.Addr
+	began       time.Time
+	waited      time.Duration // for its place
+	weight      int           // in the backlog: a sample stands for others
+	wasLimited  bool
+	isExempt    bool // see Handshakes.exempt
+	isProbe     bool // the adaptive limit was as low as it gets
+	isAbandoned bool
+}
+
+// Answered records the response to h. A quick rejection says nothing about the server's capacity.
+func (h *Handshake) Answered(isAccepted bool) {
+	s := h.of
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	took := now.Sub(h.began)
+	if !isAccepted && (s.evidence.mean == 0 || took < s.evidence.mean/2) {
+		return
+	}
+	if s.servedDial = latest(s.servedDial, h.began); took >= reorderTime {
+		s.slowAt = now
+	}
+	s.sampler.isSlow.Store(took >= minRise)
+	s.gap = min(now.Sub(s.evidence.answeredAt), took)
+	if s.IsLimited() && !h.isExempt && !h.isAbandoned {
+		s.adaptive.served.add(now, s.adaptive.target)
+	}
+	if !isAccepted { // any slow URL would do for a rejection
+		return
+	}
+	s.evidence.addResponse(now, h)
+	if s.IsLimited() {
+		s.review(now, h)
+	}
+}
+
+// Abandon records that the client of h has given up, and reports whether the connection should stay open until the
+// response. Most servers finish the work anyway, so under a limit the place has to stay taken. Without a limit only a
+// sample stays, since a server that responds to nobody in time would otherwise show no latency at all.
+func (h *Handshake) Abandon() (lingers bool) {
+	s := h.of
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	h.isAbandoned = true
+	waited := h.waited + now.Sub(h.began)
+	if waited < minPatience {
+		return h.wasLimited
+	}
+	s.sampler.takeAll()
+	if s.IsLimited() {
+		s.adaptive.maxWait = max(s.adaptive.maxWait, waited*9/8)
+	} else {
+		s.sources.forgetOld(now)
+	}
+	s.sources.add(now, h.client)
+	isSample := s.evidence.addDeparture(now, waited)
+	if isSample && !h.wasLimited && h.weight > 0 {
+		s.setWeight(h, sampleEvery)
+	}
+	return isSample || h.wasLimited
+}
+
+// IsQueued reports whether h seems to await its turn at a server that is responding to others after a long wait. An
+// abandoned handshake has no other timeout.
+func (h *Handshake) IsQueued() bool {
+	s, age := h.of, time.Since(h.began)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return h.isAbandoned && age < minLinger || time.Since(s.slowAt) < slowWithin && (age < maxQueued || s.servedDial.Sub(h.began) < reorderTime)
+}
+
+// End returns the place of h.
+func (h *Handshake) End() {
+	h.of.mu.Lock()
+	defer h.of.mu.Unlock()
+	h.of.remove(h)
+	h.of.setWeight(h, 0)
+}

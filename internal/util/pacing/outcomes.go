@@ -1,0 +1,61 @@
+package pacing
+
+import (
+	"math"
+	"time"
+)
+
+const (
+	// The buckets of outcomes grow by 9% each, from minPatience to a minute.
+	bucketsPerDoubling, numBuckets = 8, 52
+	// An outcome fades to 1/e in outcomeWindow, and is forgotten below minWeight: after a minute.
+	outcomeWindow, minWeight = 20 * time.Second, 0.05
+)
+
+// An outcomes is a histogram of how long the latest clients have waited, for those that were served and those that gave
+// up. The zero value is ready.
+type outcomes struct {
+	served, departed [numBuckets]float32
+	fadedAt          time.Time
+}
+
+func bucketOf(wait time.Duration) int {
+	i := int(bucketsPerDoubling * math.Log2(float64(wait)/float64(minPatience)))
+	return min(max(i, 0), numBuckets-1)
+}
+
+func (o *outcomes) fade(now time.Time) {
+	elapsed := now.Sub(o.fadedAt)
+	if elapsed < time.Second {
+		return
+	}
+	factor := float32(math.Exp(-elapsed.Seconds() / outcomeWindow.Seconds()))
+	for i := range numBuckets {
+		o.served[i] *= factor
+		o.departed[i] *= factor
+	}
+	o.fadedAt = now
+}
+
+func (o *outcomes) addDeparted(wait time.Duration) { o.departed[bucketOf(wait)]++ }
+
+// addServed counts a bucket lower, so that a client whose timer is a little late does not pass for more patient.
+func (o *outcomes) addServed(wait time.Duration) { o.served[max(bucketOf(wait)-1, 0)]++ }
+
+// rewardPatience reports whether there is a wait from which on most clients are served.
+func (o *outcomes) rewardPatience() bool {
+	var surplus float32
+	for i := numBuckets - 1; i >= 0 && surplus < minWeight; i-- {
+		surplus += o.served[i] - o.departed[i]
+	}
+	return surplus >= minWeight
+}
+
+// longestPatience returns a little more than the longest wait after which a client has given up.
+func (o *outcomes) longestPatience() time.Duration {
+	i := numBuckets - 1
+	for i > 0 && o.departed[i] < minWeight {
+		i--
+	}
+	return time.Duration(float64(minPatience) * math.Exp2((float64(i)+1.5)/bucketsPerDoubling))
+}
