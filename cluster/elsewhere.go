@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/cluster/multicast"
+	"github.com/kzfast/kzfast/internal/util/netif"
 )
 
 const (
@@ -96,9 +97,9 @@ func interfaceWith(a netip.Addr) string {
 	if !a.IsValid() {
 		return ""
 	}
-	all, _ := net.Interfaces()
+	all, _ := netif.List()
 	for _, i := range all {
-		if addrs, _ := i.Addrs(); hasAddr(addrs, a) {
+		if i.Has(a) {
 			return i.Name
 		}
 	}

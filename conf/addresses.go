@@ -3,12 +3,12 @@ package conf
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"slices"
 	"strings"
 
+	"github.com/kzfast/kzfast/internal/util/netif"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
@@ -40,29 +40,33 @@ func (SystemResolver) LookupHost(host string) ([]netip.Addr, error) {
 
 // Interfaces implements [Resolver].
 func (SystemResolver) Interfaces() ([]Interface, error) {
-	ifs, err := net.Interfaces()
+	ifs, err := netif.List()
 	if err != nil {
 		return nil, err
 	}
-	var out []Interface
+	var out, aliases []Interface
 	for _, i := range ifs {
-		addrs, err := i.Addrs()
-		if err != nil {
-			return nil, fmt.Errorf("interface %s: %w", i.Name, err)
-		}
 		found := Interface{Name: i.Name}
-		for _, a := range addrs {
-			if p, err := netip.ParsePrefix(a.String()); err == nil {
-				found.Addrs = append(found.Addrs, p.Addr().Unmap())
-			}
+		for _, a := range i.Addresses {
+			found.Addrs = append(found.Addrs, a.Addr().Unmap())
+			aliases = addAlias(aliases, a)
 		}
 		out = append(out, found)
 	}
-	more, err := labels()
-	if err != nil {
-		return nil, fmt.Errorf("labels of addresses: %w", err)
+	return append(out, aliases...), nil
+}
+
+// addAlias lists a under its label if that is an alias such as eth0:1, which KAAZING Gateway takes for an interface.
+func addAlias(aliases []Interface, a netif.Address) []Interface {
+	if !strings.Contains(a.Label, ":") {
+		return aliases
 	}
-	return append(out, more...), nil
+	at := slices.IndexFunc(aliases, func(known Interface) bool { return known.Name == a.Label })
+	if at < 0 {
+		return append(aliases, Interface{Name: a.Label, Addrs: []netip.Addr{a.Addr()}})
+	}
+	aliases[at].Addrs = append(aliases[at].Addrs, a.Addr())
+	return aliases
 }
 
 // OpensMissing implements [Resolver]. It is what those set who have an address move from host to host.

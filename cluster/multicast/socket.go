@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/net/ipv4"
 
+	"github.com/kzfast/kzfast/internal/util/netif"
 	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
@@ -65,33 +66,34 @@ func (s *socket) receive(b []byte) (n int, from net.Addr, err error) {
 // interfaces gives the interfaces to announce and listen on: the one named, or
 // the one that owns self, or for a wildcard self every one that can multicast.
 func interfaces(name string, self netip.Addr) ([]net.Interface, error) {
-	all, err := net.Interfaces()
+	all, err := netif.List()
 	if err != nil {
 		return nil, fmt.Errorf("multicast interfaces: %w", err)
 	}
-	owns := func(fits func(netip.Prefix) bool) func(net.Interface) bool {
-		return func(i net.Interface) bool {
-			addrs, _ := i.Addrs()
-			return slices.ContainsFunc(addrs, func(a net.Addr) bool {
-				p, err := netip.ParsePrefix(a.String())
-				return err == nil && fits(p)
-			})
-		}
+	has := func(flags net.Flags) func(netif.Interface) bool {
+		return func(i netif.Interface) bool { return i.Flags&(flags|net.FlagLoopback) == flags }
 	}
-	has := func(flags net.Flags) func(net.Interface) bool {
-		return func(i net.Interface) bool { return i.Flags&(flags|net.FlagLoopback) == flags }
+	owns := func(i netif.Interface) bool { return i.Has(self) }
+	covers := func(i netif.Interface) bool {
+		return slices.ContainsFunc(i.Addresses, func(a netif.Address) bool { return a.Contains(self) })
 	}
-	var choices []func(net.Interface) bool // the first that fits any interface counts
+	var choices []func(netif.Interface) bool // the first that fits any interface counts
 	switch {
 	case name != "":
-		choices = append(choices, func(i net.Interface) bool { return i.Name == name })
+		choices = append(choices, func(i netif.Interface) bool { return i.Name == name })
 	case self.IsUnspecified():
 		choices = append(choices, has(net.FlagUp|net.FlagMulticast), has(net.FlagUp|net.FlagLoopback))
 	default: // 127.0.0.5 belongs to the 127.0.0.1/8 of lo
-		choices = append(choices, owns(func(p netip.Prefix) bool { return p.Addr() == self }), owns(func(p netip.Prefix) bool { return p.Contains(self) }))
+		choices = append(choices, owns, covers)
 	}
 	for _, fits := range choices {
-		if on := slices.DeleteFunc(slices.Clone(all), func(i net.Interface) bool { return !fits(i) }); len(on) > 0 {
+		var on []net.Interface
+		for _, i := range all {
+			if fits(i) {
+				on = append(on, i.Interface)
+			}
+		}
+		if len(on) > 0 {
 			return on, nil
 		}
 	}

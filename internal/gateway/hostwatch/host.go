@@ -2,7 +2,6 @@ package hostwatch
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/util/netif"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
@@ -34,11 +34,10 @@ func newHost(names *resolver.Resolver) host {
 	return h
 }
 
-// fingerprint describes all interfaces and addresses. It takes two requests to the kernel, however many there are.
+// fingerprint describes all interfaces and addresses.
 func fingerprint() (string, error) {
-	interfaces, err := net.Interfaces()
-	addrs, addrsErr := net.InterfaceAddrs()
-	return fmt.Sprint(interfaces, addrs), errors.Join(err, addrsErr)
+	interfaces, err := netif.List()
+	return fmt.Sprint(interfaces), err
 }
 
 // canBind is false for an IPv6 address whose duplicate address detection has not ended.
