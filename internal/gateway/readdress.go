@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/hostwatch"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
+	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
 // A hostNetwork connects a generation to the watcher of the host's network.
@@ -44,10 +45,11 @@ func (g hostNetwork) rejoin(changed bool) error {
 	if changed && g.members.Joined != nil {
 		g.members.Joined.NetworkChanged()
 	}
-	err := accept.Network{Listeners: g.listeners}.Rejoin()
+	var host udp.Host
+	err := accept.Network{Listeners: g.listeners}.Rejoin(&host)
 	for _, s := range g.services.list {
 		if b, ok := s.run.(*broadcast.Service); ok {
-			err = cmp.Or(err, b.Rejoin())
+			err = cmp.Or(err, b.Rejoin(&host))
 		}
 	}
 	return err

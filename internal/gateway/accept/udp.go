@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
+	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
 // listenDatagrams opens the socket of a udp accept, unless a reload has left it open, and starts to read it.
@@ -27,12 +28,12 @@ func (ls *Listeners) datagramOptions(k *socket) datagrams.Options {
 }
 
 // Rejoin renews the memberships of multicast groups that have ended with their interface.
-func (ls Network) Rejoin() (err error) {
+func (ls Network) Rejoin(host *udp.Host) (err error) {
 	ls.binding.Lock()
 	defer ls.binding.Unlock()
 	for _, k := range ls.sockets {
 		if d := k.datagrams; d != nil && !ls.closed && !k.shut {
-			err = cmp.Or(err, d.Conn.Rejoin(k.addr.Addr(), d.Interface))
+			err = cmp.Or(err, d.Conn.Rejoin(host, k.addr.Addr(), d.Interface))
 		}
 	}
 	return err

@@ -116,7 +116,7 @@ func (l *listener) open() (*udp.Socket, error) {
 	}
 	if l.socket, err = udp.NewSocket(c); err == nil {
 		l.down.Connected(0)
-		_ = l.socket.Rejoin(addrs[0].Addr(), l.s.o.Interface) // notes the interface that Listen has joined on
+		_ = l.socket.Rejoin(new(udp.Host), addrs[0].Addr(), l.s.o.Interface) // notes the interface that Listen has joined on
 	}
 	return l.socket, err
 }
@@ -129,21 +129,21 @@ func (l *listener) close() {
 }
 
 // Rejoin renews the memberships of multicast groups that have ended with their interface. Safe for any goroutine.
-func (s *Service) Rejoin() (err error) {
+func (s *Service) Rejoin(host *udp.Host) (err error) {
 	for _, l := range s.listeners {
-		err = cmp.Or(err, l.rejoin())
+		err = cmp.Or(err, l.rejoin(host))
 	}
 	return err
 }
 
-func (l *listener) rejoin() error {
+func (l *listener) rejoin(host *udp.Host) error {
 	l.opening.Lock()
 	defer l.opening.Unlock()
 	addrs := l.addrs()
 	if l.socket == nil || len(addrs) == 0 {
 		return nil
 	}
-	err := l.socket.Rejoin(addrs[0].Addr(), l.s.o.Interface)
+	err := l.socket.Rejoin(host, addrs[0].Addr(), l.s.o.Interface)
 	l.deaf.Store(err != nil)
 	return err
 }

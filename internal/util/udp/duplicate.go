@@ -3,10 +3,16 @@ package udp
 import "golang.org/x/sys/unix"
 
 // Duplicate returns a second Socket for the same kernel socket, which stays open until both are closed.
+// It must not overlap with [Socket.Rejoin].
 func Duplicate(s *Socket) (*Socket, error) {
 	fd, err := unix.FcntlInt(uintptr(s.FD()), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
 		return nil, err
 	}
-	return Inherit(fd)
+	second, err := Inherit(fd)
+	if err != nil {
+		return nil, err
+	}
+	second.joinedOn = s.joinedOn
+	return second, nil
 }

@@ -35,8 +35,9 @@ func Listen(addr netip.AddrPort, interfaces ...string) (*net.UDPConn, error) {
 	}
 	joined := false
 	err = fmt.Errorf("group %s: no interface", addr.Addr())
+	var host Host
 	for _, name := range interfaces {
-		if fault := join(c, addr.Addr().Unmap(), name); fault != nil {
+		if fault := join(&host, c, addr.Addr().Unmap(), name); fault != nil {
 			err = fmt.Errorf("group %s on interface %q: %w", addr.Addr(), name, fault)
 			continue
 		}
@@ -49,15 +50,17 @@ func Listen(addr netip.AddrPort, interfaces ...string) (*net.UDPConn, error) {
 	return c, nil
 }
 
-func join(c *net.UDPConn, group netip.Addr, name string) (err error) {
+func join(host *Host, c *net.UDPConn, group netip.Addr, name string) (err error) {
 	var on *net.Interface
 	if name != "" {
-		if on, err = net.InterfaceByName(name); err != nil {
+		if on, err = host.byName(name); err != nil {
 			return err
 		}
 	}
-	return membershipOf(c, group).JoinGroup(on, &net.UDPAddr{IP: group.AsSlice()})
+	return membershipOf(c, group).JoinGroup(on, groupAddr(group))
 }
+
+func groupAddr(group netip.Addr) net.Addr { return &net.UDPAddr{IP: group.AsSlice()} }
 
 type membership interface {
 	JoinGroup(*net.Interface, net.Addr) error

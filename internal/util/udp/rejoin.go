@@ -6,56 +6,93 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 	"syscall"
 )
 
 // Rejoin renews the socket's membership of group if it has ended with its interface. It leaves a membership that stands
 // alone, so that no datagram is lost, and does nothing for a unicast address. Without the name of an interface, the socket
-// stays with the one that has the group at the first call, wherever the routes lead later. Calls must not overlap.
-func (s *Socket) Rejoin(group netip.Addr, name string) error {
-	if group = group.Unmap(); !group.IsMulticast() {
+// stays with the one on which it has joined, wherever the routes lead later. Calls must not overlap.
+func (s *Socket) Rejoin(host *Host, group netip.Addr, name string) error {
+	group = group.Unmap()
+	if !group.IsMulticast() {
 		return nil
 	}
-	if name = cmp.Or(name, s.joinedOn.Name, interfaceIn(group)); name == "" {
-		if err := join(s.UDPConn, group, ""); err != nil && !errors.Is(err, syscall.EADDRINUSE) {
-			return fmt.Errorf("group %s: %w", group, err)
-		}
-		if name = interfaceIn(group); name == "" { // the system does not tell
-			return nil
-		}
+	err := s.findMembership(host, group)
+	isJoined := err == nil
+	if !isJoined && !errors.Is(err, errNoInterface) {
+		return fmt.Errorf("group %s: %w", group, err)
 	}
-	on, err := net.InterfaceByName(name)
+	if !isJoined {
+		s.leave(group)
+	}
+	name = cmp.Or(name, s.joinedOn.Name)
+	if name == "" {
+		return s.joinByRoute(group)
+	}
+	on, err := host.byName(name)
+	if isJoined && (err != nil || on.Index == s.joinedOn.Index) { // a renamed interface keeps its members
+		return nil
+	}
+	if err == nil {
+		err = s.moveTo(on, group)
+	}
 	if err != nil {
 		return fmt.Errorf("group %s on interface %q: %w", group, name, err)
 	}
-	if isIn(on, group) && (s.joinedOn.Index == 0 || s.joinedOn.Index == on.Index) {
+	return nil
+}
+
+// findMembership records the interface on which the socket is a member of group, or returns errNoInterface.
+func (s *Socket) findMembership(host *Host, group netip.Addr) error {
+	on, err := host.find(func(i net.Interface) bool {
+		return (s.joinedOn.Index == 0 || s.joinedOn.Index == i.Index) && s.isMember(host, &i, group)
+	})
+	if err == nil {
 		s.joinedOn = *on
-		return nil
 	}
-	if s.joinedOn.Index != 0 {
-		// Linux counts the dead membership against a limit of 20. Other systems have dropped it.
-		_ = membershipOf(s.UDPConn, group).LeaveGroup(&s.joinedOn, &net.UDPAddr{IP: group.AsSlice()})
+	return err
+}
+
+// isMember tells the socket's own membership from those of other programs: only a member cannot join again.
+func (s *Socket) isMember(host *Host, on *net.Interface, group netip.Addr) bool {
+	if !s.mayBeMember(on.Index, group) || !host.mayHaveGroup(on, group) {
+		return false
 	}
-	if err := join(s.UDPConn, group, name); err != nil && !errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("group %s on interface %q: %w", group, name, err)
+	m := membershipOf(s.UDPConn, group)
+	if m.JoinGroup(on, groupAddr(group)) != nil {
+		return true
+	}
+	_ = m.LeaveGroup(on, groupAddr(group)) // it has just joined
+	return false
+}
+
+// leave ends the membership, and remembers the name of its interface.
+func (s *Socket) leave(group netip.Addr) {
+	if s.joinedOn.Index == 0 {
+		return
+	}
+	// Linux counts a dead membership against a limit of 20. Other systems have dropped it.
+	_ = membershipOf(s.UDPConn, group).LeaveGroup(&s.joinedOn, groupAddr(group))
+	s.joinedOn.Index = 0
+}
+
+func (s *Socket) moveTo(on *net.Interface, group netip.Addr) error {
+	s.leave(group)
+	err := membershipOf(s.UDPConn, group).JoinGroup(on, groupAddr(group))
+	if err != nil && !errors.Is(err, syscall.EADDRINUSE) {
+		return err
 	}
 	s.joinedOn = *on
 	return nil
 }
 
-// interfaceIn returns the name of an interface that is a member of group, or "".
-func interfaceIn(group netip.Addr) string {
-	all, _ := net.Interfaces()
-	for i := range all {
-		if isIn(&all[i], group) {
-			return all[i].Name
-		}
+// joinByRoute joins as [Listen] does. It is for an inherited socket whose interface was gone before the first Rejoin.
+func (s *Socket) joinByRoute(group netip.Addr) error {
+	m := membershipOf(s.UDPConn, group)
+	_ = m.LeaveGroup(nil, groupAddr(group)) // in IPv6, a dead membership would prevent this one
+	if err := m.JoinGroup(nil, groupAddr(group)); err != nil {
+		return fmt.Errorf("group %s: %w", group, err)
 	}
-	return ""
-}
-
-func isIn(i *net.Interface, group netip.Addr) bool {
-	groups, _ := i.MulticastAddrs()
-	return slices.ContainsFunc(groups, func(a net.Addr) bool { return a.String() == group.WithZone("").String() })
+	_ = s.findMembership(new(Host), group) // or the next Rejoin does
+	return nil
 }

@@ -18,14 +18,14 @@ func TestRejoin(t *testing.T) {
 	}
 	defer s.Close()
 	for _, name := range []string{lo.Name, "", lo.Name} {
-		if err := s.Rejoin(group, name); err != nil {
+		if err := s.Rejoin(new(Host), group, name); err != nil {
 			t.Fatal(err)
 		}
 		if err := membershipOf(c, group).LeaveGroup(lo, &net.UDPAddr{IP: group.AsSlice()}); err != nil {
 			t.Fatalf("no membership after a rejoin on %q: %v", name, err)
 		}
 	}
-	if s.Rejoin(group, "nosuch0") == nil {
+	if s.Rejoin(new(Host), group, "nosuch0") == nil {
 		t.Error("joined on an interface that does not exist")
 	}
 }

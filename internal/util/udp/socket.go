@@ -18,7 +18,7 @@ type Socket struct {
 	raw     syscall.RawConn
 	dealing sync.Mutex // held while a datagram is dealt with, and by Hold
 
-	joinedOn net.Interface // as of the latest Rejoin
+	joinedOn net.Interface // as of the latest Rejoin; only the name while that interface is gone
 }
 
 // NewSocket makes a Socket of c.
