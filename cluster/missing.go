@@ -55,6 +55,19 @@ func (c *Cluster) JoinState(a netip.AddrPort) JoinState {
 
 // HasNeverMet reports whether one of [Options].Seeds has never resolved, or has an address at which no member has ever been.
 func (c *Cluster) HasNeverMet(hostPort string) bool {
+	addrs := c.addrsOfSeed(hostPort)
+	return len(addrs) == 0 || slices.ContainsFunc(c.Missing(addrs), func(a netip.AddrPort) bool { return !c.JoinState(a).Met })
+}
+
+// IsRefusedBy reports whether a gateway runs at one of [Options].Seeds, and has refused the latest attempt to join it.
+func (c *Cluster) IsRefusedBy(hostPort string) bool {
+	return slices.ContainsFunc(c.Missing(c.addrsOfSeed(hostPort)), func(a netip.AddrPort) bool {
+		state := c.JoinState(a)
+		return state.OtherKey || state.OtherName
+	})
+}
+
+func (c *Cluster) addrsOfSeed(hostPort string) []netip.AddrPort {
 	s, _ := parseSeed(hostPort) // Start has checked it
 	c.heal.mu.Lock()
 	addrs := c.heal.resolved[s]
@@ -62,5 +75,5 @@ func (c *Cluster) HasNeverMet(hostPort string) bool {
 	if a, err := netip.ParseAddrPort(hostPort); err == nil {
 		addrs = []netip.AddrPort{unmap(a)}
 	}
-	return len(addrs) == 0 || slices.ContainsFunc(c.Missing(addrs), func(a netip.AddrPort) bool { return !c.JoinState(a).Met })
+	return addrs
 }

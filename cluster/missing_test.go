@@ -40,4 +40,10 @@ func TestMissingCountsHostsOnce(t *testing.T) {
 	if got := c.JoinState(stranger.addr); got != (JoinState{OtherName: true}) || !c.HasNeverMet("10.0.0.3:1") || c.HasNeverMet("10.0.0.2:1") {
 		t.Errorf("got %+v, want the latest refusal of the only seed that was never met", got)
 	}
+	for end, want := range map[result]bool{otherKey: true, otherCluster: true, noListener: false, noAnswer: false} {
+		c.heal.ended(stranger, end)
+		if got := c.IsRefusedBy("10.0.0.3:1"); got != want {
+			t.Errorf("a seed whose join ends with %q refuses: got %v, want %v", end, got, want)
+		}
+	}
 }

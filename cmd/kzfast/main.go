@@ -114,7 +114,7 @@ Management commands connect to the gateway that the current user runs on this ma
 which queries the other members. If several run here, select one with --config, --socket
 or the environment variable KZFAST_SOCKET.
 
-Exit status: 0 success; 1 negative result, or an alarm is active; 2 usage error;
+Exit status: 0 success; 1 negative result, or an alarm shows a fault; 2 usage error;
 3 no gateway reachable; 4 permission denied; 255 the gateway failed to start, or the
 configuration is invalid.`
 

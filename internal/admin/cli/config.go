@@ -83,7 +83,7 @@ func diffConfigs(t *talk, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return showFaults(t, d, d.List, func() { printDifferences(t, d) })
+	return showFaults(t, d, d.List, len(d.Items) > 0, func() { printDifferences(t, d) })
 }
 
 func printDifferences(t *talk, d api.Differences) {

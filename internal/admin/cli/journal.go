@@ -13,32 +13,35 @@ func newAlarms(o Options) *cobra.Command {
 	return command(o, &cobra.Command{
 		Use:   "alarms",
 		Short: "List active alarms and their remedies",
-		Long:  "List active alarms and their remedies. The exit status is 1 if an alarm is active.",
+		Long:  "List active alarms and their remedies. The exit status is 1 if an alarm is active,\nunless its severity is \"info\".",
 		Args:  cobra.NoArgs,
-	}, func(t *talk, _ []string) error {
-		l, err := get[api.List[api.Alarm]](t.gateway, "alarms", nil)
-		if err != nil {
-			return err
-		}
-		return showFaults(t, l, l, func() {
-			if len(l.Items) == 0 {
-				t.println("No active alarms.")
-			} else {
-				t.print(alarmTable(l.Items))
-			}
-		})
-	}).Command
+	}, listAlarms).Command
 }
 
-// showFaults prints a response as JSON or by printText. The exit status is 1 unless its list l is empty.
-func showFaults[T any](t *talk, response any, l api.List[T], printText func()) (err error) {
+func listAlarms(t *talk, _ []string) error {
+	l, err := get[api.List[api.Alarm]](t.gateway, "alarms", nil)
+	if err != nil {
+		return err
+	}
+	isFault := func(a api.Alarm) bool { return a.Severity != api.Info }
+	return showFaults(t, l, l, slices.ContainsFunc(l.Items, isFault), func() {
+		if len(l.Items) == 0 {
+			t.println("No active alarms.")
+		} else {
+			t.print(alarmTable(l.Items))
+		}
+	})
+}
+
+// showFaults prints a response with the list l as JSON or by printText. The exit status is 1 if hasFault.
+func showFaults[T any](t *talk, response any, l api.List[T], hasFault bool, printText func()) (err error) {
 	if t.json {
 		err = t.printJSON(response)
 	} else {
 		printText()
 	}
 	t.missing(l.Missing)
-	if err == nil && len(l.Items) > 0 {
+	if err == nil && hasFault {
 		return errNo
 	}
 	return err

@@ -86,15 +86,21 @@ func (m Discovery) absent(u conf.URI, a netip.AddrPort) api.Finding {
 	return report.Finding(api.Critical, "check that a member of this cluster listens there, and read its log", "a process listens at %s but does not join", u)
 }
 
-// unmetSeeds returns an alarm for each member that <connect> names and that has never been online.
+// unmetSeeds returns an alarm for each member that <connect> names and that has never been online. That is a fault only if a
+// gateway runs there, because a file may list spare hosts.
 func (m Discovery) unmetSeeds() (list []api.Trouble) {
 	for _, u := range m.seedsToFind() {
-		if m.Joined.HasNeverMet(u.Authority()) {
-			list = append(list, api.Trouble{Lasts: time.Minute, Alarm: api.Alarm{
-				Name: api.MemberMissing, Severity: api.Warning, About: u.String(),
-				Text: fmt.Sprintf("<connect> names %s, but a member there has never joined", u), Remedy: "run 'kzfast doctor' for the cause",
-			}})
+		if !m.Joined.HasNeverMet(u.Authority()) {
+			continue
 		}
+		severity := api.Info
+		if m.Joined.IsRefusedBy(u.Authority()) {
+			severity = api.Warning
+		}
+		list = append(list, api.Trouble{Lasts: time.Minute, Alarm: api.Alarm{
+			Name: api.MemberMissing, Severity: severity, About: u.String(),
+			Text: fmt.Sprintf("<connect> names %s, but a member there has never joined", u), Remedy: "run 'kzfast doctor' for the cause",
+		}})
 	}
 	return list
 }
