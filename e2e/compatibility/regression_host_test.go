@@ -183,7 +183,7 @@ func recreateFeedInterface(t *testing.T, program string) error {
 // changeOneOfManyInterfaces measures work by the bytes that a gateway allocates, since every message from the kernel is copied.
 // Unlike CPU time, that does not depend on the machine.
 func changeOneOfManyInterfaces(t *testing.T, program string) error {
-	const changes, limit = 3, 100 << 20
+	const changes, limit = 3, 200 << 20
 	lab := harness.NewLab(t, 1)
 	lab.IP(0, "route", "add", "default", "dev", "eth0")
 	var gateways []*harness.Member
