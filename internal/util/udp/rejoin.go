@@ -30,7 +30,7 @@ func (s *Socket) Rejoin(host *Host, group netip.Addr, name string) error {
 		return s.joinByRoute(group)
 	}
 	on, err := host.byName(name)
-	if isJoined && (err != nil || on.Index == s.joinedOn.Index) { // a renamed interface keeps its members
+	if isJoined && (on == nil || on.Index == s.joinedOn.Index) { // a renamed interface keeps its members
 		return nil
 	}
 	if err == nil {
