@@ -156,8 +156,8 @@ func (c *Conn) checkStalled(l *Loop, stalled time.Duration) {
 		return
 	}
 	if c.flags&flagEOF != 0 && c.out == nil { // the poller does not watch it, and would not report a reset
-		if errno, _ := unix.GetsockoptInt(int(c.fd), unix.SOL_SOCKET, unix.SO_ERROR); errno != 0 {
-			c.fail(syscall.Errno(errno))
+		if err := c.resetError(); err != nil {
+			c.fail(err)
 			return
 		}
 	}
@@ -165,6 +165,18 @@ func (c *Conn) checkStalled(l *Loop, stalled time.Duration) {
 		l.ReportSendTimeout(c.RemoteAddr())
 		c.fail(ErrSendTimeout)
 	}
+}
+
+// resetError returns an error if the connection has ended with bytes that the peer has not received. The kernel reports
+// a reset only once, perhaps to a write, and goes on counting those bytes.
+func (c *Conn) resetError() error {
+	if errno, _ := unix.GetsockoptInt(int(c.fd), unix.SOL_SOCKET, unix.SO_ERROR); errno != 0 {
+		return syscall.Errno(errno)
+	}
+	if _, err := unix.Getpeername(int(c.fd)); err != nil && c.unacked() > 0 {
+		return syscall.EPIPE
+	}
+	return nil
 }
 
 // hasLingered reports whether a closing conn whose peer has received everything has waited long enough for its FIN.
