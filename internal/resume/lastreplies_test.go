@@ -65,3 +65,24 @@ func TestOversizedMessageIsReportedAtItsHeader(t *testing.T) {
 	p.Handler.Data(wsproto.AppendMaskedHeader(nil, wsproto.OpBinary, true, false, 34e6, [4]byte{}))
 	p.want("~X$ 1009 ")
 }
+
+// A client that closes before it has answered the greeting acknowledges nothing, so it must not wait for the window.
+func TestCloseBeforeTheGreetingOpensAFullWindow(t *testing.T) {
+	for name, isPaused := range map[string]bool{"the service reads": false, "the service is paused": true} {
+		t.Run(name, func(t *testing.T) {
+			o := newOwner(t)
+			p, large := o.open(), strings.Repeat("x", testWindow)
+			p.socket.recv = forwarder{o.service}
+			o.service.say(large, "beyond the window")
+			p.want(large)
+			if isPaused {
+				p.socket.Pause()
+			}
+			p.Handler.Data(wsproto.AppendMaskedClose(nil, 4000, nil, [4]byte{}))
+			p.want("beyond the window")
+			if o.service.isPaused {
+				t.Error("the backend is not read, so its Close frame cannot arrive")
+			}
+		})
+	}
+}

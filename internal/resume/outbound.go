@@ -56,7 +56,7 @@ func (s *Socket) maySend() bool {
 		return false
 	case s.is(linkMidway):
 		return true
-	case s.is(linkPaused), s.is(opening) && s.awaitsLastReplies(): // no acknowledgement can come, so the client is served as an ordinary one
+	case s.is(linkPaused), s.is(opening) && s.link.AwaitsAnswer(): // no acknowledgement can come, so the client is served as an ordinary one
 		s.out.Trim(s.options.Window + int(s.unsent))
 		return true
 	}

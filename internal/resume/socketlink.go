@@ -67,6 +67,7 @@ func (l *socketLink) ForwardClose(_ session.Channel, code wsproto.Code, reason [
 	}
 	end := textFrame(append(appendCloseCode(appendSecretTag(nil, letterEnd, &s.secret), code, ""), reason...))
 	s.receive(&end, true)
+	s.flush() // the window does not apply any more
 	return true
 }
 
