@@ -42,6 +42,8 @@ type retryState struct {
 	deadline time.Time // of the first wait, which later ones do not extend
 	waiter   *waiter   // while the lease is in the wait queue
 
+	promisedTo *waiter // see Lease.PromiseSlot
+
 	received      []*Endpoint // may have got the request; see wouldRepeat
 	relayFailures int
 	redials       int // this and the following: see takeRedial
@@ -306,6 +308,7 @@ func (l *Lease) Idle() {
 	if l.pool.o.Maximum > 0 || !l.pool.IsActive() { // nobody else waits for a slot
 		l.pool.queue.dispatch()
 	}
+	l.endPromise()
 }
 
 // Detach empties a connected lease of the pool's owner, and returns the function that uncounts its connection. That keeps

@@ -4,9 +4,9 @@ package upstream
 const maxPromiseSearch = 1024
 
 // PromiseSlot reports whether a waiting client is kept out by the maximum of the lease's endpoint, and has not been
-// promised another slot. If so, the caller must release the lease soon.
+// promised another slot. If so, the caller must release the lease soon. The promise lasts until then.
 func (l *Lease) PromiseSlot() bool {
-	if !l.hasSlot || l.pool.Waiting() == 0 {
+	if !l.hasSlot || !l.hasConn || l.pool.Waiting() == 0 {
 		return false
 	}
 	l.pool.queue.mu.Lock()
@@ -17,11 +17,23 @@ func (l *Lease) PromiseSlot() bool {
 			break
 		}
 		if !w.isPromised && w.lease.needsSlotOf(l) {
-			w.isPromised = true
+			w.isPromised, l.retryState().promisedTo = true, w
 			return true
 		}
 	}
 	return false
+}
+
+// endPromise follows the release of the slot. The queue may have given that to another client, and the waiter then needs
+// a new promise.
+func (l *Lease) endPromise() {
+	if l.retry == nil || l.retry.promisedTo == nil {
+		return
+	}
+	l.pool.queue.mu.Lock()
+	defer l.pool.queue.mu.Unlock()
+	l.retry.promisedTo.isPromised = false
+	l.retry.promisedTo = nil
 }
 
 func (l *Lease) needsSlotOf(holder *Lease) bool {

@@ -106,6 +106,7 @@ func (l *Lease) Migrate(p *Pool) {
 	if l.IsWaiting() && !l.pool.queue.migrate(l.retry.waiter, p) {
 		l.Release()
 	}
+	l.endPromise() // p may have another queue
 	from := *l
 	l.pool = p
 	if l.endpoint == nil {
