@@ -12,6 +12,7 @@ import (
 	"github.com/panjf2000/gnet/v2/pkg/netpoll"
 
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
 // A Loop is one event loop: one goroutine, one poller, many conns. Only Index,
@@ -37,6 +38,7 @@ type Loop struct {
 	dirty      []*Conn
 	settled    int   // conns of dirty that this turn has settled
 	current    *Conn // whose handler runs; a panic resets it
+	reuse      reuse.Guard
 	causes     map[*Conn]error
 	resetting  map[*Conn]bool           // closing conns that end in a reset; a conn has no flag to spare
 	lostPeers  map[*Conn]netip.AddrPort // of conns that have failed, until their handlers are told
@@ -123,6 +125,9 @@ func (l *Loop) Index() int { return l.index }
 
 // Engine returns the engine that l belongs to. Safe for any goroutine.
 func (l *Loop) Engine() *Engine { return l.engine }
+
+// Reuse returns the guard that says when the code on l may reuse memory.
+func (l *Loop) Reuse() *reuse.Guard { return &l.reuse }
 
 // Post runs fn on the loop, in a later turn and in the order of posting; writes
 // made by all tasks of one wake-up are gathered. It reports false, and fn never runs,
@@ -238,5 +243,6 @@ func (l *Loop) runTasks() {
 		l.ran++
 		fn()
 		l.current = nil
+		l.reuse.EndCallback()
 	}
 }

@@ -5,6 +5,8 @@ package engine
 import (
 	"runtime/debug"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // settle ends a turn: every conn touched in it is flushed, watched for what it
@@ -103,6 +105,7 @@ func (l *Loop) recovered() {
 	if v := recover(); v != nil {
 		l.blame(v)
 	}
+	l.reuse.EndCallback()
 }
 
 // blame resets the conn whose handler has panicked with v.
@@ -113,6 +116,18 @@ func (l *Loop) blame(v any) {
 	l.current = nil
 	if c != nil {
 		c.fail(err)
+	}
+	l.stopReuse()
+}
+
+// stopReuse keeps what a panicking callback may have touched from other clients. That includes the buffers which the
+// handlers release in this turn, when they are told of the reset.
+func (l *Loop) stopReuse() {
+	l.reuse.Panicked()
+	l.chunks, l.outs = nil, nil
+	endQuarantine := buffers.Quarantine()
+	if !l.Post(endQuarantine) {
+		endQuarantine()
 	}
 }
 

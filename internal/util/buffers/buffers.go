@@ -19,6 +19,7 @@ package buffers
 import (
 	"math/bits"
 	"slices"
+	"sync/atomic"
 
 	"github.com/valyala/bytebufferpool"
 
@@ -40,11 +41,31 @@ const (
 // processorsPerPool is how many processors share a pool, and with it the counter to which every Put adds.
 const processorsPerPool = 4
 
-// pools has a pool of each class for each group of processors.
-var pools = make([][maxShift - minShift + 1]bytebufferpool.Pool, max(striped.Count/processorsPerPool, 1))
+// A poolSet has a pool of each class for each group of processors.
+type poolSet [][maxShift - minShift + 1]bytebufferpool.Pool
+
+func newPoolSet() *poolSet { return new(make(poolSet, max(striped.Count/processorsPerPool, 1))) }
+
+var (
+	currentPools = func() *atomic.Pointer[poolSet] {
+		p := new(atomic.Pointer[poolSet])
+		p.Store(newPoolSet())
+		return p
+	}()
+	quarantines atomic.Int32
+)
+
+// Quarantine empties the pools, and has [Put] drop every buffer until end is called. It is for the cleanup after a panic,
+// which may have left references to buffers behind.
+func Quarantine() (end func()) {
+	quarantines.Add(1)
+	currentPools.Store(newPoolSet())
+	return func() { quarantines.Add(-1) }
+}
 
 // poolOf returns the caller's pool of buffers with a capacity of minSize<<class bytes.
 func poolOf(class int) *bytebufferpool.Pool {
+	pools := *currentPools.Load()
 	if len(pools) == 1 {
 		return &pools[0][class]
 	}
@@ -66,7 +87,7 @@ func Get(size int) *Buffer {
 
 // Put gives b back, unless it is nil. Neither b nor its bytes may be used afterwards. It need not have come from [Get].
 func Put(b *Buffer) {
-	if b == nil || cap(b.B) < minSize || cap(b.B) > maxSize {
+	if b == nil || cap(b.B) < minSize || cap(b.B) > maxSize || quarantines.Load() > 0 {
 		return
 	}
 	class := bits.Len(uint(cap(b.B))) - 1 - minShift

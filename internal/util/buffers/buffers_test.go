@@ -65,3 +65,16 @@ func TestAppendGrowsPastTheLargestClass(t *testing.T) {
 		t.Errorf("got %d bytes that differ from the %d appended", len(b.B), 3*len(p))
 	}
 }
+
+func TestQuarantineKeepsBuffersFromReuse(t *testing.T) {
+	before, during := Get(100), Get(100)
+	Put(before)
+	end := Quarantine()
+	Put(during)
+	end()
+	for range 10 {
+		if b := Get(100); b == before || b == during {
+			t.Fatal("a buffer is reused")
+		}
+	}
+}
