@@ -96,7 +96,7 @@ func (c *Conn) Data(p []byte) {
 
 func (c *Conn) release() {
 	if c.in != nil {
-		buffers.Put(c.in)
+		c.w.reuse.Release(c.in)
 		c.in = nil
 	}
 }

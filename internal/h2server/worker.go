@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
 // Options of the connections of a port. They do not change.
@@ -32,6 +33,7 @@ type Options struct {
 // A Worker serves the connections of one loop, to which it belongs.
 type Worker struct {
 	loop       session.Loop
+	reuse      *reuse.Guard
 	staying    map[*Conn]struct{} // the connections that have had no GOAWAY
 	leaving    map[*Conn]struct{} // and the others
 	asking     bool               // Leave goes on in a later turn
@@ -39,7 +41,11 @@ type Worker struct {
 	unfinished atomic.Int32       // see Unfinished
 	silent     atomic.Int32       // see Silent
 
-	// Scratch memory, borrowed for the length of one call.
+	scratch
+}
+
+// scratch is the memory of a worker that is borrowed for the length of one call.
+type scratch struct {
 	request  http2.Request
 	response http1.Response
 	text     []byte
@@ -51,7 +57,9 @@ type Worker struct {
 
 // NewWorker makes the worker of l.
 func NewWorker(l session.Loop) *Worker {
-	return &Worker{loop: l, staying: make(map[*Conn]struct{}), leaving: make(map[*Conn]struct{})}
+	w := &Worker{loop: l, reuse: reuse.Of(l), staying: make(map[*Conn]struct{}), leaving: make(map[*Conn]struct{})}
+	w.reuse.OnPanic(func() { w.scratch = scratch{} })
+	return w
 }
 
 // Count is the number of connections. It is safe for any goroutine.

@@ -75,6 +75,7 @@ func (r *Registry) NewTable(w *session.Worker) *Table {
 	t.credentials, t.mcpSessions = make(map[uint64]Credentials), make(map[uint64]MCPSession)
 	t.signers = make(map[uint64]*signer)
 	t.oldest.Store(noRank)
+	w.Reuse.OnPanic(func() { t.scratch, t.unrecorded, t.frame = nil, 0, wsproto.Frame{} })
 	for taken := true; taken; {
 		t.shard = w.Rand.Uint32()
 		_, taken = r.shards.LoadOrStore(t.shard, t)

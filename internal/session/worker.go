@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/latency"
+	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -17,6 +18,7 @@ type Worker struct {
 	Index int    // of the loop
 	Out   []byte // scratch for what is written next
 	Rand  *rand.Rand
+	Reuse *reuse.Guard // of the loop
 
 	// EndBy tells why a conversation ended whose transport has failed; nil is [ByFault].
 	EndBy func(error) End
@@ -75,8 +77,8 @@ const DialTimeout = 5 * time.Second
 // NewWorker makes the worker of loop number index. Back ends have answerTimeout
 // for their part of a WebSocket handshake.
 func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
-	return &Worker{
-		Loop: l, Index: index, began: l.Now(),
+	w := &Worker{
+		Loop: l, Index: index, Reuse: reuse.Of(l), began: l.Now(),
 		AnswerTimeout: answerTimeout,
 		Rand:          rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		tallies:       make(map[tallyKey]*Tally),
@@ -88,6 +90,14 @@ func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 
 		pendingPings: make(map[*WebSocket]pendingPings),
 	}
+	w.Reuse.OnPanic(w.resetScratch)
+	return w
+}
+
+// resetScratch forgets what an interrupted call has borrowed or collected.
+func (w *Worker) resetScratch() {
+	w.Out, w.spareIncoming = nil, nil
+	w.frame, w.chunks, w.reply = wsproto.Frame{}, [2]wsproto.Frame{}, reply{}
 }
 
 // Ticks is the time since the worker began in units of 10 ms, which wraps after
