@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
 // A Served is a request that has got the head of its answer. The worker reuses it, and the memory of its slices.
@@ -26,6 +27,7 @@ type Served struct {
 	Ending              session.Ending // of an upgraded connection or an incomplete response; else zero
 
 	text *buffers.Buffer // holds the slices
+	mark reuse.Mark
 }
 
 // beginRecord copies what the access log says of the request at hand. The client's address is read now, because the
@@ -99,12 +101,9 @@ func (s *Served) own(p []byte) []byte {
 }
 
 func (w *Worker) takeRecord() *Served {
-	if n := len(w.records); n > 0 {
-		s := w.records[n-1]
-		w.records = w.records[:n-1]
-		return s
-	}
-	return new(Served)
+	s, mark := w.records.Get()
+	s.mark = mark
+	return s
 }
 
 // endRecord passes the record to the access log. A request from the old process has a record even if this one has no log.
@@ -119,8 +118,5 @@ func (w *Worker) writeRecord(s *Served) {
 		w.options.Served(s)
 	}
 	buffers.Put(s.text)
-	*s = Served{}
-	if len(w.records) < maxIdleExchanges {
-		w.records = append(w.records, s)
-	}
+	w.records.Put(s, s.mark)
 }

@@ -75,13 +75,13 @@ func (x *exchange) content(req *request, limit int) (content []byte, then outcom
 		x.t.SetTimeout(contentTimeout)
 		return nil, waits
 	}
-	b, content, x.next = http1.BodyOf(r), p[n:n], n
+	b, content, x.next = http1.BodyOf(r), p[n:n], int32(n)
 	if r.Chunked && req.route != nil && (req.route.NeedsLogin() || req.route.Handshake != nil || len(req.owners) > 0) {
 		content = make([]byte, 0, size)
 	}
 	for !b.Done() {
 		data, m, _ := b.Next(p[x.next:])
-		x.next += m
+		x.next += int32(m)
 		content = append(content, data...)
 	}
 	x.bodyUnread = false

@@ -290,6 +290,7 @@ func TestIdleSize(t *testing.T) {
 			c := &tapes[i]
 			c.handler = w.Open(c, p)
 			tt.open(w, c)
+			w.Reuse.EndCallback()
 			c.out = bytes.Buffer{}
 		}
 		l.timers = nil

@@ -8,6 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
 // An exchange is an HTTP/1.1 connection on its loop, or a stream of HTTP/2. It reads one request at a time, and responses
@@ -23,7 +24,7 @@ type exchange struct {
 	lastEmulated bool // the last response belonged to an emulated WebSocket
 	bodyUnread   bool // the body of the current request has not been read to the end; see [exchange.answer]
 
-	gen    uint32         // counts the connections that this exchange was used for
+	gen    uint32         // differs for each connection that this exchange is used for
 	client netip.AddrPort // see [exchange.remoteAddr]
 	local  netip.AddrPort // see [exchange.localAddr]
 
@@ -42,10 +43,11 @@ type exchange struct {
 	poll  *emulated // is the emulated WebSocket whose long poll waits here
 
 	// The current request.
-	since     time.Time // is when its head was complete
-	record    *Served   // is its line of the access log; nil without a log
-	requestID string    // is empty without Options.RequestIDHeader
-	next      int       // is where the next request begins in the bytes at hand
+	since     time.Time  // is when its head was complete
+	record    *Served    // is its line of the access log; nil without a log
+	requestID string     // is empty without Options.RequestIDHeader
+	next      int32      // is where the next request begins in the bytes at hand
+	mark      reuse.Mark // of the exchange; here it takes no space
 	admission admission
 	handshake *backendHandshake // asks its backend; nil for most
 	pending   *pendingHandshake // nil unless it is a handshake whose sender wants signs of life
@@ -89,12 +91,9 @@ func (w *Worker) Open(t session.Transport, p *Port) session.Handler {
 }
 
 func (w *Worker) takeExchange() *exchange {
-	if n := len(w.idle); n > 0 {
-		x := w.idle[n-1]
-		w.idle = w.idle[:n-1]
-		return x
-	}
-	return new(exchange)
+	x, mark := w.exchanges.Get()
+	x.mark = mark
+	return x
 }
 
 // maxIdleExchanges bounds what a worker keeps for reuse.
@@ -110,11 +109,10 @@ func (x *exchange) recycle() {
 	if x.companion != nil {
 		x.companion.Close()
 	}
-	*x = exchange{gen: x.gen + 1}
-	if len(w.idle) < maxIdleExchanges {
-		w.idle = append(w.idle, x)
-	}
+	w.exchanges.Put(x, x.mark)
 }
+
+func (x *exchange) reset() { *x = exchange{gen: x.gen + 1} }
 
 // Data implements [session.Handler].
 func (x *exchange) Data(p []byte) {
@@ -178,7 +176,7 @@ func (x *exchange) serveRequests(p []byte) {
 			return
 		}
 		x.setState(stateReady)
-		x.next, x.bodyUnread = n, w.req.HasBody()
+		x.next, x.bodyUnread = int32(n), w.req.HasBody()
 		x.findClient(&w.req)
 		if w.options.RequestIDHeader != "" {
 			x.assignRequestID(&w.req)
@@ -196,7 +194,7 @@ func (x *exchange) serveRequests(p []byte) {
 			}
 			return
 		}
-		w.res.pipelined = x.next < len(p)
+		w.res.pipelined = int(x.next) < len(p)
 		if !x.answer() {
 			return
 		}

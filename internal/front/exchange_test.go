@@ -275,6 +275,7 @@ func TestRedirectAllocations(t *testing.T) {
 		h := w.Open(c, p)
 		h.Data(head)
 		h.Closed(nil)
+		w.Reuse.EndCallback()
 		c.out.Reset()
 	})
 	if n != 0 {

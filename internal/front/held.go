@@ -64,7 +64,7 @@ func (x *exchange) serveHeld() {
 	outer := w.serving // a response may end while its request is being served
 	w.serving = x.takeHeld()
 	x.serveRequests(p)
-	buffers.Put(w.serving)
+	w.Reuse.Release(w.serving)
 	w.serving = outer
 }
 
@@ -77,6 +77,6 @@ func (x *exchange) takeHeld() *buffers.Buffer {
 
 func (x *exchange) releaseHeld() {
 	if x.held != nil {
-		buffers.Put(x.takeHeld())
+		x.w.Reuse.Release(x.takeHeld())
 	}
 }

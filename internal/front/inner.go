@@ -318,7 +318,7 @@ func (i *inner) release() {
 	i.admission.end()
 	i.capitals, i.searched = 0, 0
 	if i.held != nil {
-		buffers.Put(i.held)
+		i.w.Reuse.Release(i.held)
 		i.held = nil
 	}
 }

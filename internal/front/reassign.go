@@ -18,7 +18,8 @@ func (w *Worker) Reconfigure(o *Options) {
 	}
 	clear(w.phases)
 	// Pooled visits and scratch memory would keep the old generation from being collected.
-	w.visits, w.subrequests = nil, subrequestPool{}
+	w.visits.Clear()
+	w.asking = subrequestScratch{}
 	w.request, w.stream, w.res.delivery, w.upgrade = request{}, streamScratch{}, delivery{}, session.Upgrade{}
 	w.target, w.continued = target{}, target{}
 }

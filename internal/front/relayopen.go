@@ -279,7 +279,7 @@ func (y *relay) drop() {
 	y.pending.end()
 	y.pending = nil
 	if y.answer != nil {
-		buffers.Put(y.answer)
+		y.w.Reuse.Release(y.answer)
 		y.answer = nil
 	}
 	y.sent, y.cookie, y.tried, y.source, y.route, y.charged, y.requestID = nil, nil, nil, nil, nil, nil, ""

@@ -160,8 +160,7 @@ func (x *exchange) continueStream(req *request, s *resume.Stream) outcome {
 	if v.duplex = true; req.Head.Expect100 { // the connection can be reused once the body has been read
 		v.Inform(http.StatusContinue, []byte("Continue"), nil)
 	}
-	v.visitor = s.Return(v, &req.resume)
-	return x.runVisit(v, req)
+	return x.runVisit(v, req, s.Return(v, &req.resume))
 }
 
 // failReturn counts and answers a return that cannot continue its session. It reports false if the request is to be served

@@ -55,23 +55,37 @@ func (x *exchange) startVisit(req *request) outcome {
 	}
 	v.terms.DecodesGzip, v.terms.FollowsRedirect = req.resume.DecodesGzip, req.resume.FollowsRedirect
 	v.expiry = req.accessDeadline()
-	v.visitor = x.w.visitSite(req.route, v)
-	return x.runVisit(v, req)
+	return x.runVisit(v, req, x.w.visitSite(req.route, v))
 }
 
-// runVisit gives the visitor of v what has come of the request body.
-func (x *exchange) runVisit(v *visit, req *request) outcome {
+// runVisit goes on from the site's first call, which has returned visitor.
+func (x *exchange) runVisit(v *visit, req *request, visitor session.Visitor) outcome {
 	v.request = nil
-	if v.visitor == nil {
+	switch {
+	case v.call == callAnswered, v.call == callActive && visitor == nil:
+		x.visit = nil
 		v.finishWithReply()
+		v.endCall()
 		return answered
+	case v.call == callActive:
+		v.visitor = visitor
+	default: // the site is done with the visit
+		v.visitor = session.NoVisitor{}
 	}
+	if x.visit == v {
+		v.forwardEarly(req)
+	}
+	v.endCall()
+	return ended
+}
+
+// forwardEarly gives the visitor what has come of the request body, and keeps what follows it.
+func (v *visit) forwardEarly(req *request) {
 	v.own()
-	raw, headLen, canRetry := req.raw, req.headLen, req.CanRetry()
-	x.visit, v.call = v, callActive
+	x, raw, headLen, canRetry := v.x, req.raw, req.headLen, req.CanRetry()
 	rest := v.forwardBody(raw[headLen:])
 	if x.visit != v {
-		return ended
+		return
 	}
 	v.watchLogin()
 	if canRetry {
@@ -82,14 +96,15 @@ func (x *exchange) runVisit(v *visit, req *request) outcome {
 	if x.halfClosed && v.bodyDone {
 		v.onHalfClose()
 	}
-	v.endCall()
-	return ended
 }
 
+// beginVisit returns the visit for req, ready for the first call of its site. [exchange.runVisit] has to follow.
 func (x *exchange) beginVisit(req *request) *visit {
 	w, route, head := x.w, req.route, req.Head
 	v := w.takeVisit()
 	v.x, v.request, v.user, v.delivery = x, &req.Request, req.Principal, *req.delivery
+	x.visit, v.visitor = v, session.NoVisitor{}
+	v.beginCall()
 	v.target, v.maxBody = req.target.Append(v.target), maxBodyOf(route, req.owners)
 	v.body, v.http10, v.wantsUpgrade = http1.BodyOf(head), head.Minor == 0, req.purpose == forSession
 	v.close = head.Close && !(v.http10 && head.HasToken("Connection", "keep-alive"))

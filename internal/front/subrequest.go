@@ -6,6 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
 // A subrequest asks an authentication server about the request of an exchange, and keeps the response until that request
@@ -19,6 +20,7 @@ type subrequest struct {
 
 	state     subrequestState
 	retries   uint8
+	mark      reuse.Mark
 	visitor   session.Visitor   // nil unless the site has something under way
 	companion session.Companion // a connection that has carried this client's Kerberos or NTLM login
 
@@ -55,9 +57,8 @@ const (
 	maxPooledResponse = 4 << 10
 )
 
-// subrequestPool has the idle subrequests of a worker, and the memory that one needs only while its site is called.
-type subrequestPool struct {
-	idle    []*subrequest
+// subrequestScratch is the memory that a subrequest needs only while its site is called.
+type subrequestScratch struct {
 	request session.Request
 	head    http1.Request
 	text    []byte
@@ -71,19 +72,15 @@ func (x *exchange) subrequestTo(auth *ForwardAuth, about subject) *subrequest {
 			return *link
 		}
 	}
-	p := &x.w.subrequests
-	if n := len(p.idle); n > 0 {
-		*link, p.idle = p.idle[n-1], p.idle[:n-1]
-	} else {
-		*link = new(subrequest)
-	}
-	(*link).x, (*link).auth, (*link).subject = x, auth, about
-	return *link
+	s, mark := x.w.subrequests.Get()
+	s.x, s.auth, s.subject, s.mark = x, auth, about, mark
+	*link = s
+	return s
 }
 
 // send passes a GET that describes req to the site.
 func (s *subrequest) send(auth *ForwardAuth, req *request) {
-	p, about := &s.x.w.subrequests, req.describeTo(s.x)
+	p, about := &s.x.w.asking, req.describeTo(s.x)
 	if about.Identity = auth.Identity; s.otherHost != "" {
 		about.Host = []byte(s.otherHost)
 	}
@@ -135,16 +132,17 @@ func (s *subrequest) cancel() {
 func (a *admission) releaseSubrequests() {
 	for a.subrequests != nil {
 		s := a.subrequests
-		p := &s.x.w.subrequests
 		a.subrequests = s.next
 		s.cancel()
 		s.Attach(nil)
-		if *s = (subrequest{fields: s.fields[:0], text: s.text[:0], user: s.user}); cap(s.text) > maxPooledResponse {
-			s.fields, s.text = nil, nil
-		}
-		if len(p.idle) < maxIdleExchanges {
-			p.idle = append(p.idle, s)
-		}
+		s.x.w.subrequests.Put(s, s.mark)
+	}
+}
+
+func (s *subrequest) reset() {
+	*s = subrequest{fields: s.fields[:0], text: s.text[:0], user: s.user}
+	if cap(s.text) > maxPooledResponse {
+		s.fields, s.text = nil, nil
 	}
 }
 
@@ -211,7 +209,7 @@ func (s *subrequest) Attach(c session.Companion) {
 }
 
 func (s *subrequest) Attached() session.Companion  { return s.companion }
-func (s *subrequest) Request() *session.Request    { return &s.x.w.subrequests.request }
+func (s *subrequest) Request() *session.Request    { return &s.x.w.asking.request }
 func (s *subrequest) Worker() *session.Worker      { return s.x.w.Worker }
 func (s *subrequest) RemoteAddr() netip.AddrPort   { return s.x.remoteAddr() }
 func (s *subrequest) LocalAddr() netip.AddrPort    { return s.x.localAddr() }

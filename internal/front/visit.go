@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -22,6 +22,7 @@ type visit struct {
 	x       *exchange
 	visitor session.Visitor
 	call    callState
+	mark    reuse.Mark
 
 	// The request.
 	request         *session.Request // is nil once Site.Visit has returned
@@ -53,36 +54,15 @@ type visit struct {
 	bridge             // carries the bytes behind a 101
 }
 
-// A callState guards against a site that ends the visit while it is being given the request body.
-type callState uint8
-
-const (
-	callNone   callState = iota
-	callActive           // the site is being called
-	callEnded            // and has called End, which takes effect when it returns
-)
-
-// endCall follows a call of the site in callActive.
-func (v *visit) endCall() {
-	ended := v.call == callEnded
-	if v.call = callNone; ended {
-		v.End()
-	}
-}
-
 var _ session.Visit = (*visit)(nil)
 
 func (w *Worker) takeVisit() *visit {
-	if n := len(w.visits); n > 0 {
-		v := w.visits[n-1]
-		w.visits = w.visits[:n-1]
-		v.Entry = session.Entry{}
-		return v
-	}
-	return &visit{w: w}
+	v, mark := w.visits.Get()
+	v.w, v.mark, v.Entry = w, mark, session.Entry{}
+	return v
 }
 
-// recycle takes the visit off the worker's lists and frees it for reuse. The caller must not touch it afterwards.
+// recycle takes the visit off the worker's lists and frees it for a later callback of the loop.
 func (v *visit) recycle(why session.End) {
 	if v.x != nil {
 		v.x.respondedAt = v.w.Loop.Now().Sub(epoch)
@@ -98,16 +78,17 @@ func (v *visit) recycle(why session.End) {
 		w.Answered(v)
 		w.Remove(v)
 	}
+	w.visits.Put(v, v.mark)
+}
+
+func (v *visit) reset() {
 	if cap(v.target) > maxPooledTarget {
 		v.target = nil
 	}
-	target, entry := v.target[:0], v.Entry // by the entry, those who listed it see that it is over
+	w, target, entry := v.w, v.target[:0], v.Entry // by the entry, those who listed it see that it is over
 	credentials := v.terms.Credentials[:0]
 	*v = visit{}
 	v.w, v.target, v.Entry, v.terms.Credentials = w, target, entry, credentials
-	if len(w.visits) < maxIdleExchanges {
-		w.visits = append(w.visits, v)
-	}
 }
 
 // Tunnels reports whether the response was 101, after which bytes pass both ways. It has nothing to do with reverse tunnels.
@@ -144,6 +125,9 @@ func (v *visit) Reply() *http1.Reply {
 }
 
 func (v *visit) Answer() {
+	if v.deferEnd(callAnswered) {
+		return
+	}
 	x, retryLen := v.x, v.retryLen
 	x.visit = nil
 	v.finishWithReply()
@@ -220,7 +204,7 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 		if p = p[v.retryLen:]; len(p) > 0 { // the client has been quick
 			client.Data(p)
 		}
-		buffers.Put(early)
+		v.w.Reuse.Release(early)
 	}
 	if x.halfClosed {
 		client.EOF()
@@ -258,11 +242,7 @@ func (v *visit) Resume() {
 }
 
 func (v *visit) End() {
-	if v.call != callNone {
-		v.call = callEnded
-		return
-	}
-	if v.postponeEnd() {
+	if v.deferEnd(callEnded) || v.postponeEnd() {
 		return
 	}
 	x, closes, retryLen := v.x, v.mustClose() || v.x.bodyUnread, v.retryLen
@@ -287,10 +267,15 @@ func (v *visit) SetVisitor(other session.Visitor) { v.visitor = other }
 // maxRetries allows for a backend that closes an idle connection, and then the next one as it shuts down.
 const maxRetries = 2
 
+// mayRetry reports whether the exchange has kept the request, and is free to serve it again.
+func (v *visit) mayRetry() bool {
+	return v.retryLen > 0 && v.call == callNone && v.x.admission.retries < maxRetries
+}
+
 // Retry is for a request that nobody has answered, and that may be sent twice.
 func (v *visit) Retry() bool {
 	x := v.x
-	if v.retryLen == 0 || v.status != 0 || x.admission.retries == maxRetries {
+	if !v.mayRetry() || v.status != 0 {
 		return false
 	}
 	v.recycle(session.ByServer)

@@ -44,7 +44,7 @@ func (v *visit) RejectsRange(status int, fields []http1.Field) bool {
 // RetryWhole serves the request again, without its range.
 func (v *visit) RetryWhole() {
 	x := v.x
-	if v.retryLen == 0 || x.admission.retries == maxRetries { // an upgrade has removed the port
+	if !v.mayRetry() { // an upgrade has removed the port
 		v.Cut()
 		return
 	}

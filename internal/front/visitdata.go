@@ -15,15 +15,12 @@ func (v *visit) data(p []byte) {
 		return
 	}
 	x, wasDone := v.x, v.bodyDone
-	v.call = callActive
+	v.beginCall()
 	rest := v.forwardBody(p)
-	if x.visit != v {
-		return
-	}
-	if v.bodyDone && !wasDone {
+	if x.visit == v && v.bodyDone && !wasDone {
 		v.bodyDoneAt = time.Now()
 	}
-	if len(rest) > 0 {
+	if x.visit == v && len(rest) > 0 {
 		x.parking(rest)
 	}
 	v.endCall()
@@ -143,7 +140,9 @@ func (v *visit) eof() {
 		v.client.EOF()
 	case v.bodyDone && (v.outlastsHalfClose() || min(time.Since(x.since), time.Since(v.bodyDoneAt)) < halfCloseWindow):
 		x.halfClosed = true
+		v.beginCall()
 		v.onHalfClose()
+		v.endCall()
 	case !v.bodyDone:
 		v.failBody(io.ErrUnexpectedEOF)
 	default:
@@ -153,7 +152,7 @@ func (v *visit) eof() {
 
 // onHalfClose follows the end of the client's direction behind a complete request.
 func (v *visit) onHalfClose() {
-	if site, ok := v.visitor.(session.HalfCloser); ok {
+	if site, ok := v.visitor.(session.HalfCloser); ok && v.call == callActive {
 		site.HalfClosed()
 	}
 	v.limitSilence()

@@ -12,6 +12,9 @@ import (
 
 // Cut implements [session.Visit].
 func (v *visit) Cut() {
+	if v.deferEnd(callCut) {
+		return
+	}
 	v.flushEncoding()
 	x, reset := v.x, v.framing == unframed
 	x.visit = nil

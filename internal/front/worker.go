@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
@@ -100,30 +101,15 @@ type Worker struct {
 	options *Options
 	dry     DryRun // nil for a worker that serves
 
-	name    []byte // Options.Server
-	req     http1.Request
-	frame   wsproto.Frame
-	query   Query
-	answer  Answer
-	cors    []http1.Field
-	upgrade session.Upgrade
-	agreed  session.HandshakeResponse // of nobody, where no back end is asked
-	idle    []*exchange               // ended exchanges, reused by the next connection
-	visits  []*visit                  // the same for requests at sites
-	records []*Served                 // and for the access log
+	name []byte // Options.Server
+	scratch
+	stream streamScratch
 
-	serving           *buffers.Buffer // see exchange.serveHeld
-	request           request
-	target, continued target // of request; see [exchange.continueSession] for the second
-	envelope          httpxe.Envelope
-	stream            streamScratch
-	res               response
-	url               []byte
-	text              []byte
-	uploads           []*upload // ended ones
-
-	requestIDField []byte // the name and the value that req points to
-	subrequests    subrequestPool
+	exchanges   reuse.List[exchange]
+	visits      reuse.List[visit]
+	records     reuse.List[Served] // for the access log
+	uploads     reuse.List[upload]
+	subrequests reuse.List[subrequest]
 
 	compressor compressor
 	chunkSize  [20]byte // the line in front of a chunk, which would escape from the stack
@@ -144,6 +130,38 @@ type Worker struct {
 	noHeartbeats atomic.Bool  // see RetireHeartbeats
 }
 
+// scratch is the memory of a worker that is borrowed for the length of one call.
+type scratch struct {
+	req     http1.Request
+	frame   wsproto.Frame
+	query   Query
+	answer  Answer
+	cors    []http1.Field
+	upgrade session.Upgrade
+	agreed  session.HandshakeResponse // of nobody, where no back end is asked
+
+	serving           *buffers.Buffer // see exchange.serveHeld
+	request           request
+	target, continued target // of request; see [exchange.continueSession] for the second
+	envelope          httpxe.Envelope
+	res               response
+	url               []byte
+	text              []byte
+
+	requestIDField []byte // the name and the value that req points to
+	asking         subrequestScratch
+
+	calling session.Transport // the client whose site is being called; nil for none
+}
+
+// resetScratch forgets what an interrupted call has left half done.
+func (w *Worker) resetScratch() {
+	w.abortInterruptedCall()
+	w.scratch = scratch{}
+	c := &w.compressor
+	*c = compressor{spent: c.spent, queue: c.queue, scheduled: c.scheduled}
+}
+
 // Silent is the number of connections that have not brought a request yet. It is safe for any
 // goroutine.
 func (w *Worker) Silent() int { return int(w.silent.Load()) }
@@ -162,6 +180,12 @@ func NewWorker(l session.Loop, index int, o *Options) *Worker {
 		waiting: waitingList{places: 8192, byClient: make(map[netip.Addr]int32)},
 	}
 	w.name, w.resumable = []byte(o.Server), o.Resumable.NewTable(w.Worker)
+	w.exchanges = reuse.NewList(w.Reuse, maxIdleExchanges, (*exchange).reset)
+	w.visits = reuse.NewList(w.Reuse, maxIdleExchanges, (*visit).reset)
+	w.records = reuse.NewList(w.Reuse, maxIdleExchanges, func(s *Served) { *s = Served{} })
+	w.uploads = reuse.NewList(w.Reuse, maxIdleUploads, (*upload).reset)
+	w.subrequests = reuse.NewList(w.Reuse, maxIdleExchanges, (*subrequest).reset)
+	w.Reuse.OnPanic(w.resetScratch)
 	return w
 }
 

@@ -793,6 +793,7 @@ func TestWSEAllocations(t *testing.T) {
 	n := testing.AllocsPerRun(200, func() {
 		copy(buf, post)
 		up.data(buf)
+		c.w.Reuse.EndCallback()
 	})
 	if n != 0 {
 		t.Errorf("%v allocations per message, want 0", n)

@@ -4,6 +4,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
@@ -22,6 +23,7 @@ type upload struct {
 
 	enveloped bool // all of the content is decoded at once
 	throttled bool // the exchange holds bytes that are beyond the limits of the route
+	mark      reuse.Mark
 }
 
 // maxLate bounds them: what is left of a body that was in order is RECONNECT, in any encoding.
@@ -117,13 +119,8 @@ func (s *emulated) number(req *request, q *wse.Sequence) error {
 
 // beginUpload starts to read the content of an upstream request.
 func (x *exchange) beginUpload(s *emulated, req *request, b http1.Body) *upload {
-	w := x.w
-	var u *upload
-	if n := len(w.uploads); n > 0 {
-		u, w.uploads = w.uploads[n-1], w.uploads[:n-1]
-	} else {
-		u = new(upload)
-	}
+	u, mark := x.w.uploads.Get()
+	u.mark = mark
 	u.s, u.x, u.body, u.delivery = s, x, b, *req.delivery
 	u.opts = s.uploadOptions(s.enc.Upstream(req.contentType()))
 	s.up, x.up = u, u
@@ -179,7 +176,7 @@ func (x *exchange) receive(p []byte, at int) outcome {
 	if err := u.dec.End(); err != nil {
 		return x.breakUpload(err)
 	}
-	x.next, x.bodyUnread = at, false
+	x.next, x.bodyUnread = int32(at), false
 	x.w.res.begin(u.delivery)
 	x.endUpload()
 	wse.Accepted(&x.w.res.Reply)
@@ -271,6 +268,10 @@ func (x *exchange) endUpload() {
 			x.t.Resume()
 		}
 	}
+	x.w.uploads.Put(u, u.mark)
+}
+
+func (u *upload) reset() {
 	u.dec.Reset()
 	buffer := u.dec.TakeBuffer()
 	if cap(buffer) > maxIdleBuffer {
@@ -278,9 +279,6 @@ func (x *exchange) endUpload() {
 	}
 	*u = upload{}
 	u.dec.SetBuffer(buffer)
-	if len(x.w.uploads) < maxIdleUploads {
-		x.w.uploads = append(x.w.uploads, u)
-	}
 }
 
 // Bounds of what a worker keeps of ended uploads.

@@ -39,8 +39,9 @@ type ContentSplicer interface {
 
 // A Requester has an HTTP request and takes its response: a [Visit], or a subrequest of the gateway. Its methods are for the loop.
 //
-// A site calls Respond once, then Write, and End behind the last byte. After End, Cut, Left and a successful Retry, the
-// requester belongs to another request.
+// A site calls Respond once, then Write, and End behind the last byte. After End, Cut, Left and a successful Retry, it
+// must not use the requester. A site may end the request while it is being called, even in Site.Visit. The end then takes
+// effect when that call returns.
 type Requester interface {
 	// Request is valid until Site.Visit returns.
 	Request() *Request

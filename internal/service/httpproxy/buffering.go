@@ -78,7 +78,7 @@ func (c *connection) collect(p []byte, whole bool) {
 		c.visit.Pause()
 	}
 	b.Collecting = false
-	c.w.Loop.Post(c.restart) // which may respond with an error, as a visitor must not do while it is given content
+	c.w.Loop.Post(c.restart)
 }
 
 // replaceChunksByLength gives a complete chunked body a Content-Length, unless it has trailers, which need chunks.

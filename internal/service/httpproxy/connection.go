@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
 // A connection runs one exchange at a time on a socket to a backend, and belongs to its loop. The next request replaces
@@ -35,6 +36,7 @@ type socket struct {
 	entry       *poolEntry        // nil until it is first idle
 	trust       any               // see Options.Trust
 	client      netip.Addr        // whom a tunnel has named for it; zero for other backends
+	mark        reuse.Mark        // of the loop when it was dialed
 	announced   bool              // the backend has said that it outlasts idleTimeout
 	connected   bool              // the dial has succeeded
 	reused      bool              // it has carried a request
@@ -269,7 +271,7 @@ func (c *connection) pauseIfClientSlow() {
 func (c *connection) finishRequest() session.Requester {
 	v := c.v
 	c.v, c.visit, c.reused = nil, nil, true
-	isReusable := c.endRequest()
+	isReusable := c.endRequest() && c.isIntact()
 	c.lease.Idle()
 	switch {
 	case !isReusable || c.lease.Endpoint().Drained() || c.inherited && !c.own:
@@ -282,6 +284,9 @@ func (c *connection) finishRequest() session.Requester {
 	}
 	return v
 }
+
+// isIntact reports whether the loop has not panicked since the dial. A panic may leave half a request on any connection.
+func (c *connection) isIntact() bool { return c.w.Reuse.Allows(c.mark) }
 
 // close ends the connection in order. Its request, if it has one, is the caller's to finish.
 func (c *connection) close() {

@@ -56,7 +56,7 @@ func (c *connection) BeginWait() (time.Time, bool) {
 
 // Dial connects to the leased endpoint, or to where a redirect leads.
 func (c *connection) Dial() {
-	c.since = time.Now()
+	c.since, c.mark = time.Now(), c.w.Reuse.Mark()
 	if age := c.h.o.MaxAge; age > 0 { // with jitter, so that the connections of a burst do not expire together
 		c.expires = monotonic.Nanos(c.since.Add(age - rand.N(age)/4))
 	}
@@ -224,12 +224,12 @@ func (c *connection) retry() bool {
 	if !c.reused && len(c.h.upstreams.Endpoints()) == 1 && !c.h.upstreams.MayBeVirtual() && !c.h.upstreams.IsReplaced(c.lease.Endpoint()) {
 		return false
 	}
-	if (!c.reused || c.h.upstreams.ResendsElsewhere()) && !c.lease.IsSticky() {
-		c.pool.avoid = c.lease.Endpoint()
+	if p := c.pool; (!c.reused || c.h.upstreams.ResendsElsewhere()) && !c.lease.IsSticky() {
+		p.avoid = c.lease.Endpoint()
+		defer func() { p.avoid = nil }() // also after a panic
 	}
 	c.lease.Release()
 	retried := c.v.Retry()
-	c.pool.avoid = nil
 	if retried && !c.reused {
 		c.lease.Endpoint().Dropped()
 	}

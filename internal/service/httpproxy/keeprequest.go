@@ -136,7 +136,7 @@ func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: backend, own: k.Own && backend.upstream.Index >= 0, socket: socket{reused: k.Reused}}
+	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: backend, own: k.Own && backend.upstream.Index >= 0, socket: socket{reused: k.Reused, mark: w.Reuse.Mark()}}
 	c.lease = h.upstreams.NewLease(upstream.Request{Key: k.Key, Pin: k.Pin, NewSession: k.NewSession})
 	c.exchange = exchange{
 		v: v, visit: v, site: s, host: k.Host, public: k.Public, requestHead: k.Head, requestSent: k.Sent, stalled: k.Stalled,

@@ -120,7 +120,7 @@ func (h *Handler) idle(p *pool, at *upstream.Endpoint, isCall bool, v session.Re
 	}
 	for s := p.stack(key); s != nil && s.newest != nil; {
 		switch c := s.newest; {
-		case h.o.Trust != nil && c.trust != h.o.Trust(), key.client.IsValid() && c.t.Retired():
+		case !c.isIntact(), h.o.Trust != nil && c.trust != h.o.Trust(), key.client.IsValid() && c.t.Retired():
 			c.close()
 		case c.expires != 0 && monotonic.Now() >= c.expires: // one for each request, since a stack may hold thousands
 			c.Evict()

@@ -59,6 +59,7 @@ func (s *site) serve(v session.Requester, visit session.Visit) session.Visitor {
 		return nil
 	}
 	c.begin(s, v, visit, r)
+	v.SetVisitor(visitor{c}) // which releases the lease if a panic ends the request
 	w.Out = s.appendRequest(w.Out[:0], c, r)
 	c.logAttempt(nil)
 	if (h.o.Redirects > 0 || len(h.o.Upstream.RetryStatus) > 0) && !r.HasBody() {

@@ -1,0 +1,50 @@
+package front
+
+// A site may end its visit at any time, but the exchange goes on using that visit after it has called the site. So an end
+// during such a call takes effect when the call returns.
+
+// A callState says whether the site is being called, and how it has ended the visit meanwhile.
+type callState uint8
+
+const (
+	callNone     callState = iota
+	callActive             // the site is being called
+	callEnded              // and has called End
+	callAnswered           // or Answer
+	callCut                // or Cut
+)
+
+// beginCall precedes a call of the site.
+func (v *visit) beginCall() {
+	v.call, v.w.calling = callActive, v.x.t
+}
+
+// deferEnd reports whether the site is being called, and if so notes the end for endCall. The first end counts.
+func (v *visit) deferEnd(end callState) bool {
+	if v.call == callActive {
+		v.call = end
+	}
+	return v.call != callNone
+}
+
+// endCall follows the call, once the exchange is done with the visit. That may have ended for another reason.
+func (v *visit) endCall() {
+	end := v.call
+	v.call, v.w.calling = callNone, nil
+	switch end {
+	case callEnded:
+		v.End()
+	case callAnswered:
+		v.Answer()
+	case callCut:
+		v.Cut()
+	}
+}
+
+// abortInterruptedCall resets the client whose site has panicked, since nothing would end its visit. The engine resets only
+// the connection whose event it was, which may be a backend's.
+func (w *Worker) abortInterruptedCall() {
+	if w.calling != nil {
+		w.Loop.Post(w.calling.Abort)
+	}
+}
