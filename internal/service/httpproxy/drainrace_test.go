@@ -1,0 +1,68 @@
+package httpproxy
+
+import (
+	"io"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/pacing"
+)
+
+// A drainingVisit drains the backend once its request has a lease, as an operator may on another goroutine.
+type drainingVisit struct {
+	session.Visit
+	endpoint *upstream.Endpoint
+}
+
+func (v drainingVisit) Request() *session.Request {
+	if v.endpoint.Leases() > 0 {
+		v.endpoint.Backend.SetDrained(true)
+	}
+	return v.Visit.Request()
+}
+
+// A drainingSite has a backend whose listen queue overflows.
+type drainingSite struct {
+	session.Site
+	pool *upstream.Pool
+}
+
+func (s drainingSite) Visit(v session.Visit) session.Visitor {
+	endpoint := s.pool.Endpoints()[0]
+	dial := func() pacing.Ticket {
+		l := s.pool.NewLease(upstream.Request{})
+		l.AcquireAt(endpoint)
+		defer l.Release()
+		return l.DialInfo(nil).Pacing
+	}
+	dropped := dial().Watch(0)
+	_, _ = dropped.Check(pacing.State{Connected: true, Resent: true, Repeatable: true, SinceSent: time.Hour})
+	for range 1000 { // these are never acknowledged, and so fill the window
+		dial()
+	}
+	return s.Site.Visit(drainingVisit{v, endpoint})
+}
+
+// A request that finds the backend's window full asks for a lease again. If that fails, it is refused during Site.Visit.
+func TestDrainWhileTheWindowIsFull(t *testing.T) {
+	echo := startBackend(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) })
+	r, addr := serve(t, echo, Options{})
+	overflowing, _ := serve(t, echo, Options{})
+	healthy := r.route.Site
+	r.on(func() { r.route.Site = drainingSite{overflowing.route.Site, overflowing.Pool()} })
+	if resp := get(t, addr, "/a/"); resp.StatusCode != http.StatusServiceUnavailable {
+		t.Fatalf("got %s, want 503", resp.Status)
+	}
+
+	r.on(func() { r.route.Site = healthy })
+	c, in := dial(t, addr)
+	_, _ = io.WriteString(c, "POST /a/ HTTP/1.1\r\nHost: g\r\nContent-Length: 4\r\n\r\nbody")
+	resp, err := http.ReadResponse(in, nil)
+	check(t, err)
+	if got, panics := bodyOf(t, resp), r.engine().Stats().Panics; got != "body" || panics > 0 {
+		t.Errorf("another client's body arrives as %q; %d panics", got, panics)
+	}
+}
