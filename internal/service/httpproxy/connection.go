@@ -22,7 +22,6 @@ type connection struct {
 	w       *session.Worker
 	backend *backend
 	lease   upstream.Lease // counts the socket, and the request under way
-	own     bool           // it belongs to one client
 	socket
 	exchange
 }
@@ -34,6 +33,7 @@ type socket struct {
 	expires     int64             // see Options.MaxAge; in monotonic nanoseconds, 0 for never
 	idleTimeout time.Duration     // how long it may stay idle
 	entry       *poolEntry        // nil until it is first idle
+	login       *login            // nil unless it is private
 	trust       any               // see Options.Trust
 	client      netip.Addr        // whom a tunnel has named for it; zero for other backends
 	mark        reuse.Mark        // of the loop when it was dialed
@@ -92,7 +92,7 @@ func (c *connection) sendBuffered() {
 	if c.visit != nil && c.visit.CheckReset() {
 		return
 	}
-	c.t.Write(c.early.B)
+	c.writeRequest(c.early.B)
 	if c.reused || c.req.noRetry || !c.requestSent || c.redirect != nil {
 		buffers.Put(c.early)
 	} else {
@@ -274,10 +274,12 @@ func (c *connection) finishRequest() session.Requester {
 	isReusable := c.endRequest() && c.isIntact()
 	c.lease.Idle()
 	switch {
-	case !isReusable || c.lease.Endpoint().Drained() || c.inherited && !c.own:
+	case !isReusable || c.lease.Endpoint().Drained():
 		c.close()
-	case c.own:
+	case c.login != nil && c.login.hasClient:
 		c.t.SetTimeout(0)
+	case c.login != nil, c.inherited:
+		c.close()
 	default:
 		c.since = c.w.Loop.Now()
 		c.pool.put(c)
@@ -341,12 +343,5 @@ func (c *connection) Timeout() {
 		c.abort(os.ErrDeadlineExceeded)
 	default:
 		c.fail(os.ErrDeadlineExceeded)
-	}
-}
-
-// Close implements [session.Companion]: the client that the connection belongs to has gone.
-func (c *connection) Close() {
-	if c.v == nil && c.connected {
-		c.close()
 	}
 }

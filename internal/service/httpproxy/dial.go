@@ -202,7 +202,7 @@ const maxResends = 2
 
 // retryElsewhere sends the request to another endpoint if the status of its response calls for that, and reports whether it has.
 func (c *connection) retryElsewhere(status int) bool {
-	canRepeat := len(c.requestHead) > 0 && !c.req.noRetry && !c.own && c.redirect == nil && !c.isHTTP2()
+	canRepeat := len(c.requestHead) > 0 && !c.req.noRetry && c.login == nil && c.redirect == nil && !c.isHTTP2()
 	if !canRepeat || c.v.IsRetry() || c.req.resends == maxResends || !c.h.upstreams.MayResend(c.req.resends > 0) || !c.lease.RetryElsewhere(status) {
 		return false
 	}

@@ -29,7 +29,9 @@ type KeptRequest struct {
 	Key, Pin   uint64 // see upstream.Request
 	NewSession bool
 
-	Reused, Own, Sent, Stalled bool
+	Reused, Sent, Stalled bool
+	// Own says that the connection is private. Releases up to 1.6.0 also need it for an unsent request that will make it so.
+	Own bool
 
 	Host      []byte
 	Public    []byte
@@ -66,7 +68,7 @@ func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 	a, r := &c.req, c.lease.Request()
 	k := &KeptRequest{
 		BackEnd: c.backend.Connect.String(), Stream: -1, Key: r.Key, Pin: r.Pin, NewSession: r.NewSession,
-		Reused: c.reused, Own: c.own, Sent: c.requestSent, Stalled: c.stalled,
+		Reused: c.reused, Own: c.login != nil || c.early != nil && http1.HeadLogsInConnection(c.early.B), Sent: c.requestSent, Stalled: c.stalled,
 		Host: slices.Clone(c.host), Public: slices.Clone(c.public), Head: slices.Clone(c.requestHead), Hints: a.hints,
 		Asked:  KeptAsked{c.w.Loop.Now().Sub(a.at), a.head, a.http10, a.expectsContinue, a.continueSent, a.noRetry, a.grpc, a.upgrade, a.key, a.hasToken, a.login.User, a.login.Roles},
 		Unsent: bytesOf(c.early), Held: bytesOf(c.held), Body: c.body.Keep(),
@@ -123,8 +125,8 @@ func (k *KeptRequest) Continue(v session.Visit, at session.Site, p session.Passa
 		c.dropBuffer()
 		return nil
 	}
-	if c.own {
-		v.Attach(c)
+	if k.Own && c.inherited && c.backend.upstream.Index >= 0 { // any other inherited connection ends with its request
+		c.makePrivate()
 	}
 	return visitor{c}
 }
@@ -136,7 +138,7 @@ func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: backend, own: k.Own && backend.upstream.Index >= 0, socket: socket{reused: k.Reused, mark: w.Reuse.Mark()}}
+	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: backend, socket: socket{reused: k.Reused, mark: w.Reuse.Mark()}}
 	c.lease = h.upstreams.NewLease(upstream.Request{Key: k.Key, Pin: k.Pin, NewSession: k.NewSession})
 	c.exchange = exchange{
 		v: v, visit: v, site: s, host: k.Host, public: k.Public, requestHead: k.Head, requestSent: k.Sent, stalled: k.Stalled,

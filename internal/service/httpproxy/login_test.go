@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
@@ -96,4 +97,24 @@ func TestLoginOfAConnectionThatHasEnded(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 	}
+}
+
+// A resumable stream goes on after the connection of its client has ended.
+func TestLoginThatOutlastsItsClientEndsWithItsResponse(t *testing.T) {
+	release := make(chan struct{})
+	h, addr := serve(t, startBackend(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/event-stream")
+		_ = http.NewResponseController(w).Flush()
+		<-release
+	}), Options{})
+	stats := new(resume.Stats)
+	h.on(func() { h.route.Resumption = &resume.Options{Grace: time.Minute, Window: 64 << 10, Stats: stats} })
+	c, r := dial(t, addr)
+	io.WriteString(c, "GET /a/ HTTP/1.1\r\nHost: g\r\nKz-Session: stream\r\nAuthorization: NTLM ann\r\n\r\n")
+	readHead(r)
+	c.(*net.TCPConn).SetLinger(0)
+	c.Close()
+	wait(t, func() bool { return stats.Absent.Load() == 1 })
+	close(release)
+	wait(t, func() bool { return h.Pool().Backends()[0].Figures().Connections == 0 })
 }

@@ -88,11 +88,13 @@ func newServiceBudget(o *Options) *idle.Budget {
 func (s *site) take(v session.Requester, lease upstream.Lease) (c *connection, err error) {
 	h, w := s.h, v.Worker()
 	p := h.poolOf(w)
-	own, attached := v.Attached().(*connection)
-	attached = attached && own.h == h
-	if attached && own.connected && own.v == nil {
-		c = own
-		lease.AcquireAt(own.lease.Endpoint())
+	own, attached := v.Attached().(*login)
+	attached = attached && own.c.h == h
+	if attached {
+		c = own.take()
+	}
+	if c != nil {
+		lease.AcquireAt(c.lease.Endpoint())
 	} else {
 		err = lease.AcquireAvoiding(p.avoid)
 	}

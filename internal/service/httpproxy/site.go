@@ -65,12 +65,8 @@ func (s *site) serve(v session.Requester, visit session.Visit) session.Visitor {
 	if (h.o.Redirects > 0 || len(h.o.Upstream.RetryStatus) > 0) && !r.HasBody() {
 		c.requestHead = append(c.requestHead, w.Out...)
 	}
-	if r.LogsInConnection("Authorization", "Proxy-Authorization") { // no other client may have it afterwards
-		c.own = true
-		v.Attach(c)
-	}
 	if c.connected {
-		c.t.Write(w.Out)
+		c.writeRequest(w.Out)
 		c.armTimeout()
 		return visitor{c}
 	}
