@@ -272,6 +272,9 @@ func (g *generator) proxiedRequest(connected bool) *httpproxy.KeptRequest {
 		g.stream(&k.Stream, netip.AddrPort{})
 	} else {
 		k.Addr, k.Relayed, k.Stream = netip.AddrPort{}, false, -1
+		if k.Own { // it follows from the head
+			k.Unsent = append([]byte("GET / HTTP/1.1\r\nAuthorization: NTLM ann\r\n\r\n"), k.Unsent...)
+		}
 	}
 	return k
 }
