@@ -56,7 +56,7 @@ func (c *connection) BeginWait() (time.Time, bool) {
 
 // Dial connects to the leased endpoint, or to where a redirect leads.
 func (c *connection) Dial() {
-	c.since = time.Now()
+	c.since, c.mark = time.Now(), c.w.Reuse.Mark()
 	if age := c.h.o.MaxAge; age > 0 { // with jitter, so that the connections of a burst do not expire together
 		c.expires = monotonic.Nanos(c.since.Add(age - rand.N(age)/4))
 	}
@@ -202,7 +202,7 @@ const maxResends = 2
 
 // retryElsewhere sends the request to another endpoint if the status of its response calls for that, and reports whether it has.
 func (c *connection) retryElsewhere(status int) bool {
-	canRepeat := len(c.requestHead) > 0 && !c.req.noRetry && !c.own && c.redirect == nil && !c.isHTTP2()
+	canRepeat := len(c.requestHead) > 0 && !c.req.noRetry && c.login == nil && c.redirect == nil && !c.isHTTP2()
 	if !canRepeat || c.v.IsRetry() || c.req.resends == maxResends || !c.h.upstreams.MayResend(c.req.resends > 0) || !c.lease.RetryElsewhere(status) {
 		return false
 	}
@@ -224,12 +224,12 @@ func (c *connection) retry() bool {
 	if !c.reused && len(c.h.upstreams.Endpoints()) == 1 && !c.h.upstreams.MayBeVirtual() && !c.h.upstreams.IsReplaced(c.lease.Endpoint()) {
 		return false
 	}
-	if (!c.reused || c.h.upstreams.ResendsElsewhere()) && !c.lease.IsSticky() {
-		c.pool.avoid = c.lease.Endpoint()
+	if p := c.pool; (!c.reused || c.h.upstreams.ResendsElsewhere()) && !c.lease.IsSticky() {
+		p.avoid = c.lease.Endpoint()
+		defer func() { p.avoid = nil }() // also after a panic
 	}
 	c.lease.Release()
 	retried := c.v.Retry()
-	c.pool.avoid = nil
 	if retried && !c.reused {
 		c.lease.Endpoint().Dropped()
 	}

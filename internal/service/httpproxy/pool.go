@@ -88,11 +88,13 @@ func newServiceBudget(o *Options) *idle.Budget {
 func (s *site) take(v session.Requester, lease upstream.Lease) (c *connection, err error) {
 	h, w := s.h, v.Worker()
 	p := h.poolOf(w)
-	own, attached := v.Attached().(*connection)
-	attached = attached && own.h == h
-	if attached && own.connected && own.v == nil {
-		c = own
-		lease.AcquireAt(own.lease.Endpoint())
+	own, attached := v.Attached().(*login)
+	attached = attached && own.c.h == h
+	if attached {
+		c = own.take()
+	}
+	if c != nil {
+		lease.AcquireAt(c.lease.Endpoint())
 	} else {
 		err = lease.AcquireAvoiding(p.avoid)
 	}
@@ -120,7 +122,7 @@ func (h *Handler) idle(p *pool, at *upstream.Endpoint, isCall bool, v session.Re
 	}
 	for s := p.stack(key); s != nil && s.newest != nil; {
 		switch c := s.newest; {
-		case h.o.Trust != nil && c.trust != h.o.Trust(), key.client.IsValid() && c.t.Retired():
+		case !c.isIntact(), h.o.Trust != nil && c.trust != h.o.Trust(), key.client.IsValid() && c.t.Retired():
 			c.close()
 		case c.expires != 0 && monotonic.Now() >= c.expires: // one for each request, since a stack may hold thousands
 			c.Evict()

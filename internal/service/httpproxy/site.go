@@ -59,17 +59,14 @@ func (s *site) serve(v session.Requester, visit session.Visit) session.Visitor {
 		return nil
 	}
 	c.begin(s, v, visit, r)
+	v.SetVisitor(visitor{c}) // which releases the lease if a panic ends the request
 	w.Out = s.appendRequest(w.Out[:0], c, r)
 	c.logAttempt(nil)
 	if (h.o.Redirects > 0 || len(h.o.Upstream.RetryStatus) > 0) && !r.HasBody() {
 		c.requestHead = append(c.requestHead, w.Out...)
 	}
-	if r.LogsInConnection("Authorization", "Proxy-Authorization") { // no other client may have it afterwards
-		c.own = true
-		v.Attach(c)
-	}
 	if c.connected {
-		c.t.Write(w.Out)
+		c.writeRequest(w.Out)
 		c.armTimeout()
 		return visitor{c}
 	}
