@@ -23,15 +23,23 @@ const (
 	singlePageApp15 = "run --defaults 1.5 --front https://example.com/ --files /srv/app --behind /api,/ws=http://localhost:3000"
 	singleSignOn    = "run --defaults 1.5 --front https://app.example.com/ --behind http://127.0.0.1:3000 " +
 		"--forward-auth http://127.0.0.1:4180/ --forward-auth-path /oauth2/ --forward-auth-headers X-Auth-Request-Email"
+	singleSignOnOff = "run --defaults 1.5 --front https://app.example.com/ --behind http://127.0.0.1:3000 --kaazing-conventions off " +
+		"--forward-auth http://127.0.0.1:4180/ --forward-auth-path /oauth2/ " +
+		"--forward-auth-headers X-Auth-Request-User,X-Auth-Request-Email,X-Auth-Request-Groups,X-Auth-Request-Preferred-Username"
 	makeCertificate = "certs --make example.com www.example.com"
 )
 
 // manualDeployments are the 'kzfast run' commands in the manual of the latest release, and the variations that it
 // describes. ACME cannot succeed here, so commands that use it are compared by their ports, settings and plain HTTP.
 var manualDeployments = []deployment{
-	{name: "readme", page: "README.md", commands: []string{"run --defaults 1.5 --behind echo"}, probes: socketProbes(defaultFront, "/echo")},
+	{
+		name: "readme", page: "README.md", backends: []int{3000},
+		commands: []string{"run --defaults 1.5 --behind http://localhost:3000"}, probes: forwardedProbes(defaultFront, "/"),
+	},
+	{name: "echo with defaults 1.5", commands: []string{"run --defaults 1.5 --behind echo"}, probes: socketProbes(defaultFront, "/echo")},
 	{name: "echo without a version", commands: []string{"run --behind echo"}, probes: socketProbes(defaultFront, "/echo")},
-	{name: "single sign-on", page: "docs/authentication.md", commands: []string{singleSignOn}, probes: port80("app.example.com")},
+	{name: "single sign-on", commands: []string{singleSignOn}, probes: port80("app.example.com")},
+	{name: "single sign-on without conventions", page: "docs/authentication.md", commands: []string{singleSignOnOff}, probes: port80("app.example.com")},
 	{
 		name: "single sign-on with a certificate", backends: []int{3000, 4180}, prepare: []string{"certs --make app.example.com"},
 		env: []string{"KZFAST_CERTIFICATE=app.example.com.pem"}, commands: []string{singleSignOn},
@@ -81,7 +89,11 @@ var manualDeployments = []deployment{
 	},
 	{name: "single-page app", commands: []string{singlePageApp}, probes: port80("example.com")},
 	{name: "single-page app with defaults 1.4", commands: []string{singlePageApp14}, probes: port80("example.com")},
-	{name: "single-page app with defaults 1.5", page: patternsPage, commands: []string{singlePageApp15}, probes: port80("example.com")},
+	{name: "single-page app with defaults 1.5", commands: []string{singlePageApp15}, probes: port80("example.com")},
+	{
+		name: "single-page app without conventions", page: patternsPage,
+		commands: []string{singlePageApp15 + " --kaazing-conventions off"}, probes: port80("example.com"),
+	},
 	{
 		name: "single-page app with a certificate and defaults 1.5", backends: []int{3000}, prepare: []string{makeCertificate},
 		env: []string{"KZFAST_CERTIFICATE=example.com.pem"}, commands: []string{singlePageApp15},

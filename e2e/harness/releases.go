@@ -28,7 +28,7 @@ type Release struct {
 var (
 	// Latest is the release that a cluster is upgraded from, and goes back to. Whoever makes a
 	// release names its commit here.
-	Latest = Release150
+	Latest = Release160
 	// Release160 is 1.6.0, whose new rules hurt some healthy setups.
 	Release160 = newRelease("5effb593")
 	// Release150 is 1.5.0, in which some requests get round an access rule.
