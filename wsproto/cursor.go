@@ -5,10 +5,11 @@ import "encoding/binary"
 // A Cursor tracks the frame boundaries in a stream of frames that is forwarded without being decoded. It validates
 // nothing. The zero value stands before the first frame.
 type Cursor struct {
-	payload uint64   // bytes left of the current frame's masking key and payload
-	header  [10]byte // the current header up to its masking key
-	have    uint8    // bytes in header; 0 once it is complete
-	closed  bool
+	payload  uint64   // bytes left of the current frame's masking key and payload
+	header   [10]byte // the current header up to its masking key
+	have     uint8    // bytes in header; 0 once it is complete
+	closed   bool
+	messages uint32
 }
 
 // AtBoundary reports whether the next byte begins a frame.
@@ -16,6 +17,9 @@ func (c *Cursor) AtBoundary() bool { return c.have == 0 && c.payload == 0 }
 
 // SawClose reports whether a Close frame has begun.
 func (c *Cursor) SawClose() bool { return c.closed }
+
+// Messages returns the number of messages whose first header has been passed. It wraps, and is not part of a snapshot.
+func (c *Cursor) Messages() uint32 { return c.messages }
 
 // Skip advances over all of p.
 func (c *Cursor) Skip(p []byte) {
@@ -54,10 +58,18 @@ func (c *Cursor) skipHeader(p []byte) (n int) {
 		if c.header[1]&bitMask != 0 {
 			c.payload += 4
 		}
-		c.have, c.closed = 0, c.closed || Opcode(c.header[0]&0x0F) == OpClose
+		op := Opcode(c.header[0] & 0x0F)
+		c.have, c.closed = 0, c.closed || op == OpClose
+		c.countMessage(op)
 		break
 	}
 	return n
+}
+
+func (c *Cursor) countMessage(op Opcode) {
+	if op != OpContinuation && !op.Control() {
+		c.messages++
+	}
 }
 
 // Append appends a snapshot of c for [Cursor.Restore]: the payload left, whether a Close frame was seen, and the
@@ -108,6 +120,7 @@ func (c *Cursor) SkipMessages(p []byte, most int) (n, messages int) {
 		}
 		if size := shortFrame(p[n:]); size > 0 && op != OpClose {
 			n += size
+			c.countMessage(op)
 		} else {
 			n += c.SkipFrame(p[n:])
 		}

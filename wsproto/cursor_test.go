@@ -39,6 +39,20 @@ func TestCursorFindsFrameBoundaries(t *testing.T) {
 	}
 }
 
+func TestCursorCountsMessages(t *testing.T) {
+	stream := append(AppendHeader(nil, OpText, false, false, 1), 'a')
+	stream = AppendFrame(stream, OpPing, nil)
+	stream = AppendFrame(stream, OpContinuation, []byte("b"))
+	stream = AppendMaskedFrame(stream, OpBinary, nil, [4]byte{})
+	stream = AppendClose(stream, CodeNormal, nil)
+	var skipping, limited Cursor
+	skipping.Skip(stream)
+	limited.SkipMessages(stream, len(stream))
+	if skipping.Messages() != 2 || limited.Messages() != 2 {
+		t.Errorf("%d and %d messages, want 2", skipping.Messages(), limited.Messages())
+	}
+}
+
 // Any bytes leave the cursor in the same state, whether they come at once or one by one, and no snapshot breaks it.
 func FuzzCursor(f *testing.F) {
 	f.Add([]byte("\x82\x7e\x00\x02ab\x88\x00"))
