@@ -21,6 +21,8 @@ type bridge struct {
 	clientFrames *wsproto.Cursor // tracks the frames of the client; nil if their boundaries are unknown
 	liveness     *liveness       // nil without ws.inactivity.timeout
 	inner        innerSession    // also of a visit that is not upgraded
+
+	sentToClient, sentToServer session.Output // of a WebSocket
 }
 
 // halfCloseLinger is how long a bridge or a response may be silent after one side has half-closed.
@@ -45,9 +47,6 @@ func (b *bridge) fromClient(p []byte) {
 	if b.liveness != nil {
 		b.liveness.heard = true
 	}
-	if b.frames.closing() {
-		b.frames.clock.Heard(b.entry.Worker())
-	}
 	if s := b.frames.signals; s != nil && s.Progress {
 		b.reportUpload(len(p))
 	}
@@ -65,7 +64,10 @@ func (b *bridge) toServer(p []byte) {
 		return
 	}
 	if b.clientFrames != nil {
-		if b.clientFrames.Skip(p); b.clientFrames.SawClose() && !b.frames.cursor.SawClose() {
+		before := b.clientFrames.Messages()
+		b.clientFrames.Skip(p)
+		b.sentToServer.Add(b.entry.Worker(), session.BackendSide, volumeOf(p, b.clientFrames.Messages()-before))
+		if b.clientFrames.SawClose() && !b.frames.cursor.SawClose() {
 			b.entry.EndedBy(session.Client, nil)
 		}
 	}
@@ -74,13 +76,21 @@ func (b *bridge) toServer(p []byte) {
 
 func (b *bridge) fromServer(p []byte) {
 	b.entry.Tunnelled(0, len(p))
-	if b.frames.closing() && b.hasClientClosed() {
-		b.frames.clock.Heard(b.entry.Worker())
-	}
 	if s := b.frames.signals; s != nil && s.AwaitsFirst {
 		p = b.dropLateGreeting(p)
 	}
+	before, state := b.frames.cursor.Messages(), b.frames.state
 	b.server.Data(p)
+	if state == passOpen || state == passClosing {
+		b.sentToClient.Add(b.entry.Worker(), session.ClientSide, volumeOf(p, b.frames.cursor.Messages()-before))
+	}
+	if state == passClosing && b.frames.state == passCloseSent {
+		b.startCloseClock()
+	}
+}
+
+func volumeOf(p []byte, messages uint32) session.Volume {
+	return session.Volume{Bytes: uint64(len(p)), Messages: uint64(messages)}
 }
 
 // sideEnded notes that the connection of one side has ended, with err or in order. Of a WebSocket, the Close frames
@@ -98,12 +108,21 @@ func (b *bridge) sideEnded(side session.Party, err error) {
 
 // closeWebSocket starts the closing handshake. It reports false if the bridge carries no WebSocket.
 func (b *bridge) closeWebSocket(code wsproto.Code, reason string) bool {
-	if b.client.Conn == nil || b.server.Conn == nil || !b.frames.close(b.entry.Worker(), b.conn, code, reason) {
+	wasClosing := b.frames.closing()
+	if b.client.Conn == nil || b.server.Conn == nil || !b.frames.close(b.conn, code, reason) {
 		return false
+	}
+	if !wasClosing {
+		b.startCloseClock()
 	}
 	b.entry.Ends(session.ByServer)
 	b.entry.State = session.StateClosing
 	return true
+}
+
+func (b *bridge) startCloseClock() {
+	b.frames.clock.Start(b.entry.Worker(), b.closingPeer())
+	b.conn.SetTimeout(b.frames.clock.Interval())
 }
 
 // cutOffClient drops all that the client of a WebSocket sends from now on. The server gets our Close frame in place of
@@ -130,14 +149,28 @@ func (b *bridge) clientTimeout() {
 		b.client.Timeout()
 		return
 	}
-	server, isOpen := b.server.Conn.(session.Transport)
-	unread, isPaused := b.entry.Out, isOpen && server.Over()
-	if b.hasClientClosed() && b.frames.state == passCloseSent {
-		unread, isPaused = b.entry.In, isOpen && server.Sending()
+	if !b.frames.clock.Look(b.entry.Worker(), b.closingPeer()) {
+		b.conn.SetTimeout(b.frames.clock.Interval())
+		return
 	}
-	if b.frames.clock.HasExpired(b.entry.Worker(), b.conn, session.ReadTime(unread), isPaused) {
-		b.entry.Loses()
-		b.client.Close()
+	b.entry.Loses()
+	b.client.Close()
+}
+
+// closingPeer describes the side whose Close frame is awaited. What the server sends behind ours is dropped.
+func (b *bridge) closingPeer() *session.ClosingPeer {
+	server, isOpen := b.server.Conn.(session.Transport)
+	if b.hasClientClosed() && b.frames.state == passCloseSent {
+		received := session.Volume{Bytes: b.entry.Out.Volume().Bytes, Messages: uint64(b.frames.cursor.Messages())}
+		return &session.ClosingPeer{
+			Side: session.BackendSide, Transport: server, Sent: &b.sentToServer, Received: received,
+			IsPaused: b.conn.Sending(), IsIgnored: true, IsInMessage: !b.frames.cursor.AtBoundary(),
+		}
+	}
+	received := session.Volume{Bytes: b.entry.In.Bytes, Messages: b.sentToServer.Volume().Messages}
+	return &session.ClosingPeer{
+		Side: session.ClientSide, Transport: b.conn, Sent: &b.sentToClient, Received: received,
+		IsPaused: isOpen && server.Over(), IsIgnored: b.frames.isCutOff, IsInMessage: b.clientFrames != nil && !b.clientFrames.AtBoundary(),
 	}
 }
 

@@ -35,6 +35,23 @@ type KeptRelay struct {
 	Throttle        *session.KeptThrottle
 	Signals         *Signals
 	Inner           innerSession
+
+	ToClient, ToServer KeptOutput
+}
+
+// A KeptOutput is a [session.Output] of a bridge.
+type KeptOutput struct {
+	Sent session.Volume
+	Done session.Workload
+}
+
+func keepOutput(w *session.Worker, o *session.Output, to session.Side) KeptOutput {
+	return KeptOutput{o.Volume(), o.Done(w, to)}
+}
+
+// restore sets o. A snapshot of release 1.6.0 or earlier has only the conversation's count, which then takes its place.
+func (k KeptOutput) restore(w *session.Worker, o *session.Output, to session.Side, counted session.Volume) {
+	o.Restore(w, to, cmp.Or(k.Sent, counted), k.Done)
 }
 
 // Busy is for [session.Kept].Busy: no service of another type can take over bytes that were never decoded.
@@ -74,6 +91,8 @@ func (b *bridge) keep(k *KeptRelay, expiry *accessDeadline, p session.Passage) (
 	if k.CutOff = b.frames.isCutOff; b.clientFrames != nil {
 		k.ClientFrames = b.clientFrames.Append(nil)
 	}
+	k.ToClient = keepOutput(b.entry.Worker(), &b.sentToClient, session.ClientSide)
+	k.ToServer = keepOutput(b.entry.Worker(), &b.sentToServer, session.BackendSide)
 	k.Near, k.Far = -1, -1
 	k.Throttle, ok = session.KeepThrottle(b.conn, p)
 	if ok && b.client.Conn != nil {
@@ -108,6 +127,8 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	y.join(&y.Entry, y.near.t, y.far.t, !k.Unframed)
 	y.client.SawEOF, y.server.SawEOF = k.NearEOF, k.FarEOF
 	y.frames.restore(k.Frames)
+	k.ToClient.restore(w.Worker, &y.sentToClient, session.ClientSide, about.Out)
+	k.ToServer.restore(w.Worker, &y.sentToServer, session.BackendSide, about.In)
 	y.frames.isCutOff, y.clientFrames = k.CutOff, new(wsproto.Cursor)
 	if _, known := y.clientFrames.Restore(k.ClientFrames); !known {
 		y.clientFrames = nil

@@ -156,7 +156,7 @@ func (o *outlet) await(l *list.List, ch awaiting, d time.Duration) {
 			return
 		}
 		if o.lagged = sending; o.clock != nil {
-			o.clock.Held()
+			o.clock.Paused()
 		}
 		o.await(l, ch, d)
 	})

@@ -49,7 +49,7 @@ func (f *passthrough) forward(t session.Transport, p []byte) {
 	case passClosing:
 		n := f.cursor.SkipFrame(p)
 		t.Write(p[:n])
-		f.clock.Held() // the client cannot answer yet
+		f.clock.Paused() // the client cannot answer yet
 		if f.sendClose(t); n < len(p) {
 			f.forward(t, p[n:])
 		}
@@ -67,12 +67,11 @@ func (f *passthrough) ping(t session.Transport) {
 	}
 }
 
-// close starts the closing handshake and the clock. It reports false if the bytes are not known to be WebSocket frames.
-func (f *passthrough) close(w *session.Worker, t session.Transport, code wsproto.Code, reason string) bool {
+// close starts the closing handshake. It reports false if the bytes are not known to be WebSocket frames.
+func (f *passthrough) close(t session.Transport, code wsproto.Code, reason string) bool {
 	if f.state == passOpen {
 		f.state, f.closeFrame, f.clock = passClosing, wsproto.AppendClose(nil, code, []byte(reason)), new(session.CloseClock)
 		f.sendClose(t)
-		f.clock.Start(w, t)
 	}
 	return f.closing()
 }

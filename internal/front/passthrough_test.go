@@ -4,18 +4,10 @@ import (
 	"bytes"
 	"slices"
 	"testing"
-	"time"
 
-	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
 )
-
-func closingWorker() *session.Worker {
-	w := session.NewWorker(new(looptest.Loop[session.Transport]), 0, time.Second)
-	w.CloseTimeout = time.Second
-	return w
-}
 
 // Wherever the server's stream stands when the gateway closes, and across a snapshot, the client gets whole frames and then
 // one Close frame. The server's reply to the client's Close frame ends the connection.
@@ -25,7 +17,7 @@ func TestPassthroughClosesBetweenFrames(t *testing.T) {
 	for at := range len(stream) + 1 {
 		client, f := new(looptest.Conn), passthrough{state: passOpen}
 		f.forward(client, stream[:at])
-		if !f.close(closingWorker(), client, wsproto.CodeGoingAway, "") {
+		if !f.close(client, wsproto.CodeGoingAway, "") {
 			t.Fatal("the WebSocket cannot be closed")
 		}
 		snapshot := f.snapshot()
@@ -50,7 +42,7 @@ func TestPassthroughClosesBetweenFrames(t *testing.T) {
 func TestPassthroughSendsNoSecondCloseFrame(t *testing.T) {
 	client, f, own := new(looptest.Conn), passthrough{state: passOpen}, wsproto.AppendClose(nil, 4000, nil)
 	f.forward(client, own)
-	if f.close(closingWorker(), client, wsproto.CodeGoingAway, ""); !bytes.Equal(client.Out.Bytes(), own) {
+	if f.close(client, wsproto.CodeGoingAway, ""); !bytes.Equal(client.Out.Bytes(), own) {
 		t.Errorf("the client got % x", client.Out.Bytes())
 	}
 }
@@ -58,7 +50,7 @@ func TestPassthroughSendsNoSecondCloseFrame(t *testing.T) {
 func TestPassthroughInjectsNothingIntoOtherProtocols(t *testing.T) {
 	var f passthrough
 	f.restore(nil)
-	if client := new(looptest.Conn); f.close(closingWorker(), client, wsproto.CodeGoingAway, "") || client.Out.Len() > 0 {
+	if client := new(looptest.Conn); f.close(client, wsproto.CodeGoingAway, "") || client.Out.Len() > 0 {
 		t.Errorf("the client got % x", client.Out.Bytes())
 	}
 }

@@ -17,7 +17,7 @@ const (
 
 // watchBacklog is called after n bytes have been forwarded to the client.
 func (y *relay) watchBacklog(n int) {
-	if y.reading != nil || y.Out.Bytes%backlogStep >= uint64(n) || y.frames.state != passOpen || y.near.t == nil {
+	if y.reading != nil || y.Out.Volume().Bytes%backlogStep >= uint64(n) || y.frames.state != passOpen || y.near.t == nil {
 		return
 	}
 	y.reading = new(session.ReadProgress)

@@ -18,7 +18,8 @@ const bridgedBeat = "\uf0ffHk3v9"
 func signalingBridge() (b *bridge, client, server *looptest.Conn) {
 	b, client, server = &bridge{clientFrames: new(wsproto.Cursor)}, new(looptest.Conn), new(looptest.Conn)
 	b.frames = passthrough{state: passOpen, signals: &Signals{Heartbeat: []byte(bridgedBeat), Deflate: true}}
-	b.join(new(session.Entry), client, server, true)
+	w := session.NewWorker(new(looptest.Loop[session.Transport]), 0, 0)
+	b.join(new(w.Unlisted(new(session.Route))), client, server, true)
 	return b, client, server
 }
 

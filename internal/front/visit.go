@@ -309,7 +309,7 @@ func (v *visit) logAccess() {
 	if s == nil {
 		return
 	}
-	s.User, s.Route, s.Status, s.Bytes, s.Duration = v.user, v.route, v.status, int(v.Out.Bytes), time.Since(v.x.since)
+	s.User, s.Route, s.Status, s.Bytes, s.Duration = v.user, v.route, v.status, int(v.Out.Volume().Bytes), time.Since(v.x.since)
 	v.x.endRecord()
 }
 

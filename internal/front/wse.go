@@ -136,7 +136,7 @@ func (s *emulated) afterWrite(ok bool) {
 func (s *emulated) Pause() {
 	s.Pauses()
 	if s.set(modePaused, true); s.clock != nil {
-		s.clock.Held()
+		s.clock.Paused()
 	}
 	if s.up != nil {
 		s.up.x.t.Pause()

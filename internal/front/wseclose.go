@@ -177,8 +177,8 @@ func (s *emulated) Timeout() {
 	switch {
 	case s.State == session.StateEnded:
 		return
-	case s.clock != nil && !s.is(modePeerClosed) && !s.isCloseOverdue():
-		s.after(s.w.CloseInterval())
+	case s.clock != nil && !s.is(modePeerClosed) && !s.clock.Look(s.w.Worker, s.closingPeer()):
+		s.after(s.clock.Interval())
 		return
 	case s.State == session.StateClosing || s.t == nil && s.poll == nil:
 		s.Ends(session.ByIdling)
@@ -198,8 +198,8 @@ func (s *emulated) Timeout() {
 // isHeld reports whether the client's next frame may be waiting in an upload that we do not read.
 func (s *emulated) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
 
-func (s *emulated) isCloseOverdue() bool {
-	return s.clock.HasExpired(s.w.Worker, nil, session.ReadTime(s.Out), s.isHeld())
+func (s *emulated) closingPeer() *session.ClosingPeer {
+	return &session.ClosingPeer{Side: session.ClientSide, Channel: s, Sent: &s.Out, Received: s.In, IsPaused: s.isHeld(), IsIgnored: s.Discards()}
 }
 
 // beat sends what is due to a client that hears nothing.

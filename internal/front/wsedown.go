@@ -177,8 +177,8 @@ func (s *emulated) responded() {
 		s.remove()
 	case s.State == session.StateClosing:
 		s.clock = new(session.CloseClock)
-		s.clock.Start(s.w.Worker, nil)
-		s.after(s.w.CloseInterval())
+		s.clock.Start(s.w.Worker, s.closingPeer())
+		s.after(s.clock.Interval())
 	}
 }
 

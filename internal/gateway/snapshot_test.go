@@ -88,6 +88,8 @@ var notRestored = map[string]string{
 	"gateway.keptSteering.Orders":  "is JSON, see TestUpgradeKeepsOrders in package backenddrain",
 	"upstream.Snapshot.Tested":     "needs active checks, see TestUpgradeKeepsTheResultsOfActiveChecks in package upstream",
 
+	"session.KeptWebSocket.Workload": "follows from Out and Done, see TestWorkloadSurvivesAnUpgrade in package proxy",
+
 	"engine.KeptChunk.Sent":      "restoring drops the bytes that were sent",
 	"session.Counts.Buffered":    "a gauge, which conversations count anew",
 	"session.Counts.Queued":      "a gauge, which conversations count anew",

@@ -96,7 +96,14 @@ func (g *generator) conversation(service string, by session.Carrier, what any) {
 	k := random[session.Kept](g.sample)
 	k.ID, k.Route, k.Carrier, k.What = uint32(len(g.loop.conversations)+1), g.routeOf(service), by, what
 	k.State, k.Arrival, k.Origin = session.StateOpen, k.Arrival%3, "https://"+k.Origin+".example"
+	k.Done = partlyRead(&k.Out)
 	g.loop.conversations = append(g.loop.conversations, *k)
+}
+
+// partlyRead makes sent a workload of minutes, and returns a part of that.
+func partlyRead(sent *session.Volume) (done session.Workload) {
+	sent.Bytes, sent.Messages = sent.Bytes+1<<20, sent.Messages+2000
+	return session.Workload{Reading: time.Minute, Handling: 30 * time.Second}
 }
 
 func (g *generator) message() any { return random[session.KeptMessage](g.sample) }
@@ -120,7 +127,8 @@ func (g *generator) anyWebSocket(port netip.AddrPort) *session.KeptWebSocket {
 
 func (g *generator) webSocket(receiver any) *session.KeptWebSocket {
 	k := g.anyWebSocket(g.web)
-	k.Receiver, k.Deflates, k.Mask, k.State, k.Workload = receiver, false, [4]byte{}, 0, 0
+	k.Receiver, k.Deflates, k.Mask, k.State = receiver, false, [4]byte{}, 0
+	k.In, k.Out, k.Done = session.Volume{}, session.Volume{}, session.Workload{}
 	if k.Deflate != nil && !k.Deflate.Open {
 		k.Deflate.Message = nil
 	}
@@ -142,7 +150,8 @@ func (g *generator) echoWebSocket(receiver any) *session.KeptWebSocket {
 func (g *generator) dialedWebSocket() *session.KeptWebSocket {
 	k := g.anyWebSocket(netip.AddrPort{})
 	k.Heartbeat, k.Mover, k.Deflate, k.Extension, k.State = nil, "", nil, nil, k.State%2
-	if k.Workload /= 20; k.State == session.StateClosing && k.Closing == nil {
+	k.Done = partlyRead(&k.Out)
+	if k.State == session.StateClosing && k.Closing == nil {
 		k.Closing = new(session.Closing)
 	}
 	return k
@@ -245,6 +254,7 @@ func (g *generator) relay(backEnd string) *front.KeptRelay {
 	cursor.Skip([]byte{0x82, 126, 1, 0, 0}[:g.IntN(6)])
 	k.BackEnd, k.Frames = backEnd, append(cursor.Append(nil), byte(1+g.IntN(3)))
 	k.ClientFrames = cursor.Append(nil)
+	k.ToClient.Done, k.ToServer.Done = partlyRead(&k.ToClient.Sent), partlyRead(&k.ToServer.Sent)
 	if backEnd == "" {
 		k.HashKey, k.Pin, k.RelayedTo = 0, 0, netip.AddrPort{}
 	}

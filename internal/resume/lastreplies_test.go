@@ -13,6 +13,7 @@ type forwarder struct{ *service }
 
 func (forwarder) ForwardClose(session.Channel, wsproto.Code, []byte) bool { return true }
 func (forwarder) IsAwaited(session.Channel) bool                          { return false }
+func (forwarder) AnswerFor(session.Channel)                               {}
 func (forwarder) StillClosing(session.Channel)                            {}
 
 func (o *owner) beginAndClose() *peer {

@@ -18,10 +18,11 @@ func (s *Socket) SendFrame(f *wsproto.Frame) {
 		s.Loses()
 		return
 	}
-	s.Out.Bytes += uint64(len(f.Data))
+	sent := session.Volume{Bytes: uint64(len(f.Data))}
 	if !s.out.InMessage() {
-		s.Out.Messages++
+		sent.Messages = 1
 	}
+	s.AddOut(sent)
 	if s.enqueue(f); s.is(endDue) && s.State == session.StateOpen && !s.out.InMessage() {
 		s.flags |= takesLast
 		s.sendEnd(s.code, "")

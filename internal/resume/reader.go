@@ -122,7 +122,7 @@ func (s *Stream) prime(position uint64) {
 	}
 	event := append(s.appendIDField(s.table.scratch[:0], position), "\ndata: \n\n"...)
 	s.parser.SentID = true
-	s.Out.Bytes += uint64(len(event))
+	s.AddOut(session.Volume{Bytes: uint64(len(event))})
 	s.link.Write(event)
 }
 

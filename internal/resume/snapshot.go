@@ -150,6 +150,7 @@ func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session
 		k.Core.restoreWait(s, absent, s.options.Grace)
 	case s.State == session.StateClosing:
 		k.Core.restoreWait(s, closing, s.options.Grace+noticeTime)
+		s.limitLastMessages()
 	}
 	s.charge(s.out.Cap() + s.in.size())
 	t.acknowledgeLater(s)

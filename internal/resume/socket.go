@@ -199,6 +199,7 @@ func (s *Socket) awaitClient() {
 		startWait(s, absent, s.options.Grace)
 	case s.State == session.StateClosing:
 		startWait(s, closing, s.options.Grace+noticeTime)
+		s.limitLastMessages()
 	}
 }
 

@@ -75,6 +75,37 @@ func (s *Socket) sendEnd(code wsproto.Code, reason string) {
 	s.awaitClient()
 }
 
+// limitLastMessages has the service wait for the client's answer only as long as for any other client's. The session itself
+// stays for its grace period, since the client may yet return. A new wait, as after an acknowledgement, gets a new clock.
+func (s *Socket) limitLastMessages() {
+	if !s.is(takesLast) {
+		return
+	}
+	w, wait, clock := s.Worker(), s.wait, new(session.CloseClock)
+	clock.Start(w, s.closingPeer())
+	var look func()
+	look = func() {
+		switch {
+		case s.wait != wait || !s.is(takesLast) || s.isEndAcknowledged():
+		case !clock.Look(w, s.closingPeer()):
+			w.Loop.After(clock.Interval(), look)
+		case s.acked+1 < s.out.Count() && s.closingPeer().IsAwaited(): // an answer would confirm more than the E
+			s.stopTaking(wsproto.CodeAbnormal)
+		default:
+			s.stopTaking(s.code)
+		}
+	}
+	w.Loop.After(clock.Interval(), look)
+}
+
+// closingPeer counts an E that waits for the window as a pause: the client cannot answer yet.
+func (s *Socket) closingPeer() *session.ClosingPeer {
+	return &session.ClosingPeer{
+		Side: session.ClientSide, Channel: s, Transport: s.Connection(), Sent: &s.Out, Received: s.In,
+		IsPaused: s.is(paused) || s.unsent > 0, IsInMessage: s.in != nil,
+	}
+}
+
 func (s *Socket) isEndAcknowledged() bool {
 	return s.State == session.StateClosing && s.acked == s.out.Count()
 }

@@ -70,9 +70,10 @@ func (l *socketLink) ForwardClose(_ session.Channel, code wsproto.Code, reason [
 	return true
 }
 
-// IsAwaited and StillClosing implement [session.CloseForwarder]. No other end waits for the Close frame of a link.
+// IsAwaited, StillClosing and AnswerFor implement [session.CloseForwarder]. No other end waits for the Close frame of a link.
 func (*socketLink) IsAwaited(session.Channel) bool { return false }
 func (*socketLink) StillClosing(session.Channel)   {}
+func (*socketLink) AnswerFor(session.Channel)      {}
 
 // Closed implements [session.LinkReceiver]. Any other Close frame ends no session, because proxies invent them.
 func (l *socketLink) Closed(session.Channel, wsproto.Code, []byte) {

@@ -159,7 +159,7 @@ func (s *Stream) write(p []byte) {
 		p = t.scratch
 	}
 	if s.link != nil {
-		s.Out.Bytes += uint64(len(p))
+		s.AddOut(session.Volume{Bytes: uint64(len(p))})
 		s.link.Write(p)
 		s.trim()
 		s.watchPause()

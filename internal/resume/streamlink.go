@@ -149,7 +149,7 @@ func (s *Stream) replayFrom(position uint64) {
 	missed, skip, _ := s.after(position)
 	out := s.table.scratch[:0]
 	missed.Each(func(f *wsproto.Frame) { out = append(out, f.Data...) })
-	s.Out.Bytes += uint64(len(out) - skip)
+	s.AddOut(session.Volume{Bytes: uint64(len(out) - skip)})
 	v.Write(out[skip:])
 	s.dropReceived(position)
 	if s.outcome != running {

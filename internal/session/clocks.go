@@ -1,153 +1,185 @@
 package session
 
-import (
-	"math"
-	"time"
+import "time"
 
-	"github.com/kzfast/kzfast/wsproto"
-)
-
-// This file measures how long a peer has made no progress. Time that bytes spend in our own queues and pauses never counts.
+// This file has the one rule for how long a peer may take to answer a Close frame; the package documentation states it.
 
 const (
-	// maxReadTime is how long a peer may take, beyond the close timeout, to work through what it has received.
+	// maxReadTime is how long a peer may take beyond the close timeout if it is silent, or if nobody waits for its answer.
 	maxReadTime = 30 * time.Second
-	// maxHeldTime is how long our own pauses may prolong a closing handshake, which a peer can cause by sending.
+	// maxHeldTime is how long pauses and replies may prolong a closing handshake, since a peer can cause both.
 	maxHeldTime = 10 * time.Minute
-
-	// A peer's kernel hides how far its application has read. It is assumed to be no slower than this.
-	slowestBytesPerSecond = 4 << 10
-	clientTimePerMessage  = 100 * time.Millisecond
-	backendTimePerMessage = time.Second
+	// maxUnderWay is the number of bytes that can be ahead of a peer's answer: what the buffers of two kernels hold.
+	// A peer that sends more has not noticed the Close frame, so our pauses are not what delays its answer.
+	maxUnderWay = 16 << 20
 
 	looksPerCloseTimeout = 5
+	// earlyAnswerTime is how long an end with nothing to confirm waits for the answer of the other.
+	earlyAnswerTime = 500 * time.Millisecond
 )
 
-func byteTime(n uint64) time.Duration {
-	return time.Duration(min(n, math.MaxUint32)) * time.Second / slowestBytesPerSecond
+// A ClosingPeer describes, at one moment, a peer whose Close frame is awaited.
+type ClosingPeer struct {
+	Side      Side
+	Channel   Channel   // nil if no service decodes its messages
+	Transport Transport // nil if it has no connection of its own
+	Sent      *Output
+	Received  Volume
+
+	IsPaused    bool // we do not read from it
+	IsIgnored   bool // its messages reach nobody
+	IsInMessage bool // it has sent a part of a message
+	IsInFrame   bool // our Close frame waits for the rest of a frame to it
 }
 
-// ReadTime returns how long the slowest client takes for v.
-func ReadTime(v Volume) time.Duration {
-	return byteTime(v.Bytes) + time.Duration(min(v.Messages, math.MaxUint32))*clientTimePerMessage
-}
-
-// A workload is the tick by which the slowest peer has worked through what it was sent. To save memory, a closing client
-// has none, and is assumed to have all its messages still to read.
-type workload uint32
-
-func (l workload) left(now uint32) time.Duration {
-	if d := DurationOf(uint32(l) - now); d <= maxHeldTime {
-		return d
+// awaiter returns the service if its other end waits for the peer's answer, and nil otherwise.
+func (p *ClosingPeer) awaiter() CloseForwarder {
+	if c, ok := p.Channel.(Conversation); ok {
+		if r, ok := Served(c).(CloseForwarder); ok && r.IsAwaited(p.Channel) {
+			return r
+		}
 	}
-	return 0 // it has passed
+	return nil
 }
 
-func (l *workload) add(now uint32, d time.Duration) {
-	*l = workload(now + TicksOf(min(l.left(now)+d, maxHeldTime)))
+// IsAwaited reports whether the other end waits for the peer's answer.
+func (p *ClosingPeer) IsAwaited() bool { return p.awaiter() != nil }
+
+func (p *ClosingPeer) isPaused() bool {
+	throttle, _ := p.Transport.(*Throttle)
+	return p.IsPaused || throttle != nil && throttle.waiting
 }
 
-// frameTime returns how long the slowest backend takes for the frame that begins with f.
-func frameTime(f *wsproto.Frame) time.Duration {
-	if f.Op == wsproto.OpContinuation {
-		return byteTime(uint64(f.Len))
-	}
-	return byteTime(uint64(f.Len)) + backendTimePerMessage
-}
-
-// readTime returns how long the peer may need for the messages before our Close frame.
-func (s *WebSocket) readTime() time.Duration {
-	if s.dials() {
-		return s.extra.dialed.workload.left(s.closing().clock.began)
-	}
-	return ReadTime(s.Out)
-}
-
-// A CloseClock limits the wait for a peer's Close frame. It sets the timer of the transport, unless that is nil.
-// Times are in ticks.
+// A CloseClock limits the wait for a peer's Close frame. Its owner calls Look after each [CloseClock.Interval].
+// The zero value starts at the first look. Times are in ticks.
 type CloseClock struct {
 	began    uint32
-	received uint32 // since when the peer has had everything, and we have been reading from it
+	held     uint32 // until when the time was not the peer's
+	advanced uint32 // that, or when it was last seen working
 	heard    uint32
-	isSet    bool
-	wasHeld  bool // at the last look, or since
+
+	workload     Workload // at the start
+	first, last  Volume   // what the peer had sent at the start, and at the last look
+	interval     time.Duration
+	side         Side
+	isSet        bool
+	wasAwaited   bool
+	wasPaused    bool // at the last look, or since
+	wasReceiving bool // at the last look
+	hasReported  bool // since the last look
 }
 
 // Start sets the clock to zero.
-func (c *CloseClock) Start(w *Worker, t Transport) {
+func (c *CloseClock) Start(w *Worker, p *ClosingPeer) {
 	now := w.Ticks()
-	*c = CloseClock{began: now, received: now, heard: now, isSet: true}
-	c.lookLater(w, t)
-}
-
-func (c *CloseClock) lookLater(w *Worker, t Transport) {
-	if t != nil {
-		t.SetTimeout(w.CloseInterval())
+	*c = CloseClock{
+		began: now, held: now, advanced: now, heard: now, workload: p.Sent.Workload(w, p.Side), first: p.Received, last: p.Received,
+		side: p.Side, isSet: true, wasAwaited: c.wasAwaited || p.IsAwaited(), interval: w.CloseTimeout / looksPerCloseTimeout,
+	}
+	if c.wasAwaited && p.Sent.IsEmpty() {
+		c.interval = min(c.interval, earlyAnswerTime)
 	}
 }
 
-// CloseInterval is the time between two looks at a [CloseClock].
-func (w *Worker) CloseInterval() time.Duration { return w.CloseTimeout / looksPerCloseTimeout }
+// Interval returns the time from Start or Look to the next look.
+func (c *CloseClock) Interval() time.Duration { return c.interval }
 
-// Heard notes input from the peer.
+// workloadAtStart starts a clock that an upgrade has brought.
+func (c *CloseClock) workloadAtStart(w *Worker, p *ClosingPeer) Workload {
+	if !c.isSet {
+		c.Start(w, p)
+	}
+	return c.workload
+}
+
+// Heard notes input that [ClosingPeer].Received may not show, such as a control frame.
 func (c *CloseClock) Heard(w *Worker) { c.heard = w.Ticks() }
 
-// Held notes that the time is not the peer's, as when we have stopped reading from it.
-func (c *CloseClock) Held() { c.wasHeld = true }
+// Paused notes a pause that may be over by the next look.
+func (c *CloseClock) Paused() { c.wasPaused = true }
 
-// HasExpired handles the timer. The peer at t may need readTime for what it was sent, and isPaused says that we do not read
-// from it. While it is still receiving, the send timeout applies instead.
-func (c *CloseClock) HasExpired(w *Worker, t Transport, readTime time.Duration, isPaused bool) bool {
-	now := w.Ticks()
-	if !c.isSet { // an upgrade has brought it
-		c.Start(w, t)
+// Reported notes a sign of life from a gateway, which has a clock of its own for the peer behind it.
+func (c *CloseClock) Reported() { c.hasReported = true }
+
+// Look reports whether the peer's time is up. Until then it keeps the end that waits for the peer's answer informed.
+func (c *CloseClock) Look(w *Worker, p *ClosingPeer) (hasExpired bool) {
+	if !c.isSet || c.side != p.Side {
+		c.Start(w, p)
 	}
-	throttle, _ := t.(*Throttle)
-	isHeld := (isPaused || throttle != nil && throttle.waiting) && DurationOf(now-c.began) < maxHeldTime || t != nil && t.Sending()
-	if isHeld || c.wasHeld && DurationOf(now-c.began) < maxHeldTime {
-		c.received = now
-	}
-	c.wasHeld = isHeld
-	timeout := w.CloseTimeout - Tick // the clock is coarse
-	waited, silent := DurationOf(now-c.received)-timeout, DurationOf(now-c.heard)-timeout
-	if waited >= maxReadTime || waited >= readTime && silent >= 0 {
+	now, awaiter := w.Ticks(), p.awaiter()
+	c.note(now, p)
+	if c.hasExpired(w, p, awaiter != nil) {
 		return true
 	}
-	c.lookLater(w, t)
+	switch {
+	case awaiter == nil:
+	case c.advanced != now && p.Sent.IsEmpty() && !p.IsInMessage:
+		awaiter.AnswerFor(p.Channel)
+	default:
+		awaiter.StillClosing(p.Channel)
+	}
 	return false
 }
 
-// HasProgressed reports whether the peer has been receiving, sending or held since the look before the last.
-func (c *CloseClock) HasProgressed(w *Worker) bool {
-	return c.received == w.Ticks() || c.wasJustHeard(w)
-}
-
-func (c *CloseClock) wasJustHeard(w *Worker) bool {
-	return c.heard != c.began && DurationOf(w.Ticks()-c.heard) <= w.CloseInterval()
-}
-
-// A ReadProgress tells whether a peer is working through a backlog, behind which our Ping may wait. Acknowledgements
-// without a backlog prove nothing, since the kernel sends them for a hung application too.
-type ReadProgress struct {
-	mark   uint32   // twice that of its backlog at the last look, plus 1 if it had one
-	unread workload // what it has received of a backlog, and may still have in its own buffers
-}
-
-// Look reports whether the peer at t had a backlog at the last look, and has received some of it since. Its kernel takes
-// data in large, rare steps, so each step goes on counting for as long as it may take to read, up to maxReadTime.
-func (r *ReadProgress) Look(w *Worker, t Transport) bool {
-	last, now := *r, w.Ticks()
-	mark, isBehind := t.Backlog()
-	if r.mark = uint32(mark) << 1; isBehind {
-		r.mark++
+// note records what has happened since the last look.
+func (c *CloseClock) note(now uint32, p *ClosingPeer) {
+	if c.isHeld(now, p) {
+		c.held, c.advanced = now, now
 	}
-	step := (int32(r.mark-last.mark) + 1) / 2
-	if !last.IsBehind() || step <= 0 {
-		return r.unread.left(now) > 0
+	if c.isWorking(p) {
+		c.advanced = now
 	}
-	r.unread.add(now, min(byteTime(uint64(step)), maxReadTime-r.unread.left(now)))
-	return true
+	if p.Received != c.last {
+		c.heard = now
+	}
+	c.last, c.hasReported = p.Received, false
 }
 
-// IsBehind reports whether the peer had a backlog at the last look.
-func (r *ReadProgress) IsBehind() bool { return r.mark&1 != 0 }
+// isHeld reports whether the time since the last look was not the peer's: its host had yet to receive something, which the
+// send timeout bounds, or we did not read from it.
+func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
+	wasPaused, wasReceiving := c.wasPaused, c.wasReceiving
+	c.wasPaused, c.wasReceiving = p.isPaused(), p.Transport != nil && p.Transport.Sending()
+	if c.wasReceiving { // it is behind, however long ago the bytes were sent
+		c.workload.Reading = max(c.workload.Reading, min(p.Side.workloadOf(p.Sent.Volume()).Reading, maxReadTime))
+	}
+	pausesCount := DurationOf(now-c.began) < maxHeldTime && p.Received.Bytes-c.first.Bytes <= maxUnderWay
+	return c.wasReceiving || wasReceiving || (c.wasPaused || wasPaused) && pausesCount
+}
+
+// isWorking reports whether the peer's answer is getting nearer. It is if the peer has sent more of the message that was
+// under way, or a reply: any message, until it has sent as many as it was sent.
+func (c *CloseClock) isWorking(p *ClosingPeer) bool {
+	hasSent := p.Received.Messages != c.last.Messages || p.IsInMessage && p.Received.Bytes != c.last.Bytes
+	return c.hasReported || hasSent && p.Received.Messages <= max(c.first.Messages, p.Sent.Volume().Messages)
+}
+
+func (c *CloseClock) hasExpired(w *Worker, p *ClosingPeer, isAwaited bool) bool {
+	now := w.Ticks()
+	beyondTimeout := func(since uint32) time.Duration { return DurationOf(now-since) - w.CloseTimeout + Tick } // the clock is coarse
+	isSilent := beyondTimeout(c.heard) >= 0
+	switch {
+	case beyondTimeout(c.advanced) >= c.extraTime(p, isAwaited, isSilent):
+		return true
+	case !isAwaited || DurationOf(now-c.began) >= maxHeldTime:
+		return beyondTimeout(c.held) >= maxReadTime
+	}
+	return isSilent && beyondTimeout(c.advanced) >= maxReadTime
+}
+
+// extraTime returns how long the peer may take beyond the close timeout without being seen working.
+func (c *CloseClock) extraTime(p *ClosingPeer, isAwaited, isSilent bool) time.Duration {
+	switch {
+	case p.IsInFrame:
+		return maxReadTime
+	case isAwaited:
+	case !isSilent && !p.IsIgnored: // its answer may be behind an upload
+		return c.workload.sum() + byteTime(p.Received.Bytes-c.first.Bytes)
+	case !isSilent:
+	case c.wasAwaited: // the other end has given up, and a direct connection would be closed
+		return 0
+	case p.Side == ClientSide: // it needs no connection to handle what it has read
+		return c.workload.Reading
+	}
+	return c.workload.sum()
+}

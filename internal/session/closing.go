@@ -17,13 +17,13 @@ type CloseFrame struct {
 
 // A Closing is the state of a closing handshake; the package documentation has the diagram. It is its own snapshot.
 type Closing struct {
-	Own, Peer  CloseFrame // Own is sent at the next frame boundary, and [StateClosing] says that it has been
-	Discards   bool       // the peer's messages reach nobody
-	clock      CloseClock
-	discarded  int  // bytes
-	tooBig     bool // the peer was failed with 1009
-	hasAll     bool // the peer has closed the connection without a Close frame, but after receiving ours, and had no backlog
-	wasAwaited bool // our Close frame came from the other end, which waited for the answer
+	Own, Peer CloseFrame // Own is sent at the next frame boundary, and [StateClosing] says that it has been
+	Discards  bool       // the peer's messages reach nobody
+	IsGateway bool       // the peer is one, and so closes its connection without an answer only after a failure
+	clock     CloseClock
+	discarded int  // bytes
+	tooBig    bool // the peer was failed with 1009
+	hasAll    bool // the peer has closed the connection without a Close frame, but after receiving ours, and had no backlog
 }
 
 // A CloseForwarder is a [Receiver] that passes the Close frame of a peer on, behind that peer's messages.
@@ -32,14 +32,24 @@ type CloseForwarder interface {
 	ForwardClose(from Channel, code wsproto.Code, reason []byte) bool
 	// IsAwaited reports whether the other end waits for the answer of slow.
 	IsAwaited(slow Channel) bool
-	// StillClosing shows that end, which may be a gateway with a [CloseClock] of its own, that slow is making progress.
+	// StillClosing shows that end, which may be a gateway with a [CloseClock] of its own, that slow still has time.
 	StillClosing(slow Channel)
+	// AnswerFor answers that end in the place of slow, which has been sent nothing that it could confirm.
+	AnswerFor(slow Channel)
 }
 
-// ReportProgress sends a Pong to a peer that awaits our answer.
+// ReportProgress sends a sign of life to a peer that awaits our answer.
 func (s *WebSocket) ReportProgress() {
 	if s.AwaitsAnswer() && !s.t.Over() {
-		s.sendPong(nil)
+		s.sendPong([]byte(signOfLife))
+	}
+}
+
+// onSignOfLife handles such a Pong of another gateway.
+func (s *WebSocket) onSignOfLife() {
+	if s.hasBegunClosing() {
+		s.extra.closing.IsGateway = true
+		s.extra.closing.clock.Reported()
 	}
 }
 
@@ -76,10 +86,10 @@ func (s *WebSocket) AwaitsAnswer() bool {
 // PeerCode returns the code of the Close frame that awaits its answer.
 func (s *WebSocket) PeerCode() wsproto.Code { return s.closing().Peer.Code }
 
-// AwaitsBackendClose reports whether h is a WebSocket to a backend that has yet to answer our Close frame.
+// AwaitsBackendClose reports whether h is a WebSocket to a backend that has yet to confirm messages by its Close frame.
 func AwaitsBackendClose(h Handler) bool {
 	s, ok := h.(*WebSocket)
-	return ok && s.dials() && s.State == StateClosing
+	return ok && s.dials() && s.State == StateClosing && !s.Out.IsEmpty()
 }
 
 // HasReceivedAll reports whether a peer has closed its connection in place of an answer to our Close frame. One that may have
@@ -93,8 +103,8 @@ func (s *WebSocket) CloseWrite(code wsproto.Code, reason string) bool {
 	}
 	s.Ends(ByServer)
 	s.note(Ending{Code: code, Reason: reason})
-	s.closing().Own, s.closing().wasAwaited = CloseFrame{code, reason}, s.awaiter() != nil
-	s.closing().clock.Start(s.Worker(), s.t)
+	s.closing().Own = CloseFrame{code, reason}
+	s.startClock()
 	s.advanceClosing()
 	return true
 }
@@ -128,6 +138,10 @@ func (s *WebSocket) cut() {
 	s.sent()
 	s.keepClient()
 	s.State = StateEnded
+	if s.dials() && s.Out.IsEmpty() { // a backend that only sends may never close, and has nothing to lose by a reset
+		s.t.CloseFast()
+		return
+	}
 	s.t.Close()
 }
 
@@ -153,7 +167,7 @@ func (s *WebSocket) advanceClosing() {
 		s.payControl()
 		s.writeClose(c.Own.Code, []byte(c.Own.Reason))
 		s.State = StateClosing
-		c.clock.Start(s.Worker(), s.t)
+		s.startClock()
 	}
 	if s.State == StateClosing && c.Peer.Code != 0 {
 		s.finish(c.Peer.Code, []byte(c.Peer.Reason), nil)
@@ -192,12 +206,17 @@ func (s *WebSocket) onClose(payload []byte) {
 	}
 }
 
-// awaiter returns the service if its other end waits for the peer's Close frame, and nil otherwise.
-func (s *WebSocket) awaiter() CloseForwarder {
-	if r, ok := Served(s).(CloseForwarder); ok && r.IsAwaited(s) {
-		return r
+func (s *WebSocket) closingPeer() *ClosingPeer {
+	return &ClosingPeer{
+		Side: s.side(), Channel: s, Transport: s.t, Sent: &s.Out, Received: s.In,
+		IsPaused: s.silence&paused != 0, IsIgnored: s.Discards(), IsInMessage: !s.decoder().Idle(), IsInFrame: s.State == StateOpen,
 	}
-	return nil
+}
+
+func (s *WebSocket) startClock() {
+	clock := &s.closing().clock
+	clock.Start(s.Worker(), s.closingPeer())
+	s.t.SetTimeout(clock.Interval())
 }
 
 // checkClosing is [WebSocket.Timeout] during the closing handshake. A peer that waits for our answer owes us nothing.
@@ -206,23 +225,11 @@ func (s *WebSocket) checkClosing() {
 	if c.Own.Code == 0 {
 		return
 	}
-	w, readTime := s.Worker(), s.readTime()
-	awaiter := s.awaiter()
-	switch {
-	case s.State == StateOpen: // we wait for the rest of a frame
-		readTime = maxReadTime
-	case awaiter != nil && c.clock.wasJustHeard(w): // the other end decides how long it waits for a peer that is at work
-		c.clock.Held()
-	case awaiter == nil && c.wasAwaited: // the other end has given up, and a direct connection would be closed
-		readTime = 0
-	}
-	if !c.clock.HasExpired(w, s.t, readTime, s.silence&paused != 0) {
-		if awaiter != nil && c.clock.HasProgressed(w) {
-			awaiter.StillClosing(s)
-		}
+	if !c.clock.Look(s.Worker(), s.closingPeer()) {
+		s.t.SetTimeout(c.clock.Interval())
 		return
 	}
-	if s.Out.Messages > 0 {
+	if !s.Out.IsEmpty() {
 		s.Loses()
 	}
 	s.lose(os.ErrDeadlineExceeded)
@@ -306,10 +313,20 @@ func (s *WebSocket) EOF() {
 		return
 	}
 	if s.State == StateClosing {
-		s.closing().hasAll = !s.t.Sending() && s.readTime() <= s.Worker().CloseTimeout
+		s.closing().hasAll = !s.t.Sending() && !s.mayHaveBacklog() && !s.closing().IsGateway
 	}
 	s.lose(io.ErrUnexpectedEOF)
 	s.t.Close()
+}
+
+// mayHaveBacklog reports whether the peer could need more than the close timeout for the messages before our Close frame.
+// A client's pace is too uncertain to confirm a delivery by, so all that it was ever sent counts.
+func (s *WebSocket) mayHaveBacklog() bool {
+	left := ClientSide.workloadOf(s.Out.Volume())
+	if s.dials() {
+		left = s.closing().clock.workloadAtStart(s.Worker(), s.closingPeer())
+	}
+	return left.sum() > s.Worker().CloseTimeout
 }
 
 // lose tells the service that the connection is gone. That is no fault of a peer that has sent its Close frame.

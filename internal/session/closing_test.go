@@ -2,6 +2,7 @@ package session
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,7 +39,34 @@ func TestCloseClockCountsOnlyThePeersOwnTime(t *testing.T) {
 		"with much to read": {want: maxReadTime + timeout, before: func(g *leg, _ time.Duration) {
 			g.ch.SendFrame(chunk(payload(1<<20, 1), 0, 1<<20))
 		}},
-		"sending for ever": {want: maxReadTime + timeout, meanwhile: func(g *leg, _ time.Duration) { g.says(wsproto.OpText, "x") }},
+		"with much to read long ago": {want: timeout, before: func(g *leg, _ time.Duration) {
+			g.ch.SendFrame(chunk(payload(1<<20, 1), 0, 1<<20))
+			g.l.now = g.l.now.Add(5 * time.Minute)
+		}},
+		"behind with what it was sent long ago": {want: maxReadTime + 2*timeout, before: func(g *leg, _ time.Duration) {
+			g.ch.SendFrame(chunk(payload(1<<20, 1), 0, 1<<20))
+			g.l.now = g.l.now.Add(5 * time.Minute)
+		}, meanwhile: func(g *leg, since time.Duration) { g.pending = int(max(timeout-since, 0)) }},
+		"sending for ever": {want: timeout, meanwhile: func(g *leg, _ time.Duration) { g.says(wsproto.OpText, "x") }},
+		"pinging for ever": {want: timeout, meanwhile: func(g *leg, _ time.Duration) { g.says(wsproto.OpPing, "") }},
+		"ponging for ever": {want: timeout, meanwhile: func(g *leg, _ time.Duration) { g.says(wsproto.OpPong, "") }},
+		"uploading for ever": {want: maxReadTime + timeout, meanwhile: func(g *leg, _ time.Duration) {
+			g.says(wsproto.OpText, strings.Repeat("x", 4<<10))
+		}},
+		"replying slowly": {want: maxReadTime + timeout, before: func(g *leg, _ time.Duration) {
+			for range 20 {
+				g.ch.SendFrame(chunk([]byte("x"), 0, 1))
+			}
+		}, meanwhile: func(g *leg, since time.Duration) {
+			if since%(3*time.Second) == 0 {
+				g.says(wsproto.OpText, "reply")
+			}
+		}},
+		"paused in a flood": {want: 16*time.Second + timeout, meanwhile: func(g *leg, _ time.Duration) {
+			g.ch.(*WebSocket).Close(wsproto.CodeGoingAway, "")
+			g.ch.(*WebSocket).In.Bytes += maxUnderWay / 16
+			g.ch.Pause()
+		}},
 		"paused for a minute": {want: time.Minute + timeout, meanwhile: func(g *leg, since time.Duration) {
 			if g.ch.Resume(); since < time.Minute {
 				g.ch.Pause()
@@ -63,19 +91,6 @@ func TestCloseClockCountsOnlyThePeersOwnTime(t *testing.T) {
 					t.Errorf("cut after %v, want %v; reset: %v", waited, tt.want, g.aborted)
 				}
 			})
-		}
-	}
-}
-
-func TestWorkloadOfABackendPasses(t *testing.T) {
-	const began = 1<<32 - 50 // the ticks wrap
-	l := workload(began)
-	for range 20 {
-		l.add(began, time.Second)
-	}
-	for since, want := range map[time.Duration]time.Duration{0: 20 * time.Second, 15 * time.Second: 5 * time.Second, time.Hour: 0} {
-		if got := l.left(began + TicksOf(since)); got != want {
-			t.Errorf("after %v, %v are left, want %v", since, got, want)
 		}
 	}
 }

@@ -55,8 +55,6 @@ type dialed struct {
 	deflates bool
 	reached  bool // see WasReached
 
-	workload workload
-
 	hasFailedOffer bool // the handshake is repeated without compression
 	isRedirected   bool
 }

@@ -26,7 +26,8 @@ type Conversation interface {
 // worker's maps instead: an idle WebSocket has no byte to spare.
 type Entry struct {
 	Tally   *Tally // which counts it
-	In, Out Volume
+	In      Volume
+	Out     Output
 	id      uint32 // below 1<<31, in this process
 	began   uint32 // by Worker.moment
 	index   int32  // on the list; negative for what is not on it
@@ -71,10 +72,13 @@ const (
 type Volume struct{ Bytes, Messages uint64 }
 
 // Received counts a message, fragment or chunk from the client.
-func (e *Entry) Received(f *wsproto.Frame) { count(&e.In, &e.Tally.In, shapeOf(f), 1) }
+func (e *Entry) Received(f *wsproto.Frame) { e.countIn(shapeOf(f), 1) }
 
 // Sent counts a message, fragment or chunk for the client.
-func (e *Entry) Sent(f *wsproto.Frame) { count(&e.Out, &e.Tally.Out, shapeOf(f), 1) }
+func (e *Entry) Sent(f *wsproto.Frame) { e.countOut(shapeOf(f), 1) }
+
+// AddOut counts v for the conversation alone, and not in its [Tally].
+func (e *Entry) AddOut(v Volume) { e.Out.Add(e.Worker(), e.side(), v) }
 
 // A shape is what of a frame is counted.
 type shape struct {
@@ -90,22 +94,30 @@ func shapeOf(f *wsproto.Frame) shape {
 	return shape{f.Len, len(f.Data), f.Op}
 }
 
-// count counts n frames.
-func count(v *Volume, t *Flow, s shape, n uint64) {
-	bytes := n * uint64(s.data)
-	v.Bytes += bytes
-	t.Bytes += bytes
+// countIn and countOut count n frames.
+func (e *Entry) countIn(s shape, n uint64) {
+	v := e.Tally.In.count(s, n)
+	e.In.Bytes += v.Bytes
+	e.In.Messages += v.Messages
+}
+
+func (e *Entry) countOut(s shape, n uint64) { e.AddOut(e.Tally.Out.count(s, n)) }
+
+// count counts n frames, and returns their volume.
+func (t *Flow) count(s shape, n uint64) Volume {
+	v := Volume{Bytes: n * uint64(s.data)}
+	t.Bytes += v.Bytes
 	if s.size >= 0 {
-		v.Messages += n
+		v.Messages = n
 		t.Messages[s.op&1][sizeClass(s.size)] += n
 	}
+	return v
 }
 
 // SentShared counts a burst for the client.
 func (e *Entry) SentShared(m *Shared) {
 	n, t := uint64(len(m.Messages)), e.Tally
-	e.Out.Messages += n
-	e.Out.Bytes += m.payload
+	e.AddOut(Volume{m.payload, n})
 	t.Fanout += n
 	t.Out.Bytes += m.payload
 	t.Out.Messages[m.first.kind][m.first.class] += uint64(m.first.n)
@@ -117,7 +129,7 @@ func (e *Entry) SentShared(m *Shared) {
 // Tunnelled counts bytes whose messages are not looked at.
 func (e *Entry) Tunnelled(in, out int) {
 	e.In.Bytes += uint64(in)
-	e.Out.Bytes += uint64(out)
+	e.Out.bytes.add(uint64(out)) // a bridge estimates the workload itself
 	e.Tally.In.Bytes += uint64(in)
 	e.Tally.Out.Bytes += uint64(out)
 }
@@ -316,7 +328,7 @@ func (w *Worker) about(c Conversation) About {
 	e := c.entry()
 	a := About{
 		ID: e.id, Route: e.Route(), Carrier: e.Tally.Carrier, User: w.users[e],
-		Opened: w.began.Add(time.Duration(e.began) * Tick), Age: w.age(e), In: e.In, Out: e.Out,
+		Opened: w.began.Add(time.Duration(e.began) * Tick), Age: w.age(e), In: e.In, Out: e.Out.Volume(),
 		Balanced: e.Arrival != Direct, Closing: e.State != StateOpen, Fenced: e.State != StateOpen,
 	}
 	if s, ok := c.(*WebSocket); ok {

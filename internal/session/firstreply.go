@@ -12,7 +12,7 @@ func WaitedForFirstReply(client any) time.Duration {
 	}
 	e := c.entry()
 	hasSent := e.In.Messages > 0 || e.In.Bytes > closeFrameBytes
-	hasReply := e.Out.Messages > 0 || e.Out.Bytes > closeFrameBytes
+	hasReply := !e.Out.IsEmpty() || e.Out.Volume().Bytes > closeFrameBytes
 	if !hasSent || hasReply || e.In.Bytes > maxLoginBytes || e.end != notEnded && e.end != ByClient && e.end != ByFault {
 		return 0
 	}

@@ -15,6 +15,7 @@ type Kept struct {
 	ID      uint32
 	Age     time.Duration
 	In, Out Volume
+	Done    Workload // see [Output.Done]
 	State   State
 	Arrival Arrival
 	User    string
@@ -62,8 +63,8 @@ func (w *Worker) Keep(c Conversation, p Passage) (k *Kept, ok bool) {
 	if e.told || e.State == StateEnded {
 		return nil, true
 	}
-	k = &Kept{Carrier: e.Tally.Carrier, ID: e.id, Age: w.age(e), In: e.In, Out: e.Out, State: e.State, Arrival: e.Arrival, User: w.users[e], Origin: w.origins.name(e.index)}
-	k.Target, k.Access = w.targets[e], w.accessOf(c)
+	k = &Kept{Carrier: e.Tally.Carrier, ID: e.id, Age: w.age(e), In: e.In, Out: e.Out.Volume(), State: e.State, Arrival: e.Arrival, User: w.users[e], Origin: w.origins.name(e.index)}
+	k.Target, k.Access, k.Done = w.targets[e], w.accessOf(c), e.Out.Done(w, ClientSide)
 	_, k.Paused = w.paused[e]
 	k.What, ok = keep(c, p)
 	return k, ok
@@ -93,7 +94,8 @@ func keep(what any, p Passage) (kept any, ok bool) {
 func (w *Worker) Continue(c Conversation, k *Kept, r *Route) {
 	w.Add(c, r, k.Carrier)
 	e := c.entry()
-	e.id, e.In, e.Out, e.State, e.Arrival = k.ID, k.In, k.Out, k.State, k.Arrival
+	e.id, e.In, e.State, e.Arrival = k.ID, k.In, k.State, k.Arrival
+	e.Out.Restore(w, ClientSide, k.Out, k.Done)
 	e.began -= uint32(k.Age / Tick)
 	w.ComesFrom(c, []byte(k.Origin))
 	w.SetTarget(c, k.Target)
@@ -126,10 +128,15 @@ func (r *Route) Resume(ch Channel, kept any, p Passage) Receiver {
 func StillServes(far, near Channel) {
 	f, isFar := far.(Conversation)
 	n, isNear := near.(Conversation)
-	if isFar && isNear {
-		Serves(far, near)
-		f.entry().began = n.entry().began // it may be a little younger
-		f.entry().Out = n.entry().In      // which the backend may have yet to read
+	if !isFar || !isNear {
+		return
+	}
+	Serves(far, near)
+	backend, client := f.entry(), n.entry()
+	backend.began = client.began // it may be a little younger
+	if backend.Out.IsEmpty() {   // its snapshot may lack the counts, and it may have yet to read all that its client has sent
+		backend.In = client.Out.Volume()
+		backend.Out.Restore(backend.Worker(), BackendSide, client.In, Workload{})
 	}
 }
 

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -40,7 +42,11 @@ type KeptWebSocket struct {
 	State     State   // of that to a back end; that of a client is in its Kept
 	Throttle  *KeptThrottle
 	Closing   *Closing
-	Workload  time.Duration // of a backend
+
+	// Of a backend; those of a client are in its Kept.
+	In, Out  Volume
+	Done     Workload      // see [Output.Done]
+	Workload time.Duration // what is left; release 1.6.0 has only this
 }
 
 // A KeptDeflate has the compressed messages that are not complete, from the client and to it.
@@ -89,9 +95,8 @@ func (s *WebSocket) Keep(p Passage) (any, bool) {
 		}
 		if x.dialed != nil {
 			k.Mask, k.State, k.Deflates = x.dialed.mask, s.State, x.dialed.deflates
-			if k.Workload = x.dialed.workload.left(w.Ticks()); s.State == StateClosing {
-				k.Workload = s.readTime()
-			}
+			k.In, k.Out, k.Done = s.In, s.Out.Volume(), s.Out.Done(w, BackendSide)
+			k.Workload = s.Out.Workload(w, BackendSide).sum()
 		}
 	}
 	var ok bool
@@ -194,12 +199,17 @@ func (k *KeptWebSocket) restoreClient(s *WebSocket) {
 func (k *KeptWebSocket) ContinueDialed(w *Worker, d *Dialing, recv Receiver, p Passage) (s *WebSocket) {
 	p.Continue(k.Transport, func(t Transport) Handler {
 		s = &WebSocket{Entry: w.far(), t: t, recv: recv, extra: &extra{dialed: &dialed{Dialing: d, mask: k.Mask, deflates: k.Deflates}}}
-		s.State = k.State
-		s.extra.dialed.workload.add(w.Ticks(), k.Workload)
+		s.State, s.In = k.State, k.In
+		s.Out.Restore(w, BackendSide, cmp.Or(k.Out, k.unreadMessages()), k.Done)
 		k.restore(s)
 		return s
 	})
 	return s
+}
+
+// unreadMessages returns as many messages as make up the workload of a backend.
+func (k *KeptWebSocket) unreadMessages() Volume {
+	return Volume{Messages: uint64(math.Ceil(k.Workload.Seconds() * backendMessagesPerSecond))}
 }
 
 // restore gives s what any WebSocket has.
@@ -235,9 +245,6 @@ func (k *KeptWebSocket) restore(s *WebSocket) {
 		s.more().closing = new(*k.Closing)
 	} else if s.State == StateClosing { // in the snapshot of release 1.5.1
 		s.more().closing = &Closing{Own: CloseFrame{Code: wsproto.CodeNormal}, Discards: !s.dials()}
-	}
-	if s.hasBegunClosing() {
-		s.extra.closing.clock.Start(s.Worker(), nil)
 	}
 }
 

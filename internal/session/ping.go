@@ -53,9 +53,12 @@ func (s *WebSocket) ownPing() []byte {
 	return []byte(ownPingPrefix + "\x00")
 }
 
-// AppendSignOfLife appends a client's Pong that the next gateway does not forward.
+// signOfLife is the payload of a Pong that reports progress. The next gateway does not forward it.
+const signOfLife = ownPingPrefix + "\x00"
+
+// AppendSignOfLife appends such a Pong in the name of a client.
 func (w *Worker) AppendSignOfLife(dst []byte) []byte {
-	return wsproto.AppendMaskedFrame(dst, wsproto.OpPong, []byte(ownPingPrefix+"\x00"), w.Mask())
+	return wsproto.AppendMaskedFrame(dst, wsproto.OpPong, []byte(signOfLife), w.Mask())
 }
 
 // forwardsPings reports whether s takes part in forwarding. KAAZING's extensions have pings of their own.
@@ -146,6 +149,7 @@ func (s *WebSocket) forgetPendingPings(p pendingPings) {
 func (s *WebSocket) onPong(payload []byte) (isAnswer bool) {
 	if hops := hopCount(payload); hops != nil {
 		if *hops == 0 {
+			s.onSignOfLife()
 			if s.answered(); s.Worker().pendingPings[s].isOvertaken {
 				s.answerPendingPing()
 			}

@@ -52,9 +52,9 @@ func (r *reply) settle() {
 	e := &r.ws.Entry
 	switch {
 	case !r.op.Control():
-		count(&e.In, &e.Tally.In, r.shape, r.in)
+		e.countIn(r.shape, r.in)
 		if r.out > 0 {
-			count(&e.Out, &e.Tally.Out, r.shape, r.out)
+			e.countOut(r.shape, r.out)
 		}
 	case r.size >= 0: // else it is the rest of one
 		e.Tally.In.control(r.op, r.in)

@@ -59,7 +59,6 @@ func (s *WebSocket) sendMasked(f *wsproto.Frame, overwrite bool) {
 	w, d, payload := s.Worker(), s.extra.dialed, f.Data
 	w.Out = w.Out[:0]
 	if f.Off == 0 {
-		d.workload.add(w.Ticks(), frameTime(f))
 		d.mask = w.Mask()
 		w.Out = wsproto.AppendMaskedHeader(w.Out, f.Op, f.Fin, f.RSV1, f.Len, d.mask)
 	}

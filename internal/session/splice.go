@@ -30,8 +30,8 @@ func (s *Stream) Splice(fd int) int {
 	moved := Unthrottled(to.t).SpliceFrom(fd, math.MaxInt) // a throttle limits only what its client sends
 	if moved > 0 {
 		message := shape{int64(moved), moved, wsproto.OpBinary}
-		count(&s.In, &s.Tally.In, message, 1)
-		count(&to.Out, &to.Tally.Out, message, 1)
+		s.countIn(message, 1)
+		to.countOut(message, 1)
 	}
 	r.Forwarded(s)
 	return moved

@@ -196,7 +196,7 @@ func (s *Stream) Close(wsproto.Code, string) {
 	s.Ends(ByServer)
 	s.keepClient()
 	s.State = StateClosing
-	if s.index < 0 && s.Out.Bytes == 0 { // a backend that only sends may never close, and has nothing to lose by a reset
+	if s.index < 0 && s.Out.Volume().Bytes == 0 { // a backend that only sends may never close, and has nothing to lose by a reset
 		s.t.CloseFast()
 		return
 	}

@@ -56,7 +56,7 @@ func TestMessagesAreCounted(t *testing.T) {
 		if want.Control = [3]uint64{1, 0, 2}; n.Out != want {
 			t.Errorf("in steps of %d: sent %+v, want %+v", step, n.Out, want)
 		}
-		if e := conversation.entry(); e.In != (Volume{want.Bytes, 8}) || e.Out != e.In {
+		if e := conversation.entry(); e.In != (Volume{want.Bytes, 8}) || e.Out.Volume() != e.In {
 			t.Errorf("in steps of %d: the conversation has %+v and %+v", step, e.In, e.Out)
 		}
 		if n.Closed[ByClient] != 1 || n.Open() != 0 || n.ClientCodes[0].Code != 1000 || n.ClientCodes[0].Count != 1 {

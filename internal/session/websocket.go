@@ -293,7 +293,7 @@ func (s *WebSocket) Pause() {
 		s.Pauses()
 	}
 	if s.silence.pause(); s.hasBegunClosing() {
-		s.extra.closing.clock.Held()
+		s.extra.closing.clock.Paused()
 	}
 	s.reportPause()
 	s.t.Pause()

@@ -53,6 +53,15 @@ func (p *pair) StillClosing(slow session.Channel) {
 	}
 }
 
+// AnswerFor implements [session.CloseForwarder].
+func (p *pair) AnswerFor(slow session.Channel) {
+	if slow != p.near {
+		p.echoClose()
+	} else if far, ok := p.far.(*session.WebSocket); ok {
+		far.AnswerClose()
+	}
+}
+
 func (p *pair) mayHandOver(code wsproto.Code, reason []byte) bool {
 	if p.handover == nil {
 		return false
@@ -67,6 +76,9 @@ func (p *pair) forwardClientClose(code wsproto.Code, reason []byte) bool {
 		return false
 	}
 	if far, ok := p.far.(*session.Stream); ok && p.isConnected() && (far.IsDatagrams() || !far.Sending()) {
+		return false
+	}
+	if far, ok := p.far.(*session.Emulated); ok && p.isConnected() && session.WasSentNothing(far) {
 		return false
 	}
 	p.sawEOF, p.closeFrame = true, &ending{p.codeForBackend(code), string(reason)}
@@ -134,8 +146,9 @@ func (p *pair) confirmsAll(code wsproto.Code, reason []byte, cause error) bool {
 // isAnswerTo reports whether the end of ch with code confirms a Close frame that it was sent. Libraries echo the code, or
 // send 1000 or none. Some just close the connection.
 func isAnswerTo(sent, code wsproto.Code, ch session.Channel) bool {
-	if s, ok := ch.(*session.WebSocket); ok && code == wsproto.CodeAbnormal {
-		return s.HasReceivedAll() || s.Out.Messages == 0
+	if code == wsproto.CodeAbnormal {
+		s, ok := ch.(*session.WebSocket)
+		return ok && s.HasReceivedAll() || session.WasSentNothing(ch)
 	}
 	return code == sent || code == wsproto.CodeNormal || code == wsproto.CodeNoStatus
 }

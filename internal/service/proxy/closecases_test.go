@@ -64,11 +64,6 @@ func TestBackendGetsTheTimeThatItsClientWaits(t *testing.T) {
 	}{
 		"idle":                  {want: 5 * time.Second},
 		"silent with a backlog": {messages: 20, want: 25 * time.Second},
-		"replies for two minutes": {want: 125 * time.Second, meanwhile: func(_, far frameWire, since time.Duration) {
-			if since <= 2*time.Minute {
-				far.send(wsproto.OpText, "reply")
-			}
-		}},
 		"the client leaves at once": {messages: 100, want: 5 * time.Second, meanwhile: func(near, _ frameWire, since time.Duration) {
 			if since == time.Second {
 				near.Handler.Closed(syscall.ECONNRESET)

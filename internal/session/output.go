@@ -1,0 +1,134 @@
+package session
+
+import "time"
+
+// A peer's kernel hides how far its application has read. It is assumed to be no slower than this.
+const (
+	slowestBytesPerSecond    = 4 << 10
+	clientMessagesPerSecond  = 10
+	backendMessagesPerSecond = 1
+
+	// maxWorkloadSeconds is the most that a peer is assumed to be behind.
+	maxWorkloadSeconds = 600
+)
+
+// A Side says which kind of peer is at the other end of a connection.
+type Side uint8
+
+// The sides.
+const (
+	ClientSide Side = iota
+	BackendSide
+)
+
+func (e *Entry) side() Side {
+	if e.Tally.Dialed {
+		return BackendSide
+	}
+	return ClientSide
+}
+
+// seconds returns how long the slowest peer takes to read the bytes of v, and to handle its messages.
+func (s Side) seconds(v Volume) (reading, handling uint64) {
+	if s == BackendSide {
+		return v.Bytes / slowestBytesPerSecond, v.Messages / backendMessagesPerSecond
+	}
+	return v.Bytes / slowestBytesPerSecond, v.Messages / clientMessagesPerSecond
+}
+
+// A Workload is the time that the slowest peer needs to read bytes, and to handle the messages in them.
+type Workload struct{ Reading, Handling time.Duration }
+
+func (l Workload) sum() time.Duration { return l.Reading + l.Handling }
+
+func (l Workload) minus(m Workload) Workload {
+	return Workload{max(l.Reading-m.Reading, 0), max(l.Handling-m.Handling, 0)}
+}
+
+// workloadOf returns the workload of a peer that is sent v at once.
+func (s Side) workloadOf(v Volume) Workload {
+	reading, handling := s.seconds(v)
+	return Workload{cappedWorkload(reading), cappedWorkload(handling)}
+}
+
+func cappedWorkload(seconds uint64) time.Duration {
+	return time.Duration(min(seconds, maxWorkloadSeconds)) * time.Second
+}
+
+// An Output counts what a peer has been sent, and estimates how much of that it has yet to work through.
+// It is no larger than a [Volume], because an idle WebSocket has no byte to spare.
+type Output struct{ bytes, messages meter }
+
+// Volume returns all that has been sent.
+func (o *Output) Volume() Volume { return Volume{o.bytes.count(), o.messages.count()} }
+
+// IsEmpty reports whether no message has been sent, so that there is nothing to confirm.
+func (o *Output) IsEmpty() bool { return o.messages.count() == 0 }
+
+// Add counts v as sent now. It reads the clock only for each whole second of work.
+func (o *Output) Add(w *Worker, to Side, v Volume) {
+	before := *o
+	o.bytes.add(v.Bytes)
+	o.messages.add(v.Messages)
+	hadReading, hadHandling := to.seconds(before.Volume())
+	reading, handling := to.seconds(o.Volume())
+	if reading == hadReading && handling == hadHandling {
+		return
+	}
+	now := w.second()
+	o.bytes.setLeft(now, before.bytes.left(now, hadReading)+reading-hadReading)
+	o.messages.setLeft(now, before.messages.left(now, hadHandling)+handling-hadHandling)
+}
+
+// Workload returns what the slowest peer has left to do now.
+func (o *Output) Workload(w *Worker, to Side) Workload {
+	now := w.second()
+	reading, handling := to.seconds(o.Volume())
+	return Workload{cappedWorkload(o.bytes.left(now, reading)), cappedWorkload(o.messages.left(now, handling))}
+}
+
+// Done returns the part of the whole workload that has passed. A snapshot has it beside the volume, so in one that lacks it,
+// the peer has everything left to do.
+func (o *Output) Done(w *Worker, to Side) Workload {
+	return to.workloadOf(o.Volume()).minus(o.Workload(w, to))
+}
+
+// Restore sets o to the results of Volume and Done in a snapshot.
+func (o *Output) Restore(w *Worker, to Side, v Volume, done Workload) {
+	*o = Output{}
+	o.bytes.add(v.Bytes)
+	o.messages.add(v.Messages)
+	now, left := w.second(), to.workloadOf(v).minus(done)
+	o.bytes.setLeft(now, uint64(left.Reading/time.Second))
+	o.messages.setLeft(now, uint64(left.Handling/time.Second))
+}
+
+// A meter has a count in its upper 48 bits, and in the lower 16 the second by which the slowest peer has worked through it.
+// Seconds wrap after 18 hours. A peer that was idle for so long seems busy again, which can only prolong a wait.
+type meter uint64
+
+const meterSecondBits = 16
+
+func (w *Worker) second() uint16 { return uint16(w.Uptime() / time.Second) }
+
+func (m meter) count() uint64 { return uint64(m >> meterSecondBits) }
+
+func (m *meter) add(n uint64) { *m += meter(n << meterSecondBits) }
+
+// left returns the seconds that remain, of a count that takes all seconds.
+func (m meter) left(now uint16, all uint64) uint64 {
+	if seconds := uint64(uint16(m) - now); seconds <= maxWorkloadSeconds {
+		return min(seconds, all)
+	}
+	return 0 // it has passed
+}
+
+func (m *meter) setLeft(now uint16, seconds uint64) {
+	*m = meter(m.count()<<meterSecondBits) | meter(now+uint16(min(seconds, maxWorkloadSeconds)))
+}
+
+// WasSentNothing reports whether the peer of ch has been sent no message.
+func WasSentNothing(ch Channel) bool {
+	c, ok := ch.(Conversation)
+	return ok && c.entry().Out.IsEmpty()
+}
