@@ -15,7 +15,15 @@ const (
 	briefClose = time.Second
 	// maxClose bounds any other, even if the server keeps reporting progress.
 	maxClose = 10 * time.Minute
+	// busyClose is the time for the answer of a server that keeps sending, besides the time for the lines. It exceeds a
+	// gateway's default close timeout.
+	busyClose = 8 * time.Second
 )
+
+// lineTime returns how long the slowest server takes for a line, as a gateway assumes of its backends.
+func lineTime(line string) time.Duration {
+	return time.Second + time.Duration(len(line))*time.Second/(4<<10)
+}
 
 // A closer ends the client of a talk. A gateway answers the Close frame only when the backend has, so that answer confirms
 // the lines that got no reply.
@@ -46,15 +54,34 @@ func (c *closer) closeBriefly() {
 	}
 }
 
-// confirmDelivery waits for the answer to the Close frame, until the server has been silent for the talk's timeout.
+var errStillSending = errors.New("the server keeps sending, and has not answered the Close frame")
+
 func (c *closer) confirmDelivery(ctx context.Context, t *talk) error {
 	c.begin()
+	return c.awaitAnswer(ctx, t)
+}
+
+// awaitAnswer waits for the answer to the Close frame, until the server has been silent for the talk's timeout. A server
+// that keeps sending gets time in proportion to the lines, counted from its latest reply.
+func (c *closer) awaitAnswer(ctx context.Context, t *talk) error {
+	allowed := busyClose + max(time.Until(t.handledAt), 0)
+	deadline := time.Now().Add(allowed)
 	for {
 		select {
-		case <-c.progress:
+		case <-c.progress: // perhaps only control frames, which say little more than silence
+			if time.Since(deadline) > t.timeout {
+				return errStillSending
+			}
 		case <-c.states:
 		case m := <-c.messages:
-			t.message(m)
+			left := time.Until(deadline) // the time that our output takes is not the server's
+			if t.message(m); t.received <= t.asked {
+				left = allowed
+			}
+			if left < 0 {
+				return errStillSending
+			}
+			deadline = time.Now().Add(left)
 		case <-c.ended: //nolint:errcheck // it says only that the client was closed; the connection has the result
 			return closeFailure(ctx, t.conn)
 		case <-ctx.Done():
@@ -65,16 +92,21 @@ func (c *closer) confirmDelivery(ctx context.Context, t *talk) error {
 	}
 }
 
-// closeFailure returns the error with which conn has ended, or nil after a normal close or an interrupt.
+// closeFailure returns the error with which conn has ended, or nil after an answer or an interrupt.
 func closeFailure(ctx context.Context, conn *client.Conn) (err error) {
 	for err == nil {
 		_, err = conn.Read(ctx)
 	}
-	const closeNoStatus = 1005
-	if end, ok := errors.AsType[*client.CloseError](err); ok && end.Code != closeNormal && end.Code != closeNoStatus {
+	if end, ok := errors.AsType[*client.CloseError](err); ok && reportsFailure(int(end.Code)) {
 		return err
 	}
 	return nil
+}
+
+// reportsFailure reports whether code says that the connection or a message has failed. A server may answer with any other.
+func reportsFailure(code int) bool {
+	const firstError, noStatus, lastError = 1002, 1005, 1015 // RFC 6455 §7.4.1
+	return code >= firstError && code <= lastError && code != noStatus
 }
 
 // A progressDialer gets a token whenever bytes arrive on one of its connections, such as the Pongs by which a gateway

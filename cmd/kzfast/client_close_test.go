@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -9,8 +10,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -37,6 +40,55 @@ func sink(t *testing.T, onClose func(net.Conn)) (uri string) {
 	return strings.Replace(s.URL, "http", "ws", 1)
 }
 
+func answerWith(code wsproto.Code) func(net.Conn) {
+	return func(c net.Conn) { _, _ = c.Write(wsproto.AppendClose(nil, code, nil)) }
+}
+
+func TestClientGivesABusyServerTimeInProportion(t *testing.T) {
+	const timeout, interval = 30 * time.Second, 2 * time.Second
+	for name, tt := range map[string]struct {
+		lines, received int
+		idle            time.Duration // since the lines
+		onlyPings       bool
+		want            time.Duration
+	}{
+		"a ticker":           {lines: 1, received: 10, want: busyClose + time.Second},
+		"many lines":         {lines: 100, received: 200, want: busyClose + 100*time.Second},
+		"lines long ago":     {lines: 100, received: 200, idle: time.Hour, want: busyClose},
+		"replies, then more": {lines: 100, idle: time.Hour, want: 100*interval + busyClose},
+		"pings":              {lines: 1, onlyPings: true, want: busyClose + time.Second + timeout},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				talk := newTalk(clientFlags{timeout: timeout}, newReporter(false, io.Discard, io.Discard))
+				for range tt.lines {
+					talk.send("x")
+				}
+				talk.received = tt.received
+				time.Sleep(tt.idle)
+				messages, progress := make(chan client.Message), make(progressDialer)
+				go func() {
+					for {
+						select {
+						case <-t.Context().Done():
+							return
+						case <-time.After(interval):
+						}
+						if pass(t.Context(), progress, struct{}{}); !tt.onlyPings {
+							pass(t.Context(), messages, client.Message{})
+						}
+					}
+				}()
+				began := time.Now()
+				err := (&closer{messages: messages, progress: progress}).awaitAnswer(t.Context(), talk)
+				if waited := time.Since(began); !errors.Is(err, errStillSending) || waited < tt.want || waited > tt.want+interval {
+					t.Errorf("%v after %v, want %v", err, waited, tt.want)
+				}
+			})
+		})
+	}
+}
+
 func TestClientReportsUnconfirmedLines(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -47,7 +99,11 @@ func TestClientReportsUnconfirmedLines(t *testing.T) {
 			time.Sleep(2 * briefClose)
 			_, _ = c.Write(wsproto.AppendClose(nil, closeNormal, nil))
 		}, false},
-		"no answer": {func(net.Conn) {}, true},
+		"no answer":         {func(net.Conn) {}, true},
+		"going away":        {answerWith(wsproto.CodeGoingAway), false},
+		"a code of its own": {answerWith(4000), false},
+		"an internal error": {answerWith(wsproto.CodeInternalError), true},
+		"a lost backend":    {answerWith(wsproto.CodeServiceRestart), true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

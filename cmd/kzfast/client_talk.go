@@ -31,6 +31,8 @@ type talk struct {
 	stuck    time.Time // since when a line, or the end of the input, waits for one
 	lostAt   time.Time
 	heard    time.Time // when something came back last
+
+	handledAt time.Time // when the slowest server has handled all that was sent
 }
 
 type outgoing struct {
@@ -228,6 +230,7 @@ func (t *talk) next() {
 
 func (t *talk) send(text string) {
 	t.asked++
+	t.handledAt = time.Now().Add(max(time.Until(t.handledAt), 0) + lineTime(text))
 	t.owed = append(t.owed, outgoing{text, time.Now()})
 	t.outbox = append(t.outbox, letter{t.conn, text})
 }
