@@ -61,6 +61,11 @@ func (e *endpoint) run(start <-chan struct{}) {
 }
 
 func (e *endpoint) read() {
+	if e.neverReads {
+		harness.Holds(harness.Patience, func() bool { return e.peer.snapshot().told != 0 })
+		e.update(func() { e.told, e.toldAt = ws.StatusAbnormalClosure, time.Now() })
+		return
+	}
 	for {
 		ev, err := e.transport.receive()
 		switch {

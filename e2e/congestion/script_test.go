@@ -53,6 +53,7 @@ type role struct {
 	pauseAfter int           // reading pauses once, after this many messages; 0 is never
 	replies    int           // number of messages that get a reply
 	work       time.Duration // spent on a message before its reply
+	neverReads bool          // so it answers no Close either, and stays until its peer has ended
 }
 
 // A step is one thing that an endpoint's writer does. It uses only the fields that its kind names.
@@ -107,6 +108,9 @@ func (r role) String() string {
 	words := []string{fmt.Sprintf("%d messages of %d B", count, size)}
 	if r.readRate > 0 {
 		words = append(words, fmt.Sprintf("reads %d kB/s", r.readRate/1000))
+	}
+	if r.neverReads {
+		words = append(words, "never reads")
 	}
 	if r.replies > 0 {
 		words = append(words, fmt.Sprintf("replies after %v", r.work.Round(time.Millisecond)))
