@@ -199,7 +199,13 @@ func (s *emulated) Timeout() {
 func (s *emulated) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
 
 func (s *emulated) closingPeer() *session.ClosingPeer {
-	return &session.ClosingPeer{Side: session.ClientSide, Channel: s, Sent: &s.Out, Received: s.In, IsPaused: s.isHeld(), IsIgnored: s.Discards()}
+	p := &session.ClosingPeer{Side: session.ClientSide, Channel: s, Sent: &s.Out, Received: s.In, IsPaused: s.isHeld(), IsIgnored: s.Discards()}
+	if s.up != nil {
+		held := s.up.dec.Held()
+		p.Received.Bytes += uint64(held)
+		p.IsInMessage = held > 0
+	}
+	return p
 }
 
 // beat sends what is due to a client that hears nothing.

@@ -1,6 +1,8 @@
 package resume
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +28,12 @@ func TestServiceWaitsForASilentClientAsWithoutASession(t *testing.T) {
 			p.socket.recv = awaitingForwarder{forwarder{o.service}}
 			o.service.say("last")
 		}, timeout, wsproto.CodeAbnormal},
+		"a slow upload": {func(o *owner, p *peer) {
+			frame := masked(strings.Repeat("x", 1992))
+			for i, chunk := range slices.Collect(slices.Chunk(frame, 100)) {
+				o.loop.After(time.Duration(i)*time.Second, func() { p.Handler.Data(chunk) })
+			}
+		}, 18*time.Second + timeout, code},
 		"the service is paused": {func(o *owner, p *peer) {
 			p.socket.Pause()
 			o.loop.After(20*time.Second, p.socket.Resume)

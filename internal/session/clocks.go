@@ -10,7 +10,7 @@ const (
 	// maxHeldTime is how long pauses and replies may prolong a closing handshake, since a peer can cause both.
 	maxHeldTime = 10 * time.Minute
 	// maxUnderWay is the number of bytes that can be ahead of a peer's answer: what the buffers of two kernels hold.
-	// A peer that sends more has not noticed the Close frame, so our pauses are not what delays its answer.
+	// A peer that sends more has not noticed the Close frame, so neither our pauses nor a long message delay its answer.
 	maxUnderWay = 16 << 20
 
 	looksPerCloseTimeout = 5
@@ -143,15 +143,25 @@ func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
 	if c.wasReceiving { // it is behind, however long ago the bytes were sent
 		c.workload.Reading = max(c.workload.Reading, min(p.Side.workloadOf(p.Sent.Volume()).Reading, maxReadTime))
 	}
-	pausesCount := DurationOf(now-c.began) < maxHeldTime && p.Received.Bytes-c.first.Bytes <= maxUnderWay
+	pausesCount := DurationOf(now-c.began) < maxHeldTime && c.bytesSinceStart(p) <= maxUnderWay
 	return c.wasReceiving || wasReceiving || (c.wasPaused || wasPaused) && pausesCount
 }
 
-// isWorking reports whether the peer's answer is getting nearer. It is if the peer has sent more of the message that was
-// under way, or a reply: any message, until it has sent as many as it was sent.
+// bytesSinceStart returns how much the peer has sent. A count that includes a part of a message can shrink.
+func (c *CloseClock) bytesSinceStart(p *ClosingPeer) uint64 {
+	return p.Received.Bytes - min(c.first.Bytes, p.Received.Bytes)
+}
+
+// isWorking reports whether the peer's answer is getting nearer. It is if the peer has sent more of one long message, or a
+// reply: any message, until it has sent as many as it was sent.
 func (c *CloseClock) isWorking(p *ClosingPeer) bool {
-	hasSent := p.Received.Messages != c.last.Messages || p.IsInMessage && p.Received.Bytes != c.last.Bytes
-	return c.hasReported || hasSent && p.Received.Messages <= max(c.first.Messages, p.Sent.Volume().Messages)
+	switch {
+	case c.hasReported:
+		return true
+	case p.Received.Messages != c.last.Messages:
+		return p.Received.Messages <= p.Sent.Volume().Messages
+	}
+	return p.IsInMessage && p.Received.Bytes != c.last.Bytes && c.bytesSinceStart(p) <= maxUnderWay
 }
 
 func (c *CloseClock) hasExpired(w *Worker, p *ClosingPeer, isAwaited bool) bool {
@@ -174,7 +184,7 @@ func (c *CloseClock) extraTime(p *ClosingPeer, isAwaited, isSilent bool) time.Du
 		return maxReadTime
 	case isAwaited:
 	case !isSilent && !p.IsIgnored: // its answer may be behind an upload
-		return c.workload.sum() + byteTime(p.Received.Bytes-c.first.Bytes)
+		return c.workload.sum() + byteTime(c.bytesSinceStart(p))
 	case !isSilent:
 	case c.wasAwaited: // the other end has given up, and a direct connection would be closed
 		return 0

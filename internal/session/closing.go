@@ -206,10 +206,13 @@ func (s *WebSocket) onClose(payload []byte) {
 	}
 }
 
+// IsReceiving reports whether the peer has sent a part of a message.
+func (s *WebSocket) IsReceiving() bool { return !s.decoder().Idle() }
+
 func (s *WebSocket) closingPeer() *ClosingPeer {
 	return &ClosingPeer{
 		Side: s.side(), Channel: s, Transport: s.t, Sent: &s.Out, Received: s.In,
-		IsPaused: s.silence&paused != 0, IsIgnored: s.Discards(), IsInMessage: !s.decoder().Idle(), IsInFrame: s.State == StateOpen,
+		IsPaused: s.silence&paused != 0, IsIgnored: s.Discards(), IsInMessage: s.IsReceiving(), IsInFrame: s.State == StateOpen,
 	}
 }
 

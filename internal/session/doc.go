@@ -41,9 +41,10 @@
 // also those of packages front and resume, leaves that to a [CloseClock]. A peer has
 // the close timeout, plus the [Workload] that it may have left of what it was sent.
 // That time starts anew while its host is still receiving, while we do not read from
-// it, and with each reply. Whatever else it sends gains it nothing, unless it is a
-// client whose upload is being delivered. A peer that was sent no message has nothing
-// to confirm, so neither the other end nor a shutdown waits for its timeout.
+// it, during a long message of its own, and with each reply. Whatever else it sends
+// gains it nothing, unless it is a client whose upload is being delivered. A peer that
+// was sent no message has nothing to confirm, so neither the other end nor a shutdown
+// waits for its timeout.
 //
 // The package opens no socket and starts no goroutine: those are the [Loop]'s.
 package session

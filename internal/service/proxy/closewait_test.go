@@ -120,8 +120,7 @@ func TestEarlyAnswerOvertakesNothing(t *testing.T) {
 				slow.Says(string(frame[:n]))
 				frame = frame[n:]
 			}
-			sendChunk(slow, 0)
-			closer.send(wsproto.OpClose, ownClose)
+			closer.send(wsproto.OpClose, ownClose) // which the message crosses
 			if _, isAnswered := awaitEnd(r, closer, slow, sendChunk); len(frame) > 0 || !isAnswered {
 				t.Errorf("%d bytes were left; answered: %v", len(frame), isAnswered)
 			}
