@@ -86,6 +86,9 @@ func (l *ledger) findings() (list []finding) {
 		if l.wasClosedFirstByGateway(d) {
 			broken, owed = backlog, d.from.bytesSentBefore(l.actedAt)
 		}
+		if d.to.closedFirst && len(d.to.sent) == 0 { // it has nothing to confirm, and does not wait for a sender that pauses
+			owed = min(owed, d.from.bytesSentBefore(d.to.toldAt))
+		}
 		if missing := owed - d.to.receivedBytes; missing > 0 && l.mustDeliver(d) && !l.isExcusedLoss(d) && !l.hasOutlastedTheWait(broken, d) {
 			add(broken, "the %s lacks %d of %d bytes", d.receiver, missing, owed)
 		}
