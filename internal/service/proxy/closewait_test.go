@@ -48,9 +48,9 @@ func awaitEnd(r *rig, closer, slow frameWire, meanwhile func(slow frameWire, sin
 
 func TestCloseWaitsOnlyForWhatIsUndelivered(t *testing.T) {
 	ticks := every(lookInterval, wsproto.OpText, "tick")
-	repliesThenAnswers := func(replies time.Duration, interval time.Duration) func(frameWire, time.Duration) {
+	repliesThenAnswers := func(replies int, interval time.Duration) func(frameWire, time.Duration) {
 		return func(slow frameWire, since time.Duration) {
-			if every(interval, wsproto.OpText, "reply")(slow, since); since == replies*interval {
+			if every(interval, wsproto.OpText, "reply")(slow, since); since == time.Duration(replies)*interval {
 				slow.send(wsproto.OpClose, ownClose)
 			}
 		}
