@@ -1,0 +1,156 @@
+// Package missing opens the resources that a process can do without, such as a log file or a port. It never waits for
+// one: a resource that fails or does not respond is listed as missing, and retried with backoff until it opens.
+//
+//	attempted := resources.Open(ctx, missing.Resource{Name: "the access log", Open: open})
+//	missing.Await(attempted) // only if the next step is better off with the resource
+//	alarms := resources.List()
+package missing
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/util/backoff"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+)
+
+const (
+	// Patience is how long [Await] waits. A file server that is down may hold a system call for ever.
+	Patience = time.Second
+	// silence is how long a first attempt may take before its resource counts as missing.
+	silence = 3 * time.Second
+
+	firstDelay = 100 * time.Millisecond
+	maxDelay   = 2 * time.Second
+)
+
+var errSilent = errors.New("it is not responding")
+
+// A Resource is something outside the process that can fail to open.
+type Resource struct {
+	Name     string // for operators, such as "the access log"
+	Remedy   string
+	Critical bool // clients notice that it is missing
+
+	// Open makes one attempt, and puts the resource into service if that succeeds. It may block. Calls do not overlap.
+	Open func() error
+}
+
+// A Failure is a resource that is missing.
+type Failure struct {
+	Resource
+	Err error // of the latest attempt
+}
+
+// Resources are those of one process that have not opened yet. They are safe for any goroutine.
+type Resources struct {
+	log *slog.Logger
+
+	mu      sync.Mutex
+	pending []*pending
+}
+
+type pending struct {
+	Failure // Err is nil during the first attempt, and guarded by Resources.mu
+	began   time.Time
+	ended   <-chan struct{} // closed when nobody wants the resource any more
+}
+
+// New returns an empty set, which logs each resource when it first fails and when it returns.
+func New(log *slog.Logger) *Resources { return &Resources{log: log} }
+
+// Open tries to open r in the background, until that succeeds or ctx ends. attempted is closed after the first attempt.
+func (s *Resources) Open(ctx context.Context, r Resource) (attempted <-chan struct{}) {
+	p := &pending{Failure: Failure{Resource: r}, began: time.Now(), ended: ctx.Done()}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pending = append(s.pending, p)
+	first := make(chan struct{})
+	go s.retry(ctx, p, first)
+	return first
+}
+
+// retry is the goroutine of one resource. Nobody waits for its end, since an attempt may never return.
+func (s *Resources) retry(ctx context.Context, p *pending, attempted chan<- struct{}) {
+	err := s.attempt(p)
+	if err != nil {
+		s.log.Warn("resource missing", "resource", p.Name, "err", err, "remedy", p.Remedy)
+	}
+	close(attempted)
+	for n := 0; err != nil; n++ {
+		tasks.Pause(ctx, backoff.Exponential(firstDelay, maxDelay, n))
+		if ctx.Err() != nil {
+			s.remove(p)
+			return
+		}
+		err = s.attempt(p)
+		if err == nil {
+			s.log.Info("resource restored", "resource", p.Name)
+		}
+	}
+}
+
+func (s *Resources) attempt(p *pending) error {
+	err := p.Open()
+	if err == nil {
+		s.remove(p)
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p.Err = err
+	return err
+}
+
+func (s *Resources) remove(p *pending) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pending = slices.DeleteFunc(s.pending, func(other *pending) bool { return other == p })
+}
+
+// List returns the resources that are missing now, the oldest first.
+func (s *Resources) List() (list []Failure) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range s.pending {
+		switch {
+		case isClosed(p.ended):
+		case p.Err != nil:
+			list = append(list, p.Failure)
+		case time.Since(p.began) >= silence:
+			list = append(list, Failure{p.Resource, errSilent})
+		}
+	}
+	return list
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// Await waits until done is closed, but for [Patience] at most.
+func Await(done <-chan struct{}) {
+	select {
+	case <-done:
+	case <-time.After(Patience):
+	}
+}
+
+// Go runs fn in a goroutine of its own, and returns a channel for [Await].
+func Go(fn func()) (done <-chan struct{}) {
+	returned := make(chan struct{})
+	go func() {
+		defer close(returned)
+		fn()
+	}()
+	return returned
+}
