@@ -3,7 +3,6 @@
 package engine
 
 import (
-	"errors"
 	"net/netip"
 
 	"github.com/panjf2000/gnet/v2/pkg/socket"
@@ -82,7 +81,7 @@ func (e *Engine) inherit(addr netip.AddrPort, ipv6Only bool, o *Options) ([]int,
 	for len(fds) > 0 && len(fds) < len(e.loop) {
 		_ = socket.SetReuseport(fds[0], 1) // a single loop has listened without it
 		more, err := openListeners(addr, 1, sharing{true, ipv6Only}, o)
-		if errors.Is(err, unix.EADDRINUSE) { // gVisor ignores that option after bind, so the loops share the socket
+		if err != nil { // the address or the privilege may be gone, and gVisor ignores that option after bind: the loops share the socket
 			more = make([]int, 1)
 			more[0], err = socket.Dup(fds[0])
 		}
