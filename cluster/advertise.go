@@ -42,10 +42,21 @@ func (o *Options) findAddress() (netip.Addr, error) {
 	if a := o.firstUsable(addrs); a.IsValid() {
 		return a, nil
 	}
+	if p := o.Before; p != nil && o.canAdvertise(p.Reached) { // it may return; see Cluster.Elsewhere if it does not
+		return p.Reached, nil
+	}
 	if a := o.commonSource(seeds); a.IsValid() { // loopback, until the network is up
 		return a, nil
 	}
 	return netip.Addr{}, fmt.Errorf("cluster accept %s: no address to advertise could be found; set an explicit one (this machine has %s)", o.Bind.Addr(), localAddrs())
+}
+
+// LostAddress returns the address that [Options.MemberID] has chosen if the host does not have it, and otherwise zero.
+func (o *Options) LostAddress() netip.Addr {
+	if isLocal(o.found) {
+		return netip.Addr{}
+	}
+	return o.found
 }
 
 // seedAddrs returns the addresses of the seeds that resolve in time, and the multicast group.
