@@ -42,6 +42,8 @@ func withCache(r Resolver) Resolver {
 	switch r := r.(type) {
 	case remembered:
 		return withCache(r.Resolver)
+	case *recorder:
+		return partnerRecorder{r}
 	case SystemResolver:
 		return cachedResolver{}
 	}

@@ -184,7 +184,7 @@ func TestKeyFiles(t *testing.T) {
 			if err := os.Chmod(path, c.mode); err != nil { // whatever the umask
 				t.Fatal(err)
 			}
-			keys, err := make(Files).readKeys(path, 32)
+			keys, err := newLoader("", Options{}).readKeys(path, 32)
 			if err == nil && (len(keys) != c.keys || keys[0].ID != c.id) {
 				t.Errorf("got %v, want %d keys, first id %s", keys, c.keys, c.id)
 			}

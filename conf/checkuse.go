@@ -38,7 +38,7 @@ func (l *loader) checkStore(what string, st *Store, needed bool) {
 	}
 	for _, p := range st.Pairs {
 		for _, file := range []string{p.File, p.KeyFile} {
-			if _, err := readFile(file); file != "" && err != nil {
+			if _, err := l.cfg.host.readStore(file); file != "" && err != nil {
 				l.add(p.Pos, "T-2", severity, "certificate file %s cannot be read%s: %v; create it or correct <kz:certificate>", file, unused, err)
 			}
 		}
@@ -46,7 +46,7 @@ func (l *loader) checkStore(what string, st *Store, needed bool) {
 	if st.File == "" {
 		return
 	}
-	if _, err := readFile(st.File); err != nil {
+	if _, err := l.cfg.host.readStore(st.File); err != nil {
 		l.add(st.Pos, "T-2", severity, "%s %s cannot be read%s: %v; create it or correct <file>", what, st.File, unused, err)
 		return
 	}

@@ -38,7 +38,7 @@ func (l *loader) clusterKeys(c *Cluster, s settings) {
 	}
 	c.AffinityKeys = affinityKeys(keys)
 	if c.AffinityKeyFile != "" {
-		keys, err := l.cfg.files.readKeys(c.AffinityKeyFile, 32)
+		keys, err := l.readKeys(c.AffinityKeyFile, 32)
 		if err == nil && len(keys) > maxAffinityKeys {
 			err = fmt.Errorf("%d keys, at most %d are accepted; remove the oldest", len(keys), maxAffinityKeys)
 		}
@@ -75,7 +75,7 @@ func (l *loader) gossipKeys(c *Cluster, s settings) (keys []ByteKey) {
 		if text != "" {
 			l.warnf(at, "KZ-15", "%s is ignored, because <kz:key-file> names a file; remove one of the two", ClusterKeyVariable)
 		}
-		if keys, err = l.cfg.files.readKeys(c.KeyFile, clusterKeySizes...); err != nil {
+		if keys, err = l.readKeys(c.KeyFile, clusterKeySizes...); err != nil {
 			l.errorf(at, "KZ-15", "cluster key file %s: %v", c.KeyFile, err)
 		}
 	}
@@ -107,11 +107,13 @@ func affinityKeys(keys []ByteKey) (out []ByteKey) {
 // two hex digits and a colon. Empty lines and lines starting with # are
 // skipped. Without an id the key's first SHA-256 byte is it. A message never
 // quotes a line.
-func (f Files) readKeys(path string, sizes ...int) ([]ByteKey, error) {
-	if fi, err := os.Stat(path); err == nil && tooOpen(fi) {
-		return nil, fmt.Errorf("its mode %v lets others read it; chmod 0600 it", fi.Mode().Perm())
+func (l *loader) readKeys(path string, sizes ...int) ([]ByteKey, error) {
+	if !l.cfg.Inherited() {
+		if fi, err := os.Stat(path); err == nil && tooOpen(fi) {
+			return nil, fmt.Errorf("its mode %v lets others read it; chmod 0600 it", fi.Mode().Perm())
+		}
 	}
-	data, err := f.read(path)
+	data, err := l.read(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w; create it or correct the path", err)
 	}

@@ -40,6 +40,7 @@ type Config struct {
 	Skipped int // elements and attributes without effect, of which findings tell
 
 	files           Files
+	host            *recorder
 	rootedDirs      []writtenPath
 	listenPositions map[string]Pos // of kz:admin.listen and kz:probe.listen
 	fallbacks       []writtenPath

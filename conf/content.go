@@ -21,7 +21,7 @@ const maxContentBytes = 1 << 20
 // byte for byte. It returns nil after an error.
 func (l *loader) readContent(n, c *node, name string) *Content {
 	path := l.path(name)
-	data, err := l.cfg.files.read(path)
+	data, err := l.read(path)
 	switch {
 	case err != nil:
 		l.errorf(c.pos, "KZ-16", "%s: <%s> %s cannot be read: %v; name a file, by its absolute path or relative to the configuration", l.service(n), c.tag(), shown(path), err)

@@ -30,7 +30,7 @@ func (f Files) Equal(g Files) bool { return maps.EqualFunc(f, g, bytes.Equal) }
 
 // Paths lists the files in alphabetical order.
 func (f Files) Paths() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), func(path string) bool { return path == textKey })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), func(path string) bool { return path == textKey || path == inputsKey })
 }
 
 // read gives the text of a file, which may have been read before.

@@ -130,7 +130,7 @@ func (l *loader) checkOperatorAddress(s settings, o *Operators) {
 	if o.TLS && l.cfg.KeyStore == nil && !l.servesTLS() {
 		l.errorf(at, "KZ-19", "<kz:admin.listen> %s is reachable from other machines and needs TLS, but there is no certificate; add <security> with a <keystore>, or listen on 127.0.0.1:%d", o.Listen.Socket(), o.Listen.Port)
 	}
-	if o.TokenFile != "" {
+	if o.TokenFile != "" && !l.cfg.Inherited() { // it is read for each request, and admits nobody while that fails
 		if _, err := readFile(o.TokenFile); err != nil {
 			l.errorf(s.pos("kz:admin.token-file"), "KZ-19", "<kz:admin.token-file> %s cannot be read: %v; create it, with a line NAME ROLE TOKEN for each program", o.TokenFile, err)
 		}

@@ -133,7 +133,7 @@ func (l *loader) reverseKeys(n *node, s settings) []ByteKey {
 	keys, read := l.keyFiles[path]
 	if !read {
 		var err error
-		keys, err = l.cfg.files.readKeys(path, 16, 24, 32)
+		keys, err = l.readKeys(path, 16, 24, 32)
 		if err != nil {
 			l.errorf(at, "KZ-15", "%s: <kz:reverse.key> %s: %v", l.service(n), path, err)
 		}

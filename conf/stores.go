@@ -117,7 +117,7 @@ func (l *loader) resolveStore(n *node) *Store {
 		return st
 	}
 	st.File = l.path(s.text("file"))
-	_, err := readFile(st.File)
+	_, err := l.cfg.host.readStore(st.File)
 	st.Present = err == nil
 	if pw := s.text("password-file"); pw != "" {
 		st.PasswordFile = l.path(pw)
@@ -152,6 +152,9 @@ func (l *loader) resolveACME(n *node) *ACME {
 	if a.AccountKeyFile != "" {
 		a.AccountKey = l.password(a.AccountKeyFile)
 	}
+	if a.CAFile != "" {
+		_, _ = l.cfg.host.readStore(a.CAFile) // for a snapshot; package certs says what is wrong
+	}
 	a.Pos = n.pos
 	if u, err := url.Parse(a.Directory); err != nil || u.Host == "" || u.Scheme != "https" {
 		l.errorf(s.pos("kz:directory"), "E-4", "<kz:directory> %q is not an https URL; example: https://acme.example.com/directory", shown(a.Directory))
@@ -174,7 +177,7 @@ func (l *loader) resolveACME(n *node) *ACME {
 
 // password is the first line of a file; "" when there is none.
 func (l *loader) password(path string) string {
-	data, err := readFile(path)
+	data, err := l.cfg.host.readStore(path)
 	if err != nil {
 		return ""
 	}

@@ -32,7 +32,7 @@ func loadText(name string, o Options) (*Config, Diagnostics) {
 		label = "stdin"
 	}
 	l := newLoader(label, o)
-	l.cfg.File = name
+	l.cfg.File, l.cfg.host.Name = name, name
 	return l.load(text)
 }
 

@@ -23,7 +23,7 @@ func (l *loader) loadUsers(path string, named Pos, s Severity) *Users {
 		return u
 	}
 	l.users[path] = nil
-	data, err := l.cfg.files.read(path)
+	data, err := l.read(path)
 	if err != nil {
 		l.add(named, "T-11", s, "user file %s: %v; create it or correct <file> of the login module", path, err)
 		return nil

@@ -36,6 +36,7 @@ type file struct {
 	o     Options
 	last  [sha256.Size]byte // of what was read last, or of the error
 	holds contents          // when it was last read without an error
+	data  [3][]byte         // that holds was parsed from: File, Key and PasswordFile
 	err   error             // of the last reading
 }
 
@@ -48,7 +49,6 @@ func newFollower(s *Store, files []Options) *follower {
 	if f.watcher, err = watch.New(); err != nil {
 		s.log.Warn("certificate folder not watched, files are read every minute", "err", err)
 	}
-	f.watch()
 	return f
 }
 
@@ -71,19 +71,19 @@ func (f *follower) run() {
 func (f *follower) refresh() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if err := f.load(time.Now()); err != nil {
+	if err := f.load(time.Now(), readFile); err != nil {
 		f.s.log.Error("changed certificates refused, the old ones stay in use", "err", err)
 	}
 }
 
 // load reads the files, and takes what they hold if that is new: of each file what it held before if it is damaged now.
 // An error is returned once, not at each try.
-func (f *follower) load(now time.Time) error {
+func (f *follower) load(now time.Time, read reader) error {
 	before, changed := f.s.now.Load(), false
 	var faults []error
 	var refused, updated []string
 	for _, x := range f.files {
-		news := x.load()
+		news := x.load(read)
 		if x.err != nil && x.o.Later && len(x.holds.pairs) == 0 { // it counts as missing, since whoever writes it replaces it
 			if changed = changed || before == nil; news {
 				f.s.log.Warn("stored certificate not used", "err", x.err)
@@ -109,8 +109,9 @@ func (f *follower) load(now time.Time) error {
 	}
 	if changed || now.After(before.until) {
 		next := newSnapshot(f.files, now)
+		var why []error
 		if before != nil {
-			switch why := next.keep(before, f.s.hosts, now); {
+			switch why = next.keep(before, f.s.hosts, now); {
 			case changed && why != nil:
 				faults = append(faults, why...)
 			case changed:
@@ -118,6 +119,9 @@ func (f *follower) load(now time.Time) error {
 					f.s.log.Info("certificates changed", "file", file)
 				}
 			}
+		}
+		if why == nil { // else the files alone would leave a host without a certificate
+			f.saveContents()
 		}
 		f.s.now.Store(next)
 		if before != nil && changed && f.s.changed != nil {
@@ -128,10 +132,24 @@ func (f *follower) load(now time.Time) error {
 	return errors.Join(faults...)
 }
 
+func (f *follower) saveContents() {
+	all := make(map[string][]byte)
+	for _, x := range f.files {
+		for i, path := range x.paths() {
+			if x.data[i] != nil {
+				all[path] = x.data[i]
+			}
+		}
+	}
+	f.s.contents.Store(&all)
+}
+
+func (x *file) paths() [3]string { return [3]string{x.o.File, x.o.Key, x.o.PasswordFile} }
+
 // load reports whether the file holds something new, or is wrong in a new way.
-func (x *file) load() (news bool) {
+func (x *file) load(read reader) (news bool) {
 	h := sha256.New()
-	c, err := x.read(h)
+	c, err := x.read(h, read)
 	if x.err = err; err == nil {
 		x.holds = c
 	} else {
@@ -176,7 +194,7 @@ func (o Options) describe(p *part) string {
 
 // read reads the files of x. All that they hold is written to seen. It is parsed only if it has changed, because any
 // event in a folder has all files read, and a key can take milliseconds to decrypt and check.
-func (x *file) read(seen hash.Hash) (contents, error) {
+func (x *file) read(seen hash.Hash, readFile reader) (contents, error) {
 	o := x.o
 	fail := func(file string, err error) (contents, error) {
 		var pe *fs.PathError
@@ -189,7 +207,7 @@ func (x *file) read(seen hash.Hash) (contents, error) {
 	if o.Override != nil {
 		data[0], data[1] = o.Override()
 	}
-	for i, file := range []string{o.File, o.Key, o.PasswordFile} {
+	for i, file := range x.paths() {
 		if file == "" {
 			continue
 		}
@@ -234,7 +252,20 @@ func (x *file) read(seen hash.Hash) (contents, error) {
 	if err != nil {
 		return fail(o.File, err)
 	}
+	x.data = data
 	return c, nil
+}
+
+// A reader returns the bytes of a file.
+type reader func(file string) ([]byte, error)
+
+func readInherited(files map[string][]byte) reader {
+	return func(file string) ([]byte, error) {
+		if data, ok := files[file]; ok {
+			return data, nil
+		}
+		return nil, fs.ErrNotExist
+	}
 }
 
 // readFile reads a regular file of bounded size.

@@ -13,7 +13,7 @@ func TestOnlyChangedFilesAreParsedAgain(t *testing.T) {
 	load := func(data []byte, wantNews, wantErr bool) {
 		t.Helper()
 		put(t, x.o.File, data)
-		if news := x.load(); news != wantNews || (x.err != nil) != wantErr {
+		if news := x.load(readFile); news != wantNews || (x.err != nil) != wantErr {
 			t.Fatalf("got news %v and error %v, want %v and %v", news, x.err, wantNews, wantErr)
 		}
 	}

@@ -32,12 +32,16 @@ type Options struct {
 	// Override may return contents that take the place of File and Key; see [Store.Refresh]. It may be nil.
 	Override func() (file, key []byte)
 
+	// Inherited, unless it is nil, has the [Store.Contents] of another process. Open then reads those and no file. The store
+	// follows its files from the first [Store.Refresh] on, or after a moment by itself.
+	Inherited map[string][]byte
+
 	// Hosts are those that clients ask for: when a changed file leaves one of them
 	// without a valid certificate, the one before stays in use.
 	Hosts []string
 
-	// More files whose certificates are served together with these. Their Log
-	// and More are not read.
+	// More files whose certificates are served together with these. Their Log,
+	// Inherited and More are not read.
 	More []Options
 
 	Log *slog.Logger // nil: nothing is logged
@@ -51,7 +55,8 @@ type Store struct {
 	log     *slog.Logger
 	now     atomic.Pointer[snapshot]
 
-	refused atomic.Pointer[[]string] // what is wrong with files now
+	refused  atomic.Pointer[[]string] // what is wrong with files now
+	contents atomic.Pointer[map[string][]byte]
 
 	follower *follower
 	done     chan struct{}
@@ -77,8 +82,13 @@ func Open(o Options) (*Store, error) {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
-	f := newFollower(s, append([]Options{o}, o.More...)) // before reading, so that no change is missed
-	if err := f.load(time.Now()); err != nil {
+	f, read := newFollower(s, append([]Options{o}, o.More...)), reader(readFile)
+	if o.Inherited != nil {
+		read = readInherited(o.Inherited)
+	} else {
+		f.watch() // before reading, so that no change is missed
+	}
+	if err := f.load(time.Now(), read); err != nil {
 		f.watcher.Close()
 		return nil, err
 	}
@@ -89,6 +99,10 @@ func Open(o Options) (*Store, error) {
 
 // Refresh reads the files and overrides now, and returns when what they hold is served.
 func (s *Store) Refresh() { s.follower.refresh() }
+
+// Contents returns the bytes of the files in use by path, from which [Open] makes the same store. They are those of an
+// earlier reading if the files have since become unusable. The caller must not change them.
+func (s *Store) Contents() map[string][]byte { return *s.contents.Load() }
 
 // Close ends following the files. What was read stays usable.
 func (s *Store) Close() {

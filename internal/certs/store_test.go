@@ -319,7 +319,7 @@ func TestExpiry(t *testing.T) {
 	path := t.TempDir() + "/tls.pem"
 	put(t, path, made(t, now.Add(400*day), "h"))
 	f := &follower{s: s, files: []*file{{o: Options{File: path}}}, said: make(map[string]State)}
-	if err := f.load(now); err != nil {
+	if err := f.load(now, readFile); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {

@@ -95,7 +95,7 @@ func TestChainIsValid(t *testing.T) {
 			want  *issued
 		}{{0, now}, {2*day - expiryMargin - time.Minute, now}, {2*day - time.Minute, next}, {30 * day, next}} {
 			time.Sleep(c.after - time.Since(leaf.NotBefore.Add(day)))
-			if err := f.load(time.Now()); err != nil {
+			if err := f.load(time.Now(), readFile); err != nil {
 				t.Fatal(err)
 			}
 			if got := served(t, s, "gw.example.com"); !slices.EqualFunc(got, [][]byte{leaf.Raw, c.want.Raw}, bytes.Equal) {
@@ -170,7 +170,7 @@ func followed(t *testing.T, files ...string) (*follower, *Store) {
 	for _, x := range files {
 		f.files = append(f.files, &file{o: Options{File: x, Serving: true}})
 	}
-	if err := f.load(time.Now()); err != nil {
+	if err := f.load(time.Now(), readFile); err != nil {
 		t.Fatal(err)
 	}
 	return f, s
@@ -185,7 +185,7 @@ func TestNotValidYet(t *testing.T) {
 		put(t, file, bundle(t, old))
 		f, s := followed(t, file)
 		put(t, file, bundle(t, next))
-		if err := f.load(time.Now()); err == nil || !strings.Contains(err.Error(), "the certificate for gw.example.com is not valid before") {
+		if err := f.load(time.Now(), readFile); err == nil || !strings.Contains(err.Error(), "the certificate for gw.example.com is not valid before") {
 			t.Errorf("said: %v", err)
 		}
 		for range 2 {
@@ -193,12 +193,12 @@ func TestNotValidYet(t *testing.T) {
 				t.Error("the old certificate is not served")
 			}
 			time.Sleep(day)
-			if err := f.load(time.Now()); err != nil {
+			if err := f.load(time.Now(), readFile); err != nil {
 				t.Errorf("said again: %v", err)
 			}
 		}
 		time.Sleep(time.Minute)
-		if err := f.load(time.Now()); err != nil || !bytes.Equal(served(t, s, "gw.example.com")[0], next.Raw) || len(s.Certificates()) != 1 {
+		if err := f.load(time.Now(), readFile); err != nil || !bytes.Equal(served(t, s, "gw.example.com")[0], next.Raw) || len(s.Certificates()) != 1 {
 			t.Errorf("%d certificates, %v", len(s.Certificates()), err)
 		}
 	})
@@ -218,7 +218,7 @@ func TestGoodFileAmongBadOnes(t *testing.T) {
 	next := issue(t, "b.example.com", -day, 90*day, nil, nil)
 	put(t, files[1], bundle(t, next))
 	put(t, files[2], bundle(t, issue(t, "c.example.com", -9*day, -day, nil, nil)))
-	err := f.load(time.Now())
+	err := f.load(time.Now(), readFile)
 	for _, want := range []string{files[0] + ": it is empty or in an unknown format", "the certificate for c.example.com expired"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("said: %v, want %s", err, want)

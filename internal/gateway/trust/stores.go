@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/util/missing"
 )
 
 // Stores are the keys and authorities of one gateway.
@@ -60,13 +62,26 @@ func (st *Stores) open(s *conf.Store, serving bool, more ...certs.Options) (*cer
 			o.Hosts = append(o.Hosts, a.URI.Host)
 		}
 	}
+	o.Inherited = st.cfg.InheritedStores()
 	opened, err := certs.Open(o)
 	if err == nil {
+		if o.Inherited != nil { // a file that has changed since the snapshot counts before any client is served
+			missing.Await(missing.Go(opened.Refresh))
+		}
 		if text := check.Misnamed(s, opened); text != "" {
 			st.log.Warn(text, "config", report.Place(s.Pos))
 		}
 	}
 	return opened, err
+}
+
+// Contents returns the bytes of the files in use, by path.
+func (st *Stores) Contents() conf.Files {
+	all := make(conf.Files)
+	for _, s := range st.stores() {
+		maps.Copy(all, s.Contents())
+	}
+	return all
 }
 
 // Close ends following the files.

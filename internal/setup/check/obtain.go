@@ -27,12 +27,14 @@ func Obtaining(cfg *conf.Config) (*acme.Options, conf.Diagnostics) {
 	o := &acme.Options{Directory: a.Directory, Email: a.Email, Folder: a.Storage}
 	if a.DNSCommand != "" {
 		o.DNSCommand, o.DNSResolver, o.DNSTimeout = a.DNSCommand, a.DNSResolver, a.DNSTimeout
+	}
+	if a.DNSCommand != "" && !cfg.Inherited() { // else the next order fails, and says why
 		if _, err := exec.LookPath(a.DNSCommand); err != nil {
 			fault(a.Pos, "T-2", "<kz:dns-command> %s: %v; name one executable file, without arguments", a.DNSCommand, errors.Unwrap(err))
 		}
 	}
 	if a.CAFile != "" {
-		if ca, err := certs.Open(certs.Options{File: a.CAFile}); err == nil {
+		if ca, err := certs.Open(certs.Options{File: a.CAFile, Inherited: cfg.InheritedStores()}); err == nil {
 			o.Roots = ca.Pool()
 			ca.Close()
 		} else {
@@ -47,7 +49,9 @@ func Obtaining(cfg *conf.Config) (*acme.Options, conf.Diagnostics) {
 	}
 	has := func(string) bool { return false }
 	if cfg.KeyStore != nil {
-		if keys, err := certs.Open(Joined(StoreFiles(cfg.KeyStore, true))); err == nil {
+		files := Joined(StoreFiles(cfg.KeyStore, true))
+		files.Inherited = cfg.InheritedStores()
+		if keys, err := certs.Open(files); err == nil {
 			defer keys.Close()
 			has = keys.Covers
 		}

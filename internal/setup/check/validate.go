@@ -28,6 +28,9 @@ func validate(file string, o conf.Options) (cfg *conf.Config, own, host conf.Dia
 		return nil, own, nil
 	}
 	resolver.Default.Prepare(cfg.HostNames()...)
+	if cfg.Inherited() {
+		return cfg, own, nil
+	}
 	names := conf.Remembered(conf.SystemResolver{})
 	anywhere, here := cfg.CheckListeners(names)
 	own = append(append(own, anywhere...), filesAsDirectories(cfg)...)
