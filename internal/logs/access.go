@@ -17,12 +17,34 @@ const (
 	accessFiles     = 10
 )
 
+// How an access log is opened.
+const (
+	accessFlags = os.O_WRONLY | os.O_APPEND | os.O_CREATE
+	accessMode  = 0o640
+)
+
+// stdout is the target of an access log that shares the output of the log.
+const stdout = "stdout"
+
 // An accessFile is one that the log rotates, or that others do: see [Log.Reopen]. A device or a pipe stays open.
 type accessFile struct {
 	path  string
 	json  bool
 	queue *queue
 	file  io.WriteCloser
+}
+
+// output returns what a writes to now, or nil if that is not open yet.
+func (a *accessFile) output() io.WriteCloser {
+	if late, ok := a.file.(*lateFile); ok {
+		return late.current()
+	}
+	return a.file
+}
+
+func (a *accessFile) isRotated() bool {
+	_, ok := a.output().(rotatingFile)
+	return ok
 }
 
 // A rotatingFile is renamed and replaced when it reaches its size.
@@ -41,27 +63,39 @@ func (f rotatingFile) Write(p []byte) (int, error) {
 // Access opens an access log, which has a line for each HTTP request and for each
 // conversation that ended, as text or JSON: at a path, or on "stdout" with the log itself.
 func (l *Log) Access(target string, json bool) (*AccessLog, error) {
-	if target == "stdout" {
+	if target == stdout {
 		return NewAccessLog(batched{l.queue}, json), nil
 	}
-	f, err := os.OpenFile(target, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
+	a := l.findAccess(target, json) // that of the generation before
+	if a != nil && !a.isRotated() { // a pipe may have no reader for the moment
+		return NewAccessLog(batched{a.queue}, json), CheckAccess(target)
+	}
+	f, err := os.OpenFile(target, accessFlags, accessMode)
 	if err != nil {
 		return nil, fmt.Errorf("access log: %w", err)
 	}
-	if a := l.findAccess(target, json); a != nil { // that of the generation before, which may have been moved away
+	if a != nil { // it may have been moved away
 		f.Close()
 		return NewAccessLog(batched{a.queue}, json), l.Reopen()
 	}
-	a := &accessFile{path: target, json: json, file: f}
-	if info, err := f.Stat(); err != nil || info.Mode().IsRegular() {
-		f.Close()
-		a.file = rotatingFile{&lumberjack.Logger{Filename: target, MaxSize: accessMegabytes, MaxBackups: accessFiles}}
+	return l.addAccess(target, json, outputOf(f)), nil
+}
+
+// outputOf returns what writes to f, which has just been opened, and takes f over.
+func outputOf(f *os.File) io.WriteCloser {
+	if info, err := f.Stat(); err == nil && !info.Mode().IsRegular() {
+		return f
 	}
-	a.queue = newQueue(a.file, accessNotice(json))
+	f.Close()
+	return rotatingFile{&lumberjack.Logger{Filename: f.Name(), MaxSize: accessMegabytes, MaxBackups: accessFiles}}
+}
+
+func (l *Log) addAccess(path string, json bool, file io.WriteCloser) *AccessLog {
+	a := &accessFile{path: path, json: json, file: file, queue: newQueue(file, accessNotice(json))}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.files = append(l.files, a)
-	return NewAccessLog(batched{a.queue}, json), nil
+	return NewAccessLog(batched{a.queue}, json)
 }
 
 func (l *Log) findAccess(path string, json bool) *accessFile {
@@ -96,7 +130,7 @@ func (l *Log) Reopen() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, a := range l.files {
-		if rotated, ok := a.file.(rotatingFile); ok {
+		if rotated, ok := a.output().(rotatingFile); ok {
 			if err := rotated.Close(); err != nil {
 				return err
 			}
