@@ -48,6 +48,9 @@ type Options struct {
 	// release may be switched by renaming or relinking it.
 	Dir string
 
+	// Unchecked keeps New from looking at Dir, which is left to the caller: see [Check].
+	Unchecked bool
+
 	// Welcome is the name of the file that stands for a directory; "" = none.
 	Welcome string
 
@@ -158,15 +161,12 @@ func New(o Options) (*Handler, error) {
 			h.prefix = append(h.prefix, s)
 		}
 	}
-	info, missing := os.Stat(o.Dir)
-	if missing != nil {
-		missing = fmt.Errorf("directory: base %q: %w", o.Dir, missing)
+	var missing error
+	if !o.Unchecked {
+		missing = Check(o.Dir)
 	}
 	if missing != nil && !errors.Is(missing, fs.ErrNotExist) {
 		return nil, missing
-	}
-	if missing == nil && !info.IsDir() {
-		return nil, fmt.Errorf("directory: base %q: %w", o.Dir, syscall.ENOTDIR)
 	}
 	dir, err := filepath.Abs(o.Dir)
 	if err != nil {
@@ -180,6 +180,18 @@ func New(o Options) (*Handler, error) {
 		return nil, fmt.Errorf("directory: %w", err)
 	}
 	return h, missing
+}
+
+// Check returns why dir cannot be served. The error wraps [fs.ErrNotExist] if it is only missing.
+func Check(dir string) error {
+	info, err := os.Stat(dir)
+	if err == nil && !info.IsDir() {
+		err = syscall.ENOTDIR
+	}
+	if err != nil {
+		return fmt.Errorf("directory: base %q: %w", dir, err)
+	}
+	return nil
 }
 
 // ServeHTTP answers one request from the disk. Methods other than GET and HEAD are 405.
