@@ -21,12 +21,16 @@ func listenSocket(path string, all *inherit.Listeners) (l net.Listener, unlock f
 	if err := CheckSocketPath(path); err != nil {
 		return nil, nil, err
 	}
-	if err := ownFolder(filepath.Dir(path)); err != nil {
+	var held lock
+	if err = ownFolder(filepath.Dir(path)); err == nil {
+		held, err = takeLock(path + ".lock")
+	}
+	if errors.Is(err, ErrBusy) {
 		return nil, nil, err
 	}
-	held, err := takeLock(path + ".lock")
-	if err != nil {
-		return nil, nil, err
+	if err != nil { // the socket of the old process serves as well as it did there
+		l, err = all.Listen("unix", path, func() (net.Listener, error) { return nil, err })
+		return l, func() {}, err
 	}
 	defer func() {
 		if err != nil {
