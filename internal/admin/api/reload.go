@@ -87,6 +87,7 @@ type Forecast struct {
 	Services  []ServiceForecast `json:"services"`
 	Opened    []string          `json:"opened,omitempty"`    // addresses that would be new
 	Abandoned []string          `json:"abandoned,omitempty"` // addresses that nothing would listen at any more
+	Warnings  []string          `json:"warnings,omitempty"`  // about what would fail only later
 }
 
 // A ServiceForecast is what a reload would do to a service and its conversations.

@@ -217,6 +217,9 @@ func (t *talk) printForecast(f *api.Forecast) {
 	for _, a := range f.Abandoned {
 		t.println("no longer served: " + clean(a))
 	}
+	for _, w := range f.Warnings {
+		t.println("warning: " + clean(w))
+	}
 	switch f.Method {
 	case api.InPlace:
 		t.println("The reload would happen in the running process.")
