@@ -7,10 +7,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/kzfast/kzfast/internal/util/filecaps"
 )
 
 // replaceFile puts a copy of file in the place of another one, with its mode and owner, and keeps
-// that one as before. At every moment there is a whole file.
+// that one as before. At every moment there is a whole file. The copy gets its capabilities too, if this user may grant them.
 func replaceFile(file, place, before string) error {
 	old, err := os.Stat(place)
 	if err != nil {
@@ -60,5 +62,6 @@ func copyFile(file, beside string, like fs.FileInfo) (path string, err error) {
 		os.Remove(to.Name())
 		return "", err
 	}
+	_ = filecaps.Copy(beside, to.Name()) // last, since chown removes them; the upgrade works without, and warns
 	return to.Name(), nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/util/filecaps"
 )
 
 const (
@@ -92,6 +93,7 @@ func (t *talk) upgrade(u *upgrade, m *local, binary string, watch time.Duration)
 	if err != nil {
 		return err
 	}
+	hadCapabilities := filecaps.Has(u.Program)
 	if err := replaceFile(binary, u.Program, u.Before); err != nil {
 		return fail(No, "nothing was changed: %v", err)
 	}
@@ -112,6 +114,9 @@ func (t *talk) upgrade(u *upgrade, m *local, binary string, watch time.Duration)
 	}
 	t.say("%s", u.Reload.Text)
 	t.say("%s has replaced %s, which is kept as %s.", u.To, u.From, u.Before)
+	if hadCapabilities && !filecaps.Has(u.Program) {
+		t.note("only root can copy the file capabilities of %s, so the next start may fail; list them with 'getcap %[1]s', and grant them with 'sudo setcap CAPABILITIES %s'", u.Before, u.Program)
+	}
 	if err := t.complete(&before, u.Reload); err != nil && t.ctx.Err() == nil {
 		return t.goBack(u, m, err.Error())
 	}
