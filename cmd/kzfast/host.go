@@ -40,6 +40,12 @@ func runGateway(cmd *cobra.Command, f runFlags, reading conf.Options) error {
 		Log: cmd.OutOrStdout(), LogFormat: f.log, Verbose: f.verbose, Profiles: f.profiles, Timestamps: f.timestamps,
 		Variables: f.variables,
 	}
+	if f.generate != nil {
+		o.Generate = func(o *run.Options) (err error) {
+			o.Config, err = f.generate(&o.Reading)
+			return err
+		}
+	}
 	var err error
 	if f.rehearsal > 0 {
 		err = run.Rehearse(f.rehearsal, o)

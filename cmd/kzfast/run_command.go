@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/cli"
 )
 
@@ -76,21 +77,8 @@ func newRun() *cobra.Command {
 			case described >= 0 && f.config != "":
 				return fmt.Errorf("--config and --%s exclude each other, also as %s and %s; use a file or flags", planFlags[described], variableOf("config"), variableOf(planFlags[described]))
 			case described >= 0:
-				notes := cmd.ErrOrStderr()
-				if f.rehearsal > 0 { // whose first line there is taken for the reason of a failure
-					notes = io.Discard
-				}
-				if f.log == "json" { // both may share standard output
-					plan.accessLogFormat = cmp.Or(plan.accessLogFormat, f.log)
-				}
-				f.config, err = plan.configure(&o, notes)
-				if err != nil {
-					return &cli.Failure{Status: exitFailed, Text: err.Error()}
-				}
-				printNotes(notes, f.log, plan.notes)
-				if !cmd.Flags().Changed("behind") && !cmd.Flags().Changed("files") && f.log != "json" {
-					_, _ = fmt.Fprintf(notes, "kzfast: neither --behind nor %s names a backend, so the gateway only echoes WebSocket messages\n", variableOf("behind"))
-				}
+				f.generate = func(o *conf.Options) (string, error) { return generate(cmd, f, &plan, o) }
+				return runGateway(cmd, f, o)
 			case cmp.Or(f.config, o.DefaultFile()) == "":
 				return errors.New("run needs a backend or a file, as in 'kzfast run --defaults 1.5 --behind http://localhost:3000' or 'kzfast run --config member.xml'")
 			}
@@ -102,6 +90,26 @@ func newRun() *cobra.Command {
 	reading.add(cmd)
 	plan.add(cmd)
 	return cmd
+}
+
+// generate is [runFlags.generate] for the flags of plan. It prints the notes on them.
+func generate(cmd *cobra.Command, f runFlags, plan *filelessFlags, o *conf.Options) (name string, err error) {
+	notes := cmd.ErrOrStderr()
+	if f.rehearsal > 0 { // whose first line there is taken for the reason of a failure
+		notes = io.Discard
+	}
+	if f.log == "json" { // both may share standard output
+		plan.accessLogFormat = cmp.Or(plan.accessLogFormat, f.log)
+	}
+	name, err = plan.configure(o, notes)
+	if err != nil {
+		return "", &cli.Failure{Status: exitFailed, Text: err.Error()}
+	}
+	printNotes(notes, f.log, plan.notes)
+	if !cmd.Flags().Changed("behind") && !cmd.Flags().Changed("files") && f.log != "json" {
+		_, _ = fmt.Fprintf(notes, "kzfast: neither --behind nor %s names a backend, so the gateway only echoes WebSocket messages\n", variableOf("behind"))
+	}
+	return name, nil
 }
 
 func strayArgument(arg string) error {

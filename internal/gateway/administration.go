@@ -3,6 +3,7 @@ package gateway
 import (
 	"errors"
 	"net"
+	"os"
 	"slices"
 	"time"
 
@@ -27,6 +28,8 @@ type Log interface {
 	Resume([]byte) error
 	// Flush waits a moment until everything is written.
 	Flush()
+	// AccessPipes returns the open access logs that the new process has to inherit, by path.
+	AccessPipes() map[string]*os.File
 }
 
 // views shows operators each subject of this generation.
@@ -66,7 +69,7 @@ func (g *Gateway) administer() error {
 		return err
 	}
 	g.management.openCenters(g.services)
-	g.management.serveSocket()
+	g.management.startSocket()
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/gateway/returns"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
 )
 
 // A component is a part of the process's state that an upgrade carries to the next process, besides connections. A reload
@@ -49,8 +50,8 @@ func components() []component {
 		Restore:  func(g *Gateway, s *wholeState) { g.process.began, g.process.reloads = s.Began, s.Reloads },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.Doors = g.management.listeners.Keep() },
-		Restore:  func(g *Gateway, s *wholeState) { g.management.listeners.Resume(s.Doors) },
+		Snapshot: func(g *Gateway, s *wholeState) { s.Doors = append(g.management.listeners.Keep(), accessPipes(g)...) },
+		Restore:  func(g *Gateway, s *wholeState) { g.management.inherit(s.Doors) },
 	}, {
 		stage:    beforeClients,
 		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Operators = g.management.server.Keep() },
@@ -138,6 +139,22 @@ func snapshotLog(g *Gateway, s *wholeState) {
 		s.Log = log.Keep()
 		log.Flush()
 	}
+}
+
+// pipeNetwork marks the pipe of an access log among the [state.Doors]. Every release closes those that it has no use for,
+// and only once it has opened its own access log.
+const pipeNetwork = "pipe"
+
+func accessPipes(g *Gateway) (list []inherit.Kept) {
+	if g.given.Log == nil {
+		return nil
+	}
+	for path, pipe := range g.given.Log.AccessPipes() {
+		if fd := inherit.Copy(pipe); fd > 0 {
+			list = append(list, inherit.Kept{Network: pipeNetwork, Addr: path, FD: fd})
+		}
+	}
+	return list
 }
 
 func restoreLog(g *Gateway, s *wholeState) {

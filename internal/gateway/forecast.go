@@ -86,7 +86,9 @@ func (o *Outlook) successors() map[[2]string]acceptOutlook {
 
 // Forecast reports which clients an upgrade to a gateway with this outlook would close.
 func (g *Gateway) Forecast(ctx context.Context, next *Outlook) (*api.Forecast, error) {
-	return forecastReload(ctx, g, next, api.Exec)
+	f, err := forecastReload(ctx, g, next, api.Exec)
+	f.Warnings = next.Warnings()
+	return f, err
 }
 
 func forecastReload(ctx context.Context, g *Gateway, next *Outlook, method api.ReloadMethod) (*api.Forecast, error) {

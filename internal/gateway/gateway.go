@@ -34,6 +34,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
@@ -47,6 +48,11 @@ type Options struct {
 	Metrics []metrics.Source // of the process around the gateway
 	Before  []byte           // state of the old process, which has called Upgrade; nil: there was none
 	Commit  func()           // called before anything of Before is changed; until then the old process could go on
+
+	// CanReturn reports whether the old process could go on now. If not, Start does without the listeners that it cannot
+	// open. nil means that it could.
+	CanReturn func() bool
+	Missing   *missing.Resources // what the process has gone on without; nil is a new set
 
 	Resolver *resolver.Resolver // of backends, members and tunnels; nil is a new one
 	Reloads  admin.Reloads      // replace the process; nil: nobody does
@@ -95,6 +101,9 @@ type Gateway struct {
 func New(cfg *conf.Config, o Options) (*Gateway, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Missing == nil {
+		o.Missing = missing.New(o.Logger)
 	}
 	if o.Reloaded == nil {
 		o.Reloaded = func(api.Reload) {}
@@ -206,8 +215,25 @@ func (g builder) build(previous *Gateway) (err error) {
 	for _, s := range g.services.list {
 		g.backends.Watch(&s.backends, s.pool(), s.upstreams())
 	}
+	err = g.require(missing.Resource{
+		Name: "the tokens of <kz:admin.token-file>", Remedy: "repair that file; no token is accepted meanwhile",
+		Open: func() error { return check.Failure(check.TokenFile(g.cfg)) },
+	})
+	if err != nil {
+		return err
+	}
 	g.logins.Operators, err = g.logins.NewOperators(g.cfg)
 	return err
+}
+
+// require opens r. A process that has inherited its configuration does not wait for that and does not fail: it raises an
+// alarm, and retries for as long as the generation lasts.
+func (g builder) require(r missing.Resource) error {
+	if !g.cfg.Inherited() {
+		return r.Open()
+	}
+	g.given.Missing.Open(g.tasks.Ctx, r)
+	return nil
 }
 
 // readSnapshot reads what the previous process has left, if there was one, and restores what the build depends on.
@@ -322,8 +348,9 @@ func (g builder) buildACME(previous *Gateway) error {
 		return err
 	}
 	if !g.given.readOnly {
-		if err := o.MakeFolders(); err != nil {
-			return fmt.Errorf("%s: <kz:storage>: %w; make the directory writable by the gateway", g.cfg.ACME.Pos, err)
+		storage := missing.Resource{Name: "<kz:storage>", Remedy: "make the directory writable by the gateway", Open: o.MakeFolders}
+		if err := g.require(storage); err != nil {
+			return fmt.Errorf("%s: %s: %w; %s", g.cfg.ACME.Pos, storage.Name, err, storage.Remedy)
 		}
 	}
 	o.Log, o.Changed = g.log, g.members.Own.Republish

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"net/netip"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -28,6 +27,7 @@ import (
 	"github.com/kzfast/kzfast/internal/service/directory"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/missing"
 )
 
 func makeHTTPProxy(g *Gateway, s *service) error {
@@ -194,7 +194,7 @@ func makeDirectory(g *Gateway, s *service) error {
 		Indexes: p.Indexes, FollowLinks: p.FollowLinks, DotFiles: p.ServeDotfiles, Ranges: p.Range,
 		ExactValidators: p.ExactValidators, Dates: registry.Lookup[directory.Dates](g.scope, nil),
 		MIME: s.conf.MIME, DropQuery: !s.conf.AcceptOptions.KeepQuery, Precompressed: s.conf.AcceptOptions.HTTPCompression,
-		Logger: g.log.With("service", s.conf.Name),
+		Logger: g.log.With("service", s.conf.Name), Unchecked: g.cfg.Inherited(),
 	}
 	for _, l := range p.Locations {
 		at := directory.Location{Patterns: l.Patterns}
@@ -203,9 +203,15 @@ func makeDirectory(g *Gateway, s *service) error {
 		}
 		o.Locations = append(o.Locations, at)
 	}
-	if _, err := os.Stat(p.Directory); errors.Is(err, fs.ErrNotExist) {
-		g.log.Warn("directory missing", "service", s.conf.Name, "directory", p.Directory)
+	check := func() error {
+		err := directory.Check(p.Directory)
+		if errors.Is(err, fs.ErrNotExist) {
+			g.log.Warn("directory missing", "service", s.conf.Name, "directory", p.Directory)
+			return nil
+		}
+		return err
 	}
+	_ = builder{g}.require(directoryResource(p.Directory, check)) // directory.New reports the same
 	if g.services.files == nil {
 		g.services.files = directory.NewMemory(mostInMemory)
 	}
@@ -230,6 +236,11 @@ func makeDirectory(g *Gateway, s *service) error {
 	return nil
 }
 
+// directoryResource describes a directory that is served. It is opened for each request, so check only has to look at it.
+func directoryResource(dir string, check func() error) missing.Resource {
+	return missing.Resource{Name: "the directory " + dir, Critical: true, Remedy: "make it a directory that the gateway can read", Open: check}
+}
+
 // mostInMemory is how many bytes of files a gateway keeps in memory, if its memory limit does not
 // ask for less.
 const mostInMemory = 64 << 20
@@ -241,7 +252,10 @@ func (g builder) buildBridge() (*front.Route, error) {
 	if dir == "" {
 		return nil, nil
 	}
-	h, err := directory.New(directory.Options{Dir: dir, MIME: map[string]string{"html": "text/html"}})
+	if err := g.require(directoryResource(dir, func() error { return directory.Check(dir) })); err != nil {
+		return nil, fmt.Errorf("kz:bridge.directory: %w", err)
+	}
+	h, err := directory.New(directory.Options{Dir: dir, Unchecked: true, MIME: map[string]string{"html": "text/html"}})
 	if err != nil {
 		return nil, fmt.Errorf("kz:bridge.directory: %w", err)
 	}

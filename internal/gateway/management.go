@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +21,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
@@ -31,8 +33,10 @@ type management struct {
 	tasks    *tasks.Group
 	keys     func() *certs.Store // of the running generation
 	upgraded bool                // the process has been executed by a reload
+	missing  *missing.Resources
 
 	snapshot  *admin.Kept // of the previous process, until server is made of it
+	hadSocket bool        // the previous process had an admin socket
 	server    *admin.Server
 	visits    visits            // at centers; they end with Stop, before the gateway's tasks
 	listeners inherit.Listeners // for operators and probes
@@ -41,10 +45,16 @@ type management struct {
 
 func newManagement(g *Gateway) *management {
 	all := g.shared
-	m := &management{cfg: g.cfg, log: g.log, tasks: g.lifetime, upgraded: g.before != nil}
+	m := &management{cfg: g.cfg, log: g.log, tasks: g.lifetime, upgraded: g.before != nil, missing: g.given.Missing}
 	m.keys = func() *certs.Store { return all.current.Load().stores.Keys }
 	m.visits.begin(g.lifetime.Ctx)
 	return m
+}
+
+// inherit takes over the listeners of the previous process.
+func (m *management) inherit(list []inherit.Kept) {
+	m.listeners.Resume(list)
+	m.hadSocket = slices.ContainsFunc(list, func(k inherit.Kept) bool { return k.Network == "unix" })
 }
 
 // serve has the API answer. calls are those of other members; nil in no cluster.
@@ -59,6 +69,15 @@ func (m *management) serve(o admin.Options, calls net.Listener) error {
 		return err
 	}
 	return m.serveProbes(operators)
+}
+
+// startSocket is serveSocket that does not keep the services of an upgrade waiting for a file server.
+func (m *management) startSocket() {
+	if m.upgraded {
+		missing.Await(missing.Go(m.serveSocket))
+	} else {
+		m.serveSocket()
+	}
 }
 
 // serveSocket opens the unix socket for the commands of kzfast. A gateway that cannot have
@@ -84,10 +103,28 @@ func (m *management) serveSocket() {
 	if err != nil {
 		m.log.Warn("no admin socket", "err", err, "remedy", "for the commands of kzfast, give the gateway a folder to write to, or name a path in <kz:admin.socket>")
 		m.serveWithoutFiles(path)
+		if m.hadSocket {
+			m.retrySocket(path)
+		}
 		return
 	}
 	m.tasks.Go(wait)
 	m.log.Info("admin socket", "path", path)
+}
+
+// retrySocket keeps trying to open an admin socket that an upgrade has lost.
+func (m *management) retrySocket(path string) {
+	m.missing.Open(m.tasks.Ctx, missing.Resource{
+		Name: "the admin socket", Remedy: "give the gateway a folder there that only it can write to",
+		Open: func() error {
+			wait, err := m.server.ServeSocket(m.tasks.Ctx, path)
+			if err == nil {
+				m.tasks.Go(wait)
+				m.log.Info("admin socket", "path", path)
+			}
+			return err
+		},
+	})
 }
 
 // logSocketTaken reports that another gateway has the socket. The default path derives from the configuration's, so members
@@ -143,19 +180,32 @@ func (m *management) serveProbes(o *conf.Operators) error {
 // reserve opens the addresses that the old process did not have, while it can still go on.
 func (m *management) reserve() error {
 	for _, b := range []conf.Bind{m.cfg.Gateway.Operators.Listen, m.cfg.Gateway.Operators.Probe} {
-		if err := m.listen(b, func(l net.Listener) (func(), error) { return func() {}, l.Close() }); err != nil {
+		if err := m.open(b, make(map[netip.AddrPort]bool), func(l net.Listener) (func(), error) { return func() {}, l.Close() }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// listen has serve answer at the addresses of a bind, if there is one.
+// listen has serve answer at the addresses of a bind, if there is one. After an upgrade it does not fail, but keeps trying.
 func (m *management) listen(b conf.Bind, serve func(net.Listener) (wait func(), err error)) error {
+	served := make(map[netip.AddrPort]bool)
+	open := func() error { return m.open(b, served, serve) }
+	if err := open(); err == nil || !m.upgraded {
+		return err
+	}
+	m.missing.Open(m.tasks.Ctx, missing.Resource{
+		Name: "<" + b.Option + "> " + b.Socket(), Critical: true, Remedy: "free the port, or restore the address", Open: open,
+	})
+	return nil
+}
+
+// open is one attempt of listen. It skips the addresses in served, and adds those that it opens.
+func (m *management) open(b conf.Bind, served map[netip.AddrPort]bool, serve func(net.Listener) (wait func(), err error)) error {
 	if b.Port == 0 {
 		return nil
 	}
-	addrs, err := b.Resolve(conf.SystemResolver{})
+	addrs, err := b.Resolve(m.cfg.Resolver())
 	if err != nil {
 		return fmt.Errorf("<%s>: %w", b.Option, err)
 	}
@@ -163,6 +213,9 @@ func (m *management) listen(b conf.Bind, serve func(net.Listener) (wait func(), 
 		addrs = addrs[:1] // with package net, 0.0.0.0 is for IPv6 too
 	}
 	for _, addr := range addrs {
+		if served[addr] {
+			continue
+		}
 		l, err := m.listeners.Listen("tcp", addr.String(), func() (net.Listener, error) { return net.Listen("tcp", addr.String()) })
 		if err != nil {
 			return fmt.Errorf("<%s>: %w%s", b.Option, err, accept.Remedy("tcp", addr, err, m.upgraded))
@@ -173,6 +226,7 @@ func (m *management) listen(b conf.Bind, serve func(net.Listener) (wait func(), 
 			return fmt.Errorf("<%s>: %w", b.Option, err)
 		}
 		m.tasks.Go(wait)
+		served[addr] = true
 	}
 	return nil
 }

@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/memory"
 	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
 )
 
 // An Outlook is what a gateway that has been built would do if it started. The new process of a
@@ -27,6 +30,7 @@ type Outlook struct {
 	Invalid   map[string]string // why clients would refuse its certificate, by host
 	Meetings  []tunnels.Outlook
 	Blocked   []accept.Blocked // addresses that it could not open, those of the present process included
+	Cluster   []accept.Blocked // likewise for the cluster port, which older releases would not recognize as their own
 	Reads     byte             // the highest version of [formats.State] that its program reads; 0 means 1
 
 	KnowsDefaults bool // its program reads kz:defaults, which 1.3.0 and earlier ignore
@@ -45,8 +49,33 @@ func (o *Outlook) stateFormat() byte {
 
 // CheckUpgrade returns why the process could not be replaced safely by the program of next.
 func (g *Gateway) CheckUpgrade(next *Outlook) error {
-	return cmp.Or(g.CutOff(next), newUpgrader(g).checkMemory(next))
+	u := newUpgrader(g)
+	if err := cmp.Or(g.CutOff(next), u.checkMemory(next)); err != nil {
+		return err
+	}
+	release, err := u.reserveFiles()
+	if err == nil {
+		release()
+	}
+	return err
 }
+
+// reserveFiles sets aside the descriptors that the new process needs beyond those of this one. Without them it would fail,
+// and so would the return.
+func (u *upgrader) reserveFiles() (release func(), err error) {
+	needed := upgradeFiles + upgradeFilesPerLoop*u.loops()
+	release, ok := inherit.Reserve(needed)
+	if !ok {
+		return nil, fmt.Errorf("too many open files: an upgrade needs %d more for a moment; raise the limit with prlimit, or drain the member first", needed)
+	}
+	return release, nil
+}
+
+// The descriptors that the new process opens while it still has those of the old one.
+const (
+	upgradeFiles        = 8
+	upgradeFilesPerLoop = 2
+)
 
 // checkMemory fails if the kernel would kill the process during an upgrade to next.
 func (u *upgrader) checkMemory(next *Outlook) error {
@@ -80,12 +109,47 @@ func (o *Outlook) checkFit(usage memory.Usage, stats engine.Stats) error {
 		stats.Conns, (needed+1<<20-1)>>20, usage)
 }
 
+// Rehearse returns the outlook that another process needs to upgrade to g, which has not been started. It fails if the
+// start would, for a reason that building g does not reveal.
+func Rehearse(g *Gateway) (*Outlook, error) {
+	for _, b := range operatorBinds(g.cfg) {
+		if _, err := b.Resolve(g.cfg.Resolver()); err != nil {
+			return nil, fmt.Errorf("<%s>: %w", b.Option, err)
+		}
+	}
+	o := g.Outlook()
+	o.Blocked, o.Cluster, o.KnowsDefaults = g.BlockedAddresses(), blockedClusterPorts(g), true
+	o.Config = g.cfg.Snapshot(g.stores.Contents())
+	return o, nil
+}
+
+// blockedClusterPorts is [Gateway.BlockedAddresses] for the cluster port.
+func blockedClusterPorts(g *Gateway) (list []accept.Blocked) {
+	for _, addr := range (members.Port{Members: g.members}).Binds() {
+		if err := engine.TryBind(addr, engine.ListenOptions{}); err != nil {
+			fault := fmt.Sprintf("%s: cannot open the cluster port %s: %v%s", g.cfg.Cluster.Pos, addr, err, accept.Remedy("tcp", addr, err, true))
+			list = append(list, accept.Blocked{Port: addr.Port(), Fault: fault})
+		}
+	}
+	return list
+}
+
+// Warnings returns what an upgrade to o would survive, but the next start of its program would not.
+func (o *Outlook) Warnings() []string {
+	i := slices.IndexFunc(o.Blocked, accept.Blocked.IsDenied)
+	if i < 0 {
+		return nil
+	}
+	program, _ := Program() // the rehearsal has needed it too
+	return []string{fmt.Sprintf("the new binary inherits port %d, but could not open it at its next start; %s", o.Blocked[i].Port, capabilityRemedy(program))}
+}
+
 // BlockedAddresses returns the addresses for clients, operators and probes that g, which has not been started, could not
 // open now.
 func (g *Gateway) BlockedAddresses() []accept.Blocked {
 	list := newUpgrader(g).sockets.Blocked()
 	for _, b := range operatorBinds(g.cfg) {
-		addrs, _ := b.Resolve(conf.SystemResolver{}) // the start reports a name that is not found
+		addrs, _ := b.Resolve(g.cfg.Resolver()) // Rehearse reports a name that is not found
 		for _, addr := range addrs {
 			if err := engine.TryBind(addr, engine.ListenOptions{}); err != nil {
 				fault := fmt.Sprintf("<%s>: cannot open %s: %v%s", b.Option, addr, err, accept.Remedy("tcp", addr, err, true))
@@ -105,6 +169,11 @@ func (g *Gateway) CheckAddresses(next *Outlook) error {
 	for _, b := range next.Blocked {
 		forOperators := !b.UDP && slices.ContainsFunc(operatorBinds(g.cfg), func(own conf.Bind) bool { return int(own.Port) == int(b.Port) })
 		if !forOperators && !newUpgrader(g).sockets.Uses(b) {
+			return errors.New(b.Fault)
+		}
+	}
+	for _, b := range next.Cluster {
+		if !slices.ContainsFunc(members.Port{Members: g.members}.Binds(), func(own netip.AddrPort) bool { return own.Port() == b.Port }) {
 			return errors.New(b.Fault)
 		}
 	}

@@ -72,6 +72,12 @@ func (r *Reload) Forecast(ctx context.Context) (*api.Forecast, error) {
 	return forecastReload(ctx, r.old, next, api.InPlace)
 }
 
+// CheckNetwork fails if a new process would lack an address or an interface that it cannot inherit.
+func (r *Reload) CheckNetwork() error {
+	next := &Outlook{Blocked: r.next.BlockedAddresses(), Cluster: blockedClusterPorts(r.next)}
+	return cmp.Or(members.Port{Members: r.next.members}.CheckAddress(), r.old.CheckAddresses(next))
+}
+
 // Commit puts the new generation into service, and returns it when the conversations have moved, except those that are
 // connecting to a backend. If it fails, nothing has changed, and the new generation has been discarded. number identifies
 // the reload to operators.

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
@@ -10,6 +11,8 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/filecaps"
+	"github.com/kzfast/kzfast/internal/util/missing"
 )
 
 // restoreConnections continues what the old process has done, and waits until every loop does.
@@ -184,4 +187,44 @@ func (g *Gateway) disown() {
 		s.Member.Close()
 	}
 	g.management.changes.Unlock()
+	awaitPrivilege(g)
+}
+
+// awaitPrivilege raises an alarm if g has inherited a port that its program could not open, until the program's file has
+// a capability.
+func awaitPrivilege(g *Gateway) {
+	blocked := newUpgrader(g).sockets.Privileged()
+	i := slices.IndexFunc(blocked, accept.Blocked.IsDenied)
+	if i < 0 {
+		return
+	}
+	program, _ := Program() // without a path, the alarm stays
+	g.given.Missing.Open(g.lifetime.Ctx, missing.Resource{
+		Name: "the capability for ports below 1024", Remedy: capabilityRemedy(program),
+		Open: func() error {
+			if filecaps.Has(program) {
+				return nil
+			}
+			return fmt.Errorf("port %d is open, but the next start could not open it", blocked[i].Port)
+		},
+	})
+}
+
+func capabilityRemedy(program string) string {
+	return fmt.Sprintf("run 'sudo setcap cap_net_bind_service=+ep %s'", program)
+}
+
+// missingAlarms returns an alarm for each resource that the process has gone on without.
+func missingAlarms(resources *missing.Resources) (list []api.Trouble) {
+	for _, r := range resources.List() {
+		a := api.Alarm{
+			Name: "resource_missing", Severity: api.Warning, About: r.Name,
+			Text: fmt.Sprintf("this member runs without %s, and keeps trying: %v", r.Name, r.Err), Remedy: r.Remedy,
+		}
+		if r.Critical {
+			a.Severity = api.Critical
+		}
+		list = append(list, api.Trouble{Alarm: a})
+	}
+	return list
 }

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -201,10 +202,8 @@ func (g *Gateway) joinCluster(ctx context.Context) error {
 // listen takes clients. Those who were there before a reload go on first.
 func (g *Gateway) listen() error {
 	if g.before != nil {
-		if err := g.listeners.Reserve(); err != nil {
-			return err
-		}
-		if err := g.management.reserve(); err != nil {
+		err := cmp.Or(g.listeners.Reserve(), g.management.reserve())
+		if err != nil && (g.given.CanReturn == nil || g.given.CanReturn()) {
 			return err
 		}
 	}
@@ -223,5 +222,6 @@ func (g *Gateway) listen() error {
 		return err
 	}
 	g.listeners.Engine.Disown()
+	accept.RetryUnopened(g.listeners, g.given.Missing)
 	return nil
 }

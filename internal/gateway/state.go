@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/gob"
 	"fmt"
+	"os"
 	"sync"
 	"time"
 
@@ -51,7 +52,7 @@ type state struct {
 	Secret     []byte    // of the process, for session tickets
 	Log        []byte    // see [Log]
 	Steering   keptSteering
-	Doors      []inherit.Kept // listeners for operators and probes
+	Doors      []inherit.Kept // listeners for operators and probes, and the pipe of an access log
 	Background []byte         // a background
 	Routes     []keptRoute
 	Realms     map[string]*keptRealm
@@ -146,6 +147,20 @@ type keptSteering struct {
 type Summary struct {
 	Config  conf.Files // with which the gateway goes on
 	Sockets int        // the number of inherited descriptors
+	// FromOlder says that the old program is release 1.6.0 or older, and may fail if it gets the state back.
+	FromOlder bool
+
+	doors []inherit.Kept
+}
+
+// AccessPipe returns a copy of the pipe or device that the old process had open as its access log at path, or nil.
+func (s Summary) AccessPipe(path string) *os.File {
+	for _, k := range s.doors {
+		if k.Network == pipeNetwork && k.Addr == path {
+			return inherit.File(k.FD)
+		}
+	}
+	return nil
 }
 
 // What the new process allocates until it serves, in bytes: its own memory, and the decoded snapshot.
@@ -164,7 +179,7 @@ func Summarize(b []byte, returned bool, release string) (Summary, error) {
 	if err != nil {
 		return Summary{}, err
 	}
-	sum := Summary{Config: s.Config, Sockets: len(s.Files)}
+	sum := Summary{Config: s.Config, Sockets: len(s.Files), FromOlder: !s.Previous.IsSnapshot(), doors: s.Doors}
 	if returned {
 		sum.Config = s.Previous
 	}

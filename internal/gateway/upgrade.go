@@ -27,7 +27,7 @@ func (g *Gateway) Upgrade(ctx context.Context, number int64, next *Outlook, exec
 	u := newUpgrader(g)
 	u.next, u.version, u.prospects = next, next.stateFormat(), prospectsOf(g, next, realmsOf(g.cfg))
 	u.state = &wholeState{state: &state{
-		Format: int(u.version), Release: g.given.Version, Config: next.Config, Previous: g.cfg.Files(), Number: number,
+		Format: int(u.version), Release: g.given.Version, Config: next.Config, Previous: g.cfg.Snapshot(g.stores.Contents()), Number: number,
 		Closed: make(map[string]int), Realms: realmsOf(g.cfg),
 	}}
 	defer u.rollBack()
@@ -113,6 +113,11 @@ func (u *upgrader) prepareConnections(ctx context.Context) error {
 	if err := u.checkMemory(u.next); err != nil { // clients may have come during the wait
 		return err
 	}
+	release, err := u.reserveFiles()
+	if err != nil {
+		return err
+	}
+	u.onFailure(release)
 	if u.acme != nil {
 		u.onFailure(u.acme.HoldCommands())
 	}

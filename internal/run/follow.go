@@ -6,6 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway"
+	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/watch"
 )
 
@@ -51,7 +52,7 @@ func (r *reloader) follow(clustered bool) (end func()) {
 		r.signals.askForReload()
 		return false
 	}
-	w.Add(r.latest().Paths()...)
+	missing.Await(missing.Go(func() { w.Add(r.latest().Paths()...) }))
 	go func() {
 		defer w.Close()
 		w.Run(done, unchangedFor, look)
@@ -79,15 +80,15 @@ func (r *reloader) use(g *gateway.Gateway, cfg *conf.Config, returned bool) {
 	r.mu.Lock()
 	r.inUse = files
 	r.mu.Unlock()
-	if returned {
-		files = files.Again()
-	}
 	r.try(files)
+	if returned {
+		missing.Await(missing.Go(func() { r.try(files.Again()) }))
+	}
 	if cfg.Gateway.ReloadOnChange {
 		r.unfollow = r.follow(cfg.Cluster != nil)
 	}
-	if !returned && cfg.Gateway.ReloadOnChange && cfg.Changed() { // before the watch began
-		r.signals.askForReload()
+	if !returned && cfg.Gateway.ReloadOnChange { // before the watch began
+		missing.Await(missing.Go(func() { r.reloadIfChanged(cfg) }))
 	}
 }
 

@@ -81,11 +81,15 @@ func (r *reloader) prepareWithin(ctx context.Context, dryRun bool) prepared {
 
 // prepare reads the configuration, and builds the successor of g.
 func (r *reloader) prepare(g *gateway.Gateway, dryRun bool, p *prepared) (err error) {
-	reading := r.options.Reading
-	reading.Files = make(conf.Files)
+	reading := r.options.Reading.Fresh()
 	p.cfg, p.warnings = load(r.options.Config, reading)
 	p.files = reading.Files
 	log, access := slog.New(slog.DiscardHandler), (*logs.AccessLog)(nil)
+	if p.cfg != nil && dryRun {
+		if err := logs.CheckAccess(p.cfg.Gateway.AccessLog); err != nil {
+			return err
+		}
+	}
 	if p.cfg != nil && !dryRun {
 		log, p.notes = r.log, check.Notes(p.cfg)
 		if access, err = openAccessLog(r.logs, p.cfg); err != nil {
@@ -122,12 +126,17 @@ func faultsOf(file string, o conf.Options, err error) string {
 	return faults.String()
 }
 
+// accessLogOf returns the target and the format of the access log. The target is "" if cfg wants none.
+func accessLogOf(cfg *conf.Config) (target string, json bool) {
+	return cfg.Gateway.AccessLog, cfg.Gateway.AccessLogJSON
+}
+
 // openAccessLog returns nil if cfg wants none.
 func openAccessLog(log *logs.Log, cfg *conf.Config) (*logs.AccessLog, error) {
 	if cfg.Gateway.AccessLog == "" {
 		return nil, nil
 	}
-	return log.Access(cfg.Gateway.AccessLog, cfg.Gateway.AccessLogJSON)
+	return log.Access(accessLogOf(cfg))
 }
 
 // errChangedWhileRead is why a file has failed to load in which a second reading finds no fault.

@@ -2,16 +2,49 @@ package run
 
 import (
 	"strings"
+	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/kzfast/kzfast/internal/util/missing"
 )
 
-// tellManager tells systemd how the service is, if that has started this process with
-// Type=notify-reload. The new processes tell it as well.
-func tellManager(state, status string) {
+// notifyTime is how long the gateway waits for a service manager whose socket is full.
+const notifyTime = 250 * time.Millisecond
+
+// A manager is systemd, if that has started this process with Type=notify-reload. Calls of its methods must not overlap.
+type manager struct {
+	sent <-chan struct{} // closed when the latest message has left; nil before the first
+}
+
+// tell says how the service is. A message that has to wait is sent in the background, after all earlier ones.
+func (m *manager) tell(state, status string) {
 	if state == daemon.SdNotifyReloading {
 		state += "\n" + strings.TrimSpace(daemon.SdNotifyMonotonicUsec())
 	}
 	line, _, _ := strings.Cut(status, "\n")
-	_, _ = daemon.SdNotify(false, state+"\nSTATUS="+line) // nobody else could be told
+	previous, stalled := m.sent, m.isStalled()
+	m.sent = missing.Go(func() {
+		if previous != nil {
+			<-previous
+		}
+		_, _ = daemon.SdNotify(false, state+"\nSTATUS="+line) // nobody else could be told
+	})
+	if stalled {
+		return
+	}
+	select {
+	case <-m.sent:
+	case <-time.After(notifyTime):
+	}
+}
+
+// isStalled reports whether a message is still waiting.
+func (m *manager) isStalled() bool {
+	select {
+	case <-m.sent:
+		return false
+	default:
+		return m.sent != nil
+	}
 }

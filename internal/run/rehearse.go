@@ -14,6 +14,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway"
+	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/util/resolver"
@@ -100,23 +101,36 @@ func Rehearse(format int, o Options) error {
 		lastWords(fmt.Sprintf("release %s cannot take over: %v; upgrade through an intermediate release, or drain the member and restart it with the new binary\n", o.Version, err)) // the first line counts
 		return ErrReported
 	}
+	if err := o.locate(nil); err != nil {
+		return err
+	}
 	if conf.IsStream(o.Config) { // which the running gateway has read to its end; it pipes the text
 		o.Config = "/dev/stdin"
 	}
 	o.Reading.Files = make(conf.Files)
 	resolver.Default.Import()
 	cfg, _ := check.Load(o.Config, o.Reading)
-	var g *gateway.Gateway
+	var next *gateway.Outlook
 	var err error
 	if cfg != nil {
-		g, err = gateway.New(cfg, gateway.Options{Version: o.Version, Resolver: resolver.Default})
+		next, err = foresee(cfg, o.Version)
 	}
-	if g != nil {
-		next := g.Outlook()
-		next.Blocked, next.Reads, next.KnowsDefaults = g.BlockedAddresses(), formats.State.Reads, true
-		return json.NewEncoder(os.Stdout).Encode(next)
+	if next == nil {
+		next = &gateway.Outlook{Release: o.Version, Config: o.Reading.Files, Faults: faultsOf(o.Config, o.Reading, err)}
 	}
-	return json.NewEncoder(os.Stdout).Encode(&gateway.Outlook{Release: o.Version, Config: o.Reading.Files, Faults: faultsOf(o.Config, o.Reading, err)})
+	return json.NewEncoder(os.Stdout).Encode(next)
+}
+
+// foresee takes the steps of a start that change nothing, and tests the others.
+func foresee(cfg *conf.Config, version string) (*gateway.Outlook, error) {
+	if err := logs.CheckAccess(cfg.Gateway.AccessLog); err != nil {
+		return nil, err
+	}
+	g, err := gateway.New(cfg, gateway.Options{Version: version, Resolver: resolver.Default})
+	if err != nil {
+		return nil, err
+	}
+	return gateway.Rehearse(g)
 }
 
 // TryBuild builds the gateway of cfg as a start does, and discards it. It opens no port and writes no file.

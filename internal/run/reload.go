@@ -16,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
+	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
@@ -32,6 +33,10 @@ type reloader struct {
 	signals *signals
 	asked   chan request
 	ready   chan chan error // an attempt wants to know whether it may replace the process
+
+	manager  manager // belongs to the attempt, while there is one
+	profiles *profileServer
+	missing  *missing.Resources
 
 	supported bool // upgrades are, by this system
 
@@ -62,7 +67,7 @@ var (
 func newReloader(all *logs.Log, o Options, s *signals) *reloader {
 	log := all.Logger()
 	return &reloader{
-		log: log, logs: all, options: o, panics: panics.Catcher{Logger: log}, signals: s, supported: takeover.Supported,
+		log: log, logs: all, options: o, panics: panics.Catcher{Logger: log}, signals: s, supported: takeover.Supported, missing: missing.New(log),
 		asked: make(chan request, 1), ready: make(chan chan error),
 	}
 }
@@ -165,12 +170,12 @@ func (r *reloader) refuseAll() {
 func (r *reloader) attempt(ctx context.Context, q request) {
 	v, before := api.Reload{Number: q.number, State: api.Foreseen}, r.gateway
 	if !q.dryRun {
-		tellManager(daemon.SdNotifyReloading, "reloading")
+		r.manager.tell(daemon.SdNotifyReloading, "reloading")
 	}
 	err := r.panics.Run("reload", func() error { return r.apply(ctx, q, &v) })
 	r.logs.CloseAccessExcept(r.accessLog, r.accessJSON)
 	if r.gateway != before { // which has told how it went
-		tellManager(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
+		r.manager.tell(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
 		return
 	}
 	if err != nil {
@@ -182,7 +187,7 @@ func (r *reloader) attempt(ctx context.Context, q request) {
 	}
 	if !q.dryRun {
 		r.gateway.NotReloaded(v.Text)
-		tellManager(daemon.SdNotifyReady, "not reloaded: "+v.Text)
+		r.manager.tell(daemon.SdNotifyReady, "not reloaded: "+v.Text)
 	}
 	r.ended(v)
 }
@@ -219,6 +224,9 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 	}
 	if err == nil {
 		err = cmp.Or(g.CheckUpgrade(next), g.CheckAddresses(next), checkDefaults(next, r.options), checkVariables(next, r.options))
+	}
+	if err == nil {
+		err = r.checkOlder(ctx, next)
 	}
 	if err != nil {
 		return err

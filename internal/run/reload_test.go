@@ -42,7 +42,7 @@ func TestReloadOnOtherSystems(t *testing.T) {
 	if cfg == nil {
 		t.Fatal(faults)
 	}
-	g, err := start(t.Context(), cfg, log, nil, r, o.Version)
+	g, err := r.start(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,14 +4,12 @@
 package run
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -20,7 +18,6 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/logs"
-	"github.com/kzfast/kzfast/internal/memory"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/util/resolver"
@@ -39,6 +36,24 @@ type Options struct {
 	Timestamps bool
 	// Variables are the environment variables that have set flags, with their values.
 	Variables map[string]string
+	// Generate sets Config and Reading for a gateway without a file, and is nil for one with a file. It may read and write
+	// files, so a process that inherits the result does not call it.
+	Generate func(*Options) error
+}
+
+// locate decides which configuration o loads. inherited are the files of a snapshot, or nil.
+func (o *Options) locate(inherited conf.Files) error {
+	name := ""
+	if inherited != nil {
+		name = o.Reading.Inherit(inherited)
+	}
+	switch {
+	case name == "" && o.Generate != nil:
+		return o.Generate(o)
+	case name != "" && !conf.IsStream(name): // a rehearsal has its own name for a stream
+		o.Config = name
+	}
+	return nil
 }
 
 // timestamps reports whether text lines of the log begin with the time.
@@ -61,85 +76,37 @@ func Gateway(ctx context.Context, o Options) error {
 	}
 	defer log.Close()
 	log.SetTimestamps(o.Timestamps)
-	if o.Profiles != "" {
-		close, err := serveProfiles(o.Profiles, log.Logger())
-		if err != nil {
-			return err
-		}
-		defer close()
-	}
 	return serve(ctx, o, log)
 }
 
 // serve loads, starts and serves until a signal: the first SIGTERM or SIGINT
 // drains, a second cuts. What is said to the standard error comes after the log.
-func serve(ctx context.Context, o Options, all *logs.Log) error {
+func serve(ctx context.Context, o Options, all *logs.Log) (err error) {
 	log := all.Logger()
 	signals := watchSignals(all)
 	defer signals.end()
-	resumeCollector := func() {}
+	r := newReloader(all, o, signals)
+	if r.profiles, err = newProfileServer(o.Profiles, log); err != nil {
+		return err
+	}
+	defer r.profiles.close()
 	before, err := takeover.Receive()
 	if err != nil {
 		log.Error("connections lost", "err", err)
 	}
-	if before != nil {
-		tellManager(daemon.SdNotifyReloading, "reloading") // again, for a reload that was asked for when nobody listened
-		state, err := gateway.Summarize(before.State, before.Returned, o.Version)
-		if err != nil {
-			return giveBack(before, err, all)
-		}
-		o.Reading.Files = state.Config
-		resumeCollector = memory.Collector.Suspend(state.RestoreBytes(), state.Sockets) // clients wait until the gateway serves
-	}
 	resolver.Default.Import()
-	cfg, said := load(o.Config, o.Reading)
-	if cfg == nil {
-		if before != nil {
-			return giveBack(before, errors.New(strings.TrimSpace(said)), all)
-		}
-		all.Close()
-		lastWords(said + "Gateway failed to launch\n")
-		return ErrReported
-	}
-	lastWords(said)
-	all.SetTimestamps(o.timestamps(cfg))
-	o.Reading.Text = cfg.Files().Text() // for reloads: a stream cannot be read again
-
-	if before != nil && !before.Returned && cfg.Changed() { // while SIGHUP was ignored
-		signals.askForReload()
-	}
-	if before == nil {
-		logNotes(log, check.Notes(cfg))
-	}
-	limitMemory(log)
-	if before == nil {
-		limitGarbage()
-	}
-	r := newReloader(all, o, signals)
-	g, err := start(ctx, cfg, all, before, r, o.Version)
-	if err != nil && before != nil && before.State != nil {
-		return giveBack(before, err, all)
+	if before != nil {
+		err = r.resume(ctx, before)
+	} else {
+		err = r.launch(ctx)
 	}
 	if err != nil {
-		if cfg.Bare {
-			log.Error("server not started", "err", err)
-		} else {
-			log.Error("Error starting Gateway: caught exception " + err.Error())
-		}
-		all.Close()
-		lastWords(fmt.Sprintf("kzfast: %v\nGateway failed to launch\n", err))
-		return ErrReported
+		return err
 	}
-	resumeCollector()
 	defer tendHeap()()
-	r.use(g, cfg, before != nil && before.Returned)
-	tellManager(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
-	if before != nil { // not earlier: clients wait for the start, and notes read directories
-		logNotes(log, check.Notes(cfg))
-	}
 	r.serve(ctx)
-	g = r.gateway
-	tellManager(daemon.SdNotifyStopping, "clients are sent to other members")
+	g := r.gateway
+	r.manager.tell(daemon.SdNotifyStopping, "clients are sent to other members")
 
 	drain, cut := context.WithCancel(ctx)
 	go cutBy(signals.stop, drain, cut)
@@ -154,44 +121,84 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 	return nil
 }
 
+// launch starts the gateway of a process that has no clients yet. Any step that fails is fatal.
+func (r *reloader) launch(ctx context.Context) error {
+	if err := r.options.locate(nil); err != nil {
+		return err
+	}
+	if err := r.profiles.open(ctx); err != nil {
+		return err
+	}
+	cfg, said := r.loadFirst()
+	if cfg == nil {
+		r.logs.Close()
+		lastWords(said + "Gateway failed to launch\n")
+		return ErrReported
+	}
+	lastWords(said)
+	logNotes(r.log, check.Notes(cfg))
+	limitMemory(r.log)
+	limitGarbage()
+	g, err := r.start(ctx, cfg)
+	if err != nil {
+		return r.reportFailure(cfg, err)
+	}
+	r.use(g, cfg, false)
+	r.manager.tell(daemon.SdNotifyReady, "running")
+	return nil
+}
+
+// loadFirst is load for the first configuration of the process.
+func (r *reloader) loadFirst() (*conf.Config, string) {
+	o := &r.options
+	cfg, said := load(o.Config, o.Reading)
+	if cfg != nil {
+		r.logs.SetTimestamps(o.timestamps(cfg))
+		o.Reading = o.Reading.Fresh()
+		o.Reading.Text = cfg.Files().Text() // for reloads: a stream cannot be read again
+	}
+	return cfg, said
+}
+
+func (r *reloader) start(ctx context.Context, cfg *conf.Config) (g *gateway.Gateway, err error) {
+	o := r.gatewayOptions()
+	if o.Access, err = openAccessLog(r.logs, cfg); err != nil {
+		return nil, err
+	}
+	return startGateway(ctx, cfg, o)
+}
+
+func (r *reloader) gatewayOptions() gateway.Options {
+	return gateway.Options{
+		Logger: r.log, Version: r.options.Version, Log: r.logs, Metrics: []metrics.Source{r.logs.Metrics},
+		Reloads: r, Reloaded: r.ended, Resolver: resolver.Default, Missing: r.missing,
+	}
+}
+
+func startGateway(ctx context.Context, cfg *conf.Config, o gateway.Options) (*gateway.Gateway, error) {
+	g, err := gateway.New(cfg, o)
+	if err != nil {
+		return nil, err
+	}
+	return g, g.Start(ctx)
+}
+
+// reportFailure says why the gateway of cfg has not started, and ends the log.
+func (r *reloader) reportFailure(cfg *conf.Config, err error) error {
+	if cfg.Bare {
+		r.log.Error("server not started", "err", err)
+	} else {
+		r.log.Error("Error starting Gateway: caught exception " + err.Error())
+	}
+	r.logs.Close()
+	lastWords(fmt.Sprintf("kzfast: %v\nGateway failed to launch\n", err))
+	return ErrReported
+}
+
 func logNotes(log *slog.Logger, notes []string) {
 	for _, note := range notes {
 		log.Warn("configuration checked", "note", note)
 	}
-}
-
-// giveBack has the old process go on, if this one cannot.
-func giveBack(before *takeover.Received, why error, log *logs.Log) error {
-	if !before.Returned {
-		log.Flush() // what is not written yet would be lost
-		why = errors.Join(why, before.Return(why.Error()))
-	}
-	log.Logger().Error("connections lost", "err", why)
-	return ErrReported
-}
-
-func start(ctx context.Context, cfg *conf.Config, log *logs.Log, before *takeover.Received, r *reloader, version string) (*gateway.Gateway, error) {
-	o := gateway.Options{Logger: log.Logger(), Version: version, Log: log, Metrics: []metrics.Source{log.Metrics}, Reloads: r, Reloaded: r.ended, Resolver: resolver.Default}
-	var err error
-	if o.Access, err = openAccessLog(log, cfg); err != nil {
-		return nil, err
-	}
-	if before != nil {
-		o.Before, o.Commit, o.Returned = before.State, before.Commit, before.Why
-	}
-	var g *gateway.Gateway
-	begin := func() (err error) {
-		if g, err = gateway.New(cfg, o); err == nil {
-			err = g.Start(ctx)
-		}
-		return err
-	}
-	if before == nil {
-		err = begin()
-		return g, err
-	}
-	err = r.panics.Run("reload", begin) // the old process may still go on
-	return g, err
 }
 
 // cutBy calls cut at a signal that ends a gateway; it ends with drain.

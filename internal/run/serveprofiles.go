@@ -1,35 +1,141 @@
 package run
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync"
+	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/profiles"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// serveProfiles serves /debug/pprof/ on addr: a loopback host:port, or
-// unix:PATH. Profiles show too much to be had from elsewhere.
-func serveProfiles(addr string, log *slog.Logger) (close func(), err error) {
-	network, address := "tcp", addr
-	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		network, address = "unix", path
-	} else if err := loopback(addr); err != nil {
-		return nil, err
+// A profileServer serves /debug/pprof/ on a loopback host:port, or on unix:PATH. Profiles show too much to be had from
+// elsewhere. A nil server does nothing. Its methods are safe for any goroutine.
+type profileServer struct {
+	network, address string
+	log              *slog.Logger
+
+	mu       sync.Mutex
+	server   *http.Server // nil while it does not listen
+	listener net.Listener
+	giveUp   context.CancelFunc // ends the attempts of reopen; nil without
+}
+
+// newProfileServer returns nil if addr is "".
+func newProfileServer(addr string, log *slog.Logger) (*profileServer, error) {
+	if addr == "" {
+		return nil, nil
 	}
-	l, err := net.Listen(network, address)
+	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
+		return &profileServer{network: "unix", address: path, log: log}, nil
+	}
+	return &profileServer{network: "tcp", address: addr, log: log}, loopback(addr)
+}
+
+// open starts to serve, unless ctx has ended.
+func (p *profileServer) open(ctx context.Context) error {
+	if p == nil {
+		return nil
+	}
+	l, err := net.Listen(p.network, p.address)
 	if err != nil {
-		return nil, fmt.Errorf("--pprof: %w", err)
+		return fmt.Errorf("--pprof: %w", err)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if ctx.Err() != nil {
+		return l.Close()
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc(profiles.Prefix, profiles.Serve)
-	s := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
+	s := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ErrorLog: slog.NewLogLogger(p.log.Handler(), slog.LevelDebug)}
+	p.server, p.listener = s, l
 	go s.Serve(l)
-	log.Info("profiles served", "addr", l.Addr().String())
-	return func() { s.Close() }, nil
+	p.log.Info("profiles served", "addr", l.Addr().String())
+	return nil
+}
+
+// reopen is open for a process that has clients: it keeps trying until close is called.
+func (p *profileServer) reopen(resources *missing.Resources) {
+	if p == nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	p.mu.Lock()
+	p.giveUp = cancel
+	p.mu.Unlock()
+	missing.Await(resources.Open(ctx, missing.Resource{
+		Name: "the --pprof listener", Remedy: "free that address",
+		Open: func() error {
+			p.removeStale()
+			return p.open(ctx)
+		},
+	}))
+}
+
+// removeStale removes a socket that nobody listens at, as older releases leave it at their exec.
+func (p *profileServer) removeStale() {
+	if info, err := os.Lstat(p.address); p.network != "unix" || err != nil || info.Mode().Type() != os.ModeSocket {
+		return
+	}
+	c, err := net.Dial(p.network, p.address)
+	if err == nil {
+		c.Close()
+	} else if errors.Is(err, syscall.ECONNREFUSED) {
+		_ = os.Remove(p.address) // open reports a socket that stays
+	}
+}
+
+// close stops serving, and removes the socket's file, which an exec would leave in the way of the next program.
+func (p *profileServer) close() {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.giveUp != nil {
+		p.giveUp()
+	}
+	if s, l := p.server, p.listener; s != nil {
+		missing.Await(missing.Go(func() {
+			l.Close() // the server may not know of it yet
+			s.Close()
+		}))
+	}
+	p.server, p.listener = nil, nil
+}
+
+// checkReopen fails if open would fail after close.
+func (p *profileServer) checkReopen() error {
+	if p == nil {
+		return nil
+	}
+	p.mu.Lock()
+	isOpen := p.server != nil
+	p.mu.Unlock()
+	if !isOpen {
+		return fmt.Errorf("--pprof: %s cannot be opened; free that address", p.address)
+	}
+	if p.network != "unix" || unixsock.IsAbstract(p.address) {
+		return nil
+	}
+	dir := filepath.Dir(p.address)
+	if err := unix.Faccessat(unix.AT_FDCWD, dir, unix.W_OK|unix.X_OK, unix.AT_EACCESS); err != nil {
+		return fmt.Errorf("--pprof: %s: %w; let the gateway write to that directory", dir, err)
+	}
+	return nil
 }
 
 func loopback(addr string) error {

@@ -9,8 +9,13 @@ import (
 
 // upgrade executes program, whose rehearsal has returned next, in the place of this one. It only returns if that fails.
 func (r *reloader) upgrade(ctx context.Context, g *gateway.Gateway, number int64, program string, next *gateway.Outlook) error {
+	for _, w := range next.Warnings() {
+		r.log.Warn("the next start would fail", "reason", w)
+	}
 	return g.Upgrade(ctx, number, next, func(state []byte, files []int) error {
 		defer r.signals.resume()
+		r.profiles.close()
+		defer r.profiles.reopen(r.missing)
 		return takeover.Replace(program, state, files, func() error { return r.mayReplace(ctx) })
 	})
 }

@@ -1,27 +1,44 @@
 package accept
 
 import (
-	"net"
+	"math"
 	"slices"
+	"strings"
+	"syscall"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
 // A Blocked is a port that a gateway needs and cannot open. One release tells it to another, so fields may only be added.
 type Blocked struct {
-	UDP   bool
-	Port  uint16
-	Fault string // for the operator
+	UDP       bool
+	Port      uint16
+	Fault     string // for the operator
+	Interface string // on which a multicast group cannot be joined
 }
 
-// Blocked tries to bind each planned address, and releases it at once. A multicast group shares its port.
-func (ls Upgrade) Blocked() (list []Blocked) {
+// IsDenied reports whether the program lacks the privilege to open the port. Older releases say so only in the text.
+func (b Blocked) IsDenied() bool {
+	return b.Port < privilegedPorts && strings.Contains(b.Fault, syscall.EACCES.Error())
+}
+
+// privilegedPorts is the first port that any user may open.
+const privilegedPorts = 1024
+
+// Blocked tries to bind each planned address, and releases it at once.
+func (ls Upgrade) Blocked() []Blocked { return ls.blockedBelow(math.MaxUint16 + 1) }
+
+// Privileged is Blocked for the ports that need a privilege.
+func (ls Upgrade) Privileged() []Blocked { return ls.blockedBelow(privilegedPorts) }
+
+func (ls Upgrade) blockedBelow(port int) (list []Blocked) {
 	for _, k := range ls.sockets {
-		if engine.PipeName(k.addr) != "" || k.addr.Addr().IsMulticast() {
+		if engine.PipeName(k.addr) != "" || int(k.addr.Port()) >= port {
 			continue
 		}
 		if err := k.tryBind(); err != nil && !k.optional(err) {
-			list = append(list, Blocked{k.udp, k.addr.Port(), k.openFault(err, true).Error()})
+			list = append(list, Blocked{k.udp, k.addr.Port(), k.openFault(err, true).Error(), k.groupInterface()})
 		}
 	}
 	return list
@@ -31,16 +48,28 @@ func (k *socket) tryBind() error {
 	if !k.udp {
 		return engine.TryBind(k.addr, k.options())
 	}
-	c, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(k.addr))
+	c, err := udp.Listen(k.addr, k.groupInterface())
 	if err != nil {
 		return err
 	}
 	return c.Close()
 }
 
-// Uses reports whether the port of b is one of these listeners.
+// groupInterface returns the interface that is configured for a multicast group, or "".
+func (k *socket) groupInterface() string {
+	if !k.addr.Addr().IsMulticast() {
+		return ""
+	}
+	return k.owner.AcceptOptions.UDPInterface
+}
+
+// Uses reports whether the port of b is one of these listeners, and not one that is still to be opened.
 func (ls Upgrade) Uses(b Blocked) bool {
+	ls.binding.Lock()
+	defer ls.binding.Unlock()
 	return slices.ContainsFunc(ls.sockets, func(k *socket) bool {
-		return k.udp == b.UDP && k.addr.Port() == b.Port && engine.PipeName(k.addr) == ""
+		isMissing := k.listener == nil && k.datagrams == nil && !k.shut && slices.Contains(ls.unopened, k)
+		onInterface := b.Interface == "" || b.Interface == k.groupInterface()
+		return k.udp == b.UDP && k.addr.Port() == b.Port && engine.PipeName(k.addr) == "" && onInterface && !isMissing
 	})
 }

@@ -10,10 +10,12 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// Listen opens the planned pipes, or all other sockets.
+// Listen opens the planned pipes, or all other sockets. While clients of the old process wait, it does not fail, and leaves
+// what it cannot open to [RetryUnopened].
 func (ls *Listeners) Listen(pipes bool) error {
 	for _, k := range ls.sockets {
 		if pipes != (engine.PipeName(k.addr) != "") {
@@ -28,11 +30,32 @@ func (ls *Listeners) Listen(pipes bool) error {
 			k.logSkipped(ls.Log, err, ls.Continued)
 			continue
 		}
+		if err != nil && !ls.Continued {
+			return k.openFault(err, false)
+		}
 		if err != nil {
-			return k.openFault(err, ls.Continued)
+			ls.unopened = append(ls.unopened, k)
 		}
 	}
 	return nil
+}
+
+// RetryUnopened has resources open the sockets that Listen could not. The engine must have disowned the old process's.
+func RetryUnopened(ls *Listeners, resources *missing.Resources) {
+	for _, k := range ls.unopened {
+		resources.Open(ls.Tasks.Ctx, missing.Resource{
+			Name: k.kind() + " listener " + report.Address(k.addr), Critical: true,
+			Remedy: "free the port, or restore the address or the interface",
+			Open: func() error {
+				ls.binding.Lock()
+				defer ls.binding.Unlock()
+				if err := ls.reopen(k); err != nil {
+					return k.openFault(err, true)
+				}
+				return nil
+			},
+		})
+	}
 }
 
 // Reserve opens the addresses that the old process did not have, while it can still go on.

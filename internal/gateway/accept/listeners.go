@@ -47,6 +47,7 @@ type Listeners struct {
 	*lineage
 
 	sockets          []*socket
+	unopened         []*socket // that Listen has gone on without
 	socketAt         map[socketKey]*socket
 	resolved         map[conf.Bind][]netip.AddrPort // of the binds that depend on the host
 	filtersAddresses bool                           // any service does

@@ -137,7 +137,7 @@ func (ls *Listeners) Plan() error {
 	ls.filtersAddresses = filtersAddresses(ls.Config)
 	ls.resolved = make(map[conf.Bind][]netip.AddrPort)
 	var all, below []spot
-	names := conf.Remembered(conf.SystemResolver{})
+	names := conf.Remembered(ls.Config.Resolver())
 	for _, s := range ls.Config.Services {
 		if s.Tolerated != "" {
 			continue

@@ -13,7 +13,6 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/setup/check"
 )
 
 // operators are the users of a realm who may manage the gateway.
@@ -25,9 +24,6 @@ type operators struct {
 
 // NewOperators gives the users of the operators' realm; nil when there is none.
 func (l *Logins) NewOperators(cfg *conf.Config) (access.Users, error) {
-	if err := check.Failure(check.TokenFile(cfg)); err != nil {
-		return nil, err
-	}
 	o := &cfg.Gateway.Operators
 	if o.Realm == nil {
 		return nil, nil

@@ -33,6 +33,28 @@ func (m *Members) Listeners() (list []hostwatch.Listener) {
 	return list
 }
 
+// A Port is the cluster port that a configuration asks for.
+type Port struct{ *Members }
+
+// Binds returns its addresses, or none without a cluster.
+func (m Port) Binds() (list []netip.AddrPort) {
+	if bind := m.joining.Bind; bind.IsValid() {
+		list = append(list, bind)
+	}
+	for _, a := range m.joining.Extra {
+		list = append(list, netip.AddrPortFrom(a, m.joining.Bind.Port()))
+	}
+	return list
+}
+
+// CheckAddress fails if the member has no address to advertise but the one that its host has lost.
+func (m Port) CheckAddress() error {
+	if lost := m.joining.LostAddress(); lost.IsValid() {
+		return fmt.Errorf("%s: this host no longer has the address %s, and no other to advertise; restore it", m.Config.Cluster.Pos, lost)
+	}
+	return nil
+}
+
 // loopbackAlarm returns an alarm while this member is alone because its name resolves to loopback.
 func (m *Members) loopbackAlarm() []api.Trouble {
 	if m.loopbackCause == "" || !m.Alone() {

@@ -100,12 +100,12 @@ func New(o Options, version string) (m *Members, err error) {
 	m = &Members{Options: o, release: version, templateHash: os.Getenv(templateHashVariable)}
 	m.ownHost = sync.OnceValue(m.findHost)
 	if c := o.Config.Cluster; c != nil && !o.Offline {
-		if m.joining, err = clusterOptions(c, o.Log, version); err != nil {
+		if m.joining, err = clusterOptions(c, o.Config.Resolver(), o.Log, version); err != nil {
 			return nil, err
 		}
 		m.joining.Before, m.joining.Transport = o.Past, o.Transport
 		m.joining.Ephemeral = m.templateHash != ""
-		m.loopbackCause, m.loopbackRemedy = c.CheckLoopback(conf.SystemResolver{})
+		m.loopbackCause, m.loopbackRemedy = c.CheckLoopback(o.Config.Resolver())
 	}
 	if o.Running != nil { // it keeps its address for as long as the host has that
 		m.joining.Before = &cluster.Past{Reached: o.Running.Self().Addr.Addr()}

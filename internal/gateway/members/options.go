@@ -17,8 +17,8 @@ import (
 var profiles = []cluster.Profile{conf.FastProfile: cluster.Fast, conf.LANProfile: cluster.LAN, conf.WANProfile: cluster.WAN}
 
 // clusterOptions translates the cluster element.
-func clusterOptions(c *conf.Cluster, log *slog.Logger, version string) (cluster.Options, error) {
-	addr, err := c.AcceptAddr(c.Accepts[0], conf.SystemResolver{})
+func clusterOptions(c *conf.Cluster, r conf.Resolver, log *slog.Logger, version string) (cluster.Options, error) {
+	addr, err := c.AcceptAddr(c.Accepts[0], r)
 	if err != nil {
 		return cluster.Options{}, fmt.Errorf("%s: cluster accept %s: %w", c.Pos, c.Accepts[0], err)
 	}
@@ -26,17 +26,17 @@ func clusterOptions(c *conf.Cluster, log *slog.Logger, version string) (cluster.
 	o := cluster.Options{
 		Name: c.Name, Bind: bind, Interface: c.MulticastInterface, TTL: c.MulticastTTL,
 		Keys: c.Keys, Profile: profiles[c.Profile], Product: version,
-		Logger: log.With("component", "cluster"), OnlySeeds: c.OnlyNamed(conf.SystemResolver{}),
+		Logger: log.With("component", "cluster"), OnlySeeds: c.OnlyNamed(r),
 	}
 	for _, u := range c.Accepts[1:] {
-		a, err := clusterAddr(u)
+		a, err := clusterAddr(u, r)
 		if err != nil {
 			return o, fmt.Errorf("%s: cluster accept %s: %w", c.Pos, u, err)
 		}
 		o.Extra = append(o.Extra, a.Addr())
 	}
 	if c.Advertise != "" {
-		if o.Advertise, err = advertised(c.Advertise, bind.Port()); err != nil {
+		if o.Advertise, err = advertised(c.Advertise, bind.Port(), r); err != nil {
 			return o, fmt.Errorf("%s: kz:advertise %s: %w", c.Pos, c.Advertise, err)
 		}
 	}
@@ -45,7 +45,7 @@ func clusterOptions(c *conf.Cluster, log *slog.Logger, version string) (cluster.
 			o.Seeds = append(o.Seeds, u.Authority())
 			continue
 		}
-		group, err := clusterAddr(u)
+		group, err := clusterAddr(u, r)
 		if err != nil {
 			return o, fmt.Errorf("%s: cluster connect %s: %w", c.Pos, u, err)
 		}
@@ -59,21 +59,21 @@ func clusterOptions(c *conf.Cluster, log *slog.Logger, version string) (cluster.
 }
 
 // advertised reads host or host:port, where host may be a name.
-func advertised(text string, port uint16) (netip.AddrPort, error) {
+func advertised(text string, port uint16, r conf.Resolver) (netip.AddrPort, error) {
 	host, own, err := net.SplitHostPort(text)
 	if err != nil {
-		return clusterAddr(conf.URI{Host: strings.Trim(text, "[]"), Port: int(port)})
+		return clusterAddr(conf.URI{Host: strings.Trim(text, "[]"), Port: int(port)}, r)
 	}
 	n, err := strconv.ParseUint(own, 10, 16)
 	if err != nil {
 		return netip.AddrPort{}, err
 	}
-	return clusterAddr(conf.URI{Host: host, Port: int(n)})
+	return clusterAddr(conf.URI{Host: host, Port: int(n)}, r)
 }
 
 // clusterAddr is the first address of a cluster URI.
-func clusterAddr(u conf.URI) (netip.AddrPort, error) {
-	addrs, err := u.Resolve(conf.SystemResolver{})
+func clusterAddr(u conf.URI, r conf.Resolver) (netip.AddrPort, error) {
+	addrs, err := u.Resolve(r)
 	if err != nil {
 		return netip.AddrPort{}, err
 	}

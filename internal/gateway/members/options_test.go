@@ -20,12 +20,12 @@ func TestAdvertised(t *testing.T) {
 		{"2001:db8::7", "[2001:db8::7]:5942"}, {"[2001:db8::7]", "[2001:db8::7]:5942"}, {"[2001:db8::7]:6000", "[2001:db8::7]:6000"},
 		{"localhost", "127.0.0.1:5942"}, {"localhost:6000", "127.0.0.1:6000"},
 	} {
-		got, err := advertised(c.text, 5942)
+		got, err := advertised(c.text, 5942, conf.SystemResolver{})
 		if err != nil || got.String() != c.want {
-			t.Errorf("advertised(%q) = %v, %v; want %s", c.text, got, err, c.want)
+			t.Errorf("advertised(%q, conf.SystemResolver{}) = %v, %v; want %s", c.text, got, err, c.want)
 		}
 	}
-	if got, err := advertised("192.0.2.7:70000", 5942); err == nil {
+	if got, err := advertised("192.0.2.7:70000", 5942, conf.SystemResolver{}); err == nil {
 		t.Errorf("port 70000 gives %v", got)
 	}
 }
@@ -58,7 +58,7 @@ func TestClusterSettings(t *testing.T) {
 	if cfg == nil {
 		t.Fatal(faults)
 	}
-	o, err := clusterOptions(cfg.Cluster, slog.New(slog.DiscardHandler), "")
+	o, err := clusterOptions(cfg.Cluster, cfg.Resolver(), slog.New(slog.DiscardHandler), "")
 	if err != nil {
 		t.Fatal(err)
 	}

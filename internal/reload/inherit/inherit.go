@@ -49,6 +49,22 @@ func Close(fds ...int) {
 	}
 }
 
+// Reserve takes n descriptors, which an exec frees for the new process. It reports false if there are not that many.
+// release frees them if there is no exec.
+func Reserve(n int) (release func(), ok bool) {
+	var fds []int
+	release = func() { Close(fds...) }
+	for range n {
+		fd := duplicate(uintptr(syscall.Stderr))
+		if fd == 0 {
+			release()
+			return nil, false
+		}
+		fds = append(fds, fd)
+	}
+	return release, true
+}
+
 // Listeners go on in the new process with the clients that wait there. The zero value is ready, and
 // safe for any goroutine.
 type Listeners struct {

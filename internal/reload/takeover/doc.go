@@ -23,4 +23,5 @@ type Received struct {
 
 	memory int // the state
 	before int // the program of the old process
+	shared int // see [Received.Share]; 0 for none
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
@@ -123,6 +124,16 @@ func (r *Received) Return(why string) error {
 	return become(fmt.Sprintf("/proc/self/fd/%d", r.before), fmt.Sprintf("%d %d %q", r.memory, r.before, why[:min(len(why), maxWhy)]))
 }
 
+// Share exempts a descriptor from Commit if path names one that the process was started with, such as /dev/fd/63 for a
+// shell's >(command). The path then stays valid in later rehearsals and upgrades.
+func (r *Received) Share(path string) {
+	dir, name := filepath.Split(path)
+	fd, err := strconv.Atoi(name)
+	if err == nil && (dir == "/dev/fd/" || dir == "/proc/self/fd/") && isInherited(fd) {
+		r.shared = fd
+	}
+}
+
 // Commit says that there is no way back. Programs that this one starts get none of the files.
 func (r *Received) Commit() {
 	unix.Close(r.memory)
@@ -130,6 +141,9 @@ func (r *Received) Commit() {
 	r.State = nil
 	if unix.CloseRange(3, math.MaxUint32, unix.CLOSE_RANGE_CLOEXEC) != nil {
 		eachFile(unix.CloseOnExec) // before Linux 5.11
+	}
+	if r.shared > 0 {
+		inherit([]int{r.shared}, true)
 	}
 }
 
@@ -144,7 +158,12 @@ func eachFile(fn func(fd int)) {
 
 // closeInherited leaves alone what this process has opened itself.
 func closeInherited(fd int) {
-	if flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0); err == nil && flags&unix.FD_CLOEXEC == 0 {
+	if isInherited(fd) {
 		unix.Close(fd)
 	}
+}
+
+func isInherited(fd int) bool {
+	flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0)
+	return err == nil && flags&unix.FD_CLOEXEC == 0
 }

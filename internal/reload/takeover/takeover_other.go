@@ -17,5 +17,8 @@ func Receive() (*Received, error) { return nil, nil }
 // Return becomes the program before again.
 func (r *Received) Return(string) error { return ErrUnsupported }
 
+// Share exempts a descriptor from Commit.
+func (r *Received) Share(string) {}
+
 // Commit says that there is no way back.
 func (r *Received) Commit() {}
