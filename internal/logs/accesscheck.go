@@ -31,10 +31,7 @@ func checkWritable(path string) error {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		if _, err := os.Readlink(path); err == nil { // the file is created wherever the link leads
-			return nil
-		}
-		return mayAccess(filepath.Dir(path), unix.W_OK|unix.X_OK)
+		return checkCreatable(path)
 	case err != nil:
 		return err
 	case info.Mode()&(fs.ModeNamedPipe|fs.ModeDevice) != 0:
@@ -47,6 +44,13 @@ func checkWritable(path string) error {
 	return f.Close()
 }
 
+func checkCreatable(path string) error {
+	if _, err := os.Readlink(path); err != nil {
+		return mayAccess(filepath.Dir(path), unix.W_OK|unix.X_OK)
+	}
+	return nil // the file is created wherever the link leads
+}
+
 func mayAccess(path string, mode uint32) error {
 	if err := unix.Faccessat(unix.AT_FDCWD, path, mode, unix.AT_EACCESS); err != nil {
 		return &fs.PathError{Op: "access", Path: path, Err: err}
@@ -57,7 +61,7 @@ func mayAccess(path string, mode uint32) error {
 // CheckReader fails if target is a named pipe that the next process may wait for when it opens it: one that has no
 // reader, or one that l cannot test because it does not hold it open.
 func (l *Log) CheckReader(target string) error {
-	if info, err := os.Stat(target); target == stdout || err != nil || info.Mode()&fs.ModeNamedPipe == 0 {
+	if !IsNamedPipe(target) {
 		return nil
 	}
 	if l.AccessPipes()[target] == nil {
@@ -68,6 +72,12 @@ func (l *Log) CheckReader(target string) error {
 		return fmt.Errorf("access log: %w; start the reader", explainPipe(err))
 	}
 	return f.Close()
+}
+
+// IsNamedPipe reports whether the target of an access log is one.
+func IsNamedPipe(target string) bool {
+	info, err := os.Stat(target)
+	return target != stdout && err == nil && info.Mode()&fs.ModeNamedPipe != 0
 }
 
 // explainPipe adds what the kernel means by "no such device or address".

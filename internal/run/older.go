@@ -75,7 +75,5 @@ func (r *reloader) checkOlderStart(ctx context.Context) error {
 // closed a pipe at the exec, and the reader may have gone.
 func olderCanResume(cfg *conf.Config) bool {
 	path, _ := accessLogOf(cfg)
-	info, err := os.Stat(path)
-	isPipe := err == nil && info.Mode()&os.ModeNamedPipe != 0
-	return !isPipe && logs.CheckAccess(path) == nil
+	return !logs.IsNamedPipe(path) && logs.CheckAccess(path) == nil
 }

@@ -62,7 +62,7 @@ func (p *profileServer) open(ctx context.Context) error {
 	mux.HandleFunc(profiles.Prefix, profiles.Serve)
 	s := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ErrorLog: slog.NewLogLogger(p.log.Handler(), slog.LevelDebug)}
 	p.server, p.listener = s, l
-	go s.Serve(l)
+	go func() { _ = s.Serve(l) }() // until close
 	p.log.Info("profiles served", "addr", l.Addr().String())
 	return nil
 }
