@@ -7,7 +7,6 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
@@ -64,11 +63,7 @@ func (x *exchange) logMalformed(head []byte) {
 	if x.w.options.Served == nil || x.record != nil {
 		return
 	}
-	peer := x.t
-	if p := x.t.Peer(); p.NamedBy == transport.Header {
-		peer = p.Via
-	}
-	x.w.LogMalformed(head, peer.RemoteAddr(), x.w.res.Status, len(x.w.res.Body))
+	x.w.LogMalformed(head, x.t.RemoteAddr(), x.w.res.Status, len(x.w.res.Body))
 }
 
 // logBackend adds u to the line of the current request.

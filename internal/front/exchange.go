@@ -148,6 +148,7 @@ func (x *exchange) Data(p []byte) {
 func (x *exchange) serveRequests(p []byte) {
 	w := x.w
 	for len(p) > 0 {
+		x.forgetClient()
 		if x.port.Retired.Load() && !x.followReloads() {
 			return
 		}

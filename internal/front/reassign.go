@@ -1,11 +1,7 @@
 package front
 
 import (
-	"net/netip"
-
-	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // Reconfigure gives w the options of a new generation. The loops are parked meanwhile.
@@ -45,16 +41,6 @@ func (x *exchange) followReloads() (open bool) {
 	}
 	x.port = p
 	return true
-}
-
-// findClient gives the connection the address of the client of r. If the port trusts no proxy any more, the client of an
-// earlier request is forgotten.
-func (x *exchange) findClient(r *http1.Request) {
-	if x.port.Forwarded != nil {
-		x.t, x.client = x.port.Forwarded(x.t, r), netip.AddrPort{}
-	} else if p := x.t.Peer(); p.NamedBy == transport.Header {
-		x.t, x.client = p.Via, netip.AddrPort{}
-	}
 }
 
 // Reassign moves an open conversation to r, a route of the next generation. site is the service of r if that counts
