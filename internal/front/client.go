@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
@@ -17,9 +18,33 @@ func (x *exchange) forgetClient() {
 	}
 }
 
-// findClient gives the connection the address of the client of r.
+// findClient gives the connection the address of the client of r, and closes the companion of any other client.
 func (x *exchange) findClient(r *http1.Request) {
 	if x.port.Forwarded != nil {
 		x.t, x.client = x.port.Forwarded(x.t, r), netip.AddrPort{}
 	}
+	if c := x.companion; c != nil && c.client != x.remoteAddr().Addr() {
+		x.companion = nil
+		c.Close()
+	}
+}
+
+// A companion is a [session.Companion], such as a backend connection that is logged in, with the client that it serves.
+type companion struct {
+	session.Companion
+	client netip.Addr
+}
+
+func (v *visit) Attach(c session.Companion) {
+	if former := v.Attached(); former != nil && former != c {
+		former.Close()
+	}
+	v.x.companion = &companion{c, v.x.remoteAddr().Addr()}
+}
+
+func (v *visit) Attached() session.Companion {
+	if v.x.companion == nil {
+		return nil
+	}
+	return v.x.companion.Companion
 }

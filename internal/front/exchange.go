@@ -34,7 +34,7 @@ type exchange struct {
 
 	respondedAt time.Duration // when a site last finished a response, from epoch; 0 for never. See [reuseGrace]
 
-	companion session.Companion // ends with the connection; nil for none
+	companion *companion // ends with the connection, or when that carries another client; nil for none
 
 	// In stateReady, at most one of these owns the current request. It then gets the events of the connection.
 	visit *visit    // is a request at a site

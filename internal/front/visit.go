@@ -313,15 +313,6 @@ func (v *visit) logAccess() {
 	v.x.endRecord()
 }
 
-func (v *visit) Attach(c session.Companion) {
-	if former := v.x.companion; former != nil && former != c {
-		former.Close()
-	}
-	v.x.companion = c
-}
-
-func (v *visit) Attached() session.Companion { return v.x.companion }
-
 // nextRequest continues the connection after a visit. It drops the first answered bytes of held, which are the request if
 // that was kept for a retry, and serves pipelined requests.
 func (x *exchange) nextRequest(answered int) {

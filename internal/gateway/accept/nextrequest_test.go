@@ -56,3 +56,25 @@ func TestBadHeadIsNotBlamedOnThePreviousClient(t *testing.T) {
 		}
 	}
 }
+
+// NTLM and Negotiate log a connection in, so whoever gets that connection is served as its user.
+func TestBackendLoginServesNoOtherClientOfAProxy(t *testing.T) {
+	r := newRig(t, siteDir(t))
+	c := r.connect()
+	backendOf := func(lines ...string) *fakeConn {
+		r.send(c, []byte(get("/x", lines...)))
+		backend := r.backend.asked
+		if backend == nil {
+			t.Fatalf("%q has reached no backend", lines)
+		}
+		r.step()
+		return backend
+	}
+	loggedIn := backendOf("X-Forwarded-For: 192.0.2.1", "Authorization: Negotiate YWJj")
+	if backendOf("X-Forwarded-For: 192.0.2.1:7") != loggedIn {
+		t.Error("the client has lost its login")
+	}
+	if backendOf("X-Forwarded-For: 192.0.2.2") == loggedIn || loggedIn.isOpen() {
+		t.Error("the login has outlived its client")
+	}
+}
