@@ -4,6 +4,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // A target is what a request asks for. Package resolve makes it, and nothing here changes it.
@@ -15,7 +16,7 @@ func (req *request) setTarget(t *target) {
 	t.Describe(&req.Request)
 }
 
-// IsSecure implements [resolve.Client], as the following two methods do.
+// IsSecure implements [resolve.Client], as the following four methods do.
 func (req *request) IsSecure() bool { return req.port.Secure }
 
 func (req *request) Proxied(route *Route) (host, scheme []byte) {
@@ -24,6 +25,9 @@ func (req *request) Proxied(route *Route) (host, scheme []byte) {
 	}
 	return req.port.Public(req.Client, route, req.Head)
 }
+
+func (req *request) IsTrusted() bool { return req.Client.Peer().Trusted }
+func (req *request) IsRelayed() bool { return req.Client.Peer().NamedBy == transport.Member }
 
 func (req *request) WantsSession() bool {
 	intent := resume.ParseHandshake(req.Head).Intent

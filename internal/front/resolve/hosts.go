@@ -4,25 +4,41 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A hostList has the forwarded hosts that a backend hears of, each behind a blank. The one that a trusted proxy has named, and
-// that the backend gets as its Host header, begins with publicMark.
-type hostList []byte
+// A hostRole says how a backend hears of a host.
+type hostRole uint8
 
 const (
-	publicMark = '!'
-	// maxForwardedHosts bounds the hosts in the forwarding headers of one request, each of which takes a search.
-	maxForwardedHosts = 16
-	maxHostName       = 255
+	hostMentioned hostRole = iota // in a forwarding header or in the path
+	hostSent                      // as its Host header: the request's own, or the one that a trusted proxy has named
+	hostRelayed                   // the same, and a member has signed that it relays the request from a balancer
 )
 
-// all yields each host, and whether it has the mark.
-func (l hostList) all(yield func(host []byte, isHost bool) bool) {
-	for host := range bytes.FieldsFuncSeq(l, func(r rune) bool { return r == ' ' }) {
-		if !yield(bytes.CutPrefix(host, []byte{publicMark})) {
+// A hostList has the forwarded hosts that a backend hears of, each behind the prefix of its role. Snapshots contain it.
+type hostList []byte
+
+// hostPrefixes are by role. A release that knows only the first two reads the third as the second.
+var hostPrefixes = [...]string{hostMentioned: " ", hostSent: " !", hostRelayed: "  !"}
+
+const (
+	// maxForwardedHosts bounds the hosts in the forwarding headers of one request, each of which takes a search.
+	maxForwardedHosts = 16
+	// MaxHostName is the length of the longest name that an accept can have, in bytes.
+	MaxHostName = 255
+)
+
+// all yields each host with its role.
+func (l hostList) all(yield func(host []byte, role hostRole) bool) {
+	for len(l) > 0 {
+		role := hostRelayed
+		for role > hostMentioned && !bytes.HasPrefix(l, []byte(hostPrefixes[role])) {
+			role--
+		}
+		l = l[len(hostPrefixes[role]):]
+		host, _, _ := bytes.Cut(l, []byte{' '})
+		if l = l[len(host):]; len(host) > 0 && !yield(host, role) {
 			return
 		}
 	}
@@ -34,35 +50,46 @@ func (t *Target[R]) listOtherHosts() (ok bool) {
 	if t.otherHosts = t.otherHosts[:0]; !t.routes.HasSeveralHosts || r.Ownership == nil || len(r.Backends) == 0 {
 		return true
 	}
-	if public, _ := t.client.Proxied(t.Route); public != nil {
-		t.listHost(public, publicMark)
+	switch public, _ := t.client.Proxied(t.Route); {
+	case public == nil:
+	case t.client.IsRelayed():
+		t.listHost(public, hostRelayed)
+	default:
+		t.listHost(public, hostSent)
 	}
-	if r.PassedHosts == nil {
+	if r.PassedHosts.IsEmpty() {
 		return true
 	}
 	count := 0
-	for host := range headers.ForwardedHosts(t.head.Headers()) {
-		if !r.PassedHosts.Accepts(host) {
-			continue
-		}
+	for host := range r.PassedHosts.In(t.head.Headers(), t.client.IsTrusted()) {
 		if count++; count > maxForwardedHosts {
 			return false
 		}
-		t.listHost(host)
+		t.listHost(host, hostMentioned)
 	}
 	return true
 }
 
-// listHost adds a host to otherHosts, unless it stands for the request's own.
-func (t *Target[R]) listHost(sent []byte, mark ...byte) {
-	list := append(append(t.otherHosts, ' '), mark...)
+// listHost adds a host to otherHosts, unless it is listed already or stands for the request's own. An empty one would let a
+// client forge the prefix of the next.
+func (t *Target[R]) listHost(sent []byte, role hostRole) {
+	list := append(t.otherHosts, hostPrefixes[role]...)
 	start := len(list)
 	list = appendHost(list, sent)
 	host := list[start:]
-	if bytes.Equal(host, t.Authority) || bytes.Equal(host, http1.TrimPort(t.Authority)) {
+	if len(host) == 0 || bytes.Equal(host, t.Authority) || bytes.Equal(host, http1.TrimPort(t.Authority)) || t.otherHosts.has(host) {
 		list = list[:len(t.otherHosts)]
 	}
 	t.otherHosts = list
+}
+
+func (l hostList) has(host []byte) bool {
+	for listed := range l.all {
+		if bytes.Equal(listed, host) {
+			return true
+		}
+	}
+	return false
 }
 
 // appendHost appends the authority that a lenient backend finds in text. Of a name that is too long for any accept, only the end
@@ -78,8 +105,8 @@ func appendHost(dst, text []byte) []byte {
 	} else {
 		name, _, _ = bytes.Cut(text, []byte{':'})
 	}
-	if len(text) > maxHostName || bytes.Count(text[len(name):], []byte{':'}) > 1 {
-		text = name[max(0, len(name)-maxHostName):]
+	if len(text) > MaxHostName || bytes.Count(text[len(name):], []byte{':'}) > 1 {
+		text = name[max(0, len(name)-MaxHostName):]
 	}
 	return http1.AppendAuthority(dst, text)
 }
@@ -99,8 +126,8 @@ func (t *Target[R]) OtherHost(route R) []byte {
 	if route == t.Route || len(t.otherHosts) == 0 || t.isOwnerAt(nil, route) {
 		return t.sessionHost
 	}
-	for host := range t.otherHosts.all {
-		if t.isOwnerAt(append(hostList{' ', publicMark}, host...), route) {
+	for host, role := range t.otherHosts.all {
+		if t.isOwnerAt(append(hostList(hostPrefixes[max(role, hostSent)]), host...), route) {
 			return host
 		}
 	}

@@ -28,10 +28,8 @@ type Ownership struct {
 	IsForAnyHost bool
 	// IsForSite says that the route takes WebSockets on behalf of an http.proxy. It has the site's rules, and may have more.
 	IsForSite bool
-	// PassedHosts are the hosts that a client can name to its backend in a forwarding header; nil for none.
-	PassedHosts *headers.Hosts
-	// BalancerHosts are the names of its balancers. They have no ports and no wildcards.
-	BalancerHosts []string
+	// PassedHosts are the hosts that a client can name to its backend in a forwarding header.
+	PassedHosts headers.PassedHosts
 }
 
 // SharesBackend reports whether both lead to one address. Either may be nil.
@@ -110,11 +108,11 @@ func (r *Routes[R]) appendOwners(dst []R, own *Traits, found R, at *location) (_
 		s.list, ok = r.AppendOwners(s.list, found, at.authority, at.path, KindHTTP)
 		s.ok = s.ok && ok
 	}
-	s.keep(0, true)
+	s.keep(0, hostSent)
 	paths := [][]byte{at.path}
 	if shortPath != nil {
 		paths = append(paths, shortPath)
-		s.addAt(appendHost(nil, hostInPath), shortPath, false)
+		s.addAt(appendHost(nil, hostInPath), shortPath, hostMentioned)
 	}
 	accept := found.Traits().Path
 	if bytes.IndexByte(at.below, '%') >= 0 { // to a backend that does not decode, /admin/%68elp is no exception to /admin
@@ -125,13 +123,13 @@ func (r *Routes[R]) appendOwners(dst []R, own *Traits, found R, at *location) (_
 	}
 	for i, path := range paths {
 		if i > 0 {
-			s.addAt(at.authority, path, true)
+			s.addAt(at.authority, path, hostSent)
 		}
 		if at.lacksHost {
-			s.addAt(anyHost, path, false)
+			s.addAt(anyHost, path, hostMentioned)
 		}
-		for host, isHost := range at.otherHosts.all {
-			s.addAt(host, path, isHost)
+		for host, role := range at.otherHosts.all {
+			s.addAt(host, path, role)
 		}
 	}
 	return s.list, s.ok
@@ -172,23 +170,23 @@ type ownerSet[R Route] struct {
 	ok     bool // they are not too many
 }
 
-// addAt adds the owners at another host or path. isHost says that the backend gets host as its Host header.
-func (s *ownerSet[R]) addAt(host, path []byte, isHost bool) {
+// addAt adds the owners at another host or path.
+func (s *ownerSet[R]) addAt(host, path []byte, role hostRole) {
 	for _, kind := range s.kinds {
 		if start := len(s.list); s.ok && s.own != nil {
-			s.list, s.ok = s.routes.AppendOwnersAt(s.list, s.found, host, path, kind)
-			s.keep(start, isHost)
+			s.list, s.ok = s.routes.AppendOwnersAt(s.list, s.found, host, path, kind, role == hostRelayed)
+			s.keep(start, role)
 		}
 	}
 }
 
 // keep filters list[start:]. A host that is merely mentioned has owners only at the same backend, because applications pass
 // forwarding headers on when they call each other.
-func (s *ownerSet[R]) keep(start int, isHost bool) {
+func (s *ownerSet[R]) keep(start int, role hostRole) {
 	kept := s.list[:start]
 	for _, route := range s.list[start:] {
 		o := route.Traits().Ownership
-		if o == nil || s.own != nil && o.Service == s.own.Service || !o.SharesBackend(s.own) && (!isHost || !o.Restricts) {
+		if o == nil || s.own != nil && o.Service == s.own.Service || !o.SharesBackend(s.own) && (role == hostMentioned || !o.Restricts) {
 			continue
 		}
 		switch i := slices.IndexFunc(kept, func(other R) bool { return other.Traits().Service == o.Service }); {

@@ -82,8 +82,9 @@ type Routes[R Route] struct {
 	// if a route has ForwardsDots.
 	Confines func(route R, authority, path []byte) bool
 	// AppendOwnersAt is [Router.AppendOwners] for another host or path than those by which own was found. It includes the route
-	// of the path as it is written. It is needed if a route has an [Ownership].
-	AppendOwnersAt func(dst []R, own R, host, path []byte, kind Kind) (_ []R, ok bool)
+	// of the path as it is written. isRelayed says that a member has signed for the host, which a client has then asked a
+	// balancer for. It is needed if a route has an [Ownership].
+	AppendOwnersAt func(dst []R, own R, host, path []byte, kind Kind, isRelayed bool) (_ []R, ok bool)
 	// UnusedLengths has bit n%64 set if no route's path ends in a slash and has n bytes. It saves most requests a lookup.
 	UnusedLengths uint64
 	// HasSeveralHosts says that a forwarded host can name another route than the request's own host does.
@@ -128,6 +129,10 @@ type Client[R Route] interface {
 	IsSecure() bool
 	// Proxied returns the host and the scheme that a trusted proxy or another member names for route. Each may be nil.
 	Proxied(route R) (host, scheme []byte)
+	// IsTrusted reports whether a trusted proxy has sent the request, or IsRelayed holds.
+	IsTrusted() bool
+	// IsRelayed reports whether another member has signed that it relays the request.
+	IsRelayed() bool
 	// WantsSession reports whether the request is a handshake that begins or continues a resumable session.
 	WantsSession() bool
 }

@@ -35,6 +35,7 @@ func TestPathLookupAgreesWithAScan(t *testing.T) {
 			route := &front.Route{Passes: oneOf(rng, false, true), Origins: &origin.Policy{Constraints: make([]origin.Constraint, rng.IntN(2))}}
 			b := binding{randomPath(rng, 3), oneOf(rng, resolve.KindHTTP, resolve.KindWebSocket), route}
 			route.Path, route.Ownership = b.path, &resolve.Ownership{Restricts: len(route.Origins.Constraints) > 0}
+			route.Ownership.Service, route.Ownership.Backends = fmt.Sprint(len(bindings)), oneOf(rng, nil, []string{"backend"})
 			r.add(conf.URI{Host: "h", Port: 80}, b, false)
 			bindings = append(bindings, b)
 			if mayOwn(route) && depthOf([]byte(b.path)) > 0 {
@@ -55,8 +56,8 @@ func TestPathLookupAgreesWithAScan(t *testing.T) {
 			owners, ok := r.ownersOf([]byte("h"), path, kind)
 			isInDoubt := regexp.MustCompile(`;[^/]*[?#\\]`).Match(path) // it has further readings
 			for _, c := range claimants {
-				search := ownerSearch{path: path, kind: kind}
-				literal, loosest, own := r.named["h"].bySlashes(path, kind, route), readings.AppendLoosest(nil, path), string(readings.AppendLoosest(nil, []byte(c.path)))
+				search := ownerSearch{routes: r, authority: []byte("h"), path: path, kind: kind, own: route}
+				literal, loosest, own := search.bySlashes(r.named["h"], route), readings.AppendLoosest(nil, path), string(readings.AppendLoosest(nil, []byte(c.path)))
 				owns := route != nil && route != c.route && (literal == c.route || below(loosest, own) && search.isClaimedBy(&c, literal, loosest[len(own):]))
 				if isFound := slices.Contains(owners, c.route); ok && isFound != owns && (owns || !isInDoubt) {
 					t.Fatalf("seed %d: %s finds other owners than a scan", seed, path)

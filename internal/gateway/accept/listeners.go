@@ -50,6 +50,7 @@ type Listeners struct {
 	socketAt         map[socketKey]*socket
 	resolved         map[conf.Bind][]netip.AddrPort // of the binds that depend on the host
 	filtersAddresses bool                           // any service does
+	serviceURLs      map[*conf.Service]*serviceURLs // see [Listeners.urlsOf]
 	anyPortOf        map[*front.Route]*port         // one of the ports at which each route is bound
 	both             map[uint16]bool                // ports at which one socket for [::] hears IPv4 too
 	mayHaveOwners    bool                           // some port may; see owners.go

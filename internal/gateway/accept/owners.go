@@ -18,23 +18,24 @@ import (
 )
 
 // This file finds the accepts to which a request belongs if its host or path is read in another way than the router does.
+// Two readings depend on where the request is forwarded: beside.go and serviceurls.go have them.
 
 // OwnershipOf returns [front.Route].Ownership for r, the route of a. earlier are the routes that c has already.
 func OwnershipOf(r *front.Route, c *conf.Service, a *conf.Accept, earlier []*front.Route) *resolve.Ownership {
 	site, limits := cmp.Or(c.Site, c), r.Options.Clients
 	o := &resolve.Ownership{Service: cmp.Or(site.Name, site.Pos.String()), IsForSite: c.Site != nil, IsForAnyHost: a.URI.Anywhere()}
 	if len(earlier) > 0 {
-		o.Backends, o.BalancerHosts = earlier[0].Ownership.Backends, earlier[0].Ownership.BalancerHosts
+		o.Backends = earlier[0].Ownership.Backends
 	} else {
-		o.Backends, o.BalancerHosts = backendsOf(c), hostsIn(site.Balances).Names
+		o.Backends = backendsOf(c)
 	}
 	o.Restricts = r.NeedsLogin() || limits != nil || len(site.CrossSite) > 0 || r.MaxBody > 0 || r.Refuses != 0
 	switch p := site.HTTPProxy; {
-	case p == nil || p.UseForwarded == mode.Exclude:
+	case p == nil, c.Site != nil && p.SeparatesWebSockets(): // a proxy replaces both headers
 	case p.UseForwarded != mode.Inject && len(c.AcceptOptions.TrustedProxies) == 0:
-		o.PassedHosts = &headers.Hosts{Any: true}
+		o.PassedHosts = r.Request.PassedHosts(headers.Hosts{Any: true})
 	default:
-		o.PassedHosts = &r.Hosts
+		o.PassedHosts = r.Request.PassedHosts(r.Hosts)
 	}
 	return o
 }
@@ -93,11 +94,16 @@ func depthOf(path []byte) int {
 // An ownerSearch collects the owners of one path.
 type ownerSearch struct {
 	*routes
-	owners []*front.Route
-	first  int // index of the first owner that it has added
-	path   []byte
-	kind   resolve.Kind
-	own    *front.Route // serves the request
+	owners    []*front.Route
+	first     int // index of the first owner that it has added
+	authority []byte
+	path      []byte
+	kind      resolve.Kind
+	own       *front.Route // serves the request
+
+	// See serviceurls.go.
+	lowestRank int          // of the hosts that are searched by name
+	balancer   *front.Route // has the path at the hosts of that rank; nil for most requests
 }
 
 // AppendOwners implements [resolve.Router]. Besides the host that serves the request, it searches the better hosts that the
@@ -119,52 +125,19 @@ func (t *routes) AppendOwners(dst []*front.Route, own *front.Route, authority, p
 	if found == nil { // own serves the bridge pages
 		return dst, true
 	}
-	s := ownerSearch{routes: t, owners: dst, first: len(dst), path: path, kind: kind, own: own}
+	s := ownerSearch{routes: t, owners: dst, first: len(dst), authority: authority, path: path, kind: kind, own: own}
 	ok = s.searchBelow(found, own)
 	for _, h := range skipped {
 		ok = ok && s.searchBelow(h, h.ownerOf(path, kind)) // kz:host.fallback may have hidden a route
 	}
 	switch {
 	case !ok || !t.hasSeveralHosts:
-	case found.bySlashes(path, kind, own) == nil, own.Ownership != nil && !found.has(own):
-		ok = s.searchByName(authority, nil)
+	case s.bySlashes(found, own) == nil, own.Ownership != nil && !found.has(own):
+		ok = s.searchByName(nil)
 	case len(authority) > 0 && t.named[string(authority)] != found:
-		ok = s.searchByName(authority, found)
+		ok = s.searchByName(found)
 	}
 	return s.owners, ok
-}
-
-// appendOwnersAt is [resolve.Routes].AppendOwnersAt.
-func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path []byte, kind resolve.Kind) (_ []*front.Route, ok bool) {
-	s := ownerSearch{routes: t, owners: dst, first: len(dst), path: path, kind: kind, own: own}
-	if !t.mayHaveOwners() || s.isBalancedElsewhere(host) {
-		return dst, true
-	}
-	if len(host) == 0 {
-		h, _, _ := t.find(nil, path, withoutSession(kind), nil)
-		if _, ok := s.searchHost(cmp.Or(h, t.firstHost)); !ok {
-			return s.owners, false
-		}
-	}
-	ok = s.searchByName(host, nil)
-	return s.owners, ok
-}
-
-// isBalancedElsewhere reports whether authority names a balancer of the serving route that has another path or listening
-// address. Every request that such a balancer relays has its host with the member's path, which the client has not asked for.
-func (s *ownerSearch) isBalancedElsewhere(authority []byte) bool {
-	if s.own.Ownership == nil || !http1.IsOneOf(http1.TrimPort(authority), s.own.Ownership.BalancerHosts...) {
-		return false
-	}
-	isHere := false
-	s.hostsByName(authority, func(hosts []*host) bool {
-		isHere = slices.ContainsFunc(hosts, func(h *host) bool {
-			r := h.ownerOf([]byte(s.own.Path), s.kind)
-			return r != nil && r.Path == s.own.Path && s.balancesOwn(r)
-		})
-		return !isHere
-	})
-	return !isHere
 }
 
 // mayHaveFallenBack reports whether a request for authority can have found own at another host than the one of that name.
@@ -196,10 +169,10 @@ func (t *routes) hostsByName(authority []byte, yield func([]*host) bool) {
 }
 
 // searchByName searches [routes.hostsByName] down to the first that serves the path. It stops before end, which may be nil.
-func (s *ownerSearch) searchByName(authority []byte, end *host) (ok bool) {
+func (s *ownerSearch) searchByName(end *host) (ok bool) {
 	ok = true
-	s.hostsByName(authority, func(hosts []*host) bool {
-		if slices.Contains(hosts, end) {
+	s.hostsByName(s.authority, func(hosts []*host) bool {
+		if slices.Contains(hosts, end) || len(hosts) > 0 && hosts[0].rank < s.lowestRank {
 			return false
 		}
 		isServed := false
@@ -214,8 +187,8 @@ func (s *ownerSearch) searchByName(authority []byte, end *host) (ok bool) {
 
 // searchHost adds the owners at a host that does not serve the request, and reports whether it has a route for the path.
 func (s *ownerSearch) searchHost(h *host) (serves, ok bool) {
-	route := h.ownerOf(s.path, s.kind)
-	serves = h.bySlashes(s.path, s.kind, route) != nil
+	route := s.routeAt(h)
+	serves = s.bySlashes(h, route) != nil
 	for route != nil && s.add(route) && !s.leadsWhereOwnDoes(route) {
 		route = h.above(route, s.kind)
 	}
@@ -238,7 +211,7 @@ func (s *ownerSearch) balancesOwn(r *front.Route) bool {
 // searchBelow adds the accepts of h to which the path belongs in other readings than the literal one, which leads to literal.
 // That may be nil.
 func (s *ownerSearch) searchBelow(h *host, literal *front.Route) (ok bool) {
-	if outer := h.bySlashes(s.path, s.kind, literal); outer != literal {
+	if outer := s.bySlashes(h, literal); outer != literal {
 		if literal = outer; outer != nil && !s.add(outer) {
 			return false
 		}
@@ -258,15 +231,6 @@ func (s *ownerSearch) searchBelow(h *host, literal *front.Route) (ok bool) {
 // of an event stream is a handshake, and lacks a suffix such as &x=1.
 func (h *host) has(r *front.Route) bool {
 	return h.bindings.find([]byte(r.Path), func(b *binding) bool { return b.route == r }) != nil
-}
-
-// bySlashes returns the route of a path for a server at which only a slash ends a segment, and /chat&x lies beside /chat. r is
-// its route here. Either may be nil.
-func (h *host) bySlashes(path []byte, kind resolve.Kind, r *front.Route) *front.Route {
-	if r != nil && len(path) > len(r.Path) && !below(path, strings.TrimSuffix(r.Path, "/")) {
-		return h.above(r, kind)
-	}
-	return r
 }
 
 // above returns the route that would have the path of r if r did not exist, or nil.
@@ -339,7 +303,7 @@ func (h *host) choosingBelow(path []byte, prefix int, kind resolve.Kind) *front.
 
 // add adds r, and the services that it balances. It reports false if the path has too many owners.
 func (s *ownerSearch) add(r *front.Route) bool {
-	if r != s.own && !slices.Contains(s.owners[s.first:], r) && !s.balancesOwn(r) {
+	if r != s.own && r != s.balancer && !slices.Contains(s.owners[s.first:], r) && !s.balancesOwn(r) {
 		s.owners = append(append(s.owners, r), s.behind[r]...)
 	}
 	return len(s.owners)-s.first <= resolve.MaxOwners

@@ -23,6 +23,7 @@ type routes struct {
 	byName                                         map[string][]*host              // those in named and others, without the port
 	byDomain                                       map[string][]*host              // those in wildcards, without the port
 	behind                                         map[*front.Route][]*front.Route // by balancer, see routesBehind
+	urlsOf                                         map[*front.Route]*serviceURLs   // nil for a service with one URL
 	firstHost                                      *host                           // of the first accept,
 	firstAuthority                                 string                          // which has this authority
 	hasClaimants, hasSeveralPaths, hasSeveralHosts bool
@@ -34,6 +35,7 @@ type routes struct {
 type host struct {
 	bindings      pathTable[binding]
 	claimants     readings.Tree[claimant]
+	rank          int  // see [rankOf]
 	hasOwnService bool // some binding is not internal
 }
 
@@ -47,6 +49,7 @@ func newRoutes() *routes {
 	return &routes{
 		named: make(map[string]*host), others: make(map[string]*host), wildcards: make(map[string]*host),
 		byName: make(map[string][]*host), byDomain: make(map[string][]*host), behind: make(map[*front.Route][]*front.Route),
+		urlsOf: make(map[*front.Route]*serviceURLs),
 	}
 }
 
@@ -55,16 +58,16 @@ func (t *routes) add(u conf.URI, b binding, secure bool) {
 	written, others := namesOf(u, secure)
 	for _, name := range written {
 		if domain, ok := strings.CutPrefix(name, http1.WildcardPrefix); ok {
-			t.insert(hostIn(t.wildcards, t.byDomain, domain), b)
+			t.insert(hostIn(t.wildcards, t.byDomain, domain, false), b)
 			continue
 		}
 		if t.named[name] == nil {
-			t.inOrder = append(t.inOrder, hostIn(t.named, t.byName, name))
+			t.inOrder = append(t.inOrder, hostIn(t.named, t.byName, name, true))
 		}
 		t.insert(t.named[name], b)
 	}
 	for _, name := range others {
-		t.insert(hostIn(t.others, t.byName, name), b)
+		t.insert(hostIn(t.others, t.byName, name, name != ""), b)
 	}
 	if t.firstAuthority = cmp.Or(t.firstAuthority, u.Authority()); t.firstAuthority != u.Authority() {
 		t.hasSeveralHosts = true
@@ -72,10 +75,10 @@ func (t *routes) add(u conf.URI, b binding, secure bool) {
 }
 
 // hostIn returns the host with that authority, and creates it on first use.
-func hostIn(hosts map[string]*host, portless map[string][]*host, authority string) *host {
+func hostIn(hosts map[string]*host, portless map[string][]*host, authority string, isExact bool) *host {
 	if hosts[authority] == nil {
 		name := string(http1.TrimPort([]byte(authority)))
-		hosts[authority] = new(host)
+		hosts[authority] = &host{rank: rankOf([]byte(name), isExact)}
 		portless[name] = append(portless[name], hosts[authority])
 	}
 	return hosts[authority]

@@ -2,9 +2,7 @@ package headers
 
 import (
 	"bytes"
-	"iter"
 	"slices"
-	"strings"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
@@ -34,6 +32,15 @@ func (h *Hosts) Accepts(authority []byte) bool {
 		}
 	}
 	return http1.IsOneOf(name, h.Names...)
+}
+
+// From returns the hosts that count in the request of one sender. A wildcard counts only for a trusted proxy or another
+// member: its other hosts are other tenants, or have services and logins of their own.
+func (h *Hosts) From(isTrusted bool) Hosts {
+	if isTrusted {
+		return *h
+	}
+	return Hosts{Names: h.Names, Any: h.Any}
 }
 
 // Filter returns fields without the forwarded hosts that h does not accept, in X-Forwarded-Host and in Forwarded, and one of
@@ -102,29 +109,6 @@ func lastEntries(fields []http1.Field) (kept []http1.Field, removed []byte) {
 
 // MayNameHost reports whether a backend may read a forwarded host from the field with that name.
 func MayNameHost(name []byte) bool { return Alike(name, ForwardedHost) || Alike(name, Forwarded) }
-
-// ForwardedHosts yields what a backend may read as a forwarded host in fields.
-func ForwardedHosts(fields []http1.Field) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		for i := range fields {
-			f := &fields[i]
-			if !MayNameHost(f.Name) {
-				continue
-			}
-			isHost := len(f.Name) == len(ForwardedHost)
-			for word := range bytes.FieldsFuncSeq(f.Value, isDelimiter) {
-				if isHost && !yield(word) {
-					return
-				}
-				if len(f.Name) == len(Forwarded) { // some backends only search it for "host="
-					isHost = len(word) >= len("host") && http1.EqualFold(word[len(word)-len("host"):], "host")
-				}
-			}
-		}
-	}
-}
-
-func isDelimiter(r rune) bool { return strings.ContainsRune(`,;="\`+blanks, r) }
 
 func mayNameHosts(fields []http1.Field) bool {
 	for i := range fields {
