@@ -26,16 +26,13 @@ func (s *site) checksHosts(r *http1.Request) bool {
 	return !o.Hosts.Any && (o.Forwarded == mode.Inject || o.BehindProxies || s.relayed(r))
 }
 
-// receivedFields returns the fields of r, without the forwarded hosts that do not count. A wildcard counts only for a
-// trusted peer: its other hosts are other tenants, or have services and logins of their own.
+// receivedFields returns the fields of r, without the forwarded hosts that do not count.
 func (s *site) receivedFields(r *session.Request) []http1.Field {
-	fields, hosts := r.Head.Headers(), &s.h.o.Hosts
+	fields := r.Head.Headers()
 	if !s.checksHosts(r.Head) {
 		return fields
 	}
-	if len(hosts.Domains) > 0 && (r.Client == nil || !r.Client.Peer().Trusted) {
-		hosts = &headers.Hosts{Names: hosts.Names}
-	}
+	hosts := s.h.o.Hosts.From(r.Client != nil && r.Client.Peer().Trusted)
 	fields, _ = hosts.Filter(fields, r.Host)
 	return fields
 }
