@@ -54,13 +54,13 @@ func TestPathParameterHasTheSiteAboveOnlyAtItsBackend(t *testing.T) {
 	}{
 		"a login at another backend":              {[]build{elsewhere(loginAt("www.test", "/"))}, true},
 		"a login for any host at another backend": {[]build{elsewhere(loginAt("0.0.0.0", "/"))}, true},
-		"a catch-all":                             {[]build{notFoundAt("www.test", "/")}, true},
-		"a catch-all for any host":                {[]build{notFoundAt("0.0.0.0", "/")}, true},
-		"a login at the backend":                  {[]build{loginAt("www.test", "/")}, false},
-		"a login for any host at the backend":     {[]build{loginAt("0.0.0.0", "/")}, false},
-		"a hidden part of the backend":            {[]build{notFoundAt("www.test", "/app/"), publicAt("www.test")}, false},
-		"a hidden host of the backend":            {[]build{notFoundAt("www.test", "/"), publicAt("0.0.0.0")}, false},
-		"a login within the backend's site":       {[]build{elsewhere(loginAt("www.test", "/app/")), publicAt("www.test")}, false},
+		"a catch-all":                         {[]build{notFoundAt("www.test", "/")}, true},
+		"a catch-all for any host":            {[]build{notFoundAt("0.0.0.0", "/")}, true},
+		"a login at the backend":              {[]build{loginAt("www.test", "/")}, false},
+		"a login for any host at the backend": {[]build{loginAt("0.0.0.0", "/")}, false},
+		"a hidden part of the backend":        {[]build{notFoundAt("www.test", "/app/"), publicAt("www.test")}, false},
+		"a hidden host of the backend":        {[]build{notFoundAt("www.test", "/"), publicAt("0.0.0.0")}, false},
+		"a login within the backend's site":   {[]build{elsewhere(loginAt("www.test", "/app/")), publicAt("www.test")}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newSharedBackend(t)
@@ -85,6 +85,17 @@ func TestPathParameterKeepsTheLoginBelow(t *testing.T) {
 	start(t, b.realm("Basic", "")+b.service("ws://"+b.at+"/chat", "")+b.elsewhere(b.service("/", protected)+b.service("/chat/admin/", protected)))
 	b.reaches(true, b.at, "/chat;jsessionid=AB/room", upgrade...)
 	b.refuses(401, "/chat;jsessionid=AB/admin/x", upgrade...)
+}
+
+func TestPathParameterKeepsTheRefusalBelow(t *testing.T) {
+	t.Parallel()
+	b := newSharedBackend(t)
+	start(t, b.socket("www.test", "/chat", "")+b.fixed("www.test", "/chat/", http.StatusForbidden))
+	b.reaches(true, b.named("www.test"), "/chat", upgrade...)
+	b.reaches(true, b.named("www.test"), "/chat;jsessionid=AB", upgrade...)
+	for _, path := range []string{"/chat/room", "/chat;jsessionid=AB/room", "/chat;v%2Froom", "/chat//"} {
+		b.reaches(false, b.named("www.test"), path, upgrade...)
+	}
 }
 
 func TestPathParameterOfAnAcceptWithoutABackend(t *testing.T) {
@@ -199,13 +210,37 @@ func TestRelayedClientHasTheOwnersOfTheBalancersURL(t *testing.T) {
 				if h := b.forwards("GET /inner/ADMIN", "/inner/ADMIN", with(b.signed(g, "/inner/ADMIN", www), asJoe, "Remote-User: root")...); h.Get("Remote-User") != "joe" {
 					t.Errorf("the backend has received %v", h)
 				}
-				// Anybody can claim to be relayed, also through a trusted proxy, and with the voucher of another request.
-				isExact := host == "www.gw.test"
-				b.reaches(isExact, b.at, "/inner", with(upgrade, front.RelayedClient+": none", "X-Forwarded-Host: "+www)...)
-				b.reaches(isExact, b.at, "/inner", b.signed(g, "/other", www)...)
-				b.reaches(false, b.at, "/inner/admin/x", with(upgrade, "X-Forwarded-Host: "+www)...)
 			})
 		}
+	}
+}
+
+// Anybody can claim to be relayed, also through a trusted proxy, and with the voucher of another request.
+func TestUnsignedHostOfABalancerWithAPattern(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		hasBalancer, isPublic bool
+		replace               []string
+	}{
+		"the balancer serves anybody":    {hasBalancer: true, isPublic: true},
+		"the balancer is on other hosts": {},
+		"the balancer has a login":       {hasBalancer: true, replace: []string{"<type>balancer</type>", "<type>balancer</type>" + protected}},
+		"the balancer only redirects":    {hasBalancer: true, replace: []string{">relay<", ">redirect<"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newSharedBackend(t)
+			g := start(t, strings.NewReplacer(c.replace...).Replace(b.member("0.0.0.0", c.hasBalancer))+b.virtual("0.0.0.0", "/", "", protected)+
+				b.virtual("0.0.0.0", "/chat/admin/", "", protected)+b.virtual("admin.test", "/", "", protected))
+			claim := func(host string) []string {
+				return with(upgrade, front.RelayedClient+": none", "X-Forwarded-Host: "+b.named(host))
+			}
+			b.reaches(c.isPublic, b.at, "/inner", claim("www.test")...)
+			b.reaches(c.isPublic, b.at, "/inner/room", claim("www.test")...)
+			b.reaches(c.isPublic, b.at, "/inner", b.signed(g, "/other", "www.test")...)
+			b.reaches(false, b.at, "/inner", claim("admin.test")...)
+			b.reaches(false, b.at, "/inner/admin/x", claim("www.test")...)
+			b.reaches(false, b.at, "/inner/ADMIN/x", claim("www.test")...)
+		})
 	}
 }
 

@@ -99,7 +99,8 @@ func (r *Routes[R]) appendOwners(dst []R, own *Traits, found R, at *location) (_
 	}
 	dst, ok = r.AppendOwners(dst, found, at.authority, at.path, at.kind)
 	hostInPath, shortPath := cutHost(own.Path, at.below)
-	if len(dst) == 0 && len(at.otherHosts) == 0 && !at.lacksHost && shortPath == nil {
+	hasDoubleSlash := bytes.Contains(at.below, []byte("//"))
+	if len(dst) == 0 && len(at.otherHosts) == 0 && !at.lacksHost && shortPath == nil && !hasDoubleSlash {
 		return dst, ok
 	}
 	s := ownerSet[R]{routes: r, own: own.Ownership, found: found, kinds: []Kind{at.kind}, list: dst, ok: ok}
@@ -118,7 +119,7 @@ func (r *Routes[R]) appendOwners(dst []R, own *Traits, found R, at *location) (_
 	if bytes.IndexByte(at.below, '%') >= 0 { // to a backend that does not decode, /admin/%68elp is no exception to /admin
 		paths = append(paths, append([]byte(accept), at.below...))
 	}
-	if bytes.Contains(at.below, []byte("//")) { // nor is /admin//help to one that does not merge slashes
+	if hasDoubleSlash { // nor is /admin//help to one that does not merge slashes
 		paths = append(paths, appendDecoded([]byte(accept), at.below))
 	}
 	for i, path := range paths {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/front/resolve"
 )
 
 // The router gives /chat;jsessionid=1 and /chat&x to the accept /chat. For a server at which only a slash ends a segment,
@@ -12,11 +13,21 @@ import (
 // a handler for all unknown paths. So the reading counts only at a backend that serves the site above.
 
 // bySlashes returns the route of the path for such a server. r is its route at h. Either may be nil.
-func (s *ownerSearch) bySlashes(h *host, r *front.Route) *front.Route {
-	if r == nil || !isBeside(s.path, r) || s.isOwnService(r) && !s.servesSiteAbove(h) {
-		return r
+func (h *host) bySlashes(path []byte, kind resolve.Kind, r *front.Route) *front.Route {
+	if r != nil && isBeside(path, r) {
+		return h.above(r, kind)
 	}
-	return h.above(r, s.kind)
+	return r
+}
+
+// keepsPath reports whether r, the route of the path at h, has the path whichever way its backend reads it. r may be nil.
+func (s *ownerSearch) keepsPath(h *host, r *front.Route) bool {
+	return r != nil && (!isBeside(s.path, r) || s.isOwnService(r) && !s.servesSiteAbove(h))
+}
+
+// servesPath reports whether the path stays at h, in r or above it. r is its route there, and may be nil.
+func (s *ownerSearch) servesPath(h *host, r *front.Route) bool {
+	return s.keepsPath(h, r) || h.bySlashes(s.path, s.kind, r) != nil
 }
 
 // isBeside reports whether path, which r covers, goes on after the path of r without a slash.

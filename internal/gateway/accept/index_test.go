@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -57,8 +58,12 @@ func TestPathLookupAgreesWithAScan(t *testing.T) {
 			isInDoubt := regexp.MustCompile(`;[^/]*[?#\\]`).Match(path) // it has further readings
 			for _, c := range claimants {
 				search := ownerSearch{routes: r, authority: []byte("h"), path: path, kind: kind, own: route}
-				literal, loosest, own := search.bySlashes(r.named["h"], route), readings.AppendLoosest(nil, path), string(readings.AppendLoosest(nil, []byte(c.path)))
-				owns := route != nil && route != c.route && (literal == c.route || below(loosest, own) && search.isClaimedBy(&c, literal, loosest[len(own):]))
+				literal, loosest, own := r.named["h"].bySlashes(path, kind, route), readings.AppendLoosest(nil, path), string(readings.AppendLoosest(nil, []byte(c.path)))
+				isKept := search.keepsPath(r.named["h"], route)
+				if isKept && !bytes.ContainsAny(path[len(route.Path):], `/\`) {
+					literal = route
+				}
+				owns := route != nil && route != c.route && (literal == c.route && !isKept || below(loosest, own) && search.isClaimedBy(&c, literal, loosest[len(own):]))
 				if isFound := slices.Contains(owners, c.route); ok && isFound != owns && (owns || !isInDoubt) {
 					t.Fatalf("seed %d: %s finds other owners than a scan", seed, path)
 				}

@@ -132,7 +132,7 @@ func (t *routes) AppendOwners(dst []*front.Route, own *front.Route, authority, p
 	}
 	switch {
 	case !ok || !t.hasSeveralHosts:
-	case s.bySlashes(found, own) == nil, own.Ownership != nil && !found.has(own):
+	case !s.servesPath(found, own), own.Ownership != nil && !found.has(own):
 		ok = s.searchByName(nil)
 	case len(authority) > 0 && t.named[string(authority)] != found:
 		ok = s.searchByName(found)
@@ -188,7 +188,7 @@ func (s *ownerSearch) searchByName(end *host) (ok bool) {
 // searchHost adds the owners at a host that does not serve the request, and reports whether it has a route for the path.
 func (s *ownerSearch) searchHost(h *host) (serves, ok bool) {
 	route := s.routeAt(h)
-	serves = s.bySlashes(h, route) != nil
+	serves = s.servesPath(h, route)
 	for route != nil && s.add(route) && !s.leadsWhereOwnDoes(route) {
 		route = h.above(route, s.kind)
 	}
@@ -211,9 +211,14 @@ func (s *ownerSearch) balancesOwn(r *front.Route) bool {
 // searchBelow adds the accepts of h to which the path belongs in other readings than the literal one, which leads to literal.
 // That may be nil.
 func (s *ownerSearch) searchBelow(h *host, literal *front.Route) (ok bool) {
-	if outer := s.bySlashes(h, literal); outer != literal {
-		if literal = outer; outer != nil && !s.add(outer) {
+	if outer := h.bySlashes(s.path, s.kind, literal); outer != literal {
+		isKept := s.keepsPath(h, literal)
+		if !isKept && outer != nil && !s.add(outer) {
 			return false
+		}
+		// For a server that drops the parameter, /chat;x/y belongs to /chat/, to which /chat is no exception.
+		if !isKept || bytes.ContainsAny(s.path[len(literal.Path):], `/\%`) {
+			literal = outer
 		}
 	}
 	return h.claimants.IsEmpty() || h.claimants.Walk(s.path, func(all []claimant, last readings.Segment, rest []byte) bool {

@@ -24,6 +24,7 @@ type routes struct {
 	byDomain                                       map[string][]*host              // those in wildcards, without the port
 	behind                                         map[*front.Route][]*front.Route // by balancer, see routesBehind
 	urlsOf                                         map[*front.Route]*serviceURLs   // nil for a service with one URL
+	openBalancers                                  map[*front.Route]bool           // see isOpenBalancer
 	firstHost                                      *host                           // of the first accept,
 	firstAuthority                                 string                          // which has this authority
 	hasClaimants, hasSeveralPaths, hasSeveralHosts bool
@@ -49,7 +50,7 @@ func newRoutes() *routes {
 	return &routes{
 		named: make(map[string]*host), others: make(map[string]*host), wildcards: make(map[string]*host),
 		byName: make(map[string][]*host), byDomain: make(map[string][]*host), behind: make(map[*front.Route][]*front.Route),
-		urlsOf: make(map[*front.Route]*serviceURLs),
+		urlsOf: make(map[*front.Route]*serviceURLs), openBalancers: make(map[*front.Route]bool),
 	}
 }
 

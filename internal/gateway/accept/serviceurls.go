@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
@@ -80,12 +81,11 @@ func (ls *Listeners) urlsOf(c *conf.Service, o *resolve.Ownership) *serviceURLs 
 }
 
 // match finds the best URL for a request that names the host, and that the accept with that path serves. It returns the rank
-// of its host, or 0 without any, and the balancers that have that host. A balancer with a pattern counts only if a member has
-// signed the request, since a client could otherwise name any host below it.
-func (u *serviceURLs) match(name []byte, path string, isRelayed bool) (balancers []*front.Route, rank int) {
+// of its host, or 0 without any, and the balancers that have that host. Those with a pattern count only with allBalancers.
+func (u *serviceURLs) match(name []byte, path string, allBalancers bool) (balancers []*front.Route, rank int) {
 	for isExact := true; len(name) <= resolve.MaxHostName; isExact = false {
 		rank = rankOf(name, isExact)
-		if list := u.balancers[hostPattern{string(name), isExact}]; list != nil && (isExact || isRelayed) {
+		if list := u.balancers[hostPattern{string(name), isExact}]; list != nil && (isExact || allBalancers) {
 			return list, rank
 		}
 		if rank == 0 || u.accepts[acceptURL{hostPattern{string(name), isExact}, path}] {
@@ -111,7 +111,12 @@ func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path
 	var balancers []*front.Route
 	rest, isCovered := bytes.CutPrefix(path, []byte(own.Path))
 	if urls := t.urlsOf[own]; urls != nil && isCovered && (!isBeside(path, own) || !s.servesSiteAbove(nil)) {
-		balancers, s.lowestRank = urls.match(http1.TrimPort(host), own.Path, isRelayed)
+		name := http1.TrimPort(host)
+		balancers, s.lowestRank = urls.match(name, own.Path, true)
+		// A pattern matches the hosts of other sites too, and any client can claim to be relayed.
+		if !isRelayed && slices.ContainsFunc(balancers, func(b *front.Route) bool { return !s.isOpenAt(b.Path, rest) }) {
+			balancers, s.lowestRank = urls.match(name, own.Path, false)
+		}
 	}
 	if balancers == nil {
 		ok = s.searchByName(nil)
@@ -119,6 +124,25 @@ func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path
 		ok = s.searchBalancers(balancers, rest)
 	}
 	return s.owners, ok
+}
+
+// isOpenAt reports whether any client can have this request forwarded by asking a balancer of this port for path and rest, at
+// the same host. Forging that host then gains it nothing. This is never so at an http.proxy, whose balancer redirects.
+func (s *ownerSearch) isOpenAt(path string, rest []byte) bool {
+	if s.own.Site != nil || s.own.Ownership.IsForSite {
+		return false
+	}
+	kind := resolve.KindWebSocket
+	if s.own.Events {
+		kind = resolve.KindHTTP
+	}
+	r, below := s.Route(s.authority, replacePrefix(s.own.Path, path, rest), kind)
+	return s.openBalancers[r] && r.Path == path && s.balancesOwn(r) && (len(below) == 0 || r.Subpaths != nil && r.Subpaths(below))
+}
+
+// isOpenBalancer reports whether r, a route of c, is a balancer that may serve any client here.
+func isOpenBalancer(r *front.Route, c *conf.Service) bool {
+	return c.Balancer != nil && c.Balancer.Mode != conf.RedirectAll && !choosesClients(r)
 }
 
 // searchBalancers adds the owners of a request that has rest behind the path of its accept, and whose client has asked one of

@@ -264,6 +264,7 @@ func (ls *Listeners) bindAccept(p *port, c *conf.Service, a *conf.Accept) error 
 	p.Head.DotSegments = p.Head.DotSegments || r.ForwardsDots
 	if r.Balancer != nil {
 		p.routes.behind[r] = routesBehind(ls, a.URI)
+		p.routes.openBalancers[r] = isOpenBalancer(r, c)
 	}
 	if urls := ls.urlsOf(c, r.Ownership); urls != nil {
 		p.routes.urlsOf[r] = urls
