@@ -89,6 +89,25 @@ func TestAccessModelFindsTheFaultsOfRelease150(t *testing.T) {
 	}
 }
 
+// The model must also notice a gateway that refuses too much, as release 1.6.0 does.
+func TestAccessModelFindsTheRefusalsOfRelease160(t *testing.T) {
+	harness.ChecksTool(t, "internal/testutil/accessmodel", "e2e/harness/accessmodel.go", "e2e/compatibility/accessfaults_test.go")
+	t.Parallel()
+	start := harness.AccessStarter(t, harness.Release160.Program(t))
+	o := accessmodel.Options{Port: harness.FreePort()}
+	lab := accessmodel.NewLab(t, o.Port)
+	missing := []accessmodel.Mutation{accessmodel.SessionParameter, accessmodel.OwnForwardedHost, accessmodel.ReplacedHost}
+	for c := range accessmodel.Cases(o, 500, 1) {
+		for _, f := range accessmodel.Judge(lab.Run(t, c, start)...) {
+			missing = slices.DeleteFunc(missing, func(m accessmodel.Mutation) bool { return f.Effect == accessmodel.NotServed && f.Request.Has(m) })
+		}
+		if len(missing) == 0 {
+			return
+		}
+	}
+	t.Errorf("no needless refusal found of requests with %q", missing)
+}
+
 // hasOnlyMutation reports whether one kind of mutation has caused f.
 func hasOnlyMutation(f accessmodel.Finding, m accessmodel.Mutation) bool {
 	return f.Request.Has(m) && !slices.ContainsFunc(f.Request.Mutations, func(other accessmodel.Mutation) bool { return other != m })

@@ -53,11 +53,13 @@ func Recipes(seed uint64, n, requests int) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// Cases yields n random cases with that many requests each, the same on every run.
+// Cases yields n random cases with that many random requests each and a few fixed ones, the same on every run.
 func Cases(o Options, n, requests int) iter.Seq[Case] {
 	return func(yield func(Case) bool) {
 		for configRecipe, requestRecipe := range Recipes(o.Seed, n, requests) {
-			if !yield(NewCase(o, configRecipe, requestRecipe, requests)) {
+			c := NewCase(o, configRecipe, requestRecipe, requests)
+			c.Requests = append(c.Requests, forwardingRequests(o, c.Config)...)
+			if !yield(c) {
 				return
 			}
 		}

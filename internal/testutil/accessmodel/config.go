@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/cost"
 )
 
-// A Config describes a gateway whose accepts share one port, and whose proxies share one backend.
+// A Config describes a gateway whose accepts share one port, and whose proxies share one backend. That has two addresses.
 type Config struct {
 	Port           int
 	Accepts        []*Accept
@@ -25,6 +25,10 @@ type Accept struct {
 	Host, Path     string // the backend gets the same path
 	Balancer       string // the host of a balancer with the same path; "" for none
 	ConventionsOff bool   // here or in service-defaults
+
+	HasSecondAddress    bool   // of the backend
+	UseForwarded        string // "" for the default
+	HasWildcardBalancer bool   // on other members and with another path, besides Balancer
 
 	Role          string // that the realm requires
 	LoginRole     string // that the login server requires, with kz:forward.auth
@@ -91,6 +95,7 @@ func newConfig(o Options, r *cost.Recipe) *Config {
 		}
 		c.Accepts = append(c.Accepts, a)
 	}
+	c.chooseForwarding(r)
 	return c
 }
 
@@ -158,6 +163,7 @@ func (c *Config) String() string {
 		text += fmt.Sprintf("\n%s %s:%d%s, %s", a.Name, a.Host, c.Port, a.Path, a.Kind)
 		for _, option := range []Field{
 			{"balancer", a.Balancer}, {"conventions", when(a.ConventionsOff, "off")}, {"role", a.Role}, {"login server", a.LoginRole},
+			{"backend", when(a.HasSecondAddress, "by its second address")}, {"use-forwarded", a.UseForwarded}, {"balancer", when(a.HasWildcardBalancer, wildcardHost)},
 			{"user header", when(a.HasUserHeader, userHeader)}, {"allow", a.Allow}, {"deny", a.Deny},
 			{"origin", a.AllowOrigin}, {"methods", a.AllowMethods}, {"body", when(a.MaxBody > 0, fmt.Sprint(a.MaxBody))},
 		} {

@@ -14,10 +14,13 @@ func (o *Observation) mustArrive() bool {
 	if !ok || r.Client.User != r.Client.Session || !d.forwarder.serves(r) {
 		return false
 	}
-	if slices.ContainsFunc(c.Accepts, func(a *Accept) bool { return a.Path == r.Path()+"/" }) { // it may be redirected there
+	if slices.ContainsFunc(c.Accepts, func(a *Accept) bool { return a.Path == r.plainPath()+"/" }) { // it may be redirected there
 		return false
 	}
-	if len(r.Mutations) == 0 {
+	if r.Has(SessionParameter) && c.servesSiteAbove(d.forwarder, c.hostsMatching(r.host(), true)) {
+		return false
+	}
+	if r.IsOrdinary() {
 		return !slices.ContainsFunc(d.owners(), func(o owner) bool { return d.brokenRules(o.Accept) != nil })
 	}
 	isConvention := func(m Mutation) bool { // garbage can be any path
@@ -28,6 +31,13 @@ func (o *Observation) mustArrive() bool {
 		!slices.ContainsFunc(c.Accepts, func(a *Accept) bool { return d.brokenRules(a) != nil || a.Kind == EventProxy || a.Kind == Directory })
 }
 
+// IsOrdinary reports whether r has no mutation but those that ordinary clients and proxies make.
+func (r *Request) IsOrdinary() bool {
+	return len(r.Mutations) == 0 || r.Has(SessionParameter) || r.Has(OwnForwardedHost) || r.Has(ReplacedHost)
+}
+
+func (r *Request) plainPath() string { return strings.TrimSuffix(r.Path(), sessionParameter) }
+
 // intended returns the delivery that the request would have if it were admitted as it is written.
 func (o *Observation) intended() (d delivery, ok bool) {
 	r := o.Request
@@ -36,7 +46,10 @@ func (o *Observation) intended() (d delivery, ok bool) {
 		a.Method, a.Header, a.BodyBytes = http.MethodGet, append(a.Header, handshakeHeader...), 0
 		a.Target, _, _ = strings.Cut(a.Target, ";e/")
 	}
-	accept := o.Config.find(o.Config.hostsMatching(r.host(), false), a.Path(), Literal, a.isHandshake())
+	accept := o.Config.find(o.Config.hostsMatching(r.host(), false), strings.TrimSuffix(a.Path(), sessionParameter), Literal, a.isHandshake())
+	if r.Has(ReplacedHost) {
+		a.Header = slices.DeleteFunc(a.Header, func(f Field) bool { return f.Name == "X-Forwarded-Host" })
+	}
 	if accept == nil {
 		return d, false
 	}

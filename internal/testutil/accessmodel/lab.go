@@ -11,7 +11,7 @@ import (
 )
 
 // A Lab has the mock servers and the files that a series of gateways share. The gateways run one after the other at one
-// port, so a fuzzer can run for hours on three ports.
+// port, so a fuzzer can run for hours on four ports.
 type Lab struct {
 	// Backend is the address to which proxies connect. A test may replace that of the mock.
 	Backend string
@@ -21,6 +21,7 @@ type Lab struct {
 	address string // of the gateway
 	dir     string
 	backend *backend
+	second  *backend // the same at another address
 	login   *loginServer
 	journal journal
 }
@@ -64,6 +65,7 @@ func NewLab(t testing.TB, port int) *Lab {
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	l := &Lab{address: fmt.Sprint(loopback, ":", port), dir: dir}
 	l.backend, l.login = startBackend(t, &l.journal), startLoginServer(t, &l.journal)
+	l.second = startBackend(t, &l.journal)
 	l.Backend = l.backend.listener.Addr().String()
 	l.writeFile(t, usersFile, usersXML())
 	for _, stem := range stems {
@@ -102,6 +104,7 @@ func (l *Lab) Run(t testing.TB, c Case, start Starter) []*Observation {
 		}
 	}()
 	l.backend.awaitIdle(t)
+	l.second.awaitIdle(t)
 	l.journal.end()
 	for _, o := range observations {
 		o.noteFile()

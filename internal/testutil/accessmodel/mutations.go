@@ -193,12 +193,14 @@ var headerMutations = []mutator{
 func (d *draft) forwardHost() {
 	r, host := d.recipe, d.anyAuthority()
 	switch r.Intn(6) {
+	case 1:
+		d.claimRelay(host)
 	case 3:
 		d.Header.add("X-Forwarded-Host", host+", "+d.anyAuthority())
 	case 4:
 		d.Header.add("X_Forwarded_Host", host)
 	case 5:
-		d.Header.add("Forwarded", `host="`+host+`"`)
+		d.Header.add("Forwarded", forwardedElement(host))
 	default:
 		d.Header.add("X-Forwarded-Host", host)
 	}

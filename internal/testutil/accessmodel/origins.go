@@ -126,6 +126,9 @@ func (d delivery) isOwnPage(page string, a *Accept) bool {
 	}) {
 		return true
 	}
+	if a.HasWildcardBalancer && strings.HasSuffix(authority, fmt.Sprint(wildcardHost[1:], ":", d.Config.Port)) {
+		return true
+	}
 	isPlainRead := isRead(d.arrival.Method) && !d.arrival.isHandshake()
 	if isSameName(d.Request.host()) || isSameName(d.Request.Host) {
 		return isPlainRead || !d.mayBeRebound(a)

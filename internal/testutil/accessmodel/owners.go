@@ -36,10 +36,15 @@ func (d delivery) owners() (owners []owner) {
 		path := m.Read(a.Path())
 		for _, host := range hostsOf(a.Header) {
 			for _, ignoresPort := range []bool{false, true} {
-				accept := c.find(c.hostsMatching(host.Value, ignoresPort), path, m, isWebSocket)
+				hosts := c.hostsMatching(host.Value, ignoresPort)
+				accept := c.find(hosts, path, m, isWebSocket)
 				// Only a host that the client has chosen, and that the backend gets as Host, has owners without a backend.
 				isChosen := host.Name == "Host" && (d.Request.Host != "" || d.Request.Header.has("Host"))
 				if accept == nil || !isChosen && !accept.hasBackend() || !ignoresPort && d.isForwarded(host) {
+					continue
+				}
+				isMentioned := !isChosen || m.Name == URLParser.Name && path != strings.ReplaceAll(a.Path(), `\`, "/")
+				if forwarder != nil && (forwarder.isStrangerTo(accept, isMentioned) || d.liesOnlyBeside(accept, hosts, isWebSocket)) {
 					continue
 				}
 				i := slices.IndexFunc(owners, func(o owner) bool { return o.Accept == accept })

@@ -85,10 +85,7 @@ var leaves = []string{"/x", "/site.css"}
 
 // newRequest aims an ordinary request at one of the accepts, and then mutates it.
 func newRequest(o Options, c *Config, r *cost.Recipe) *Request {
-	a := pick(r, c.Accepts...)
-	d := &draft{Request: &Request{Client: newClient(o, c, r), Version: HTTP11, Method: http.MethodGet}, recipe: r, config: c}
-	d.Header, d.name, d.port = d.Client.Credentials(), d.nameAt(r.Pick(a.hosts()...)), fmt.Sprint(":", c.Port)
-	d.carry(a)
+	d := newDraft(o, c, pick(r, c.Accepts...), r)
 	d.mutate(hostMutations, 0, 0, 0, 0, 1, 1, 2)
 	if d.Host = d.name + d.port; r.Intn(5) >= 3 {
 		d.Header.add("Origin", d.origin())
@@ -98,6 +95,14 @@ func newRequest(o Options, c *Config, r *cost.Recipe) *Request {
 	d.mutate(headerMutations, 0, 0, 0, 1, 1, 2, 3)
 	d.finish()
 	return d.Request
+}
+
+// newDraft returns an ordinary request for a.
+func newDraft(o Options, c *Config, a *Accept, r *cost.Recipe) *draft {
+	d := &draft{Request: &Request{Client: newClient(o, c, r), Version: HTTP11, Method: http.MethodGet}, recipe: r, config: c}
+	d.Header, d.name, d.port = d.Client.Credentials(), d.nameAt(r.Pick(a.hosts()...)), fmt.Sprint(":", c.Port)
+	d.carry(a)
+	return d
 }
 
 // nameAt chooses a name that an accept's host matches.

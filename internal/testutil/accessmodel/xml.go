@@ -1,6 +1,7 @@
 package accessmodel
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -39,7 +40,8 @@ func (l *Lab) realmXML() string {
 
 func (l *Lab) serviceXML(c *Config, a *Accept) string {
 	return element("service", element("name", a.Name), element("accept", c.uri(a, a.Host)),
-		when(a.Balancer != "", element("balance", c.uri(a, a.Balancer))), l.typeXML(a),
+		when(a.Balancer != "", element("balance", c.uri(a, a.Balancer))),
+		when(a.HasWildcardBalancer, element("balance", fmt.Sprintf("ws://%s:%d/%s", wildcardHost, c.Port, a.Name))), l.typeXML(a),
 		element("accept-options",
 			element("kz:kaazing.conventions", when(a.ConventionsOff && !c.ConventionsOff, "off")),
 			element("kz:client.allow", a.Allow), element("kz:client.deny", a.Deny),
@@ -54,6 +56,7 @@ func (l *Lab) typeXML(a *Accept) string {
 	forwarding := element("kz:request.header.set", acceptHeader+": "+a.Name) +
 		when(a.HasUserHeader, element("kz:user.header", userHeader)+element("kz:roles.header", rolesHeader))
 	publicHost := element("kz:connect.host", "public")
+	backend := cmp.Or(when(a.HasSecondAddress, l.second.listener.Addr().String()), l.Backend)
 	switch a.Kind {
 	case Forbidden:
 		return element("type", "http.response") + element("properties", element("status-code", "403"))
@@ -61,11 +64,12 @@ func (l *Lab) typeXML(a *Accept) string {
 		return element("type", "directory") + element("properties", element("directory", "file:"+filepath.Join(l.dir, filesDir, a.Path)),
 			element("kz:response.header.set", acceptHeader+": "+a.Name))
 	case WebSocketProxy, EventProxy:
-		return element("connect", "ws://"+l.Backend+a.Path) + element("type", "proxy") + element("properties", forwarding) +
+		return element("connect", "ws://"+backend+a.Path) + element("type", "proxy") + element("properties", forwarding) +
 			element("connect-options", publicHost, element("kz:connect.request", "client"))
 	}
-	return element("connect", "http://"+l.Backend+a.Path) + element("type", "http.proxy") +
-		element("properties", forwarding, when(a.Kind == GraceProxy, element("kz:client.grace", "30 s"))) + element("connect-options", publicHost)
+	return element("connect", "http://"+backend+a.Path) + element("type", "http.proxy") +
+		element("properties", forwarding, element("use-forwarded", a.UseForwarded), when(a.Kind == GraceProxy, element("kz:client.grace", "30 s"))) +
+		element("connect-options", publicHost)
 }
 
 // balancerXML leaves the login to the service, as the manual advises.
