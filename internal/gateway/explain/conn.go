@@ -14,6 +14,7 @@ type dryConn struct {
 	transport.Defaults
 	Remote, Local netip.AddrPort
 	Written       []byte
+	Aborted       bool
 }
 
 // Write implements [session.Transport], as the following methods do.
@@ -32,7 +33,7 @@ func (*dryConn) Pause()                       {}
 func (*dryConn) Resume()                      {}
 func (*dryConn) Close()                       {}
 func (*dryConn) CloseFast()                   {}
-func (*dryConn) Abort()                       {}
+func (c *dryConn) Abort()                     { c.Aborted = true }
 
 // Loop and Move are what a listener expects of its connections.
 func (*dryConn) Loop() *engine.Loop        { return nil }

@@ -48,6 +48,7 @@ var commands = []struct {
 	{"http://@GW/api -X POST -H Content-Length:11 -H Expect:100-continue", 0, "Outcome forward"},
 	{"ws://@GW/chat -H Origin:https://other.test", 1, "403|origin chat"},
 	{"ws://@GW/chat -H Sec-WebSocket-Protocol:x-kaazing-handshake", 1, "unknown"},
+	{`ws://@GW/chat?q={"a":1}`, 1, "refuse (502|a handshake cannot carry"},
 	{"ws://@GW/balanced", 0, "Balancer serve ws://@GW/chat|Backend GET ws://@APP/room?key=(secret)"},
 	{"ws://@GW/balanced -H Kz-Redirect:follow", 0, "redirect (302"},
 	{"sse://@GW/feeds/", 0, "Outcome relay|Balancer relay http://@GW/feed/"},

@@ -52,6 +52,10 @@ func (r *run) Open(route *front.Route, req *session.Request) {
 	if p, ok := r.ServiceOf(c).(proxy); ok {
 		to := p.Preview(r.worker.Worker, req)
 		r.forward(route, c.Proxy.Upstream.Policy, to, r.loop.Dialed.Written)
+		if dialed := &r.loop.Dialed; route.Forwards && dialed.Aborted && len(dialed.Written) == 0 {
+			r.e.Backend, r.e.Status = nil, http.StatusBadGateway
+			r.conclude(api.OutcomeRefuse, "the request has a character that a handshake cannot carry; escape it in the path and the query")
+		}
 	} else if route.Balancer != nil {
 		r.conclude(api.OutcomeRelay, "the target applies its own rules")
 	} else {
