@@ -73,15 +73,15 @@ func (c *Config) servesSiteAbove(f *Accept, hosts []string) bool {
 // forwardingRequests returns the requests for each proxy that random mutations would seldom make by themselves.
 func forwardingRequests(o Options, c *Config) (requests []*Request) {
 	for _, a := range c.Accepts {
+		if !a.IsHTTPProxy() && a.Kind != WebSocketProxy {
+			continue
+		}
 		add := func(m Mutation, apply func(*draft)) {
 			d := newDraft(o, c, a, cost.NewRecipe(nil))
 			d.Host, d.Mutations = d.name+d.port, []Mutation{m}
 			apply(d)
 			d.finish()
 			requests = append(requests, d.Request)
-		}
-		if !a.IsHTTPProxy() && a.Kind != WebSocketProxy {
-			continue
 		}
 		if a.Kind == WebSocketProxy && a.Path == a.stem() {
 			add(SessionParameter, func(d *draft) { d.path += sessionParameter })
@@ -93,6 +93,14 @@ func forwardingRequests(o Options, c *Config) (requests []*Request) {
 				m = ForwardedHost
 			}
 			add(m, func(d *draft) { d.claimRelay(fmt.Sprint(name, ":", c.Port)) })
+		}
+		for _, b := range c.Accepts {
+			if a.IsHTTPProxy() && b.Host != a.Host && strings.HasPrefix(b.Path, a.Path) {
+				add(ForwardedHost, func(d *draft) {
+					d.path = b.stem() + leaves[0]
+					d.Header.add("Forwarded", forwardedElement(d.nameAt(b.Host)))
+				})
+			}
 		}
 	}
 	return requests
