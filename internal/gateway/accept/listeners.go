@@ -50,15 +50,15 @@ type Listeners struct {
 	socketAt         map[socketKey]*socket
 	resolved         map[conf.Bind][]netip.AddrPort // of the binds that depend on the host
 	filtersAddresses bool                           // any service does
-	serviceURLs      map[*conf.Service]*serviceURLs // see [Listeners.urlsOf]
-	anyPortOf        map[*front.Route]*port         // one of the ports at which each route is bound
-	both             map[uint16]bool                // ports at which one socket for [::] hears IPv4 too
-	mayHaveOwners    bool                           // some port may; see owners.go
-	verifiesClients  bool                           // a socket asks for client certificates
-	binding          sync.Mutex                     // guards what sockets listen with, and closed; loops never take it
-	closed           bool                           // nothing listens any more
-	drained          atomic.Bool                    // see ClientPorts
-	holding          atomic.Bool                    // see Upgrade.AvoidHTTP2
+	serviceURLs      urlCache
+	anyPortOf        map[*front.Route]*port // one of the ports at which each route is bound
+	both             map[uint16]bool        // ports at which one socket for [::] hears IPv4 too
+	mayHaveOwners    bool                   // some port may; see owners.go
+	verifiesClients  bool                   // a socket asks for client certificates
+	binding          sync.Mutex             // guards what sockets listen with, and closed; loops never take it
+	closed           bool                   // nothing listens any more
+	drained          atomic.Bool            // see ClientPorts
+	holding          atomic.Bool            // see Upgrade.AvoidHTTP2
 	pacing           pacingLog
 }
 

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
@@ -111,3 +113,170 @@ func (p *port) logIgnoredHost(sender session.Transport, route *front.Route, host
 
 const ignoredHostRemedy = "if the host is yours, add an <accept> with it to the service (behind a balancer: to the balancer, and as a <balance> to the service), " +
 	"and set <tcp.bind> to the address that the proxy connects to; otherwise have the proxy overwrite X-Forwarded-Host and Forwarded"
+
+// A backend may hear of another host than the one by which its request was routed. If the service itself is published under
+// that host, the request has the owners of that URL, at whichever address the URL is bound. Accepts to which the URL is an
+// exception, such as a login at / or a catch-all for any host, do not own it.
+
+// A hostPattern is the host of an accept URI, without its port. The zero value matches any host.
+type hostPattern struct {
+	name    string // or the domain of a wildcard
+	isExact bool
+}
+
+// rankOf is higher for the better of two patterns that match one host, and 0 for any host.
+func rankOf(name []byte, isExact bool) int {
+	if isExact {
+		return math.MaxInt16
+	}
+	return len(name)
+}
+
+func patternsOf(u conf.URI) (patterns []hostPattern) {
+	hosts := hostsIn([]conf.URI{u})
+	for _, name := range hosts.Names {
+		patterns = append(patterns, hostPattern{name: name, isExact: true})
+	}
+	for _, domain := range hosts.Domains {
+		patterns = append(patterns, hostPattern{name: domain})
+	}
+	if hosts.Any {
+		patterns = append(patterns, hostPattern{})
+	}
+	return patterns
+}
+
+// serviceURLs are the URLs under which one service is published. They are immutable.
+type serviceURLs struct {
+	accepts map[acceptURL]bool
+	// balancers stand in for routes that this port, or this member, may lack. Each has only a path and the service's Ownership.
+	balancers map[hostPattern][]*front.Route
+}
+
+type acceptURL struct {
+	host hostPattern
+	path string
+}
+
+// A urlCache lets all routes and ports of a service share its URLs.
+type urlCache map[*conf.Service]*serviceURLs
+
+// urlsOf returns the URLs of c, whose routes have the ownership o. It is nil if c has only one.
+func (cache urlCache) urlsOf(c *conf.Service, o *resolve.Ownership) *serviceURLs {
+	site := cmp.Or(c.Site, c)
+	if urls := cache[site]; urls != nil || len(site.Accepts)+len(site.Balances) == 1 {
+		return urls
+	}
+	urls := &serviceURLs{accepts: make(map[acceptURL]bool), balancers: make(map[hostPattern][]*front.Route)}
+	for _, a := range site.Accepts {
+		for _, p := range patternsOf(a.URI) {
+			urls.accepts[acceptURL{p, a.URI.Path}] = true
+		}
+	}
+	for _, u := range site.Balances {
+		balancer := &front.Route{Ownership: o}
+		balancer.Path = u.Path
+		for _, p := range patternsOf(u) {
+			urls.balancers[p] = append(urls.balancers[p], balancer)
+		}
+	}
+	cache[site] = urls
+	return urls
+}
+
+// match finds the best URL for a request that names the host, and that the accept with that path serves. It returns the rank
+// of its host, or 0 without any, and the balancers that have that host. Those with a pattern count only with allBalancers.
+func (u *serviceURLs) match(name []byte, path string, allBalancers bool) (balancers []*front.Route, rank int) {
+	for isExact := true; len(name) <= resolve.MaxHostName; isExact = false {
+		rank = rankOf(name, isExact)
+		if list := u.balancers[hostPattern{string(name), isExact}]; list != nil && (isExact || allBalancers) {
+			return list, rank
+		}
+		if rank == 0 || u.accepts[acceptURL{hostPattern{string(name), isExact}, path}] {
+			return nil, rank
+		}
+		name, _ = http1.CutLabel(name)
+	}
+	return nil, 0
+}
+
+// appendOwnersAt is [resolve.Routes].AppendOwnersAt.
+func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path []byte, kind resolve.Kind, isRelayed bool) (_ []*front.Route, ok bool) {
+	if !t.mayHaveOwners() {
+		return dst, true
+	}
+	s := ownerSearch{routes: t, owners: dst, first: len(dst), authority: host, path: path, kind: kind, own: own}
+	if len(host) == 0 {
+		h, _, _ := t.find(nil, path, withoutSession(kind), nil)
+		if _, ok := s.searchHost(cmp.Or(h, t.firstHost)); !ok {
+			return s.owners, false
+		}
+	}
+	var balancers []*front.Route
+	rest, isCovered := bytes.CutPrefix(path, []byte(own.Path))
+	if urls := t.urlsOf[own]; urls != nil && isCovered && (!isBeside(path, own) || !s.servesSiteAbove(nil)) {
+		name := http1.TrimPort(host)
+		balancers, s.lowestRank = urls.match(name, own.Path, true)
+		// A pattern matches the hosts of other sites too, and any client can claim to be relayed.
+		if !isRelayed && slices.ContainsFunc(balancers, func(b *front.Route) bool { return !s.isOpenAt(b.Path, rest) }) {
+			balancers, s.lowestRank = urls.match(name, own.Path, false)
+		}
+	}
+	if balancers == nil {
+		ok = s.searchByName(nil)
+	} else {
+		ok = s.searchBalancers(balancers, rest)
+	}
+	return s.owners, ok
+}
+
+// isOpenAt reports whether any client can have this request forwarded by asking a balancer of this port for path and rest, at
+// the same host. Forging that host then gains it nothing. This is never so at an http.proxy, whose balancer redirects.
+func (s *ownerSearch) isOpenAt(path string, rest []byte) bool {
+	if s.own.Site != nil || s.own.Ownership.IsForSite {
+		return false
+	}
+	kind := resolve.KindWebSocket
+	if s.own.Events {
+		kind = resolve.KindHTTP
+	}
+	r, below := s.Route(s.authority, replacePrefix(s.own.Path, path, rest), kind)
+	return s.openBalancers[r] && r.Path == path && s.balancesOwn(r) && (len(below) == 0 || r.Subpaths != nil && r.Subpaths(below))
+}
+
+// isOpenBalancer reports whether r, a route of c, is a balancer that may serve any client here.
+func isOpenBalancer(r *front.Route, c *conf.Service) bool {
+	return c.Balancer != nil && c.Balancer.Mode != conf.RedirectAll && !choosesClients(r)
+}
+
+// searchBalancers adds the owners of a request that has rest behind the path of its accept, and whose client has asked one of
+// balancers. The member's own path counts only at better hosts than theirs, to which a balancer is no exception.
+func (s *ownerSearch) searchBalancers(balancers []*front.Route, rest []byte) (ok bool) {
+	s.lowestRank++
+	ok = s.searchByName(nil)
+	s.lowestRank--
+	for _, b := range balancers {
+		s.balancer, s.path = b, replacePrefix(s.own.Path, b.Path, rest)
+		ok = ok && s.searchByName(nil)
+	}
+	return ok
+}
+
+// replacePrefix returns the path at the accept path to that stands for from + rest.
+func replacePrefix(from, to string, rest []byte) []byte {
+	if len(rest) > 0 {
+		if to = strings.TrimSuffix(to, "/"); strings.HasSuffix(from, "/") || to == "" && rest[0] != '/' {
+			to += "/"
+		}
+	}
+	return append([]byte(to), rest...)
+}
+
+// routeAt returns the route of the path at h, or nil. At the host of the balancer, only an accept below that takes its place.
+func (s *ownerSearch) routeAt(h *host) *front.Route {
+	r := h.ownerOf(s.path, s.kind)
+	if b := s.balancer; b != nil && h.rank == s.lowestRank && (r == nil || len(r.Path) <= len(b.Path)) {
+		return b
+	}
+	return r
+}

@@ -133,7 +133,7 @@ func (ls *Listeners) newPort(secure bool) *port {
 // Plan groups the accepts of all services by socket. Wildcard addresses come
 // first, the one of IPv6 before all, because they hear what comes to others.
 func (ls *Listeners) Plan() error {
-	ls.serviceURLs = make(map[*conf.Service]*serviceURLs)
+	ls.serviceURLs = make(urlCache)
 	ls.anyPortOf, ls.socketAt = make(map[*front.Route]*port), make(map[socketKey]*socket)
 	ls.filtersAddresses = filtersAddresses(ls.Config)
 	ls.resolved = make(map[conf.Bind][]netip.AddrPort)
@@ -266,7 +266,7 @@ func (ls *Listeners) bindAccept(p *port, c *conf.Service, a *conf.Accept) error 
 		p.routes.behind[r] = routesBehind(ls, a.URI)
 		p.routes.openBalancers[r] = isOpenBalancer(r, c)
 	}
-	if urls := ls.urlsOf(c, r.Ownership); urls != nil {
+	if urls := ls.serviceURLs.urlsOf(c, r.Ownership); urls != nil {
 		p.routes.urlsOf[r] = urls
 	}
 	p.addRoute(a.URI, bindingOf(a, r))
