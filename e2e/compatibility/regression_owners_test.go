@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -14,7 +15,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
-	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 const ownersLogin = "<realm-name>demo</realm-name><authorization-constraint><require-valid-user/></authorization-constraint>"
@@ -43,17 +43,30 @@ func (s ownersSetup) config(trusted, services string) string {
 	return harness.Realm("Basic") + "<service-defaults>" + harness.Options(options...) + "</service-defaults>" + services
 }
 
-// backend starts a server that accepts every request and handshake, and returns its address.
-func (s ownersSetup) backend() string {
-	server := freeport.NewServer(s.t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if key := r.Header.Get("Sec-WebSocket-Key"); key != "" {
-			w.Header()["Upgrade"], w.Header()["Connection"] = []string{"websocket"}, []string{"Upgrade"}
-			w.Header().Set("Sec-WebSocket-Accept", harness.AcceptOf(key))
-			w.WriteHeader(http.StatusSwitchingProtocols)
+// serve starts a backend, and returns its address. respond returns the status and the header lines for a request.
+func (s ownersSetup) serve(respond func(c net.Conn, r *http.Request) string) string {
+	return harness.NewServer(s.t, s.Network+".250", func(c net.Conn) {
+		defer c.Close()
+		for in := bufio.NewReader(c); ; {
+			r, err := http.ReadRequest(in)
+			if err != nil {
+				return
+			}
+			fmt.Fprintf(c, "HTTP/1.1 %s\r\n\r\n", respond(c, r))
 		}
-	}))
-	s.t.Cleanup(server.Close)
-	return server.Listener.Addr().String()
+	}).Addr
+}
+
+const ownersPage = "200 OK\r\nContent-Length: 0"
+
+// backend starts a server that accepts every request and handshake.
+func (s ownersSetup) backend() string {
+	return s.serve(func(_ net.Conn, r *http.Request) string {
+		if key := r.Header.Get("Sec-WebSocket-Key"); key != "" {
+			return "101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: " + harness.AcceptOf(key)
+		}
+		return ownersPage
+	})
 }
 
 func ownersSite(host, backend, more string) string {
@@ -206,18 +219,18 @@ func blameFor(status int, line string) func(*testing.T, string) error {
 }
 
 func backendLoginOfPreviousClient(t *testing.T, program string) error {
-	var loggedIn atomic.Value // the address of the connection
-	backend := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Authorization") != "" {
-			loggedIn.Store(r.RemoteAddr)
-		}
-		if loggedIn.Load() != r.RemoteAddr {
-			w.WriteHeader(http.StatusUnauthorized)
-		}
-	}))
-	t.Cleanup(backend.Close)
 	s := newOwnersSetup(t, program, 1)
-	s.Run(0, s.config("127.0.0.0/8", ownersSite("www.test", backend.Listener.Addr().String(), "")))
+	var loggedIn atomic.Value // a connection
+	backend := s.serve(func(c net.Conn, r *http.Request) string {
+		if r.Header.Get("Authorization") != "" {
+			loggedIn.Store(c)
+		}
+		if loggedIn.Load() != c {
+			return "401 Unauthorized\r\nContent-Length: 0"
+		}
+		return ownersPage
+	})
+	s.Run(0, s.config("127.0.0.0/8", ownersSite("www.test", backend, "")))
 	login := s.page("www.test", "X-Forwarded-For: "+previousClient, "Authorization: Negotiate YWJj")
 	return errors.Join(
 		s.expect(http.StatusOK, login, s.page("www.test", "X-Forwarded-For: "+previousClient)),
