@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -151,47 +150,35 @@ type stalledSession struct {
 	client, backend *harness.WSConn
 }
 
-// slotsComeBack fills both slots of a backend with sessions that end in that way, and then opens another WebSocket.
+// slotsComeBack opens sessions at a backend with two slots, and ends each in that way. There are many, because a race
+// decides whether one keeps its slot.
 func slotsComeBack(t *testing.T, program string, end func(*testing.T, stalledSession)) error {
 	r, backends := harness.NewRig(t, 1), make(chan *harness.WSConn, 2)
 	m := r.Members[0]
-	var connections atomic.Int32
 	backend := harness.WSBackend(t, m.IP, func(_ *http.Request, c *harness.WSConn) {
-		if connections.Add(1) > 2 {
-			_, _ = io.Copy(io.Discard, c)
-			return
-		}
 		backends <- c
 		<-t.Context().Done()
 	})
 	m.Install(program)
 	r.Run(0, harness.Svc("app", "http.proxy", "http", "/", harness.Elements("connect", "http://"+backend.Addr+"/"), harness.Props(
 		"kz:handover", "any-end", "kz:client.grace", "2 seconds", "kz:connect.maximum", "2", "kz:response.timeout", "1 second")))
-	var sessions []stalledSession
-	for range 2 {
-		c, reply, err := harness.Knock(harness.Plain, m.Addr(), "ws://"+m.Addr()+"/", "Kz-Session: token")
-		if err != nil || reply.Status != http.StatusSwitchingProtocols {
-			t.Fatalf("handshake: %v, %v", reply, err)
+	for i := range 8 {
+		conn, err := harness.Plain(m.Addr())
+		if err != nil {
+			t.Fatal(err)
 		}
-		t.Cleanup(func() { c.Close() })
+		t.Cleanup(func() { conn.Close() })
+		c := &harness.WSConn{Conn: conn, In: bufio.NewReader(conn)}
+		_ = c.SetDeadline(time.Now().Add(20 * time.Second)) // a slot is back after the grace period and a second
+		_, _ = io.WriteString(c, harness.UpgradeRequest(m.Addr(), "/", "Kz-Session: token"))
+		if reply, err := harness.ReadReply(c.In); err != nil || reply.Status != http.StatusSwitchingProtocols {
+			return fmt.Errorf("handshake %d gets %v, %w", i, reply, err)
+		}
 		_ = c.SetDeadline(time.Time{})
 		go func() { _, _ = io.Copy(io.Discard, c) }()
-		sessions = append(sessions, stalledSession{c, harness.Await(t, backends)})
-	}
-	for _, s := range sessions {
+		s := stalledSession{c, harness.Await(t, backends)}
 		s.fillWindow(t)
 		end(t, s)
-	}
-
-	c, err := harness.Plain(m.Addr())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(20 * time.Second)) // the slots are back after the grace period and a second
-	_, _ = io.WriteString(c, harness.UpgradeRequest(m.Addr(), "/"))
-	if reply, err := harness.ReadReply(bufio.NewReader(c)); err != nil || reply.Status != http.StatusSwitchingProtocols {
-		return fmt.Errorf("the next handshake gets %v, %w", reply, err)
 	}
 	return nil
 }
