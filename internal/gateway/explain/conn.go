@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"bytes"
 	"net/netip"
 	"time"
 
@@ -8,6 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/transport"
 )
+
+const continueResponse = "HTTP/1.1 100 Continue\r\n\r\n"
 
 // A dryConn is a connection without a socket, for a dry run. It keeps what is written to it.
 type dryConn struct {
@@ -24,7 +27,6 @@ func (c *dryConn) Lend(p []byte)              { c.Write(p) }
 func (c *dryConn) RemoteAddr() netip.AddrPort { return c.Remote }
 func (c *dryConn) LocalAddr() netip.AddrPort  { return c.Local }
 func (*dryConn) Pending() int                 { return 0 }
-func (*dryConn) Over() bool                   { return false }
 func (*dryConn) SetHighWater(int)             {}
 func (*dryConn) SetLimit(int)                 {}
 func (*dryConn) SetTimeout(time.Duration)     {}
@@ -34,6 +36,12 @@ func (*dryConn) Resume()                      {}
 func (*dryConn) Close()                       {}
 func (*dryConn) CloseFast()                   {}
 func (c *dryConn) Abort()                     { c.Aborted = true }
+
+// Over reports backpressure after a final response, so that the server reads no further request.
+func (c *dryConn) Over() bool {
+	response := bytes.TrimPrefix(c.Written, []byte(continueResponse))
+	return len(response) > 0 && !bytes.HasPrefix(response, []byte("HTTP/1.1 1"))
+}
 
 // Loop and Move are what a listener expects of its connections.
 func (*dryConn) Loop() *engine.Loop        { return nil }

@@ -127,7 +127,7 @@ func (r *run) serve(l *accept.DryListener, request []byte) {
 // readResponse completes the explanation with what the gateway has written to the client.
 func (r *run) readResponse(written []byte) {
 	e := &r.e
-	line, headers := splitHead(strings.TrimPrefix(string(written), "HTTP/1.1 100 Continue\r\n\r\n"))
+	line, headers := splitHead(strings.TrimPrefix(string(written), continueResponse))
 	_, _ = fmt.Sscanf(line, "%s %d", new(string), &e.Status) // it stays 0 without a response
 	e.Headers = slices.DeleteFunc(headers, func(h string) bool { return strings.HasPrefix(h, "Date:") })
 	r.hideResponseHeaders(e.Headers)
