@@ -13,6 +13,6 @@ func Duplicate(s *Socket) (*Socket, error) {
 	if err != nil {
 		return nil, err
 	}
-	second.joinedOn = s.joinedOn
+	second.joinedOn, second.awaited, second.isDuplicate = s.joinedOn, s.awaited, true
 	return second, nil
 }

@@ -84,7 +84,12 @@ var feedScenarios = map[string]func(*feed){
 		f.route("vpn0")
 		f.wantOn("")
 		f.socket = f.keep(Duplicate(f.socket))
-		f.wantOn("")
+		substitute := "vpn0"
+		if f.name != "" { // udp.interface has none
+			substitute = ""
+		}
+		f.wantOn(substitute)
+		f.wantOn(substitute)
 		f.create("eth0", "")
 		f.wantOn("eth0")
 	},

@@ -11,7 +11,8 @@ import (
 
 // Rejoin renews the socket's membership of group if it has ended with its interface. It leaves a membership that stands
 // alone, so that no datagram is lost, and does nothing for a unicast address. Without the name of an interface, the socket
-// stays with the one on which it has joined, wherever the routes lead later. Calls must not overlap.
+// stays with the one on which it has joined, wherever the routes lead later. While that is gone, the first call after [Duplicate]
+// lets the routes choose a substitute. Calls must not overlap.
 func (s *Socket) Rejoin(host *Host, group netip.Addr, name string) error {
 	group = group.Unmap()
 	if !group.IsMulticast() {
@@ -25,7 +26,9 @@ func (s *Socket) Rejoin(host *Host, group netip.Addr, name string) error {
 	if !isJoined {
 		s.leave(group)
 	}
-	name = cmp.Or(name, s.joinedOn.Name)
+	maySubstitute := s.isDuplicate && name == ""
+	s.isDuplicate = false
+	name = cmp.Or(name, s.awaited, s.joinedOn.Name)
 	if name == "" {
 		return s.joinByRoute(group)
 	}
@@ -35,6 +38,8 @@ func (s *Socket) Rejoin(host *Host, group netip.Addr, name string) error {
 	}
 	if err == nil {
 		err = s.moveTo(on, group)
+	} else if maySubstitute && s.joinByRoute(group) == nil {
+		s.awaited, err = name, nil
 	}
 	if err != nil {
 		return fmt.Errorf("group %s on interface %q: %w", group, name, err)
@@ -82,11 +87,11 @@ func (s *Socket) moveTo(on *net.Interface, group netip.Addr) error {
 	if err != nil && !errors.Is(err, syscall.EADDRINUSE) {
 		return err
 	}
-	s.joinedOn = *on
+	s.joinedOn, s.awaited = *on, ""
 	return nil
 }
 
-// joinByRoute joins as [Listen] does. It is for an inherited socket whose interface was gone before the first Rejoin.
+// joinByRoute joins as [Listen] does.
 func (s *Socket) joinByRoute(group netip.Addr) error {
 	m := membershipOf(s.UDPConn, group)
 	_ = m.LeaveGroup(nil, groupAddr(group)) // in IPv6, a dead membership would prevent this one

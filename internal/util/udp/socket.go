@@ -18,7 +18,9 @@ type Socket struct {
 	raw     syscall.RawConn
 	dealing sync.Mutex // held while a datagram is dealt with, and by Hold
 
-	joinedOn net.Interface // as of the latest Rejoin; only the name while that interface is gone
+	joinedOn    net.Interface // as of the latest Rejoin; only the name while that interface is gone
+	awaited     string        // the interface for which joinedOn is a substitute; "" for none
+	isDuplicate bool          // Rejoin has not been called since Duplicate
 }
 
 // NewSocket makes a Socket of c.
