@@ -168,6 +168,16 @@ func TestForwardedHostOfAnAcceptAtAnotherAddress(t *testing.T) {
 	b.reaches(false, b.at, "/ADMIN/x", "X-Forwarded-Host: localhost")
 }
 
+func TestClientCannotNameAnAcceptAtAnotherAddress(t *testing.T) {
+	t.Parallel()
+	b := newSharedBackend(t)
+	internal := "<accept>http://" + hostPort("localhost", freeport.New(t)) + "/</accept><connect>"
+	start(t, b.realm("Basic", "")+strings.Replace(b.service("/", ""), "<connect>", internal, 1)+b.virtual("0.0.0.0", "/", "", protected))
+	b.reaches(true, b.at, "/x")
+	b.reaches(false, b.at, "/x", "X-Forwarded-Host: localhost")
+	b.reaches(false, b.at, "/x", "Forwarded: host=localhost")
+}
+
 // signed returns the lines with which another member relays a handshake to path, for a client that has asked for host.
 func (b *sharedBackend) signed(g *Gateway, path, host string) []string {
 	i := slices.IndexFunc(upgrade, func(line string) bool { return strings.HasPrefix(line, "Sec-WebSocket-Key: ") })

@@ -7,20 +7,21 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A hostRole says how a backend hears of a host.
-type hostRole uint8
+// A HostRole says how a backend hears of a host.
+type HostRole uint8
 
+// The roles.
 const (
-	hostMentioned hostRole = iota // in a forwarding header or in the path
-	hostSent                      // as its Host header: the request's own, or the one that a trusted proxy has named
-	hostRelayed                   // the same, and a member has signed that it relays the request from a balancer
+	HostMentioned HostRole = iota // in a forwarding header or in the path
+	HostSent                      // as its Host header: the request's own, or the one that a trusted proxy has named
+	HostRelayed                   // the same, and a member has signed that it relays the request from a balancer
 )
 
 // A hostList has the forwarded hosts that a backend hears of, each behind the prefix of its role. Snapshots contain it.
 type hostList []byte
 
 // hostPrefixes are by role. A release that knows only the first two reads the third as the second.
-var hostPrefixes = [...]string{hostMentioned: " ", hostSent: " !", hostRelayed: "  !"}
+var hostPrefixes = [...]string{HostMentioned: " ", HostSent: " !", HostRelayed: "  !"}
 
 const (
 	// maxForwardedHosts bounds the hosts in the forwarding headers of one request, each of which takes a search.
@@ -30,10 +31,10 @@ const (
 )
 
 // all yields each host with its role.
-func (l hostList) all(yield func(host []byte, role hostRole) bool) {
+func (l hostList) all(yield func(host []byte, role HostRole) bool) {
 	for len(l) > 0 {
-		role := hostRelayed
-		for role > hostMentioned && !bytes.HasPrefix(l, []byte(hostPrefixes[role])) {
+		role := HostRelayed
+		for role > HostMentioned && !bytes.HasPrefix(l, []byte(hostPrefixes[role])) {
 			role--
 		}
 		l = l[len(hostPrefixes[role]):]
@@ -53,9 +54,9 @@ func (t *Target[R]) listOtherHosts() (ok bool) {
 	switch public, _ := t.client.Proxied(t.Route); {
 	case public == nil:
 	case t.client.IsRelayed():
-		t.listHost(public, hostRelayed)
+		t.listHost(public, HostRelayed)
 	default:
-		t.listHost(public, hostSent)
+		t.listHost(public, HostSent)
 	}
 	if r.PassedHosts.IsEmpty() {
 		return true
@@ -65,14 +66,14 @@ func (t *Target[R]) listOtherHosts() (ok bool) {
 		if count++; count > maxForwardedHosts {
 			return false
 		}
-		t.listHost(host, hostMentioned)
+		t.listHost(host, HostMentioned)
 	}
 	return true
 }
 
 // listHost adds a host to otherHosts, unless it is listed already or stands for the request's own. An empty one would let a
 // client forge the prefix of the next.
-func (t *Target[R]) listHost(sent []byte, role hostRole) {
+func (t *Target[R]) listHost(sent []byte, role HostRole) {
 	list := append(t.otherHosts, hostPrefixes[role]...)
 	start := len(list)
 	list = appendHost(list, sent)
@@ -127,7 +128,7 @@ func (t *Target[R]) OtherHost(route R) []byte {
 		return t.sessionHost
 	}
 	for host, role := range t.otherHosts.all {
-		if t.isOwnerAt(append(hostList(hostPrefixes[max(role, hostSent)]), host...), route) {
+		if t.isOwnerAt(append(hostList(hostPrefixes[max(role, HostSent)]), host...), route) {
 			return host
 		}
 	}

@@ -109,11 +109,11 @@ func (r *Routes[R]) appendOwners(dst []R, own *Traits, found R, at *location) (_
 		s.list, ok = r.AppendOwners(s.list, found, at.authority, at.path, KindHTTP)
 		s.ok = s.ok && ok
 	}
-	s.keep(0, hostSent)
+	s.keep(0, HostSent)
 	paths := [][]byte{at.path}
 	if shortPath != nil {
 		paths = append(paths, shortPath)
-		s.addAt(appendHost(nil, hostInPath), shortPath, hostMentioned)
+		s.addAt(appendHost(nil, hostInPath), shortPath, HostMentioned)
 	}
 	accept := found.Traits().Path
 	if bytes.IndexByte(at.below, '%') >= 0 { // to a backend that does not decode, /admin/%68elp is no exception to /admin
@@ -124,10 +124,10 @@ func (r *Routes[R]) appendOwners(dst []R, own *Traits, found R, at *location) (_
 	}
 	for i, path := range paths {
 		if i > 0 {
-			s.addAt(at.authority, path, hostSent)
+			s.addAt(at.authority, path, HostSent)
 		}
 		if at.lacksHost {
-			s.addAt(anyHost, path, hostMentioned)
+			s.addAt(anyHost, path, HostMentioned)
 		}
 		for host, role := range at.otherHosts.all {
 			s.addAt(host, path, role)
@@ -172,10 +172,10 @@ type ownerSet[R Route] struct {
 }
 
 // addAt adds the owners at another host or path.
-func (s *ownerSet[R]) addAt(host, path []byte, role hostRole) {
+func (s *ownerSet[R]) addAt(host, path []byte, role HostRole) {
 	for _, kind := range s.kinds {
 		if start := len(s.list); s.ok && s.own != nil {
-			s.list, s.ok = s.routes.AppendOwnersAt(s.list, s.found, host, path, kind, role == hostRelayed)
+			s.list, s.ok = s.routes.AppendOwnersAt(s.list, s.found, host, path, kind, role)
 			s.keep(start, role)
 		}
 	}
@@ -183,11 +183,11 @@ func (s *ownerSet[R]) addAt(host, path []byte, role hostRole) {
 
 // keep filters list[start:]. A host that is merely mentioned has owners only at the same backend, because applications pass
 // forwarding headers on when they call each other.
-func (s *ownerSet[R]) keep(start int, role hostRole) {
+func (s *ownerSet[R]) keep(start int, role HostRole) {
 	kept := s.list[:start]
 	for _, route := range s.list[start:] {
 		o := route.Traits().Ownership
-		if o == nil || s.own != nil && o.Service == s.own.Service || !o.SharesBackend(s.own) && (role == hostMentioned || !o.Restricts) {
+		if o == nil || s.own != nil && o.Service == s.own.Service || !o.SharesBackend(s.own) && (role == HostMentioned || !o.Restricts) {
 			continue
 		}
 		switch i := slices.IndexFunc(kept, func(other R) bool { return other.Traits().Service == o.Service }); {

@@ -82,9 +82,8 @@ type Routes[R Route] struct {
 	// if a route has ForwardsDots.
 	Confines func(route R, authority, path []byte) bool
 	// AppendOwnersAt is [Router.AppendOwners] for another host or path than those by which own was found. It includes the route
-	// of the path as it is written. isRelayed says that a member has signed for the host, which a client has then asked a
-	// balancer for. It is needed if a route has an [Ownership].
-	AppendOwnersAt func(dst []R, own R, host, path []byte, kind Kind, isRelayed bool) (_ []R, ok bool)
+	// of the path as it is written. It is needed if a route has an [Ownership].
+	AppendOwnersAt func(dst []R, own R, host, path []byte, kind Kind, role HostRole) (_ []R, ok bool)
 	// UnusedLengths has bit n%64 set if no route's path ends in a slash and has n bytes. It saves most requests a lookup.
 	UnusedLengths uint64
 	// HasSeveralHosts says that a forwarded host can name another route than the request's own host does.

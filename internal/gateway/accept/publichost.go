@@ -201,7 +201,7 @@ func (u *serviceURLs) match(name []byte, path string, allBalancers bool) (balanc
 }
 
 // appendOwnersAt is [resolve.Routes].AppendOwnersAt.
-func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path []byte, kind resolve.Kind, isRelayed bool) (_ []*front.Route, ok bool) {
+func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path []byte, kind resolve.Kind, role resolve.HostRole) (_ []*front.Route, ok bool) {
 	if !t.mayHaveOwners() {
 		return dst, true
 	}
@@ -218,11 +218,14 @@ func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path
 		name := http1.TrimPort(host)
 		balancers, s.lowestRank = urls.match(name, own.Path, true)
 		// A pattern matches the hosts of other sites too, and any client can claim to be relayed.
-		if !isRelayed && slices.ContainsFunc(balancers, func(b *front.Route) bool { return !s.isOpenAt(b.Path, rest) }) {
+		if role != resolve.HostRelayed && slices.ContainsFunc(balancers, func(b *front.Route) bool { return !s.isOpenAt(b.Path, rest) }) {
 			balancers, s.lowestRank = urls.match(name, own.Path, false)
 		}
 	}
 	if balancers == nil {
+		if role == resolve.HostMentioned { // the accept may be bound to an address that this client cannot reach
+			s.lowestRank = 0
+		}
 		ok = s.searchByName(nil)
 	} else {
 		ok = s.searchBalancers(balancers, rest)
