@@ -65,7 +65,7 @@ func (c *closer) confirmDelivery(ctx context.Context, t *talk) error {
 // that keeps sending gets time in proportion to the lines, counted from its latest reply.
 func (c *closer) awaitAnswer(ctx context.Context, t *talk) error {
 	allowed := busyClose + max(time.Until(t.handledAt), 0)
-	deadline := time.Now().Add(allowed)
+	deadline, earlier := time.Now().Add(allowed), t.received
 	for {
 		select {
 		case <-c.progress: // perhaps only control frames, which say little more than silence
@@ -75,7 +75,8 @@ func (c *closer) awaitAnswer(ctx context.Context, t *talk) error {
 		case <-c.states:
 		case m := <-c.messages:
 			left := time.Until(deadline) // the time that our output takes is not the server's
-			if t.message(m); t.received <= t.asked {
+			t.message(m)
+			if t.received-earlier <= t.asked { // it may be a reply
 				left = allowed
 			}
 			if left < 0 {

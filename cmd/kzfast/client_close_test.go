@@ -52,11 +52,11 @@ func TestClientGivesABusyServerTimeInProportion(t *testing.T) {
 		onlyPings       bool
 		want            time.Duration
 	}{
-		"a ticker":           {lines: 1, received: 10, want: busyClose + time.Second},
-		"many lines":         {lines: 100, received: 200, want: busyClose + 100*time.Second},
-		"lines long ago":     {lines: 100, received: 200, idle: time.Hour, want: busyClose},
-		"replies, then more": {lines: 100, idle: time.Hour, want: 100*interval + busyClose},
-		"pings":              {lines: 1, onlyPings: true, want: busyClose + time.Second + timeout},
+		"a ticker":             {lines: 1, received: 10, want: interval + busyClose + time.Second},
+		"many lines":           {lines: 100, received: 200, want: 100*interval + busyClose + 100*time.Second},
+		"replies after pushes": {lines: 100, received: 200, idle: time.Hour, want: 100*interval + busyClose},
+		"replies, then more":   {lines: 100, idle: time.Hour, want: 100*interval + busyClose},
+		"pings":                {lines: 1, onlyPings: true, want: busyClose + time.Second + timeout},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

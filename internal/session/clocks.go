@@ -153,13 +153,14 @@ func (c *CloseClock) bytesSinceStart(p *ClosingPeer) uint64 {
 }
 
 // isWorking reports whether the peer's answer is getting nearer. It is if the peer has sent more of one long message, or a
-// reply: any message, until it has sent as many as it was sent.
+// reply: any message, until it has sent as many since the start as it was ever sent. What it sent earlier may have been
+// anything.
 func (c *CloseClock) isWorking(p *ClosingPeer) bool {
 	switch {
 	case c.hasReported:
 		return true
 	case p.Received.Messages != c.last.Messages:
-		return p.Received.Messages <= p.Sent.Volume().Messages
+		return p.Received.Messages-c.first.Messages <= p.Sent.Volume().Messages
 	}
 	return p.IsInMessage && p.Received.Bytes != c.last.Bytes && c.bytesSinceStart(p) <= maxUnderWay
 }

@@ -56,6 +56,7 @@ func TestCloseWaitsOnlyForWhatIsUndelivered(t *testing.T) {
 		}
 	}
 	for name, tt := range map[string]struct {
+		pushed     int // by the other end, beforehand
 		messages   int
 		idle       time.Duration // between them and the Close frame
 		meanwhile  func(slow frameWire, since time.Duration)
@@ -72,11 +73,14 @@ func TestCloseWaitsOnlyForWhatIsUndelivered(t *testing.T) {
 		"300 with a reply each":        {messages: 300, meanwhile: repliesThenAnswers(300, lookInterval), want: 150 * time.Second, isAnswered: true},
 		"100 with slow replies":        {messages: 100, meanwhile: repliesThenAnswers(100, 4*time.Second), want: 400 * time.Second, isAnswered: true},
 		"slow replies to old messages": {messages: 20, idle: time.Minute, meanwhile: repliesThenAnswers(20, 4*time.Second), want: 80 * time.Second, isAnswered: true},
+		"slow replies after pushes":    {pushed: 100, messages: 20, meanwhile: repliesThenAnswers(20, 4*time.Second), want: 80 * time.Second, isAnswered: true},
+		"20 messages to a ticker":      {pushed: 100, messages: 20, idle: time.Minute, meanwhile: ticks, want: 20*lookInterval + closeTimeout},
 		"replies for ever":             {messages: 2000, meanwhile: ticks, want: 10 * time.Minute},
 		"a gateway reports progress":   {messages: 1, meanwhile: every(time.Second, wsproto.OpPong, "kzfast\x00"), want: 10 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBothDirections(t, func(t *testing.T, r *rig, closer, slow frameWire) {
+				sendMessages(slow, tt.pushed)
 				sendMessages(closer, tt.messages)
 				r.l.Advance(tt.idle)
 				closer.send(wsproto.OpClose, ownClose)
