@@ -195,6 +195,18 @@ func TestReleasesUpgradeThatLosesACapability(t *testing.T) {
 		}
 		wantAlarmUntilGranted(k)
 	})
+	t.Run("the port is given up", func(t *testing.T) {
+		t.Parallel()
+		old := harness.Release160.Program(t)
+		k := startOnPort80(t, old)
+		harness.Output(t, k.command(old, "upgrade", harness.Kzfast(t), "--watch", "10ms"))
+		k.WantAlarm(t, "resource_missing", "port 80")
+		k.F.Port = 8080
+		k.writeConfig(k.services, k.settings)
+		_, err := k.hangUp()
+		k.must(err)
+		k.WantNoAlarm(t, "resource_missing")
+	})
 	t.Run("dry run", func(t *testing.T) {
 		t.Parallel()
 		k := startOnPort80(t, harness.Kzfast(t))

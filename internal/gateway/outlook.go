@@ -53,7 +53,7 @@ func (g *Gateway) CheckUpgrade(next *Outlook) error {
 	if err := cmp.Or(g.CutOff(next), u.checkMemory(next)); err != nil {
 		return err
 	}
-	release, err := u.reserveFiles()
+	release, err := u.reserveFiles(snapshotFiles + u.loops())
 	if err == nil {
 		release()
 	}
@@ -61,9 +61,9 @@ func (g *Gateway) CheckUpgrade(next *Outlook) error {
 }
 
 // reserveFiles sets aside the descriptors that the new process needs beyond those of this one. Without them it would fail,
-// and so would the return.
-func (u *upgrader) reserveFiles() (release func(), err error) {
-	needed := upgradeFiles + upgradeFilesPerLoop*u.loops()
+// and so would the return. more is for those that this process has yet to open.
+func (u *upgrader) reserveFiles(more int) (release func(), err error) {
+	needed := upgradeFiles + upgradeFilesPerLoop*u.loops() + more
 	release, ok := inherit.Reserve(needed)
 	if !ok {
 		return nil, fmt.Errorf("too many open files: an upgrade needs %d more for a moment; raise the limit with prlimit, or drain the member first", needed)
@@ -76,6 +76,9 @@ const (
 	upgradeFiles        = 8
 	upgradeFilesPerLoop = 2
 )
+
+// snapshotFiles are the descriptors that the old process opens for a snapshot, besides one for each loop.
+const snapshotFiles = 8
 
 // checkMemory fails if the kernel would kill the process during an upgrade to next.
 func (u *upgrader) checkMemory(next *Outlook) error {

@@ -190,24 +190,19 @@ func (g *Gateway) disown() {
 	awaitPrivilege(g)
 }
 
-// awaitPrivilege raises an alarm if g has inherited a port that its program could not open, until the program's file has
-// a capability.
+// awaitPrivilege raises an alarm for as long as g, or a later generation, has a port that its program could not open.
 func awaitPrivilege(g *Gateway) {
-	blocked := newUpgrader(g).sockets.Privileged()
-	i := slices.IndexFunc(blocked, accept.Blocked.IsDenied)
-	if i < 0 {
-		return
+	program, _ := Program() // without a path, it has no capability
+	current := &g.current
+	check := func() error {
+		blocked := newUpgrader(current.Load()).sockets.Privileged()
+		i := slices.IndexFunc(blocked, accept.Blocked.IsDenied)
+		if i < 0 || filecaps.Has(program) {
+			return nil
+		}
+		return fmt.Errorf("port %d is open, but the next start could not open it", blocked[i].Port)
 	}
-	program, _ := Program() // without a path, the alarm stays
-	g.given.Missing.Open(g.lifetime.Ctx, missing.Resource{
-		Name: "the capability for ports below 1024", Remedy: capabilityRemedy(program),
-		Open: func() error {
-			if filecaps.Has(program) {
-				return nil
-			}
-			return fmt.Errorf("port %d is open, but the next start could not open it", blocked[i].Port)
-		},
-	})
+	g.given.Missing.Open(g.lifetime.Ctx, missing.Resource{Name: "the capability for ports below 1024", Remedy: capabilityRemedy(program), Open: check})
 }
 
 func capabilityRemedy(program string) string {

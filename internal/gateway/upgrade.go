@@ -113,7 +113,7 @@ func (u *upgrader) prepareConnections(ctx context.Context) error {
 	if err := u.checkMemory(u.next); err != nil { // clients may have come during the wait
 		return err
 	}
-	release, err := u.reserveFiles()
+	release, err := u.reserveFiles(0)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func (c backendCase) viaHTTPProxy(scheme, request string) func(*rig) recovery.At
 func TestRecoveryOfWebSocketHandshakes(t *testing.T) {
 	testkit.Slow(t)
 	surge, freeze := pooled, pooled
-	surge.Only, surge.Backlog = recovery.Surge, 5*time.Second // the backend gets every attempt until it shows its queue
+	surge.Only, surge.Backlog = recovery.Surge, 5*time.Second     // the backend gets every attempt until it shows its queue
 	freeze.Only, freeze.Backlog = recovery.Freeze, 10*time.Second // a frozen backend gives no evidence, and gets every attempt
 	for _, c := range []backendCase{
 		{"no limit", unlimited, upstream.Options{}},
