@@ -3,6 +3,7 @@ package upstream
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -140,8 +141,8 @@ func TestStormEndsAlthoughClientsGiveUp(t *testing.T) {
 		{"patient", Options{}, 200 * time.Millisecond, time.Minute, 1.02},
 		{"10 s", Options{}, 200 * time.Millisecond, 10 * time.Second, 2},
 		{"5 s", Options{}, 200 * time.Millisecond, 5 * time.Second, 3},
-		{"2 s", Options{}, 200 * time.Millisecond, 2 * time.Second, 3},
-		{"slow logins", Options{}, 2 * time.Second, 10 * time.Second, 3},
+		{"2 s", Options{}, 200 * time.Millisecond, 2 * time.Second, 3.5},
+		{"slow logins", Options{}, 2 * time.Second, 10 * time.Second, 3.5},
 		{"fixed limit", Options{Handshakes: 20}, 200 * time.Millisecond, 5 * time.Second, 1.5},
 	} {
 		for _, order := range []string{"fifo", "random", "canceling"} {
@@ -184,8 +185,8 @@ func TestStormEndsAtOneLoginASecond(t *testing.T) {
 			pools, s := []*Pool{newRig(t, 1, Options{}).Pool}, &loginServer{workers: 1, login: 1100 * time.Millisecond}
 			storm(t, pools, 1, time.Minute, after(usual))
 			took := storm(t, pools, 20, 5*time.Second, s.handshake)
-			if t.Log(took); took > 4*22*time.Second {
-				t.Errorf("usually %v: want at most four times the limit", usual)
+			if t.Log(took); took > 5*22*time.Second {
+				t.Errorf("usually %v: want at most five times the limit", usual)
 			}
 		})
 	}
@@ -256,6 +257,19 @@ func TestPatientClientOutwaitsTheLimit(t *testing.T) {
 			t.Errorf("patient clients took %v", took)
 		}
 	})
+}
+
+// At the peaks every client fails, but no more arrive than before.
+func TestSlowPhasesWithoutRetriesStartNoLimit(t *testing.T) {
+	s := &healthyScenario{
+		latency: func(*rand.Rand) float64 { return 3 }, scale: 1,
+		drift:     func(t float64) float64 { return 0.52 - 0.5*math.Cos(2*math.Pi*t/20) },
+		gap:       func(r *rand.Rand, _ float64) float64 { return r.ExpFloat64() / 40 },
+		impatient: 1, timeout: func(*rand.Rand) float64 { return 2 }, attempts: 1,
+	}
+	if _, hasPaced := s.play(t, Options{}); hasPaced {
+		t.Error("a client had to wait")
+	}
 }
 
 func TestThawStartsNoLimit(t *testing.T) {

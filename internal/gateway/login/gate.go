@@ -59,7 +59,8 @@ func (g *gate) release(place *pacing.Handshake) {
 // dispatch gives the free places to waiters. It needs no timer, since every login has a timeout. Held lock: mu.
 func (g *gate) dispatch() {
 	for g.free > 0 && g.waiters.Len() > 0 {
-		place := g.unanswered.Begin(netip.Addr{}, pacing.Limit{Adaptive: time.Since(g.timedOutAt) < loginTimeout, HasWaited: true})
+		isShedding := time.Since(g.timedOutAt) < loginTimeout
+		place := g.unanswered.Begin(netip.Addr{}, pacing.Limit{Adaptive: isShedding, IsShedding: isShedding, HasWaited: true})
 		if place == nil {
 			return
 		}

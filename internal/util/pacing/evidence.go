@@ -16,6 +16,8 @@ const (
 	unservedTime, unservedClients = 2 * time.Second, 32
 	// quickShare is how many clients a long queue in random order serves at once, for each one that gives up.
 	quickShare = 1.0 / 16
+	// surgeFactor is by how much a rate has to exceed another to be more than chance.
+	surgeFactor = 1.5
 	// minCollapse is how long a collapse has to last. A server that thaws after a freeze looks like one for a moment.
 	minCollapse = time.Second
 	// After a limit that has not helped, a collapse is ignored for a pause that doubles within these bounds.
@@ -33,7 +35,7 @@ const (
 //
 //   - the order of the responses shows a queue (see [queueOrder]);
 //   - the [backlog] keeps growing;
-//   - the server has collapsed: however long clients wait, most of them fail. A limit then has little to lose.
+//   - the server has collapsed under a surge: however long clients wait, most of them fail. A limit then has little to lose.
 type evidence struct {
 	// Of all accepted handshakes.
 	mean       time.Duration // latency of the latest; 0 before the first
@@ -121,12 +123,13 @@ func (e *evidence) outcomesAt(now time.Time) *outcomes {
 }
 
 // isOverloaded reports whether a limit should begin. longestWait tells how long the oldest client has waited so far.
-func (e *evidence) isOverloaded(now time.Time, longestWait func() time.Duration) bool {
+func (e *evidence) isOverloaded(now time.Time, isShedding bool, longestWait func() time.Duration) bool {
 	isWasting := e.isWasting(now)
 	if isWasting && e.usual < e.patience/2 && e.hasQueue(now) {
 		return true
 	}
-	if !isWasting || now.Before(e.pausedUntil) || !e.hasCollapsed(now, longestWait) {
+	mayFeedItself := isWasting && (isShedding || e.hasSurge(now))
+	if !mayFeedItself || now.Before(e.pausedUntil) || !e.hasCollapsed(now, longestWait) {
 		e.collapsedAt = time.Time{}
 		return false
 	}
@@ -150,6 +153,12 @@ func (e *evidence) hasQueue(now time.Time) bool {
 // isSlowForAll tells a queue from a server that is slow for only some of its clients.
 func (e *evidence) isSlowForAll(now time.Time) bool {
 	return e.quick.at(now, departureWindow) <= quickShare*e.departures.at(now, departureWindow)
+}
+
+// hasSurge reports whether more clients give up than the server has ever served. Without a burst or retries they do not,
+// and the server recovers by itself.
+func (e *evidence) hasSurge(now time.Time) bool {
+	return e.departures.at(now, departureWindow)/departureWindow.Seconds() >= surgeFactor*e.peakRate
 }
 
 // hasCollapsed reports whether waiting has stopped to pay. A long queue in random order still serves a few by luck.

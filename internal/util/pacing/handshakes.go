@@ -53,10 +53,11 @@ func (s *Handshakes) Status() (full Period, pending int) {
 
 // A Limit says which limits of [Handshakes] apply to a client.
 type Limit struct {
-	Fixed     int // 0 for none
-	Adaptive  bool
-	HasWaited bool          // the client may take a place that time alone has freed
-	Waited    time.Duration // since it was first held back; 0 if nobody knows whether it is still there
+	Fixed      int // 0 for none
+	Adaptive   bool
+	IsShedding bool          // clients time out in a queue of the caller, so more arrive than handshakes begin
+	HasWaited  bool          // the client may take a place that time alone has freed
+	Waited     time.Duration // since it was first held back; 0 if nobody knows whether it is still there
 }
 
 // IsFull reports whether a handshake of client has to wait.
@@ -99,7 +100,7 @@ func (s *Handshakes) Begin(client netip.Addr, limit Limit) *Handshake {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	if limit.Adaptive && !s.IsLimited() && s.evidence.isOverloaded(now, s.longestWait) {
+	if limit.Adaptive && !s.IsLimited() && s.evidence.isOverloaded(now, limit.IsShedding, s.longestWait) {
 		s.adaptive = newAdaptiveLimit(now, &s.evidence)
 		s.isLimited.Store(true)
 	}
