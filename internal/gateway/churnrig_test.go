@@ -78,7 +78,7 @@ func serveChurnWebSocket(w http.ResponseWriter, r *http.Request) {
 		wsproto.AppendAccept(nil, []byte(r.Header.Get("Sec-WebSocket-Key"))))
 	isClosing := false
 	for {
-		f, err := ws.ReadFrame(rw)
+		f, err := readChurnFrame(rw)
 		if err != nil || isClosing && f.Header.OpCode == ws.OpClose {
 			return
 		}
@@ -198,8 +198,15 @@ func (c *churnClient) send(text string) {
 	_, _ = c.conn.Write(wsproto.AppendMaskedFrame(nil, wsproto.OpText, []byte(text), [4]byte{}))
 }
 
+func readChurnFrame(r io.Reader) (f ws.Frame, err error) {
+	if f.Header, err = ws.ReadHeader(r); err == nil {
+		f.Payload, err = io.ReadAll(io.LimitReader(r, f.Header.Length))
+	}
+	return f, err
+}
+
 func (c *churnClient) receive() string {
-	f, _ := ws.ReadFrame(c.in)
+	f, _ := readChurnFrame(c.in)
 	return string(f.Payload)
 }
 

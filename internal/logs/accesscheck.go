@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
-
-	"golang.org/x/sys/unix"
 )
 
 // CheckAccess returns the error that [Log.Access] would for target, as far as that can be known without a side effect. It
@@ -35,7 +33,7 @@ func checkWritable(path string) error {
 	case err != nil:
 		return err
 	case info.Mode()&(fs.ModeNamedPipe|fs.ModeDevice) != 0:
-		return mayAccess(path, unix.W_OK)
+		return mayWrite(path, false)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|syscall.O_NONBLOCK, 0)
 	if err != nil {
@@ -46,16 +44,9 @@ func checkWritable(path string) error {
 
 func checkCreatable(path string) error {
 	if _, err := os.Readlink(path); err != nil {
-		return mayAccess(filepath.Dir(path), unix.W_OK|unix.X_OK)
+		return mayWrite(filepath.Dir(path), true)
 	}
 	return nil // the file is created wherever the link leads
-}
-
-func mayAccess(path string, mode uint32) error {
-	if err := unix.Faccessat(unix.AT_FDCWD, path, mode, unix.AT_EACCESS); err != nil {
-		return &fs.PathError{Op: "access", Path: path, Err: err}
-	}
-	return nil
 }
 
 // CheckReader fails if target is a named pipe that the next process may wait for when it opens it: one that has no

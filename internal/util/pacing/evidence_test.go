@@ -8,24 +8,22 @@ import (
 )
 
 func TestOnlyAQueueRespondsInOrderAndFurtherApart(t *testing.T) {
-	const ms = time.Millisecond
 	random := rand.New(rand.NewPCG(1, 2))
 	for name, tt := range map[string]struct {
-		latency func(i time.Duration) time.Duration // of a handshake that begins at i ms
+		latency func(i int) int // of a handshake that begins at i, both in ms
 		isQueue bool
 	}{
-		"a queue that serves 100 a second": {func(i time.Duration) time.Duration { return 9 * i * ms }, true},
-		"the same with uneven logins":      {func(i time.Duration) time.Duration { return (9*i + time.Duration(random.IntN(100))) * ms }, true},
-		"constant":                         {func(time.Duration) time.Duration { return 5000 * ms }, false},
-		"random":                           {func(time.Duration) time.Duration { return time.Duration(random.IntN(60000)) * ms }, false},
-		"rising by a second each second":   {func(i time.Duration) time.Duration { return i * ms }, false},
-		"a step":                           {func(i time.Duration) time.Duration { return i / 2000 * 8000 * ms }, false},
+		"a queue that serves 100 a second": {func(i int) int { return 9 * i }, true},
+		"the same with uneven logins":      {func(i int) int { return 9*i + random.IntN(100) }, true},
+		"constant":                         {func(int) int { return 5000 }, false},
+		"random":                           {func(int) int { return random.IntN(60000) }, false},
+		"rising by a second each second":   {func(i int) int { return i }, false},
+		"a step":                           {func(i int) int { return i / 2000 * 8000 }, false},
 	} {
 		type response struct{ began, at time.Time }
 		var responses []response
-		for i := range time.Duration(4000) {
-			began := time.Unix(0, 0).Add(i * ms)
-			responses = append(responses, response{began, began.Add(tt.latency(i))})
+		for i := range 4000 {
+			responses = append(responses, response{time.UnixMilli(int64(i)), time.UnixMilli(int64(i + tt.latency(i)))})
 		}
 		slices.SortFunc(responses, func(a, b response) int { return a.at.Compare(b.at) })
 		var order queueOrder
