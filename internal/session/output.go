@@ -67,11 +67,11 @@ func (o *Output) IsEmpty() bool { return o.messages.count() == 0 }
 
 // Add counts v as sent now. It reads the clock only for each whole second of work.
 func (o *Output) Add(w *Worker, to Side, v Volume) {
-	before := *o
+	before, had := *o, o.Volume()
 	o.bytes.add(v.Bytes)
 	o.messages.add(v.Messages)
-	hadReading, hadHandling := to.seconds(before.Volume())
-	reading, handling := to.seconds(o.Volume())
+	hadReading, hadHandling := to.seconds(had)
+	reading, handling := to.seconds(Volume{had.Bytes + v.Bytes, had.Messages + v.Messages})
 	if reading == hadReading && handling == hadHandling {
 		return
 	}
