@@ -29,6 +29,10 @@ type churnBackend struct {
 // churnDelay is how long a slow churnBackend takes. Impatient clients leave meanwhile.
 const churnDelay = 30 * time.Millisecond
 
+// churnStall outlasts kz:response.timeout and every client. It has to end, because pacing keeps some abandoned handshakes
+// open for 30 s or until their response.
+const churnStall = 4 * time.Second
+
 // churnPayload is passed on in several chunks.
 var churnPayload = make([]byte, 100<<10)
 
@@ -46,9 +50,12 @@ func (b *churnBackend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/slow":
 		time.Sleep(churnDelay)
-	case "/stall": // for longer than kz:response.timeout
-		<-r.Context().Done()
-		return
+	case "/stall":
+		select {
+		case <-r.Context().Done():
+			return
+		case <-time.After(churnStall):
+		}
 	case "/drop":
 		panic(http.ErrAbortHandler)
 	case "/reject":
