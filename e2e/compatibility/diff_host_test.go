@@ -27,6 +27,7 @@ type deployment struct {
 	page     string   // of the release's manual; its titled code blocks become files
 	edits    []string // pairs of old and new text in that page
 	config   string   // the text of gateway.xml
+	copies   []string // files of the release's source that the page has its reader copy
 	prepare  []string // arguments of commands that write files; the release runs them, as it did for its users
 	env      []string
 	commands []string // arguments of each gateway; by default "run --config gateway.xml"
@@ -143,6 +144,9 @@ func newHost(t *testing.T, d deployment) *host {
 	if d.page != "" {
 		page := strings.NewReplacer(d.edits...).Replace(manualPage(t, d.page))
 		writeFiles(t, dir, titledBlocks(h.expand(page)))
+	}
+	for _, file := range d.copies {
+		writeFiles(t, dir, map[string]string{filepath.Base(file): manualPage(t, file)})
 	}
 	for _, args := range d.prepare {
 		if p := h.start("prepare", harness.Latest.Program(t), args); p.Exit(harness.Patience) != 0 {

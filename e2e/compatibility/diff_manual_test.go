@@ -134,7 +134,7 @@ var manualDeployments = []deployment{
 		commands: []string{"run --defaults 1.5 --behind http://localhost:3000"}, probes: appProbes(defaultFront),
 	},
 	{
-		name: "quick start", page: "docs/quickstart.md", prepare: []string{"keys --make cluster.key"},
+		name: "quick start", page: "docs/quickstart.md", copies: []string{"conf/examples/member.xml"}, prepare: []string{"keys --make cluster.key"},
 		commands: []string{"run --config member.xml -D n=1", "run --config member.xml -D n=2"},
 		probes:   append(probes("WS", "http://127.0.0.1", ":8011/chat :8012/chat", "Origin: "+app), probe{method: handshake, url: defaultFront + "/chat", statusOnly: true}),
 	},
