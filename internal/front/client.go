@@ -13,8 +13,8 @@ import (
 
 // forgetClient drops the client that the previous head has named.
 func (x *exchange) forgetClient() {
-	if p := x.t.Peer(); p.NamedBy == transport.Header || p.NamedBy == transport.Member {
-		x.t, x.client = p.Via, netip.AddrPort{}
+	if sender, isForwarded := transport.SenderOf(x.t); isForwarded {
+		x.t, x.client = sender, netip.AddrPort{}
 	}
 }
 

@@ -29,3 +29,11 @@ const (
 	Header                 // X-Forwarded-For or Forwarded, or a voucher that has failed
 	Member                 // the voucher of a member that relays the request
 )
+
+// SenderOf returns the connection of the proxy or member that has named the client of the current request, or t and false.
+func SenderOf(t Transport) (sender Transport, isForwarded bool) {
+	if p := t.Peer(); p.NamedBy == Header || p.NamedBy == Member {
+		return p.Via, true
+	}
+	return t, false
+}

@@ -49,17 +49,9 @@ func (f forwarded) Peer() transport.Peer {
 	return p
 }
 
-// senderOf returns the connection of the proxy or member that has named the client of the current request, or t and false.
-func senderOf(t session.Transport) (sender session.Transport, isForwarded bool) {
-	if p := t.Peer(); p.NamedBy == transport.Header || p.NamedBy == transport.Member {
-		return p.Via, true
-	}
-	return t, false
-}
-
 // clientOf is [front.Port.Forwarded]. The request before may have been another client's.
 func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport {
-	t, _ = senderOf(t)
+	t, _ = transport.SenderOf(t)
 	c, relayed, ok := p.vouchers.Relayed(r)
 	if ok {
 		return forwarded{accepted: t.(accepted), client: c.Addr, chain: c.Chain, by: transport.Member, trusted: true}

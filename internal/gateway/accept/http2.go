@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/h2server"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
@@ -105,7 +106,7 @@ func (s stream) Loop() *engine.Loop { return s.Under().(accepted).Loop() }
 
 // streamOf returns the stream that t is, whoever it speaks for.
 func streamOf(t session.Transport) (s stream, ok bool) {
-	t, _ = senderOf(t)
+	t, _ = transport.SenderOf(t)
 	s, ok = t.(stream)
 	return s, ok
 }

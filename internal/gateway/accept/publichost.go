@@ -15,6 +15,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // HostsOf returns the hosts that a service accepts: those of its accept and balance URIs, with the other names by which
@@ -47,7 +48,7 @@ func hostsIn(uris []conf.URI) (hosts headers.Hosts) {
 
 // publicOf is [front.Port.Public]. A member that vouches for r has checked the host against its balancer.
 func (p *port) publicOf(t session.Transport, route *front.Route, r *http1.Request) (host, scheme []byte) {
-	sender, ok := senderOf(t)
+	sender, ok := transport.SenderOf(t)
 	if !ok {
 		return nil, nil
 	}
