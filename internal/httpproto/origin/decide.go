@@ -151,14 +151,15 @@ func IsPrivileged(origin []byte) bool { return http1.HasPrefix(bytes.TrimSpace(o
 
 // foreign reports whether a host, with or without port, may be that of a site elsewhere. Its name
 // has a dot, and does not end in a number as addresses do. Over TLS it would need a certificate.
+// host is in the form of [http1.AppendAuthority], which has removed the dot of the DNS root.
 func foreign(host []byte) bool {
 	if host[0] == '[' {
 		return false
 	}
 	host, _, _ = bytes.Cut(host, []byte{':'})
-	host = bytes.TrimSuffix(host, []byte{'.'})
-	dot := bytes.LastIndexByte(host, '.')
-	return dot >= 0 && slices.ContainsFunc(host[dot+1:], func(c byte) bool { return c < '0' || c > '9' })
+	name := bytes.TrimRight(host, ".")
+	lastLabel := name[bytes.LastIndexByte(name, '.')+1:]
+	return bytes.IndexByte(host, '.') >= 0 && slices.ContainsFunc(lastLabel, func(c byte) bool { return c < '0' || c > '9' })
 }
 
 func afterScheme(s string) string {
