@@ -35,6 +35,8 @@ type exchange struct {
 
 	respondedAt time.Duration // when a site last finished a response, from epoch; 0 for never. See [reuseGrace]
 
+	lastSession *emulated // is the emulated WebSocket of the last request; nil for none. See [exchange.timeOutIdle]
+
 	companion *companion // ends with the connection, or when that carries another client; nil for none
 
 	// In stateReady, at most one of these owns the current request. It then gets the events of the connection.
@@ -177,6 +179,7 @@ func (x *exchange) serveRequests(p []byte) {
 			return
 		}
 		x.setState(stateReady)
+		x.lastSession = nil
 		x.next, x.bodyUnread = int32(n), w.req.HasBody()
 		x.findClient(&w.req)
 		if w.options.RequestIDHeader != "" {
@@ -332,7 +335,7 @@ func (x *exchange) Timeout() {
 		return
 	}
 	if x.held == nil && x.up == nil {
-		x.end()
+		x.timeOutIdle()
 		return
 	}
 	x.refused(Late, nil, nil, nil)

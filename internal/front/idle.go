@@ -48,3 +48,23 @@ func CloseIfIdle(h session.Handler) ConnState {
 	x.end()
 	return ConnIdle
 }
+
+// owedRequestPoll is how often a connection beyond its keep-alive timeout checks whether its client still owes a request.
+const owedRequestPoll = 500 * time.Millisecond
+
+// timeOutIdle closes a connection whose keep-alive timeout has expired, unless its emulated WebSocket awaits a request.
+// Congestion can delay that request until any moment. If it crossed the close, the session would fail, because a client
+// need not repeat a POST. The session's own timeouts bound the wait.
+func (x *exchange) timeOutIdle() {
+	if s := x.lastSession; s != nil && s.awaitsRequest() {
+		x.t.SetTimeout(owedRequestPoll)
+		return
+	}
+	x.end()
+}
+
+// awaitsRequest reports whether the client has been sent a PING, CLOSE or RECONNECT that it has yet to answer.
+func (s *emulated) awaitsRequest() bool {
+	hasDownstreamEnded := s.is(modeServed) && s.t == nil && s.poll == nil
+	return s.State != session.StateEnded && (s.is(modePinged) || hasDownstreamEnded)
+}

@@ -118,7 +118,7 @@ func (k *KeptEmulated) goOn(w *Worker, about *session.Kept, r *Route, p Passage)
 
 func (k *KeptPoll) goOn(s *emulated, p Passage) {
 	k.Request.goOn(s, p, func(x *exchange, d delivery) {
-		s.poll, x.poll = x, s
+		s.poll, x.poll, x.lastSession = x, s, s
 		s.late = &pollRequest{d, k.NoSniff, k.ContentType, k.CacheControl}
 		s.disarm()
 		s.arm()
@@ -129,7 +129,7 @@ func (k *KeptUpload) goOn(s *emulated, p Passage) {
 	k.Request.goOn(s, p, func(x *exchange, d delivery) {
 		u := &upload{s: s, x: x, dec: k.Decoder.Decoder(), body: k.Body.Body(), delivery: d, owned: true}
 		u.opts = s.uploadOptions(wse.Layers(k.Layers))
-		s.up, x.up = u, u
+		s.up, x.up, x.lastSession = u, u, s
 		switch {
 		case s.is(modePaused):
 		case x.held != nil:

@@ -74,6 +74,7 @@ func (x *exchange) create(req *request) outcome {
 	granted.Grant(wsx.Extensions{Idle: route.Options.Inactivity}, req.header("X-WebSocket-Extensions"))
 
 	s := x.w.newEmulated(req)
+	x.lastSession = s
 	s.Hold(&x.admission.claim)
 	x.created(s, req, route.Subprotocols.selected(req.Protocol, offered), granted)
 	x.w.res.Fields = route.Response.Apply(x.w.res.Fields, headers.Login{})

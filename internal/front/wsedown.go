@@ -22,6 +22,7 @@ func (x *exchange) downstream(req *request) outcome {
 	if err = s.startDownstream(req, polls); err != nil {
 		return x.refuseWSE(err)
 	}
+	x.lastSession = s
 	if req.target.Params.Proxy && !req.target.Params.SameScheme && req.route.Sibling != "" {
 		return x.toSibling(s, req)
 	}

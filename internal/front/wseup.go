@@ -123,7 +123,7 @@ func (x *exchange) beginUpload(s *emulated, req *request, b http1.Body) *upload 
 	u.mark = mark
 	u.s, u.x, u.body, u.delivery = s, x, b, *req.delivery
 	u.opts = s.uploadOptions(s.enc.Upstream(req.contentType()))
-	s.up, x.up = u, u
+	s.up, x.up, x.lastSession = u, u, s
 	return u
 }
 
