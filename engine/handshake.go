@@ -12,6 +12,8 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 // ErrHandshakeTimeout ends a TLS conn whose handshake took too long.
@@ -21,6 +23,7 @@ var ErrHandshakeTimeout = errors.New("engine: TLS handshake timed out")
 type HandshakeOptions struct {
 	// Max is the number of handshakes that compute at once; others wait for a
 	// slot, new ones behind those that have begun, and in a long queue the newest first.
+	// With Client, the newest go first only while others end in the queue.
 	// One that waits for its peer lets another compute. 0 means one for each processor.
 	Max int
 	// IsProbe leaves the handshakes out of [Engine.Shaking]: no client waits for them.
@@ -72,6 +75,9 @@ func NewHandshaker(config *tls.Config, o HandshakeOptions) *Handshaker {
 	setDefault(&o.Max, runtime.GOMAXPROCS(0))
 	setDefault(&o.Timeout, 5*time.Second)
 	h := &Handshaker{config: config, opts: o, slots: &slots{free: o.Max}}
+	if o.Client { // admitted clients wait for these handshakes, and their departure is noticed
+		h.slots.lanes[laneFull] = overload.NewPatientQueue[job]()
+	}
 	h.server = config.Clone()
 	h.server.KeyLogWriter, h.server.GetConfigForClient = nil, h.forClient
 	return h

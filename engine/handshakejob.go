@@ -71,6 +71,12 @@ func (s *handshake) remaining() time.Duration {
 	return timeout + waited - time.Since(s.opened)
 }
 
+// wasDelayed reports whether the handshake waits for its first slot, or has waited for long enough to move a timer.
+func (s *handshake) wasDelayed() bool {
+	waited := time.Duration(s.waited.Load())
+	return s.entry != nil && waited == 0 || waited >= tick
+}
+
 // cancel ends the handshake with err if it is not running; a running one fails at its next read.
 func (s *handshake) cancel(err error) {
 	switch {

@@ -52,7 +52,7 @@ func (s *slots) submit(j job, l lane) *overload.Entry[job] {
 func (s *slots) withdraw(entry *overload.Entry[job], l lane) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.lanes[l].Remove(entry)
+	return s.lanes[l].Withdraw(entry)
 }
 
 // yield frees the slot of a handshake that waits for its peer.

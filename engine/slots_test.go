@@ -3,6 +3,7 @@
 package engine
 
 import (
+	"crypto/tls"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -62,6 +63,26 @@ func TestNewestHandshakeStartsFirstInALongQueue(t *testing.T) {
 		time.Sleep(overload.MaxDelay)
 		r.add(laneFull, "1", "2")
 		r.want(t, "2", "1", "old")
+	})
+}
+
+func TestClientHandshakesKeepTheirOrderUntilOneIsGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewHandshaker(new(tls.Config), HandshakeOptions{Client: true, Max: 1}).slots
+		var order []int
+		var entries []*overload.Entry[job]
+		for i := range 6 {
+			entries = append(entries, s.submit(fakeJob(func() { order = append(order, i) }), laneFull))
+		}
+		time.Sleep(time.Second)
+		s.finish()
+		s.withdraw(entries[2], laneFull)
+		s.finish()
+		time.Sleep(time.Second)
+		s.finish()
+		if want := []int{0, 1, 5, 3}; !slices.Equal(order, want) {
+			t.Errorf("order %v, want %v", order, want)
+		}
 	})
 }
 

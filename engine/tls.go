@@ -264,14 +264,19 @@ func (t *TLS) Drained() {
 	}
 }
 
-// Timeout is the handshake's deadline; later it passes the call on.
+// Timeout is the handshake's deadline; later it passes the call on. A handler that was set during the handshake decides
+// about that deadline too, but not while the wait for a slot accounts for the delay.
 func (t *TLS) Timeout() {
+	if t.lib != nil && t.lib.meet != nil {
+		if s := t.lib.meet.handshake; t.up == nil || s.wasDelayed() {
+			if rest := s.remaining(); rest > 0 {
+				t.c.SetTimeout(rest)
+				return
+			}
+		}
+	}
 	if t.up != nil {
 		t.up.Timeout()
-		return
-	}
-	if rest := t.lib.meet.handshake.remaining(); rest > 0 {
-		t.c.SetTimeout(rest)
 		return
 	}
 	t.c.Loop().count.handshakeErrs++

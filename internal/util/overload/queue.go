@@ -23,6 +23,9 @@ type Queue[T any] struct {
 	patience *Patience // may be nil
 }
 
+// NewPatientQueue returns a queue that keeps the order of arrival until its clients give up; see [Queue.Withdraw].
+func NewPatientQueue[T any]() Queue[T] { return Queue[T]{patience: new(Patience)} }
+
 // An Entry is the place of a value in a [Queue].
 type Entry[T any] struct {
 	value   T
@@ -63,6 +66,15 @@ func (q *Queue[T]) Remove(e *Entry[T]) bool {
 	q.entries.Remove(e.element)
 	e.element = nil
 	return true
+}
+
+// Withdraw is Remove for a client that gives up.
+func (q *Queue[T]) Withdraw(e *Entry[T]) bool {
+	wasWaiting := q.Remove(e)
+	if wasWaiting && q.patience != nil {
+		q.patience.GiveUp(time.Since(e.since))
+	}
+	return wasWaiting
 }
 
 // Len returns the number of waiting values.
