@@ -115,6 +115,9 @@ func (l *Loop) finishConnect(c *Conn) {
 
 // established tells the handler of a dialled conn, and sends what has waited.
 func (l *Loop) established(c *Conn) {
+	if c.flags&flagDead == 0 && l.dropIfResent(c) {
+		return
+	}
 	c.flags &^= flagConnecting
 	c.touch()
 	if h, ok := c.handler.(Connected); ok {

@@ -7,4 +7,6 @@ import "github.com/kzfast/kzfast/internal/util/pacing"
 // sysDialState reports false: these kernels do not count the bytes that a peer has acknowledged.
 func sysDialState(int) (s pacing.State, isSending, ok bool) { return s, false, false }
 
+func sysWasSYNResent(int) bool { return false }
+
 func sysResendOften(int) {}

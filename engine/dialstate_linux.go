@@ -27,6 +27,12 @@ func sysDialState(fd int) (s pacing.State, isSending, ok bool) {
 	return s, info.Unacked > 0 || info.Notsent_bytes > 0, true
 }
 
+// sysWasSYNResent reports whether a connection that has sent no bytes took more than one SYN, and has received none.
+func sysWasSYNResent(fd int) bool {
+	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	return err == nil && info.Total_retrans > 0 && info.Bytes_received == 0
+}
+
 // sysResendOften has the kernel repeat a few unacknowledged segments six times before it backs off.
 func sysResendOften(fd int) {
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_THIN_LINEAR_TIMEOUTS, 1) // at worst it backs off at once

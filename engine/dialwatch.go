@@ -66,9 +66,10 @@ func (l *Loop) watchDial(c *Conn, addr netip.AddrPort, o *DialOptions, err error
 	case !d.pacing.IsActive():
 		d.watchConnect()
 	case d.pacing.IsPaced():
-		l.pacedDials[c] = d
+		l.dials[c] = d
 		d.checkAfter(d.pacing.FirstCheck())
 	default:
+		l.dials[c] = d
 		l.After(d.pacing.FirstCheck(), d.check) // most dials need no other timer
 	}
 }
@@ -144,16 +145,20 @@ func (d *dialWatch) check() {
 	}
 	if d.pacing.IsActive() {
 		d.checkAfter(next)
-	} else if d.pacing.IsPaced() {
-		delete(d.loop.pacedDials, c)
+	} else {
+		delete(d.loop.dials, c)
 	}
 	d.watchConnect()
 }
 
+func (d *dialWatch) isRepeatable() bool {
+	h, ok := d.conn.topHandler().(Repeater)
+	return ok && h.CanRepeat()
+}
+
 func (d *dialWatch) state() pacing.State {
 	c := d.conn
-	h, ok := c.topHandler().(Repeater)
-	isRepeatable := ok && h.CanRepeat()
+	isRepeatable := d.isRepeatable()
 	s, isSending, ok := sysDialState(int(c.fd))
 	if !ok { // the connect is all that can be seen
 		_, err := unix.Getpeername(int(c.fd))
@@ -187,9 +192,23 @@ func (d *dialWatch) verify() {
 	})
 }
 
+// dropIfResent ends a conn that has just been established if the server may not know of it, and reports whether it has.
+// That is the last moment for a conn whose first bytes cannot be repeated; see [pacing.Watch.CheckResent].
+func (l *Loop) dropIfResent(c *Conn) bool {
+	d := l.dials[c]
+	if d == nil || d.pacing.Age() < firstResend || d.isRepeatable() || !sysWasSYNResent(int(c.fd)) {
+		return false
+	}
+	dropped := d.pacing.CheckResent()
+	if d.isDropped = dropped != nil; d.isDropped {
+		c.fail(dropped)
+	}
+	return d.isDropped
+}
+
 // checkEstablished frees the place of a paced dial as early as possible, once its first bytes have left.
 func (l *Loop) checkEstablished(c *Conn) {
-	if d := l.pacedDials[c]; d != nil {
+	if d := l.dials[c]; d != nil && d.pacing.IsPaced() {
 		d.checkAfter(0)
 	}
 }

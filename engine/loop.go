@@ -45,7 +45,7 @@ type Loop struct {
 	tracked    map[*Conn]progress       // nil unless a sweep is due
 	servers    map[netip.AddrPort]*serverWatch
 	lastAcks   sync.Map             // each of these that has a lastAck; safe for any goroutine
-	pacedDials map[*Conn]*dialWatch // that others may be waiting for
+	dials      map[*Conn]*dialWatch // that a pacer follows
 	arrivals   arrivals
 	deferred   deferred
 	discards   discardPacer
@@ -102,15 +102,15 @@ func newLoop(e *Engine, index int) (*Loop, error) {
 	}
 	l := &Loop{
 		engine: e, index: index, poller: p, waker: w,
-		space:      make([]byte, maxRecord+e.opts.ReadBuffer),
-		resetting:  make(map[*Conn]bool),
-		causes:     make(map[*Conn]error),
-		lostPeers:  make(map[*Conn]netip.AddrPort),
-		servers:    make(map[netip.AddrPort]*serverWatch),
-		pacedDials: make(map[*Conn]*dialWatch),
-		acceptors:  make(map[int]*acceptor),
-		watched:    make(map[int]func()),
-		batch:      newBatch(e.opts.Sends),
+		space:     make([]byte, maxRecord+e.opts.ReadBuffer),
+		resetting: make(map[*Conn]bool),
+		causes:    make(map[*Conn]error),
+		lostPeers: make(map[*Conn]netip.AddrPort),
+		servers:   make(map[netip.AddrPort]*serverWatch),
+		dials:     make(map[*Conn]*dialWatch),
+		acceptors: make(map[int]*acceptor),
+		watched:   make(map[int]func()),
+		batch:     newBatch(e.opts.Sends),
 	}
 	l.buf = l.space[maxRecord:]
 	l.alarm, l.alarmDue = time.AfterFunc(never*tick, l.postTick), never

@@ -183,6 +183,25 @@ func (w *Watch) Check(s State) (next time.Duration, err error) {
 	return next, nil
 }
 
+// CheckResent is for a connection that the kernel has established with a repeated SYN, and that has sent nothing yet. With a
+// [*DroppedError], the caller must reset it.
+//
+// During pacing, a Check in time would have given it up. The kernel repeats the SYNs of a burst at once, so one free place
+// in the queue gets them all acknowledged, and most exist on our side only. Their first bytes would then be dropped or reset.
+func (w *Watch) CheckResent() error {
+	p, now := w.pacer, time.Now()
+	p.mu.Lock()
+	defer p.notifyAndUnlock()
+	if p.suspended || !p.isPacing(now) || p.allowance(now) >= scoutTime || w.isLastTry(now) {
+		return nil
+	}
+	if !w.isStuck {
+		p.noteDrop(now, w.began)
+	}
+	w.end()
+	return &DroppedError{Dialed: w.began}
+}
+
 // noteConnected returns the place in the window. Held lock: pacer.mu.
 func (w *Watch) noteConnected(s State, now time.Time) {
 	w.wasConnected, w.isStuck, w.held = true, false, now.Sub(w.taken)
