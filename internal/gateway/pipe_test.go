@@ -70,7 +70,11 @@ func TestPipes(t *testing.T) {
 	if late, err := dialAs(t, ip, "ws://"+public+"/orders"); err == nil {
 		closed(t, late) // its service notices now at the latest
 	}
-	eventually(t, "the broker's service is withdrawn", func() bool { return state() == "withdrawn" })
+	eventually(t, "the broker's service is withdrawn", func() bool {
+		g.availability.Lock() // the state changes before the pipe closes, both under this lock
+		defer g.availability.Unlock()
+		return state() == "withdrawn"
+	})
 	if late, err := dialAs(t, ip, "ws://"+public+"/orders"); err != nil || closed(t, late) != wsproto.CodeTryAgainLater {
 		t.Errorf("somebody accepts at the pipe: %v", err)
 	}
