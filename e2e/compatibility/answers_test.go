@@ -41,7 +41,7 @@ func TestReleasesAnswers(t *testing.T) {
 		return s
 	}
 	var before []*scenario.Scene
-	for _, r := range harness.Operated {
+	for _, r := range chosen(harness.Operated) {
 		before = append(before, prepare(r.Program(t)))
 	}
 	now, end := prepare(harness.Kzfast(t)), harness.Deadline()

@@ -66,7 +66,7 @@ func TestReleasesGoClientsMoveThroughHTTPProxy(t *testing.T) {
 	t.Parallel()
 	e := newTLSEdges(t, "")
 	var clients []*harness.Process
-	for _, r := range since110 {
+	for _, r := range chosen(since110) {
 		clients = append(clients, harness.Start(t, e.Dir, "client-"+r.Commit, []string{"SSL_CERT_FILE=" + e.caFile},
 			r.Program(t), "client", "wss://"+e.addr+"/", "--count", "1000000", "--json", "--timeout", harness.Patience.String()))
 	}

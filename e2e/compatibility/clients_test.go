@@ -74,7 +74,7 @@ func keepTalking(t *testing.T, old string) {
 // tree's package in its place.
 func TestReleasesNpmClient(t *testing.T) {
 	t.Parallel()
-	for _, r := range harness.Releases {
+	for _, r := range chosen(harness.Releases) {
 		for name, ours := range map[string]bool{"its package": false, "our package": true} {
 			t.Run(r.Commit+" with "+name, func(t *testing.T) {
 				t.Parallel()
@@ -112,7 +112,7 @@ func TestReleasesNpmTests(t *testing.T) {
 	t.Parallel()
 	adds := strings.NewReplacer(`|kback)=\w+`, `|kback|kpos)=\w*`, `\.kmove=i{16}$/`, `\.kmove=i{16}&\.kpos=$/`,
 		`(kh|`, `(kh|kresume|`, `\.kh=i{16}&`, `\.kh=i{16}&\.kresume=i{16}&`)
-	for _, r := range harness.Releases {
+	for _, r := range chosen(harness.Releases) {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			cmd := exec.Command(harness.Installed(t, "node", "nodejs"), "--test", "test/kzfast.test.js")
@@ -145,7 +145,7 @@ func TestReleasesNpmPackage(t *testing.T) {
 	}
 	for _, file := range []string{"kzfast.js", "dist/kzfast.cjs"} {
 		is := offers(filepath.Join("../client/js", file))
-		for _, r := range harness.Releases {
+		for _, r := range chosen(harness.Releases) {
 			was := filepath.Join(r.Source(t), "client/js", file)
 			if _, err := os.Stat(was); errors.Is(err, fs.ErrNotExist) && r == harness.Releases[0] {
 				continue // it had no such file
@@ -179,7 +179,7 @@ func TestReleasesNpmTypes(t *testing.T) {
 	if _, err := os.Stat(compiler); err != nil {
 		t.Skip("the packages of client/js are not installed: make deps")
 	}
-	for _, r := range harness.Releases {
+	for _, r := range chosen(harness.Releases) {
 		dir := harness.TestFolder(t)
 		was := harness.ReadFile(t, filepath.Join(r.Source(t), "client/js/kzfast.d.ts"))
 		program := `import * as was from './was.js';

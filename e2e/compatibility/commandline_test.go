@@ -18,7 +18,7 @@ import (
 func TestReleasesFlags(t *testing.T) {
 	t.Parallel()
 	is := flags(t, harness.Kzfast(t))
-	for _, r := range harness.Releases {
+	for _, r := range chosen(harness.Releases) {
 		was := flags(t, r.Program(t))
 		if len(was) < 30 {
 			t.Errorf("%s has %d flags only", r.Commit, len(was))
@@ -70,7 +70,7 @@ var commandLines = []string{
 // Scripts that look at the exit status go on as they did.
 func TestReleasesExitStatus(t *testing.T) {
 	t.Parallel()
-	for _, r := range harness.Releases {
+	for _, r := range chosen(harness.Releases) {
 		samples := filepath.Join(r.Source(t), "conf/testdata")
 		status := func(program, line string) (int, string) {
 			cmd := exec.Command(program, strings.Fields(strings.ReplaceAll(line, "{samples}", samples))...)
@@ -99,7 +99,7 @@ var guideSections = []string{"Several back ends", "Clients that stay when a back
 // the release. For 'kzfast services' that was, and is, where no gateway runs.
 func TestReleasesTables(t *testing.T) {
 	t.Parallel()
-	for _, r := range harness.Releases {
+	for _, r := range chosen(harness.Releases) {
 		printed := 0
 		for _, command := range []string{"services", "types"} {
 			was, err := withoutGateways(t, r.Program(t), command)

@@ -18,7 +18,7 @@ import (
 func TestReleasesConfigurations(t *testing.T) {
 	t.Parallel()
 	passes := make(map[string]bool) // by path and content: most files are the same in every release
-	for _, r := range harness.Releases {
+	for _, r := range chosen(harness.Releases) {
 		passed := 0
 		err := filepath.WalkDir(r.Source(t), func(file string, _ fs.DirEntry, err error) error {
 			if err != nil || filepath.Ext(file) != ".xml" || strings.HasPrefix(filepath.Base(file), "bad-") {

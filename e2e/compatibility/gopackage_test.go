@@ -20,7 +20,7 @@ import (
 // name is there, with its type. The test compiles packages, so it does not run in parallel.
 func TestReleasesGoPackage(t *testing.T) {
 	is := exported(t, "..")
-	for _, r := range harness.Releases {
+	for _, r := range chosen(harness.Releases) {
 		was := exported(t, r.Source(t))
 		if len(was) < 50 {
 			t.Errorf("package client of %s has %d names only", r.Commit, len(was))

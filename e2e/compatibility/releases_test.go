@@ -3,6 +3,7 @@
 package compatibility
 
 import (
+	"flag"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
@@ -19,10 +20,20 @@ var (
 	since130 = harness.Releases[5:]
 )
 
+var latestOnly = flag.Bool("latest", false, "run a test that repeats for each release only with the latest one")
+
+// chosen returns the releases for which a test repeats: all of these, or with -latest only [harness.Latest].
+func chosen(releases []*harness.Release) []*harness.Release {
+	if *latestOnly {
+		return []*harness.Release{harness.Latest}
+	}
+	return releases
+}
+
 // besideEach runs a test with the program of each release.
 func besideEach(t *testing.T, releases []*harness.Release, test func(t *testing.T, old string)) {
 	t.Helper()
-	for _, r := range releases {
+	for _, r := range chosen(releases) {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			test(t, r.Program(t))

@@ -64,7 +64,7 @@ var varyingFields = []string{"Connection", "Content-Length", "Date", "Etag", "Ex
 // Clients and pages are answered as by each release: with its status and its fields.
 func TestReleasesRequests(t *testing.T) {
 	t.Parallel()
-	for _, r := range harness.Releases {
+	for _, r := range chosen(harness.Releases) {
 		was, is := everydayAnswers(t, r.Program(t)), everydayAnswers(t, harness.Kzfast(t))
 		for i, request := range everydayRequests {
 			for _, line := range was[i] {

@@ -29,7 +29,7 @@ var drafts = []string{
 // the same services, on a machine of its own.
 func TestReleasesStart(t *testing.T) {
 	t.Parallel()
-	for _, r := range harness.Operated {
+	for _, r := range chosen(harness.Operated) {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			startAsBefore(t, r)

@@ -22,7 +22,7 @@ import (
 func TestReleasesMetrics(t *testing.T) {
 	t.Parallel()
 	is := metricsIn(t, "..")
-	for _, r := range harness.Operated {
+	for _, r := range chosen(harness.Operated) {
 		was := metricsIn(t, r.Source(t))
 		if len(was) < 50 {
 			t.Errorf("%s has %d metrics only", r.Commit, len(was))
@@ -65,7 +65,7 @@ var unlogged = map[string]string{
 // the access log.
 func TestReleasesLog(t *testing.T) {
 	t.Parallel()
-	for _, r := range harness.Releases {
+	for _, r := range chosen(harness.Releases) {
 		settings := ""
 		if strings.Contains(pageOf(t, r.Source(t), "reference/configuration.md", "services.md"), "kz:access.log.format") {
 			settings = harness.Elements("kz:access.log", "stdout", "kz:access.log.format", "json")
