@@ -63,7 +63,7 @@ short: ## what to run after each change: the quick tests of the packages that it
 e2e: ## real processes and real clients only
 	@.ci/test smoke e2e
 
-check: lint test slow cross ## what a change must pass
+check: lint test slow cross ## before a pull request, on a machine that cannot run .ci/run
 
 lint: ## vet, staticcheck, formatting and actionlint, and for new files more rules in every language (pinned)
 	@set -e; for m in $(MODULES); do echo "vet, staticcheck: $$m"; $(GO) -C $$m vet ./...; $(GO) -C $$m $(TOOL) staticcheck ./...; done

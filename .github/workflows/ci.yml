@@ -1,28 +1,37 @@
-# Runs .ci/run, which has all the logic. docs/dev/testing.md describes its stages.
+# Runs .ci/run or .ci/full, which have all the logic. docs/dev/testing.md describes their stages.
 name: CI
 
 on:
-  push:
-    branches: [main]
+  # The gate
   pull_request:
+  push:
+    branches: [main, 'release/**'] # a release branch gets the full run, and so does a tag
+    tags: ['v*']
+  # The full run
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  # Only pull requests share a group. A push that replaced a waiting one would leave the paths of that one untested.
+  group: ${{ github.workflow }}-${{ github.event.pull_request.number || github.run_id }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90 # with empty caches
+    timeout-minutes: 120 # the full run, with empty caches
     # .ci/install uses Debian's packages. The tests need root for network namespaces, control groups and containers.
     container:
       image: golang:1.26-bookworm
       options: --privileged --init
     env:
       GOTOOLCHAIN: auto # the version in go.mod
+      RUN: ${{ (github.event_name == 'pull_request' || (github.event_name == 'push' && github.ref == 'refs/heads/main')) && 'run' || 'full' }}
+      CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -45,11 +54,11 @@ jobs:
             ~/.cache
             ~/.npm
             /go/pkg/mod
-          key: ci-${{ hashFiles('**/go.sum', '.ci/**/tools.sum') }}-${{ github.sha }}
+          key: ci-${{ hashFiles('**/go.sum', '.ci/**/tools.sum') }}-${{ env.RUN }}-${{ github.sha }}
           restore-keys: |
             ci-${{ hashFiles('**/go.sum', '.ci/**/tools.sum') }}-
             ci-
-      - run: bash .ci/run
+      - run: bash ".ci/$RUN"
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
