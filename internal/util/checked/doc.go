@@ -1,0 +1,17 @@
+// Package checked finds memory that is used after its release. The race detector cannot, since the old and the new user
+// of a buffer usually run on the same event loop. In a build with the tag "checked":
+//
+//   - Read buffers, scratch memory and released buffers are overwritten with a fill pattern ([Fill], [Scope]).
+//   - Released buffers and structs wait in a bounded quarantine, which reports a second release and a write ([HoldBuffer], [Hold]).
+//   - Output that contains the fill pattern is reported ([Inspect]).
+//
+// Every call in the product is guarded by the constant [Enabled], so that other builds contain none of this:
+//
+//	handler.Data(p)
+//	if checked.Enabled {
+//		checked.Fill(p)
+//	}
+//
+// A buffer that is never released is no fault: the garbage collector frees it.
+// All functions are safe for any goroutine.
+package checked

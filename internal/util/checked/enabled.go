@@ -1,0 +1,36 @@
+//go:build checked
+
+package checked
+
+// Enabled reports whether this build has the tag "checked".
+const Enabled = true
+
+// A Scope checks the memory that one loop may use until the end of the present callback. It belongs to that loop.
+// The zero value is ready.
+type Scope struct {
+	scratch  []*[]byte
+	released []*entry // in the present callback
+}
+
+// AddScratch has the memory of the slices overwritten at each [Scope.End]. They must own it, and use it from the front.
+func (s *Scope) AddScratch(slices ...*[]byte) { s.scratch = append(s.scratch, slices...) }
+
+// Hold is [Hold] for a struct that callers up the stack may still write to, until [Scope.End].
+func (s *Scope) Hold(x any) {
+	e := structEntry(x)
+	if structs.add(e) && len(s.released) < maxEntries { // a loop outside the engine never calls End
+		s.released = append(s.released, e)
+	}
+}
+
+// End says that the callback has returned.
+func (s *Scope) End() {
+	for _, p := range s.scratch {
+		fillUsed((*p)[:0])
+	}
+	for _, e := range s.released {
+		structs.seal(e)
+	}
+	clear(s.released)
+	s.released = s.released[:0]
+}
