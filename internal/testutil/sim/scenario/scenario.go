@@ -1,5 +1,5 @@
-// Package scenario describes families of simulated scenarios, generates them so that they cover all pairs of values, and
-// shrinks those that fail. It knows nothing of gateways.
+//go:build linux
+
 package scenario
 
 import (
