@@ -21,7 +21,7 @@ GOFILES    = $$(git ls-files '*.go' 2>/dev/null || find . -name '*.go')
 export CGO_ENABLED := 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
-.PHONY: help build demo preview film run test slow foreign deps short e2e check lint fmt tidy cover golden record docs cross libraries fuzz autobahn predecessor bench benchpublish benchall benchquick benchcmp soak storm scale dist release clean FORCE
+.PHONY: help build demo preview film run test slow foreign deps short e2e check lint fmt tidy cover golden record docs cross libraries fuzz simulate autobahn predecessor bench benchpublish benchall benchquick benchcmp soak storm scale dist release clean FORCE
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z0-9]+:.*## /{printf "  %-12s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
@@ -117,6 +117,12 @@ fuzz: ## each fuzz target whose name begins with FUZZ for FUZZTIME: make fuzz FU
 	    echo "== $$dir $$name"; \
 	    $(GO) test -overlay bin/cost/overlay.json -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x $$dir </dev/null || exit 1; \
 	  done
+
+# SIMFLAGS=-h lists the other flags.
+simulate: ## generated scenarios against whole gateways in virtual time: make simulate FAMILY=sessions SEED=1 DURATION=20s; also COUNT, ONLY, SCENARIO, SIMFLAGS
+	@internal/testutil/sim/go build -o bin/simulate ./internal/testutil/sim/simulate
+	@bin/simulate $(if $(FAMILY),-family '$(FAMILY)') $(if $(SEED),-seed '$(SEED)') $(if $(DURATION),-duration '$(DURATION)') $(if $(COUNT),-count '$(COUNT)') \
+	  $(if $(ONLY),-only '$(ONLY)') $(if $(SCENARIO),-scenario '$(SCENARIO)') $(SIMFLAGS)
 
 autobahn: ## the Autobahn test suite against the echo service (ten minutes, half a one with SHORT=1; needs Python 2.7)
 	@.ci/test autobahn

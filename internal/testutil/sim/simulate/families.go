@@ -1,0 +1,12 @@
+//go:build linux
+
+package main
+
+import (
+	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
+)
+
+// families lists all families of scenarios, one on each line.
+func families() []scenario.Family {
+	return []scenario.Family{}
+}
