@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"syscall"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
 // A Carrier takes the place of the kernel for a conn that has no socket, such as one of many in a tunnel. The handler
@@ -203,6 +205,9 @@ func (x *Carried) deliver(p []byte) {
 	} else {
 		l.current = c
 		c.handler.Data(p)
+		if checked.Enabled {
+			checked.Fill(p)
+		}
 	}
 	if x.by != nil {
 		x.by.Delivered(len(p))

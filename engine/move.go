@@ -4,6 +4,8 @@ package engine
 
 import (
 	"fmt"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
 // deliver hands p to the handler as if it had been read.
@@ -13,6 +15,9 @@ func (c *Conn) deliver(l *Loop, p []byte) {
 	}
 	l.current = c
 	c.handler.Data(p)
+	if checked.Enabled {
+		checked.Fill(p)
+	}
 	l.current = nil
 }
 

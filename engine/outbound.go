@@ -2,7 +2,10 @@
 
 package engine
 
-import "github.com/kzfast/kzfast/internal/util/buffers"
+import (
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/checked"
+)
 
 const (
 	// chunkMax is the most bytes that one pooled chunk is filled with, and the
@@ -103,6 +106,17 @@ func (o *outbound) consume(l *Loop, n int) {
 	}
 }
 
+// inspectLent is for the checked build: lent bytes among the first n may have been released while they were queued.
+func (o *outbound) inspectLent(n int) {
+	for i, off := 0, o.off; n > 0; i, off = i+1, 0 {
+		p := o.chunks[i].bytes()[off:]
+		if o.chunks[i].pooled == nil {
+			checked.Inspect(p[:min(n, len(p))])
+		}
+		n -= len(p)
+	}
+}
+
 // fit replaces the only chunk by one of about its size, if it is mostly empty:
 // what a peer leaves queued must not cost much more memory than is accounted.
 func (o *outbound) fit(l *Loop) {
@@ -130,7 +144,7 @@ func (l *Loop) takeChunk(size int) *buffers.Buffer {
 }
 
 func (l *Loop) giveChunk(b *buffers.Buffer) {
-	if cap(b.B) > maxSpareChunk || len(l.chunks) >= spareChunks || len(l.chunks)*len(l.engine.loop) >= allSpareChunks {
+	if checked.Enabled || cap(b.B) > maxSpareChunk || len(l.chunks) >= spareChunks || len(l.chunks)*len(l.engine.loop) >= allSpareChunks {
 		buffers.Put(b)
 		return
 	}

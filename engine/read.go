@@ -2,7 +2,11 @@
 
 package engine
 
-import "syscall"
+import (
+	"syscall"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
+)
 
 // edgeTriggered makes the poller report each arrival once. The kernel need not
 // check the sockets it has reported again with the next wait.
@@ -86,6 +90,9 @@ func (l *Loop) readUpTo(c *Conn, size int) int {
 		}
 		l.current = c
 		c.handler.Data(l.buf[:n])
+		if checked.Enabled {
+			checked.Fill(l.buf[:n])
+		}
 		l.current = nil
 		return n
 	case errno == 0 && c.flags&flagUnheard != 0 && l.causes[c] != nil: // see sendFailed

@@ -8,6 +8,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
 // A TLS is a conn with TLS between socket and handler: a Handler to the [Conn] below,
@@ -74,6 +76,9 @@ func (t *TLS) open(p []byte) {
 	}
 	if len(plain) > 0 {
 		t.up.Data(plain)
+		if checked.Enabled {
+			checked.Fill(plain)
+		}
 	}
 	if err != nil {
 		t.end(err)
@@ -156,6 +161,9 @@ func (t *TLS) pump() {
 		n, err := t.lib.conn.Read(plain)
 		if n > 0 {
 			t.up.Data(plain[:n])
+			if checked.Enabled {
+				checked.Fill(plain[:n])
+			}
 		}
 		if err == nil {
 			continue

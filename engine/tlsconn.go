@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/transport"
+	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
 var _ transport.Transport = (*TLS)(nil)
@@ -52,6 +53,9 @@ func (t *TLS) Lend(p []byte) { t.write(p, (*Conn).Send) }
 
 // write encrypts p, and gives the ciphertext to send in parts of at most four records.
 func (t *TLS) write(p []byte, send func(*Conn, []byte)) {
+	if checked.Enabled {
+		checked.Inspect(p)
+	}
 	for len(p) > 0 && t.writable() {
 		if !t.ours() {
 			_, _ = t.lib.conn.Write(p)

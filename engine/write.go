@@ -6,6 +6,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
 // Write copies p and sends it at the end of the present turn, or of the poll under load, together with all
@@ -13,6 +15,9 @@ import (
 // go out earlier. A failure closes c later, never during the call; bytes
 // written after Close or CloseWrite are dropped.
 func (c *Conn) Write(p []byte) {
+	if checked.Enabled {
+		checked.Inspect(p)
+	}
 	if len(p) == 0 || c.flags&flagNoWrite != 0 {
 		return
 	}
@@ -43,6 +48,9 @@ func (c *Conn) Send(p []byte) { c.send(p, false) }
 func (c *Conn) Lend(p []byte) { c.send(p, true) }
 
 func (c *Conn) send(p []byte, lent bool) {
+	if checked.Enabled {
+		checked.Inspect(p)
+	}
 	if len(p) == 0 || c.flags&flagNoWrite != 0 {
 		return
 	}
@@ -182,6 +190,9 @@ func (c *Conn) sent(l *Loop, n, want int, errno syscall.Errno) (more bool) {
 		return false
 	}
 	o := c.out
+	if checked.Enabled {
+		o.inspectLent(n)
+	}
 	c.countSent(l, n)
 	if n == o.n {
 		c.dropOut(l)

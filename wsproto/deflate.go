@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"github.com/klauspost/compress/flate"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
 // flushTail ends every compressed message on the way through flate and is not
@@ -27,6 +29,9 @@ func Deflate(dst, src []byte) []byte {
 
 // DeflatePart is Deflate for a part of a message behind which another one follows. Parts need nothing of each other.
 func DeflatePart(dst, src []byte) []byte {
+	if checked.Enabled {
+		checked.Inspect(src)
+	}
 	d := deflaters.Get().(*deflater)
 	d.out = dst
 	d.w.Reset(d)

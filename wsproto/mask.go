@@ -6,6 +6,8 @@ import (
 	"math/bits"
 
 	"github.com/gobwas/ws"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
 // shortMask is the number of bytes up to which words are faster than the library.
@@ -18,6 +20,9 @@ const longMask = 2 << 10
 // off is the offset of p in the frame's payload, so that a payload may be
 // masked in pieces of any length.
 func Mask(p []byte, mask [4]byte, off int64) {
+	if checked.Enabled {
+		checked.Inspect(p)
+	}
 	key := bits.RotateLeft32(binary.LittleEndian.Uint32(mask[:]), -8*int(off&3))
 	if len(p) >= longMask {
 		p = maskBlocks(p, key)

@@ -24,6 +24,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/admin/cli"
+	"github.com/kzfast/kzfast/internal/util/checked"
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
@@ -36,6 +37,9 @@ const (
 var errReported = errors.New("reported")
 
 func main() {
+	if checked.Enabled {
+		go checked.Watch()
+	}
 	root := newRoot()
 	root.SetArgs(markPprofArgs(longFlags(os.Args[1:])))
 	cmd, err := root.ExecuteC()

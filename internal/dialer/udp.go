@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/checked"
 	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
@@ -85,6 +86,9 @@ func (b *UDPConn) read() {
 			b.end(err)
 		default:
 			b.handler.Data(buf[:n])
+			if checked.Enabled {
+				checked.Fill(buf[:n])
+			}
 		}
 	}
 	b.loop.Post(b.read)
@@ -97,6 +101,9 @@ func (b *UDPConn) Lend(p []byte)  { b.Send(p) }
 // Send implements [session.Transport]: one datagram, or more when p does not fit one. What the
 // kernel does not take at once is lost, as it may be on the way.
 func (b *UDPConn) Send(p []byte) {
+	if checked.Enabled {
+		checked.Inspect(p)
+	}
 	for datagram := range session.SplitDatagrams(p) {
 		if b.ended {
 			return

@@ -186,6 +186,7 @@ func NewWorker(l session.Loop, index int, o *Options) *Worker {
 	w.uploads = reuse.NewList(w.Reuse, maxIdleUploads, (*upload).reset)
 	w.subrequests = reuse.NewList(w.Reuse, maxIdleExchanges, (*subrequest).reset)
 	w.Reuse.OnPanic(w.resetScratch)
+	w.Reuse.AddScratch(&w.url, &w.text, &w.requestIDField, &w.asking.text, &w.answer.Location, &w.answer.SetCookie)
 	return w
 }
 

@@ -59,6 +59,7 @@ type scratch struct {
 func NewWorker(l session.Loop) *Worker {
 	w := &Worker{loop: l, reuse: reuse.Of(l), staying: make(map[*Conn]struct{}), leaving: make(map[*Conn]struct{})}
 	w.reuse.OnPanic(func() { w.scratch = scratch{} })
+	w.reuse.AddScratch(&w.request.Text, &w.text, &w.frames, &w.alone)
 	return w
 }
 

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/checked"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -87,6 +88,10 @@ func (h *History) dropBlock() {
 	h.memory -= int32(cap(b.data.B) + blockOverhead)
 	buffers.Put(b.data)
 	*b = block{}
+	if checked.Enabled {
+		checked.Hold(b)
+		return
+	}
 	blocks.Put(b)
 }
 

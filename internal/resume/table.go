@@ -76,6 +76,7 @@ func (r *Registry) NewTable(w *session.Worker) *Table {
 	t.signers = make(map[uint64]*signer)
 	t.oldest.Store(noRank)
 	w.Reuse.OnPanic(func() { t.scratch, t.unrecorded, t.frame = nil, 0, wsproto.Frame{} })
+	w.Reuse.AddScratch(&t.scratch)
 	for taken := true; taken; {
 		t.shard = w.Rand.Uint32()
 		_, taken = r.shards.LoadOrStore(t.shard, t)

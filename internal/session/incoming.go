@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/checked"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -31,9 +32,12 @@ func (s *WebSocket) returnIncoming(w *Worker) {
 		return
 	}
 	s.in, in.dec = nil, wsproto.Decoder{}
-	if w.spareIncoming == nil {
+	switch {
+	case w.spareIncoming == nil:
 		w.spareIncoming = in
-	} else {
+	case checked.Enabled:
+		checked.Hold(in)
+	default:
 		incomingPool.Put(in)
 	}
 }

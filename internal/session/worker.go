@@ -91,6 +91,7 @@ func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 		pendingPings: make(map[*WebSocket]pendingPings),
 	}
 	w.Reuse.OnPanic(w.resetScratch)
+	w.Reuse.AddScratch(&w.Out)
 	return w
 }
 

@@ -3,6 +3,8 @@ package wse
 import (
 	"encoding/binary"
 	"hash/crc32"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
 // A Gzip writes a gzip stream (RFC 1952) of stored blocks (RFC 1951 §3.2.4):
@@ -22,6 +24,9 @@ func (g *Gzip) AppendHead(dst []byte) []byte { return append(dst, gzipHead...) }
 // Append appends p and, behind it, at least padding bytes that decode to
 // nothing.
 func (g *Gzip) Append(dst, p []byte, padding int) []byte {
+	if checked.Enabled {
+		checked.Inspect(p)
+	}
 	g.sum, g.size = crc32.Update(g.sum, crc32.IEEETable, p), g.size+uint32(len(p))
 	for len(p) > 0 {
 		n := min(len(p), maxStored)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
 // A Client is one client address of a udp accept as a [session.Transport]. What
@@ -83,6 +84,9 @@ func (c *Client) Write(b []byte) { c.Send(b) }
 // Send implements [session.Transport]: one datagram, or more when b does not
 // fit one.
 func (c *Client) Send(b []byte) {
+	if checked.Enabled {
+		checked.Inspect(b)
+	}
 	if c.ended {
 		return
 	}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
 const (
@@ -60,6 +62,9 @@ type Encoder struct {
 
 // Append appends the next content of s, compressed so that a client can decode all of it at once.
 func (e *Encoder) Append(dst []byte, s *Stream, content []byte) []byte {
+	if checked.Enabled {
+		checked.Inspect(content)
+	}
 	for piece := range slices.Chunk(content, PieceBytes) {
 		if dst = s.appendHeader(dst); s.Coding == Zstd {
 			dst = e.appendZstd(dst, piece)

@@ -1,6 +1,10 @@
 package compression
 
-import "github.com/klauspost/compress/flate"
+import (
+	"github.com/klauspost/compress/flate"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
+)
 
 const (
 	// shortPiece is the size in bytes of the longest piece that uses a History. Longer text shrinks without one.
@@ -26,6 +30,9 @@ func (h *History) add(piece []byte) {
 // AppendNext is Append for a body that may come in short writes. Once h is in use, all content of s has to pass through here.
 // Only gzip uses h.
 func (e *Encoder) AppendNext(dst []byte, s *Stream, h *History, content []byte) []byte {
+	if checked.Enabled {
+		checked.Inspect(content)
+	}
 	switch {
 	case len(content) == 0:
 		return dst

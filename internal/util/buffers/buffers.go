@@ -23,6 +23,7 @@ import (
 
 	"github.com/valyala/bytebufferpool"
 
+	"github.com/kzfast/kzfast/internal/util/checked"
 	"github.com/kzfast/kzfast/internal/util/striped"
 )
 
@@ -91,10 +92,23 @@ func Put(b *Buffer) {
 		return
 	}
 	class := bits.Len(uint(cap(b.B))) - 1 - minShift
+	if checked.Enabled {
+		hold(b, class)
+		return
+	}
 	// A pool calibrates itself by lengths, and discards by capacities. With both equal to its size, it keeps every buffer.
 	size := minSize << class
 	b.B = b.B[:size:size]
 	poolOf(class).Put(b)
+}
+
+// hold is the end of [Put] in the checked build. It picks the pool now, so that [Quarantine] discards b with that pool.
+func hold(b *Buffer, class int) {
+	pool, size := poolOf(class), minSize<<class
+	checked.HoldBuffer(&b.B, func() {
+		b.B = b.B[:size:size]
+		pool.Put(b)
+	})
 }
 
 // Grow makes room for n more bytes in b and returns it, or a new buffer if b is nil. If the bytes have to move, their

@@ -5,7 +5,7 @@
 //   - Released buffers and structs wait in a bounded quarantine, which reports a second release and a write ([HoldBuffer], [Hold]).
 //   - Output that contains the fill pattern is reported ([Inspect]).
 //
-// Every call in the product is guarded by the constant [Enabled], so that other builds contain none of this:
+// The calls in the product are guarded by the constant [Enabled], so that other builds contain none of this:
 //
 //	handler.Data(p)
 //	if checked.Enabled {

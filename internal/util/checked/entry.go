@@ -79,5 +79,5 @@ func (e *entry) report(fault, detail string) {
 	if e.kind != nil {
 		name = e.kind.String()
 	}
-	report(fmt.Sprintf("%s of a %s\n%s\nreleased at:%s", fault, name, detail, formatStack(e.stack[:e.depth])))
+	report(fmt.Sprintf("%s: %s\n%s\nreleased at:%s", fault, name, detail, formatStack(e.stack[:e.depth])))
 }

@@ -34,7 +34,7 @@ func Inspect(output []byte) {
 		return
 	}
 	const context = 64
-	report(fmt.Sprintf("released memory in the output\nat byte %d of %d, after %q", at, len(output), output[max(at-context, 0):at]))
+	report(fmt.Sprintf("released memory in the output\nat byte %d of %d, after %q", at, len(output), string(output[max(at-context, 0):at])))
 }
 
 // fillUsed overwrites p, and its capacity up to the first block that still has the pattern. So the cost depends on how much

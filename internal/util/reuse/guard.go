@@ -13,10 +13,15 @@
 // Everything here belongs to one loop.
 package reuse
 
-import "github.com/kzfast/kzfast/internal/util/buffers"
+import (
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/checked"
+)
 
 // A Guard follows the callbacks of one loop. The zero value is ready.
 type Guard struct {
+	scope checked.Scope // first, where an empty field takes no space
+
 	callbacks   uint64 // that have ended
 	panics      Mark
 	hasPanicked bool // in the present callback
@@ -55,6 +60,10 @@ func (g *Guard) Release(b *buffers.Buffer) {
 // OnPanic has reset called after each callback that has panicked. It must be called before the loop serves clients.
 func (g *Guard) OnPanic(reset func()) { g.resets = append(g.resets, reset) }
 
+// AddScratch names slices that own their memory, use it from the front, and mean nothing once a callback has returned.
+// The checked build overwrites them then.
+func (g *Guard) AddScratch(slices ...*[]byte) { g.scope.AddScratch(slices...) }
+
 // Panicked records a panic that was recovered. The callback may be nested in another, which goes on.
 func (g *Guard) Panicked() {
 	g.panics++
@@ -64,6 +73,9 @@ func (g *Guard) Panicked() {
 // EndCallback says that no handler, timer or task is on the stack.
 func (g *Guard) EndCallback() {
 	g.callbacks++
+	if checked.Enabled {
+		g.scope.End()
+	}
 	if g.hasPanicked || len(g.released) > 0 {
 		g.settle()
 	}

@@ -1,5 +1,11 @@
 package reuse
 
+import (
+	"math/rand/v2"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
+)
+
 // A List is a free list that follows the rules of its [Guard].
 type List[T any] struct {
 	guard *Guard
@@ -29,6 +35,9 @@ func (l *List[T]) Get() (*T, Mark) {
 	l.items[l.ready] = l.items[last]
 	l.items[last] = nil
 	l.items = l.items[:last]
+	if checked.Enabled {
+		checked.Reclaim(x)
+	}
 	l.reset(x)
 	return x, l.mark
 }
@@ -37,6 +46,13 @@ func (l *List[T]) Get() (*T, Mark) {
 func (l *List[T]) Put(x *T, m Mark) {
 	l.catchUp()
 	l.reset(x)
+	if checked.Enabled && l.guard.Allows(m) {
+		l.guard.scope.Hold(x)
+		// Half are never reused, which reveals a late write. The others are reused as usual, which reveals an incomplete reset.
+		if rand.N(2) == 0 {
+			return
+		}
+	}
 	if l.guard.Allows(m) && len(l.items) < l.limit {
 		l.items = append(l.items, x)
 	}

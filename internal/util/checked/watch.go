@@ -1,0 +1,27 @@
+package checked
+
+import "time"
+
+// watchInterval is shorter than most end-to-end tests.
+const watchInterval = 100 * time.Millisecond
+
+// Watch verifies the quarantines periodically, and never returns. It is for a process that may be killed before much has
+// left them. Whoever knows when the work is over calls [Flush] instead.
+func Watch() {
+	for range time.Tick(watchInterval) {
+		buffers.findFault().finish()
+		structs.findFault().finish()
+	}
+}
+
+// findFault removes the oldest entry that has been written to, if there is one.
+func (q *quarantine) findFault() verdict {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, e := range q.queue {
+		if q.held[e.address()] == e && e.findWrite() != "" {
+			return q.remove(e)
+		}
+	}
+	return verdict{}
+}
