@@ -21,13 +21,15 @@ func TestReplacedAtAnotherAddress(t *testing.T) {
 	a.Shutdown()
 	moved := begin(t, "127.0.0.1:0", func(o *Options) { o.Before = past })
 	past.Close()
-	for gone := false; !gone; {
-		e := b.await(t, "the old address is gone", func(e Event) bool { return e.Member.ID == a.Self().ID })
-		if gone = e.Kind == Gone; gone && !e.Left {
+	isGone, isLinked := of(Gone, a.Self()), of(LinkUp, moved.Self())
+	var gone, linked bool
+	b.await(t, "the old address is gone, and the new one has a link, in any order", func(e Event) bool {
+		if isGone(e) && !e.Left {
 			t.Errorf("%s is taken for dead: %+v", a.Self().ID, e)
 		}
-	}
-	b.await(t, "a link to the new address", of(LinkUp, moved.Self()))
+		gone, linked = gone || isGone(e), linked || isLinked(e)
+		return gone && linked
+	})
 	for _, o := range moved.Others() {
 		if o.ID == a.Self().ID {
 			t.Errorf("the moved member takes its old address for another member: %+v", o)
