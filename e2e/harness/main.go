@@ -13,10 +13,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
-	"testing"
 )
 
 // scratchPrefix begins the name of every folder of a run, and is followed by
@@ -93,24 +91,6 @@ var Parting atomic.Pointer[func()]
 
 // Scratch is the folder of this run.
 var Scratch string
-
-// Kzfast answers the path of the binary under test.
-func Kzfast(t testing.TB) string {
-	t.Helper()
-	path, err := builtBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-var builtBinary = sync.OnceValues(func() (string, error) {
-	if path := os.Getenv("KZFAST_BIN"); path != "" {
-		return filepath.Abs(path)
-	}
-	path := filepath.Join(Scratch, "kzfast")
-	return path, Build{Name: "kzfast", Dir: "..", Args: []string{"./cmd/kzfast"}}.To(path)
-})
 
 // sweepFolders removes what runs that were cut short have left.
 func sweepFolders() {

@@ -36,7 +36,8 @@ var Pebble = sync.OnceValue(func() error {
 // buildPrograms runs before the tests, so that their timeouts do not compete with the compiler. A test that needs a
 // program reports why it could not be built.
 func buildPrograms(withReleases bool) {
-	_, _ = builtBinary()
+	_, _ = plainBuild.program()
+	_, _ = checkedBuild.program()
 	_, _ = Counter()
 	_ = Pebble()
 	if withReleases {

@@ -41,7 +41,7 @@ var forker = sync.OnceValue(func() chan<- func() {
 })
 
 // Start runs a command whose end comes with the test's at the latest, as does that of its children. Its
-// output is appended to dir/name.log.
+// output is appended to dir/name.log. A fault that a checked build reports there fails the test.
 func Start(t *testing.T, dir, name string, env []string, argv ...string) *Process {
 	t.Helper()
 	p := &Process{T: t, Name: name, File: filepath.Join(dir, name+".log"), Done: make(chan struct{})}
@@ -60,7 +60,12 @@ func Start(t *testing.T, dir, name string, env []string, argv ...string) *Proces
 		t.Fatal(err)
 	}
 	go p.reap()
-	t.Cleanup(p.killGroup)
+	t.Cleanup(func() {
+		p.killGroup()
+		if fault := p.checkedFault(); fault != "" {
+			t.Errorf("%s: %s", name, fault)
+		}
+	})
 	return p
 }
 

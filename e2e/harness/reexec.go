@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 
@@ -83,16 +82,6 @@ func linkOrCopy(from, to string) error {
 	return exec.Command("cp", from, to).Run()
 }
 
-// twin is a second copy of the program under test. Members alternate between links to the two.
-var twin = sync.OnceValues(func() (string, error) {
-	program, err := builtBinary()
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(Scratch, "kzfast-twin")
-	return path, exec.Command("cp", program, path).Run()
-})
-
 // ReplaceProgram puts an identical file in the place of the program that m runs, so that its next reload is by execve. It
 // does nothing if the file has been replaced already.
 func (m *Member) ReplaceProgram() {
@@ -105,7 +94,7 @@ func (m *Member) ReplaceProgram() {
 		return
 	}
 	next := path + ".next"
-	other, err := twin()
+	other, err := buildOf(m.F.T).twin()
 	switch {
 	case err != nil:
 	case isSameFile(path, Kzfast(m.F.T)):

@@ -71,7 +71,7 @@ func BuildReleases() error {
 
 // BuildReleasesAndTree is [BuildReleases], and also builds the program that [Kzfast] returns.
 func BuildReleasesAndTree() error {
-	_, err := builtBinary()
+	_, err := defaultBuild.program()
 	return errors.Join(err, BuildReleases())
 }
 

@@ -42,6 +42,7 @@ http {
 // TestWithNginx puts an http.proxy in front of nginx.
 func TestWithNginx(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	path := harness.Installed(t, "nginx", "nginx")
 	r := harness.NewRig(t, 1)
 	m := r.Members[0]

@@ -63,6 +63,7 @@ func openOrFail(t *testing.T, m *harness.Member, path string) *harness.WSConn {
 
 func TestIdleMemberSleeps(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	r := harness.NewRig(t, 1)
 	r.Members[0].Env = []string{"GOMAXPROCS=2"}
 	m := r.Run(0, harness.Svc("echo", "echo", "ws", "/echo", "", harness.Options("ws.inactivity.timeout", "1 hour")))
@@ -79,6 +80,7 @@ func TestIdleMemberSleeps(t *testing.T) {
 
 func TestTimeoutsFireOnTimeInAMemberThatWasIdle(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	const (
 		timeout = 2 * time.Second
 		early   = 200 * time.Millisecond // an inactivity timeout is counted by the coarse clock

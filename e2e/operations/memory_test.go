@@ -28,6 +28,7 @@ var (
 // Half-sent messages fill the heap of one member. It sends clients on until they have gone.
 func TestMemberFullOfBuffersSendsClientsOn(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	f := harness.NewFleet(t, harness.FleetSpec{Members: 2, Env: []string{"GOMEMLIMIT=32MiB"}, Extra: func(m *harness.Member) []harness.ServiceElement {
 		// To repeat a message, echo has to hold it until it is complete.
 		return []harness.ServiceElement{{Name: "twice", Type: "echo", Accepts: []string{m.URI() + "-twice"}, Properties: []harness.Setting{{Name: "repeat", Text: "2"}}}}
@@ -88,6 +89,7 @@ func wantRoom(t *testing.T, m *harness.Member, dial harness.Dialer) {
 
 // A member in a control group gets three times the clients that fit.
 func TestMemberLivesAtItsMemoryLimit(t *testing.T) { // not parallel: its clients would starve the other tests' servers
+	harness.UsePlainBuild(t)
 	for name, secure := range map[string]bool{"plain": false, "TLS": true} {
 		t.Run(name, func(t *testing.T) {
 			limit := *memoryLimit << 20
@@ -131,6 +133,7 @@ func TestMemberLivesAtItsMemoryLimit(t *testing.T) { // not parallel: its client
 // TestMemoryPerClient measures the figures of internal/memory/cost.go. It opens half of the clients
 // first, so that what a member needs only once is not counted.
 func TestMemoryPerClient(t *testing.T) {
+	harness.UsePlainBuild(t)
 	if *memoryClients == 0 {
 		t.Skip("a measurement: set -memory.clients")
 	}

@@ -107,6 +107,7 @@ func TestBroadcastSources(t *testing.T) {
 // the oldest, and nobody else notices.
 func TestBroadcastWithSlowSubscribers(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	const limit, messages, size, slow = 256 << 10, 400, 32 << 10, 20
 	for _, policy := range []string{"close", "drop-oldest"} {
 		t.Run(policy, func(t *testing.T) {

@@ -22,6 +22,7 @@ const bulkChunks = 200_000_000/harness.Chunk + 1
 // once, and compares checksums at both ends.
 func TestProxyCarriesLongStreams(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	r := harness.NewRig(t, 1)
 	back := harness.NewServer(t, r.Network+".240", harness.BulkServer)
 	m := r.Run(0, harness.ProxyTo("/p", "tcp://"+back.Addr))
@@ -80,6 +81,7 @@ func TestProxyCarriesLongStreams(t *testing.T) {
 // and what the kernel's buffers take, and nothing else.
 func TestProxyWithStoppedPeers(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	const pairs, pending, want = 40, 64000, 32 << 20
 	r := harness.NewRig(t, 1)
 	back := harness.NewServer(t, r.Network+".240", harness.BulkServer)
@@ -171,6 +173,7 @@ const mostSpare = 24 << 20
 // TestProxyWithSlowPeers limits one end to 10 MB/s: the resident memory stays flat.
 func TestProxyWithSlowPeers(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	const rate = 10_000_000
 	total := slowMiB() << 20
 	r := harness.NewRig(t, 1)

@@ -79,6 +79,7 @@ func TestReverseEndsAndLargeMessages(t *testing.T) {
 // Clients and back ends that never read are held back, cost little memory, and hold up nobody else in their tunnel.
 func TestReverseWithStoppedPeers(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	const pairs, total = 12, 64 << 20
 	g := perimeter.NewGatehouse(t)
 	back, by := harness.NewServer(t, g.Behind, harness.BulkServer), perimeter.ByKzReverse(g.Place)

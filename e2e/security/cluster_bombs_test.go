@@ -24,6 +24,7 @@ const bombCost = 100 << 20
 // and stays a member, with a key and without.
 func TestBombsOfStrangers(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	t.Run("no key", func(t *testing.T) { bombard(t) })
 	t.Run("key", func(t *testing.T) {
 		bombard(t, harness.Setting{Name: "kz:key-file", Text: harness.ClusterKey(t)})

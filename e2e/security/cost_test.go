@@ -34,6 +34,7 @@ type sender func() (status string, size int)
 //
 //	go -C e2e test -run TestCostOfHostileRequests -v ./security -args -cost
 func TestCostOfHostileRequests(t *testing.T) {
+	harness.UsePlainBuild(t)
 	if !*measureCost {
 		t.Skip("a benchmark: run it with -cost")
 	}

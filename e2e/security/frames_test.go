@@ -33,6 +33,7 @@ func header(first byte, length uint64) []byte {
 // neither memory nor the other clients.
 func TestFrameAbuse(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	f := harness.NewFleet(t, harness.FleetSpec{Members: 1})
 	f.Start()
 	m := f.Members[0]

@@ -25,6 +25,7 @@ import (
 // time. What it costs is reported.
 func TestHostileFrames(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	r := harness.NewRig(t, 1)
 	m := r.Run(0, harness.Svc("echo", "echo", "ws", "/echo", "", ""))
 	once := func(first byte, payload string) []byte {
@@ -117,6 +118,7 @@ const mostAfterClose = 16 << 20
 // large, a hundred at once.
 func TestHostileBomb(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	r := harness.NewRig(t, 1)
 	m := r.Run(0, harness.Svc("echo", "echo", "ws", "/echo", "", harness.Options("kz:ws.compression", "enabled")))
 	bomb := wsproto.Deflate(nil, make([]byte, 64<<20))
@@ -155,6 +157,7 @@ func TestHostileBomb(t *testing.T) {
 // request is refused, the session is gone, and nobody else's is.
 func TestHostileEmulation(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	r := harness.NewRig(t, 1)
 	m := r.Run(0, harness.Svc("echo", "echo", "ws", "/echo", "", ""))
 	base := "http://" + m.Addr() + "/echo/;e/"

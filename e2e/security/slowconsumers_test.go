@@ -37,6 +37,7 @@ func flood(c *harness.WSConn, enough int) (sent int, err error) {
 // read are not read from, and cost no more than the configured limit each.
 func TestClientThatNeverReads(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	const floods, limit, enough = 40, 256 << 10, 24 * harness.Mib
 	f := harness.NewFleet(t, harness.FleetSpec{Members: 1, Echo: []harness.Setting{{Name: "kz:maximum.pending.bytes", Text: "256k"}}})
 	f.Start()
@@ -96,6 +97,7 @@ func TestClientThatNeverReads(t *testing.T) {
 // limit, and a subscriber that reads gets everything.
 func TestSlowSubscribers(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	const subscribers, amount, most = 300, 32 * harness.Mib, 100 * harness.Mib
 	back, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {

@@ -12,4 +12,5 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-func TestMain(m *testing.M) { harness.Main(m.Run) }
+// The checked build would compile most packages a second time.
+func TestMain(m *testing.M) { harness.MainWithPlainBuild(m.Run) }

@@ -122,6 +122,7 @@ func TestOnlyTheClientsOfAKilledOwnerLoseTheirSessions(t *testing.T) {
 
 func TestAbsentClientsOfFloodingBackendsStayWithinTheBudget(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	const clients, memoryLimit = 120, 64 << 20 // their windows would take twice the budget
 	const budget = memoryLimit / 4
 	flood := func(_ *http.Request, ws *harness.WSConn) {

@@ -37,6 +37,7 @@ const (
 
 // TestScale is make scale.
 func TestScale(t *testing.T) {
+	harness.UsePlainBuild(t)
 	if *scaleMembers == 0 {
 		t.Skip("the big cluster runs by make scale")
 	}
@@ -80,6 +81,7 @@ func deepenLoopback(t *testing.T) {
 // TestScaleWorks is make scale in a few seconds.
 func TestScaleWorks(t *testing.T) {
 	t.Parallel()
+	harness.UsePlainBuild(t)
 	s := &scaling{members: 3, clients: 300, crowd: 100, rate: 1000}
 	s.all(t)
 	if t.Failed() {

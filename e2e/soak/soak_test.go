@@ -63,6 +63,7 @@ var drills = []drill{
 
 // TestSoak runs the drills that were asked for.
 func TestSoak(t *testing.T) {
+	harness.UsePlainBuild(t)
 	if *drillName == "" {
 		t.Skip("the drills run by make soak")
 	}

@@ -13,7 +13,7 @@ import (
 
 func TestMain(m *testing.M) {
 	runIfChild()
-	harness.Main(func() int {
+	harness.MainWithPlainBuild(func() int {
 		defer overloadResults.print()
 		defer results.print()
 		return m.Run()
