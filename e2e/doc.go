@@ -31,8 +31,9 @@
 // program, and make foreign runs it. make slow runs all others. One that needs another release
 // or takes half a minute goes on the list slow in .ci/test, which the full run has beside other tests that wait.
 //
-// KZFAST_BIN names the binary to test; without it the one of this tree is built once, into bin/built, with the tag
-// checked. A test that measures memory or speed calls harness.UsePlainBuild. Figures are printed with -v and decide nothing; what decides are
+// KZFAST_BIN names the binary to test; without it the one of this tree is
+// built once, into bin/built, with the tag checked. A test that measures memory or speed calls
+// harness.UsePlainBuild. Figures are printed with -v and decide nothing; what decides are
 // the bounds of correctness. The drills of "make soak" (package soak) are no tests: there the
 // figures decide, and docs/dev/drills.md says how to read them.
 package e2e

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"text/tabwriter"
 	"time"
+
+	"github.com/kzfast/kzfast/e2e/harness"
 )
 
 // The drills of "make soak": slow, on a quiet machine, with figures that decide.
