@@ -1,6 +1,10 @@
 package http1
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
+)
 
 // A Request is a parsed HTTP/1.x request head (protocol.md §1.1). One Request
 // serves any number of heads one after the other and then allocates nothing:
@@ -68,6 +72,9 @@ func (r *Request) Parse(b []byte, lim Limits) (n int, err error) {
 // ParseFrom is Parse for a head that grows. p belongs to that head: each call that returns 0, nil updates it, so that the
 // next one checks only the new bytes, and a complete head resets it.
 func (r *Request) ParseFrom(b []byte, p *Progress, lim Limits) (n int, err error) {
+	if checked.Enabled {
+		checked.InspectInput(b)
+	}
 	lim = lim.withDefaults()
 	full := len(b) >= lim.MaxBytes
 	if full {

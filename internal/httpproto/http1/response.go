@@ -3,6 +3,8 @@ package http1
 import (
 	"errors"
 	"fmt"
+
+	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
 // A Response is a parsed HTTP/1.x response head. Like a [Request] it is reused,
@@ -22,6 +24,9 @@ type Response struct {
 // response (1xx but not 101) is a head like any other: parse the next one
 // behind it. After an error the connection is of no more use.
 func (r *Response) Parse(b []byte, lim Limits) (n int, err error) {
+	if checked.Enabled {
+		checked.InspectInput(b)
+	}
 	lim = lim.withDefaults()
 	full := len(b) >= lim.MaxBytes
 	if full {

@@ -98,6 +98,7 @@ func TestAnyTenFilledBytesAreFound(t *testing.T) {
 	for at := range len(filled) - 9 {
 		output := append([]byte("head"), filled[at:at+10]...)
 		wantFault(t, func() { Inspect(output) }, "released memory in the output", `after "head`)
+		wantFault(t, func() { InspectInput(filled[at:]) }, "released memory in the input")
 	}
 }
 
@@ -106,6 +107,7 @@ func TestOrdinaryOutputPasses(t *testing.T) {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(random)
 	wantFault(t, func() {
 		Inspect(random)
+		InspectInput(random)
 		for b := range 256 {
 			Inspect(bytes.Repeat([]byte{byte(b)}, 100))
 		}

@@ -3,7 +3,7 @@
 //
 //   - Read buffers, scratch memory and released buffers are overwritten with a fill pattern ([Fill], [Scope]).
 //   - Released buffers and structs wait in a bounded quarantine, which reports a second release and a write ([HoldBuffer], [Hold]).
-//   - Output that contains the fill pattern is reported ([Inspect]).
+//   - The fill pattern is reported in output ([Inspect]) and in the input of a parser ([InspectInput]).
 //
 // The calls in the product are guarded by the constant [Enabled], so that other builds contain none of this:
 //

@@ -37,6 +37,14 @@ func Inspect(output []byte) {
 	report(fmt.Sprintf("released memory in the output\nat byte %d of %d, after %q", at, len(output), string(output[max(at-context, 0):at])))
 }
 
+// InspectInput reports a fault if the input of a parser begins with filled memory. The parser would reject that, so it
+// would never reach the output.
+func InspectInput(input []byte) {
+	if bytes.Contains(input[:min(len(input), len(block))], []byte(needle)) {
+		report("released memory in the input of a parser")
+	}
+}
+
 // fillUsed overwrites p, and its capacity up to the first block that still has the pattern. So the cost depends on how much
 // was used since the last call, and not on the capacity. It returns the filled part, with that block.
 func fillUsed(p []byte) (filled []byte) {
