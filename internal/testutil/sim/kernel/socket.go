@@ -45,6 +45,7 @@ type Socket struct {
 	Network       string // tcp, udp, unix or netlink
 	Local, Remote netip.AddrPort
 	Listening     bool
+	Abandoned     bool // a TCP connection whose other end no process has open
 }
 
 func (s Socket) String() string {
@@ -155,7 +156,19 @@ func (s *socket) describe() Socket {
 	case s.kind == unix.SOCK_STREAM:
 		network = "tcp"
 	}
-	return Socket{network, s.local, s.remote, s.listening}
+	return Socket{network, s.local, s.remote, s.listening, network == "tcp" && s.remote.IsValid() && !s.isPeerOpen()}
+}
+
+func (s *socket) isPeerOpen() bool {
+	host := s.host
+	if !host.owns(s.remote.Addr()) {
+		host = host.network.hosts[s.remote.Addr()]
+	}
+	if host == nil {
+		return false
+	}
+	peer := host.conns[flow{s.remote, s.local}]
+	return peer != nil && !peer.orphan
 }
 
 // A byteQueue holds received bytes without copying them.

@@ -1,5 +1,5 @@
 // Overlay writes OUT/overlay.json, with which Go builds a standard library whose system calls, scheduling and randomness
-// package kernel controls. It changes no file of the Go installation, and replaces none of the product.
+// package kernel controls. It changes no file of the Go installation. Run it in the root of the repository.
 //
 //	go run ./internal/testutil/sim/overlay bin/sim
 package main
@@ -17,9 +17,9 @@ import (
 	"strings"
 )
 
-// added has a file for each package that gains one. Its name is the import path, with "+" for each slash.
+// added has a file for each package that gains one. Its name is the package's path, with "+" for each slash.
 //
-//go:embed added/*.txt
+//go:embed added
 var added embed.FS
 
 func main() {
@@ -42,16 +42,18 @@ func write(out string) error {
 	if err != nil {
 		return err
 	}
-	files, err := changedFiles(os.DirFS(filepath.Join(root, "src")))
-	if err != nil {
-		return err
-	}
 	replace := make(map[string]string)
-	for name, text := range files {
-		changed := filepath.Join(out, "src", name+".txt")
-		replace[filepath.Join(root, "src", name)] = changed
-		if err := writeFile(changed, []byte(text)); err != nil {
+	for root, changes := range map[string]func(fs.FS) (map[string]string, error){filepath.Join(root, "src"): standardFiles, ".": productFiles} {
+		files, err := changes(os.DirFS(root))
+		if err != nil {
 			return err
+		}
+		for name, text := range files {
+			changed := filepath.Join(out, "src", name+".txt")
+			replace[filepath.Join(root, name)] = changed
+			if err := writeFile(changed, []byte(text)); err != nil {
+				return err
+			}
 		}
 	}
 	text, err := json.Marshal(map[string]any{"Replace": replace})
@@ -79,35 +81,44 @@ func goRoot(out string) (string, error) {
 	return link, os.Symlink(root, link)
 }
 
-// changedFiles returns the patched and the added files, by their paths below src.
-func changedFiles(src fs.FS) (map[string]string, error) {
+// standardFiles returns the patched and the added files of the standard library, by their paths.
+func standardFiles(src fs.FS) (map[string]string, error) {
 	files := make(map[string]string)
 	for _, p := range patches {
-		text, ok := files[p.file]
-		if !ok {
-			original, err := fs.ReadFile(src, p.file)
-			if err != nil {
-				return nil, err
-			}
-			text = string(original)
+		text, err := currentText(src, files, p.file)
+		if err != nil {
+			return nil, err
 		}
 		if !strings.Contains(text, p.old) {
 			return nil, fmt.Errorf("%s of this Go release does not contain %q; use the toolchain in go.mod, or adapt patches.go", p.file, p.old)
 		}
-		files[p.file] = strings.ReplaceAll(text, p.old, strings.ReplaceAll(p.new, "$0", p.old))
+		files[p.file] = p.apply(text)
 	}
-	entries, err := added.ReadDir("added")
+	return files, addFiles(files, "added/std")
+}
+
+// currentText returns a file with the changes so far.
+func currentText(root fs.FS, changed map[string]string, name string) (string, error) {
+	if text, ok := changed[name]; ok {
+		return text, nil
+	}
+	text, err := fs.ReadFile(root, name)
+	return string(text), err
+}
+
+func addFiles(files map[string]string, dir string) error {
+	entries, err := added.ReadDir(dir)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, e := range entries {
-		text, err := added.ReadFile("added/" + e.Name())
+		text, err := added.ReadFile(dir + "/" + e.Name())
 		if err != nil {
-			return nil, err
+			return err
 		}
 		files[strings.ReplaceAll(strings.TrimSuffix(e.Name(), ".txt"), "+", "/")+"/simulation.go"] = string(text)
 	}
-	return files, nil
+	return nil
 }
 
 // writeFile leaves a file alone that is up to date, because another build may be reading it.

@@ -1,8 +1,14 @@
 package main
 
+import "strings"
+
 // A patch replaces each occurrence of a text in a file of the standard library. In the replacement, $0 stands for that text.
 // No patch adds a line, so stack traces still match the installed source. The functions that they call are in the folder added.
 type patch struct{ file, old, new string }
+
+func (p patch) apply(text string) string {
+	return strings.ReplaceAll(text, p.old, strings.ReplaceAll(p.new, "$0", p.old))
+}
 
 var patches = []patch{
 	// A goroutine belongs to a process, which can be stopped.
@@ -31,13 +37,16 @@ var patches = []patch{
 	{"internal/poll/fd_poll_runtime.go", "runtime_pollWait(pd.runtimeCtx, ", "pd.poller.Wait("},
 	{"internal/poll/fd_poll_runtime.go", "runtime_pollSetDeadline(fd.pd.runtimeCtx, ", "fd.pd.poller.SetDeadline("},
 
-	// Everything runs inside the bubble, so time may advance during any wait, and a channel may outlive its bubble.
+	// Everything runs inside the bubble, so time may advance during any wait, and a channel or a WaitGroup may outlive its bubble.
 	{
 		"runtime/runtime2.go", "waitReasonSynctestSelect:        true,",
 		"$0 waitReasonChanReceive: true, waitReasonChanSend: true, waitReasonSelect: true, waitReasonSemacquire: true," +
 			" waitReasonSyncMutexLock: true, waitReasonSyncRWMutexLock: true, waitReasonSyncRWMutexRLock: true, waitReasonSyncWaitGroupWait: true,",
 	},
 	{"runtime/chan.go", "c.bubble = b", "if !simulation.running { $0 }"},
+	{"runtime/time.go", "c.timer = &t.timer", "$0; c.bubble = getg().bubble"},
+	{"runtime/time.go", `fatal("stop of synctest timer from outside bubble")`, "return false"}, // a finalizer may try
+	{"sync/waitgroup.go", "synctest.IsInBubble()", "false && $0"},
 	{"runtime/synctest.go", "if total != 1 {", "if simulation.running { discardGoroutines(bubble) } else $0"},
 
 	// A package that reads the clock during its initialization sees a time shortly before the bubble's.

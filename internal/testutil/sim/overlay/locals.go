@@ -1,0 +1,36 @@
+package main
+
+import (
+	"io/fs"
+	"strings"
+)
+
+// locals give each simulated process its own copy of the product's package variables that hold state of the process. They
+// apply to all files below a folder. The functions that they call are in the folder added.
+var locals = []patch{
+	{"cluster", "resolver.Default", "resolver.OfProcess()"},
+	{"conf", "resolver.Default", "resolver.OfProcess()"},
+	{"internal", "resolver.Default", "resolver.OfProcess()"},
+	{"internal/session", "ids.", "idsOfProcess()."},
+}
+
+// productFiles returns the files of the product that locals change, by their paths.
+func productFiles(root fs.FS) (map[string]string, error) {
+	files := make(map[string]string)
+	for _, p := range locals {
+		err := fs.WalkDir(root, p.file, func(name string, _ fs.DirEntry, err error) error {
+			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/sim/overlay/") {
+				return err
+			}
+			text, err := currentText(root, files, name)
+			if strings.Contains(text, p.old) {
+				files[name] = p.apply(text)
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return files, addFiles(files, "added/product")
+}

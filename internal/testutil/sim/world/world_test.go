@@ -1,0 +1,188 @@
+//go:build linux
+
+package world
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gobwas/ws"
+	"github.com/gobwas/ws/wsutil"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
+	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+)
+
+func run(t testing.TB, seed uint64, f func(*World)) scenario.Outcome {
+	t.Helper()
+	if !kernel.Available {
+		t.Skip("needs the overlay: run it with internal/testutil/sim/go")
+	}
+	return Run(seed, f)
+}
+
+func passes(t testing.TB, o scenario.Outcome) {
+	t.Helper()
+	if len(o.Findings) > 0 || testing.Verbose() {
+		t.Log("\n" + strings.Join(o.Timeline, "\n"))
+	}
+	if len(o.Findings) > 0 {
+		t.Fatal(o.Findings)
+	}
+}
+
+func startEcho(w *World) {
+	w.Host("backend").Start("backend", nil).Do(func() {
+		l := testkit.Must(new(net.ListenConfig).Listen(context.Background(), "tcp", ":7"))
+		go func() {
+			for {
+				c := testkit.Must(l.Accept())
+				go func() {
+					_, _ = io.Copy(c, c)
+					_ = c.Close()
+				}()
+			}
+		}()
+	})
+}
+
+func member(w *World, name, cluster string) string {
+	cert, key := w.Certificate(time.Time{}, name+".test")
+	return fmt.Sprintf(`<gateway-config xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">
+<service><name>echo</name><accept>wss://%s.test/</accept><connect>tcp://backend.test:7</connect><type>proxy</type></service>
+<security><kz:certificate><kz:file>%s</kz:file><kz:key-file>%s</kz:key-file></kz:certificate></security>%s
+</gateway-config>`, name, cert, key, cluster)
+}
+
+func startCluster(w *World) (all []*Gateway) {
+	hosts := []*Host{w.Host("gw1"), w.Host("gw2"), w.Host("gw3")}
+	for _, h := range hosts {
+		all = append(all, h.StartGateway(member(w, h.Name, fmt.Sprintf(
+			"<cluster><name>test</name><accept>tcp://%v:5942</accept><connect>tcp://gw1.test:5942</connect></cluster>", h.Addr))))
+	}
+	return all
+}
+
+func dial(w *World, name string) net.Conn {
+	c, _, _, err := ws.Dialer{TLSConfig: &tls.Config{RootCAs: w.ClientTLS().RootCAs}}.Dial(context.Background(), "wss://"+name+".test/")
+	if err != nil {
+		w.Fatalf("test", "dial: %v", err)
+	}
+	return c
+}
+
+func echo(w *World, c net.Conn) {
+	text := fmt.Sprint(w.Rand.Uint64())
+	_ = wsutil.WriteClientBinary(c, []byte(text))
+	if got, err := wsutil.ReadServerBinary(c); string(got) != text {
+		w.Fatalf("test", "the echo is %q, %v", got, err)
+	}
+	w.Notef("echo from %v", c.RemoteAddr())
+}
+
+func must(w *World, err error) {
+	if err != nil {
+		w.Fatalf("test", "%v", err)
+	}
+}
+
+func oneSession(w *World) {
+	startEcho(w)
+	g := w.Host("gw").StartGateway(member(w, "gw", ""))
+	c := dial(w, "gw")
+	echo(w, c)
+	_ = c.Close()
+	time.Sleep(100 * time.Second)
+	g.CheckIdle()
+}
+
+func lifeOfACluster(w *World) {
+	startEcho(w)
+	all := startCluster(w)
+	c := dial(w, "gw2")
+	time.Sleep(5 * time.Second)
+	wantMembers(w, all[1], 3)
+	must(w, all[1].Upgrade())
+	echo(w, c)
+	all[0].Kill()
+	all[2].Terminate()
+	time.Sleep(time.Minute)
+	wantMembers(w, all[1], 1)
+	echo(w, c)
+}
+
+func wantMembers(w *World, g *Gateway, want int) {
+	var cluster api.Cluster
+	must(w, g.Admin("GET", "/api/v1/cluster", nil, &cluster))
+	if alive := slices.DeleteFunc(cluster.Members, func(m api.Member) bool { return m.State != "alive" }); len(alive) != want {
+		w.Failf("test", "%d members are alive, want %d", len(alive), want)
+	}
+}
+
+func TestOneSession(t *testing.T) { passes(t, run(t, 1, oneSession)) }
+
+func TestLifeOfACluster(t *testing.T) { passes(t, run(t, 1, lifeOfACluster)) }
+
+func TestSessionOutlastsReloadUpgradeAndPause(t *testing.T) {
+	passes(t, run(t, 1, func(w *World) {
+		startEcho(w)
+		xml := member(w, "gw", "")
+		g := w.Host("gw").StartGateway(xml)
+		c := dial(w, "gw")
+		must(w, g.Reload(xml+"\n"))
+		echo(w, c)
+		before := g.Process()
+		must(w, g.Upgrade())
+		echo(w, c)
+		g.Pause()
+		time.AfterFunc(time.Minute, g.Resume)
+		if echo(w, c); !before.HasExited() || w.Elapsed() < time.Minute {
+			w.Failf("test", "the old process lives, or the paused one has responded")
+		}
+	}))
+}
+
+func TestCheckIdleFindsAnOpenSession(t *testing.T) {
+	o := run(t, 1, func(w *World) {
+		startEcho(w)
+		g := w.Host("gw").StartGateway(member(w, "gw", ""))
+		echo(w, dial(w, "gw"))
+		g.CheckIdle()
+	})
+	if len(o.Findings) != 1 || o.Findings[0].Symptom != "leak" {
+		t.Errorf("findings: %v", o.Findings)
+	}
+}
+
+func TestAWorldThatNeverEndsIsAFinding(t *testing.T) {
+	if o := run(t, 1, func(*World) { select {} }); len(o.Findings) != 1 || o.Findings[0].Symptom != "stuck" {
+		t.Errorf("findings: %v", o.Findings)
+	}
+}
+
+func TestSeedDecidesTheTimeline(t *testing.T) {
+	first, other := run(t, 1, lifeOfACluster), run(t, 2, lifeOfACluster)
+	if slices.Equal(first.Timeline, other.Timeline) {
+		t.Error("two seeds give the same timeline")
+	}
+	for i, line := range run(t, 1, lifeOfACluster).Timeline {
+		if line != first.Timeline[i] {
+			t.Fatalf("line %d differs in a second run:\n%s\n%s", i, first.Timeline[i], line)
+		}
+	}
+}
+
+func BenchmarkOneSession(b *testing.B) {
+	for b.Loop() {
+		passes(b, run(b, 1, oneSession))
+	}
+}
