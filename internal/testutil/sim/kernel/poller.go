@@ -3,6 +3,7 @@
 package kernel
 
 import (
+	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -97,6 +98,9 @@ func (p *poller) Wait(mode int) int {
 		s.signal = make(signal, 1)
 		s.timeout.fire = s.wake
 	}
+	if s.ready {
+		runtime.Gosched() // nothing else would interrupt an event loop that always has work
+	}
 	for {
 		if result := p.check(s); result != pollReady {
 			return result
@@ -132,6 +136,9 @@ func (p *poller) SetDeadline(nanoseconds int64, mode int) {
 
 // Unblock ends all waits, because the descriptor is about to close.
 func (p *poller) Unblock() {
+	if Current() == nil { // a finalizer
+		return
+	}
 	p.closing = true
 	p.read.wake()
 	p.write.wake()

@@ -121,6 +121,8 @@ func (s *socket) intOption(o option) (n int, ok bool) {
 		return int(s.takeError()), true
 	case option{unix.SOL_SOCKET, unix.SO_TYPE}:
 		return s.kind, true
+	case option{unix.SOL_SOCKET, unix.SO_PROTOCOL}:
+		return flag(s.kind == unix.SOCK_STREAM, unix.IPPROTO_TCP) | flag(s.kind == unix.SOCK_DGRAM, unix.IPPROTO_UDP), true
 	case option{unix.SOL_SOCKET, unix.SO_ACCEPTCONN}:
 		return flag(s.listening, 1), true
 	case option{unix.SOL_SOCKET, unix.SO_RCVBUF}:

@@ -115,7 +115,7 @@ func (p *Process) fileCall(f file, c *call) (int, unix.Errno) {
 		return 0, 0
 	case unix.SYS_INOTIFY_ADD_WATCH:
 		return f.(*inotify).addWatch(), 0
-	case unix.SYS_INOTIFY_RM_WATCH:
+	case unix.SYS_INOTIFY_RM_WATCH, unix.SYS_FCHMOD:
 		return 0, 0
 	case unix.SYS_EPOLL_CTL:
 		if target := p.fds[c.number(2)].file; target != nil {

@@ -29,6 +29,10 @@ var patches = []patch{
 		"syscall/syscall_linux.go", "func Syscall6(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Errno) {",
 		"$0 if isSimulated() { return simulate(trap, a1, a2, a3, a4, a5, a6) }",
 	},
+	{
+		"internal/syscall/unix/fcntl_unix.go", "val, errno := fcntl(int32(fd), int32(cmd), int32(arg))",
+		"r, _, errno := syscall.RawSyscall(syscall.SYS_FCNTL, uintptr(fd), uintptr(cmd), uintptr(arg)); val := int32(r)",
+	},
 	{"internal/poll/fd_poll_runtime.go", "runtimeCtx uintptr", "$0; poller syscall.Poller"},
 	{"internal/poll/fd_poll_runtime.go", "ctx, errno := runtime_pollOpen(uintptr(fd.Sysfd))", "ctx, errno := pd.open(fd.Sysfd)"},
 	{"internal/poll/fd_poll_runtime.go", "runtime_pollClose(pd.runtimeCtx)", "pd.poller.Close()"},
@@ -56,6 +60,7 @@ var patches = []patch{
 	// Goroutines switch only where they block or yield, and the collector runs only while all of them are blocked.
 	{"runtime/proc.go", "pd.schedwhen+forcePreemptNS <= now", "$0 && !simulation.running"},
 	{"runtime/proc.go", "func Gosched() {", "$0 if getg().process != nil { goyield(); return }"},
+	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", "$0 if b := getg().bubble; b != nil { return b.now }"}, // for fair mutexes
 	{"runtime/mgc.go", "func (t gcTrigger) test() bool {", "$0 if simulation.running && t.kind != gcTriggerCycle { return false }"},
 	{"runtime/mgc.go", "func GC() {", "$0 if getg().process != nil { return }"},
 	{"runtime/synctest.go", "\tfor {\n\t\tunlock(&bubble.mu)", "$0; betweenInstants()"},

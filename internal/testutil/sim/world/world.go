@@ -91,16 +91,20 @@ func (w *World) Elapsed() time.Duration { return w.network.Elapsed() }
 func (w *World) Notef(format string, args ...any) {
 	switch lines := &w.outcome.Timeline; {
 	case len(*lines) < maxTimeline:
-		text := strings.ReplaceAll(fmt.Sprintf(format, args...), w.dir+"/", "")
-		*lines = append(*lines, fmt.Sprintf("%9.3f  %-10s %s", w.Elapsed().Seconds(), kernel.Current().Name, text))
+		*lines = append(*lines, fmt.Sprintf("%9.3f  %-10s %s", w.Elapsed().Seconds(), kernel.Current().Name, w.sprintf(format, args...)))
 	case len(*lines) == maxTimeline:
 		*lines = append(*lines, "the timeline is full")
 	}
 }
 
+// sprintf leaves out the world's directory, which differs from run to run.
+func (w *World) sprintf(format string, args ...any) string {
+	return strings.ReplaceAll(fmt.Sprintf(format, args...), w.dir+"/", "")
+}
+
 // Failf records a finding. The world goes on.
 func (w *World) Failf(symptom, format string, args ...any) {
-	w.outcome.Failf(symptom, format, args...)
+	w.outcome.Failf(symptom, "%s", w.sprintf(format, args...))
 	w.Notef("FINDING %s: %s", symptom, fmt.Sprintf(format, args...))
 }
 
