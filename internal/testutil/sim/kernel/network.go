@@ -48,13 +48,16 @@ func Run(seed uint64, f func(*Network)) (finished bool) {
 	runtime.GOMAXPROCS(1)
 	return simulate(seed, func() {
 		n := &Network{Delay: 250 * time.Microsecond, hosts: make(map[netip.Addr]*Host)}
-		n.clock.start()
 		defer n.killAll()
-		n.NewHost("kernel").Start("kernel", nil).Do(func() { f(n) })
+		n.NewHost("kernel").Start("kernel", nil).Do(func() {
+			n.clock.start()
+			f(n)
+		})
 	})
 }
 
 func (n *Network) killAll() {
+	n.filters = nil
 	for _, p := range n.all {
 		p.Kill()
 	}

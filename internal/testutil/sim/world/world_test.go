@@ -123,7 +123,7 @@ func lifeOfACluster(w *World) {
 func wantMembers(w *World, g *Gateway, want int) {
 	var cluster api.Cluster
 	must(w, g.Admin("GET", "/api/v1/cluster", nil, &cluster))
-	if alive := slices.DeleteFunc(cluster.Members, func(m api.Member) bool { return m.State != "alive" }); len(alive) != want {
+	if alive := slices.DeleteFunc(cluster.Members, func(m api.Member) bool { return m.State != api.Up }); len(alive) != want {
 		w.Failf("test", "%d members are alive, want %d", len(alive), want)
 	}
 }
