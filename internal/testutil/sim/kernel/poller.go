@@ -136,9 +136,6 @@ func (p *poller) SetDeadline(nanoseconds int64, mode int) {
 
 // Unblock ends all waits, because the descriptor is about to close.
 func (p *poller) Unblock() {
-	if Current() == nil { // a finalizer
-		return
-	}
 	p.closing = true
 	p.read.wake()
 	p.write.wake()

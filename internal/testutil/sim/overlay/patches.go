@@ -57,12 +57,14 @@ var patches = []patch{
 	{"runtime/proc.go", "close(main_init_done)", "$0; simulation.initialized = true"},
 	{"runtime/time.go", "return time_now()", "if !simulation.initialized { return initializationTime, 0, 0 }; $0"},
 
-	// Goroutines switch only where they block or yield, and the collector runs only while all of them are blocked.
+	// Goroutines switch only where they block or yield, and the collector runs unnoticed while all of them are blocked.
 	{"runtime/proc.go", "pd.schedwhen+forcePreemptNS <= now", "$0 && !simulation.running"},
 	{"runtime/proc.go", "func Gosched() {", "$0 if getg().process != nil { goyield(); return }"},
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", "$0 if b := getg().bubble; b != nil { return b.now }"}, // for fair mutexes
 	{"runtime/mgc.go", "func (t gcTrigger) test() bool {", "$0 if simulation.running && t.kind != gcTriggerCycle { return false }"},
 	{"runtime/mgc.go", "func GC() {", "$0 if getg().process != nil { return }"},
+	{"runtime/mgc.go", "if poolcleanup != nil {", "if poolcleanup != nil && !simulation.running {"},
+	{"runtime/mfinal.go", "func SetFinalizer(obj any, finalizer any) {", "$0 if getg().process != nil { return }"}, // the kernel closes what is left
 	{"runtime/synctest.go", "\tfor {\n\t\tunlock(&bubble.mu)", "$0; betweenInstants()"},
 
 	// The seed decides all that is random.
