@@ -22,6 +22,7 @@ type search struct {
 	sources []*source
 	tally   *tally
 	start   time.Time
+	found   bool // the symptom of -until
 }
 
 // A job is one scenario of a search.
@@ -76,6 +77,7 @@ func (s *search) runJobs(ctx context.Context) (err error) {
 			if err = cmp.Or(err, j.err); j.err == nil {
 				j.source.record(j.scenario, j.elapsed, j.result.CPU)
 				s.tally.add(j.source.Family, j.scenario, j.result.Outcome)
+				s.checkUntil(j)
 			}
 			startNext(j.runner)
 		case <-ticker.C:
@@ -92,10 +94,20 @@ func (j *job) run(ctx context.Context, done chan<- *job) {
 	done <- j
 }
 
+func (s *search) checkUntil(j *job) {
+	isWanted := func(f scenario.Finding) bool {
+		return f.Symptom == s.until && s.verdict(j.scenario, f.Symptom) == verdictFail
+	}
+	if !s.found && slices.ContainsFunc(j.result.Findings, isWanted) {
+		s.found = true
+		s.console.printf("found %s in scenario %d of %s", s.until, j.source.finished, j.source.Name)
+	}
+}
+
 // nextSource returns the unfinished family that has had the least time, or nil at the end of the search.
 func (s *search) nextSource() *source {
 	unfinished := slices.DeleteFunc(slices.Clone(s.sources), s.isFinished)
-	if len(unfinished) == 0 || s.duration > 0 && time.Since(s.start) >= s.duration {
+	if len(unfinished) == 0 || s.found || s.duration > 0 && time.Since(s.start) >= s.duration {
 		return nil
 	}
 	return slices.MinFunc(unfinished, func(a, b *source) int { return cmp.Compare(a.timeUsed(), b.timeUsed()) })
