@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
 	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
 )
 
@@ -50,6 +51,10 @@ type simulation struct {
 }
 
 func main() {
+	if !kernel.Available {
+		fmt.Fprintln(os.Stderr, "simulate: this binary lacks the overlay; run make simulate")
+		os.Exit(exitError)
+	}
 	if isWorker() {
 		os.Exit(serve(families()))
 	}
