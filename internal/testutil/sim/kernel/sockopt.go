@@ -3,6 +3,7 @@
 package kernel
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"os"
@@ -29,9 +30,12 @@ type options struct {
 	keepCount              int
 }
 
+// noUnsentLimit is the default of TCP_NOTSENT_LOWAT, which 0 selects.
+const noUnsentLimit = math.MaxInt32
+
 func defaultOptions(h *Host) options {
 	return options{
-		receiveBuffer: h.ReceiveBuffer, sendBuffer: h.SendBuffer, unsentLimit: math.MaxInt32, receiveLowWater: 1,
+		receiveBuffer: h.ReceiveBuffer, sendBuffer: h.SendBuffer, unsentLimit: noUnsentLimit, receiveLowWater: 1,
 		keepIdle: 2 * time.Hour, keepInterval: 75 * time.Second, keepCount: 9,
 	}
 }
@@ -74,7 +78,7 @@ func (s *socket) setOption(o option, raw []byte) unix.Errno {
 func (s *tcpSocket) setTCPOption(o option, n int) {
 	switch o {
 	case option{unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT}:
-		s.unsentLimit = n
+		s.unsentLimit = cmp.Or(n, noUnsentLimit)
 		s.notifyIfWritable()
 	case option{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT}:
 		s.userTimeout = time.Duration(n) * time.Millisecond
@@ -98,11 +102,16 @@ func (s *socket) getOption(o option, buffer unsafe.Pointer, size *uint32) unix.E
 	switch {
 	case o == option{unix.IPPROTO_TCP, unix.TCP_INFO} && isTCP:
 		storeOption(t.info(), buffer, size)
+	case o.level == unix.IPPROTO_TCP && !isTCP:
+		return unix.EOPNOTSUPP
 	case o == option{unix.SOL_SOCKET, unix.SO_PEERCRED}:
 		storeOption(unix.Ucred{Pid: 1, Uid: uint32(os.Geteuid()), Gid: uint32(os.Getegid())}, buffer, size)
 	case o == option{unix.SOL_SOCKET, unix.SO_PEERNAME}:
 		if !s.remote.IsValid() {
 			return unix.ENOTCONN
+		}
+		if *size > unix.SizeofSockaddrInet6 || s.family == unix.AF_INET && *size > unix.SizeofSockaddrInet4 {
+			return unix.EINVAL
 		}
 		address{AddrPort: s.remote}.store(s.family, buffer, size)
 	default:
@@ -133,6 +142,14 @@ func (s *socket) intOption(o option) (n int, ok bool) {
 		return flag(s.reusePort, 1), true
 	case option{unix.IPPROTO_IPV6, unix.IPV6_V6ONLY}:
 		return flag(s.ipv6Only, 1), true
+	case option{unix.SOL_SOCKET, unix.SO_KEEPALIVE}:
+		return flag(s.keepAlive, 1), true
+	case option{unix.IPPROTO_TCP, unix.TCP_KEEPIDLE}:
+		return int(s.keepIdle / time.Second), true
+	case option{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT}:
+		return int(s.userTimeout.Milliseconds()), true
+	case option{unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT}:
+		return flag(s.unsentLimit != noUnsentLimit, s.unsentLimit), true
 	}
 	return 0, false
 }

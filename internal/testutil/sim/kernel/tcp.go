@@ -37,6 +37,7 @@ type tcpSocket struct {
 	phase               tcpState
 	readShut, writeShut bool
 	orphan              bool // its last descriptor has closed
+	passive             bool // a listener has made it
 	reported            bool // connect has returned its result
 
 	out                   []byte // from acked on; segments refer to it, so it is never overwritten
@@ -244,9 +245,10 @@ func (s *tcpSocket) info() unix.TCPInfo {
 	i.Retransmits, i.Probes, i.Backoff = uint8(s.retries), uint8(s.probes), uint8(s.backoff)
 	i.Rtt, i.Min_rtt, i.Rto = uint32(s.rtt.Microseconds()), uint32(s.rtt.Microseconds()), uint32(s.timeout().Microseconds())
 	i.Snd_mss, i.Snd_wnd = segmentBytes, uint32(max(s.sendEdge-s.acked, 0))
-	i.Bytes_acked = uint64(s.acked)
+	i.Bytes_acked = uint64(s.acked) - uint64(flag(s.passive, 1)) // only a client counts its SYN
+	i.Notsent_bytes = uint32(s.written - s.highestSent)
 	if s.phase != closed {
-		i.Unacked, i.Notsent_bytes = segments(s.highestSent-s.acked), uint32(s.written-s.highestSent)
+		i.Unacked = segments(s.highestSent - s.acked)
 		i.Retrans = min(i.Unacked, uint32(s.retries))
 	}
 	return i

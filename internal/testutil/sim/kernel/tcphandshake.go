@@ -4,6 +4,19 @@ package kernel
 
 import "golang.org/x/sys/unix"
 
+// bind also respects accepted connections, which the host's table of bound sockets leaves out to keep its lookups short.
+func (s *tcpSocket) bind(at address) unix.Errno {
+	if at.Port() != 0 {
+		for f, c := range s.host.conns {
+			isShared := s.reuseAddr && c.reuseAddr || s.reusePort && c.reusePort
+			if c.passive && f.local.Port() == at.Port() && s.covers(at.Addr(), f.local.Addr()) && !isShared {
+				return unix.EADDRINUSE
+			}
+		}
+	}
+	return s.socket.bind(at)
+}
+
 func (s *tcpSocket) listen(backlog int) unix.Errno {
 	switch {
 	case s.remote.IsValid():
@@ -47,6 +60,7 @@ func (s *tcpSocket) onSYN(f flow) {
 	}
 	child := newTCPSocket(s.host, s.family)
 	child.options, child.listener, child.received, child.reported = s.options, s, 1, true
+	child.passive = true
 	child.beginHandshake(f, synReceived)
 }
 

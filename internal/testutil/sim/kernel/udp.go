@@ -9,7 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const maxDatagramBytes = 65507
+const (
+	maxDatagramBytes = 65507
+	datagramOverhead = 384 // bytes of a receive buffer that a datagram takes besides its payload
+)
 
 type udpSocket struct {
 	socket
@@ -21,6 +24,8 @@ type datagram struct {
 	from netip.AddrPort
 	data []byte
 }
+
+func (d datagram) size() int { return len(d.data) + datagramOverhead }
 
 func (s *udpSocket) connect(to address) unix.Errno {
 	f, errno := s.route(to.AddrPort)
@@ -61,7 +66,7 @@ func (s *udpSocket) send(p []byte, to address) (int, unix.Errno) {
 
 func (s *udpSocket) deliver(d datagram) {
 	if s.bytes < s.receiveBuffer {
-		s.queue, s.bytes = append(s.queue, d), s.bytes+len(d.data)
+		s.queue, s.bytes = append(s.queue, d), s.bytes+d.size()
 		s.notify(unix.EPOLLIN)
 	}
 }
@@ -81,7 +86,7 @@ func (s *udpSocket) receive(p []byte, flags int) (int, address, unix.Errno) {
 	}
 	d := s.queue[0]
 	if flags&unix.MSG_PEEK == 0 {
-		s.queue[0], s.queue, s.bytes = datagram{}, s.queue[1:], s.bytes-len(d.data)
+		s.queue[0], s.queue, s.bytes = datagram{}, s.queue[1:], s.bytes-d.size()
 	}
 	copy(p, d.data)
 	return len(d.data), address{AddrPort: d.from}, 0
