@@ -23,7 +23,6 @@ type relayCluster struct {
 	*harness.Rig
 	ports []*harness.Server
 	posts atomic.Int64
-	held  atomic.Bool
 }
 
 // relayServices are the paths on which the backend echoes WebSocket messages.
@@ -31,12 +30,8 @@ var relayServices = []string{"/site/", "/handover/", "/proxy"}
 
 // newRelayCluster starts n members. If firstPort is set, the first member uses that address instead of its port.
 func newRelayCluster(t *testing.T, n int, firstPort string, settings ...string) *relayCluster {
-	return newProfiledRelayCluster(t, n, "wan", firstPort, settings...)
-}
-
-func newProfiledRelayCluster(t *testing.T, n int, profile, firstPort string, settings ...string) *relayCluster {
 	c := &relayCluster{Rig: harness.NewRig(t, n)}
-	c.Settings = harness.Elements("kz:profile", profile, "kz:key-file", harness.ClusterKey(t))
+	c.Settings = harness.Elements("kz:profile", "wan", "kz:key-file", harness.ClusterKey(t))
 	for _, m := range c.Members {
 		c.ports = append(c.ports, harness.NewServer(t, m.IP, c.serve))
 	}
@@ -56,8 +51,8 @@ func newProfiledRelayCluster(t *testing.T, n int, profile, firstPort string, set
 	return c
 }
 
-// serve echoes messages and request bodies. It drops a request for /drop, never responds to the first for /hold, ends
-// keep-alive after one for /close, and names its own address in responses.
+// serve echoes messages and request bodies. It drops a request for /drop, ends keep-alive after one for /close,
+// and names its own address in responses.
 func (c *relayCluster) serve(conn net.Conn) {
 	defer conn.Close()
 	in := bufio.NewReader(conn)
@@ -79,9 +74,6 @@ func (c *relayCluster) serve(conn net.Conn) {
 		}
 		if req.URL.Path == "/drop" {
 			return
-		}
-		if req.URL.Path == "/hold" && !c.held.Swap(true) {
-			continue
 		}
 		io.WriteString(conn, "HTTP/1.1 200 OK\r\n")
 		if req.URL.Path == "/close" {

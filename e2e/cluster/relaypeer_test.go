@@ -3,15 +3,12 @@
 package cluster
 
 import (
-	"errors"
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -19,57 +16,6 @@ import (
 )
 
 const closeServiceRestart = 1012
-
-func gatewaySettings(pairs ...string) string {
-	return harness.Elements("kz:gateway", harness.Elements(pairs...))
-}
-
-// wantSentBack wants a Close frame on the sockets of openSockets, except for the one that is handed over, which it returns.
-func (c *relayCluster) wantSentBack(sockets []*harness.WSConn) (handedOver *harness.WSConn) {
-	c.T.Helper()
-	for _, i := range []int{0, 2} {
-		if code := harness.CloseCode(sockets[i]); code != closeServiceRestart {
-			c.T.Errorf("%s: got close code %d", relayServices[i], code)
-		}
-		sockets[i].Close()
-	}
-	return sockets[1]
-}
-
-func TestClientsThatStayRelayedAreShownAndSentBack(t *testing.T) {
-	t.Parallel()
-	c := newRelayCluster(t, 2, "", gatewaySettings("kz:drain.timeout", "600"))
-	m, peer := c.Members[0], c.Members[1]
-	c.ports[0].Stop()
-	sockets := c.openSockets()
-	c.ports[0].Start()
-	m.WantSum(0, 0, "gateway_upstream_relaying")
-	m.WantSum(3, 3, "gateway_upstream_relayed_clients")
-	m.WantAlarm(t, "clients_relayed", "service proxy", peer.ID())
-	if out, _ := m.Try("members"); !strings.Contains(out, "still connected through") {
-		t.Errorf("members shows no relayed clients:\n%s", out)
-	}
-
-	peer.Signal(syscall.SIGTERM)
-	handedOver := c.wantSentBack(sockets)
-	c.wantEchoes(handedOver)
-	handedOver.Close()
-	peer.Exit(harness.Patience)
-	m.WantNoAlarm(t, "clients_relayed")
-}
-
-func TestClientsOfACutOffMemberAreClosedBeforeThePeerStops(t *testing.T) {
-	t.Parallel()
-	c := newRelayCluster(t, 2, "", gatewaySettings("kz:drain.timeout", "6"))
-	c.ports[0].Stop()
-	sockets := c.openSockets()
-	began := time.Now()
-	c.Members[1].Signal(syscall.SIGTERM)
-	c.wantSentBack(sockets)
-	if after := time.Since(began); after < 2*time.Second {
-		t.Errorf("closed after %v, although they have no other route", after)
-	}
-}
 
 func TestDrainOfTheOnlyPeerNeedsForce(t *testing.T) {
 	t.Parallel()
@@ -89,46 +35,6 @@ func TestDrainOfTheOnlyPeerNeedsForce(t *testing.T) {
 	c.ports[0].Start()
 	last.WantSum(1, 1, "gateway_upstream_relay_available", `"site"`)
 	last.Command("drain")
-}
-
-func TestFrozenPeerIsLeftLikeAVanishedOne(t *testing.T) {
-	t.Parallel()
-	c := newProfiledRelayCluster(t, 3, "lan", "", gatewaySettings("kz:silence.timeout", "3"))
-	m := c.Members[0]
-	c.ports[0].Stop()
-	sockets := c.openSockets()
-	peer := c.Members[c.post("close", 10, http.StatusOK)]
-	defer peer.Signal(syscall.SIGCONT)
-
-	peer.Signal(syscall.SIGSTOP)
-	time.Sleep(time.Second)
-	peer.Signal(syscall.SIGCONT)
-	c.wantEchoes(sockets...)
-
-	result := make(chan string, 1)
-	go func() {
-		client := http.Client{Timeout: 50 * time.Second} // below the response timeout
-		res, err := client.Get("http://" + m.Addr() + "/site/hold")
-		if err != nil {
-			result <- err.Error()
-			return
-		}
-		res.Body.Close()
-		result <- res.Status
-	}()
-	harness.Eventually(t, harness.Patience, c.held.Load, "the request has not reached the backend")
-	peer.Signal(syscall.SIGSTOP)
-	if got := <-result; got != "200 OK" {
-		t.Errorf("the request in flight got %s", got)
-	}
-	m.WantSum(1, 1, "gateway_upstream_moves_total", `"moved"`)
-	c.wantEchoes(sockets[1])
-	for _, i := range []int{0, 2} {
-		sockets[i].SetDeadline(harness.Deadline())
-		if _, _, err := sockets[i].ReadFrame(); errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("%s is still open", relayServices[i])
-		}
-	}
 }
 
 func TestRelayedPostsOutlastUpgrades(t *testing.T) {

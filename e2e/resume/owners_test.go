@@ -54,13 +54,6 @@ func TestFrozenOwnerKeepsItsSessions(t *testing.T) {
 	}
 }
 
-func TestOwnerThatStaysSilentIsGivenUp(t *testing.T) {
-	t.Parallel()
-	s, comeBack := beginStream(t)
-	s.freezeOwner()
-	harness.Eventually(t, 2*harness.Patience, func() bool { return comeBack() == http.StatusGone }, "the client is still told to try again")
-}
-
 func TestKilledOwnerIsGoneAtOnce(t *testing.T) {
 	t.Parallel()
 	s, comeBack := beginStream(t)

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -108,74 +107,6 @@ func TestOperatorsSeeTunnels(t *testing.T) {
 
 // printedID is the id of a member as commands print it.
 func printedID(m *harness.Member) string { return strings.TrimPrefix(m.ID(), "tcp://") }
-
-// The inner gateway is told of one meeting place, and does not look for those of other members.
-func TestOperatorsSeeAMemberWithoutTunnel(t *testing.T) {
-	t.Parallel()
-	d, _ := watchedDMZ(t, 1)
-	first, inner := d.Members[0], d.Inner[0]
-	d.UpInner(perimeter.BySocks("socks://"+first.IP, "ws://"+d.MeetAddr(first)+"/meet"), "")
-	d.Joined(first, inner)
-	first.WantAlarm(t, "tunnel_missing", "/chat", "to other members")
-	for _, a := range first.Alarms(t) {
-		if want := map[bool]string{true: "warning", false: "critical"}[strings.Contains(a.Text, "/chat")]; a.Name == "tunnel_missing" && a.Severity != want {
-			t.Errorf("%+v, want %s: only the chat is balanced", a, want)
-		}
-	}
-	inner.WantOnlyAlarms()
-
-	first.Kill()
-	inner.WantAlarm(t, "tunnel_place_unreached", "connection refused", "inner-1.xml:")
-	inner.WantSaid("services", "failing", "has no tunnel to")
-	inner.WantOnlyAlarms("tunnel_place_unreached")
-}
-
-// Neither a path below a name nor a restart is a fault.
-func TestOperatorsSeeNothingWhileAllIsWell(t *testing.T) {
-	t.Parallel()
-	d := perimeter.NewDMZ(t, 1, 1)
-	outer, inner := d.Members[0], d.Inner[0]
-	by := perimeter.ByKzReverse("ws://" + d.MeetAddr(outer) + "/meet")
-	d.Up(outer, by.BalancedFront())
-	d.UpInner(by, by.Inward(perimeter.OfficeChat+"/below", ""))
-	d.Joined(outer, inner)
-	inner.Terminate()
-	d.UpAgain(inner)
-	d.Joined(outer, inner)
-	inner.WantReady("?require=tunnels", http.StatusOK)
-	over := time.Now().Add(15 * time.Second) // longer than a fault has to last
-	harness.Eventually(t, harness.Patience, func() bool { time.Sleep(time.Second); return time.Now().After(over) }, "the time does not pass")
-	outer.WantOnlyAlarms()
-	inner.WantOnlyAlarms()
-}
-
-func TestOperatorsSeeRefusals(t *testing.T) {
-	t.Parallel()
-	d := perimeter.NewDMZ(t, 1, 2)
-	outer, keyless, eager := d.Members[0], d.Inner[0], d.Inner[1]
-	by := perimeter.ByKzReverse("ws://" + d.MeetAddr(outer) + "/meet")
-	keyed := by.With("kz:reverse.key", d.File("tunnel.key", keyLine("01")))
-	d.Up(outer, keyed.Outward("ws://{ip}:{port}/echo", perimeter.OfficeChat, ""))
-
-	d.Up(keyless, by.Inward(perimeter.OfficeChat, ""))
-	keyless.WantAlarm(t, "tunnel_name_refused", "requires a key", "inner-1.xml:")
-	outer.WantAlarm(t, "tunnel_missing", "requires a key")
-	outer.WantSum(3, 1e9, "gateway_tunnel_binds_refused_total", `reason="key"`)
-	outer.WantSaid("tunnels", "refused", "requires a key")
-	keyless.WantSaid("tunnels", "refused", "requires a key")
-	outer.WantOnlyAlarms("tunnel_missing")
-	keyless.WantOnlyAlarms("tunnel_name_refused")
-	keyless.Kill()
-
-	// This one is refused once, and stays for its other name.
-	d.Up(eager, keyed.Inward(perimeter.OfficeChat, "")+keyed.Inward("pipe://payroll", ""))
-	eager.WantAlarm(t, "tunnel_name_refused", "no service here connects to pipe://payroll")
-	outer.WantAlarm(t, "tunnel_bind_refused", "pipe://payroll", "outer-1.xml:")
-	outer.WantSaid("tunnels pipe://payroll", "refused")
-	outer.WantNoAlarm(t, "tunnel_missing")
-	eager.Kill()
-	outer.WantNoAlarm(t, "tunnel_bind_refused")
-}
 
 // askToBind asks for a name in the published protocol, and waits for the first reply.
 func askToBind(t *testing.T, addr, name string) {

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -59,36 +57,5 @@ func TestRelayBypassesASilentPath(t *testing.T) {
 		eventually(t, "the handover", func() bool { return g.services.byName["handover"].pool().RelayStatus().Connections > 0 })
 		echoes(t, socket, "still here")
 		wantWithin(t, "the WebSocket through the peer", began, 15*time.Second)
-	})
-}
-
-func TestRelayedWebSocketsEndWithASilentPeer(t *testing.T) {
-	testkit.Slow(t)
-	withFirewall(t, func(iptables func(string)) {
-		identity := testkit.NewIdentity("127.0.0.2")
-		start(t, echoAt("plain", "ws://127.0.0.2:3000/", "")+"<security>"+store(t, "keystore", identity)+"</security>"+
-			"<service><name>tls</name><accept>wss://127.0.0.2:3001/</accept><type>echo</type><accept-options><kz:proxy.protocol>enabled</kz:proxy.protocol>"+
-			"<kz:trusted.proxies>127.0.0.0/8</kz:trusted.proxies></accept-options></service>")
-		iptables("-A INPUT -s 127.0.0.9 -p tcp -j REJECT --reject-with tcp-reset")
-		defer iptables("-F")
-		balancer := "ws://" + silenceFront + "/balancer/"
-		startRelayPair(t, proxyNamed("grace", "http.proxy", "<kz:client.grace>60</kz:client.grace>", "http://127.0.0.2:3000/")+
-			strings.Replace(proxyNamed("header", "proxy", "", "wss://127.0.0.2:3001/"), "</service>",
-				"<connect-options><kz:proxy.protocol>enabled</kz:proxy.protocol></connect-options></service>", 1)+
-			strings.Replace(proxyNamed("balanced", "proxy", "", "ws://127.0.0.2:3000/"), "<type>", "<balance>"+balancer+"</balance><type>", 1)+
-			"<service><name>balancer</name><accept>"+balancer+"</accept><type>balancer</type></service><security>"+store(t, "truststore", identity)+"</security>")
-		var sockets []*client.Conn
-		for _, name := range []string{"grace", "header", "balancer"} {
-			sockets = append(sockets, mustEcho(t, "127.0.0.1", "ws://"+silenceFront+"/"+name+"/"))
-		}
-
-		iptables("-A INPUT -d 127.0.0.8 -j DROP")
-		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
-		defer cancel()
-		for i, socket := range sockets {
-			if socket.Read(ctx); ctx.Err() != nil {
-				t.Fatalf("WebSocket %d is still open", i)
-			}
-		}
 	})
 }

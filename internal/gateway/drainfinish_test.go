@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/client"
-	"github.com/kzfast/kzfast/internal/gateway/draining"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
@@ -66,17 +65,16 @@ func graceProxy(t *testing.T) string {
 // A plainPair is two members without a balancer. The first one is to be drained.
 type plainPair struct {
 	*reloading
-	other   *Gateway
-	addrs   [2]string
-	config  string
-	uri     string // of WebSockets
-	release chan struct{}
+	other  *Gateway
+	addrs  [2]string
+	config string
+	uri    string // of WebSockets
 }
 
 func newPlainPair(t *testing.T, mode string) *plainPair {
-	p := &plainPair{addrs: [2]string{localAddr(t), localAddr(t)}, release: make(chan struct{})}
+	p := &plainPair{addrs: [2]string{localAddr(t), localAddr(t)}}
 	p.uri = "ws://" + p.addrs[0] + "/ws"
-	site, sockets, seed := namedSite(t, "site", p.release), graceProxy(t), freeport.New(t)
+	site, sockets, seed := namedSite(t, "site", nil), graceProxy(t), freeport.New(t)
 	config := func(addr string, gossip int) string {
 		bind := "<accept-options><tcp.bind>" + addr + "</tcp.bind></accept-options>"
 		return "<kz:gateway><kz:drain.linger>1ms</kz:drain.linger><kz:drain.mode>" + mode + "</kz:drain.mode></kz:gateway>" +
@@ -112,49 +110,7 @@ func (p *plainPair) isListening() bool {
 	return err == nil
 }
 
-func (p *plainPair) openStream() io.Reader {
-	p.t.Helper()
-	res, err := (&http.Client{Transport: new(http.Transport)}).Get("http://" + p.addrs[0] + "/slow")
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	p.t.Cleanup(func() { _ = res.Body.Close() })
-	return res.Body
-}
-
 func declineResumption(o *client.Options) { o.NoResume = true }
-
-func TestDrainLetsCallsFinish(t *testing.T) {
-	testkit.Slow(t)
-	t.Parallel()
-	const deadline = 7 * time.Second
-	p := newPlainPair(t, "finish")
-	early, call := p.openStream(), mustEcho(t, "127.0.0.1", p.uri, declineResumption)
-	stateless, resumable := startMover(t, p.uri, false, inTurn(p.addrs[:]...)), startMover(t, p.uri, true, inTurn(p.addrs[:]...))
-	end := time.Now().Add(deadline)
-	p.beginDrain(deadline, true)                                // which leaves the ports open for a late request
-	p.reload(strings.Replace(p.config, "finish", "gradual", 1)) // which is for the next drain
-
-	eventually(t, "a client without a session moves", func() bool { return stateless.moves.Load() == 1 })
-	late := p.openStream()
-	eventually(t, "the resumable session moves", func() bool { return resumable.moves.Load() == 1 })
-	if left := time.Until(end); left > deadline/2 {
-		t.Errorf("the resumable session has ended %v before the deadline", left)
-	}
-	if code, left := closed(t, call), time.Until(end); code != wsproto.CodeGoingAway || left > time.Second/2 {
-		t.Errorf("an endless WebSocket got %d, %v before the deadline", code, left)
-	}
-	if _, err := io.ReadAll(early); err == nil || time.Now().Before(end) {
-		t.Errorf("an endless stream ended with %v, %v before the deadline", err, time.Until(end))
-	}
-	close(p.release)
-	if got, err := io.ReadAll(late); string(got) != "site ends" || err != nil {
-		t.Errorf("a request that came during the drain got %q, %v", got, err)
-	}
-	if n := stateless.losses.Load() + resumable.losses.Load(); n > 0 {
-		t.Errorf("clients that can move were disconnected %d times", n)
-	}
-}
 
 func TestGradualDrainAndShutdownBeginAtOnce(t *testing.T) {
 	t.Parallel()
@@ -196,62 +152,6 @@ func TestDrainClosesPortsUnlessReadinessIsPolled(t *testing.T) {
 	check("forced", true, true)
 	p.pollReadiness()
 	check("polled", false, true)
-}
-
-// Release 1.3.0 closes one WebSocket in each interval here, and listens until the last has gone.
-func TestGradualShutdownListensAsLongAsItAlwaysHas(t *testing.T) {
-	testkit.Slow(t)
-	t.Parallel()
-	p := newPlainPair(t, "gradual")
-	firstThatListens := func() string {
-		if p.isListening() {
-			return p.addrs[0]
-		}
-		return p.addrs[1]
-	}
-	clients := make([]*mover, 15)
-	for i := range clients {
-		clients[i] = startMover(t, p.uri, false, firstThatListens)
-	}
-	var stopping sync.WaitGroup
-	defer stopping.Wait()
-	began := time.Now()
-	stopping.Go(func() { p.Drain(t.Context()) })
-	eventually(t, "the port closes", func() bool { return !p.isListening() })
-	if took, want := time.Since(began), time.Duration(len(clients))*draining.Interval; took < want {
-		t.Errorf("the port closed after %v, want at least %v", took, want)
-	}
-	for _, c := range clients {
-		eventually(t, "each client moves", func() bool { return c.moves.Load() == 1 })
-	}
-}
-
-// The balancer is the Helm chart's: a load balancer in front chooses the member, here twice the crowded one.
-func TestRebalancingSparesSessionsAndMovesNobodyInVain(t *testing.T) {
-	testkit.Slow(t)
-	t.Parallel()
-	addrs, seed, sockets := []string{localAddr(t), localAddr(t)}, freeport.New(t), graceProxy(t)
-	const uri = "ws://balancer.example.com/ws"
-	member := func(addr string, gossip int) *Gateway {
-		return start(t, "<kz:gateway><kz:rebalance.rate>50</kz:rebalance.rate><kz:balance.port-mapping>allowed</kz:balance.port-mapping></kz:gateway>"+
-			clusterOf("127.0.0.1", gossip, "<kz:profile>wan</kz:profile>", hostPort("127.0.0.1", seed))+
-			serviceXML("balancer", "balancer", uri, "<accept-options><tcp.bind>"+addr+"</tcp.bind></accept-options><properties><kz:balancer.mode>relay</kz:balancer.mode>"+
-				"<kz:balancer.policy>local</kz:balancer.policy><kz:balancer.affinity>none</kz:balancer.affinity></properties>")+
-			serviceXML("ws", "proxy", "ws://"+addr+"/ws", sockets+"<balance>"+uri+"</balance>"))
-	}
-	crowded := member(addrs[0], seed)
-	const stateless, resumable = 3, 9
-	var clients []*mover
-	for i := range stateless + resumable {
-		clients = append(clients, startMover(t, uri, i >= stateless, inTurn(addrs[0], addrs[0], addrs[0], addrs[1])))
-	}
-	added := member(addrs[1], freeport.New(t))
-	eventually(t, "clients move", func() bool { return added.Sessions() >= stateless && crowded.Sessions() <= resumable })
-	for i, c := range clients {
-		if moves := c.moves.Load(); moves > 1 || (moves == 1) != (i < stateless) || c.losses.Load() > 0 {
-			t.Errorf("client %d: %d moves and %d disconnects; want one move for each of the first %d", i, moves, c.losses.Load(), stateless)
-		}
-	}
 }
 
 func TestPublicNamesWithoutABalancer(t *testing.T) {

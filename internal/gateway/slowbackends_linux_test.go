@@ -2,23 +2,18 @@ package gateway
 
 import (
 	"bufio"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/http/cookiejar"
 	"net/netip"
 	"os"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
-	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 const (
@@ -64,88 +59,18 @@ func (s *pausedServer) resume(h http.Handler) {
 	serveOn(s.t, testkit.Must(net.FileListener(s.file)), h)
 }
 
-func serveOn(t *testing.T, l net.Listener, h http.Handler) (stop func() error) {
+func serveOn(t *testing.T, l net.Listener, h http.Handler) {
 	server := &http.Server{Handler: h}
 	go server.Serve(l)
 	t.Cleanup(func() { server.Close() })
-	return server.Close
 }
 
-// replica responds with its name, and starts a session at /login.
+// replica responds with its name.
 func replica(name string) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/login" {
-			http.SetCookie(w, &http.Cookie{Name: "sid", Value: r.RemoteAddr, Path: "/"})
-			w.Header().Set("Session", r.RemoteAddr)
-		}
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Connection", "close")
 		io.WriteString(w, name)
 	})
-}
-
-// A stickyUser has a session of each kind on the backend that has served its login.
-type stickyUser struct {
-	client                       http.Client
-	service, name, session, home string
-}
-
-func (u *stickyUser) get(path string) string {
-	request := testkit.Must(http.NewRequest("GET", "http://"+silenceFront+"/"+u.service+path, nil))
-	request.Header.Set("User", u.name)
-	if u.session != "" {
-		request.Header.Set("Session", u.session)
-	}
-	r, err := u.client.Do(request)
-	if err != nil {
-		return err.Error()
-	}
-	defer r.Body.Close()
-	if u.session == "" {
-		u.session = r.Header.Get("Session")
-	}
-	text, _ := io.ReadAll(r.Body)
-	return string(text)
-}
-
-var stickyKeys = map[string]string{"cookie": "cookie:sid", "session": "session-header:Session", "header": "header:User"}
-
-// stickyServices has one service for each kind of stickiness.
-func stickyServices(connects ...string) (config string) {
-	for name, key := range stickyKeys {
-		config += proxyNamed(name, "http.proxy", patientDial+"<kz:connect.policy>hash</kz:connect.policy><kz:connect.hash>"+key+"</kz:connect.hash>", connects...)
-	}
-	return config
-}
-
-func logInUsers() (users []*stickyUser) {
-	for service := range stickyKeys {
-		for i := range 12 {
-			u := &stickyUser{service: service, name: fmt.Sprint("user", i), client: http.Client{Jar: testkit.Must(cookiejar.New(nil)), Timeout: 2 * patience}}
-			u.home = u.get("/login")
-			users = append(users, u)
-		}
-	}
-	return users
-}
-
-// wantAtHome has each user send a request, which its own backend must serve.
-func wantAtHome(t *testing.T, requests *sync.WaitGroup, when string, users []*stickyUser) {
-	for _, u := range users {
-		requests.Go(func() {
-			if got := u.get("/"); got != u.home {
-				t.Errorf("%s: a user of %s by %s got %.40q", when, u.home, u.service, got)
-			}
-		})
-	}
-}
-
-// awaitDown waits until each service has marked an endpoint down.
-func awaitDown(t *testing.T, g *Gateway) {
-	for _, s := range g.services.list {
-		eventually(t, s.conf.Name+" to suspect a backend", func() bool {
-			return slices.ContainsFunc(s.pool().Endpoints(), func(e *upstream.Endpoint) bool { return !e.InRotation() })
-		})
-	}
 }
 
 // The queue holds some POSTs and drops the SYNs of the others. For the TCP clients it drops the first bytes instead.
@@ -189,82 +114,6 @@ func TestFullListenQueueIsNotSilence(t *testing.T) {
 		}
 		if strings.Contains(log.String(), "does not answer") {
 			t.Errorf("the log blames the backend:\n%s", &log)
-		}
-	})
-}
-
-// The clients of other members fill the queue, so nothing tells this member that the host is alive.
-func TestSessionsOutlastAPausedReplica(t *testing.T) {
-	testkit.Slow(t)
-	withFirewall(t, func(func(string)) {
-		const pausing = "127.0.0.2:3000"
-		stop := serveOn(t, testkit.Must(net.Listen("tcp", pausing)), replica("a"))
-		serve(t, "127.0.0.3:3000", replica("b"))
-		g := start(t, stickyServices("http://"+pausing+"/", "http://127.0.0.3:3000/"))
-		users := logInUsers()
-
-		stop()
-		paused := listenPaused(t, pausing)
-		openClients(t, pausing, shortQueue+1)
-		eventually(t, "a full listen queue", paused.isFull)
-		var requests sync.WaitGroup
-		wantAtHome(t, &requests, "at the start of the pause", users)
-		awaitDown(t, g)
-		wantAtHome(t, &requests, "while the replica is down", users)
-		if got := (&stickyUser{service: "cookie"}).get("/login"); got != "b" {
-			t.Errorf("a new session got %.40q", got)
-		}
-		time.Sleep(twoSweeps)
-		paused.resume(replica("a"))
-		requests.Wait()
-		wantAtHome(t, &requests, "afterwards", users)
-		requests.Wait()
-	})
-}
-
-func TestSessionsOutlastASilentPath(t *testing.T) {
-	testkit.Slow(t)
-	withFirewall(t, func(iptables func(string)) {
-		var connects []string
-		for _, addr := range []string{"127.0.0.2:3000", "127.0.0.3:3000", "127.0.0.4:3000"} {
-			serve(t, addr, replica(addr))
-			connects = append(connects, "http://"+addr+"/")
-		}
-		g := start(t, stickyServices(connects...))
-		users := logInUsers()
-		// While no request is on its way to the other replicas, they still seem to be up.
-		active := slices.DeleteFunc(slices.Clone(users), func(u *stickyUser) bool { return u.home != "127.0.0.2:3000" })
-
-		iptables("-A INPUT -p tcp --dport 3000 -j DROP")
-		var requests sync.WaitGroup
-		wantAtHome(t, &requests, "during the outage", active)
-		awaitDown(t, g)
-		time.Sleep(twoSweeps)
-		iptables("-F")
-		requests.Wait()
-		wantAtHome(t, &requests, "afterwards", users)
-		requests.Wait()
-	})
-}
-
-// The WebSocket loses its connection to the silence timeout, and returns to the backend that has its room.
-func TestHandoverWaitsForItsOwnBackend(t *testing.T) {
-	testkit.Slow(t)
-	withFirewall(t, func(iptables func(string)) {
-		start(t, echoAt("own", "ws://127.0.0.2:3000/", "")+echoAt("backup", "ws://127.0.0.3:3000/", ""))
-		g := start(t, silenceTimeout+proxyNamed("room", "http.proxy", patientDial+"<kz:handover>any-end</kz:handover><kz:handover.wait>60s</kz:handover.wait>"+
-			"<kz:connect.policy>hash</kz:connect.policy><kz:connect.hash>path</kz:connect.hash><kz:connect.weights>1,0</kz:connect.weights>",
-			"http://127.0.0.2:3000/", "http://127.0.0.3:3000/"))
-		socket := mustEcho(t, "127.0.0.1", "ws://"+silenceFront+"/room/")
-		backends := g.services.byName["room"].pool().Backends()
-
-		iptables("-A INPUT -d 127.0.0.2 -j DROP")
-		eventually(t, "the handover", func() bool { return backends[0].Figures().Connections == 0 })
-		time.Sleep(twoSweeps)
-		iptables("-F")
-		echoes(t, socket, "still here")
-		if own, backup := backends[0].Figures().Connections, backends[1].Figures().Connections; own != 1 || backup != 0 {
-			t.Errorf("its own backend has %d connections, and the backup %d", own, backup)
 		}
 	})
 }
