@@ -1,0 +1,144 @@
+//go:build linux
+
+package sessions
+
+import (
+	"slices"
+	"time"
+)
+
+// An exception is a difference from a direct connection that the manual promises.
+type exception struct {
+	page, quote string   // below docs/reference
+	rules       []string // that it suspends
+	applies     func(e *end) bool
+}
+
+const (
+	delivery = "websocket-proxying.md"
+	limits   = "limits.md"
+	protocol = "protocol.md"
+
+	closeTimeout    = 5 * time.Second  // the default of kz:ws.close.timeout
+	responseTimeout = 60 * time.Second // the default of kz:response.timeout
+)
+
+var exceptions = []exception{
+	{delivery, "An end that has sent no message has nothing to confirm", []string{lost, masked, wrongCode}, (*end).hasNothingToConfirm},
+	{delivery, "What that end sends later is discarded", []string{cut}, func(e *end) bool { return e.other.hasNothingToConfirm() }},
+	{delivery, "Any other closing end sees 1006 if the other is lost or [times out]", []string{lost, cut}, (*end).hasTimedOut},
+	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{lost}, (*end).isOvertakenByDrain},
+	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{masked, wrongCode}, (*end).isToldOfDrain},
+	{delivery, "At the deadline, connections that are still closing are cut", []string{lost, cut}, (*end).isCutAtDeadline},
+	{delivery, "Nothing more passes in either direction", []string{lost, masked, wrongCode}, (*end).wasRevoked},
+	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedInMessage},
+	{protocol, "The login expired, access was revoked", []string{cut}, func(e *end) bool { return e.wasRevoked() && e.verdict == revoked }},
+	{delivery, "That counts as an answer if its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByFIN},
+	{delivery, "The client is answered when the backend's host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByHost},
+	{delivery, "Later replies are discarded", []string{lost}, func(e *end) bool { return e.hasClosedOnTCPBackend() }},
+	{delivery, "They are answered at once", []string{lost, masked}, func(e *end) bool { return e.carrier == "emulated" && e.closedAt != 0 }},
+	{protocol, "`proxy` with a WebSocket on either side, or with `kz:handover` | Ends both directions", []string{lost, masked}, (*end).hasHalfClosedOnWebSocket},
+	{protocol, "or if it is the TCP backend of a WebSocket client", []string{masked}, func(e *end) bool { return e.carrier == "tcp" && !e.isClient() && e.other.carrier != "tcp" }},
+	{limits, "Silence of a TCP client after its backend's half-close", []string{masked}, (*end).hasSilentTCPClient},
+	{protocol, "KAAZING Gateway's client libraries get 1000 instead", []string{masked}, func(e *end) bool { return e.carrier == "emulated" }},
+	{"../clients.md", "A browser's `EventSource` reconnects by itself", []string{masked}, func(e *end) bool { return e.carrier == "events" }},
+	{"draining.md", "An HTTP request or proxied stream | is aborted at the deadline", []string{lost, cut}, (*end).isRequestAborted},
+	{protocol, "Keep your messages for the next session", []string{lost}, (*end).lacksOutbox},
+	{"../resumable-streams.md", "at most one window per round trip", []string{late}, (*end).waitsForAcknowledgements},
+	{limits, "Response headers, or a backend that stops reading a request body", []string{lost, cut}, (*end).hasResponseTimedOut},
+	{delivery, "whose client is absent, or a backend that [hands over](handover.md) | The backend is answered at once", []string{falseSuccess, masked, late}, (*end).hasAbsentClient},
+}
+
+func (e *end) isExcepted(rule string) bool {
+	return slices.ContainsFunc(exceptions, func(x exception) bool { return slices.Contains(x.rules, rule) && x.applies(e) })
+}
+
+func (e *end) hasNothingToConfirm() bool {
+	return e.closedAt != 0 && e.script.isCloser && e.sent() == 0
+}
+
+// hasTimedOut reports whether a closing handshake has failed openly, with a WebSocket that is slower than the manual assumes.
+func (e *end) hasTimedOut() bool {
+	if !e.isTooSlow() && !e.other.isTooSlow() {
+		return false
+	}
+	closer := e
+	if !e.script.isCloser {
+		closer = e.other
+	}
+	began := closer.closedAt
+	if e.wasInterrupted() && (began == 0 || e.subject.eventAt < began) {
+		began = e.subject.eventAt
+	} else if began == 0 || closer.verdict.isSuccess() {
+		return false
+	}
+	hasFailed := func(x *end) bool { return x.verdict.isFailure() && x.toldAt-began >= closeTimeout-time.Second }
+	return hasFailed(e) || hasFailed(e.other)
+}
+
+// isTooSlow reports whether e may need longer than the extra time of the closing handshake.
+func (e *end) isTooSlow() bool {
+	p := e.script.pace
+	return (e.hasCodes() || e.carrier == "emulated") && (p.pause > 0 || p.bytesPerSecond == crawlRate || e.isClient() && p.perMessage > 0)
+}
+
+// isOvertakenByDrain reports whether the client lacks only what came too late for the gateway's Close frame.
+func (e *end) isOvertakenByDrain() bool {
+	if !e.isClient() || !e.wasDrained() {
+		return false
+	}
+	return e.handled >= e.other.sentBefore(e.subject.eventAt) || e.toldAt > (e.subject.eventAt+e.deadline())/2
+}
+
+func (e *end) isToldOfDrain() bool {
+	return e.wasDrained() && (e.verdict == goingAway || !e.hasCodes() || !e.other.hasCodes())
+}
+
+func (e *end) isCutAtDeadline() bool { return e.metDeadline() && !e.verdict.isSuccess() }
+
+// isAnsweredByFIN reports whether the other end has sent a FIN while its host had room for all that it has not handled.
+func (e *end) isAnsweredByFIN() bool {
+	return e.other.script.manner == "half-closes" && e.other.missing() <= 2*peerBufferBytes
+}
+
+func (e *end) hasClosedOnTCPBackend() bool {
+	return e.isClient() && e.carrier != "tcp" && e.other.carrier == "tcp" && e.closedAt != 0
+}
+
+func (e *end) isAnsweredByHost() bool {
+	return e.hasClosedOnTCPBackend() && e.other.script.manner != "vanished" && e.other.missing() <= 2*peerBufferBytes
+}
+
+func (e *end) hasHalfClosedOnWebSocket() bool {
+	return e.carrier == "tcp" && e.other.carrier != "tcp" && e.closedAt != 0 || e.carrier == "events" && e.closedAt != 0
+}
+
+func (e *end) hasSilentTCPClient() bool {
+	return !e.isClient() && e.closedAt != 0 && e.other.carrier == "tcp" && e.direct.verdict == untold && e.carrier == "tcp"
+}
+
+// isRevokedInMessage reports whether e cannot be told in order, because the rest of a request or a message must not reach it.
+func (e *end) isRevokedInMessage() bool {
+	return e.wasRevoked() && (e.Is("client", "request") || !e.isClient() && e.missing() > 0)
+}
+
+func (e *end) isRequestAborted() bool {
+	return e.Is("client", "request") && e.wasDrained() && e.verdict == broken && e.toldAt > e.deadline()-time.Second
+}
+
+func (e *end) hasAbsentClient() bool { return e.other.carrier == "resumable" && e.other.isFaulty() }
+
+// lacksOutbox reports whether a resumable client was told of the end while its library still held messages.
+func (e *end) lacksOutbox() bool {
+	return e.other.carrier == "resumable" && e.other.closedAt == 0 && !e.other.verdict.isFailure() && e.restartAt == 0
+}
+
+func (e *end) hasResponseTimedOut() bool {
+	client := &e.subject.client
+	return e.Is("client", "request") && client.verdict == broken && client.handled == 0 && e.control.backend.toldAt > responseTimeout-slack
+}
+
+// waitsForAcknowledgements reports whether the other end is a library that sends only as fast as it reads the gateway's responses.
+func (e *end) waitsForAcknowledgements() bool {
+	return (e.other.carrier == "resumable" || e.other.carrier == "emulated") && e.other.script.pace != pace{} && e.verdict != untold
+}

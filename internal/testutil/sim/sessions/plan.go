@@ -1,0 +1,168 @@
+//go:build linux
+
+package sessions
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
+)
+
+const (
+	tickInterval = 250 * time.Millisecond
+	pingInterval = 100 * time.Millisecond
+	smallBytes   = 100 // a tick or a reply
+	// laterDelay is how long a closer waits with closes=later: beyond every event, and within the limit on a stalled request body.
+	laterDelay = 15 * time.Second
+	// maxReadSeconds limits what is sent to a slow reader, since each simulated second costs real time.
+	maxReadSeconds = 70
+	crawlRate      = 1000 // bytes per second
+)
+
+// A plan is a scenario with all that its seed decides. The control and the subject play the same plan.
+type plan struct {
+	scenario.Scenario
+	client, backend script
+	eventDelay      time.Duration // from the start of the traffic
+}
+
+// A script is what one end does.
+type script struct {
+	name   string
+	stream []byte // its messages are consecutive parts of this
+	sizes  []int  // of the messages that it sends at once
+	pings  int    // follow those messages
+	ticks  int    // small messages at intervals; negative for no end
+
+	pace          pace
+	replies       bool // to each message, before it reads on
+	respondsAtEnd bool // it sends only after the end of its input, as an HTTP server does
+	restartsAfter int  // messages; negative for never
+
+	isCloser   bool
+	closeDelay time.Duration
+	code       verdict
+	manner     string        // the value of "other" or of "failure"; "answers" for the closer
+	faultAfter int           // bytes that it handles before a fault
+	faultDelay time.Duration // from then until the fault
+}
+
+// A pace says how an end reads.
+type pace struct {
+	bytesPerSecond int // 0 is no limit
+	perMessage     time.Duration
+	pause          time.Duration // once
+	pauseAfter     int           // bytes
+}
+
+func newPlan(s scenario.Scenario) *plan {
+	r := rand.New(rand.NewPCG(s.Seed, 0))
+	p := &plan{Scenario: s, eventDelay: between(r, 10*time.Millisecond, 3*time.Second)}
+	p.client, p.backend = newScript(r, s, "client"), newScript(r, s, "backend")
+	p.client.planTraffic(r, s.Get("up"), p.backend.pace)
+	p.backend.planTraffic(r, s.Get("down"), p.client.pace)
+	p.backend.replies = s.Is("replies", "on")
+	p.client.stream, p.backend.stream = upStream(), downStream()
+	p.client.planReading(r, &p.backend)
+	p.backend.planReading(r, &p.client)
+	if p.backend.respondsAtEnd = s.Is("backend", "http"); p.backend.respondsAtEnd && p.backend.ticks < 0 {
+		p.backend.ticks = 20
+	}
+	if s.Is("path", "handover") {
+		p.backend.restartsAfter = 0
+		if s.Is("up", "few", "many") && !s.Is("client", "tcp") { // whose messages the gateway forms
+			p.backend.restartsAfter = r.IntN(3)
+		}
+	}
+	return p
+}
+
+func newScript(r *rand.Rand, s scenario.Scenario, name string) script {
+	sc := script{name: name, isCloser: s.Is("closer", name), manner: s.Get("other"), code: normal, restartsAfter: -1}
+	if sc.isCloser {
+		sc.manner = "answers"
+	} else if s.Is("other", "fails") {
+		sc.manner = s.Get("failure")
+	}
+	if s.Is("closes", "later") {
+		sc.closeDelay = laterDelay
+	}
+	if r.IntN(2) == 0 || s.Is("event", "kick") { // which closes with 1000 itself
+		sc.code = ownCode
+	}
+	sc.pace = newPace(r, s.Get(name+"-pace"))
+	return sc
+}
+
+func newPace(r *rand.Rand, name string) pace {
+	switch name {
+	case "slow":
+		return pace{bytesPerSecond: []int{5000, 20_000, 60_000}[r.IntN(3)]}
+	case "crawls":
+		return pace{bytesPerSecond: crawlRate}
+	case "busy":
+		return pace{perMessage: 150 * time.Millisecond}
+	case "pauses":
+		return pace{pause: 8 * time.Second}
+	case "stalls":
+		return pace{pause: 32 * time.Second}
+	default:
+		return pace{}
+	}
+}
+
+func (sc *script) planTraffic(r *rand.Rand, traffic string, reader pace) {
+	limit := cmp.Or(reader.bytesPerSecond*maxReadSeconds, maxStreamBytes)
+	add := func(count, least, most int) {
+		for range count {
+			sc.sizes = append(sc.sizes, min(between(r, least, most), limit/count))
+		}
+	}
+	switch traffic {
+	case "few":
+		add(3, 1, 200)
+	case "many":
+		add(between(r, 20, 300), 1, []int{200, 4000}[r.IntN(2)])
+	case "large":
+		add(1, 300_000, 900_000)
+		add(1, 1, 200)
+	case "pings":
+		add(10, 50_000, 50_000)
+		sc.pings = 300
+	case "ticker":
+		if sc.ticks = -1; sc.isCloser {
+			sc.ticks = 20
+		}
+	}
+}
+
+func (sc *script) planReading(r *rand.Rand, sender *script) {
+	total := 0
+	for _, size := range sender.sizes {
+		total += size
+	}
+	share := func() int { return r.IntN(total/2 + 1) }
+	sc.faultAfter, sc.faultDelay = share(), between(r, 100*time.Millisecond, 2*time.Second)
+	if sc.pace.pause > 0 {
+		sc.pace.pauseAfter = share() / 4
+	}
+}
+
+// hasFault reports whether the end stops working before it has read everything.
+func (sc *script) hasFault() bool {
+	return sc.manner != "answers" && sc.manner != "other-code" && sc.manner != "mute"
+}
+
+// size returns the length of message i.
+func (sc *script) size(i int) int {
+	if i < len(sc.sizes) {
+		return sc.sizes[i]
+	}
+	return smallBytes
+}
+
+func between[T ~int | ~int64](r *rand.Rand, least, most T) T {
+	return least + T(r.Int64N(int64(most-least)+1))
+}

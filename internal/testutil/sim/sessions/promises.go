@@ -1,0 +1,84 @@
+//go:build linux
+
+package sessions
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
+)
+
+// This file checks what a direct connection cannot show: it has no stop, and waits for a dead or deaf peer for ever.
+
+// checkPromises finds waits without a reason.
+func (e *end) checkPromises(o *scenario.Outcome) {
+	if wait, ok := e.waitWithNothingToConfirm(); ok && wait > slack {
+		o.Failf("needless-wait-"+e.script.name, "the %s had nothing to confirm, but its close took %v; it %v", e.script.name, wait, e.account)
+	}
+	if wait, ok := e.waitForVanishedBackend(); ok && wait > silenceTimeout+slack {
+		o.Failf("silence-unnoticed", "the client waited %v for a backend that had vanished; it %v", wait, e.account)
+	}
+}
+
+// waitWithNothingToConfirm returns how long a close took, if "an end that has sent no message has nothing to confirm" applies.
+func (e *end) waitWithNothingToConfirm() (time.Duration, bool) {
+	isDecoded := !e.Is("path", "http.proxy") || e.Is("client", "resumable")
+	if !isDecoded || !e.hasCodes() || !e.script.isCloser || e.closedAt == 0 || e.sent() > 0 || e.script.pace != (pace{}) {
+		return 0, false
+	}
+	if e.other.script.manner != "only-writes" && e.other.script.manner != "mute" || e.other.script.pace != (pace{}) {
+		return 0, false
+	}
+	return e.waitSince(e.closedAt), true
+}
+
+// waitForVanishedBackend returns how long a client waited, if its backend vanished from an idle connection.
+func (e *end) waitForVanishedBackend() (time.Duration, bool) {
+	if !e.isClient() || e.other.script.manner != "vanished" || e.script.pace != (pace{}) || !e.Is("up", "none", "few", "ticker") {
+		return 0, false
+	}
+	return e.waitSince(0), true
+}
+
+func (e *end) waitSince(t time.Duration) time.Duration {
+	if e.verdict == untold {
+		return patience
+	}
+	return e.toldAt - t
+}
+
+// hasOutlivedGateway reports whether a gateway has exited well before its deadline, while e was still in its session.
+func (e *end) hasOutlivedGateway() bool {
+	return e.Is("event", "stop") && e.wasInterrupted() && !e.metDeadline()
+}
+
+// metDeadline reports whether a stop has used up its time.
+func (c *comparison) metDeadline() bool {
+	return c.Is("event", "stop") && c.subject.exitAt-c.subject.eventAt >= stopTimeout-time.Second
+}
+
+// checkStop finds a stop that outlasts its timeout, or that waits although nothing is left to deliver.
+func (c *comparison) checkStop(o *scenario.Outcome) {
+	if !c.Is("event", "stop") {
+		return
+	}
+	s := c.subject
+	took := s.exitAt - s.eventAt
+	if took > stopTimeout+slack {
+		o.Failf("stop-overdue", "the stop took %v", took)
+	}
+	for _, e := range c.ends() {
+		if e.mayHoldStop() {
+			return
+		}
+	}
+	if reason := max(s.eventAt+stopTimeout/2, s.activeAt); s.exitAt > reason+slack {
+		o.Failf("stop-waits", "the stop took %v with nothing left to deliver; the client %v; the backend %v", took, &s.client, &s.backend)
+	}
+}
+
+// mayHoldStop reports whether e has yet to confirm something that it was sent.
+func (e *end) mayHoldStop() bool {
+	hasAnswered := e.script.manner == "answers" || e.script.manner == "other-code"
+	return e.carrier == "request" || !hasAnswered && e.other.sent() > 0 || hasAnswered && (e.script.pace != pace{})
+}
