@@ -159,10 +159,13 @@ func (h *History) Series(figure string, reach time.Duration) (start time.Time, s
 // LastMinute adds up the seconds of the last minute of which a figure is known: of one that is a rate, it is
 // how many there were.
 func (h *History) LastMinute(figure string) (sum float64) {
-	_, _, values := h.Series(figure, scales[0].reach)
-	for _, v := range values[len(values)-60:] {
-		if v != nil {
-			sum += *v
+	i := slices.Index(figureNames, figure)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	seconds := &h.scales[0]
+	for step := max(seconds.last-59, 0); step <= seconds.last; step++ {
+		if column := *seconds.at(step); column != nil && !math.IsNaN(column[i]) {
+			sum += column[i]
 		}
 	}
 	return sum

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"iter"
 	"os"
+	"sync"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -15,6 +16,9 @@ const (
 	// maxDumps bounds how often a table is read while it keeps changing.
 	maxDumps = 5
 )
+
+// batches has the receive buffers. A gateway reads two tables every few seconds, for as long as it runs.
+var batches = sync.Pool{New: func() any { return new([2 * maxBatchBytes]byte) }}
 
 // readTable requests a table from the kernel, and returns what parse makes of each entry. parse must copy what it keeps.
 // A table that changes meanwhile may lack any entry, so it is read again.
@@ -40,10 +44,11 @@ func dump(kind uint16, request []byte, each func(entry []byte)) (isComplete bool
 	if err := unix.Sendto(fd, append(message, request...), 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}); err != nil {
 		return false, os.NewSyscallError("netlink request", err)
 	}
-	buf := make([]byte, 2*maxBatchBytes)
+	buf := batches.Get().(*[2 * maxBatchBytes]byte)
+	defer batches.Put(buf)
 	isComplete = true
 	for {
-		batch, err := receive(fd, buf)
+		batch, err := receive(fd, buf[:])
 		if err != nil {
 			return false, os.NewSyscallError("netlink response", err)
 		}
