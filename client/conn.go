@@ -90,6 +90,7 @@ func newConn(raw net.Conn, rest []byte, o *Options) *Conn {
 	c.inbox.open()
 	c.in = reader{raw: raw, buf: make([]byte, readBytes), rest: rest, heard: c.heard}
 	c.in.lim = wsproto.Limits{Client: true, MaxMessage: o.MaxMessage}
+	watchBelowTLS(raw, c.heard)
 	c.heard()
 	return c
 }

@@ -337,7 +337,7 @@ func encrypt(ctx context.Context, c net.Conn, cfg *tls.Config, host string) (net
 		cfg.ServerName = host
 	}
 	cfg.NextProtos = nil // HTTP/2 has no place for this handshake
-	t := tls.Client(c, cfg)
+	t := tls.Client(&watchedConn{Conn: c}, cfg)
 	if err := t.HandshakeContext(ctx); err != nil {
 		c.Close()
 		return nil, err
