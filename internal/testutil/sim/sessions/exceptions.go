@@ -41,6 +41,7 @@ var exceptions = []exception{
 	{protocol, "or if it is the TCP backend of a WebSocket client", []string{masked}, func(e *end) bool { return e.carrier == "tcp" && !e.isClient() && e.other.carrier != "tcp" }},
 	{limits, "Silence of a TCP client after its backend's half-close", []string{masked}, (*end).hasSilentTCPClient},
 	{protocol, "KAAZING Gateway's client libraries get 1000 instead", []string{masked}, func(e *end) bool { return e.carrier == "emulated" }},
+	{limits, "Emulated WebSocket without a request", []string{late}, func(e *end) bool { return e.other.carrier == "emulated" && e.other.isFaulty() }},
 	{"../clients.md", "A browser's `EventSource` reconnects by itself", []string{masked}, func(e *end) bool { return e.carrier == "events" }},
 	{"draining.md", "An HTTP request or proxied stream | is aborted at the deadline", []string{lost, cut}, (*end).isRequestAborted},
 	{protocol, "Keep your messages for the next session", []string{lost}, (*end).lacksOutbox},

@@ -17,6 +17,8 @@ const (
 	peerBufferBytes = 32 << 10
 	// patience is how long the peers wait when nothing happens any more. It outlasts every pause in a script, and a stop.
 	patience = 45 * time.Second
+	// horizon is several times as long as the slowest script.
+	horizon = 10 * time.Minute
 	// leadTime passes between the client's handshake and the traffic.
 	leadTime = time.Second
 )
@@ -176,6 +178,10 @@ func (f *performance) await() {
 		left := s.activeAt + patience - s.now()
 		if left <= 0 {
 			break
+		}
+		if s.now() > horizon {
+			s.Failf("endless", "the session is still busy after %v", s.now())
+			return
 		}
 		select {
 		case <-s.changed:

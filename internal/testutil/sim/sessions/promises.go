@@ -12,39 +12,27 @@ import (
 
 // checkPromises finds waits without a reason.
 func (e *end) checkPromises(o *scenario.Outcome) {
-	if wait, ok := e.waitWithNothingToConfirm(); ok && wait > slack {
-		o.Failf("needless-wait-"+e.script.name, "the %s had nothing to confirm, but its close took %v; it %v", e.script.name, wait, e.account)
+	if e.isOwedPromptAnswer() && e.wait() > slack {
+		o.Failf("needless-wait-"+e.script.name, "the %s had nothing to confirm, but its close took %v; it %v", e.script.name, e.wait(), e.account)
 	}
-	if wait, ok := e.waitForVanishedBackend(); ok && wait > silenceTimeout+slack {
-		o.Failf("silence-unnoticed", "the client waited %v for a backend that had vanished; it %v", wait, e.account)
+	if e.isClient() && e.other.script.manner == "vanished" && e.wait() > silenceTimeout+slack {
+		o.Failf("silence-unnoticed", "the client waited %v for a backend that had vanished; it %v", e.wait(), e.account)
 	}
 }
 
-// waitWithNothingToConfirm returns how long a close took, if "an end that has sent no message has nothing to confirm" applies.
-func (e *end) waitWithNothingToConfirm() (time.Duration, bool) {
+// isOwedPromptAnswer reports whether "an end that has sent no message has nothing to confirm" applies to e.
+func (e *end) isOwedPromptAnswer() bool {
 	isDecoded := !e.Is("path", "http.proxy") || e.Is("client", "resumable")
-	if !isDecoded || !e.hasCodes() || !e.script.isCloser || e.closedAt == 0 || e.sent() > 0 || e.script.pace != (pace{}) {
-		return 0, false
-	}
-	if e.other.script.manner != "only-writes" && e.other.script.manner != "mute" || e.other.script.pace != (pace{}) {
-		return 0, false
-	}
-	return e.waitSince(e.closedAt), true
+	isOtherAlive := e.other.script.manner == "only-writes" || e.other.script.manner == "mute"
+	return isDecoded && isOtherAlive && e.hasCodes() && e.hasNothingToConfirm()
 }
 
-// waitForVanishedBackend returns how long a client waited, if its backend vanished from an idle connection.
-func (e *end) waitForVanishedBackend() (time.Duration, bool) {
-	if !e.isClient() || e.other.script.manner != "vanished" || e.script.pace != (pace{}) || !e.Is("up", "none", "few", "ticker") {
-		return 0, false
-	}
-	return e.waitSince(0), true
-}
-
-func (e *end) waitSince(t time.Duration) time.Duration {
+// wait returns how long e has waited for its verdict after the last activity.
+func (e *end) wait() time.Duration {
 	if e.verdict == untold {
 		return patience
 	}
-	return e.toldAt - t
+	return e.toldAt - e.subject.activeAt
 }
 
 // hasOutlivedGateway reports whether a gateway has exited well before its deadline, while e was still in its session.

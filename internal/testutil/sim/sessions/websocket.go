@@ -100,6 +100,9 @@ func (w *webSocket) ping() error { return w.writeFrame(ws.OpPing, []byte("ping")
 func (w *webSocket) close(code verdict) error { return w.closeWithReason(code, "") }
 
 func (w *webSocket) closeWithReason(code verdict, reason string) error {
+	if w.owesPong {
+		w.answerPing()
+	}
 	if code == orderly {
 		return w.writeFrame(ws.OpClose, nil)
 	}
