@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
+	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // A Log is that of the process.
@@ -232,3 +233,18 @@ func (s settings) Defaults() (list []api.Setting) {
 
 // Certificates implements [admin.Settings].
 func (s settings) Certificates() []api.Certificate { return s.stores.View(s.member) }
+
+// Inventory is for tests that look for leaks. It emits the metrics of g, and returns what they do not show: the usage of each
+// service's backends, and the bytes that all connections have queued.
+func Inventory(g *Gateway, e metrics.Emitter) (backends map[string]upstream.Usage, queuedBytes int64) {
+	for _, source := range g.sources() {
+		source(e)
+	}
+	backends = make(map[string]upstream.Usage)
+	for _, s := range g.services.list {
+		if p := s.pool(); p != nil {
+			backends[s.conf.Name] = p.Usage()
+		}
+	}
+	return backends, g.listeners.Engine.Stats().Pending
+}

@@ -42,14 +42,9 @@ func TestBehaviorOfLinux(t *testing.T) {
 }
 
 func TestBehaviorOfSimulation(t *testing.T) {
-	if !kernel.Available {
-		t.Skip("needs the overlay: run it with internal/testutil/sim/go")
-	}
+	kernel.Need(t)
 	for _, b := range behaviors() {
 		t.Run(b.name, func(t *testing.T) {
-			if b.name == "a socket pair has no SIOCOUTQNSD" {
-				t.Skip("a known difference: the simulated ioctl returns 0")
-			}
 			p := new(probe)
 			if !kernel.Run(1, func(n *kernel.Network) {
 				n.NewHost("a", netip.MustParseAddr("10.0.0.1")).Start("test", nil).Do(func() { p.run(b) })

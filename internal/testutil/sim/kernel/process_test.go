@@ -18,9 +18,7 @@ import (
 
 func inSimulation(t *testing.T, seed uint64, f func(*Network)) {
 	t.Helper()
-	if !Available {
-		t.Skip("needs the overlay: run it with internal/testutil/sim/go")
-	}
+	Need(t)
 	if !Run(seed, f) {
 		t.Fatal("deadlock")
 	}

@@ -125,12 +125,13 @@ func (p *Process) sendFile(to socketFile, from int, offset *int64, count int) (i
 
 func ioctl(f socketFile, request uintptr, result *int32) unix.Errno {
 	unread, unacknowledged, unsent := f.queues()
-	switch request {
-	case unix.SIOCINQ:
+	_, isTCP := f.(*tcpSocket)
+	switch {
+	case request == unix.SIOCINQ:
 		*result = int32(unread)
-	case unix.SIOCOUTQ:
+	case request == unix.SIOCOUTQ:
 		*result = int32(unacknowledged)
-	case unix.SIOCOUTQNSD:
+	case request == unix.SIOCOUTQNSD && isTCP:
 		*result = int32(unsent)
 	default:
 		return unix.ENOTTY

@@ -33,9 +33,7 @@ type rig struct {
 // simulate runs a test in a new world, and prints the timeline if it fails.
 func simulate(t *testing.T, test func(r *rig)) {
 	t.Helper()
-	if !kernel.Available {
-		t.Skip("needs the overlay: run it with internal/testutil/sim/go")
-	}
+	kernel.Need(t)
 	dir := t.TempDir()
 	for seed := uint64(1); seed <= *seeds && !t.Failed(); seed++ {
 		r := &rig{dir: dir}

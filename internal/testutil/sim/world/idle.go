@@ -3,11 +3,15 @@
 package world
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/gateway"
+	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // recheckAfter outlasts a health check or a probe that is under way.
@@ -28,7 +32,7 @@ func (g *Gateway) CheckIdle() {
 }
 
 func (g *Gateway) leftovers() (left []string) {
-	g.process.Do(func() { left = gateway.Leftovers(g.running) })
+	g.process.Do(func() { left = held(g.running) })
 	for _, s := range g.process.Sockets() {
 		if s.Abandoned {
 			left = append(left, "the socket "+s.String())
@@ -36,3 +40,36 @@ func (g *Gateway) leftovers() (left []string) {
 	}
 	return left
 }
+
+// held describes what g holds for clients.
+func held(g *gateway.Gateway) []string {
+	var left raisedGauges
+	backends, queuedBytes := gateway.Inventory(g, &left)
+	for _, service := range slices.Sorted(maps.Keys(backends)) {
+		if backends[service] != (upstream.Usage{}) {
+			left = append(left, fmt.Sprintf("the backends of %s: %+v", service, backends[service]))
+		}
+	}
+	if queuedBytes != 0 {
+		left = append(left, fmt.Sprint(queuedBytes, " queued bytes"))
+	}
+	return left
+}
+
+// clientGauges are zero without clients.
+var clientGauges = []*metrics.Metric{
+	metrics.ClientSessions, metrics.HTTPInFlight, metrics.ResumableAbsent, metrics.ResumableKept, metrics.WSEBufferedBytes,
+	metrics.WriteQueueBytes, metrics.UpstreamWaiting, metrics.UpstreamRelayedClients, metrics.TunnelClients, metrics.TunnelWaiting,
+	metrics.TLSQueueLength, metrics.AuthQueueLength,
+}
+
+// raisedGauges is a [metrics.Emitter] that lists the clientGauges that are not zero.
+type raisedGauges []string
+
+func (r *raisedGauges) Value(m *metrics.Metric, v float64, labels ...string) {
+	if v != 0 && slices.Contains(clientGauges, m) {
+		*r = append(*r, fmt.Sprint(m.Name, labels, " = ", v))
+	}
+}
+
+func (*raisedGauges) Histogram(*metrics.Metric, []uint64, float64, ...string) {}

@@ -24,9 +24,7 @@ import (
 
 func run(t testing.TB, seed uint64, f func(*World)) scenario.Outcome {
 	t.Helper()
-	if !kernel.Available {
-		t.Skip("needs the overlay: run it with internal/testutil/sim/go")
-	}
+	kernel.Need(t)
 	return Run(seed, f)
 }
 
