@@ -3,6 +3,7 @@
 package main
 
 import (
+	"github.com/kzfast/kzfast/internal/testutil/sim/backends"
 	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
 	"github.com/kzfast/kzfast/internal/testutil/sim/sessions"
 )
@@ -11,5 +12,6 @@ import (
 func families() []scenario.Family {
 	return []scenario.Family{
 		sessions.Family,
+		backends.Family,
 	}
 }

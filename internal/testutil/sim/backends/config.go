@@ -1,0 +1,136 @@
+//go:build linux
+
+package backends
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const (
+	gatewayAddr, backendPort = "gateway.test:8000", ":9000"
+	publicPath               = "/app/"
+
+	// The header rules add the first header, and remove the second.
+	addedHeader, removedHeader = "X-Added", "X-Removed"
+)
+
+// A mode says whether the gateway acts by itself.
+type mode string
+
+const (
+	automatic mode = "with automatic behavior"
+	passive   mode = "without automatic behavior"
+)
+
+func backendName(index int) string { return "backend" + strconv.Itoa(index) }
+
+// backendPath differs for each backend, so that the gateway has to rewrite a request that it sends elsewhere.
+func backendPath(index int) string { return "/replica" + strconv.Itoa(index) + "/" }
+
+// scheme returns the scheme of the accept, and the type of the service.
+func (p *plan) scheme() (scheme, serviceType string) {
+	switch p.Get("client") {
+	case "websocket":
+		return "ws", "proxy"
+	case "tcp":
+		return "tcp", "proxy"
+	}
+	return "http", "http.proxy"
+}
+
+func (p *plan) acceptURI() string {
+	if p.Is("client", "tcp") {
+		return "tcp://" + gatewayAddr
+	}
+	scheme, _ := p.scheme()
+	return scheme + "://" + gatewayAddr + publicPath
+}
+
+func (p *plan) connectURI(index int) string {
+	scheme, _ := p.scheme()
+	if p.Is("option", "tls") {
+		scheme = map[string]string{"ws": "wss", "http": "https", "tcp": "ssl"}[scheme]
+	}
+	uri := scheme + "://" + backendName(index) + ".test" + backendPort
+	if p.Is("client", "tcp") {
+		return uri
+	}
+	return uri + backendPath(index)
+}
+
+// maximum returns kz:connect.maximum, which leaves room for the steady traffic.
+func (p *plan) maximum() int {
+	if p.workers() == 0 {
+		return 24 / p.activeReplicas()
+	}
+	return p.workers() + 6/p.activeReplicas()
+}
+
+// rate returns kz:connect.rate, which is a little below the capacity.
+func (p *plan) rate() int { return 12 / p.activeReplicas() }
+
+// handshakes returns kz:connect.handshakes, as the manual advises it.
+func (p *plan) handshakes() int {
+	if p.workers() == 0 {
+		return p.maximum()
+	}
+	return 2 * p.workers()
+}
+
+// config returns the gateway's configuration. A reload changes the order of all backends but the first.
+func (r *trial) config(isReloaded bool) string {
+	var connects []string
+	for i := range r.replicas() {
+		connects = append(connects, element("connect", r.connectURI(i)))
+	}
+	if isReloaded {
+		slices.Reverse(connects[1:])
+	}
+	gateway, security := element("kz:loops", 1+r.Seed%2), ""
+	if r.mode == passive {
+		gateway += element("kz:silence.timeout", 0)
+	}
+	if r.Is("option", "tls") {
+		security = element("security", element("truststore", element("file", r.w.CAFile())))
+	}
+	_, serviceType := r.scheme()
+	service := element("name", "app") + element("description", isReloaded) + element("accept", r.acceptURI()) + strings.Join(connects, "") +
+		element("type", serviceType) + element("properties", r.properties()) + r.connectOptions()
+	return `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">` +
+		element("kz:gateway", gateway) + element("service", service) + security + "</gateway-config>"
+}
+
+func (r *trial) properties() string {
+	var b strings.Builder
+	add := func(applies bool, name string, value any) {
+		if applies {
+			b.WriteString(element(name, value))
+		}
+	}
+	add(r.mode == passive, "kz:connect.pacing", "off")
+	add(r.Is("limit", "maximum"), "kz:connect.maximum", r.maximum())
+	add(r.Is("limit", "rate"), "kz:connect.rate", r.rate())
+	add(r.Is("limit", "handshakes"), "kz:connect.handshakes", r.handshakes())
+	add(r.replicas() > 1, "kz:connect.policy", r.Get("replicas"))
+	add(r.Is("resend", "status"), "kz:connect.retry.status", "502 503 504")
+	add(r.Is("option", "headers"), "kz:request.header.set", addedHeader+": yes")
+	add(r.Is("option", "headers"), "kz:request.header.remove", removedHeader)
+	add(r.Is("option", "probe"), "kz:connect.probe", "/health")
+	add(r.Is("option", "buffer"), "kz:request.buffer", "64k")
+	add(r.Is("session", "grace"), "kz:client.grace", "2 s")
+	add(r.Is("session", "grace"), "kz:client.window", "96k")
+	add(r.Is("session", "handover"), "kz:handover", "any-end")
+	return b.String()
+}
+
+func (r *trial) connectOptions() string {
+	if !r.Is("resend", "redirects") {
+		return ""
+	}
+	return element("connect-options", element("http.maximum.redirects", 2))
+}
+
+func element(name string, content any) string { return fmt.Sprintf("<%s>%v</%[1]s>", name, content) }

@@ -1,0 +1,51 @@
+//go:build linux
+
+package backends
+
+import (
+	"math"
+	"math/rand/v2"
+	"time"
+)
+
+// poolSize is the number of workers of a pooled backend, and driftPeriod that of a drifting latency.
+const poolSize, driftPeriod = 3, 20 * time.Second
+
+// workers returns how many clients one backend serves at a time, or 0 for any number.
+func (p *plan) workers() int {
+	switch p.Get("workers") {
+	case "serial":
+		return 1
+	case "pooled":
+		return poolSize
+	}
+	return 0
+}
+
+// chooseMeanLatency gives backends with workers their capacity. Parallel backends are slow enough for some clients to give up.
+func (p *plan) chooseMeanLatency(r *rand.Rand) time.Duration {
+	if p.workers() == 0 {
+		return between(r, 500*time.Millisecond, 2200*time.Millisecond)
+	}
+	return time.Duration(p.workers()*p.activeReplicas()) * time.Second / capacity
+}
+
+// chooseWork returns a factor with the mean 1, which is at most 2.
+func (p *plan) chooseWork(r *rand.Rand) float64 {
+	switch p.Get("latency") {
+	case "random":
+		return 0.08 + 1.84*r.Float64()
+	case "bimodal":
+		return []float64{0.04, 1.96}[r.IntN(2)]
+	}
+	return 1
+}
+
+// latency returns how long a backend works for an attempt that it takes up at the given time.
+func (p *plan) latency(c *client, attempt int, at time.Duration) time.Duration {
+	factor := c.work[attempt]
+	if p.Is("latency", "drifting") {
+		factor *= 1 - 0.9*math.Cos(2*math.Pi*at.Seconds()/driftPeriod.Seconds())
+	}
+	return time.Duration(factor * float64(p.meanLatency))
+}
