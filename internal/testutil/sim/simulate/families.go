@@ -4,6 +4,7 @@ package main
 
 import (
 	"github.com/kzfast/kzfast/internal/testutil/sim/backends"
+	"github.com/kzfast/kzfast/internal/testutil/sim/fleets"
 	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
 	"github.com/kzfast/kzfast/internal/testutil/sim/sessions"
 )
@@ -13,5 +14,7 @@ func families() []scenario.Family {
 	return []scenario.Family{
 		sessions.Family,
 		backends.Family,
+		fleets.Family,
+		fleets.LargeFamily,
 	}
 }

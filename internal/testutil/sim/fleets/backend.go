@@ -1,0 +1,138 @@
+//go:build linux
+
+package fleets
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/gobwas/ws"
+	"github.com/gobwas/ws/wsutil"
+
+	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
+	"github.com/kzfast/kzfast/internal/testutil/sim/world"
+)
+
+// rejectedPrefix begins the messages of clients that the application does not want.
+const rejectedPrefix = "rejected"
+
+// A backend is a WebSocket server that repeats each message behind the name of the member that has brought it.
+type backend struct {
+	f        *fleet
+	owner    *member // of a sidecar; nil if all members share the backend
+	process  *kernel.Process
+	listener net.Listener // nil while a sidecar is down
+	conns    map[net.Conn]*member
+}
+
+func (f *fleet) startBackends() {
+	var b *backend
+	for _, m := range f.members {
+		if f.Is("backend", "sidecar") {
+			b = startBackend(f, m.host, m)
+		} else if b == nil {
+			b = startBackend(f, f.w.Host("app"), nil)
+		}
+		m.backend = b
+	}
+}
+
+func startBackend(f *fleet, h *world.Host, owner *member) *backend {
+	b := &backend{f: f, owner: owner, conns: make(map[net.Conn]*member)}
+	b.process = h.Start("backend", nil)
+	b.listen()
+	return b
+}
+
+// listen opens the backend's port, unless it is open.
+func (b *backend) listen() {
+	if b.listener != nil {
+		return
+	}
+	b.process.Do(func() {
+		l, err := net.Listen("tcp4", fmt.Sprint(":", backendPort))
+		if err != nil {
+			panic(err)
+		}
+		b.listener = l
+		go b.accept(l)
+	})
+}
+
+func (b *backend) accept(l net.Listener) {
+	for {
+		conn, err := l.Accept()
+		if err != nil {
+			return
+		}
+		go b.serve(conn)
+	}
+}
+
+func (b *backend) serve(conn net.Conn) {
+	defer conn.Close()
+	m := b.owner
+	if m == nil {
+		m = b.f.byAddr[conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()]
+	}
+	rw := buffered(conn)
+	if _, err := ws.Upgrade(rw); err != nil {
+		return
+	}
+	b.conns[conn] = m
+	defer delete(b.conns, conn)
+	for !m.isIll || !b.f.Is("illness", "backend-fails") {
+		message, err := wsutil.ReadClientText(rw)
+		if err != nil {
+			return
+		}
+		if strings.HasPrefix(string(message), rejectedPrefix) {
+			break
+		}
+		if _, err := conn.Write(ws.MustCompileFrame(ws.NewTextFrame([]byte(m.name + " " + string(message))))); err != nil {
+			return
+		}
+	}
+	closeWithError(conn)
+	_, _ = io.Copy(io.Discard, conn)
+}
+
+// dismiss closes the WebSockets of m with 1011.
+func (b *backend) dismiss(m *member) { b.each(m, closeWithError) }
+
+// refuse drops the connections of m, and closes the port of a sidecar. A shared backend's port is closed by the filter.
+func (b *backend) refuse(m *member) {
+	b.each(m, func(conn net.Conn) { _ = conn.Close() })
+	if b.owner != nil {
+		b.process.Do(func() { _ = b.listener.Close() })
+		b.listener = nil
+	}
+}
+
+func (b *backend) each(m *member, f func(net.Conn)) {
+	b.process.Do(func() {
+		for conn, from := range b.conns {
+			if from == m {
+				f(conn)
+			}
+		}
+	})
+}
+
+// closeWithError sends the close code 1011, and leaves the peer a second to respond.
+func closeWithError(conn net.Conn) {
+	_, _ = conn.Write(ws.CompiledCloseInternalServerError)
+	conn.SetReadDeadline(time.Now().Add(time.Second))
+}
+
+// A bufferedConn saves system calls when frames are read in pieces.
+type bufferedConn struct {
+	*bufio.Reader
+	io.Writer
+}
+
+func buffered(conn net.Conn) bufferedConn { return bufferedConn{bufio.NewReaderSize(conn, 512), conn} }

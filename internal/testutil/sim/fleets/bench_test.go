@@ -1,0 +1,64 @@
+//go:build linux
+
+package fleets
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
+	"github.com/kzfast/kzfast/internal/testutil/sim/world"
+)
+
+// BenchmarkFiveMembers keeps 500 clients connected to five members for five simulated minutes. The goal is 5 s.
+func BenchmarkFiveMembers(b *testing.B) {
+	for _, client := range []string{"ordinary", "library"} {
+		b.Run(client, func(b *testing.B) {
+			p := &plan{Scenario: scenarioOf(Family, "members=5 affinity=auto client="+client), size: 5, end: 5 * time.Minute}
+			p.addResidents(500)
+			measure(b, func() scenario.Outcome { return world.Run(p.Seed, (&fleet{plan: p, isCluster: true}).play) })
+		})
+	}
+}
+
+// BenchmarkFiftyMembers starts 50 members, lets one crash, and waits until the others have noticed. The goal is 60 s in 2 GB.
+func BenchmarkFiftyMembers(b *testing.B) {
+	s := scenarioOf(LargeFamily, "members=50 event=crash")
+	measure(b, func() scenario.Outcome { return LargeFamily.Run(s) })
+}
+
+// measure reports the CPU time of each run, and the peak memory of the whole process.
+func measure(b *testing.B, run func() scenario.Outcome) {
+	before := usage(b)
+	for b.Loop() {
+		for _, f := range run().Findings {
+			b.Errorf("%s: %s", f.Symptom, f.Detail)
+		}
+	}
+	after := usage(b)
+	cpu := time.Duration(after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano())
+	b.ReportMetric(cpu.Seconds()/float64(b.N), "cpu-s/op")
+	b.ReportMetric(float64(after.Maxrss)/1024, "peak-MiB")
+}
+
+func usage(b *testing.B) (u syscall.Rusage) {
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+		b.Fatal(err)
+	}
+	return u
+}
+
+// scenarioOf returns a scenario with the given values, such as "members=5", and the first value of every other dimension.
+func scenarioOf(f scenario.Family, values string) scenario.Scenario {
+	s := scenario.Scenario{Family: f.Name, Seed: 1, Values: make(map[string]string)}
+	for _, d := range f.Dimensions {
+		s.Values[d.Name] = d.Values[0]
+	}
+	for pair := range strings.FieldsSeq(values) {
+		name, value, _ := strings.Cut(pair, "=")
+		s.Values[name] = value
+	}
+	return s
+}

@@ -1,0 +1,168 @@
+//go:build linux
+
+package fleets
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
+	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
+	"github.com/kzfast/kzfast/internal/testutil/sim/world"
+)
+
+const tooSlow = "the real time grows with the square of the members, so large clusters must be rare and short-lived"
+
+// LargeFamily holds clusters of up to 50 members to the times that clustering.md promises.
+var LargeFamily = scenario.Family{
+	Name: "membership",
+	Dimensions: []scenario.Dimension{
+		{Name: "members", Values: []string{"2", "3", "5", "10", "20", "50"}},
+		{Name: "event", Values: []string{
+			"none",
+			"crash",       // of one member, which is restarted later
+			"unplug",      // one member's host vanishes for a while
+			"half-crash",  // half of the members crash, and are restarted later
+			"partition",   // into halves, for long enough that gossip forgets the other side
+			"starvation",  // half of the members get the CPU only now and then
+			"slow-launch", // all members do so while they start
+		}},
+		{Name: "start", Values: []string{"in-turn", "at-once"}},
+		{Name: "seeds", Values: []string{
+			"three",
+			"all",
+			"refusing", // all members, and further hosts without a gateway, 50 in all
+			"silent",   // the same, but those hosts are switched off
+		}},
+		{Name: "profile", Values: []string{"fast", "lan"}},
+	},
+	Exclusions: []scenario.Exclusion{
+		{When: "event=slow-launch start=in-turn", Reason: "it is the crowd that starves a machine"},
+		{When: "members=20,50 event=partition", Reason: tooSlow},
+		{When: "members=50 event=none,unplug,half-crash,starvation", Reason: tooSlow},
+		{When: "members=50 start=in-turn", Reason: tooSlow},
+		{When: "members=50 seeds!=three", Reason: tooSlow},
+		{When: "members=50 profile=lan", Reason: tooSlow},
+	},
+	Run: func(s scenario.Scenario) scenario.Outcome {
+		return world.Run(s.Seed, func(w *world.World) { newCluster(w, s).play() })
+	},
+}
+
+// The limits: what clustering.md promises, and a tolerance.
+const (
+	maxStartTime = 10 * time.Second
+	maxCrashTime = 500 * time.Millisecond // "within milliseconds"
+	maxSilence   = 2 * time.Second        // "after 1.25 s"
+	maxMergeTime = 8 * time.Second        // "about 4 s"
+	maxPause     = 600 * time.Millisecond // of a starved member: less than half of that silence
+)
+
+const (
+	seedsInAll     = 50
+	outageTime     = 10 * time.Second
+	partitionTime  = 70 * time.Second
+	starvationTime = 10 * time.Second
+)
+
+func (c *cluster) play() {
+	if c.Is("event", "slow-launch") {
+		c.starvedUntil = time.Now().Add(starvationTime)
+	}
+	c.start(c.members)
+	time.Sleep(time.Until(c.starvedUntil))
+	if !c.await("slow-start", "the start", maxStartTime, c.members) {
+		return
+	}
+	time.Sleep(between(c.w.Rand, time.Second, 3*time.Second))
+	half := len(c.members) / 2
+	switch c.Get("event") {
+	case "none":
+		time.Sleep(outageTime)
+	case "crash":
+		c.crash(c.members[:1], c.members[1:])
+	case "half-crash":
+		c.crash(c.members[:half], c.members[half:])
+	case "unplug":
+		c.unplug(c.members[0], c.members[1:])
+	case "partition":
+		c.partition(c.members[:half], c.members[half:])
+	case "starvation":
+		c.starve(c.members[:half])
+	}
+	if c.Is("event", "none", "starvation", "slow-launch") {
+		c.checkNoDeaths()
+	}
+}
+
+func (c *cluster) crash(victims, survivors []*member) {
+	for _, m := range victims {
+		m.gateway.Kill()
+	}
+	c.await("slow-failover", "the crash", maxCrashTime, survivors)
+	time.Sleep(between(c.w.Rand, 0, outageTime))
+	c.start(victims)
+	c.await("slow-rejoin", "the restart", maxStartTime, c.members)
+}
+
+func (c *cluster) unplug(victim *member, survivors []*member) {
+	victim.host.Unplug()
+	c.await("slow-failover", "the host has vanished", maxSilence, survivors)
+	time.Sleep(between(c.w.Rand, 0, outageTime))
+	victim.host.Plug()
+	c.await("slow-merge", "the host has returned", maxMergeTime, c.members)
+}
+
+func (c *cluster) partition(left, right []*member) {
+	isLeft := make(map[netip.Addr]bool)
+	for _, m := range left {
+		isLeft[m.host.Addr] = true
+	}
+	heal := c.w.Filter(func(p kernel.Packet) kernel.Verdict {
+		return kernel.Verdict{Drop: isLeft[p.From.Addr()] != isLeft[p.To.Addr()]}
+	})
+	c.await("slow-failover", "the split", maxSilence, left, right)
+	time.Sleep(partitionTime + between(c.w.Rand, 0, outageTime))
+	heal()
+	c.await("slow-merge", "the network has recovered", maxMergeTime, c.members)
+}
+
+func (c *cluster) starve(victims []*member) {
+	c.starvedUntil = time.Now().Add(starvationTime)
+	for _, m := range victims {
+		go c.throttle(m)
+	}
+	time.Sleep(starvationTime)
+	c.await("slow-merge", "the starvation has ended", maxMergeTime, c.members)
+}
+
+// throttle lets m run in short slices until the starvation ends.
+func (c *cluster) throttle(m *member) {
+	for time.Now().Before(c.starvedUntil) {
+		m.gateway.Pause()
+		time.Sleep(min(between(c.w.Rand, 0, maxPause), time.Until(c.starvedUntil)))
+		m.gateway.Resume()
+		time.Sleep(between(c.w.Rand, time.Millisecond, 20*time.Millisecond))
+	}
+}
+
+// seedHosts returns the hosts that every member's configuration names.
+func (c *cluster) seedHosts() (hosts []*world.Host) {
+	for _, m := range c.members {
+		hosts = append(hosts, m.host)
+	}
+	if c.Is("seeds", "three") {
+		return slices.Clone(hosts[:min(maxSeeds, len(hosts))])
+	}
+	for !c.Is("seeds", "all") && len(hosts) < seedsInAll {
+		spare := c.w.Host(fmt.Sprint("spare", len(hosts)+1))
+		if c.Is("seeds", "silent") {
+			spare.Unplug()
+		}
+		hosts = append(hosts, spare)
+	}
+	c.w.Rand.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
+	return hosts
+}

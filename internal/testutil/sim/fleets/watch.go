@@ -1,0 +1,114 @@
+//go:build linux
+
+package fleets
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
+)
+
+const progressInterval = 5 * time.Second
+
+// Within a second, members may open this many connections to each other's client ports.
+const (
+	maxRelaysPerDial = 3 // of a client
+	maxProbesPerPair = 20
+)
+
+// reportProgress writes the measures of each interval into the timeline.
+func (f *fleet) reportProgress() {
+	for at, seen := progressInterval, 0; at <= f.end; at += progressInterval {
+		f.sleepUntil(at)
+		arrived := f.clients[seen:]
+		seen = len(f.clients)
+		var sessions strings.Builder
+		for _, m := range f.members {
+			fmt.Fprintf(&sessions, " %s=%d", m.name, m.sessions)
+		}
+		f.w.Notef("at %v: sessions%s; %d new clients, of which %d had to retry and %d were relayed; %d residents offline; %d reconnects",
+			at, &sessions, len(arrived),
+			count(arrived, func(c *client) bool { return c.attempts > 1 }),
+			count(arrived, func(c *client) bool { return c.isRelayed }),
+			count(f.clients, func(c *client) bool { return c.isResident && c.server == nil && c.quit != nil }),
+			movesBetween(f.clients, at-progressInterval, at))
+	}
+}
+
+// watchRelays cuts the members off from each other's client ports, and sets *isLooping, as soon as they open far more
+// connections there than clients have asked for. A loop would take up all the real time otherwise.
+func (f *fleet) watchRelays() (isLooping *bool) {
+	isLooping = new(bool)
+	var second time.Duration
+	opened := 0
+	f.w.Filter(func(p kernel.Packet) kernel.Verdict {
+		if !p.SYN || p.To.Port() != f.port() || f.byAddr[p.From.Addr()] == nil {
+			return kernel.Verdict{}
+		}
+		if now := f.now().Truncate(time.Second); now != second {
+			second, opened = now, 0
+		}
+		if opened++; !*isLooping && opened > maxRelaysPerDial*f.recentDials()+maxProbesPerPair*f.size*(f.size-1) {
+			*isLooping = true
+			f.w.Failf("relay-loop", "within a second, members have opened %d connections to each other for %d of clients", opened, f.recentDials())
+		}
+		return kernel.Verdict{Reject: *isLooping}
+	})
+	return isLooping
+}
+
+// recentDials returns the number of connections of clients that members may still be working on.
+func (f *fleet) recentDials() int {
+	since := f.now() - plainTimeout
+	if f.Is("illness", "freeze") {
+		since = 0 // they wait in the listen queue
+	}
+	first, _ := slices.BinarySearch(f.dials, since)
+	return len(f.dials) - first
+}
+
+// checkAlarms writes the cluster's alarms into the timeline. A fleet in which nothing has happened must have none.
+func (f *fleet) checkAlarms() {
+	first := f.members[0]
+	if !f.isCluster || first.isIll {
+		return
+	}
+	var alarms api.List[api.Alarm]
+	if err := first.gateway.Admin(http.MethodGet, "/api/v1/alarms?member=self", nil, &alarms); err != nil {
+		f.w.Failf("no-admin", "%s: %v", first.name, err)
+	}
+	for _, a := range alarms.Items {
+		f.w.Notef("alarm %s: %s", a.Name, a.Text)
+		if f.Is("illness", "none") && a.Severity != api.Info {
+			f.w.Failf("false-alarm", "a healthy fleet has the alarm %s: %s", a.Name, a.Text)
+		}
+	}
+}
+
+func count(clients []*client, matches func(*client) bool) int { return len(only(clients, matches)) }
+
+func only(clients []*client, matches func(*client) bool) (found []*client) {
+	for _, c := range clients {
+		if matches(c) {
+			found = append(found, c)
+		}
+	}
+	return found
+}
+
+// movesBetween counts how often residents have come online again between two times.
+func movesBetween(clients []*client, from, to time.Duration) (n int) {
+	for _, c := range clients {
+		for _, at := range c.moves {
+			if c.isResident && from < at && at <= to {
+				n++
+			}
+		}
+	}
+	return n
+}
