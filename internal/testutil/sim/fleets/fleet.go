@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	quietPeriod      = 3 * time.Second // between the last client's departure and the search for leaks
-	maxKeepAliveTime = 5 * time.Minute
+	quietPeriod = 3 * time.Second // between the last client's departure and the search for leaks
+	maxTCPTime  = 5 * time.Minute
 )
 
 // A fleet is one world's members, backends and clients, while they play a plan.
@@ -123,18 +123,19 @@ func (f *fleet) checkIdle() {
 	f.cure()
 	time.Sleep(quietPeriod)
 	if f.Is("illness", "unplugged", "backend-silent") {
-		f.awaitKeepAlives()
+		f.awaitTCP()
 	}
 	for _, m := range f.members {
 		m.gateway.CheckIdle()
 	}
 }
 
-// awaitKeepAlives gives TCP the time to find the connections whose ends were lost.
-func (f *fleet) awaitKeepAlives() {
-	deadline := f.now() + maxKeepAliveTime
+// awaitTCP leaves time for the retransmissions and keepalive probes that end connections after packets were lost.
+func (f *fleet) awaitTCP() {
+	isEnding := func(s kernel.Socket) bool { return s.Abandoned || s.Remote.Port() == backendPort }
+	deadline := f.now() + maxTCPTime
 	for _, m := range f.members {
-		for f.now() < deadline && slices.ContainsFunc(m.gateway.Process().Sockets(), func(s kernel.Socket) bool { return s.Abandoned }) {
+		for f.now() < deadline && slices.ContainsFunc(m.gateway.Process().Sockets(), isEnding) {
 			time.Sleep(quietPeriod)
 		}
 	}
