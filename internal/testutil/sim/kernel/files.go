@@ -104,6 +104,13 @@ func (h *Host) readFile(path string) (text string, ok bool) {
 	return "", false
 }
 
+func (h *Host) uname() (u unix.Utsname) {
+	copy(u.Sysname[:], "Linux")
+	copy(u.Release[:], "6.12.0")
+	copy(u.Nodename[:len(u.Nodename)-1], h.Name)
+	return u
+}
+
 func statOf(f file) unix.Stat_t {
 	switch f := f.(type) {
 	case *textFile:

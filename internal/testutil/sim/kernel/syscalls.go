@@ -54,6 +54,11 @@ func (p *Process) syscall(c *call) (int, unix.Errno) {
 	case unix.SYS_GETRUSAGE:
 		*(*unix.Rusage)(c.pointers[1]) = unix.Rusage{}
 		return 0, 0
+	case unix.SYS_UNAME:
+		*(*unix.Utsname)(c.pointers[0]) = p.Host.uname()
+		return 0, 0
+	case unix.SYS_GETRANDOM, unix.SYS_CLOCK_GETTIME, unix.SYS_NANOSLEEP, unix.SYS_CLOCK_NANOSLEEP, unix.SYS_TIMERFD_CREATE, unix.SYS_PSELECT6:
+		unsupported("system call %d, which would read the real clock or real randomness", c.trap)
 	case unix.SYS_PIPE2, unix.SYS_IO_URING_SETUP, unix.SYS_KILL, unix.SYS_EXECVE:
 		return 0, unix.ENOSYS
 	}

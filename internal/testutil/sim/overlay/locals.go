@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io/fs"
 	"strings"
 )
@@ -11,6 +12,7 @@ var locals = []patch{
 	{"cluster", "resolver.Default", "resolver.OfProcess()"},
 	{"conf", "resolver.Default", "resolver.OfProcess()"},
 	{"internal", "resolver.Default", "resolver.OfProcess()"},
+	{"internal/download", "devNull = sync.OnceValue(", "devNull = oncePerProcess(sync.OnceValue, "},
 	{"internal/session", "ids.", "idsOfProcess()."},
 }
 
@@ -18,18 +20,22 @@ var locals = []patch{
 func productFiles(root fs.FS) (map[string]string, error) {
 	files := make(map[string]string)
 	for _, p := range locals {
+		found := false
 		err := fs.WalkDir(root, p.file, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/sim/overlay/") {
 				return err
 			}
 			text, err := currentText(root, files, name)
 			if strings.Contains(text, p.old) {
-				files[name] = p.apply(text)
+				files[name], found = p.apply(text), true
 			}
 			return err
 		})
 		if err != nil {
 			return nil, err
+		}
+		if !found {
+			return nil, fmt.Errorf("no file below %s contains %q; adapt locals.go", p.file, p.old)
 		}
 	}
 	return files, addFiles(files, "added/product")

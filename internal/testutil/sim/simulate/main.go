@@ -36,7 +36,7 @@ type options struct {
 	workers                int
 	timeout, shrink        time.Duration
 	list, showKnown        bool
-	describe               bool
+	describe, stale        bool
 	knownFile, outDir      string
 	cpuProfile             string
 }
@@ -58,7 +58,7 @@ func main() {
 	if isWorker() {
 		os.Exit(serve(families()))
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	status := run(ctx, os.Args[1:], families(), os.Stdout, os.Stderr)
 	stop()
 	os.Exit(status)
@@ -100,6 +100,7 @@ func parseFlags(args []string, stderr io.Writer) (o options, ok bool) {
 	flags.DurationVar(&o.shrink, "shrink", 30*time.Second, "the real time for shrinking all failures; 0 turns it off")
 	flags.BoolVar(&o.list, "list", false, "print each finding on one line with all values, instead of shrunk scenarios and timelines")
 	flags.BoolVar(&o.showKnown, "show-known", false, "report known faults like other findings; they still do not fail the run")
+	flags.BoolVar(&o.stale, "stale", false, "name the lines of the list of known faults that nothing has matched")
 	flags.BoolVar(&o.describe, "describe", false, "print the dimensions and exclusions of the families, and run nothing")
 	flags.StringVar(&o.knownFile, "known", "internal/testutil/sim/known.txt", "the `file` that lists the known faults; empty for none")
 	flags.StringVar(&o.outDir, "out", "bin/timelines", "the `directory` for the timelines of failures")

@@ -95,7 +95,7 @@ func TestCommand(t *testing.T) {
 		{"shrinking avoids known faults", relay, []string{"-family=toy", "-count=32"}, exitFindings,
 			[]string{`SCENARIO='toy \d+ path=tunnel event=stop'`, `4  a-1`, `triples 32 of 32`}},
 		{"no shrinking", "", []string{"-family=toy", "-pairs", "-shrink=0"}, exitFindings, []string{`not shrunk`}},
-		{"known faults pass", both + "a-2 | toy | late | | Late.", []string{"-family=toy", "-count=32", "-workers=3"}, exitClean,
+		{"known faults pass", both + "a-2 | toy | late | | Late.", []string{"-family=toy", "-count=32", "-workers=3", "-stale"}, exitClean,
 			[]string{`8  a-1`, `0  a-2`, `never matched: line 2: a-2`, `ok: 32 scenarios`}},
 		{"known faults are shown", both, []string{"-family=toy", "-pairs", "-show-known"}, exitClean, []string{`known\(a-1\) lost: 1 bytes`}},
 		{"list", "", []string{"-family=toy", "-count=32", "-list"}, exitFindings,

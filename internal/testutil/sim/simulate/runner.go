@@ -117,7 +117,7 @@ func (w *worker) start(profile bool) (err error) {
 
 	w.cmd = exec.Command("/proc/self/exe") // still this binary after a new build has replaced the file
 	w.cmd.Args = []string{os.Args[0]}
-	w.cmd.Env = append(os.Environ(), workerVariable+"=1", "GOMAXPROCS=1", "TMPDIR="+w.dir)
+	w.cmd.Env = []string{workerVariable + "=1", "GOMAXPROCS=1", "TMPDIR=" + w.dir} // GODEBUG and the like would change the outcome
 	if profile {
 		w.cmd.Env = append(w.cmd.Env, profileVariable+"="+w.profileFile())
 	}

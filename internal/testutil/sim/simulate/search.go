@@ -49,7 +49,7 @@ func (sim *simulation) search(ctx context.Context) (failed bool, err error) {
 	if !sim.list {
 		err = errors.Join(err, sim.reportFailures(ctx, s.tally.failures))
 	}
-	s.printSummary(elapsed)
+	s.printSummary(elapsed, err)
 	return s.tally.failed > 0, err
 }
 
@@ -125,7 +125,7 @@ func (s *search) progressLine() string {
 	return line
 }
 
-func (s *search) printSummary(elapsed time.Duration) {
+func (s *search) printSummary(elapsed time.Duration, err error) {
 	total := 0
 	var names []string
 	for _, src := range s.sources {
@@ -138,6 +138,8 @@ func (s *search) printSummary(elapsed time.Duration) {
 	verdict := "ok"
 	if s.tally.failed > 0 {
 		verdict = "FAIL"
+	} else if err != nil {
+		verdict = "incomplete"
 	}
 	s.console.printf("\n%s: %d scenarios in %v with seed %d; %d failed, %d had only known faults",
 		verdict, total, round(elapsed), s.seed, s.tally.failed, s.tally.explained)

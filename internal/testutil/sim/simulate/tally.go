@@ -103,7 +103,7 @@ func (t *tally) failure(family scenario.Family, symptom, verdict string) *failur
 	return f
 }
 
-// printKnown prints how often each row of the given families was found, and their lines that never matched.
+// printKnown prints how often each row of the given families was found, and with -stale their lines that never matched.
 func (t *tally) printKnown(families []string) {
 	relevant := slices.DeleteFunc(slices.Clone(t.known), func(k scenario.KnownFault) bool { return !slices.Contains(families, k.Family) })
 	if len(relevant) == 0 {
@@ -111,10 +111,12 @@ func (t *tally) printKnown(families []string) {
 	}
 	t.console.printf("\nknown faults: %d of %d rows found", len(t.rows), len(relevant.Rows()))
 	for _, row := range relevant.Rows() {
-		t.console.printf("  %6d  %s", t.rows[row], row)
+		if t.rows[row] > 0 || t.stale {
+			t.console.printf("  %6d  %s", t.rows[row], row)
+		}
 	}
 	for _, k := range relevant {
-		if !t.matched[k.Line] {
+		if t.stale && !t.matched[k.Line] {
 			t.console.printf("  never matched: line %d: %s | %s | %s | %s", k.Line, k.Row, k.Family, strings.Join(k.Symptoms, ","), k.When)
 		}
 	}

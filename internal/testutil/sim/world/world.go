@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
 	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
-	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
@@ -41,14 +39,11 @@ type Host struct {
 	world *World
 }
 
-// Run calls f in a new world, in a process on the host "operator". The world ends when f returns.
+// Run calls f in a new world, in a process on the host "operator". The world ends when f returns. Worlds cannot run in parallel.
 func Run(seed uint64, f func(*World)) scenario.Outcome {
-	w := &World{
-		Rand: rand.New(rand.NewPCG(seed, 0)), dir: testkit.Must(os.MkdirTemp("", "sim")),
-		hosts: make(map[string]*Host), names: make(map[string][]netip.Addr),
-	}
-	defer func() { _ = os.RemoveAll(w.dir) }()
-	_ = os.Setenv("XDG_RUNTIME_DIR", w.dir) // for the admin sockets
+	dir, restore := isolate()
+	defer restore()
+	w := &World{Rand: rand.New(rand.NewPCG(seed, 0)), dir: dir, hosts: make(map[string]*Host), names: make(map[string][]netip.Addr)}
 	checked.OnFault(func(message string) { w.Failf("reused-memory", "%s", message) })
 	kernel.Run(seed, func(n *kernel.Network) {
 		w.network = n

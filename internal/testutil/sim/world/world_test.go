@@ -8,6 +8,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -182,5 +185,30 @@ func TestSeedDecidesTheTimeline(t *testing.T) {
 func BenchmarkOneSession(b *testing.B) {
 	for b.Loop() {
 		passes(b, run(b, 1, oneSession))
+	}
+}
+
+func TestWorldSeesNothingOfTheMachine(t *testing.T) {
+	t.Setenv("HTTPS_PROXY", "http://proxy.test:3128")
+	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), strings.Repeat("long", 20)))
+	passes(t, run(t, 1, func(w *World) {
+		if name, _ := os.Hostname(); name != "operator" || os.Getenv("HTTPS_PROXY") != "" {
+			w.Failf("test", "the host name is %q, and the environment %q", name, os.Environ())
+		}
+		must(w, w.Host("gw").StartGateway(member(w, "gw", "")).Admin("GET", "/version", nil, nil))
+	}))
+	if os.Getenv("HTTPS_PROXY") == "" {
+		t.Error("the environment was not restored")
+	}
+}
+
+func TestDefaultClientWorksInEachWorld(t *testing.T) {
+	for range 2 {
+		passes(t, run(t, 1, func(w *World) {
+			w.Host("web").Start("web", func() { _ = http.ListenAndServe(":80", http.NotFoundHandler()) })
+			response, err := http.Head("http://web.test/")
+			must(w, err)
+			_ = response.Body.Close()
+		}))
 	}
 }
