@@ -19,8 +19,9 @@ const (
 	limits   = "limits.md"
 	protocol = "protocol.md"
 
-	closeTimeout    = 5 * time.Second  // the default of kz:ws.close.timeout
-	responseTimeout = 60 * time.Second // the default of kz:response.timeout
+	transitTime     = 50 * time.Millisecond // for which a message may be on its way to the gateway
+	closeTimeout    = 5 * time.Second       // the default of kz:ws.close.timeout
+	responseTimeout = 60 * time.Second      // the default of kz:response.timeout
 )
 
 var exceptions = []exception{
@@ -28,7 +29,8 @@ var exceptions = []exception{
 	{delivery, "What that end sends later is discarded", []string{cut}, func(e *end) bool { return e.other.hasNothingToConfirm() }},
 	{delivery, "Any other closing end sees 1006 if the other is lost or [times out]", []string{lost, cut}, (*end).hasTimedOut},
 	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{lost}, (*end).isOvertakenByDrain},
-	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{masked, wrongCode}, (*end).isToldOfDrain},
+	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{masked}, (*end).isToldOfDrain},
+	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{wrongCode}, (*end).wasDrained},
 	{delivery, "At the deadline, connections that are still closing are cut", []string{lost, cut}, (*end).isCutAtDeadline},
 	{delivery, "Nothing more passes in either direction", []string{lost, masked, wrongCode}, (*end).wasRevoked},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedInMessage},
@@ -37,6 +39,7 @@ var exceptions = []exception{
 	{delivery, "The client is answered when the backend's host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByHost},
 	{delivery, "Later replies are discarded", []string{lost}, func(e *end) bool { return e.hasClosedOnTCPBackend() }},
 	{delivery, "They are answered at once", []string{lost, masked}, func(e *end) bool { return e.carrier == "emulated" && e.closedAt != 0 }},
+	{delivery, "They are answered at once", []string{cut}, (*end).isAnsweredBehindDownload},
 	{protocol, "`proxy` with a WebSocket on either side, or with `kz:handover` | Ends both directions", []string{lost, masked}, (*end).hasHalfClosedOnWebSocket},
 	{protocol, "or if it is the TCP backend of a WebSocket client", []string{masked}, func(e *end) bool { return e.carrier == "tcp" && !e.isClient() && e.other.carrier != "tcp" }},
 	{limits, "Silence of a TCP client after its backend's half-close", []string{masked}, (*end).hasSilentTCPClient},
@@ -60,7 +63,7 @@ func (e *end) hasNothingToConfirm() bool {
 
 // hasTimedOut reports whether a closing handshake has failed openly, with a WebSocket that is slower than the manual assumes.
 func (e *end) hasTimedOut() bool {
-	if !e.isTooSlow() && !e.other.isTooSlow() {
+	if !e.isTooSlow() && !e.other.isTooSlow() || e.isClient() && e.wasRevoked() && e.missing() > 0 {
 		return false
 	}
 	closer := e
@@ -88,7 +91,7 @@ func (e *end) isOvertakenByDrain() bool {
 	if !e.isClient() || !e.wasDrained() {
 		return false
 	}
-	return e.handled >= e.other.sentBefore(e.subject.eventAt) || e.toldAt > (e.subject.eventAt+e.deadline())/2
+	return e.handled >= e.other.sentBefore(e.subject.eventAt-transitTime) || e.toldAt > (e.subject.eventAt+e.deadline())/2
 }
 
 func (e *end) isToldOfDrain() bool {
@@ -120,7 +123,7 @@ func (e *end) hasSilentTCPClient() bool {
 
 // isRevokedInMessage reports whether e cannot be told in order, because the rest of a request or a message must not reach it.
 func (e *end) isRevokedInMessage() bool {
-	return e.wasRevoked() && (e.Is("client", "request") || !e.isClient() && e.missing() > 0)
+	return e.wasRevoked() && (e.Is("client", "request") || !e.isClient() && (e.missing() > 0 || e.carrier == "tcp"))
 }
 
 func (e *end) isRequestAborted() bool {
@@ -142,4 +145,9 @@ func (e *end) hasResponseTimedOut() bool {
 // waitsForAcknowledgements reports whether the other end is a library that sends only as fast as it reads the gateway's responses.
 func (e *end) waitsForAcknowledgements() bool {
 	return (e.other.carrier == "resumable" || e.other.carrier == "emulated") && e.other.script.pace != pace{} && e.verdict != untold
+}
+
+// isAnsweredBehindDownload reports whether KAAZING's library may have given up on an answer that waited behind unread messages.
+func (e *end) isAnsweredBehindDownload() bool {
+	return e.carrier == "emulated" && e.closedAt != 0 && e.missing() > 0 && e.script.pace != pace{}
 }

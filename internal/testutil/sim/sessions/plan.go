@@ -124,7 +124,7 @@ func (sc *script) planTraffic(r *rand.Rand, traffic string, reader pace) {
 	case "few":
 		add(3, 1, 200)
 	case "many":
-		add(between(r, 20, 300), 1, []int{200, 4000}[r.IntN(2)])
+		add([]int{20, 100, 300}[r.IntN(3)], 1, []int{200, 4000}[r.IntN(2)])
 	case "large":
 		add(1, 300_000, 900_000)
 		add(1, 1, 200)

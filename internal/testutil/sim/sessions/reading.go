@@ -9,6 +9,8 @@ import (
 
 const (
 	readBytes = 64 << 10
+	// replyTime is the work for one reply. It outlasts a round trip, so a reset that one reply provokes fails the next.
+	replyTime = time.Millisecond
 	// restartTime is how long a backend that hands over keeps the next handshake waiting.
 	restartTime = 2 * time.Second
 )
@@ -59,7 +61,11 @@ func (p *peer) handle(in piece) bool {
 		p.messages++
 		p.messageEnd += p.sender.size(p.messages)
 		time.Sleep(p.pace.perMessage)
-		if p.replies && !p.send() {
+		if !p.replies {
+			continue
+		}
+		time.Sleep(replyTime)
+		if !p.send() {
 			return false
 		}
 	}
