@@ -136,6 +136,9 @@ func (sc *script) planTraffic(r *rand.Rand, traffic string, reader pace) {
 			sc.ticks = 20
 		}
 	}
+	if sc.manner == "only-writes" {
+		sc.ticks = -1
+	}
 }
 
 func (sc *script) planReading(r *rand.Rand, sender *script) {
