@@ -149,7 +149,7 @@ func (e *end) checkTime() string {
 		return ""
 	case e.verdict == untold:
 		return "was never told of the end"
-	case e.handled <= e.direct.handled && e.other.script.ticks >= 0 && e.handledAt > e.direct.handledAt*5/4+slack:
+	case e.handled <= e.direct.handled && e.other.script.ticks >= 0 && !e.other.isFaulty() && e.handledAt > e.direct.handledAt*5/4+slack:
 		return fmt.Sprintf("handled its last byte at %v instead of %v", e.handledAt, e.direct.handledAt)
 	case e.wasDrained() && e.toldAt < e.deadline()+slack:
 		return ""

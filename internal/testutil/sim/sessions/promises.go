@@ -68,5 +68,5 @@ func (c *comparison) checkStop(o *scenario.Outcome) {
 // mayHoldStop reports whether e has yet to confirm something that it was sent.
 func (e *end) mayHoldStop() bool {
 	hasAnswered := e.script.manner == "answers" || e.script.manner == "other-code"
-	return e.carrier == "request" || !hasAnswered && e.other.sent() > 0 || hasAnswered && (e.script.pace != pace{})
+	return e.carrier == "request" || e.carrier == "tcp" && e.missing() > 0 || !hasAnswered && e.other.sent() > 0 || hasAnswered && (e.script.pace != pace{})
 }

@@ -50,8 +50,8 @@ func (p *peer) handle(in piece) bool {
 		return false
 	}
 	p.handled, p.handledAt = p.handled+len(in.data), p.stage.now()
-	if p.sender.ticks >= 0 {
-		p.stage.noteActivity()
+	if isTick := p.sender.ticks < 0 && p.messages >= len(p.sender.sizes); !isTick {
+		defer p.stage.noteActivity()
 	}
 	if p.stage.keepsBoundaries && (p.handled > p.messageEnd || in.endsMessage && p.handled < p.messageEnd) {
 		p.stage.Failf("corrupt", "message %d at the %s does not end at byte %d", p.messages+1, p.name, p.messageEnd)
