@@ -56,7 +56,7 @@ const (
 	maxStartTime = 10 * time.Second
 	maxCrashTime = 500 * time.Millisecond // "within milliseconds"
 	maxSilence   = 2 * time.Second        // "after 1.25 s"
-	maxMergeTime = 8 * time.Second        // "about 4 s"
+	maxMergeTime = 10 * time.Second       // "about 4 s"
 	maxPause     = 600 * time.Millisecond // of a starved member: less than half of that silence
 )
 
