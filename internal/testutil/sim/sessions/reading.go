@@ -50,14 +50,13 @@ func (p *peer) handle(in piece) bool {
 		return false
 	}
 	p.handled, p.handledAt = p.handled+len(in.data), p.stage.now()
-	if isTick := p.sender.ticks < 0 && p.messages >= len(p.sender.sizes); !isTick {
-		defer p.stage.noteActivity()
-	}
+	p.noteHandling()
 	if p.stage.keepsBoundaries && (p.handled > p.messageEnd || in.endsMessage && p.handled < p.messageEnd) {
 		p.stage.Failf("corrupt", "message %d at the %s does not end at byte %d", p.messages+1, p.name, p.messageEnd)
 		return false
 	}
 	for p.handled >= p.messageEnd {
+		p.noteHandling()
 		p.messages++
 		p.messageEnd += p.sender.size(p.messages)
 		time.Sleep(p.pace.perMessage)
@@ -70,6 +69,13 @@ func (p *peer) handle(in piece) bool {
 		}
 	}
 	return true
+}
+
+// noteHandling counts the current message as activity, unless it is one of a ticker without end.
+func (p *peer) noteHandling() {
+	if p.sender.ticks >= 0 || p.messages < len(p.sender.sizes) {
+		p.stage.noteActivity()
+	}
 }
 
 // end takes the verdict, and answers it in the script's manner.
