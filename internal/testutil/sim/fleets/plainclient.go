@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"time"
 
 	"github.com/gobwas/ws"
@@ -59,13 +60,9 @@ func (c *plainClient) attempt(ctx context.Context, host, follow string) {
 		conn.SetDeadline(time.Now().Add(time.Second))
 	})()
 	rw := buffered(conn)
-	response, err := c.handshake(rw, host, follow)
-	if err != nil {
-		return
-	}
-	if response.StatusCode == http.StatusSwitchingProtocols {
+	if isUpgraded, to := c.handshake(rw, host, follow); isUpgraded {
 		c.converse(ctx, conn, rw)
-	} else if to, err := response.Location(); err == nil && c.f.Is("client", "follower") && host == publicName {
+	} else if to != nil && c.f.Is("client", "follower") && host == publicName {
 		_ = conn.Close()
 		c.attempt(ctx, to.Hostname(), "follow, followed")
 	}
@@ -91,8 +88,8 @@ func (c *plainClient) connect(ctx context.Context, host string) (net.Conn, error
 	return conn, nil
 }
 
-// handshake returns the response's head, and leaves its body unread.
-func (c *plainClient) handshake(rw bufferedConn, host, follow string) (*http.Response, error) {
+// handshake reports whether the connection has become a WebSocket, and otherwise where it is redirected, if anywhere.
+func (c *plainClient) handshake(rw bufferedConn, host, follow string) (isUpgraded bool, to *url.URL) {
 	request := fmt.Sprintf("GET /chat HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
 		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n", host)
 	if c.f.Is("client", "follower") {
@@ -102,15 +99,20 @@ func (c *plainClient) handshake(rw bufferedConn, host, follow string) (*http.Res
 		request += "Cookie: " + c.cookie + "\r\n"
 	}
 	if _, err := io.WriteString(rw, request+"\r\n"); err != nil {
-		return nil, err
+		return false, nil
 	}
 	response, err := http.ReadResponse(rw.Reader, nil)
-	if err == nil && c.f.Is("client", "browser") {
+	if err != nil {
+		return false, nil
+	}
+	defer response.Body.Close()
+	if c.f.Is("client", "browser") {
 		for _, cookie := range response.Cookies() {
 			c.cookie = cookie.Name + "=" + cookie.Value
 		}
 	}
-	return response, err
+	to, _ = response.Location() // nil without that header
+	return response.StatusCode == http.StatusSwitchingProtocols, to
 }
 
 // converse sends the client's name as a heartbeat, until the connection ends or a response is overdue.
