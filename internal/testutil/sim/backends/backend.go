@@ -183,6 +183,7 @@ func (c *serverConn) respond(m marker, response []byte) bool {
 	}
 	if m.quirk == writesStalled {
 		c.conn.SetWriteDeadline(time.Now().Add(stallTime / 2))
+		defer c.conn.SetWriteDeadline(time.Time{})
 	}
 	_, err := c.conn.Write(response)
 	return err == nil

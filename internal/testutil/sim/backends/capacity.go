@@ -28,6 +28,7 @@ func (r *trial) checkCapacity() {
 	var all sync.WaitGroup
 	for range size {
 		c := r.newClient(random, len(r.clients))
+		c.redirect = false // a second request would count against the rate
 		r.clients, r.results = append(r.clients, c), append(r.results, result{})
 		r.startClient(&all, c)
 		time.Sleep(interval)

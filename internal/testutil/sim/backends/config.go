@@ -64,13 +64,13 @@ func (p *plan) connectURI(index int) string {
 // maximum returns kz:connect.maximum, which leaves room for the steady traffic.
 func (p *plan) maximum() int {
 	if p.workers() == 0 {
-		return 24 / p.activeReplicas()
+		return 48 / p.activeReplicas()
 	}
 	return p.workers() + 6/p.activeReplicas()
 }
 
-// rate returns kz:connect.rate, which is a little below the capacity.
-func (p *plan) rate() int { return 12 / p.activeReplicas() }
+// rate returns kz:connect.rate, which is twice the steady traffic.
+func (p *plan) rate() int { return 2 * p.steadyRate() / p.activeReplicas() }
 
 // handshakes returns kz:connect.handshakes, as the manual advises it.
 func (p *plan) handshakes() int {

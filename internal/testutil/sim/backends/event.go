@@ -8,7 +8,16 @@ import (
 	"time"
 )
 
+// firstDrainedWave is the first wave that meets the event drain-all. The earlier ones fill the queues.
+const firstDrainedWave = 3
+
+// playEvent plays the operator. A command that coincides with a wave reaches the gateway while its loops handle that wave.
 func (r *trial) playEvent() {
+	r.sleepUntil(r.eventAt)
+	if r.Is("event", "reload", "drain", "drain-all") {
+		defer r.w.Host("gateway").Preempt(r.w.Rand)()
+	}
+	time.Sleep(3*delay + between(r.w.Rand, 0, waveTime/4))
 	switch r.Get("event") {
 	case "reload":
 		r.checkAccepted(r.gateway.Reload(r.config(true)))
@@ -23,13 +32,13 @@ func (r *trial) playEvent() {
 
 // drainAll takes all backends out of rotation for a moment, just as each later wave of a surge arrives.
 func (r *trial) drainAll() {
-	for range numWaves - 1 {
-		var all sync.WaitGroup
+	var all sync.WaitGroup
+	defer all.Wait()
+	for range numWaves - firstDrainedWave {
 		for i := range r.backends {
 			all.Go(func() { r.drain(i, map[string]any{}, waveInterval/8) })
 		}
 		time.Sleep(waveInterval)
-		all.Wait()
 	}
 }
 

@@ -22,12 +22,16 @@ func (p *plan) workers() int {
 	return 0
 }
 
-// chooseMeanLatency gives backends with workers their capacity. Parallel backends are slow enough for some clients to give up.
-func (p *plan) chooseMeanLatency(r *rand.Rand) time.Duration {
+// chooseTimes sets the mean latency and the impatience. Clients give up at a backend with workers only if it has a queue,
+// and at a parallel one because it is slow.
+func (p *plan) chooseTimes(r *rand.Rand) {
 	if p.workers() == 0 {
-		return between(r, 500*time.Millisecond, 2200*time.Millisecond)
+		p.meanLatency = between(r, 1400*time.Millisecond, 2400*time.Millisecond)
+		p.impatience = between(r, 800*time.Millisecond, 1800*time.Millisecond)
+		return
 	}
-	return time.Duration(p.workers()*p.activeReplicas()) * time.Second / capacity
+	p.meanLatency = time.Duration(p.workers()*p.activeReplicas()) * time.Second / capacity
+	p.impatience = between(r, 2*time.Second, 3500*time.Millisecond)
 }
 
 // chooseWork returns a factor with the mean 1, which is at most 2.

@@ -11,10 +11,8 @@ import (
 )
 
 const (
-	// Beside its control, a run may fail one client in failureShare and spareFailures more.
-	failureShare, spareFailures = 20, 2
-	// Its clients may wait longer by one part in waitShare, and by spareWait.
-	waitShare, spareWait = 6, 100 * time.Millisecond
+	// Beside its control, a run may have spareFailures and a mean wait of spareWait more, on top of its tolerance.
+	spareFailures, spareWait = 2, 50 * time.Millisecond
 	// confirmations is the number of further seeds that are played when a run seems worse than its control.
 	confirmations = 2
 	// promptDelay is the most that the gateway and the network take for a request that is not held back.
@@ -30,6 +28,10 @@ var mayBeWorse = []scenario.Exclusion{
 	{
 		When:   "illness=fails-fast replicas=round-robin,least-connections,in-order",
 		Reason: `backend-connections.md: "A waiting client takes any other address that has room"; backend-selection.md: one that fails fast "stays in rotation"`,
+	},
+	{
+		When:   "illness=freezes limit=rate",
+		Reason: `load-balancing.md: the rate limits "new connections per second", also of those that the control's kernel repeats all at once`,
 	},
 	{When: "event=drain-all", Reason: drainReason},
 	{When: "event=drain replicas=one", Reason: drainReason},
@@ -54,8 +56,22 @@ func (s *score) meanWait() time.Duration {
 	return (s.waited / time.Duration(max(s.compared, 1))).Round(time.Millisecond)
 }
 
+// A tolerance is by how much a run may be worse than its control: in percent of its clients, and of their mean wait.
+type tolerance struct{ failures, wait int }
+
+// tolerance is wider for backends with workers, where the order of a queue decides who is served.
+func (p *plan) tolerance() tolerance {
+	if p.workers() == 0 {
+		return tolerance{failures: 1, wait: 3}
+	}
+	return tolerance{failures: 5, wait: 20}
+}
+
 // A comparison has the scores with and without automatic behavior.
-type comparison struct{ with, without score }
+type comparison struct {
+	with, without score
+	allowed       tolerance
+}
 
 func (c *comparison) add(subject, control results) {
 	for i, a := range subject {
@@ -73,13 +89,13 @@ func (c *comparison) add(subject, control results) {
 }
 
 func (c *comparison) failsMore() bool {
-	return c.with.failed > c.without.failed+c.with.clients/failureShare+spareFailures
+	return c.with.failed > c.without.failed+c.with.clients*c.allowed.failures/100+spareFailures
 }
 
 // waitsLonger does not count waits against a control that has shortened its queues by failing more clients.
 func (c *comparison) waitsLonger() bool {
 	usual := c.without.meanWait()
-	return c.with.failed >= c.without.failed && c.with.meanWait() > usual+usual/waitShare+spareWait
+	return c.with.failed >= c.without.failed && c.with.meanWait() > usual+usual*time.Duration(c.allowed.wait)/100+spareWait
 }
 
 // checkNeverWorse compares a run with its control. In an overload, chance decides who is served, so a run that seems worse
@@ -88,7 +104,7 @@ func checkNeverWorse(o *scenario.Outcome, p *plan, subject results) {
 	if matchesAny(mayBeWorse, p.Scenario) || !subject.needControl() {
 		return
 	}
-	var c comparison
+	c := comparison{allowed: p.tolerance()}
 	c.add(subject, playInto(o, p, passive))
 	if !c.failsMore() && !c.waitsLonger() {
 		return

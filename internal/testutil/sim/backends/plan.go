@@ -12,12 +12,13 @@ import (
 
 const (
 	// The rates are in clients a second. Backends with a limited number of workers serve capacity in all.
-	sparseRate, steadyRate, capacity = 0.7, 6, 15
+	sparseRate, capacity = 0.7, 15
 
 	// A surge, an illness and an event all begin at about troubleStart, so that they overlap.
 	troubleStart, illnessTime = 5 * time.Second, 6 * time.Second
-	// A surge has numWaves of waveSize clients that arrive at the same instant, as after a failover.
-	numWaves, waveSize, waveInterval = 5, 16, 400 * time.Millisecond
+	// A surge has numWaves of waveSize clients that arrive within waveTime, as after a failover.
+	numWaves, waveSize, waveInterval = 8, 11, 300 * time.Millisecond
+	waveTime                         = 5 * time.Millisecond
 
 	// Clients arrive for shortRun, or for longRun if their retries can keep an overload going.
 	shortRun, longRun = 18 * time.Second, 80 * time.Second
@@ -85,11 +86,11 @@ func newPlan(s scenario.Scenario) *plan {
 	p := &plan{Scenario: s, duration: shortRun, illnessAt: troubleStart + between(r, -time.Second, time.Second)}
 	p.eventAt = troubleStart + time.Duration(1+r.IntN(numWaves-1))*waveInterval
 	if p.Is("event", "drain-all") {
-		p.eventAt = troubleStart + waveInterval
+		p.eventAt = troubleStart + firstDrainedWave*waveInterval
 	} else if r.IntN(3) == 0 {
 		p.eventAt = troubleStart + between(r, 0, illnessTime)
 	}
-	p.meanLatency, p.impatience = p.chooseMeanLatency(r), between(r, time.Second, 3*time.Second)
+	p.chooseTimes(r)
 	if p.mayStayOverloaded() && p.promisesRecovery() {
 		p.duration = longRun
 	}
@@ -102,8 +103,16 @@ func newPlan(s scenario.Scenario) *plan {
 	return p
 }
 
+// steadyRate returns the clients in a second, which are well below the capacity.
+func (p *plan) steadyRate() int {
+	if p.workers() == 0 {
+		return 10
+	}
+	return 6
+}
+
 func (p *plan) arrivals(r *rand.Rand) (times []time.Duration) {
-	rate := float64(steadyRate)
+	rate := float64(p.steadyRate())
 	if p.Is("traffic", "sparse") {
 		rate = sparseRate
 	}
@@ -112,7 +121,7 @@ func (p *plan) arrivals(r *rand.Rand) (times []time.Duration) {
 	}
 	if p.Is("traffic", "surge") {
 		for i := range numWaves * waveSize {
-			times = append(times, troubleStart+time.Duration(i/waveSize)*waveInterval)
+			times = append(times, troubleStart+time.Duration(i/waveSize)*waveInterval+between(r, 0, waveTime))
 		}
 	}
 	slices.Sort(times)

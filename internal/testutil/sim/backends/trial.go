@@ -53,6 +53,7 @@ func play(p *plan, m mode) (results, scenario.Outcome) {
 	r := &trial{plan: p, mode: m, clients: slices.Clone(p.clients), results: make(results, len(p.clients)), delivered: map[marker]bool{}}
 	outcome := world.Run(p.Seed, func(w *world.World) {
 		r.start(w)
+		defer time.Sleep(time.Nanosecond) // or the end of the world could stop a DNS lookup that holds a lock of package net
 		if r.playTraffic(); m == passive {
 			return
 		}
@@ -91,10 +92,7 @@ func (r *trial) playTraffic() {
 		r.sleepUntil(r.illnessAt)
 		r.backends[0].fallIll()
 	})
-	all.Go(func() {
-		r.sleepUntil(r.eventAt + 3*delay)
-		r.playEvent()
-	})
+	all.Go(r.playEvent)
 	for _, c := range r.plan.clients {
 		r.sleepUntil(c.arrival)
 		r.startClient(&all, c)
