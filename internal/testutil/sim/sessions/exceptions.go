@@ -42,6 +42,7 @@ var exceptions = []exception{
 	{delivery, "They are answered at once", []string{cut}, (*end).isAnsweredBehindDownload},
 	{protocol, "`proxy` with a WebSocket on either side, or with `kz:handover` | Ends both directions", []string{lost, masked}, (*end).hasHalfClosedOnWebSocket},
 	{protocol, "or if it is the TCP backend of a WebSocket client", []string{masked}, func(e *end) bool { return e.carrier == "tcp" && !e.isClient() && e.other.carrier != "tcp" }},
+	{limits, "Send timeout: a client or backend reads nothing while data is waiting", []string{late}, (*end).waitsForSendTimeout},
 	{limits, "Silence of a TCP client after its backend's half-close", []string{masked}, (*end).hasSilentTCPClient},
 	{protocol, "KAAZING Gateway's client libraries get 1000 instead", []string{masked}, func(e *end) bool { return e.carrier == "emulated" }},
 	{limits, "Emulated WebSocket without a request", []string{late}, func(e *end) bool { return e.other.carrier == "emulated" && e.other.isFaulty() }},
@@ -150,4 +151,9 @@ func (e *end) waitsForAcknowledgements() bool {
 // isAnsweredBehindDownload reports whether KAAZING's library may have given up on an answer that waited behind unread messages.
 func (e *end) isAnsweredBehindDownload() bool {
 	return e.carrier == "emulated" && e.closedAt != 0 && e.missing() > 0 && e.script.pace != pace{}
+}
+
+// waitsForSendTimeout reports whether the other end has half-closed, and leaves more unread than its host can hold.
+func (e *end) waitsForSendTimeout() bool {
+	return e.other.script.manner == "half-closes" && e.other.missing() > 2*peerBufferBytes
 }

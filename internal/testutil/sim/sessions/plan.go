@@ -71,12 +71,19 @@ func newPlan(s scenario.Scenario) *plan {
 		p.backend.ticks = 20
 	}
 	if s.Is("path", "handover") {
-		p.backend.restartsAfter = 0
-		if s.Is("up", "few", "many") && !s.Is("client", "tcp") { // whose messages the gateway forms
-			p.backend.restartsAfter = r.IntN(3)
-		}
+		p.planRestart(r)
 	}
 	return p
+}
+
+// planRestart has the backend handle some messages before it hands over, if it can count them and no reply can block it.
+// The gateway forms the messages of a TCP client itself, and replays none that has waited for long.
+func (p *plan) planRestart(r *rand.Rand) {
+	p.backend.restartsAfter = 0
+	mayBlock := p.backend.replies && p.Is("down", "large", "pings")
+	if p.Is("up", "few", "many") && !p.Is("client", "tcp") && !mayBlock {
+		p.backend.restartsAfter = r.IntN(3)
+	}
 }
 
 func newScript(r *rand.Rand, s scenario.Scenario, name string) script {
