@@ -39,7 +39,7 @@ type client struct {
 	isExposed    bool // its connection passed through an affected member when that fell ill or was killed
 	offline      time.Duration
 	moves        []time.Duration // when it has come online again
-	uselessMoves int             // that have not led to an emptier member
+	uselessMoves int             // that have not led to an emptier member, once the cluster has had time to adapt
 	lastServer   *member
 	isStranded   bool // it was offline when it left
 }
@@ -96,7 +96,7 @@ func (c *client) onResponse(message string) {
 	default:
 		c.offline += c.f.now() - c.offlineSince
 		c.moves = append(c.moves, c.f.now())
-		if server.sessions >= c.lastServer.sessions {
+		if server.sessions >= c.lastServer.sessions && c.f.now() > c.f.lastChange()+learningTime {
 			c.uselessMoves++
 		}
 	}

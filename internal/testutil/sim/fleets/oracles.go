@@ -24,7 +24,7 @@ const (
 	trialShare      = 0.10 // of those that reach a member whose backend fails
 	relayedShare    = 0.25 // of those that reach a member with room
 	uselessMoveRate = 1    // of each resident in a minute, with rebalancing
-	blindMoveRate   = 8    // likewise, if chance decides where it reconnects
+	blindMoveRate   = 8    // likewise, if chance has a part in where it ends up
 	maxDeviations   = 5    // standard deviations, where chance has a part in both worlds
 )
 
@@ -93,15 +93,16 @@ func (c *comparison) checkMoves() {
 	for _, v := range bystanders {
 		got += v.uselessMoves
 	}
-	switch minutes := (c.end - onset).Minutes(); {
+	switch minutes := (c.end - c.lastChange() - learningTime).Minutes(); {
 	case c.Is("rebalance", "off"):
-	case c.Is("rebalance", "all"), c.Is("policy", "round-robin", "weighted", "local"), c.Is("affinity", "cookie-ip"):
-		// Load has no say in where a client reconnects, so it takes several tries (reference/draining.md).
+	case c.Is("rebalance", "all"), c.Is("policy", "round-robin", "weighted", "local"), c.Is("affinity", "cookie-ip"), !c.Is("traffic", "sparse"):
+		// If load has no say in where a client reconnects, it takes several tries (reference/draining.md). And dense traffic
+		// changes the load faster than members hear of it.
 		allowed += int(blindMoveRate * max(minutes, 0.5) * float64(len(bystanders)))
 	default:
 		allowed += int(uselessMoveRate * max(minutes, 0.5) * float64(len(bystanders)))
 	}
-	c.report("needless-moves", got > allowed, "%d residents of healthy members reconnect %d times without getting to an emptier member (limit %d)", len(bystanders), got, allowed)
+	c.report("needless-moves", got > allowed, "%d residents of healthy members still reconnect %d times without getting to an emptier member (limit %d)", len(bystanders), got, allowed)
 }
 
 // checkRescue requires that a member without a working backend hands its visitors to one that has it.
