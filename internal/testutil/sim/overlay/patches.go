@@ -67,6 +67,9 @@ var patches = []patch{
 	{"runtime/mfinal.go", "func SetFinalizer(obj any, finalizer any) {", "$0 if getg().process != nil { return }"}, // the kernel closes what is left
 	{"runtime/synctest.go", "\tfor {\n\t\tunlock(&bubble.mu)", "$0; betweenInstants()"},
 
+	// A scenario may also let them switch before a lock: see kernel.Host.Preempt.
+	{"sync/mutex.go", "func (m *Mutex) Lock() {", "$0 if BeforeLock != nil { BeforeLock() }"},
+
 	// The seed decides all that is random.
 	{"runtime/alg.go", "bootstrapRand()", "splitMix(uint64(i))"},
 	{"runtime/rand.go", "func rand() uint64 {", "$0 if getg().process != nil { return simulation.mapSeed }"},
