@@ -33,6 +33,10 @@ var mayBeWorse = []scenario.Exclusion{
 		When:   "illness=freezes limit=rate",
 		Reason: `load-balancing.md: the rate limits "new connections per second", also of those that the control's kernel repeats all at once`,
 	},
+	{
+		When:   "illness=freezes listen-queue=short replicas=in-order",
+		Reason: `backend-connections.md: with in-order, a waiting client takes a standby "only after waiting for the connect timeout"`,
+	},
 	{When: "event=drain-all", Reason: drainReason},
 	{When: "event=drain replicas=one", Reason: drainReason},
 }
