@@ -78,7 +78,7 @@ func (c *clientConn) run() error {
 	}
 	c.socket, c.in = socket, bufio.NewReaderSize(socket, 1024)
 	defer c.close()
-	socket.SetDeadline(deadline)
+	_ = socket.SetDeadline(deadline)
 	switch c.protocol {
 	case webSocket:
 		return c.runWebSocket()
@@ -123,7 +123,7 @@ func (c *clientConn) breakOff() error {
 }
 
 func (c *clientConn) writeAndHalfClose(b []byte) {
-	c.socket.SetDeadline(time.Now().Add(stallTime))
+	_ = c.socket.SetDeadline(time.Now().Add(stallTime))
 	_, _ = c.socket.Write(b)
 	_ = c.socket.CloseWrite()
 	_, _ = c.in.WriteTo(io.Discard)
@@ -164,7 +164,7 @@ func (c *clientConn) runRequest(path string) error {
 	if c.protocol == post {
 		request = appendBody(c.head(path), c.request(), c.chunked)
 	}
-	response, err := c.roundTrip(request)
+	response, err := c.roundTrip(request) //nolint:bodyclose // closing it would read it, and the socket is closed anyway
 	if err != nil {
 		return err
 	}

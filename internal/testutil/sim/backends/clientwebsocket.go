@@ -22,7 +22,7 @@ func (c *clientConn) runWebSocket() error {
 	if c.resumable {
 		head = append(head, "Kz-Session: "+c.String()+"\r\n"...)
 	}
-	response, err := c.roundTrip(append(head, "\r\n"...))
+	response, err := c.roundTrip(append(head, "\r\n"...)) //nolint:bodyclose // closing it would read it, and the socket is closed anyway
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (c *clientConn) stallWebSocket() error {
 // the client's departure cannot clean up after a session that hangs.
 func (c *clientConn) closeWebSocket() {
 	socket := c.socket
-	socket.SetDeadline(time.Time{})
+	_ = socket.SetDeadline(time.Time{})
 	_ = c.sendFrame(ws.OpClose, ws.NewCloseFrameBody(ws.StatusNormalClosure, ""))
 	c.socket = nil
 	go func() {
