@@ -120,6 +120,10 @@ func (c *comparison) checkShare() {
 	if c.Is("course", "lasting") && !c.Is("illness", "none") {
 		return
 	}
+	residents := count(c.subject.clients, func(v *client) bool { return v.isResident && v.lastServer == c.subject.members[c.size-1] })
+	if residents > residentsPerMember/2 && !c.Is("policy", "round-robin", "weighted", "local") {
+		return // its load may be the reason why visitors go elsewhere
+	}
 	isServed := func(v *client) bool {
 		return v.arrival > c.end-finalPeriod && v.firstServer != nil && v.firstServer.index == c.size-1
 	}
