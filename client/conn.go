@@ -53,6 +53,7 @@ type Conn struct {
 	running  sync.WaitGroup
 	born     time.Time
 	lastLife atomic.Int64 // nanoseconds after born at which bytes last moved
+	lastPart atomic.Int64 // likewise for bytes that have arrived below TLS
 	unread   atomic.Int64 // bytes that the peer may still have to read
 	unsent   atomic.Int64 // those of them that have not left yet
 	held     atomic.Bool  // the reader waits for the application
@@ -90,7 +91,7 @@ func newConn(raw net.Conn, rest []byte, o *Options) *Conn {
 	c.inbox.open()
 	c.in = reader{raw: raw, buf: make([]byte, readBytes), rest: rest, heard: c.heard}
 	c.in.lim = wsproto.Limits{Client: true, MaxMessage: o.MaxMessage}
-	watchBelowTLS(raw, c.heard)
+	watchBelowTLS(raw, c.heardPart)
 	c.heard()
 	return c
 }

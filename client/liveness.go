@@ -36,6 +36,13 @@ func (c *Conn) heard() {
 	c.unread.Store(c.unsent.Load())
 }
 
+// heardPart notes that a part of a TLS record has arrived. That postpones the verdict but not the ping, which shows the peer
+// that we are alive.
+func (c *Conn) heardPart() {
+	c.lastPart.Store(int64(time.Since(c.born)))
+	c.clearSuspicion()
+}
+
 func (c *Conn) noteLife() {
 	c.lastLife.Store(int64(time.Since(c.born)))
 	c.clearSuspicion()
@@ -118,7 +125,8 @@ func (c *Conn) listen(last *pulse) time.Duration {
 		signal(c.controlDue)
 		return min(c.o.Ping, c.o.Pong)
 	}
-	return c.patience() - time.Since(last.sent)
+	sincePart := time.Since(c.born) - time.Duration(c.lastPart.Load())
+	return max(c.patience()-time.Since(last.sent), c.o.Ping+c.o.Pong-sincePart)
 }
 
 // patience is how long the peer may take to answer, behind what it was sent

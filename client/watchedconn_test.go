@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,6 +30,7 @@ func TestPartOfATLSRecordIsASignOfLife(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.host("b", nil)
+		var pinged atomic.Bool
 		o := w.options()
 		o.TLS, o.AnswerTimeout = &tls.Config{InsecureSkipVerify: true}, time.Minute
 		o.DialContext = func(context.Context, string, string) (net.Conn, error) {
@@ -38,6 +40,9 @@ func TestPartOfATLSRecordIsASignOfLife(t *testing.T) {
 				w.run(secure, func(p *peer) {
 					p.accept()
 					w.wg.Go(func() { p.frame(wsproto.OpText, string(make([]byte, size))) })
+					if _, err := io.ReadFull(p.in, make([]byte, 1)); err == nil {
+						pinged.Store(true)
+					}
 					_, _ = io.Copy(io.Discard, p.in)
 				})
 			})
@@ -47,6 +52,9 @@ func TestPartOfATLSRecordIsASignOfLife(t *testing.T) {
 		defer c.abandon()
 		if m, err := c.Read(t.Context()); len(m.Data) != size {
 			t.Errorf("got %d bytes, %v; want %d", len(m.Data), err, size)
+		}
+		if !pinged.Load() {
+			t.Error("the client sent nothing during the download, so a gateway behind a buffering proxy would take it for idle")
 		}
 	})
 }
