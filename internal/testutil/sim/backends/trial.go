@@ -53,7 +53,6 @@ func play(p *plan, m mode) (results, scenario.Outcome) {
 	r := &trial{plan: p, mode: m, clients: slices.Clone(p.clients), results: make(results, len(p.clients)), delivered: map[marker]bool{}}
 	outcome := world.Run(p.Seed, func(w *world.World) {
 		r.start(w)
-		defer time.Sleep(time.Nanosecond) // or the end of the world could stop a DNS lookup that holds a lock of package net
 		if r.playTraffic(); m == passive {
 			return
 		}

@@ -83,6 +83,14 @@ func (p *Process) adopt(fd int, errno unix.Errno) (int, unix.Errno) {
 	return p.open(&realFile{fd: fd}, 0, true)
 }
 
+func (p *Process) readsHostFile(c *call) bool {
+	if c.trap == unix.SYS_OPENAT || c.trap == sysFstatat {
+		return describesHost(c.path(1))
+	}
+	_, ok := p.fds[c.number(0)].file.(*textFile)
+	return ok
+}
+
 func describesHost(path string) bool {
 	return strings.HasPrefix(path, "/etc/") || strings.HasPrefix(path, "/proc/") || strings.HasPrefix(path, "/sys/")
 }

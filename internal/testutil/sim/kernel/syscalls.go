@@ -28,7 +28,9 @@ func (c *call) path(i int) string { return unix.BytePtrToString((*byte)(c.pointe
 
 // syscall handles the calls that create descriptors or describe the process. Calls that it does not know go to Linux.
 func (p *Process) syscall(c *call) (int, unix.Errno) {
-	p.goroutines.WaitIfStopped()
+	if !p.readsHostFile(c) { // package net does that under a lock that all processes share
+		p.goroutines.WaitIfStopped()
+	}
 	switch c.trap {
 	case unix.SYS_SOCKET:
 		return p.socket(c.number(0), c.number(1))

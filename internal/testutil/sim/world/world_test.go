@@ -212,3 +212,19 @@ func TestDefaultClientWorksInEachWorld(t *testing.T) {
 		}))
 	}
 }
+
+// Package net holds a lock of the whole program while it reads /etc/hosts.
+func TestKillDuringALookupLeavesNoLockBehind(t *testing.T) {
+	passes(t, run(t, 1, func(w *World) {
+		time.Sleep(time.Hour) // beyond the cache of any earlier world
+		w.Host("a").Start("a", nil).Do(func() {
+			kernel.Current().Go(func() {
+				kernel.Current().Kill()
+				_, _ = net.LookupAddr("127.0.0.1")
+			})
+			select {}
+		})
+		_, err := net.LookupHost("a.test")
+		must(w, err)
+	}))
+}
