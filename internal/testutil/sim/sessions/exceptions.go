@@ -34,6 +34,7 @@ var exceptions = []exception{
 	{delivery, "At the deadline, connections that are still closing are cut", []string{lost, cut}, (*end).isCutAtDeadline},
 	{delivery, "Nothing more passes in either direction", []string{lost, masked, wrongCode}, (*end).wasRevoked},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedInMessage},
+	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedWhileClosing},
 	{protocol, "The login expired, access was revoked", []string{cut}, func(e *end) bool { return e.wasRevoked() && e.verdict == revoked }},
 	{delivery, "That counts as an answer if its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByFIN},
 	{delivery, "The client is answered when the backend's host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByHost},
@@ -125,6 +126,11 @@ func (e *end) hasSilentTCPClient() bool {
 // isRevokedInMessage reports whether e cannot be told in order, because the rest of a request or a message must not reach it.
 func (e *end) isRevokedInMessage() bool {
 	return e.wasRevoked() && (e.Is("client", "request") || !e.isClient() && (e.missing() > 0 || e.carrier == "tcp"))
+}
+
+// isRevokedWhileClosing reports whether e had closed, and must not be told of a success because its last messages were discarded.
+func (e *end) isRevokedWhileClosing() bool {
+	return e.wasRevoked() && e.closedAt != 0 && e.other.missing() > 0
 }
 
 func (e *end) isRequestAborted() bool {
