@@ -72,6 +72,7 @@ var patches = []patch{
 
 	// The seed decides all that is random.
 	{"runtime/alg.go", "bootstrapRand()", "splitMix(uint64(i))"},
+	{"runtime/malloc.go", "randomizeHeapBase = ", "$0 false && "}, // the hash of a netip.Addr includes a pointer
 	{"runtime/rand.go", "func rand() uint64 {", "$0 if getg().process != nil { return simulation.mapSeed }"},
 	{"runtime/select.go", "cheaprandn(uint32(norder + 1))", "uint32(SimulatedRand() % uint64(norder+1))"},
 	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = uint32(nextRandom())"},
