@@ -64,6 +64,7 @@ var patches = []patch{
 	{"runtime/mgc.go", "func (t gcTrigger) test() bool {", "$0 if simulation.running && t.kind != gcTriggerCycle { return false }"},
 	{"runtime/mgc.go", "func GC() {", "$0 if getg().process != nil { return }"},
 	{"runtime/mgc.go", "if poolcleanup != nil {", "if poolcleanup != nil && !simulation.running {"},
+	{"runtime/mgcscavenge.go", "func (s *scavengerState) wake() {", "$0 if simulation.running { return }"},
 	{"runtime/mfinal.go", "func SetFinalizer(obj any, finalizer any) {", "$0 if getg().process != nil { return }"}, // the kernel closes what is left
 	{"runtime/synctest.go", "\tfor {\n\t\tunlock(&bubble.mu)", "$0; betweenInstants()"},
 
