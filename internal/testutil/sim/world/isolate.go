@@ -3,6 +3,9 @@
 package world
 
 import (
+	"context"
+	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -37,5 +40,21 @@ func setEnvironment(variables []string) {
 	for _, v := range variables {
 		name, value, _ := strings.Cut(v, "=")
 		_ = os.Setenv(name, value) // the name has been valid before
+	}
+}
+
+// warmUp runs a first world, in which packages do what they do only once: package net probes for IPv6 and reads somaxconn, and
+// the engine tests epoll. That uses ports and random numbers, so the first world would differ from its repetitions.
+func warmUp() {
+	outcome := play(0, func(w *World) {
+		for _, h := range []*Host{w.Host("a"), w.Host("b")} {
+			h.Start("listener", func() { _, _ = new(net.ListenConfig).Listen(context.Background(), "tcp", ":80") })
+			h.StartGateway(fmt.Sprintf(`<gateway-config><service><name>echo</name><accept>ws://%[1]v:8000/</accept><type>echo</type></service>
+				<cluster><name>warm</name><accept>tcp://%[1]v:5942</accept><connect>tcp://a.test:5942</connect></cluster></gateway-config>`, h.Addr))
+		}
+		time.Sleep(5 * time.Second)
+	})
+	if len(outcome.Findings) > 0 {
+		panic(fmt.Sprint("the first world has failed: ", outcome.Findings))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
@@ -41,6 +42,13 @@ type Host struct {
 
 // Run calls f in a new world, in a process on the host "operator". The world ends when f returns. Worlds cannot run in parallel.
 func Run(seed uint64, f func(*World)) scenario.Outcome {
+	warm.Do(warmUp)
+	return play(seed, f)
+}
+
+var warm sync.Once
+
+func play(seed uint64, f func(*World)) scenario.Outcome {
 	dir, restore := isolate()
 	defer restore()
 	w := &World{Rand: rand.New(rand.NewPCG(seed, 0)), dir: dir, hosts: make(map[string]*Host), names: make(map[string][]netip.Addr)}
