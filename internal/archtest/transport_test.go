@@ -16,7 +16,8 @@ const maxSessionInterfaces = 45
 var transportAssertions = map[string][]string{
 	"accept":    {"accepted", "stream", "session.Transport", "*engine.Conn", "*engine.TLS", "*dialer.OverTLS", "*dialer.UDPConn", "*datagrams.Client"},
 	"dialer":    {"*OverTLS", "interface{IsConnecting() bool}"},
-	"front":     {"*padded", "*session.Throttle"},
+	"emulation": {"*padded"},
+	"front":     {"*session.Throttle"},
 	"httpproxy": {"*h2client.Conn"},
 	"reverse":   {"Socket", "interface{Socket() session.Transport}"},
 	"session":   {"*Throttle", "*datagramStream"},

@@ -41,7 +41,7 @@ func BenchmarkEvents(b *testing.B) {
 				for range 8 {
 					m.Add(wsproto.OpText, payload)
 				}
-				for _, s := range w.streams {
+				for _, s := range eventStreams(w) {
 					s.SendShared(m)
 				}
 			}

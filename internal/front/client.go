@@ -3,6 +3,7 @@ package front
 import (
 	"net/netip"
 
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/transport"
@@ -48,3 +49,6 @@ func (v *visit) Attached() session.Companion {
 	}
 	return v.x.companion.Companion
 }
+
+// ClientOf is what counts as one client.
+func ClientOf(a netip.AddrPort) netip.Addr { return clientlimit.Subscriber(a.Addr()) }

@@ -23,8 +23,8 @@
 // exchange, and it is parsed, resolved and admitted again afterwards. So every step may run twice for one request.
 //
 // A carrier is the code for one protocol that clients speak. Three more are for KAAZING's clients and for browsers:
-// inner*.go has the extended handshake inside a WebSocket, wse*.go emulates WebSockets over HTTP requests, and events*.go
-// sends server-sent events. The last two outlive their connections. Each lives on the loop that its ID names, and a
+// inner*.go has the extended handshake inside a WebSocket, and wse*.go and events*.go the requests of emulated WebSockets
+// and event streams. Those sessions belong to package emulation. Each lives on the loop that its ID names, and a
 // connection that arrives elsewhere moves there ([Worker.MoveTo]). HTTP/2 arrives here as one HTTP/1.1 connection for each
 // stream, and TCP and UDP clients pass only the admission ([Worker.AdmitStream]).
 //

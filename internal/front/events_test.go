@@ -3,12 +3,14 @@ package front
 import (
 	"bytes"
 	"fmt"
+	"net/netip"
 	"runtime"
 	"strings"
 	"testing"
 	"time"
 	"unicode/utf8"
 
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
@@ -26,7 +28,7 @@ const eventsHead = "HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\nConnection: cl
 
 // follow opens an event stream and returns its tape, its session and the path
 // under which it is resumed.
-func follow(t *testing.T, w *Worker, route *Route, target string) (*tape, *eventStream, string) {
+func follow(t *testing.T, w *Worker, route *Route, target string) (*tape, *emulation.EventStream, string) {
 	t.Helper()
 	c := httpRequest(w, route, "GET "+target+" HTTP/1.1\r\n"+host+"\r\n")
 	head, first, ok := strings.Cut(c.text(), "location:http://localhost:8001")
@@ -35,8 +37,8 @@ func follow(t *testing.T, w *Worker, route *Route, target string) (*tape, *event
 	}
 	path, _, _ := strings.Cut(first, "\n\n")
 	c.take()
-	for _, s := range w.streams {
-		if strings.HasSuffix(path, string(s.id[:])) {
+	for _, s := range eventStreams(w) {
+		if strings.HasSuffix(path, string(s.ID[:])) {
 			return c, s, path
 		}
 	}
@@ -167,7 +169,7 @@ func TestEventsPoll(t *testing.T) {
 		t.Fatalf("began %q", got)
 	}
 	c.take()
-	for _, s := range w.streams {
+	for _, s := range eventStreams(w) {
 		s.SendFrame(text("a"))
 		s.SendFrame(text("b"))
 	}
@@ -197,8 +199,8 @@ func TestSharedAllocations(t *testing.T) {
 	k := created(t, w, l, echo, "ctem", "")
 	down := k.stream("", "")
 	down.out.Grow(1 << 20)
-	var e *emulated
-	for _, e = range w.emulated {
+	var e *emulation.WebSocket
+	for _, e = range emulatedSockets(w) {
 	}
 	m := new(session.Shared)
 	m.Add(wsproto.OpText, []byte("a\n"))
@@ -216,28 +218,15 @@ func TestSharedAllocations(t *testing.T) {
 	}
 }
 
-func TestLoopOf(t *testing.T) {
-	w, _ := newTestWorker()
-	w.Loops, w.Index = 5, 3
-	seen := map[string]bool{}
-	for range 50 {
-		id := w.newID()
-		if w.loopOf(&id) != 3 || seen[string(id[:])] {
-			t.Fatalf("id %v belongs to loop %d", id, w.loopOf(&id))
-		}
-		seen[string(id[:])] = true
-	}
-}
-
 // TestMoveTo: a request for a session of another loop leaves with what is
 // behind it.
 func TestMoveTo(t *testing.T) {
 	w, _ := newTestWorker()
 	route, _ := echoRoute()
-	w.Loops = 2
+	w.Emulation.Loops = 2
 	other, _ := newTestWorker()
-	other.Loops, other.Index = 2, 1
-	id := other.newID()
+	other.Emulation.Loops, other.Index = 2, 1
+	id := other.Emulation.NewEventStream(&route.Route, netip.AddrPort{}, false).ID
 	var loop int
 	var prefix string
 	w.MoveTo = func(_ session.Transport, _ *Port, to int, p []byte) { loop, prefix = to, string(p) }
@@ -351,7 +340,7 @@ func TestKeepPartOfACharacter(t *testing.T) {
 	c, s, _ := follow(t, w, route, "/sse")
 	s.SendFrame(binary("Z\xc3"))
 	w = renew(t, w, l, route, c)
-	for _, s := range w.streams {
+	for _, s := range eventStreams(w) {
 		s.SendFrame(binary("\xbcrich"))
 	}
 	if got, want := c.text(), "data:Z\n\ndata:ürich\n\n"; got != want {

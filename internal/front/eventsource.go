@@ -2,13 +2,12 @@ package front
 
 import (
 	"bytes"
-	"math/rand/v2"
 
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/sse"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
@@ -116,23 +115,7 @@ func ComeBack(r *http1.Reply) {
 	r.Reset()
 	r.Layout, r.HTTP10 = layout, http10
 	sse.Head(r, &wse.Params{CacheControl: notToBeKept})
-	r.Body, r.Length = sse.AppendRetry(nil, retryTime()), http1.LengthLast
-}
-
-// retryTime is the time in milliseconds after which an EventSource connects again: it knows no
-// random waits of its own, and all clients of a member that dies lose it in one moment. Browsers
-// would wait for 3 s or more. Firefox makes 500 ms of anything less.
-func retryTime() int64 { return 500 + rand.Int64N(500) }
-
-// retryAfter is the same for a client whose stream we end with that code.
-func retryAfter(code wsproto.Code) int64 {
-	switch code {
-	case wsproto.CodeNormal:
-		return sse.CloseRetry
-	case wsproto.CodeInternalError, wsproto.CodeTryAgainLater: // the back end will not be there at once
-		return 1000 + rand.Int64N(4000)
-	}
-	return retryTime()
+	r.Body, r.Length = sse.AppendRetry(nil, emulation.RetryTime()), http1.LengthLast
 }
 
 // RefusalOf is what an EventSource gets in place of the 503 for a connection that there is no room for, nil for others. Every page may read it:

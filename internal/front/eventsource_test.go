@@ -71,7 +71,7 @@ func TestEventSourceServedHere(t *testing.T) {
 	if retryLine.FindString(events) != events || e.opened != 1 || here.Sessions() != 1 || route.Sessions() != 0 {
 		t.Errorf("stream began %q, %d opened", events, e.opened)
 	}
-	for _, s := range w.streams {
+	for _, s := range eventStreams(w) {
 		if s.Arrival != session.Balanced {
 			t.Errorf("arrival %v", s.Arrival)
 		}
@@ -175,7 +175,7 @@ func TestEventSourceComesBack(t *testing.T) {
 	}{
 		{"member full", served(func(_ *Route, w *Worker) { w.options.Full = func() bool { return true } }), "503", false},
 		{"member draining", served(func(r *Route, _ *Worker) { r.Draining.Store(true) }), "503", false},
-		{"too many wait", served(func(_ *Route, w *Worker) { w.waiting.places = 0 }), "503", false},
+		{"too many wait", served(func(_ *Route, w *Worker) { w.Emulation.MaxWaiting = 0 }), "503", false},
 		{"login server away", guarded(503), "503", false},
 		{"too many logins", guarded(429), "429", false},
 		{"service withdrawn", served(func(r *Route, _ *Worker) { r.Unbound.Store(true) }), "404", false},

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
@@ -35,14 +36,14 @@ type exchange struct {
 
 	respondedAt time.Duration // when a site last finished a response, from epoch; 0 for never. See [reuseGrace]
 
-	lastSession *emulated // is the emulated WebSocket of the last request; nil for none. See [exchange.timeOutIdle]
+	lastSession *emulation.WebSocket // is the emulated WebSocket of the last request; nil for none. See [exchange.timeOutIdle]
 
 	companion *companion // ends with the connection, or when that carries another client; nil for none
 
 	// In stateReady, at most one of these owns the current request. It then gets the events of the connection.
 	visit *visit    // is a request at a site
 	up    *upload   // is a request that brings messages of an emulated WebSocket
-	poll  *emulated // is the emulated WebSocket whose long poll waits here
+	poll  *longPoll // is a request that waits for messages of one
 
 	// The current request.
 	since     time.Time  // is when its head was complete
@@ -272,16 +273,13 @@ func (x *exchange) abandon() {
 	if x.visit != nil {
 		x.abandonVisit(session.ByClient)
 	}
-	if s := x.poll; s != nil {
-		s.poll, s.late, x.poll = nil, nil, nil
-		s.reset()
+	if p := x.poll; p != nil {
+		x.poll = nil
+		p.Abort()
 	}
-	if u := x.up; u != nil {
-		s := u.s
+	if x.up != nil {
+		x.up.Abort(nil)
 		x.endUpload()
-		if s != nil {
-			s.reset()
-		}
 	}
 }
 
@@ -325,8 +323,10 @@ func (x *exchange) Timeout() {
 	case x.poll != nil:
 		x.poll.Timeout()
 		return
-	case x.up != nil && x.up.throttled:
-		x.wakeUpload()
+	case x.up != nil && x.up.IsThrottled():
+		if x.up.Wake() {
+			x.uploading(nil)
+		}
 		return
 	case x.state == stateDelayed:
 		x.resume()

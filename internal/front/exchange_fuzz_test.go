@@ -44,10 +44,10 @@ func fed(t *testing.T, pieces ...[]byte) string {
 		t.Fatalf("%d bytes kept", len(x.held.B))
 	}
 	got := c.text()
-	for id := range w.emulated {
+	for id := range emulatedSockets(w) {
 		got = strings.ReplaceAll(got, string(id[:]), "id")
 	}
-	for id := range w.streams {
+	for id := range eventStreams(w) {
 		got = strings.ReplaceAll(got, string(id[:]), "id")
 	}
 	c.handler.Closed(nil)

@@ -80,3 +80,14 @@ func (x *exchange) releaseHeld() {
 		x.w.Reuse.Release(x.takeHeld())
 	}
 }
+
+// maxParked bounds in bytes what is read behind a request whose answer is to come.
+const maxParked = 64 << 10
+
+// parking keeps what has arrived behind a request whose answer is to come.
+func (x *exchange) parking(p []byte) {
+	x.held = buffers.Append(x.held, p)
+	if len(x.held.B) >= maxParked {
+		x.t.Pause()
+	}
+}

@@ -38,7 +38,7 @@ func CloseIfIdle(h session.Handler) ConnState {
 		return ConnActive
 	case x.state == stateNew:
 		return ConnNew
-	case x.lastEmulated && len(x.w.emulated) > 0:
+	case x.lastEmulated && x.w.Emulation.HasWebSockets():
 		return ConnIdle
 	}
 	if left := x.respondedAt + reuseGrace - x.w.Loop.Now().Sub(epoch); left > 0 && x.respondedAt != 0 {
@@ -56,15 +56,9 @@ const owedRequestPoll = 500 * time.Millisecond
 // Congestion can delay that request until any moment. If it crossed the close, the session would fail, because a client
 // need not repeat a POST. The session's own timeouts bound the wait.
 func (x *exchange) timeOutIdle() {
-	if s := x.lastSession; s != nil && s.awaitsRequest() {
+	if s := x.lastSession; s != nil && s.AwaitsRequest() {
 		x.t.SetTimeout(owedRequestPoll)
 		return
 	}
 	x.end()
-}
-
-// awaitsRequest reports whether the client has been sent a PING, CLOSE or RECONNECT that it has yet to answer.
-func (s *emulated) awaitsRequest() bool {
-	hasDownstreamEnded := s.is(modeServed) && s.t == nil && s.poll == nil
-	return s.State != session.StateEnded && (s.is(modePinged) || hasDownstreamEnded)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -35,6 +36,10 @@ func (w *Worker) GoOn(about *session.Kept, r *Route, p Passage) {
 			return
 		}
 		what.Continue(w.Worker, about, &r.Route, p)
+	case *emulation.KeptEmulated:
+		w.restoreEmulated(what, about, r, p)
+	case *emulation.KeptEvents:
+		what.Restore(w.Emulation, about, &r.Route, p)
 	case *resume.SocketSnapshot:
 		w.resumable.RestoreSocket(what, about, &r.Route, r.Resumption, p)
 	case *resume.StreamSnapshot:

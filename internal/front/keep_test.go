@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
@@ -70,7 +71,7 @@ func renew(t *testing.T, w *Worker, l *stillLoop, route *Route, conns ...*tape) 
 		s.fn = nil
 	}
 	next := NewWorker(l, w.Index, w.options)
-	next.Loops, next.MoveTo = w.Loops, w.MoveTo
+	next.Emulation.Loops, next.MoveTo = w.Emulation.Loops, w.MoveTo
 	next.SetUptime(w.Uptime())
 	for i := range list {
 		next.GoOn(&list[i], route, f)
@@ -232,17 +233,12 @@ func TestKeepDownstream(t *testing.T) {
 // A client between two requests finds what was said meanwhile, and has the rest of its time.
 func TestKeepWaiting(t *testing.T) {
 	c, e := newWSE(t, "cbm", "")
-	c.stream("", "")
+	c.stream("?.kb=1&.kp=2048", "") // its padding fills it, so it ends at once
 	other := created(t, c.w, c.l, c.route, "cbm", "")
-	for s := range c.w.All() {
-		if s := s.(*emulated); s.t != nil {
-			s.reconnect()
-		}
-	}
 	c.post("", c.frames("hello"))
 	c.l.advance(detachTimeout / 2)
 	c.w = renew(t, c.w, c.l, c.route)
-	if n, m := c.w.waiting.lost.Len(), c.w.waiting.expected.Len(); n != 1 || m != 1 {
+	if n, m := countsOf(c.w).lost, countsOf(c.w).expected; n != 1 || m != 1 {
 		t.Errorf("%d sessions lost and %d expected, want one each", n, m)
 	}
 	down := c.stream("", "")
@@ -265,7 +261,7 @@ func TestKeepEvents(t *testing.T) {
 	c, s, path := follow(t, w, route, "/sse")
 	say := func(what string) {
 		for s := range w.All() {
-			e.Frame(s.(*eventStream), text(what))
+			e.Frame(s.(*emulation.EventStream), text(what))
 		}
 	}
 	say("one")
@@ -282,7 +278,7 @@ func TestKeepEvents(t *testing.T) {
 	if got, want := again.text(), eventsHead+"data:three\n\ndata:four\n\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if w.streams[s.id] == s {
+	if eventStreams(w)[s.ID] == s {
 		t.Error("nothing was renewed")
 	}
 }
@@ -348,12 +344,12 @@ func TestKeepLogin(t *testing.T) {
 func TestKeepStray(t *testing.T) {
 	c, _ := newWSE(t, "cbm", "")
 	moved := -1
-	c.w.Loops = 1 << 20 // its id names none of the first two
+	c.w.Emulation.Loops = 1 << 20 // its id names none of the first two
 	c.w.MoveTo = func(_ session.Transport, _ *Port, loop int, _ []byte) { moved = loop }
 	c.w = renew(t, c.w, c.l, c.route)
 	here := c.w
 	c.w = NewWorker(c.l, 1, here.options)
-	c.w.Loops, c.w.MoveTo = here.Loops, here.MoveTo
+	c.w.Emulation.Loops, c.w.MoveTo = here.Emulation.Loops, here.MoveTo
 	if c.stream("", ""); moved != 0 {
 		t.Errorf("moved to loop %d", moved)
 	}
@@ -364,7 +360,7 @@ func TestKeepStray(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 	down.handler.EOF()
-	if n := here.options.strays.n.Load(); n != 0 {
+	if n := countsOf(here).strays; n != 0 {
 		t.Errorf("%d strays are left", n)
 	}
 }
@@ -436,19 +432,5 @@ func TestRelayEndsIfAnUpgradeLosesOneOfItsStreams(t *testing.T) {
 		if w.Count() != 0 {
 			t.Errorf("without its %s, the relay stays open", lost)
 		}
-	}
-}
-
-// A loop's timers fire late, so a snapshot may find one overdue.
-func TestKeepOverdueWait(t *testing.T) {
-	c, e := newWSE(t, "cbm", "")
-	c.l.advance(time.Second)
-	for s := range c.w.All() {
-		s.(*emulated).due = c.w.Ticks() - 1
-	}
-	c.w = renew(t, c.w, c.l, c.route)
-	c.l.advance(time.Second)
-	if c.w.Count() != 0 || len(e.closed) != 1 {
-		t.Errorf("%d sessions, %v ended; want the session to have timed out", c.w.Count(), e.closed)
 	}
 }

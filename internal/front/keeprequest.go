@@ -5,32 +5,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A KeptRequest is a request of which something has been served, on its way into
-// the new process.
-type KeptRequest struct {
-	Stream int
-	Held   []byte // read and not served
-
-	Via                          uint8
-	Legacy, Upgrade, Close, Head bool
-	Carrier                      session.Carrier
-	CORS                         []byte
-	Renewed                      []byte // cookies of an authentication server, since version 5
-
-	Took                      time.Duration // so far
-	Recorded                  bool          // for the access log, with what follows
-	Method, Path, Agent, User string
-	Access                    session.Access
-}
-
 // describe describes the request that x has, whose answer d delivers.
-func (x *exchange) describe(d *delivery, p session.Passage) (k KeptRequest, ok bool) {
-	k = KeptRequest{
+func (x *exchange) describe(d *delivery, p session.Passage) (k session.KeptRequest, ok bool) {
+	k = session.KeptRequest{
 		Via: uint8(d.via), Legacy: d.legacy, Upgrade: d.upgrade, Close: d.close, Head: d.isHead, Carrier: d.carrier, CORS: linesOf(d.cors),
 		Renewed: linesOf(d.renewed.cookies()), Took: time.Since(x.since),
 	}
@@ -46,21 +29,39 @@ func (x *exchange) describe(d *delivery, p session.Passage) (k KeptRequest, ok b
 	return k, ok
 }
 
-// goOn opens the connection of k again; begin gives the request to s.
-func (k *KeptRequest) goOn(s *emulated, p Passage, begin func(*exchange, delivery)) {
+// restoreEmulated continues an emulated WebSocket of the old process on r, with its pending requests.
+func (w *Worker) restoreEmulated(k *emulation.KeptEmulated, about *session.Kept, r *Route, p Passage) {
+	k.Restore(w.Emulation, about, &r.Route, p, func(s *emulation.WebSocket) {
+		if k.Poll != nil {
+			w.restorePending(&k.Poll.Request, r, p, func(req pendingRequest) {
+				req.x.poll, req.x.lastSession = &longPoll{pendingRequest: req}, s
+				req.x.poll.Restore(s, req.x.poll, k.Poll)
+			})
+		}
+		if k.Upload != nil {
+			w.restorePending(&k.Upload.Request, r, p, func(req pendingRequest) {
+				req.x.up, req.x.lastSession = &upload{pendingRequest: req, owned: true}, s
+				req.x.up.Restore(s, req.x.up, k.Upload)
+			})
+		}
+	})
+}
+
+// restorePending opens the connection of k again; begin gives the request to its session.
+func (w *Worker) restorePending(k *session.KeptRequest, r *Route, p Passage, begin func(pendingRequest)) {
 	p.Continue(k.Stream, func(t session.Transport) session.Handler {
 		port := p.Port(k.Stream, t)
 		if port == nil {
 			return nil
 		}
-		x := k.exchange(s.w, t, port)
-		begin(x, k.delivery(s.route))
+		x := w.restoreExchange(k, t, port)
+		begin(pendingRequest{x, restoreDelivery(k, r)})
 		return x
 	})
 }
 
-// exchange returns the exchange that has the request on t.
-func (k *KeptRequest) exchange(w *Worker, t session.Transport, port *Port) *exchange {
+// restoreExchange returns the exchange that has the request on t.
+func (w *Worker) restoreExchange(k *session.KeptRequest, t session.Transport, port *Port) *exchange {
 	x := w.takeExchange()
 	x.t, x.w, x.port, x.since = t, w, port, time.Now().Add(-k.Took)
 	x.requestID = k.Access.RequestID
@@ -74,7 +75,7 @@ func (k *KeptRequest) exchange(w *Worker, t session.Transport, port *Port) *exch
 	return x
 }
 
-func (k *KeptRequest) delivery(r *Route) delivery {
+func restoreDelivery(k *session.KeptRequest, r *Route) delivery {
 	return delivery{
 		route: r, via: httpxe.Via(k.Via), legacy: k.Legacy, upgrade: k.Upgrade, close: k.Close, isHead: k.Head,
 		carrier: k.Carrier, cors: fieldsOf(k.CORS), renewed: newRenewal(fieldsOf(k.Renewed)),

@@ -17,7 +17,7 @@ func init() { columns.Register("visit", new(KeptVisit)) }
 // A KeptVisit is the snapshot of an HTTP/1 request in flight at a site. Version 2 of the snapshot has added it. The
 // timeout for the request body is the timer of the connection, which the engine restores.
 type KeptVisit struct {
-	Request KeptRequest
+	Request session.KeptRequest
 	Body    http1.KeptBody // of the request
 	Size    int64          // of that body so far
 	Status  int            // of the response; 0 before its head
@@ -124,8 +124,8 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 // restore returns the visit of k on t, unlisted and without a visitor. port is nil if nothing listens any more where t came in.
 func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, r *Route) *visit {
 	v := w.takeVisit()
-	x := k.Request.exchange(w, t, port)
-	v.x, v.visitor, v.delivery, v.countsBytes = x, session.NoVisitor{}, k.Request.delivery(r), k.CountsBytes
+	x := w.restoreExchange(&k.Request, t, port)
+	v.x, v.visitor, v.delivery, v.countsBytes = x, session.NoVisitor{}, restoreDelivery(&k.Request, r), k.CountsBytes
 	v.terms, v.maxBody = k.Terms.Clone(), r.MaxBody
 	v.source, v.relayed, v.varies = k.EventSource, k.Relayed, k.Varies
 	v.body, v.bodySize, v.status, v.retryLen = k.Body.Body(), k.Size, k.Status, k.Head

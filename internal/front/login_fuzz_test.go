@@ -62,10 +62,10 @@ func guarded(g Guard, pieces ...[]byte) string {
 		l.settle()
 	}
 	got := c.text()
-	for id := range w.emulated {
+	for id := range emulatedSockets(w) {
 		got = strings.ReplaceAll(got, string(id[:]), "id")
 	}
-	for id := range w.streams {
+	for id := range eventStreams(w) {
 		got = strings.ReplaceAll(got, string(id[:]), "id")
 	}
 	c.handler.Closed(nil)

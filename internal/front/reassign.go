@@ -9,6 +9,7 @@ func (w *Worker) Reconfigure(o *Options) {
 	o.fill()
 	o.strays = w.options.strays
 	w.options, w.name, w.AnswerTimeout = o, []byte(o.Server), o.HeadTimeout
+	w.Emulation.DetachTimeout, w.Emulation.Logger = o.DetachTimeout, o.Logger
 	for _, p := range w.phases {
 		session.DropTally(w.Worker, &p.Route, session.WebSockets)
 	}
@@ -54,16 +55,6 @@ func Reassign(c session.Conversation, r *Route, site session.ClaimHolder) bool {
 	switch c := c.(type) {
 	case interface{ Reassign(*session.Route) }:
 		c.Reassign(&r.Route)
-	case *emulated:
-		c.route, c.bound = r, boundOf(r)
-		c.outlet.reassign(c, &c.Entry, r)
-		c.recv = session.Transfer(r.Service, c, c.recv)
-		if c.t != nil || c.poll != nil {
-			c.arm()
-		}
-	case *eventStream:
-		c.outlet.reassign(c, &c.Entry, r)
-		c.recv = session.Transfer(r.Service, c, c.recv)
 	case *visit:
 		c.reassign(r, site)
 	case *upgradeRelay:
@@ -83,17 +74,6 @@ func Reassign(c session.Conversation, r *Route, site session.ClaimHolder) bool {
 	}
 	session.Recount(c, user)
 	return true
-}
-
-func (o *outlet) reassign(c session.Conversation, e *session.Entry, r *Route) {
-	queued := int64(len(o.queued()))
-	o.tally.Buffered -= queued
-	session.Reassign(c, &r.Route)
-	o.tally = e.Tally
-	o.tally.Buffered += queued
-	if o.t != nil {
-		r.Tune(o.t)
-	}
 }
 
 // reassign counts a request with r. The old site finishes it, but an upgraded connection needs nothing of the old

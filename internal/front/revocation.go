@@ -138,13 +138,6 @@ func ConnectionOf(c session.Conversation) session.Transport {
 		return c.near.t
 	case *upgradeRelay:
 		return c.near.t
-	case *eventStream:
-		return c.t
-	case *emulated:
-		if c.poll != nil {
-			return c.poll.t
-		}
-		return c.t
 	}
 	return session.ConnectionOf(c)
 }

@@ -288,7 +288,7 @@ func checkDrain(_ *Worker, req *request) verdict {
 // get in all the more.
 func checkMemory(w *Worker, req *request) verdict {
 	outlivesConnection := req.form == formEmulated || req.form == formEvents
-	if !req.route.Admin && w.full() || outlivesConnection && !w.room(req.Client.RemoteAddr()) {
+	if !req.route.Admin && w.full() || outlivesConnection && !w.Emulation.MakeRoom(req.Client.RemoteAddr()) {
 		return req.refuse(Refusal{Reason: NoRoom})
 	}
 	return admitted

@@ -17,7 +17,7 @@ func TestSharedCopied(t *testing.T) {
 	events, stream, _ := follow(t, w, route, "/sse")
 	down := created(t, w, l, echo, "ctem", "").stream("", "")
 	list := []session.Channel{ws.handler.(*session.WebSocket), stream}
-	for _, e := range w.emulated {
+	for _, e := range emulatedSockets(w) {
 		list = append(list, e)
 	}
 	for _, copied := range []bool{false, true} {

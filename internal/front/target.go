@@ -1,6 +1,7 @@
 package front
 
 import (
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
@@ -42,7 +43,7 @@ func TargetOf(c session.Conversation) (session.Target, resolve.Kind) {
 	if s, ok := c.(*resume.Stream); ok {
 		return s.Target(), resolve.KindHTTP
 	}
-	if _, ok := c.(*eventStream); ok {
+	if _, ok := c.(*emulation.EventStream); ok {
 		return session.TargetOf(c), resolve.KindHTTP
 	}
 	v, ok := c.(*visit)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
@@ -169,7 +170,7 @@ func playUnruly(t *testing.T, seed uint64) {
 	r := rand.New(rand.NewPCG(seed, 1))
 	l := &stillLoop{now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
 	w := NewWorker(l, 0, &Options{Logger: slog.New(slog.DiscardHandler)})
-	w.waiting.places = 2 + r.IntN(20)
+	w.Emulation.MaxWaiting = 2 + r.IntN(20)
 	u := &unruly{t: t, r: r}
 	echo, _ := echoRoute()
 	events, _ := eventsRoute()
@@ -205,7 +206,7 @@ func playUnruly(t *testing.T, seed uint64) {
 			}
 		case 3:
 			target := "/sse"
-			for id := range w.streams {
+			for id := range eventStreams(w) {
 				if r.IntN(3) == 0 {
 					target += ";s/" + string(id[:])
 					break
@@ -215,8 +216,8 @@ func playUnruly(t *testing.T, seed uint64) {
 		case 4, 5, 6:
 			if len(sessions) > 0 {
 				s := sessions[r.IntN(len(sessions))]
-				var e *emulated
-				for id, x := range w.emulated {
+				var e *emulation.WebSocket
+				for id, x := range emulatedSockets(w) {
 					if strings.Contains(s.up, string(id[:])) {
 						e = x
 					}
@@ -224,23 +225,15 @@ func playUnruly(t *testing.T, seed uint64) {
 				if e == nil {
 					break
 				}
-				next := func(q wse.Sequence) int { // the number that is due
-					for n := range 200 {
-						if p := q; p.Advance(int64(n), true) == nil {
-							return n
-						}
-					}
-					return 0
-				}
 				if r.IntN(2) == 0 {
 					body := wse.AppendReconnect(wse.AppendMessage(nil, wse.Binary, true, []byte(strings.Repeat("u", r.IntN(200)))))
 					if r.IntN(10) == 0 {
 						body = []byte(closing + reconnect)
 					}
-					dial(echo, fmt.Sprintf("POST %s HTTP/1.1\r\n%sX-Sequence-No: %d\r\nContent-Length: %d\r\n\r\n%s", s.up, host, next(e.upSeq), len(body), body))
+					dial(echo, fmt.Sprintf("POST %s HTTP/1.1\r\n%sX-Sequence-No: %d\r\nContent-Length: %d\r\n\r\n%s", s.up, host, nextSequence(e, "upSeq"), len(body), body))
 				} else {
 					query := []string{"", "?.ki=p", "?.kb=1", "?.kf=100", "?.kb=1&.kbp=512"}[r.IntN(5)]
-					dial(echo, fmt.Sprintf("GET %s%s HTTP/1.1\r\n%sX-Sequence-No: %d\r\n\r\nGET /x HTTP/1.1\r\n", s.down, query, host, next(e.downSeq)))
+					dial(echo, fmt.Sprintf("GET %s%s HTTP/1.1\r\n%sX-Sequence-No: %d\r\n\r\nGET /x HTTP/1.1\r\n", s.down, query, host, nextSequence(e, "downSeq")))
 				}
 			}
 		case 7:
@@ -290,7 +283,7 @@ func playUnruly(t *testing.T, seed uint64) {
 	if w.Count() != 0 || echo.Sessions() != 0 || events.Sessions() != 0 || len(u.open) != 0 || u.ended != u.opened {
 		t.Errorf("%d listed, routes count %d and %d; service knows %d, %d of %d ended", w.Count(), echo.Sessions(), events.Sessions(), len(u.open), u.ended, u.opened)
 	}
-	if w.queued != 0 || w.waiting.len() != 0 || len(w.waiting.byClient) != 0 || len(w.emulated) != 0 || len(w.streams) != 0 {
-		t.Errorf("%d bytes queued, %d wait of %d clients", w.queued, w.waiting.len(), len(w.waiting.byClient))
+	if n := countsOf(w); n != (tableCounts{scratch: n.scratch}) {
+		t.Errorf("left: %+v", n)
 	}
 }

@@ -39,7 +39,7 @@ const (
 func crowdedWorker(seats int) (*Worker, *stillLoop, *bytes.Buffer) {
 	w, l := newTestWorker()
 	log := new(bytes.Buffer)
-	w.waiting.places, w.options.Logger = seats, slog.New(slog.NewTextHandler(log, nil))
+	w.Emulation.MaxWaiting, w.Emulation.Logger = seats, slog.New(slog.NewTextHandler(log, nil))
 	return w, l, log
 }
 
@@ -73,8 +73,8 @@ func TestDetachedAttachedAreNotCounted(t *testing.T) {
 			t.Fatalf("downstream %d: %q", i, got)
 		}
 	}
-	if n := w.waiting.len(); n != 0 || len(w.waiting.byClient) != 0 || w.Count() != 20 || log.Len() != 0 {
-		t.Fatalf("%d seats, %v; %d sessions; log %q", n, w.waiting.byClient, w.Count(), log)
+	if n := countsOf(w).waiting(); n != 0 || countsOf(w).clients != 0 || w.Count() != 20 || log.Len() != 0 {
+		t.Fatalf("%d seats, %v; %d sessions; log %q", n, countsOf(w).clients, w.Count(), log)
 	}
 }
 
@@ -116,8 +116,8 @@ func TestDetachedFlood(t *testing.T) {
 		t.Errorf("nobody was turned away, but the log has %q", log)
 	}
 	l.advance(2 * detachTimeout)
-	if w.waiting.len() != 0 || len(w.waiting.byClient) != 0 {
-		t.Errorf("left: %d, %v", w.waiting.len(), w.waiting.byClient)
+	if countsOf(w).waiting() != 0 || countsOf(w).clients != 0 {
+		t.Errorf("left: %d, %v", countsOf(w).waiting(), countsOf(w).clients)
 	}
 }
 
@@ -185,13 +185,13 @@ func TestDetachedBetweenResponses(t *testing.T) {
 	if got := requestFrom(w, events, "192.0.2.2", eventsGet).text(); !strings.HasPrefix(got, "HTTP/1.1 200 ") {
 		t.Errorf("another client: %q", got)
 	}
-	l.advance(calmAfter)
-	l.advance(calmAfter)
+	l.advance(10 * time.Second)
+	l.advance(10 * time.Second)
 	if !strings.HasSuffix(log.String(), "msg=\"sessions accepted again\" component=session loop=0\n") {
 		t.Errorf("log %q", log)
 	}
-	if w.waiting.len() != seats-1 {
-		t.Errorf("%d seats, want %d", w.waiting.len(), seats-1)
+	if countsOf(w).waiting() != seats-1 {
+		t.Errorf("%d seats, want %d", countsOf(w).waiting(), seats-1)
 	}
 }
 

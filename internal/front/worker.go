@@ -2,19 +2,16 @@ package front
 
 import (
 	"log/slog"
-	"net/netip"
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
-	"github.com/kzfast/kzfast/internal/httpproto/sse"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/internal/util/reuse"
-	"github.com/kzfast/kzfast/wsproto"
-	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
 // Options of a gateway that concern every connection. Shared by all workers; what is
@@ -69,12 +66,12 @@ type Options struct {
 	// Logger receives the few log lines of workers; nil is slog.Default().
 	Logger *slog.Logger
 
-	strays *strays
+	strays *emulation.Strays
 }
 
 func (o *Options) fill() {
 	if o.strays == nil {
-		o.strays = new(strays)
+		o.strays = new(emulation.Strays)
 	}
 	if o.Resumable == nil {
 		o.Resumable = new(resume.Registry)
@@ -92,7 +89,7 @@ func (o *Options) fill() {
 // loop.
 type Worker struct {
 	*session.Worker
-	Loops int // number of all loops; 0 is one
+	Emulation *emulation.Table // has the sessions that outlive their HTTP connections
 	// MoveTo continues a connection on the loop of that index: a worker
 	// there opens it at p, and a copy of prefix is the first it reads. nil:
 	// there is no other loop.
@@ -119,10 +116,6 @@ type Worker struct {
 
 	resumable *resume.Table
 	phases    map[*Route]*phase // of inner handshakes
-	emulated  map[wse.ID]*emulated
-	streams   map[sse.ID]*eventStream
-	queued    int // bytes in the queues of sessions without a response
-	waiting   waitingList
 
 	redirects    redirectRate
 	silent       atomic.Int32 // see Silent
@@ -133,7 +126,6 @@ type Worker struct {
 // scratch is the memory of a worker that is borrowed for the length of one call.
 type scratch struct {
 	req     http1.Request
-	frame   wsproto.Frame
 	query   Query
 	answer  Answer
 	cors    []http1.Field
@@ -172,13 +164,9 @@ func (w *Worker) Hold(hold bool) { w.holding.Store(hold) }
 // NewWorker makes the worker of loop number index.
 func NewWorker(l session.Loop, index int, o *Options) *Worker {
 	o.fill()
-	w := &Worker{
-		Worker:   session.NewWorker(l, index, o.HeadTimeout),
-		options:  o,
-		phases:   make(map[*Route]*phase),
-		emulated: make(map[wse.ID]*emulated), streams: make(map[sse.ID]*eventStream),
-		waiting: waitingList{places: 8192, byClient: make(map[netip.Addr]int32)},
-	}
+	w := &Worker{Worker: session.NewWorker(l, index, o.HeadTimeout), options: o, phases: make(map[*Route]*phase)}
+	w.Emulation = emulation.NewTable(w.Worker, o.strays)
+	w.Emulation.DetachTimeout, w.Emulation.BodyTimeout, w.Emulation.Logger = o.DetachTimeout, contentTimeout, o.Logger
 	w.name, w.resumable = []byte(o.Server), o.Resumable.NewTable(w.Worker)
 	w.exchanges = reuse.NewList(w.Reuse, maxIdleExchanges, (*exchange).reset)
 	w.visits = reuse.NewList(w.Reuse, maxIdleExchanges, (*visit).reset)

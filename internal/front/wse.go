@@ -1,183 +1,157 @@
 package front
 
 import (
-	"net/netip"
+	"errors"
 
+	"github.com/kzfast/kzfast/internal/emulation"
+	"github.com/kzfast/kzfast/internal/front/resolve"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/util/buffers"
-	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
+	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// An emulated is a WebSocket emulated over HTTP (protocol.md §6). It
-// belongs to the loop that its id names, and to no connection:
-//
-//	create ──▶ emulated ◀── upstream requests, one at a time  (upload)
-//	           │    │
-//	           │    └──▶ the downstream response under way    (outlet, or poll)
-//	           └──▶ Receiver
-//
-// It handles the connection of a streaming downstream itself; a long-poll
-// stays with its exchange. Without a downstream it has a timer of its own.
-type emulated struct {
-	session.Entry
-	outlet
-	recv  session.Receiver
-	route *Route
-	poll  *exchange    // a long-poll that waits for something to say
-	late  *pollRequest // how it is answered
-	up    *upload      // the upstream request under way
-	out   session.Assembler
-
-	id       wse.ID
-	remote   netip.AddrPort
-	upSeq    wse.Sequence
-	downSeq  wse.Sequence
-	period   uint32       // ticks between heartbeats
-	pingTick uint32       // ticks of the last ping
-	code     wsproto.Code // reported to the service, 0 while open
-	mode     emulatedMode
-	enc      wse.Encoding
-	commands commandRate
+// emulation answers a request below <accept>/;e/.
+func (x *exchange) emulation(req *request) outcome {
+	if req.form, req.purpose = formEmulated, forMessages; req.target.Emulated.Kind == wse.Create {
+		req.setSessionPurpose()
+	}
+	x.w.joinEmulated(req)
+	if then, ok := x.admit(req); !ok {
+		return then
+	}
+	switch kind := req.target.Emulated.Kind; {
+	case req.route.Balancer != nil:
+		return x.emulationBalanced(req)
+	case kind == wse.Create:
+		return x.create(req)
+	case kind == wse.Cookies && !req.route.Unbound.Load():
+		return x.cookiePreflight(req)
+	case kind == wse.Upstream:
+		return x.enveloped(req)
+	case kind == wse.Downstream:
+		return x.downstream(req)
+	}
+	return x.fail(404, "")
 }
 
-// Served is for [session.Served].
-func (s *emulated) Served() any { return s.recv }
-
-type emulatedMode uint16
-
-const (
-	modeSequenced  emulatedMode = 1 << iota
-	modePing                    // the client understands pings
-	modePinged                  // and owes us a pong
-	modePaused                  // the service reads no more
-	modePolling                 // a poll's answer has been scheduled
-	modePeerClosed              // the client's CLOSE has arrived
-	modeServed                  // it has had a downstream
-	modePromised                // the idle timeout was granted
-	modePongDue                 // the client's ping has come while it had much to read
-	modeTakesLast               // the service gets the client's messages although our CLOSE is on its way
-)
-
-func (s *emulated) is(m emulatedMode) bool { return s.mode&m != 0 }
-
-func (s *emulated) set(m emulatedMode, on bool) {
-	if on {
-		s.mode |= m
-	} else {
-		s.mode &^= m
+// emulationBalanced answers it at a balancer: only creates and the cookie
+// pre-flight are sent on, because a session lives on one member.
+func (x *exchange) emulationBalanced(req *request) outcome {
+	w := x.w
+	switch req.target.Emulated.Kind {
+	case wse.Create:
+		w.url = wse.AppendCreateSuffix(w.url[:0], req.target.Emulated.Encoding)
+	case wse.Cookies:
+		w.url = append(w.url[:0], "/;e/cookies"...)
+	default:
+		return x.fail(404, "")
 	}
+	return x.redirect(nameInHTTP, x.ask(req, ClientEmulated, w.url))
 }
 
-// SendFrame implements [session.Channel].
-func (s *emulated) SendFrame(f *wsproto.Frame) {
-	if s.State != session.StateOpen || f.Op.Control() {
-		return
-	}
-	payload, op, ok := s.out.Add(f)
-	if !ok {
-		if s.out.Len() > int(s.bound) {
-			s.Ends(session.ByLimit)
-			s.Abort()
-		}
-		return
-	}
-	s.Sent(&wsproto.Frame{Op: op, Len: int64(len(payload)), Data: payload})
-	out := encodingBuffer(payload)
-	defer buffers.Put(out)
-	out.B = wse.AppendMessage(out.B, s.enc, op == wsproto.OpText, payload)
-	s.out.Release()
-	s.afterWrite(s.put(out.B))
-}
-
-// SendShared implements [session.Channel].
-func (s *emulated) SendShared(m *session.Shared) {
-	if s.State == session.StateOpen {
-		s.SentShared(m)
-		s.afterWrite(s.share(m, asFrames(m, s.enc)))
-	}
-}
-
-// Framings of a burst for more than one client.
-const (
-	framingEvents = iota
-	framingWSE    // the first of those by encoding
-)
-
-// asFrames is a burst as the frames of an emulated WebSocket.
-func asFrames(m *session.Shared, e wse.Encoding) []byte {
-	return m.As(framingWSE+int(e), func(dst []byte, m *session.Shared) []byte {
-		for i := range m.Messages {
-			dst = wse.AppendMessage(dst, e, m.Messages[i].Op == wsproto.OpText, m.Messages[i].Payload)
-		}
-		return dst
+// checkCreate reads what a create request asks for (protocol.md §6.3).
+func (req *request) checkCreate() (refusal *http1.StatusError) {
+	var err error
+	req.wish, err = wse.CheckCreate(&wse.CreateRequest{
+		Method: req.Method, Version: req.header("X-WebSocket-Version"), AcceptCommands: req.header("X-Accept-Commands"),
+		SequenceNo: req.header("X-Sequence-No"), Params: &req.target.Params, Strict: req.route.Strict,
 	})
+	if err != nil {
+		refusal = &http1.StatusError{Status: 500}
+		errors.As(err, &refusal)
+	}
+	return refusal
 }
 
-// write sends command frames.
-func (s *emulated) write(p []byte) { s.afterWrite(s.put(p)) }
+// create starts the session of an admitted client.
+func (x *exchange) create(req *request) outcome {
+	route, offered := req.route, req.header("X-WebSocket-Protocol")
+	agreed, then := x.negotiateProtocol(req, offered)
+	if agreed == nil {
+		return then
+	}
+	var granted wsx.Extensions
+	granted.Grant(wsx.Extensions{Idle: route.Options.Inactivity}, req.header("X-WebSocket-Extensions"))
 
-// afterWrite resets a client that takes too little, and ends a response that
-// has its size.
-func (s *emulated) afterWrite(ok bool) {
+	s := x.w.Emulation.NewWebSocket(&route.Route, req.Client.RemoteAddr(), req.target.Emulated.Encoding, &req.wish)
+	x.lastSession = s
+	s.Hold(&x.admission.claim)
+	x.created(s, req, route.Subprotocols.selected(req.Protocol, offered), granted)
+	x.w.res.Fields = route.Response.Apply(x.w.res.Fields, headers.Login{})
+	x.w.res.Cookies = cookiesOf(agreed, x.w.res.Cookies)
+	s.Open(&req.Request, granted.Idle > 0)
+	return answered
+}
+
+// created sends the answer with the session's URLs.
+func (x *exchange) created(s *emulation.WebSocket, req *request, protocol string, granted wsx.Extensions) {
+	w := x.w
+	w.url = appendBase(w.url[:0], req)
+	w.text = wse.AppendCreateBody(w.text[:0], w.url, req.target.Emulated.Encoding, &s.ID, req.Head.RawQuery)
+	if idle := granted.AppendIdle(nil); len(idle) > 0 {
+		wse.Created(&w.res.Reply, w.text, []byte(protocol), idle)
+	} else {
+		wse.Created(&w.res.Reply, w.text, []byte(protocol))
+	}
+}
+
+// refuseWSE answers a request that breaks the rules of protocol.md §6.
+func (x *exchange) refuseWSE(err error) outcome {
+	e := &http1.StatusError{Status: 500}
+	errors.As(err, &e)
+	wse.Refuse(&x.w.res.Reply, e)
+	return answered
+}
+
+// sessionOf returns the session of a data URL, or nil.
+func (w *Worker) sessionOf(req *request) *emulation.WebSocket {
+	return w.Emulation.WebSocket(&req.target.Emulated, &req.route.Route)
+}
+
+// joinEmulated gives the request for a data URL the owners of its session.
+func (w *Worker) joinEmulated(req *request) {
+	if s := w.sessionOf(req); s != nil {
+		req.owners = w.ownersOf(s)
+	}
+}
+
+func (req *request) emulatedHead() *emulation.Request {
+	return &emulation.Request{Method: req.Method, IsHead: req.isHead, Sequence: req.header("X-Sequence-No"), Params: &req.target.Params}
+}
+
+// A pendingRequest is what a long poll and an upload have in common as an [emulation.Pending].
+type pendingRequest struct {
+	x *exchange
+	delivery
+}
+
+// Conn implements [emulation.Pending].
+func (r *pendingRequest) Conn() session.Transport { return r.x.t }
+
+// Keep implements [emulation.Pending].
+func (r *pendingRequest) Keep(p session.Passage) (session.KeptRequest, bool) {
+	return r.x.describe(&r.delivery, p)
+}
+
+// elsewhere reports whether the request is for a session of another loop.
+func (x *exchange) elsewhere(req *request) (loop int, ok bool) {
 	switch {
-	case !ok:
-		s.Ends(session.BySlowness)
-		s.Abort()
-	case s.full():
-		s.reconnect()
-	case s.poll != nil && !s.is(modePolling):
-		s.set(modePolling, true)
-		s.w.Loop.Post(s.answerPolled)
+	case req.target.Place == resolve.PlaceEmulation && (req.target.Emulated.Kind == wse.Upstream || req.target.Emulated.Kind == wse.Downstream):
+		loop = x.w.Emulation.LoopOf(&req.target.Emulated.ID)
+	case req.target.Place == resolve.PlaceEvents && req.target.Events.Session:
+		loop = x.w.Emulation.LoopOf(&req.target.Events.ID)
+	default:
+		return 0, false
 	}
+	return loop, loop != x.w.Index && x.w.MoveTo != nil && req.route.Balancer == nil
 }
 
-// Pause implements [session.Channel].
-func (s *emulated) Pause() {
-	s.Pauses()
-	if s.set(modePaused, true); s.clock != nil {
-		s.clock.Paused()
-	}
-	if s.up != nil {
-		s.up.x.t.Pause()
-	}
-}
-
-// Resume implements [session.Channel].
-func (s *emulated) Resume() {
-	if !s.is(modePaused) {
-		return
-	}
-	s.Resumes()
-	s.set(modePaused, false)
-	if s.up != nil {
-		s.up.x.unpause()
-	}
-}
-
-// RemoteAddr implements [session.Channel]: where the create came from.
-func (s *emulated) RemoteAddr() netip.AddrPort { return s.remote }
-
-// Data implements [session.Handler]: a client has nothing to say behind the request
-// for a downstream.
-func (s *emulated) Data([]byte) {}
-
-// EOF implements [session.Handler]: a client that leaves without being told to come
-// back may have lost frames.
-func (s *emulated) EOF() { s.reset() }
-
-// Drained implements [session.Handler].
-func (s *emulated) Drained() {
-	if s.is(modePongDue) {
-		s.pong()
-	}
-	if s.code == 0 {
-		s.recv.Drained(s)
-	}
-}
-
-// Closed implements [session.Handler].
-func (s *emulated) Closed(error) {
-	s.t = nil
-	s.reset()
+// moveTo goes on with the connection, whose unserved bytes are p, on another
+// loop.
+func (x *exchange) moveTo(loop int, p []byte) outcome {
+	x.w.MoveTo(x.t, x.port, loop, p)
+	x.recycle()
+	return ended
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
@@ -560,13 +561,13 @@ func TestWorkerDoesNotKeepTheMemoryOfALongQueue(t *testing.T) {
 		c, _ := newWSE(t, "cb", "X-Sequence-No: 0\r\n")
 		message := strings.Repeat("x", 60_000)
 		for range 10 {
-			for _, s := range c.w.emulated {
+			for _, s := range emulatedSockets(c.w) {
 				s.SendFrame(&wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: int64(len(message)), Data: []byte(message)})
 			}
 		}
 		down := httpRequest(c.w, c.route, fmt.Sprintf("GET %s%s HTTP/1.1\r\n%sX-Sequence-No: 1\r\n\r\n", c.down, query, host))
 		c.l.settle()
-		if got, kept := strings.Count(down.text(), message), cap(c.w.Out)+cap(c.w.text); got != 10 || kept > maxScratch {
+		if got, kept := strings.Count(down.text(), message), cap(c.w.Out)+countsOf(c.w).scratch; got != 10 || kept > 256<<10 {
 			t.Errorf("query %q: %d of 10 messages have arrived, and the worker keeps %d bytes", query, got, kept)
 		}
 	}
@@ -716,11 +717,13 @@ func TestWSEBackPressureForeignPage(t *testing.T) {
 
 // TestWSEOverflow: a service that does not stop costs the session.
 func TestWSEOverflow(t *testing.T) {
-	c, e := newWSE(t, "cb", "")
-	var s *emulated
-	for _, s = range c.w.emulated {
+	w, l := newTestWorker()
+	route, e := echoRoute()
+	route.Options.HeldLimit = 1 << 20
+	c := created(t, w, l, route, "cb", "")
+	var s *emulation.WebSocket
+	for _, s = range emulatedSockets(c.w) {
 	}
-	s.bound = 1 << 20
 	m := &session.Shared{}
 	m.Add(wsproto.OpBinary, make([]byte, 60<<10))
 	for range 20 {
@@ -737,8 +740,8 @@ func TestWSEFragments(t *testing.T) {
 	c, _ := newWSE(t, "cbm", "")
 	down := c.stream("", "")
 	down.take()
-	var s *emulated
-	for _, s = range c.w.emulated {
+	var s *emulation.WebSocket
+	for _, s = range emulatedSockets(c.w) {
 	}
 	for _, f := range []wsproto.Frame{
 		{Op: wsproto.OpText, Len: 2, Data: []byte("ab")},

@@ -3,76 +3,39 @@ package front
 import (
 	"bytes"
 	"strings"
-	"time"
 
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
-	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/transport"
-	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
 // downstream answers the request for a downstream (protocol.md §6.5).
 func (x *exchange) downstream(req *request) outcome {
-	s, err := x.w.sessionOf(req)
-	if err != nil {
-		return x.refuseWSE(err)
+	s := x.w.sessionOf(req)
+	if s == nil {
+		return x.refuseWSE(wse.ErrGone)
 	}
 	polls := req.target.Params.Proxy || strings.EqualFold(string(req.header("X-Kaazing-Proxy-Buffering")), "on")
-	if err = s.startDownstream(req, polls); err != nil {
+	if err := s.CheckDownstream(req.emulatedHead(), polls); err != nil {
 		return x.refuseWSE(err)
 	}
 	x.lastSession = s
 	if req.target.Params.Proxy && !req.target.Params.SameScheme && req.route.Sibling != "" {
-		return x.toSibling(s, req)
+		return x.toSibling(req)
 	}
-	s.supersede()
-	s.beatEvery(req.target.Params.Heartbeat)
+	s.Supersede(req.target.Params.Heartbeat)
 	if polls {
 		return x.longPoll(s, req)
 	}
 	return x.stream(s, req)
 }
 
-// startDownstream judges a downstream request; a bad one ends the session.
-func (s *emulated) startDownstream(req *request, polls bool) error {
-	err := s.number(req, &s.downSeq)
-	switch m := string(req.Method); {
-	case err != nil:
-	case m != "GET" && m != "POST" || req.isHead:
-		err = wse.MethodError(req.Method)
-	case polls && !s.is(modeSequenced):
-		err = errUpstream
-	}
-	if err != nil {
-		s.reset()
-	}
-	return err
-}
-
-// idle is the silence after which the client gives us up. A heartbeat leaves
-// in good time before.
-func (s *emulated) idle() time.Duration { return wse.IdleTimeout(s.route.Options.Inactivity) }
-
-// beatEvery sets the heartbeat to what the client wishes, 0 for nothing, but in
-// time for all that it was promised.
-func (s *emulated) beatEvery(wish time.Duration) {
-	limit := s.idle()
-	if s.is(modePromised) {
-		limit = min(limit, s.route.Options.Inactivity)
-	}
-	s.period = session.TicksOf(limit - limit/4)
-	if wish > 0 {
-		s.period = min(s.period, session.TicksOf(wish))
-	}
-}
-
 // toSibling sends a client behind a buffering proxy to our TLS address. The
 // request has used its number up.
-func (x *exchange) toSibling(s *emulated, req *request) outcome {
+func (x *exchange) toSibling(req *request) outcome {
 	w := x.w
 	w.url = append(w.url[:0], req.route.Sibling...)
-	w.url = wse.AppendDataPath(bytes.TrimSuffix(w.url, []byte{'/'}), wse.Downstream, s.enc, &s.id)
+	w.url = wse.AppendDataPath(bytes.TrimSuffix(w.url, []byte{'/'}), wse.Downstream, req.target.Emulated.Encoding, &req.target.Emulated.ID)
 	w.url = wse.AppendQuery(w.url, req.Head.RawQuery)
 	r := &w.res.Reply
 	r.Status = 301
@@ -80,161 +43,67 @@ func (x *exchange) toSibling(s *emulated, req *request) outcome {
 	return answered
 }
 
-// supersede ends the downstream under way in favour of a new one.
-func (s *emulated) supersede() {
-	s.reconnect()
-	s.disarm()
-	if s.is(modeServed) {
-		s.Tally.Reconnects++
+// stream begins a response that lasts. The connection carries nothing else from now on.
+func (x *exchange) stream(s *emulation.WebSocket, req *request) outcome {
+	w, p := x.w, req.streamParams()
+	if req.via != httpxe.Plain {
+		p.BlockPadding = 0
 	}
-	s.set(modeServed, true)
-	if !s.is(modePinged) {
-		s.pingTick = s.w.Ticks()
-	}
-}
-
-// stream begins a response that lasts. The connection carries nothing else
-// from now on.
-func (x *exchange) stream(s *emulated, req *request) outcome {
-	w := x.w
-	p := new(req.streamParams())
-	r := &w.res.Reply
+	s.StreamHead(&w.res.Reply, &p)
 	w.Out = w.Out[:0]
-	wse.DownstreamHead(r, s.enc, p, s.idle(), false)
-	var t session.Transport = x.t
-	if p.BlockPadding > 0 && req.via == httpxe.Plain {
-		z := &padded{Filter: transport.Filter{Transport: x.t}, outlet: &s.outlet, block: p.BlockPadding}
-		r.Add([]byte("Content-Encoding"), []byte("gzip"))
-		w.render()
-		x.t.Write(z.gzip.AppendHead(w.Out))
-		w.Out, t = w.Out[:0], z
-	} else {
-		w.render()
-	}
-	head := len(w.Out)
-	if !s.route.Strict {
-		w.Out = wse.AppendNOP(w.Out)
-	}
-	wait := p.FirstFlush > 0 && len(s.queued()) > 0 && s.State == session.StateOpen
-	if !wait {
-		w.Out = append(w.Out, s.queued()...)
-	}
-	w.Out = wse.AppendPadding(w.Out, len(w.Out)-head, p.Padding)
-	t.Send(w.Out)
-	x.served(req.delivery, r.Status, len(w.Out)-head, false)
-
-	t.SetTimeout(0)
-	t.SetHandler(s)
-	s.Route().Tune(x.t)
-	s.attach(t, len(w.Out)-head, p.Buffer)
-	x.recycle()
-	if wait {
-		s.held = true
-		t.SetTimeout(min(p.FirstFlush, session.DurationOf(s.period)))
-		return ended
-	}
-	s.flushed()
+	w.render()
+	s.Stream(x.t, &p, req.route.Strict, func(n int) { x.release(req, n, false) })
 	return ended
 }
 
-// flushed follows a response that has taken all that was queued.
-func (s *emulated) flushed() {
-	drained := s.emptied()
-	switch {
-	case s.State != session.StateOpen || s.full():
-		s.reconnect()
-	default:
-		s.arm()
+// release logs a response of n bytes so far, whose connection a session has taken over.
+func (x *exchange) release(req *request, n int, beginsSession bool) {
+	x.served(req.delivery, x.w.res.Status, n, beginsSession)
+	x.recycle()
+}
+
+// A longPoll is a downstream request that waits for its session to have something to say.
+type longPoll struct {
+	emulation.Poll
+	pendingRequest
+}
+
+func (x *exchange) longPoll(s *emulation.WebSocket, req *request) outcome {
+	p := &longPoll{pendingRequest: pendingRequest{x, *req.delivery}}
+	if !p.Begin(s, p, new(req.streamParams())) {
+		p.Fill(&x.w.res.Reply)
+		return answered
 	}
-	if drained {
-		s.Drained()
+	p.own()
+	x.poll = p
+	return waits
+}
+
+// Resume implements [emulation.Pending]. The worker may be about to answer another request, whose response is kept.
+func (p *longPoll) Resume() {
+	x, w := p.x, p.x.w
+	x.poll = nil
+	other := w.res
+	w.res = response{delivery: p.delivery}
+	p.Fill(&w.res.Reply)
+	goesOn := x.answer()
+	w.res = other
+	if goesOn {
+		x.unpark()
 	}
 }
 
-// reconnect ends the downstream under way; the session goes on with another,
-// unless it is closing.
-func (s *emulated) reconnect() {
-	switch {
-	case s.poll != nil:
-		s.answerPoll()
-	case s.t != nil:
-		if s.held {
-			s.t.Write(s.queued())
-			s.emptied()
+// unpark goes on with the connection of an answered poll.
+func (x *exchange) unpark() {
+	x.t.SetTimeout(x.idleTimeout())
+	if x.held == nil {
+		return
+	}
+	x.t.Resume()
+	gen := x.gen
+	x.w.Loop.Post(func() {
+		if x.gen == gen && x.poll == nil && x.up == nil && x.held != nil {
+			x.Data(nil)
 		}
-		s.w.Out = wse.AppendReconnect(s.w.Out[:0])
-		s.t.Write(s.w.Out)
-		s.detach()
-		s.responded()
-	}
-}
-
-// responded follows the end of a downstream.
-func (s *emulated) responded() {
-	switch {
-	case s.State == session.StateOpen:
-		s.arm()
-	case s.is(modePeerClosed):
-		s.remove()
-	case s.State == session.StateClosing:
-		s.clock = new(session.CloseClock)
-		s.clock.Start(s.w.Worker, s.closingPeer())
-		s.after(s.clock.Interval())
-	}
-}
-
-// A padded is the transport of a downstream whose client sees nothing before a
-// block of some kilobytes has come: gzip, and padding behind each write
-// (protocol.md §6.5, ".kbp").
-type padded struct {
-	transport.Filter
-	gzip  wse.Gzip
-	block int // bytes of padding
-
-	outlet *outlet // writes to it
-	burst  int     // bytes of padding since the last call of catchUp
-	isOwed bool    // catchUp is posted
-}
-
-// maxPaddingBurst is the number of bytes of padding from which the writes of one turn of the loop share a block.
-// Otherwise each echo of a message of two bytes would cost as much padding as its client has asked for.
-const maxPaddingBurst = 64 << 10
-
-// Write implements [session.Transport].
-func (t *padded) Write(p []byte) { t.pass(p, t.Transport.Write) }
-
-// Send implements [session.Transport].
-func (t *padded) Send(p []byte) { t.pass(p, t.Transport.Send) }
-
-// Lend implements [session.Transport]; what goes out is this client's own.
-func (t *padded) Lend(p []byte) { t.Send(p) }
-
-// Close implements [session.Transport].
-func (t *padded) Close() {
-	t.Transport.Write(t.gzip.AppendEnd(nil))
-	t.Transport.Close()
-}
-
-func (t *padded) pass(p []byte, write func([]byte)) {
-	block := 0
-	switch {
-	case t.burst < maxPaddingBurst:
-		block = t.block
-		t.burst += block
-	case !t.isOwed:
-		t.isOwed = true
-		t.outlet.w.Loop.Post(t.catchUp)
-	}
-	b := buffers.Get(2*len(p) + block + 8) // ample room for the headers of the blocks
-	b.B = t.gzip.Append(b.B, p, block)
-	write(b.B)
-	buffers.Put(b)
-}
-
-// catchUp sends one block for all the writes that have had none.
-func (t *padded) catchUp() {
-	t.burst, t.isOwed = 0, false
-	if t.outlet.t == session.Transport(t) {
-		t.Write(nil)
-	}
+	})
 }

@@ -120,7 +120,7 @@ func TestWSEFloodAfterEnd(t *testing.T) {
 	up := c.endless()
 	c.w.CloseSome(1, wsproto.CodeGoingAway)
 	c.l.advance(detachTimeout)
-	for range maxLate / len(nop) {
+	for range 32 / len(nop) {
 		up.data([]byte(nop))
 	}
 	if up.text() != "" {

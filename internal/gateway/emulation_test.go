@@ -136,9 +136,9 @@ func message(s string) []byte { return wse.AppendMessage(nil, wse.BinaryMixed, t
 
 // TestEmulation runs emulated WebSockets over real connections, each request
 // on a new one, so that half of them come to the wrong loop.
-func TestEmulation(t *testing.T) { overBoth(t, emulationConfig, emulation) }
+func TestEmulation(t *testing.T) { overBoth(t, emulationConfig, testEmulation) }
 
-func emulation(t *testing.T, running func(*testing.T, int) string) {
+func testEmulation(t *testing.T, running func(*testing.T, int) string) {
 	noLeaks(t)
 	url := running(t, 9)
 	for i := range 8 {

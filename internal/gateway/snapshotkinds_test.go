@@ -15,6 +15,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/download"
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
@@ -206,7 +207,7 @@ func (g *generator) inner() *front.KeptInner {
 	return k
 }
 
-func (g *generator) outlet(k *front.KeptOutlet) {
+func (g *generator) outlet(k *emulation.KeptOutlet) {
 	if g.coin() { // the client is between two requests
 		k.Stream, k.Held, k.Padding, k.Sum, k.Size = -1, false, 0, 0, 0
 		return
@@ -215,23 +216,23 @@ func (g *generator) outlet(k *front.KeptOutlet) {
 	k.Waits, k.Expected = 0, false
 }
 
-func (g *generator) request(k *front.KeptRequest) {
+func (g *generator) request(k *session.KeptRequest) {
 	g.stream(&k.Stream, g.web)
 	if k.CORS, k.Renewed = g.fields(), g.fields(); !k.Recorded {
 		k.Method, k.Path, k.Agent, k.User, k.Access = "", "", "", "", session.Access{}
 	}
 }
 
-func (g *generator) events(receiver any) *front.KeptEvents {
-	k := random[front.KeptEvents](g.sample)
+func (g *generator) events(receiver any) *emulation.KeptEvents {
+	k := random[emulation.KeptEvents](g.sample)
 	k.Receiver, k.Partial, k.Cut = receiver, g.message(), []byte("€")[:2]
 	g.outlet(&k.Outlet)
 	g.change(&k.Outlet.High) // by its service
 	return k
 }
 
-func (g *generator) emulated(receiver any) *front.KeptEmulated {
-	k := random[front.KeptEmulated](g.sample)
+func (g *generator) emulated(receiver any) *emulation.KeptEmulated {
+	k := random[emulation.KeptEmulated](g.sample)
 	k.Receiver, k.Partial = receiver, g.message()
 	if g.outlet(&k.Outlet); receiver != nil {
 		g.change(&k.Outlet.High) // by its service

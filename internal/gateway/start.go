@@ -113,7 +113,7 @@ func (g *Gateway) startLoops() error {
 	var sessions []*session.Worker
 	for i := range e.NumLoops() {
 		w, all := front.NewWorker(accept.Loop{Loop: e.Loop(i)}, i, o), g.shared
-		w.Loops, w.EndBy = e.NumLoops(), endBy
+		w.Emulation.Loops, w.EndBy = e.NumLoops(), endBy
 		w.Stale = func(c session.Conversation) { all.migrateLater(w.Worker, c) }
 		g.configure(w)
 		workers, sessions = append(workers, w), append(sessions, w.Worker)

@@ -1,4 +1,4 @@
-package front
+package emulation
 
 import (
 	"container/list"
@@ -20,7 +20,6 @@ type waitingList struct {
 	lost     list.List // nobody has come for them yet, or their client has left without a word
 	expected list.List // their client has been told to come back
 	byClient map[netip.Addr]int32
-	places   int
 
 	refusing bool      // clients are being turned away
 	refused  time.Time // the latest
@@ -36,14 +35,13 @@ const (
 	calmAfter = 10 * time.Second
 )
 
-// ClientOf is what counts as one client.
-func ClientOf(a netip.AddrPort) netip.Addr { return clientlimit.Subscriber(a.Addr()) }
+func clientOf(a netip.AddrPort) netip.Addr { return clientlimit.Subscriber(a.Addr()) }
 
 func (l *waitingList) len() int { return l.lost.Len() + l.expected.Len() }
 
 // add makes ch the newest of in, which is one of l's lists.
 func (l *waitingList) add(in *list.List, ch session.Channel) *list.Element {
-	l.byClient[ClientOf(ch.RemoteAddr())]++
+	l.byClient[clientOf(ch.RemoteAddr())]++
 	return in.PushBack(ch)
 }
 
@@ -52,7 +50,7 @@ func (l *waitingList) remove(e *list.Element) {
 	if e == nil {
 		return
 	}
-	client := ClientOf(e.Value.(session.Channel).RemoteAddr())
+	client := clientOf(e.Value.(session.Channel).RemoteAddr())
 	if l.byClient[client]--; l.byClient[client] == 0 {
 		delete(l.byClient, client)
 	}
@@ -64,7 +62,7 @@ func (l *waitingList) remove(e *list.Element) {
 func (l *waitingList) above(in *list.List, share int32) *list.Element {
 	e := in.Front()
 	for n := 0; e != nil && n < maxLook; n++ {
-		if l.byClient[ClientOf(e.Value.(session.Channel).RemoteAddr())] > share {
+		if l.byClient[clientOf(e.Value.(session.Channel).RemoteAddr())] > share {
 			return e
 		}
 		e = e.Next()
@@ -72,16 +70,16 @@ func (l *waitingList) above(in *list.List, share int32) *list.Element {
 	return nil
 }
 
-// room reports whether a session for the client at addr may begin, and makes
+// MakeRoom reports whether a session for the client at addr may begin, and makes
 // room for it.
-func (w *Worker) room(addr netip.AddrPort) bool {
+func (w *Table) MakeRoom(addr netip.AddrPort) bool {
 	l := &w.waiting
-	if l.len() < l.places {
+	if l.len() < w.MaxWaiting {
 		return true
 	}
-	share := int32(l.places / maxShare)
+	share := int32(w.MaxWaiting / maxShare)
 	e := l.above(&l.lost, share)
-	if e == nil && l.byClient[ClientOf(addr)] <= share {
+	if e == nil && l.byClient[clientOf(addr)] <= share {
 		if e = l.above(&l.expected, share); e == nil {
 			e = l.lost.Front()
 		}
@@ -97,25 +95,25 @@ func (w *Worker) room(addr netip.AddrPort) bool {
 }
 
 // respondToRefusal logs the first client of an episode that is turned away.
-func (w *Worker) respondToRefusal() {
+func (w *Table) respondToRefusal() {
 	l := &w.waiting
 	l.refused = w.Loop.Now()
 	if l.refusing {
 		return
 	}
 	l.refusing = true
-	w.options.Logger.Warn("session refused", "component", "session", "loop", w.Index,
-		"reason", "too many sessions without a response", "limit", l.places)
+	w.Logger.Warn("session refused", "component", "session", "loop", w.Index,
+		"reason", "too many sessions without a response", "limit", w.MaxWaiting)
 	w.Loop.After(calmAfter, w.calm)
 }
 
 // calm ends the episode after a while without refusals.
-func (w *Worker) calm() {
+func (w *Table) calm() {
 	l := &w.waiting
 	if w.Loop.Now().Sub(l.refused) < calmAfter {
 		w.Loop.After(calmAfter, w.calm)
 		return
 	}
 	l.refusing = false
-	w.options.Logger.Info("sessions accepted again", "component", "session", "loop", w.Index)
+	w.Logger.Info("sessions accepted again", "component", "session", "loop", w.Index)
 }

@@ -1,7 +1,6 @@
-package front
+package emulation
 
 import (
-	"bytes"
 	"net/netip"
 	"time"
 
@@ -13,7 +12,7 @@ import (
 
 func init() { columns.Register("wse", new(KeptEmulated)) }
 
-// A KeptEmulated is an [emulated] WebSocket on its way into the new process,
+// A KeptEmulated is a [WebSocket] on its way into the new process,
 // with the requests that wait for their answer.
 type KeptEmulated struct {
 	Outlet   KeptOutlet
@@ -34,7 +33,7 @@ type KeptEmulated struct {
 
 // A KeptPoll is a long-poll.
 type KeptPoll struct {
-	Request      KeptRequest
+	Request      session.KeptRequest
 	NoSniff      bool
 	ContentType  []byte
 	CacheControl []byte
@@ -42,16 +41,16 @@ type KeptPoll struct {
 
 // A KeptUpload is an upstream request whose content has not arrived whole.
 type KeptUpload struct {
-	Request KeptRequest
+	Request session.KeptRequest
 	Decoder wse.KeptDecoder
 	Body    http1.KeptBody
 	Layers  uint8
 }
 
 // Keep implements [session.Keeper].
-func (s *emulated) Keep(p session.Passage) (any, bool) {
+func (s *WebSocket) Keep(p session.Passage) (any, bool) {
 	k := &KeptEmulated{
-		ID: s.id, Remote: s.remote, Encoding: uint8(s.enc), Up: s.upSeq.Keep(), Down: s.downSeq.Keep(),
+		ID: s.ID, Remote: s.remote, Encoding: uint8(s.enc), Up: s.upSeq.Keep(), Down: s.downSeq.Keep(),
 		Period: session.DurationOf(s.period), Pinged: s.since(s.pingTick), Partial: s.out.Keep(),
 		Sequenced: s.is(modeSequenced), Ping: s.is(modePing), PongOwed: s.is(modePinged), Paused: s.is(modePaused),
 		PeerClosed: s.is(modePeerClosed), Served: s.is(modeServed), Promised: s.is(modePromised), TakesLast: s.is(modeTakesLast),
@@ -60,15 +59,15 @@ func (s *emulated) Keep(p session.Passage) (any, bool) {
 	if k.Receiver, ok = session.KeepReceiver(s.recv, p); !ok {
 		return nil, false
 	}
-	if x := s.poll; x != nil {
-		k.Poll = &KeptPoll{NoSniff: s.late.noSniff, ContentType: bytes.Clone(s.late.contentType), CacheControl: bytes.Clone(s.late.cacheControl)}
-		if k.Poll.Request, ok = x.describe(&s.late.delivery, p); !ok {
+	if q := s.poll; q != nil {
+		k.Poll = &KeptPoll{NoSniff: q.head.noSniff, ContentType: q.head.contentType, CacheControl: q.head.cacheControl}
+		if k.Poll.Request, ok = q.req.Keep(p); !ok {
 			return nil, false
 		}
 	}
 	if u := s.up; u != nil {
 		k.Upload = &KeptUpload{Decoder: u.dec.Keep(), Body: u.body.Keep(), Layers: uint8(u.opts.Layers)}
-		if k.Upload.Request, ok = u.x.describe(&u.delivery, p); !ok {
+		if k.Upload.Request, ok = u.req.Keep(p); !ok {
 			return nil, false
 		}
 	}
@@ -79,16 +78,17 @@ func (s *emulated) Keep(p session.Passage) (any, bool) {
 // Busy is for [session.Kept].Busy. An upload may end in the middle of a message.
 func (k *KeptEmulated) Busy() bool { return k.Partial != nil || k.Upload != nil }
 
-func (k *KeptEmulated) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
-	s := &emulated{
-		outlet: outlet{w: w, bound: boundOf(r)}, recv: session.Discard{}, route: r, id: k.ID, remote: k.Remote,
+// Restore continues the session on r. restoreRequests restores its [Poll] and its [Upload], before the service goes on.
+func (k *KeptEmulated) Restore(w *Table, about *session.Kept, r *session.Route, p session.Passage, restoreRequests func(*WebSocket)) {
+	s := &WebSocket{
+		outlet: outlet{w: w, bound: boundOf(r)}, recv: session.Discard{}, ID: k.ID, remote: k.Remote,
 		period: session.TicksOf(k.Period), pingTick: w.Ticks() - session.TicksOf(k.Pinged), enc: wse.Encoding(k.Encoding),
 	}
 	s.upSeq.Continue(k.Up)
 	s.downSeq.Continue(k.Down)
 	s.out.Continue(k.Partial)
 	for _, m := range []struct {
-		mode emulatedMode
+		mode mode
 		on   bool
 	}{
 		{modeSequenced, k.Sequenced}, {modePing, k.Ping}, {modePinged, k.PongOwed}, {modePaused, k.Paused},
@@ -96,9 +96,9 @@ func (k *KeptEmulated) goOn(w *Worker, about *session.Kept, r *Route, p Passage)
 	} {
 		s.set(m.mode, m.on)
 	}
-	w.emulated[s.id] = s
-	w.stray(&s.id)
-	w.Continue(s, about, &r.Route)
+	w.sockets[s.ID] = s
+	w.stray(&s.ID)
+	w.Continue(s, about, r)
 	s.tally = s.Tally
 	k.Outlet.goOn(&s.outlet, s, s, r, p)
 	if k.PongOwed && s.t != nil {
@@ -107,36 +107,28 @@ func (k *KeptEmulated) goOn(w *Worker, about *session.Kept, r *Route, p Passage)
 	if s.State == session.StateClosing && s.t == nil && len(s.queued()) == 0 { // a response has carried our CLOSE
 		s.clock = new(session.CloseClock)
 	}
-	if k.Poll != nil {
-		k.Poll.goOn(s, p)
-	}
-	if k.Upload != nil {
-		k.Upload.goOn(s, p)
-	}
+	restoreRequests(s)
 	s.recv = r.Resume(s, k.Receiver, p)
 }
 
-func (k *KeptPoll) goOn(s *emulated, p Passage) {
-	k.Request.goOn(s, p, func(x *exchange, d delivery) {
-		s.poll, x.poll, x.lastSession = x, s, s
-		s.late = &pollRequest{d, k.NoSniff, k.ContentType, k.CacheControl}
-		s.disarm()
-		s.arm()
-	})
+// Restore is Begin for a poll of the old process.
+func (p *Poll) Restore(s *WebSocket, req Pending, k *KeptPoll) {
+	*p = Poll{s, req, newPollHead(k.NoSniff, k.ContentType, k.CacheControl)}
+	s.poll = p
+	s.disarm()
+	s.arm()
 }
 
-func (k *KeptUpload) goOn(s *emulated, p Passage) {
-	k.Request.goOn(s, p, func(x *exchange, d delivery) {
-		u := &upload{s: s, x: x, dec: k.Decoder.Decoder(), body: k.Body.Body(), delivery: d, owned: true}
-		u.opts = s.uploadOptions(wse.Layers(k.Layers))
-		s.up, x.up, x.lastSession = u, u, s
-		switch {
-		case s.is(modePaused):
-		case x.held != nil:
-			u.throttled = true
-			x.t.SetTimeout(session.Tick)
-		default:
-			x.t.SetTimeout(contentTimeout)
-		}
-	})
+// Restore is Begin for an upload of the old process.
+func (u *Upload) Restore(s *WebSocket, req Pending, k *KeptUpload) {
+	*u = Upload{s: s, w: s.w, req: req, dec: k.Decoder.Decoder(), opts: s.uploadOptions(wse.Layers(k.Layers)), body: k.Body.Body()}
+	s.up = u
+	switch {
+	case s.is(modePaused):
+	case len(k.Request.Held) > 0:
+		u.throttled = true
+		req.Conn().SetTimeout(session.Tick)
+	default:
+		req.Conn().SetTimeout(s.w.BodyTimeout)
+	}
 }

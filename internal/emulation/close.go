@@ -1,4 +1,4 @@
-package front
+package emulation
 
 import (
 	"time"
@@ -9,7 +9,7 @@ import (
 )
 
 // Close implements [session.Channel].
-func (s *emulated) Close(code wsproto.Code, reason string) {
+func (s *WebSocket) Close(code wsproto.Code, reason string) {
 	if s.State != session.StateEnded {
 		s.CloseWrite(code, reason)
 		s.set(modeTakesLast, false)
@@ -18,14 +18,14 @@ func (s *emulated) Close(code wsproto.Code, reason string) {
 }
 
 // Discards implements [session.GracefulCloser].
-func (s *emulated) Discards() bool {
+func (s *WebSocket) Discards() bool {
 	return s.State == session.StateEnded || s.State == session.StateClosing && !s.is(modeTakesLast)
 }
 
 // CloseWrite implements [session.GracefulCloser]: the downstream under way, or else the next one,
 // carries our CLOSE, and the client's is awaited (protocol.md §6.7). A
 // code cannot be told.
-func (s *emulated) CloseWrite(wsproto.Code, string) bool {
+func (s *WebSocket) CloseWrite(wsproto.Code, string) bool {
 	if s.State != session.StateOpen {
 		return false
 	}
@@ -40,13 +40,13 @@ func (s *emulated) CloseWrite(wsproto.Code, string) bool {
 	case s.poll != nil:
 		s.w.Loop.Post(s.answerPolled)
 	default:
-		s.after(s.w.options.DetachTimeout)
+		s.after(s.w.DetachTimeout)
 	}
 	return true
 }
 
 // sayClose queues or sends our CLOSE, behind which nothing follows.
-func (s *emulated) sayClose() bool {
+func (s *WebSocket) sayClose() bool {
 	s.out.Release()
 	s.w.Out = wse.AppendClose(s.w.Out[:0])
 	if !s.put(s.w.Out) {
@@ -59,7 +59,7 @@ func (s *emulated) sayClose() bool {
 }
 
 // peerClosed is told of the client's CLOSE.
-func (s *emulated) peerClosed() {
+func (s *WebSocket) peerClosed() {
 	s.set(modePeerClosed, true)
 	s.set(modeTakesLast, false)
 	if s.State == session.StateOpen {
@@ -81,7 +81,7 @@ func (s *emulated) peerClosed() {
 }
 
 // Abort implements [session.Channel]. The service is told later, as by a connection.
-func (s *emulated) Abort() {
+func (s *WebSocket) Abort() {
 	if s.State != session.StateEnded {
 		s.Ends(session.ByServer)
 		s.State = session.StateEnded
@@ -92,14 +92,14 @@ func (s *emulated) Abort() {
 
 // reset ends the session at once: the client has broken a rule, or is gone. Its downstream
 // ends as that of any other (protocol.md §6.4).
-func (s *emulated) reset() {
-	if s.w.emulated[s.id] != s {
+func (s *WebSocket) reset() {
+	if s.w.sockets[s.ID] != s {
 		return
 	}
 	if u := s.up; u != nil {
 		u.s, s.up = nil, nil
 		if s.is(modePaused) {
-			u.x.unpause()
+			u.resume()
 		}
 	}
 	if s.t != nil || s.poll != nil {
@@ -112,13 +112,13 @@ func (s *emulated) reset() {
 }
 
 // remove makes the session unknown.
-func (s *emulated) remove() {
-	if s.w.emulated[s.id] != s {
+func (s *WebSocket) remove() {
+	if s.w.sockets[s.ID] != s {
 		return
 	}
 	s.State = session.StateEnded
-	delete(s.w.emulated, s.id)
-	s.w.forget(&s.id)
+	delete(s.w.sockets, s.ID)
+	s.w.forget(&s.ID)
 	s.disarm()
 	s.out.Release()
 	s.emptied()
@@ -127,7 +127,7 @@ func (s *emulated) remove() {
 }
 
 // finish tells the service, once, that the conversation is over.
-func (s *emulated) finish(code wsproto.Code) {
+func (s *WebSocket) finish(code wsproto.Code) {
 	if s.code == 0 {
 		s.code = code
 		s.w.Over(s, code)
@@ -135,36 +135,31 @@ func (s *emulated) finish(code wsproto.Code) {
 	}
 }
 
-// detachTimeout is how long an event stream waits for its client to reconnect (§6.8).
-const detachTimeout = 60 * time.Second
-
 // arm sets the timer for what comes next when nothing happens: a sign of life
 // while there is a downstream, the end of the session while there is none.
-func (s *emulated) arm() {
+func (s *WebSocket) arm() {
 	switch {
 	case s.State != session.StateOpen:
-	case s.t != nil:
-		s.t.SetTimeout(s.next())
-	case s.poll != nil:
-		s.poll.t.SetTimeout(s.next())
+	case s.Connection() != nil:
+		s.Connection().SetTimeout(s.next())
 	default:
-		s.after(s.w.options.DetachTimeout)
+		s.after(s.w.DetachTimeout)
 	}
 }
 
 // next is the time until a heartbeat or a ping is due.
-func (s *emulated) next() time.Duration {
+func (s *WebSocket) next() time.Duration {
 	d := session.DurationOf(s.period) - s.since(s.lastWrite)
-	if half := s.route.Options.Inactivity / 2; half > 0 && s.is(modePing) {
+	if half := s.Route().Options.Inactivity / 2; half > 0 && s.is(modePing) {
 		d = min(d, half-s.since(s.pingTick))
 	}
 	return max(d, time.Millisecond)
 }
 
-func (s *emulated) since(ticks uint32) time.Duration { return session.DurationOf(s.w.Ticks() - ticks) }
+func (s *WebSocket) since(ticks uint32) time.Duration { return session.DurationOf(s.w.Ticks() - ticks) }
 
 // after sets the timer of a session without a downstream.
-func (s *emulated) after(d time.Duration) {
+func (s *WebSocket) after(d time.Duration) {
 	l := &s.w.waiting.lost
 	if s.is(modeServed) {
 		l = &s.w.waiting.expected
@@ -173,7 +168,7 @@ func (s *emulated) after(d time.Duration) {
 }
 
 // Timeout implements [session.Handler].
-func (s *emulated) Timeout() {
+func (s *WebSocket) Timeout() {
 	switch {
 	case s.State == session.StateEnded:
 		return
@@ -196,9 +191,9 @@ func (s *emulated) Timeout() {
 }
 
 // isHeld reports whether the client's next frame may be waiting in an upload that we do not read.
-func (s *emulated) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
+func (s *WebSocket) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
 
-func (s *emulated) closingPeer() *session.ClosingPeer {
+func (s *WebSocket) closingPeer() *session.ClosingPeer {
 	p := &session.ClosingPeer{Side: session.ClientSide, Channel: s, Sent: &s.Out, Received: s.In, IsPaused: s.isHeld(), IsIgnored: s.Discards()}
 	if s.up != nil {
 		held := s.up.dec.Held()
@@ -209,8 +204,8 @@ func (s *emulated) closingPeer() *session.ClosingPeer {
 }
 
 // beat sends what is due to a client that hears nothing.
-func (s *emulated) beat() {
-	half := s.route.Options.Inactivity / 2
+func (s *WebSocket) beat() {
+	half := s.Route().Options.Inactivity / 2
 	switch {
 	case half > 0 && s.is(modePing) && s.since(s.pingTick) >= half-session.Tick:
 		if isReading := s.t != nil && s.reading.Look(s.w.Worker, s.t); s.is(modePinged) && !isReading && !s.isHeld() {

@@ -1,4 +1,4 @@
-package front
+package emulation
 
 import (
 	"net/netip"
@@ -10,16 +10,16 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// An eventStream is a conversation with an EventSource client, to which a
+// An EventStream is a conversation with an EventSource client, to which a
 // service can only write (protocol.md §7). It belongs to the loop that
-// its id names and, for KAAZING Gateway's client, survives the loss of its response for a minute.
-type eventStream struct {
+// its ID names and, for KAAZING Gateway's client, survives the loss of its response for a minute.
+type EventStream struct {
 	session.Entry
 	outlet
 	recv session.Receiver
 	out  session.Assembler
 
-	id     sse.ID
+	ID     sse.ID // stands in its URL
 	remote netip.AddrPort
 	code   wsproto.Code // reported to the service, 0 while open
 	cut    sse.Cut      // of what a back end says that has no messages, but a stream of bytes
@@ -28,11 +28,32 @@ type eventStream struct {
 	block  bool         // each event is followed by padding
 }
 
+// NewEventStream lists a new stream of r. [EventStream.Stream] and Open have to follow.
+func (w *Table) NewEventStream(r *session.Route, remote netip.AddrPort, isEventSource bool) *EventStream {
+	s := &EventStream{outlet: outlet{w: w, bound: eventsBound}, recv: session.Discard{}, ID: w.newID(), remote: remote, source: isEventSource}
+	w.streams[s.ID] = s
+	w.Add(s, r, session.EventStream)
+	s.tally = s.Tally
+	return s
+}
+
+// Open gives the stream to its service.
+func (s *EventStream) Open(req *session.Request) { s.recv = s.Route().Open(s, req) }
+
+// Reassign moves the stream to r, a route of the next generation.
+func (s *EventStream) Reassign(r *session.Route) {
+	s.reassign(s, &s.Entry, r)
+	s.recv = session.Transfer(r.Service, s, s.recv)
+}
+
+// Connection returns that of the response under way, or nil.
+func (s *EventStream) Connection() session.Transport { return s.t }
+
 // Follows implements [session.Follower].
-func (s *eventStream) Follows() bool { return true }
+func (s *EventStream) Follows() bool { return true }
 
 // Served is for [session.Served].
-func (s *eventStream) Served() any { return s.recv }
+func (s *EventStream) Served() any { return s.recv }
 
 // eventsKeepAlive is the silence after which a stream gets a comment.
 const eventsKeepAlive = 30 * time.Second
@@ -42,7 +63,7 @@ const eventsKeepAlive = 30 * time.Second
 const eventsBound = 64 << 10
 
 // SendFrame implements [session.Channel].
-func (s *eventStream) SendFrame(f *wsproto.Frame) {
+func (s *EventStream) SendFrame(f *wsproto.Frame) {
 	if s.State != session.StateOpen || f.Op.Control() {
 		return
 	}
@@ -66,7 +87,7 @@ func (s *eventStream) SendFrame(f *wsproto.Frame) {
 }
 
 // characters is payload with whole characters: bytes may be the piece of a stream.
-func (s *eventStream) characters(payload []byte, op wsproto.Opcode) []byte {
+func (s *EventStream) characters(payload []byte, op wsproto.Opcode) []byte {
 	if !s.cut.Empty() {
 		s.w.text = append(append(s.w.text[:0], s.cut.Bytes()...), payload...)
 		payload = s.w.text
@@ -79,7 +100,7 @@ func (s *eventStream) characters(payload []byte, op wsproto.Opcode) []byte {
 }
 
 // SendShared implements [session.Channel].
-func (s *eventStream) SendShared(m *session.Shared) {
+func (s *EventStream) SendShared(m *session.Shared) {
 	switch {
 	case s.State != session.StateOpen:
 	case m.Positions != nil, s.cut.Empty() && !cutsCharacter(m):
@@ -116,14 +137,14 @@ func asEvents(m *session.Shared) []byte {
 			}
 			dst = sse.AppendData(dst, m.Messages[i].Payload)
 		}
-		if len(m.Messages) == 0 && p != nil { // an event without data is none, but its id counts
+		if len(m.Messages) == 0 && p != nil { // an event without data is none, but its ID counts
 			dst = append(sse.AppendID(dst, p.IDs[0]), '\n')
 		}
 		return dst
 	})
 }
 
-func (s *eventStream) afterWrite(ok bool) {
+func (s *EventStream) afterWrite(ok bool) {
 	switch {
 	case !ok:
 		s.Ends(session.BySlowness)
@@ -141,16 +162,16 @@ func (s *eventStream) afterWrite(ok bool) {
 }
 
 // Pause implements [session.Channel]: a client says nothing.
-func (s *eventStream) Pause() {}
+func (s *EventStream) Pause() {}
 
 // Resume implements [session.Channel].
-func (s *eventStream) Resume() {}
+func (s *EventStream) Resume() {}
 
 // RemoteAddr implements [session.Channel]: where the first request came from.
-func (s *eventStream) RemoteAddr() netip.AddrPort { return s.remote }
+func (s *EventStream) RemoteAddr() netip.AddrPort { return s.remote }
 
 // Close implements [session.Channel]. The client comes back after the time that it is told.
-func (s *eventStream) Close(code wsproto.Code, _ string) {
+func (s *EventStream) Close(code wsproto.Code, _ string) {
 	if s.State != session.StateOpen {
 		return
 	}
@@ -165,7 +186,7 @@ func (s *eventStream) Close(code wsproto.Code, _ string) {
 }
 
 // Abort implements [session.Channel]. The service is told later, as by a connection.
-func (s *eventStream) Abort() {
+func (s *EventStream) Abort() {
 	if s.State == session.StateEnded {
 		return
 	}
@@ -181,13 +202,13 @@ func (s *eventStream) Abort() {
 }
 
 // remove ends the stream for good. code is counted, and the service is told serviceCode.
-func (s *eventStream) remove(code, serviceCode wsproto.Code) {
+func (s *EventStream) remove(code, serviceCode wsproto.Code) {
 	if s.code != 0 {
 		return
 	}
 	s.State, s.code = session.StateEnded, code
-	delete(s.w.streams, s.id)
-	s.w.forget(&s.id)
+	delete(s.w.streams, s.ID)
+	s.w.forget(&s.ID)
 	s.disarm()
 	s.out.Release()
 	s.emptied()
@@ -197,22 +218,22 @@ func (s *eventStream) remove(code, serviceCode wsproto.Code) {
 }
 
 // Data implements [session.Handler].
-func (s *eventStream) Data([]byte) {}
+func (s *EventStream) Data([]byte) {}
 
 // EOF implements [session.Handler]: the client has gone, and may come back.
-func (s *eventStream) EOF() {
+func (s *EventStream) EOF() {
 	s.detach()
 	s.onResponseLost()
 }
 
 // Closed implements [session.Handler].
-func (s *eventStream) Closed(error) {
+func (s *EventStream) Closed(error) {
 	s.lose()
 	s.onResponseLost()
 }
 
 // onResponseLost waits for the client to come back, or releases what the service holds for one that will not.
-func (s *eventStream) onResponseLost() {
+func (s *EventStream) onResponseLost() {
 	if s.source {
 		s.clientLeft()
 		return
@@ -221,20 +242,20 @@ func (s *eventStream) onResponseLost() {
 }
 
 // clientLeft ends the stream. To the service that is a normal end, since the client has no other way to close it.
-func (s *eventStream) clientLeft() {
+func (s *EventStream) clientLeft() {
 	s.Ends(session.ByClient)
 	s.remove(wsproto.CodeAbnormal, wsproto.CodeNormal)
 }
 
 // Drained implements [session.Handler].
-func (s *eventStream) Drained() {
+func (s *EventStream) Drained() {
 	if s.State == session.StateOpen {
 		s.recv.Drained(s)
 	}
 }
 
 // Timeout implements [session.Handler].
-func (s *eventStream) Timeout() {
+func (s *EventStream) Timeout() {
 	if s.t == nil {
 		s.clientLeft()
 		return
@@ -253,6 +274,9 @@ func (s *eventStream) Timeout() {
 	s.arm()
 }
 
-func (s *eventStream) arm() {
+func (s *EventStream) arm() {
 	s.t.SetTimeout(max(eventsKeepAlive-session.DurationOf(s.w.Ticks()-s.lastWrite), time.Millisecond))
 }
+
+// detachTimeout is how long an event stream waits for its client to reconnect (§6.8).
+const detachTimeout = 60 * time.Second

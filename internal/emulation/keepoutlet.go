@@ -1,4 +1,4 @@
-package front
+package emulation
 
 import (
 	"math"
@@ -46,7 +46,7 @@ func (o *outlet) keep(p session.Passage) (k KeptOutlet, ok bool) {
 }
 
 // goOn makes o, which writes to the client of ch, what k was. Without a response ch waits.
-func (k *KeptOutlet) goOn(o *outlet, ch awaiting, h session.Handler, r *Route, p Passage) {
+func (k *KeptOutlet) goOn(o *outlet, ch awaiting, h session.Handler, r *session.Route, p session.Passage) {
 	o.limit, o.sent, o.high, o.wasOver = bodyLimit(k.Limit), k.Sent, int32(k.High), k.WasOver
 	o.lastWrite = o.w.Ticks() - session.TicksOf(k.Quiet)
 	if len(k.Queue) > 0 {
@@ -70,7 +70,7 @@ func (k *KeptOutlet) goOn(o *outlet, ch awaiting, h session.Handler, r *Route, p
 		if k.Expected {
 			l = &o.w.waiting.expected
 		}
-		wait := o.w.options.DetachTimeout
+		wait := o.w.DetachTimeout
 		if k.Waits != 0 {
 			wait = timeLeft(session.TicksOf(k.Waits)) // release 1.6.0 writes the wrapped difference
 		}

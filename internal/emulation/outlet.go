@@ -1,4 +1,4 @@
-package front
+package emulation
 
 import (
 	"container/list"
@@ -12,7 +12,7 @@ import (
 // An outlet is where a session writes that outlives its HTTP responses: the
 // body of the response that is under way, or a queue until the next one.
 type outlet struct {
-	w         *Worker
+	w         *Table
 	t         session.Transport    // of the streaming response; nil while there is none
 	previous  session.Transport    // of the response that has ended, while the client may still be reading it
 	queue     *buffers.Buffer      // what no response has carried yet
@@ -27,7 +27,7 @@ type outlet struct {
 	lagged    bool                 // the client had not received the previous response at the last timeout
 	wasOver   bool                 // Over was true without a transport that will tell its end
 	reading   session.ReadProgress // of an emulated WebSocket
-	listed    *list.Element        // in Worker.waiting, while there is no response
+	listed    *list.Element        // in Table.waiting, while there is no response
 	stop      func()               // of the timer, while there is no response
 	tally     *session.Tally       // where what is queued is counted
 
@@ -116,7 +116,7 @@ func (o *outlet) emptied() (drained bool) {
 const maxScratch = 256 << 10
 
 // dropScratch runs in a turn of its own, when nothing uses the scratch buffers.
-func (w *Worker) dropScratch() { w.Out, w.text, w.res.Body = nil, nil, nil }
+func (w *Table) dropScratch() { w.Out, w.text = nil, nil }
 
 // attach makes t, whose head has been sent, the response under way; sent bytes
 // of its body are out.
@@ -194,5 +194,16 @@ func (o *outlet) SetHighWater(n int) {
 	o.high = int32(min(n, 1<<30))
 	if o.t != nil {
 		o.t.SetHighWater(n)
+	}
+}
+
+func (o *outlet) reassign(c session.Conversation, e *session.Entry, r *session.Route) {
+	queued := int64(len(o.queued()))
+	o.tally.Buffered -= queued
+	session.Reassign(c, r)
+	o.tally = e.Tally
+	o.tally.Buffered += queued
+	if o.t != nil {
+		r.Tune(o.t)
 	}
 }

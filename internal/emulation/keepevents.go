@@ -1,4 +1,4 @@
-package front
+package emulation
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 
 func init() { columns.Register("events", new(KeptEvents)) }
 
-// A KeptEvents is an [eventStream] on its way into the new process.
+// A KeptEvents is an [EventStream] on its way into the new process.
 type KeptEvents struct {
 	Outlet   KeptOutlet
 	ID       sse.ID
@@ -25,8 +25,8 @@ type KeptEvents struct {
 }
 
 // Keep implements [session.Keeper].
-func (s *eventStream) Keep(p session.Passage) (any, bool) {
-	k := &KeptEvents{ID: s.id, Remote: s.remote, Source: s.source, Once: s.once, Block: s.block, Partial: s.out.Keep(), Cut: bytes.Clone(s.cut.Bytes())}
+func (s *EventStream) Keep(p session.Passage) (any, bool) {
+	k := &KeptEvents{ID: s.ID, Remote: s.remote, Source: s.source, Once: s.once, Block: s.block, Partial: s.out.Keep(), Cut: bytes.Clone(s.cut.Bytes())}
 	var ok bool
 	if k.Receiver, ok = session.KeepReceiver(s.recv, p); !ok {
 		return nil, false
@@ -38,13 +38,14 @@ func (s *eventStream) Keep(p session.Passage) (any, bool) {
 // Busy is for [session.Kept].Busy.
 func (k *KeptEvents) Busy() bool { return k.Partial != nil }
 
-func (k *KeptEvents) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
-	s := &eventStream{outlet: outlet{w: w, bound: eventsBound}, recv: session.Discard{}, id: k.ID, remote: k.Remote, source: k.Source, once: k.Once, block: k.Block}
+// Restore continues the stream on r.
+func (k *KeptEvents) Restore(w *Table, about *session.Kept, r *session.Route, p session.Passage) {
+	s := &EventStream{outlet: outlet{w: w, bound: eventsBound}, recv: session.Discard{}, ID: k.ID, remote: k.Remote, source: k.Source, once: k.Once, block: k.Block}
 	s.out.Continue(k.Partial)
 	s.cut.Keep(k.Cut)
-	w.streams[s.id] = s
-	w.stray(&s.id)
-	w.Continue(s, about, &r.Route)
+	w.streams[s.ID] = s
+	w.stray(&s.ID)
+	w.Continue(s, about, r)
 	s.tally = s.Tally
 	k.Outlet.goOn(&s.outlet, s, s, r, p)
 	s.recv = r.Resume(s, k.Receiver, p)

@@ -1,0 +1,185 @@
+package emulation
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+// idle is the silence after which the client gives us up. A heartbeat leaves
+// in good time before.
+func (s *WebSocket) idle() time.Duration { return wse.IdleTimeout(s.Route().Options.Inactivity) }
+
+// beatEvery sets the heartbeat to what the client wishes, 0 for nothing, but in
+// time for all that it was promised.
+func (s *WebSocket) beatEvery(wish time.Duration) {
+	limit := s.idle()
+	if s.is(modePromised) {
+		limit = min(limit, s.Route().Options.Inactivity)
+	}
+	s.period = session.TicksOf(limit - limit/4)
+	if wish > 0 {
+		s.period = min(s.period, session.TicksOf(wish))
+	}
+}
+
+// Supersede ends the downstream under way in favour of a new one, whose client wishes for that heartbeat.
+func (s *WebSocket) Supersede(heartbeat time.Duration) {
+	s.reconnect()
+	s.disarm()
+	if s.is(modeServed) {
+		s.Tally.Reconnects++
+	}
+	s.set(modeServed, true)
+	if !s.is(modePinged) {
+		s.pingTick = s.w.Ticks()
+	}
+	s.beatEvery(heartbeat)
+}
+
+// StreamHead fills in the head of a streaming downstream.
+func (s *WebSocket) StreamHead(r *http1.Reply, p *wse.Params) {
+	wse.DownstreamHead(r, s.enc, p, s.idle(), false)
+	if p.BlockPadding > 0 {
+		r.Add([]byte("Content-Encoding"), []byte("gzip"))
+	}
+}
+
+// Stream takes over conn for a response that lasts, whose head stands in the worker's Out. A strict response does not begin
+// with a NOP. onSent gets the size of the body so far, before the session can end the response.
+func (s *WebSocket) Stream(conn session.Transport, p *wse.Params, isStrict bool, onSent func(n int)) {
+	w, t := s.w, conn
+	if p.BlockPadding > 0 {
+		z := &padded{Filter: transport.Filter{Transport: conn}, outlet: &s.outlet, block: p.BlockPadding}
+		conn.Write(z.gzip.AppendHead(w.Out))
+		w.Out, t = w.Out[:0], z
+	}
+	head := len(w.Out)
+	if !isStrict {
+		w.Out = wse.AppendNOP(w.Out)
+	}
+	wait := p.FirstFlush > 0 && len(s.queued()) > 0 && s.State == session.StateOpen
+	if !wait {
+		w.Out = append(w.Out, s.queued()...)
+	}
+	w.Out = wse.AppendPadding(w.Out, len(w.Out)-head, p.Padding)
+	t.Send(w.Out)
+
+	t.SetTimeout(0)
+	t.SetHandler(s)
+	s.Route().Tune(conn)
+	s.attach(t, len(w.Out)-head, p.Buffer)
+	onSent(len(w.Out) - head)
+	if wait {
+		s.held = true
+		t.SetTimeout(min(p.FirstFlush, session.DurationOf(s.period)))
+		return
+	}
+	s.flushed()
+}
+
+// flushed follows a response that has taken all that was queued.
+func (s *WebSocket) flushed() {
+	drained := s.emptied()
+	switch {
+	case s.State != session.StateOpen || s.full():
+		s.reconnect()
+	default:
+		s.arm()
+	}
+	if drained {
+		s.Drained()
+	}
+}
+
+// reconnect ends the downstream under way; the session goes on with another,
+// unless it is closing.
+func (s *WebSocket) reconnect() {
+	switch {
+	case s.poll != nil:
+		s.poll.answer()
+	case s.t != nil:
+		if s.held {
+			s.t.Write(s.queued())
+			s.emptied()
+		}
+		s.w.Out = wse.AppendReconnect(s.w.Out[:0])
+		s.t.Write(s.w.Out)
+		s.detach()
+		s.responded()
+	}
+}
+
+// responded follows the end of a downstream.
+func (s *WebSocket) responded() {
+	switch {
+	case s.State == session.StateOpen:
+		s.arm()
+	case s.is(modePeerClosed):
+		s.remove()
+	case s.State == session.StateClosing:
+		s.clock = new(session.CloseClock)
+		s.clock.Start(s.w.Worker, s.closingPeer())
+		s.after(s.clock.Interval())
+	}
+}
+
+// A padded is the transport of a downstream whose client sees nothing before a
+// block of some kilobytes has come: gzip, and padding behind each write
+// (protocol.md §6.5, ".kbp").
+type padded struct {
+	transport.Filter
+	gzip  wse.Gzip
+	block int // bytes of padding
+
+	outlet *outlet // writes to it
+	burst  int     // bytes of padding since the last call of catchUp
+	isOwed bool    // catchUp is posted
+}
+
+// maxPaddingBurst is the number of bytes of padding from which the writes of one turn of the loop share a block.
+// Otherwise each echo of a message of two bytes would cost as much padding as its client has asked for.
+const maxPaddingBurst = 64 << 10
+
+// Write implements [session.Transport].
+func (t *padded) Write(p []byte) { t.pass(p, t.Transport.Write) }
+
+// Send implements [session.Transport].
+func (t *padded) Send(p []byte) { t.pass(p, t.Transport.Send) }
+
+// Lend implements [session.Transport]; what goes out is this client's own.
+func (t *padded) Lend(p []byte) { t.Send(p) }
+
+// Close implements [session.Transport].
+func (t *padded) Close() {
+	t.Transport.Write(t.gzip.AppendEnd(nil))
+	t.Transport.Close()
+}
+
+func (t *padded) pass(p []byte, write func([]byte)) {
+	block := 0
+	switch {
+	case t.burst < maxPaddingBurst:
+		block = t.block
+		t.burst += block
+	case !t.isOwed:
+		t.isOwed = true
+		t.outlet.w.Loop.Post(t.catchUp)
+	}
+	b := buffers.Get(2*len(p) + block + 8) // ample room for the headers of the blocks
+	b.B = t.gzip.Append(b.B, p, block)
+	write(b.B)
+	buffers.Put(b)
+}
+
+// catchUp sends one block for all the writes that have had none.
+func (t *padded) catchUp() {
+	t.burst, t.isOwed = 0, false
+	if t.outlet.t == session.Transport(t) {
+		t.Write(nil)
+	}
+}

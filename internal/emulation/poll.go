@@ -1,0 +1,81 @@
+package emulation
+
+import (
+	"bytes"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+// A Poll is a downstream that ends with the next thing to say (protocol.md §6.5).
+type Poll struct {
+	s    *WebSocket
+	req  Pending
+	head *pollHead
+}
+
+// A pollHead is what a poll asks of the head of its response.
+type pollHead struct {
+	noSniff                   bool
+	contentType, cacheControl []byte
+}
+
+var defaultPollHead pollHead
+
+func newPollHead(noSniff bool, contentType, cacheControl []byte) *pollHead {
+	if !noSniff && contentType == nil && cacheControl == nil {
+		return &defaultPollHead
+	}
+	return &pollHead{noSniff, bytes.Clone(contentType), bytes.Clone(cacheControl)}
+}
+
+// Begin makes req the downstream of s, and reports whether it has to wait. If not, the caller goes on with Fill.
+func (p *Poll) Begin(s *WebSocket, req Pending, params *wse.Params) (waits bool) {
+	*p = Poll{s, req, newPollHead(params.NoSniff, params.ContentType, params.CacheControl)}
+	if s.hasOutput() {
+		return false
+	}
+	s.poll, s.lastWrite = p, s.w.Ticks()
+	s.arm()
+	return true
+}
+
+func (s *WebSocket) hasOutput() bool { return len(s.queued()) > 0 || s.State != session.StateOpen }
+
+// answerPolled is posted when a parked poll has something to say, so that one
+// answer carries all that is said in one turn of the loop.
+func (s *WebSocket) answerPolled() {
+	s.set(modePolling, false)
+	if s.poll != nil && s.hasOutput() {
+		s.poll.answer()
+	}
+}
+
+func (p *Poll) answer() {
+	p.s.poll = nil
+	p.req.Resume()
+}
+
+// Fill makes what is queued the response to the poll. Its body is scratch memory of the table.
+func (p *Poll) Fill(r *http1.Reply) {
+	s, w, h := p.s, p.s.w, p.head
+	w.text = append(w.text[:0], s.queued()...)
+	w.text = wse.AppendReconnect(w.text)
+	drained := s.emptied()
+	wse.DownstreamHead(r, s.enc, &wse.Params{NoSniff: h.noSniff, ContentType: h.contentType, CacheControl: h.cacheControl}, s.idle(), true)
+	r.Body = w.text
+	s.responded()
+	if drained {
+		s.Drained()
+	}
+}
+
+// Timeout handles the timer of the poll's connection, which the session sets.
+func (p *Poll) Timeout() { p.s.Timeout() }
+
+// Abort ends the session of a poll whose connection is lost.
+func (p *Poll) Abort() {
+	p.s.poll = nil
+	p.s.reset()
+}

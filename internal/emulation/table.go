@@ -1,0 +1,62 @@
+package emulation
+
+import (
+	"log/slog"
+	"net/netip"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/sse"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+// A Table has the emulated WebSockets and the event streams of one loop.
+type Table struct {
+	*session.Worker
+	Loops         int           // number of all loops; 0 is one
+	MaxWaiting    int           // bounds the sessions without a response
+	DetachTimeout time.Duration // bounds the life of such a session
+	BodyTimeout   time.Duration // bounds the silence within an upload
+	Logger        *slog.Logger
+
+	sockets map[wse.ID]*WebSocket
+	streams map[sse.ID]*EventStream
+	strays  *Strays
+	queued  int // bytes in the queues of sessions without a response
+	waiting waitingList
+
+	// Borrowed for the length of one call.
+	frame wsproto.Frame
+	text  []byte
+}
+
+// NewTable returns an empty table. All tables of a gateway share strays.
+func NewTable(worker *session.Worker, strays *Strays) *Table {
+	w := &Table{
+		Worker: worker, MaxWaiting: 8192, strays: strays, sockets: make(map[wse.ID]*WebSocket), streams: make(map[sse.ID]*EventStream),
+		waiting: waitingList{byClient: make(map[netip.Addr]int32)},
+	}
+	w.Reuse.OnPanic(func() { w.frame, w.text = wsproto.Frame{}, nil })
+	w.Reuse.AddScratch(&w.text)
+	return w
+}
+
+// WebSocket returns the session that a data URL at r names, or nil.
+func (w *Table) WebSocket(p *wse.Path, r *session.Route) *WebSocket {
+	if s := w.sockets[p.ID]; s != nil && s.enc == p.Encoding && s.Route().Name == r.Name {
+		return s
+	}
+	return nil
+}
+
+// HasWebSockets reports whether the table has any.
+func (w *Table) HasWebSockets() bool { return len(w.sockets) > 0 }
+
+// EventStream returns the open stream of r that has this ID, or nil.
+func (w *Table) EventStream(id *sse.ID, r *session.Route) *EventStream {
+	if s := w.streams[*id]; s != nil && s.Route().Name == r.Name && s.State == session.StateOpen {
+		return s
+	}
+	return nil
+}

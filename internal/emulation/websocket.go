@@ -1,0 +1,234 @@
+package emulation
+
+import (
+	"net/netip"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+// A WebSocket is emulated over HTTP (protocol.md §6). It
+// belongs to the loop that its ID names, and to no connection:
+//
+//	create ──▶ WebSocket ◀─ upstream requests, one at a time  (Upload)
+//	           │    │
+//	           │    └──▶ the downstream response under way    (outlet, or Poll)
+//	           └──▶ Receiver
+//
+// It handles the connection of a streaming downstream itself; a long-poll
+// stays with the HTTP server. Without a downstream it has a timer of its own.
+type WebSocket struct {
+	session.Entry
+	outlet
+	recv session.Receiver
+	poll *Poll   // a long-poll that waits for something to say
+	up   *Upload // the upstream request under way
+	out  session.Assembler
+
+	ID       wse.ID // stands in its URLs
+	remote   netip.AddrPort
+	upSeq    wse.Sequence
+	downSeq  wse.Sequence
+	period   uint32       // ticks between heartbeats
+	pingTick uint32       // ticks of the last ping
+	code     wsproto.Code // reported to the service, 0 while open
+	mode     mode
+	enc      wse.Encoding
+	commands commandRate
+}
+
+// NewWebSocket lists the session that a create request asks for (protocol.md §6.3). [WebSocket.Open] has to follow.
+func (w *Table) NewWebSocket(r *session.Route, remote netip.AddrPort, enc wse.Encoding, wish *wse.CreateResult) *WebSocket {
+	s := &WebSocket{
+		outlet: outlet{w: w, bound: boundOf(r)}, recv: session.Discard{}, ID: w.newID(), remote: remote,
+		upSeq: wish.Sequence, downSeq: wish.Sequence, enc: enc, pingTick: w.Ticks(),
+	}
+	s.set(modeSequenced, wish.Sequenced)
+	s.set(modePing, wish.Ping)
+	w.sockets[s.ID] = s
+	w.Add(s, r, session.Emulations)
+	s.tally = s.Tally
+	return s
+}
+
+// boundOf is how many bytes may be queued for a client of r without a response.
+func boundOf(r *session.Route) int32 {
+	if n := r.Options.HeldLimit; n > 0 {
+		return int32(min(n, 1<<30))
+	}
+	return 1 << 30
+}
+
+// Open gives the session to its service. hasIdleTimeout says that the client has been granted that extension.
+func (s *WebSocket) Open(req *session.Request, hasIdleTimeout bool) {
+	s.set(modePromised, hasIdleTimeout)
+	s.arm()
+	s.recv = s.Route().Open(s, req)
+}
+
+// Reassign moves the session to r, a route of the next generation.
+func (s *WebSocket) Reassign(r *session.Route) {
+	s.bound = boundOf(r)
+	s.reassign(s, &s.Entry, r)
+	s.recv = session.Transfer(r.Service, s, s.recv)
+	if s.Connection() != nil {
+		s.arm()
+	}
+}
+
+// Connection returns that of the downstream under way, or nil.
+func (s *WebSocket) Connection() session.Transport {
+	if s.poll != nil {
+		return s.poll.req.Conn()
+	}
+	return s.t
+}
+
+// AwaitsRequest reports whether the client has been sent a PING, CLOSE or RECONNECT that it has yet to answer.
+func (s *WebSocket) AwaitsRequest() bool {
+	hasDownstreamEnded := s.is(modeServed) && s.Connection() == nil
+	return s.State != session.StateEnded && (s.is(modePinged) || hasDownstreamEnded)
+}
+
+// Served is for [session.Served].
+func (s *WebSocket) Served() any { return s.recv }
+
+type mode uint16
+
+const (
+	modeSequenced  mode = 1 << iota
+	modePing            // the client understands pings
+	modePinged          // and owes us a pong
+	modePaused          // the service reads no more
+	modePolling         // a poll's answer has been scheduled
+	modePeerClosed      // the client's CLOSE has arrived
+	modeServed          // it has had a downstream
+	modePromised        // the idle timeout was granted
+	modePongDue         // the client's ping has come while it had much to read
+	modeTakesLast       // the service gets the client's messages although our CLOSE is on its way
+)
+
+func (s *WebSocket) is(m mode) bool { return s.mode&m != 0 }
+
+func (s *WebSocket) set(m mode, on bool) {
+	if on {
+		s.mode |= m
+	} else {
+		s.mode &^= m
+	}
+}
+
+// SendFrame implements [session.Channel].
+func (s *WebSocket) SendFrame(f *wsproto.Frame) {
+	if s.State != session.StateOpen || f.Op.Control() {
+		return
+	}
+	payload, op, ok := s.out.Add(f)
+	if !ok {
+		if s.out.Len() > int(s.bound) {
+			s.Ends(session.ByLimit)
+			s.Abort()
+		}
+		return
+	}
+	s.Sent(&wsproto.Frame{Op: op, Len: int64(len(payload)), Data: payload})
+	out := encodingBuffer(payload)
+	defer buffers.Put(out)
+	out.B = wse.AppendMessage(out.B, s.enc, op == wsproto.OpText, payload)
+	s.out.Release()
+	s.afterWrite(s.put(out.B))
+}
+
+// SendShared implements [session.Channel].
+func (s *WebSocket) SendShared(m *session.Shared) {
+	if s.State == session.StateOpen {
+		s.SentShared(m)
+		s.afterWrite(s.share(m, asFrames(m, s.enc)))
+	}
+}
+
+// Framings of a burst for more than one client.
+const (
+	framingEvents = iota
+	framingWSE    // the first of those by encoding
+)
+
+// asFrames is a burst as the frames of an emulated WebSocket.
+func asFrames(m *session.Shared, e wse.Encoding) []byte {
+	return m.As(framingWSE+int(e), func(dst []byte, m *session.Shared) []byte {
+		for i := range m.Messages {
+			dst = wse.AppendMessage(dst, e, m.Messages[i].Op == wsproto.OpText, m.Messages[i].Payload)
+		}
+		return dst
+	})
+}
+
+// write sends command frames.
+func (s *WebSocket) write(p []byte) { s.afterWrite(s.put(p)) }
+
+// afterWrite resets a client that takes too little, and ends a response that
+// has its size.
+func (s *WebSocket) afterWrite(ok bool) {
+	switch {
+	case !ok:
+		s.Ends(session.BySlowness)
+		s.Abort()
+	case s.full():
+		s.reconnect()
+	case s.poll != nil && !s.is(modePolling):
+		s.set(modePolling, true)
+		s.w.Loop.Post(s.answerPolled)
+	}
+}
+
+// Pause implements [session.Channel].
+func (s *WebSocket) Pause() {
+	s.Pauses()
+	if s.set(modePaused, true); s.clock != nil {
+		s.clock.Paused()
+	}
+	if s.up != nil {
+		s.up.req.Conn().Pause()
+	}
+}
+
+// Resume implements [session.Channel].
+func (s *WebSocket) Resume() {
+	if !s.is(modePaused) {
+		return
+	}
+	s.Resumes()
+	s.set(modePaused, false)
+	if s.up != nil {
+		s.up.resume()
+	}
+}
+
+// RemoteAddr implements [session.Channel]: where the create came from.
+func (s *WebSocket) RemoteAddr() netip.AddrPort { return s.remote }
+
+// Data implements [session.Handler]: a client has nothing to say behind the request
+// for a downstream.
+func (s *WebSocket) Data([]byte) {}
+
+// EOF implements [session.Handler]: a client that leaves without being told to come
+// back may have lost frames.
+func (s *WebSocket) EOF() { s.reset() }
+
+// Drained implements [session.Handler].
+func (s *WebSocket) Drained() {
+	if s.is(modePongDue) {
+		s.pong()
+	}
+	if s.code == 0 {
+		s.recv.Drained(s)
+	}
+}
+
+// Closed implements [session.Handler].
+func (s *WebSocket) Closed(error) {
+	s.t = nil
+	s.reset()
+}
