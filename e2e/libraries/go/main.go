@@ -10,7 +10,7 @@ import (
 )
 
 var clients = map[string]func(uri string) error{
-	"coder": coder, "gobwas": gobwas, "gorilla": gorilla, "gws": lxzan, "x-net": xnet,
+	"coder": coder, "gobwas": gobwas, "gorilla": gorilla, "gorilla-closing": gorillaClosing, "gws": lxzan, "x-net": xnet,
 }
 
 func main() {
