@@ -131,7 +131,8 @@ func (c *Conn) Receive(ctx context.Context) (Message, error) {
 func (c *Conn) Done() <-chan struct{} { return c.done }
 
 // Close closes in order and waits for the server's half, at most
-// closeTimeout. Messages not yet received are dropped. It returns what
+// closeTimeout; after that half, it waits for an upload under way.
+// Messages not yet received are dropped. It returns what
 // onclose is told.
 func (c *Conn) Close(code int, reason string) *CloseError {
 	if err := c.closing(code, reason); err != nil {

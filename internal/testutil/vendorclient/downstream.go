@@ -58,7 +58,7 @@ func (e *emulated) stream(ctx context.Context, s *stream, seq int64, poll bool) 
 	if !s.tell(ctx, event{head: true, idle: idle}) {
 		return ctx.Err()
 	}
-	r := bufio.NewReader(resp.Body)
+	r := bufio.NewReader(&progressReader{resp.Body, func() { s.tell(ctx, event{}) }})
 	for reconnect := false; ; {
 		k, payload, rest, err := readFrame(r)
 		switch {
@@ -78,6 +78,20 @@ func (e *emulated) stream(ctx context.Context, s *stream, seq int64, poll bool) 
 			}
 		}
 	}
+}
+
+// A progressReader reports each read, since the idle timer counts bytes rather than frames.
+type progressReader struct {
+	r      io.Reader
+	report func()
+}
+
+func (r *progressReader) Read(p []byte) (int, error) {
+	n, err := r.r.Read(p)
+	if n > 0 {
+		r.report()
+	}
+	return n, err
 }
 
 func (s *stream) tell(ctx context.Context, ev event) bool {
@@ -134,7 +148,6 @@ type receiver struct {
 	detection *time.Timer
 	idle      *time.Timer
 	promised  time.Duration
-	closed    bool // CLOSE was received
 }
 
 // receiveLoop is the goroutine that reads one downstream after the other.
@@ -145,6 +158,9 @@ func (e *emulated) receiveLoop() {
 		r.detection.Stop()
 	}
 	e.conn.ended(r.run())
+	if e.conn.err.Err == nil {
+		<-e.upstream.ended
+	}
 }
 
 func (r *receiver) run() error {
@@ -195,7 +211,7 @@ func (r *receiver) event(ev event) error {
 	case kindPing:
 		e.upstream.queue([]byte(framePong), false)
 	case kindClose:
-		r.closed = true
+		e.hasServerClosed.Store(true)
 		e.upstream.queue([]byte(commandClose), true)
 	}
 	return nil
@@ -204,7 +220,7 @@ func (r *receiver) event(ev event) error {
 // turn goes on with the next downstream after RECONNECT, or ends in order
 // after CLOSE.
 func (r *receiver) turn() error {
-	if r.closed {
+	if r.e.hasServerClosed.Load() {
 		r.e.settle()
 		return &CloseError{Code: 1005}
 	}

@@ -58,14 +58,22 @@ func (e *emulated) send(m Message) error {
 	}
 	select {
 	case <-sent:
+	case <-e.upstream.ended:
+	}
+	select {
+	case <-sent:
 		return nil
-	case <-e.conn.done:
+	default:
+		<-e.conn.done
 		return e.conn.err
 	}
 }
 
 // closing sends CLOSE, unless it is out already. WSE has no code and no reason.
 func (e *emulated) closing(int, string) error {
+	if e.hasServerClosed.Load() {
+		return nil
+	}
 	e.upstream.queue([]byte(commandClose), true)
 	t := time.AfterFunc(closeTimeout, e.cancel)
 	context.AfterFunc(e.ctx, func() { t.Stop() })
@@ -97,8 +105,10 @@ func (e *emulated) sendLoop() {
 			continue
 		}
 		if err := e.post(frames); err != nil {
-			e.conn.ended(err)
-			e.cancel()
+			if !e.hasServerClosed.Load() {
+				e.conn.ended(err)
+				e.cancel()
+			}
 			return
 		}
 		close(sent)

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // An emulated is a WSE connection: sequential upstream requests and one
@@ -28,6 +29,10 @@ type emulated struct {
 	upstream upstream
 	downSeq  int64
 	polling  bool // a proxy was detected
+
+	// hasServerClosed says that CLOSE was received. The verdict then no longer depends on the upstream, which goes on until
+	// what is queued has been sent.
+	hasServerClosed atomic.Bool
 }
 
 // emulate connects by WSE.
