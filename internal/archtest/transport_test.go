@@ -77,18 +77,6 @@ func TestSessionHasFewInterfaces(t *testing.T) {
 	})
 }
 
-// See session.Wrapper for the rule.
-func TestReceiversAreLookedUpBehindWrappers(t *testing.T) {
-	typeCheck(t, []string{"./internal/session"}, func(p *checkedPackage) {
-		eachAssertion(p, func(operand, target ast.Expr) {
-			to := types.ExprString(target)
-			isOutermost := path.Base(p.info.TypeOf(operand).String()) == "session.Receiver"
-			if handlesFrames := to == "Forwarder" || to == "ProgressReporter"; types.IsInterface(p.info.TypeOf(target)) && isOutermost != handlesFrames {
-				t.Errorf("%s looks up %s on the wrong side of a receiver's wrappers", p.set.Position(target.Pos()), to)
-			}
-		})
-	})
-}
 
 func isTransport(t types.Type) bool {
 	m, _, _ := types.LookupFieldOrMethod(t, true, nil, "CloseFast")

@@ -35,11 +35,12 @@ const (
 
 // A Download is the [session.Visitor] that sends the file. It owns a descriptor of the file until it ends.
 type Download struct {
-	visit        session.Visit // nil before Start, and once the response has ended
-	file         *os.File
-	shared       *Shared // nil unless the download is of one
-	offset, left int64   // of what is still to be sent
-	busy         bool    // a goroutine is reading, or the next turn is posted
+	session.NoVisitor               // a request body is dropped
+	visit             session.Visit // nil before Start, and once the response has ended
+	file              *os.File
+	shared            *Shared // nil unless the download is of one
+	offset, left      int64   // of what is still to be sent
+	busy              bool    // a goroutine is reading, or the next turn is posted
 
 	window int64  // size of the next prefetch; 0 if the loop must not read the file
 	cached extent // what was prefetched last
@@ -194,9 +195,6 @@ func (d *Download) cut() {
 	d.Left()
 	v.Cut()
 }
-
-// Content implements [session.Visitor]: a request body is dropped.
-func (d *Download) Content([]byte, bool) {}
 
 // HalfClosed implements [session.HalfCloser]. A client that is gone altogether answers the next write with a reset.
 func (d *Download) HalfClosed() {}

@@ -194,7 +194,7 @@ func (s *WebSocket) Timeout() {
 func (s *WebSocket) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
 
 func (s *WebSocket) closingPeer() *session.ClosingPeer {
-	p := &session.ClosingPeer{Side: session.ClientSide, Channel: s, Sent: &s.Out, Received: s.In, IsPaused: s.isHeld(), IsIgnored: s.Discards()}
+	p := &session.ClosingPeer{Side: session.ClientSide, Channel: s, Pair: s.recv.Pair(), Sent: &s.Out, Received: s.In, IsPaused: s.isHeld(), IsIgnored: s.Discards()}
 	if s.up != nil {
 		held := s.up.dec.Held()
 		p.Received.Bytes += uint64(held)

@@ -41,19 +41,33 @@ func (w *Table) NewEventStream(r *session.Route, remote netip.AddrPort, isEventS
 func (s *EventStream) Open(req *session.Request) { s.recv = s.Route().Open(s, req) }
 
 // Reassign moves the stream to r, a route of the next generation.
-func (s *EventStream) Reassign(r *session.Route) {
-	s.reassign(s, &s.Entry, r)
+func (s *EventStream) Reassign(r *session.Route, _ session.ClaimHolder) {
+	s.reassign(&s.Entry)
 	s.recv = session.Transfer(r.Service, s, s.recv)
 }
 
-// Connection returns that of the response under way, or nil.
+// Kind implements [session.Channel], as the following methods do.
+func (s *EventStream) Kind() session.Kind            { return session.KindEvents }
 func (s *EventStream) Connection() session.Transport { return s.t }
+func (s *EventStream) Served() any                   { return s.recv.Pair() }
+func (s *EventStream) Describe(*session.About)       {}
+func (s *EventStream) HasBacklog() bool              { return s.t != nil && (session.IsBehind(s.t) || s.Over()) }
+func (s *EventStream) IsWaiting() bool               { return s.recv.IsWaiting() }
+func (s *EventStream) Evict()                        { s.Close(wsproto.CodeServiceRestart, "") }
+func (s *EventStream) SendSignal([]byte) bool        { return false }
+func (s *EventStream) Detach(wsproto.Code) bool      { return false }
+func (s *EventStream) Follows() bool                 { return true }
+func (s *EventStream) Link() *session.WebSocket      { return nil }
 
-// Follows implements [session.Follower].
-func (s *EventStream) Follows() bool { return true }
+func (s *EventStream) Revoke(code wsproto.Code, reason string) {
+	session.DropHeld(s.recv)
+	s.Close(code, reason)
+}
 
-// Served is for [session.Served].
-func (s *EventStream) Served() any { return s.recv }
+func (s *EventStream) Drain(code wsproto.Code) bool {
+	s.Close(code, "")
+	return true
+}
 
 // eventsKeepAlive is the silence after which a stream gets a comment.
 const eventsKeepAlive = 30 * time.Second

@@ -24,11 +24,11 @@ type KeptEvents struct {
 	Receiver any
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [session.Conversation].
 func (s *EventStream) Keep(p session.Passage) (any, bool) {
 	k := &KeptEvents{ID: s.ID, Remote: s.remote, Source: s.source, Once: s.once, Block: s.block, Partial: s.out.Keep(), Cut: bytes.Clone(s.cut.Bytes())}
 	var ok bool
-	if k.Receiver, ok = session.KeepReceiver(s.recv, p); !ok {
+	if k.Receiver, ok = s.recv.Keep(p); !ok {
 		return nil, false
 	}
 	k.Outlet, ok = s.outlet.keep(p)

@@ -47,7 +47,7 @@ type KeptUpload struct {
 	Layers  uint8
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [session.Conversation].
 func (s *WebSocket) Keep(p session.Passage) (any, bool) {
 	k := &KeptEmulated{
 		ID: s.ID, Remote: s.remote, Encoding: uint8(s.enc), Up: s.upSeq.Keep(), Down: s.downSeq.Keep(),
@@ -56,7 +56,7 @@ func (s *WebSocket) Keep(p session.Passage) (any, bool) {
 		PeerClosed: s.is(modePeerClosed), Served: s.is(modeServed), Promised: s.is(modePromised), TakesLast: s.is(modeTakesLast),
 	}
 	var ok bool
-	if k.Receiver, ok = session.KeepReceiver(s.recv, p); !ok {
+	if k.Receiver, ok = s.recv.Keep(p); !ok {
 		return nil, false
 	}
 	if q := s.poll; q != nil {

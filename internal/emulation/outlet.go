@@ -197,13 +197,13 @@ func (o *outlet) SetHighWater(n int) {
 	}
 }
 
-func (o *outlet) reassign(c session.Conversation, e *session.Entry, r *session.Route) {
+// reassign follows e to its new route.
+func (o *outlet) reassign(e *session.Entry) {
 	queued := int64(len(o.queued()))
 	o.tally.Buffered -= queued
-	session.Reassign(c, r)
 	o.tally = e.Tally
 	o.tally.Buffered += queued
 	if o.t != nil {
-		r.Tune(o.t)
+		e.Route().Tune(o.t)
 	}
 }

@@ -69,9 +69,9 @@ func (s *WebSocket) Open(req *session.Request, hasIdleTimeout bool) {
 }
 
 // Reassign moves the session to r, a route of the next generation.
-func (s *WebSocket) Reassign(r *session.Route) {
+func (s *WebSocket) Reassign(r *session.Route, _ session.ClaimHolder) {
 	s.bound = boundOf(r)
-	s.reassign(s, &s.Entry, r)
+	s.reassign(&s.Entry)
 	s.recv = session.Transfer(r.Service, s, s.recv)
 	if s.Connection() != nil {
 		s.arm()
@@ -92,8 +92,25 @@ func (s *WebSocket) AwaitsRequest() bool {
 	return s.State != session.StateEnded && (s.is(modePinged) || hasDownstreamEnded)
 }
 
-// Served is for [session.Served].
-func (s *WebSocket) Served() any { return s.recv }
+// Kind implements [session.Channel], as the following methods do.
+func (s *WebSocket) Kind() session.Kind        { return session.KindEmulated }
+func (s *WebSocket) Served() any               { return s.recv.Pair() }
+func (s *WebSocket) Describe(a *session.About) { a.Fenced = s.Discards() }
+func (s *WebSocket) HasBacklog() bool {
+	return s.Connection() != nil && (session.IsBehind(s.Connection()) || s.Over())
+}
+func (s *WebSocket) IsWaiting() bool              { return s.recv.IsWaiting() }
+func (s *WebSocket) Evict()                       { s.Close(wsproto.CodeServiceRestart, "") }
+func (s *WebSocket) SendSignal([]byte) bool       { return false }
+func (s *WebSocket) Detach(wsproto.Code) bool     { return false }
+func (s *WebSocket) Drain(code wsproto.Code) bool { return s.CloseWrite(code, "") }
+func (s *WebSocket) Follows() bool                { return false }
+func (s *WebSocket) Link() *session.WebSocket     { return nil }
+
+func (s *WebSocket) Revoke(code wsproto.Code, reason string) {
+	session.DropHeld(s.recv)
+	s.Close(code, reason)
+}
 
 type mode uint16
 

@@ -78,12 +78,11 @@ func (x *exchange) logBackend(u session.BackendUse) {
 // LogBackend is for [session.Worker.LogBackend].
 func (v *visit) LogBackend(u session.BackendUse) { v.x.logBackend(u) }
 
-// Access is for the snapshot of an upgraded connection, which the next process logs as a session.
-func (v *visit) Access() *session.Access {
-	if v.x == nil || v.x.record == nil {
-		return nil
+// Describe implements [session.Conversation]. The next process logs an upgraded connection as a session.
+func (v *visit) Describe(a *session.About) {
+	if v.Tunnels() && v.x != nil && v.x.record != nil {
+		a.Access = v.x.record.access()
 	}
-	return new(v.x.record.access())
 }
 
 func (s *Served) access() session.Access {

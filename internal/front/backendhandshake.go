@@ -136,16 +136,25 @@ func (h *backendHandshake) RemoteAddr() netip.AddrPort {
 	return h.x.t.RemoteAddr()
 }
 
-// Tunnels is for [session.IsRequest].
-func (h *backendHandshake) Tunnels() bool { return false }
+// Kind implements [session.Conversation], as the following methods do. The request stays with the service that has asked.
+func (h *backendHandshake) Kind() session.Kind                           { return session.KindHandshake }
+func (h *backendHandshake) Connection() session.Transport                { return h.x.t }
+func (h *backendHandshake) Served() any                                  { return nil }
+func (h *backendHandshake) Describe(*session.About)                      {}
+func (h *backendHandshake) HasBacklog() bool                             { return session.IsBehind(h.x.t) }
+func (h *backendHandshake) IsWaiting() bool                              { return true }
+func (h *backendHandshake) Reassign(*session.Route, session.ClaimHolder) {}
+func (h *backendHandshake) Evict()                                       { h.Close(wsproto.CodeServiceRestart, "") }
+func (h *backendHandshake) Revoke(code wsproto.Code, reason string)      { h.Close(code, reason) }
+func (h *backendHandshake) SendSignal([]byte) bool                       { return false }
+func (h *backendHandshake) Detach(wsproto.Code) bool                     { return false }
 
-// Served is for [session.Served].
-func (h *backendHandshake) Served() any { return h }
+func (h *backendHandshake) Drain(code wsproto.Code) bool {
+	h.Close(code, "")
+	return true
+}
 
-// IsWaiting implements [session.Waiter]: the request stays with the service that has asked.
-func (h *backendHandshake) IsWaiting() bool { return true }
-
-// Keep implements [session.Keeper]: the new process serves the request from its beginning.
+// Keep implements [session.Conversation]: the new process serves the request from its beginning.
 func (h *backendHandshake) Keep(p session.Passage) (any, bool) { return keepUnanswered(h.x, p) }
 
 // cookiesOf adds the cookies that a back end gives to those of an answer which is no 101.

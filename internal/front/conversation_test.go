@@ -593,7 +593,10 @@ func (g realmGuard) Check(_ session.Transport, a []byte, _ func(Login)) (Login, 
 func (g realmGuard) Native() bool { return !strings.HasPrefix(g.challenge, "Application ") }
 
 // A castService says to all of its clients what a conversation wants.
-type castService struct{ channels []session.Channel }
+type castService struct {
+	session.Terminal
+	channels []session.Channel
+}
 
 func (c *castService) Open(ch session.Channel, _ *session.Request) session.Receiver {
 	c.channels = append(c.channels, ch)

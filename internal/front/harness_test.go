@@ -104,6 +104,7 @@ func (l *stillLoop) Dial(to session.DialInfo, open func(session.Transport) sessi
 
 // echoService answers as service/echo does.
 type echoService struct {
+	session.Terminal
 	opened int
 	closed []wsproto.Code
 }

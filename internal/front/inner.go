@@ -19,6 +19,7 @@ import (
 // receives the messages of: they are HTTP requests, and ours the answers. It ends as
 // the conversation of its route or, at a balancer, with a redirect.
 type inner struct {
+	session.Terminal
 	ws         *session.WebSocket
 	t          session.Transport
 	w          *Worker

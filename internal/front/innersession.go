@@ -59,12 +59,7 @@ func (s *innerSession) noteEvents(p []byte) {
 
 func (s *innerSession) canResume() bool { return *s == innerConfirmed || *s == innerHasEventID }
 
-var (
-	_ session.Detacher = (*visit)(nil)
-	_ session.Detacher = (*relay)(nil) // which an upgraded visit becomes in a new process
-)
-
-// Detach implements [session.Detacher] for a WebSocket. Until the client has sent something, a Close frame would end its session.
+// Detach implements [session.Conversation] for a WebSocket. Until the client has sent something, a Close frame would end its session.
 func (b *bridge) Detach(code wsproto.Code) bool {
 	if !b.inner.canResume() || b.entry.In.Bytes == 0 {
 		return false
@@ -73,7 +68,7 @@ func (b *bridge) Detach(code wsproto.Code) bool {
 	return b.closeWebSocket(code, "")
 }
 
-// Detach implements [session.Detacher]. A response is cut behind what is queued for the client.
+// Detach implements [session.Conversation]. A response is cut behind what is queued for the client.
 func (v *visit) Detach(code wsproto.Code) bool {
 	if v.Tunnels() {
 		return v.bridge.Detach(code)

@@ -26,7 +26,7 @@ type KeptInner struct {
 	Secure             bool
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [session.Conversation].
 func (i *inner) Keep(session.Passage) (any, bool) {
 	o := &i.outer
 	if len(o.owners) > 0 { // the snapshot has no room for what they have granted

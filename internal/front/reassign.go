@@ -45,41 +45,9 @@ func (x *exchange) followReloads() (open bool) {
 	return true
 }
 
-// Reassign moves an open conversation to r, a route of the next generation. site is the service of r if that counts
-// upgraded connections with its backends, or nil. Reassign reports false, and changes nothing, if the conversation cannot move yet.
-func Reassign(c session.Conversation, r *Route, site session.ClaimHolder) bool {
-	if !session.CanMove(c) {
-		return false
-	}
-	user := session.WorkerOf(c).UserOf(c)
-	switch c := c.(type) {
-	case interface{ Reassign(*session.Route) }:
-		c.Reassign(&r.Route)
-	case *visit:
-		c.reassign(r, site)
-	case *upgradeRelay:
-		session.Reassign(c, &r.Route)
-		c.throttle(&c.near, session.Unframed, nil)
-		c.watchSilence()
-		if c.claim != nil && site != nil {
-			site.MigrateClaim(c.claim)
-		}
-	case *relay:
-		if c.asks() {
-			return false
-		}
-		session.Reassign(c, &r.Route)
-		c.throttle(&c.near, session.Unframed, nil)
-		c.port = nil
-	}
-	session.Recount(c, user)
-	return true
-}
-
-// reassign counts a request with r. The old site finishes it, but an upgraded connection needs nothing of the old
+// Reassign implements [session.Conversation]. The old site finishes a request, but an upgraded connection needs nothing of the old
 // generation any more.
-func (v *visit) reassign(r *Route, site session.ClaimHolder) {
-	session.Reassign(v, &r.Route)
+func (v *visit) Reassign(r *session.Route, site session.ClaimHolder) {
 	if !v.Tunnels() {
 		return
 	}
@@ -88,8 +56,25 @@ func (v *visit) reassign(r *Route, site session.ClaimHolder) {
 	if claim, ok := v.visitor.(session.Claim); ok && site != nil {
 		site.MigrateClaim(claim)
 	}
-	v.route = r
+	if next := v.w.options.Current(r); next != nil {
+		v.route = next
+	}
 	if p := v.x.port.Current(v.x.t); p != nil {
 		v.x.port = p
+	}
+}
+
+// Reassign implements [session.Conversation].
+func (y *relay) Reassign(*session.Route, session.ClaimHolder) {
+	y.throttle(&y.near, session.Unframed, nil)
+	y.port = nil
+}
+
+// Reassign implements [session.Conversation].
+func (u *upgradeRelay) Reassign(_ *session.Route, site session.ClaimHolder) {
+	u.throttle(&u.near, session.Unframed, nil)
+	u.watchSilence()
+	if u.claim != nil && site != nil {
+		site.MigrateClaim(u.claim)
 	}
 }

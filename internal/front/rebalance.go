@@ -21,5 +21,5 @@ func IsServedWebSocket(c session.Conversation) bool {
 // overtake no backlog.
 func CanRebalance(c session.Conversation) bool {
 	b, isBridged := c.(bridged)
-	return IsServedWebSocket(c) && !HasBacklog(c) && (!isBridged || !b.asBridge().inner.canResume())
+	return IsServedWebSocket(c) && !c.HasBacklog() && (!isBridged || !b.asBridge().inner.canResume())
 }

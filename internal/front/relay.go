@@ -144,8 +144,19 @@ func (y *relay) Close(code wsproto.Code, reason string) {
 	}
 }
 
-// RemoteAddr implements [session.Conversation].
-func (y *relay) RemoteAddr() netip.AddrPort { return y.remote }
+// RemoteAddr implements [session.Conversation], as the following methods do.
+func (y *relay) RemoteAddr() netip.AddrPort    { return y.remote }
+func (y *relay) Kind() session.Kind            { return session.KindBridge }
+func (y *relay) Connection() session.Transport { return y.near.t }
+func (y *relay) Served() any                   { return nil }
+func (y *relay) Describe(*session.About)       {}
+func (y *relay) HasBacklog() bool              { return session.IsBehind(y.near.t) }
+func (y *relay) IsWaiting() bool               { return y.asks() }
+
+func (y *relay) Drain(code wsproto.Code) bool {
+	y.Close(code, "")
+	return true
+}
 
 // VerifyTunnels finds out for each tunnel to a member whether its far end still
 // answers. When a member dies in silence its clients learn of it so, although

@@ -47,7 +47,7 @@ func (req *request) accessDeadline() accessDeadline {
 }
 
 // isUnsent reports whether more of the request could reach a backend: it waits for one, or its body goes on.
-func (v *visit) isUnsent() bool { return !v.bodyDone || session.IsWaiting(v.visitor) }
+func (v *visit) isUnsent() bool { return !v.bodyDone || v.IsWaiting() }
 
 // watchLogin ends a request that is unsent when its login expires. A Content-Length is no reason to spare an upload, since
 // the client chooses it.
@@ -57,7 +57,7 @@ func (v *visit) watchLogin() {
 		return
 	}
 	life := min(time.Until(l.at), session.LongestLogin)
-	if !session.IsWaiting(v.visitor) {
+	if !v.IsWaiting() {
 		life = max(life, loginGrace)
 	}
 	l.stop = v.w.Loop.After(life, func() {
@@ -99,9 +99,9 @@ func Withdraw(c session.Conversation, why session.End, code wsproto.Code, reason
 	}
 }
 
-// Revoke implements [session.Revoker]. A request that no backend has acted on gets a response.
+// Revoke implements [session.Conversation]. A request that no backend has acted on gets a response.
 func (v *visit) Revoke(code wsproto.Code, reason string) {
-	if v.status != 0 || !v.wantsUpgrade && !session.IsWaiting(v.visitor) {
+	if v.status != 0 || !v.wantsUpgrade && !v.IsWaiting() {
 		v.cutOffClient(code, reason)
 		v.Close(code, reason)
 		return
@@ -111,33 +111,8 @@ func (v *visit) Revoke(code wsproto.Code, reason string) {
 	x.dismiss(d, code)
 }
 
-// Revoke implements [session.Revoker].
+// Revoke implements [session.Conversation].
 func (y *relay) Revoke(code wsproto.Code, reason string) {
 	y.cutOffClient(code, reason)
 	y.Close(code, reason)
-}
-
-// HasBacklog reports whether bytes wait for the client of c to make room. More may then wait at its backend, and a Close
-// frame would overtake those.
-func HasBacklog(c session.Conversation) bool {
-	t := ConnectionOf(c)
-	if t == nil {
-		return false
-	}
-	_, isBehind := t.Backlog()
-	ch, isChannel := c.(session.Channel)
-	return isBehind || isChannel && ch.Over()
-}
-
-// ConnectionOf returns the connection of the client of c, or nil while it has none.
-func ConnectionOf(c session.Conversation) session.Transport {
-	switch c := c.(type) {
-	case *backendHandshake:
-		return c.x.t
-	case *relay:
-		return c.near.t
-	case *upgradeRelay:
-		return c.near.t
-	}
-	return session.ConnectionOf(c)
 }

@@ -128,7 +128,7 @@ func (b *bridge) dropLateGreeting(p []byte) []byte {
 	return p
 }
 
-// SendSignal implements [session.Signaler], for the request to move.
+// SendSignal implements [session.Conversation], for the request to move.
 func (b *bridge) SendSignal(text []byte) bool {
 	if b.frames.signals == nil || !b.sendText(text) {
 		return false

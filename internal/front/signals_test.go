@@ -135,7 +135,7 @@ func TestRelayAsksItsClientToMove(t *testing.T) {
 		l.dials[0].data([]byte(response))
 		for y := range w.All() {
 			if word := w.MoverOf(y); word != "" {
-				y.(session.Signaler).SendSignal([]byte("\uf0ffM" + word))
+				y.SendSignal([]byte("\uf0ffM" + word))
 			}
 		}
 		if got := c.text(); got != response+want {

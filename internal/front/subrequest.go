@@ -121,9 +121,7 @@ func (s *subrequest) admits() bool { return s.state == subrequestAnswered && s.s
 func (s *subrequest) cancel() {
 	if v := s.visitor; v != nil {
 		s.visitor = nil
-		if a, ok := v.(session.Abandonable); ok {
-			a.Abandoned(nil)
-		}
+		v.Abandoned(nil)
 		v.Left()
 	}
 }

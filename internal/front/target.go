@@ -1,7 +1,6 @@
 package front
 
 import (
-	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
@@ -43,7 +42,7 @@ func TargetOf(c session.Conversation) (session.Target, resolve.Kind) {
 	if s, ok := c.(*resume.Stream); ok {
 		return s.Target(), resolve.KindHTTP
 	}
-	if _, ok := c.(*emulation.EventStream); ok {
+	if c.Kind() == session.KindEvents {
 		return session.TargetOf(c), resolve.KindHTTP
 	}
 	v, ok := c.(*visit)
@@ -65,15 +64,4 @@ func (v *visit) TakeTarget() session.Target {
 	t := session.Target(v.target)
 	v.target = nil
 	return t
-}
-
-// IsHandshake reports whether c is a request for a conversation that has yet to get its response.
-func IsHandshake(c session.Conversation) bool {
-	switch c := c.(type) {
-	case *visit:
-		return c.wantsUpgrade && c.status == 0
-	case *backendHandshake:
-		return true
-	}
-	return false
 }

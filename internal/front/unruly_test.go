@@ -19,6 +19,7 @@ import (
 // An unruly service does anything at any time to any of its conversations, from within
 // whatever it is told.
 type unruly struct {
+	session.Terminal
 	t      *testing.T
 	r      *rand.Rand
 	open   []session.Channel

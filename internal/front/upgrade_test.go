@@ -11,7 +11,9 @@ import (
 
 // A borrower is an echo that borrows a buffer for each frame, as compression and
 // proxies do.
-type borrower struct{ echoService }
+type borrower struct {
+	echoService
+}
 
 func (b *borrower) Open(ch session.Channel, o *session.Request) session.Receiver {
 	b.echoService.Open(ch, o)

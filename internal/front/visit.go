@@ -94,8 +94,27 @@ func (v *visit) reset() {
 // Tunnels reports whether the response was 101, after which bytes pass both ways. It has nothing to do with reverse tunnels.
 func (v *visit) Tunnels() bool { return v.status == 101 }
 
-// Served is for [session.Served].
-func (v *visit) Served() any { return v.visitor }
+// Served implements [session.Conversation], as the following methods do.
+func (v *visit) Served() any                   { return v.visitor }
+func (v *visit) Connection() session.Transport { return v.x.t }
+func (v *visit) HasBacklog() bool              { return session.IsBehind(v.x.t) }
+func (v *visit) IsWaiting() bool               { return v.visitor != nil && v.visitor.IsWaiting() }
+func (v *visit) Evict()                        { v.Close(wsproto.CodeServiceRestart, "") }
+
+func (v *visit) Kind() session.Kind {
+	switch {
+	case v.Tunnels():
+		return session.KindBridge
+	case v.wantsUpgrade && v.status == 0:
+		return session.KindHandshake
+	}
+	return session.KindRequest
+}
+
+func (v *visit) Drain(code wsproto.Code) bool {
+	v.Close(code, "")
+	return true
+}
 
 // Request implements [session.Visit], as the following methods do.
 func (v *visit) Request() *session.Request { return v.request }
@@ -109,9 +128,6 @@ func (v *visit) RemoteAddr() netip.AddrPort {
 	}
 	return v.x.remoteAddr()
 }
-
-// Connection returns the client's.
-func (v *visit) Connection() session.Transport { return v.x.t }
 
 func (v *visit) LocalAddr() netip.AddrPort { return v.x.localAddr() }
 

@@ -16,10 +16,11 @@ type prompt struct{ asked []string }
 func (s *prompt) Visit(v session.Visit) session.Visitor {
 	user := v.Request().Principal
 	s.asked = append(s.asked, user+string(v.Request().Path))
-	return &prompted{v, fmt.Sprintf("<%s%s>", user, v.Request().Path)}
+	return &prompted{session.NoVisitor{}, v, fmt.Sprintf("<%s%s>", user, v.Request().Path)}
 }
 
 type prompted struct {
+	session.NoVisitor
 	session.Visit
 	text string
 }
@@ -111,7 +112,10 @@ func TestTimeForContentStandsStill(t *testing.T) {
 }
 
 // A slowReader takes a piece of content at a time.
-type slowReader struct{ visit session.Visit }
+type slowReader struct {
+	session.NoVisitor
+	visit session.Visit
+}
 
 func (s *slowReader) Visit(v session.Visit) session.Visitor { s.visit = v; return s }
 func (s *slowReader) Content([]byte, bool)                  { s.visit.Pause() }

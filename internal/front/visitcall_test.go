@@ -11,6 +11,7 @@ import (
 
 // A hastySite ends its visits in its method of that name.
 type hastySite struct {
+	session.NoVisitor
 	in    string
 	end   func(session.Visit)
 	visit session.Visit

@@ -19,6 +19,7 @@ import (
 
 // An eagerSite writes zeros whenever its client has room. They compress so well that no client is slow to read them.
 type eagerSite struct {
+	session.NoVisitor
 	visit  session.Visit
 	pieces int
 }

@@ -88,7 +88,7 @@ func (v *visit) bodyTimeout() time.Duration {
 		return 0
 	case !v.paused:
 		return contentTimeout
-	case session.IsWaiting(v.visitor):
+	case v.IsWaiting():
 		return resetPoll
 	}
 	return 0
@@ -196,8 +196,8 @@ func (v *visit) endUpgrade(err error) {
 
 // abandonVisit ends the visit of a client that has left or is being closed. It writes the access log, and tells the site.
 func (x *exchange) abandonVisit(why session.End) {
-	if a, ok := x.visit.visitor.(session.Abandonable); ok {
-		a.Abandoned(x.visit)
+	if visitor := x.visit.visitor; visitor != nil {
+		visitor.Abandoned(x.visit)
 	}
 	x.visit.logInterruption(why)
 	x.dropVisit(why)

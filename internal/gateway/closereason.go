@@ -110,7 +110,7 @@ func certificateCloseReason(c session.Conversation, ls *accept.Listeners) *close
 	if !ls.VerifiesClients() {
 		return nil
 	}
-	if t := front.ConnectionOf(c); t != nil && !ls.Trusts(t) {
+	if t := c.Connection(); t != nil && !ls.Trusts(t) {
 		return &certificateWithdrawn
 	}
 	return nil

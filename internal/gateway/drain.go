@@ -126,7 +126,7 @@ func (d *drain) sendAway(ctx context.Context, deadline time.Time, done func(cont
 		d.detachSlice()
 		var spared session.Filter
 		if time.Since(began) < time.Until(deadline) { // the second half is for their closing handshakes
-			spared = front.HasBacklog
+			spared = session.Conversation.HasBacklog
 		}
 		switch ready, delayed := d.takers(); {
 		case d.running().members.Alone():

@@ -114,7 +114,7 @@ func (m *migration) move(w *session.Worker, c session.Conversation) {
 		return
 	}
 	about, open := w.About(c)
-	_, isBridge := c.(session.Revoker)
+	isBridge := c.Kind() == session.KindBridge || c.Kind() == session.KindResumable
 	if !open || about.Fenced && !isBridge {
 		return
 	}
@@ -126,7 +126,7 @@ func (m *migration) move(w *session.Worker, c session.Conversation) {
 	case why != nil:
 		by.countClosed(why)
 		m.end(w, c, by.route, why)
-	case !front.Reassign(c, s.route, s.site):
+	case !session.Reassign(c, &s.route.Route, s.site):
 		w.Loop.After(migrateInterval, ifOpen(w, c, func() { m.g.current.Load().migration.move(w, c) }))
 	}
 }
@@ -139,7 +139,7 @@ func (m *migration) end(w *session.Worker, c session.Conversation, next *front.R
 		m.withdraw(c, &next.Route, why)
 		return
 	case session.IsInFrame(c):
-		session.CloseAfterFrame(c, why.code)
+		c.Drain(why.code)
 	case why == &serviceGone && !m.outlivesService(c):
 		session.Revoke(c, session.ByServer, why.code, why.reason)
 		return
@@ -153,11 +153,11 @@ func (m *migration) end(w *session.Worker, c session.Conversation, next *front.R
 // outlivesService reports whether c is a request that may finish although its service is removed. One that no backend has
 // yet may only if the configuration still has a route for it.
 func (m *migration) outlivesService(c session.Conversation) bool {
-	if !session.IsRequest(c) || front.IsHandshake(c) {
+	if c.Kind() != session.KindRequest {
 		return false
 	}
 	found, _ := m.reassess().RoutesOf(c, nil)
-	return found != nil || !session.IsWaiting(session.Served(c))
+	return found != nil || !c.IsWaiting()
 }
 
 // withdraw ends a conversation whose client the route r does not admit.

@@ -284,8 +284,8 @@ func (p parting) Continue(ch session.Channel, kept any, pass session.Passage) (r
 	}
 	if p.from != nil {
 		session.Because(ch, session.ByLogin)
-		if held, ok := session.Unwrap(recv).(session.Withholder); ok {
-			held.DropHeld()
+		if recv != nil {
+			session.DropHeld(recv)
 		}
 	}
 	ch.Close(p.code, p.reason)

@@ -17,7 +17,7 @@ type keptService struct {
 func (l *services) hold() (goOn func()) {
 	var held []func()
 	for _, s := range l.list {
-		if h, ok := s.ws.(session.Holder); ok {
+		if h, ok := s.ws.(holder); ok {
 			held = append(held, h.Hold())
 		}
 	}
@@ -93,4 +93,11 @@ func (l *services) restoreHealth(list []downEndpoints) {
 			s.pool().Restore(&d.Pool)
 		}
 	}
+}
+
+// A holder is a service that does something on goroutines of its own.
+type holder interface {
+	// Hold waits until the loops have been given what these goroutines are about, and has
+	// them begin nothing new until goOn is called.
+	Hold() (goOn func())
 }

@@ -15,6 +15,7 @@ import (
 
 // A call is one request at a handler. It is the [session.Visitor] that passes the handler's output on to the client.
 type call struct {
+	session.NoVisitor
 	// Set before the goroutine starts.
 	site       *Site
 	loop       session.Loop
@@ -201,7 +202,7 @@ func (c *call) HalfClosed() {
 	}
 }
 
-// IsWaiting implements [session.Waiter].
+// IsWaiting implements [session.Visitor].
 func (c *call) IsWaiting() bool { return c.site.options.Forwards && !c.forwarding.Load() }
 
 // Left implements [session.Visitor].

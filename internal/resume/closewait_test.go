@@ -13,7 +13,11 @@ import (
 // An awaitingForwarder is a service whose backend has closed, and waits for the client's answer.
 type awaitingForwarder struct{ forwarder }
 
-func (awaitingForwarder) IsAwaited(session.Channel) bool { return true }
+func (awaitingForwarder) Pair() session.Pair { return awaitingPair{} }
+
+type awaitingPair struct{ closingPair }
+
+func (awaitingPair) IsAwaited(session.Channel) bool { return true }
 
 func TestServiceWaitsForASilentClientAsWithoutASession(t *testing.T) {
 	const timeout, code = 5 * time.Second, wsproto.CodeServiceRestart

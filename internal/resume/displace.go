@@ -64,7 +64,7 @@ func (a *absence) refresh() {
 
 func (a *absence) review() {
 	a.refresh()
-	if holder, ok := session.Served(a.session).(SlotHolder); ok && holder.PromiseSlot() {
+	if holder, ok := a.session.Served().(SlotHolder); ok && holder.PromiseSlot() {
 		a.displace()
 	}
 }

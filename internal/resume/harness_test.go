@@ -65,6 +65,7 @@ func (o *owner) wantNothingLeft() {
 
 // A service stands for a proxy with its backend, and is the receiver of its latest session.
 type service struct {
+	session.Terminal
 	ch       session.Channel
 	got      []string
 	partial  string

@@ -14,8 +14,8 @@ func (s *Socket) onClientEnd(code wsproto.Code, reason []byte) {
 	} else {
 		s.acknowledge()
 	}
-	service, ok := session.Served(s).(session.CloseForwarder)
-	if ok && s.State == session.StateOpen && s.link != nil && service.ForwardClose(s, code, reason) {
+	service := s.recv.Pair()
+	if service != nil && s.State == session.StateOpen && s.link != nil && service.ForwardClose(s, code, reason) {
 		s.code = code
 		s.flags &^= endDue
 		s.CountAsClosing()

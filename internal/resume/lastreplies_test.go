@@ -5,16 +5,18 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A forwarder is a service whose backend takes part in the closing handshake.
 type forwarder struct{ *service }
 
-func (forwarder) ForwardClose(session.Channel, wsproto.Code, []byte) bool { return true }
-func (forwarder) IsAwaited(session.Channel) bool                          { return false }
-func (forwarder) AnswerFor(session.Channel)                               {}
-func (forwarder) StillClosing(session.Channel)                            {}
+func (forwarder) Pair() session.Pair { return closingPair{} }
+
+type closingPair struct{ sessiontest.Idle }
+
+func (closingPair) ForwardClose(session.Channel, wsproto.Code, []byte) bool { return true }
 
 func (o *owner) beginAndClose() *peer {
 	p := o.begin()

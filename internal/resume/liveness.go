@@ -9,8 +9,6 @@ import (
 
 // This file has the signs of life of a [Socket], in both directions.
 
-var _ session.ProgressReporter = (*socketLink)(nil)
-
 const (
 	// slowestLink is the rate in bytes a second at which a client is assumed to receive a message.
 	slowestLink = 4 << 10
@@ -20,7 +18,7 @@ const (
 	never time.Duration = math.MaxInt64
 )
 
-// ReportProgress implements [session.ProgressReporter].
+// ReportProgress implements [session.LinkReceiver].
 func (l *socketLink) ReportProgress(next int64) {
 	s := (*Socket)(l)
 	s.owed = 0

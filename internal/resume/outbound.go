@@ -137,10 +137,7 @@ func (s *Socket) Over() bool {
 // SetHighWater implements [session.Channel]. The window takes the place of that mark.
 func (s *Socket) SetHighWater(int) {}
 
-// IsResumable tells package session that a move would end more than a connection.
-func (*Socket) IsResumable() bool { return true }
-
-// SendSignal implements [session.Signaler].
+// SendSignal implements [session.Conversation].
 func (s *Socket) SendSignal(text []byte) bool {
 	if s.State != session.StateOpen || s.link == nil || s.is(linkMidway) {
 		return false

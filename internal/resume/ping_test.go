@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -16,8 +17,14 @@ type pinger struct {
 }
 
 func (p pinger) Open(session.Channel, *session.Request) session.Receiver { return p }
-func (p pinger) PingPeer(session.Channel) *session.WebSocket             { return p.socket.Link() }
-func (p pinger) ControlForwarded(session.Channel)                        {}
+func (p pinger) Pair() session.Pair                                      { return pingingPair{pinger: p} }
+
+type pingingPair struct {
+	sessiontest.Idle
+	pinger
+}
+
+func (p pingingPair) PingPeer(session.Channel) *session.WebSocket { return p.socket.Link() }
 
 func (w *wire) sayControl(op wsproto.Opcode, payload string) {
 	w.Handler.Data(wsproto.AppendMaskedFrame(nil, op, []byte(payload), [4]byte{}))

@@ -76,7 +76,14 @@ func (c *core) RemoteAddr() netip.AddrPort {
 
 func (c *core) setClient(a netip.AddrPort) { c.clientIP, c.clientPort = a.Addr().As16(), a.Port() }
 
-// AbsentFor is for [session.About].
+// Describe implements [session.Conversation].
+func (c *core) Describe(a *session.About) {
+	if d, isAbsent := c.AbsentFor(); isAbsent {
+		a.Absent = max(d, 1)
+	}
+}
+
+// AbsentFor returns for how long the session has been without its client.
 func (c *core) AbsentFor() (d time.Duration, isAbsent bool) {
 	if !c.isWaiting(absent) {
 		return 0, false

@@ -93,7 +93,7 @@ type SocketSnapshot struct {
 	Deflated                       bool
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [session.Conversation].
 func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
 	if !session.Reads(p, snapshotVersion) || s.is(deflated) && !session.Reads(p, session.DeflateSnapshot) {
 		return nil, false
@@ -114,14 +114,14 @@ func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
 	if _, isReleased := s.recv.(session.Discard); isReleased {
 		return k, true
 	}
-	k.Receiver, ok = session.KeepReceiver(s.recv, p)
+	k.Receiver, ok = s.recv.Keep(p)
 	return k, ok
 }
 
 // Busy is for [session.Kept].Busy: a service of another type cannot go on in the middle of a message.
 func (k *SocketSnapshot) Busy() bool { return k.Out.InMessage || k.InboxWaiting > 0 }
 
-// Evict is for [session.Evict]: the next program knows no returns, so the session ends for good.
+// Evict implements [session.Conversation]: the next program knows no returns, so the session ends for good.
 func (s *Socket) Evict() { s.terminate(wsproto.CodeServiceRestart, "") }
 
 // RestoreSocket continues a socket as a conversation of r.
@@ -184,7 +184,7 @@ type StreamSnapshot struct {
 	Signer          signer     // the same
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [session.Conversation].
 func (s *Stream) Keep(p session.Passage) (_ any, ok bool) {
 	if !session.Reads(p, snapshotVersion) {
 		return nil, false
@@ -222,7 +222,7 @@ func (s *Stream) snapshotAlone() *StreamSnapshot {
 	return k
 }
 
-// Keep implements [session.Keeper]. The stream has all the state.
+// Keep implements [session.Conversation]. The stream has all the state.
 func (l *streamLink) Keep(session.Passage) (any, bool) { return nil, true }
 
 // Busy is for [session.Kept].Busy: a service of another type cannot complete the response.

@@ -80,20 +80,33 @@ func (s *Socket) Protocol() string { return s.protocol.Value() }
 // IsDeflated reports whether each connection of the session has to agree to permessage-deflate.
 func (s *Socket) IsDeflated() bool { return s.is(deflated) }
 
-// Served is for [session.Served].
-func (s *Socket) Served() any { return s.recv }
+// Kind implements [session.Channel], as the following methods do.
+func (s *Socket) Kind() session.Kind { return session.KindResumable }
+func (s *Socket) Served() any        { return s.recv.Pair() }
+func (s *Socket) HasBacklog() bool {
+	return s.link != nil && (session.IsBehind(s.link.Connection()) || s.Over())
+}
+func (s *Socket) IsWaiting() bool              { return s.recv.IsWaiting() }
+func (s *Socket) Detach(wsproto.Code) bool     { return false }
+func (s *Socket) Drain(code wsproto.Code) bool { return s.CloseWrite(code, "") }
+func (s *Socket) Follows() bool                { return false }
+func (s *Socket) Link() *session.WebSocket     { return s.link }
+
+func (s *Socket) Describe(a *session.About) {
+	s.core.Describe(a)
+	a.Fenced = s.Discards()
+}
 
 // Connection returns the client's, or nil while it has none.
 func (s *Socket) Connection() session.Transport {
 	if s.link == nil {
 		return nil
 	}
-	return session.ConnectionOf(s.link)
+	return s.link.Connection()
 }
 
 // Reassign moves the session to the service and the options of r.
-func (s *Socket) Reassign(r *session.Route) {
-	session.Reassign(s, r)
+func (s *Socket) Reassign(r *session.Route, _ session.ClaimHolder) {
 	if s.link != nil {
 		s.link.ReassignLink(s)
 	}
@@ -106,11 +119,9 @@ func (s *Socket) Abort() {
 	s.terminate(wsproto.CodeAbnormal, lostReason)
 }
 
-// Revoke implements [session.Revoker]: nothing more passes in either direction.
+// Revoke implements [session.Conversation]: nothing more passes in either direction.
 func (s *Socket) Revoke(code wsproto.Code, reason string) {
-	if held, ok := session.Served(s).(session.Withholder); ok {
-		held.DropHeld()
-	}
+	session.DropHeld(s.recv)
 	s.terminate(code, reason)
 }
 

@@ -101,7 +101,7 @@ func (s *Socket) limitLastMessages() {
 // closingPeer counts an E that waits for the window as a pause: the client cannot answer yet.
 func (s *Socket) closingPeer() *session.ClosingPeer {
 	p := &session.ClosingPeer{
-		Side: session.ClientSide, Channel: s, Transport: s.Connection(), Sent: &s.Out, Received: s.In, IsPaused: s.is(paused) || s.unsent > 0,
+		Side: session.ClientSide, Channel: s, Pair: s.recv.Pair(), Transport: s.Connection(), Sent: &s.Out, Received: s.In, IsPaused: s.is(paused) || s.unsent > 0,
 	}
 	if s.link != nil { // which counts a message before it is whole
 		p.Received.Bytes, p.IsInMessage = s.link.In.Bytes, s.link.IsReceiving()

@@ -55,7 +55,7 @@ func (l *socketLink) Drained(session.Channel) {
 	s.flush()
 }
 
-// ForwardClose implements [session.CloseForwarder]. The Close frame of a client that may not know yet that it has a session
+// ForwardClose implements [session.Forwarder]. The Close frame of a client that may not know yet that it has a session
 // stands for its E.
 func (l *socketLink) ForwardClose(_ session.Channel, code wsproto.Code, reason []byte) bool {
 	s := (*Socket)(l)
@@ -71,10 +71,11 @@ func (l *socketLink) ForwardClose(_ session.Channel, code wsproto.Code, reason [
 	return true
 }
 
-// IsAwaited, StillClosing and AnswerFor implement [session.CloseForwarder]. No other end waits for the Close frame of a link.
-func (*socketLink) IsAwaited(session.Channel) bool { return false }
-func (*socketLink) StillClosing(session.Channel)   {}
-func (*socketLink) AnswerFor(session.Channel)      {}
+// Connected implements [session.Receiver], as the following methods do. The socket speaks for its link.
+func (*socketLink) Connected(session.Channel)        {}
+func (*socketLink) Pair() session.Pair               { return nil }
+func (*socketLink) IsWaiting() bool                  { return false }
+func (*socketLink) Keep(session.Passage) (any, bool) { return nil, false }
 
 // Closed implements [session.LinkReceiver]. Any other Close frame ends no session, because proxies invent them.
 func (l *socketLink) Closed(session.Channel, wsproto.Code, []byte) {

@@ -131,7 +131,7 @@ const minRead = 128
 // record, and the shortest chunk only the head.
 var maxGrowth = [...]int{inEvents: 16, inBytes: 4}
 
-// ReadSize implements [session.ReadSizer]. While no history may be dropped, a read has to fit the window.
+// ReadSize limits the next read from the backend. While no history may be dropped, a read has to fit the window.
 func (b streamBody) ReadSize(most int) int {
 	s := b.stream
 	if s.link != nil && !s.getsAcks() {
@@ -324,11 +324,18 @@ func (s *Stream) Close(wsproto.Code, string) { s.discard(session.ByServer) }
 // Target returns what the first request has asked the router for.
 func (s *Stream) Target() session.Target { return cmp.Or(s.target, session.TargetOf(s)) }
 
-// Tunnels is for [session.IsRequest].
-func (s *Stream) Tunnels() bool { return false }
+// Kind implements [session.Conversation], as the following methods do. The old site finishes the response after a reload.
+func (s *Stream) Kind() session.Kind                           { return session.KindRequest }
+func (s *Stream) Served() any                                  { return s.source }
+func (s *Stream) HasBacklog() bool                             { return session.IsBehind(s.Connection()) }
+func (s *Stream) IsWaiting() bool                              { return s.source != nil && s.source.IsWaiting() }
+func (s *Stream) Reassign(*session.Route, session.ClaimHolder) {}
+func (s *Stream) Evict()                                       { s.discard(session.ByServer) }
+func (s *Stream) Revoke(wsproto.Code, string)                  { s.discard(session.ByServer) }
+func (s *Stream) SendSignal([]byte) bool                       { return false }
+func (s *Stream) Detach(wsproto.Code) bool                     { return false }
 
-// Served is for [session.Served].
-func (s *Stream) Served() any { return s.source }
-
-// Reassign counts the stream with r. The old site finishes the response.
-func (s *Stream) Reassign(r *session.Route) { session.Reassign(s, r) }
+func (s *Stream) Drain(wsproto.Code) bool {
+	s.discard(session.ByServer)
+	return true
+}

@@ -13,14 +13,17 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
-	"github.com/kzfast/kzfast/wsproto"
 )
+
+// A stub yields to the methods of [session.Responded].
+type stub struct{ sessiontest.Stub }
 
 // A visit is a request of the client.
 type visit struct {
 	session.Responded
-	session.Entry
+	stub
 	visitor session.Visitor
 	fields  []http1.Field
 	body    bytes.Buffer
@@ -33,8 +36,7 @@ func (v *visit) TakeTarget() session.Target                      { return "" }
 func (v *visit) Over() bool                                      { return false }
 func (v *visit) End()                                            { v.end = "complete" }
 func (v *visit) Cut()                                            { v.end = "cut" }
-func (v *visit) Close(wsproto.Code, string)                      {}
-func (v *visit) Connection() session.Transport                   { return nil }
+func (v *visit) Kind() session.Kind                              { return session.KindRequest }
 func (v *visit) Keep(session.Passage) (any, bool)                { return nil, false } // as over HTTP/2
 func (v *visit) RespondUnsized(_ int, _ []byte, f []http1.Field) { v.fields = f }
 

@@ -16,8 +16,6 @@ import (
 type ClientVisit interface {
 	session.Visit
 	session.Conversation
-	session.Keeper
-	Connection() session.Transport
 	// TakeTarget returns the target of the request, which the visit then forgets.
 	TakeTarget() session.Target
 	// RespondUnsized is Respond for a body that the visit has to frame.
@@ -29,7 +27,9 @@ type ClientVisit interface {
 type streamLink Stream
 
 // Content implements [session.Visitor]. A return may repeat the body of the first request, which nobody needs.
-func (l *streamLink) Content([]byte, bool) {}
+func (l *streamLink) Content([]byte, bool)           {}
+func (l *streamLink) Abandoned(session.Conversation) {}
+func (l *streamLink) IsWaiting() bool                { return false }
 
 // Drained implements [session.Visitor].
 func (l *streamLink) Drained() {

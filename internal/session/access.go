@@ -34,25 +34,13 @@ func (u *BackendUse) Add(later BackendUse) {
 	}
 }
 
-// An Abandonable is a [Visitor] that wants to know of a client's departure before the access log has its line.
-type Abandonable interface {
-	// Abandoned is called before Left, if the visit ends early.
-	Abandoned(visit Conversation)
-}
-
-// A loggedRequest is a conversation that writes its own line of the access log.
-type loggedRequest interface {
-	LogBackend(BackendUse)
-	Access() *Access
-}
-
 // LogBackend adds u to the access log's line for client, which is a [Channel], a [Visit] or nil.
 func (w *Worker) LogBackend(client any, u BackendUse) {
 	if w.Ended == nil {
 		return
 	}
 	switch c := client.(type) {
-	case loggedRequest:
+	case interface{ LogBackend(BackendUse) }: // a request, which writes its own line
 		c.LogBackend(u)
 	case Conversation:
 		a := w.accesses[c.entry()]
@@ -83,8 +71,10 @@ func (w *Worker) setAccess(e *Entry, a Access) {
 
 // accessOf returns nil if nothing is noted for c.
 func (w *Worker) accessOf(c Conversation) *Access {
-	if r, ok := c.(loggedRequest); ok && !IsRequest(c) { // an upgraded connection
-		return r.Access()
+	if c.Kind() == KindBridge {
+		if own := w.about(c).Access; own != (Access{}) { // an upgraded request has its own record
+			return new(own)
+		}
 	}
 	if a, ok := w.accesses[c.entry()]; ok {
 		return new(a)

@@ -1,15 +1,13 @@
 package session
 
 import (
-	"net/netip"
-
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Channel is one conversation with a client as a service sees it, whatever
-// carries it: a WebSocket, one inside an extended handshake, an emulated one,
-// an event stream or a TCP connection.
+// A Channel is a session that carries messages to and from a service: a WebSocket, a resumable or an emulated one, an
+// event stream, a TCP connection or datagrams.
 type Channel interface {
+	Conversation
 	// SendFrame sends a message, a fragment of one, or a chunk of a frame
 	// whose other chunks follow or went before. The frame is only read, and
 	// only during the call; its Data may alias what the service was given.
@@ -25,14 +23,14 @@ type Channel interface {
 	// read already may still be delivered, at most one read buffer.
 	Pause()
 	Resume()
-	// Close ends the conversation in order, after what is queued. Abort
-	// cuts it.
-	Close(code wsproto.Code, reason string)
+	// Abort cuts the session, and drops what is queued.
 	Abort()
+	// Follows reports whether the client has opted in to [Positions].
+	Follows() bool
+	// Link returns the WebSocket that carries the session's pings at the moment, or nil.
+	Link() *WebSocket
 	// Worker is the loop's worker, for dialling and timers.
 	Worker() *Worker
-	// RemoteAddr is the client's address.
-	RemoteAddr() netip.AddrPort
 }
 
 // A Receiver is a service's side of one conversation, or one value for all
@@ -48,40 +46,28 @@ type Receiver interface {
 	// the peer's, or the code that describes how the stream ended; reason is
 	// valid until Closed returns.
 	Closed(ch Channel, code wsproto.Code, reason []byte)
+
+	// Connected says that a dialed channel has been connected.
+	Connected(ch Channel)
+	// Pair returns the receiver as a [Pair] if it joins a client to a backend, and nil otherwise.
+	Pair() Pair
+	// IsWaiting and Keep are those of [Conversation].
+	IsWaiting() bool
+	Keep(p Passage) (kept any, ok bool)
 }
+
+// Terminal is embedded by a [Receiver] that is itself the final end of its messages.
+type Terminal struct{}
+
+// Connected implements [Receiver], as the following methods do.
+func (Terminal) Connected(Channel)        {}
+func (Terminal) Pair() Pair               { return nil }
+func (Terminal) IsWaiting() bool          { return false }
+func (Terminal) Keep(Passage) (any, bool) { return nil, false }
 
 // A Service accepts the conversations of one or more accept URIs.
 type Service interface {
 	// Open begins a conversation. The service may send at once. A nil
 	// Receiver refuses: the channel was closed by the service.
 	Open(ch Channel, o *Request) Receiver
-}
-
-// A Wrapper is a [Receiver] that stands between a conversation and the receiver of its service.
-//
-// Optional interfaces are looked up on [Served], so a wrapper need not forward them. Only those that handle frames,
-// [Forwarder] and [ProgressReporter], are looked up on the outermost receiver: a heartbeat has to read every frame.
-type Wrapper interface{ Unwrap() Receiver }
-
-// Served is what a service has made for a conversation: its [Receiver], or its [Visitor]; nil for one that no service
-// has, as those that go on at another member.
-func Served(c Conversation) any { return Unwrap(outermost(c)) }
-
-// Unwrap returns a [Receiver] or [Visitor] without any [Wrapper] around it.
-func Unwrap(served any) any {
-	for {
-		w, ok := served.(Wrapper)
-		if !ok {
-			return served
-		}
-		served = w.Unwrap()
-	}
-}
-
-// outermost is [Served] with any [Wrapper] around it.
-func outermost(c Conversation) any {
-	if s, ok := c.(interface{ Served() any }); ok {
-		return s.Served()
-	}
-	return nil
 }

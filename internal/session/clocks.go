@@ -22,6 +22,7 @@ const (
 type ClosingPeer struct {
 	Side      Side
 	Channel   Channel   // nil if no service decodes its messages
+	Pair      Pair      // nil if no other end can wait for its answer
 	Transport Transport // nil if it has no connection of its own
 	Sent      *Output
 	Received  Volume
@@ -33,11 +34,9 @@ type ClosingPeer struct {
 }
 
 // awaiter returns the service if its other end waits for the peer's answer, and nil otherwise.
-func (p *ClosingPeer) awaiter() CloseForwarder {
-	if c, ok := p.Channel.(Conversation); ok {
-		if r, ok := Served(c).(CloseForwarder); ok && r.IsAwaited(p.Channel) {
-			return r
-		}
+func (p *ClosingPeer) awaiter() Pair {
+	if p.Pair != nil && p.Pair.IsAwaited(p.Channel) {
+		return p.Pair
 	}
 	return nil
 }

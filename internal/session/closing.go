@@ -26,18 +26,6 @@ type Closing struct {
 	hasAll    bool // the peer has closed the connection without a Close frame, but after receiving ours, and had no backlog
 }
 
-// A CloseForwarder is a [Receiver] that passes the Close frame of a peer on, behind that peer's messages.
-type CloseForwarder interface {
-	// ForwardClose reports whether it has done so. It may then go on sending to from, and has to close it in the end.
-	ForwardClose(from Channel, code wsproto.Code, reason []byte) bool
-	// IsAwaited reports whether the other end waits for the answer of slow.
-	IsAwaited(slow Channel) bool
-	// StillClosing shows that end, which may be a gateway with a [CloseClock] of its own, that slow still has time.
-	StillClosing(slow Channel)
-	// AnswerFor answers that end in the place of slow, which has been sent nothing that it could confirm.
-	AnswerFor(slow Channel)
-}
-
 // ReportProgress sends a sign of life to a peer that awaits our answer.
 func (s *WebSocket) ReportProgress() {
 	if s.AwaitsAnswer() && !s.t.Over() {
@@ -145,7 +133,7 @@ func (s *WebSocket) cut() {
 	s.t.Close()
 }
 
-// AnswerClose echoes the Close frame that a [CloseForwarder] has taken.
+// AnswerClose echoes the Close frame that a [Forwarder] has taken.
 func (s *WebSocket) AnswerClose() {
 	if s.AwaitsAnswer() {
 		s.Close(s.closing().Peer.Code, s.closing().Peer.Reason)
@@ -154,7 +142,7 @@ func (s *WebSocket) AnswerClose() {
 
 // cutIfOrphaned ends a peer that awaits an answer, if a service of another type has replaced the one that owed it.
 func (s *WebSocket) cutIfOrphaned() {
-	if _, forwards := Served(s).(CloseForwarder); !forwards && s.AwaitsAnswer() && s.closing().Own.Code == 0 {
+	if s.forwarder() == nil && s.AwaitsAnswer() && s.closing().Own.Code == 0 {
 		s.Loses()
 		s.Close(wsproto.CodeAbnormal, "")
 	}
@@ -182,11 +170,11 @@ func (s *WebSocket) onClose(payload []byte) {
 		s.Fail(err)
 		return
 	}
-	forwarder, forwards := Served(s).(CloseForwarder)
+	forwarder := s.forwarder()
 	if s.Ends(ByClient); len(reason) > 0 && !s.hasBegunClosing() {
 		s.note(Ending{Reason: string(reason)})
 	}
-	if !forwards && !s.hasBegunClosing() && !s.out.inFrame { // the commonest case allocates nothing
+	if forwarder == nil && !s.hasBegunClosing() && !s.out.inFrame { // the commonest case allocates nothing
 		s.payControl()
 		s.writeClose(code, reason)
 		s.finish(code, reason, nil)
@@ -199,7 +187,7 @@ func (s *WebSocket) onClose(payload []byte) {
 	switch {
 	case c.Own.Code != 0:
 		s.advanceClosing()
-	case forwards && forwarder.ForwardClose(s, code, reason):
+	case forwarder != nil && forwarder.ForwardClose(s, code, reason):
 		s.CountAsClosing()
 	default:
 		s.CloseWrite(code, c.Peer.Reason)
@@ -211,7 +199,7 @@ func (s *WebSocket) IsReceiving() bool { return !s.decoder().Idle() }
 
 func (s *WebSocket) closingPeer() *ClosingPeer {
 	return &ClosingPeer{
-		Side: s.side(), Channel: s, Transport: s.t, Sent: &s.Out, Received: s.In,
+		Side: s.side(), Channel: s, Pair: s.recv.Pair(), Transport: s.t, Sent: &s.Out, Received: s.In,
 		IsPaused: s.silence&paused != 0, IsIgnored: s.Discards(), IsInMessage: s.IsReceiving(), IsInFrame: s.State == StateOpen,
 	}
 }
@@ -284,7 +272,7 @@ func (s *WebSocket) Fail(err error) {
 	} else {
 		s.Tally.Faults.Count(int(code), 1)
 		s.closing().tooBig = code == wsproto.CodeTooBig
-		if r, ok := Served(s).(LinkReceiver); ok {
+		if r := s.linkReceiver(); r != nil {
 			r.ReportFault(code)
 		}
 		s.writeClose(code, nil)

@@ -60,8 +60,7 @@ func (c *compression) inflateNow(s *WebSocket, f *wsproto.Frame, op wsproto.Opco
 
 // mayPass reports whether the receiver of s takes compressed messages.
 func (c *compression) mayPass(s *WebSocket) bool {
-	_, reads := s.recv.(*heartbeat)
-	return c.passes && !reads
+	return c.passes && s.heartbeat() == nil
 }
 
 // decode checks a message, and returns its content in a buffer, which the caller gives back even after an error. That is
@@ -117,17 +116,14 @@ func (c *compression) harmless(op wsproto.Opcode, deflated []byte, pause wsproto
 // PassDeflated has a client's compressed messages delivered as they are if far, a connection to a back end,
 // takes such. Messages that far delivers may go to the client in any case.
 func PassDeflated(near, far Channel) {
-	n, ok := near.(*WebSocket)
-	if !ok || n.extra == nil || n.extra.deflate == nil {
-		return
+	if n := near.Link(); near.Kind() == KindWebSocket && n.extra != nil && n.extra.deflate != nil {
+		n.extra.deflate.passes = Deflates(far)
 	}
-	n.extra.deflate.passes = Deflates(far)
 }
 
 // Deflates reports whether far, a connection to a backend or nil, has agreed to permessage-deflate.
 func Deflates(far Channel) bool {
-	f, ok := far.(*WebSocket)
-	return ok && f.dials() && f.extra.dialed.deflates
+	return far != nil && far.Kind() == KindWebSocket && far.Link().dials() && far.Link().extra.dialed.deflates
 }
 
 // DeflateSnapshot is the first version of the snapshot whose readers let a backend compress for a client that has a

@@ -26,11 +26,7 @@ var (
 )
 
 // Exceeds says that ch is closed next because of the limit that cause names.
-func Exceeds(ch Channel, cause error) {
-	if c, ok := ch.(Conversation); ok {
-		c.entry().Fails(cause)
-	}
-}
+func Exceeds(ch Channel, cause error) { ch.entry().Fails(cause) }
 
 // defaultQueue is the engine's limit for the bytes queued on one connection.
 const defaultQueue = 16 << 20
@@ -39,13 +35,7 @@ const defaultQueue = 16 << 20
 // messages are streamed, but compressed and emulated ones are written whole.
 func fitQueue(far Channel, r *Route) {
 	limit := int(min(2*min(r.Options.Limits.MaxMessage, 1<<30), 1<<31-1))
-	if limit <= defaultQueue {
-		return
-	}
-	switch far := far.(type) {
-	case *WebSocket:
-		far.t.SetLimit(limit)
-	case *Stream:
-		far.t.SetLimit(limit)
+	if t := far.Connection(); t != nil && limit > defaultQueue {
+		t.SetLimit(limit)
 	}
 }

@@ -64,6 +64,7 @@ func compressedFrame(payload []byte) []byte {
 
 // A counter is a service that counts what it is given.
 type counter struct {
+	Terminal
 	echoService
 	bytes, largest, messages int
 }

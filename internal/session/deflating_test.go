@@ -16,7 +16,10 @@ import (
 func init() { columns.Register("sayer", new(sayer)) }
 
 // A sayer is a service, and its side of a conversation in which the test has the word.
-type sayer struct{ ch Channel }
+type sayer struct {
+	Terminal
+	ch Channel
+}
 
 func (s *sayer) Open(ch Channel, _ *Request) Receiver               { s.ch = ch; return s }
 func (s *sayer) Frame(Channel, *wsproto.Frame)                      {}

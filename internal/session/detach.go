@@ -6,12 +6,6 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Detacher is a [Conversation] that may carry a resumable session of a gateway behind this one.
-type Detacher interface {
-	// Detach disconnects the client if it will continue that session on a new connection, and reports whether it has.
-	Detach(code wsproto.Code) bool
-}
-
 // minDetachAge keeps a client whose load balancer sends it back to a draining member from reconnecting all the time.
 const minDetachAge = time.Second
 
@@ -19,8 +13,8 @@ const minDetachAge = time.Second
 func DetachSome(workers []*Worker, n int, code wsproto.Code) {
 	share(workers, n, func(w *Worker, q *quota) {
 		w.Walk(func(c Conversation) bool {
-			if d, ok := c.(Detacher); ok && c.entry().State == StateOpen && w.age(c.entry()) >= minDetachAge {
-				q.spend(func() bool { return d.Detach(code) })
+			if c.entry().State == StateOpen && w.age(c.entry()) >= minDetachAge {
+				q.spend(func() bool { return c.Detach(code) })
 			}
 			return !q.isSpent()
 		}, nil)

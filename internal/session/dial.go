@@ -20,12 +20,11 @@ type Dialed interface {
 	// a Close frame said so or we ended it, [io.EOF] for the orderly end of a raw
 	// stream, else what went wrong.
 	Cause() error
-}
-
-// A Connecter is a [Receiver] that wants to know when a dialled channel has
-// been connected.
-type Connecter interface {
-	Connected(ch Channel)
+	// WasReached reports whether the backend has accepted the connection of a handshake, whatever became of that.
+	WasReached() bool
+	// Rehome gives the channel a new receiver. d and to are how WebSockets to its backend are opened from now on; d is nil
+	// if the backend is not configured any more.
+	Rehome(recv Receiver, d *Dialing, to DialInfo)
 }
 
 // Dialing is how to open WebSockets to one back end. It is shared, and
@@ -69,7 +68,7 @@ var (
 var agent = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
 
 // DialWebSocket connects and shakes hands as d says, offering protocol
-// unless it is empty. recv, which may be a [Connecter], gets the conversation's
+// unless it is empty. recv gets the conversation's
 // events. Any answer but a 101 that fits, and a redirect that d follows, ends it.
 func DialWebSocket(w *Worker, to DialInfo, d *Dialing, protocol string, recv Receiver) *WebSocket {
 	shake := new(wsproto.Handshake)
@@ -154,7 +153,7 @@ func (h handshake) Connected() {
 	}
 }
 
-// WasReached reports whether the backend has accepted the connection, whatever became of the handshake.
+// WasReached implements [Dialed].
 func (s *WebSocket) WasReached() bool { return s.extra.dialed.reached }
 
 // AwaitsResponse reports whether the backend has accepted the connection, and has yet to respond to the handshake.
@@ -206,7 +205,7 @@ func (h handshake) Data(p []byte) {
 		s.t.Abort()
 		return
 	}
-	if c, ok := Served(s).(HandshakeObserver); ok {
+	if c := s.recv.Pair(); c != nil {
 		c.HandshakeAccepted(&r, protocol)
 	}
 	if d.hasFailedOffer {
@@ -220,9 +219,7 @@ func (h handshake) Data(p []byte) {
 	s.t.SetHandler(s)
 	s.silence.heard(s.Worker())
 	s.arm()
-	if c, ok := Served(s).(Connecter); ok {
-		c.Connected(s)
-	}
+	s.recv.Connected(s)
 	if n < len(rest.B) {
 		s.Data(rest.B[n:])
 	}
@@ -232,8 +229,8 @@ func (h handshake) Data(p []byte) {
 // refused gives an answer that opens no WebSocket to the receiver, and reports whether that waits
 // for more of it.
 func (h handshake) refused(r *http1.Response, content []byte, ended bool) bool {
-	c, ok := Served(h.WebSocket).(HandshakeObserver)
-	return ok && c.HandshakeRejected(r, content, ended)
+	c := h.recv.Pair()
+	return c != nil && c.HandshakeRejected(r, content, ended)
 }
 
 // ends gives the receiver what has come of an answer that goes on until the connection ends.
@@ -258,7 +255,7 @@ func (h handshake) CanRepeat() bool { return true }
 
 // Timeout implements [Handler].
 func (h handshake) Timeout() {
-	if q, ok := Served(h.WebSocket).(HandshakeObserver); ok && h.extra.dialed.ConnectTimeout == 0 && h.WasReached() && h.heldBytes() == nil && q.IsQueued() {
+	if q := h.recv.Pair(); q != nil && h.extra.dialed.ConnectTimeout == 0 && h.WasReached() && h.heldBytes() == nil && q.IsQueued() {
 		h.t.SetTimeout(time.Second)
 		return
 	}

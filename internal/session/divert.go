@@ -14,12 +14,6 @@ type Divertible interface {
 	Divert(to Visit)
 }
 
-// A ReadSizer is a diverted [Visit] that keeps the body, and so limits the reads from the backend.
-type ReadSizer interface {
-	// ReadSize returns the size of the next read, from 1 to most.
-	ReadSize(most int) int
-}
-
 // Responded has those methods of a [Visit] that do nothing once the request is complete and the response has begun.
 // A type that embeds it adds Worker, Write, Over, End and Cut.
 type Responded struct{}

@@ -28,7 +28,7 @@
 //	open        AnswerClose, Close │               the peer's Close │
 //	  │                            │                                ▼
 //	  └─────────────────────▶ awaits answer                       ended
-//	    the peer's Close, if a [CloseForwarder] takes it
+//	    the peer's Close, if a [Forwarder] takes it
 //
 // Without a forwarder the peer's Close frame is echoed at once. From due on, a
 // [CloseClock] runs. After CloseWrite the peer's messages are still delivered,

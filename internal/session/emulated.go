@@ -53,7 +53,7 @@ type Emulated struct {
 }
 
 // Dial connects and opens a WebSocket as d says, offering protocol unless it is empty.
-// recv, which may be a [Connecter], gets the conversation's events.
+// recv gets the conversation's events.
 func (d *Dialing) Dial(w *Worker, to DialInfo, protocol string, recv Receiver) Dialed {
 	if !d.Emulated {
 		return DialWebSocket(w, to, d, protocol, recv)
@@ -97,9 +97,7 @@ func (e *Emulated) created(content []byte) (err error) {
 	}
 	e.down = e.askDown(nil)
 	e.listen()
-	if c, ok := Unwrap(e.recv).(Connecter); ok {
-		c.Connected(e)
-	}
+	e.recv.Connected(e)
 	e.flush()
 	return nil
 }
@@ -142,14 +140,33 @@ func (e *Emulated) Resume() {
 	}
 }
 
-// RemoteAddr implements [Channel].
-func (e *Emulated) RemoteAddr() netip.AddrPort { return e.to.Addr }
+// Kind implements [Dialed], as the following methods do. A connection to a backend follows its client through reloads,
+// upgrades and drains.
+func (e *Emulated) Kind() Kind                   { return KindEmulated }
+func (e *Emulated) Connection() Transport        { return nil }
+func (e *Emulated) Served() any                  { return e.recv.Pair() }
+func (e *Emulated) Describe(*About)              {}
+func (e *Emulated) HasBacklog() bool             { return e.Over() }
+func (e *Emulated) IsWaiting() bool              { return false }
+func (e *Emulated) Reassign(*Route, ClaimHolder) {}
+func (e *Emulated) Evict()                       { e.Abort() }
+func (e *Emulated) Revoke(wsproto.Code, string)  { e.Abort() }
+func (e *Emulated) SendSignal([]byte) bool       { return false }
+func (e *Emulated) Detach(wsproto.Code) bool     { return false }
+func (e *Emulated) Drain(wsproto.Code) bool      { return false }
+func (e *Emulated) Follows() bool                { return false }
+func (e *Emulated) Link() *WebSocket             { return nil }
+func (e *Emulated) RemoteAddr() netip.AddrPort   { return e.to.Addr }
+func (e *Emulated) WasReached() bool             { return e.reached }
+func (e *Emulated) Cause() error                 { return e.cause }
 
-// WasReached reports whether the backend has accepted a connection, whatever became of the request on it.
-func (e *Emulated) WasReached() bool { return e.reached }
-
-// Cause implements [Dialed].
-func (e *Emulated) Cause() error { return e.cause }
+func (e *Emulated) Rehome(recv Receiver, d *Dialing, to DialInfo) {
+	e.recv = recv
+	if d != nil && d.Emulated { // else it needs the old one for its further requests
+		to.Addr = e.to.Addr
+		e.Dialing, e.to = d, to
+	}
+}
 
 // Close implements [Channel]. An emulated WebSocket has no close codes.
 func (e *Emulated) Close(wsproto.Code, string) {

@@ -103,8 +103,8 @@ func (e *Entry) isIncomplete() bool { return e.Worker().endings.pending[e].Incom
 
 // Loses is [Entry.Loses] for a service, whose client may be nil.
 func Loses(ch Channel) {
-	if c, ok := ch.(Conversation); ok {
-		c.entry().Loses()
+	if ch != nil {
+		ch.entry().Loses()
 	}
 }
 

@@ -10,18 +10,6 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Conversation is one with a client, whatever carries it: a WebSocket, an
-// emulated one, an event stream, a tunnel to another member, a raw connection or the
-// datagrams of one address. It embeds an [Entry], by which its loop's [Worker] lists it.
-type Conversation interface {
-	// Close ends the conversation in order, and tells the client the code if there is
-	// a way to.
-	Close(code wsproto.Code, reason string)
-	// RemoteAddr is the client's address.
-	RemoteAddr() netip.AddrPort
-	entry() *Entry
-}
-
 // An Entry is what a worker knows of a conversation. What few have stands in the
 // worker's maps instead: an idle WebSocket has no byte to spare.
 type Entry struct {
@@ -165,19 +153,15 @@ func (e *Entry) endsWith(why End, cause error) {
 }
 
 // Because says why ch is closed next.
-func Because(ch Channel, why End) {
-	if c, ok := ch.(Conversation); ok {
-		c.entry().Ends(why)
-	}
-}
+func Because(ch Channel, why End) { ch.entry().Ends(why) }
 
-// LoginOf says who has logged in to ch, "" for nobody, and how long ago.
+// LoginOf says who has logged in to ch, which may be nil, "" for nobody, and how long ago.
 func LoginOf(ch Channel) (user string, age time.Duration) {
-	if c, ok := ch.(Conversation); ok {
-		w, e := ch.Worker(), c.entry()
-		return w.users[e], w.age(e)
+	if ch == nil {
+		return "", 0
 	}
-	return "", 0
+	w, e := ch.Worker(), ch.entry()
+	return w.users[e], w.age(e)
 }
 
 // Fails says that the conversation ends because of err. nil is no reason.
@@ -242,13 +226,11 @@ func (w *Worker) Answered(c Conversation) {
 // Serves says that far, a connection to a back end, is there for the client of near from
 // now on, and counts with its service.
 func Serves(far, near Channel) {
-	f, isFar := far.(Conversation)
-	n, isNear := near.(Conversation)
-	if !isFar || !isNear || f.entry().Tally.Route != nil {
+	e := far.entry()
+	if e.Route() != nil {
 		return
 	}
-	e := f.entry()
-	e.Tally = e.Worker().tally(n.entry().Route(), dialedBy(far), true)
+	e.Tally = e.Worker().tally(near.entry().Route(), dialedBy(far), true)
 	e.Tally.Opened++
 	e.began = e.Worker().moment()
 	fitQueue(far, e.Route())
@@ -256,10 +238,10 @@ func Serves(far, near Channel) {
 
 // dialedBy is what carries a connection to a back end.
 func dialedBy(far Channel) Carrier {
-	switch far.(type) {
-	case *WebSocket:
+	switch far.Kind() {
+	case KindWebSocket:
 		return WebSockets
-	case *Emulated:
+	case KindEmulated:
 		return Emulations
 	}
 	return Raw
@@ -331,17 +313,7 @@ func (w *Worker) about(c Conversation) About {
 		Opened: w.began.Add(time.Duration(e.began) * Tick), Age: w.age(e), In: e.In, Out: e.Out.Volume(),
 		Balanced: e.Arrival != Direct, Closing: e.State != StateOpen, Fenced: e.State != StateOpen,
 	}
-	if s, ok := c.(*WebSocket); ok {
-		a.Heard = w.Loop.Now().Add(-s.silence.lasts(w))
-	}
-	if s, ok := c.(GracefulCloser); ok {
-		a.Fenced = s.Discards()
-	}
-	if r, ok := c.(interface{ AbsentFor() (time.Duration, bool) }); ok {
-		if d, isAbsent := r.AbsentFor(); isAbsent {
-			a.Absent = max(d, 1)
-		}
-	}
+	c.Describe(&a)
 	return a
 }
 

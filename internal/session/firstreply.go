@@ -6,11 +6,10 @@ import "time"
 // left. It returns 0 for any other.
 func WaitedForFirstReply(client any) time.Duration {
 	const closeFrameBytes, maxLoginBytes = 8, 8 << 10 // an upgraded connection counts its Close frames too
-	c, ok := client.(Conversation)
-	if !ok {
+	e := entryOf(client)
+	if e == nil {
 		return 0
 	}
-	e := c.entry()
 	hasSent := e.In.Messages > 0 || e.In.Bytes > closeFrameBytes
 	hasReply := !e.Out.IsEmpty() || e.Out.Volume().Bytes > closeFrameBytes
 	if !hasSent || hasReply || e.In.Bytes > maxLoginBytes || e.end != notEnded && e.end != ByClient && e.end != ByFault {

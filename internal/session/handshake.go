@@ -29,15 +29,3 @@ type HandshakeResponse struct {
 
 	FromBackend bool // a status other than 101 is the backend's own, which no error page replaces
 }
-
-// A HandshakeObserver is a [Connecter] that sees the backend's response to the handshake. The arguments are valid only
-// during the call.
-type HandshakeObserver interface {
-	// HandshakeAccepted comes before Connected.
-	HandshakeAccepted(r *http1.Response, protocol string)
-	// HandshakeRejected gets any response but a 101, with the body so far. Unless the body has ended, it reports whether
-	// it waits for more. Closed follows.
-	HandshakeRejected(r *http1.Response, body []byte, ended bool) (waits bool)
-	// IsQueued reports whether the handshake awaits its turn at a busy backend. The default timeout does not end that wait.
-	IsQueued() bool
-}

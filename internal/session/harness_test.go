@@ -85,6 +85,7 @@ func (datagramPath) CarriesDatagrams() bool { return true }
 
 // echoService answers as service/echo does.
 type echoService struct {
+	Terminal
 	opened int
 	closed []wsproto.Code
 }

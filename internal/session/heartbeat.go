@@ -20,6 +20,12 @@ type heartbeat struct {
 	text     []byte
 }
 
+// heartbeat returns that of s, or nil.
+func (s *WebSocket) heartbeat() *heartbeat {
+	h, _ := s.recv.(*heartbeat)
+	return h
+}
+
 // maxWord is the longest word of a client, in bytes.
 const maxWord = 32
 
@@ -55,7 +61,7 @@ func (h *heartbeat) Frame(ch Channel, f *wsproto.Frame) {
 	}
 }
 
-// ReportProgress implements [ProgressReporter].
+// ReportProgress is that of [LinkReceiver].
 func (h *heartbeat) ReportProgress(next int64) {
 	const room = 64 // for the longest word and size
 	var text [room]byte

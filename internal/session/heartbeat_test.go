@@ -9,6 +9,7 @@ import (
 
 // A listener is a service that hears and says nothing by itself.
 type listener struct {
+	Terminal
 	ch    Channel
 	heard []string
 }

@@ -13,6 +13,7 @@ import (
 
 // A collector is a service that keeps its messages.
 type collector struct {
+	Terminal
 	echoService
 	messages []string
 }

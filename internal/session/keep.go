@@ -41,11 +41,8 @@ func Reads(p Passage, version byte) bool {
 	return !canTell || next.Reads(version)
 }
 
-// A Keeper is a conversation, or the [Receiver] of one, that can go on in
-// the new process.
+// A Keeper is a [Visitor] that can go on in the new process; see [Conversation].Keep.
 type Keeper interface {
-	// Keep describes it and changes nothing: it may go on here after all. kept is nil or a
-	// pointer to a type that columns.Register knows.
 	Keep(p Passage) (kept any, ok bool)
 }
 
@@ -66,7 +63,7 @@ func (w *Worker) Keep(c Conversation, p Passage) (k *Kept, ok bool) {
 	k = &Kept{Carrier: e.Tally.Carrier, ID: e.id, Age: w.age(e), In: e.In, Out: e.Out.Volume(), State: e.State, Arrival: e.Arrival, User: w.users[e], Origin: w.origins.name(e.index)}
 	k.Target, k.Access, k.Done = w.targets[e], w.accessOf(c), e.Out.Done(w, ClientSide)
 	_, k.Paused = w.paused[e]
-	k.What, ok = keep(c, p)
+	k.What, ok = c.Keep(p)
 	return k, ok
 }
 
@@ -79,16 +76,6 @@ func (k *Kept) Busy() bool {
 
 // RouteOf is the route of c.
 func (w *Worker) RouteOf(c Conversation) *Route { return c.entry().Route() }
-
-// KeepReceiver describes the receiver of a conversation.
-func KeepReceiver(r Receiver, p Passage) (kept any, ok bool) { return keep(r, p) }
-
-func keep(what any, p Passage) (kept any, ok bool) {
-	if k, can := what.(Keeper); can {
-		return k.Keep(p)
-	}
-	return nil, false
-}
 
 // Continue lists c, as Add does, with what k knows of it.
 func (w *Worker) Continue(c Conversation, k *Kept, r *Route) {
@@ -126,13 +113,8 @@ func (r *Route) Resume(ch Channel, kept any, p Passage) Receiver {
 
 // StillServes is Serves for a connection that the old process has made.
 func StillServes(far, near Channel) {
-	f, isFar := far.(Conversation)
-	n, isNear := near.(Conversation)
-	if !isFar || !isNear {
-		return
-	}
 	Serves(far, near)
-	backend, client := f.entry(), n.entry()
+	backend, client := far.entry(), near.entry()
 	backend.began = client.began // it may be a little younger
 	if backend.Out.IsEmpty() {   // its snapshot may lack the counts, and it may have yet to read all that its client has sent
 		backend.In = client.Out.Volume()

@@ -40,7 +40,7 @@ type KeptRequester struct {
 // process sends it. Releases that do not know this number find no connection, and close the client with 1012.
 const unasked = -1
 
-// Keep implements [Keeper]. Two downstreams, which there are for one round trip in a conversation, cannot go on.
+// Keep implements [Conversation]. Two downstreams, which there are for one round trip in a conversation, cannot go on.
 func (e *Emulated) Keep(p Passage) (any, bool) {
 	if e.upTarget == "" || e.State == StateEnded || e.next != nil {
 		return nil, false

@@ -2,19 +2,14 @@ package session
 
 import "github.com/kzfast/kzfast/wsproto"
 
-// Evict begins to close c, which a reload cannot carry over: with 1012, unless c has an Evict method of its own.
+// Evict begins to close c, which an upgrade cannot carry over, unless it is closing already.
 func Evict(c Conversation) {
-	if c.entry().State != StateOpen {
-		return
+	if c.entry().State == StateOpen {
+		c.Evict()
 	}
-	if own, ok := c.(interface{ Evict() }); ok {
-		own.Evict()
-		return
-	}
-	c.Close(wsproto.CodeServiceRestart, "")
 }
 
-// Evict is for [Evict]. A byte stream has no way to say why it ends, and an orderly end would pass for that of its data.
+// Evict implements [Conversation]. A byte stream has no way to say why it ends, and an orderly end would pass for that of its data.
 func (s *Stream) Evict() {
 	s.Abort()
 	s.finish(wsproto.CodeAbnormal)
@@ -31,6 +26,3 @@ func EvictNow(c Conversation) {
 
 // IsClosing reports whether the end of the conversation has begun.
 func (e *Entry) IsClosing() bool { return e.State != StateOpen }
-
-// IsRequest reports whether c is an HTTP request that has not been upgraded.
-func IsRequest(c Conversation) bool { return endsItself(c) }

@@ -6,7 +6,7 @@ import "net/netip"
 // in the new process.
 type LoopKeeper interface {
 	// KeepLoop describes what the service has on the loop of w, and changes nothing. kept is as
-	// from a [Keeper]. If it has a method Files() []int, the new process gets these files too.
+	// from [Conversation].Keep. If it has a method Files() []int, the new process gets these files too.
 	KeepLoop(w *Worker, p Passage) (kept any)
 	// ContinueLoop goes on with it, before the conversations of that loop and before Start. It
 	// is called more than once for w if there are fewer loops now. It reports false if kept is
@@ -14,17 +14,10 @@ type LoopKeeper interface {
 	ContinueLoop(w *Worker, kept any, p Passage) bool
 }
 
-// A Holder is a [Service] that does something on goroutines of its own.
-type Holder interface {
-	// Hold waits until the loops have been given what these goroutines are about, and has
-	// them begin nothing new until goOn is called.
-	Hold() (goOn func())
-}
-
 // StillServesAt is [StillServes] for a connection to a back end whose client has gone. It is
 // counted with the service and accept URI where it began.
 func StillServesAt(far Channel, service, accept string) {
-	e := far.(Conversation).entry()
+	e := far.entry()
 	by := dialedBy(far)
 	for k, t := range e.Worker().tallies {
 		if k.dialed && k.by == by && t.Route != nil && t.Route.Name == service && t.Route.Accept == accept {

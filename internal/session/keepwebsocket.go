@@ -68,7 +68,7 @@ type KeptExtension struct {
 	Out                wsx.KeptSender
 }
 
-// Keep implements [Keeper].
+// Keep implements [Conversation].
 func (s *WebSocket) Keep(p Passage) (any, bool) {
 	if s.shaking() {
 		return nil, false
@@ -104,11 +104,10 @@ func (s *WebSocket) Keep(p Passage) (any, bool) {
 		k.State = s.State
 	} else if !s.dials() {
 		k.Mover = w.movers[&s.Entry]
-		recv := s.recv
-		if h, beats := recv.(*heartbeat); beats {
-			recv, k.Heartbeat = h.Receiver, h.text
+		if h := s.heartbeat(); h != nil {
+			k.Heartbeat = h.text
 		}
-		if k.Receiver, ok = keep(recv, p); !ok {
+		if k.Receiver, ok = s.recv.Keep(p); !ok {
 			return nil, false
 		}
 	}
@@ -282,11 +281,11 @@ func (k *KeptStream) open(t Transport, recv Receiver) *Stream {
 // Busy is for [Kept].Busy. Only datagrams have messages.
 func (k *KeptStream) Busy() bool { return k.Message != nil }
 
-// Keep implements [Keeper].
+// Keep implements [Conversation].
 func (s *Stream) Keep(p Passage) (any, bool) {
 	k, ok := new(KeptStream), true
 	if s.index >= 0 {
-		if k.Receiver, ok = keep(s.recv, p); !ok {
+		if k.Receiver, ok = s.recv.Keep(p); !ok {
 			return nil, false
 		}
 	}

@@ -42,7 +42,7 @@ func share(workers []*Worker, n int, job func(*Worker, *quota)) {
 }
 
 // canLeave reports whether c is open and no HTTP request, which is left to finish.
-func canLeave(c Conversation) bool { return c.entry().State == StateOpen && !endsItself(c) }
+func canLeave(c Conversation) bool { return c.entry().State == StateOpen && !IsRequest(c) }
 
 // CloseSome closes up to n open conversations of the loop, in slices. HTTP requests in flight are left to finish.
 func (w *Worker) CloseSome(n int, code wsproto.Code) { w.closeSome(newQuota(n), code, nil) }
@@ -80,7 +80,7 @@ func (w *Worker) closeSome(q *quota, code wsproto.Code, spared Filter) {
 
 // HasOnlyRequests reports whether all conversations of the workers are HTTP requests. It must not be called on a loop.
 func HasOnlyRequests(ctx context.Context, workers []*Worker) bool {
-	return holdsForAll(ctx, workers, endsItself)
+	return holdsForAll(ctx, workers, IsRequest)
 }
 
 // HasEmulations reports whether the workers may have an emulated WebSocket. It must not be called on a loop.
@@ -101,26 +101,13 @@ func holdsForAll(ctx context.Context, workers []*Worker, holds func(Conversation
 
 // IsRecentRequest reports whether c is an HTTP request that has certainly begun less than age ago.
 func (w *Worker) IsRecentRequest(c Conversation, age time.Duration) bool {
-	return endsItself(c) && w.age(c.entry())+Tick < age
+	return IsRequest(c) && w.age(c.entry())+Tick < age
 }
 
 // closeForDrain closes c, and reports false if that is under way already.
 func closeForDrain(c Conversation, code wsproto.Code) bool {
 	c.entry().Ends(ByDrain)
-	return CloseAfterFrame(c, code)
-}
-
-// CloseAfterFrame closes c on the gateway's own account. A WebSocket gets the rest of the frame under way, and what its
-// client has sent still reaches the service. It reports false if either side is closing already.
-func CloseAfterFrame(c Conversation, code wsproto.Code) bool {
-	if s, ok := c.(*WebSocket); ok && s.AwaitsAnswer() {
-		return false
-	}
-	if s, ok := c.(GracefulCloser); ok {
-		return s.CloseWrite(code, "")
-	}
-	c.Close(code, "")
-	return true
+	return c.Drain(code)
 }
 
 // IsInFrame reports whether c is a WebSocket to which only a part of a frame has been sent.
@@ -178,7 +165,7 @@ func Release(workers []*Worker, surplus, limit int, sent *atomic.Int64) {
 // release begins at a random conversation, so that it is not always the latest arrivals that go.
 func (w *Worker) release(q *quota, sent *atomic.Int64) {
 	visit := func(c Conversation) bool {
-		if e := c.entry(); e.Arrival == Returns && e.State == StateOpen && !isResumable(c) && q.spend(func() bool { return w.sendBack(c) }) {
+		if e := c.entry(); e.Arrival == Returns && e.State == StateOpen && c.Kind() != KindResumable && q.spend(func() bool { return w.sendBack(c) }) {
 			sent.Add(1)
 		}
 		return !q.isSpent()
@@ -211,11 +198,6 @@ func CountReturnable(ctx context.Context, workers []*Worker, which func(Conversa
 		return true
 	})
 	return int(n.Load()), err
-}
-
-func endsItself(c Conversation) bool {
-	r, ok := c.(interface{ Tunnels() bool })
-	return ok && !r.Tunnels()
 }
 
 // sendBack has a client connect again: by a move if it can, else by a close. It reports false for one that has been

@@ -15,6 +15,9 @@ const linked = -2
 // A LinkReceiver gets the events of a link. Its last call is Closed after a Close frame, and otherwise Failed.
 type LinkReceiver interface {
 	Receiver
+	Forwarder
+	// ReportProgress is called between two messages. next is the size of the one that follows, or 0 for a sign of life.
+	ReportProgress(next int64)
 	// Failed says that the connection is lost. err is a [*wsproto.CloseError] if the client has broken a rule.
 	Failed(link Channel, err error)
 	// ReportFault may send a last message to a client that has broken a rule, before the Close frame with that code.
@@ -30,11 +33,31 @@ type LinkReceiver interface {
 }
 
 // Failed implements [LinkReceiver], as the following methods do.
-func (Discard) Failed(Channel, error)                         {}
-func (Discard) ReportFault(wsproto.Code)                      {}
-func (Discard) SilenceLimits(*WebSocket) (_, _ time.Duration) { return 0, 0 }
-func (Discard) ClientGone()                                   {}
-func (Discard) AbsentAfter() time.Duration                    { return 0 }
+func (Discard) Failed(Channel, error)                           {}
+func (Discard) ReportFault(wsproto.Code)                        {}
+func (Discard) SilenceLimits(*WebSocket) (_, _ time.Duration)   { return 0, 0 }
+func (Discard) ForwardClose(Channel, wsproto.Code, []byte) bool { return false }
+func (Discard) PingPeer(Channel) *WebSocket                     { return nil }
+func (Discard) Forwarded(Channel)                               {}
+func (Discard) ReportProgress(int64)                            {}
+func (Discard) ClientGone()                                     {}
+func (Discard) AbsentAfter() time.Duration                      { return 0 }
+
+// linkReceiver returns the receiver of a link, and nil for any other WebSocket.
+func (s *WebSocket) linkReceiver() LinkReceiver {
+	if s.index != linked {
+		return nil
+	}
+	return s.recv.(LinkReceiver)
+}
+
+// forwarder returns who passes on the control frames of s, or nil.
+func (s *WebSocket) forwarder() Forwarder {
+	if link := s.linkReceiver(); link != nil {
+		return link
+	}
+	return s.recv.Pair()
+}
 
 // AcceptLink begins a link on t, whose handshake at r is complete.
 func (w *Worker) AcceptLink(t Transport, r *Route, deflate bool, recv LinkReceiver) *WebSocket {
@@ -75,7 +98,7 @@ func (s *WebSocket) finishLink(code wsproto.Code, reason []byte, cause error) {
 	if cause == nil && code != wsproto.CodeAbnormal {
 		s.recv.Closed(s, code, reason)
 	} else {
-		Served(s).(LinkReceiver).Failed(s, cause)
+		s.linkReceiver().Failed(s, cause)
 	}
 }
 

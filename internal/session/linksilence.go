@@ -19,8 +19,8 @@ func (s *WebSocket) Unanswered() time.Duration { return s.t.Unanswered() }
 
 // armLink sets the timer of a link whose receiver limits its silence.
 func (s *WebSocket) armLink() {
-	limiter, ok := Served(s).(LinkReceiver)
-	if !ok || s.State != StateOpen || s.hasBegunClosing() {
+	limiter := s.linkReceiver()
+	if limiter == nil || s.State != StateOpen || s.hasBegunClosing() {
 		return
 	}
 	ping, limit := limiter.SilenceLimits(s)
@@ -36,8 +36,8 @@ func (s *WebSocket) armLink() {
 
 // checkLink is [WebSocket.Timeout] for such a link.
 func (s *WebSocket) checkLink() {
-	limiter, ok := Served(s).(LinkReceiver)
-	if !ok {
+	limiter := s.linkReceiver()
+	if limiter == nil {
 		return
 	}
 	switch ping, limit := limiter.SilenceLimits(s); {

@@ -50,16 +50,10 @@ func MoveThose(workers []*Worker, n int, which func(Conversation) bool) {
 	})
 }
 
-// isResumable reports whether c is a session that outlives its client's connection.
-func isResumable(c Conversation) bool {
-	r, ok := c.(interface{ IsResumable() bool })
-	return ok && r.IsResumable()
-}
-
 // moveSome asks clients to move until q is spent or all have been asked, and then calls done, which may be nil.
 func (w *Worker) moveSome(q *quota, resumableToo bool, done func()) {
 	w.Walk(func(c Conversation) bool {
-		if e := c.entry(); w.movers[e] != asked && (resumableToo || !isResumable(c)) {
+		if e := c.entry(); w.movers[e] != asked && (resumableToo || c.Kind() != KindResumable) {
 			q.spend(func() bool { return w.ask(e) })
 		}
 		return !q.isSpent() && w.leaving < len(w.movers)
@@ -68,8 +62,7 @@ func (w *Worker) moveSome(q *quota, resumableToo bool, done func()) {
 
 // ask asks the client of e to move. It reports false when that is not possible now.
 func (w *Worker) ask(e *Entry) bool {
-	s, ok := (*w.conversations.at(int(e.index))).(Signaler)
-	if !ok || !s.SendSignal(append([]byte("\uf0ffM"), w.movers[e]...)) {
+	if c := *w.conversations.at(int(e.index)); !c.SendSignal(append([]byte("\uf0ffM"), w.movers[e]...)) {
 		return false
 	}
 	w.movers[e] = asked
@@ -78,13 +71,7 @@ func (w *Worker) ask(e *Entry) bool {
 	return true
 }
 
-// A Signaler is a [Conversation] that can send its client a text message which the service knows nothing of.
-type Signaler interface {
-	// SendSignal reports false if that is not possible now.
-	SendSignal(text []byte) bool
-}
-
-// SendSignal implements [Signaler].
+// SendSignal implements [Conversation].
 func (s *WebSocket) SendSignal(text []byte) bool {
 	if s.State != StateOpen || s.out.inMessage || s.out.inFrame {
 		return false

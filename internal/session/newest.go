@@ -12,7 +12,7 @@ func SendBackNewest(ctx context.Context, workers []*Worker, n int, which func(Co
 	rank := func(c Conversation) uint32 { return (last - c.entry().id) & (1<<31 - 1) } // IDs wrap around
 	byLoop := make([][]uint32, len(workers))
 	err := WalkAll(ctx, workers, func(w *Worker, c Conversation) bool {
-		if canLeave(c) && !isResumable(c) && which(c) {
+		if canLeave(c) && c.Kind() != KindResumable && which(c) {
 			i := slices.Index(workers, w)
 			byLoop[i] = append(byLoop[i], rank(c))
 		}

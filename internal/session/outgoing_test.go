@@ -13,6 +13,7 @@ import (
 
 // A holder keeps its channel, for the test to send on.
 type holder struct {
+	Terminal
 	ch     Channel
 	closed []wsproto.Code
 }

@@ -128,7 +128,4 @@ func (m *meter) setLeft(now uint16, seconds uint64) {
 }
 
 // WasSentNothing reports whether the peer of ch has been sent no message.
-func WasSentNothing(ch Channel) bool {
-	c, ok := ch.(Conversation)
-	return ok && c.entry().Out.IsEmpty()
-}
+func WasSentNothing(ch Channel) bool { return ch.entry().Out.IsEmpty() }

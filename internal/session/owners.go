@@ -24,11 +24,10 @@ func (w *Worker) setOwners(e *Entry, owners []*Route) {
 
 // OwnersOf returns the owners of a conversation, a [Channel] or a [Visit]. The caller must not modify them.
 func OwnersOf(conversation any) []*Route {
-	c, ok := conversation.(Conversation)
-	if !ok {
-		return nil
+	if e := entryOf(conversation); e != nil {
+		return e.Worker().limits.owners[e]
 	}
-	return c.entry().Worker().limits.owners[c.entry()]
+	return nil
 }
 
 // OwnersAt returns the owners that c would have at r, a route of the present configuration.

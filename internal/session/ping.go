@@ -10,14 +10,6 @@ import (
 // if nobody else can: there is no peer, the peer has no pings, or it goes away before its Pong arrives. It also
 // answers for a resumable client that is late, whose session must outlast the timeout of a backend.
 
-// A PingForwarder is a [Receiver] that joins two WebSockets.
-type PingForwarder interface {
-	// PingPeer returns the WebSocket that gets the pings and pongs of from, or nil if there is none now.
-	PingPeer(from Channel) *WebSocket
-	// ControlForwarded is called after a control frame of from was queued for its peer, which may be Over now.
-	ControlForwarded(from Channel)
-}
-
 // pongWait is how long the client of a link has for a Pong. It exceeds most round trips, and is half of the
 // shortest timeout that backends commonly use.
 const pongWait = 500 * time.Millisecond
@@ -72,7 +64,7 @@ func (s *WebSocket) pingPeer() *WebSocket {
 	if !s.forwardsPings() {
 		return nil
 	}
-	if r, ok := Served(s).(PingForwarder); ok {
+	if r := s.forwarder(); r != nil {
 		if to := r.PingPeer(s); to != nil && to.forwardsPings() {
 			return to
 		}
@@ -105,8 +97,8 @@ func (s *WebSocket) onPing(f *wsproto.Frame) {
 
 // limitPongWait has the pending Ping of a link answered after pongWait, or at once if its client is absent.
 func (s *WebSocket) limitPongWait() {
-	r, ok := Served(s).(LinkReceiver)
-	if !ok || r.AbsentAfter() == 0 {
+	r := s.linkReceiver()
+	if r == nil || r.AbsentAfter() == 0 {
 		return
 	}
 	w := s.Worker()
@@ -187,8 +179,8 @@ func (s *WebSocket) takePendingPing(pong []byte) *WebSocket {
 }
 
 func (s *WebSocket) controlForwarded() {
-	if r, ok := Served(s).(PingForwarder); ok {
-		r.ControlForwarded(s)
+	if r := s.forwarder(); r != nil {
+		r.Forwarded(s)
 	}
 }
 

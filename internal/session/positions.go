@@ -49,10 +49,7 @@ func Position(r *http1.Request) []byte {
 	return state
 }
 
-// A Follower is a [Channel] whose client may have opted in to positions.
-type Follower interface{ Follows() bool }
-
-// Follows implements [Follower].
+// Follows implements [Channel].
 func (s *WebSocket) Follows() bool { return s.extra != nil && s.extra.marks }
 
 // appendMarked appends a burst followed by its marker.

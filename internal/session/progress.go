@@ -31,12 +31,6 @@ func WantsProgress(r *http1.Request) bool {
 	return string(value) == "Y" || bytes.Contains(r.RawQuery, []byte("&.kh=progress"))
 }
 
-// A ProgressReporter is a [Receiver] that has a message for progress reports. The client of any other gets a Pong.
-type ProgressReporter interface {
-	// ReportProgress is called between two messages. next is the size of the one that follows, or 0 for a sign of life.
-	ReportProgress(next int64)
-}
-
 // IsUploadReportDue reports whether a read of n bytes at the tick now is to be reported. last is the tick of the read
 // before, and isMidway says that this has ended inside a message.
 func IsUploadReportDue(last, now uint32, n int, isMidway bool) bool {
@@ -100,11 +94,24 @@ func (s *WebSocket) sendSignOfLife() {
 	if s.State != StateOpen || s.t.Over() {
 		return
 	}
-	if r, ok := s.recv.(ProgressReporter); !ok {
+	if !s.report(0) {
 		s.signal(wsx.Pong)
-	} else if !s.out.inMessage {
-		r.ReportProgress(0)
 	}
+}
+
+// report sends a progress report, unless a message is under way. It returns false if the client has no message for that.
+func (s *WebSocket) report(next int64) bool {
+	h, link := s.heartbeat(), s.linkReceiver()
+	switch {
+	case h == nil && link == nil:
+		return false
+	case s.out.inMessage:
+	case h != nil:
+		h.ReportProgress(next)
+	default:
+		link.ReportProgress(next)
+	}
+	return true
 }
 
 // announceFrame is called before f is sent.
@@ -115,11 +122,8 @@ func (s *WebSocket) announceFrame(f *wsproto.Frame) {
 }
 
 func (s *WebSocket) announce(size int64) {
-	if size == 0 || s.out.inMessage {
-		return
-	}
-	if r, ok := s.recv.(ProgressReporter); ok {
-		r.ReportProgress(size)
+	if size > 0 {
+		s.report(size)
 	}
 }
 

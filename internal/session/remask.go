@@ -8,7 +8,7 @@ import (
 
 // keepingMask returns the limits for the next frame. They leave it masked if nobody reads it.
 func (s *WebSocket) keepingMask(limits *wsproto.Limits) *wsproto.Limits {
-	if r, ok := s.recv.(Forwarder); !ok || s.extra != nil || !r.ForwardsUnread(s) {
+	if r := s.recv.Pair(); r == nil || s.extra != nil || s.heartbeat() != nil || !r.ForwardsUnread(s) {
 		return limits
 	}
 	kept := &s.Worker().maskKept

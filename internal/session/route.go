@@ -52,9 +52,7 @@ type Options struct {
 // Open has the service begin a conversation. What a service that refuses it is told
 // goes nowhere.
 func (r *Route) Open(ch Channel, o *Request) Receiver {
-	if c, ok := ch.(Conversation); ok {
-		ch.Worker().Identify(c, o)
-	}
+	ch.Worker().Identify(ch, o)
 	if recv := r.Service.Open(ch, o); recv != nil {
 		return recv
 	}
@@ -71,9 +69,9 @@ func (r *Route) Tune(t Transport) {
 }
 
 // Discard is the receiver of a conversation that its service refused, or has yet to open.
-type Discard struct{}
+type Discard struct{ Terminal }
 
-// Keep implements [Keeper]: the conversation is about to end.
+// Keep implements [Receiver]: the conversation is about to end.
 func (Discard) Keep(Passage) (any, bool) { return nil, true }
 
 func (Discard) Frame(Channel, *wsproto.Frame)        {}

@@ -33,8 +33,8 @@ func (s *WebSocket) SendFrame(f *wsproto.Frame) {
 
 // Forward is SendFrame for a frame that the caller has received and does not need any more: f.Data may be overwritten.
 func Forward(to Dialed, f *wsproto.Frame) {
-	s, ok := to.(*WebSocket)
-	if !ok || s.State != StateOpen || !s.dials() {
+	s := to.Link()
+	if s == nil || s.State != StateOpen || !s.dials() {
 		unmask(f)
 		to.SendFrame(f)
 		return

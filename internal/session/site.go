@@ -24,6 +24,10 @@ type Visitor interface {
 	Drained()
 	// Left says that the client has gone, or is made to. Nothing may be done with the visit any more.
 	Left()
+	// Abandoned comes before Left if the visit ends early, and before the access log has its line. visit is nil for a subrequest.
+	Abandoned(visit Conversation)
+	// IsWaiting reports whether the request has yet to reach a backend.
+	IsWaiting() bool
 }
 
 // A HalfCloser is a [Visitor] that goes on for as long as it likes after its client has half-closed the connection behind
@@ -122,10 +126,12 @@ func IsYielding(v Visit) bool {
 // A Companion belongs to one client's connection and ends with it.
 type Companion interface{ Close() }
 
-// NoVisitor is the [Visitor] of a request whose site has nothing under way.
+// NoVisitor is the [Visitor] of a request whose site has nothing under way. Others embed it for the events that they ignore.
 type NoVisitor struct{}
 
-// Content implements [Visitor], as the next two do.
-func (NoVisitor) Content([]byte, bool) {}
-func (NoVisitor) Drained()             {}
-func (NoVisitor) Left()                {}
+// Content implements [Visitor], as the following methods do.
+func (NoVisitor) Content([]byte, bool)   {}
+func (NoVisitor) Drained()               {}
+func (NoVisitor) Left()                  {}
+func (NoVisitor) Abandoned(Conversation) {}
+func (NoVisitor) IsWaiting() bool        { return false }

@@ -41,7 +41,7 @@ func (w *Worker) AcceptStream(req *Request, r *Route, by Carrier, claim *clientl
 	return HandlerOf(s.t, s)
 }
 
-// DialStream connects and returns the conversation at once; recv may be a [Connecter]. A failure to connect is its end.
+// DialStream connects and returns the conversation at once. A failure to connect is its end.
 // On a path for datagrams, each message is one.
 func DialStream(w *Worker, to DialInfo, recv Receiver) *Stream {
 	s := &Stream{Entry: w.far(), recv: recv}
@@ -56,18 +56,37 @@ func DialStream(w *Worker, to DialInfo, recv Receiver) *Stream {
 }
 
 // Connected is called by the transport of a dialled stream.
-func (s *Stream) Connected() {
-	if c, ok := Served(s).(Connecter); ok {
-		c.Connected(s)
+func (s *Stream) Connected() { s.recv.Connected(s) }
+
+// Rehome implements [Dialed], as the following methods do.
+func (s *Stream) Rehome(recv Receiver, _ *Dialing, _ DialInfo) { s.recv = recv }
+func (s *Stream) WasReached() bool                             { return false }
+func (s *Stream) Connection() Transport                        { return s.t }
+func (s *Stream) Served() any                                  { return s.recv.Pair() }
+func (s *Stream) Describe(*About)                              {}
+func (s *Stream) HasBacklog() bool                             { return IsBehind(s.t) || s.Over() }
+func (s *Stream) IsWaiting() bool                              { return s.recv.IsWaiting() }
+func (s *Stream) SendSignal([]byte) bool                       { return false }
+func (s *Stream) Detach(wsproto.Code) bool                     { return false }
+func (s *Stream) Follows() bool                                { return false }
+func (s *Stream) Link() *WebSocket                             { return nil }
+
+func (s *Stream) Kind() Kind {
+	if s.IsDatagrams() {
+		return KindDatagrams
 	}
+	return KindBytes
 }
 
-// SetReceiver makes recv receive all further events, as when a prepared
-// connection is given to a client.
-func (s *Stream) SetReceiver(recv Receiver) { s.recv = recv }
+func (s *Stream) Revoke(code wsproto.Code, reason string) {
+	DropHeld(s.recv)
+	s.Close(code, reason)
+}
 
-// Served is for the function of that name.
-func (s *Stream) Served() any { return s.recv }
+func (s *Stream) Drain(code wsproto.Code) bool {
+	s.Close(code, "")
+	return true
+}
 
 // Data implements [Handler].
 func (s *Stream) Data(p []byte) {
@@ -80,19 +99,10 @@ func (s *Stream) Data(p []byte) {
 	s.recv.Frame(s, f)
 }
 
-// A Replier is a [Receiver] that may have to answer a peer which has said all it will.
-type Replier interface {
-	// SaidAll is told that the peer of ch sends no more. It reports whether the
-	// conversation goes on until somebody closes ch.
-	SaidAll(ch Channel) bool
-	// Timeout follows [Stream.SetTimeout].
-	Timeout(s *Stream)
-}
-
-// EOF implements [Handler]: the end of one direction is the end of both, but for a [Replier].
+// EOF implements [Handler]: the end of one direction is the end of both, but for a [Pair].
 func (s *Stream) EOF() {
 	s.Ends(ByClient)
-	if r, ok := Served(s).(Replier); ok && !s.told && r.SaidAll(s) {
+	if r := s.recv.Pair(); r != nil && !s.told && r.SaidAll(s) {
 		return
 	}
 	s.cause = io.EOF
@@ -108,12 +118,12 @@ func (s *Stream) Drained() {
 	}
 }
 
-// SetTimeout has the receiver, a [Replier], told once after d.
+// SetTimeout has the receiver, a [Pair], told once after d.
 func (s *Stream) SetTimeout(d time.Duration) { s.t.SetTimeout(d) }
 
 // Timeout implements [Handler].
 func (s *Stream) Timeout() {
-	if r, ok := Served(s).(Replier); ok && !s.told {
+	if r := s.recv.Pair(); r != nil && !s.told {
 		r.Timeout(s)
 	}
 }

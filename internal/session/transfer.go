@@ -9,18 +9,6 @@ type Adopter interface {
 	Adopt(ch Channel, old Receiver) Receiver
 }
 
-// A Waiter is a [Receiver] or [Visitor] that at times cannot change its service, as while it connects to a backend.
-type Waiter interface{ IsWaiting() bool }
-
-// IsWaiting reports whether served, a [Receiver] or [Visitor], has to stay with its service for the moment.
-func IsWaiting(served any) bool {
-	w, ok := served.(Waiter)
-	return ok && w.IsWaiting()
-}
-
-// CanMove reports whether c can change its service now. A [Wrapper] may hold it back too.
-func CanMove(c Conversation) bool { return !IsWaiting(outermost(c)) }
-
 // Transfer gives the conversation of ch to s, and returns its new receiver. A service of another kind begins as it does
 // after an upgrade, and the old one sees the client leave.
 func Transfer(s Service, ch Channel, old Receiver) Receiver {
@@ -39,8 +27,21 @@ func Transfer(s Service, ch Channel, old Receiver) Receiver {
 	return Discard{}
 }
 
-// Reassign makes c a conversation of r as far as lists and counts go.
-func Reassign(c Conversation, r *Route) {
+// Reassign moves an open session to r; see [Conversation].Reassign. It reports false, and changes nothing, if the session
+// cannot move yet.
+func Reassign(c Conversation, r *Route, site ClaimHolder) bool {
+	if c.IsWaiting() {
+		return false
+	}
+	user := WorkerOf(c).UserOf(c)
+	relist(c, r)
+	c.Reassign(r, site)
+	Recount(c, user)
+	return true
+}
+
+// relist makes c a session of r as far as lists and counts go.
+func relist(c Conversation, r *Route) {
 	e := c.entry()
 	w := e.Worker()
 	if from, to := e.Route().state(), r.state(); from != to {
@@ -65,11 +66,10 @@ func (e *Entry) recount(r *Route) {
 }
 
 // Reassign moves the WebSocket of a client to the service and the options of r.
-func (s *WebSocket) Reassign(r *Route) {
-	Reassign(s, r)
+func (s *WebSocket) Reassign(r *Route, _ ClaimHolder) {
 	s.applyOptions(r)
 	recv := &s.recv
-	if h, ok := s.recv.(*heartbeat); ok {
+	if h := s.heartbeat(); h != nil {
 		recv = &h.Receiver
 	}
 	*recv = Transfer(r.Service, s, *recv)
@@ -89,44 +89,29 @@ func (s *WebSocket) applyOptions(r *Route) {
 }
 
 // Reassign moves the stream of a client to the service and the options of r.
-func (s *Stream) Reassign(r *Route) {
-	Reassign(s, r)
+func (s *Stream) Reassign(r *Route, _ ClaimHolder) {
 	r.Tune(s.t)
 	s.t = s.Throttled(s.t, s, s.framing())
 	s.recv = Transfer(r.Service, s, s.recv)
 }
 
-// Rehome gives an established connection to a backend a new receiver. d and to are how WebSockets to that backend are opened
-// from now on, or nil if the backend is not configured any more.
-func Rehome(far Channel, recv Receiver, d *Dialing, to DialInfo) {
-	switch far := far.(type) {
-	case *Stream:
-		far.recv = recv
-	case *WebSocket:
-		if d == nil {
-			d = &Dialing{Inactivity: far.extra.dialed.Inactivity}
-		}
-		far.recv, far.extra.dialed.Dialing = recv, d
-		far.silence.allow(far.Worker(), d.Inactivity)
-		if far.State == StateOpen {
-			far.arm()
-		}
-	case *Emulated:
-		far.recv = recv
-		if d != nil && d.Emulated { // else it needs the old one for its further requests
-			to.Addr = far.to.Addr
-			far.Dialing, far.to = d, to
-		}
+// Rehome implements [Dialed].
+func (s *WebSocket) Rehome(recv Receiver, d *Dialing, _ DialInfo) {
+	if d == nil {
+		d = &Dialing{Inactivity: s.extra.dialed.Inactivity}
+	}
+	s.recv, s.extra.dialed.Dialing = recv, d
+	s.silence.allow(s.Worker(), d.Inactivity)
+	if s.State == StateOpen {
+		s.arm()
 	}
 }
 
 // Follow counts far, a connection to a backend, with the route to which its client near has been reassigned.
 func Follow(far, near Channel) {
-	f, isFar := far.(Conversation)
-	n, isNear := near.(Conversation)
-	if isFar && isNear && f.entry().Route() != nil && !f.entry().told {
-		f.entry().recount(n.entry().Route())
-		fitQueue(far, n.entry().Route())
+	if e := far.entry(); e.Route() != nil && !e.told {
+		e.recount(near.entry().Route())
+		fitQueue(far, e.Route())
 	}
 }
 

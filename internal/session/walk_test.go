@@ -11,7 +11,7 @@ import (
 
 // A listed is a conversation without a connection.
 type listed struct {
-	Entry
+	Stream
 	name int
 }
 

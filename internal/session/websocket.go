@@ -113,12 +113,24 @@ func (w *Worker) Arrives(c Conversation, u *Upgrade) {
 	w.SetOwners(c, u.Owners) // before the connection gets its throttle
 }
 
-// Served is for the function of that name.
-func (s *WebSocket) Served() any {
-	if h, ok := s.recv.(*heartbeat); ok {
-		return h.Receiver
-	}
-	return s.recv
+// Kind implements [Channel], as the following methods do.
+func (s *WebSocket) Kind() Kind                   { return KindWebSocket }
+func (s *WebSocket) Connection() Transport        { return s.t }
+func (s *WebSocket) Served() any                  { return s.recv.Pair() }
+func (s *WebSocket) HasBacklog() bool             { return IsBehind(s.t) || s.Over() }
+func (s *WebSocket) IsWaiting() bool              { return s.recv.IsWaiting() }
+func (s *WebSocket) Evict()                       { s.Close(wsproto.CodeServiceRestart, "") }
+func (s *WebSocket) Detach(wsproto.Code) bool     { return false }
+func (s *WebSocket) Drain(code wsproto.Code) bool { return !s.AwaitsAnswer() && s.CloseWrite(code, "") }
+func (s *WebSocket) Link() *WebSocket             { return s }
+
+func (s *WebSocket) Describe(a *About) {
+	a.Heard, a.Fenced = s.Worker().Loop.Now().Add(-s.silence.lasts(s.Worker())), s.Discards()
+}
+
+func (s *WebSocket) Revoke(code wsproto.Code, reason string) {
+	DropHeld(s.recv)
+	s.Close(code, reason)
 }
 
 // more is s.extra, made when it is missing.

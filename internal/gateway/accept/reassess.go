@@ -20,7 +20,7 @@ func (ls Reassessment) RoutesOf(c session.Conversation, own *front.Route) (found
 		return nil, nil
 	}
 	p := ls.anyPortOf[own] // an emulated WebSocket has no connection between two requests
-	if t := front.ConnectionOf(c); t != nil {
+	if t := c.Connection(); t != nil {
 		_, p = ls.portAt(t.LocalAddr())
 	}
 	if p == nil {
@@ -45,7 +45,7 @@ func (ls Reassessment) OwnerFinder(routeOf func(*session.Route) *front.Route) fu
 
 // AddressOf returns the address by which the client of c counts: that of its proxy, if that is not trusted any more.
 func (ls Reassessment) AddressOf(c session.Conversation) netip.AddrPort {
-	if t := front.ConnectionOf(c); t != nil {
+	if t := c.Connection(); t != nil {
 		if proxy, ok := ls.untrustedProxy(t); ok {
 			return proxy
 		}

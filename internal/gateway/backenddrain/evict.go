@@ -24,7 +24,7 @@ func (d *Drains) evict(ctx context.Context, a *activeDrain, until time.Time) {
 		return a.match
 	}
 	t := current().target()
-	mustLeave := func(c session.Conversation) bool { return t.state.MustLeave(session.Served(c), t.addr) }
+	mustLeave := func(c session.Conversation) bool { return t.state.MustLeave(c.Served(), t.addr) }
 	all, began, sent := 0, time.Now(), 0
 	enough := until.Sub(began) * 9 / 10 // those that move need a while
 	for ctx.Err() == nil && current().isInUse() && time.Now().Before(until) {

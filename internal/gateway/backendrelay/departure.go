@@ -79,16 +79,16 @@ func (all *Services) leavePeers(ctx context.Context, others []cluster.Other, car
 		}
 	}
 	if len(draining) > 0 {
-		session.MoveThose(all.Workers(), moveBatch, func(c session.Conversation) bool { return upstream.CanLeaveRelay(session.Served(c), draining) })
+		session.MoveThose(all.Workers(), moveBatch, func(c session.Conversation) bool { return upstream.CanLeaveRelay(c.Served(), draining) })
 	}
 	if len(stopping) > 0 {
 		_, _ = session.SendBack(ctx, all.Workers(), moveBatch, func(c session.Conversation) bool { // fails only with ctx
-			return upstream.CanGoDirect(session.Served(c), stopping) && needsClose(c)
+			return upstream.CanGoDirect(c.Served(), stopping) && needsClose(c)
 		})
 	}
 	if len(due) > 0 {
 		session.CloseThose(all.Workers(), wsproto.CodeServiceRestart, func(_ *session.Worker, c session.Conversation) bool {
-			return upstream.IsRelayedThrough(session.Served(c), due) && needsClose(c)
+			return upstream.IsRelayedThrough(c.Served(), due) && needsClose(c)
 		})
 	}
 	if len(failed) > 0 {
@@ -98,6 +98,6 @@ func (all *Services) leavePeers(ctx context.Context, others []cluster.Other, car
 
 // needsClose reports false for a request, which may still finish, and for a client that is handed over when its relay ends.
 func needsClose(c session.Conversation) bool {
-	h, ok := session.Served(c).(interface{ OutlastsBackend() bool })
+	h, ok := c.Served().(interface{ OutlastsBackend() bool })
 	return !session.IsRequest(c) && (!ok || !h.OutlastsBackend())
 }

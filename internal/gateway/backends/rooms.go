@@ -45,7 +45,7 @@ func (w *Monitor) WatchRooms(ctx context.Context, loops []*session.Worker) {
 }
 
 func (s *Service) homeOf(c session.Conversation) *upstream.Backend {
-	return s.pool.HomeOf(session.Served(c))
+	return s.pool.HomeOf(c.Served())
 }
 
 func (s *Service) countDisplaced(ctx context.Context, loops []*session.Worker) {

@@ -83,7 +83,7 @@ func (r *timedReceiver) scheduleRecheck(ch session.Channel) {
 				case s == auth.Unavailable, s == auth.Limited: // no verdict from the server
 					r.scheduleRecheck(ch)
 				default:
-					session.RevokeChannel(ch, session.ByLogin, wsproto.CodePolicyViolation, "login expired")
+					session.Revoke(ch, session.ByLogin, wsproto.CodePolicyViolation, "login expired")
 				}
 			})
 		})

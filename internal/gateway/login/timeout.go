@@ -71,8 +71,8 @@ func (s *timedService) Adopt(ch session.Channel, old session.Receiver) session.R
 	return s.limit(ch, session.Transfer(s.Service, ch, r.Receiver), user, age, r.expires, r.ticket)
 }
 
-// IsWaiting implements [session.Waiter].
-func (r *timedReceiver) IsWaiting() bool { return r.rechecking || session.IsWaiting(r.Receiver) }
+// IsWaiting implements [session.Receiver].
+func (r *timedReceiver) IsWaiting() bool { return r.rechecking || r.Receiver.IsWaiting() }
 
 // limit ends a conversation of user, whose login was age ago and expires, in time.
 func (s *timedService) limit(ch session.Channel, recv session.Receiver, user string, age time.Duration, expires time.Time, t *ticket) session.Receiver {
@@ -88,7 +88,7 @@ func (s *timedService) limit(ch session.Channel, recv session.Receiver, user str
 	r := &timedReceiver{Receiver: recv, expires: expires, stop: func() {}}
 	if life > 0 {
 		r.stop = ch.Worker().Loop.After(life, func() {
-			session.RevokeChannel(ch, session.ByLogin, code, reason)
+			session.Revoke(ch, session.ByLogin, code, reason)
 		})
 	}
 	if t != nil {
@@ -109,9 +109,6 @@ type timedReceiver struct {
 	rechecking bool // the login server is being asked about the ticket
 }
 
-// Unwrap implements [session.Wrapper].
-func (r *timedReceiver) Unwrap() session.Receiver { return r.Receiver }
-
 func init() { columns.Register("life", new(keptLife)) }
 
 // A keptLife is a timedReceiver on its way into the new process.
@@ -121,7 +118,7 @@ type keptLife struct {
 	Inner  any
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [session.Conversation].
 func (r *timedReceiver) Keep(p session.Passage) (any, bool) {
 	k := new(keptLife)
 	if !r.expires.IsZero() {
@@ -130,10 +127,8 @@ func (r *timedReceiver) Keep(p session.Passage) (any, bool) {
 	if r.ticket != nil {
 		k.Ticket = r.ticket.Append(nil)
 	}
-	inner, ok := r.Receiver.(session.Keeper)
-	if ok {
-		k.Inner, ok = inner.Keep(p)
-	}
+	inner, ok := r.Receiver.Keep(p)
+	k.Inner = inner
 	return k, ok
 }
 

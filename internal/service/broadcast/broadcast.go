@@ -119,7 +119,7 @@ func (s *Service) mark() int { return min(64<<10, max(s.o.MaxPending/2, 1)) }
 // Open implements [session.Service].
 func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver {
 	sub := s.subscribe(ch)
-	if sub.service().index != nil && sub.follows() {
+	if sub.service().index != nil && ch.Follows() {
 		sub.resumeAt(o.Since)
 	}
 	return sub

@@ -22,6 +22,7 @@ import (
 // loop. Each message of a WebSocket back end is one; those of a TCP back end have [Bounds]. When the connection is lost or fails, the next address is tried,
 // and after the last one, when the delay has passed, the first again.
 type connector struct {
+	session.Terminal
 	gatherer
 	backEnds []BackEnd
 	started  atomic.Bool
@@ -30,7 +31,7 @@ type connector struct {
 	lease upstream.Lease
 	known int // the back end whose connection was logged last, counted from 1
 
-	ch       session.Channel // nil between connections
+	ch       session.Dialed // nil between connections
 	up       bool
 	began    time.Time // when the dial began
 	said     assembly
@@ -151,7 +152,7 @@ func (c *connector) addresses() (all []netip.AddrPort) {
 	return all
 }
 
-// Connected implements [session.Connecter].
+// Connected implements [session.Receiver].
 func (c *connector) Connected(ch session.Channel) {
 	c.up = true
 	c.s.markGap(&c.flow)
@@ -188,7 +189,7 @@ func (c *connector) Drained(session.Channel) {}
 // tried again.
 func (c *connector) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	c.gone(ch)
-	cause := cmp.Or(c.fault, causeOf(ch))
+	cause := cmp.Or(c.fault, causeOf(c.ch))
 	c.said.Release()
 	c.ch, c.said, c.splitter, c.fault = nil, assembly{}, splitter{}, nil
 	if !c.up {
@@ -207,8 +208,8 @@ func (c *connector) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 
 // causeOf returns why the connection to a back end has ended. Every end is a
 // failure, since the connection is meant to last.
-func causeOf(ch session.Channel) error {
-	cause := ch.(session.Dialed).Cause()
+func causeOf(ch session.Dialed) error {
+	cause := ch.Cause()
 	if cause == nil || errors.Is(cause, io.EOF) {
 		return io.ErrUnexpectedEOF
 	}

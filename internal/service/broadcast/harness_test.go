@@ -9,11 +9,13 @@ import (
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A recorder is a subscriber's Channel that records what it is sent.
 type recorder struct {
+	sessiontest.Stub
 	w       *session.Worker
 	bursts  []*session.Shared
 	over    bool
@@ -134,7 +136,7 @@ type client struct {
 }
 
 func (r *rig) open(loop int) *client {
-	ch := &recorder{w: r.workers[loop]}
+	ch := &recorder{Stub: sessiontest.NewStub(r.workers[loop]), w: r.workers[loop]}
 	return &client{ch, r.s.Open(ch, &session.Request{})}
 }
 

@@ -75,7 +75,7 @@ func (k *KeptLoop) Files() (list []int) {
 	return list
 }
 
-// Hold implements [session.Holder].
+// Hold pauses the sources for an upgrade.
 func (s *Service) Hold() (goOn func()) {
 	var held []func()
 	for _, src := range s.sources {
@@ -186,7 +186,7 @@ func (h *hub) rejoin(s *subscriber, next uint64) {
 	}
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [session.Conversation].
 func (s *subscriber) Keep(session.Passage) (any, bool) {
 	said := s.said.keep()
 	if s.pace == steady && said == (KeptAssembly{}) {

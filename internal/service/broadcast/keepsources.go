@@ -11,7 +11,7 @@ func (c *connector) keep(k *KeptService, p session.Passage) {
 	if !c.up {
 		return // it is dialled again
 	}
-	far, ok := c.ch.(session.Keeper).Keep(p)
+	far, ok := c.ch.Keep(p)
 	if ok {
 		b := c.s.o.Bounds
 		k.Connection = &KeptConnection{c.backEnd().URI, far, c.said.keep(), b.End, b.Length, c.splitter.rest}

@@ -11,20 +11,15 @@ import (
 // seekInterval is how often a subscriber polls for a position that this member has not reached yet.
 const seekInterval = 50 * time.Millisecond
 
-// follows reports whether the client opted in to positions.
-func (s *subscriber) follows() bool {
-	f, ok := s.ch.(session.Follower)
-	return ok && f.Follows()
-}
-
 // wantsPositions reports whether m has positions and the client opted in to them.
-func (s *subscriber) wantsPositions(m *session.Shared) bool { return m.Positions != nil && s.follows() }
+func (s *subscriber) wantsPositions(m *session.Shared) bool {
+	return m.Positions != nil && s.ch.Follows()
+}
 
 // needsToken reports whether the client recognizes markers only by a token that it got in its first message. A seeking
 // client has had no message yet, and event streams have no markers.
 func (s *subscriber) needsToken() bool {
-	ws, ok := s.ch.(*session.WebSocket)
-	return ok && ws.Follows() && s.pace != seeking
+	return s.ch.Kind() == session.KindWebSocket && s.ch.Follows() && s.pace != seeking
 }
 
 // suspend stops the deliveries to a client that is about to be disconnected.

@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -43,7 +44,7 @@ func (c *traveller) comes(r *rig, loop int) {
 		}
 		since = fmt.Sprintf("%s.%d.%08x", since, len(c.behind), h.Sum32())
 	}
-	c.recorder, c.took, c.greets = &recorder{w: r.workers[loop]}, 0, false
+	c.recorder, c.took, c.greets = &recorder{Stub: sessiontest.NewStub(r.workers[loop]), w: r.workers[loop]}, 0, false
 	c.recv = r.s.Open(c, &session.Request{Since: []byte(since)})
 }
 

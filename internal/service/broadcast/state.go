@@ -141,7 +141,7 @@ func (c *connector) activate(old *Service) source {
 		old.sources = slices.Delete(slices.Clone(old.sources), at, at+1)
 		before.s, before.backEnds, before.known = c.s, c.backEnds, i+1
 		before.lease.Migrate(c.s.pool)
-		session.Rehome(before.ch, before, c.backEnds[i].WebSocket, session.DialInfo{Path: c.backEnds[i].Path})
+		before.ch.Rehome(before, c.backEnds[i].WebSocket, session.DialInfo{Path: c.backEnds[i].Path})
 		return before
 	}
 	return c

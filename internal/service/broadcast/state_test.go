@@ -12,6 +12,7 @@ import (
 	"weak"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -47,7 +48,7 @@ func TestReloadsDuringAPassLoseAndRepeatNothing(t *testing.T) {
 		}
 		old := r.s
 		r.replace(o)
-		late := &recorder{w: r.workers[0]}
+		late := &recorder{Stub: sessiontest.NewStub(r.workers[0]), w: r.workers[0]}
 		clients = append(clients, &client{late, old.Open(late, &session.Request{})})
 		for _, c := range clients {
 			if r.s.Adopt(c.recorder, c.recv) != c.recv {

@@ -9,6 +9,7 @@ import (
 
 // A subscriber is one client. It belongs to its loop.
 type subscriber struct {
+	session.Terminal
 	h      *hub
 	ch     session.Channel
 	index  int
@@ -59,7 +60,7 @@ func (s *subscriber) catchUp() {
 		}
 		s.service().dropped.Add(int64(late.first - s.next))
 		s.next = late.first
-		if s.service().index != nil && s.follows() {
+		if s.service().index != nil && s.ch.Follows() {
 			s.sendPosition(session.NoPosition, new(time.Duration))
 		}
 	}
@@ -67,7 +68,7 @@ func (s *subscriber) catchUp() {
 		if s.ch.Over() {
 			return
 		}
-		if c, ok := s.ch.(interface{ IsClosing() bool }); ok && c.IsClosing() {
+		if s.ch.IsClosing() {
 			session.Loses(s.ch)
 		}
 		m := late.at(s.next)

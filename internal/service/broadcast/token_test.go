@@ -18,7 +18,7 @@ func TestReloadClosesWebSocketsThatDoNotKnowTheToken(t *testing.T) {
 	type reload func(*rig, *looptest.Conn, Options, []*session.WebSocket) (*rig, *looptest.Conn)
 	reassign := func(r *rig, sockets []*session.WebSocket) {
 		for _, ws := range sockets {
-			ws.Reassign(&session.Route{Service: r.s})
+			session.Reassign(ws, &session.Route{Service: r.s}, nil)
 		}
 	}
 	inPlace := func(r *rig, feed *looptest.Conn, o Options, sockets []*session.WebSocket) (*rig, *looptest.Conn) {

@@ -4,6 +4,7 @@ import "github.com/kzfast/kzfast/internal/session"
 
 // A sending gives a client a longer file out of memory, in pieces as it reads them.
 type sending struct {
+	session.NoVisitor
 	k      *kept // nil if content is not in the memory
 	memory *Memory
 	loop   int

@@ -18,6 +18,7 @@ type Options struct {
 // loops; it is its own receiver for every conversation, unless messages are
 // repeated.
 type Service struct {
+	session.Terminal
 	repeat int
 }
 
@@ -32,7 +33,7 @@ func (s *Service) Open(session.Channel, *session.Request) session.Receiver {
 	return s
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [session.Conversation].
 func (s *Service) Keep(session.Passage) (any, bool) { return nil, true }
 
 // Continue implements [session.Continuer].

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -111,7 +112,7 @@ func TestRepeat(t *testing.T) {
 // Conversations of one service do not mix.
 func TestRepeatApart(t *testing.T) {
 	s := New(Options{Repeat: 2})
-	a, b := &recorder{keep: true}, &recorder{keep: true}
+	a, b := &recorder{Stub: sessiontest.NewStub(nil), keep: true}, &recorder{Stub: sessiontest.NewStub(nil), keep: true}
 	ra, rb := s.Open(a, nil), s.Open(b, nil)
 	half, other := first, text
 	ra.Frame(a, &half)

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A recorder is a Channel that records what a service does with it.
 type recorder struct {
+	sessiontest.Stub
 	out    []wsproto.Frame // with data of their own
 	over   bool
 	pauses int // calls of Pause less those of Resume
@@ -36,7 +38,7 @@ func (r *recorder) RemoteAddr() netip.AddrPort { return netip.AddrPort{} }
 // open begins a conversation with an echo service.
 func open(t *testing.T, o Options) (*recorder, session.Receiver) {
 	t.Helper()
-	r := &recorder{keep: true}
+	r := &recorder{Stub: sessiontest.NewStub(nil), keep: true}
 	recv := New(o).Open(r, &session.Request{})
 	if recv == nil {
 		t.Fatal("Open refused the conversation")

@@ -38,6 +38,7 @@ func beginResponse(v session.Visit) *http1.Reply {
 
 // A bodyEcho is the [session.Visitor] that sends a request body back.
 type bodyEcho struct {
+	session.NoVisitor
 	visit      session.Visit
 	body       http1.Body
 	expect100  bool

@@ -9,11 +9,12 @@ import (
 // end of a message that comes in pieces, which the accept option for the
 // largest message bounds. It belongs to one conversation.
 type repeater struct {
+	session.Terminal
 	times   int
 	message session.Assembler
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [session.Conversation].
 func (r *repeater) Keep(session.Passage) (any, bool) { return r.message.Keep(), true }
 
 // Frame implements [session.Receiver].

@@ -12,7 +12,7 @@ import (
 // Activate has h take the place of the handler that has used its [upstream.State] so far.
 func (h *Handler) Activate() { h.upstreams.Activate() }
 
-// IsWaiting implements [session.Waiter].
+// IsWaiting implements [session.Visitor].
 func (c visitor) IsWaiting() bool { return !c.connected }
 
 // followLease moves an unsent request to the handler whose pool has served its lease, which after a reload may be a later
@@ -40,11 +40,14 @@ func (c *connection) followLease() error {
 
 // An upgradeClaim counts an upgraded connection with its backend. It replaces the visitor, so that the state of the request,
 // and after a reload its handler, can be freed.
-type upgradeClaim struct{ lease upstream.Lease }
+type upgradeClaim struct {
+	session.NoVisitor
+	lease upstream.Lease
+}
 
 // RestoreClaim implements [session.ClaimHolder].
 func (h *Handler) RestoreClaim(p session.Placement, peer netip.AddrPort) session.Claim {
-	t := &upgradeClaim{h.upstreams.NewLease(upstream.Request{Key: p.HashKey, Pin: p.Pin})}
+	t := &upgradeClaim{lease: h.upstreams.NewLease(upstream.Request{Key: p.HashKey, Pin: p.Pin})}
 	t.lease.RestoreRoute(p.Backend, peer, p.RelayedTo)
 	return t
 }
@@ -65,9 +68,7 @@ func (t *upgradeClaim) Placement() session.Placement {
 	return session.Placement{Backend: t.lease.URI(), HashKey: r.Key, Pin: r.Pin, RelayedTo: t.lease.RelayedTo()}
 }
 
-// Abandoned implements [session.Abandonable].
+// Abandoned implements [session.Visitor].
 func (t *upgradeClaim) Abandoned(c session.Conversation) { t.lease.ClientLeft(c) }
 
-func (t *upgradeClaim) Left()                { t.lease.Release() }
-func (t *upgradeClaim) Content([]byte, bool) {}
-func (t *upgradeClaim) Drained()             {}
+func (t *upgradeClaim) Left() { t.lease.Release() }

@@ -72,7 +72,7 @@ func (c *connection) switchProtocols(r *http1.Response, in []byte) {
 	c.h.o.Outcomes.Respond(c.v, r.Status)
 	v, server, fields := c.visit, c.t, c.site.responseFields(c, r)
 	server.SetTimeout(0)
-	v.SetVisitor(&upgradeClaim{c.lease})
+	v.SetVisitor(&upgradeClaim{lease: c.lease})
 	c.t, c.lease = nil, upstream.Lease{}
 	c.close()
 	v.Switch(r.Reason, fields, server, in)

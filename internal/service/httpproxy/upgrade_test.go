@@ -7,8 +7,6 @@ import (
 	"runtime"
 	"testing"
 	"weak"
-
-	"github.com/kzfast/kzfast/internal/session"
 )
 
 func TestUpgradeFreesTheRequestState(t *testing.T) {
@@ -28,7 +26,7 @@ func TestUpgradeFreesTheRequestState(t *testing.T) {
 	var request weak.Pointer[connection]
 	proxy.on(func() {
 		for c := range proxy.worker.All() {
-			request = weak.Make(session.Served(c).(visitor).connection)
+			request = weak.Make(c.Served().(visitor).connection)
 		}
 	})
 	if request.Value() == nil {

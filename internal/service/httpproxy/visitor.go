@@ -32,7 +32,7 @@ func (c visitor) Left() {
 	c.closeSocket(session.Transport.Abort)
 }
 
-// Abandoned implements [session.Abandonable].
+// Abandoned implements [session.Visitor].
 func (c visitor) Abandoned(session.Conversation) {
 	if c.t == nil || c.v == nil || c.responding { // queued or answered
 		return
@@ -92,7 +92,7 @@ func (c visitor) Divert(to session.Visit) {
 
 // ReadSize tells the transport how much a diverted response has room for.
 func (c *connection) ReadSize(most int) int {
-	if v, ok := c.v.(session.ReadSizer); ok {
+	if v, ok := c.v.(interface{ ReadSize(most int) int }); ok {
 		return v.ReadSize(most)
 	}
 	return most

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -50,7 +51,7 @@ func BenchmarkClient(b *testing.B) {
 	l := &loop{Time: time.Unix(1e9, 0)}
 	w := session.NewWorker(l, 0, 0)
 	s := New(Options{Targets: []Target{{Addrs: addrs(backEnd)}, {Addrs: addrs("127.0.0.1:7000")}}})
-	ch, o := &recorder{w: w}, new(session.Request)
+	ch, o := &recorder{Stub: sessiontest.NewStub(w), w: w}, new(session.Request)
 	b.ReportAllocs()
 	for b.Loop() {
 		l.Dials = l.Dials[:0]

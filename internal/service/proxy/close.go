@@ -11,9 +11,7 @@ import (
 // This file carries a Close frame from one end to the other, behind the messages, and brings the answer back. An end that
 // gets its own code therefore knows that all it has sent was delivered.
 
-var _ session.CloseForwarder = (*pair)(nil)
-
-// ForwardClose implements [session.CloseForwarder] for both sides.
+// ForwardClose implements [session.Pair] for both sides.
 func (p *pair) ForwardClose(from session.Channel, code wsproto.Code, reason []byte) bool {
 	switch {
 	case p.closing || p.near == nil:
@@ -34,7 +32,7 @@ func (p *pair) ForwardClose(from session.Channel, code wsproto.Code, reason []by
 	return true
 }
 
-// IsAwaited implements [session.CloseForwarder].
+// IsAwaited implements [session.Pair].
 func (p *pair) IsAwaited(slow session.Channel) bool {
 	if slow != p.near {
 		return p.clientAwaitsAnswer()
@@ -43,7 +41,7 @@ func (p *pair) IsAwaited(slow session.Channel) bool {
 	return ok && far.AwaitsAnswer()
 }
 
-// StillClosing implements [session.CloseForwarder].
+// StillClosing implements [session.Pair].
 func (p *pair) StillClosing(slow session.Channel) {
 	waiting := p.near
 	if slow == p.near {
@@ -54,7 +52,7 @@ func (p *pair) StillClosing(slow session.Channel) {
 	}
 }
 
-// AnswerFor implements [session.CloseForwarder].
+// AnswerFor implements [session.Pair].
 func (p *pair) AnswerFor(slow session.Channel) {
 	if slow != p.near {
 		p.echoClose()

@@ -49,7 +49,7 @@ func TestClosingClientEndsWhenItsServiceChangesType(t *testing.T) {
 			frameWire{r.last(1), t, false}.acceptHandshake()
 			near.send(wsproto.OpClose, normalClose)
 			if by == "reload" {
-				client.Reassign(route)
+				session.Reassign(client, route, nil)
 			} else {
 				p := new(passage)
 				about, _ := r.w.Keep(client, p)

@@ -238,7 +238,7 @@ func (p *pair) isServerFault(status int) bool {
 	return status >= http.StatusInternalServerError
 }
 
-// IsQueued implements [session.HandshakeObserver].
+// IsQueued implements [session.Pair].
 func (p *pair) IsQueued() bool { return p.lease.IsQueued(clock() - p.began) }
 
 // PromiseSlot is [upstream.Lease.PromiseSlot], for the session of an absent client.

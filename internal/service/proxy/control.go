@@ -5,41 +5,30 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-var _ session.PingForwarder = (*pair)(nil)
-
 // A resumable is a client's channel that outlives its connections.
 type resumable interface {
-	// Link returns the present connection, or nil while the client is absent.
-	Link() *session.WebSocket
 	IsInMessage() bool
 }
 
 // hasControlFrames reports whether the client speaks WebSocket, and not as one of KAAZING Gateway's libraries does.
 func (p *pair) hasControlFrames() bool {
-	switch p.near.(type) {
-	case *session.WebSocket, resumable:
-		return !p.vendor
-	}
-	return false
+	return p.near != nil && p.near.Kind().HasControlFrames() && !p.vendor
 }
 
-// PingPeer implements [session.PingForwarder].
-func (p *pair) PingPeer(from session.Channel) (to *session.WebSocket) {
+// PingPeer implements [session.Pair].
+func (p *pair) PingPeer(from session.Channel) *session.WebSocket {
 	if !p.isConnected() || p.closing || !p.hasControlFrames() {
 		return nil
 	}
 	if from == p.near {
-		to, _ = p.far.(*session.WebSocket)
-	} else if r, ok := p.near.(resumable); ok {
-		to = r.Link()
-	} else {
-		to = p.near.(*session.WebSocket)
+		return p.far.Link()
 	}
-	return to
+	return p.near.Link()
 }
 
-// ControlForwarded implements [session.PingForwarder].
-func (p *pair) ControlForwarded(from session.Channel) {
+// Forwarded implements [session.Pair].
+func (p *pair) Forwarded(from session.Channel) {
+	p.sawData = p.sawData || from.Kind() == session.KindBytes
 	switch {
 	case p.near == nil || p.far == nil || !p.isConnected():
 	case from == p.near:

@@ -13,9 +13,7 @@ import (
 // closed altogether, which looks the same, and the client holds one of its connection slots.
 const halfClosedIdleTimeout = 30 * time.Second
 
-var _ session.Replier = (*pair)(nil)
-
-// SaidAll implements [session.Replier]: between two byte streams, the end of one direction is passed on while the
+// SaidAll implements [session.Pair]: between two byte streams, the end of one direction is passed on while the
 // other direction goes on.
 func (p *pair) SaidAll(ch session.Channel) bool {
 	far, ok := p.far.(*session.Stream)
@@ -48,7 +46,7 @@ func (p *pair) backendHalfClosed(far *session.Stream) bool {
 	return true
 }
 
-// Timeout implements [session.Replier] for a backend that has ended its direction.
+// Timeout implements [session.Pair] for a backend that has ended its direction.
 func (p *pair) Timeout(far *session.Stream) {
 	near, ok := p.near.(*session.Stream)
 	switch {

@@ -52,7 +52,7 @@ func TestHalfCloseBeforeFallbackToWebSocket(t *testing.T) {
 		{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "b", Target: "/"}},
 	}})
 	c := r.open("")
-	if !c.recv.(session.Replier).SaidAll(c.recorder) {
+	if !c.recv.Pair().SaidAll(c.recorder) {
 		t.Fatal("the half-close is not held for the TCP backend")
 	}
 	r.last(1).Refuse()

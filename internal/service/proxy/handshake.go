@@ -29,8 +29,6 @@ type handshake struct {
 	forwards bool // the backend gets the client's request, and the client its response
 }
 
-var _ session.HandshakeObserver = (*pair)(nil)
-
 // CanForwardHandshake reports whether every backend has a WebSocket handshake, whose response [Service.ForwardHandshake] can wait for.
 func (s *Service) CanForwardHandshake() bool { return s.hasHandshakes }
 
@@ -102,7 +100,7 @@ func (p *pair) cancelHandshake() {
 // awaitsResponse reports whether a client waits for the backend's response.
 func (p *pair) awaitsResponse() bool { return p.handshake != nil && p.handshake.respond != nil }
 
-// HandshakeAccepted implements [session.HandshakeObserver].
+// HandshakeAccepted implements [session.Pair].
 func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 	if p.handover != nil {
 		p.handover.onAccepted(r)
@@ -125,7 +123,7 @@ func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 // maxRejectionBody limits the body of a rejection that is forwarded to the client, in bytes.
 const maxRejectionBody = 64 << 10
 
-// HandshakeRejected implements [session.HandshakeObserver].
+// HandshakeRejected implements [session.Pair].
 func (p *pair) HandshakeRejected(r *http1.Response, body []byte, ended bool) (waits bool) {
 	if p.handover != nil {
 		p.handover.onRejected(r)

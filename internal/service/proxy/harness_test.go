@@ -11,12 +11,14 @@ import (
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A recorder is a client's Channel that records what the service does with it.
 type recorder struct {
+	sessiontest.Stub
 	w       *session.Worker
 	out     []byte
 	frames  []wsproto.Opcode // of what was sent
@@ -116,7 +118,7 @@ func (r *rig) open(protocol string) *client {
 
 func (r *rig) openFor(o *session.Request) *client {
 	r.t.Helper()
-	ch := &recorder{w: r.w}
+	ch := &recorder{Stub: sessiontest.NewStub(r.w), w: r.w}
 	recv := r.s.Open(ch, o)
 	if recv == nil {
 		r.t.Fatal("Open refused the conversation")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -32,7 +33,7 @@ func TestHead(t *testing.T) {
 					t.Errorf("strategy %d: connection begins with %q", strategy, far.Text())
 				}
 			}
-			ch := &recorder{w: r.w}
+			ch := &recorder{Stub: sessiontest.NewStub(r.w), w: r.w}
 			if r.s.Open(ch, &session.Request{}) != nil || len(ch.closes) != 1 || ch.closes[0] != wsproto.CodePolicyViolation {
 				t.Errorf("a client without a head: closed with %v", ch.closes)
 			}

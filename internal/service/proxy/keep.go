@@ -59,7 +59,7 @@ type KeptLeaver struct {
 	Reason          string
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [session.Conversation].
 func (p *pair) Keep(pass session.Passage) (any, bool) {
 	k, ok := p.snapshot(pass)
 	return &k, ok
@@ -94,10 +94,7 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 		return k, true
 	}
 	k.BackEnd, k.RelayedTo = p.lease.URI(), p.lease.RelayedTo()
-	far, ok := p.far.(session.Keeper)
-	if ok {
-		k.Far, ok = far.Keep(pass)
-	}
+	k.Far, ok = p.far.Keep(pass)
 	return k, ok
 }
 

@@ -14,7 +14,7 @@ import (
 // A pair changes its service in two ways after a reload. The gateway migrates each conversation. A client that waits for
 // a backend may be served before that, or be no conversation yet: it follows its lease to the service that has served it.
 
-// IsWaiting implements [session.Waiter]. A connection attempt ends where it has begun.
+// IsWaiting implements [session.Receiver]. A connection attempt ends where it has begun.
 func (p *pair) IsWaiting() bool { return p.state == stateDialing || p.state == stateRedialing }
 
 // Adopt implements [session.Adopter].
@@ -30,7 +30,7 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 	switch {
 	case p.far != nil:
 		d, to := p.dialingTo(p.lease.URI())
-		session.Rehome(p.far, p, d, to)
+		p.far.Rehome(p, d, to)
 		session.Follow(p.far, ch)
 		p.far.SetHighWater(s.o.MaxPending)
 	case p.state == stateQueued && !p.lease.IsWaiting():

@@ -45,7 +45,10 @@ type pair struct {
 	earlyAt uint32          // when early last grew, or the first reply came, by [clockMillis]
 }
 
-// Connected implements [session.Connecter] for the backend.
+// Pair implements [session.Receiver].
+func (p *pair) Pair() session.Pair { return p }
+
+// Connected implements [session.Receiver] for the backend.
 func (p *pair) Connected(session.Channel) {
 	if p.state == stateRedialing {
 		p.far.Abort()
@@ -109,7 +112,7 @@ func (p *pair) passDeflated(near session.Channel) {
 func (p *pair) adopt(r *spare) {
 	p.far, p.state, p.lease = r.ch, stateConnected, r.lease
 	r.ch.SetHighWater(p.s.o.MaxPending)
-	r.ch.SetReceiver(p)
+	r.ch.Rehome(p, nil, session.DialInfo{})
 	p.began = clock()
 	p.recordStart()
 	p.logBackend(p.lease.LogEntry(0, nil))
@@ -164,7 +167,7 @@ func (p *pair) fromClient(f *wsproto.Frame) {
 	p.pauseNearIfOver()
 }
 
-// ForwardsUnread implements [session.Forwarder]. It mirrors fromClient.
+// ForwardsUnread implements [session.Pair]. It mirrors fromClient.
 func (p *pair) ForwardsUnread(from session.Channel) bool {
 	return from == p.near && p.isConnected() && p.handover == nil
 }
@@ -337,7 +340,7 @@ func (p *pair) end(code wsproto.Code, reason string) {
 	}
 }
 
-// DropHeld implements [session.Withholder].
+// DropHeld implements [session.Pair].
 func (p *pair) DropHeld() {
 	if p.closing = true; p.early != nil {
 		session.Loses(p.near)

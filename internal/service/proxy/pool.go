@@ -107,6 +107,7 @@ func (s *Service) addSpare(r *spare) {
 
 // A spare waits with one prepared connection for its client.
 type spare struct {
+	session.Terminal
 	s        *Service
 	w        *session.Worker
 	ch       *session.Stream
@@ -151,7 +152,7 @@ func (r *spare) OnUnserved(error) {
 	r.s.pools[r.w.Index].dialing--
 }
 
-// Connected implements [session.Connecter]. The connection is read from, so
+// Connected implements [session.Receiver]. The connection is read from, so
 // that its end is noticed before a client gets it.
 func (r *spare) Connected(ch session.Channel) {
 	r.ch, r.up = ch.(*session.Stream), true

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -78,7 +79,7 @@ func TestPreparedGreetingFills(t *testing.T) {
 	r := prepared(t, 1)
 	far := r.last(1)
 	far.Says("220 ready")
-	ch := &recorder{w: r.w, over: true}
+	ch := &recorder{Stub: sessiontest.NewStub(r.w), w: r.w, over: true}
 	c := &client{ch, r.s.Open(ch, &session.Request{})}
 	if !far.Paused {
 		t.Error("back end read above the limit")

@@ -176,4 +176,3 @@ func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver 
 }
 
 var _ session.Service = (*Service)(nil)
-var _ session.Connecter = (*pair)(nil)

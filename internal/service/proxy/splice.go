@@ -2,9 +2,7 @@ package proxy
 
 import "github.com/kzfast/kzfast/internal/session"
 
-var _ session.Forwarder = (*pair)(nil)
-
-// Destination implements [session.Forwarder] for a pair of byte streams. A handover has to see what it may replay.
+// Destination implements [session.Pair] for a pair of byte streams. A handover has to see what it may replay.
 func (p *pair) Destination(from *session.Stream) *session.Stream {
 	near, nearOK := p.near.(*session.Stream)
 	far, farOK := p.far.(*session.Stream)
@@ -15,14 +13,4 @@ func (p *pair) Destination(from *session.Stream) *session.Stream {
 		return far
 	}
 	return near
-}
-
-// Forwarded implements [session.Forwarder].
-func (p *pair) Forwarded(from *session.Stream) {
-	p.sawData = true
-	if from == p.near {
-		p.pauseNearIfOver()
-	} else {
-		p.pauseFarIfOver()
-	}
 }

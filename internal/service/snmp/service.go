@@ -148,6 +148,7 @@ func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver 
 // A conversation is one operator's WebSocket. It belongs to its loop, but for what is set by
 // Open.
 type conversation struct {
+	session.Terminal
 	s        *Service
 	ch       session.Channel
 	loop     session.Loop

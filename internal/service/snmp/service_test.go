@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -19,6 +20,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // A client is a channel that records what it is sent. The test runs its loop.
 type client struct {
+	sessiontest.Stub
 	w      *session.Worker
 	loop   *looptest.Loop[session.Transport]
 	sent   [][]byte
@@ -29,7 +31,8 @@ type client struct {
 
 func newClient() *client {
 	l := &looptest.Loop[session.Transport]{Time: time.Unix(1e9, 0), Posted: make(chan func(), 100)}
-	return &client{loop: l, w: session.NewWorker(l, 0, 0)}
+	w := session.NewWorker(l, 0, 0)
+	return &client{Stub: sessiontest.NewStub(w), loop: l, w: w}
 }
 
 func (c *client) SendFrame(f *wsproto.Frame)        { c.sent = append(c.sent, append([]byte{}, f.Data...)) }

@@ -1,0 +1,57 @@
+package session
+
+import (
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Forwarder passes on the control frames of a WebSocket.
+type Forwarder interface {
+	// ForwardClose reports whether it has passed on the end of from's direction, behind its messages. It may then go on
+	// sending to from, and has to close it in the end.
+	ForwardClose(from Channel, code wsproto.Code, reason []byte) bool
+	// PingPeer returns the WebSocket that gets the pings and pongs of from, or nil if there is none now.
+	PingPeer(from Channel) *WebSocket
+	// Forwarded follows a control frame or spliced bytes of from, which Frame does not see. The other side may be Over now.
+	Forwarded(from Channel)
+}
+
+// A Pair joins a client to a backend, and is the [Receiver] of both.
+type Pair interface {
+	Forwarder
+
+	// IsAwaited reports whether the other end waits for the answer of slow.
+	IsAwaited(slow Channel) bool
+	// StillClosing shows that end, which may be a gateway with a [CloseClock] of its own, that slow still has time.
+	StillClosing(slow Channel)
+	// AnswerFor answers that end in the place of slow, which has been sent nothing that it could confirm.
+	AnswerFor(slow Channel)
+	// SaidAll is told that the peer of ch sends no more. It reports whether the
+	// conversation goes on until somebody closes ch.
+	SaidAll(ch Channel) bool
+	// Timeout follows [Stream.SetTimeout].
+	Timeout(s *Stream)
+	// DropHeld drops what it holds for a backend, and gives up the wait for one. The client is closed next.
+	DropHeld()
+
+	// Destination returns the stream that gets the next bytes of from, or nil if Frame has to see them.
+	Destination(from *Stream) *Stream
+	// ForwardsUnread reports whether the payload of the next frame of from goes to [Forward] and nowhere else. The frame
+	// may then keep the client's mask, which Forward exchanges for ours in one pass over the payload instead of two.
+	ForwardsUnread(from Channel) bool
+
+	// HandshakeAccepted gets the backend's 101, before Connected. The arguments are valid only during the call.
+	HandshakeAccepted(r *http1.Response, protocol string)
+	// HandshakeRejected gets any other response, with the body so far. Unless the body has ended, it reports whether
+	// it waits for more. Closed follows.
+	HandshakeRejected(r *http1.Response, body []byte, ended bool) (waits bool)
+	// IsQueued reports whether the handshake awaits its turn at a busy backend. The default timeout does not end that wait.
+	IsQueued() bool
+}
+
+// DropHeld calls the method of that name if recv is a [Pair].
+func DropHeld(recv Receiver) {
+	if pair := recv.Pair(); pair != nil {
+		pair.DropHeld()
+	}
+}
