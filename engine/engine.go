@@ -98,8 +98,8 @@ func (e *Engine) NumLoops() int { return len(e.loop) }
 // Loop returns loop i, 0 to NumLoops-1.
 func (e *Engine) Loop(i int) *Loop { return e.loop[i] }
 
-// Stop closes the listeners, resets all conns (Closed gets [ErrStopped]) except closing ones
-// that have nothing queued, which it closes, and ends
+// Stop closes the listeners, resets all conns (Closed gets [ErrStopped]) except those that are closing
+// in order and have nothing queued, which it closes, and ends
 // every goroutine of the engine. If ctx ends first, because a handler does not
 // return, its error is returned and the rest goes on in the background. A second
 // Stop waits for the first.
@@ -137,7 +137,7 @@ func (l *Loop) stop() {
 
 func (l *Loop) abortAll() {
 	l.each(func(c *Conn) {
-		if c.flags&flagClosing != 0 && c.Pending() == 0 { // the kernel goes on sending what it has
+		if c.flags&flagClosing != 0 && c.Pending() == 0 && !l.resetting[c] { // the kernel goes on sending what it has
 			c.release(nil)
 		} else {
 			c.fail(ErrStopped)

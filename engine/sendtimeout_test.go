@@ -261,3 +261,23 @@ func TestStopDoesNotResetClosingConn(t *testing.T) {
 		t.Errorf("%sgot %d of %d bytes, %v", integrity.MarkRead(err), len(got), len(response), err)
 	}
 }
+
+func TestStopResetsWhatItCuts(t *testing.T) {
+	t.Parallel()
+	fill := func(c *Conn) {
+		for c.Pending() == 0 {
+			c.Send(pattern(64 << 10))
+		}
+	}
+	for name, serve := range map[string]func(*Conn){
+		"closing with queued output":     func(c *Conn) { fill(c); c.Close() },
+		"half-closed with queued output": func(c *Conn) { fill(c); c.CloseWrite() },
+		"waiting to reset":               func(c *Conn) { c.Write(pattern(20 << 10)); c.CloseWithReset() },
+	} {
+		p := newSlowPeer(t, serve)
+		stop(t, p.e)
+		if n, err := io.Copy(io.Discard, p); !errors.Is(err, syscall.ECONNRESET) {
+			t.Errorf("%s: got %d bytes and %v, want a reset", name, n, err)
+		}
+	}
+}

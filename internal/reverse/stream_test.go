@@ -1,6 +1,7 @@
 package reverse
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/kzfast/kzfast/engine"
@@ -55,6 +56,25 @@ func TestStreamThatHasArrivedOutlastsItsLink(t *testing.T) {
 		testkit.Eventually(t, "the end of the conn", func() bool { return len(r.result) > 0 })
 		if got := <-r.result; got != tt.want {
 			t.Errorf("%+v: got %q", tt, got)
+		}
+	}
+}
+
+func TestStopResetsAStreamWithQueuedOutput(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(*engine.Conn){
+		"Close": (*engine.Conn).Close, "CloseWithReset": (*engine.Conn).CloseWithReset, "CloseWrite": func(c *engine.Conn) { c.CloseWrite() },
+	} {
+		e, _ := newEngine(t, 1)
+		var k link // which is disconnected, and so takes no data
+		onLoop(t, e.Loop(0), func() {
+			k.init("link", new(newShard(e.Loop(0), 0)), nopSide{})
+			_, conn := pausedStream(&k, 1)
+			conn.Write([]byte("response"))
+			end(conn)
+		})
+		if err := e.Stop(t.Context()); err != nil || !bytes.Equal(k.replay.buf, frame{typ: typeReset, stream: 1}.append(nil)) {
+			t.Errorf("%s: got the frames %x, %v; want only a reset", name, k.replay.buf, err)
 		}
 	}
 }
