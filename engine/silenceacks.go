@@ -6,7 +6,7 @@ import "time"
 
 // An ackState is what the kernel knows about the acknowledgments on a connection.
 type ackState struct {
-	established bool
+	established bool          // or half-closed, and the peer still owes data or an acknowledgment
 	zeroWindow  bool          // the kernel's probes may be minutes apart
 	hasUnsent   bool          // the kernel holds data that it has not sent yet
 	inFlight    bool          // some data is unacknowledged

@@ -32,7 +32,10 @@ func (s *tcpSocket) transmit() {
 	if end := min(s.written, s.sendEdge); end > s.sent {
 		dataEnd := min(end, s.acked+int64(len(s.out)))
 		s.emit(segment{flags: flag(end > dataEnd, flagFIN), seq: s.sent, data: s.out[s.sent-s.acked : dataEnd-s.acked]})
-		s.sent, s.highestSent, s.lastDataSent = end, max(s.highestSent, end), s.clock().now()
+		if dataEnd > s.sent { // Linux does not count a bare FIN
+			s.lastDataSent = s.clock().now()
+		}
+		s.sent, s.highestSent = end, max(s.highestSent, end)
 		if wasIdle {
 			s.restartRetransmitTimer()
 		}
