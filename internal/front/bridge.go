@@ -96,6 +96,7 @@ func volumeOf(p []byte, messages uint32) session.Volume {
 // sideEnded notes that the connection of one side has ended, with err or in order. Of a WebSocket, the Close frames
 // tell more: fromClient has noted the client's if that came first.
 func (b *bridge) sideEnded(side session.Party, err error) {
+	b.forwardEnd(side, err)
 	switch {
 	case b.frames.state == passOpaque:
 	case b.frames.cursor.SawClose():
@@ -154,7 +155,7 @@ func (b *bridge) clientTimeout() {
 		return
 	}
 	b.entry.Loses()
-	b.client.Close()
+	b.cutBoth()
 }
 
 // closingPeer describes the side whose Close frame is awaited. What the server sends behind ours is dropped.

@@ -50,7 +50,7 @@ func (b *bridge) look() {
 		b.frames.ping(b.conn)
 	case looksPerTimeout:
 		b.entry.Ends(session.ByIdling)
-		b.client.Close()
+		b.cutBoth()
 		return
 	}
 	b.lookLater()

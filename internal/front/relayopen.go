@@ -170,7 +170,7 @@ func (y *relay) begin(end int) {
 		y.offerMove()
 	}
 	if rest := y.answer.B[end+2:]; len(rest) > 0 {
-		y.frames.forward(y.near.t, rest)
+		y.fromServer(rest)
 	}
 	if early := y.sent[y.early:]; len(early) > 0 && !y.deaf {
 		y.fromClient(early)

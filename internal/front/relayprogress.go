@@ -31,7 +31,7 @@ func (y *relay) reportReading() {
 	}
 	isReading := y.reading.Look(y.w.Worker, y.near.t)
 	if at := y.clientFrames; isReading && at != nil && at.AtBoundary() && !at.SawClose() && !y.frames.isCutOff && !y.far.t.Over() {
-		y.far.t.Write(y.w.AppendSignOfLife(nil))
+		y.far.t.Write(y.w.AppendSignOfLife(nil, session.BackendSide))
 	}
 	if isReading || y.reading.IsBehind() {
 		y.w.Loop.After(backlogInterval, y.reportReading)

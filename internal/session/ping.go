@@ -48,8 +48,11 @@ func (s *WebSocket) ownPing() []byte {
 // signOfLife is the payload of a Pong that reports progress. The next gateway does not forward it.
 const signOfLife = ownPingPrefix + "\x00"
 
-// AppendSignOfLife appends such a Pong in the name of a client.
-func (w *Worker) AppendSignOfLife(dst []byte) []byte {
+// AppendSignOfLife appends such a Pong for one side of a bridge, in the name of the other.
+func (w *Worker) AppendSignOfLife(dst []byte, to Side) []byte {
+	if to == ClientSide {
+		return wsproto.AppendFrame(dst, wsproto.OpPong, []byte(signOfLife))
+	}
 	return wsproto.AppendMaskedFrame(dst, wsproto.OpPong, []byte(signOfLife), w.Mask())
 }
 

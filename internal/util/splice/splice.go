@@ -13,6 +13,7 @@ import "time"
 type Conn interface {
 	Send(p []byte)
 	Over() bool
+	Sending() bool
 	Pause()
 	Resume()
 	Close()
