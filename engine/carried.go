@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
@@ -131,6 +132,17 @@ func (c *Conn) Retired() bool {
 
 // Retired is [Conn.Retired].
 func (t *TLS) Retired() bool { return t.c.Retired() }
+
+// Receipts returns the carrier of c if that has receipts, and otherwise nil.
+func (c *Conn) Receipts() (r transport.Receipts) {
+	if c.isCarried() {
+		r, _ = c.Loop().carriedOf(c).by.(transport.Receipts)
+	}
+	return r
+}
+
+// Receipts is [Conn.Receipts].
+func (t *TLS) Receipts() transport.Receipts { return t.c.Receipts() }
 
 // Queued returns the first bytes written to a connecting conn. The caller must not retain them.
 func (x *Carried) Queued() []byte {

@@ -21,7 +21,7 @@ const (
 	typeWelcome    frameType = 1 + iota // outer to inner, after the SOCKS method selection: a [welcome]
 	typeHello                           // inner to outer: a [hello]
 	typeHelloReply                      // outer to inner: a [helloReply]
-	typeAck                             // 8 bytes: the total length of the reliable frames received
+	typeAck                             // 8 bytes: the total length of the reliable frames received; then sendsReceipts
 	typeBye                             // the link is closed for good
 )
 
@@ -37,7 +37,12 @@ const (
 	typeCloseWrite                         // the sender writes no more
 	typeClose                              // the sender neither writes nor reads any more
 	typeReset                              // the stream is aborted
+	typePromise                            // the sender will follow the peer's typeCloseWrite with a typeReceipt
+	typeReceipt                            // all data has reached the host behind the sender
 )
+
+// sendsReceipts is the ninth byte of an ack. Release 1.6.0 has none, so a rollback to it cancels the promises that were made.
+const sendsReceipts = 1
 
 const (
 	headerSize   = 8

@@ -26,6 +26,8 @@ type link struct {
 	partial    []byte      // the start of an incomplete frame
 	maxPayload int
 
+	lacksReceipts bool // the peer's last ack came without sendsReceipts
+
 	replay   replayBuffer
 	received uint64 // bytes of reliable frames
 	ackSent  uint64 // received, as of the last ack
@@ -241,6 +243,7 @@ func (k *link) dispatch(f frame) error {
 	case f.typ == typeAck && len(f.payload) >= 8:
 		err := k.replay.ack(binary.BigEndian.Uint64(f.payload))
 		k.rtt.acked(k.replay.acked, k.ticks)
+		k.lacksReceipts = len(f.payload) == 8
 		k.wakeBlocked()
 		return err
 	case f.typ < typeBind:
@@ -254,10 +257,10 @@ func (k *link) dispatch(f frame) error {
 }
 
 func (k *link) sendAck() {
-	var offset [8]byte
-	var buf [headerSize + len(offset)]byte
-	binary.BigEndian.PutUint64(offset[:], k.received)
-	k.conn.write(frame{typ: typeAck, payload: offset[:]}.append(buf[:0]))
+	payload := [...]byte{8: sendsReceipts}
+	var buf [headerSize + len(payload)]byte
+	binary.BigEndian.PutUint64(payload[:], k.received)
+	k.conn.write(frame{typ: typeAck, payload: payload[:]}.append(buf[:0]))
 	k.ackSent = k.received
 }
 

@@ -28,6 +28,7 @@ type stream struct {
 	blocked    bool // the stream is in link.blocked
 	hasTurn    bool // wakeBlocked is running it
 	peerClosed bool // the peer has forgotten the stream, so nothing more is sent
+	isPromised bool // the peer owes a receipt
 }
 
 type streamSet map[*stream]struct{}
@@ -80,11 +81,14 @@ func (s *stream) handleFrame(f frame) error {
 		}
 	case typeCloseWrite:
 		s.conn.ReceiveEnd()
+	case typePromise, typeReceipt:
+		s.isPromised = f.typ == typePromise
 	case typeClose:
 		s.peerClosed = true
 		if len(f.payload) > 0 && f.payload[0] == closedByReset {
 			s.conn.ReceiveReset()
 		} else {
+			s.isPromised = false
 			s.conn.ReceiveEnd()
 		}
 		s.conn.Writable()
@@ -204,3 +208,8 @@ func (s *stream) Lasts() bool          { return true }
 
 // Sending reports whether the peer has yet to acknowledge a frame of s.
 func (s *stream) Sending() bool { return !s.peerClosed && s.sentUpTo > s.link.replay.acked }
+
+// PromiseReceipt, SendReceipt and AwaitsReceipt implement [transport.Receipts].
+func (s *stream) PromiseReceipt()     { s.send(typePromise, nil) }
+func (s *stream) SendReceipt()        { s.send(typeReceipt, nil) }
+func (s *stream) AwaitsReceipt() bool { return s.isPromised && !s.link.lacksReceipts }

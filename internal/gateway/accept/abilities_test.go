@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // A spyConn has every ability, and records which ones are used.
@@ -39,6 +40,7 @@ func (c *spyConn) CloseWithReset()                       { c.saw("CloseWithReset
 func (c *spyConn) ResetStream(uint32) bool               { return c.saw("ResetStream") }
 func (c *spyConn) Verify()                               { c.saw("Verify") }
 func (c *spyConn) Retired() bool                         { return c.saw("Retired") }
+func (c *spyConn) Receipts() transport.Receipts          { c.saw("Receipts"); return nil }
 func (c *spyConn) CloseWrite() bool                      { return c.saw("CloseWrite") }
 func (c *spyConn) SendFile(int, int64, int) (int, error) { c.saw("SendFile"); return 7, nil }
 func (c *spyConn) SpliceFrom(int, int) int               { c.saw("SpliceFrom"); return 7 }
@@ -124,7 +126,7 @@ func invoke(t session.Transport, method string) (results []any) {
 // Each row lists the abilities that reach the connection at the bottom of a stack. No other ability may.
 func TestAbilitiesOfWrapperStacks(t *testing.T) {
 	var (
-		queries   = []string{"HasEOF", "Sending", "Backlog", "Unanswered", "CheckReset", "LocalAddr", "Control", "CloseWithReset", "WriteSize", "ResetStream", "Verify", "Retired"}
+		queries   = []string{"HasEOF", "Sending", "Backlog", "Unanswered", "CheckReset", "LocalAddr", "Control", "CloseWithReset", "WriteSize", "ResetStream", "Verify", "Retired", "Receipts"}
 		halfClose = slices.Concat(queries, []string{"CloseWrite"})
 		all       = slices.Concat(halfClose, []string{"SendFile", "SpliceFrom"})
 		shared    = []string{"Backlog", "LocalAddr"} // a stream leaves the socket of its siblings alone
