@@ -127,16 +127,20 @@ func (b *bridge) startCloseClock() {
 }
 
 // cutOffClient drops all that the client of a WebSocket sends from now on. The server gets our Close frame in place of
-// the client's, or in the middle of a frame the end of the stream.
+// the client's, or in the middle of a frame the end of the stream. So does a server that would take our 1000 for an answer.
 func (b *bridge) cutOffClient(code wsproto.Code, reason string) {
 	server, open := b.server.Conn.(session.Transport)
 	if b.frames.state == passOpaque || b.frames.isCutOff || !open {
 		return
 	}
+	wouldConfirm := code == wsproto.CodeNormal && b.frames.cursor.SawClose() && !b.sentToClient.IsEmpty()
+	if wouldConfirm {
+		b.reportFailure(session.BackendSide)
+	}
 	b.frames.isCutOff = true
 	b.conn.Resume() // its Close frame comes behind what is dropped
 	switch at := b.clientFrames; {
-	case at == nil || !at.AtBoundary():
+	case at == nil || !at.AtBoundary() || wouldConfirm:
 		server.CloseWrite()
 	case !at.SawClose():
 		server.Send(wsproto.AppendMaskedClose(nil, code, []byte(reason), b.entry.Worker().Mask()))

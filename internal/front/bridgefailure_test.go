@@ -111,3 +111,11 @@ func TestBridgeReportsItsTimeoutsAsFailures(t *testing.T) {
 		}
 	}
 }
+
+func TestKickDoesNotAnswerTheServer(t *testing.T) {
+	b, _, _, server := newBridgedPeers(new(session.Route))
+	server.send(wsproto.OpBinary, wsproto.OpClose)
+	if got := server.warningBy(func() { b.cutOffClient(wsproto.CodeNormal, "") }); got != "pong" || !server.SaidAll {
+		t.Errorf("got %q, half-closed %v; want a pong and a FIN", got, server.SaidAll)
+	}
+}
