@@ -40,9 +40,29 @@ func (s *WebSocket) CloseWrite(wsproto.Code, string) bool {
 	case s.poll != nil:
 		s.w.Loop.Post(s.answerPolled)
 	default:
-		s.after(s.w.DetachTimeout)
+		s.awaitAnswer()
 	}
 	return true
+}
+
+// awaitAnswer starts the clock for the client's CLOSE.
+func (s *WebSocket) awaitAnswer() {
+	s.clock, s.lastWrite = new(session.CloseClock), s.w.Ticks()
+	s.clock.Start(s.w.Worker, s.closingPeer())
+	s.after(s.clock.Interval())
+}
+
+// isAnswerOverdue looks at the clock, which reports the client's progress to the service. While our CLOSE waits for a
+// downstream, the client has the time to come for that instead.
+func (s *WebSocket) isAnswerOverdue() bool {
+	hasExpired := s.clock.Look(s.w.Worker, s.closingPeer())
+	if len(s.queued()) == 0 {
+		return hasExpired
+	}
+	if s.lagged {
+		s.lastWrite = s.w.Ticks()
+	}
+	return s.since(s.lastWrite) >= s.w.DetachTimeout
 }
 
 // sayClose queues or sends our CLOSE, behind which nothing follows.
@@ -62,6 +82,7 @@ func (s *WebSocket) sayClose() bool {
 func (s *WebSocket) peerClosed() {
 	s.set(modePeerClosed, true)
 	s.set(modeTakesLast, false)
+	s.clock = nil
 	if s.State == session.StateOpen {
 		s.Ends(session.ByClient)
 		if !s.sayClose() {
@@ -172,7 +193,7 @@ func (s *WebSocket) Timeout() {
 	switch {
 	case s.State == session.StateEnded:
 		return
-	case s.clock != nil && !s.is(modePeerClosed) && !s.clock.Look(s.w.Worker, s.closingPeer()):
+	case s.clock != nil && !s.isAnswerOverdue():
 		s.after(s.clock.Interval())
 		return
 	case s.State == session.StateClosing || s.t == nil && s.poll == nil:
@@ -194,7 +215,11 @@ func (s *WebSocket) Timeout() {
 func (s *WebSocket) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
 
 func (s *WebSocket) closingPeer() *session.ClosingPeer {
-	p := &session.ClosingPeer{Side: session.ClientSide, Channel: s, Pair: s.recv.Pair(), Sent: &s.Out, Received: s.In, IsPaused: s.isHeld(), IsIgnored: s.Discards()}
+	t := s.unreceived()
+	p := &session.ClosingPeer{
+		Side: session.ClientSide, Channel: s, Transport: t, Pair: s.recv.Pair(), Sent: &s.Out, Received: s.In,
+		IsPaused: s.isHeld() || t == nil && s.isReceiving(), IsIgnored: s.Discards(),
+	}
 	if s.up != nil {
 		held := s.up.dec.Held()
 		p.Received.Bytes += uint64(held)
@@ -208,7 +233,8 @@ func (s *WebSocket) beat() {
 	half := s.Route().Options.Inactivity / 2
 	switch {
 	case half > 0 && s.is(modePing) && s.since(s.pingTick) >= half-session.Tick:
-		if isReading := s.t != nil && s.reading.Look(s.w.Worker, s.t); s.is(modePinged) && !isReading && !s.isHeld() {
+		isReading := s.t != nil && (s.reading.Look(s.w.Worker, s.t) || s.isReceiving())
+		if s.is(modePinged) && !isReading && !s.isHeld() {
 			s.Ends(session.ByIdling)
 			s.set(modePeerClosed, true)
 			s.sayClose()

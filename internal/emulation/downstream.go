@@ -122,9 +122,7 @@ func (s *WebSocket) responded() {
 	case s.is(modePeerClosed):
 		s.remove()
 	case s.State == session.StateClosing:
-		s.clock = new(session.CloseClock)
-		s.clock.Start(s.w.Worker, s.closingPeer())
-		s.after(s.clock.Interval())
+		s.awaitAnswer()
 	}
 }
 

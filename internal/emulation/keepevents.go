@@ -31,7 +31,7 @@ func (s *EventStream) Keep(p session.Passage) (any, bool) {
 	if k.Receiver, ok = s.recv.Keep(p); !ok {
 		return nil, false
 	}
-	k.Outlet, ok = s.outlet.keep(p)
+	k.Outlet, ok = s.outlet.keep(&s.Out, p)
 	return k, ok
 }
 

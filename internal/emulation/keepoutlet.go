@@ -23,15 +23,19 @@ type KeptOutlet struct {
 	Sum, Size   uint32
 	Waits       time.Duration // for the client's next request; 0 while there is a response
 	Expected    bool          // the client has been told to come back
+	Receiving   time.Duration // for how long the client may still be receiving a response that has ended
 }
 
-func (o *outlet) keep(p session.Passage) (k KeptOutlet, ok bool) {
+func (o *outlet) keep(out *session.Output, p session.Passage) (k KeptOutlet, ok bool) {
 	k = KeptOutlet{
 		Stream: -1, Sent: o.sent, Limit: int64(o.limit), Queue: slices.Clone(o.queued()), High: int(o.high),
 		Quiet: session.DurationOf(o.w.Ticks() - o.lastWrite), Held: o.held, WasOver: o.wasOver, Expected: o.expected,
 	}
 	if o.listed != nil {
 		k.Waits = timeLeft(o.due - o.w.Ticks())
+	}
+	if o.isReceiving() {
+		k.Receiving = out.Workload(o.w.Worker, session.ClientSide).Reading
 	}
 	t := o.t
 	if t == nil {
@@ -49,6 +53,9 @@ func (o *outlet) keep(p session.Passage) (k KeptOutlet, ok bool) {
 func (k *KeptOutlet) goOn(o *outlet, ch awaiting, h session.Handler, r *session.Route, p session.Passage) {
 	o.limit, o.sent, o.high, o.wasOver = bodyLimit(k.Limit), k.Sent, int32(k.High), k.WasOver
 	o.lastWrite = o.w.Ticks() - session.TicksOf(k.Quiet)
+	if k.Receiving > 0 {
+		o.receiving = o.w.Ticks() + session.TicksOf(k.Receiving)
+	}
 	if len(k.Queue) > 0 {
 		o.queue = buffers.Clone(k.Queue)
 		o.w.queued += len(k.Queue)

@@ -71,7 +71,7 @@ func (s *WebSocket) Keep(p session.Passage) (any, bool) {
 			return nil, false
 		}
 	}
-	k.Outlet, ok = s.outlet.keep(p)
+	k.Outlet, ok = s.outlet.keep(&s.Out, p)
 	return k, ok
 }
 
@@ -104,7 +104,7 @@ func (k *KeptEmulated) Restore(w *Table, about *session.Kept, r *session.Route, 
 	if k.PongOwed && s.t != nil {
 		s.reading.Look(w.Worker, s.t) // for the next look
 	}
-	if s.State == session.StateClosing && s.t == nil && len(s.queued()) == 0 { // a response has carried our CLOSE
+	if s.State == session.StateClosing && s.t == nil && !k.PeerClosed {
 		s.clock = new(session.CloseClock)
 	}
 	restoreRequests(s)
@@ -114,7 +114,7 @@ func (k *KeptEmulated) Restore(w *Table, about *session.Kept, r *session.Route, 
 // Restore is Begin for a poll of the old process.
 func (p *Poll) Restore(s *WebSocket, req Pending, k *KeptPoll) {
 	*p = Poll{s, req, newPollHead(k.NoSniff, k.ContentType, k.CacheControl)}
-	s.poll = p
+	s.poll, s.previous[0] = p, req.Conn()
 	s.disarm()
 	s.arm()
 }

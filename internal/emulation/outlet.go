@@ -14,7 +14,7 @@ import (
 type outlet struct {
 	w         *Table
 	t         session.Transport    // of the streaming response; nil while there is none
-	previous  session.Transport    // of the response that has ended, while the client may still be reading it
+	previous  [2]session.Transport // of the latest responses that have ended; a client reads no more than two at a time
 	queue     *buffers.Buffer      // what no response has carried yet
 	sent      int64                // bytes of the body under way
 	limit     int32                // bytes at which the body ends (.kb); 0 is never
@@ -22,6 +22,7 @@ type outlet struct {
 	high      int32                // high-water mark in bytes; 0 is queueHigh
 	lastWrite uint32               // ticks
 	due       uint32               // ticks at which the timer fires
+	receiving uint32               // ticks until which the client may be receiving a response of the old process; 0 for none
 	held      bool                 // nothing is written yet (.kf)
 	expected  bool                 // the client was told to come back
 	lagged    bool                 // the client had not received the previous response at the last timeout
@@ -31,7 +32,7 @@ type outlet struct {
 	stop      func()               // of the timer, while there is no response
 	tally     *session.Tally       // where what is queued is counted
 
-	clock *session.CloseClock // nil until a response has carried the CLOSE of an emulated WebSocket
+	clock *session.CloseClock // nil unless an emulated WebSocket waits for the answer to its CLOSE
 }
 
 const (
@@ -122,7 +123,7 @@ func (w *Table) dropScratch() { w.Out, w.text = nil, nil }
 // of its body are out.
 func (o *outlet) attach(t session.Transport, sent int, limit int64) {
 	o.t, o.sent, o.limit, o.lastWrite = t, int64(sent), bodyLimit(limit), o.w.Ticks()
-	o.previous = nil
+	o.previous = [2]session.Transport{o.unreceived()}
 	t.SetHighWater(int(o.high))
 }
 
@@ -133,7 +134,22 @@ func (o *outlet) detach() {
 	o.lose()
 	t.SetHandler(session.Ignore{})
 	t.Close()
-	o.previous = t
+	o.previous[1] = t
+}
+
+// unreceived returns the transport of a response that has ended, and that the client has yet to receive, or nil.
+func (o *outlet) unreceived() session.Transport {
+	for _, t := range o.previous {
+		if t != nil && t.Sending() {
+			return t
+		}
+	}
+	return nil
+}
+
+// isReceiving reports whether there is such a response, or may be one whose transport an upgrade has taken away.
+func (o *outlet) isReceiving() bool {
+	return o.unreceived() != nil || o.receiving != 0 && int32(o.receiving-o.w.Ticks()) > 0
 }
 
 // lose forgets the response under way. A producer that saw its transport over
@@ -144,21 +160,18 @@ func (o *outlet) lose() {
 }
 
 // await puts ch, which writes to o, on l until its client comes for a response.
-// It is told when the client has not come for d after receiving the previous one.
+// It is told when the client has not come for d after receiving the previous one, or simply after d if it has a clock.
 func (o *outlet) await(l *list.List, ch awaiting, d time.Duration) {
 	o.disarm()
 	o.due, o.expected = o.w.Ticks()+session.TicksOf(d), l == &o.w.waiting.expected
 	o.stop = o.w.Loop.After(d, func() {
-		sending := o.previous != nil && o.previous.Sending()
-		if !sending && !o.lagged {
-			o.previous = nil
+		hasLagged := o.lagged
+		o.lagged = o.isReceiving()
+		if o.clock == nil && (o.lagged || hasLagged) {
+			o.await(l, ch, d)
+		} else {
 			ch.Timeout()
-			return
 		}
-		if o.lagged = sending; o.clock != nil {
-			o.clock.Paused()
-		}
-		o.await(l, ch, d)
 	})
 	o.listed = o.w.waiting.add(l, ch)
 }

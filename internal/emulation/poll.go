@@ -33,6 +33,7 @@ func newPollHead(noSniff bool, contentType, cacheControl []byte) *pollHead {
 // Begin makes req the downstream of s, and reports whether it has to wait. If not, the caller goes on with Fill.
 func (p *Poll) Begin(s *WebSocket, req Pending, params *wse.Params) (waits bool) {
 	*p = Poll{s, req, newPollHead(params.NoSniff, params.ContentType, params.CacheControl)}
+	s.previous = [2]session.Transport{req.Conn()}
 	if s.hasOutput() {
 		return false
 	}

@@ -27,7 +27,7 @@ func (stillLoop) Now() time.Time { return time.Time{} }
 func TestKeepOverdueWait(t *testing.T) {
 	w := NewTable(session.NewWorker(stillLoop{}, 0, 0), new(Strays))
 	o := &outlet{w: w, due: w.Ticks() - 1, listed: w.waiting.lost.PushBack(nil)}
-	if k, _ := o.keep(nil); k.Waits != session.Tick {
+	if k, _ := o.keep(nil, nil); k.Waits != session.Tick {
 		t.Errorf("the session waits for %v, want %v", k.Waits, session.Tick)
 	}
 }

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -25,5 +26,69 @@ func TestWSEWaitsForClientThatStillReads(t *testing.T) {
 	}
 	if waited < 5*time.Second || waited > 8*time.Second {
 		t.Errorf("the session ended %v after the client had our CLOSE, want the close timeout", waited)
+	}
+}
+
+// A session lasts for as long as its client receives any response, also one that has ended.
+func TestWSESurvivesWhileClientReceives(t *testing.T) {
+	for name, begin := range map[string]func(*wseClient) *tape{
+		"a long poll": func(c *wseClient) *tape {
+			poll := c.stream("?.ki=p", "X-Sequence-No: 1\r\n")
+			c.post("X-Sequence-No: 1\r\n", c.frames("hello"))
+			return poll
+		},
+		"the downstream before that with our CLOSE": func(c *wseClient) *tape {
+			first := c.stream("", "X-Sequence-No: 1\r\n")
+			first.pending = 1
+			c.stream("", "X-Sequence-No: 2\r\n")
+			c.w.CloseSome(1, wsproto.CodeGoingAway)
+			return first
+		},
+		"the downstream before that with our PING": func(c *wseClient) *tape {
+			c.route.Options.Inactivity = 10 * time.Second
+			first := c.stream("", "X-Sequence-No: 1\r\n")
+			first.pending = 1
+			second := c.stream("", "X-Sequence-No: 2\r\n")
+			for range 3 {
+				c.l.advance(5 * time.Second)
+				second.handler.Timeout()
+			}
+			return first
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, e := newWSE(t, "cbm", "X-Sequence-No: 0\r\nX-Accept-Commands: ping\r\n")
+			begin(c).pending = 1
+			c.wait(3 * time.Minute)
+			if len(e.closed) > 0 {
+				t.Errorf("the service saw %v", e.closed)
+			}
+		})
+	}
+}
+
+// The new process cannot see the response that has ended, and assumes a slow client.
+func TestWSEWaitsForClientThatReadsAcrossAnUpgrade(t *testing.T) {
+	c, e := newWSE(t, "cbm", "")
+	down := c.stream("", "")
+	for range 4 {
+		c.post("", c.frames(strings.Repeat("x", 100<<10))) // 25 s at 4 KiB/s
+	}
+	down.pending = 1
+	c.w.CloseSome(1, wsproto.CodeGoingAway)
+	c.w = renew(t, c.w, c.l, c.route)
+	c.wait(100 * time.Second)
+	if len(e.closed) > 0 {
+		t.Fatalf("the service saw %v", e.closed)
+	}
+	c.wait(40 * time.Second)
+	if c.w.Count() != 0 {
+		t.Error("the session has no end")
+	}
+}
+
+func (c *wseClient) wait(d time.Duration) {
+	for range d / time.Second {
+		c.l.advance(time.Second)
 	}
 }

@@ -89,6 +89,7 @@ var notRestored = map[string]string{
 	"upstream.Snapshot.Tested":     "needs active checks, see TestUpgradeKeepsTheResultsOfActiveChecks in package upstream",
 	"upstream.Snapshot.Handshakes": "needs an endpoint of the pool, see TestStormEndsAlthoughItBeganBeforeAnUpgrade in package upstream",
 
+	"emulation.KeptOutlet.Receiving": "follows from Out, see TestWSEWaitsForClientThatReadsAcrossAnUpgrade in package front",
 	"session.KeptWebSocket.Workload": "follows from Out and Done, see TestWorkloadSurvivesAnUpgrade in package proxy",
 
 	"engine.KeptChunk.Sent":      "restoring drops the bytes that were sent",

@@ -208,7 +208,8 @@ func (g *generator) inner() *front.KeptInner {
 }
 
 func (g *generator) outlet(k *emulation.KeptOutlet) {
-	if g.coin() { // the client is between two requests
+	g.change(&k.Receiving) // estimated anew
+	if g.coin() {          // the client is between two requests
 		k.Stream, k.Held, k.Padding, k.Sum, k.Size = -1, false, 0, 0, 0
 		return
 	}
