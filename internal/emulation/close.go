@@ -118,7 +118,7 @@ func (s *WebSocket) reset() {
 		return
 	}
 	if u := s.up; u != nil {
-		u.s, s.up = nil, nil
+		u.s, u.discards, s.up = nil, s.w.expired[s.ID], nil
 		if s.is(modePaused) {
 			u.resume()
 		}
@@ -197,6 +197,9 @@ func (s *WebSocket) Timeout() {
 		s.after(s.clock.Interval())
 		return
 	case s.State == session.StateClosing || s.t == nil && s.poll == nil:
+		if s.clock != nil && len(s.queued()) == 0 && !s.Out.IsEmpty() {
+			s.w.expire(s.ID)
+		}
 		s.Ends(session.ByIdling)
 		s.reset()
 		return

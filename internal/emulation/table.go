@@ -22,6 +22,7 @@ type Table struct {
 
 	sockets map[wse.ID]*WebSocket
 	streams map[sse.ID]*EventStream
+	expired map[wse.ID]bool // see expire
 	strays  *Strays
 	queued  int // bytes in the queues of sessions without a response
 	waiting waitingList
@@ -35,7 +36,7 @@ type Table struct {
 func NewTable(worker *session.Worker, strays *Strays) *Table {
 	w := &Table{
 		Worker: worker, MaxWaiting: 8192, strays: strays, sockets: make(map[wse.ID]*WebSocket), streams: make(map[sse.ID]*EventStream),
-		waiting: waitingList{byClient: make(map[netip.Addr]int32)},
+		expired: make(map[wse.ID]bool), waiting: waitingList{byClient: make(map[netip.Addr]int32)},
 	}
 	w.Reuse.OnPanic(func() { w.frame, w.text = wsproto.Frame{}, nil })
 	w.Reuse.AddScratch(&w.text)
@@ -49,6 +50,18 @@ func (w *Table) WebSocket(p *wse.Path, r *session.Route) *WebSocket {
 	}
 	return nil
 }
+
+// expire notes a session whose close has timed out, although its client may still be reading. KAAZING's libraries drop
+// what they have not read when an upstream request fails, so for a while those requests are accepted, and discarded.
+func (w *Table) expire(id wse.ID) {
+	if len(w.expired) < w.MaxWaiting {
+		w.expired[id] = true
+		w.Loop.After(w.DetachTimeout, func() { delete(w.expired, id) })
+	}
+}
+
+// HasExpired reports whether the upstream requests of a session that has ended are to be discarded.
+func (w *Table) HasExpired(id *wse.ID) bool { return w.expired[*id] }
 
 // HasWebSockets reports whether the table has any.
 func (w *Table) HasWebSockets() bool { return len(w.sockets) > 0 }

@@ -18,17 +18,22 @@ type Upload struct {
 	late int // bytes since the session has ended under it
 
 	enveloped bool // all of the body is decoded at once
+	discards  bool // see [Table.expire]
 	throttled bool // the server holds bytes that are beyond the limits of the route
 }
 
 // maxLate bounds them: what is left of a body that was in order is RECONNECT, in any encoding.
 const maxLate = 32
 
-// Begin makes req, which has passed [WebSocket.CheckUpstream], the upstream request of s.
-func (u *Upload) Begin(s *WebSocket, req Pending, body http1.Body, contentType []byte, isEnveloped bool) {
-	u.s, u.w, u.req, u.body, u.enveloped = s, s.w, req, body, isEnveloped
-	u.opts = s.uploadOptions(s.enc.Upstream(contentType))
-	s.up = u
+// maxDiscarded bounds them if the upload discards.
+const maxDiscarded = 4 << 20
+
+// Begin makes req, which has passed [WebSocket.CheckUpstream], the upstream request of s. s is nil if it [Table.HasExpired].
+func (u *Upload) Begin(w *Table, s *WebSocket, req Pending, body http1.Body, contentType []byte, isEnveloped bool) {
+	u.s, u.w, u.req, u.body, u.enveloped, u.discards = s, w, req, body, isEnveloped, s == nil
+	if s != nil {
+		u.opts, s.up = s.uploadOptions(s.enc.Upstream(contentType)), u
+	}
 }
 
 func (s *WebSocket) uploadOptions(layers wse.Layers) wse.Options {
@@ -69,13 +74,13 @@ func (u *Upload) Receive(p []byte) (n int, isComplete bool, err error) {
 		}
 	}
 	u.unthrottle()
-	if u.body.Done() {
-		return n, true, u.dec.End()
-	}
-	if !u.Stall() {
+	switch {
+	case u.body.Done() && !u.discards:
+		err = u.dec.End()
+	case !u.body.Done() && !u.Stall():
 		u.req.Conn().SetTimeout(u.w.BodyTimeout)
 	}
-	return n, false, nil
+	return n, u.body.Done(), err
 }
 
 func (u *Upload) isPaused() bool { return u.s != nil && u.s.is(modePaused) }
@@ -124,6 +129,13 @@ func (u *Upload) Abort(err error) {
 
 // decode delivers the messages in p.
 func (u *Upload) decode(p []byte) error {
+	if u.discards {
+		u.late += len(p)
+		if u.late > maxDiscarded {
+			return wse.ErrGone
+		}
+		return nil
+	}
 	var f wse.Frame
 	for {
 		f = wse.Frame{}

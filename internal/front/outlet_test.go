@@ -92,3 +92,25 @@ func (c *wseClient) wait(d time.Duration) {
 		c.l.advance(time.Second)
 	}
 }
+
+// A failed upstream request would make a slow client drop the messages that it has yet to read.
+func TestWSEAcceptsUploadsAfterTheCloseTimeout(t *testing.T) {
+	c, e := newWSE(t, "cbm", "")
+	c.stream("", "")
+	c.post("", c.frames("hello"))
+	c.w.CloseSome(1, wsproto.CodeGoingAway)
+	c.wait(10 * time.Second)
+	if len(e.closed) != 1 || c.w.Count() != 0 {
+		t.Fatalf("the service saw %v, and %d sessions are left", e.closed, c.w.Count())
+	}
+	if got := c.post("", c.frames("late")).text(); !strings.HasPrefix(got, "HTTP/1.1 200 ") {
+		t.Errorf("a late message: %q", got)
+	}
+	if got := c.post("", c.frames(strings.Repeat("x", 5<<20))).text(); !strings.HasPrefix(got, "HTTP/1.1 404 ") {
+		t.Errorf("a late upload of 5 MiB: %q", got)
+	}
+	c.wait(detachTimeout)
+	if got := c.post("", c.frames("later")).text(); !strings.HasPrefix(got, "HTTP/1.1 404 ") {
+		t.Errorf("a minute later: %q", got)
+	}
+}

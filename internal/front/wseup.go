@@ -67,15 +67,16 @@ func (w *Worker) isBeyondLimit(req *request) bool {
 // beginUpload starts to read the content of an upstream request, unless its session refuses that.
 func (x *exchange) beginUpload(req *request, b http1.Body) error {
 	s := x.w.sessionOf(req)
-	if s == nil {
+	if s != nil {
+		if err := s.CheckUpstream(req.emulatedHead()); err != nil {
+			return err
+		}
+	} else if !x.w.Emulation.HasExpired(&req.target.Emulated.ID) {
 		return wse.ErrGone
-	}
-	if err := s.CheckUpstream(req.emulatedHead()); err != nil {
-		return err
 	}
 	u, mark := x.w.uploads.Get()
 	u.pendingRequest, u.mark = pendingRequest{x, *req.delivery}, mark
-	u.Begin(s, u, b, req.contentType(), req.via == httpxe.Enveloped)
+	u.Begin(x.w.Emulation, s, u, b, req.contentType(), req.via == httpxe.Enveloped)
 	x.up, x.lastSession = u, s
 	return nil
 }
