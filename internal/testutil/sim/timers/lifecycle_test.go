@@ -180,8 +180,8 @@ var lifecycles = []struct {
 	}, map[string]string{
 		"reload":          "open",
 		"upgrade":         "open",
-		"remove service":  "1006 | 1006 after 5s",
-		"revoke address":  "1006 | 1006 after 5s",
+		"remove service":  "1005 | 1006 after 5s",
+		"revoke address":  "1005 | 1006 after 5s",
 		"revoke user":     "1005 | 1000",
 		"kick":            "1005 | 1000",
 		"gradual drain":   "1005 | 1000",
