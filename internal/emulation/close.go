@@ -1,8 +1,6 @@
 package emulation
 
 import (
-	"time"
-
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -129,7 +127,6 @@ func (s *WebSocket) reset() {
 		s.reconnect()
 	}
 	s.remove()
-	s.finish(wsproto.CodeAbnormal)
 }
 
 // remove makes the session unknown.
@@ -137,12 +134,8 @@ func (s *WebSocket) remove() {
 	if s.w.sockets[s.ID] != s {
 		return
 	}
-	s.State = session.StateEnded
 	delete(s.w.sockets, s.ID)
-	s.w.forget(&s.ID)
-	s.disarm()
-	s.out.Release()
-	s.emptied()
+	s.release()
 	s.finish(wsproto.CodeAbnormal)
 	s.w.Remove(s)
 }
@@ -156,67 +149,6 @@ func (s *WebSocket) finish(code wsproto.Code) {
 	}
 }
 
-// arm sets the timer for what comes next when nothing happens: a sign of life
-// while there is a downstream, the end of the session while there is none.
-func (s *WebSocket) arm() {
-	switch {
-	case s.State != session.StateOpen:
-	case s.Connection() != nil:
-		s.Connection().SetTimeout(s.next())
-	default:
-		s.after(s.w.DetachTimeout)
-	}
-}
-
-// next is the time until a heartbeat or a ping is due.
-func (s *WebSocket) next() time.Duration {
-	d := session.DurationOf(s.period) - s.since(s.lastWrite)
-	if half := s.Route().Options.Inactivity / 2; half > 0 && s.is(modePing) {
-		d = min(d, half-s.since(s.pingTick))
-	}
-	return max(d, time.Millisecond)
-}
-
-func (s *WebSocket) since(ticks uint32) time.Duration { return session.DurationOf(s.w.Ticks() - ticks) }
-
-// after sets the timer of a session without a downstream.
-func (s *WebSocket) after(d time.Duration) {
-	l := &s.w.waiting.lost
-	if s.is(modeServed) {
-		l = &s.w.waiting.expected
-	}
-	s.await(l, s, d)
-}
-
-// Timeout implements [session.Handler].
-func (s *WebSocket) Timeout() {
-	switch {
-	case s.State == session.StateEnded:
-		return
-	case s.clock != nil && !s.isAnswerOverdue():
-		s.after(s.clock.Interval())
-		return
-	case s.State == session.StateClosing || s.t == nil && s.poll == nil:
-		if s.clock != nil && len(s.queued()) == 0 && !s.Out.IsEmpty() {
-			s.w.expire(s.ID)
-		}
-		s.Ends(session.ByIdling)
-		s.reset()
-		return
-	case s.held:
-		s.held = false
-		s.t.Write(s.queued())
-		s.wrote(len(s.queued()))
-		s.flushed()
-		return
-	}
-	s.beat()
-	s.arm()
-}
-
-// isHeld reports whether the client's next frame may be waiting in an upload that we do not read.
-func (s *WebSocket) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
-
 func (s *WebSocket) closingPeer() *session.ClosingPeer {
 	t := s.unreceived()
 	p := &session.ClosingPeer{
@@ -229,28 +161,4 @@ func (s *WebSocket) closingPeer() *session.ClosingPeer {
 		p.IsInMessage = held > 0
 	}
 	return p
-}
-
-// beat sends what is due to a client that hears nothing.
-func (s *WebSocket) beat() {
-	half := s.Route().Options.Inactivity / 2
-	switch {
-	case half > 0 && s.is(modePing) && s.since(s.pingTick) >= half-session.Tick:
-		isReading := s.t != nil && (s.reading.Look(s.w.Worker, s.t) || s.isReceiving())
-		if s.is(modePinged) && !isReading && !s.isHeld() {
-			s.Ends(session.ByIdling)
-			s.set(modePeerClosed, true)
-			s.sayClose()
-			s.finish(wsproto.CodeAbnormal)
-			s.reconnect()
-			return
-		}
-		s.set(modePinged, true)
-		s.pingTick = s.w.Ticks()
-		s.w.Out = wse.AppendPing(s.w.Out[:0], s.enc)
-		s.write(s.w.Out)
-	case s.since(s.lastWrite) >= session.DurationOf(s.period)-session.Tick:
-		s.w.Out = wse.AppendNOP(s.w.Out[:0])
-		s.write(s.w.Out)
-	}
 }

@@ -12,22 +12,10 @@ import (
 
 // idle is the silence after which the client gives us up. A heartbeat leaves
 // in good time before.
-func (s *WebSocket) idle() time.Duration { return wse.IdleTimeout(s.Route().Options.Inactivity) }
+func (s *core) idle() time.Duration { return wse.IdleTimeout(s.Route().Options.Inactivity) }
 
-// beatEvery sets the heartbeat to what the client wishes, 0 for nothing, but in
-// time for all that it was promised.
-func (s *WebSocket) beatEvery(wish time.Duration) {
-	limit := s.idle()
-	if s.is(modePromised) {
-		limit = min(limit, s.Route().Options.Inactivity)
-	}
-	s.period = session.TicksOf(limit - limit/4)
-	if wish > 0 {
-		s.period = min(s.period, session.TicksOf(wish))
-	}
-}
-
-// Supersede ends the downstream under way in favour of a new one, whose client wishes for that heartbeat.
+// Supersede ends the downstream under way in favour of a new one, whose client wishes for that heartbeat, or for none
+// if it is 0. The heartbeat comes in time for all that the client was promised.
 func (s *WebSocket) Supersede(heartbeat time.Duration) {
 	s.reconnect()
 	s.disarm()
@@ -38,7 +26,14 @@ func (s *WebSocket) Supersede(heartbeat time.Duration) {
 	if !s.is(modePinged) {
 		s.pingTick = s.w.Ticks()
 	}
-	s.beatEvery(heartbeat)
+	limit := s.idle()
+	if s.is(modePromised) {
+		limit = min(limit, s.Route().Options.Inactivity)
+	}
+	s.period = session.TicksOf(limit - limit/4)
+	if heartbeat > 0 {
+		s.period = min(s.period, session.TicksOf(heartbeat))
+	}
 }
 
 // StreamHead fills in the head of a streaming downstream.

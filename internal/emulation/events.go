@@ -14,23 +14,16 @@ import (
 // service can only write (protocol.md §7). It belongs to the loop that
 // its ID names and, for KAAZING Gateway's client, survives the loss of its response for a minute.
 type EventStream struct {
-	session.Entry
-	outlet
-	recv session.Receiver
-	out  session.Assembler
-
-	ID     sse.ID // stands in its URL
-	remote netip.AddrPort
-	code   wsproto.Code // reported to the service, 0 while open
-	cut    sse.Cut      // of what a back end says that has no messages, but a stream of bytes
-	source bool         // the client is an EventSource, which never returns to a stream
-	once   bool         // each response ends with the first event
-	block  bool         // each event is followed by padding
+	core
+	cut    sse.Cut // of what a back end says that has no messages, but a stream of bytes
+	source bool    // the client is an EventSource, which never returns to a stream
+	once   bool    // each response ends with the first event
+	block  bool    // each event is followed by padding
 }
 
 // NewEventStream lists a new stream of r. [EventStream.Stream] and Open have to follow.
 func (w *Table) NewEventStream(r *session.Route, remote netip.AddrPort, isEventSource bool) *EventStream {
-	s := &EventStream{outlet: outlet{w: w, bound: eventsBound}, recv: session.Discard{}, ID: w.newID(), remote: remote, source: isEventSource}
+	s := &EventStream{core: w.newCore(w.newID(), remote, eventsBound), source: isEventSource}
 	w.streams[s.ID] = s
 	w.Add(s, r, session.EventStream)
 	s.tally = s.Tally
@@ -49,15 +42,10 @@ func (s *EventStream) Reassign(r *session.Route, _ session.ClaimHolder) {
 // Kind implements [session.Channel], as the following methods do.
 func (s *EventStream) Kind() session.Kind            { return session.KindEvents }
 func (s *EventStream) Connection() session.Transport { return s.t }
-func (s *EventStream) Served() any                   { return s.recv.Pair() }
 func (s *EventStream) Describe(*session.About)       {}
 func (s *EventStream) HasBacklog() bool              { return s.t != nil && (session.IsBehind(s.t) || s.Over()) }
-func (s *EventStream) IsWaiting() bool               { return s.recv.IsWaiting() }
 func (s *EventStream) Evict()                        { s.Close(wsproto.CodeServiceRestart, "") }
-func (s *EventStream) SendSignal([]byte) bool        { return false }
-func (s *EventStream) Detach(wsproto.Code) bool      { return false }
 func (s *EventStream) Follows() bool                 { return true }
-func (s *EventStream) Link() *session.WebSocket      { return nil }
 
 func (s *EventStream) Revoke(code wsproto.Code, reason string) {
 	session.DropHeld(s.recv)
@@ -78,18 +66,10 @@ const eventsBound = 64 << 10
 
 // SendFrame implements [session.Channel].
 func (s *EventStream) SendFrame(f *wsproto.Frame) {
-	if s.State != session.StateOpen || f.Op.Control() {
-		return
-	}
-	payload, op, ok := s.out.Add(f)
+	payload, op, ok := s.assemble(s, f, queueBound)
 	if !ok {
-		if s.out.Len() > queueBound {
-			s.Ends(session.ByLimit)
-			s.Abort()
-		}
 		return
 	}
-	s.Sent(&wsproto.Frame{Op: op, Len: int64(len(payload)), Data: payload})
 	message := s.characters(payload, op)
 	out := encodingBuffer(message)
 	defer buffers.Put(out)
@@ -151,7 +131,7 @@ func asEvents(m *session.Shared) []byte {
 			}
 			dst = sse.AppendData(dst, m.Messages[i].Payload)
 		}
-		if len(m.Messages) == 0 && p != nil { // an event without data is none, but its ID counts
+		if len(m.Messages) == 0 && p != nil { // an event without data is none, but its id counts
 			dst = append(sse.AppendID(dst, p.IDs[0]), '\n')
 		}
 		return dst
@@ -180,9 +160,6 @@ func (s *EventStream) Pause() {}
 
 // Resume implements [session.Channel].
 func (s *EventStream) Resume() {}
-
-// RemoteAddr implements [session.Channel]: where the first request came from.
-func (s *EventStream) RemoteAddr() netip.AddrPort { return s.remote }
 
 // Close implements [session.Channel]. The client comes back after the time that it is told.
 func (s *EventStream) Close(code wsproto.Code, _ string) {
@@ -220,19 +197,13 @@ func (s *EventStream) remove(code, serviceCode wsproto.Code) {
 	if s.code != 0 {
 		return
 	}
-	s.State, s.code = session.StateEnded, code
+	s.code = code
 	delete(s.w.streams, s.ID)
-	s.w.forget(&s.ID)
-	s.disarm()
-	s.out.Release()
-	s.emptied()
+	s.release()
 	s.w.Over(s, code)
 	s.w.Remove(s)
 	s.recv.Closed(s, serviceCode, nil)
 }
-
-// Data implements [session.Handler].
-func (s *EventStream) Data([]byte) {}
 
 // EOF implements [session.Handler]: the client has gone, and may come back.
 func (s *EventStream) EOF() {
@@ -275,13 +246,11 @@ func (s *EventStream) Timeout() {
 		return
 	}
 	if s.held {
-		s.held = false
-		s.t.Write(s.queued())
-		s.wrote(len(s.queued()))
+		s.writeHeld()
 		s.flushed()
 		return
 	}
-	if session.DurationOf(s.w.Ticks()-s.lastWrite) >= eventsKeepAlive-session.Tick {
+	if s.since(s.lastWrite) >= eventsKeepAlive-session.Tick {
 		s.w.Out = sse.AppendKeepAlive(s.w.Out[:0])
 		s.put(s.w.Out)
 	}
@@ -289,7 +258,7 @@ func (s *EventStream) Timeout() {
 }
 
 func (s *EventStream) arm() {
-	s.t.SetTimeout(max(eventsKeepAlive-session.DurationOf(s.w.Ticks()-s.lastWrite), time.Millisecond))
+	s.t.SetTimeout(max(eventsKeepAlive-s.since(s.lastWrite), time.Millisecond))
 }
 
 // detachTimeout is how long an event stream waits for its client to reconnect (§6.8).

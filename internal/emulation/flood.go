@@ -31,9 +31,8 @@ var errCommands = &http1.StatusError{Status: 400, Reason: "Bad Request", Err: se
 // floods counts p, which ended the frame f unless that is zero, and by which
 // the decoder holds that many bytes more. It reports whether that is more than a
 // client may send.
-func (s *WebSocket) floods(p []byte, f *wse.Frame, held int, layers wse.Layers) bool {
-	c := &s.commands
-	if second := s.w.Ticks() / 100; second != c.second {
+func (c *commandRate) floods(now uint32, p []byte, f *wse.Frame, held int, layers wse.Layers) bool {
+	if second := now / 100; second != c.second {
 		*c = commandRate{second: second}
 	}
 	silent := len(p) - maxWiden*(held+len(f.Data))

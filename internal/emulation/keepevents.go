@@ -40,7 +40,7 @@ func (k *KeptEvents) Busy() bool { return k.Partial != nil }
 
 // Restore continues the stream on r.
 func (k *KeptEvents) Restore(w *Table, about *session.Kept, r *session.Route, p session.Passage) {
-	s := &EventStream{outlet: outlet{w: w, bound: eventsBound}, recv: session.Discard{}, ID: k.ID, remote: k.Remote, source: k.Source, once: k.Once, block: k.Block}
+	s := &EventStream{core: w.newCore(k.ID, k.Remote, eventsBound), source: k.Source, once: k.Once, block: k.Block}
 	s.out.Continue(k.Partial)
 	s.cut.Keep(k.Cut)
 	w.streams[s.ID] = s

@@ -29,7 +29,7 @@ type KeptOutlet struct {
 func (o *outlet) keep(out *session.Output, p session.Passage) (k KeptOutlet, ok bool) {
 	k = KeptOutlet{
 		Stream: -1, Sent: o.sent, Limit: int64(o.limit), Queue: slices.Clone(o.queued()), High: int(o.high),
-		Quiet: session.DurationOf(o.w.Ticks() - o.lastWrite), Held: o.held, WasOver: o.wasOver, Expected: o.expected,
+		Quiet: o.since(o.lastWrite), Held: o.held, WasOver: o.wasOver, Expected: o.expected,
 	}
 	if o.listed != nil {
 		k.Waits = timeLeft(o.due - o.w.Ticks())

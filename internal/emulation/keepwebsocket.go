@@ -81,7 +81,7 @@ func (k *KeptEmulated) Busy() bool { return k.Partial != nil || k.Upload != nil 
 // Restore continues the session on r. restoreRequests restores its [Poll] and its [Upload], before the service goes on.
 func (k *KeptEmulated) Restore(w *Table, about *session.Kept, r *session.Route, p session.Passage, restoreRequests func(*WebSocket)) {
 	s := &WebSocket{
-		outlet: outlet{w: w, bound: boundOf(r)}, recv: session.Discard{}, ID: k.ID, remote: k.Remote,
+		core:   w.newCore(k.ID, k.Remote, boundOf(r)),
 		period: session.TicksOf(k.Period), pingTick: w.Ticks() - session.TicksOf(k.Pinged), enc: wse.Encoding(k.Encoding),
 	}
 	s.upSeq.Continue(k.Up)
@@ -121,7 +121,7 @@ func (p *Poll) Restore(s *WebSocket, req Pending, k *KeptPoll) {
 
 // Restore is Begin for an upload of the old process.
 func (u *Upload) Restore(s *WebSocket, req Pending, k *KeptUpload) {
-	*u = Upload{s: s, w: s.w, req: req, dec: k.Decoder.Decoder(), opts: s.uploadOptions(wse.Layers(k.Layers)), body: k.Body.Body()}
+	*u = Upload{s: s, w: s.w, req: req, dec: k.Decoder.Decoder(), opts: uploadOptions(s, wse.Layers(k.Layers)), body: k.Body.Body()}
 	s.up = u
 	switch {
 	case s.is(modePaused):

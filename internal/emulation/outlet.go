@@ -71,6 +71,14 @@ func (o *outlet) wrote(n int) {
 	o.lastWrite = o.w.Ticks()
 }
 
+func (o *outlet) since(ticks uint32) time.Duration { return session.DurationOf(o.w.Ticks() - ticks) }
+
+// writeHeld ends the delay of a response's first data.
+func (o *outlet) writeHeld() {
+	o.held = false
+	o.put(o.queued())
+}
+
 func (o *outlet) enqueue(p []byte) bool {
 	if len(o.queued())+len(p) > int(o.bound) || o.w.queued+len(p) > maxQueued {
 		return false

@@ -42,7 +42,7 @@ func (p *Poll) Begin(s *WebSocket, req Pending, params *wse.Params) (waits bool)
 	return true
 }
 
-func (s *WebSocket) hasOutput() bool { return len(s.queued()) > 0 || s.State != session.StateOpen }
+func (s *core) hasOutput() bool { return len(s.queued()) > 0 || s.State != session.StateOpen }
 
 // answerPolled is posted when a parked poll has something to say, so that one
 // answer carries all that is said in one turn of the loop.

@@ -28,7 +28,7 @@ var errUpstream = &http1.StatusError{Status: 400, Reason: "Bad Request"}
 
 // CheckUpstream judges an upstream request; a bad one ends the session.
 func (s *WebSocket) CheckUpstream(req *Request) error {
-	err := s.number(req, &s.upSeq)
+	err := req.number(&s.upSeq)
 	switch {
 	case err != nil:
 	case string(req.Method) != "POST":
@@ -44,7 +44,7 @@ func (s *WebSocket) CheckUpstream(req *Request) error {
 
 // CheckDownstream judges a downstream request; a bad one ends the session.
 func (s *WebSocket) CheckDownstream(req *Request, polls bool) error {
-	err := s.number(req, &s.downSeq)
+	err := req.number(&s.downSeq)
 	switch m := string(req.Method); {
 	case err != nil:
 	case m != "GET" && m != "POST" || req.IsHead:
@@ -59,7 +59,7 @@ func (s *WebSocket) CheckDownstream(req *Request, polls bool) error {
 }
 
 // number checks the sequence number of a request.
-func (s *WebSocket) number(req *Request, q *wse.Sequence) error {
+func (req *Request) number(q *wse.Sequence) error {
 	n, present, err := wse.RequestSequence(req.Sequence, req.Params)
 	if err != nil {
 		return err

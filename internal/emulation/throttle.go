@@ -38,8 +38,8 @@ func (u *Upload) decodeWith(m *clientlimit.Meter, p []byte) error {
 }
 
 // allowance returns how many bytes of an upstream request may be decoded now, at most n.
-func (s *WebSocket) allowance(m *clientlimit.Meter, n int) int {
-	messages, bytes := m.Allowance(s.w.Uptime())
+func (w *Table) allowance(m *clientlimit.Meter, n int) int {
+	messages, bytes := m.Allowance(w.Uptime())
 	if messages == 0 {
 		return 0
 	}
@@ -82,7 +82,7 @@ func (u *Upload) unthrottle() {
 // the wait of the next one.
 func (s *WebSocket) DelaysEnvelope() bool {
 	m := s.Meter()
-	if m == nil || s.allowance(m, 1) > 0 {
+	if m == nil || s.w.allowance(m, 1) > 0 {
 		return false
 	}
 	_, option := m.Wait()

@@ -32,11 +32,11 @@ const maxDiscarded = 4 << 20
 func (u *Upload) Begin(w *Table, s *WebSocket, req Pending, body http1.Body, contentType []byte, isEnveloped bool) {
 	u.s, u.w, u.req, u.body, u.enveloped, u.discards = s, w, req, body, isEnveloped, s == nil
 	if s != nil {
-		u.opts, s.up = s.uploadOptions(s.enc.Upstream(contentType)), u
+		u.opts, s.up = uploadOptions(s, s.enc.Upstream(contentType)), u
 	}
 }
 
-func (s *WebSocket) uploadOptions(layers wse.Layers) wse.Options {
+func uploadOptions(s *WebSocket, layers wse.Layers) wse.Options {
 	r := s.Route()
 	return wse.Options{Layers: layers, MaxMessage: maxMessage(r), Ping: s.is(modePing), NoUTF8: r.Options.Limits.NoUTF8}
 }
@@ -58,7 +58,7 @@ func (u *Upload) Receive(p []byte) (n int, isComplete bool, err error) {
 	for !u.body.Done() && n < len(p) {
 		next, meter := p[n:], u.meter()
 		if meter != nil && !u.enveloped {
-			next = next[:u.s.allowance(meter, len(next))]
+			next = next[:u.w.allowance(meter, len(next))]
 		}
 		if len(next) == 0 {
 			u.throttle(meter)
@@ -148,30 +148,32 @@ func (u *Upload) decode(p []byte) error {
 			if u.late += n; u.late > maxLate || f.Op == wse.OpText || f.Op == wse.OpBinary {
 				return errUpstream
 			}
-		case u.s.floods(p[:n], &f, u.dec.Held()-held, u.opts.Layers):
+		case u.s.commands.floods(u.w.Ticks(), p[:n], &f, u.dec.Held()-held, u.opts.Layers):
 			return errCommands
 		case u.dec.Held() > held || f.Op == wse.OpText || f.Op == wse.OpBinary:
-			u.s.heard()
+			u.heard()
 		}
 		if !ok {
 			return nil
 		}
 		p = p[n:]
 		if u.s != nil {
-			u.s.frame(&f)
+			u.deliver(&f)
 		}
 	}
 }
 
 // heard notes that a message, or a part of one, has arrived. The client's pong or CLOSE may wait behind it.
-func (s *WebSocket) heard() {
-	if s.set(modePinged, false); s.clock != nil {
-		s.clock.Heard(s.w.Worker)
+func (u *Upload) heard() {
+	u.s.set(modePinged, false)
+	if u.s.clock != nil {
+		u.s.clock.Heard(u.w.Worker)
 	}
 }
 
-// frame handles one frame from the client.
-func (s *WebSocket) frame(f *wse.Frame) {
+// deliver handles one frame from the client.
+func (u *Upload) deliver(f *wse.Frame) {
+	s := u.s
 	switch f.Op {
 	case wse.OpPing:
 		s.pong()
@@ -213,6 +215,6 @@ func (u *Upload) Reset() {
 func (s *WebSocket) pong() {
 	if s.set(modePongDue, s.Over()); s.State == session.StateOpen && !s.is(modePongDue) {
 		s.w.Out = wse.AppendPong(s.w.Out[:0], s.enc)
-		s.write(s.w.Out)
+		s.afterWrite(s.put(s.w.Out))
 	}
 }

@@ -20,21 +20,15 @@ import (
 // It handles the connection of a streaming downstream itself; a long-poll
 // stays with the HTTP server. Without a downstream it has a timer of its own.
 type WebSocket struct {
-	session.Entry
-	outlet
-	recv session.Receiver
+	core
 	poll *Poll   // a long-poll that waits for something to say
 	up   *Upload // the upstream request under way
-	out  session.Assembler
 
-	ID       wse.ID // stands in its URLs
-	remote   netip.AddrPort
 	upSeq    wse.Sequence
 	downSeq  wse.Sequence
-	period   uint32       // ticks between heartbeats
-	pingTick uint32       // ticks of the last ping
-	code     wsproto.Code // reported to the service, 0 while open
-	mode     mode
+	period   uint32 // ticks between heartbeats
+	pingTick uint32 // ticks of the last ping
+	mode
 	enc      wse.Encoding
 	commands commandRate
 }
@@ -42,8 +36,7 @@ type WebSocket struct {
 // NewWebSocket lists the session that a create request asks for (protocol.md §6.3). [WebSocket.Open] has to follow.
 func (w *Table) NewWebSocket(r *session.Route, remote netip.AddrPort, enc wse.Encoding, wish *wse.CreateResult) *WebSocket {
 	s := &WebSocket{
-		outlet: outlet{w: w, bound: boundOf(r)}, recv: session.Discard{}, ID: w.newID(), remote: remote,
-		upSeq: wish.Sequence, downSeq: wish.Sequence, enc: enc, pingTick: w.Ticks(),
+		core: w.newCore(w.newID(), remote, boundOf(r)), upSeq: wish.Sequence, downSeq: wish.Sequence, enc: enc, pingTick: w.Ticks(),
 	}
 	s.set(modeSequenced, wish.Sequenced)
 	s.set(modePing, wish.Ping)
@@ -94,18 +87,13 @@ func (s *WebSocket) AwaitsRequest() bool {
 
 // Kind implements [session.Channel], as the following methods do.
 func (s *WebSocket) Kind() session.Kind        { return session.KindEmulated }
-func (s *WebSocket) Served() any               { return s.recv.Pair() }
 func (s *WebSocket) Describe(a *session.About) { a.Fenced = s.Discards() }
 func (s *WebSocket) HasBacklog() bool {
 	return s.Connection() != nil && (session.IsBehind(s.Connection()) || s.Over())
 }
-func (s *WebSocket) IsWaiting() bool              { return s.recv.IsWaiting() }
 func (s *WebSocket) Evict()                       { s.Close(wsproto.CodeServiceRestart, "") }
-func (s *WebSocket) SendSignal([]byte) bool       { return false }
-func (s *WebSocket) Detach(wsproto.Code) bool     { return false }
 func (s *WebSocket) Drain(code wsproto.Code) bool { return s.CloseWrite(code, "") }
 func (s *WebSocket) Follows() bool                { return false }
-func (s *WebSocket) Link() *session.WebSocket     { return nil }
 
 func (s *WebSocket) Revoke(code wsproto.Code, reason string) {
 	session.DropHeld(s.recv)
@@ -127,30 +115,22 @@ const (
 	modeTakesLast       // the service gets the client's messages although our CLOSE is on its way
 )
 
-func (s *WebSocket) is(m mode) bool { return s.mode&m != 0 }
+func (m *mode) is(bit mode) bool { return *m&bit != 0 }
 
-func (s *WebSocket) set(m mode, on bool) {
+func (m *mode) set(bit mode, on bool) {
 	if on {
-		s.mode |= m
+		*m |= bit
 	} else {
-		s.mode &^= m
+		*m &^= bit
 	}
 }
 
 // SendFrame implements [session.Channel].
 func (s *WebSocket) SendFrame(f *wsproto.Frame) {
-	if s.State != session.StateOpen || f.Op.Control() {
-		return
-	}
-	payload, op, ok := s.out.Add(f)
+	payload, op, ok := s.assemble(s, f, int(s.bound))
 	if !ok {
-		if s.out.Len() > int(s.bound) {
-			s.Ends(session.ByLimit)
-			s.Abort()
-		}
 		return
 	}
-	s.Sent(&wsproto.Frame{Op: op, Len: int64(len(payload)), Data: payload})
 	out := encodingBuffer(payload)
 	defer buffers.Put(out)
 	out.B = wse.AppendMessage(out.B, s.enc, op == wsproto.OpText, payload)
@@ -181,9 +161,6 @@ func asFrames(m *session.Shared, e wse.Encoding) []byte {
 		return dst
 	})
 }
-
-// write sends command frames.
-func (s *WebSocket) write(p []byte) { s.afterWrite(s.put(p)) }
 
 // afterWrite resets a client that takes too little, and ends a response that
 // has its size.
@@ -222,13 +199,6 @@ func (s *WebSocket) Resume() {
 		s.up.resume()
 	}
 }
-
-// RemoteAddr implements [session.Channel]: where the create came from.
-func (s *WebSocket) RemoteAddr() netip.AddrPort { return s.remote }
-
-// Data implements [session.Handler]: a client has nothing to say behind the request
-// for a downstream.
-func (s *WebSocket) Data([]byte) {}
 
 // EOF implements [session.Handler]: a client that leaves without being told to come
 // back may have lost frames.

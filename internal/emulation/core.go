@@ -1,0 +1,59 @@
+package emulation
+
+import (
+	"net/netip"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+// A core is what a [WebSocket] and an [EventStream] have in common.
+type core struct {
+	session.Entry
+	outlet
+	ID     wse.ID // stands in its URLs
+	recv   session.Receiver
+	out    session.Assembler
+	remote netip.AddrPort // where the first request came from
+	code   wsproto.Code   // reported to the service, 0 while open
+}
+
+func (w *Table) newCore(id wse.ID, remote netip.AddrPort, bound int32) core {
+	return core{outlet: outlet{w: w, bound: bound}, ID: id, recv: session.Discard{}, remote: remote}
+}
+
+// RemoteAddr implements [session.Channel], as the following methods do.
+func (s *core) RemoteAddr() netip.AddrPort { return s.remote }
+func (s *core) Served() any                { return s.recv.Pair() }
+func (s *core) IsWaiting() bool            { return s.recv.IsWaiting() }
+func (s *core) SendSignal([]byte) bool     { return false }
+func (s *core) Detach(wsproto.Code) bool   { return false }
+func (s *core) Link() *session.WebSocket   { return nil }
+
+// Data implements [session.Handler]: a client has nothing to say behind its request.
+func (s *core) Data([]byte) {}
+
+// assemble returns the message that f completes. It aborts ch, whose core s is, if an incomplete one exceeds limit.
+func (s *core) assemble(ch session.Channel, f *wsproto.Frame, limit int) (payload []byte, op wsproto.Opcode, ok bool) {
+	if s.State != session.StateOpen || f.Op.Control() {
+		return nil, 0, false
+	}
+	payload, op, ok = s.out.Add(f)
+	if ok {
+		s.Sent(&wsproto.Frame{Op: op, Len: int64(len(payload)), Data: payload})
+	} else if s.out.Len() > limit {
+		s.Ends(session.ByLimit)
+		ch.Abort()
+	}
+	return payload, op, ok
+}
+
+// release ends the session, and frees what it holds.
+func (s *core) release() {
+	s.State = session.StateEnded
+	s.w.forget(&s.ID)
+	s.disarm()
+	s.out.Release()
+	s.emptied()
+}

@@ -1,0 +1,85 @@
+package emulation
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+// arm sets the timer for what comes next when nothing happens: a sign of life
+// while there is a downstream, the end of the session while there is none.
+func (s *WebSocket) arm() {
+	switch {
+	case s.State != session.StateOpen:
+	case s.Connection() != nil:
+		next := session.DurationOf(s.period) - s.since(s.lastWrite)
+		if half := s.Route().Options.Inactivity / 2; half > 0 && s.is(modePing) {
+			next = min(next, half-s.since(s.pingTick))
+		}
+		s.Connection().SetTimeout(max(next, time.Millisecond))
+	default:
+		s.after(s.w.DetachTimeout)
+	}
+}
+
+// after sets the timer of a session without a downstream.
+func (s *WebSocket) after(d time.Duration) {
+	l := &s.w.waiting.lost
+	if s.is(modeServed) {
+		l = &s.w.waiting.expected
+	}
+	s.await(l, s, d)
+}
+
+// Timeout implements [session.Handler].
+func (s *WebSocket) Timeout() {
+	switch {
+	case s.State == session.StateEnded:
+		return
+	case s.clock != nil && !s.isAnswerOverdue():
+		s.after(s.clock.Interval())
+		return
+	case s.State == session.StateClosing || s.t == nil && s.poll == nil:
+		if s.clock != nil && len(s.queued()) == 0 && !s.Out.IsEmpty() {
+			s.w.expire(s.ID)
+		}
+		s.Ends(session.ByIdling)
+		s.reset()
+		return
+	case s.held:
+		s.writeHeld()
+		s.flushed()
+		return
+	}
+	s.beat()
+	s.arm()
+}
+
+// isHeld reports whether the client's next frame may be waiting in an upload that we do not read.
+func (s *WebSocket) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
+
+// beat sends what is due to a client that hears nothing.
+func (s *WebSocket) beat() {
+	half := s.Route().Options.Inactivity / 2
+	switch {
+	case half > 0 && s.is(modePing) && s.since(s.pingTick) >= half-session.Tick:
+		isReading := s.t != nil && (s.reading.Look(s.w.Worker, s.t) || s.isReceiving())
+		if s.is(modePinged) && !isReading && !s.isHeld() {
+			s.Ends(session.ByIdling)
+			s.set(modePeerClosed, true)
+			s.sayClose()
+			s.finish(wsproto.CodeAbnormal)
+			s.reconnect()
+			return
+		}
+		s.set(modePinged, true)
+		s.pingTick = s.w.Ticks()
+		s.w.Out = wse.AppendPing(s.w.Out[:0], s.enc)
+		s.afterWrite(s.put(s.w.Out))
+	case s.since(s.lastWrite) >= session.DurationOf(s.period)-session.Tick:
+		s.w.Out = wse.AppendNOP(s.w.Out[:0])
+		s.afterWrite(s.put(s.w.Out))
+	}
+}
