@@ -15,12 +15,12 @@ func (s *WebSocket) Close(code wsproto.Code, reason string) {
 	}
 }
 
-// Discards implements [session.GracefulCloser].
+// Discards reports whether the client's messages are dropped.
 func (s *WebSocket) Discards() bool {
 	return s.State == session.StateEnded || s.State == session.StateClosing && !s.is(modeTakesLast)
 }
 
-// CloseWrite implements [session.GracefulCloser]: the downstream under way, or else the next one,
+// CloseWrite implements [session.Channel]: the downstream under way, or else the next one,
 // carries our CLOSE, and the client's is awaited (protocol.md §6.7). A
 // code cannot be told.
 func (s *WebSocket) CloseWrite(wsproto.Code, string) bool {

@@ -45,6 +45,7 @@ func (s *EventStream) Connection() session.Transport { return s.t }
 func (s *EventStream) Describe(*session.About)       {}
 func (s *EventStream) HasBacklog() bool              { return s.t != nil && (session.IsBehind(s.t) || s.Over()) }
 func (s *EventStream) Evict()                        { s.Close(wsproto.CodeServiceRestart, "") }
+func (s *EventStream) Confirm(string)                { s.Close(wsproto.CodeNormal, "") }
 func (s *EventStream) Follows() bool                 { return true }
 
 func (s *EventStream) Revoke(code wsproto.Code, reason string) {
@@ -52,9 +53,12 @@ func (s *EventStream) Revoke(code wsproto.Code, reason string) {
 	s.Close(code, reason)
 }
 
-func (s *EventStream) Drain(code wsproto.Code) bool {
-	s.Close(code, "")
-	return true
+func (s *EventStream) Drain(code wsproto.Code) bool { return s.CloseWrite(code, "") }
+
+func (s *EventStream) CloseWrite(code wsproto.Code, reason string) bool {
+	wasOpen := s.State == session.StateOpen
+	s.Close(code, reason)
+	return wasOpen
 }
 
 // eventsKeepAlive is the silence after which a stream gets a comment.

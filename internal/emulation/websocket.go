@@ -93,6 +93,7 @@ func (s *WebSocket) HasBacklog() bool {
 }
 func (s *WebSocket) Evict()                       { s.Close(wsproto.CodeServiceRestart, "") }
 func (s *WebSocket) Drain(code wsproto.Code) bool { return s.CloseWrite(code, "") }
+func (s *WebSocket) Confirm(string)               { s.Close(wsproto.CodeNormal, "") }
 func (s *WebSocket) Follows() bool                { return false }
 
 func (s *WebSocket) Revoke(code wsproto.Code, reason string) {

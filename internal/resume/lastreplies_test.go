@@ -30,7 +30,7 @@ func TestLastRepliesPrecedeTheCloseFrame(t *testing.T) {
 	o := newOwner(t)
 	p, large := o.beginAndClose(), strings.Repeat("x", testWindow)
 	o.service.say(large, "beyond the window")
-	p.socket.Close(wsproto.CodeNormal, "")
+	p.socket.Confirm("")
 	if p.want(large, "beyond the window"); p.closeCode != 4000 || len(o.service.got) != 1 {
 		t.Errorf("close code %d; the service got %q", p.closeCode, o.service.got)
 	}
@@ -46,7 +46,7 @@ func TestLastRepliesFollowACloseBeforeTheGreeting(t *testing.T) {
 	o.service.say(large, "beyond the window")
 	o.loop.Advance(ackDelay)
 	p.want(large, "beyond the window", "~A$ 1")
-	p.socket.Close(wsproto.CodeNormal, "")
+	p.socket.Confirm("")
 	if p.want(); p.closeCode != 4000 || !p.Closed || o.Len() != 0 {
 		t.Errorf("close code %d, closed %v, %d sessions", p.closeCode, p.Closed, o.Len())
 	}

@@ -86,11 +86,10 @@ func (s *Socket) Served() any        { return s.recv.Pair() }
 func (s *Socket) HasBacklog() bool {
 	return s.link != nil && (session.IsBehind(s.link.Connection()) || s.Over())
 }
-func (s *Socket) IsWaiting() bool              { return s.recv.IsWaiting() }
-func (s *Socket) Detach(wsproto.Code) bool     { return false }
-func (s *Socket) Drain(code wsproto.Code) bool { return s.CloseWrite(code, "") }
-func (s *Socket) Follows() bool                { return false }
-func (s *Socket) Link() *session.WebSocket     { return s.link }
+func (s *Socket) IsWaiting() bool          { return s.recv.IsWaiting() }
+func (s *Socket) Detach(wsproto.Code) bool { return false }
+func (s *Socket) Follows() bool            { return false }
+func (s *Socket) Link() *session.WebSocket { return s.link }
 
 func (s *Socket) Describe(a *session.About) {
 	s.core.Describe(a)

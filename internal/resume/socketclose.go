@@ -8,19 +8,14 @@ import (
 // This file has the end of a [Socket] that the gateway or the backend begins. Our E stands for a Close frame, and the
 // client's acknowledgement of it for the answer.
 
-var _ session.GracefulCloser = (*Socket)(nil)
-
-// CloseWrite implements [session.GracefulCloser]. A client that is absent has nothing under way.
+// CloseWrite implements [session.Channel]. A client that is absent has nothing under way, and a message of a backend that has
+// closed would never end.
 func (s *Socket) CloseWrite(code wsproto.Code, reason string) bool {
 	switch {
 	case s.State != session.StateOpen || s.code != 0:
 		return false
-	case s.link == nil:
+	case s.link == nil, s.out.InMessage():
 		s.Close(code, reason)
-	case s.out.InMessage():
-		s.Ends(session.ByServer)
-		s.code = code
-		s.flags |= endDue
 	default:
 		s.flags |= takesLast
 		s.sendEnd(code, reason)
@@ -28,11 +23,25 @@ func (s *Socket) CloseWrite(code wsproto.Code, reason string) bool {
 	return true
 }
 
-// Discards implements [session.GracefulCloser].
-func (s *Socket) Discards() bool { return s.State != session.StateOpen && !s.is(takesLast) }
+// Drain implements [session.Conversation]. Our E waits for the end of the message under way.
+func (s *Socket) Drain(code wsproto.Code) bool {
+	if s.State != session.StateOpen || s.code != 0 || s.link == nil || !s.out.InMessage() {
+		return s.CloseWrite(code, "")
+	}
+	s.code = code
+	s.flags |= endDue
+	return true
+}
 
-// IsInMessage reports whether the service has sent a part of a message.
-func (s *Socket) IsInMessage() bool { return s.out.InMessage() }
+// Confirm implements [session.Channel].
+func (s *Socket) Confirm(reason string) {
+	if s.awaitsLastReplies() {
+		s.confirmEnd(s.code, []byte(reason))
+	}
+}
+
+// Discards reports whether the client's messages are dropped.
+func (s *Socket) Discards() bool { return s.State != session.StateOpen && !s.is(takesLast) }
 
 // Close implements [session.Channel]. The client gets the code behind all complete messages, also if it is absent.
 func (s *Socket) Close(code wsproto.Code, reason string) {
@@ -40,7 +49,7 @@ func (s *Socket) Close(code wsproto.Code, reason string) {
 	case s.awaitsLastReplies() && code == wsproto.CodeAbnormal: // the backend may have missed messages
 		s.Abort()
 	case s.awaitsLastReplies():
-		s.confirmEnd(s.code, []byte(reason))
+		s.confirmEnd(code, []byte(reason))
 	case s.State == session.StateOpen:
 		if s.is(linkMidway) { // nothing can follow on this connection; the client drops the part, and returns
 			s.dropLink().Close(wsproto.CodeAbnormal, "")

@@ -23,6 +23,11 @@ type Channel interface {
 	// read already may still be delivered, at most one read buffer.
 	Pause()
 	Resume()
+	// CloseWrite ends our direction behind what is queued, in the way of the carrier. The peer's messages are delivered until
+	// it answers, and Receiver.Closed has its answer. It reports false if our direction is ending already.
+	CloseWrite(code wsproto.Code, reason string) bool
+	// Confirm tells a peer whose close a [Pair] has forwarded that all its messages were delivered, and closes. reason is its own.
+	Confirm(reason string)
 	// Abort cuts the session, and drops what is queued.
 	Abort()
 	// Follows reports whether the client has opted in to [Positions].

@@ -138,7 +138,7 @@ func (c *CloseClock) note(now uint32, p *ClosingPeer) {
 // send timeout bounds, or we did not read from it.
 func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
 	wasPaused, wasReceiving := c.wasPaused, c.wasReceiving
-	c.wasPaused, c.wasReceiving = p.isPaused(), p.Transport != nil && p.Transport.Sending()
+	c.wasPaused, c.wasReceiving = p.isPaused(), p.Transport != nil && !p.Sent.IsEmpty() && p.Transport.Sending()
 	if c.wasReceiving { // it is behind, however long ago the bytes were sent
 		c.workload.Reading = max(c.workload.Reading, min(p.Side.workloadOf(p.Sent.Volume()).Reading, maxReadTime))
 	}

@@ -41,15 +41,6 @@ func (s *WebSocket) onSignOfLife() {
 	}
 }
 
-// A GracefulCloser is a [Channel] whose directions end one after the other.
-type GracefulCloser interface {
-	// CloseWrite ends our direction behind what is queued, and behind the frame under way. The peer's messages are delivered
-	// until its own Close frame. It reports false if our direction is ending already.
-	CloseWrite(code wsproto.Code, reason string) bool
-	// Discards reports whether the peer's messages are dropped, as they are after Close.
-	Discards() bool
-}
-
 // closing returns the state of the closing handshake, and begins that if necessary.
 func (s *WebSocket) closing() *Closing {
 	x := s.more()
@@ -61,7 +52,7 @@ func (s *WebSocket) closing() *Closing {
 
 func (s *WebSocket) hasBegunClosing() bool { return s.extra != nil && s.extra.closing != nil }
 
-// Discards implements [GracefulCloser].
+// Discards reports whether the peer's messages are dropped, as they are after Close.
 func (s *WebSocket) Discards() bool {
 	return s.State == StateEnded || s.hasBegunClosing() && s.extra.closing.Discards
 }
@@ -74,17 +65,14 @@ func (s *WebSocket) AwaitsAnswer() bool {
 // PeerCode returns the code of the Close frame that awaits its answer.
 func (s *WebSocket) PeerCode() wsproto.Code { return s.closing().Peer.Code }
 
-// AwaitsBackendClose reports whether h is a WebSocket to a backend that has yet to confirm messages by its Close frame.
-func AwaitsBackendClose(h Handler) bool {
-	s, ok := h.(*WebSocket)
-	return ok && s.dials() && s.State == StateClosing && !s.Out.IsEmpty()
-}
+// IsUnconfirmed implements [Dialed].
+func (s *WebSocket) IsUnconfirmed() bool { return s.State == StateClosing && !s.Out.IsEmpty() }
 
 // HasReceivedAll reports whether a peer has closed its connection in place of an answer to our Close frame. One that may have
 // had a backlog is taken to have crashed instead.
 func (s *WebSocket) HasReceivedAll() bool { return s.hasBegunClosing() && s.extra.closing.hasAll }
 
-// CloseWrite implements [GracefulCloser].
+// CloseWrite implements [Channel]. The Close frame follows the frame under way.
 func (s *WebSocket) CloseWrite(code wsproto.Code, reason string) bool {
 	if s.State != StateOpen || s.closing().Own.Code != 0 {
 		return false
@@ -110,7 +98,7 @@ func (s *WebSocket) Close(code wsproto.Code, reason string) {
 		s.t.Abort()
 	case s.State == StateOpen && (s.out.inFrame || code == wsproto.CodeAbnormal):
 		s.cut()
-	case s.AwaitsAnswer() && code == wsproto.CodeNormal && s.isIncomplete(): // the answer would confirm the delivery
+	case s.AwaitsAnswer() && code == wsproto.CodeNormal && s.IsIncomplete(): // the answer would confirm the delivery
 		s.cut()
 	default:
 		s.CloseWrite(code, reason)
@@ -118,10 +106,25 @@ func (s *WebSocket) Close(code wsproto.Code, reason string) {
 	}
 }
 
-// cut closes the connection behind what is queued, without a Close frame.
+// Revoke implements [Conversation]. A pair goes on to the end of the frame under way, so that the Close frame can follow.
+func (s *WebSocket) Revoke(code wsproto.Code, reason string) {
+	DropHeld(s.recv)
+	if s.State != StateOpen || !s.out.inFrame || s.recv.Pair() == nil || s.AwaitsAnswer() {
+		s.Close(code, reason)
+		return
+	}
+	s.closing().Discards = true
+	s.CloseWrite(code, reason)
+	s.Resume()
+}
+
+// cut closes the connection behind what is queued, without a Close frame. A sign of life keeps a gateway from taking the
+// FIN for the answer to its own Close frame.
 func (s *WebSocket) cut() {
 	if s.out.inFrame {
 		s.Loses()
+	} else if s.In.Messages > 0 {
+		s.sendPong([]byte(signOfLife))
 	}
 	s.sent()
 	s.keepClient()
@@ -133,8 +136,8 @@ func (s *WebSocket) cut() {
 	s.t.Close()
 }
 
-// AnswerClose echoes the Close frame that a [Forwarder] has taken.
-func (s *WebSocket) AnswerClose() {
+// Confirm implements [Channel]. It echoes the peer's Close frame.
+func (s *WebSocket) Confirm(string) {
 	if s.AwaitsAnswer() {
 		s.Close(s.closing().Peer.Code, s.closing().Peer.Reason)
 	}
@@ -224,6 +227,9 @@ func (s *WebSocket) checkClosing() {
 		s.Loses()
 	}
 	s.lose(os.ErrDeadlineExceeded)
+	if s.Out.IsEmpty() && s.t.Sending() { // only the Close frame is undelivered
+		s.t.Abort()
+	}
 	s.t.CloseFast()
 }
 
@@ -304,7 +310,7 @@ func (s *WebSocket) EOF() {
 		return
 	}
 	if s.State == StateClosing {
-		s.closing().hasAll = !s.t.Sending() && !s.mayHaveBacklog() && !s.closing().IsGateway
+		s.closing().hasAll = !s.t.Sending() && !s.mayHaveBacklog() && !s.IsReceiving() && !s.closing().IsGateway
 	}
 	s.lose(io.ErrUnexpectedEOF)
 	s.t.Close()
@@ -333,7 +339,7 @@ func (s *WebSocket) lose(cause error) {
 func (s *WebSocket) finish(code wsproto.Code, reason []byte, cause error) {
 	s.State = StateEnded
 	defer s.answerPendingPing() // if the other side goes on, by a handover or a return
-	if s.told {
+	if s.isTold() {
 		return
 	}
 	if s.index == linked {

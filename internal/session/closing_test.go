@@ -30,7 +30,9 @@ func TestCloseClockCountsOnlyThePeersOwnTime(t *testing.T) {
 		want              time.Duration
 	}{
 		"silent": {want: timeout},
-		"still receiving": {want: 20*time.Minute + timeout, meanwhile: func(g *leg, since time.Duration) {
+		"still receiving": {want: 20*time.Minute + timeout, before: func(g *leg, _ time.Duration) {
+			g.ch.SendFrame(chunk([]byte("x"), 0, 1))
+		}, meanwhile: func(g *leg, since time.Duration) {
 			g.pending = int(max(20*time.Minute-since, 0))
 		}},
 		"with bytes to read": {want: 10*time.Second + timeout, before: func(g *leg, _ time.Duration) {
@@ -80,7 +82,7 @@ func TestCloseClockCountsOnlyThePeersOwnTime(t *testing.T) {
 				if tt.before != nil {
 					tt.before(g, 0)
 				}
-				g.ch.(GracefulCloser).CloseWrite(wsproto.CodeGoingAway, "")
+				g.ch.CloseWrite(wsproto.CodeGoingAway, "")
 				began := g.l.now
 				waited := g.waitForCut(g.l, func() {
 					if tt.meanwhile != nil {
@@ -126,7 +128,7 @@ func TestCloseWaitsForTheEndOfAFrame(t *testing.T) {
 	p := payload(100_000, 1)
 	for _, side := range bothLegs {
 		for name, end := range map[string]func(*leg){
-			"ours":       func(g *leg) { g.ch.(GracefulCloser).CloseWrite(4000, "") },
+			"ours":       func(g *leg) { g.ch.CloseWrite(4000, "") },
 			"the peer's": func(g *leg) { g.says(wsproto.OpClose, "\x0f\xa0") },
 		} {
 			t.Run(side.name+"/"+name, func(t *testing.T) {

@@ -46,8 +46,10 @@ type Conversation interface {
 	// Close ends the session behind what is queued, and tells the peer the code if there is a way to.
 	Close(code wsproto.Code, reason string)
 
-	// IsClosing reports whether the end of the session has begun. [Entry] implements the last two methods.
+	// IsClosing reports whether the end of the session has begun. [Entry] implements the last three methods.
 	IsClosing() bool
+	// IsIncomplete reports whether messages of the session were discarded, or may not have arrived.
+	IsIncomplete() bool
 	entry() *Entry
 }
 

@@ -13,6 +13,8 @@ import (
 const (
 	// MaxControlRate is the number of control frames in a second.
 	MaxControlRate = 250
+	// maxDelayedControl is how many more may come after congestion, which has held them up.
+	maxDelayedControl = 2000
 	// maxFragments is the number of fragments of a message, once they are
 	// shorter than minFragment bytes on average.
 	maxFragments = 1024
@@ -25,17 +27,27 @@ var (
 	errFragments   = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too many small fragments")}
 )
 
-// A controlRate counts the control frames of the current second.
-type controlRate struct{ second, count uint8 }
+// A controlRate has the count of the control frames of one second in its upper bits, and that second in the lower ones.
+// A negative count is a credit, which lasts until it is used.
+type controlRate int16
+
+const (
+	secondBits = 4
+	secondMask = 1<<secondBits - 1
+)
 
 // within reports whether one more control frame is within bounds.
 func (r *controlRate) within(w *Worker) bool {
-	if second := uint8(w.Ticks() / 100); second != r.second {
-		r.second, r.count = second, 0
+	count, second := *r>>secondBits, controlRate(w.Ticks()/100&secondMask)
+	if second != *r&secondMask {
+		count = min(count, 0)
 	}
-	r.count++
-	return r.count < MaxControlRate
+	*r = min(count+1, MaxControlRate)<<secondBits | second
+	return count+1 < MaxControlRate
 }
+
+// allowDelayed follows congestion in either direction.
+func (r *controlRate) allowDelayed() { *r = -maxDelayedControl << secondBits }
 
 // onControl handles a control frame that has arrived whole (RFC 6455 §5.5). The answers to forwarded pings do not count
 // against the rate, because the other side has asked for them.

@@ -22,6 +22,8 @@ type Dialed interface {
 	Cause() error
 	// WasReached reports whether the backend has accepted the connection of a handshake, whatever became of that.
 	WasReached() bool
+	// IsUnconfirmed reports whether the backend is closing, and may still be working on its messages.
+	IsUnconfirmed() bool
 	// Rehome gives the channel a new receiver. d and to are how WebSockets to its backend are opened from now on; d is nil
 	// if the backend is not configured any more.
 	Rehome(recv Receiver, d *Dialing, to DialInfo)
@@ -166,7 +168,7 @@ func (s *WebSocket) AwaitsResponse() bool {
 func (s *WebSocket) DetachHandshake() (t Transport, head []byte) {
 	head = slices.Clone(s.heldBytes())
 	s.release()
-	s.State, s.told = StateEnded, true
+	s.State, s.marks = StateEnded, s.marks|told
 	return s.t, head
 }
 
@@ -235,7 +237,7 @@ func (h handshake) refused(r *http1.Response, content []byte, ended bool) bool {
 
 // ends gives the receiver what has come of an answer that goes on until the connection ends.
 func (h handshake) ends() {
-	if h.heldBytes() == nil || h.told {
+	if h.heldBytes() == nil || h.isTold() {
 		return
 	}
 	var r http1.Response

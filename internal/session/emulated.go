@@ -154,6 +154,8 @@ func (e *Emulated) Revoke(wsproto.Code, string)  { e.Abort() }
 func (e *Emulated) SendSignal([]byte) bool       { return false }
 func (e *Emulated) Detach(wsproto.Code) bool     { return false }
 func (e *Emulated) Drain(wsproto.Code) bool      { return false }
+func (e *Emulated) Confirm(string)               { e.Close(wsproto.CodeNormal, "") }
+func (e *Emulated) IsUnconfirmed() bool          { return e.State == StateClosing && !e.Out.IsEmpty() }
 func (e *Emulated) Follows() bool                { return false }
 func (e *Emulated) Link() *WebSocket             { return nil }
 func (e *Emulated) RemoteAddr() netip.AddrPort   { return e.to.Addr }
@@ -166,6 +168,13 @@ func (e *Emulated) Rehome(recv Receiver, d *Dialing, to DialInfo) {
 		to.Addr = e.to.Addr
 		e.Dialing, e.to = d, to
 	}
+}
+
+// CloseWrite implements [Channel]. The backend's further messages are discarded.
+func (e *Emulated) CloseWrite(code wsproto.Code, reason string) bool {
+	wasOpen := e.State == StateOpen
+	e.Close(code, reason)
+	return wasOpen
 }
 
 // Close implements [Channel]. An emulated WebSocket has no close codes.
@@ -255,7 +264,7 @@ func (e *Emulated) lose(cause error) {
 // finish tells the receiver, once, that the conversation is over.
 func (e *Emulated) finish(code wsproto.Code, cause error) {
 	e.State = StateEnded
-	if e.told {
+	if e.isTold() {
 		return
 	}
 	e.Fails(cause)

@@ -232,7 +232,7 @@ func (e *Emulated) taken() {
 	e.sending = 0
 	if e.full && e.waiting() <= e.high/2 {
 		e.full = false
-		if !e.told {
+		if !e.isTold() {
 			e.recv.Drained(e)
 		}
 	}

@@ -71,7 +71,7 @@ func (w *Worker) RecentlyClosed() []Closed {
 
 // note adds what is not known yet to the ending of a listed conversation.
 func (e *Entry) note(n Ending) {
-	if e.index < 0 || e.told {
+	if e.index < 0 || e.isTold() {
 		return
 	}
 	l := &e.Worker().endings
@@ -88,18 +88,14 @@ func (e *Entry) note(n Ending) {
 
 // Loses notes, once, that the conversation ends with messages that were not delivered.
 func (e *Entry) Loses() {
-	if l := &e.Worker().endings; e.Tally.Route != nil && e.index != linked && !e.told && !e.isIncomplete() {
-		if l.pending == nil {
-			l.pending = make(map[*Entry]Ending)
-		}
-		known := l.pending[e]
-		known.Incomplete = true
-		l.pending[e] = known
+	if e.Tally.Route != nil && e.index != linked && e.marks == 0 {
+		e.marks |= incomplete
 		e.Tally.Incomplete++
 	}
 }
 
-func (e *Entry) isIncomplete() bool { return e.Worker().endings.pending[e].Incomplete }
+// IsIncomplete reports whether Loses has been called.
+func (e *Entry) IsIncomplete() bool { return e.marks&incomplete != 0 }
 
 // Loses is [Entry.Loses] for a service, whose client may be nil.
 func Loses(ch Channel) {
@@ -135,7 +131,7 @@ func BackendEnded(client any, err error) {
 
 // keepClient saves the client's address before its socket is closed, for [Worker.RecordEnd].
 func (e *Entry) keepClient() {
-	if e.index < 0 || e.told {
+	if e.index < 0 || e.isTold() {
 		return
 	}
 	if w := e.Worker(); !w.clients[e].IsValid() {
@@ -151,7 +147,7 @@ func (w *Worker) RecordEnd(c Conversation, code wsproto.Code) About {
 	}
 	a.Ending = w.endings.pending[e]
 	n := &a.Ending
-	n.Why, n.Code = cmp.Or(n.Why, e.end), cmp.Or(n.Code, code)
+	n.Why, n.Code, n.Incomplete = cmp.Or(n.Why, e.end), cmp.Or(n.Code, code), e.IsIncomplete()
 	switch {
 	case n.By != 0:
 	case n.Why == ByClient, n.Why == ByFault:

@@ -21,9 +21,19 @@ type Entry struct {
 	index   int32  // on the list; negative for what is not on it
 	State   State
 	Arrival Arrival
-	end     End  // why it ends
-	told    bool // the service knows that it is over
+	end     End // why it ends
+	marks   marks
 }
+
+// marks are independent facts about the end of a session.
+type marks uint8
+
+const (
+	told       marks = 1 << iota // the service knows that it is over
+	incomplete                   // see [Entry.Loses]
+)
+
+func (e *Entry) isTold() bool { return e.marks&told != 0 }
 
 func (e *Entry) entry() *Entry { return e }
 
@@ -194,7 +204,7 @@ func (w *Worker) Over(c Conversation, code wsproto.Code) {
 	if r := &w.reply; r.ws != nil && &r.ws.Entry == e {
 		r.settle()
 	}
-	e.told = true
+	e.marks |= told
 	e.Resumes()
 	if t.Route == nil {
 		return
@@ -219,7 +229,7 @@ func (w *Worker) Over(c Conversation, code wsproto.Code) {
 // Answered counts the end of a request at a site. It is no conversation that [Worker].Ended is told of.
 func (w *Worker) Answered(c Conversation) {
 	e := c.entry()
-	e.told = true
+	e.marks |= told
 	e.Tally.End(e.end, w.age(e))
 }
 
@@ -253,6 +263,11 @@ func (e *Entry) Pauses() {
 	if _, before := w.paused[e]; !before {
 		w.paused[e] = time.Now()
 	}
+}
+
+func (e *Entry) isPaused() bool {
+	_, ok := e.Worker().paused[e]
+	return ok
 }
 
 // Resumes ends what Pauses began, if it did.
@@ -300,7 +315,7 @@ type About struct {
 
 // About describes c, without its client. It reports false when c is over.
 func (w *Worker) About(c Conversation) (a About, open bool) {
-	if e := c.entry(); e.index < 0 || e.told {
+	if e := c.entry(); e.index < 0 || e.isTold() {
 		return a, false
 	}
 	return w.about(c), true
@@ -330,8 +345,8 @@ func NewID() uint32 { return ids.Add(1) & (1<<31 - 1) }
 
 // Uncount takes c off the list as if it had never been added. It does nothing if c is not listed.
 func (w *Worker) Uncount(c Conversation) {
-	if e := c.entry(); !e.told {
-		e.told = true
+	if e := c.entry(); !e.isTold() {
+		e.marks |= told
 		e.Tally.Opened--
 		w.Remove(c)
 	}

@@ -10,20 +10,21 @@ import (
 // A Kept is a conversation on its way into the new process. Types
 // with this in their name may get more fields; none changes its meaning.
 type Kept struct {
-	Route   int // number of its route
-	Carrier Carrier
-	ID      uint32
-	Age     time.Duration
-	In, Out Volume
-	Done    Workload // see [Output.Done]
-	State   State
-	Arrival Arrival
-	User    string
-	Origin  string // of the page that the client runs in; "" for none, or [OtherOrigin]
-	Target  Target
-	Access  *Access // nil without an access log
-	Paused  bool    // nothing is read from the client, because somebody cannot follow
-	What    any     // what it is itself: a pointer to a type that columns.Register knows
+	Route        int // number of its route
+	Carrier      Carrier
+	ID           uint32
+	Age          time.Duration
+	In, Out      Volume
+	Done         Workload // see [Output.Done]
+	State        State
+	Arrival      Arrival
+	User         string
+	Origin       string // of the page that the client runs in; "" for none, or [OtherOrigin]
+	Target       Target
+	Access       *Access // nil without an access log
+	Paused       bool    // nothing is read from the client, because somebody cannot follow
+	IsIncomplete bool    // see [Entry.Loses]
+	What         any     // what it is itself: a pointer to a type that columns.Register knows
 }
 
 // A Passage takes the streams of one loop into the new process.
@@ -57,12 +58,12 @@ type Continuer interface {
 // Keep describes c. It returns nil when c is over, and reports false when c cannot go on.
 func (w *Worker) Keep(c Conversation, p Passage) (k *Kept, ok bool) {
 	e := c.entry()
-	if e.told || e.State == StateEnded {
+	if e.isTold() || e.State == StateEnded {
 		return nil, true
 	}
 	k = &Kept{Carrier: e.Tally.Carrier, ID: e.id, Age: w.age(e), In: e.In, Out: e.Out.Volume(), State: e.State, Arrival: e.Arrival, User: w.users[e], Origin: w.origins.name(e.index)}
 	k.Target, k.Access, k.Done = w.targets[e], w.accessOf(c), e.Out.Done(w, ClientSide)
-	_, k.Paused = w.paused[e]
+	k.Paused, k.IsIncomplete = e.isPaused(), e.IsIncomplete()
 	k.What, ok = c.Keep(p)
 	return k, ok
 }
@@ -91,6 +92,9 @@ func (w *Worker) Continue(c Conversation, k *Kept, r *Route) {
 	}
 	if k.Access != nil {
 		w.setAccess(e, *k.Access)
+	}
+	if k.IsIncomplete {
+		e.marks |= incomplete
 	}
 	if k.Paused {
 		e.Pauses()
@@ -199,7 +203,7 @@ func (w *Worker) ContinueTallies(list []KeptTally, route func(number int) *Route
 
 // Discontinue takes c off the list after its continuation has failed halfway.
 func (w *Worker) Discontinue(c Conversation) {
-	if e := c.entry(); !e.told {
+	if e := c.entry(); !e.isTold() {
 		e.Ends(ByFault)
 		w.Answered(c)
 	}

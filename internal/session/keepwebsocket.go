@@ -256,6 +256,8 @@ type KeptStream struct {
 	Framed    bool   // they come over a stream,
 	Part      []byte // of which this is not a whole one yet
 	Throttle  *KeptThrottle
+	Closing   *streamClosing
+	In, Out   Volume // of a backend that is closing
 }
 
 // opening is open for the transport that was kept.
@@ -270,7 +272,7 @@ func (k *KeptStream) opening(open func(Transport) Handler) func(Transport) Handl
 }
 
 func (k *KeptStream) open(t Transport, recv Receiver) *Stream {
-	s := &Stream{t: t, recv: recv}
+	s := &Stream{t: t, recv: recv, closing: k.Closing}
 	if k.Datagrams {
 		s.message = new(Assembler)
 		s.message.Continue(k.Message)
@@ -288,6 +290,9 @@ func (s *Stream) Keep(p Passage) (any, bool) {
 		if k.Receiver, ok = s.recv.Keep(p); !ok {
 			return nil, false
 		}
+	}
+	if s.closing != nil {
+		k.Closing, k.In, k.Out = new(*s.closing), s.In, s.Out.Volume()
 	}
 	if s.message != nil {
 		k.Datagrams, k.Message = true, s.message.Keep()
@@ -320,6 +325,10 @@ func (k *KeptStream) ContinueDialed(w *Worker, recv Receiver, p Passage) (s *Str
 	p.Continue(k.Transport, k.opening(func(t Transport) Handler {
 		s = k.open(t, recv)
 		s.Entry = w.far()
+		if k.Closing != nil {
+			s.State, s.In = StateClosing, k.In
+			s.Out.Restore(w, BackendSide, k.Out, Workload{})
+		}
 		return s
 	}))
 	return s

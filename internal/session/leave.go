@@ -104,8 +104,12 @@ func (w *Worker) IsRecentRequest(c Conversation, age time.Duration) bool {
 	return IsRequest(c) && w.age(c.entry())+Tick < age
 }
 
-// closeForDrain closes c, and reports false if that is under way already.
+// closeForDrain closes c, and reports false if that is under way already. A byte stream cannot end in order in the middle of a
+// transfer, so that comes first.
 func closeForDrain(c Conversation, code wsproto.Code) bool {
+	if c.Kind() == KindBytes && c.Served() != nil && c.HasBacklog() {
+		return false
+	}
 	c.entry().Ends(ByDrain)
 	return c.Drain(code)
 }
@@ -136,9 +140,12 @@ func CloseThose(workers []*Worker, code wsproto.Code, which func(*Worker, Conver
 	}
 }
 
-// CloseNow closes c for a drain, even in the middle of a request, unless it is closing already.
+// CloseNow closes c at the deadline of a drain, even in the middle of a request or of a transfer on a byte stream.
 func CloseNow(c Conversation, code wsproto.Code) {
-	if c.entry().State == StateOpen {
+	switch e := c.entry(); {
+	case c.Kind() == KindBytes && !e.isTold() && (e.isPaused() || e.State == StateOpen && c.HasBacklog()):
+		Revoke(c, ByDrain, code, "")
+	case e.State == StateOpen:
 		closeForDrain(c, code)
 	}
 }

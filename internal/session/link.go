@@ -91,7 +91,7 @@ func (s *WebSocket) ReassignLink(session Conversation) {
 
 // finishLink is [WebSocket.finish] for a link.
 func (s *WebSocket) finishLink(code wsproto.Code, reason []byte, cause error) {
-	s.told = true
+	s.marks |= told
 	s.Resumes()
 	delete(s.Worker().pinged, &s.Entry)
 	s.Worker().setOwners(&s.Entry, nil)

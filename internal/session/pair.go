@@ -5,7 +5,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Forwarder passes on the control frames of a WebSocket.
+// A Forwarder passes on what is no message: pings, and the end of a direction.
 type Forwarder interface {
 	// ForwardClose reports whether it has passed on the end of from's direction, behind its messages. It may then go on
 	// sending to from, and has to close it in the end.
@@ -24,11 +24,8 @@ type Pair interface {
 	IsAwaited(slow Channel) bool
 	// StillClosing shows that end, which may be a gateway with a [CloseClock] of its own, that slow still has time.
 	StillClosing(slow Channel)
-	// AnswerFor answers that end in the place of slow, which has been sent nothing that it could confirm.
+	// AnswerFor answers that end in the place of slow, which has been sent nothing, or whose host has acknowledged everything.
 	AnswerFor(slow Channel)
-	// SaidAll is told that the peer of ch sends no more. It reports whether the
-	// conversation goes on until somebody closes ch.
-	SaidAll(ch Channel) bool
 	// Timeout follows [Stream.SetTimeout].
 	Timeout(s *Stream)
 	// DropHeld drops what it holds for a backend, and gives up the wait for one. The client is closed next.
@@ -54,4 +51,22 @@ func DropHeld(recv Receiver) {
 	if pair := recv.Pair(); pair != nil {
 		pair.DropHeld()
 	}
+}
+
+// SetHolding notes whether p holds messages for a backend although its client has left. A stop waits for such pairs.
+func (w *Worker) SetHolding(p Pair, isHolding bool) {
+	if isHolding {
+		w.holding[p] = struct{}{}
+	} else {
+		delete(w.holding, p)
+	}
+}
+
+// Holding returns the number of such pairs.
+func (w *Worker) Holding() int { return len(w.holding) }
+
+// AwaitsBackend reports whether h handles a closing backend that has yet to confirm messages.
+func AwaitsBackend(h Handler) bool {
+	far, ok := h.(Dialed)
+	return ok && far.entry().side() == BackendSide && far.IsUnconfirmed()
 }

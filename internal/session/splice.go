@@ -9,11 +9,11 @@ import (
 // Splice implements engine.Splicer. What is moved at once counts as one message, as a read does.
 func (s *Stream) Splice(fd int) int {
 	r := s.recv.Pair()
-	if r == nil || s.told || s.message != nil {
+	if r == nil || s.isTold() || s.message != nil {
 		return 0
 	}
 	to := r.Destination(s)
-	if to == nil || to.message != nil {
+	if to == nil || to.message != nil || to.closing != nil || s.closing != nil {
 		return 0
 	}
 	moved := Unthrottled(to.t).SpliceFrom(fd, math.MaxInt) // a throttle limits only what its client sends

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"io"
 	"net/netip"
 	"time"
 
@@ -18,7 +17,8 @@ type Stream struct {
 	t       Transport
 	recv    Receiver
 	cause   error
-	message *Assembler // of one that is to be a datagram; nil for tcp
+	message *Assembler     // of one that is to be a datagram; nil for tcp
+	closing *streamClosing // nil until CloseWrite
 }
 
 // MaxDatagram is what fits into a datagram over IPv4, in bytes. More is cut.
@@ -64,7 +64,7 @@ func (s *Stream) WasReached() bool                             { return false }
 func (s *Stream) Connection() Transport                        { return s.t }
 func (s *Stream) Served() any                                  { return s.recv.Pair() }
 func (s *Stream) Describe(*About)                              {}
-func (s *Stream) HasBacklog() bool                             { return IsBehind(s.t) || s.Over() }
+func (s *Stream) HasBacklog() bool                             { return IsBehind(s.t) || s.Over() || s.isPaused() }
 func (s *Stream) IsWaiting() bool                              { return s.recv.IsWaiting() }
 func (s *Stream) SendSignal([]byte) bool                       { return false }
 func (s *Stream) Detach(wsproto.Code) bool                     { return false }
@@ -78,55 +78,29 @@ func (s *Stream) Kind() Kind {
 	return KindBytes
 }
 
-func (s *Stream) Revoke(code wsproto.Code, reason string) {
-	DropHeld(s.recv)
-	s.Close(code, reason)
-}
-
-func (s *Stream) Drain(code wsproto.Code) bool {
-	s.Close(code, "")
-	return true
-}
-
 // Data implements [Handler].
 func (s *Stream) Data(p []byte) {
-	if s.told {
+	if s.isTold() {
 		return
 	}
 	f := &s.Worker().frame
 	*f = wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: int64(len(p)), Data: p}
 	s.Received(f)
-	s.recv.Frame(s, f)
-}
-
-// EOF implements [Handler]: the end of one direction is the end of both, but for a [Pair].
-func (s *Stream) EOF() {
-	s.Ends(ByClient)
-	if r := s.recv.Pair(); r != nil && !s.told && r.SaidAll(s) {
-		return
+	if s.closing == nil || s.readWhileClosing() {
+		s.recv.Frame(s, f)
 	}
-	s.cause = io.EOF
-	s.finish(wsproto.CodeNormal)
-	s.t.Close()
 }
 
 // Drained implements [Handler].
 func (s *Stream) Drained() {
 	s.drains()
-	if !s.told {
+	if !s.isTold() {
 		s.recv.Drained(s)
 	}
 }
 
 // SetTimeout has the receiver, a [Pair], told once after d.
 func (s *Stream) SetTimeout(d time.Duration) { s.t.SetTimeout(d) }
-
-// Timeout implements [Handler].
-func (s *Stream) Timeout() {
-	if r := s.recv.Pair(); r != nil && !s.told {
-		r.Timeout(s)
-	}
-}
 
 // HasEOF reports whether the peer has ended its direction.
 func (s *Stream) HasEOF() bool { return s.t.HasEOF() }
@@ -140,10 +114,10 @@ func (s *Stream) ReadsToEnd() {}
 // Closed implements [Handler].
 func (s *Stream) Closed(err error) {
 	code := wsproto.CodeNormal
-	if err != nil {
+	if err != nil && (s.closing == nil || !s.closing.HasAll) {
 		code = wsproto.CodeAbnormal
 	}
-	if !s.told {
+	if !s.isTold() {
 		s.cause = err
 		s.Fails(err)
 	}
@@ -155,7 +129,7 @@ func (s *Stream) Closed(err error) {
 func (s *Stream) Cause() error { return s.cause }
 
 func (s *Stream) finish(code wsproto.Code) {
-	if !s.told {
+	if !s.isTold() {
 		s.Worker().Over(s, code)
 		s.recv.Closed(s, code, nil)
 	}
@@ -165,6 +139,8 @@ func (s *Stream) finish(code wsproto.Code) {
 func (s *Stream) SendFrame(f *wsproto.Frame) {
 	switch {
 	case f.Op.Control():
+	case s.closing != nil:
+		s.Loses()
 	case s.message != nil:
 		s.Sent(f)
 		if p, _, whole := s.message.Add(f); whole || len(p) >= MaxDatagram {
@@ -187,31 +163,8 @@ func (s *Stream) SendShared(m *Shared) {
 	}
 }
 
-// CloseWrite tells the peer, behind what is queued, that we have said all. It reports false
-// when there is no way to.
-func (s *Stream) CloseWrite() bool { return s.message == nil && s.t.CloseWrite() }
-
 // IsDatagrams reports whether s carries datagrams, and no byte stream.
 func (s *Stream) IsDatagrams() bool { return s.message != nil }
-
-// CloseWithReset has a byte stream end in a reset, behind what is queued, if its transport can. Close must follow.
-func (s *Stream) CloseWithReset() {
-	if !s.IsDatagrams() {
-		s.t.CloseWithReset()
-	}
-}
-
-// Close implements [Channel].
-func (s *Stream) Close(wsproto.Code, string) {
-	s.Ends(ByServer)
-	s.keepClient()
-	s.State = StateClosing
-	if s.index < 0 && s.Out.Volume().Bytes == 0 { // a backend that only sends may never close, and has nothing to lose by a reset
-		s.t.CloseFast()
-		return
-	}
-	s.t.Close()
-}
 
 // Abort implements [Channel].
 func (s *Stream) Abort() {
@@ -222,6 +175,9 @@ func (s *Stream) Abort() {
 // Pause implements [Channel].
 func (s *Stream) Pause() {
 	s.Pauses()
+	if s.closing != nil {
+		s.closing.wasPaused = true
+	}
 	s.t.Pause()
 }
 

@@ -109,7 +109,7 @@ func (s *WebSocket) Rehome(recv Receiver, d *Dialing, _ DialInfo) {
 
 // Follow counts far, a connection to a backend, with the route to which its client near has been reassigned.
 func Follow(far, near Channel) {
-	if e := far.entry(); e.Route() != nil && !e.told {
+	if e := far.entry(); e.Route() != nil && !e.isTold() {
 		e.recount(near.entry().Route())
 		fitQueue(far, e.Route())
 	}

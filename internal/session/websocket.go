@@ -128,11 +128,6 @@ func (s *WebSocket) Describe(a *About) {
 	a.Heard, a.Fenced = s.Worker().Loop.Now().Add(-s.silence.lasts(s.Worker())), s.Discards()
 }
 
-func (s *WebSocket) Revoke(code wsproto.Code, reason string) {
-	DropHeld(s.recv)
-	s.Close(code, reason)
-}
-
 // more is s.extra, made when it is missing.
 func (s *WebSocket) more() *extra {
 	if s.extra == nil {
@@ -264,6 +259,7 @@ func (s *WebSocket) gather(f *wsproto.Frame, limit int64) bool {
 // alive by reading.
 func (s *WebSocket) Drained() {
 	s.drains()
+	s.rate.allowDelayed()
 	if s.extra != nil && s.extra.ping {
 		s.silence.heard(s.Worker())
 		s.extra.ping = s.out.inFrame
@@ -271,7 +267,7 @@ func (s *WebSocket) Drained() {
 	if s.payControl(); s.textPings() && s.extra.ext.owedPong && s.State == StateOpen {
 		s.extra.ext.pay(s)
 	}
-	if !s.told {
+	if !s.isTold() {
 		s.recv.Drained(s)
 	}
 }
@@ -313,6 +309,9 @@ func (s *WebSocket) Pause() {
 
 // Resume implements [Channel].
 func (s *WebSocket) Resume() {
+	if s.silence&paused != 0 {
+		s.rate.allowDelayed()
+	}
 	s.Resumes()
 	s.silence.resume(s.Worker())
 	s.t.Resume()

@@ -49,6 +49,7 @@ type Worker struct {
 	paused  map[*Entry]time.Time // since when the peer is not read from
 	full    map[*Entry]Transport // of peers that have much to read
 	movers  map[*Entry]string    // the words of clients that can move; [asked] when they are about to
+	holding map[Pair]struct{}    // see SetHolding
 	// pendingPings are listed under the WebSocket that owes the answer.
 	pendingPings map[*WebSocket]pendingPings
 	// leaving is how many of the movers have been asked.
@@ -86,6 +87,7 @@ func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 		paused: make(map[*Entry]time.Time), full: make(map[*Entry]Transport),
 		targets: make(map[*Entry]Target),
 		movers:  make(map[*Entry]string),
+		holding: make(map[Pair]struct{}),
 		clients: make(map[*Entry]netip.AddrPort),
 
 		pendingPings: make(map[*WebSocket]pendingPings),

@@ -41,10 +41,10 @@ func (ls *Listeners) CloseIdle(ctx context.Context) (Activity, error) {
 func (ls *Listeners) closeIdleOn(loop int, counted chan<- Activity) {
 	streams := ls.streams[loop]
 	unasked := streams.Leave()
-	own := Activity{Active: unasked + streams.Unfinished() + streams.ExpectsCalls(), New: streams.Silent()}
+	own := Activity{Active: unasked + streams.Unfinished() + streams.ExpectsCalls() + ls.Workers[loop].Holding(), New: streams.Silent()}
 	ls.Engine.Loop(loop).WalkConns(func(c *engine.Conn, h engine.Handler) {
 		switch state := front.CloseIfIdle(h); {
-		case state == front.ConnActive, c.Sending(), session.AwaitsBackendClose(h):
+		case state == front.ConnActive, c.Sending(), session.AwaitsBackend(h):
 			own.Active++
 		case state == front.ConnNew:
 			own.New++

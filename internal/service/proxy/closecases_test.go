@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -50,7 +51,7 @@ func TestEOFAnswersACloseOnlyWithoutABacklog(t *testing.T) {
 		r, near, far := closingPair(t, messages)
 		far.Handler.EOF()
 		r.l.Settle()
-		if got := near.take(); (len(got) == 1) != isAnswered || !near.Closed {
+		if got := near.take(); slices.Contains(got, signOfLife) == isAnswered || len(got) != 1 || !near.Closed {
 			t.Errorf("after %d messages the client got %q; closed: %v", messages, got, near.Closed)
 		}
 	}
@@ -125,7 +126,7 @@ func TestLostBackendIsNoCleanCloseAfterAnUpgrade(t *testing.T) {
 				far.Conn, near.Conn = p.Conns[0], p.Conns[1]
 			}
 			far.Handler.Closed(syscall.ECONNRESET)
-			if near.want(); !near.Closed {
+			if near.want(signOfLife); !near.Closed {
 				t.Error("the client stays connected")
 			}
 		})

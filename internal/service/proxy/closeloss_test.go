@@ -25,9 +25,12 @@ func acceptSender(t *testing.T, r *rig, o session.Options) (*session.WebSocket, 
 	return client, near
 }
 
+// signOfLife precedes a FIN that is no answer.
+const signOfLife = "pong:kzfast\x00"
+
 func wantCutAndCounted(t *testing.T, near frameWire, tally *session.Tally) {
 	t.Helper()
-	if near.want(); !near.Closed || tally.Incomplete != 1 {
+	if near.want(signOfLife); !near.Closed || tally.Incomplete != 1 {
 		t.Errorf("closed: %v; %d incomplete sessions, want 1", near.Closed, tally.Incomplete)
 	}
 }

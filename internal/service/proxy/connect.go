@@ -106,7 +106,7 @@ func (p caller) MayRetry(err error) bool {
 	case f != nil && f.unauthorized:
 		p.state = stateIdle
 		session.BackendEnded(p.near, nil)
-		p.end(wsproto.CodePolicyViolation, "the back end asks for another login")
+		p.closeClient(wsproto.CodePolicyViolation, "the back end asks for another login")
 	case !p.mayResend():
 		p.attempt().Continue(err)
 	case f != nil && clock()-f.waitingSince >= p.s.o.Wait:
@@ -156,8 +156,8 @@ func (p *pair) clientAddr() (addr netip.AddrPort) {
 
 // abandonDial ends the dial of a client that has left, unless the pool wants to see the backend's response.
 func (p *pair) abandonDial() {
-	ws, ok := p.far.(*session.WebSocket)
-	if !ok || p.state != stateDialing || !ws.AwaitsResponse() || !p.lease.Abandon() {
+	ws := p.far.Link()
+	if ws == nil || p.state != stateDialing || !ws.AwaitsResponse() || !p.lease.Abandon() {
 		p.far.Abort()
 		return
 	}
@@ -220,7 +220,7 @@ func (p *pair) countUnserved(err error) {
 
 // needsBackend reports whether the client, or what it has sent, still waits for a backend.
 func (p *pair) needsBackend() bool {
-	return !p.closing && (p.near != nil || p.early != nil || p.awaitsResponse())
+	return !p.isCutOff() && (p.near != nil || p.early != nil || p.awaitsResponse())
 }
 
 // forwardsRequest reports whether the handshake with the backend carries the client's path and headers.

@@ -5,11 +5,6 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A resumable is a client's channel that outlives its connections.
-type resumable interface {
-	IsInMessage() bool
-}
-
 // hasControlFrames reports whether the client speaks WebSocket, and not as one of KAAZING Gateway's libraries does.
 func (p *pair) hasControlFrames() bool {
 	return p.near != nil && p.near.Kind().HasControlFrames() && !p.vendor
@@ -17,7 +12,7 @@ func (p *pair) hasControlFrames() bool {
 
 // PingPeer implements [session.Pair].
 func (p *pair) PingPeer(from session.Channel) *session.WebSocket {
-	if !p.isConnected() || p.closing || !p.hasControlFrames() {
+	if !p.isConnected() || p.isCutOff() || !p.hasControlFrames() {
 		return nil
 	}
 	if from == p.near {

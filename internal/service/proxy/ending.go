@@ -12,12 +12,6 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// An ending is the code and reason that a client's conversation ends with.
-type ending struct {
-	code   wsproto.Code
-	reason string
-}
-
 // isFailure reports whether an end for that cause means that something is wrong,
 // whatever the client is told.
 func (s *Service) isFailure(cause error) bool {
@@ -26,26 +20,26 @@ func (s *Service) isFailure(cause error) bool {
 
 // endingFor returns what a client is told when its backend ends. connected says
 // whether the backend had been reached.
-func (s *Service) endingFor(cause error, connected, vendor bool) ending {
+func (s *Service) endingFor(cause error, connected, vendor bool) closeFrame {
 	var fault *wsproto.CloseError
 	switch {
 	case vendor || s.o.Outage == mode.Never || !s.isFailure(cause):
-		return ending{code: wsproto.CodeNormal}
+		return closeFrame{code: wsproto.CodeNormal}
 	case outage.Exhausted(cause):
-		return ending{wsproto.CodeTryAgainLater, "no connection to the back end is free"}
+		return closeFrame{wsproto.CodeTryAgainLater, "no connection to the back end is free"}
 	case !connected:
-		return ending{wsproto.CodeTryAgainLater, "back end not reached"}
+		return closeFrame{wsproto.CodeTryAgainLater, "back end not reached"}
 	case errors.As(cause, &fault):
-		return ending{wsproto.CodeInternalError, "back end broke the protocol"}
+		return closeFrame{wsproto.CodeInternalError, "back end broke the protocol"}
 	}
-	return ending{wsproto.CodeServiceRestart, "back end lost"}
+	return closeFrame{wsproto.CodeServiceRestart, "back end lost"}
 }
 
 // onBackendLost closes a client whose backend has ended without a Close frame, or could not be reached.
 func (p *pair) onBackendLost(cause error, connected bool) {
 	p.countLoss(cause, connected)
-	closeFrame := p.s.endingFor(cause, connected, p.vendor)
-	p.end(closeFrame.code, closeFrame.reason)
+	frame := p.s.endingFor(cause, connected, p.vendor)
+	p.closeClient(frame.code, frame.reason)
 }
 
 // countLoss counts such an end against the backend, if it is a failure.
@@ -56,7 +50,7 @@ func (p *pair) countLoss(cause error, connected bool) {
 		session.BackendEnded(p.near, &session.UnreachedError{Err: cause})
 		p.logBackend(upstream.Unserved(cause))
 	}
-	if p.near != nil && !p.closing && p.s.isFailure(cause) {
+	if p.near != nil && !p.isCutOff() && p.s.isFailure(cause) {
 		switch {
 		case !connected:
 			p.countUnserved(cause)
@@ -70,8 +64,8 @@ func (p *pair) countLoss(cause error, connected bool) {
 }
 
 // causeOf is why a dialed channel has ended.
-func causeOf(ch session.Channel) error {
-	cause := ch.(session.Dialed).Cause()
+func causeOf(ch session.Dialed) error {
+	cause := ch.Cause()
 	if cause == nil {
 		return io.ErrUnexpectedEOF
 	}

@@ -45,23 +45,22 @@ func TestSilentClientOfHalfClosedBackendIsClosed(t *testing.T) {
 	}
 }
 
-// A half-close during the dial ends both directions if the backend that is reached in the end cannot be half-closed.
+// A half-close during the dial becomes a Close frame if the backend that is reached in the end is a WebSocket.
 func TestHalfCloseBeforeFallbackToWebSocket(t *testing.T) {
 	r := newRig(t, Options{Targets: []Target{
 		{Addrs: addrs("127.0.0.1:1")},
 		{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "b", Target: "/"}},
 	}})
-	c := r.open("")
-	if !c.recv.Pair().SaidAll(c.recorder) {
-		t.Fatal("the half-close is not held for the TCP backend")
-	}
+	near := new(looptest.Conn)
+	r.w.AcceptStream(&session.Request{Client: near}, &session.Route{Service: r.s}, session.Raw, new(clientlimit.Claim)).EOF()
 	r.last(1).Refuse()
 	far := r.last(2)
 	shaken(t, far)
-	c.closedWith(t, wsproto.CodeNormal)
-	c.ends(wsproto.CodeNormal)
-	if op, _ := unframe(t, far); op != wsproto.OpClose {
-		t.Errorf("the backend got %v, want a Close frame", op)
+	if near.Closed {
+		t.Error("the client is closed before the backend's answer")
+	}
+	if far.Handler.Data(wsproto.AppendClose(nil, wsproto.CodeNormal, nil)); !near.Closed || far.Out.Len() > 0 {
+		t.Errorf("the backend's Close frame was not taken for an answer: the client is closed: %v; the backend got %q", near.Closed, far.Text())
 	}
 }
 

@@ -72,17 +72,31 @@ func covers(h mode.Handover, code wsproto.Code, info *closeInfo, hasToken bool, 
 	return info.graceful || cause != nil && !errors.As(cause, &protocolError)
 }
 
+func (p *pair) mayHandOver(code wsproto.Code, reason []byte) bool {
+	if p.handover == nil {
+		return false
+	}
+	info := parseCloseInfo(code, reason, nil)
+	return covers(p.s.o.Handover, code, &info, p.handover.token != nil, nil)
+}
+
+// confirmsAll reports whether a backend that hands over has said that it has processed every message.
+func (p *pair) confirmsAll(answer closeFrame, cause error) bool {
+	info := parseCloseInfo(answer.code, []byte(answer.reason), cause)
+	return p.handover != nil && info.hasCount && info.processed >= p.handover.Count()
+}
+
 // tryHandover queues the client, whose backend has ended, for the next one. It reports whether the client goes on.
 func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 	f, s := p.handover, p.s
-	if f == nil || p.closing {
+	if f == nil || p.isCutOff() || p.end != nil && p.end.down.state != open {
 		return false
 	}
 	info := parseCloseInfo(code, reason, cause)
 	// Once the client has left, all that matters is messages that the backend says it has not processed. A Close frame
 	// with the client's own code is its echo (RFC 6455 §5.5.1).
-	hasLeft := p.near == nil || p.clientAwaitsAnswer()
-	if hasLeft && (p.closeFrame == nil || code == p.closeFrame.code || !info.hasCount) {
+	hasLeft := p.near == nil || p.hasClientClosed()
+	if hasLeft && (code == p.teardown().up.frame.code || !info.hasCount) {
 		return false
 	}
 	if !covers(s.o.Handover, code, &info, f.token != nil, cause) {
@@ -117,6 +131,7 @@ func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 		f.reset()
 		f.moved, f.waitingSince = true, now
 		p.early, p.sawData, p.farPaused = replay, false, false
+		p.w.SetHolding(p, p.near == nil)
 		p.lease.Release()
 		p.lease = s.upstreams.NewLease(p.lease.Request())
 		p.setClientPaused(replay != nil && len(replay.B) > s.o.MaxPending)

@@ -43,6 +43,10 @@ func (r *recorder) Close(c wsproto.Code, reason string) {
 	r.closes = append(r.closes, c)
 	r.reason = reason
 }
+func (r *recorder) CloseWrite(c wsproto.Code, reason string) bool {
+	r.Close(c, reason)
+	return true
+}
 func (r *recorder) Abort()                     { r.aborted = true }
 func (r *recorder) Worker() *session.Worker    { return r.w }
 func (r *recorder) RemoteAddr() netip.AddrPort { return netip.MustParseAddrPort("127.0.0.9:5000") }

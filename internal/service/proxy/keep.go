@@ -66,7 +66,7 @@ func (p *pair) Keep(pass session.Passage) (any, bool) {
 }
 
 func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
-	k = KeptPair{Protocol: p.protocol, Vendor: p.vendor, NearHeld: p.nearPaused, FarHeld: p.farPaused, Dialing: p.state != stateIdle, Closing: p.closing, Asked: p.sawEOF, Deflate: p.deflate}
+	k = KeptPair{Protocol: p.protocol, Vendor: p.vendor, NearHeld: p.nearPaused, FarHeld: p.farPaused, Dialing: p.state != stateIdle, Closing: p.isCutOff() && (p.near != nil || p.end.up.state == failed), Asked: p.hasClientClosed(), Deflate: p.deflate}
 	r := p.lease.Request()
 	k.Key = r.Key
 	if r.Pin != 0 {
@@ -75,8 +75,8 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	if p.early != nil {
 		k.Early = slices.Clone(p.early.B)
 	}
-	if p.closeFrame != nil && p.near != nil {
-		k.Close = &session.CloseFrame{Code: p.closeFrame.code, Reason: p.closeFrame.reason}
+	if k.Asked && p.end.up.frame.code != 0 {
+		k.Close = &session.CloseFrame{Code: p.end.up.frame.code, Reason: p.end.up.frame.reason}
 	}
 	if p.head != nil {
 		k.Head, k.HasHead = *p.head, true
@@ -87,8 +87,8 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	if p.handover != nil && (session.Reads(pass, session.DeflateSnapshot) || !session.Deflates(p.far)) {
 		k.Trip = p.handover.snapshot(p)
 	}
-	if p.closing || !p.isConnected() {
-		if p.handover != nil && p.handover.moved && !p.closing {
+	if k.Closing || !p.isConnected() {
+		if p.handover != nil && p.handover.moved && !k.Closing {
 			k.Far = noConnection
 		}
 		return k, true
@@ -133,9 +133,16 @@ func (p *pair) unpause() {
 }
 
 func (s *Service) restorePair(w *session.Worker, k *KeptPair) *pair {
-	p := &pair{s: s, w: w, protocol: k.Protocol, vendor: k.Vendor, nearPaused: k.NearHeld, farPaused: k.FarHeld, closing: k.Closing, sawEOF: k.Asked, deflate: k.Deflate}
-	if k.Close != nil {
-		p.closeFrame = &ending{k.Close.Code, k.Close.Reason}
+	p := &pair{s: s, w: w, protocol: k.Protocol, vendor: k.Vendor, nearPaused: k.NearHeld, farPaused: k.FarHeld, deflate: k.Deflate}
+	switch {
+	case k.Closing:
+		p.teardown().up.state = failed
+	case k.Close != nil:
+		p.teardown().up = direction{ending, closeFrame{k.Close.Code, k.Close.Reason}}
+	case k.Left != nil:
+		p.teardown().up = direction{ending, closeFrame{k.Left.Code, k.Left.Reason}}
+	case k.Asked:
+		p.teardown().up.state = ending
 	}
 	if k.HasHead {
 		p.head = &k.Head
@@ -173,6 +180,9 @@ func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 		return false
 	}
 	p.state = stateConnected
+	if far := p.far.Link(); far != nil && far.AwaitsAnswer() {
+		p.teardown().down = direction{ending, closeFrame{code: p.closeCode(far.PeerCode())}}
+	}
 	p.lease.RestoreRoute(k.BackEnd, p.far.RemoteAddr(), k.RelayedTo)
 	p.far.SetHighWater(p.s.o.MaxPending)
 	return true

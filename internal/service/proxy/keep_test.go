@@ -151,8 +151,8 @@ func TestReloadWhileDialling(t *testing.T) {
 	for _, far := range r.l.Dials {
 		far.Connect()
 	}
-	if gone := r.l.Dials[0]; gone.Text() != "I was here" || !gone.Closed {
-		t.Errorf("the back end heard %q, closed %v", gone.Text(), gone.Closed)
+	if gone := r.l.Dials[0]; gone.Text() != "I was here" || !gone.SaidAll {
+		t.Errorf("the back end heard %q, got a FIN %v", gone.Text(), gone.SaidAll)
 	}
 	if far := r.l.Dials[1]; far.Text() != "I stay" || far.Closed || stays.paused {
 		t.Errorf("the back end heard %q, closed %v; client paused %v", far.Text(), far.Closed, stays.paused)

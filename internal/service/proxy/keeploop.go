@@ -39,11 +39,11 @@ func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 			continue
 		}
 		one.Left = new(KeptLeaver)
-		if p.closeFrame != nil {
-			one.Left.HasBye, one.Left.Code, one.Left.Reason = true, p.closeFrame.code, p.closeFrame.reason
+		if frame := p.teardown().up.frame; frame.code != 0 {
+			one.Left.HasBye, one.Left.Code, one.Left.Reason = true, frame.code, frame.reason
 		}
-		if c, served := p.far.(interface{ Route() *session.Route }); served && c.Route() != nil {
-			one.Left.Service, one.Left.Accept = c.Route().Name, c.Route().Accept
+		if p.far != nil && w.RouteOf(p.far) != nil {
+			one.Left.Service, one.Left.Accept = w.RouteOf(p.far).Name, w.RouteOf(p.far).Accept
 		}
 		k.Leaving = append(k.Leaving, one)
 	}
@@ -104,9 +104,6 @@ func (s *Service) leaves(w *session.Worker, k *KeptPair, pass session.Passage) {
 	if !p.updateHead(nil) {
 		return
 	}
-	if k.Left.HasBye {
-		p.closeFrame = &ending{k.Left.Code, k.Left.Reason}
-	}
 	s.remember(p)
 	if p.restoreBackend(k, pass) && k.Far != nil && k.Left.Accept != "" {
 		session.StillServesAt(p.far, k.Left.Service, k.Left.Accept)
@@ -123,9 +120,13 @@ func (s *Service) remember(p *pair) {
 		q.leaving = make(map[*pair]struct{})
 	}
 	q.leaving[p] = struct{}{}
+	p.w.SetHolding(p, p.early != nil)
 }
 
-func (s *Service) forget(p *pair) { delete(s.pools[p.w.Index].leaving, p) }
+func (s *Service) forget(p *pair) {
+	delete(s.pools[p.w.Index].leaving, p)
+	p.w.SetHolding(p, false)
+}
 
 // spare restores a prepared connection.
 func (s *Service) spare(w *session.Worker, k *KeptSpare, pass session.Passage) {
@@ -134,7 +135,7 @@ func (s *Service) spare(w *session.Worker, k *KeptSpare, pass session.Passage) {
 	if far == nil {
 		return
 	}
-	r.ch = far.(*session.Stream)
+	r.ch = streamOf(far)
 	r.lease.Restore(k.BackEnd, far.RemoteAddr())
 	s.addSpare(r)
 }

@@ -85,7 +85,7 @@ func (p *pair) reject(code wsproto.Code, status int) {
 		p.respondLater(&session.HandshakeResponse{Status: status})
 		return
 	}
-	p.end(code, "")
+	p.closeClient(code, "")
 }
 
 // updateHead adds or drops the head after a reload that has toggled [Options.Head], and reports false if that refuses

@@ -25,7 +25,7 @@ func (p *pair) recordStart() {
 // recordEnd follows the backend's Close frame, or the end of its connection for cause.
 func (p *pair) recordEnd(code wsproto.Code, cause error) {
 	ticket := p.ticket
-	if p.ticket = 0; ticket == 0 || p.near == nil || p.sawEOF || p.closing || clock()-p.began > outcomes.SettleTime {
+	if p.ticket = 0; ticket == 0 || p.near == nil || p.hasClientClosed() || p.isCutOff() || clock()-p.began > outcomes.SettleTime {
 		return
 	}
 	hasReplied := errors.Is(cause, io.EOF) && p.sawData && code != wsproto.CodeAbnormal // a TCP backend has ended in order
@@ -41,7 +41,7 @@ const minDepartureWait = time.Second
 
 // recordDeparture follows a client that has left.
 func (p *pair) recordDeparture() {
-	if (p.state == stateQueued || p.state == stateDialing) && !p.closing && (p.hasWaited || clock()-p.began >= minDepartureWait) {
+	if (p.state == stateQueued || p.state == stateDialing) && !p.isCutOff() && (p.hasWaited || clock()-p.began >= minDepartureWait) {
 		p.s.o.Outcomes.Refuse(p)
 	}
 }

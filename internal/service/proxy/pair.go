@@ -1,8 +1,6 @@
 package proxy
 
 import (
-	"errors"
-	"io"
 	"net/http"
 	"time"
 
@@ -28,16 +26,14 @@ type pair struct {
 	handover   *handover  // nil without kz:handover
 	lease      upstream.Lease
 	began      time.Duration // when the dial began, or was done, by [clock]
-	closeFrame *ending       // of the client, for the backend
+	end        *teardown     // nil while both directions are open
 	state      backendState
 	sends      uint8 // of the handshake that have failed, up to 2; see mayResend
 	vendor     bool  // near is KAAZING Gateway's client
 	sawData    bool  // either side has sent data
 	nearPaused bool  // near is paused
 	farPaused  bool  // far is paused
-	closing    bool  // near was told to end
 	deflate    bool  // near compresses, so the backend is offered that too
-	sawEOF     bool  // near has half-closed or sent its Close, and waits for the response
 	hasWaited  bool  // near has been in the queue, and has had no reply since
 	hasGivenUp bool  // it has probably left while it waited
 
@@ -79,21 +75,10 @@ func (p *pair) Connected(session.Channel) {
 	if p.early != nil {
 		p.forwardEarly()
 	}
-	if p.closeFrame != nil {
-		p.closeBackend()
-		return
+	if p.near == nil || p.hasClientClosed() {
+		p.teardown().closeBackend()
 	}
-	if p.near == nil {
-		p.far.Close(wsproto.CodeNormal, "")
-		return
-	}
-	if p.sawEOF {
-		if far, ok := p.far.(*session.Stream); !ok || !far.CloseWrite() {
-			p.end(wsproto.CodeNormal, "") // without a half-close, EOF ends both directions
-			return
-		}
-	}
-	if !p.far.Over() {
+	if p.near != nil && p.far != nil && !p.far.Over() {
 		p.near.Resume()
 		p.nearPaused = false
 	}
@@ -153,7 +138,7 @@ func (p *pair) pauseFarIfOver() {
 }
 
 func (p *pair) fromClient(f *wsproto.Frame) {
-	if p.closing {
+	if p.isCutOff() {
 		return
 	}
 	if !p.isConnected() {
@@ -196,7 +181,7 @@ func (p *pair) bufferEarly(f *wsproto.Frame) {
 	}
 	if len(p.early.B)+len(f.Data) > most {
 		session.Exceeds(p.near, session.ErrTooMuchEarly)
-		p.end(wsproto.CodeTooBig, "")
+		p.closeClient(wsproto.CodeTooBig, "")
 		return
 	}
 	p.early, p.earlyAt = replay.AppendRecord(p.early, f), clockMillis()
@@ -226,6 +211,7 @@ func (p *pair) dropEarly() {
 	if p.early != nil {
 		buffers.Put(p.early)
 		p.early = nil
+		p.w.SetHolding(p, false)
 	}
 }
 
@@ -246,53 +232,38 @@ func (p *pair) Drained(ch session.Channel) {
 
 // Closed implements [session.Receiver].
 func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
-	if ch == p.near {
-		if p.isConnected() {
-			p.lease.ClientLeft(ch)
-		}
-		closeFrame := ending{p.codeForBackend(code), string(reason)}
-		if far, ok := p.far.(*session.WebSocket); ok && far.AwaitsAnswer() {
-			isEcho := isAnswerTo(p.closeCode(far.PeerCode()), code, ch)
-			p.near = nil
-			p.answerBackend(far, closeFrame, isEcho)
-			return
-		}
-		p.noteClosed()
-		p.recordDeparture()
-		p.near = nil
-		if _, isBytes := ch.(*session.Stream); isBytes && p.isConnected() {
-			passReset(ch, p.far)
-		} else if isBytes && hasBrokenOff(ch) {
-			closeFrame = resetEnding
-		}
-		p.nearClosed(closeFrame)
-		return
-	}
-	cause := p.far.Cause()
-	p.far = nil
-	p.countSend(ch)
-	p.recordEnd(code, cause)
-	if p.isConnected() && p.tryHandover(code, reason, cause) {
+	if ch != p.near {
+		p.backendClosed(code, reason)
 		return
 	}
 	if p.isConnected() {
-		p.lease.Release()
-		passReset(ch, p.near)
+		p.lease.ClientLeft(ch)
 	}
+	frame := closeFrame{p.codeForBackend(code), string(reason)}
+	p.noteClosed()
+	p.recordDeparture()
+	p.near = nil
+	p.teardown().onClientClosed(ch, frame)
+}
+
+// backendClosed goes on with another backend if it can, and otherwise ends the client.
+func (p *pair) backendClosed(code wsproto.Code, reason []byte) {
+	far, cause := p.far, p.far.Cause()
+	p.far = nil
+	p.countSend(far)
+	p.recordEnd(code, cause)
 	switch {
-	case p.isConnected() && p.clientAwaitsAnswer():
-		p.answerClient(ch, code, reason)
-	case p.isConnected() && (cause == nil || p.sawEOF && errors.Is(cause, io.EOF) || isHalfClosed(ch, cause)):
-		session.BackendEnded(p.near, nil)
-		p.end(p.closeCode(code), string(reason))
+	case p.isConnected() && p.tryHandover(code, reason, cause):
+		return
 	case p.isConnected():
-		p.onBackendLost(cause, true)
+		p.lease.Release()
+		p.teardown().onBackendClosed(far, closeFrame{code, string(reason)})
 	case p.awaitsResponse() && p.handshake.response != nil:
 		p.onRejected()
-	case p.isFailedHandshake(ch):
-		p.onFailedHandshake(causeOf(ch))
+	case p.isFailedHandshake(far):
+		p.onFailedHandshake(causeOf(far))
 	default:
-		p.onDialError(causeOf(ch))
+		p.onDialError(causeOf(far))
 	}
 	if p.near == nil && p.far == nil && p.state != stateQueued {
 		p.release()
@@ -306,51 +277,4 @@ func (p *pair) release() {
 		p.handover.Truncate()
 	}
 	p.s.forget(p)
-}
-
-// nearClosed closes the backend's side. What the client sent before the back
-// end was connected is still delivered (protocol.md §8.5): the connect
-// goes on, and the backend is closed afterwards, with the client's code and
-// reason.
-func (p *pair) nearClosed(closeFrame ending) {
-	switch {
-	case p.far == nil && (p.state != stateQueued || p.early == nil):
-		p.release()
-	case p.isConnected():
-		p.s.remember(p)
-		if p.handover != nil { // the backend may go without having taken all
-			p.closeFrame = &ending{closeFrame.code, closeFrame.reason}
-		}
-		p.far.Close(closeFrame.code, closeFrame.reason)
-	case p.early != nil: // the next backend gets it
-		p.s.remember(p)
-		p.closeFrame = &ending{closeFrame.code, closeFrame.reason}
-	default:
-		p.abandonDial()
-	}
-}
-
-// end closes the client and drops what it sent that no backend has taken.
-func (p *pair) end(code wsproto.Code, reason string) {
-	p.DropHeld()
-	if p.near != nil {
-		near := p.near // which Close may end at once
-		near.Resume()
-		near.Close(code, reason)
-	}
-}
-
-// DropHeld implements [session.Pair].
-func (p *pair) DropHeld() {
-	if p.closing = true; p.early != nil {
-		session.Loses(p.near)
-	}
-	p.dropEarly()
-	switch {
-	case p.state == stateQueued:
-		p.state = stateIdle
-		p.lease.Release()
-	case p.far != nil && !p.isConnected():
-		p.far.Abort()
-	}
 }

@@ -176,7 +176,7 @@ func TestClientSpeaksAndLeaves(t *testing.T) {
 			far.Refuse()
 			far = r.last(before + 1)
 			far.Connect()
-			if far.Text() != "last words" || !far.Closed || far.Aborted {
+			if far.Text() != "last words" || !far.SaidAll || far.Aborted {
 				t.Errorf("strategy %d, code %v: back end heard %q, closed %v, aborted %v; want all and an orderly end",
 					strategy, code, far.Text(), far.Closed, far.Aborted)
 			}
@@ -282,7 +282,7 @@ func TestClientEnds(t *testing.T) {
 	c, far := r.joined()
 	c.text("last words")
 	c.ends(wsproto.CodeAbnormal)
-	if !far.Closed || far.Aborted || far.Text() != "last words" {
+	if !far.SaidAll || far.Aborted || far.Text() != "last words" {
 		t.Errorf("back end heard %q, closed %v, aborted %v; want an orderly end", far.Text(), far.Closed, far.Aborted)
 	}
 	far.Says("too late")

@@ -155,7 +155,7 @@ func (r *spare) OnUnserved(error) {
 // Connected implements [session.Receiver]. The connection is read from, so
 // that its end is noticed before a client gets it.
 func (r *spare) Connected(ch session.Channel) {
-	r.ch, r.up = ch.(*session.Stream), true
+	r.ch, r.up = streamOf(ch), true
 	r.lease.Connected(time.Since(r.began))
 	r.s.pools[r.w.Index].dialing--
 	r.s.active.Load().addSpare(r)
@@ -175,7 +175,7 @@ func (r *spare) Drained(session.Channel) {}
 func (r *spare) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	q := &r.s.pools[r.w.Index]
 	if !r.up {
-		if r.attempt().Fail(upstream.Unreachable, causeOf(ch)); !r.unserved {
+		if r.attempt().Fail(upstream.Unreachable, causeOf(streamOf(ch))); !r.unserved {
 			return
 		}
 	}

@@ -19,8 +19,7 @@ const (
 
 // isQueuedStream reports whether the client is a byte stream that has had to wait for the backend that it still lacks.
 func (p *pair) isQueuedStream() bool {
-	near, ok := p.near.(*session.Stream)
-	return ok && !near.IsDatagrams() && p.hasWaited && !p.isConnected()
+	return isBytes(p.near) && p.hasWaited && !p.isConnected()
 }
 
 // readsEarly reports whether the client is read from although its input has to be held. One that has a handover needs its
@@ -62,8 +61,9 @@ func (p *pair) noteClosed() {
 // noteReply follows the first data from the backend of a client that has waited. If that client has closed, the reply
 // shows how: it is acknowledged after a half-close, and otherwise reset.
 func (p *pair) noteReply() {
-	far, isBytes := p.far.(*session.Stream)
-	if p.hasWaited, p.hasGivenUp = false, p.hasGivenUp && isBytes; isBytes {
+	far := streamOf(p.far)
+	p.hasWaited, p.hasGivenUp = false, p.hasGivenUp && far != nil
+	if far != nil {
 		p.lease.Replied()
 	}
 	if p.hasGivenUp {
@@ -73,7 +73,9 @@ func (p *pair) noteReply() {
 }
 
 // awaitsReset reports whether a reply is on its way to a client that has probably given up.
-func (p *pair) awaitsReset() bool { return p.hasGivenUp && !p.hasWaited && p.near != nil && !p.closing }
+func (p *pair) awaitsReset() bool {
+	return p.hasGivenUp && !p.hasWaited && p.near != nil && !p.isCutOff()
+}
 
 // maxResetWait is how long after the reply a reset is looked for.
 const maxResetWait = time.Second
@@ -88,6 +90,6 @@ func (p *pair) checkReset(near, far *session.Stream) {
 		return
 	}
 	if p.hasGivenUp = false; far.HasEOF() {
-		p.end(wsproto.CodeNormal, "")
+		p.closeClient(wsproto.CodeNormal, "")
 	}
 }

@@ -7,8 +7,8 @@ import (
 
 // countSend counts the handshake on ch, which has closed, if it has failed after the backend accepted the connection.
 // One that a full listen queue has dropped has reached no application.
-func (p *pair) countSend(ch session.Channel) {
-	if c, ok := ch.(interface{ WasReached() bool }); ok && p.state == stateDialing && c.WasReached() && !upstream.IsDropped(causeOf(ch)) {
+func (p *pair) countSend(ch session.Dialed) {
+	if p.state == stateDialing && ch.WasReached() && !upstream.IsDropped(causeOf(ch)) {
 		p.sends = min(p.sends+1, 2)
 	}
 }

@@ -79,8 +79,8 @@ func (s *Service) siteFields(r *session.Request) []http1.Field {
 
 // isFailedHandshake reports whether a site's backend has accepted the connection ch of a new client, and then dropped it
 // or responded with a gateway error. A client can provoke both, so neither may take the endpoint from the site's requests.
-func (p *pair) isFailedHandshake(ch session.Channel) bool {
-	if ws, ok := ch.(*session.WebSocket); !ok || p.s.ownsPool() || !p.awaitsResponse() || !ws.WasReached() || upstream.IsDropped(ws.Cause()) {
+func (p *pair) isFailedHandshake(ch session.Dialed) bool {
+	if ws := ch.Link(); ws == nil || p.s.ownsPool() || !p.awaitsResponse() || !ws.WasReached() || upstream.IsDropped(ws.Cause()) {
 		return false
 	}
 	rejected, ok := errors.AsType[*wsproto.DisagreedError](causeOf(ch))

@@ -46,6 +46,8 @@ func (*Stub) Over() bool                                   { return false }
 func (*Stub) SetHighWater(int)                             {}
 func (*Stub) Pause()                                       {}
 func (*Stub) Resume()                                      {}
+func (*Stub) CloseWrite(wsproto.Code, string) bool         { return false }
+func (*Stub) Confirm(string)                               {}
 func (*Stub) Abort()                                       {}
 func (*Stub) Follows() bool                                { return false }
 func (*Stub) Link() *session.WebSocket                     { return nil }
@@ -60,7 +62,6 @@ func (Idle) Forwarded(session.Channel)                               {}
 func (Idle) IsAwaited(session.Channel) bool                          { return false }
 func (Idle) StillClosing(session.Channel)                            {}
 func (Idle) AnswerFor(session.Channel)                               {}
-func (Idle) SaidAll(session.Channel) bool                            { return false }
 func (Idle) Timeout(*session.Stream)                                 {}
 func (Idle) DropHeld()                                               {}
 func (Idle) Destination(*session.Stream) *session.Stream             { return nil }

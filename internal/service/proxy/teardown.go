@@ -1,0 +1,323 @@
+package proxy
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"syscall"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A teardown ends a pair, whatever its two sides are. It carries the end of each direction to the other side, behind the
+// messages, and brings the answer back:
+//
+//	open ──its sender closes──▶ ending ──the receiver answers──▶ delivered: the sender gets its own code
+//	  └───────────────────────────┴──a side is lost or cut off──▶ failed:    the sender gets another code, 1006 or a reset
+//
+// A side only translates that into its protocol; see [session.Channel]. A [session.CloseClock] limits the wait for an answer.
+type teardown struct {
+	p        *pair
+	up, down direction // from the client, and from the backend
+	// isAbandoned says that the client has left without being told of a success, so nothing was promised to it.
+	isAbandoned bool
+}
+
+// A direction is one of the two streams of messages.
+type direction struct {
+	state directionState
+	frame closeFrame // with which its sender has ended it; zero for a FIN
+}
+
+type directionState uint8
+
+const (
+	open directionState = iota
+	ending
+	delivered
+	failed
+)
+
+// A closeFrame is the code and the reason of an end, also for carriers without such frames.
+type closeFrame struct {
+	code   wsproto.Code
+	reason string
+}
+
+// resetFrame stands for a TCP client that has broken off.
+var resetFrame = closeFrame{wsproto.CodeAbnormal, "reset"}
+
+// teardown returns that of p, which most pairs do not have yet.
+func (p *pair) teardown() *teardown {
+	if p.end == nil {
+		p.end = &teardown{p: p}
+	}
+	return p.end
+}
+
+// hasClientClosed reports whether the client has ended its direction, and is still there for the answer.
+func (p *pair) hasClientClosed() bool {
+	return p.end != nil && p.end.up.state == ending && p.near != nil
+}
+
+// isCutOff reports whether the client has been answered or told to end, so that nothing more of it passes.
+func (p *pair) isCutOff() bool { return p.end != nil && p.end.up.state >= delivered }
+
+// ForwardClose implements [session.Pair], as the following methods do.
+func (p *pair) ForwardClose(from session.Channel, code wsproto.Code, reason []byte) bool {
+	switch {
+	case p.near == nil || p.isCutOff():
+		return false
+	case from == p.near:
+		return p.teardown().forwardClientClose(code, reason)
+	}
+	return p.teardown().forwardBackendClose(code, reason)
+}
+
+// IsAwaited is also true of a backend whose client has been answered in advance.
+func (p *pair) IsAwaited(slow session.Channel) bool {
+	switch t := p.end; {
+	case t == nil:
+		return false
+	case slow == p.near:
+		return t.down.state == ending
+	default:
+		return t.up.state == delivered || t.up.state == ending && !t.isAbandoned
+	}
+}
+
+func (p *pair) StillClosing(slow session.Channel) {
+	if waiting := p.other(slow); waiting != nil && waiting.Link() != nil {
+		waiting.Link().ReportProgress()
+	}
+}
+
+func (p *pair) AnswerFor(slow session.Channel) {
+	switch t := p.teardown(); {
+	case slow != p.near:
+		t.confirmClient()
+	case t.down.frame.code == wsproto.CodeGoingAway && p.sawData: // a gateway that drains takes all that is still being sent
+		p.sawData = false
+		p.StillClosing(slow)
+	default:
+		t.confirmBackend()
+	}
+}
+
+func (p *pair) DropHeld() {
+	if t := p.teardown(); t.up.state != delivered {
+		t.up.state = failed
+	}
+	if p.early != nil {
+		session.Loses(p.near)
+	}
+	p.dropEarly()
+	switch {
+	case p.state == stateQueued:
+		p.state = stateIdle
+		p.lease.Release()
+	case p.far != nil && !p.isConnected():
+		p.far.Abort()
+	}
+}
+
+// other returns the side that is not ch, or nil.
+func (p *pair) other(ch session.Channel) session.Channel {
+	if ch != p.near {
+		return p.near
+	}
+	return p.far
+}
+
+// forwardClientClose reports false if the client is to be answered at once. KAAZING's clients always are.
+func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
+	p, frame := t.p, closeFrame{t.p.codeForBackend(code), string(reason)}
+	if isBytes(p.near) {
+		frame = closeFrame{}
+		p.noteClosed()
+	}
+	switch {
+	case p.isByteStreams():
+		if far := streamOf(p.far); far.HasEOF() || p.isConnected() && !far.HalfClose() {
+			return false
+		}
+		t.up.state = ending
+		return true
+	case p.vendor, !p.isConnected() && p.early == nil, p.isConnected() && !owesAnswer(p.far):
+		return false
+	}
+	t.up = direction{ending, frame}
+	if p.isConnected() {
+		t.closeBackend()
+	}
+	return true
+}
+
+// owesAnswer reports whether a backend has more to tell than that it is there.
+func owesAnswer(far session.Channel) bool {
+	switch far.Kind() {
+	case session.KindDatagrams:
+		return false
+	case session.KindBytes:
+		return far.Connection().Sending()
+	case session.KindEmulated:
+		return !session.WasSentNothing(far)
+	}
+	return true
+}
+
+// closeBackend passes the end of the client's direction to a connected backend.
+func (t *teardown) closeBackend() {
+	p, frame := t.p, t.up.frame
+	if isBytes(p.far) && frame != resetFrame { // a WebSocket's failure is no reset
+		frame.code = wsproto.CodeNormal
+	}
+	switch code := cmp.Or(frame.code, wsproto.CodeNormal); {
+	case p.near == nil:
+		p.far.Close(code, frame.reason)
+	case !p.isByteStreams():
+		p.far.CloseWrite(code, frame.reason)
+	case !streamOf(p.far).HalfClose():
+		p.closeClient(wsproto.CodeNormal, "")
+	}
+}
+
+// forwardBackendClose reports false if the backend is to be answered at once.
+func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
+	p := t.p
+	if !p.far.Kind().HasControlFrames() {
+		return p.isByteStreams() && p.forwardBackendFIN()
+	}
+	p.recordEnd(code, nil)
+	if p.hasClientClosed() || !p.isConnected() || p.near.Kind() == session.KindDatagrams || p.mayHandOver(code, reason) {
+		return false
+	}
+	t.down, p.sawData = direction{ending, closeFrame{p.closeCode(code), string(reason)}}, false
+	session.BackendEnded(p.near, nil)
+	p.near.CloseWrite(p.codeForClient(t.down.frame.code), t.down.frame.reason)
+	return true
+}
+
+// onClientClosed ends the backend's side after near has ended with frame. What the client sent before the backend was
+// connected is still delivered (protocol.md §8.5): the dial goes on, and the backend is closed afterwards.
+func (t *teardown) onClientClosed(near session.Channel, frame closeFrame) {
+	p := t.p
+	if hasBrokenOff(near) && frame.code == wsproto.CodeAbnormal || isBytes(near) && t.up.state == failed && near.IsIncomplete() {
+		frame = resetFrame
+	}
+	if t.up.state <= ending {
+		t.isAbandoned = t.up.state == ending || frame.code == wsproto.CodeAbnormal
+		t.up.state = ending
+	}
+	t.up.frame = frame
+	switch {
+	case p.far == nil && (p.state != stateQueued || p.early == nil):
+		p.release()
+	case !p.isConnected() && p.early == nil:
+		p.abandonDial()
+	case !p.isConnected(): // the next backend gets it
+		p.s.remember(p)
+	case t.down.state == ending:
+		p.s.remember(p)
+		t.answerBackend(near, frame)
+	default:
+		p.s.remember(p)
+		t.closeBackend()
+	}
+}
+
+// answerBackend completes the close that the backend has begun.
+func (t *teardown) answerBackend(near session.Channel, answer closeFrame) {
+	isEcho := isAnswerTo(t.down.frame.code, answer.code, near)
+	switch {
+	case isEcho && !near.IsIncomplete():
+		t.confirmBackend()
+		return
+	case isEcho:
+		answer.code = wsproto.CodeAbnormal
+	}
+	t.down.state = failed
+	t.p.far.Close(answer.code, answer.reason)
+}
+
+func (t *teardown) confirmBackend() {
+	if t.down.state == ending && t.p.far != nil {
+		t.down.state = delivered
+		t.p.far.Confirm(t.down.frame.reason)
+	}
+}
+
+// onBackendClosed ends the client's side after far, which was connected, has ended with frame.
+func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
+	p, cause := t.p, far.Cause()
+	isLostWebSocket := !isBytes(far) && (errors.Is(cause, syscall.ECONNRESET) || cause != nil && !isAnswerTo(0, frame.code, far))
+	if isBytes(p.near) && (hasBrokenOff(far) || isLostWebSocket) {
+		p.near.Connection().CloseWithReset()
+	}
+	switch {
+	case p.hasClientClosed() && (!isBytes(p.near) || !isBytes(far)):
+		t.answerClient(far, frame)
+	case cause == nil || p.hasClientClosed() && errors.Is(cause, io.EOF) || isHalfClosed(far):
+		session.BackendEnded(p.near, nil)
+		p.closeClient(p.closeCode(frame.code), frame.reason)
+	default:
+		p.onBackendLost(cause, true)
+	}
+}
+
+// answerClient completes the close that the client has begun.
+func (t *teardown) answerClient(far session.Dialed, answer closeFrame) {
+	switch p := t.p; {
+	case isAnswerTo(t.up.frame.code, answer.code, far), p.confirmsAll(answer, far.Cause()):
+		t.confirmClient()
+	case far.Cause() == nil:
+		p.closeClient(p.closeCode(answer.code), answer.reason)
+	default:
+		session.Loses(p.near)
+		p.closeClient(wsproto.CodeAbnormal, "")
+	}
+}
+
+func (t *teardown) confirmClient() {
+	if p := t.p; p.hasClientClosed() {
+		t.up.state = delivered
+		p.DropHeld()
+		p.near.Confirm(t.up.frame.reason)
+	}
+}
+
+// closeClient tells the client of an end that confirms nothing, and drops what no backend has taken.
+func (p *pair) closeClient(code wsproto.Code, reason string) {
+	p.DropHeld()
+	if near := p.near; near != nil { // which Close may end at once
+		near.Resume()
+		near.Close(p.codeForClient(code), reason)
+	}
+}
+
+// codeForClient turns a backend's error into a reset for a TCP client, which has no other way to learn of it.
+func (p *pair) codeForClient(code wsproto.Code) wsproto.Code {
+	if code == wsproto.CodeInternalError && isBytes(p.near) {
+		return wsproto.CodeAbnormal
+	}
+	return code
+}
+
+// isAnswerTo reports whether the end of ch with code confirms a close that it was sent. Libraries echo the code, or
+// send 1000 or none. Some just close the connection.
+func isAnswerTo(sent, code wsproto.Code, ch session.Channel) bool {
+	if code == wsproto.CodeAbnormal {
+		return session.WasSentNothing(ch) || ch.Link() != nil && ch.Link().HasReceivedAll()
+	}
+	return code == sent || code == wsproto.CodeNormal || code == wsproto.CodeNoStatus
+}
+
+// hasBrokenOff reports whether ch has ended in a way that a FIN would make look complete.
+func hasBrokenOff(ch session.Channel) bool {
+	if !isBytes(ch) {
+		return false
+	}
+	s := streamOf(ch)
+	return s.Cause() != nil && !s.HasEOF() && !errors.Is(s.Cause(), io.EOF) && !errors.Is(s.Cause(), syscall.EPIPE)
+}

@@ -1,0 +1,192 @@
+package session
+
+import (
+	"io"
+	"os"
+	"time"
+
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// This file translates the end of a session for a byte stream. Our FIN stands for a Close frame, and a reset for a failure.
+// The peer's answer is its own FIN, or else its host's acknowledgement of all that it was sent.
+
+// A streamClosing is the state of a [Stream] after CloseWrite. It is its own snapshot.
+type streamClosing struct {
+	Discards  bool // the peer's bytes reach nobody
+	HasAll    bool // its host has acknowledged everything
+	clock     CloseClock
+	interval  time.Duration // until the next look
+	wasPaused bool          // since the last look
+}
+
+// HalfClose sends a FIN behind what is queued, and awaits no answer. It reports false if the transport cannot.
+func (s *Stream) HalfClose() bool { return !s.IsDatagrams() && s.t.CloseWrite() }
+
+// CloseWrite implements [Channel].
+func (s *Stream) CloseWrite(code wsproto.Code, _ string) bool {
+	switch {
+	case s.State != StateOpen:
+		return false
+	case code == wsproto.CodeAbnormal || !s.beginClosing():
+		s.Close(code, "")
+	}
+	return true
+}
+
+func (s *Stream) beginClosing() bool {
+	hasAll := !s.t.Sending()
+	if !s.HalfClose() {
+		return false
+	}
+	s.Ends(ByServer)
+	s.keepClient()
+	s.State, s.closing = StateClosing, &streamClosing{HasAll: hasAll, interval: Tick, wasPaused: s.isPaused()}
+	s.closing.clock.Start(s.Worker(), s.closingPeer())
+	s.t.SetTimeout(Tick)
+	return true
+}
+
+// Close implements [Channel]. With 1006 the stream ends in a reset, behind what is queued. A backend that may still be
+// working keeps its connection meanwhile, because a reply to a closed one would destroy what it has yet to read.
+func (s *Stream) Close(code wsproto.Code, _ string) {
+	isBackend := s.side() == BackendSide
+	switch {
+	case code == wsproto.CodeAbnormal && !s.IsDatagrams():
+		s.t.CloseWithReset()
+	case isBackend && s.Out.Volume().Bytes == 0: // one that only sends may never close, and has nothing to lose by a reset
+		s.t.CloseFast()
+	case isBackend && s.mayBeWorking() && (s.closing != nil || s.State == StateOpen && s.beginClosing()):
+		s.closing.Discards = true
+		s.Resume()
+		return
+	}
+	s.Ends(ByServer)
+	s.keepClient()
+	s.State = StateClosing
+	s.t.Close()
+}
+
+func (s *Stream) mayBeWorking() bool {
+	return !s.t.HasEOF() && (s.Out.Workload(s.Worker(), BackendSide).sum() > 0 || s.t.Sending())
+}
+
+// Confirm implements [Channel].
+func (s *Stream) Confirm(string) { s.Close(wsproto.CodeNormal, "") }
+
+// Revoke implements [Conversation].
+func (s *Stream) Revoke(code wsproto.Code, reason string) {
+	if s.HasBacklog() {
+		s.Loses()
+		code = wsproto.CodeAbnormal
+	}
+	DropHeld(s.recv)
+	s.Close(code, reason)
+}
+
+// Drain implements [Conversation].
+func (s *Stream) Drain(code wsproto.Code) bool {
+	if s.IsDatagrams() || s.recv.Pair() == nil {
+		s.Close(code, "")
+		return true
+	}
+	return s.CloseWrite(code, "")
+}
+
+// IsUnconfirmed implements [Dialed]. A backend that has fallen silent counts only if it has replied to some of its messages,
+// but not to all.
+func (s *Stream) IsUnconfirmed() bool {
+	if s.closing == nil || s.isTold() {
+		return false
+	}
+	sent, clock := s.Out.Volume(), &s.closing.clock
+	owesReplies := s.In.Messages > 0 && s.In.Messages < sent.Messages && s.In.Bytes < sent.Bytes
+	isReplying := DurationOf(s.Worker().Ticks()-clock.heard) < earlyAnswerTime && s.In.Messages-clock.first.Messages <= sent.Messages
+	return owesReplies || isReplying
+}
+
+// EOF implements [Handler]. The end of one direction is the end of both, unless a pair forwards it.
+func (s *Stream) EOF() {
+	s.Ends(ByClient)
+	switch pair := s.recv.Pair(); {
+	case s.isTold():
+	case s.closing != nil && s.t.Sending(): // it may yet fail to receive the rest
+		return
+	case s.closing == nil && pair != nil && pair.ForwardClose(s, wsproto.CodeNormal, nil):
+		return
+	}
+	s.end(wsproto.CodeNormal, io.EOF)
+}
+
+// end tells the receiver, and closes the connection.
+func (s *Stream) end(code wsproto.Code, cause error) {
+	s.cause = cause
+	s.finish(code)
+	if code == wsproto.CodeAbnormal {
+		s.t.CloseWithReset()
+	}
+	s.t.Close()
+}
+
+// readWhileClosing reports whether a read is delivered.
+func (s *Stream) readWhileClosing() bool {
+	c := s.closing
+	c.clock.Heard(s.Worker())
+	if c.Discards && c.clock.bytesSinceStart(s.closingPeer()) > maxDiscarded {
+		s.t.Close() // which discards at a limited rate
+	}
+	return !c.Discards
+}
+
+func (s *Stream) closingPeer() *ClosingPeer {
+	c := s.closing
+	return &ClosingPeer{
+		Side: s.side(), Channel: s, Pair: s.recv.Pair(), Transport: s.t, Sent: &s.Out, Received: s.In, IsPaused: c.wasPaused, IsIgnored: c.Discards,
+	}
+}
+
+// Timeout implements [Handler].
+func (s *Stream) Timeout() {
+	switch pair := s.recv.Pair(); {
+	case s.isTold():
+	case s.closing != nil:
+		s.checkClosing()
+	case pair != nil:
+		pair.Timeout(s)
+	}
+}
+
+// checkClosing polls for the peer's answer, since no event reports an acknowledgement.
+func (s *Stream) checkClosing() {
+	c, peer := s.closing, s.closingPeer()
+	c.HasAll = !s.t.Sending()
+	switch {
+	case !c.HasAll:
+	case s.t.HasEOF():
+		s.end(wsproto.CodeNormal, io.EOF)
+		return
+	case peer.Side == ClientSide && !s.isUploading(peer):
+		s.end(wsproto.CodeNormal, nil)
+		return
+	case peer.Side == BackendSide && peer.IsAwaited():
+		peer.Pair.AnswerFor(s)
+	}
+	switch peer = s.closingPeer(); {
+	case !c.clock.Look(s.Worker(), peer):
+		c.wasPaused, c.interval = s.isPaused(), min(max(2*c.interval, Tick), earlyAnswerTime)
+		s.t.SetTimeout(c.interval)
+	case peer.Side == ClientSide:
+		s.Loses()
+		s.end(wsproto.CodeAbnormal, os.ErrDeadlineExceeded)
+	default:
+		s.t.CloseFast()
+	}
+}
+
+// isUploading reports whether a client has more to send. One that only trickles counts for half a second.
+func (s *Stream) isUploading(peer *ClosingPeer) bool {
+	clock := &s.closing.clock
+	isEarly := DurationOf(s.Worker().Ticks()-clock.began) < earlyAnswerTime
+	read := s.In.Bytes - clock.last.Bytes
+	return peer.isPaused() || read >= minBacklogRead || read > 0 && isEarly
+}
