@@ -76,27 +76,32 @@ func (s *WebSocket) sayClose() bool {
 	return true
 }
 
-// peerClosed is told of the client's CLOSE.
+// closeFrameBytes is the size of CLOSE in a downstream.
+const closeFrameBytes = 4
+
+// peerClosed is told of the client's CLOSE. That answers ours, unless messages ahead of ours have yet to leave.
 func (s *WebSocket) peerClosed() {
 	s.set(modePeerClosed, true)
 	s.set(modeTakesLast, false)
 	s.clock = nil
-	if s.State == session.StateOpen {
+	wasOpen, code := s.State == session.StateOpen, wsproto.CodeNoStatus
+	if wasOpen {
 		s.Ends(session.ByClient)
 		if !s.sayClose() {
 			return
 		}
-	} else if len(s.queued()) == 0 {
-		s.finish(wsproto.CodeNoStatus)
+	} else if t := s.unreceived(); len(s.queued()) > closeFrameBytes || t != nil && t.Pending() > queueHigh { // less may be framing
+		code = wsproto.CodeAbnormal
+	}
+	s.finish(code)
+	switch {
+	case !wasOpen && len(s.queued()) == 0:
 		s.remove()
-		return
-	}
-	s.finish(wsproto.CodeNoStatus)
-	if s.t == nil && s.poll == nil {
+	case s.Connection() == nil:
 		s.after(s.w.CloseTimeout)
-		return
+	default:
+		s.reconnect()
 	}
-	s.reconnect()
 }
 
 // Abort implements [session.Channel]. The service is told later, as by a connection.

@@ -86,11 +86,9 @@ func (s *WebSocket) AwaitsRequest() bool {
 }
 
 // Kind implements [session.Channel], as the following methods do.
-func (s *WebSocket) Kind() session.Kind        { return session.KindEmulated }
-func (s *WebSocket) Describe(a *session.About) { a.Fenced = s.Discards() }
-func (s *WebSocket) HasBacklog() bool {
-	return s.Connection() != nil && (session.IsBehind(s.Connection()) || s.Over())
-}
+func (s *WebSocket) Kind() session.Kind           { return session.KindEmulated }
+func (s *WebSocket) Describe(a *session.About)    { a.Fenced = s.Discards() }
+func (s *WebSocket) HasBacklog() bool             { return s.Over() || session.IsBehind(s.Connection()) }
 func (s *WebSocket) Evict()                       { s.Close(wsproto.CodeServiceRestart, "") }
 func (s *WebSocket) Drain(code wsproto.Code) bool { return s.CloseWrite(code, "") }
 func (s *WebSocket) Confirm(string)               { s.Close(wsproto.CodeNormal, "") }

@@ -114,3 +114,34 @@ func TestWSEAcceptsUploadsAfterTheCloseTimeout(t *testing.T) {
 		t.Errorf("a minute later: %q", got)
 	}
 }
+
+func TestWSECloseConfirmsOnlyWhatHasLeft(t *testing.T) {
+	for name, tt := range map[string]struct {
+		send func(*wseClient)
+		want wsproto.Code
+	}{
+		"nothing":  {func(*wseClient) {}, wsproto.CodeNoStatus},
+		"queued":   {func(c *wseClient) { c.post("", c.frames("hello")) }, wsproto.CodeAbnormal},
+		"unsent":   {func(c *wseClient) { c.stream("", "").pending = 1 << 20 }, wsproto.CodeAbnormal},
+		"framing":  {func(c *wseClient) { c.stream("", "").pending = 200 }, wsproto.CodeNoStatus},
+		"received": {func(c *wseClient) { c.stream("", ""); c.post("", c.frames("hello")) }, wsproto.CodeNoStatus},
+	} {
+		c, e := newWSE(t, "cbm", "")
+		tt.send(c)
+		c.w.CloseSome(1, wsproto.CodeGoingAway)
+		c.post("", []byte(closing))
+		if len(e.closed) != 1 || e.closed[0] != tt.want {
+			t.Errorf("%s: the service saw %v, want %v", name, e.closed, tt.want)
+		}
+	}
+}
+
+func TestWSEHasBacklogBetweenDownstreams(t *testing.T) {
+	c, _ := newWSE(t, "cbm", "")
+	c.post("", c.frames(strings.Repeat("x", 100<<10)))
+	for s := range c.w.All() {
+		if !s.HasBacklog() {
+			t.Error("a full queue is no backlog")
+		}
+	}
+}
