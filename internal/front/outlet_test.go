@@ -14,6 +14,7 @@ func (t *tape) Sending() bool { return t.pending > 0 }
 func TestWSEWaitsForClientThatStillReads(t *testing.T) {
 	c, _ := newWSE(t, "cbm", "")
 	down := c.stream("", "")
+	c.post("", c.frames("hello"))
 	down.pending = 1
 	c.w.CloseSome(10, wsproto.CodeGoingAway)
 	for range 10 {
@@ -40,6 +41,7 @@ func TestWSESurvivesWhileClientReceives(t *testing.T) {
 		"the downstream before that with our CLOSE": func(c *wseClient) *tape {
 			first := c.stream("", "X-Sequence-No: 1\r\n")
 			first.pending = 1
+			c.post("X-Sequence-No: 1\r\n", c.frames("hello"))
 			c.stream("", "X-Sequence-No: 2\r\n")
 			c.w.CloseSome(1, wsproto.CodeGoingAway)
 			return first
