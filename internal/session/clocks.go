@@ -44,6 +44,16 @@ func (p *ClosingPeer) awaiter() Pair {
 // IsAwaited reports whether the other end waits for the peer's answer.
 func (p *ClosingPeer) IsAwaited() bool { return p.awaiter() != nil }
 
+// mostReplies returns the number of messages that the peer was sent. A byte stream may have had many in one write.
+func (p *ClosingPeer) mostReplies() uint64 {
+	const minRequestBytes = 16
+	sent := p.Sent.Volume()
+	if p.Channel != nil && p.Channel.Kind() == KindBytes {
+		return max(sent.Messages, sent.Bytes/minRequestBytes)
+	}
+	return sent.Messages
+}
+
 func (p *ClosingPeer) isPaused() bool {
 	throttle, _ := p.Transport.(*Throttle)
 	return p.IsPaused || throttle != nil && throttle.waiting
@@ -159,7 +169,7 @@ func (c *CloseClock) isWorking(p *ClosingPeer) bool {
 	case c.hasReported:
 		return true
 	case p.Received.Messages != c.last.Messages:
-		return p.Received.Messages-c.first.Messages <= p.Sent.Volume().Messages
+		return p.Received.Messages-c.first.Messages <= p.mostReplies()
 	}
 	return p.IsInMessage && p.Received.Bytes != c.last.Bytes && c.bytesSinceStart(p) <= maxUnderWay
 }

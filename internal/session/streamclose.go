@@ -101,7 +101,7 @@ func (s *Stream) IsUnconfirmed() bool {
 	}
 	sent, clock := s.Out.Volume(), &s.closing.clock
 	owesReplies := s.In.Messages > 0 && s.In.Messages < sent.Messages && s.In.Bytes < sent.Bytes
-	isReplying := DurationOf(s.Worker().Ticks()-clock.heard) < earlyAnswerTime && s.In.Messages-clock.first.Messages <= sent.Messages
+	isReplying := DurationOf(s.Worker().Ticks()-clock.heard) < earlyAnswerTime && s.In.Messages-clock.first.Messages <= s.closingPeer().mostReplies()
 	return owesReplies || isReplying
 }
 

@@ -67,10 +67,10 @@ func (p *pair) isCutOff() bool { return p.end != nil && p.end.up.state >= delive
 // ForwardClose implements [session.Pair], as the following methods do.
 func (p *pair) ForwardClose(from session.Channel, code wsproto.Code, reason []byte) bool {
 	switch {
-	case p.near == nil || p.isCutOff():
+	case p.near == nil:
 		return false
 	case from == p.near:
-		return p.teardown().forwardClientClose(code, reason)
+		return !p.isCutOff() && p.teardown().forwardClientClose(code, reason)
 	}
 	return p.teardown().forwardBackendClose(code, reason)
 }
@@ -101,7 +101,7 @@ func (p *pair) AnswerFor(slow session.Channel) {
 		p.sawData = false
 		p.StillClosing(slow)
 	default:
-		t.confirmBackend()
+		t.answerBackend(slow, t.down.frame)
 	}
 }
 
@@ -187,10 +187,10 @@ func (t *teardown) closeBackend() {
 func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	p := t.p
 	if !p.far.Kind().HasControlFrames() {
-		return p.isByteStreams() && p.forwardBackendFIN()
+		return p.isByteStreams() && !p.isCutOff() && p.forwardBackendFIN()
 	}
 	p.recordEnd(code, nil)
-	if p.hasClientClosed() || !p.isConnected() || p.near.Kind() == session.KindDatagrams || p.mayHandOver(code, reason) {
+	if p.hasClientClosed() || !p.isConnected() || p.near.Kind() == session.KindDatagrams || !p.isCutOff() && p.mayHandOver(code, reason) {
 		return false
 	}
 	t.down, p.sawData = direction{ending, closeFrame{p.closeCode(code), string(reason)}}, false
@@ -229,24 +229,20 @@ func (t *teardown) onClientClosed(near session.Channel, frame closeFrame) {
 
 // answerBackend completes the close that the backend has begun.
 func (t *teardown) answerBackend(near session.Channel, answer closeFrame) {
-	isEcho := isAnswerTo(t.down.frame.code, answer.code, near)
-	switch {
-	case isEcho && !near.IsIncomplete():
-		t.confirmBackend()
-		return
-	case isEcho:
-		answer.code = wsproto.CodeAbnormal
+	switch far := t.p.far; {
+	case t.down.state != ending || far == nil:
+	case !isAnswerTo(t.down.frame.code, answer.code, near):
+		t.down.state = failed
+		far.Close(answer.code, answer.reason)
+	case near.IsIncomplete():
+		t.down.state = failed
+		far.Close(wsproto.CodeAbnormal, "")
+	default:
+		t.down.state = delivered
+		far.Confirm(t.down.frame.reason)
 	}
-	t.down.state = failed
-	t.p.far.Close(answer.code, answer.reason)
 }
 
-func (t *teardown) confirmBackend() {
-	if t.down.state == ending && t.p.far != nil {
-		t.down.state = delivered
-		t.p.far.Confirm(t.down.frame.reason)
-	}
-}
 
 // onBackendClosed ends the client's side after far, which was connected, has ended with frame.
 func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
@@ -261,6 +257,10 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 	case cause == nil || p.hasClientClosed() && errors.Is(cause, io.EOF) || isHalfClosed(far):
 		session.BackendEnded(p.near, nil)
 		p.closeClient(p.closeCode(frame.code), frame.reason)
+	case errors.Is(cause, io.EOF) && session.IsBehind(far.Connection()) && p.hasControlFrames(): // 1000 could pass for the answer to a close behind its upload
+		session.BackendEnded(p.near, cause)
+		session.Loses(p.near)
+		p.closeClient(wsproto.CodeAbnormal, "")
 	default:
 		p.onBackendLost(cause, true)
 	}

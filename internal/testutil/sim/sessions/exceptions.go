@@ -31,14 +31,16 @@ var exceptions = []exception{
 	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{lost}, (*end).isOvertakenByDrain},
 	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{masked}, (*end).isToldOfDrain},
 	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{wrongCode}, (*end).wasDrained},
-	{delivery, "At the deadline, connections that are still closing are cut", []string{lost, cut}, (*end).isCutAtDeadline},
+	{delivery, "At the deadline, what is left is cut", []string{lost, cut}, (*end).isCutAtDeadline},
 	{delivery, "Nothing more passes in either direction", []string{lost, masked, wrongCode}, (*end).wasRevoked},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedInMessage},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedWhileClosing},
 	{protocol, "The login expired, access was revoked", []string{cut}, func(e *end) bool { return e.wasRevoked() && e.verdict == revoked }},
-	{delivery, "That counts as an answer if its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByFIN},
-	{delivery, "The client is answered when the backend's host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByHost},
-	{delivery, "Later replies are discarded", []string{lost}, func(e *end) bool { return e.hasClosedOnTCPBackend() }},
+	{delivery, "It has answered when its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByFIN},
+	{delivery, "It has answered when its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByHost},
+	{delivery, "Behind another proxy over TCP, that is the proxy's host", []string{falseSuccess, masked}, func(e *end) bool { return e.hasClosedOnTCP() && e.Is("path", "tiers") }},
+	{delivery, "What a TCP end sends afterwards is discarded", []string{lost}, (*end).lacksOnlyLateBytes},
+	{delivery, "The 1000 of a kick confirms nothing", []string{falseSuccess}, (*end).isToldOfKick},
 	{delivery, "They are answered at once", []string{lost, masked}, func(e *end) bool { return e.carrier == "emulated" && e.closedAt != 0 }},
 	{delivery, "They are answered at once", []string{cut}, (*end).isAnsweredBehindDownload},
 	{protocol, "`proxy` with a WebSocket on either side, or with `kz:handover` | Ends both directions", []string{lost, masked}, (*end).hasHalfClosedOnWebSocket},
@@ -106,19 +108,38 @@ func (e *end) isToldOfDrain() bool {
 	return e.wasDrained() && (e.verdict == goingAway || !e.hasCodes() || !e.other.hasCodes())
 }
 
-func (e *end) isCutAtDeadline() bool { return e.metDeadline() && !e.verdict.isSuccess() }
+func (e *end) isCutAtDeadline() bool {
+	isDrainedStream := e.wasDrained() && e.Is("client", "tcp") && max(e.toldAt, e.other.toldAt) >= e.deadline()-time.Second
+	return (e.metDeadline() || isDrainedStream) && !e.verdict.isSuccess()
+}
 
 // isAnsweredByFIN reports whether the other end has sent a FIN while its host had room for all that it has not handled.
 func (e *end) isAnsweredByFIN() bool {
 	return e.other.script.manner == "half-closes" && e.other.missing() <= 2*peerBufferBytes
 }
 
-func (e *end) hasClosedOnTCPBackend() bool {
-	return e.isClient() && e.carrier != "tcp" && e.other.carrier == "tcp" && e.closedAt != 0
+// hasClosedOnTCP reports whether e awaits an answer from an end that has none.
+func (e *end) hasClosedOnTCP() bool {
+	return e.carrier != "tcp" && (e.other.carrier == "tcp" || e.other.carrier == "events") && e.closedAt != 0
+}
+
+// lacksOnlyLateBytes reports whether e has all that a TCP end has sent before the end of the session, unless that is a backend.
+func (e *end) lacksOnlyLateBytes() bool {
+	switch {
+	case e.other.carrier != "tcp":
+		return false
+	case e.isClient():
+		return e.hasClosedOnTCP()
+	case e.other.script.ticks == 0: // an upload is delivered
+		return false
+	case e.wasDrained() && e.handled >= e.other.sentBefore(e.subject.eventAt):
+		return true
+	}
+	return e.hasClosedOnTCP() && e.handled >= e.other.sentBefore(e.closedAt)
 }
 
 func (e *end) isAnsweredByHost() bool {
-	return e.hasClosedOnTCPBackend() && e.other.script.manner != "vanished" && e.other.missing() <= 2*peerBufferBytes
+	return e.hasClosedOnTCP() && e.other.script.manner != "vanished" && e.other.missing() <= 2*peerBufferBytes
 }
 
 func (e *end) hasHalfClosedOnWebSocket() bool {
@@ -131,12 +152,12 @@ func (e *end) hasSilentTCPClient() bool {
 
 // isRevokedInMessage reports whether e cannot be told in order, because the rest of a request or a message must not reach it.
 func (e *end) isRevokedInMessage() bool {
-	return e.wasRevoked() && (e.Is("client", "request") || !e.isClient() && (e.missing() > 0 || e.carrier == "tcp"))
+	return e.wasRevoked() && (e.Is("client", "request", "tcp") || !e.isClient() && (e.missing() > 0 || e.carrier == "tcp"))
 }
 
 // isRevokedWhileClosing reports whether e had closed, and must not be told of a success because its last messages were discarded.
 func (e *end) isRevokedWhileClosing() bool {
-	return e.wasRevoked() && e.closedAt != 0 && e.other.missing() > 0
+	return e.wasRevoked() && e.closedAt != 0 && (e.other.missing() > 0 || e.other.handledAt > e.subject.eventAt)
 }
 
 func (e *end) isRequestAborted() bool {
