@@ -133,12 +133,14 @@ func (c *Conn) Retired() bool {
 // Retired is [Conn.Retired].
 func (t *TLS) Retired() bool { return t.c.Retired() }
 
-// Receipts returns the carrier of c if that has receipts, and otherwise nil.
-func (c *Conn) Receipts() (r transport.Receipts) {
+// Receipts returns the carrier of c if that has receipts.
+func (c *Conn) Receipts() transport.Receipts {
 	if c.isCarried() {
-		r, _ = c.Loop().carriedOf(c).by.(transport.Receipts)
+		if by, ok := c.Loop().carriedOf(c).by.(transport.Receipts); ok {
+			return by
+		}
 	}
-	return r
+	return c.Defaults.Receipts()
 }
 
 // Receipts is [Conn.Receipts].

@@ -27,21 +27,22 @@ const (
 
 // Reliable frames arrive exactly once and in order, across reconnects.
 const (
-	typeBind         frameType = 16 + iota // inner to outer: a [bindRequest]
-	typeBindReply                          // outer to inner: a [bindReply]
-	typeOpen                               // outer to inner: a [clientReply], followed by the name
-	typeAccept                             // inner to outer: the stream is open
-	typeRefuse                             // inner to outer: offer the client elsewhere
-	typeData                               // bytes of a stream
-	typeWindowUpdate                       // 4 bytes: an increment of the peer's send window
-	typeCloseWrite                         // the sender writes no more
-	typeClose                              // the sender neither writes nor reads any more
-	typeReset                              // the stream is aborted
-	typePromise                            // the sender will follow the peer's typeCloseWrite with a typeReceipt
-	typeReceipt                            // all data has reached the host behind the sender
+	typeBind           frameType = 16 + iota // inner to outer: a [bindRequest]
+	typeBindReply                            // outer to inner: a [bindReply]
+	typeOpen                                 // outer to inner: a [clientReply], followed by the name
+	typeAccept                               // inner to outer: the stream is open
+	typeRefuse                               // inner to outer: offer the client elsewhere
+	typeData                                 // bytes of a stream
+	typeWindowUpdate                         // 4 bytes: an increment of the peer's send window
+	typeCloseWrite                           // the sender writes no more
+	typeClose                                // the sender neither writes nor reads any more
+	typeReset                                // the stream is aborted
+	typeReceiptOffer                         // inner to outer: the service answers a typeReceiptRequest
+	typeReceiptRequest                       // outer to inner: the coming typeCloseWrite ends both directions, and asks for a typeReceipt
+	typeReceipt                              // inner to outer: all data has reached the backend
 )
 
-// sendsReceipts is the ninth byte of an ack. Release 1.6.0 has none, so a rollback to it cancels the promises that were made.
+// sendsReceipts is the ninth byte of an ack. Release 1.6.0 has none, so a rollback to it cancels all offers.
 const sendsReceipts = 1
 
 const (

@@ -7,49 +7,52 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-func TestAPromiseLastsUntilItIsKept(t *testing.T) {
+func TestAReceiptIsPendingUntilItComes(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
-		next    frame
-		awaited bool
+		next             frame
+		isPending, fails bool
 	}{
-		"a receipt":           {frame{typ: typeReceipt}, false},
-		"an orderly close":    {frame{typ: typeClose}, false},
-		"a half-close":        {frame{typ: typeCloseWrite}, true},
-		"a reset behind data": {frame{typ: typeClose, payload: []byte{closedByReset}}, true},
-		"an ack":              {frame{typ: typeAck, payload: []byte{8: sendsReceipts}}, true},
-		"an ack of 1.6.0":     {frame{typ: typeAck, payload: make([]byte, 8)}, false},
+		"a receipt":        {next: frame{typ: typeReceipt}},
+		"an ack of 1.6.0":  {next: frame{typ: typeAck, payload: make([]byte, 8)}},
+		"an ack":           {next: frame{typ: typeAck, payload: []byte{8: sendsReceipts}}, isPending: true},
+		"an orderly close": {next: frame{typ: typeClose}, isPending: true, fails: true},
+		"a reset":          {next: frame{typ: typeClose, payload: []byte{closedByReset}}, isPending: true, fails: true},
 	} {
 		newOuterProcess(t).withLink(func(k *link) {
-			_, conn := pausedStream(k, 1)
-			before := conn.Receipts().AwaitsReceipt()
+			s, conn := pausedStream(k, 1)
+			before := conn.Receipts().IsPending()
 			k.state, tt.next.stream = linkEstablished, 1
-			_ = k.dispatch(frame{typ: typePromise, stream: 1})
+			_ = k.dispatch(frame{typ: typeReceiptOffer, stream: 1})
+			_ = k.dispatch(frame{typ: typeCloseWrite, stream: 1})
+			conn.Resume()
+			k.loop.CatchUp()
 			_ = k.dispatch(tt.next)
 			k.state = linkDisconnected
-			if got := conn.Receipts().AwaitsReceipt(); before || got != tt.awaited {
-				t.Errorf("%s: awaited before the promise: %v; afterwards: got %v, want %v", name, before, got, tt.awaited)
+			if isPending, fails := s.IsPending(), conn.CheckReset(); before || isPending != tt.isPending || fails != tt.fails {
+				t.Errorf("%s: pending before the offer: %v; afterwards: %v, want %v; failed: %v, want %v", name, before, isPending, tt.isPending, fails, tt.fails)
 			}
 		})
 	}
 }
 
-func TestAPromiseSurvivesAReload(t *testing.T) {
+func TestReceiptsSurviveAReload(t *testing.T) {
 	t.Parallel()
 	old, next := newOuterProcess(t), newOuterProcess(t)
 	var snap *Snapshot
 	var kept engine.Kept
 	old.withLink(func(k *link) {
 		s, conn := pausedStream(k, 1)
-		_ = s.handleFrame(frame{typ: typePromise})
+		_ = s.handleFrame(frame{typ: typeReceiptOffer})
+		_ = s.handleFrame(frame{typ: typeReceiptRequest})
 		snap = old.snapshot(old.loop, streamPassage{})
 		kept, _ = conn.Keep()
 	})
 	onLoop(t, next.loop, func() {
 		next.restore(next.loop, snap, streamPassage{kept.FD: &kept})
 		next.loop.Continue(&kept, nil, func(c *engine.Conn) engine.Handler {
-			if r := c.Receipts(); r == nil || !r.AwaitsReceipt() {
-				t.Error("the receipt is no longer awaited")
+			if r := c.Receipts(); !r.IsPending() || !r.IsRequested() {
+				t.Errorf("pending: %v, requested: %v", r.IsPending(), r.IsRequested())
 			}
 			return session.Ignore{}
 		})

@@ -56,12 +56,12 @@ type linkSnapshot struct {
 }
 
 type streamSnapshot struct {
-	ID                   uint32
-	Name                 string
-	Conn                 engine.KeptCarried
-	Credit, Room, Window int32 // sendWindow, recvWindow, windowSize
-	Gone                 bool  // peerClosed
-	Promised             bool
+	ID                        uint32
+	Name                      string
+	Conn                      engine.KeptCarried
+	Credit, Room, Window      int32 // sendWindow, recvWindow, windowSize
+	Gone                      bool  // peerClosed
+	OwesReceipt, WantsReceipt bool
 }
 
 // A dedicatedSnapshot is a dedicated tunnel, or an idle connection if Conn is nil.
@@ -152,7 +152,7 @@ func (k *link) snapshot(p session.Passage) linkSnapshot {
 }
 
 func (s *stream) snapshot(id uint32) streamSnapshot {
-	return streamSnapshot{id, s.name.URI, s.conn.Keep(), s.sendWindow, s.recvWindow, s.windowSize, s.peerClosed, s.isPromised}
+	return streamSnapshot{id, s.name.URI, s.conn.Keep(), s.sendWindow, s.recvWindow, s.windowSize, s.peerClosed, s.owesReceipt, s.wantsReceipt}
 }
 
 // snapshotOrphans saves the streams of closed links under one disconnected link, which no peer knows and so none can resume.
@@ -182,7 +182,8 @@ func (k *link) restore(snap *linkSnapshot, p Passage, names nameTable) {
 	k.created, k.downTicks, k.downErr = time.Now().Add(-snap.Age), 1, errSilent
 	for _, old := range snap.Streams {
 		s := k.newStream(old.ID, names.get(old.Name))
-		s.sendWindow, s.recvWindow, s.windowSize, s.peerClosed, s.isPromised = old.Credit, old.Room, old.Window, old.Gone, old.Promised
+		s.sendWindow, s.recvWindow, s.windowSize, s.peerClosed = old.Credit, old.Room, old.Window, old.Gone
+		s.owesReceipt, s.wantsReceipt = old.OwesReceipt, old.WantsReceipt
 		s.sentUpTo = k.replay.end() // any unacknowledged frame may be this stream's
 		s.conn = restoreCarried(k.loop, s, &old.Conn, p)
 	}

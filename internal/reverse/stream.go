@@ -25,10 +25,11 @@ type stream struct {
 	epochBytes int32  // read by the service since then
 	sentUpTo   uint64 // the link's offset after this stream's last frame
 
-	blocked    bool // the stream is in link.blocked
-	hasTurn    bool // wakeBlocked is running it
-	peerClosed bool // the peer has forgotten the stream, so nothing more is sent
-	isPromised bool // the peer owes a receipt
+	blocked      bool // the stream is in link.blocked
+	hasTurn      bool // wakeBlocked is running it
+	peerClosed   bool // the peer has forgotten the stream, so nothing more is sent
+	owesReceipt  bool // the peer has offered one, and not sent it
+	wantsReceipt bool // the peer has requested one
 }
 
 type streamSet map[*stream]struct{}
@@ -81,14 +82,15 @@ func (s *stream) handleFrame(f frame) error {
 		}
 	case typeCloseWrite:
 		s.conn.ReceiveEnd()
-	case typePromise, typeReceipt:
-		s.isPromised = f.typ == typePromise
+	case typeReceiptOffer, typeReceipt:
+		s.owesReceipt = f.typ == typeReceiptOffer
+	case typeReceiptRequest:
+		s.wantsReceipt = true
 	case typeClose:
 		s.peerClosed = true
 		if len(f.payload) > 0 && f.payload[0] == closedByReset {
 			s.conn.ReceiveReset()
 		} else {
-			s.isPromised = false
 			s.conn.ReceiveEnd()
 		}
 		s.conn.Writable()
@@ -209,7 +211,17 @@ func (s *stream) Lasts() bool          { return true }
 // Sending reports whether the peer has yet to acknowledge a frame of s.
 func (s *stream) Sending() bool { return !s.peerClosed && s.sentUpTo > s.link.replay.acked }
 
-// PromiseReceipt, SendReceipt and AwaitsReceipt implement [transport.Receipts].
-func (s *stream) PromiseReceipt()     { s.send(typePromise, nil) }
-func (s *stream) SendReceipt()        { s.send(typeReceipt, nil) }
-func (s *stream) AwaitsReceipt() bool { return s.isPromised && !s.link.lacksReceipts }
+// Offer, Request, IsRequested and Confirm implement [transport.Receipts].
+func (s *stream) Offer()            { s.send(typeReceiptOffer, nil) }
+func (s *stream) Request()          { s.send(typeReceiptRequest, nil) }
+func (s *stream) IsRequested() bool { return s.wantsReceipt }
+func (s *stream) Confirm()          { s.send(typeReceipt, nil) }
+
+// IsPending implements [transport.Receipts].
+func (s *stream) IsPending() bool {
+	s.owesReceipt = s.owesReceipt && !s.link.lacksReceipts
+	if s.owesReceipt && s.peerClosed && s.conn.Finished() {
+		s.conn.Fail(syscall.EPIPE)
+	}
+	return s.owesReceipt
+}

@@ -27,10 +27,11 @@ type ClosingPeer struct {
 	Sent      *Output
 	Received  Volume
 
-	IsPaused    bool // we do not read from it
-	IsIgnored   bool // its messages reach nobody
-	IsInMessage bool // it has sent a part of a message
-	IsInFrame   bool // our Close frame waits for the rest of a frame to it
+	IsPaused      bool // we do not read from it
+	IsIgnored     bool // its messages reach nobody
+	IsInMessage   bool // it has sent a part of a message
+	IsInFrame     bool // our Close frame waits for the rest of a frame to it
+	AwaitsReceipt bool // its bytes have not reached the host behind a tunnel
 }
 
 // awaiter returns the service if its other end waits for the peer's answer, and nil otherwise.
@@ -148,7 +149,7 @@ func (c *CloseClock) note(now uint32, p *ClosingPeer) {
 // send timeout bounds, or we did not read from it.
 func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
 	wasPaused, wasReceiving := c.wasPaused, c.wasReceiving
-	c.wasPaused, c.wasReceiving = p.isPaused(), p.Transport != nil && !p.Sent.IsEmpty() && p.Transport.Sending()
+	c.wasPaused, c.wasReceiving = p.isPaused(), p.AwaitsReceipt || p.Transport != nil && !p.Sent.IsEmpty() && p.Transport.Sending()
 	if c.wasReceiving { // it is behind, however long ago the bytes were sent
 		c.workload.Reading = max(c.workload.Reading, min(p.Side.workloadOf(p.Sent.Volume()).Reading, maxReadTime))
 	}

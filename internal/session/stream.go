@@ -38,6 +38,9 @@ func (w *Worker) AcceptStream(req *Request, r *Route, by Carrier, claim *clientl
 	r.Tune(t)
 	s.t = s.Throttled(t, s, s.framing())
 	s.recv = r.Open(s, req)
+	if by != Datagrams && s.recv.Pair() != nil {
+		t.Receipts().Offer()
+	}
 	return HandlerOf(s.t, s)
 }
 

@@ -9,7 +9,8 @@ import (
 )
 
 // This file translates the end of a session for a byte stream. Our FIN stands for a Close frame, and a reset for a failure.
-// The peer's answer is its own FIN, or else its host's acknowledgement of all that it was sent.
+// The peer's answer is its own FIN, or else its host's acknowledgement of all that it was sent. Behind a tunnel it is
+// the inner gateway's receipt.
 
 // A streamClosing is the state of a [Stream] after CloseWrite. It is its own snapshot.
 type streamClosing struct {
@@ -23,6 +24,14 @@ type streamClosing struct {
 // HalfClose sends a FIN behind what is queued, and awaits no answer. It reports false if the transport cannot.
 func (s *Stream) HalfClose() bool { return !s.IsDatagrams() && s.t.CloseWrite() }
 
+// IsUndelivered reports whether bytes have yet to reach the host of the final end, as far as the transport can tell.
+func (s *Stream) IsUndelivered() bool { return s.awaitsReceipt() || s.t.Sending() }
+
+func (s *Stream) awaitsReceipt() bool { return s.Out.Volume().Bytes > 0 && s.t.Receipts().IsPending() }
+
+// AwaitsAnswer reports whether the peer is an outer gateway whose FIN stands for a Close frame.
+func (s *Stream) AwaitsAnswer() bool { return s.t.HasEOF() && s.t.Receipts().IsRequested() }
+
 // CloseWrite implements [Channel].
 func (s *Stream) CloseWrite(code wsproto.Code, _ string) bool {
 	switch {
@@ -35,9 +44,12 @@ func (s *Stream) CloseWrite(code wsproto.Code, _ string) bool {
 }
 
 func (s *Stream) beginClosing() bool {
-	hasAll := !s.t.Sending()
+	hasAll := !s.IsUndelivered()
 	if !s.HalfClose() {
 		return false
+	}
+	if !hasAll && s.side() == BackendSide {
+		s.t.Receipts().Request()
 	}
 	s.Ends(ByServer)
 	s.keepClient()
@@ -72,7 +84,12 @@ func (s *Stream) mayBeWorking() bool {
 }
 
 // Confirm implements [Channel].
-func (s *Stream) Confirm(string) { s.Close(wsproto.CodeNormal, "") }
+func (s *Stream) Confirm(string) {
+	if s.AwaitsAnswer() {
+		s.t.Receipts().Confirm()
+	}
+	s.Close(wsproto.CodeNormal, "")
+}
 
 // Revoke implements [Conversation].
 func (s *Stream) Revoke(code wsproto.Code, reason string) {
@@ -90,7 +107,7 @@ func (s *Stream) Drain(code wsproto.Code) bool {
 		s.Close(code, "")
 		return true
 	}
-	return s.CloseWrite(code, "")
+	return s.AwaitsAnswer() || s.CloseWrite(code, "")
 }
 
 // IsUnconfirmed implements [Dialed]. A backend that has fallen silent counts only if it has replied to some of its messages,
@@ -108,9 +125,13 @@ func (s *Stream) IsUnconfirmed() bool {
 // EOF implements [Handler]. The end of one direction is the end of both, unless a pair forwards it.
 func (s *Stream) EOF() {
 	s.Ends(ByClient)
+	if s.AwaitsAnswer() { // also if we have closed first, as in a drain
+		s.closing = nil
+		s.t.SetTimeout(0)
+	}
 	switch pair := s.recv.Pair(); {
 	case s.isTold():
-	case s.closing != nil && s.t.Sending(): // it may yet fail to receive the rest
+	case s.closing != nil && s.IsUndelivered(): // it may yet fail to receive the rest
 		return
 	case s.closing == nil && pair != nil && pair.ForwardClose(s, wsproto.CodeNormal, nil):
 		return
@@ -142,6 +163,7 @@ func (s *Stream) closingPeer() *ClosingPeer {
 	c := s.closing
 	return &ClosingPeer{
 		Side: s.side(), Channel: s, Pair: s.recv.Pair(), Transport: s.t, Sent: &s.Out, Received: s.In, IsPaused: c.wasPaused, IsIgnored: c.Discards,
+		AwaitsReceipt: s.awaitsReceipt(),
 	}
 }
 
@@ -159,7 +181,7 @@ func (s *Stream) Timeout() {
 // checkClosing polls for the peer's answer, since no event reports an acknowledgement.
 func (s *Stream) checkClosing() {
 	c, peer := s.closing, s.closingPeer()
-	c.HasAll = !s.t.Sending()
+	c.HasAll = !s.IsUndelivered()
 	switch {
 	case !c.HasAll:
 	case s.t.HasEOF():

@@ -68,7 +68,7 @@ type Transport interface {
 	WriteSize() int
 	// Retired reports whether the transport must not be reused, because its tunnel takes no new clients.
 	Retired() bool
-	// Receipts returns nil unless the transport is a stream of a multiplexed tunnel.
+	// Receipts returns those of a tunnel's stream. For any other transport they do nothing.
 	Receipts() Receipts
 	// Verify probes the peer. The transport fails soon if the peer is gone.
 	Verify()
@@ -94,17 +94,6 @@ type Transport interface {
 	SpliceFrom(fd, n int) (moved int)
 }
 
-// Receipts tell one gateway of a tunnel when the bytes of a stream have reached the host behind the other gateway.
-// [Transport.Sending] only tells that they have crossed the tunnel.
-type Receipts interface {
-	// PromiseReceipt has the other gateway wait for SendReceipt. Closing the stream in order implies that call.
-	PromiseReceipt()
-	// SendReceipt reports that all bytes up to the other gateway's half-close were delivered.
-	SendReceipt()
-	// AwaitsReceipt reports whether the other gateway has yet to keep that promise.
-	AwaitsReceipt() bool
-}
-
 // Defaults implements the abilities that a [Transport] may lack. It takes no memory unless it is a struct's last field.
 type Defaults struct{}
 
@@ -116,7 +105,7 @@ func (Defaults) Backlog() (int64, bool)                { return 0, false }
 func (Defaults) Unanswered() time.Duration             { return 0 }
 func (Defaults) WriteSize() int                        { return math.MaxInt }
 func (Defaults) Retired() bool                         { return false }
-func (Defaults) Receipts() Receipts                    { return nil }
+func (Defaults) Receipts() Receipts                    { return noReceipts{} }
 func (Defaults) Verify()                               {}
 func (Defaults) CheckReset() bool                      { return false }
 func (Defaults) CloseWithReset()                       {}

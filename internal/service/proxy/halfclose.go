@@ -23,7 +23,10 @@ func streamOf(ch session.Channel) *session.Stream {
 	return s
 }
 
-func (p *pair) isByteStreams() bool { return isBytes(p.near) && isBytes(p.far) }
+// passesFINs reports whether the client and its backend far end their directions in that way.
+func (p *pair) passesFINs(far session.Channel) bool {
+	return isBytes(p.near) && isBytes(far) && !streamOf(p.near).AwaitsAnswer()
+}
 
 // forwardBackendFIN reports whether the client may go on sending.
 func (p *pair) forwardBackendFIN() bool {

@@ -138,13 +138,18 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 		p.noteClosed()
 	}
 	switch {
-	case p.isByteStreams():
+	case p.passesFINs(p.far):
 		if far := streamOf(p.far); far.HasEOF() || p.isConnected() && !far.HalfClose() {
 			return false
 		}
 		t.up.state = ending
 		return true
-	case p.vendor, !p.isConnected() && p.early == nil, p.isConnected() && !owesAnswer(p.far):
+	case p.vendor, !p.isConnected() && p.early == nil:
+		return false
+	case p.isConnected() && !owesAnswer(p.far):
+		if isBytes(p.near) { // an outer gateway may await a receipt
+			p.near.Confirm("")
+		}
 		return false
 	}
 	t.up = direction{ending, frame}
@@ -160,7 +165,7 @@ func owesAnswer(far session.Channel) bool {
 	case session.KindDatagrams:
 		return false
 	case session.KindBytes:
-		return far.Connection().Sending()
+		return streamOf(far).IsUndelivered()
 	case session.KindEmulated:
 		return !session.WasSentNothing(far)
 	}
@@ -176,7 +181,7 @@ func (t *teardown) closeBackend() {
 	switch code := cmp.Or(frame.code, wsproto.CodeNormal); {
 	case p.near == nil:
 		p.far.Close(code, frame.reason)
-	case !p.isByteStreams():
+	case !p.passesFINs(p.far):
 		p.far.CloseWrite(code, frame.reason)
 	case !streamOf(p.far).HalfClose():
 		p.closeClient(wsproto.CodeNormal, "")
@@ -187,7 +192,7 @@ func (t *teardown) closeBackend() {
 func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	p := t.p
 	if !p.far.Kind().HasControlFrames() {
-		return p.isByteStreams() && !p.isCutOff() && p.forwardBackendFIN()
+		return p.passesFINs(p.far) && !p.isCutOff() && p.forwardBackendFIN()
 	}
 	p.recordEnd(code, nil)
 	if p.hasClientClosed() || !p.isConnected() || p.near.Kind() == session.KindDatagrams || !p.isCutOff() && p.mayHandOver(code, reason) {
@@ -252,7 +257,7 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 		p.near.Connection().CloseWithReset()
 	}
 	switch {
-	case p.hasClientClosed() && (!isBytes(p.near) || !isBytes(far)):
+	case p.hasClientClosed() && !p.passesFINs(far):
 		t.answerClient(far, frame)
 	case cause == nil || p.hasClientClosed() && errors.Is(cause, io.EOF) || isHalfClosed(far):
 		session.BackendEnded(p.near, nil)
