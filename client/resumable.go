@@ -137,7 +137,21 @@ func (s *resumable) run(link *Conn) {
 			next.link.abandon()
 		}
 	}
-	s.conn.end(end)
+	s.conn.end(s.asAnswer(*end))
+}
+
+// asAnswer returns end as the answer to Close, if that was called. Without messages there is nothing to confirm.
+func (s *resumable) asAnswer(end CloseError) *CloseError {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch own := s.closing; {
+	case own == nil:
+	case end.Code == wsproto.CodeAbnormal && s.conn.lastSend.Load() == 0, end.Code == wsproto.CodeNormal && own.Code == wsproto.CodeNoStatus:
+		return own
+	default:
+		end.Remote = false
+	}
+	return &end
 }
 
 // serve exchanges messages on link. It returns the end of the session, or nil if only the link has ended.
@@ -177,10 +191,11 @@ func (s *resumable) endAfter(err error) *CloseError {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.outbox) == 0 {
-		return s.closing
+	if s.closing == nil || len(s.outbox) > 0 || errors.Is(err, errSilent) {
+		return nil
 	}
-	return nil
+	end, _ := errors.AsType[*CloseError](err) // the gateway has our E, so its Close frame is the answer
+	return end
 }
 
 // confirmEnd acknowledges the gateway's E, so that it need not wait for a return.

@@ -154,7 +154,7 @@ func (s *resumable) expect(ctx context.Context, link *Conn, want byte) (fields s
 	case want:
 		return fields, nil, nil
 	case 'X':
-		return "", cmp.Or(s.closedCleanly(), parseEnd(fields)), nil
+		return "", parseEnd(fields), nil
 	}
 	return "", nil, errNoReturns
 }
@@ -169,14 +169,4 @@ func (s *resumable) rewind(count string) *CloseError {
 	s.sent, s.told, s.asks = 0, s.received, s.blocked
 	s.isEnding = len(count) > 1 && count[0] == '0'
 	return nil
-}
-
-// closedCleanly returns the end if Close was called and every message before that is acknowledged, or else nil.
-func (s *resumable) closedCleanly() *CloseError {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.outbox) > 1 {
-		return nil
-	}
-	return s.closing
 }

@@ -301,7 +301,11 @@ export class ReconnectingWebSocket extends EventTarget {
     if (!ws) return queueMicrotask(farewell);
     ws.onmessage = (e) => this.#late(e, this.#marks);
     const needsAnswer = (this.#isGateway || ws.hasBegun) && this.#lastSend > -Infinity;
-    ws.onclose = (e) => (needsAnswer && isLoss(e?.code) && e.code !== code ? farewell(UNCONFIRMED) : farewell());
+    ws.onclose = (e) => {
+      if (!needsAnswer || e?.code === code) farewell();
+      else if (isLoss(e?.code)) farewell(UNCONFIRMED);
+      else farewell(ws.hasBegun ? e : undefined); // a session confirms only by our own code
+    };
     const awaitAnswer = () => {
       const unsent = ws.bufferedAmount;
       timer = this.#clock.setTimeout(() => (ws.bufferedAmount < unsent ? awaitAnswer() : farewell(UNCONFIRMED)), CONFIRMING);
@@ -1184,7 +1188,7 @@ class Session {
     ws.onclose = (e) => {
       if (ws === this.#next) return this.#retry();
       if (ws !== this.#ws) return;
-      if (this.#isResumable) return this.#lost();
+      if (this.#isResumable) return this.#lost(e);
       this.#stop('early');
       this.onclose?.(e);
     };
@@ -1286,15 +1290,15 @@ class Session {
     this.#after('patience', MAX_PATIENCE, () => { this.#liveness.patience = this.#o.heartbeat; });
   }
 
-  /** Takes the end of the connection. */
-  #lost() {
+  /** Takes the end of the connection. @param {{ code: number, reason: string }} [end] its close event */
+  #lost(end) {
+    if (end && this.#closing && this.#outbox.isEmpty) return this.#finish(end.code, end.reason); // the answer to our E
     this.#drop();
     this.#interrupt();
   }
 
   /** Begins the grace period, and the attempts to return. Messages wait, so that a next session can have them. */
   #interrupt() {
-    if (this.#closing && this.#outbox.isEmpty) return this.#finish(this.#closing.code, this.#closing.reason);
     if (this.#state === 'away') return;
     this.#state = 'away';
     this.#failures = this.#mute = 0;

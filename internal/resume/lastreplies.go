@@ -30,12 +30,19 @@ func (s *Socket) awaitsLastReplies() bool {
 	return s.State == session.StateOpen && s.code != 0 && !s.is(endDue)
 }
 
-// confirmEnd answers the client's E with a Close frame, behind the messages that waited for the window.
-func (s *Socket) confirmEnd(code wsproto.Code, reason []byte) {
+// transmitAll sends the messages that wait for the window, to a client that will acknowledge no more.
+func (s *Socket) transmitAll() {
 	for s.unsent > 0 && s.link != nil && s.State != session.StateEnded {
 		s.transmitNext()
 	}
+}
+
+// confirmEnd answers the client's E with a Close frame, behind all messages.
+func (s *Socket) confirmEnd(code wsproto.Code, reason []byte) {
+	s.transmitAll()
 	switch s.end(code, reason); {
+	case s.link == nil && s.In.Messages > 0 && s.recv.Pair() != nil: // a return must not confirm what the backend has not
+		s.code = wsproto.CodeAbnormal
 	case s.link == nil:
 	case s.is(opening):
 		s.link.Close(code, string(reason))

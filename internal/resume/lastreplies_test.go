@@ -1,6 +1,7 @@
 package resume
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -60,7 +61,31 @@ func TestClientThatHasClosedIsNotWaitedFor(t *testing.T) {
 	if o.loop.Settle(); o.service.closed != 4000 || p.socket.State != session.StateEnded {
 		t.Errorf("the service has %d", o.service.closed)
 	}
+	p = p.back()
+	p.send("~C$ 1 0")
+	p.want("~Xword 1006 session lost")
 	o.wantNothingLeft()
+}
+
+func TestAnswerThatConfirmsNothingIsAnX(t *testing.T) {
+	for _, code := range []wsproto.Code{wsproto.CodeInternalError, wsproto.CodeAbnormal, 4001} {
+		o := newOwner(t)
+		p, large := o.beginAndClose(), strings.Repeat("x", testWindow)
+		o.service.say(large, "beyond the window")
+		p.socket.Close(code, "why")
+		p.want(large, "beyond the window", fmt.Sprintf("~X$ %d why", uint16(code)))
+		o.wantNothingLeft()
+	}
+}
+
+func TestFailureBetweenFragmentsSendsNoCloseFrame(t *testing.T) {
+	o := newOwner(t)
+	p := o.beginAndClose()
+	o.service.send(wsproto.Frame{Op: wsproto.OpText, Len: 4, Data: []byte("half")})
+	p.socket.Close(wsproto.CodeAbnormal, "")
+	if p.read(p.Out.Len()); p.closeCode != 0 || !p.Closed {
+		t.Errorf("close code %d, closed %v", p.closeCode, p.Closed)
+	}
 }
 
 func TestOversizedMessageIsReportedAtItsHeader(t *testing.T) {

@@ -141,8 +141,10 @@ func (s *Socket) terminate(code wsproto.Code, reason string) {
 		return
 	}
 	s.sendLost(code, reason)
-	s.end(code, nil)
-	if s.link != nil {
+	switch s.end(code, nil); {
+	case s.is(linkMidway): // without the X, a Close frame could pass for a confirmation
+		s.link.Close(wsproto.CodeAbnormal, "")
+	case s.link != nil:
 		s.link.Close(frameCode(code), reason)
 	}
 }
@@ -204,7 +206,7 @@ func (s *Socket) awaitClient() {
 		startWait(s, closing, s.options.Grace+noticeTime)
 	case s.State == session.StateEnded, s.link == nil && s.isWaiting(absent):
 	case s.link == nil && s.awaitsLastReplies():
-		s.end(s.code, nil)
+		s.confirmEnd(s.code, nil)
 	case s.link == nil:
 		startWait(s, absent, s.options.Grace)
 	case s.State == session.StateClosing:

@@ -46,10 +46,9 @@ func (s *Socket) Discards() bool { return s.State != session.StateOpen && !s.is(
 // Close implements [session.Channel]. The client gets the code behind all complete messages, also if it is absent.
 func (s *Socket) Close(code wsproto.Code, reason string) {
 	switch {
-	case s.awaitsLastReplies() && code == wsproto.CodeAbnormal: // the backend may have missed messages
-		s.Abort()
-	case s.awaitsLastReplies():
-		s.confirmEnd(code, []byte(reason))
+	case s.awaitsLastReplies(): // released libraries take any Close frame for a confirmation, so this needs an X
+		s.transmitAll()
+		s.terminate(code, reason)
 	case s.State == session.StateOpen:
 		if s.is(linkMidway) { // nothing can follow on this connection; the client drops the part, and returns
 			s.dropLink().Close(wsproto.CodeAbnormal, "")

@@ -10,9 +10,9 @@ const greeting = (window = 1000) => `\uf0ffS${WORD} ${SECRET} ID ${window} 30000
 const isControl = (data) => data[0] === '\uf0ff';
 const messagesOf = (ws) => ws.sent.filter((data) => !isControl(data));
 
-function cut(ws) {
+function cut(ws, code = 1006) {
   ws.readyState = 3;
-  ws.onclose({ code: 1006 });
+  ws.onclose({ code });
 }
 
 // start opens a resumable session. answer plays the gateway's side of a return, up to the given reply.
@@ -102,9 +102,36 @@ test('close during a gap delivers the queue first', async () => {
   const second = await accept(0);
   assert.deepEqual(second.sent.slice(1), ['last', control('E', 4000, 'bye now')]);
   second.onmessage({ data: control('A', 2) });
-  cut(second);
+  cut(second, 4000);
   await turn();
   assert.equal(FakeSocket.list.at(-1), second);
+  assert.deepEqual(closes.map((e) => e.code), [4000]);
+});
+
+for (const [name, end, code] of [
+  ['a lost connection', (ws) => cut(ws), 1006],
+  ['a failed backend', (ws) => ws.onmessage({ data: control('X', 1011, '') }), 1006],
+  ['another answer of the backend', (ws) => ws.onmessage({ data: control('X', 4001, '') }), 4001],
+  ['a kick', (ws) => ws.onmessage({ data: control('X', 1000, '') }), 1000],
+]) {
+  test(`close(4000) of a session reports ${name} as ${code}`, () => {
+    const { client, closes, first } = start();
+    client.send('last');
+    client.close(4000);
+    first.onmessage({ data: control('A', 2) });
+    end(first);
+    assert.deepEqual(closes.map((e) => [e.code, e.wasClean, e.willReconnect]), [[code, code !== 1006, false]]);
+  });
+}
+
+test('a closing session whose connection falls silent returns for the answer', async () => {
+  const { client, clock, closes, first, answer } = start({ heartbeat: 4000 });
+  client.send('last');
+  client.close(4000);
+  first.onmessage({ data: control('A', 2) });
+  clock.advance(6000);
+  assert.deepEqual(closes, []);
+  await answer(`\uf0ffR${WORD}`, `\uf0ffX${WORD} 4000 `);
   assert.deepEqual(closes.map((e) => e.code), [4000]);
 });
 
