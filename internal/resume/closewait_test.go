@@ -65,3 +65,31 @@ func TestServiceWaitsForASilentClientAsWithoutASession(t *testing.T) {
 		})
 	}
 }
+
+func TestClosingSessionWaitsForAClientThatStillReads(t *testing.T) {
+	const usual = testGrace + noticeTime
+	for name, tt := range map[string]struct {
+		messages []string
+		isHeard  bool
+		want     time.Duration
+	}{
+		"a long message":   {[]string{"long"}, true, usual + maxExtensions*noticeTime},
+		"a silent client":  {[]string{"long"}, false, usual},
+		"only the E waits": {nil, true, usual},
+	} {
+		o := newOwner(t)
+		p := o.begin()
+		o.service.say(tt.messages...)
+		p.socket.Close(wsproto.CodeNormal, "")
+		var waited time.Duration
+		for ; o.Len() > 0 && waited < time.Hour; waited += time.Second {
+			if tt.isHeard {
+				p.send("~A$ 0")
+			}
+			o.loop.Advance(time.Second)
+		}
+		if waited != tt.want {
+			t.Errorf("%s: the session has stayed for %v, want %v", name, waited, tt.want)
+		}
+	}
+}

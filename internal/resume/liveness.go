@@ -14,6 +14,8 @@ const (
 	slowestLink = 4 << 10
 	// clientAckTime is the time in which a client acknowledges a message that it has received.
 	clientAckTime = 5 * time.Second
+	// maxExtensions gives a closing client that shows no progress 10 minutes.
+	maxExtensions = 20
 
 	never time.Duration = math.MaxInt64
 )
@@ -51,6 +53,15 @@ func (s *Socket) busyLimit(limit time.Duration) time.Duration {
 	}
 	inFlight := s.out.Records()[:s.out.Len()-int(s.unsent)]
 	return max(limit, clientAckTime) + time.Duration(inFlight.Longest())*time.Second/slowestLink
+}
+
+// isReading implements [Session]. The send timeout bounds a backlog of ours. Buffers further on hide a client's progress in
+// a long message, so its signs of life count for a limited time.
+func (s *Socket) isReading() bool {
+	if s.link == nil || s.acked+1 >= s.out.Count() {
+		return false
+	}
+	return session.IsBehind(s.Connection()) || s.link.Silence() < noticeTime && s.wait.extensions < maxExtensions
 }
 
 // ClientGone implements [session.LinkReceiver].

@@ -18,6 +18,8 @@ type Session interface {
 	Verify(r *Request, user string) Result
 
 	common() *core
+	// isReading reports whether the client of a closing session is still busy with what precedes the end.
+	isReading() bool
 	// discard ends the session and forgets it at once, because its grace period is over or its memory is needed.
 	discard(why session.End)
 }
@@ -51,6 +53,8 @@ type wait struct {
 	index    int      // in Table.evictable; -1 if the session holds no memory
 	user     string   // of a session that is not listed any more
 	absence  *absence // of the kind absent
+
+	extensions int // beyond the deadline, of noticeTime each
 }
 
 // A waitKind says why a session waits.
@@ -108,18 +112,25 @@ func startWait(s Session, kind waitKind, d time.Duration) {
 	c, user, now := s.common(), userOf(s), time.Now()
 	c.stopWait()
 	c.wait = &wait{session: s, kind: kind, since: now, deadline: now.Add(d), index: -1, user: user}
-	c.wait.stop = c.Worker().Loop.After(d, func() {
-		if kind == absent {
-			expire(s)
-		} else {
-			s.discard(session.ByFault)
-		}
-	})
+	c.wait.stop = c.Worker().Loop.After(d, c.wait.timeOut)
 	if kind == absent {
 		c.countAbsent(1)
 		c.wait.absence = beginAbsence(s)
 	}
 	c.table.rank(c)
+}
+
+// timeOut ends the session, unless its client is only slow.
+func (w *wait) timeOut() {
+	switch s := w.session; {
+	case w.kind == absent:
+		expire(s)
+	case w.kind == closing && s.isReading():
+		w.extensions++
+		w.stop = s.common().Worker().Loop.After(noticeTime, w.timeOut)
+	default:
+		s.discard(session.ByFault)
+	}
 }
 
 // expire ends a session whose grace period is over.

@@ -295,6 +295,8 @@ func (s *Stream) unlist() {
 	s.Worker().Remove(s)
 }
 
+func (*Stream) isReading() bool { return false }
+
 func (s *Stream) discard(why session.End) {
 	if s.State == session.StateOpen {
 		s.Ends(why)
