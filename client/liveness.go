@@ -108,6 +108,7 @@ func (c *Conn) suspect() {
 func (c *Conn) listen(last *pulse) time.Duration {
 	heard := c.lastLife.Load()
 	silent := time.Since(c.born) - time.Duration(heard)
+	heard = max(heard, c.lastPart.Load()) // pings go on while a TLS record arrives slowly
 	switch {
 	case c.hasSentClose.Load(): // no Ping may follow, so silence means nothing; CloseTimeout applies
 		return c.o.Ping

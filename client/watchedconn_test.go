@@ -24,7 +24,7 @@ func (c slowConn) Read(p []byte) (int, error) {
 }
 
 func TestPartOfATLSRecordIsASignOfLife(t *testing.T) {
-	const size = 15_000
+	const size, pingBytes = 15_000, 6
 	donor := httptest.NewTLSServer(nil)
 	donor.Close()
 	synctest.Test(t, func(t *testing.T) {
@@ -40,7 +40,7 @@ func TestPartOfATLSRecordIsASignOfLife(t *testing.T) {
 				w.run(secure, func(p *peer) {
 					p.accept()
 					w.wg.Go(func() { p.frame(wsproto.OpText, string(make([]byte, size))) })
-					if _, err := io.ReadFull(p.in, make([]byte, 1)); err == nil {
+					if _, err := io.ReadFull(p.in, make([]byte, 3*pingBytes)); err == nil {
 						pinged.Store(true)
 					}
 					_, _ = io.Copy(io.Discard, p.in)
@@ -54,7 +54,7 @@ func TestPartOfATLSRecordIsASignOfLife(t *testing.T) {
 			t.Errorf("got %d bytes, %v; want %d", len(m.Data), err, size)
 		}
 		if !pinged.Load() {
-			t.Error("the client sent nothing during the download, so a gateway behind a buffering proxy would take it for idle")
+			t.Error("the client did not keep pinging during the download, so a gateway behind a buffering proxy would take it for idle")
 		}
 	})
 }
