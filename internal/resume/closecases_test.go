@@ -47,3 +47,17 @@ func TestEndBehindHeldMessagesIsNoLoss(t *testing.T) {
 		t.Errorf("the service got %q, and %d sessions count as incomplete", o.service.got, p.socket.Tally.Incomplete)
 	}
 }
+
+// The Go client's sender may put an older count behind the acknowledgement of the E.
+func TestNothingCountsBehindTheAcknowledgedEnd(t *testing.T) {
+	o := newOwner(t)
+	p := o.begin()
+	p.socket.Pause()
+	p.send("held")
+	p.socket.CloseWrite(4000, "")
+	p.send("~A$ 1", "~Q$ 0", "too late")
+	p.socket.Resume()
+	if o.loop.Settle(); !slices.Equal(o.service.got, []string{"held"}) || o.service.closed != 4000 {
+		t.Errorf("the service got %q and %d", o.service.got, o.service.closed)
+	}
+}

@@ -48,9 +48,6 @@ func costOf(f *wsproto.Frame) int {
 // receive handles an application frame, or an E.
 func (s *Socket) receive(f *wsproto.Frame, isEnd bool) {
 	whole := f.Op != wsproto.OpContinuation && f.Start() && f.Last()
-	if s.isEndAcknowledged() { // which stands for a Close frame
-		return
-	}
 	if s.Discards() || whole && s.in == nil && !s.is(paused) {
 		s.take(f)
 		return

@@ -58,10 +58,8 @@ func (s *Socket) busyLimit(limit time.Duration) time.Duration {
 // isReading implements [Session]. The send timeout bounds a backlog of ours. Buffers further on hide a client's progress in
 // a long message, so its signs of life count for a limited time.
 func (s *Socket) isReading() bool {
-	if s.link == nil || s.acked+1 >= s.out.Count() {
-		return false
-	}
-	return session.IsBehind(s.Connection()) || s.link.Silence() < noticeTime && s.wait.extensions < maxExtensions
+	isHeard := s.link != nil && s.link.Silence() < noticeTime && s.wait.extensions < maxExtensions
+	return session.IsBehind(s.Connection()) || isHeard && s.State == session.StateClosing && s.acked+1 < s.out.Count()
 }
 
 // ClientGone implements [session.LinkReceiver].

@@ -23,7 +23,10 @@ func (s *Socket) SendFrame(f *wsproto.Frame) {
 		sent.Messages = 1
 	}
 	s.AddOut(sent)
-	if s.enqueue(f); s.is(endDue) && s.State == session.StateOpen && !s.out.InMessage() {
+	switch s.enqueue(f); {
+	case s.is(revoked) && f.End():
+		s.Abort()
+	case s.is(endDue) && s.State == session.StateOpen && !s.out.InMessage():
 		s.flags |= takesLast
 		s.sendEnd(s.code, "")
 	}

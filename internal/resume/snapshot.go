@@ -148,7 +148,7 @@ func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session
 	case s.link == nil:
 		s.forgetLink()
 		k.Core.restoreWait(s, absent, s.options.Grace)
-	case s.State == session.StateClosing:
+	case s.State == session.StateClosing, s.is(revoked):
 		k.Core.restoreWait(s, closing, s.options.Grace+noticeTime)
 		s.limitLastMessages()
 	}

@@ -47,6 +47,7 @@ const (
 	deflated                            // the backend compresses, so out may hold compressed messages
 	endDue                              // our E waits for the end of the message under way
 	takesLast                           // the service gets the client's messages although our E is on its way
+	revoked                             // the session ends with the frame under way, and nothing else passes
 )
 
 func (s *Socket) is(f socketFlags) bool { return s.flags&f != 0 }
@@ -118,10 +119,18 @@ func (s *Socket) Abort() {
 	s.terminate(wsproto.CodeAbnormal, lostReason)
 }
 
-// Revoke implements [session.Conversation]: nothing more passes in either direction.
+// Revoke implements [session.Conversation]. A pair goes on to the end of the frame under way, so that the X can follow.
 func (s *Socket) Revoke(code wsproto.Code, reason string) {
 	session.DropHeld(s.recv)
-	s.terminate(code, reason)
+	if s.link == nil || !session.IsInFrame(s.link) || s.State != session.StateOpen || s.awaitsLastReplies() || s.recv.Pair() == nil {
+		s.terminate(code, reason)
+		return
+	}
+	s.Loses()
+	s.dropInbox()
+	s.code = code
+	s.flags |= endDue | revoked
+	startWait(s, closing, s.options.Grace+noticeTime)
 }
 
 var (
@@ -139,6 +148,12 @@ func (s *Socket) fail(err *wsproto.CloseError) {
 func (s *Socket) terminate(code wsproto.Code, reason string) {
 	if s.State == session.StateEnded {
 		return
+	}
+	if s.is(revoked) { // whatever ends it in the end
+		code, reason = s.code, ""
+	}
+	if s.State == session.StateClosing && s.acked+1 < s.out.Count() || s.State == session.StateOpen && s.unsent > 0 {
+		s.Loses()
 	}
 	s.sendLost(code, reason)
 	switch s.end(code, nil); {
@@ -167,11 +182,15 @@ func (s *Socket) end(code wsproto.Code, reason []byte) {
 	if !s.Discards() {
 		s.releaseService(code, reason)
 	}
+	linger := s.options.Grace
+	if s.link != nil && s.acked < s.out.Count() || s.is(linkMidway) { // the client learns of the end only behind its messages
+		linger += noticeTime
+	}
 	s.flags &^= takesLast
 	s.State, s.code, s.unsent = session.StateEnded, code, 0
 	s.out.Truncate()
 	s.dropInbox()
-	startWait(s, lingering, s.options.Grace)
+	startWait(s, lingering, linger)
 	s.Worker().Over(s, code)
 	s.Worker().Remove(s)
 	s.charge(lingerCost)
@@ -202,6 +221,8 @@ func (s *Socket) awaitClient() {
 		s.stopTaking(s.code)
 	}
 	switch {
+	case s.is(revoked):
+		s.Abort()
 	case s.isEndAcknowledged(): // only the service is waited for
 		startWait(s, closing, s.options.Grace+noticeTime)
 	case s.State == session.StateEnded, s.link == nil && s.isWaiting(absent):

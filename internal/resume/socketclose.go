@@ -46,7 +46,7 @@ func (s *Socket) Discards() bool { return s.State != session.StateOpen && !s.is(
 // Close implements [session.Channel]. The client gets the code behind all complete messages, also if it is absent.
 func (s *Socket) Close(code wsproto.Code, reason string) {
 	switch {
-	case s.awaitsLastReplies(): // released libraries take any Close frame for a confirmation, so this needs an X
+	case s.awaitsLastReplies(), s.is(revoked): // released libraries take any Close frame for a confirmation, so this needs an X
 		s.transmitAll()
 		s.terminate(code, reason)
 	case s.State == session.StateOpen:

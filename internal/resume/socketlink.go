@@ -16,7 +16,7 @@ type socketLink Socket
 // Frame implements [session.LinkReceiver].
 func (l *socketLink) Frame(_ session.Channel, f *wsproto.Frame) {
 	s := (*Socket)(l)
-	if s.State == session.StateEnded {
+	if s.State == session.StateEnded || s.is(revoked) || s.isEndAcknowledged() { // the last stands for a Close frame
 		return
 	}
 	c, isControl := s.controlIn(f)
@@ -59,7 +59,7 @@ func (l *socketLink) Drained(session.Channel) {
 // stands for its E.
 func (l *socketLink) ForwardClose(_ session.Channel, code wsproto.Code, reason []byte) bool {
 	s := (*Socket)(l)
-	if !s.is(opening) || s.State != session.StateOpen {
+	if !s.is(opening) || s.is(revoked) || s.State != session.StateOpen {
 		return false
 	}
 	if s.in != nil {
@@ -165,7 +165,8 @@ func (c *candidate) Frame(_ session.Channel, f *wsproto.Frame) {
 	switch {
 	case !ok || proof.letter != letterContinue || !hasCounts || attempt > math.MaxUint32:
 		c.refuse(Denied, wsproto.CodeAbnormal)
-	case s.State == session.StateEnded:
+	case s.State == session.StateEnded, s.is(revoked):
+		s.Abort()
 		c.refuse(Unknown, s.code)
 	case uint32(attempt) <= s.attempt: // it was delayed, and its count is outdated
 		c.link.Close(wsproto.CodeNormal, "")
