@@ -62,3 +62,13 @@ func TestRevocationAheadOfTheLastMessagesIsALoss(t *testing.T) {
 		t.Error("the backend would get a confirmation")
 	}
 }
+
+func TestCloseFrameOfARelayDoesNotHideAKick(t *testing.T) {
+	o := newOwner(t)
+	p := o.begin()
+	p.socket.Revoke(wsproto.CodeNormal, "")
+	if p.sayClose(wsproto.CodeNormal); o.Len() != 1 {
+		t.Error("a return would not find the session")
+	}
+	o.wantNothingLeft()
+}

@@ -47,7 +47,7 @@ const (
 	deflated                            // the backend compresses, so out may hold compressed messages
 	endDue                              // our E waits for the end of the message under way
 	takesLast                           // the service gets the client's messages although our E is on its way
-	revoked                             // the session ends with the frame under way, and nothing else passes
+	revoked                             // the client has been removed, and nothing passes but the rest of a frame
 )
 
 func (s *Socket) is(f socketFlags) bool { return s.flags&f != 0 }
@@ -124,13 +124,13 @@ func (s *Socket) Revoke(code wsproto.Code, reason string) {
 	session.DropHeld(s.recv)
 	if s.link == nil || !session.IsInFrame(s.link) || s.State != session.StateOpen || s.awaitsLastReplies() || s.recv.Pair() == nil {
 		s.terminate(code, reason)
-		return
+	} else {
+		s.Loses()
+		s.dropInbox()
+		s.code = code
+		startWait(s, closing, s.options.Grace+noticeTime)
 	}
-	s.Loses()
-	s.dropInbox()
-	s.code = code
 	s.flags |= endDue | revoked
-	startWait(s, closing, s.options.Grace+noticeTime)
 }
 
 var (

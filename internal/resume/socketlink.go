@@ -80,7 +80,7 @@ func (*socketLink) Keep(session.Passage) (any, bool) { return nil, false }
 // Closed implements [session.LinkReceiver]. Any other Close frame ends no session, because proxies invent them.
 func (l *socketLink) Closed(session.Channel, wsproto.Code, []byte) {
 	s := (*Socket)(l)
-	if s.dropLink(); s.State == session.StateEnded { // the client has confirmed the end
+	if s.dropLink(); s.State == session.StateEnded && !s.is(revoked) { // the client knows, unless a kick has hit its relay too
 		s.forget()
 	} else {
 		s.awaitClient()
