@@ -15,10 +15,11 @@ import (
 // its ID names and, for KAAZING Gateway's client, survives the loss of its response for a minute.
 type EventStream struct {
 	core
-	cut    sse.Cut // of what a back end says that has no messages, but a stream of bytes
-	source bool    // the client is an EventSource, which never returns to a stream
-	once   bool    // each response ends with the first event
-	block  bool    // each event is followed by padding
+	closeCode wsproto.Code // that CloseWrite was given
+	cut       sse.Cut      // of what a back end says that has no messages, but a stream of bytes
+	source    bool         // the client is an EventSource, which never returns to a stream
+	once      bool         // each response ends with the first event
+	block     bool         // each event is followed by padding
 }
 
 // NewEventStream lists a new stream of r. [EventStream.Stream] and Open have to follow.
@@ -54,12 +55,6 @@ func (s *EventStream) Revoke(code wsproto.Code, reason string) {
 }
 
 func (s *EventStream) Drain(code wsproto.Code) bool { return s.CloseWrite(code, "") }
-
-func (s *EventStream) CloseWrite(code wsproto.Code, reason string) bool {
-	wasOpen := s.State == session.StateOpen
-	s.Close(code, reason)
-	return wasOpen
-}
 
 // eventsKeepAlive is the silence after which a stream gets a comment.
 const eventsKeepAlive = 30 * time.Second
@@ -165,77 +160,6 @@ func (s *EventStream) Pause() {}
 // Resume implements [session.Channel].
 func (s *EventStream) Resume() {}
 
-// Close implements [session.Channel]. The client comes back after the time that it is told.
-func (s *EventStream) Close(code wsproto.Code, _ string) {
-	if s.State != session.StateOpen {
-		return
-	}
-	s.Ends(session.ByServer)
-	s.State = session.StateEnded
-	if s.t != nil {
-		s.w.Out = sse.AppendRetry(s.w.Out[:0], retryAfter(code))
-		s.t.Write(s.w.Out)
-		s.detach()
-	}
-	s.w.Loop.Post(func() { s.remove(wsproto.CodeNormal, wsproto.CodeNormal) })
-}
-
-// Abort implements [session.Channel]. The service is told later, as by a connection.
-func (s *EventStream) Abort() {
-	if s.State == session.StateEnded {
-		return
-	}
-	s.Ends(session.ByServer)
-	s.State = session.StateEnded
-	s.disarm()
-	if t := s.t; t != nil {
-		s.t = nil
-		t.SetHandler(session.Ignore{})
-		t.Abort()
-	}
-	s.w.Loop.Post(func() { s.remove(wsproto.CodeAbnormal, wsproto.CodeAbnormal) })
-}
-
-// remove ends the stream for good. code is counted, and the service is told serviceCode.
-func (s *EventStream) remove(code, serviceCode wsproto.Code) {
-	if s.code != 0 {
-		return
-	}
-	s.code = code
-	delete(s.w.streams, s.ID)
-	s.release()
-	s.w.Over(s, code)
-	s.w.Remove(s)
-	s.recv.Closed(s, serviceCode, nil)
-}
-
-// EOF implements [session.Handler]: the client has gone, and may come back.
-func (s *EventStream) EOF() {
-	s.detach()
-	s.onResponseLost()
-}
-
-// Closed implements [session.Handler].
-func (s *EventStream) Closed(error) {
-	s.lose()
-	s.onResponseLost()
-}
-
-// onResponseLost waits for the client to come back, or releases what the service holds for one that will not.
-func (s *EventStream) onResponseLost() {
-	if s.source {
-		s.clientLeft()
-		return
-	}
-	s.await(&s.w.waiting.lost, s, detachTimeout)
-}
-
-// clientLeft ends the stream. To the service that is a normal end, since the client has no other way to close it.
-func (s *EventStream) clientLeft() {
-	s.Ends(session.ByClient)
-	s.remove(wsproto.CodeAbnormal, wsproto.CodeNormal)
-}
-
 // Drained implements [session.Handler].
 func (s *EventStream) Drained() {
 	if s.State == session.StateOpen {
@@ -246,7 +170,11 @@ func (s *EventStream) Drained() {
 // Timeout implements [session.Handler].
 func (s *EventStream) Timeout() {
 	if s.t == nil {
-		s.clientLeft()
+		s.clientLeft(len(s.queued()) > 0)
+		return
+	}
+	if s.State == session.StateClosing {
+		s.checkClosing()
 		return
 	}
 	if s.held {

@@ -25,7 +25,7 @@ type outlet struct {
 	receiving uint32               // ticks until which the client may be receiving a response of the old process; 0 for none
 	held      bool                 // nothing is written yet (.kf)
 	expected  bool                 // the client was told to come back
-	lagged    bool                 // the client had not received the previous response at the last timeout
+	lagged    bool                 // the client had yet to receive something at the last timeout
 	wasOver   bool                 // Over was true without a transport that will tell its end
 	reading   session.ReadProgress // of an emulated WebSocket
 	listed    *list.Element        // in Table.waiting, while there is no response

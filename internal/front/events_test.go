@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/netip"
+	"os"
 	"runtime"
 	"strings"
 	"testing"
@@ -387,6 +388,46 @@ func TestEventsHaveWholeCharacters(t *testing.T) {
 			if got != said {
 				t.Errorf("cut behind %d bytes, shared %v: %q", cut, shared, got)
 			}
+		}
+	}
+}
+
+// A pairedService is an echoService that has a pair, whose other end awaits nothing.
+type pairedService struct{ *echoService }
+
+type idlePair struct{ session.Pair }
+
+func (idlePair) IsAwaited(session.Channel) bool { return false }
+
+func (p pairedService) Open(session.Channel, *session.Request) session.Receiver { return p }
+func (pairedService) Pair() session.Pair                                        { return idlePair{} }
+
+func TestEventsCloseAwaitsDelivery(t *testing.T) {
+	for name, tt := range map[string]struct {
+		end  func(*tape)
+		want wsproto.Code
+	}{
+		"received":         {func(c *tape) { c.pending = 0; c.handler.Timeout() }, wsproto.CodeNormal},
+		"left with all":    {func(c *tape) { c.pending = 0; c.handler.EOF() }, wsproto.CodeNormal},
+		"left without all": {func(c *tape) { c.handler.EOF() }, wsproto.CodeAbnormal},
+		"timed out":        {func(c *tape) { c.handler.Closed(os.ErrDeadlineExceeded) }, wsproto.CodeAbnormal},
+	} {
+		w, l := newTestWorker()
+		route, e := eventsRoute()
+		route.Service = pairedService{e}
+		c, s, _ := follow(t, w, route, "/sse")
+		s.SendFrame(text("last"))
+		c.pending = 1
+		s.CloseWrite(wsproto.CodeNormal, "")
+		c.handler.Timeout()
+		l.settle()
+		if len(e.closed) > 0 {
+			t.Fatalf("%s: the service saw %v before the delivery", name, e.closed)
+		}
+		tt.end(c)
+		l.settle()
+		if len(e.closed) != 1 || e.closed[0] != tt.want {
+			t.Errorf("%s: the service saw %v, want %v", name, e.closed, tt.want)
 		}
 	}
 }

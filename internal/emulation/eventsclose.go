@@ -1,0 +1,123 @@
+package emulation
+
+import (
+	"errors"
+	"syscall"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/sse"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// closingPoll is how often a closing stream checks whether the client's host has everything.
+const closingPoll = 500 * time.Millisecond
+
+// CloseWrite implements [session.Channel]. The client has no answer, so its host's acknowledgement of all events stands for one.
+// The send timeout bounds the wait for that.
+func (s *EventStream) CloseWrite(code wsproto.Code, _ string) bool {
+	switch {
+	case s.State != session.StateOpen:
+		return false
+	case s.t == nil || s.recv.Pair() == nil || s.Out.IsEmpty() || !s.t.Sending():
+		s.Close(code, "")
+	default:
+		s.Ends(session.ByServer)
+		s.State, s.closeCode, s.lagged = session.StateClosing, code, false
+		s.t.SetTimeout(session.Tick)
+	}
+	return true
+}
+
+func (s *EventStream) checkClosing() {
+	s.lagged = s.t.Sending()
+	if !s.lagged {
+		s.Close(s.closeCode, "")
+		return
+	}
+	s.t.SetTimeout(closingPoll)
+	if pair := s.recv.Pair(); pair != nil && pair.IsAwaited(s) {
+		pair.StillClosing(s)
+	}
+}
+
+// Close implements [session.Channel]. The client comes back after the time that it is told.
+func (s *EventStream) Close(code wsproto.Code, _ string) {
+	if s.State == session.StateEnded {
+		return
+	}
+	s.Ends(session.ByServer)
+	s.State = session.StateEnded
+	if len(s.queued()) > 0 {
+		s.Loses()
+	}
+	if s.t != nil {
+		s.w.Out = sse.AppendRetry(s.w.Out[:0], retryAfter(code))
+		s.t.Write(s.w.Out)
+		s.detach()
+	}
+	s.w.Loop.Post(func() { s.remove(wsproto.CodeNormal, wsproto.CodeNormal) })
+}
+
+// Abort implements [session.Channel]. The service is told later, as by a connection.
+func (s *EventStream) Abort() {
+	if s.State == session.StateEnded {
+		return
+	}
+	s.Ends(session.ByServer)
+	s.State = session.StateEnded
+	s.disarm()
+	if t := s.t; t != nil {
+		s.t = nil
+		t.SetHandler(session.Ignore{})
+		t.Abort()
+	}
+	s.w.Loop.Post(func() { s.remove(wsproto.CodeAbnormal, wsproto.CodeAbnormal) })
+}
+
+// EOF implements [session.Handler]: the client has gone, and may come back.
+func (s *EventStream) EOF() {
+	hasFailed := s.State == session.StateClosing && s.t.Sending()
+	s.detach()
+	s.onResponseLost(hasFailed)
+}
+
+// Closed implements [session.Handler]. Over HTTP/2 a client leaves by resetting its stream, so not every error is a failure.
+func (s *EventStream) Closed(err error) {
+	s.lose()
+	_, isSocketError := errors.AsType[syscall.Errno](err)
+	s.onResponseLost(isSocketError || s.wasOver || s.State == session.StateClosing && s.lagged)
+}
+
+// onResponseLost waits for the client to come back, or releases what the service holds for one that will not.
+func (s *EventStream) onResponseLost(hasFailed bool) {
+	if s.source || s.State == session.StateClosing {
+		s.clientLeft(hasFailed)
+		return
+	}
+	s.await(&s.w.waiting.lost, s, detachTimeout)
+}
+
+// clientLeft ends the stream. The client has no other way to close it, so to the service that is a normal end unless a
+// failure may have cost events.
+func (s *EventStream) clientLeft(hasFailed bool) {
+	s.Ends(session.ByClient)
+	code := wsproto.CodeNormal
+	if hasFailed && !s.Out.IsEmpty() {
+		code = wsproto.CodeAbnormal
+	}
+	s.remove(wsproto.CodeAbnormal, code)
+}
+
+// remove ends the stream for good. code is counted, and the service is told serviceCode.
+func (s *EventStream) remove(code, serviceCode wsproto.Code) {
+	if s.code != 0 {
+		return
+	}
+	s.code = code
+	delete(s.w.streams, s.ID)
+	s.release()
+	s.w.Over(s, code)
+	s.w.Remove(s)
+	s.recv.Closed(s, serviceCode, nil)
+}
