@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 const (
@@ -33,14 +34,14 @@ const (
 	windowLife = 2 * time.Second
 )
 
-// A Download is the [session.Visitor] that sends the file. It owns a descriptor of the file until it ends.
+// A Download is the [httpsite.Visitor] that sends the file. It owns a descriptor of the file until it ends.
 type Download struct {
-	session.NoVisitor               // a request body is dropped
-	visit             session.Visit // nil before Start, and once the response has ended
-	file              *os.File
-	shared            *Shared // nil unless the download is of one
-	offset, left      int64   // of what is still to be sent
-	busy              bool    // a goroutine is reading, or the next turn is posted
+	httpsite.NoVisitor                // a request body is dropped
+	visit              httpsite.Visit // nil before Start, and once the response has ended
+	file               *os.File
+	shared             *Shared // nil unless the download is of one
+	offset, left       int64   // of what is still to be sent
+	busy               bool    // a goroutine is reading, or the next turn is posted
 
 	window int64  // size of the next prefetch; 0 if the loop must not read the file
 	cached extent // what was prefetched last
@@ -60,13 +61,13 @@ func New(f *os.File, offset, length int64) (*Download, error) {
 }
 
 // Start makes d the visitor of v, whose head has been written, and begins to send. It may end v.
-func (d *Download) Start(v session.Visit) {
+func (d *Download) Start(v httpsite.Visit) {
 	d.visit = v
 	v.SetVisitor(d)
 	d.Drained()
 }
 
-// Drained implements [session.Visitor]: it sends what the client has room for.
+// Drained implements [httpsite.Visitor]: it sends what the client has room for.
 func (d *Download) Drained() {
 	v := d.visit
 	for budget := int64(turnBytes); v != nil && !d.busy; {
@@ -196,10 +197,10 @@ func (d *Download) cut() {
 	v.Cut()
 }
 
-// HalfClosed implements [session.HalfCloser]. A client that is gone altogether answers the next write with a reset.
+// HalfClosed implements [httpsite.HalfCloser]. A client that is gone altogether answers the next write with a reset.
 func (d *Download) HalfClosed() {}
 
-// Left implements [session.Visitor]. It may also be called in place of Start.
+// Left implements [httpsite.Visitor]. It may also be called in place of Start.
 func (d *Download) Left() {
 	d.visit = nil
 	_ = d.file.Close() // it was only read

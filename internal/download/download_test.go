@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 )
@@ -43,7 +43,7 @@ func newSite(t *testing.T, size int, mode func(*Download)) *site {
 	return s
 }
 
-func (s *site) Visit(v session.Visit) session.Visitor {
+func (s *site) Visit(v httpsite.Visit) httpsite.Visitor {
 	f, _ := os.Open(s.path)
 	defer f.Close()
 	d, _ := New(f, 1, int64(len(s.content)-1))
@@ -57,7 +57,7 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 // A starter starts a download once the visit may end.
 type starter struct {
 	*Download
-	v session.Visit
+	v httpsite.Visit
 }
 
 func (s *starter) Content([]byte, bool) { s.Start(s.v) }

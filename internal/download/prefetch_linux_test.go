@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -28,7 +28,7 @@ func openLocal(t *testing.T, name string) *os.File {
 // A restoringSite continues a download as a new process does.
 type restoringSite struct{ KeptDownload }
 
-func (s *restoringSite) Visit(v session.Visit) session.Visitor {
+func (s *restoringSite) Visit(v httpsite.Visit) httpsite.Visitor {
 	v.Reply().Status = 200
 	v.Stream(s.Left)
 	return s.Continue(v, s, nil)

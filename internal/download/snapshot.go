@@ -5,6 +5,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 func init() { columns.Register("download", new(KeptDownload)) }
@@ -15,7 +16,7 @@ type KeptDownload struct {
 	Offset, Left int64
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [httpsite.Keeper].
 func (d *Download) Keep(session.Passage) (any, bool) {
 	return &KeptDownload{FD: int(d.file.Fd()), Offset: d.offset, Left: d.left}, true
 }
@@ -23,8 +24,8 @@ func (d *Download) Keep(session.Passage) (any, bool) {
 // Files returns the descriptor that the new process inherits.
 func (k *KeptDownload) Files() []int { return []int{k.FD} }
 
-// Continue implements [session.KeptVisitor]. The download goes on with a prefetch, in the next turn of the loop.
-func (k *KeptDownload) Continue(v session.Visit, _ session.Site, _ session.Passage) session.Visitor {
+// Continue implements [httpsite.KeptVisitor]. The download goes on with a prefetch, in the next turn of the loop.
+func (k *KeptDownload) Continue(v httpsite.Visit, _ httpsite.Site, _ session.Passage) httpsite.Visitor {
 	d := &Download{visit: v, file: os.NewFile(uintptr(k.FD), "download"), offset: k.Offset, left: k.Left, window: minWindow}
 	d.yield()
 	return d

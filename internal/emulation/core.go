@@ -29,7 +29,7 @@ func (s *core) Served() any                { return s.recv.Pair() }
 func (s *core) IsWaiting() bool            { return s.recv.IsWaiting() }
 func (s *core) SendSignal([]byte) bool     { return false }
 func (s *core) Detach(wsproto.Code) bool   { return false }
-func (s *core) Link() *session.WebSocket   { return nil }
+func (s *core) Link() session.Channel      { return nil }
 
 // Data implements [session.Handler]: a client has nothing to say behind its request.
 func (s *core) Data([]byte) {}

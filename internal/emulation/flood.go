@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
@@ -26,7 +26,7 @@ const (
 	padCommand = 512 // bytes of a long command frame that count as one more
 )
 
-var errCommands = &http1.StatusError{Status: 400, Reason: "Bad Request", Err: session.ErrControlRate}
+var errCommands = &http1.StatusError{Status: 400, Reason: "Bad Request", Err: websocket.ErrControlRate}
 
 // floods counts p, which ended the frame f unless that is zero, and by which
 // the decoder holds that many bytes more. It reports whether that is more than a
@@ -48,7 +48,7 @@ func (c *commandRate) floods(now uint32, p []byte, f *wse.Frame, held int, layer
 	c.silent = uint32(max(int(c.silent)+silent, 0))
 	commands := min(c.ends, c.silent/minCommand)
 	long := (c.silent - commands*minCommand) / padCommand
-	return c.frames+commands+long >= session.MaxControlRate
+	return c.frames+commands+long >= websocket.MaxControlRate
 }
 
 var (

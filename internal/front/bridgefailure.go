@@ -1,6 +1,9 @@
 package front
 
-import "github.com/kzfast/kzfast/internal/session"
+import (
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
+)
 
 // Either side of a bridge may be a gateway, which takes a FIN for the answer to its Close frame unless a sign of life has
 // come first. So one precedes every FIN that is no answer. Unlike a reset, it cannot destroy data that a peer has yet to read.
@@ -35,7 +38,7 @@ func (b *bridge) reportFailure(to session.Side) {
 	case b.frames.state == passOpaque || at == nil:
 	case end.Conn == nil || end.SawEOF || received.IsEmpty() || hasOurClose || at.SawClose():
 	case at.AtBoundary():
-		end.Conn.Send(b.entry.Worker().AppendSignOfLife(nil, to))
+		end.Conn.Send(websocket.AppendSignOfLife(b.entry.Worker(), nil, to))
 	default:
 		end.Conn.CloseWithReset()
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
@@ -30,20 +30,20 @@ func (x *exchange) findClient(r *http1.Request) {
 	}
 }
 
-// A companion is a [session.Companion], such as a backend connection that is logged in, with the client that it serves.
+// A companion is a [httpsite.Companion], such as a backend connection that is logged in, with the client that it serves.
 type companion struct {
-	session.Companion
+	httpsite.Companion
 	client netip.Addr
 }
 
-func (v *visit) Attach(c session.Companion) {
+func (v *visit) Attach(c httpsite.Companion) {
 	if former := v.Attached(); former != nil && former != c {
 		former.Close()
 	}
 	v.x.companion = &companion{c, v.x.remoteAddr().Addr()}
 }
 
-func (v *visit) Attached() session.Companion {
+func (v *visit) Attached() httpsite.Companion {
 	if v.x.companion == nil {
 		return nil
 	}

@@ -3,7 +3,7 @@ package front
 import (
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
@@ -118,7 +118,7 @@ func (v *visit) postponeEnd() bool {
 	if v.encoding == nil || v.encoding.backlog == nil {
 		return false
 	}
-	v.encoding.ended, v.visitor = true, session.NoVisitor{}
+	v.encoding.ended, v.visitor = true, httpsite.NoVisitor{}
 	return true
 }
 
@@ -151,7 +151,7 @@ func (v *visit) mustStream() bool {
 	return v.status == 0 && v.offer.Coding != compression.Identity && v.w.compressor.isBusy()
 }
 
-// IsYielding is for [session.IsYielding].
+// IsYielding is for [httpsite.IsYielding].
 func (v *visit) IsYielding() bool {
 	return v.encoding != nil && v.encoding.yielding && !v.x.t.Over() && (v.pacer == nil || v.pacer.tokens > 0)
 }

@@ -12,7 +12,7 @@
 //     resolve decides on the target, and nothing here changes it.
 //   - admission.go, rules.go, owners.go and refusalresponse.go: the rules that every carrier applies by one call of admit.
 //   - answer.go: the responses that the gateway generates itself, and the outcome that every step returns.
-//   - site.go and visit*.go: a request at a [session.Site], and its response. A visit is what net/http calls a
+//   - site.go and visit*.go: a request at a [httpsite.Site], and its response. A visit is what net/http calls a
 //     ResponseWriter, together with the request body.
 //   - upgrade.go: a WebSocket handshake, after which package session owns the connection. backendhandshake.go waits for
 //     the backend's 101 first, if the backend has a say.

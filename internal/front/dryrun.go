@@ -4,6 +4,7 @@ import (
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // A DryRun stands in for everything outside a worker that a request would change or wait for. The worker parses, resolves
@@ -14,11 +15,11 @@ type DryRun interface {
 	// Login replaces [Guard.Check]. After false, the request waits forever.
 	Login(route *Route, client Client, authorization []byte) (l Login, now bool)
 	// AuthServer returns the response of the route's [ForwardAuth] server to v. After the status 0, the request waits forever.
-	AuthServer(route *Route, v session.Requester) (status int, fields []http1.Field)
+	AuthServer(route *Route, v httpsite.Requester) (status int, fields []http1.Field)
 	// Balance replaces [Balancer.Balance].
 	Balance(route *Route, q *Query, a *Answer)
 	// Visit replaces the route's site.
-	Visit(route *Route, v session.Visit) session.Visitor
+	Visit(route *Route, v httpsite.Visit) httpsite.Visitor
 	// Open replaces the start of a session, a relay or a tunnel.
 	Open(route *Route, r *session.Request)
 }
@@ -81,7 +82,7 @@ func (w *Worker) askGuard(req *request, authorization []byte, later func(Login))
 	return req.route.Guard.Check(req.Client, authorization, later)
 }
 
-func (w *Worker) askAuthServer(route *Route, s *subrequest) session.Visitor {
+func (w *Worker) askAuthServer(route *Route, s *subrequest) httpsite.Visitor {
 	if w.dry == nil {
 		return s.auth.Send(s)
 	}
@@ -89,7 +90,7 @@ func (w *Worker) askAuthServer(route *Route, s *subrequest) session.Visitor {
 		s.Respond(status, nil, fields, false)
 		s.End()
 	}
-	return session.NoVisitor{}
+	return httpsite.NoVisitor{}
 }
 
 func (w *Worker) askBalancer(route *Route) *Answer {
@@ -101,7 +102,7 @@ func (w *Worker) askBalancer(route *Route) *Answer {
 	return &w.answer
 }
 
-func (w *Worker) visitSite(route *Route, v *visit) session.Visitor {
+func (w *Worker) visitSite(route *Route, v *visit) httpsite.Visitor {
 	if w.dry != nil {
 		return w.dry.Visit(route, v)
 	}

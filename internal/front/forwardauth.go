@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // A ForwardAuth has an authentication server judge each request of a route. It is immutable.
@@ -21,7 +21,7 @@ type ForwardAuth struct {
 	Identity []string      // Headers and Users; the server does not get the client's own
 	Timeout  time.Duration // bounds a subrequest, if the proxy has not given up before
 	// Send gives a subrequest to the proxy for the server. It returns nil if that fails at once.
-	Send func(session.Requester) session.Visitor
+	Send func(httpsite.Requester) httpsite.Visitor
 }
 
 // NeedsLogin reports whether the clients of r have to authenticate, at a realm or at an authentication server.

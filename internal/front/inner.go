@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -20,7 +21,7 @@ import (
 // the conversation of its route or, at a balancer, with a redirect.
 type inner struct {
 	session.Terminal
-	ws         *session.WebSocket
+	ws         *websocket.Conn
 	t          session.Transport
 	w          *Worker
 	route      *Route
@@ -100,7 +101,7 @@ func (x *exchange) extend(req *request, a *Answer) outcome {
 	if member {
 		i.target = bytes.Clone(a.Location)
 	}
-	i.ws = w.Accept(x.t, w.phase(i), &session.Upgrade{Request: session.Request{Origin: i.outer.page, Target: req.Target, Owners: req.Owners, Fields: req.Fields, ID: req.ID}, Extensions: granted})
+	i.ws = websocket.Accept(w.Worker, x.t, w.phase(i), &session.Upgrade{Request: session.Request{Origin: i.outer.page, Target: req.Target, Owners: req.Owners, Fields: req.Fields, ID: req.ID}, Extensions: granted})
 	i.ws.Hold(&x.admission.claim)
 	i.ws.SetHandler(innerConn{i})
 	i.arm()

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -39,8 +39,8 @@ func TestAbuseInside(t *testing.T) {
 		in   func(i int) []byte
 		n    int
 	}{
-		{"ping flood", func(int) []byte { return masked(wsproto.OpPing, true, []byte("p")) }, session.MaxControlRate},
-		{"pong flood", func(int) []byte { return masked(wsproto.OpPong, true, nil) }, session.MaxControlRate},
+		{"ping flood", func(int) []byte { return masked(wsproto.OpPing, true, []byte("p")) }, websocket.MaxControlRate},
+		{"pong flood", func(int) []byte { return masked(wsproto.OpPong, true, nil) }, websocket.MaxControlRate},
 		{"one-byte fragments", fragment("x"), maxInnerFrames + 1},
 		{"empty fragments", fragment(""), maxInnerFrames + 1},
 		{"empty messages", func(int) []byte { return masked(wsproto.OpBinary, true, nil) }, maxInnerFrames + 1},
@@ -77,11 +77,11 @@ func TestAbuseInside(t *testing.T) {
 func TestFairPingsInside(t *testing.T) {
 	route, _ := echoRoute()
 	c, l := inside(t, route)
-	for range 4 * session.MaxControlRate {
+	for range 4 * websocket.MaxControlRate {
 		c.data(masked(wsproto.OpPing, true, nil))
 		l.now = l.now.Add(10 * time.Millisecond)
 	}
-	if c.closed || c.out.Len() != 8*session.MaxControlRate {
+	if c.closed || c.out.Len() != 8*websocket.MaxControlRate {
 		t.Fatalf("closed %v after %d bytes of Pongs", c.closed, c.out.Len())
 	}
 }

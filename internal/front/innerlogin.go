@@ -5,12 +5,13 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
 // An innerRequest is what the admission needs of a request inside a WebSocket.
 type innerRequest struct {
-	ws            *session.WebSocket
+	ws            *websocket.Conn
 	outer         *outerRequest
 	authorization []byte // its own, or else that of the outer request
 }

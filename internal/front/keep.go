@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
 // A Passage brings the streams of one loop into the new process, and knows where
@@ -30,7 +31,7 @@ func (w *Worker) RouteOf(c session.Conversation) *session.Route {
 // GoOn continues a conversation of the old process on r.
 func (w *Worker) GoOn(about *session.Kept, r *Route, p Passage) {
 	switch what := about.What.(type) {
-	case *session.KeptWebSocket:
+	case *websocket.KeptWebSocket:
 		if i, ok := what.Receiver.(*KeptInner); ok {
 			i.goOn(w, about, what, r, p)
 			return

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
@@ -46,7 +47,7 @@ func (i *inner) Keep(session.Passage) (any, bool) {
 }
 
 // goOn continues the handshake inside ws.
-func (k *KeptInner) goOn(w *Worker, about *session.Kept, ws *session.KeptWebSocket, r *Route, p Passage) {
+func (k *KeptInner) goOn(w *Worker, about *session.Kept, ws *websocket.KeptWebSocket, r *Route, p Passage) {
 	i := &inner{w: w, route: r, target: k.Target, challenges: k.Challenges, frames: k.Frames, asks: k.Asks, outer: outerRequest{
 		path: k.Path, protocols: k.Protocols, authorization: k.Authorization, accept: k.Accept, upgrade: k.Upgrade,
 		cors: fieldsOf(k.CORS), page: k.Page, directives: k.Directives, marker: k.Marker,
@@ -89,6 +90,6 @@ func (p *innerPassage) Continue(number int, open func(session.Transport) session
 // Continue implements [session.Continuer].
 func (p *phase) Continue(ch session.Channel, _ any, _ session.Passage) session.Receiver {
 	i := p.next
-	i.ws, p.next = ch.(*session.WebSocket), nil
+	i.ws, p.next = ch.(*websocket.Conn), nil
 	return i
 }

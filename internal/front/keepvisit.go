@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -40,7 +41,7 @@ type KeptVisit struct {
 	Inner   innerSession
 	Terms   resume.Terms
 
-	Visitor any // a session.KeptVisitor
+	Visitor any // a httpsite.KeptVisitor
 }
 
 // Busy is for [session.Kept].Busy: a service of another type cannot complete the request.
@@ -66,7 +67,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		return v.keep(k, end, p)
 	}
 	v.flushEncoding()
-	visitor, ok := v.visitor.(session.Keeper)
+	visitor, ok := v.visitor.(httpsite.Keeper)
 	if !ok || !session.Reads(p, 2) || v.encoding != nil && !session.Reads(p, 3) {
 		return keepUnanswered(v.x, p)
 	}
@@ -88,14 +89,14 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 
 func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	var v *visit
-	var visitor session.Visitor
+	var visitor httpsite.Visitor
 	p.Continue(k.Request.Stream, func(t session.Transport) session.Handler {
 		v = k.restore(w, t, p.Port(k.Request.Stream, t), r)
 		v.user = about.User
 		w.Continue(v, about, &r.Route)
 		v.maxBody = maxBodyOf(r, w.ownersOf(v))
 		k.restoreExpiry(v)
-		if kept, ok := k.Visitor.(session.KeptVisitor); ok {
+		if kept, ok := k.Visitor.(httpsite.KeptVisitor); ok {
 			visitor = kept.Continue(v, r.Site, p)
 		}
 		if visitor != nil {
@@ -125,7 +126,7 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, r *Route) *visit {
 	v := w.takeVisit()
 	x := w.restoreExchange(&k.Request, t, port)
-	v.x, v.visitor, v.delivery, v.countsBytes = x, session.NoVisitor{}, restoreDelivery(&k.Request, r), k.CountsBytes
+	v.x, v.visitor, v.delivery, v.countsBytes = x, httpsite.NoVisitor{}, restoreDelivery(&k.Request, r), k.CountsBytes
 	v.terms, v.maxBody = k.Terms.Clone(), r.MaxBody
 	v.source, v.relayed, v.varies = k.EventSource, k.Relayed, k.Varies
 	v.body, v.bodySize, v.status, v.retryLen = k.Body.Body(), k.Size, k.Status, k.Head

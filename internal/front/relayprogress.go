@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
 // A relay's buffers hide from the other member that its client is reading, and delay that member's pings. So the relay
@@ -31,7 +32,7 @@ func (y *relay) reportReading() {
 	}
 	isReading := y.reading.Look(y.w.Worker, y.near.t)
 	if at := y.clientFrames; isReading && at != nil && at.AtBoundary() && !at.SawClose() && !y.frames.isCutOff && !y.far.t.Over() {
-		y.far.t.Write(y.w.AppendSignOfLife(nil, session.BackendSide))
+		y.far.t.Write(websocket.AppendSignOfLife(y.w.Worker, nil, session.BackendSide))
 	}
 	if isReading || y.reading.IsBehind() {
 		y.w.Loop.After(backlogInterval, y.reportReading)

@@ -8,6 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/sse"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -65,7 +66,7 @@ func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field
 	if v.terms.FollowsRedirect {
 		resume.HideRedirect(status, fields)
 	}
-	source, ok := v.visitor.(session.Divertible)
+	source, ok := v.visitor.(httpsite.Divertible)
 	candidate := resume.Candidate{
 		Status: status, Fields: fields, GetsIDs: v.terms.GetsIDs(), CountsBytes: v.countsBytes, DecodesGzip: v.terms.DecodesGzip, IsUploading: !v.bodyDone,
 	}
@@ -90,7 +91,7 @@ func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field
 
 // restoreStream continues a resumable stream of the old process on r.
 func (w *Worker) restoreStream(k *resume.StreamSnapshot, about *session.Kept, r *Route, p Passage) {
-	s := w.resumable.RestoreStream(k, about, &r.Route, r.Site, r.Resumption, p, func(link session.Visitor) (restored resume.ClientVisit) {
+	s := w.resumable.RestoreStream(k, about, &r.Route, r.Site, r.Resumption, p, func(link httpsite.Visitor) (restored resume.ClientVisit) {
 		kept, ok := k.Visit.(*KeptVisit)
 		if !ok {
 			return nil

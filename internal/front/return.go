@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -121,7 +122,7 @@ func (x *exchange) acknowledge(req *request) resume.Result {
 
 // continueSocket completes the handshake. The client proves the secret inside the WebSocket.
 func (x *exchange) continueSocket(req *request, s *resume.Socket) outcome {
-	w, u := x.w, session.Upgrade{Mover: session.Mover(req.Head), Progress: session.WantsProgress(req.Head)}
+	w, u := x.w, session.Upgrade{Mover: session.Mover(req.Head), Progress: websocket.WantsProgress(req.Head)}
 	a := x.returnAnswer(req, s.Protocol())
 	if req.route.Compression || s.IsDeflated() {
 		var extension string

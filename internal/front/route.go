@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
@@ -58,7 +59,7 @@ type Route struct {
 	Direct    string                // Accept as others are told, where that is a wildcard address; empty: Accept
 	Balancer  Balancer              // instead of Service
 	Meeting   Meeting               // instead of Service: inner gateways come here
-	Site      session.Site          // instead of all these: answers plain HTTP requests
+	Site      httpsite.Site         // instead of all these: answers plain HTTP requests
 	Admin     bool                  // Site is the Command Center, whose requests are no sessions
 	Passes    bool                  // Site is http.proxy: its backend gets odd requests, and may get CORS preflights
 	TakesOdd  bool                  // Site redirects with the path or ignores it, and gets odd requests too

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -16,7 +17,7 @@ func TestSharedCopied(t *testing.T) {
 	route, _ := eventsRoute()
 	events, stream, _ := follow(t, w, route, "/sse")
 	down := created(t, w, l, echo, "ctem", "").stream("", "")
-	list := []session.Channel{ws.handler.(*session.WebSocket), stream}
+	list := []session.Channel{ws.handler.(*websocket.Conn), stream}
 	for _, e := range emulatedSockets(w) {
 		list = append(list, e)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
@@ -32,8 +33,8 @@ type Signals struct {
 // signalsOf returns what a handshake asks for, or nil if it is not from one of our clients.
 func signalsOf(head *http1.Request) *Signals {
 	directed, _ := head.QueryParam(".kl")
-	greets, heartbeat, mover := string(directed) == "Y", session.Heartbeat(head), session.Mover(head)
-	progress := session.WantsProgress(head)
+	greets, heartbeat, mover := string(directed) == "Y", websocket.Heartbeat(head), session.Mover(head)
+	progress := websocket.WantsProgress(head)
 	if !greets && heartbeat == nil && mover == "" && !progress {
 		return nil
 	}

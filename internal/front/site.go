@@ -6,6 +6,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // serveSite admits a request for a site and passes it on. That includes upgrade requests, which a site proxies as bytes.
@@ -59,7 +60,7 @@ func (x *exchange) startVisit(req *request) outcome {
 }
 
 // runVisit goes on from the site's first call, which has returned visitor.
-func (x *exchange) runVisit(v *visit, req *request, visitor session.Visitor) outcome {
+func (x *exchange) runVisit(v *visit, req *request, visitor httpsite.Visitor) outcome {
 	v.request = nil
 	switch {
 	case v.call == callAnswered, v.call == callActive && visitor == nil:
@@ -70,7 +71,7 @@ func (x *exchange) runVisit(v *visit, req *request, visitor session.Visitor) out
 	case v.call == callActive:
 		v.visitor = visitor
 	default: // the site is done with the visit
-		v.visitor = session.NoVisitor{}
+		v.visitor = httpsite.NoVisitor{}
 	}
 	if x.visit == v {
 		v.forwardEarly(req)
@@ -103,7 +104,7 @@ func (x *exchange) beginVisit(req *request) *visit {
 	w, route, head := x.w, req.route, req.Head
 	v := w.takeVisit()
 	v.x, v.request, v.user, v.delivery = x, &req.Request, req.Principal, *req.delivery
-	x.visit, v.visitor = v, session.NoVisitor{}
+	x.visit, v.visitor = v, httpsite.NoVisitor{}
 	v.beginCall()
 	v.target, v.maxBody = req.target.Append(v.target), maxBodyOf(route, req.owners)
 	v.body, v.http10, v.wantsUpgrade = http1.BodyOf(head), head.Minor == 0, req.purpose == forSession

@@ -6,11 +6,12 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
 // A subrequest asks an authentication server about the request of an exchange, and keeps the response until that request
-// is answered. It is the [session.Requester] of a site that proxies to the server, and so gets the pool, the pacing and the
+// is answered. It is the [httpsite.Requester] of a site that proxies to the server, and so gets the pool, the pacing and the
 // retries of any backend. The worker reuses it.
 type subrequest struct {
 	x    *exchange
@@ -21,8 +22,8 @@ type subrequest struct {
 	state     subrequestState
 	retries   uint8
 	mark      reuse.Mark
-	visitor   session.Visitor   // nil unless the site has something under way
-	companion session.Companion // a connection that has carried this client's Kerberos or NTLM login
+	visitor   httpsite.Visitor   // nil unless the site has something under way
+	companion httpsite.Companion // a connection that has carried this client's Kerberos or NTLM login
 
 	// The response.
 	status      int
@@ -144,7 +145,7 @@ func (s *subrequest) reset() {
 	}
 }
 
-// Respond implements [session.Requester], as the following methods do.
+// Respond implements [httpsite.Requester], as the following methods do.
 func (s *subrequest) Respond(status int, _ []byte, fields []http1.Field, _ bool) {
 	s.status, s.fields, s.text, s.body, s.isTruncated = status, s.fields[:0], s.text[:0], nil, false
 	if status/100 != 2 {
@@ -199,17 +200,17 @@ func (s *subrequest) Retry() bool {
 	return true
 }
 
-func (s *subrequest) Attach(c session.Companion) {
+func (s *subrequest) Attach(c httpsite.Companion) {
 	if s.companion != nil && s.companion != c {
 		s.companion.Close()
 	}
 	s.companion = c
 }
 
-func (s *subrequest) Attached() session.Companion  { return s.companion }
-func (s *subrequest) Request() *session.Request    { return &s.x.w.asking.request }
-func (s *subrequest) Worker() *session.Worker      { return s.x.w.Worker }
-func (s *subrequest) RemoteAddr() netip.AddrPort   { return s.x.remoteAddr() }
-func (s *subrequest) LocalAddr() netip.AddrPort    { return s.x.localAddr() }
-func (s *subrequest) IsRetry() bool                { return s.retries > 0 }
-func (s *subrequest) SetVisitor(v session.Visitor) { s.visitor = v }
+func (s *subrequest) Attached() httpsite.Companion  { return s.companion }
+func (s *subrequest) Request() *session.Request     { return &s.x.w.asking.request }
+func (s *subrequest) Worker() *session.Worker       { return s.x.w.Worker }
+func (s *subrequest) RemoteAddr() netip.AddrPort    { return s.x.remoteAddr() }
+func (s *subrequest) LocalAddr() netip.AddrPort     { return s.x.localAddr() }
+func (s *subrequest) IsRetry() bool                 { return s.retries > 0 }
+func (s *subrequest) SetVisitor(v httpsite.Visitor) { s.visitor = v }

@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
@@ -98,7 +99,7 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 	if v, _ := head.QueryParam(".kl"); string(v) == "Y" {
 		w.Out = wsx.AppendContinue(w.Out)
 	}
-	beat := session.Heartbeat(head)
+	beat := websocket.Heartbeat(head)
 	if beat != nil && !isResumable {
 		w.Out = wsproto.AppendFrame(w.Out, wsproto.OpText, beat)
 	}
@@ -107,7 +108,7 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 
 	req.Since = session.Position(head)
 	w.upgrade = session.Upgrade{Request: req.Request, Heartbeat: beat, Mover: session.Mover(head), Extensions: granted, Arrival: came}
-	w.upgrade.Progress = session.WantsProgress(head)
+	w.upgrade.Progress = websocket.WantsProgress(head)
 	early := req.early()
 	var handler session.Handler
 	if isResumable {
@@ -119,7 +120,7 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 		s.Bind(credentials)
 		handler = link
 	} else {
-		s := w.Accept(x.t, &route.Route, &w.upgrade)
+		s := websocket.Accept(w.Worker, x.t, &route.Route, &w.upgrade)
 		s.Hold(&x.admission.claim)
 		handler = s.HandlerFor(s)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -20,7 +21,7 @@ type visit struct {
 	delivery
 	w       *Worker
 	x       *exchange
-	visitor session.Visitor
+	visitor httpsite.Visitor
 	call    callState
 	mark    reuse.Mark
 
@@ -54,7 +55,7 @@ type visit struct {
 	bridge             // carries the bytes behind a 101
 }
 
-var _ session.Visit = (*visit)(nil)
+var _ httpsite.Visit = (*visit)(nil)
 
 func (w *Worker) takeVisit() *visit {
 	v, mark := w.visits.Get()
@@ -116,7 +117,7 @@ func (v *visit) Drain(code wsproto.Code) bool {
 	return true
 }
 
-// Request implements [session.Visit], as the following methods do.
+// Request implements [httpsite.Visit], as the following methods do.
 func (v *visit) Request() *session.Request { return v.request }
 
 func (v *visit) Worker() *session.Worker { return v.w.Worker }
@@ -278,7 +279,7 @@ func (v *visit) End() {
 	x.nextRequest(retryLen)
 }
 
-func (v *visit) SetVisitor(other session.Visitor) { v.visitor = other }
+func (v *visit) SetVisitor(other httpsite.Visitor) { v.visitor = other }
 
 // maxRetries allows for a backend that closes an idle connection, and then the next one as it shuts down.
 const maxRetries = 2

@@ -8,20 +8,21 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // A prompt is a site that has its answer, in pieces, when the request is complete.
 type prompt struct{ asked []string }
 
-func (s *prompt) Visit(v session.Visit) session.Visitor {
+func (s *prompt) Visit(v httpsite.Visit) httpsite.Visitor {
 	user := v.Request().Principal
 	s.asked = append(s.asked, user+string(v.Request().Path))
-	return &prompted{session.NoVisitor{}, v, fmt.Sprintf("<%s%s>", user, v.Request().Path)}
+	return &prompted{httpsite.NoVisitor{}, v, fmt.Sprintf("<%s%s>", user, v.Request().Path)}
 }
 
 type prompted struct {
-	session.NoVisitor
-	session.Visit
+	httpsite.NoVisitor
+	httpsite.Visit
 	text string
 }
 
@@ -52,7 +53,7 @@ func (askingGuard) Check(_ session.Transport, credentials []byte, then func(Logi
 
 func (askingGuard) Native() bool { return true }
 
-func pageRoute(s session.Site, g Guard) *Route {
+func pageRoute(s httpsite.Site, g Guard) *Route {
 	return &Route{
 		Route: session.Route{Accept: "http://localhost:8001/", Path: "/"}, Passes: true, Site: s, Guard: g,
 		Origins: &origin.Policy{Accept: "http://localhost:8001", Open: true},
@@ -113,15 +114,15 @@ func TestTimeForContentStandsStill(t *testing.T) {
 
 // A slowReader takes a piece of content at a time.
 type slowReader struct {
-	session.NoVisitor
-	visit session.Visit
+	httpsite.NoVisitor
+	visit httpsite.Visit
 }
 
-func (s *slowReader) Visit(v session.Visit) session.Visitor { s.visit = v; return s }
-func (s *slowReader) Content([]byte, bool)                  { s.visit.Pause() }
-func (*slowReader) Drained()                                {}
-func (*slowReader) EOF()                                    {}
-func (*slowReader) Left()                                   {}
+func (s *slowReader) Visit(v httpsite.Visit) httpsite.Visitor { s.visit = v; return s }
+func (s *slowReader) Content([]byte, bool)                    { s.visit.Pause() }
+func (*slowReader) Drained()                                  {}
+func (*slowReader) EOF()                                      {}
+func (*slowReader) Left()                                     {}
 
 // A client that has said all it will gets its answer and the end of the connection, also if the request had to
 // begin anew.

@@ -18,7 +18,7 @@ var (
 	lastChunk         = []byte("0\r\n\r\n")
 )
 
-// Stream implements [session.Visit].
+// Stream implements [httpsite.Visit].
 func (v *visit) Stream(length int64) {
 	w := v.w
 	r := &w.res
@@ -84,7 +84,7 @@ func (v *visit) addOwnFieldsLast() {
 	}
 }
 
-// Write implements [session.Visit].
+// Write implements [httpsite.Visit].
 func (v *visit) Write(p []byte) {
 	if v.inner.watchesIDs() {
 		v.inner.noteEvents(p)
@@ -113,7 +113,7 @@ func (v *visit) writeChunk(p []byte) {
 	t.Write(lastChunk[1:3])
 }
 
-// SendFile implements [session.Visit].
+// SendFile implements [httpsite.Visit].
 func (v *visit) SendFile(fd int, offset int64, n int) (int, error) {
 	if !v.isVerbatim() {
 		return 0, errors.ErrUnsupported
@@ -123,7 +123,7 @@ func (v *visit) SendFile(fd int, offset int64, n int) (int, error) {
 	return sent, err
 }
 
-// SpliceFrom implements [session.Visit].
+// SpliceFrom implements [httpsite.Visit].
 func (v *visit) SpliceFrom(fd, n int) int {
 	if !v.isVerbatim() || v.pacer != nil {
 		return 0
@@ -157,10 +157,10 @@ func (v *visit) wrote(n int) {
 	}
 }
 
-// Over implements [session.Visit].
+// Over implements [httpsite.Visit].
 func (v *visit) Over() bool { return v.Room() == 0 }
 
-// Room implements [session.Visit].
+// Room implements [httpsite.Visit].
 func (v *visit) Room() int {
 	room := v.x.t.WriteSize()
 	if v.mustStream() {

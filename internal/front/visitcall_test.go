@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // A hastySite ends its visits in its method of that name.
 type hastySite struct {
-	session.NoVisitor
+	httpsite.NoVisitor
 	in    string
-	end   func(session.Visit)
-	visit session.Visit
+	end   func(httpsite.Visit)
+	visit httpsite.Visit
 	ended bool
 	late  []string // the calls that it has got after the end
 }
@@ -28,7 +28,7 @@ func (s *hastySite) called(method string) {
 	}
 }
 
-func (s *hastySite) Visit(v session.Visit) session.Visitor {
+func (s *hastySite) Visit(v httpsite.Visit) httpsite.Visitor {
 	s.visit, s.ended = v, false
 	s.called("Visit")
 	return s
@@ -41,24 +41,24 @@ func (s *hastySite) Left()                { s.called("Left") }
 
 // A bodyRecorder is a site that keeps the request body.
 type bodyRecorder struct {
-	session.NoVisitor
+	httpsite.NoVisitor
 	body string
 }
 
-func (s *bodyRecorder) Visit(session.Visit) session.Visitor { return s }
-func (s *bodyRecorder) Content(p []byte, _ bool)            { s.body += string(p) }
+func (s *bodyRecorder) Visit(httpsite.Visit) httpsite.Visitor { return s }
+func (s *bodyRecorder) Content(p []byte, _ bool)              { s.body += string(p) }
 
 func TestSiteMayEndItsVisitWhileItIsCalled(t *testing.T) {
-	for name, end := range map[string]func(session.Visit){
-		"Answer": func(v session.Visit) {
+	for name, end := range map[string]func(httpsite.Visit){
+		"Answer": func(v httpsite.Visit) {
 			v.Reply().Fail(503, "")
 			v.Answer()
 		},
-		"End": func(v session.Visit) {
+		"End": func(v httpsite.Visit) {
 			v.Respond(503, []byte("Busy"), []http1.Field{{Name: nameContentLength, Value: []byte("0")}}, false)
 			v.End()
 		},
-		"Cut": session.Visit.Cut,
+		"Cut": httpsite.Visit.Cut,
 	} {
 		for _, method := range []string{"Visit", "Content", "HalfClosed"} {
 			t.Run(name+" in "+method, func(t *testing.T) {

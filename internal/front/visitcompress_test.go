@@ -12,19 +12,19 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // An eagerSite writes zeros whenever its client has room. They compress so well that no client is slow to read them.
 type eagerSite struct {
-	session.NoVisitor
-	visit  session.Visit
+	httpsite.NoVisitor
+	visit  httpsite.Visit
 	pieces int
 }
 
-func (s *eagerSite) Visit(v session.Visit) session.Visitor { s.visit = v; return s }
+func (s *eagerSite) Visit(v httpsite.Visit) httpsite.Visitor { s.visit = v; return s }
 
 func (s *eagerSite) Content([]byte, bool) {
 	s.visit.Respond(200, []byte("OK"), []http1.Field{{Name: []byte("Content-Type"), Value: []byte("text/plain")}}, true)
@@ -69,11 +69,14 @@ func TestCompressionTakesTwoPiecesPerTurn(t *testing.T) {
 }
 
 // A manualSite leaves the response to the test.
-type manualSite struct{ visit session.Visit }
+type manualSite struct{ visit httpsite.Visit }
 
-func (s *manualSite) Visit(v session.Visit) session.Visitor { s.visit = v; return session.NoVisitor{} }
+func (s *manualSite) Visit(v httpsite.Visit) httpsite.Visitor {
+	s.visit = v
+	return httpsite.NoVisitor{}
+}
 
-func askForGzip(w *Worker) (*tape, session.Visit) {
+func askForGzip(w *Worker) (*tape, httpsite.Visit) {
 	site := new(manualSite)
 	route := pageRoute(site, nil)
 	route.Compresses = true
@@ -82,7 +85,7 @@ func askForGzip(w *Worker) (*tape, session.Visit) {
 	return c, site.visit
 }
 
-func respondUnsized(v session.Visit, media string, chunked bool) {
+func respondUnsized(v httpsite.Visit, media string, chunked bool) {
 	fields := []http1.Field{{Name: []byte("Content-Type"), Value: []byte(media)}}
 	if chunked {
 		fields = append(fields, chunkedEncoding)
@@ -168,7 +171,7 @@ func TestPendingHeadLeavesWithoutABody(t *testing.T) {
 		case "cut":
 			v.Cut()
 		case "snapshot":
-			v.(session.Keeper).Keep(nil)
+			v.(httpsite.Keeper).Keep(nil)
 		}
 		if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 200") || !strings.Contains(got, "gzip") {
 			t.Errorf("%s: got %q", event, got)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // data handles bytes from the client: the request body, pipelined requests, or those of an upgraded connection.
@@ -60,7 +61,7 @@ func (x *exchange) Splice(fd int) int {
 	if v == nil || x.state == stateDone || v.Tunnels() {
 		return 0
 	}
-	site, ok := v.visitor.(session.ContentSplicer)
+	site, ok := v.visitor.(httpsite.ContentSplicer)
 	n := v.body.Ahead()
 	if !ok || n == 0 || exceeds(v.bodySize+int64(n), v.maxBody) {
 		return 0
@@ -100,7 +101,7 @@ func (v *visit) restartBodyTimer() {
 	}
 }
 
-// CheckReset implements [session.Visit].
+// CheckReset implements [httpsite.Visit].
 func (v *visit) CheckReset() bool { return v.paused && v.x.t.CheckReset() }
 
 // failBody ends the visit of a client whose request body breaks the protocol or the limit.
@@ -152,14 +153,14 @@ func (v *visit) eof() {
 
 // onHalfClose follows the end of the client's direction behind a complete request.
 func (v *visit) onHalfClose() {
-	if site, ok := v.visitor.(session.HalfCloser); ok && v.call == callActive {
+	if site, ok := v.visitor.(httpsite.HalfCloser); ok && v.call == callActive {
 		site.HalfClosed()
 	}
 	v.limitSilence()
 }
 
 func (v *visit) outlastsHalfClose() bool {
-	_, ok := v.visitor.(session.HalfCloser)
+	_, ok := v.visitor.(httpsite.HalfCloser)
 	return ok
 }
 

@@ -10,7 +10,7 @@ import (
 // This file has the ways in which a visit ends before its response is complete. The client can always tell: a response
 // with a length or with chunks lacks its end, and one that ends with the connection ends in a reset.
 
-// Cut implements [session.Visit].
+// Cut implements [httpsite.Visit].
 func (v *visit) Cut() {
 	if v.deferEnd(callCut) {
 		return

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -24,22 +24,22 @@ func TestWSEFlood(t *testing.T) {
 		n                    int // of them in a second
 		reset                bool
 	}{
-		{"no command", "cbm", nop, session.MaxControlRate, true},
-		{"no command, text", "ctm", nop, session.MaxControlRate, true},
-		{"no command, escaped", "ctem", nop, session.MaxControlRate, true},
-		{"some", "cbm", nop, session.MaxControlRate - 1, false},
-		{"some, escaped", "ctem", nop, session.MaxControlRate - 1, false},
-		{"ping", "cbm", ping, session.MaxControlRate, true},
-		{"ping, escaped", "ctem", ping, session.MaxControlRate, true},
-		{"pong", "cbm", pong, session.MaxControlRate, true},
-		{"some pings", "cbm", ping, session.MaxControlRate - 1, false},
+		{"no command", "cbm", nop, websocket.MaxControlRate, true},
+		{"no command, text", "ctm", nop, websocket.MaxControlRate, true},
+		{"no command, escaped", "ctem", nop, websocket.MaxControlRate, true},
+		{"some", "cbm", nop, websocket.MaxControlRate - 1, false},
+		{"some, escaped", "ctem", nop, websocket.MaxControlRate - 1, false},
+		{"ping", "cbm", ping, websocket.MaxControlRate, true},
+		{"ping, escaped", "ctem", ping, websocket.MaxControlRate, true},
+		{"pong", "cbm", pong, websocket.MaxControlRate, true},
+		{"some pings", "cbm", ping, websocket.MaxControlRate - 1, false},
 		{"long command", "cbm", "\x01" + strings.Repeat("00", 1024) + "\xff", 10, false},
 		{"too long commands", "cbm", "\x01" + strings.Repeat("00", 32<<10) + "\xff", 2, true},
-		{"empty commands", "cbm", "\x01\xff", 4 * session.MaxControlRate, true},
-		{"between messages", "cbm", strings.Repeat(nop, 8) + "\x80\x00", session.MaxControlRate, true},
-		{"messages of FF", "cbm", "\x80\x03\xff\xff\xff", 100 * session.MaxControlRate, false},
-		{"short messages", "ctem", "\x80\x00\x81\x01a", 100 * session.MaxControlRate, false},
-		{"delimited messages", "cbm", "\x00\xff\x00ab\xff", 100 * session.MaxControlRate, false},
+		{"empty commands", "cbm", "\x01\xff", 4 * websocket.MaxControlRate, true},
+		{"between messages", "cbm", strings.Repeat(nop, 8) + "\x80\x00", websocket.MaxControlRate, true},
+		{"messages of FF", "cbm", "\x80\x03\xff\xff\xff", 100 * websocket.MaxControlRate, false},
+		{"short messages", "ctem", "\x80\x00\x81\x01a", 100 * websocket.MaxControlRate, false},
+		{"delimited messages", "cbm", "\x00\xff\x00ab\xff", 100 * websocket.MaxControlRate, false},
 		{"long messages", "ctem", "\x80\x88\x00" + strings.Repeat("\x00\xff", 512), 1000, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -78,7 +78,7 @@ func TestWSEFloodIsARate(t *testing.T) {
 	c.stream("", "")
 	up := c.endless()
 	for range 20 {
-		up.data([]byte(strings.Repeat(nop, session.MaxControlRate/2)))
+		up.data([]byte(strings.Repeat(nop, websocket.MaxControlRate/2)))
 		c.l.advance(time.Second)
 	}
 	if up.closed || len(e.closed) != 0 {
@@ -87,7 +87,7 @@ func TestWSEFloodIsARate(t *testing.T) {
 
 	c, e = newWSE(t, "cbm", "")
 	c.stream("", "")
-	for i := range 10 * session.MaxControlRate {
+	for i := range 10 * websocket.MaxControlRate {
 		if got := c.post("", c.frames("a")).text(); got != upOK {
 			t.Fatalf("request %d answered %q; service saw %v", i, got, e.closed)
 		}

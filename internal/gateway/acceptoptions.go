@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/returns"
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -110,7 +111,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	if gd != nil {
 		r.Guard = gd
 	}
-	var site session.Site
+	var site httpsite.Site
 	if isHTTP {
 		if site, err = s.site(a); err != nil {
 			return nil, err

@@ -16,7 +16,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // centerFolder is where configurations of KAAZING Gateway have the Command Center, below
@@ -66,7 +66,7 @@ func (l *services) hasCenter(c *conf.Service) bool {
 // makeCenter has a directory service show the Command Center.
 func (l *services) makeCenter(s *service, at *visits) {
 	s.isCenter = true
-	s.site = func(a *conf.Accept) (session.Site, error) {
+	s.site = func(a *conf.Accept) (httpsite.Site, error) {
 		c := &center{accept: a, visits: at}
 		l.centers = append(l.centers, c)
 		return httpadapter.New(c, httpadapter.Options{Layout: http1.LayoutDateLast}), nil

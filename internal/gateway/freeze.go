@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
 // A frozenLoop is the snapshot of a loop, with what that leaves out.
@@ -82,7 +83,7 @@ func (u *upgrader) freezeLoops(ctx context.Context, s *state, late int, routes r
 // keepLoop takes the snapshot of a loop, on its goroutine.
 func (u *upgrader) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (err error) {
 	w := u.listeners.Workers[l.Index()]
-	w.AnswerPendingPings()
+	websocket.AnswerPendingPings(w.Worker)
 	conns := 0
 	l.Conns(func(int, *engine.Conn, engine.Handler) { conns++ })
 	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Version: u.version}
@@ -128,7 +129,7 @@ func (u *upgrader) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) 
 
 func (u *upgrader) evictConversations(l *engine.Loop, f *frozenLoop) error {
 	f.closed = make(map[string]int)
-	evict(u.listeners.Workers[l.Index()].Worker, f.evictions, session.EvictNow, f.closed)
+	evict(u.listeners.Workers[l.Index()].Worker, f.evictions, websocket.EvictNow, f.closed)
 	u.sockets.EvictHTTP2(l)
 	return nil
 }

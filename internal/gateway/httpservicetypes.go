@@ -12,21 +12,21 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/admin/access"
-	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/origin"
-	"github.com/kzfast/kzfast/internal/reload/registry"
-	"github.com/kzfast/kzfast/internal/upstream"
-	"github.com/kzfast/kzfast/internal/upstream/outage"
-
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/service/directory"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/missing"
 )
 
@@ -80,7 +80,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 	}
 	h := httpproxy.New(o)
 	s.run = h
-	s.site = func(a *conf.Accept) (session.Site, error) {
+	s.site = func(a *conf.Accept) (httpsite.Site, error) {
 		u, _ := url.Parse(a.URI.String()) // conf has read it
 		return h.At(u, g.services.accepts.Neighbors(a)), nil
 	}
@@ -221,7 +221,7 @@ func makeDirectory(g *Gateway, s *service) error {
 		o.Layout = http1.LayoutCloseLast
 	}
 	byPath := make(map[string]*directory.Handler) // accepts that differ in scheme or host share one
-	s.site = func(a *conf.Accept) (session.Site, error) {
+	s.site = func(a *conf.Accept) (httpsite.Site, error) {
 		o := o
 		o.Prefix = a.URI.Path
 		if h := byPath[o.Prefix]; h != nil {

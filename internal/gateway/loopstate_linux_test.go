@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
 // A spool gives back every row, can be read again after a failed upgrade, and has a message for all clients only once.
@@ -22,7 +23,7 @@ func TestSpoolHoldsWhatTheStateHolds(t *testing.T) {
 	}
 	defer unix.Close(fd)
 	for i := range rows {
-		k := session.Kept{ID: uint32(i), What: &session.KeptWebSocket{Transport: i}}
+		k := session.Kept{ID: uint32(i), What: &websocket.KeptWebSocket{Transport: i}}
 		s := accept.KeptStream{Conn: engine.Kept{FD: i, Lent: []engine.KeptChunk{{Bytes: message, Sent: i, Lent: true}}}}
 		if err := written.add(&k); err != nil {
 			t.Fatal(err)

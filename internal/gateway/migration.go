@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
 // A retiredRoute describes a route that a reload has replaced, with the rules under which its clients were admitted.
@@ -138,7 +139,7 @@ func (m *migration) end(w *session.Worker, c session.Conversation, next *front.R
 	case why.isAboutAccess():
 		m.withdraw(c, &next.Route, why)
 		return
-	case session.IsInFrame(c):
+	case websocket.IsInFrame(c):
 		c.Drain(why.code)
 	case why == &serviceGone && !m.outlivesService(c):
 		session.Revoke(c, session.ByServer, why.code, why.reason)

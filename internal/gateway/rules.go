@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -211,7 +212,7 @@ func (f *closeCause) isAboutAccess() bool {
 // shakes reports whether a client is still in the vendor's inner handshake, in which it is asked
 // for its login.
 func shakes(k *session.Kept) bool {
-	ws, ok := k.What.(*session.KeptWebSocket)
+	ws, ok := k.What.(*websocket.KeptWebSocket)
 	if ok {
 		_, ok = ws.Receiver.(*front.KeptInner)
 	}

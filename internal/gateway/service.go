@@ -9,18 +9,19 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // A service is one running service element.
 type service struct {
 	conf      *conf.Service
-	ws        session.Service                            // nil for balancers and HTTP services
-	site      func(a *conf.Accept) (session.Site, error) // what answers plain HTTP at one accept; nil for nothing
-	protocols []string                                   // subprotocols of the service itself
-	pass      bool                                       // agrees to the client's subprotocol
-	handshake session.HandshakeFunc                      // nil unless a backend responds to the handshakes of clients
-	isCenter  bool                                       // site is the Command Center
+	ws        session.Service                             // nil for balancers and HTTP services
+	site      func(a *conf.Accept) (httpsite.Site, error) // what answers plain HTTP at one accept; nil for nothing
+	protocols []string                                    // subprotocols of the service itself
+	pass      bool                                        // agrees to the client's subprotocol
+	handshake session.HandshakeFunc                       // nil unless a backend responds to the handshakes of clients
+	isCenter  bool                                        // site is the Command Center
 	routes    []*front.Route
 	byAccept  map[*conf.Accept]*front.Route
 

@@ -9,18 +9,17 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/reload/registry"
-
-	"github.com/kzfast/kzfast/balance"
-	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/backendrelay"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/service/httpredirect"
@@ -28,6 +27,7 @@ import (
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/service/proxy"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
@@ -60,13 +60,13 @@ func makeEcho(_ *Gateway, s *service) error {
 }
 
 // always is one site for all accepts of a service.
-func always(site session.Site) func(*conf.Accept) (session.Site, error) {
-	return func(*conf.Accept) (session.Site, error) { return site, nil }
+func always(site httpsite.Site) func(*conf.Accept) (httpsite.Site, error) {
+	return func(*conf.Accept) (httpsite.Site, error) { return site, nil }
 }
 
 func makeRedirect(_ *Gateway, s *service) error {
 	p := s.conf.Redirect
-	s.site = func(a *conf.Accept) (session.Site, error) {
+	s.site = func(a *conf.Accept) (httpsite.Site, error) {
 		return httpredirect.New(httpredirect.Options{Location: p.Location, Status: p.Status, CacheControl: p.CacheControl, KeepPath: p.KeepPath, Accept: a.URI.Path, Host: a.URI.Host})
 	}
 	return nil

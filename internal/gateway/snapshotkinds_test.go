@@ -16,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/download"
 	"github.com/kzfast/kzfast/internal/emulation"
+	"github.com/kzfast/kzfast/internal/emulation/wseclient"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
@@ -28,6 +29,7 @@ import (
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/service/proxy"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/latency"
@@ -115,8 +117,8 @@ func (g *generator) decoder(k *wsproto.KeptDecoder) {
 	}
 }
 
-func (g *generator) anyWebSocket(port netip.AddrPort) *session.KeptWebSocket {
-	k := random[session.KeptWebSocket](g.sample)
+func (g *generator) anyWebSocket(port netip.AddrPort) *websocket.KeptWebSocket {
+	k := random[websocket.KeptWebSocket](g.sample)
 	k.Throttle = nil
 	g.stream(&k.Transport, port)
 	g.decoder(k.Decoder)
@@ -126,7 +128,7 @@ func (g *generator) anyWebSocket(port netip.AddrPort) *session.KeptWebSocket {
 	return k
 }
 
-func (g *generator) webSocket(receiver any) *session.KeptWebSocket {
+func (g *generator) webSocket(receiver any) *websocket.KeptWebSocket {
 	k := g.anyWebSocket(g.web)
 	k.Receiver, k.Deflates, k.Mask, k.State = receiver, false, [4]byte{}, 0
 	k.In, k.Out, k.Done = session.Volume{}, session.Volume{}, session.Workload{}
@@ -140,7 +142,7 @@ func (g *generator) webSocket(receiver any) *session.KeptWebSocket {
 }
 
 // echoWebSocket is for a service that forwards no Close frame, so its answer is due as soon as the client's has come.
-func (g *generator) echoWebSocket(receiver any) *session.KeptWebSocket {
+func (g *generator) echoWebSocket(receiver any) *websocket.KeptWebSocket {
 	k := g.webSocket(receiver)
 	if c := k.Closing; c != nil && c.Own.Code == 0 {
 		c.Own = c.Peer
@@ -148,12 +150,12 @@ func (g *generator) echoWebSocket(receiver any) *session.KeptWebSocket {
 	return k
 }
 
-func (g *generator) dialedWebSocket() *session.KeptWebSocket {
+func (g *generator) dialedWebSocket() *websocket.KeptWebSocket {
 	k := g.anyWebSocket(netip.AddrPort{})
 	k.Heartbeat, k.Mover, k.Deflate, k.Extension, k.State = nil, "", nil, nil, k.State%2
 	k.Done = partlyRead(&k.Out)
 	if k.State == session.StateClosing && k.Closing == nil {
-		k.Closing = new(session.Closing)
+		k.Closing = new(websocket.Closing)
 	}
 	return k
 }
@@ -182,8 +184,8 @@ func (g *generator) udp() {
 	g.conversation("udp", session.Datagrams, near)
 }
 
-func (g *generator) dialedEmulated() *session.KeptEmulated {
-	k := random[session.KeptEmulated](g.sample)
+func (g *generator) dialedEmulated() *wseclient.KeptEmulated {
+	k := random[wseclient.KeptEmulated](g.sample)
 	k.State, k.Message = k.State%2, g.message()
 	g.wseDecoder(&k.Decoder)
 	g.stream(&k.Down.Transport, netip.AddrPort{})
@@ -346,7 +348,7 @@ func (g *generator) closingPair() *proxy.KeptPair {
 
 // travellingPair is between two backends, and dials the next one.
 func (g *generator) travellingPair() *proxy.KeptPair {
-	k := g.pair("ws", &session.KeptWebSocket{Transport: -1})
+	k := g.pair("ws", &websocket.KeptWebSocket{Transport: -1})
 	k.Trip, k.BackEnd, k.RelayedTo = random[proxy.HandoverSnapshot](g.sample), "", netip.AddrPort{}
 	k.Trip.Travels, k.Trip.Moved, k.Trip.NoToken = true, true, false
 	g.fitReplay(k.Trip)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 const (
@@ -98,10 +98,10 @@ func (b *body) take(p []byte) (n int, deadline time.Time, err error) {
 		err = io.EOF
 	case b.paused:
 		b.paused = false
-		b.call.post(session.Visit.Resume)
+		b.call.post(httpsite.Visit.Resume)
 	case b.expect100:
 		b.expect100 = false
-		b.call.post(func(v session.Visit) { v.Inform(100, []byte("Continue"), nil) })
+		b.call.post(func(v httpsite.Visit) { v.Inform(100, []byte("Continue"), nil) })
 	}
 	return n, b.deadline, err
 }

@@ -11,11 +11,12 @@ import (
 	"github.com/kzfast/kzfast/internal/download"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// A call is one request at a handler. It is the [session.Visitor] that passes the handler's output on to the client.
+// A call is one request at a handler. It is the [httpsite.Visitor] that passes the handler's output on to the client.
 type call struct {
-	session.NoVisitor
+	httpsite.NoVisitor
 	// Set before the goroutine starts.
 	site       *Site
 	loop       session.Loop
@@ -31,8 +32,8 @@ type call struct {
 	backendErr error       // see BackendFailed; the loop reads it with the last part
 
 	// Owned by the loop.
-	visit   session.Visit // nil once it is over
-	pending *part         // that waits for the client to read; nil for none
+	visit   httpsite.Visit // nil once it is over
+	pending *part          // that waits for the client to read; nil for none
 }
 
 // A part is what the goroutine hands to the loop in one step.
@@ -63,7 +64,7 @@ type head struct {
 	duplex    bool  // the handler reads the request body while it responds
 }
 
-func newCall(s *Site, v session.Visit) *call {
+func newCall(s *Site, v httpsite.Visit) *call {
 	return &call{
 		site: s, loop: v.Worker().Loop, visit: v,
 		gone: make(chan struct{}), halfClosed: make(chan struct{}), written: make(chan struct{}, 1),
@@ -154,7 +155,7 @@ func ReasonPhrase(status int) string {
 	return fmt.Sprint("status code ", status)
 }
 
-// Drained implements [session.Visitor]: it writes as much of the pending part as the client has room for.
+// Drained implements [httpsite.Visitor]: it writes as much of the pending part as the client has room for.
 func (c *call) Drained() {
 	v, p := c.visit, c.pending
 	if p == nil {
@@ -187,14 +188,14 @@ func (c *call) Drained() {
 	}
 }
 
-// Content implements [session.Visitor].
+// Content implements [httpsite.Visitor].
 func (c *call) Content(p []byte, whole bool) {
 	if c.body != nil && c.body.add(p, whole) {
 		c.visit.Pause()
 	}
 }
 
-// HalfClosed implements [session.HalfCloser]. The client gets whatever the handler still writes.
+// HalfClosed implements [httpsite.HalfCloser]. The client gets whatever the handler still writes.
 func (c *call) HalfClosed() {
 	close(c.halfClosed)
 	if !c.site.options.HalfClose {
@@ -202,10 +203,10 @@ func (c *call) HalfClosed() {
 	}
 }
 
-// IsWaiting implements [session.Visitor].
+// IsWaiting implements [httpsite.Visitor].
 func (c *call) IsWaiting() bool { return c.site.options.Forwards && !c.forwarding.Load() }
 
-// Left implements [session.Visitor].
+// Left implements [httpsite.Visitor].
 func (c *call) Left() {
 	if c.pending != nil {
 		c.pending.discard()
@@ -216,7 +217,7 @@ func (c *call) Left() {
 }
 
 // post runs fn on the loop, unless the visit is over by then.
-func (c *call) post(fn func(session.Visit)) {
+func (c *call) post(fn func(httpsite.Visit)) {
 	c.loop.Post(func() {
 		if c.visit != nil {
 			fn(c.visit)

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"net/http"
 
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // Preview runs h on the caller's goroutine, and returns the head of its response to the request of v. Both bodies are omitted.
-func Preview(h http.Handler, v session.Visit) (status int, header http.Header) {
+func Preview(h http.Handler, v httpsite.Visit) (status int, header http.Header) {
 	s := New(h, Options{})
 	c, w := newCall(s, v), &headRecorder{header: make(http.Header)}
 	r := s.requestOf(c, v)

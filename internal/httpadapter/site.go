@@ -20,6 +20,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
@@ -40,7 +41,7 @@ type Options struct {
 	NoClient bool
 }
 
-// A Site is the [session.Site] of a handler.
+// A Site is the [httpsite.Site] of a handler.
 type Site struct {
 	handler http.Handler
 	options Options
@@ -56,11 +57,13 @@ func New(h http.Handler, o Options) *Site {
 	return s
 }
 
-// Visit implements [session.Site].
-func (s *Site) Visit(v session.Visit) session.Visitor { return s.VisitWithLayout(v, s.options.Layout) }
+// Visit implements [httpsite.Site].
+func (s *Site) Visit(v httpsite.Visit) httpsite.Visitor {
+	return s.VisitWithLayout(v, s.options.Layout)
+}
 
 // VisitWithLayout is Visit for a response whose layout is not that of the options.
-func (s *Site) VisitWithLayout(v session.Visit, layout http1.Layout) session.Visitor {
+func (s *Site) VisitWithLayout(v httpsite.Visit, layout http1.Layout) httpsite.Visitor {
 	c := newCall(s, v)
 	c.layout = layout
 	if !s.options.NoClient {
@@ -71,7 +74,7 @@ func (s *Site) VisitWithLayout(v session.Visit, layout http1.Layout) session.Vis
 }
 
 // requestOf copies the request of v for the goroutine.
-func (s *Site) requestOf(c *call, v session.Visit) *http.Request {
+func (s *Site) requestOf(c *call, v httpsite.Visit) *http.Request {
 	req := v.Request()
 	head := req.Head
 	r := &http.Request{

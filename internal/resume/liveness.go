@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
 // This file has the signs of life of a [Socket], in both directions.
@@ -20,16 +21,16 @@ const (
 	never time.Duration = math.MaxInt64
 )
 
-// ReportProgress implements [session.LinkReceiver].
+// ReportProgress implements [websocket.LinkReceiver].
 func (l *socketLink) ReportProgress(next int64) {
 	s := (*Socket)(l)
 	s.owed = 0
-	s.sendControl(session.AppendAnnounced(appendNumber(appendSecretTag(s.table.scratch[:0], letterAck, &s.secret), s.taken), next))
+	s.sendControl(websocket.AppendAnnounced(appendNumber(appendSecretTag(s.table.scratch[:0], letterAck, &s.secret), s.taken), next))
 }
 
-// SilenceLimits implements [session.LinkReceiver]. The grace period of a silent client runs while its link stays in use,
+// SilenceLimits implements [websocket.LinkReceiver]. The grace period of a silent client runs while its link stays in use,
 // so any byte ends it.
-func (l *socketLink) SilenceLimits(link *session.WebSocket) (ping, limit time.Duration) {
+func (l *socketLink) SilenceLimits(link *websocket.Conn) (ping, limit time.Duration) {
 	s := (*Socket)(l)
 	ping, limit = s.options.Silence*3/4, s.options.Silence+s.options.Grace
 	switch {
@@ -62,7 +63,7 @@ func (s *Socket) isReading() bool {
 	return session.IsBehind(s.Connection()) || isHeard && s.State == session.StateClosing && s.acked+1 < s.out.Count()
 }
 
-// ClientGone implements [session.LinkReceiver].
+// ClientGone implements [websocket.LinkReceiver].
 func (l *socketLink) ClientGone() { expire((*Socket)(l)) }
 
 // appendSilence appends to a prompt for how many milliseconds the present link has been silent, or a long time if there

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -24,7 +25,7 @@ type pingingPair struct {
 	pinger
 }
 
-func (p pingingPair) PingPeer(session.Channel) *session.WebSocket { return p.socket.Link() }
+func (p pingingPair) PingPeer(session.Channel) session.Channel { return p.socket }
 
 func (w *wire) sayControl(op wsproto.Opcode, payload string) {
 	w.Handler.Data(wsproto.AppendMaskedFrame(nil, op, []byte(payload), [4]byte{}))
@@ -35,7 +36,7 @@ func pingedClient(t *testing.T, silence time.Duration) (p *peer, backend *wire, 
 	o := newOwner(t)
 	o.options.Silence, o.route.Options.ForwardControl = silence, true
 	p, backend = o.begin(), newWire()
-	o.w.Accept(backend.Conn, &session.Route{Service: pinger{socket: p.socket}, Options: o.route.Options}, new(session.Upgrade))
+	websocket.Accept(o.w, backend.Conn, &session.Route{Service: pinger{socket: p.socket}, Options: o.route.Options}, new(session.Upgrade))
 	return p, backend, func(want string) {
 		t.Helper()
 		if got := strings.Join(backend.read(backend.Out.Len()), " "); got != want {

@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/sse"
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // A Reader is what a request shows of how its client treats event IDs. The values are part of the upgrade snapshot.
@@ -104,7 +105,7 @@ func acceptsEvents(head *http1.Request) (accepts bool) {
 
 // Apply puts the terms into effect for the stream of which [Table.BeginStream] has returned link, once the head of the
 // response has been sent.
-func (t *Terms) Apply(link session.Visitor) {
+func (t *Terms) Apply(link httpsite.Visitor) {
 	s := (*Stream)(link.(*streamLink))
 	s.Bind(t.Credentials)
 	s.bindMCPSession(t.MCPSession)

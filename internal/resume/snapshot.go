@@ -10,6 +10,8 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/replay"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -77,7 +79,7 @@ func (k *CoreSnapshot) restoreWait(s Session, kind waitKind, d time.Duration) {
 // A SocketSnapshot is a [Socket].
 type SocketSnapshot struct {
 	Core     CoreSnapshot
-	Link     *session.KeptWebSocket // nil if the client is absent
+	Link     *websocket.KeptWebSocket // nil if the client is absent
 	Receiver any
 	Protocol string
 	Mover    string
@@ -95,7 +97,7 @@ type SocketSnapshot struct {
 
 // Keep implements [session.Conversation].
 func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
-	if !session.Reads(p, snapshotVersion) || s.is(deflated) && !session.Reads(p, session.DeflateSnapshot) {
+	if !session.Reads(p, snapshotVersion) || s.is(deflated) && !session.Reads(p, websocket.DeflateSnapshot) {
 		return nil, false
 	}
 	k := &SocketSnapshot{
@@ -108,7 +110,7 @@ func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
 	}
 	if s.link != nil {
 		if link, ok := s.link.Keep(p); ok {
-			k.Link = link.(*session.KeptWebSocket)
+			k.Link = link.(*websocket.KeptWebSocket)
 		}
 	}
 	if _, isReleased := s.recv.(session.Discard); isReleased {
@@ -169,7 +171,7 @@ func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session
 type StreamSnapshot struct {
 	Core   CoreSnapshot
 	Visit  any // of the client's request; nil if the client is absent
-	Source any // a [session.KeptVisitor]; nil if the response has ended
+	Source any // a [httpsite.KeptVisitor]; nil if the response has ended
 	Header string
 
 	History         replay.Snapshot
@@ -200,7 +202,7 @@ func (s *Stream) Keep(p session.Passage) (_ any, ok bool) {
 	if s.source == nil {
 		return k, true
 	}
-	source, ok := s.source.(session.Keeper)
+	source, ok := s.source.(httpsite.Keeper)
 	if ok {
 		k.Source, ok = source.Keep(p)
 	}
@@ -250,8 +252,8 @@ func (t *Table) Lingering(p session.Passage) iter.Seq2[*session.Kept, *session.R
 // RestoreStream continues a stream as a conversation of r, whose site is given. restoreVisit continues k.Visit for a
 // visitor, and returns nil if the connection is not there.
 func (t *Table) RestoreStream(
-	k *StreamSnapshot, about *session.Kept, r *session.Route, site session.Site, current *Options, p session.Passage,
-	restoreVisit func(session.Visitor) ClientVisit,
+	k *StreamSnapshot, about *session.Kept, r *session.Route, site httpsite.Site, current *Options, p session.Passage,
+	restoreVisit func(httpsite.Visitor) ClientVisit,
 ) *Stream {
 	s := &Stream{
 		header: unique.Make(k.Header), history: k.History.RestoreHistory(), end: k.End, parser: k.Parser,
@@ -289,7 +291,7 @@ func (t *Table) RestoreStream(
 	}
 	s.charge(s.history.Cap())
 	s.scheduleSweep()
-	if source, ok := k.Source.(session.KeptVisitor); ok {
+	if source, ok := k.Source.(httpsite.KeptVisitor); ok {
 		if s.source = source.Continue(s.Body(), site, p); s.source == nil {
 			r.Lost.Add(1)
 			s.finish(broken)

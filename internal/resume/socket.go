@@ -6,6 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/replay"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -16,7 +17,7 @@ import (
 //	  └──the client's E, Revoke, a fault──▶ ended ──Close frame, or the grace period──▶ forgotten
 type Socket struct {
 	core
-	link     *session.WebSocket // nil while the client is absent
+	link     *websocket.Conn // nil while the client is absent
 	recv     session.Receiver
 	protocol unique.Handle[string]
 
@@ -63,7 +64,7 @@ func (t *Table) AcceptSocket(conn session.Transport, route *session.Route, o *Op
 	t.add(s, o)
 	t.w.Add(s, route, session.WebSockets)
 	t.w.Arrives(s, u)
-	link := t.w.AcceptLink(conn, route, u.LinkDeflate, (*socketLink)(s))
+	link := websocket.AcceptLink(t.w, conn, route, u.LinkDeflate, (*socketLink)(s))
 	s.link = link
 	link.ReassignLink(s)
 	link.SetProgress(u.Progress)
@@ -90,7 +91,13 @@ func (s *Socket) HasBacklog() bool {
 func (s *Socket) IsWaiting() bool          { return s.recv.IsWaiting() }
 func (s *Socket) Detach(wsproto.Code) bool { return false }
 func (s *Socket) Follows() bool            { return false }
-func (s *Socket) Link() *session.WebSocket { return s.link }
+
+func (s *Socket) Link() session.Channel {
+	if s.link == nil {
+		return nil
+	}
+	return s.link
+}
 
 func (s *Socket) Describe(a *session.About) {
 	s.core.Describe(a)
@@ -122,7 +129,7 @@ func (s *Socket) Abort() {
 // Revoke implements [session.Conversation]. A pair goes on to the end of the frame under way, so that the X can follow.
 func (s *Socket) Revoke(code wsproto.Code, reason string) {
 	session.DropHeld(s.recv)
-	if s.link == nil || !session.IsInFrame(s.link) || s.State != session.StateOpen || s.awaitsLastReplies() || s.recv.Pair() == nil {
+	if s.link == nil || !websocket.IsInFrame(s.link) || s.State != session.StateOpen || s.awaitsLastReplies() || s.recv.Pair() == nil {
 		s.terminate(code, reason)
 	} else {
 		s.Loses()

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A socketLink is a [Socket] as the receiver of its present connection.
 type socketLink Socket
 
-// Frame implements [session.LinkReceiver].
+// Frame implements [websocket.LinkReceiver].
 func (l *socketLink) Frame(_ session.Channel, f *wsproto.Frame) {
 	s := (*Socket)(l)
 	if s.State == session.StateEnded || s.is(revoked) || s.isEndAcknowledged() { // the last stands for a Close frame
@@ -46,7 +47,7 @@ func (l *socketLink) Frame(_ session.Channel, f *wsproto.Frame) {
 
 var errControl = &wsproto.CloseError{Code: wsproto.CodeProtocolError, Err: errors.New("malformed control message")}
 
-// Drained implements [session.LinkReceiver].
+// Drained implements [websocket.LinkReceiver].
 func (l *socketLink) Drained(session.Channel) {
 	s := (*Socket)(l)
 	if s.State != session.StateEnded && !s.is(linkMidway) && (s.owed > 0 || s.is(ackOnDrain)) {
@@ -77,7 +78,7 @@ func (*socketLink) Pair() session.Pair               { return nil }
 func (*socketLink) IsWaiting() bool                  { return false }
 func (*socketLink) Keep(session.Passage) (any, bool) { return nil, false }
 
-// Closed implements [session.LinkReceiver]. Any other Close frame ends no session, because proxies invent them.
+// Closed implements [websocket.LinkReceiver]. Any other Close frame ends no session, because proxies invent them.
 func (l *socketLink) Closed(session.Channel, wsproto.Code, []byte) {
 	s := (*Socket)(l)
 	if s.dropLink(); s.State == session.StateEnded && !s.is(revoked) { // the client knows, unless a kick has hit its relay too
@@ -87,10 +88,10 @@ func (l *socketLink) Closed(session.Channel, wsproto.Code, []byte) {
 	}
 }
 
-// ReportFault implements [session.LinkReceiver]. To the client, a Close frame alone ends only the connection.
+// ReportFault implements [websocket.LinkReceiver]. To the client, a Close frame alone ends only the connection.
 func (l *socketLink) ReportFault(code wsproto.Code) { (*Socket)(l).sendLost(code, "") }
 
-// Failed implements [session.LinkReceiver]. A client that has broken the protocol or a limit would do so again.
+// Failed implements [websocket.LinkReceiver]. A client that has broken the protocol or a limit would do so again.
 func (l *socketLink) Failed(_ session.Channel, err error) {
 	s := (*Socket)(l)
 	s.dropLink()
@@ -102,9 +103,9 @@ func (l *socketLink) Failed(_ session.Channel, err error) {
 }
 
 // dropLink fences the present connection: nothing that arrives on it counts any more. It returns that connection.
-func (s *Socket) dropLink() *session.WebSocket {
+func (s *Socket) dropLink() *websocket.Conn {
 	link := s.link
-	link.SetLinkReceiver(session.Discard{})
+	link.SetLinkReceiver(websocket.DiscardLink{})
 	s.forgetLink()
 	return link
 }
@@ -130,9 +131,9 @@ const proofTimeout = 5 * time.Second
 
 // A candidate is the connection of a return until its first message. The session knows nothing of it.
 type candidate struct {
-	session.Discard
+	websocket.DiscardLink
 	socket *Socket
-	link   *session.WebSocket
+	link   *websocket.Conn
 	word   []byte
 	mover  string
 	stop   func() // of the timer
@@ -145,7 +146,7 @@ type candidate struct {
 func (s *Socket) Return(conn session.Transport, route *session.Route, r *Request, u *session.Upgrade) session.Handler {
 	w := s.Worker()
 	c := &candidate{socket: s, word: append([]byte(nil), r.Word...), mover: u.Mover, deflates: u.LinkDeflate}
-	c.link = w.AcceptLink(conn, route, u.LinkDeflate, c)
+	c.link = websocket.AcceptLink(w, conn, route, u.LinkDeflate, c)
 	c.stop = w.Loop.After(proofTimeout, c.link.Abort)
 	prompt := appendWordTag(nil, letterPrompt, c.word)
 	if c.link.SetProgress(u.Progress); u.Progress {
@@ -155,10 +156,10 @@ func (s *Socket) Return(conn session.Transport, route *session.Route, r *Request
 	return c.link.HandlerFor(c.link)
 }
 
-// Frame implements [session.LinkReceiver].
+// Frame implements [websocket.LinkReceiver].
 func (c *candidate) Frame(_ session.Channel, f *wsproto.Frame) {
 	c.stop()
-	c.link.SetLinkReceiver(session.Discard{})
+	c.link.SetLinkReceiver(websocket.DiscardLink{})
 	s := c.socket
 	proof, ok := s.controlIn(f)
 	attempt, count, hasCounts := proof.counts()
@@ -190,10 +191,10 @@ func (c *candidate) refuse(why Result, code wsproto.Code) {
 	c.link.Close(frameCode(code), "")
 }
 
-// Closed implements [session.LinkReceiver].
+// Closed implements [websocket.LinkReceiver].
 func (c *candidate) Closed(session.Channel, wsproto.Code, []byte) { c.stop() }
 
-// Failed implements [session.LinkReceiver].
+// Failed implements [websocket.LinkReceiver].
 func (c *candidate) Failed(session.Channel, error) { c.stop() }
 
 // attach continues the session on the connection of c, whose client has count messages.

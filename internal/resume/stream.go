@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/replay"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -20,9 +21,9 @@ import (
 // acknowledged it (streamack.go). While the client is absent nothing is dropped, and a full window pauses the backend.
 type Stream struct {
 	core
-	source  session.Visitor // nil once the response has ended
-	link    ClientVisit     // nil while the client is absent
-	target  session.Target  // of the first request; empty after an upgrade, when the worker has it
+	source  httpsite.Visitor // nil once the response has ended
+	link    ClientVisit      // nil while the client is absent
+	target  session.Target   // of the first request; empty after an upgrade, when the worker has it
 	header  unique.Handle[string]
 	history replay.History // a message for each event, or for each write if the client counts bytes
 	end     uint64         // the position of a client that has everything so far
@@ -80,7 +81,7 @@ func IsResumable(status int, fields []http1.Field) bool {
 // BeginStream takes over a response with these fields from source, and the place of v among the conversations.
 // countsBytes says that the client has asked by [BeginBytes], and until is the end of its login, or zero. The caller gives v the returned visitor, and responds
 // with the returned fields.
-func (t *Table) BeginStream(v ClientVisit, source session.Divertible, o *Options, countsBytes bool, fields []http1.Field, until time.Time) (session.Visitor, []http1.Field) {
+func (t *Table) BeginStream(v ClientVisit, source httpsite.Divertible, o *Options, countsBytes bool, fields []http1.Field, until time.Time) (httpsite.Visitor, []http1.Field) {
 	fields = relabelGzip(fields)
 	s := &Stream{source: source, link: v, target: v.TakeTarget(), header: repeatedHeader(fields)}
 	fields = forbidCaching(fields)
@@ -107,11 +108,11 @@ func (s *Stream) expireAt(at time.Time) {
 }
 
 // Body returns the visit to which the site writes the rest of the response.
-func (s *Stream) Body() session.Visit { return streamBody{stream: s} }
+func (s *Stream) Body() httpsite.Visit { return streamBody{stream: s} }
 
 // A streamBody is a [Stream] as its site sees it.
 type streamBody struct {
-	session.Responded
+	httpsite.Responded
 	stream *Stream
 }
 

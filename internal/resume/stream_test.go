@@ -12,26 +12,27 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
-// A stub yields to the methods of [session.Responded].
+// A stub yields to the methods of [httpsite.Responded].
 type stub struct{ sessiontest.Stub }
 
 // A visit is a request of the client.
 type visit struct {
-	session.Responded
+	httpsite.Responded
 	stub
-	visitor session.Visitor
+	visitor httpsite.Visitor
 	fields  []http1.Field
 	body    bytes.Buffer
 	end     string // "complete" or "cut"
 }
 
 func (v *visit) Write(p []byte)                                  { v.body.Write(p) }
-func (v *visit) SetVisitor(other session.Visitor)                { v.visitor = other }
+func (v *visit) SetVisitor(other httpsite.Visitor)               { v.visitor = other }
 func (v *visit) TakeTarget() session.Target                      { return "" }
 func (v *visit) Over() bool                                      { return false }
 func (v *visit) End()                                            { v.end = "complete" }
@@ -42,12 +43,12 @@ func (v *visit) RespondUnsized(_ int, _ []byte, f []http1.Field) { v.fields = f 
 
 // A source is the site's side of a stream.
 type source struct {
-	session.NoVisitor
-	to                    session.Visit
+	httpsite.NoVisitor
+	to                    httpsite.Visit
 	isPaused, isCancelled bool
 }
 
-func (s *source) Divert(to session.Visit)          { s.to = to }
+func (s *source) Divert(to httpsite.Visit)         { s.to = to }
 func (s *source) Drained()                         { s.isPaused = false }
 func (s *source) Left()                            { s.isCancelled = true }
 func (s *source) Keep(session.Passage) (any, bool) { return &KeptSource{Some: true}, true }
@@ -58,13 +59,13 @@ func (s *source) write(text string) {
 }
 
 // Visit makes a source the site at which it is restored.
-func (s *source) Visit(session.Visit) session.Visitor { return s }
+func (s *source) Visit(httpsite.Visit) httpsite.Visitor { return s }
 
 type KeptSource struct{ Some bool }
 
 func init() { columns.Register("test source", new(KeptSource)) }
 
-func (*KeptSource) Continue(v session.Visit, at session.Site, _ session.Passage) session.Visitor {
+func (*KeptSource) Continue(v httpsite.Visit, at httpsite.Site, _ session.Passage) httpsite.Visitor {
 	at.(*source).to = v
 	return at.(*source)
 }

@@ -9,12 +9,13 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/replay"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A ClientVisit is a request of the client of a [Stream].
 type ClientVisit interface {
-	session.Visit
+	httpsite.Visit
 	session.Conversation
 	// TakeTarget returns the target of the request, which the visit then forgets.
 	TakeTarget() session.Target
@@ -22,23 +23,23 @@ type ClientVisit interface {
 	RespondUnsized(status int, reason []byte, fields []http1.Field)
 }
 
-// A streamLink is a [Stream] as the [session.Visitor] of the request that it writes to. A displaced request cannot reach
+// A streamLink is a [Stream] as the [httpsite.Visitor] of the request that it writes to. A displaced request cannot reach
 // it, because a visit that has been cut never calls its visitor.
 type streamLink Stream
 
-// Content implements [session.Visitor]. A return may repeat the body of the first request, which nobody needs.
+// Content implements [httpsite.Visitor]. A return may repeat the body of the first request, which nobody needs.
 func (l *streamLink) Content([]byte, bool)           {}
 func (l *streamLink) Abandoned(session.Conversation) {}
 func (l *streamLink) IsWaiting() bool                { return false }
 
-// Drained implements [session.Visitor].
+// Drained implements [httpsite.Visitor].
 func (l *streamLink) Drained() {
 	if l.link != nil {
 		(*Stream)(l).resumeSource()
 	}
 }
 
-// Left implements [session.Visitor].
+// Left implements [httpsite.Visitor].
 func (l *streamLink) Left() {
 	s := (*Stream)(l)
 	if s.link == nil {
@@ -117,7 +118,7 @@ func (s *Stream) Cancel() { s.discard(session.ByClient) }
 
 // Return continues the response for the verified request r, which displaces the client's last one. It returns the visitor
 // of v.
-func (s *Stream) Return(v ClientVisit, r *Request) session.Visitor {
+func (s *Stream) Return(v ClientVisit, r *Request) httpsite.Visitor {
 	if s.link != nil {
 		s.dropLink().Cut()
 	}
@@ -133,7 +134,7 @@ type returnLink struct {
 	position uint64 // from which the response continues
 }
 
-// Content implements [session.Visitor]. The call says that the visit is ready for its response.
+// Content implements [httpsite.Visitor]. The call says that the visit is ready for its response.
 func (l *returnLink) Content([]byte, bool) {
 	l.link.SetVisitor(l.streamLink)
 	(*Stream)(l.streamLink).replayFrom(l.position)

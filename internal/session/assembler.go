@@ -24,13 +24,13 @@ func (a *Assembler) Add(f *wsproto.Frame) (payload []byte, op wsproto.Opcode, ok
 	if a.held == nil && f.Whole() && f.Fin {
 		return f.Data, a.op, true
 	}
-	a.held = appendChunk(a.held, f)
+	a.held = AppendChunk(a.held, f)
 	return a.held.B, a.op, f.Last()
 }
 
-// appendChunk appends the data of f to b, which may be nil. It makes room for the rest of the frame too, so that the data
+// AppendChunk appends the data of f to b, which may be nil. It makes room for the rest of the frame too, so that the data
 // need not move again, but for no more than has arrived: a header alone must not cost memory.
-func appendChunk(b *buffers.Buffer, f *wsproto.Frame) *buffers.Buffer {
+func AppendChunk(b *buffers.Buffer, f *wsproto.Frame) *buffers.Buffer {
 	arrived := f.Off + int64(len(f.Data))
 	b = buffers.Grow(b, len(f.Data)+int(min(f.Len-arrived, arrived)))
 	b.B = append(b.B, f.Data...)

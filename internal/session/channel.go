@@ -33,7 +33,7 @@ type Channel interface {
 	// Follows reports whether the client has opted in to [Positions].
 	Follows() bool
 	// Link returns the WebSocket that carries the session's pings at the moment, or nil.
-	Link() *WebSocket
+	Link() Channel
 	// Worker is the loop's worker, for dialling and timers.
 	Worker() *Worker
 }

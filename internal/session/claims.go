@@ -71,7 +71,7 @@ func Recount(c Conversation, user string) {
 	e := c.entry()
 	w, limits := e.Worker(), e.Route().Options.Clients
 	owners := w.limits.owners[e]
-	if limits == nil && len(owners) == 0 || e.index < 0 || e.isTold() {
+	if limits == nil && len(owners) == 0 || e.index < 0 || e.IsReported() {
 		e.ReleaseLimits()
 		return
 	}

@@ -2,16 +2,22 @@ package session
 
 import "time"
 
-// This file has the one rule for how long a peer may take to answer a Close frame; the package documentation states it.
+// This file has the one rule for how long a peer may take to answer a close. Every kind of session leaves that to a [CloseClock].
+//
+// A close waits only for something that is undelivered. A peer has the close timeout, plus the [Workload] that it may have
+// left of what it was sent. That time starts anew while its host is still receiving, while we do not read from it, during
+// a long message of its own, and with each reply. Whatever else it sends gains it nothing, unless it is a client whose upload
+// is being delivered. A peer that was sent no message has nothing to confirm, so neither the other end nor a shutdown
+// waits for its timeout.
 
 const (
-	// maxReadTime is how long a peer may take beyond the close timeout if it is silent, or if nobody waits for its answer.
-	maxReadTime = 30 * time.Second
-	// maxHeldTime is how long pauses and replies may prolong a closing handshake, since a peer can cause both.
-	maxHeldTime = 10 * time.Minute
-	// maxUnderWay is the number of bytes that can be ahead of a peer's answer: what the buffers of two kernels hold.
+	// MaxReadTime is how long a peer may take beyond the close timeout if it is silent, or if nobody waits for its answer.
+	MaxReadTime = 30 * time.Second
+	// MaxHeldTime is how long pauses and replies may prolong a closing handshake, since a peer can cause both.
+	MaxHeldTime = 10 * time.Minute
+	// MaxUnderWay is the number of bytes that can be ahead of a peer's answer: what the buffers of two kernels hold.
 	// A peer that sends more has not noticed the Close frame, so neither our pauses nor a long message delay its answer.
-	maxUnderWay = 16 << 20
+	MaxUnderWay = 16 << 20
 
 	looksPerCloseTimeout = 5
 	// earlyAnswerTime is how long an end with nothing to confirm waits for the answer of the other.
@@ -94,8 +100,8 @@ func (c *CloseClock) Start(w *Worker, p *ClosingPeer) {
 // Interval returns the time from Start or Look to the next look.
 func (c *CloseClock) Interval() time.Duration { return c.interval }
 
-// workloadAtStart starts a clock that an upgrade has brought.
-func (c *CloseClock) workloadAtStart(w *Worker, p *ClosingPeer) Workload {
+// WorkloadAtStart starts a clock that an upgrade has brought.
+func (c *CloseClock) WorkloadAtStart(w *Worker, p *ClosingPeer) Workload {
 	if !c.isSet {
 		c.Start(w, p)
 	}
@@ -151,9 +157,9 @@ func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
 	wasPaused, wasReceiving := c.wasPaused, c.wasReceiving
 	c.wasPaused, c.wasReceiving = p.isPaused(), p.AwaitsReceipt || p.Transport != nil && !p.Sent.IsEmpty() && p.Transport.Sending()
 	if c.wasReceiving { // it is behind, however long ago the bytes were sent
-		c.workload.Reading = max(c.workload.Reading, min(p.Side.workloadOf(p.Sent.Volume()).Reading, maxReadTime))
+		c.workload.Reading = max(c.workload.Reading, min(p.Side.WorkloadOf(p.Sent.Volume()).Reading, MaxReadTime))
 	}
-	pausesCount := DurationOf(now-c.began) < maxHeldTime && c.bytesSinceStart(p) <= maxUnderWay
+	pausesCount := DurationOf(now-c.began) < MaxHeldTime && c.bytesSinceStart(p) <= MaxUnderWay
 	return c.wasReceiving || wasReceiving || (c.wasPaused || wasPaused) && pausesCount
 }
 
@@ -172,7 +178,7 @@ func (c *CloseClock) isWorking(p *ClosingPeer) bool {
 	case p.Received.Messages != c.last.Messages:
 		return p.Received.Messages-c.first.Messages <= p.mostReplies()
 	}
-	return p.IsInMessage && p.Received.Bytes != c.last.Bytes && c.bytesSinceStart(p) <= maxUnderWay
+	return p.IsInMessage && p.Received.Bytes != c.last.Bytes && c.bytesSinceStart(p) <= MaxUnderWay
 }
 
 func (c *CloseClock) hasExpired(w *Worker, p *ClosingPeer, isAwaited bool) bool {
@@ -182,25 +188,31 @@ func (c *CloseClock) hasExpired(w *Worker, p *ClosingPeer, isAwaited bool) bool 
 	switch {
 	case beyondTimeout(c.advanced) >= c.extraTime(p, isAwaited, isSilent):
 		return true
-	case !isAwaited || DurationOf(now-c.began) >= maxHeldTime:
-		return beyondTimeout(c.held) >= maxReadTime
+	case !isAwaited || DurationOf(now-c.began) >= MaxHeldTime:
+		return beyondTimeout(c.held) >= MaxReadTime
 	}
-	return isSilent && beyondTimeout(c.advanced) >= maxReadTime
+	return isSilent && beyondTimeout(c.advanced) >= MaxReadTime
 }
 
 // extraTime returns how long the peer may take beyond the close timeout without being seen working.
 func (c *CloseClock) extraTime(p *ClosingPeer, isAwaited, isSilent bool) time.Duration {
 	switch {
 	case p.IsInFrame:
-		return maxReadTime
+		return MaxReadTime
 	case isAwaited:
 	case !isSilent && !p.IsIgnored: // its answer may be behind an upload
-		return c.workload.sum() + byteTime(c.bytesSinceStart(p))
+		return c.workload.Total() + byteTime(c.bytesSinceStart(p))
 	case !isSilent:
 	case c.wasAwaited: // the other end has given up, and a direct connection would be closed
 		return 0
 	case p.Side == ClientSide: // it needs no connection to handle what it has read
 		return c.workload.Reading
 	}
-	return c.workload.sum()
+	return c.workload.Total()
 }
+
+// MaxDiscarded is the number of bytes that a peer may send once nobody wants them: what was under way.
+const MaxDiscarded = 4 << 20
+
+// MinBacklogRead is the size of a read from which more small messages are likely to wait behind it.
+const MinBacklogRead = 1 << 10

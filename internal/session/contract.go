@@ -15,7 +15,7 @@ type Conversation interface {
 	RemoteAddr() netip.AddrPort
 	// Connection returns the peer's connection, or nil while it has none.
 	Connection() Transport
-	// Served returns the service's state for the session: its [Pair], its [Visitor], or nil.
+	// Served returns the service's state for the session: its [Pair], its httpsite.Visitor, or nil.
 	Served() any
 	// Describe adds what only this kind knows to a.
 	Describe(a *About)
@@ -87,7 +87,7 @@ func IsBehind(t Transport) bool {
 	return isBehind
 }
 
-// entryOf returns the entry of a client that is a [Conversation], and nil for any other [Requester] or for nil.
+// entryOf returns the entry of a client that is a [Conversation], and nil for any other httpsite.Requester or for nil.
 func entryOf(client any) *Entry {
 	if c, ok := client.(Conversation); ok {
 		return c.entry()

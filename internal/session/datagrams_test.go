@@ -1,4 +1,4 @@
-package session
+package session_test
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -23,7 +25,7 @@ func streamOf(datagrams ...string) (stream []byte) {
 func cutInPieces(pieces ...[]byte) (datagrams []string, rest []byte) {
 	for _, piece := range pieces {
 		piece = bytes.Clone(piece)
-		rest = CutDatagrams(rest, piece, func(d []byte) { datagrams = append(datagrams, string(d)) })
+		rest = session.CutDatagrams(rest, piece, func(d []byte) { datagrams = append(datagrams, string(d)) })
 		clear(piece)
 	}
 	return datagrams, rest
@@ -60,51 +62,59 @@ func FuzzCutDatagrams(f *testing.F) {
 
 // Datagrams keep their bounds on a stream, also an empty one.
 func TestDatagramStreamEchoes(t *testing.T) {
-	w, _ := newTestWorker()
-	c := new(tape)
-	c.handler = w.AcceptDatagramStream(&Request{Client: c}, &Route{Service: new(echoService)}, new(clientlimit.Claim))
-	longest := strings.Repeat("x", MaxDatagram)
+	w, _ := sessiontest.NewWorker()
+	c := new(sessiontest.Tape)
+	c.Handler = w.AcceptDatagramStream(&session.Request{Client: c}, &session.Route{Service: echo{}}, new(clientlimit.Claim))
+	longest := strings.Repeat("x", session.MaxDatagram)
 	for piece := range slices.Chunk(streamOf("one", "", longest, "two"), 1000) {
-		c.data(piece)
+		c.Data(piece)
 	}
-	if got, rest := cutInPieces(c.take()); !slices.Equal(got, []string{"one", "", longest, "two"}) || rest != nil {
+	if got, rest := cutInPieces(c.Take()); !slices.Equal(got, []string{"one", "", longest, "two"}) || rest != nil {
 		t.Errorf("%.9q, rest %.9q", got, rest)
 	}
-	if c.handler.Closed(nil); w.Count() != 0 {
+	if c.Handler.Closed(nil); w.Count() != 0 {
 		t.Errorf("%d conversations are left", w.Count())
 	}
 }
 
 // A message whose length two bytes cannot tell leaves in several datagrams.
 func TestLongMessageOnADatagramStream(t *testing.T) {
-	w, l := newTestWorker()
-	s := DialStream(w, DialInfo{Path: datagramPath{framed: true}}, Discard{})
-	s.SendFrame(&wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: MaxDatagram + 100, Data: make([]byte, MaxDatagram+100)})
-	if got, rest := cutInPieces(l.dials[0].take()); len(got) == 0 || len(got[0]) != MaxDatagram || rest != nil {
+	w, l := sessiontest.NewWorker()
+	s := session.DialStream(w, session.DialInfo{Path: sessiontest.DatagramPath{Framed: true}}, session.Discard{})
+	s.SendFrame(&wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: session.MaxDatagram + 100, Data: make([]byte, session.MaxDatagram+100)})
+	if got, rest := cutInPieces(l.Dials[0].Take()); len(got) == 0 || len(got[0]) != session.MaxDatagram || rest != nil {
 		t.Errorf("%d datagrams, %d bytes more", len(got), len(rest))
 	}
 }
 
 // oneStream is a passage of one transport.
-type oneStream struct{ t *tape }
+type oneStream struct{ t *sessiontest.Tape }
 
-func (p oneStream) Keep(t Transport) (int, bool)                 { return 0, t == p.t }
-func (p oneStream) Continue(_ int, open func(Transport) Handler) { p.t.handler = open(p.t) }
+func (p oneStream) Keep(t session.Transport) (int, bool) { return 0, t == p.t }
+func (p oneStream) Continue(_ int, open func(session.Transport) session.Handler) {
+	p.t.Handler = open(p.t)
+}
 
 // A reload may come in the middle of a datagram.
 func TestDatagramStreamGoesOn(t *testing.T) {
-	w, l := newTestWorker()
-	s := DialStream(w, DialInfo{Path: datagramPath{framed: true}}, new(echoService))
-	c := l.dials[0]
+	w, l := sessiontest.NewWorker()
+	s := session.DialStream(w, session.DialInfo{Path: sessiontest.DatagramPath{Framed: true}}, echo{})
+	c := l.Dials[0]
 	stream := streamOf("whole")
-	c.data(stream[:4])
+	c.Data(stream[:4])
 	kept, ok := s.Keep(oneStream{c})
 	if !ok {
 		t.Fatal("it cannot go on")
 	}
-	next := new(tape)
-	kept.(*KeptStream).ContinueDialed(w, new(echoService), oneStream{next})
-	if next.data(stream[4:]); !bytes.Equal(next.out.Bytes(), stream) {
-		t.Errorf("echo %q, want %q", next.out.Bytes(), stream)
+	next := new(sessiontest.Tape)
+	kept.(*session.KeptStream).ContinueDialed(w, nil, session.DialInfo{}, echo{}, oneStream{next})
+	if next.Data(stream[4:]); !bytes.Equal(next.Out.Bytes(), stream) {
+		t.Errorf("echo %q, want %q", next.Out.Bytes(), stream)
 	}
 }
+
+// echo sends each message back.
+type echo struct{ session.Discard }
+
+func (e echo) Open(session.Channel, *session.Request) session.Receiver { return e }
+func (echo) Frame(ch session.Channel, f *wsproto.Frame)                { ch.SendFrame(f) }

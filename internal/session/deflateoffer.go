@@ -33,21 +33,13 @@ func hashPath(target string) uint64 {
 	return maphash.String(pathSeed, path)
 }
 
-func (f *failedOffers) add(target string, now time.Time) {
+func (f *failedOffers) Add(target string, now time.Time) {
 	path := hashPath(target)
 	f[path%maxFailedOffers].Store(&failedOffer{path, now.Add(offerPause)})
 }
 
-func (f *failedOffers) has(target string, now time.Time) bool {
+func (f *failedOffers) Has(target string, now time.Time) bool {
 	path := hashPath(target)
 	failed := f[path%maxFailedOffers].Load()
 	return failed != nil && failed.path == path && now.Before(failed.until)
-}
-
-// redialWithoutDeflate repeats the handshake on a new connection. The receiver learns nothing of the first one.
-func (h handshake) redialWithoutDeflate() {
-	d := h.extra.dialed
-	d.shake.Deflate, d.hasFailedOffer = false, true
-	h.release()
-	h.again(*d.to, d.Dialing)
 }

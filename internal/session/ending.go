@@ -69,9 +69,9 @@ func (w *Worker) RecentlyClosed() []Closed {
 	return slices.Concat(l.recent[l.oldest:], l.recent[:l.oldest])
 }
 
-// note adds what is not known yet to the ending of a listed conversation.
-func (e *Entry) note(n Ending) {
-	if e.index < 0 || e.isTold() {
+// Note adds what is not known yet to the ending of a listed conversation.
+func (e *Entry) Note(n Ending) {
+	if e.index < 0 || e.IsReported() {
 		return
 	}
 	l := &e.Worker().endings
@@ -110,7 +110,7 @@ func (e *Entry) EndedBy(who Party, err error) {
 	if err != nil && e.Tally.Carrier != Requests && e.Worker().endBy(err) == BySlowness { // of either side
 		e.Loses()
 	}
-	if e.keepClient(); e.end != notEnded {
+	if e.SaveClientAddr(); e.end != notEnded {
 		return
 	}
 	n := Ending{By: who, Err: err}
@@ -119,19 +119,19 @@ func (e *Entry) EndedBy(who Party, err error) {
 			n.By = Gateway
 		}
 	}
-	e.note(n)
+	e.Note(n)
 }
 
-// BackendEnded is [Entry.EndedBy] for a service, whose client is a [Channel] or a [Visit], or nil.
+// BackendEnded is [Entry.EndedBy] for a service, whose client is a [Channel] or a httpsite.Visit, or nil.
 func BackendEnded(client any, err error) {
 	if c, ok := client.(interface{ EndedBy(Party, error) }); ok {
 		c.EndedBy(Backend, err)
 	}
 }
 
-// keepClient saves the client's address before its socket is closed, for [Worker.RecordEnd].
-func (e *Entry) keepClient() {
-	if e.index < 0 || e.isTold() {
+// SaveClientAddr saves the client's address before its socket is closed, for [Worker.RecordEnd].
+func (e *Entry) SaveClientAddr() {
+	if e.index < 0 || e.IsReported() {
 		return
 	}
 	if w := e.Worker(); !w.clients[e].IsValid() {

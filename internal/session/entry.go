@@ -33,7 +33,7 @@ const (
 	incomplete                   // see [Entry.Loses]
 )
 
-func (e *Entry) isTold() bool { return e.marks&told != 0 }
+func (e *Entry) IsReported() bool { return e.marks&told != 0 }
 
 func (e *Entry) entry() *Entry { return e }
 
@@ -70,44 +70,44 @@ const (
 type Volume struct{ Bytes, Messages uint64 }
 
 // Received counts a message, fragment or chunk from the client.
-func (e *Entry) Received(f *wsproto.Frame) { e.countIn(shapeOf(f), 1) }
+func (e *Entry) Received(f *wsproto.Frame) { e.CountIn(ShapeOf(f), 1) }
 
 // Sent counts a message, fragment or chunk for the client.
-func (e *Entry) Sent(f *wsproto.Frame) { e.countOut(shapeOf(f), 1) }
+func (e *Entry) Sent(f *wsproto.Frame) { e.CountOut(ShapeOf(f), 1) }
 
 // AddOut counts v for the conversation alone, and not in its [Tally].
-func (e *Entry) AddOut(v Volume) { e.Out.Add(e.Worker(), e.side(), v) }
+func (e *Entry) AddOut(v Volume) { e.Out.Add(e.Worker(), e.Side(), v) }
 
-// A shape is what of a frame is counted.
-type shape struct {
-	size int64 // of the frame; negative when no message begins with it
-	data int   // bytes that are there
-	op   wsproto.Opcode
+// A Shape is what of a frame is counted.
+type Shape struct {
+	Size   int64 // of the frame; negative when no message begins with it
+	Length int   // bytes that are there
+	Op     wsproto.Opcode
 }
 
-func shapeOf(f *wsproto.Frame) shape {
+func ShapeOf(f *wsproto.Frame) Shape {
 	if f.Off > 0 || f.Op == wsproto.OpContinuation {
-		return shape{-1, len(f.Data), f.Op}
+		return Shape{-1, len(f.Data), f.Op}
 	}
-	return shape{f.Len, len(f.Data), f.Op}
+	return Shape{f.Len, len(f.Data), f.Op}
 }
 
-// countIn and countOut count n frames.
-func (e *Entry) countIn(s shape, n uint64) {
+// CountIn and countOut count n frames.
+func (e *Entry) CountIn(s Shape, n uint64) {
 	v := e.Tally.In.count(s, n)
 	e.In.Bytes += v.Bytes
 	e.In.Messages += v.Messages
 }
 
-func (e *Entry) countOut(s shape, n uint64) { e.AddOut(e.Tally.Out.count(s, n)) }
+func (e *Entry) CountOut(s Shape, n uint64) { e.AddOut(e.Tally.Out.count(s, n)) }
 
 // count counts n frames, and returns their volume.
-func (t *Flow) count(s shape, n uint64) Volume {
-	v := Volume{Bytes: n * uint64(s.data)}
+func (t *Flow) count(s Shape, n uint64) Volume {
+	v := Volume{Bytes: n * uint64(s.Length)}
 	t.Bytes += v.Bytes
-	if s.size >= 0 {
+	if s.Size >= 0 {
 		v.Messages = n
-		t.Messages[s.op&1][sizeClass(s.size)] += n
+		t.Messages[s.Op&1][sizeClass(s.Size)] += n
 	}
 	return v
 }
@@ -142,7 +142,7 @@ func (e *Entry) endsWith(why End, cause error) {
 		return
 	}
 	if e.end = why; cause != nil {
-		e.note(Ending{Err: cause})
+		e.Note(Ending{Err: cause})
 	}
 	if why == BySlowness {
 		e.Loses()
@@ -201,9 +201,6 @@ func (w *Worker) endBy(err error) End {
 // Over counts the end of a conversation, which its service is told of now.
 func (w *Worker) Over(c Conversation, code wsproto.Code) {
 	e, t := c.entry(), c.entry().Tally
-	if r := &w.reply; r.ws != nil && &r.ws.Entry == e {
-		r.settle()
-	}
 	e.marks |= told
 	e.Resumes()
 	if t.Route == nil {
@@ -282,13 +279,13 @@ func (e *Entry) Resumes() {
 	}
 }
 
-// fills remembers that the peer at t has more to read than is good, until drains.
-func (e *Entry) fills(t Transport) bool {
+// NoteFull remembers that the peer at t has more to read than is good, until drains.
+func (e *Entry) NoteFull(t Transport) bool {
 	e.Worker().full[e] = t
 	return true
 }
 
-func (e *Entry) drains() {
+func (e *Entry) NoteDrained() {
 	if w := e.Worker(); len(w.full) > 0 {
 		delete(w.full, e)
 	}
@@ -315,7 +312,7 @@ type About struct {
 
 // About describes c, without its client. It reports false when c is over.
 func (w *Worker) About(c Conversation) (a About, open bool) {
-	if e := c.entry(); e.index < 0 || e.isTold() {
+	if e := c.entry(); e.index < 0 || e.IsReported() {
 		return a, false
 	}
 	return w.about(c), true
@@ -345,7 +342,7 @@ func NewID() uint32 { return ids.Add(1) & (1<<31 - 1) }
 
 // Uncount takes c off the list as if it had never been added. It does nothing if c is not listed.
 func (w *Worker) Uncount(c Conversation) {
-	if e := c.entry(); !e.isTold() {
+	if e := c.entry(); !e.IsReported() {
 		e.marks |= told
 		e.Tally.Opened--
 		w.Remove(c)

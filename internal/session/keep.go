@@ -42,11 +42,6 @@ func Reads(p Passage, version byte) bool {
 	return !canTell || next.Reads(version)
 }
 
-// A Keeper is a [Visitor] that can go on in the new process; see [Conversation].Keep.
-type Keeper interface {
-	Keep(p Passage) (kept any, ok bool)
-}
-
 // A Continuer is a [Service] whose conversations can go on in the new process.
 type Continuer interface {
 	// Continue is Open for a conversation that the old process has begun. kept is what its
@@ -58,7 +53,7 @@ type Continuer interface {
 // Keep describes c. It returns nil when c is over, and reports false when c cannot go on.
 func (w *Worker) Keep(c Conversation, p Passage) (k *Kept, ok bool) {
 	e := c.entry()
-	if e.isTold() || e.State == StateEnded {
+	if e.IsReported() || e.State == StateEnded {
 		return nil, true
 	}
 	k = &Kept{Carrier: e.Tally.Carrier, ID: e.id, Age: w.age(e), In: e.In, Out: e.Out.Volume(), State: e.State, Arrival: e.Arrival, User: w.users[e], Origin: w.origins.name(e.index)}
@@ -203,7 +198,7 @@ func (w *Worker) ContinueTallies(list []KeptTally, route func(number int) *Route
 
 // Discontinue takes c off the list after its continuation has failed halfway.
 func (w *Worker) Discontinue(c Conversation) {
-	if e := c.entry(); !e.isTold() {
+	if e := c.entry(); !e.IsReported() {
 		e.Ends(ByFault)
 		w.Answered(c)
 	}

@@ -15,14 +15,5 @@ func (s *Stream) Evict() {
 	s.finish(wsproto.CodeAbnormal)
 }
 
-// EvictNow is Evict without waiting for the Close frame of a WebSocket's client: the service is told at once.
-func EvictNow(c Conversation) {
-	Evict(c)
-	if s, ok := c.(*WebSocket); ok {
-		s.finish(wsproto.CodeServiceRestart, nil, nil)
-		s.t.Close()
-	}
-}
-
 // IsClosing reports whether the end of the conversation has begun.
 func (e *Entry) IsClosing() bool { return e.State != StateOpen }

@@ -29,35 +29,9 @@ func StillServesAt(far Channel, service, accept string) {
 	}
 }
 
-// ContinueDialed goes on with a connection to a back end that kept describes, for recv; nil when
-// it is not there. d is how WebSockets to that back end are opened now, nil if they are not. to needs no address.
-func ContinueDialed(w *Worker, kept any, d *Dialing, to DialInfo, recv Receiver, p Passage) Dialed {
-	switch k := kept.(type) {
-	case *KeptStream:
-		if s := k.ContinueDialed(w, recv, p); s != nil {
-			return s
-		}
-	case *KeptWebSocket:
-		if d == nil {
-			d = new(Dialing)
-		}
-		if s := k.ContinueDialed(w, d, recv, p); s != nil {
-			return s
-		}
-	case *KeptEmulated:
-		if d == nil || !d.Emulated { // who needs more connections, and does not know how
-			return nil
-		}
-		if s := k.ContinueDialed(w, d, to, recv, p); s != nil {
-			return s
-		}
-	}
-	return nil
-}
-
-// A Claim is the [Visitor] of an upgraded connection, by which its site counts a connection to a back end until Left.
+// A Claim is the visitor of an upgraded connection, by which its site counts a connection to a back end until Left.
 type Claim interface {
-	Visitor
+	Left()
 	// Placement describes that connection for a snapshot.
 	Placement() Placement
 }

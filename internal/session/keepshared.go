@@ -21,7 +21,7 @@ type KeptShared struct {
 
 // Keep describes m, without a copy.
 func (m *Shared) Keep() KeptShared {
-	k := KeptShared{Frames: m.frames, Copied: m.Copied}
+	k := KeptShared{Frames: m.Frames, Copied: m.Copied}
 	if p := m.Positions; p != nil {
 		k.First, k.At, k.Names, k.Word, k.Gap, k.Away = p.First, p.At, strings.Join(p.IDs, " "), p.Token, p.Gap, p.Away
 	}
@@ -32,7 +32,7 @@ var keptLimits = wsproto.Limits{Client: true, MaxMessage: -1, NoUTF8: true}
 
 // Continue is the burst that k describes.
 func (k *KeptShared) Continue() *Shared {
-	m := &Shared{frames: k.Frames, Copied: k.Copied}
+	m := &Shared{Frames: k.Frames, Copied: k.Copied}
 	if k.Names != "" {
 		m.Positions = &Positions{k.First, k.At, strings.Split(k.Names, " "), k.Word, k.Gap, k.Away}
 	}

@@ -114,12 +114,6 @@ func closeForDrain(c Conversation, code wsproto.Code) bool {
 	return c.Drain(code)
 }
 
-// IsInFrame reports whether c is a WebSocket to which only a part of a frame has been sent.
-func IsInFrame(c Conversation) bool {
-	s, ok := c.(*WebSocket)
-	return ok && s.out.inFrame
-}
-
 // Kill closes c for an operator.
 func (w *Worker) Kill(c Conversation, code wsproto.Code) {
 	Revoke(c, ByOperator, code, "closed by an operator")
@@ -143,7 +137,7 @@ func CloseThose(workers []*Worker, code wsproto.Code, which func(*Worker, Conver
 // CloseNow closes c at the deadline of a drain, even in the middle of a request or of a transfer on a byte stream.
 func CloseNow(c Conversation, code wsproto.Code) {
 	switch e := c.entry(); {
-	case c.Kind() == KindBytes && !e.isTold() && (e.isPaused() || e.State == StateOpen && c.HasBacklog()):
+	case c.Kind() == KindBytes && !e.IsReported() && (e.isPaused() || e.State == StateOpen && c.HasBacklog()):
 		Revoke(c, ByDrain, code, "")
 	case e.State == StateOpen:
 		closeForDrain(c, code)

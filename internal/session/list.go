@@ -64,3 +64,59 @@ func (w *Worker) Swap(a, b Conversation) {
 	o.set(i, ofB)
 	o.set(j, ofA)
 }
+
+// Replace gives successor the place of c on the list, with its ID, counts, login and limits. c is not listed any more.
+func (w *Worker) Replace(c, successor Conversation) {
+	from, to := c.entry(), successor.entry()
+	*to = *from
+	w.conversations.put(int(to.index), successor)
+	from.index = -1
+	moveKey(w.users, from, to)
+	moveKey(w.targets, from, to)
+	moveKey(w.accesses, from, to)
+	moveKey(w.clients, from, to)
+	moveKey(w.limits.claims, from, to)
+	moveKey(w.limits.owners, from, to)
+}
+
+func moveKey[V any](m map[*Entry]V, from, to *Entry) {
+	if v, ok := m[from]; ok {
+		delete(m, from)
+		m[to] = v
+	}
+}
+
+// IsListed reports whether lists, drains and reloads see the conversation.
+func (e *Entry) IsListed() bool { return e.index >= 0 }
+
+// linked is the index in the [Entry] of a link.
+const linked = -2
+
+// LinkEntry returns the entry of a link at r: a connection that carries another session for a while. Its traffic is counted,
+// but it is not listed.
+func (w *Worker) LinkEntry(r *Route) Entry {
+	return Entry{Tally: w.Tally(r, WebSockets), index: linked}
+}
+
+// IsLink reports whether e is such an entry.
+func (e *Entry) IsLink() bool { return e.index == linked }
+
+// SetLinkOwners gives a link the owners of the session that it carries.
+func (e *Entry) SetLinkOwners(owners []*Route) { e.Worker().setOwners(e, owners) }
+
+// Release notes the end of a connection that no list has, and whose service needs no word of it.
+func (e *Entry) Release() {
+	e.marks |= told
+	e.Resumes()
+	e.Worker().setOwners(e, nil)
+}
+
+// Restart begins c anew at r, with the same line in the access log.
+func (w *Worker) Restart(c Conversation, r *Route) {
+	access := w.accessOf(c)
+	w.Remove(c)
+	w.Add(c, r, WebSockets)
+	if access != nil {
+		w.setAccess(c.entry(), *access)
+	}
+}

@@ -2,7 +2,6 @@ package session
 
 import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A client that can move opens its next connection before it gives up the one it has. It
@@ -71,17 +70,6 @@ func (w *Worker) ask(e *Entry) bool {
 	return true
 }
 
-// SendSignal implements [Conversation].
-func (s *WebSocket) SendSignal(text []byte) bool {
-	if s.State != StateOpen || s.out.inMessage || s.out.inFrame {
-		return false
-	}
-	w := s.Worker()
-	w.Out = wsproto.AppendFrame(w.Out[:0], wsproto.OpText, text)
-	s.write(w.Out)
-	return true
-}
-
 // SetMover notes the word of a client that can move, unless that is empty. The client may be asked again.
 func (w *Worker) SetMover(c Conversation, word string) {
 	if word == "" {
@@ -95,3 +83,16 @@ func (w *Worker) SetMover(c Conversation, word string) {
 
 // MoverOf returns the word of a client that can move and has not been asked to.
 func (w *Worker) MoverOf(c Conversation) string { return w.movers[c.entry()] }
+
+// MaxWord is the longest word of a client, in bytes.
+const MaxWord = 32
+
+// IsWord reports whether word is one that a client may choose for itself.
+func IsWord(word []byte) bool {
+	for _, c := range word {
+		if (c < '0' || c > '9') && (c < 'a' || c > 'z') {
+			return false
+		}
+	}
+	return len(word) > 0 && len(word) <= MaxWord
+}

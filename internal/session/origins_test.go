@@ -4,12 +4,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
-	"time"
 )
 
 // Conversations keep their origin while others come and go, and made-up ones do not grow the memory.
 func TestOrigins(t *testing.T) {
-	w := NewWorker(&stillLoop{now: time.Now()}, 0, 0)
+	w, _ := newFakeWorker()
 	r := &Route{}
 	var list []*Stream
 	for i := range 3 * pageSize {
@@ -51,7 +50,7 @@ func TestOrigins(t *testing.T) {
 
 // A reload has to close a client whose origin is unknown, so an old process must know origins as well as a new one.
 func TestOriginsOfEndedConversationsMakeRoom(t *testing.T) {
-	w, _ := newTestWorker()
+	w, _ := newFakeWorker()
 	r, random := &Route{}, rand.New(rand.NewPCG(1, 2))
 	streams, names := make([]*Stream, maxOrigins/2), make([]string, maxOrigins/2)
 	for range 20 * maxOrigins {

@@ -6,7 +6,7 @@ import "time"
 const (
 	slowestBytesPerSecond    = 4 << 10
 	clientMessagesPerSecond  = 10
-	backendMessagesPerSecond = 1
+	BackendMessagesPerSecond = 1
 
 	// maxWorkloadSeconds is the most that a peer is assumed to be behind.
 	maxWorkloadSeconds = 600
@@ -21,7 +21,7 @@ const (
 	BackendSide
 )
 
-func (e *Entry) side() Side {
+func (e *Entry) Side() Side {
 	if e.Tally.Dialed {
 		return BackendSide
 	}
@@ -31,7 +31,7 @@ func (e *Entry) side() Side {
 // seconds returns how long the slowest peer takes to read the bytes of v, and to handle its messages.
 func (s Side) seconds(v Volume) (reading, handling uint64) {
 	if s == BackendSide {
-		return v.Bytes / slowestBytesPerSecond, v.Messages / backendMessagesPerSecond
+		return v.Bytes / slowestBytesPerSecond, v.Messages / BackendMessagesPerSecond
 	}
 	return v.Bytes / slowestBytesPerSecond, v.Messages / clientMessagesPerSecond
 }
@@ -39,14 +39,14 @@ func (s Side) seconds(v Volume) (reading, handling uint64) {
 // A Workload is the time that the slowest peer needs to read bytes, and to handle the messages in them.
 type Workload struct{ Reading, Handling time.Duration }
 
-func (l Workload) sum() time.Duration { return l.Reading + l.Handling }
+func (l Workload) Total() time.Duration { return l.Reading + l.Handling }
 
 func (l Workload) minus(m Workload) Workload {
 	return Workload{max(l.Reading-m.Reading, 0), max(l.Handling-m.Handling, 0)}
 }
 
-// workloadOf returns the workload of a peer that is sent v at once.
-func (s Side) workloadOf(v Volume) Workload {
+// WorkloadOf returns the workload of a peer that is sent v at once.
+func (s Side) WorkloadOf(v Volume) Workload {
 	reading, handling := s.seconds(v)
 	return Workload{cappedWorkload(reading), cappedWorkload(handling)}
 }
@@ -90,7 +90,7 @@ func (o *Output) Workload(w *Worker, to Side) Workload {
 // Done returns the part of the whole workload that has passed. A snapshot has it beside the volume, so in one that lacks it,
 // the peer has everything left to do.
 func (o *Output) Done(w *Worker, to Side) Workload {
-	return to.workloadOf(o.Volume()).minus(o.Workload(w, to))
+	return to.WorkloadOf(o.Volume()).minus(o.Workload(w, to))
 }
 
 // Restore sets o to the results of Volume and Done in a snapshot.
@@ -98,7 +98,7 @@ func (o *Output) Restore(w *Worker, to Side, v Volume, done Workload) {
 	*o = Output{}
 	o.bytes.add(v.Bytes)
 	o.messages.add(v.Messages)
-	now, left := w.second(), to.workloadOf(v).minus(done)
+	now, left := w.second(), to.WorkloadOf(v).minus(done)
 	o.bytes.setLeft(now, uint64(left.Reading/time.Second))
 	o.messages.setLeft(now, uint64(left.Handling/time.Second))
 }

@@ -20,15 +20,15 @@ func TestWorkloadPasses(t *testing.T) {
 			{BackendSide, time.Hour, Workload{}},
 			{BackendSide, wrap - time.Minute, Workload{20 * time.Second, 100 * time.Second}}, // never more than all
 		} {
-			w, l := newTestWorker()
-			l.now = l.now.Add(uptime)
+			w, l := newFakeWorker()
+			l.Time = l.Time.Add(uptime)
 			var o, restored Output
 			for range sent.Messages {
 				o.Add(w, tt.side, Volume{Messages: 1})
 			}
 			o.Add(w, tt.side, Volume{Bytes: sent.Bytes})
-			l.now = l.now.Add(tt.since)
-			next, _ := newTestWorker()
+			l.Time = l.Time.Add(tt.since)
+			next, _ := newFakeWorker()
 			restored.Restore(next, tt.side, o.Volume(), o.Done(w, tt.side))
 			if got, kept := o.Workload(w, tt.side), restored.Workload(next, tt.side); got != tt.want || kept != got || restored.Volume() != sent {
 				t.Errorf("uptime %v, side %d, after %v: %v, and %v of %v in a snapshot; want %v", uptime, tt.side, tt.since, got, kept, restored.Volume(), tt.want)
@@ -39,11 +39,11 @@ func TestWorkloadPasses(t *testing.T) {
 
 // The zero value stands for second 0, which the worker's clock passes again every 18 hours.
 func TestNewOutputHasNoWorkloadBeforeTheClockWraps(t *testing.T) {
-	w, l := newTestWorker()
-	l.now = l.now.Add(1<<meterSecondBits*time.Second - 5*time.Minute)
+	w, l := newFakeWorker()
+	l.Time = l.Time.Add(1<<meterSecondBits*time.Second - 5*time.Minute)
 	var o Output
 	o.Add(w, BackendSide, Volume{Messages: 10})
-	l.now = l.now.Add(10 * time.Second)
+	l.Time = l.Time.Add(10 * time.Second)
 	if got := o.Workload(w, BackendSide); got != (Workload{}) {
 		t.Errorf("%v are left", got)
 	}

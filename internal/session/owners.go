@@ -22,7 +22,7 @@ func (w *Worker) setOwners(e *Entry, owners []*Route) {
 	}
 }
 
-// OwnersOf returns the owners of a conversation, a [Channel] or a [Visit]. The caller must not modify them.
+// OwnersOf returns the owners of a conversation, a [Channel] or a httpsite.Visit. The caller must not modify them.
 func OwnersOf(conversation any) []*Route {
 	if e := entryOf(conversation); e != nil {
 		return e.Worker().limits.owners[e]

@@ -10,8 +10,8 @@ type Forwarder interface {
 	// ForwardClose reports whether it has passed on the end of from's direction, behind its messages. It may then go on
 	// sending to from, and has to close it in the end.
 	ForwardClose(from Channel, code wsproto.Code, reason []byte) bool
-	// PingPeer returns the WebSocket that gets the pings and pongs of from, or nil if there is none now.
-	PingPeer(from Channel) *WebSocket
+	// PingPeer returns the session that gets the pings and pongs of from, or nil if there is none now.
+	PingPeer(from Channel) Channel
 	// Forwarded follows a control frame or spliced bytes of from, which Frame does not see. The other side may be Over now.
 	Forwarded(from Channel)
 }
@@ -33,7 +33,7 @@ type Pair interface {
 
 	// Destination returns the stream that gets the next bytes of from, or nil if Frame has to see them.
 	Destination(from *Stream) *Stream
-	// ForwardsUnread reports whether the payload of the next frame of from goes to [Forward] and nowhere else. The frame
+	// ForwardsUnread reports whether the payload of the next frame of from goes to websocket.Forward and nowhere else. The frame
 	// may then keep the client's mask, which Forward exchanges for ours in one pass over the payload instead of two.
 	ForwardsUnread(from Channel) bool
 
@@ -68,5 +68,5 @@ func (w *Worker) Holding() int { return len(w.holding) }
 // AwaitsBackend reports whether h handles a closing backend that has yet to confirm messages.
 func AwaitsBackend(h Handler) bool {
 	far, ok := h.(Dialed)
-	return ok && far.entry().side() == BackendSide && far.IsUnconfirmed()
+	return ok && far.entry().Side() == BackendSide && far.IsUnconfirmed()
 }

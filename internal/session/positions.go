@@ -1,11 +1,9 @@
 package session
 
 import (
-	"strconv"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/wsproto"
 )
 
 // Positions identify a burst's messages in a feed, so that a client can reconnect to any member without losing messages. A
@@ -32,8 +30,8 @@ func (p *Positions) sizeHint() int {
 	return 64 + 32*len(p.IDs)
 }
 
-// last returns the position after the burst.
-func (p *Positions) last() string { return p.IDs[len(p.IDs)-1] }
+// Last returns the position after the burst.
+func (p *Positions) Last() string { return p.IDs[len(p.IDs)-1] }
 
 const positionHeader = "Kz-Position"
 
@@ -47,18 +45,6 @@ func Position(r *http1.Request) []byte {
 		state = []byte{}
 	}
 	return state
-}
-
-// Follows implements [Channel].
-func (s *WebSocket) Follows() bool { return s.extra != nil && s.extra.marks }
-
-// appendMarked appends a burst followed by its marker.
-func appendMarked(dst []byte, p *Positions, burst []byte) []byte {
-	if p.Gap {
-		text := strconv.AppendInt([]byte("\uf0ffG"+p.Token), p.Away.Milliseconds(), 10)
-		dst = wsproto.AppendFrame(dst, wsproto.OpText, text)
-	}
-	return wsproto.AppendFrame(append(dst, burst...), wsproto.OpText, []byte("\uf0ffP"+p.Token+p.last()))
 }
 
 // End returns the sequence number of the first message after m, or 0 if m has no positions.

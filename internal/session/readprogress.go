@@ -13,14 +13,14 @@ func byteTime(n uint64) time.Duration {
 type busyUntil uint32
 
 func (b busyUntil) left(now uint32) time.Duration {
-	if d := DurationOf(uint32(b) - now); d <= maxReadTime {
+	if d := DurationOf(uint32(b) - now); d <= MaxReadTime {
 		return d
 	}
 	return 0 // it has passed
 }
 
 func (b *busyUntil) add(now uint32, d time.Duration) {
-	*b = busyUntil(now + TicksOf(min(b.left(now)+d, maxReadTime)))
+	*b = busyUntil(now + TicksOf(min(b.left(now)+d, MaxReadTime)))
 }
 
 // A ReadProgress tells whether a peer is working through a backlog, behind which our Ping may wait. Acknowledgements

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
 // A Request is what a client has asked for, whatever carried it: an HTTP request, a WebSocket handshake, the request
@@ -43,7 +44,7 @@ type Request struct {
 	// Of a request for a conversation.
 	Protocols []string  // the subprotocols that a backend may choose from, in the client's order
 	Protocol  string    // the one that was agreed on; empty for none
-	Deflate   bool      // the client and we may compress messages; see [PassDeflated]
+	Deflate   bool      // the client and we may compress messages; see websocket.PassDeflated
 	Since     []byte    // a returning client's place in a feed; nil for one that does not follow places, see [Places]
 	Owners    []*Route  // see owners.go; nil for nearly all
 	Target    Target    // empty for the accept URI itself
@@ -64,3 +65,15 @@ func (r *Request) CloneTarget() Request {
 
 // CanRetry reports whether an HTTP request may be sent to a backend twice.
 func (r *Request) CanRetry() bool { return r.Head.CanRetry(r.Method) }
+
+// An Upgrade is what a handshake with a client agreed on.
+type Upgrade struct {
+	Request                   // for the service
+	Heartbeat  []byte         // by which the client asks whether we live; nil for none.
+	Progress   bool           // the client gets progress reports
+	Mover      string         // the word of a client that can move; see [Mover]
+	Extensions wsx.Extensions // of the vendor
+	Arrival    Arrival
+
+	LinkDeflate bool // the link of a resumable session may compress. Request.Deflate then says that its backend does
+}

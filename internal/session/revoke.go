@@ -7,6 +7,6 @@ import "github.com/kzfast/kzfast/wsproto"
 // it has sent before.
 func Revoke(c Conversation, why End, code wsproto.Code, reason string) {
 	c.entry().Ends(why)
-	c.entry().note(Ending{Reason: reason})
+	c.entry().Note(Ending{Reason: reason})
 	c.Revoke(code, reason)
 }

@@ -96,3 +96,13 @@ func (w *Worker) SetUser(c Conversation, user string) {
 
 // UserOf returns who has logged in to c, or "".
 func (w *Worker) UserOf(c Conversation) string { return w.users[c.entry()] }
+
+// Arrives notes how the client of c has come, and whether it can move.
+func (w *Worker) Arrives(c Conversation, u *Upgrade) {
+	e := c.entry()
+	if e.Arrival = u.Arrival; u.Arrival != Direct {
+		e.Tally.Balanced++
+	}
+	w.SetMover(c, u.Mover)
+	w.SetOwners(c, u.Owners) // before the connection gets its throttle
+}

@@ -24,8 +24,8 @@ type Shared struct {
 	// long as it likes to read: each could keep another one in memory.
 	Copied    bool
 	Positions *Positions                           // nil unless clients can resume the feed
-	frames    []byte                               // all messages as unmasked RFC 6455 frames
-	others    [framings + 3]atomic.Pointer[framed] // the last are compressed, marked, and both
+	Frames    []byte                               // all messages as unmasked RFC 6455 frames
+	others    [Framings + 3]atomic.Pointer[framed] // the last are compressed, marked, and both
 
 	payload uint64 // bytes of all messages
 	first   alike
@@ -60,9 +60,9 @@ func (m *Shared) count(op wsproto.Opcode, size int) {
 	m.rest = append(m.rest, k)
 }
 
-// framings is the number of other framings that a burst can have: event streams, and
+// Framings is the number of other framings that a burst can have: event streams, and
 // emulated WebSockets in six encodings.
-const framings = 7
+const Framings = 7
 
 // A framed is a burst in another framing.
 type framed struct {
@@ -79,22 +79,22 @@ type SharedMessage struct {
 // Add appends a message. payload is copied. A burst of one message takes the
 // memory it needs and no more; for several there is [Gathering].
 func (m *Shared) Add(op wsproto.Opcode, payload []byte) {
-	if m.frames == nil {
-		m.frames = make([]byte, 0, wsproto.HeaderLen(int64(len(payload)))+len(payload))
+	if m.Frames == nil {
+		m.Frames = make([]byte, 0, wsproto.HeaderLen(int64(len(payload)))+len(payload))
 	}
-	m.frames = wsproto.AppendHeader(m.frames, op, true, false, int64(len(payload)))
-	start := len(m.frames)
-	m.frames = append(m.frames, payload...)
-	m.Messages = append(m.Messages, SharedMessage{op, m.frames[start:len(m.frames):len(m.frames)]})
+	m.Frames = wsproto.AppendHeader(m.Frames, op, true, false, int64(len(payload)))
+	start := len(m.Frames)
+	m.Frames = append(m.Frames, payload...)
+	m.Messages = append(m.Messages, SharedMessage{op, m.Frames[start:len(m.Frames):len(m.Frames)]})
 	m.count(op, len(payload))
 }
 
 // Len is the number of bytes the burst has as RFC 6455 frames.
-func (m *Shared) Len() int { return len(m.frames) }
+func (m *Shared) Len() int { return len(m.Frames) }
 
 // Footprint is about the number of bytes of memory that the burst takes: its
 // frames and the list of its messages.
-func (m *Shared) Footprint() int { return footprint(len(m.frames), len(m.Messages)) }
+func (m *Shared) Footprint() int { return footprint(len(m.Frames), len(m.Messages)) }
 
 func footprint(frames, messages int) int { return frames + messages*messageSize }
 
@@ -143,10 +143,10 @@ func (g *Gathering) Move(m *Shared) {
 	if g.frames == nil {
 		return
 	}
-	m.frames = append(make([]byte, 0, len(g.frames.B)), g.frames.B...)
+	m.Frames = append(make([]byte, 0, len(g.frames.B)), g.frames.B...)
 	m.Messages = make([]SharedMessage, len(g.marks))
 	for i, k := range g.marks {
-		m.Messages[i] = SharedMessage{k.op, m.frames[k.end-k.size : k.end : k.end]}
+		m.Messages[i] = SharedMessage{k.op, m.Frames[k.end-k.size : k.end : k.end]}
 		m.count(k.op, k.size)
 	}
 	buffers.Put(g.frames)
@@ -173,7 +173,7 @@ func (m *Shared) As(i int, write func(dst []byte, m *Shared) []byte) []byte {
 		m.others[i].CompareAndSwap(nil, new(framed))
 		f = m.others[i].Load()
 	}
-	f.once.Do(func() { f.b = write(make([]byte, 0, len(m.frames)+8*len(m.Messages)+m.Positions.sizeHint()), m) })
+	f.once.Do(func() { f.b = write(make([]byte, 0, len(m.Frames)+8*len(m.Messages)+m.Positions.sizeHint()), m) })
 	return f.b
 }
 

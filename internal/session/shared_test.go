@@ -26,9 +26,9 @@ func TestGathering(t *testing.T) {
 		if !g.Empty() || g.Footprint() != 0 {
 			t.Errorf("round %d: not empty after Move", round)
 		}
-		if !bytes.Equal(got.frames, want.frames) || len(got.Messages) != len(want.Messages) {
+		if !bytes.Equal(got.Frames, want.Frames) || len(got.Messages) != len(want.Messages) {
 			t.Fatalf("round %d: %d frame bytes of %d messages, want %d of %d", round,
-				len(got.frames), len(got.Messages), len(want.frames), len(want.Messages))
+				len(got.Frames), len(got.Messages), len(want.Frames), len(want.Messages))
 		}
 		for i, m := range got.Messages {
 			if w := want.Messages[i]; m.Op != w.Op || !bytes.Equal(m.Payload, w.Payload) {
@@ -50,7 +50,7 @@ func TestGatheringAllocates(t *testing.T) {
 	p := make([]byte, 125)
 	var m Shared
 	got := testing.AllocsPerRun(100, func() {
-		m.frames, m.Messages = nil, nil
+		m.Frames, m.Messages = nil, nil
 		for range 8 {
 			g.Add(wsproto.OpBinary, p)
 		}
@@ -59,11 +59,11 @@ func TestGatheringAllocates(t *testing.T) {
 	if got > 2 && !underRace {
 		t.Errorf("%v allocations for a burst of 8 messages, want 2", got)
 	}
-	if cap(m.frames) > len(m.frames)+len(m.frames)/4 {
-		t.Errorf("%d bytes of frames take %d", len(m.frames), cap(m.frames))
+	if cap(m.Frames) > len(m.Frames)+len(m.Frames)/4 {
+		t.Errorf("%d bytes of frames take %d", len(m.Frames), cap(m.Frames))
 	}
 	var one Shared
-	if one.Add(wsproto.OpBinary, make([]byte, 300000)); cap(one.frames) != len(one.frames) {
-		t.Errorf("a message of %d frame bytes takes %d", len(one.frames), cap(one.frames))
+	if one.Add(wsproto.OpBinary, make([]byte, 300000)); cap(one.Frames) != len(one.Frames) {
+		t.Errorf("a message of %d frame bytes takes %d", len(one.Frames), cap(one.Frames))
 	}
 }

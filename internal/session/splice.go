@@ -9,7 +9,7 @@ import (
 // Splice implements engine.Splicer. What is moved at once counts as one message, as a read does.
 func (s *Stream) Splice(fd int) int {
 	r := s.recv.Pair()
-	if r == nil || s.isTold() || s.message != nil {
+	if r == nil || s.IsReported() || s.message != nil {
 		return 0
 	}
 	to := r.Destination(s)
@@ -18,9 +18,9 @@ func (s *Stream) Splice(fd int) int {
 	}
 	moved := Unthrottled(to.t).SpliceFrom(fd, math.MaxInt) // a throttle limits only what its client sends
 	if moved > 0 {
-		message := shape{int64(moved), moved, wsproto.OpBinary}
-		s.countIn(message, 1)
-		to.countOut(message, 1)
+		message := Shape{int64(moved), moved, wsproto.OpBinary}
+		s.CountIn(message, 1)
+		to.CountOut(message, 1)
 	}
 	r.Forwarded(s)
 	return moved

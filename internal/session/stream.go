@@ -47,7 +47,7 @@ func (w *Worker) AcceptStream(req *Request, r *Route, by Carrier, claim *clientl
 // DialStream connects and returns the conversation at once. A failure to connect is its end.
 // On a path for datagrams, each message is one.
 func DialStream(w *Worker, to DialInfo, recv Receiver) *Stream {
-	s := &Stream{Entry: w.far(), recv: recv}
+	s := &Stream{Entry: w.BackendEntry(), recv: recv}
 	if dialinfo.CarriesDatagrams(to.Path) {
 		s.message = new(Assembler)
 	}
@@ -72,7 +72,7 @@ func (s *Stream) IsWaiting() bool                              { return s.recv.I
 func (s *Stream) SendSignal([]byte) bool                       { return false }
 func (s *Stream) Detach(wsproto.Code) bool                     { return false }
 func (s *Stream) Follows() bool                                { return false }
-func (s *Stream) Link() *WebSocket                             { return nil }
+func (s *Stream) Link() Channel                                { return nil }
 
 func (s *Stream) Kind() Kind {
 	if s.IsDatagrams() {
@@ -83,10 +83,10 @@ func (s *Stream) Kind() Kind {
 
 // Data implements [Handler].
 func (s *Stream) Data(p []byte) {
-	if s.isTold() {
+	if s.IsReported() {
 		return
 	}
-	f := &s.Worker().frame
+	f := &s.Worker().Frame
 	*f = wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: int64(len(p)), Data: p}
 	s.Received(f)
 	if s.closing == nil || s.readWhileClosing() {
@@ -96,8 +96,8 @@ func (s *Stream) Data(p []byte) {
 
 // Drained implements [Handler].
 func (s *Stream) Drained() {
-	s.drains()
-	if !s.isTold() {
+	s.NoteDrained()
+	if !s.IsReported() {
 		s.recv.Drained(s)
 	}
 }
@@ -120,7 +120,7 @@ func (s *Stream) Closed(err error) {
 	if err != nil && (s.closing == nil || !s.closing.HasAll) {
 		code = wsproto.CodeAbnormal
 	}
-	if !s.isTold() {
+	if !s.IsReported() {
 		s.cause = err
 		s.Fails(err)
 	}
@@ -132,7 +132,7 @@ func (s *Stream) Closed(err error) {
 func (s *Stream) Cause() error { return s.cause }
 
 func (s *Stream) finish(code wsproto.Code) {
-	if !s.isTold() {
+	if !s.IsReported() {
 		s.Worker().Over(s, code)
 		s.recv.Closed(s, code, nil)
 	}
@@ -154,7 +154,7 @@ func (s *Stream) SendFrame(f *wsproto.Frame) {
 		}
 	case len(f.Data) > 0:
 		s.Sent(f)
-		s.Worker().writePayload(s.t, f.Data)
+		s.Worker().WritePayload(s.t, f.Data)
 	}
 }
 
@@ -191,7 +191,7 @@ func (s *Stream) Resume() {
 }
 
 // Over implements [Channel].
-func (s *Stream) Over() bool { return s.t.Over() && s.fills(s.t) }
+func (s *Stream) Over() bool { return s.t.Over() && s.NoteFull(s.t) }
 
 // SetHighWater implements [Channel].
 func (s *Stream) SetHighWater(n int) { s.t.SetHighWater(n) }

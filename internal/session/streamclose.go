@@ -48,11 +48,11 @@ func (s *Stream) beginClosing() bool {
 	if !s.HalfClose() {
 		return false
 	}
-	if !hasAll && s.side() == BackendSide {
+	if !hasAll && s.Side() == BackendSide {
 		s.t.Receipts().Request()
 	}
 	s.Ends(ByServer)
-	s.keepClient()
+	s.SaveClientAddr()
 	s.State, s.closing = StateClosing, &streamClosing{HasAll: hasAll, interval: Tick, wasPaused: s.isPaused()}
 	s.closing.clock.Start(s.Worker(), s.closingPeer())
 	s.t.SetTimeout(Tick)
@@ -62,7 +62,7 @@ func (s *Stream) beginClosing() bool {
 // Close implements [Channel]. With 1006 the stream ends in a reset, behind what is queued. A backend that may still be
 // working keeps its connection meanwhile, because a reply to a closed one would destroy what it has yet to read.
 func (s *Stream) Close(code wsproto.Code, _ string) {
-	isBackend := s.side() == BackendSide
+	isBackend := s.Side() == BackendSide
 	switch {
 	case code == wsproto.CodeAbnormal && !s.IsDatagrams():
 		s.t.CloseWithReset()
@@ -74,13 +74,13 @@ func (s *Stream) Close(code wsproto.Code, _ string) {
 		return
 	}
 	s.Ends(ByServer)
-	s.keepClient()
+	s.SaveClientAddr()
 	s.State = StateClosing
 	s.t.Close()
 }
 
 func (s *Stream) mayBeWorking() bool {
-	return !s.t.HasEOF() && (s.Out.Workload(s.Worker(), BackendSide).sum() > 0 || s.t.Sending())
+	return !s.t.HasEOF() && (s.Out.Workload(s.Worker(), BackendSide).Total() > 0 || s.t.Sending())
 }
 
 // Confirm implements [Channel].
@@ -113,7 +113,7 @@ func (s *Stream) Drain(code wsproto.Code) bool {
 // IsUnconfirmed implements [Dialed]. A backend that has fallen silent counts only if it has replied to some of its messages,
 // but not to all.
 func (s *Stream) IsUnconfirmed() bool {
-	if s.closing == nil || s.isTold() {
+	if s.closing == nil || s.IsReported() {
 		return false
 	}
 	sent, clock := s.Out.Volume(), &s.closing.clock
@@ -130,7 +130,7 @@ func (s *Stream) EOF() {
 		s.t.SetTimeout(0)
 	}
 	switch pair := s.recv.Pair(); {
-	case s.isTold():
+	case s.IsReported():
 	case s.closing != nil && s.IsUndelivered(): // it may yet fail to receive the rest
 		return
 	case s.closing == nil && pair != nil && pair.ForwardClose(s, wsproto.CodeNormal, nil):
@@ -153,7 +153,7 @@ func (s *Stream) end(code wsproto.Code, cause error) {
 func (s *Stream) readWhileClosing() bool {
 	c := s.closing
 	c.clock.Heard(s.Worker())
-	if c.Discards && c.clock.bytesSinceStart(s.closingPeer()) > maxDiscarded {
+	if c.Discards && c.clock.bytesSinceStart(s.closingPeer()) > MaxDiscarded {
 		s.t.Close() // which discards at a limited rate
 	}
 	return !c.Discards
@@ -162,7 +162,7 @@ func (s *Stream) readWhileClosing() bool {
 func (s *Stream) closingPeer() *ClosingPeer {
 	c := s.closing
 	return &ClosingPeer{
-		Side: s.side(), Channel: s, Pair: s.recv.Pair(), Transport: s.t, Sent: &s.Out, Received: s.In, IsPaused: c.wasPaused, IsIgnored: c.Discards,
+		Side: s.Side(), Channel: s, Pair: s.recv.Pair(), Transport: s.t, Sent: &s.Out, Received: s.In, IsPaused: c.wasPaused, IsIgnored: c.Discards,
 		AwaitsReceipt: s.awaitsReceipt(),
 	}
 }
@@ -170,7 +170,7 @@ func (s *Stream) closingPeer() *ClosingPeer {
 // Timeout implements [Handler].
 func (s *Stream) Timeout() {
 	switch pair := s.recv.Pair(); {
-	case s.isTold():
+	case s.IsReported():
 	case s.closing != nil:
 		s.checkClosing()
 	case pair != nil:
@@ -210,5 +210,5 @@ func (s *Stream) isUploading(peer *ClosingPeer) bool {
 	clock := &s.closing.clock
 	isEarly := DurationOf(s.Worker().Ticks()-clock.began) < earlyAnswerTime
 	read := s.In.Bytes - clock.last.Bytes
-	return peer.isPaused() || read >= minBacklogRead || read > 0 && isEarly
+	return peer.isPaused() || read >= MinBacklogRead || read > 0 && isEarly
 }

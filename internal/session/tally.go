@@ -20,7 +20,7 @@ type Tally struct {
 	*Counts      // shared with the tallies of the other routes of its [RouteState]
 
 	worker *Worker
-	limits *wsproto.Limits // those of Route
+	Limits *wsproto.Limits // those of Route
 }
 
 // A Carrier is what carries conversations.
@@ -124,7 +124,7 @@ func (c *Counts) End(why End, lasted time.Duration) {
 }
 
 // Open is the number of conversations now.
-func (c *Counts) Open() uint64 { return c.Opened - sum(c.Closed[:]) }
+func (c *Counts) Open() uint64 { return c.Opened - Total(c.Closed[:]) }
 
 // A Flow is what goes in one direction.
 type Flow struct {
@@ -142,7 +142,7 @@ const NumSizes = 33
 func sizeClass(n int64) int { return bits.Len32(uint32(n - 1)) }
 
 // Count is the number of messages of all sizes.
-func (f *Flow) Count() uint64 { return sum(f.Messages[0][:]) + sum(f.Messages[1][:]) }
+func (f *Flow) Count() uint64 { return Total(f.Messages[0][:]) + Total(f.Messages[1][:]) }
 
 func (f *Flow) add(g *Flow) {
 	f.Bytes += g.Bytes
@@ -151,8 +151,8 @@ func (f *Flow) add(g *Flow) {
 	addAll(f.Control[:], g.Control[:])
 }
 
-// control counts control frames.
-func (f *Flow) control(op wsproto.Opcode, n uint64) { f.Control[(op-wsproto.OpClose)%3] += n }
+// CountControl counts control frames.
+func (f *Flow) CountControl(op wsproto.Opcode, n uint64) { f.Control[(op-wsproto.OpClose)%3] += n }
 
 func addAll(a, b []uint64) {
 	for i, n := range b {
@@ -160,7 +160,7 @@ func addAll(a, b []uint64) {
 	}
 }
 
-func sum(list []uint64) (n uint64) {
+func Total(list []uint64) (n uint64) {
 	for _, k := range list {
 		n += k
 	}
@@ -199,7 +199,7 @@ func (w *Worker) tally(r *Route, by Carrier, dialed bool) *Tally {
 func (w *Worker) newTally(r *Route, key tallyKey, counts *Counts) *Tally {
 	t := &Tally{Route: r, Carrier: key.by, Dialed: key.dialed, Counts: counts, worker: w}
 	if r != nil {
-		t.limits = &r.Options.Limits
+		t.Limits = &r.Options.Limits
 	}
 	return t
 }

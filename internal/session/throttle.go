@@ -24,8 +24,8 @@ type Throttle struct {
 	transport.Filter
 	Handler
 	w       *Worker
-	route   *Route     // whose limits apply; nil for none
-	ws      *WebSocket // whose decoder knows where messages begin; nil for other handlers
+	route   *Route        // whose limits apply; nil for none
+	ws      MessageReader // nil for other handlers
 	framing Framing
 	cursor  wsproto.Cursor // with Frames
 	meter   clientlimit.Meter
@@ -37,6 +37,18 @@ type Throttle struct {
 	paused  bool   // by the handler
 	eof     bool   // follows held
 	closed  bool   // by the handler, which gets no more bytes
+}
+
+// A MessageReader is a handler that decodes a WebSocket, and so knows where messages begin.
+type MessageReader interface {
+	// Cursor returns its position in the stream of frames.
+	Cursor() wsproto.Cursor
+	// IsInflating reports whether it is still busy with a message that has passed. It calls [Throttle.Wake] at the end.
+	IsInflating() bool
+	// Discards reports whether it drops all messages.
+	Discards() bool
+	// NoteHeard counts as a sign of life of the client.
+	NoteHeard()
 }
 
 // A Framing says what a [Throttle] counts as a message.
@@ -65,7 +77,7 @@ func (e *Entry) Throttled(t Transport, h Handler, f Framing) Transport {
 
 func newThrottle(t Transport, h Handler, f Framing) *Throttle {
 	th := &Throttle{Filter: transport.Filter{Transport: t}, Handler: h, framing: f}
-	th.ws, _ = h.(*WebSocket)
+	th.ws, _ = h.(MessageReader)
 	return th
 }
 
@@ -75,7 +87,7 @@ func (t *Throttle) follow(e *Entry) {
 	t.meter.SetLimits(cmp.Or(limits, new(clientlimit.Traffic)), t.w.Uptime())
 	t.Transport.SetHandler(t.handler())
 	if t.waiting {
-		t.w.Loop.Post(t.wake)
+		t.w.Loop.Post(t.Wake)
 	}
 }
 
@@ -90,7 +102,7 @@ func (t finishingThrottle) HasBacklog() bool { return t.hasBacklog() }
 func (t *Throttle) hasBacklog() bool { return len(t.held) > 0 || t.isInflating() }
 
 // isInflating reports whether the WebSocket is still busy with a message that has passed.
-func (t *Throttle) isInflating() bool { return t.ws != nil && t.ws.pendingInflation() != nil }
+func (t *Throttle) isInflating() bool { return t.ws != nil && t.ws.IsInflating() }
 
 func (t *Throttle) handler() Handler {
 	if _, ok := t.Handler.(interface{ ReadsToEnd() }); ok {
@@ -133,6 +145,21 @@ func (t *Throttle) Data(p []byte) {
 	}
 }
 
+// Postpone keeps the rest of a read of h, the handler of t, for a later turn of the loop. It returns the transport that h is to
+// use from now on.
+func (e *Entry) Postpone(t Transport, h Handler, rest []byte) Transport {
+	th, ok := t.(*Throttle)
+	if ok {
+		th.unread = len(rest)
+		return th
+	}
+	th = newThrottle(t, h, Frames)
+	th.paused = e.isPaused()
+	th.follow(e)
+	th.hold(rest, 0)
+	return th
+}
+
 // hold keeps rest, and pauses the connection for at least wait.
 func (t *Throttle) hold(rest []byte, wait time.Duration) {
 	t.held, t.waiting, t.stop = slices.Clone(rest), true, t.wakeIn(wait)
@@ -147,7 +174,7 @@ func (t *Throttle) pass(p []byte) (rest []byte) {
 	case t.isLifted():
 		n = len(p)
 	case t.ws != nil:
-		cursor := t.ws.decoder().Cursor()
+		cursor := t.ws.Cursor()
 		n, count = cursor.SkipMessages(p[:n], messages)
 	case t.framing == Frames:
 		n, count = t.cursor.SkipMessages(p[:n], messages)
@@ -169,8 +196,8 @@ func (t *Throttle) pass(p []byte) (rest []byte) {
 // isLifted reports whether the WebSocket only looks for its client's Close frame, and drops all messages.
 func (t *Throttle) isLifted() bool { return t.ws != nil && t.ws.Discards() }
 
-// wake passes on what has become due, and reads again once nothing is held. It may be called at any time.
-func (t *Throttle) wake() {
+// Wake passes on what has become due, and reads again once nothing is held. It may be called at any time.
+func (t *Throttle) Wake() {
 	t.disarm()
 	if !t.waiting || t.paused || t.isInflating() || t.route != nil && t.CheckReset() {
 		return
@@ -204,12 +231,12 @@ func (t *Throttle) wakeIn(wait time.Duration) (stop func()) {
 		return nil
 	}
 	if wait > 0 {
-		return t.w.Loop.After(min(wait, resetPoll), t.wake)
+		return t.w.Loop.After(min(wait, resetPoll), t.Wake)
 	}
 	isStopped := false
 	t.w.Loop.Post(func() {
 		if !isStopped {
-			t.wake()
+			t.Wake()
 		}
 	})
 	return func() { isStopped = true }
@@ -232,7 +259,7 @@ func (t *Throttle) EOF() {
 // Timeout implements [Handler]. A client whose bytes wait here is not silent.
 func (t *Throttle) Timeout() {
 	if t.waiting && t.ws != nil {
-		t.ws.silence.heard(t.w)
+		t.ws.NoteHeard()
 	}
 	t.Handler.Timeout()
 }
@@ -279,7 +306,7 @@ func (t *Throttle) Resume() {
 	case !t.waiting:
 		t.Transport.Resume()
 	case t.stop == nil || t.isLifted():
-		t.w.Loop.Post(t.wake)
+		t.w.Loop.Post(t.Wake)
 	}
 }
 
@@ -359,12 +386,6 @@ func (k *KeptThrottle) Restore(e *Entry, t Transport, h Handler, f Framing) Tran
 	}
 	return th
 }
-
-// HandlerFor returns what has to receive the bytes of the client for h, which is s or was given to SetHandler.
-func (s *WebSocket) HandlerFor(h Handler) Handler { return HandlerOf(s.t, h) }
-
-// SetHandler makes h receive the events of the client's connection in place of s.
-func (s *WebSocket) SetHandler(h Handler) { s.t.SetHandler(h) }
 
 func (s *Stream) framing() Framing {
 	if s.message != nil {

@@ -65,29 +65,6 @@ func (e *Entry) recount(r *Route) {
 	e.Tally.Opened++
 }
 
-// Reassign moves the WebSocket of a client to the service and the options of r.
-func (s *WebSocket) Reassign(r *Route, _ ClaimHolder) {
-	s.applyOptions(r)
-	recv := &s.recv
-	if h := s.heartbeat(); h != nil {
-		recv = &h.Receiver
-	}
-	*recv = Transfer(r.Service, s, *recv)
-	s.cutIfOrphaned()
-}
-
-// applyOptions makes the options of r those of the client's connection.
-func (s *WebSocket) applyOptions(r *Route) {
-	if x := s.extra; x != nil && x.deflate != nil {
-		fresh := newCompression(&r.Options)
-		x.deflate.limits, x.deflate.out.off, x.deflate.passes = fresh.limits, fresh.out.off, false
-	}
-	r.Tune(s.t)
-	s.t = s.Throttled(s.t, s, Frames)
-	s.silence.allow(s.Worker(), r.Options.Inactivity)
-	s.arm()
-}
-
 // Reassign moves the stream of a client to the service and the options of r.
 func (s *Stream) Reassign(r *Route, _ ClaimHolder) {
 	r.Tune(s.t)
@@ -95,21 +72,9 @@ func (s *Stream) Reassign(r *Route, _ ClaimHolder) {
 	s.recv = Transfer(r.Service, s, s.recv)
 }
 
-// Rehome implements [Dialed].
-func (s *WebSocket) Rehome(recv Receiver, d *Dialing, _ DialInfo) {
-	if d == nil {
-		d = &Dialing{Inactivity: s.extra.dialed.Inactivity}
-	}
-	s.recv, s.extra.dialed.Dialing = recv, d
-	s.silence.allow(s.Worker(), d.Inactivity)
-	if s.State == StateOpen {
-		s.arm()
-	}
-}
-
 // Follow counts far, a connection to a backend, with the route to which its client near has been reassigned.
 func Follow(far, near Channel) {
-	if e := far.entry(); e.Route() != nil && !e.isTold() {
+	if e := far.entry(); e.Route() != nil && !e.IsReported() {
 		e.recount(near.entry().Route())
 		fitQueue(far, e.Route())
 	}

@@ -5,9 +5,16 @@ import (
 	"net/netip"
 	"strconv"
 	"testing"
+	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
 )
+
+func newFakeWorker() (*Worker, *looptest.Loop[Transport]) {
+	l := &looptest.Loop[Transport]{Time: time.Unix(1e9, 0)}
+	return NewWorker(l, 0, time.Second), l
+}
 
 // A listed is a conversation without a connection.
 type listed struct {
@@ -25,18 +32,9 @@ func addListed(w *Worker, r *Route, name int) *listed {
 	return c
 }
 
-// turn runs what was posted, but not what that posts.
-func (l *stillLoop) turn() {
-	posts := l.posts
-	l.posts = nil
-	for _, fn := range posts {
-		fn()
-	}
-}
-
 func TestConcurrentWalksVisitEachConversationOnce(t *testing.T) {
-	w, loop := newTestWorker()
-	route, _ := echoRoute()
+	w, loop := newFakeWorker()
+	route := new(Route)
 	rnd := rand.New(rand.NewPCG(1, 2))
 	names := 0
 	add := func() { names++; addListed(w, route, names) }
@@ -88,11 +86,11 @@ func TestConcurrentWalksVisitEachConversationOnce(t *testing.T) {
 	for i := range walks {
 		walk()
 		if i%3 > 0 {
-			loop.turn()
+			loop.Turn()
 		}
 	}
-	for len(loop.posts) > 0 {
-		loop.turn()
+	for len(loop.Posts) > 0 {
+		loop.Turn()
 	}
 	if finished != walks || len(w.conversations.cursors) > 0 {
 		t.Errorf("%d of %d walks finished, %d cursors are open", finished, walks, len(w.conversations.cursors))
@@ -100,8 +98,8 @@ func TestConcurrentWalksVisitEachConversationOnce(t *testing.T) {
 }
 
 func TestWalkTakesOneSliceATurnAndSurvivesAPanic(t *testing.T) {
-	w, loop := newTestWorker()
-	route, _ := echoRoute()
+	w, loop := newFakeWorker()
+	route := new(Route)
 	for i := range 3 * PerTurn {
 		addListed(w, route, i)
 	}
@@ -117,13 +115,13 @@ func TestWalkTakesOneSliceATurnAndSurvivesAPanic(t *testing.T) {
 	}
 	func() {
 		defer func() { _ = recover() }()
-		loop.turn()
+		loop.Turn()
 	}()
-	loop.turn()
+	loop.Turn()
 	if visited != 2*PerTurn+1 || done {
 		t.Fatalf("%d visited after three turns, done: %t", visited, done)
 	}
-	loop.turn()
+	loop.Turn()
 	if visited != 3*PerTurn || !done {
 		t.Errorf("%d visited in the end, done: %t", visited, done)
 	}

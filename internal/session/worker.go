@@ -1,6 +1,7 @@
 package session
 
 import (
+	"encoding/binary"
 	"math/rand/v2"
 	"net/netip"
 	"time"
@@ -45,13 +46,10 @@ type Worker struct {
 	// What few conversations have.
 	users   map[*Entry]string    // who has logged in
 	targets map[*Entry]Target    // what was asked for below the accept URI
-	pinged  map[*Entry]time.Time // when a Ping was sent that has no answer yet
 	paused  map[*Entry]time.Time // since when the peer is not read from
 	full    map[*Entry]Transport // of peers that have much to read
 	movers  map[*Entry]string    // the words of clients that can move; [asked] when they are about to
 	holding map[Pair]struct{}    // see SetHolding
-	// pendingPings are listed under the WebSocket that owes the answer.
-	pendingPings map[*WebSocket]pendingPings
 	// leaving is how many of the movers have been asked.
 	leaving int
 	// clients are the addresses for Ended and RecordEnd, which the kernel forgets with a closed connection.
@@ -62,14 +60,9 @@ type Worker struct {
 
 	CloseTimeout time.Duration // for the peer's Close frame
 
-	frame    wsproto.Frame
-	maskKept wsproto.Limits   // see keepingMask
-	chunks   [2]wsproto.Frame // what an extension makes of frame
-	reply    reply
-
-	spareIncoming *incoming // nil while a WebSocket has it
-
-	inflations inflationQueue
+	Frame        wsproto.Frame // scratch for the frame that is being delivered
+	HasMoreInput bool          // the read that is being handled has bytes behind that frame
+	WebSockets   any           // what package websocket keeps for each loop
 }
 
 // DialTimeout is for each address of a back end.
@@ -83,14 +76,12 @@ func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 		AnswerTimeout: answerTimeout,
 		Rand:          rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		tallies:       make(map[tallyKey]*Tally),
-		users:         make(map[*Entry]string), pinged: make(map[*Entry]time.Time),
-		paused: make(map[*Entry]time.Time), full: make(map[*Entry]Transport),
+		users:         make(map[*Entry]string),
+		paused:        make(map[*Entry]time.Time), full: make(map[*Entry]Transport),
 		targets: make(map[*Entry]Target),
 		movers:  make(map[*Entry]string),
 		holding: make(map[Pair]struct{}),
 		clients: make(map[*Entry]netip.AddrPort),
-
-		pendingPings: make(map[*WebSocket]pendingPings),
 	}
 	w.Reuse.OnPanic(w.resetScratch)
 	w.Reuse.AddScratch(&w.Out)
@@ -99,8 +90,7 @@ func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 
 // resetScratch forgets what an interrupted call has borrowed or collected.
 func (w *Worker) resetScratch() {
-	w.Out, w.spareIncoming = nil, nil
-	w.frame, w.chunks, w.reply = wsproto.Frame{}, [2]wsproto.Frame{}, reply{}
+	w.Out, w.Frame, w.HasMoreInput = nil, wsproto.Frame{}, false
 }
 
 // Ticks is the time since the worker began in units of 10 ms, which wraps after
@@ -132,7 +122,7 @@ func (w *Worker) Add(c Conversation, r *Route, by Carrier) {
 // a back end is.
 func (w *Worker) Remove(c Conversation) {
 	e := c.entry()
-	e.drains()
+	e.NoteDrained()
 	if len(w.endings.pending) > 0 {
 		delete(w.endings.pending, e)
 	}
@@ -155,9 +145,6 @@ func (w *Worker) Remove(c Conversation) {
 	if len(w.clients) > 0 {
 		delete(w.clients, e)
 	}
-	if len(w.pinged) > 0 {
-		delete(w.pinged, e)
-	}
 	if word, moves := w.movers[e]; moves {
 		delete(w.movers, e)
 		if word == asked {
@@ -171,3 +158,25 @@ func (w *Worker) Count() int { return w.conversations.n }
 
 // Unlisted returns the entry of a request at r that is counted, but is no session: no list, drain or reload sees it.
 func (w *Worker) Unlisted(r *Route) Entry { return Entry{Tally: w.Tally(r, Requests), index: -1} }
+
+// Tick is the resolution of the loop's clock.
+const Tick = 100 * time.Millisecond
+
+// LargePayload is the payload size from which moving costs more than a second
+// system call's share of the work.
+const LargePayload = 8 << 10
+
+// WritePayload writes p, which is not copied if it is large and no other frame of the current read can share its system call.
+func (w *Worker) WritePayload(t Transport, p []byte) {
+	if len(p) >= LargePayload && !w.HasMoreInput {
+		t.Send(p)
+	} else {
+		t.Write(p)
+	}
+}
+
+// Mask is that of a new frame.
+func (w *Worker) Mask() (m [4]byte) {
+	binary.LittleEndian.PutUint32(m[:], w.Rand.Uint32())
+	return m
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/transport"
@@ -87,7 +88,7 @@ func viaHTTP2(t session.Transport) (opened session.Transport) {
 
 func viaThrottle(t session.Transport) session.Transport {
 	w := front.NewWorker(new(looptest.Loop[session.Transport]), 0, new(front.Options))
-	link := w.AcceptLink(t, new(session.Route), false, session.Discard{})
+	link := websocket.AcceptLink(w, t, new(session.Route), false, websocket.DiscardLink{})
 	return new(session.KeptThrottle).Restore(&link.Entry, t, new(session.Stream), session.Unframed)
 }
 

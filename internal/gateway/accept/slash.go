@@ -8,7 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // A rootServer is a site that may have nothing to serve at the path of its accept.
@@ -17,7 +17,7 @@ type rootServer interface {
 }
 
 // ServesRoot returns [front.Route].ServesRoot for r, the route of a. site is nil if r has none.
-func ServesRoot(r *front.Route, c *conf.Service, a *conf.Accept, site session.Site) func(method []byte) bool {
+func ServesRoot(r *front.Route, c *conf.Service, a *conf.Accept, site httpsite.Site) func(method []byte) bool {
 	if s, ok := site.(rootServer); ok {
 		return s.ServesRoot
 	}

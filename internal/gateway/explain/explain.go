@@ -20,6 +20,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/refusals"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
@@ -31,7 +32,7 @@ type Gateway struct {
 	Front     *front.Options
 	ServiceOf func(*conf.Service) session.Service
 	// Subrequest previews a request to an authentication server.
-	Subrequest func(*conf.ForwardAuth, session.Requester) (to upstream.Preview, head []byte)
+	Subrequest func(*conf.ForwardAuth, httpsite.Requester) (to upstream.Preview, head []byte)
 }
 
 // A run is the [front.DryRun] of one inquiry.

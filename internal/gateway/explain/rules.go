@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 const assumeLogin = "to see what follows a login, add --user NAME, and --role for each role"
@@ -92,7 +92,7 @@ func (r *run) Login(route *front.Route, client front.Client, authorization []byt
 }
 
 // AuthServer implements [front.DryRun].
-func (r *run) AuthServer(route *front.Route, v session.Requester) (status int, fields []http1.Field) {
+func (r *run) AuthServer(route *front.Route, v httpsite.Requester) (status int, fields []http1.Field) {
 	auth, c, n := route.ForwardAuth, r.Refusals.ByRoute[route].Service, len(r.e.Subrequests)
 	to, head := r.Subrequest(&c.ForwardAuth, v)
 	r.e.Subrequests = append(r.e.Subrequests, *r.forwarded(c, "kz:forward.auth", c.ForwardAuth.Server, to, head))

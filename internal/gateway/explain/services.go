@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )
@@ -24,7 +25,7 @@ type (
 		Preview(*front.Query, *front.Answer) api.Choice
 	}
 	httpProxy interface {
-		Preview(session.Visit) (upstream.Preview, []byte)
+		Preview(httpsite.Visit) (upstream.Preview, []byte)
 	}
 	proxy interface {
 		Preview(*session.Worker, *session.Request) upstream.Preview
@@ -64,7 +65,7 @@ func (r *run) Open(route *front.Route, req *session.Request) {
 }
 
 // Visit implements [front.DryRun]. Only sites that are known to have no effects get the request.
-func (r *run) Visit(route *front.Route, v session.Visit) session.Visitor {
+func (r *run) Visit(route *front.Route, v httpsite.Visit) httpsite.Visitor {
 	r.e.User = v.Request().Principal
 	switch at := r.Refusals.ByRoute[route]; {
 	case at == nil:
@@ -90,7 +91,7 @@ func (r *run) Visit(route *front.Route, v session.Visit) session.Visitor {
 	default:
 		r.Open(route, v.Request())
 	}
-	return session.NoVisitor{}
+	return httpsite.NoVisitor{}
 }
 
 func (r *run) forward(route *front.Route, policy upstream.Policy, to upstream.Preview, head []byte) {
@@ -131,7 +132,7 @@ func (r *run) forwarded(c *conf.Service, option string, u conf.URI, to upstream.
 	return f
 }
 
-func (r *run) serveFile(c *conf.Service, d directory, v session.Visit) session.Visitor {
+func (r *run) serveFile(c *conf.Service, d directory, v httpsite.Visit) httpsite.Visitor {
 	isFound := false
 	h, err := d.Observed(func(file string, err error) {
 		f := api.FileCandidate{Path: r.hide(c, "directory", file)}
@@ -142,7 +143,7 @@ func (r *run) serveFile(c *conf.Service, d directory, v session.Visit) session.V
 	})
 	if err != nil {
 		r.conclude(api.OutcomeRefuse, r.hide(c, "directory", err.Error()))
-		return session.NoVisitor{}
+		return httpsite.NoVisitor{}
 	}
 	status, header := httpadapter.Preview(h, v)
 	if isFound && status < http.StatusBadRequest {
@@ -151,10 +152,10 @@ func (r *run) serveFile(c *conf.Service, d directory, v session.Visit) session.V
 	return response{visit: v, status: status, header: header}
 }
 
-// A response is the [session.Visitor] that sends a head, once the server has checked the request body.
+// A response is the [httpsite.Visitor] that sends a head, once the server has checked the request body.
 type response struct {
-	session.NoVisitor
-	visit  session.Visit
+	httpsite.NoVisitor
+	visit  httpsite.Visit
 	status int
 	header http.Header
 }

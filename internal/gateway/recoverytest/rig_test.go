@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/service/proxy"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/testutil/recovery"
 	"github.com/kzfast/kzfast/internal/testutil/sitetest"
@@ -55,12 +56,12 @@ func (*rig) ReserveTimeWait(netip.AddrPort) bool { return true }
 func probe(context.Context, netip.AddrPort) error { return nil }
 
 // httpProxy returns the site of an http.proxy service. scheme is http or grpc.
-func (r *rig) httpProxy(scheme string, o httpproxy.Options) session.Site {
+func (r *rig) httpProxy(scheme string, o httpproxy.Options) httpsite.Site {
 	_, site := r.httpHandler(scheme, o)
 	return site
 }
 
-func (r *rig) httpHandler(scheme string, o httpproxy.Options) (*httpproxy.Handler, session.Site) {
+func (r *rig) httpHandler(scheme string, o httpproxy.Options) (*httpproxy.Handler, httpsite.Site) {
 	if scheme == "grpc" {
 		w, options := h2server.NewWorker(r.loop), &h2server.Options{Head: 16 << 10, Idle: time.Minute, SendTimeout: time.Minute}
 		options.Open = func(s *h2server.Stream) session.Handler { return r.acceptAtBackend(s) }

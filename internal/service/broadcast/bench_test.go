@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -37,7 +38,7 @@ func BenchmarkBurst(b *testing.B) {
 			route := &session.Route{Service: r.s}
 			for range 1000 {
 				client := c.client
-				r.workers[0].Accept(new(sink), route, &client)
+				websocket.Accept(r.workers[0], new(sink), route, &client)
 			}
 			from, n := flow{wake: func() {}}, 0
 			b.ReportAllocs()

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/emulation/wseclient"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
@@ -105,7 +106,7 @@ func (c *connector) MayRetry(error) bool          { return !c.stopped.Load() }
 func (c *connector) Dial() {
 	c.began = time.Now()
 	if b := c.backEnd(); b.WebSocket != nil {
-		c.ch = b.WebSocket.Dial(c.worker(), c.lease.DialInfo(b.Path), "", c)
+		c.ch = wseclient.Dial(c.worker(), c.lease.DialInfo(b.Path), b.WebSocket, "", c)
 	} else {
 		c.ch = session.DialStream(c.worker(), c.lease.DialInfo(b.Path), c)
 	}

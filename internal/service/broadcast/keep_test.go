@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
@@ -36,7 +37,7 @@ func (r *rig) reload(loops int, o Options, clients ...*client) (*rig, *passage) 
 			if c.w != w {
 				continue
 			}
-			kept, ok := c.recv.(session.Keeper).Keep(p)
+			kept, ok := c.recv.(httpsite.Keeper).Keep(p)
 			if !ok {
 				r.t.Fatal("a client cannot go on")
 			}

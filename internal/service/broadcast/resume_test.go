@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
@@ -310,7 +311,7 @@ func TestSeekContinuesAfterTheIndexIsRestored(t *testing.T) {
 		}
 
 		r, p := newRig(t, 2, o), new(passage)
-		kept, _ := c.recv.(session.Keeper).Keep(p)
+		kept, _ := c.recv.(httpsite.Keeper).Keep(p)
 		r.s.ContinueLoop(r.workers[1], looptest.Carried(t, old.s.KeepLoop(old.workers[1], p)), p)
 		c.w = r.workers[1]
 		c.recv = r.s.Continue(c, looptest.Carried(t, kept), p)

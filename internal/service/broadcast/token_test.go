@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 )
 
@@ -15,13 +16,13 @@ func TestReloadClosesWebSocketsThatDoNotKnowTheToken(t *testing.T) {
 	off, on := Options{}, Options{Resume: Resume{Bytes: 1 << 20, Skew: time.Second}}
 
 	// A reload returns the new rig and its feed.
-	type reload func(*rig, *looptest.Conn, Options, []*session.WebSocket) (*rig, *looptest.Conn)
-	reassign := func(r *rig, sockets []*session.WebSocket) {
+	type reload func(*rig, *looptest.Conn, Options, []*websocket.Conn) (*rig, *looptest.Conn)
+	reassign := func(r *rig, sockets []*websocket.Conn) {
 		for _, ws := range sockets {
 			session.Reassign(ws, &session.Route{Service: r.s}, nil)
 		}
 	}
-	inPlace := func(r *rig, feed *looptest.Conn, o Options, sockets []*session.WebSocket) (*rig, *looptest.Conn) {
+	inPlace := func(r *rig, feed *looptest.Conn, o Options, sockets []*websocket.Conn) (*rig, *looptest.Conn) {
 		r.replace(o)
 		feed.Says("before adoption")
 		r.settle()
@@ -39,13 +40,13 @@ func TestReloadClosesWebSocketsThatDoNotKnowTheToken(t *testing.T) {
 		r.last(2).Connect()
 		return r.last(2)
 	}
-	rename := func(r *rig, _ *looptest.Conn, o Options, sockets []*session.WebSocket) (*rig, *looptest.Conn) {
+	rename := func(r *rig, _ *looptest.Conn, o Options, sockets []*websocket.Conn) (*rig, *looptest.Conn) {
 		r.s = successor(r, o)
 		reassign(r, sockets)
 		return r, connect(r)
 	}
 	upgrade := func(sameName bool) reload {
-		return func(r *rig, _ *looptest.Conn, o Options, sockets []*session.WebSocket) (*rig, *looptest.Conn) {
+		return func(r *rig, _ *looptest.Conn, o Options, sockets []*websocket.Conn) (*rig, *looptest.Conn) {
 			old, p := r.s, new(passage)
 			r.s = successor(r, o)
 			for _, ws := range sockets { // on the second loop, which may be restored first
@@ -83,9 +84,9 @@ func TestReloadClosesWebSocketsThatDoNotKnowTheToken(t *testing.T) {
 			r := newRig(t, 2, c.configs[0])
 			feed, route := r.start(), &session.Route{Service: r.s}
 			follower, plain := new(looptest.Conn), new(looptest.Conn)
-			sockets := []*session.WebSocket{
-				r.workers[1].Accept(follower, route, &session.Upgrade{Request: session.Request{Since: []byte{}}}),
-				r.workers[1].Accept(plain, route, new(session.Upgrade)),
+			sockets := []*websocket.Conn{
+				websocket.Accept(r.workers[1], follower, route, &session.Upgrade{Request: session.Request{Since: []byte{}}}),
+				websocket.Accept(r.workers[1], plain, route, new(session.Upgrade)),
 			}
 			feed.Says("first")
 			r.settle()
@@ -141,7 +142,7 @@ func TestNoMarkersAfterResumeIsTurnedOff(t *testing.T) {
 
 	r.replace(Options{})
 	follower := new(looptest.Conn)
-	r.workers[1].Accept(follower, &session.Route{Service: r.s}, &session.Upgrade{Request: session.Request{Since: []byte{}}})
+	websocket.Accept(r.workers[1], follower, &session.Route{Service: r.s}, &session.Upgrade{Request: session.Request{Since: []byte{}}})
 	r.settle()
 
 	if got, want := follower.Text(), "\x82\x01a\x82\x01b"; got != want {

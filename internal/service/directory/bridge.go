@@ -7,11 +7,11 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // BridgePages returns the site that serves NAME.html of the directory for `/?.kr=NAME` (protocol.md §1.9).
-func (h *Handler) BridgePages() session.Site {
+func (h *Handler) BridgePages() httpsite.Site {
 	b := &bridgePages{files: h}
 	b.disk = httpadapter.New(b, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: conditional, NoClient: true})
 	return b
@@ -22,8 +22,8 @@ type bridgePages struct {
 	disk  *httpadapter.Site // runs ServeHTTP
 }
 
-// Visit implements [session.Site].
-func (b *bridgePages) Visit(v session.Visit) session.Visitor {
+// Visit implements [httpsite.Site].
+func (b *bridgePages) Visit(v httpsite.Visit) httpsite.Visitor {
 	if _, ok := pageName(&url.URL{RawQuery: string(v.Request().Query)}); !ok {
 		return b.disk.VisitWithLayout(v, http1.LayoutDateLast)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // A popular file is compressed once, in the background; until then the server compresses each response. The copy is in the
@@ -32,7 +32,7 @@ type compressingVisit interface {
 }
 
 // compressedCopy returns the copy of f that v would get, and changes the head of the original to match. Without one it returns nil.
-func (h *Handler) compressedCopy(v session.Visit, f *file, head []http1.Field) (*kept, []http1.Field) {
+func (h *Handler) compressedCopy(v httpsite.Visit, f *file, head []http1.Field) (*kept, []http1.Field) {
 	m := h.memory
 	server, ok := v.(compressingVisit)
 	if !ok || !h.precompressed || f.size < compression.MinLength || f.size > maxSummed || !f.needsSum() || isStrong(f.tag) {

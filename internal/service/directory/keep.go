@@ -3,6 +3,7 @@ package directory
 import (
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 func init() { columns.Register("sending", new(KeptSending)) }
@@ -14,12 +15,12 @@ type KeptSending struct {
 	Offset, Left int // of what is still to be sent
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [httpsite.Keeper].
 func (s *sending) Keep(session.Passage) (any, bool) {
 	return &KeptSending{Content: s.content, Offset: s.offset, Left: s.left}, true
 }
 
-// Continue implements [session.KeptVisitor].
-func (k *KeptSending) Continue(v session.Visit, _ session.Site, _ session.Passage) session.Visitor {
+// Continue implements [httpsite.KeptVisitor].
+func (k *KeptSending) Continue(v httpsite.Visit, _ httpsite.Site, _ session.Passage) httpsite.Visitor {
 	return &sending{visit: v, content: k.Content, offset: k.Offset, left: k.Left}
 }

@@ -1,14 +1,14 @@
 package directory
 
-import "github.com/kzfast/kzfast/internal/session"
+import "github.com/kzfast/kzfast/internal/session/httpsite"
 
 // A sending gives a client a longer file out of memory, in pieces as it reads them.
 type sending struct {
-	session.NoVisitor
+	httpsite.NoVisitor
 	k      *kept // nil if content is not in the memory
 	memory *Memory
 	loop   int
-	visit  session.Visit
+	visit  httpsite.Visit
 	response
 
 	content      []byte // of the whole file
@@ -17,7 +17,7 @@ type sending struct {
 	offset, left int // of what is still to be sent
 }
 
-// Content implements [session.Visitor]: the request is complete.
+// Content implements [httpsite.Visitor]: the request is complete.
 func (s *sending) Content([]byte, bool) {
 	s.begin(s.visit)
 	s.file = s.memoryFile()
@@ -37,7 +37,7 @@ func (s *sending) memoryFile() int {
 	return k.memoryFile()
 }
 
-// Drained implements [session.Visitor].
+// Drained implements [httpsite.Visitor].
 func (s *sending) Drained() {
 	for !s.visit.Over() {
 		n := s.send(min(s.left, s.visit.Room()))
@@ -66,10 +66,10 @@ func (s *sending) send(n int) int {
 	return n
 }
 
-// HalfClosed implements [session.HalfCloser]. A client that is gone altogether answers the next write with a reset.
+// HalfClosed implements [httpsite.HalfCloser]. A client that is gone altogether answers the next write with a reset.
 func (s *sending) HalfClosed() {}
 
-// Left implements [session.Visitor].
+// Left implements [httpsite.Visitor].
 func (s *sending) Left() {
 	if s.k != nil {
 		s.memory.leave(s.k, s.loop)

@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/download"
 	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 const (
@@ -19,9 +19,9 @@ const (
 	maxConcurrent = 256
 )
 
-// Visit implements [session.Site]. A file that is in memory, and that has not changed on disk, is served at once, and so is a
+// Visit implements [httpsite.Site]. A file that is in memory, and that has not changed on disk, is served at once, and so is a
 // small one in the page cache. Every other request may wait for the disk, and goes to [Handler.ServeHTTP] in a goroutine.
-func (h *Handler) Visit(v session.Visit) session.Visitor {
+func (h *Handler) Visit(v httpsite.Visit) httpsite.Visitor {
 	r, method := v.Request().Head, string(v.Request().Method)
 	if method != http.MethodGet && method != http.MethodHead || method != string(r.Method) || r.HasBody() {
 		return h.disk.VisitWithLayout(v, http1.LayoutCloseLast)
@@ -64,7 +64,7 @@ func (h *Handler) cached(key []byte) *kept {
 }
 
 // serve responds with f. k has its content or descriptor; if k is nil, content is only borrowed.
-func (h *Handler) serve(v session.Visit, f *file, content []byte, k *kept) session.Visitor {
+func (h *Handler) serve(v httpsite.Visit, f *file, content []byte, k *kept) httpsite.Visitor {
 	var lines [8]http1.Field
 	r, reply, w := v.Request().Head, v.Reply(), v.Worker()
 	head, get := reply.Fields, string(v.Request().Method) == http.MethodGet
@@ -116,7 +116,7 @@ func newResponse(status int, fields []http1.Field, part span, layout http1.Layou
 	return response{status, slices.Clone(fields), part.length, layout}
 }
 
-func (r *response) begin(v session.Visit) {
+func (r *response) begin(v httpsite.Visit) {
 	reply := v.Reply()
 	reply.Status, reply.Fields = r.status, append(reply.Fields, r.fields...)
 	reply.Length, reply.Layout = http1.LengthSorted, r.layout
@@ -126,11 +126,11 @@ func (r *response) begin(v session.Visit) {
 // A starting is the download of a large file before its head is written.
 type starting struct {
 	*download.Download
-	visit session.Visit
+	visit httpsite.Visit
 	response
 }
 
-// Content implements [session.Visitor]: the request is complete.
+// Content implements [httpsite.Visitor]: the request is complete.
 func (s *starting) Content([]byte, bool) {
 	s.begin(s.visit)
 	s.Start(s.visit)

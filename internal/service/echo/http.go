@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // Site responds to each HTTP request with its own body, as that arrives. Browsers never take the response for a page.
@@ -18,8 +18,8 @@ var responseFields = []http1.Field{
 	{Name: []byte("X-Content-Type-Options"), Value: []byte("nosniff")},
 }
 
-// Visit implements [session.Site].
-func (Site) Visit(v session.Visit) session.Visitor {
+// Visit implements [httpsite.Site].
+func (Site) Visit(v httpsite.Visit) httpsite.Visitor {
 	r := v.Request().Head
 	if r.HasBody() {
 		return &bodyEcho{visit: v, body: http1.BodyOf(r), expect100: r.Expect100}
@@ -30,16 +30,16 @@ func (Site) Visit(v session.Visit) session.Visitor {
 	return nil
 }
 
-func beginResponse(v session.Visit) *http1.Reply {
+func beginResponse(v httpsite.Visit) *http1.Reply {
 	reply := v.Reply()
 	reply.Status, reply.Fields, reply.Layout = http.StatusOK, append(reply.Fields, responseFields...), http1.LayoutDateLast
 	return reply
 }
 
-// A bodyEcho is the [session.Visitor] that sends a request body back.
+// A bodyEcho is the [httpsite.Visitor] that sends a request body back.
 type bodyEcho struct {
-	session.NoVisitor
-	visit      session.Visit
+	httpsite.NoVisitor
+	visit      httpsite.Visit
 	body       http1.Body
 	expect100  bool
 	responding bool

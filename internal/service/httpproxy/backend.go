@@ -5,6 +5,7 @@ import (
 	"net/url"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
@@ -49,7 +50,7 @@ func (h *Handler) addBackends(o *Options) {
 func (h *Handler) Pool() *upstream.Pool { return h.upstreams }
 
 // newLease returns the lease for the request of v, which holds nothing yet.
-func (s *site) newLease(v session.Requester, isSubrequest bool) upstream.Lease {
+func (s *site) newLease(v httpsite.Requester, isSubrequest bool) upstream.Lease {
 	var r upstream.Request
 	if o := &s.h.o.Upstream; o.Policy == upstream.Hash {
 		r = o.Sticky.RequestOf(v.RemoteAddr().Addr(), v.Request())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
@@ -18,7 +19,7 @@ import (
 
 // shouldBuffer reports whether the body of r is collected first. A gRPC call and an upgrade may wait for a response before
 // they end, and NTLM needs the client's own connection.
-func (s *site) shouldBuffer(v session.Visit, r *http1.Request) bool {
+func (s *site) shouldBuffer(v httpsite.Visit, r *http1.Request) bool {
 	h := s.h
 	switch {
 	case !r.HasBody(), r.ContentLength > h.o.BufferBytes:
@@ -43,7 +44,7 @@ func (h *Handler) hasBufferRoom(w *session.Worker, n int64) bool {
 }
 
 // beginBuffering is Visit for a request whose body is collected.
-func (s *site) beginBuffering(v session.Visit, r *http1.Request) session.Visitor {
+func (s *site) beginBuffering(v httpsite.Visit, r *http1.Request) httpsite.Visitor {
 	h, w := s.h, v.Worker()
 	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: &h.backends[0], lease: s.newLease(v, false)}
 	c.begin(s, v, v, r)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/internal/util/reuse"
@@ -45,8 +46,8 @@ type socket struct {
 
 // An exchange is the state of one request and its response.
 type exchange struct {
-	v           session.Requester // nil while the connection is idle
-	visit       session.Visit     // v if that is a client; nil for a subrequest, which has no body and no backpressure
+	v           httpsite.Requester // nil while the connection is idle
+	visit       httpsite.Visit     // v if that is a client; nil for a subrequest, which has no body and no backpressure
 	site        *site
 	host        []byte // the authority in the client's request
 	public      []byte // the public host, if the backend has been told it
@@ -80,7 +81,7 @@ const (
 )
 
 // begin gives c a request.
-func (c *connection) begin(s *site, v session.Requester, visit session.Visit, r *http1.Request) {
+func (c *connection) begin(s *site, v httpsite.Requester, visit httpsite.Visit, r *http1.Request) {
 	c.exchange = exchange{v: v, visit: visit, site: s, host: append(c.host[:0], r.Authority...), public: c.public[:0], requestHead: c.requestHead[:0]}
 	if r.Chunked {
 		c.trailers = &trailers{s: s, owners: session.OwnersOf(v), body: http1.BodyOf(r)}
@@ -263,13 +264,13 @@ func (c *connection) endResponse() {
 // pauseIfClientSlow stops reading while the client is slow.
 func (c *connection) pauseIfClientSlow() {
 	if c.visit != nil && c.visit.Over() {
-		c.throttled = c.throttled || !session.IsYielding(c.visit)
+		c.throttled = c.throttled || !httpsite.IsYielding(c.visit)
 		c.t.Pause()
 	}
 }
 
 // finishRequest detaches the request, whose response is complete, and keeps the connection alive if it can.
-func (c *connection) finishRequest() session.Requester {
+func (c *connection) finishRequest() httpsite.Requester {
 	v := c.v
 	c.v, c.visit, c.reused = nil, nil, true
 	isReusable := c.endRequest() && c.isIntact()

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // A drainingVisit drains the backend once its request has a lease, as an operator may on another goroutine.
 type drainingVisit struct {
-	session.Visit
+	httpsite.Visit
 	endpoint *upstream.Endpoint
 }
 
@@ -26,11 +27,11 @@ func (v drainingVisit) Request() *session.Request {
 
 // A drainingSite has a backend whose listen queue overflows.
 type drainingSite struct {
-	session.Site
+	httpsite.Site
 	pool *upstream.Pool
 }
 
-func (s drainingSite) Visit(v session.Visit) session.Visitor {
+func (s drainingSite) Visit(v httpsite.Visit) httpsite.Visitor {
 	endpoint := s.pool.Endpoints()[0]
 	dial := func() pacing.Ticket {
 		l := s.pool.NewLease(upstream.Request{})

@@ -5,6 +5,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
@@ -38,7 +39,7 @@ func (s *site) receivedFields(r *session.Request) []http1.Field {
 }
 
 // appendForwarded tells the backend who the client is, if use-forwarded says so. c lacks the addresses.
-func (s *site) appendForwarded(dst []byte, v session.Requester, c headers.Client) []byte {
+func (s *site) appendForwarded(dst []byte, v httpsite.Requester, c headers.Client) []byte {
 	if s.h.o.Forwarded != mode.Inject {
 		return dst
 	}

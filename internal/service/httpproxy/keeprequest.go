@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
@@ -63,7 +64,7 @@ type KeptTrailers struct {
 	Line []byte
 }
 
-// Keep implements [session.Keeper].
+// Keep implements [httpsite.Keeper].
 func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 	a, r := &c.req, c.lease.Request()
 	k := &KeptRequest{
@@ -100,8 +101,8 @@ func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 	return k, ok
 }
 
-// Continue implements [session.KeptVisitor].
-func (k *KeptRequest) Continue(v session.Visit, at session.Site, p session.Passage) session.Visitor {
+// Continue implements [httpsite.KeptVisitor].
+func (k *KeptRequest) Continue(v httpsite.Visit, at httpsite.Site, p session.Passage) httpsite.Visitor {
 	s, ok := at.(*site)
 	if !ok {
 		return nil
@@ -132,7 +133,7 @@ func (k *KeptRequest) Continue(v session.Visit, at session.Site, p session.Passa
 }
 
 // restore returns the connection of k, without a transport.
-func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
+func (k *KeptRequest) restore(s *site, v httpsite.Visit) (*connection, error) {
 	h, w, a := s.h, v.Worker(), &k.Asked
 	backend, err := h.backendOf(k.BackEnd)
 	if err != nil {

@@ -5,7 +5,7 @@ import "github.com/kzfast/kzfast/internal/httpproto/http1"
 // NTLM and Negotiate log in a connection rather than a request (RFC 4559 §6). A socket that has carried such a request is
 // private: it enters no pool, serves only the connection of that client, and ends with it.
 
-// A login makes a socket private, and is the [session.Companion] of its client's connection.
+// A login makes a socket private, and is the [httpsite.Companion] of its client's connection.
 type login struct {
 	c         *connection
 	hasClient bool
@@ -39,7 +39,7 @@ func (l *login) take() *connection {
 	return l.c
 }
 
-// Close implements [session.Companion]. A response that is under way may outlast the client's connection.
+// Close implements [httpsite.Companion]. A response that is under way may outlast the client's connection.
 func (l *login) Close() {
 	l.hasClient = false
 	if l.isIdle() {

@@ -6,13 +6,14 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // Activate has h take the place of the handler that has used its [upstream.State] so far.
 func (h *Handler) Activate() { h.upstreams.Activate() }
 
-// IsWaiting implements [session.Visitor].
+// IsWaiting implements [httpsite.Visitor].
 func (c visitor) IsWaiting() bool { return !c.connected }
 
 // followLease moves an unsent request to the handler whose pool has served its lease, which after a reload may be a later
@@ -41,7 +42,7 @@ func (c *connection) followLease() error {
 // An upgradeClaim counts an upgraded connection with its backend. It replaces the visitor, so that the state of the request,
 // and after a reload its handler, can be freed.
 type upgradeClaim struct {
-	session.NoVisitor
+	httpsite.NoVisitor
 	lease upstream.Lease
 }
 
@@ -68,7 +69,7 @@ func (t *upgradeClaim) Placement() session.Placement {
 	return session.Placement{Backend: t.lease.URI(), HashKey: r.Key, Pin: r.Pin, RelayedTo: t.lease.RelayedTo()}
 }
 
-// Abandoned implements [session.Visitor].
+// Abandoned implements [httpsite.Visitor].
 func (t *upgradeClaim) Abandoned(c session.Conversation) { t.lease.ClientLeft(c) }
 
 func (t *upgradeClaim) Left() { t.lease.Release() }

@@ -9,17 +9,17 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // A faultySite panics once, at a named step of the request for /a/victim.
 type faultySite struct {
-	session.Site
+	httpsite.Site
 	step        string
 	hasPanicked bool
-	before      map[session.Visit]bool // the visits from before the panic
-	reused      int                    // of these, afterwards
+	before      map[httpsite.Visit]bool // the visits from before the panic
+	reused      int                     // of these, afterwards
 }
 
 func (s *faultySite) reach(step string) {
@@ -29,7 +29,7 @@ func (s *faultySite) reach(step string) {
 	}
 }
 
-func (s *faultySite) Visit(v session.Visit) session.Visitor {
+func (s *faultySite) Visit(v httpsite.Visit) httpsite.Visitor {
 	if !s.hasPanicked {
 		s.before[v] = true
 	} else if s.before[v] {
@@ -45,7 +45,7 @@ func (s *faultySite) Visit(v session.Visit) session.Visitor {
 }
 
 type faultyVisitor struct {
-	session.Visitor
+	httpsite.Visitor
 	site *faultySite
 }
 
@@ -56,7 +56,7 @@ func (v faultyVisitor) Content(p []byte, whole bool) {
 }
 
 type faultyVisit struct {
-	session.Visit
+	httpsite.Visit
 	site *faultySite
 }
 
@@ -92,7 +92,7 @@ func newPanicRig(t *testing.T, step string) *panicRig {
 		_, _ = w.Write(body)
 	}), Options{})
 	r.on(func() {
-		r.site = &faultySite{Site: r.route.Site, step: step, before: make(map[session.Visit]bool)}
+		r.site = &faultySite{Site: r.route.Site, step: step, before: make(map[httpsite.Visit]bool)}
 		r.route.Site = r.site
 	})
 	r.wantEcho("first")

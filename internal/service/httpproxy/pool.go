@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/h2client"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/idle"
 	"github.com/kzfast/kzfast/internal/util/monotonic"
@@ -85,7 +86,7 @@ func newServiceBudget(o *Options) *idle.Budget {
 
 // take returns a connection for the request of v, with the result of acquiring its lease. The connection is an idle
 // one, or has yet to be dialed.
-func (s *site) take(v session.Requester, lease upstream.Lease) (c *connection, err error) {
+func (s *site) take(v httpsite.Requester, lease upstream.Lease) (c *connection, err error) {
 	h, w := s.h, v.Worker()
 	p := h.poolOf(w)
 	own, attached := v.Attached().(*login)
@@ -115,7 +116,7 @@ func (s *site) take(v session.Requester, lease upstream.Lease) (c *connection, e
 
 // idle takes an idle connection to an endpoint out of p, or returns nil. noRetry says that the request cannot be retried.
 // A connection through a tunnel serves only the client address that the inner gateway was told.
-func (h *Handler) idle(p *pool, at *upstream.Endpoint, isCall bool, v session.Requester, noRetry bool) *connection {
+func (h *Handler) idle(p *pool, at *upstream.Endpoint, isCall bool, v httpsite.Requester, noRetry bool) *connection {
 	key := idleKey{endpoint: at, isCall: isCall}
 	if h.backends[at.Backend.Index].Reversed {
 		key.client = v.RemoteAddr().Addr()

@@ -1,13 +1,13 @@
 package httpproxy
 
 import (
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // Preview is Visit without a connection: it returns the backend, and the request head that this would get. The head is nil
 // if v.Reply has a refusal. It is safe for any goroutine.
-func (s *site) Preview(v session.Visit) (to upstream.Preview, head []byte) {
+func (s *site) Preview(v httpsite.Visit) (to upstream.Preview, head []byte) {
 	if status := s.refuses(v, v.Request().Head); status != 0 {
 		v.Reply().Fail(status, "")
 		return to, nil
@@ -16,11 +16,11 @@ func (s *site) Preview(v session.Visit) (to upstream.Preview, head []byte) {
 }
 
 // PreviewSubrequest is the same for [Handler.Subrequest].
-func (h *Handler) PreviewSubrequest(v session.Requester) (to upstream.Preview, head []byte) {
+func (h *Handler) PreviewSubrequest(v httpsite.Requester) (to upstream.Preview, head []byte) {
 	return h.sites[0].preview(v, nil)
 }
 
-func (s *site) preview(v session.Requester, visit session.Visit) (to upstream.Preview, head []byte) {
+func (s *site) preview(v httpsite.Requester, visit httpsite.Visit) (to upstream.Preview, head []byte) {
 	r, lease := v.Request().Head, s.newLease(v, visit == nil)
 	to = lease.Preview()
 	c := &connection{h: s.h, w: v.Worker(), backend: &s.h.backends[to.Backend]}

@@ -8,12 +8,12 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
 // fail fills in the response for a backend that has failed with err.
-func (h *Handler) fail(v session.Visit, err error) {
+func (h *Handler) fail(v httpsite.Visit, err error) {
 	r, status := v.Reply(), outage.Status(err)
 	h.o.Outcomes.Respond(v, status)
 	if h.o.CompatErrors {

@@ -7,7 +7,7 @@ import (
 	"net/url"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
@@ -21,7 +21,7 @@ type site struct {
 // At returns the site of an accept URI, http or https. neighbors, which may be nil, returns the escaped paths of the
 // gateway's other accepts with the same host and port that may cover a path, to which a backend redirects. At must be called
 // before h serves a client.
-func (h *Handler) At(u *url.URL, neighbors func(path string) []string) session.Site {
+func (h *Handler) At(u *url.URL, neighbors func(path string) []string) httpsite.Site {
 	a := newAccept(u)
 	a.neighbors = neighbors
 	for i := range h.backends {
@@ -32,13 +32,13 @@ func (h *Handler) At(u *url.URL, neighbors func(path string) []string) session.S
 	return s
 }
 
-// Visit implements [session.Site].
-func (s *site) Visit(v session.Visit) session.Visitor { return s.serve(v, v) }
+// Visit implements [httpsite.Site].
+func (s *site) Visit(v httpsite.Visit) httpsite.Visitor { return s.serve(v, v) }
 
 // Subrequest is Visit, at the first site of h, for the gateway's own GET without a body. It returns nil if that fails at once.
-func (h *Handler) Subrequest(v session.Requester) session.Visitor { return h.sites[0].serve(v, nil) }
+func (h *Handler) Subrequest(v httpsite.Requester) httpsite.Visitor { return h.sites[0].serve(v, nil) }
 
-func (s *site) serve(v session.Requester, visit session.Visit) session.Visitor {
+func (s *site) serve(v httpsite.Requester, visit httpsite.Visit) httpsite.Visitor {
 	h, w, r := s.h, v.Worker(), v.Request().Head
 	if status := s.refuses(v, r); status != 0 {
 		if visit != nil {
@@ -80,7 +80,7 @@ func (s *site) serve(v session.Requester, visit session.Visit) session.Visitor {
 }
 
 // refuses gives the status for a request that is not for any back end, or 0.
-func (s *site) refuses(v session.Requester, r *http1.Request) int {
+func (s *site) refuses(v httpsite.Requester, r *http1.Request) int {
 	if string(v.Request().Method) == http.MethodConnect {
 		return http.StatusMethodNotAllowed
 	}

@@ -2,13 +2,14 @@ package httpproxy
 
 import (
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // A visitor is the connection as the request's client sees it.
 type visitor struct{ *connection }
 
-// Content implements [session.Visitor], as the following methods do.
+// Content implements [httpsite.Visitor], as the following methods do.
 func (c visitor) Content(p []byte, whole bool) {
 	if c.buffer != nil {
 		c.collect(p, whole)
@@ -32,7 +33,7 @@ func (c visitor) Left() {
 	c.closeSocket(session.Transport.Abort)
 }
 
-// Abandoned implements [session.Visitor].
+// Abandoned implements [httpsite.Visitor].
 func (c visitor) Abandoned(session.Conversation) {
 	if c.t == nil || c.v == nil || c.responding { // queued or answered
 		return
@@ -84,8 +85,8 @@ func (c *connection) sendContent(p []byte, whole bool) {
 	}
 }
 
-// Divert implements [session.Divertible].
-func (c visitor) Divert(to session.Visit) {
+// Divert implements [httpsite.Divertible].
+func (c visitor) Divert(to httpsite.Visit) {
 	c.v, c.visit, c.dechunk = to, to, true
 	c.host, c.public, c.requestHead = nil, nil, nil // only the response head needs them
 }

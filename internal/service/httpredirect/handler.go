@@ -17,7 +17,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // Options says what the answer is.
@@ -117,8 +117,8 @@ func printable(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
-// Visit implements [session.Site].
-func (h *Handler) Visit(v session.Visit) session.Visitor {
+// Visit implements [httpsite.Site].
+func (h *Handler) Visit(v httpsite.Visit) httpsite.Visitor {
 	r := v.Request().Head
 	if r.HasBody() {
 		return h.withBody.Visit(v)

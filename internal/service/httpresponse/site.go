@@ -9,7 +9,7 @@ import (
 	"net/http"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // A Site gives all methods and paths the same response. It is immutable and safe for any goroutine.
@@ -29,8 +29,8 @@ func New(status int, contentType string, body []byte) *Site {
 	return s
 }
 
-// Visit implements [session.Site].
-func (s *Site) Visit(v session.Visit) session.Visitor {
+// Visit implements [httpsite.Site].
+func (s *Site) Visit(v httpsite.Visit) httpsite.Visitor {
 	r := v.Reply()
 	r.Status, r.Reason, r.Fields, r.Body = s.status, s.reason, append(r.Fields, s.fields...), s.body
 	return nil

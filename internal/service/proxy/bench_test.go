@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
@@ -22,7 +23,7 @@ func BenchmarkBurst(b *testing.B) {
 	t := new(testing.T)
 	r := newRig(t, Options{Targets: []Target{{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "b", Target: "/"}}}})
 	near := new(looptest.Conn)
-	r.w.Accept(near, &session.Route{Service: r.s}, new(session.Upgrade))
+	websocket.Accept(r.w, near, &session.Route{Service: r.s}, new(session.Upgrade))
 	far := r.last(1)
 	shaken(t, far)
 	for _, to := range []struct {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -111,7 +112,7 @@ func TestLostBackendIsNoCleanCloseAfterAnUpgrade(t *testing.T) {
 			o := Options{Targets: []Target{{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "b"}}}}
 			r := newRig(t, o)
 			near := frameWire{&looptest.Conn{Remote: netip.MustParseAddrPort("127.0.0.9:5000")}, t, true}
-			client := r.w.Accept(near.Conn, &session.Route{Service: r.s}, new(session.Upgrade))
+			client := websocket.Accept(r.w, near.Conn, &session.Route{Service: r.s}, new(session.Upgrade))
 			far := frameWire{r.last(1), t, false}
 			far.acceptHandshake()
 			near.send(wsproto.OpText, "never read")
@@ -122,7 +123,7 @@ func TestLostBackendIsNoCleanCloseAfterAnUpgrade(t *testing.T) {
 				if !ok {
 					t.Fatal("the client cannot go on")
 				}
-				looptest.Carried(t, about.What).(*session.KeptWebSocket).Continue(next.w, about, &session.Route{Service: next.s}, p)
+				looptest.Carried(t, about.What).(*websocket.KeptWebSocket).Continue(next.w, about, &session.Route{Service: next.s}, p)
 				far.Conn, near.Conn = p.Conns[0], p.Conns[1]
 			}
 			far.Handler.Closed(syscall.ECONNRESET)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -18,9 +19,9 @@ func newWebSocketRig(t *testing.T) *rig {
 }
 
 // acceptSender returns a client that has sent one message.
-func acceptSender(t *testing.T, r *rig, o session.Options) (*session.WebSocket, frameWire) {
+func acceptSender(t *testing.T, r *rig, o session.Options) (*websocket.Conn, frameWire) {
 	near := frameWire{&looptest.Conn{Remote: netip.MustParseAddrPort("127.0.0.9:5000")}, t, true}
-	client := r.w.Accept(near.Conn, &session.Route{Service: r.s, Options: o}, new(session.Upgrade))
+	client := websocket.Accept(r.w, near.Conn, &session.Route{Service: r.s, Options: o}, new(session.Upgrade))
 	near.send(wsproto.OpText, "x")
 	return client, near
 }
@@ -57,7 +58,7 @@ func TestClosingClientEndsWhenItsServiceChangesType(t *testing.T) {
 				p := new(passage)
 				about, _ := r.w.Keep(client, p)
 				r = newWebSocketRig(t)
-				looptest.Carried(t, about.What).(*session.KeptWebSocket).Continue(r.w, about, route, p)
+				looptest.Carried(t, about.What).(*websocket.KeptWebSocket).Continue(r.w, about, route, p)
 				near.Conn = p.Conns[1]
 			}
 			wantCutAndCounted(t, near, r.w.Tally(route, session.WebSockets))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -161,15 +162,15 @@ func TestEndKeepsItsCloseTimeoutAfterAnEarlyAnswer(t *testing.T) {
 
 func TestWorkloadSurvivesAnUpgrade(t *testing.T) {
 	const messages = 20
-	asRelease := func(workload time.Duration) func(*session.Kept, *session.KeptWebSocket) {
-		return func(client *session.Kept, backend *session.KeptWebSocket) {
+	asRelease := func(workload time.Duration) func(*session.Kept, *websocket.KeptWebSocket) {
+		return func(client *session.Kept, backend *websocket.KeptWebSocket) {
 			client.Done = session.Workload{}
 			backend.In, backend.Out, backend.Done, backend.Workload = session.Volume{}, session.Volume{}, session.Workload{}, workload
 		}
 	}
 	for name, tt := range map[string]struct {
 		idle            time.Duration
-		edit            func(client *session.Kept, backend *session.KeptWebSocket)
+		edit            func(client *session.Kept, backend *websocket.KeptWebSocket)
 		client, backend time.Duration // their extra time
 	}{
 		"just sent":     {client: 2 * time.Second, backend: 20 * time.Second},
@@ -182,7 +183,7 @@ func TestWorkloadSurvivesAnUpgrade(t *testing.T) {
 			t.Run(name+"/"+side, func(t *testing.T) {
 				r := newWebSocketRig(t)
 				near := frameWire{&looptest.Conn{Remote: netip.MustParseAddrPort("127.0.0.9:5000")}, t, true}
-				client := r.w.Accept(near.Conn, &session.Route{Service: r.s}, new(session.Upgrade))
+				client := websocket.Accept(r.w, near.Conn, &session.Route{Service: r.s}, new(session.Upgrade))
 				far := frameWire{r.last(1), t, false}
 				far.acceptHandshake()
 				sendMessages(near, messages)
@@ -191,9 +192,9 @@ func TestWorkloadSurvivesAnUpgrade(t *testing.T) {
 
 				next, p := newWebSocketRig(t), new(passage)
 				about, _ := r.w.Keep(client, p)
-				kept := looptest.Carried(t, about.What).(*session.KeptWebSocket)
+				kept := looptest.Carried(t, about.What).(*websocket.KeptWebSocket)
 				if tt.edit != nil {
-					tt.edit(about, kept.Receiver.(*KeptPair).Far.(*session.KeptWebSocket))
+					tt.edit(about, kept.Receiver.(*KeptPair).Far.(*websocket.KeptWebSocket))
 				}
 				kept.Continue(next.w, about, &session.Route{Service: next.s}, p)
 				far.Conn, near.Conn = p.Conns[0], p.Conns[1]

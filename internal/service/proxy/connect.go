@@ -6,8 +6,10 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/emulation/wseclient"
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -156,7 +158,7 @@ func (p *pair) clientAddr() (addr netip.AddrPort) {
 
 // abandonDial ends the dial of a client that has left, unless the pool wants to see the backend's response.
 func (p *pair) abandonDial() {
-	ws := p.far.Link()
+	ws := websocket.Of(p.far)
 	if ws == nil || p.state != stateDialing || !ws.AwaitsResponse() || !p.lease.Abandon() {
 		p.far.Abort()
 		return
@@ -168,7 +170,7 @@ func (p *pair) abandonDial() {
 
 func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Dialed {
 	if d.Emulated || !p.deflate && p.handshake == nil && p.handover == nil && p.s.o.Request == nil {
-		return d.Dial(p.w, to, p.protocol, p)
+		return wseclient.Dial(p.w, to, d, p.protocol, p)
 	}
 	h := &wsproto.Handshake{Deflate: p.deflate && (p.handover == nil || p.s.o.BackendCompression)}
 	var request *clientRequest
@@ -184,7 +186,7 @@ func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Di
 	if p.protocol != "" {
 		h.Protocols = []string{p.protocol}
 	}
-	return d.DialHandshake(p.w, to, h, p)
+	return websocket.DialHandshake(p.w, to, d, h, p)
 }
 
 // onDialError goes on from an endpoint that was not connected, or has rejected the handshake.

@@ -11,14 +11,14 @@ func (p *pair) hasControlFrames() bool {
 }
 
 // PingPeer implements [session.Pair].
-func (p *pair) PingPeer(from session.Channel) *session.WebSocket {
+func (p *pair) PingPeer(from session.Channel) session.Channel {
 	if !p.isConnected() || p.isCutOff() || !p.hasControlFrames() {
 		return nil
 	}
 	if from == p.near {
-		return p.far.Link()
+		return p.far
 	}
-	return p.near.Link()
+	return p.near
 }
 
 // Forwarded implements [session.Pair].

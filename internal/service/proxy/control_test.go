@@ -14,6 +14,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wsx"
@@ -70,7 +71,7 @@ func dialingPair(t *testing.T, o Options, u *session.Upgrade) (r *rig, near, far
 	}
 	r = newRig(t, o)
 	near = frameWire{&looptest.Conn{Remote: netip.MustParseAddrPort("127.0.0.9:5000")}, t, true}
-	r.w.Accept(near.Conn, &session.Route{Service: r.s, Options: session.Options{ForwardControl: true, Inactivity: 2 * pingInterval}}, u)
+	websocket.Accept(r.w, near.Conn, &session.Route{Service: r.s, Options: session.Options{ForwardControl: true, Inactivity: 2 * pingInterval}}, u)
 	return r, near, frameWire{r.last(1), t, false}
 }
 
@@ -155,7 +156,7 @@ func TestPongWaitsForTheEndOfAFrame(t *testing.T) {
 	text := strings.Repeat("x", 70_000)
 	frame := string(wsproto.AppendFrame(nil, wsproto.OpText, []byte(text)))
 	far.Says(frame[:100])
-	r.w.AnswerPendingPings()
+	websocket.AnswerPendingPings(r.w)
 	far.Says(frame[100:])
 	if got := near.take(); !slices.Equal(got, []string{"text:" + text, "pong:p"}) {
 		t.Errorf("got the frames %.20q", got)
@@ -164,7 +165,7 @@ func TestPongWaitsForTheEndOfAFrame(t *testing.T) {
 
 func TestControlRateSparesOnlyRequestedPongs(t *testing.T) {
 	t.Parallel()
-	const requested = 4 * session.MaxControlRate
+	const requested = 4 * websocket.MaxControlRate
 	for _, flood := range []wsproto.Opcode{wsproto.OpPing, wsproto.OpPong} {
 		_, near, far := dialingPair(t, Options{}, new(session.Upgrade))
 		far.acceptHandshake()
@@ -181,7 +182,7 @@ func TestControlRateSparesOnlyRequestedPongs(t *testing.T) {
 			near.send(flood, "")
 		}
 		near.want("close:\x03\xf0")
-		if n := len(far.take()); n > session.MaxControlRate+1 { // with the Close frame
+		if n := len(far.take()); n > websocket.MaxControlRate+1 { // with the Close frame
 			t.Errorf("the backend got %d frames of a flood", n)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
@@ -179,7 +180,7 @@ func (p *pair) responseFields(r *http1.Response) (fields []http1.Field) {
 func (p *pair) respond() (begins bool) {
 	respond := p.handshake.respond
 	p.handshake.respond = nil
-	p.handshake.response.Backend, p.handshake.response.Deflate = p.handshake.backend, session.Deflates(p.far)
+	p.handshake.response.Backend, p.handshake.response.Deflate = p.handshake.backend, websocket.Deflates(p.far)
 	respond(p.handshake.response)
 	begins = p.handshake == nil
 	p.handshake = nil

@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
@@ -27,11 +28,11 @@ type KeptPair struct {
 	Vendor   bool
 	NearHeld bool
 	FarHeld  bool
-	Dialing  bool                // it was queued, dialing or connected
-	Closing  bool                // the client was told to end
-	Asked    bool                // the client has half-closed
-	Deflate  bool                // the client compresses
-	Close    *session.CloseFrame // of a client that waits for the answer
+	Dialing  bool                  // it was queued, dialing or connected
+	Closing  bool                  // the client was told to end
+	Asked    bool                  // the client has half-closed
+	Deflate  bool                  // the client compresses
+	Close    *websocket.CloseFrame // of a client that waits for the answer
 	Left     *KeptLeaver
 	Request  *KeptRequest      // that the backend has yet to agree to; nil for one of our own
 	Key      uint64            // by which the policy hash knows the client: its pin, or else its key
@@ -76,7 +77,7 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 		k.Early = slices.Clone(p.early.B)
 	}
 	if k.Asked && p.end.up.frame.code != 0 {
-		k.Close = &session.CloseFrame{Code: p.end.up.frame.code, Reason: p.end.up.frame.reason}
+		k.Close = &websocket.CloseFrame{Code: p.end.up.frame.code, Reason: p.end.up.frame.reason}
 	}
 	if p.head != nil {
 		k.Head, k.HasHead = *p.head, true
@@ -84,7 +85,7 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	if q := p.handshake; q != nil && q.clientRequest != nil {
 		k.Request = q.snapshot()
 	}
-	if p.handover != nil && (session.Reads(pass, session.DeflateSnapshot) || !session.Deflates(p.far)) {
+	if p.handover != nil && (session.Reads(pass, websocket.DeflateSnapshot) || !websocket.Deflates(p.far)) {
 		k.Trip = p.handover.snapshot(p)
 	}
 	if k.Closing || !p.isConnected() {
@@ -180,7 +181,7 @@ func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 		return false
 	}
 	p.state = stateConnected
-	if far := p.far.Link(); far != nil && far.AwaitsAnswer() {
+	if far := websocket.Of(p.far); far != nil && far.AwaitsAnswer() {
 		p.teardown().down = direction{ending, closeFrame{code: p.closeCode(far.PeerCode())}}
 	}
 	p.lease.RestoreRoute(k.BackEnd, p.far.RemoteAddr(), k.RelayedTo)

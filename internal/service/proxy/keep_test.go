@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -27,7 +28,7 @@ func (r *rig) reload(o Options, clients ...*client) (next *rig, p *passage) {
 	next, p = newRig(r.t, o), new(passage)
 	next.s.ContinueLoop(next.w, looptest.Carried(r.t, r.s.KeepLoop(r.w, p)), p)
 	for _, c := range clients {
-		kept, ok := c.recv.(session.Keeper).Keep(p)
+		kept, ok := c.recv.(httpsite.Keeper).Keep(p)
 		if !ok {
 			r.t.Fatal("a client cannot go on")
 		}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/replay"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
 // A HandoverSnapshot is a [handover] across a reload. Its field names are part of the saved state.
@@ -26,7 +26,7 @@ type HandoverSnapshot struct {
 
 // noConnection stands for the backend of a client that is between two. A release without handover would dial without
 // the token; this makes it close the client with 1012 instead.
-var noConnection = &session.KeptWebSocket{Transport: -1}
+var noConnection = &websocket.KeptWebSocket{Transport: -1}
 
 func (f *handover) snapshot(p *pair) *HandoverSnapshot {
 	held := f.Snapshot()

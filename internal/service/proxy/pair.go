@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/replay"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
@@ -88,7 +89,7 @@ func (p *pair) Connected(session.Channel) {
 // inflated, because the next backend might not agree to compression.
 func (p *pair) passDeflated(near session.Channel) {
 	if p.handover == nil {
-		session.PassDeflated(near, p.far)
+		websocket.PassDeflated(near, p.far)
 	}
 }
 
@@ -148,7 +149,7 @@ func (p *pair) fromClient(f *wsproto.Frame) {
 	if p.handover != nil {
 		p.recordForReplay(f)
 	}
-	session.Forward(p.far, f)
+	websocket.Forward(p.far, f)
 	p.pauseNearIfOver()
 }
 

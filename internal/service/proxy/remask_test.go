@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -15,7 +16,7 @@ func TestLargeFramesReachTheBackendIntact(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, Options{MaxPending: 1 << 20, Targets: []Target{{Addrs: addrs(backEnd), WebSocket: dialing}}})
 			near := new(looptest.Conn)
-			r.w.Accept(near, &session.Route{Service: r.s}, new(session.Upgrade))
+			websocket.Accept(r.w, near, &session.Route{Service: r.s}, new(session.Upgrade))
 			var want []byte
 			send := func(sizes ...int) {
 				var wire []byte

@@ -15,6 +15,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
@@ -26,7 +27,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // Site returns what serves the HTTP requests of s.
-func (s *Service) Site() session.Site {
+func (s *Service) Site() httpsite.Site {
 	return httpadapter.New(s, httpadapter.Options{HalfClose: true, Forwards: true, Layout: http1.LayoutDateLast})
 }
 

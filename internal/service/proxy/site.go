@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -80,7 +81,7 @@ func (s *Service) siteFields(r *session.Request) []http1.Field {
 // isFailedHandshake reports whether a site's backend has accepted the connection ch of a new client, and then dropped it
 // or responded with a gateway error. A client can provoke both, so neither may take the endpoint from the site's requests.
 func (p *pair) isFailedHandshake(ch session.Dialed) bool {
-	if ws := ch.Link(); ws == nil || p.s.ownsPool() || !p.awaitsResponse() || !ws.WasReached() || upstream.IsDropped(ws.Cause()) {
+	if ws := websocket.Of(ch); ws == nil || p.s.ownsPool() || !p.awaitsResponse() || !ws.WasReached() || upstream.IsDropped(ws.Cause()) {
 		return false
 	}
 	rejected, ok := errors.AsType[*wsproto.DisagreedError](causeOf(ch))

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -88,8 +89,8 @@ func (p *pair) IsAwaited(slow session.Channel) bool {
 }
 
 func (p *pair) StillClosing(slow session.Channel) {
-	if waiting := p.other(slow); waiting != nil && waiting.Link() != nil {
-		waiting.Link().ReportProgress()
+	if waiting := websocket.Of(p.other(slow)); waiting != nil {
+		waiting.ReportProgress()
 	}
 }
 
@@ -248,7 +249,6 @@ func (t *teardown) answerBackend(near session.Channel, answer closeFrame) {
 	}
 }
 
-
 // onBackendClosed ends the client's side after far, which was connected, has ended with frame.
 func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 	p, cause := t.p, far.Cause()
@@ -313,7 +313,8 @@ func (p *pair) codeForClient(code wsproto.Code) wsproto.Code {
 // send 1000 or none. Some just close the connection.
 func isAnswerTo(sent, code wsproto.Code, ch session.Channel) bool {
 	if code == wsproto.CodeAbnormal {
-		return session.WasSentNothing(ch) || ch.Link() != nil && ch.Link().HasReceivedAll()
+		ws := websocket.Of(ch)
+		return session.WasSentNothing(ch) || ws != nil && ws.HasReceivedAll()
 	}
 	return code == sent || code == wsproto.CodeNormal || code == wsproto.CodeNoStatus
 }

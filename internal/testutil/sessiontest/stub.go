@@ -50,14 +50,14 @@ func (*Stub) CloseWrite(wsproto.Code, string) bool         { return false }
 func (*Stub) Confirm(string)                               {}
 func (*Stub) Abort()                                       {}
 func (*Stub) Follows() bool                                { return false }
-func (*Stub) Link() *session.WebSocket                     { return nil }
+func (*Stub) Link() session.Channel                        { return nil }
 
 // Idle is the part of a fake [session.Pair] that forwards nothing.
 type Idle struct{}
 
 // ForwardClose implements [session.Pair], as the following methods do.
 func (Idle) ForwardClose(session.Channel, wsproto.Code, []byte) bool { return false }
-func (Idle) PingPeer(session.Channel) *session.WebSocket             { return nil }
+func (Idle) PingPeer(session.Channel) session.Channel                { return nil }
 func (Idle) Forwarded(session.Channel)                               {}
 func (Idle) IsAwaited(session.Channel) bool                          { return false }
 func (Idle) StillClosing(session.Channel)                            {}

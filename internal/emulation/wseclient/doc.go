@@ -1,0 +1,3 @@
+// Package wseclient opens a WebSocket to a backend that only HTTP requests reach, by KAAZING's emulation protocol.
+// A [Conn] is a [session.Dialed].
+package wseclient

@@ -1,0 +1,44 @@
+package httpsite
+
+import (
+	"errors"
+	"net/netip"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A Divertible is a [Visitor] whose response body can outlive its request.
+type Divertible interface {
+	Visitor
+	// Divert is called during [Visit].Respond. The body is written to the visit to from now on, without any framing.
+	Divert(to Visit)
+}
+
+// Responded has those methods of a [Visit] that do nothing once the request is complete and the response has begun.
+// A type that embeds it adds Worker, Write, Over, End and Cut.
+type Responded struct{}
+
+// Request implements [Visit], as the following methods do.
+func (Responded) Request() *session.Request                               { return nil }
+func (Responded) RemoteAddr() netip.AddrPort                              { return netip.AddrPort{} }
+func (Responded) LocalAddr() netip.AddrPort                               { return netip.AddrPort{} }
+func (Responded) Reply() *http1.Reply                                     { return new(http1.Reply) }
+func (Responded) Answer()                                                 {}
+func (Responded) Inform(int, []byte, []http1.Field)                       {}
+func (Responded) Duplex()                                                 {}
+func (Responded) Stream(int64)                                            {}
+func (Responded) Respond(int, []byte, []http1.Field, bool)                {}
+func (Responded) Switch([]byte, []http1.Field, session.Transport, []byte) {}
+func (Responded) SendFile(int, int64, int) (int, error)                   { return 0, errors.ErrUnsupported }
+func (Responded) SpliceFrom(int, int) int                                 { return 0 }
+func (Responded) CloseWrite()                                             {}
+func (Responded) Room() int                                               { return 0 }
+func (Responded) Pause()                                                  {}
+func (Responded) Resume()                                                 {}
+func (Responded) CheckReset() bool                                        { return false }
+func (Responded) SetVisitor(Visitor)                                      {}
+func (Responded) Retry() bool                                             { return false }
+func (Responded) IsRetry() bool                                           { return false }
+func (Responded) Attach(Companion)                                        {}
+func (Responded) Attached() Companion                                     { return nil }

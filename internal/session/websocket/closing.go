@@ -1,0 +1,356 @@
+package websocket
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"os"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A CloseFrame is the content of a Close frame. The zero value stands for none.
+type CloseFrame struct {
+	Code   wsproto.Code
+	Reason string
+}
+
+// A Closing is the state of a closing handshake; the package documentation has the diagram. It is its own snapshot.
+type Closing struct {
+	Own, Peer CloseFrame // Own is sent at the next frame boundary, and [session.StateClosing] says that it has been
+	Discards  bool       // the peer's messages reach nobody
+	IsGateway bool       // the peer is one, and so closes its connection without an answer only after a failure
+	clock     session.CloseClock
+	discarded int  // bytes
+	tooBig    bool // the peer was failed with 1009
+	hasAll    bool // the peer has closed the connection without a Close frame, but after receiving ours, and had no backlog
+}
+
+// ReportProgress sends a sign of life to a peer that awaits our answer.
+func (s *Conn) ReportProgress() {
+	if s.AwaitsAnswer() && !s.t.Over() {
+		s.sendPong([]byte(signOfLife))
+	}
+}
+
+// onSignOfLife handles such a Pong of another gateway.
+func (s *Conn) onSignOfLife() {
+	if s.hasBegunClosing() {
+		s.extra.closing.IsGateway = true
+		s.extra.closing.clock.Reported()
+	}
+}
+
+// closing returns the state of the closing handshake, and begins that if necessary.
+func (s *Conn) closing() *Closing {
+	x := s.more()
+	if x.closing == nil {
+		x.closing = new(Closing)
+	}
+	return x.closing
+}
+
+func (s *Conn) hasBegunClosing() bool { return s.extra != nil && s.extra.closing != nil }
+
+// Discards reports whether the peer's messages are dropped, as they are after Close.
+func (s *Conn) Discards() bool {
+	return s.State == session.StateEnded || s.hasBegunClosing() && s.extra.closing.Discards
+}
+
+// AwaitsAnswer reports whether the peer has sent its Close frame, and ours depends on the service.
+func (s *Conn) AwaitsAnswer() bool {
+	return s.State == session.StateOpen && s.hasBegunClosing() && s.extra.closing.Peer.Code != 0
+}
+
+// PeerCode returns the code of the Close frame that awaits its answer.
+func (s *Conn) PeerCode() wsproto.Code { return s.closing().Peer.Code }
+
+// IsUnconfirmed implements [session.Dialed].
+func (s *Conn) IsUnconfirmed() bool { return s.State == session.StateClosing && !s.Out.IsEmpty() }
+
+// HasReceivedAll reports whether a peer has closed its connection in place of an answer to our Close frame. One that may have
+// had a backlog is taken to have crashed instead.
+func (s *Conn) HasReceivedAll() bool { return s.hasBegunClosing() && s.extra.closing.hasAll }
+
+// CloseWrite implements [session.Channel]. The Close frame follows the frame under way.
+func (s *Conn) CloseWrite(code wsproto.Code, reason string) bool {
+	if s.State != session.StateOpen || s.closing().Own.Code != 0 {
+		return false
+	}
+	s.Ends(session.ByServer)
+	s.Note(session.Ending{Code: code, Reason: reason})
+	s.closing().Own = CloseFrame{code, reason}
+	s.startClock()
+	s.advanceClosing()
+	return true
+}
+
+// Close implements [session.Channel]: it is CloseWrite for a service that sends and wants nothing more. A frame under way would
+// never end, so in that case the connection does, which is 1006 for the peer.
+func (s *Conn) Close(code wsproto.Code, reason string) {
+	if s.State == session.StateEnded {
+		return
+	}
+	s.Ends(session.ByServer)
+	s.Note(session.Ending{Code: code, Reason: reason})
+	switch s.closing().Discards = true; {
+	case s.shaking():
+		s.t.Abort()
+	case s.State == session.StateOpen && (s.out.inFrame || code == wsproto.CodeAbnormal):
+		s.cut()
+	case s.AwaitsAnswer() && code == wsproto.CodeNormal && s.IsIncomplete(): // the answer would confirm the delivery
+		s.cut()
+	default:
+		s.CloseWrite(code, reason)
+		s.Resume()
+	}
+}
+
+// Revoke implements [session.Conversation]. A pair goes on to the end of the frame under way, so that the Close frame can follow.
+func (s *Conn) Revoke(code wsproto.Code, reason string) {
+	session.DropHeld(s.recv)
+	if s.State != session.StateOpen || !s.out.inFrame || s.recv.Pair() == nil || s.AwaitsAnswer() {
+		s.Close(code, reason)
+		return
+	}
+	s.closing().Discards = true
+	s.CloseWrite(code, reason)
+	s.Resume()
+}
+
+// cut closes the connection behind what is queued, without a Close frame. A sign of life keeps a gateway from taking the
+// FIN for the answer to its own Close frame.
+func (s *Conn) cut() {
+	if s.out.inFrame {
+		s.Loses()
+	} else if s.In.Messages > 0 {
+		s.sendPong([]byte(signOfLife))
+	}
+	s.sent()
+	s.SaveClientAddr()
+	s.State = session.StateEnded
+	if s.dials() && s.Out.IsEmpty() { // a backend that only sends may never close, and has nothing to lose by a reset
+		s.t.CloseFast()
+		return
+	}
+	s.t.Close()
+}
+
+// Confirm implements [session.Channel]. It echoes the peer's Close frame.
+func (s *Conn) Confirm(string) {
+	if s.AwaitsAnswer() {
+		s.Close(s.closing().Peer.Code, s.closing().Peer.Reason)
+	}
+}
+
+// cutIfOrphaned ends a peer that awaits an answer, if a service of another type has replaced the one that owed it.
+func (s *Conn) cutIfOrphaned() {
+	if s.forwarder() == nil && s.AwaitsAnswer() && s.closing().Own.Code == 0 {
+		s.Loses()
+		s.Close(wsproto.CodeAbnormal, "")
+	}
+}
+
+// advanceClosing sends our Close frame if that is due, and ends the conversation when both have passed.
+func (s *Conn) advanceClosing() {
+	c := s.closing()
+	if s.State == session.StateOpen && c.Own.Code != 0 && !s.out.inFrame {
+		s.payControl()
+		s.writeClose(c.Own.Code, []byte(c.Own.Reason))
+		s.State = session.StateClosing
+		s.startClock()
+	}
+	if s.State == session.StateClosing && c.Peer.Code != 0 {
+		s.finish(c.Peer.Code, []byte(c.Peer.Reason), nil)
+		s.t.Close()
+	}
+}
+
+// onClose handles the peer's Close frame.
+func (s *Conn) onClose(payload []byte) {
+	code, reason, err := wsproto.ParseClose(payload)
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	forwarder := s.forwarder()
+	if s.Ends(session.ByClient); len(reason) > 0 && !s.hasBegunClosing() {
+		s.Note(session.Ending{Reason: string(reason)})
+	}
+	if forwarder == nil && !s.hasBegunClosing() && !s.out.inFrame { // the commonest case allocates nothing
+		s.payControl()
+		s.writeClose(code, reason)
+		s.finish(code, reason, nil)
+		s.t.Close()
+		return
+	}
+	c := s.closing()
+	c.Peer = CloseFrame{code, string(reason)}
+	s.answerPendingPing()
+	switch {
+	case c.Own.Code != 0:
+		s.advanceClosing()
+	case forwarder != nil && forwarder.ForwardClose(s, code, reason):
+		s.CountAsClosing()
+	default:
+		s.CloseWrite(code, c.Peer.Reason)
+	}
+}
+
+// IsReceiving reports whether the peer has sent a part of a message.
+func (s *Conn) IsReceiving() bool { return !s.decoder().Idle() }
+
+func (s *Conn) closingPeer() *session.ClosingPeer {
+	return &session.ClosingPeer{
+		Side: s.Side(), Channel: s, Pair: s.recv.Pair(), Transport: s.t, Sent: &s.Out, Received: s.In,
+		IsPaused: s.silence&paused != 0, IsIgnored: s.Discards(), IsInMessage: s.IsReceiving(), IsInFrame: s.State == session.StateOpen,
+	}
+}
+
+func (s *Conn) startClock() {
+	clock := &s.closing().clock
+	clock.Start(s.Worker(), s.closingPeer())
+	s.t.SetTimeout(clock.Interval())
+}
+
+// checkClosing is [Conn.Timeout] during the closing handshake. A peer that waits for our answer owes us nothing.
+func (s *Conn) checkClosing() {
+	c := s.closing()
+	if c.Own.Code == 0 {
+		return
+	}
+	if !c.clock.Look(s.Worker(), s.closingPeer()) {
+		s.t.SetTimeout(c.clock.Interval())
+		return
+	}
+	if !s.Out.IsEmpty() {
+		s.Loses()
+	}
+	s.lose(os.ErrDeadlineExceeded)
+	if s.Out.IsEmpty() && s.t.Sending() { // only the Close frame is undelivered
+		s.t.Abort()
+	}
+	s.t.CloseFast()
+}
+
+// readWhileClosing is called for each read of n bytes, and reports whether they are to be decoded.
+func (s *Conn) readWhileClosing(n int) bool {
+	c := s.closing()
+	if c.clock.Heard(s.Worker()); c.Peer.Code != 0 {
+		s.t.Pause() // nothing may follow a Close frame
+		return false
+	}
+	if c.Discards && !s.t.Sending() && !s.Discarded(n) {
+		s.lose(nil)
+		s.t.CloseFast()
+		return false
+	}
+	return true
+}
+
+var errDiscarded = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too much input after the end of the WebSocket")}
+
+// Discarded counts such bytes, and reports whether the connection may stay. The transport calls it too. A peer whose
+// message was too big may finish sending it, so that it gets to read the close code.
+func (s *Conn) Discarded(n int) bool {
+	c := s.closing()
+	if c.discarded += n; c.tooBig || c.discarded <= session.MaxDiscarded {
+		return true
+	}
+	if w := s.Worker(); w.CutOff != nil && !s.dials() {
+		w.CutOff(session.Cutoff{Route: s.Route(), Carrier: session.WebSockets, Client: s.RemoteAddr(), Why: session.ByLimit, Cause: errDiscarded})
+	}
+	return false
+}
+
+// Fail ends the connection for a fault of the peer's (RFC 6455 §7.1.7), with the
+// code of a [*wsproto.CloseError] or 1002. The peer's Close is not awaited.
+func (s *Conn) Fail(err error) {
+	code := wsproto.CodeProtocolError
+	if ce, ok := errors.AsType[*wsproto.CloseError](err); ok {
+		code = ce.Code
+	}
+	if s.State == session.StateClosing {
+		code = wsproto.CodeAbnormal
+	} else {
+		s.Tally.Faults.Count(int(code), 1)
+		s.closing().tooBig = code == wsproto.CodeTooBig
+		if r := s.linkReceiver(); r != nil {
+			r.ReportFault(code)
+		}
+		s.writeClose(code, nil)
+	}
+	s.finish(code, nil, err)
+	s.t.Close()
+}
+
+// writeClose queues a Close frame, unless that would end up inside a frame;
+// CodeNoStatus makes an empty one.
+func (s *Conn) writeClose(code wsproto.Code, reason []byte) {
+	if s.out.inFrame {
+		s.sent()
+		return
+	}
+	w := s.Worker()
+	s.Tally.Out.CountControl(wsproto.OpClose, 1)
+	if s.dials() {
+		w.Out = wsproto.AppendMaskedClose(w.Out[:0], code, reason, w.Mask())
+	} else {
+		w.Out = wsproto.AppendClose(w.Out[:0], code, reason)
+	}
+	s.write(w.Out)
+}
+
+// EOF implements [session.Handler]. A peer may half-close behind its Close frame, and still read.
+func (s *Conn) EOF() {
+	if s.AwaitsAnswer() {
+		return
+	}
+	if s.State == session.StateClosing {
+		s.closing().hasAll = !s.t.Sending() && !s.mayHaveBacklog() && !s.IsReceiving() && !s.closing().IsGateway
+	}
+	s.lose(io.ErrUnexpectedEOF)
+	s.t.Close()
+}
+
+// mayHaveBacklog reports whether the peer could need more than the close timeout for the messages before our Close frame.
+// A client's pace is too uncertain to confirm a delivery by, so all that it was ever sent counts.
+func (s *Conn) mayHaveBacklog() bool {
+	left := session.ClientSide.WorkloadOf(s.Out.Volume())
+	if s.dials() {
+		left = s.closing().clock.WorkloadAtStart(s.Worker(), s.closingPeer())
+	}
+	return left.Total() > s.Worker().CloseTimeout
+}
+
+// lose tells the service that the connection is gone. That is no fault of a peer that has sent its Close frame.
+func (s *Conn) lose(cause error) {
+	var peer CloseFrame
+	if s.hasBegunClosing() && s.extra.closing.Peer.Code != 0 {
+		peer, cause = s.extra.closing.Peer, nil
+	}
+	s.finish(cmp.Or(peer.Code, wsproto.CodeAbnormal), []byte(peer.Reason), cause)
+}
+
+// finish tells the service, once, that the conversation is over.
+func (s *Conn) finish(code wsproto.Code, reason []byte, cause error) {
+	s.State = session.StateEnded
+	defer s.answerPendingPing() // if the other side goes on, by a handover or a return
+	if s.IsReported() {
+		return
+	}
+	if s.IsLink() {
+		s.finishLink(code, reason, cause)
+		return
+	}
+	if r := &s.loop().reply; r.ws == s {
+		r.settle()
+	}
+	s.Fails(cause)
+	s.Worker().Over(s, code)
+	if s.dials() {
+		s.extra.dialed.cause = cause
+	}
+	s.recv.Closed(s, code, reason)
+}

@@ -1,0 +1,140 @@
+package websocket
+
+import (
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A compression is permessage-deflate on one session (RFC 7692), without
+// context takeover: between messages it holds nothing.
+type compression struct {
+	limits  wsproto.Limits  // the route's, with RSV1 allowed
+	message *buffers.Buffer // a compressed message that is not complete
+	job     *inflation      // nil until a long one has been complete
+	op      wsproto.Opcode
+	out     deflating
+	passes  bool // the receiver takes compressed messages
+}
+
+func newCompression(o *session.Options) *compression {
+	c := &compression{limits: o.Limits, out: deflating{off: o.Plain}}
+	c.limits.RSV1 = true
+	return c
+}
+
+// receive gathers a compressed message and delivers what is in it, whole, or passes the message on as it is.
+// Others pass as they come. It stops inflating at the message limit.
+func (c *compression) receive(s *Conn, f *wsproto.Frame) {
+	if c.message == nil && !f.RSV1 {
+		s.recv.Frame(s, f)
+		return
+	}
+	if c.message == nil && f.Last() && len(f.Data) <= wsproto.PaceBytes {
+		c.inflateNow(s, f, f.Op, f.Data)
+		return
+	}
+	if c.message == nil {
+		c.op = f.Op
+	}
+	c.message = session.AppendChunk(c.message, f)
+	switch {
+	case !f.Last():
+	case len(c.message.B) > wsproto.PaceBytes:
+		s.inflateLater(c.op, c.message)
+		c.message = nil
+	default:
+		c.inflateNow(s, f, c.op, c.message.B)
+		c.release()
+	}
+}
+
+// inflateNow decodes and delivers a short message during the read that has completed it.
+func (c *compression) inflateNow(s *Conn, f *wsproto.Frame, op wsproto.Opcode, deflated []byte) {
+	content, err := c.decode(s, op, deflated, nil)
+	c.deliver(s, f, op, deflated, content, err)
+	if content != nil {
+		s.loop().reply.inflated += len(content.B)
+		buffers.Put(content)
+	}
+}
+
+// mayPass reports whether the receiver of s takes compressed messages.
+func (c *compression) mayPass(s *Conn) bool {
+	return c.passes && s.heartbeat() == nil
+}
+
+// decode checks a message, and returns its content in a buffer, which the caller gives back even after an error. That is
+// nil for a message that may pass without being inflated.
+func (c *compression) decode(s *Conn, op wsproto.Opcode, deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
+	if c.mayPass(s) && c.harmless(op, deflated, pause) && c.mayPass(s) { // the receiver may change during a pause
+		return nil, nil
+	}
+	out, err := c.inflate(deflated, pause)
+	if err == nil && op == wsproto.OpText && !c.limits.NoUTF8 && !wsproto.ValidText(out.B) {
+		err = &wsproto.CloseError{Code: wsproto.CodeInvalidPayload}
+	}
+	return out, err
+}
+
+// deliver gives the receiver a message in f, according to the results of decode.
+func (c *compression) deliver(s *Conn, f *wsproto.Frame, op wsproto.Opcode, deflated []byte, content *buffers.Buffer, err error) {
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	data, passes := deflated, c.mayPass(s)
+	if !passes {
+		data = content.B
+	}
+	*f = wsproto.Frame{Op: op, Fin: true, RSV1: passes, Len: int64(len(data)), Data: data}
+	s.recv.Frame(s, f)
+}
+
+// inflate returns the content of a message in a buffer, which the caller gives back even after an error.
+func (c *compression) inflate(deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
+	size := 3 * len(deflated) // the usual ratio
+	if limit := c.limits.MaxMessage; limit > 0 {
+		size = int(min(int64(size), limit))
+	}
+	out := buffers.Get(size)
+	content, err := wsproto.InflateGrowing(out.B, deflated, c.limits.MaxMessage, func(content []byte, n int) []byte {
+		out.B = content
+		return buffers.Grow(out, n).B
+	}, pause)
+	if err == nil {
+		out.B = content
+	}
+	return out, err
+}
+
+// harmless reports whether a compressed message may pass, as far as that can be told without inflating it.
+func (c *compression) harmless(op wsproto.Opcode, deflated []byte, pause wsproto.Pause) bool {
+	ascii, ok := wsproto.MeasurePaced(deflated, c.limits.MaxMessage, pause)
+	return ok && (ascii || op != wsproto.OpText || c.limits.NoUTF8)
+}
+
+// PassDeflated has a client's compressed messages delivered as they are if far, a connection to a back end,
+// takes such. Messages that far delivers may go to the client in any case.
+func PassDeflated(near, far session.Channel) {
+	if n := Of(near); n != nil && !n.IsLink() && n.extra != nil && n.extra.deflate != nil {
+		n.extra.deflate.passes = Deflates(far)
+	}
+}
+
+// Deflates reports whether far, a connection to a backend or nil, has agreed to permessage-deflate.
+func Deflates(far session.Channel) bool {
+	s := Of(far)
+	return s != nil && s.dials() && s.extra.dialed.deflates
+}
+
+// DeflateSnapshot is the first version of the snapshot whose readers let a backend compress for a client that has a
+// replay buffer. An earlier release would replay compressed messages as plain ones.
+const DeflateSnapshot = 5
+
+func (c *compression) release() {
+	if c.message != nil {
+		buffers.Put(c.message)
+		c.message = nil
+	}
+}

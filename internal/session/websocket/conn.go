@@ -1,0 +1,328 @@
+package websocket
+
+import (
+	"net/netip"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Conn is a connection that speaks RFC 6455: that of a client after its
+// upgrade ([Accept]), or ours to a back end ([Dial]). It belongs to its
+// loop. An idle one holds no buffer.
+type Conn struct {
+	session.Entry
+	t       session.Transport
+	recv    session.Receiver
+	in      *incoming // nil between messages
+	extra   *extra    // nil for most
+	silence silence
+	rate    controlRate // of the peer
+	out     outgoing
+}
+
+// An extra is what few WebSockets have. Its zero value is that of all others.
+type extra struct {
+	dialed  *dialed         // we are the client
+	ext     *extension      // agreed on with a client of the vendor
+	deflate *compression    // permessage-deflate
+	pong    *buffers.Buffer // payload of the Pong that is owed; nil when none is
+	ping    bool            // a Ping is owed
+	marks   bool            // the client is told its places; see Places
+
+	reportsPause bool     // the timer of reportPause is set
+	closing      *Closing // nil until a Close frame is sent or received
+	reading      session.ReadProgress
+}
+
+// Accept begins the conversation of a client whose handshake is complete.
+func Accept(w *session.Worker, t session.Transport, r *session.Route, u *session.Upgrade) *Conn {
+	s := &Conn{t: t}
+	t.SetHandler(s)
+	w.Add(s, r, session.WebSockets)
+	s.begin(u)
+	return s
+}
+
+// Continue makes s, whose client has upgraded once more inside it, a conversation of r.
+// The extensions agreed on outside hold on.
+func (s *Conn) Continue(r *session.Route, u *session.Upgrade) {
+	w := s.Worker()
+	if x := s.extra; x != nil && x.ext != nil {
+		u.Extensions.PingPong = u.Extensions.PingPong || x.ext.granted.PingPong
+		u.Extensions.Idle = max(u.Extensions.Idle, x.ext.granted.Idle)
+		x.ext = nil
+	}
+	stateOf(w).reply.settle()
+	w.Restart(s, r)
+	s.begin(u)
+}
+
+func (s *Conn) begin(u *session.Upgrade) {
+	r := s.Route()
+	s.Worker().Arrives(s, u)
+	if u.Deflate {
+		s.more().deflate = newCompression(&r.Options)
+	}
+	if u.Extensions.PingPong || u.Extensions.Idle > 0 {
+		s.more().ext = &extension{granted: u.Extensions, lastWrite: s.Worker().Ticks()}
+	}
+	if u.Since != nil {
+		s.more().marks = true
+	}
+	s.silence.heard(s.Worker())
+	r.Tune(s.t)
+	s.t = s.Throttled(s.t, s, session.Frames)
+	s.SetProgress(u.Progress)
+	s.recv = session.Discard{}
+	if u.Heartbeat != nil {
+		h := &heartbeat{Receiver: session.Discard{}, ws: s, text: u.Heartbeat}
+		s.recv = h // announces what the service sends as it opens
+		h.Receiver = r.Open(s, &u.Request)
+	} else {
+		s.recv = r.Open(s, &u.Request)
+	}
+	s.arm()
+}
+
+// Kind implements [session.Channel], as the following methods do.
+func (s *Conn) Kind() session.Kind            { return session.KindWebSocket }
+func (s *Conn) Connection() session.Transport { return s.t }
+func (s *Conn) Served() any                   { return s.recv.Pair() }
+func (s *Conn) HasBacklog() bool              { return session.IsBehind(s.t) || s.Over() }
+func (s *Conn) IsWaiting() bool               { return s.recv.IsWaiting() }
+func (s *Conn) Evict()                        { s.Close(wsproto.CodeServiceRestart, "") }
+func (s *Conn) Detach(wsproto.Code) bool      { return false }
+func (s *Conn) Drain(code wsproto.Code) bool  { return !s.AwaitsAnswer() && s.CloseWrite(code, "") }
+func (s *Conn) Link() session.Channel         { return s }
+
+func (s *Conn) Describe(a *session.About) {
+	a.Heard, a.Fenced = s.Worker().Loop.Now().Add(-s.silence.lasts(s.Worker())), s.Discards()
+}
+
+// Of returns the WebSocket that carries the pings of ch, or nil. ch may be nil.
+func Of(ch session.Channel) *Conn {
+	if ch == nil {
+		return nil
+	}
+	s, _ := ch.Link().(*Conn)
+	return s
+}
+
+// more is s.extra, made when it is missing.
+func (s *Conn) more() *extra {
+	if s.extra == nil {
+		s.extra = new(extra)
+	}
+	return s.extra
+}
+
+// maxHeld is the largest frame that is gathered until it is whole. Larger
+// ones are passed on in chunks as they arrive.
+const maxHeld = 64 << 10
+
+const maxControl = 125 // RFC 6455 §5.5
+
+// Data implements [session.Handler]: the decoder cuts p into frames, unmasked where they lie, and
+// each goes to the service.
+func (s *Conn) Data(p []byte) {
+	if s.State == session.StateEnded || s.hasBegunClosing() && !s.readWhileClosing(len(p)) {
+		return
+	}
+	w := s.Worker()
+	if s.HasProgress() {
+		s.reportUpload(len(p))
+	}
+	if !s.textPings() {
+		s.silence.heard(w)
+	}
+	l := stateOf(w)
+	l.reply.begin(s, p)
+	for at := 0; at < len(p) && s.State != session.StateEnded && !s.AwaitsAnswer(); {
+		limits := s.limits()
+		if len(p)-at >= session.LargePayload {
+			limits = s.keepingMask(limits)
+		}
+		if s.in == nil {
+			s.borrowIncoming(l)
+		}
+		n, ok, err := s.in.dec.Next(p[at:], limits, &w.Frame)
+		at += n
+		if err != nil {
+			s.Fail(err)
+			break
+		}
+		if !ok {
+			break
+		}
+		w.HasMoreInput = at < len(p)
+		l.reply.at(at, s.in.dec.HeaderBytes(), &w.Frame)
+		if !l.reply.joins(&w.Frame) {
+			l.reply.change(&w.Frame)
+		}
+		l.reply.in++
+		if s.frame(&w.Frame); l.reply.inflated >= maxInflatedPerRead {
+			s.postpone(p[at:])
+			break
+		}
+	}
+	s.returnIncoming(l)
+	w.HasMoreInput = false
+	l.reply.done()
+}
+
+func (s *Conn) limits() *wsproto.Limits {
+	switch x := s.extra; {
+	case x == nil:
+	case x.dialed != nil && x.dialed.deflates:
+		return &deflatedLimits
+	case x.dialed != nil:
+		return &dialedLimits
+	case x.deflate != nil:
+		return &x.deflate.limits
+	}
+	return s.Tally.Limits
+}
+
+// frame handles one frame or chunk from the decoder.
+func (s *Conn) frame(f *wsproto.Frame) {
+	if s.extra != nil && s.extra.ext != nil && f.Op != wsproto.OpPong { // which answers no Ping of ours
+		s.silence.heard(s.Worker())
+	}
+	if f.Op.Control() {
+		if s.gather(f, maxControl) {
+			s.onControl(f)
+			s.release()
+		}
+		return
+	}
+	if s.Discards() {
+		s.Loses()
+		return
+	}
+	if s.tooManyFragments() {
+		s.Fail(errFragments)
+		return
+	}
+	if s.gather(f, maxHeld) {
+		s.deliver(f)
+		s.release()
+	}
+}
+
+func (s *Conn) deliver(f *wsproto.Frame) {
+	switch x := s.extra; {
+	case x == nil:
+		s.recv.Frame(s, f)
+	case s.textPings():
+		x.ext.receive(s, f)
+	case x.deflate != nil:
+		x.deflate.receive(s, f)
+	default:
+		s.recv.Frame(s, f)
+	}
+}
+
+// gather reports whether f may be handled now: it is whole, or too large to wait
+// for. Otherwise its bytes are kept until the rest arrives; f then becomes the
+// whole frame, valid until release.
+func (s *Conn) gather(f *wsproto.Frame, limit int64) bool {
+	if f.Whole() || f.Len > limit {
+		return true
+	}
+	s.in.held = session.AppendChunk(s.in.held, f)
+	if !f.End() {
+		return false
+	}
+	f.Off, f.Data = 0, s.in.held.B
+	s.loop().reply.detach()
+	return true
+}
+
+// Drained implements [session.Handler]. A peer that could not be pinged has proved that it is
+// alive by reading.
+func (s *Conn) Drained() {
+	s.NoteDrained()
+	s.rate.allowDelayed()
+	if s.extra != nil && s.extra.ping {
+		s.silence.heard(s.Worker())
+		s.extra.ping = s.out.inFrame
+	}
+	if s.payControl(); s.textPings() && s.extra.ext.owedPong && s.State == session.StateOpen {
+		s.extra.ext.pay(s)
+	}
+	if !s.IsReported() {
+		s.recv.Drained(s)
+	}
+}
+
+// Closed implements [session.Handler].
+func (s *Conn) Closed(err error) {
+	s.lose(err)
+	s.release()
+	if x := s.extra; x != nil {
+		x.settle()
+		if x.deflate != nil {
+			x.deflate.release()
+			x.deflate.out.release()
+			if x.deflate.job != nil {
+				s.loop().inflations.cancel(x.deflate.job)
+			}
+		}
+	}
+	delete(s.loop().pinged, &s.Entry)
+	s.Worker().Remove(s)
+}
+
+// ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.
+func (s *Conn) ReadsToEnd() {}
+
+// RemoteAddr implements [session.Channel].
+func (s *Conn) RemoteAddr() netip.AddrPort { return s.t.RemoteAddr() }
+
+// Pause implements [session.Channel].
+func (s *Conn) Pause() {
+	if s.silence&paused == 0 {
+		s.Pauses()
+	}
+	if s.silence.pause(); s.hasBegunClosing() {
+		s.extra.closing.clock.Paused()
+	}
+	s.reportPause()
+	s.t.Pause()
+}
+
+// Resume implements [session.Channel].
+func (s *Conn) Resume() {
+	if s.silence&paused != 0 {
+		s.rate.allowDelayed()
+	}
+	s.Resumes()
+	s.silence.resume(s.Worker())
+	s.t.Resume()
+}
+
+// Over implements [session.Channel].
+func (s *Conn) Over() bool { return s.t.Over() && s.NoteFull(s.t) }
+
+// SetHighWater implements [session.Channel].
+func (s *Conn) SetHighWater(n int) { s.t.SetHighWater(n) }
+
+// Abort implements [session.Channel].
+func (s *Conn) Abort() {
+	s.Ends(session.ByServer)
+	s.t.Abort()
+}
+
+// tooManyFragments reports whether the message under way is torn to pieces.
+func (s *Conn) tooManyFragments() bool {
+	n := s.in.dec.Fragments()
+	return n > maxFragments && s.in.dec.Announced() < int64(n)*minFragment && !s.dials()
+}
+
+// HandlerFor returns what has to receive the bytes of the client for h, which is s or was given to SetHandler.
+func (s *Conn) HandlerFor(h session.Handler) session.Handler { return session.HandlerOf(s.t, h) }
+
+// SetHandler makes h receive the events of the client's connection in place of s.
+func (s *Conn) SetHandler(h session.Handler) { s.t.SetHandler(h) }

@@ -1,0 +1,150 @@
+package websocket
+
+import (
+	"errors"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// Bounds of what costs much and says nothing. A peer that passes one is
+// closed with 1008.
+const (
+	// MaxControlRate is the number of control frames in a second.
+	MaxControlRate = 250
+	// maxDelayedControl is how many more may come after congestion, which has held them up.
+	maxDelayedControl = 2000
+	// maxFragments is the number of fragments of a message, once they are
+	// shorter than minFragment bytes on average.
+	maxFragments = 1024
+	minFragment  = 64
+)
+
+var (
+	// ErrControlRate is the end of a peer that sends more than [MaxControlRate].
+	ErrControlRate = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too many control frames")}
+	errFragments   = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too many small fragments")}
+)
+
+// A controlRate has the count of the control frames of one second in its upper bits, and that second in the lower ones.
+// A negative count is a credit, which lasts until it is used.
+type controlRate int16
+
+const (
+	secondBits = 4
+	secondMask = 1<<secondBits - 1
+)
+
+// within reports whether one more control frame is within bounds.
+func (r *controlRate) within(w *session.Worker) bool {
+	count, second := *r>>secondBits, controlRate(w.Ticks()/100&secondMask)
+	if second != *r&secondMask {
+		count = min(count, 0)
+	}
+	*r = min(count+1, MaxControlRate)<<secondBits | second
+	return count+1 < MaxControlRate
+}
+
+// allowDelayed follows congestion in either direction.
+func (r *controlRate) allowDelayed() { *r = -maxDelayedControl << secondBits }
+
+// onControl handles a control frame that has arrived whole (RFC 6455 §5.5). The answers to forwarded pings do not count
+// against the rate, because the other side has asked for them.
+func (s *Conn) onControl(f *wsproto.Frame) {
+	switch {
+	case f.Op == wsproto.OpPong && s.onPong(f.Data):
+	case !s.rate.within(s.Worker()) && !s.dials():
+		s.Fail(ErrControlRate)
+	case f.Op == wsproto.OpPing:
+		s.onPing(f)
+	case f.Op == wsproto.OpClose:
+		s.onClose(f.Data)
+	}
+}
+
+// ping sends a Ping of our own.
+func (s *Conn) ping() {
+	w := s.Worker()
+	if !s.dials() {
+		stateOf(w).pinged[&s.Entry] = time.Now()
+	}
+	if p, ok := stateOf(w).pendingPings[s]; ok {
+		p.isOvertaken = true
+		stateOf(w).pendingPings[s] = p
+	}
+	s.control(wsproto.OpPing, s.ownPing())
+}
+
+// answered measures how long the peer took to answer our Ping.
+func (s *Conn) answered() {
+	w := s.Worker()
+	if at, ok := stateOf(w).pinged[&s.Entry]; ok {
+		s.Tally.RTT.Observe(time.Since(at))
+		delete(stateOf(w).pinged, &s.Entry)
+	}
+}
+
+// pong answers a Ping. While the peer has much to read, only the latest is answered (RFC 6455 §5.5.3): before the next
+// frame, or when the queue is short again.
+func (s *Conn) pong(f *wsproto.Frame) {
+	switch {
+	case s.State != session.StateOpen:
+	case s.out.inFrame || s.t.Over():
+		s.owePong(f.Data)
+	case s.dials():
+		s.control(wsproto.OpPong, f.Data)
+	default:
+		f.Op = wsproto.OpPong
+		s.Tally.Out.CountControl(f.Op, 1)
+		if !s.loop().reply.put(s, f) {
+			s.queueFrame(f)
+		}
+	}
+}
+
+// control sends a control frame. Ours to a back end has a mask of its own: that of a
+// data frame may still be needed.
+func (s *Conn) control(op wsproto.Opcode, payload []byte) {
+	w := s.Worker()
+	s.Tally.Out.CountControl(op, 1)
+	if s.dials() {
+		w.Out = wsproto.AppendMaskedFrame(w.Out[:0], op, payload, w.Mask())
+	} else {
+		w.Out = wsproto.AppendFrame(w.Out[:0], op, payload)
+	}
+	s.write(w.Out)
+}
+
+// owePong keeps a Pong for later, in place of an earlier one.
+func (s *Conn) owePong(payload []byte) {
+	x := s.more()
+	x.pong = buffers.Set(x.pong, payload)
+}
+
+// payControl sends the control frames that are owed, unless a frame is under way. A peer
+// that was to be pinged has all the time to answer from now on.
+func (s *Conn) payControl() {
+	x := s.extra
+	if x == nil || !x.ping && x.pong == nil || s.out.inFrame || s.State != session.StateOpen {
+		return
+	}
+	if x.ping {
+		s.ping()
+		s.silence.asked(s.Worker())
+	}
+	if x.pong != nil {
+		s.control(wsproto.OpPong, x.pong.B)
+	}
+	x.settle()
+}
+
+// settle forgets what is owed.
+func (x *extra) settle() {
+	x.ping = false
+	if x.pong != nil {
+		buffers.Put(x.pong)
+		x.pong = nil
+	}
+}

@@ -1,0 +1,75 @@
+package websocket
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A back end sends us on: the WebSocket is opened where it says, and the service hears of no end.
+func TestRedirected(t *testing.T) {
+	first, second := netip.MustParseAddrPort("127.0.0.1:1"), netip.MustParseAddrPort("127.0.0.2:2")
+	for _, tt := range []struct {
+		name string
+		to   *session.Dialing
+	}{{"followed", &session.Dialing{Host: "second", Target: "/b"}}, {"nowhere", nil}} {
+		t.Run(tt.name, func(t *testing.T) {
+			w, l := sessiontest.NewWorker()
+			h := &holder{}
+			var found func(session.DialInfo, *session.Dialing)
+			s := Dial(w, session.DialInfo{Addr: first}, &session.Dialing{Host: "first", Target: "/a", Redirected: func(_ *session.Worker, location string, then func(session.DialInfo, *session.Dialing)) {
+				if location != "/b" {
+					t.Errorf("sent to %q", location)
+				}
+				found = then
+			}}, "chat", h)
+			if got := string(l.Dials[0].Take()); !strings.HasPrefix(got, "GET /a HTTP/1.1\r\nHost: first\r\n") || !strings.HasSuffix(got, "User-Agent: kzfast\r\n\r\n") {
+				t.Errorf("asked %q", got)
+			}
+			old := l.Dials[0]
+			old.Data([]byte("HTTP/1.1 302 Found\r\nLocation: /b\r\nContent-Length: 2\r\n\r\n"))
+			old.Data([]byte("no"))
+			found(session.DialInfo{Addr: second}, tt.to)
+			old.Handler.Closed(nil)
+			if tt.to == nil {
+				if len(l.Dials) != 1 || len(h.closed) != 1 || s.Cause() == nil {
+					t.Errorf("%d connects, closed %v, cause %v; want an end", len(l.Dials), h.closed, s.Cause())
+				}
+				return
+			}
+			next := l.Dials[1]
+			if got := string(next.Take()); !strings.HasPrefix(got, "GET /b HTTP/1.1\r\nHost: second\r\n") || !strings.Contains(got, "Sec-WebSocket-Protocol: chat\r\n") {
+				t.Errorf("asked %q", got)
+			}
+			next.Data([]byte("HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: " +
+				string(wsproto.AppendAccept(nil, []byte(s.extra.dialed.shake.Key))) + "\r\n\r\n"))
+			if h.ch != s || len(h.closed) != 0 {
+				t.Errorf("connected %v, closed %v", h.ch, h.closed)
+			}
+		})
+	}
+}
+
+// A back end may answer more than once before it agrees: early hints, or that it is working on it.
+func TestInterimAnswersBeforeTheUpgrade(t *testing.T) {
+	for _, pieces := range []int{1, 7, 300} {
+		w, l := sessiontest.NewWorker()
+		h := &holder{}
+		s := Dial(w, session.DialInfo{Addr: netip.MustParseAddrPort("127.0.0.1:1")}, &session.Dialing{Host: "h", Target: "/"}, "", h)
+		answer := "HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\nHTTP/1.1 102 Processing\r\n\r\n" +
+			"HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: " +
+			string(wsproto.AppendAccept(nil, []byte(s.extra.dialed.shake.Key))) + "\r\n\r\n"
+		for len(answer) > 0 {
+			n := min(len(answer), (len(answer)+pieces-1)/pieces)
+			l.Dials[0].Data([]byte(answer[:n]))
+			answer = answer[n:]
+		}
+		if h.ch != s || len(h.closed) != 0 {
+			t.Errorf("in %d pieces: connected %v, closed %v, cause %v", pieces, h.ch, h.closed, s.Cause())
+		}
+	}
+}

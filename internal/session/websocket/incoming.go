@@ -1,0 +1,69 @@
+package websocket
+
+import (
+	"sync"
+
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/checked"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// incoming is the state of a message that a [Conn] is receiving. A WebSocket borrows one for each read, and keeps it
+// only if the read ends inside a message, so idle clients have none.
+type incoming struct {
+	dec  wsproto.Decoder
+	held *buffers.Buffer // a partial frame, or a backend's partial handshake response; nil for none
+}
+
+// incomingPool serves a loop while its own spare is in use.
+var incomingPool = sync.Pool{New: func() any { return new(incoming) }}
+
+// borrowIncoming sets s.in, which must be nil.
+func (s *Conn) borrowIncoming(l *loopState) {
+	if s.in, l.spareIncoming = l.spareIncoming, nil; s.in == nil {
+		s.in = incomingPool.Get().(*incoming)
+	}
+}
+
+// returnIncoming gives up s.in, unless a message is incomplete.
+func (s *Conn) returnIncoming(l *loopState) {
+	in := s.in
+	if in == nil || !in.dec.Idle() || in.held != nil {
+		return
+	}
+	s.in, in.dec = nil, wsproto.Decoder{}
+	switch {
+	case l.spareIncoming == nil:
+		l.spareIncoming = in
+	case checked.Enabled:
+		checked.Hold(in)
+	default:
+		incomingPool.Put(in)
+	}
+}
+
+// idleDecoder stands for the decoder of every WebSocket that is between messages.
+var idleDecoder wsproto.Decoder
+
+// decoder returns the decoder's state, which the caller must not modify.
+func (s *Conn) decoder() *wsproto.Decoder {
+	if s.in == nil {
+		return &idleDecoder
+	}
+	return &s.in.dec
+}
+
+// heldBytes returns the partial frame or response, or nil. It is valid until release.
+func (s *Conn) heldBytes() []byte {
+	if s.in == nil || s.in.held == nil {
+		return nil
+	}
+	return s.in.held.B
+}
+
+func (s *Conn) release() {
+	if s.in != nil && s.in.held != nil {
+		buffers.Put(s.in.held)
+		s.in.held = nil
+	}
+}

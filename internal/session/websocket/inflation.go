@@ -1,0 +1,163 @@
+package websocket
+
+import (
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// maxInflatedPerRead is how many bytes the messages of one read may inflate to before the rest of the read waits for the
+// loop's next turn. A read of 64 KiB can hold 64 MiB.
+const maxInflatedPerRead = 1 << 20
+
+// An inflation is a compressed message of more than [wsproto.PaceBytes], of which that many bytes are decoded in each turn
+// of the loop. The client's throttle holds what follows the message. A WebSocket reuses its inflation.
+type inflation struct {
+	ws      *Conn
+	op      wsproto.Opcode
+	message *buffers.Buffer // nil between messages
+
+	// The results of [compression.decode].
+	content *buffers.Buffer
+	err     error
+}
+
+// An inflationQueue has the inflations of a loop. Only the first one runs, so that only one holds inflated bytes. flate
+// cannot return in the middle of its input, so it runs in a coroutine, which ends when the WebSockets that used it have.
+type inflationQueue struct {
+	waiting  []*inflation
+	turn     func() // loopState.continueInflation
+	isPosted bool
+
+	next func() (isPaused, isAlive bool) // nil without a coroutine
+	stop func()
+}
+
+var errNotInflated = errors.New("the message was not inflated to its end")
+
+// inflateLater queues a complete message of s, and takes over its buffer.
+func (s *Conn) inflateLater(op wsproto.Opcode, message *buffers.Buffer) {
+	w, c := s.Worker(), s.extra.deflate
+	if c.job == nil {
+		c.job = new(inflation)
+	}
+	*c.job = inflation{ws: s, op: op, message: message, err: errNotInflated}
+	stateOf(w).reply.inflated = maxInflatedPerRead
+	stateOf(w).inflations.waiting = append(stateOf(w).inflations.waiting, c.job)
+	stateOf(w).scheduleInflation()
+}
+
+// pendingInflation returns nil unless a message of s is queued or being inflated.
+func (s *Conn) pendingInflation() *inflation {
+	if x := s.extra; x != nil && x.deflate != nil && x.deflate.job != nil && x.deflate.job.message != nil {
+		return x.deflate.job
+	}
+	return nil
+}
+
+func (l *loopState) scheduleInflation() {
+	q := &l.inflations
+	if q.turn == nil {
+		q.turn = l.continueInflation
+	}
+	if !q.isPosted && len(q.waiting) > 0 {
+		q.isPosted = true
+		l.worker.Loop.Post(q.turn)
+	}
+}
+
+// continueInflation gives the first inflation its turn.
+func (l *loopState) continueInflation() {
+	q := &l.inflations
+	if q.isPosted = false; len(q.waiting) == 0 {
+		return
+	}
+	defer l.scheduleInflation()
+	job := q.waiting[0]
+	s := job.ws
+	switch {
+	case s.Discards():
+		q.cancel(job)
+	case q.step():
+		return
+	default:
+		done := q.remove(job)
+		s.extra.deflate.deliver(s, &l.worker.Frame, done.op, done.message.B, done.content, done.err)
+		done.release()
+	}
+	if t, ok := s.t.(*session.Throttle); ok {
+		t.Wake()
+	}
+}
+
+// step decodes the next part of the first message, and reports whether there is more.
+func (q *inflationQueue) step() bool {
+	if q.next == nil {
+		q.next, q.stop = iter.Pull(q.decodeAll)
+	}
+	isPaused, isAlive := q.next()
+	if !isAlive { // it has panicked in the turn before
+		q.halt()
+	}
+	return isPaused
+}
+
+// decodeAll is the coroutine. It yields true in the middle of a message, and false at its end.
+func (q *inflationQueue) decodeAll(yield func(isPaused bool) bool) {
+	pause := func() bool { return yield(true) }
+	for ok := true; ok; ok = yield(false) {
+		j := q.waiting[0]
+		j.content, j.err = j.ws.extra.deflate.decode(j.ws, j.op, j.message.B, pause)
+	}
+}
+
+func (q *inflationQueue) halt() {
+	if q.next != nil {
+		q.stop()
+		q.next, q.stop = nil, nil
+	}
+}
+
+// cancel drops the message of job, if it has one, and ends the coroutine unless another message needs it.
+func (q *inflationQueue) cancel(job *inflation) {
+	if len(q.waiting) == 0 || q.waiting[0] == job {
+		q.halt()
+	}
+	q.remove(job).release()
+}
+
+// remove takes job off the queue, empties it, and returns what it had.
+func (q *inflationQueue) remove(job *inflation) (was inflation) {
+	q.waiting = slices.DeleteFunc(q.waiting, func(other *inflation) bool { return other == job })
+	was, *job = *job, inflation{}
+	return was
+}
+
+func (j inflation) release() {
+	buffers.Put(j.message)
+	buffers.Put(j.content)
+}
+
+// frame returns the message as a client's frame. In a snapshot it stands before the bytes that the throttle holds, and
+// the next process reads it like them.
+func (j inflation) frame() []byte {
+	return append(wsproto.AppendMaskedHeader(nil, j.op, true, true, int64(len(j.message.B)), [4]byte{}), j.message.B...)
+}
+
+// postpone leaves rest, the end of the current read, to a later turn of the loop. A client without a throttle gets one
+// that has no limits.
+func (s *Conn) postpone(rest []byte) {
+	if s.State == session.StateEnded || len(rest) == 0 && s.pendingInflation() == nil {
+		return
+	}
+	s.t = s.Postpone(s.t, s, rest)
+}
+
+// IsInflating implements [session.MessageReader], as the following methods do.
+func (s *Conn) IsInflating() bool      { return s.pendingInflation() != nil }
+func (s *Conn) Cursor() wsproto.Cursor { return s.decoder().Cursor() }
+func (s *Conn) NoteHeard()             { s.silence.heard(s.Worker()) }

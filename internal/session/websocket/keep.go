@@ -1,0 +1,250 @@
+package websocket
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wsx"
+)
+
+func init() { columns.Register("websocket", new(KeptWebSocket)) }
+
+// A KeptWebSocket is a [Conn] on its way into the new process.
+type KeptWebSocket struct {
+	Transport int
+	Decoder   *wsproto.KeptDecoder
+	Held      []byte        // of a frame that has not arrived whole
+	Silent    time.Duration // since the peer's last sign of life
+	Pinged    bool
+	Paused    bool
+	InFrame   bool // see outgoing
+	InMessage bool
+	PingOwed  bool
+	PongOwed  bool
+	Pong      []byte
+	Heartbeat []byte
+	Progress  bool         // the client gets progress reports
+	Marks     bool         // see Places
+	Mover     string       // the client can move, and has not been asked to
+	Deflate   *KeptDeflate // nil without permessage-deflate
+	Extension *KeptExtension
+	Deflates  bool          // the back end, whose WebSocket this is, takes compressed messages
+	Mask      [4]byte       // of the frame that we, the client, are sending
+	Receiver  any           // of a client's; that of a back end belongs to the client's
+	State     session.State // of that to a back end; that of a client is in its Kept
+	Throttle  *session.KeptThrottle
+	Closing   *Closing
+
+	// Of a backend; those of a client are in its Kept.
+	In, Out  session.Volume
+	Done     session.Workload // see [session.Output.Done]
+	Workload time.Duration    // what is left; release 1.6.0 has only this
+}
+
+// A KeptDeflate has the compressed messages that are not complete, from the client and to it.
+type KeptDeflate struct {
+	Open    bool
+	Op      wsproto.Opcode
+	Message []byte
+	Begun   bool // see deflating
+	Part    []byte
+}
+
+// A KeptExtension is an [extension] in the same way; nil without one.
+type KeptExtension struct {
+	PingPong           bool
+	Idle               time.Duration
+	Quiet              time.Duration // since our last write
+	OwedPing, OwedPong bool
+	In                 wsx.KeptReceiver
+	Out                wsx.KeptSender
+}
+
+// Keep implements [session.Conversation].
+func (s *Conn) Keep(p session.Passage) (any, bool) {
+	if s.shaking() {
+		return nil, false
+	}
+	w := s.Worker()
+	k := &KeptWebSocket{
+		Decoder: s.decoder().Keep(), Silent: s.silence.lasts(w), Pinged: s.silence&pinged != 0, Paused: s.silence&paused != 0,
+		InFrame: s.out.inFrame, InMessage: s.out.inMessage, Progress: s.HasProgress(), Held: slices.Clone(s.heldBytes()),
+	}
+	if x := s.extra; x != nil {
+		k.PingOwed = x.ping
+		if x.pong != nil {
+			k.PongOwed, k.Pong = true, slices.Clone(x.pong.B)
+		}
+		k.Marks = x.marks
+		if x.closing != nil {
+			k.Closing = new(*x.closing)
+		}
+		if x.deflate != nil {
+			k.Deflate = x.deflate.keep()
+		}
+		if x.ext != nil {
+			k.Extension = x.ext.keep(w)
+		}
+		if x.dialed != nil {
+			k.Mask, k.State, k.Deflates = x.dialed.mask, s.State, x.dialed.deflates
+			k.In, k.Out, k.Done = s.In, s.Out.Volume(), s.Out.Done(w, session.BackendSide)
+			k.Workload = s.Out.Workload(w, session.BackendSide).Total()
+		}
+	}
+	var ok bool
+	if s.IsLink() {
+		k.State = s.State
+	} else if !s.dials() {
+		k.Mover = w.MoverOf(s)
+		if h := s.heartbeat(); h != nil {
+			k.Heartbeat = h.text
+		}
+		if k.Receiver, ok = s.recv.Keep(p); !ok {
+			return nil, false
+		}
+	}
+	if k.Throttle, ok = session.KeepThrottle(s.t, p); !ok {
+		return nil, false
+	}
+	if job := s.pendingInflation(); job != nil && k.Throttle != nil {
+		k.Throttle.Held = append(job.frame(), k.Throttle.Held...)
+	}
+	k.Transport, ok = p.Keep(session.Unthrottled(s.t))
+	return k, ok
+}
+
+// Busy is for [session.Kept].Busy.
+func (k *KeptWebSocket) Busy() bool {
+	return k.Decoder != nil || k.InFrame || k.InMessage || k.Deflate != nil && (k.Deflate.Open || k.Deflate.Part != nil)
+}
+
+func (e *extension) keep(w *session.Worker) *KeptExtension {
+	return &KeptExtension{
+		PingPong: e.granted.PingPong, Idle: e.granted.Idle, Quiet: session.DurationOf(w.Ticks() - e.lastWrite),
+		OwedPing: e.owedPing, OwedPong: e.owedPong, In: e.in.Keep(), Out: e.out.Keep(),
+	}
+}
+
+func (k *KeptExtension) open(w *session.Worker) *extension {
+	return &extension{
+		granted: wsx.Extensions{PingPong: k.PingPong, Idle: k.Idle}, lastWrite: w.Ticks() - session.TicksOf(k.Quiet),
+		owedPing: k.OwedPing, owedPong: k.OwedPong, in: k.In.Receiver(), out: k.Out.Sender(),
+	}
+}
+
+func (c *compression) keep() *KeptDeflate {
+	k := &KeptDeflate{Op: c.op, Begun: c.out.begun}
+	if c.out.part != nil {
+		k.Part = slices.Clone(c.out.part.B)
+	}
+	if c.message != nil {
+		k.Open, k.Message = true, slices.Clone(c.message.B)
+	}
+	return k
+}
+
+// Continue goes on with a client's WebSocket as a conversation of r.
+func (k *KeptWebSocket) Continue(w *session.Worker, about *session.Kept, r *session.Route, p session.Passage) {
+	p.Continue(k.Transport, func(t session.Transport) session.Handler {
+		s := &Conn{t: t, recv: session.Discard{}}
+		w.Continue(s, about, r)
+		k.restoreClient(s)
+		w.SetMover(s, k.Mover)
+		s.recv = r.Resume(s, k.Receiver, p)
+		if k.Heartbeat != nil {
+			s.recv = &heartbeat{Receiver: s.recv, ws: s, text: k.Heartbeat}
+		}
+		s.cutIfOrphaned()
+		return s.HandlerFor(s)
+	})
+}
+
+// restoreClient gives s what the connection of a client has.
+func (k *KeptWebSocket) restoreClient(s *Conn) {
+	w, r := s.Worker(), s.Route()
+	k.restore(s)
+	if k.Deflate != nil {
+		c := newCompression(&r.Options)
+		c.op = k.Deflate.Op
+		if k.Deflate.Open {
+			c.message = buffers.Clone(k.Deflate.Message)
+		}
+		c.out.begun = k.Deflate.Begun
+		if k.Deflate.Part != nil {
+			c.out.part = buffers.Clone(k.Deflate.Part)
+		}
+		s.more().deflate = c
+	}
+	if k.Extension != nil {
+		s.more().ext = k.Extension.open(w)
+	}
+	r.Tune(s.t)
+	s.t = k.Throttle.Restore(&s.Entry, s.t, s, session.Frames)
+	if s.State == session.StateOpen {
+		s.silence.allow(w, r.Options.Inactivity)
+		s.arm()
+	}
+}
+
+// ContinueDialed goes on with a WebSocket to a back end; nil when that is not there.
+func (k *KeptWebSocket) ContinueDialed(w *session.Worker, d *session.Dialing, _ session.DialInfo, recv session.Receiver, p session.Passage) (far session.Dialed) {
+	if d == nil {
+		d = new(session.Dialing)
+	}
+	p.Continue(k.Transport, func(t session.Transport) session.Handler {
+		s := &Conn{Entry: w.BackendEntry(), t: t, recv: recv, extra: &extra{dialed: &dialed{Dialing: d, mask: k.Mask, deflates: k.Deflates}}}
+		s.State, s.In = k.State, k.In
+		s.Out.Restore(w, session.BackendSide, cmp.Or(k.Out, k.unreadMessages()), k.Done)
+		k.restore(s)
+		far = s
+		return s
+	})
+	return far
+}
+
+// unreadMessages returns as many messages as make up the workload of a backend.
+func (k *KeptWebSocket) unreadMessages() session.Volume {
+	return session.Volume{Messages: uint64(math.Ceil(k.Workload.Seconds() * session.BackendMessagesPerSecond))}
+}
+
+// restore gives s what any WebSocket has.
+func (k *KeptWebSocket) restore(s *Conn) {
+	s.borrowIncoming(s.loop())
+	s.in.dec.Continue(k.Decoder)
+	if k.Held != nil {
+		s.in.held = buffers.Clone(k.Held)
+	}
+	s.returnIncoming(s.loop())
+	s.silence = silence((s.Worker().Ticks() - session.TicksOf(k.Silent)) << flagBits)
+	if k.Pinged {
+		s.silence |= pinged
+		s.isReading() // for the next look
+	}
+	if k.Paused {
+		s.silence |= paused
+	}
+	if s.SetProgress(k.Progress); k.Paused {
+		s.reportPause()
+	}
+	s.out = outgoing{k.InFrame, k.InMessage}
+	if k.PingOwed {
+		s.more().ping = true
+	}
+	if k.Marks {
+		s.more().marks = true
+	}
+	if k.PongOwed {
+		s.more().pong = buffers.Clone(k.Pong)
+	}
+	if k.Closing != nil {
+		s.more().closing = new(*k.Closing)
+	} else if s.State == session.StateClosing { // in the snapshot of release 1.5.1
+		s.more().closing = &Closing{Own: CloseFrame{Code: wsproto.CodeNormal}, Discards: !s.dials()}
+	}
+}

@@ -1,0 +1,113 @@
+package websocket
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A link is a [Conn] that carries another conversation for a while: see package resume. Its traffic is counted, but
+// it is not listed, and its end is not the end of a conversation.
+
+// A LinkReceiver gets the events of a link. Its last call is Closed after a Close frame, and otherwise Failed.
+type LinkReceiver interface {
+	session.Receiver
+	session.Forwarder
+	// ReportProgress is called between two messages. next is the size of the one that follows, or 0 for a sign of life.
+	ReportProgress(next int64)
+	// Failed says that the connection is lost. err is a [*wsproto.CloseError] if the client has broken a rule.
+	Failed(link session.Channel, err error)
+	// ReportFault may send a last message to a client that has broken a rule, before the Close frame with that code.
+	ReportFault(code wsproto.Code)
+	// SilenceLimits returns the silence after which the client is pinged, 0 for never, and that after which it is gone.
+	// An upgrade calls it while it restores the link, before the receiver knows of it. ws.inactivity.timeout takes precedence.
+	SilenceLimits(link *Conn) (ping, limit time.Duration)
+	// ClientGone is called when the client has been silent for the limit.
+	ClientGone()
+	// AbsentAfter returns the silence after which the client counts as absent while its link is open, or 0 for never. The
+	// receiver then ends the session of a vanished client itself, so a backend need not miss a Pong to learn of that.
+	AbsentAfter() time.Duration
+}
+
+// DiscardLink is the receiver of a link whose events matter to nobody.
+type DiscardLink struct{ session.Discard }
+
+// Failed implements [LinkReceiver], as the following methods do.
+func (DiscardLink) Failed(session.Channel, error)                           {}
+func (DiscardLink) ReportFault(wsproto.Code)                                {}
+func (DiscardLink) SilenceLimits(*Conn) (_, _ time.Duration)                { return 0, 0 }
+func (DiscardLink) ForwardClose(session.Channel, wsproto.Code, []byte) bool { return false }
+func (DiscardLink) PingPeer(session.Channel) session.Channel                { return nil }
+func (DiscardLink) Forwarded(session.Channel)                               {}
+func (DiscardLink) ReportProgress(int64)                                    {}
+func (DiscardLink) ClientGone()                                             {}
+func (DiscardLink) AbsentAfter() time.Duration                              { return 0 }
+
+// linkReceiver returns the receiver of a link, and nil for any other WebSocket.
+func (s *Conn) linkReceiver() LinkReceiver {
+	if !s.IsLink() {
+		return nil
+	}
+	return s.recv.(LinkReceiver)
+}
+
+// forwarder returns who passes on the control frames of s, or nil.
+func (s *Conn) forwarder() session.Forwarder {
+	if link := s.linkReceiver(); link != nil {
+		return link
+	}
+	return s.recv.Pair()
+}
+
+// AcceptLink begins a link on t, whose handshake at r is complete.
+func AcceptLink(w *session.Worker, t session.Transport, r *session.Route, deflate bool, recv LinkReceiver) *Conn {
+	s := &Conn{Entry: w.LinkEntry(r), t: t, recv: recv}
+	t.SetHandler(s)
+	if deflate {
+		s.more().deflate = newCompression(&r.Options)
+	}
+	s.silence.heard(w)
+	s.applyOptions(r)
+	return s
+}
+
+// SetLinkReceiver makes recv receive all further events of a link.
+func (s *Conn) SetLinkReceiver(recv LinkReceiver) {
+	if s.recv = recv; s.inactivity() <= 0 {
+		s.armLink()
+	}
+}
+
+// ReassignLink gives a link the route and the owners of its session.
+func (s *Conn) ReassignLink(carried session.Conversation) {
+	w, r, owners := s.Worker(), s.Worker().RouteOf(carried), session.OwnersOf(carried)
+	if s.Route() != r || len(owners) > 0 {
+		stateOf(w).reply.settle()
+		s.Tally = w.Tally(r, session.WebSockets)
+		s.SetLinkOwners(owners)
+		s.applyOptions(r)
+	}
+}
+
+// finishLink is [Conn.finish] for a link.
+func (s *Conn) finishLink(code wsproto.Code, reason []byte, cause error) {
+	s.Release()
+	delete(s.loop().pinged, &s.Entry)
+	if cause == nil && code != wsproto.CodeAbnormal {
+		s.recv.Closed(s, code, reason)
+	} else {
+		s.linkReceiver().Failed(s, cause)
+	}
+}
+
+// ContinueLink continues a link of the old process. It returns nil if the connection is not there.
+func (k *KeptWebSocket) ContinueLink(w *session.Worker, r *session.Route, recv LinkReceiver, p session.Passage) (s *Conn) {
+	p.Continue(k.Transport, func(t session.Transport) session.Handler {
+		s = &Conn{Entry: w.LinkEntry(r), t: t, recv: recv}
+		s.State = k.State
+		k.restoreClient(s)
+		return s.HandlerFor(s)
+	})
+	return s
+}

@@ -1,0 +1,213 @@
+package websocket
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// With [session.Options].ForwardControl, pings and pongs pass between a client and its backend. The gateway answers a Ping only
+// if nobody else can: there is no peer, the peer has no pings, or it goes away before its Pong arrives. It also
+// answers for a resumable client that is late, whose session must outlast the timeout of a backend.
+
+// pongWait is how long the client of a link has for a Pong. It exceeds most round trips, and is half of the
+// shortest timeout that backends commonly use.
+const pongWait = 500 * time.Millisecond
+
+// pendingPings are the pings that were forwarded to a WebSocket, and that it has not answered.
+type pendingPings struct {
+	from   *Conn
+	latest string // the payload; only that Ping needs an answer (RFC 6455 §5.5.3)
+	count  int
+	stop   func() // of the timer of limitPongWait; nil without one
+
+	isAnswered  bool // by the gateway; the pongs that follow were still asked for
+	isOvertaken bool // a Ping of our own has followed, and the peer may answer only that
+}
+
+// ownPingPrefix and a hop count of one byte are the payload of a gateway's own Ping where pings are forwarded. Each
+// gateway raises the count in a Ping that it forwards and lowers it in the Pong, so a Pong with 0 is always its own.
+const ownPingPrefix = "kzfast"
+
+// hopCount returns the hop count in payload, or nil if that is not the payload of a gateway.
+func hopCount(payload []byte) *byte {
+	if n := len(ownPingPrefix); len(payload) == n+1 && string(payload[:n]) == ownPingPrefix {
+		return &payload[n]
+	}
+	return nil
+}
+
+// ownPing returns the payload of a Ping that the gateway sends to s.
+func (s *Conn) ownPing() []byte {
+	if !s.forwardsPings() {
+		return nil
+	}
+	return []byte(ownPingPrefix + "\x00")
+}
+
+// signOfLife is the payload of a Pong that reports progress. The next gateway does not forward it.
+const signOfLife = ownPingPrefix + "\x00"
+
+// AppendSignOfLife appends such a Pong for one side of a bridge, in the name of the other.
+func AppendSignOfLife(w *session.Worker, dst []byte, to session.Side) []byte {
+	if to == session.ClientSide {
+		return wsproto.AppendFrame(dst, wsproto.OpPong, []byte(signOfLife))
+	}
+	return wsproto.AppendMaskedFrame(dst, wsproto.OpPong, []byte(signOfLife), w.Mask())
+}
+
+// forwardsPings reports whether s takes part in forwarding. KAAZING's extensions have pings of their own.
+func (s *Conn) forwardsPings() bool {
+	r := s.Route()
+	return r != nil && r.Options.ForwardControl && s.State == session.StateOpen && (s.extra == nil || s.extra.ext == nil) && !s.AwaitsAnswer()
+}
+
+// pingPeer returns the WebSocket that gets the pings and pongs of s, or nil.
+func (s *Conn) pingPeer() *Conn {
+	if !s.forwardsPings() {
+		return nil
+	}
+	if r := s.forwarder(); r != nil {
+		if to := Of(r.PingPeer(s)); to != nil && to.forwardsPings() {
+			return to
+		}
+	}
+	return nil
+}
+
+// onPing forwards or answers a Ping.
+func (s *Conn) onPing(f *wsproto.Frame) {
+	to := s.pingPeer()
+	if to == nil || to.out.inFrame {
+		s.pong(f)
+		return
+	}
+	// A resumable client pings to watch its link, and a new link would not make a busy backend answer.
+	if s.IsLink() && !s.t.Over() {
+		s.sendPong(s.ownPing())
+	}
+	w := s.Worker()
+	p := stateOf(w).pendingPings[to]
+	p.from, p.latest, p.count, p.isAnswered, p.isOvertaken = s, string(f.Data), p.count+1, false, false
+	stateOf(w).pendingPings[to] = p
+	if hops := hopCount(f.Data); hops != nil {
+		*hops++
+	}
+	to.control(wsproto.OpPing, f.Data)
+	to.limitPongWait()
+	s.controlForwarded()
+}
+
+// limitPongWait has the pending Ping of a link answered after pongWait, or at once if its client is absent.
+func (s *Conn) limitPongWait() {
+	r := s.linkReceiver()
+	if r == nil || r.AbsentAfter() == 0 {
+		return
+	}
+	w := s.Worker()
+	switch p, isPending := stateOf(w).pendingPings[s]; {
+	case !isPending:
+	case s.Silence() >= r.AbsentAfter():
+		s.answerForLateClient()
+	case p.stop == nil:
+		p.stop = w.Loop.After(pongWait, s.answerForLateClient)
+		stateOf(w).pendingPings[s] = p
+	}
+}
+
+// answerForLateClient answers the pending Ping of a link. It stays pending, because the client's Pong may be under way.
+func (s *Conn) answerForLateClient() {
+	w := s.Worker()
+	p := stateOf(w).pendingPings[s]
+	if p.stop != nil {
+		p.stop()
+	}
+	stateOf(w).pendingPings[s] = pendingPings{from: p.from, latest: p.latest, count: p.count, isAnswered: true}
+	p.answer()
+}
+
+// answer sends the Pong for the latest Ping, unless the gateway has done so.
+func (p *pendingPings) answer() {
+	if !p.isAnswered && p.from.State == session.StateOpen {
+		p.from.sendPong([]byte(p.latest))
+	}
+}
+
+// forgetPendingPings removes p, the pending pings of s.
+func (s *Conn) forgetPendingPings(p pendingPings) {
+	if delete(s.loop().pendingPings, s); p.stop != nil {
+		p.stop()
+	}
+}
+
+// onPong forwards a Pong unless it answers a Ping of ours. It reports whether the Pong answers a forwarded Ping.
+func (s *Conn) onPong(payload []byte) (isAnswer bool) {
+	if hops := hopCount(payload); hops != nil {
+		if *hops == 0 {
+			s.onSignOfLife()
+			if s.answered(); s.loop().pendingPings[s].isOvertaken {
+				s.answerPendingPing()
+			}
+			return false
+		}
+		*hops--
+	} else if !s.forwardsPings() {
+		s.answered()
+	}
+	to := s.takePendingPing(payload) // also if a reload has turned forwarding off since the Ping
+	if isAnswer = to != nil; !isAnswer {
+		to = s.pingPeer()
+	}
+	if to != nil && to.State == session.StateOpen {
+		to.sendPong(payload)
+		s.controlForwarded()
+	}
+	return isAnswer
+}
+
+// takePendingPing returns the sender of the forwarded Ping that a Pong of s answers, or nil.
+func (s *Conn) takePendingPing(pong []byte) *Conn {
+	w := s.Worker()
+	p := stateOf(w).pendingPings[s]
+	switch {
+	case p.count > 1:
+		p.count--
+		stateOf(w).pendingPings[s] = p
+	case p.count == 1 && p.latest == string(pong):
+		s.forgetPendingPings(p)
+	default:
+		return nil
+	}
+	return p.from
+}
+
+func (s *Conn) controlForwarded() {
+	if r := s.forwarder(); r != nil {
+		r.Forwarded(s)
+	}
+}
+
+// sendPong sends a Pong now, or at the end of the frame under way.
+func (s *Conn) sendPong(payload []byte) {
+	if s.out.inFrame {
+		s.owePong(payload)
+	} else {
+		s.control(wsproto.OpPong, payload)
+	}
+}
+
+// answerPendingPing answers the latest Ping that was forwarded to s in its place, if s has not.
+func (s *Conn) answerPendingPing() {
+	if p, ok := s.loop().pendingPings[s]; ok {
+		s.forgetPendingPings(p)
+		p.answer()
+	}
+}
+
+// AnswerPendingPings answers all forwarded pings before an upgrade, because the next process may not forward their pongs.
+func AnswerPendingPings(w *session.Worker) {
+	for s := range stateOf(w).pendingPings {
+		s.answerPendingPing()
+	}
+}

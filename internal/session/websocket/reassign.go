@@ -1,0 +1,56 @@
+package websocket
+
+import (
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// Reassign moves the WebSocket of a client to the service and the options of r.
+func (s *Conn) Reassign(r *session.Route, _ session.ClaimHolder) {
+	s.applyOptions(r)
+	recv := &s.recv
+	if h := s.heartbeat(); h != nil {
+		recv = &h.Receiver
+	}
+	*recv = session.Transfer(r.Service, s, *recv)
+	s.cutIfOrphaned()
+}
+
+// applyOptions makes the options of r those of the client's connection.
+func (s *Conn) applyOptions(r *session.Route) {
+	if x := s.extra; x != nil && x.deflate != nil {
+		fresh := newCompression(&r.Options)
+		x.deflate.limits, x.deflate.out.off, x.deflate.passes = fresh.limits, fresh.out.off, false
+	}
+	r.Tune(s.t)
+	s.t = s.Throttled(s.t, s, session.Frames)
+	s.silence.allow(s.Worker(), r.Options.Inactivity)
+	s.arm()
+}
+
+// Rehome implements [session.Dialed].
+func (s *Conn) Rehome(recv session.Receiver, d *session.Dialing, _ session.DialInfo) {
+	if d == nil {
+		d = &session.Dialing{Inactivity: s.extra.dialed.Inactivity}
+	}
+	s.recv, s.extra.dialed.Dialing = recv, d
+	s.silence.allow(s.Worker(), d.Inactivity)
+	if s.State == session.StateOpen {
+		s.arm()
+	}
+}
+
+// EvictNow is Evict without waiting for the Close frame of a WebSocket's client: the service is told at once.
+func EvictNow(c session.Conversation) {
+	session.Evict(c)
+	if s, ok := c.(*Conn); ok {
+		s.finish(wsproto.CodeServiceRestart, nil, nil)
+		s.t.Close()
+	}
+}
+
+// IsInFrame reports whether c is a WebSocket to which only a part of a frame has been sent.
+func IsInFrame(c session.Conversation) bool {
+	s, ok := c.(*Conn)
+	return ok && s.out.inFrame
+}

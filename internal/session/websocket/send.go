@@ -1,0 +1,241 @@
+package websocket
+
+import (
+	"strconv"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// SendFrame implements [session.Channel]. The frame at hand goes back inside the read
+// buffer when it can; its Data then moves with it and stays readable.
+func (s *Conn) SendFrame(f *wsproto.Frame) {
+	if s.HasProgress() {
+		s.announceFrame(f)
+	}
+	x := s.extra
+	switch {
+	case s.State != session.StateOpen:
+		s.Loses()
+		return
+	case x == nil:
+		s.sendFrame(f)
+		return
+	case x.dialed != nil:
+		s.sendMasked(f, false)
+	case s.textPings():
+		x.ext.send(s, f)
+	case x.deflate != nil:
+		x.deflate.out.send(s, f)
+	default:
+		s.sendFrame(f)
+	}
+	s.afterFrame()
+}
+
+// Forward is SendFrame for a frame that the caller has received and does not need any more: f.Data may be overwritten.
+func Forward(to session.Dialed, f *wsproto.Frame) {
+	s, ok := to.(*Conn)
+	if !ok || s.State != session.StateOpen || !s.dials() {
+		unmask(f)
+		to.SendFrame(f)
+		return
+	}
+	s.sendMasked(f, true)
+	s.afterFrame()
+}
+
+// afterFrame sends the control frames that have waited for the end of a data frame. s has an extra.
+func (s *Conn) afterFrame() {
+	if s.payControl(); s.extra.closing != nil {
+		s.advanceClosing()
+	}
+}
+
+// sendMasked sends the data frame f to a backend. It masks a copy of the payload unless it may overwrite that.
+func (s *Conn) sendMasked(f *wsproto.Frame, overwrite bool) {
+	if !s.follow(f) {
+		return
+	}
+	s.Sent(f)
+	w, d, payload := s.Worker(), s.extra.dialed, f.Data
+	w.Out = w.Out[:0]
+	if f.Off == 0 {
+		d.mask = w.Mask()
+		w.Out = wsproto.AppendMaskedHeader(w.Out, f.Op, f.Fin, f.RSV1, f.Len, d.mask)
+	}
+	if head := len(w.Out); len(payload) <= smallWrite {
+		w.Out = append(w.Out, payload...)
+		wsproto.Mask(w.Out[head:], xor(d.mask, f.Mask), f.Off)
+		s.t.Write(w.Out)
+		return
+	}
+	if !overwrite {
+		b := buffers.Clone(payload)
+		defer buffers.Put(b)
+		payload = b.B
+	}
+	wsproto.Mask(payload, xor(d.mask, f.Mask), f.Off)
+	s.t.Write(w.Out)
+	w.WritePayload(s.t, payload)
+}
+
+func (s *Conn) sendFrame(f *wsproto.Frame) {
+	if s.follow(f) && !s.loop().reply.put(s, f) {
+		s.Sent(f)
+		s.queueFrame(f)
+	}
+}
+
+// writeFrame queues a copy of the data frame f.
+func (s *Conn) writeFrame(f *wsproto.Frame) {
+	if s.State == session.StateOpen && s.follow(f) {
+		s.Sent(f)
+		s.queueFrame(f)
+	}
+}
+
+// smallWrite is the payload below which another copy costs less than another write.
+const smallWrite = 512
+
+func (s *Conn) queueFrame(f *wsproto.Frame) {
+	if f.Off == 0 {
+		w := s.Worker()
+		w.Out = wsproto.AppendHeader(w.Out[:0], f.Op, f.Fin, f.RSV1, f.Len)
+		if len(f.Data) <= smallWrite {
+			w.Out = append(w.Out, f.Data...)
+			s.write(w.Out)
+			return
+		}
+		s.write(w.Out)
+	}
+	if len(f.Data) > 0 {
+		s.sent()
+		s.Worker().WritePayload(s.t, f.Data)
+	}
+}
+
+// SendShared implements [session.Channel].
+func (s *Conn) SendShared(m *session.Shared) {
+	switch {
+	case s.State != session.StateOpen:
+	case s.dials() || s.textPings():
+		for i := range m.Messages {
+			p := m.Messages[i].Payload
+			s.SendFrame(&wsproto.Frame{Op: m.Messages[i].Op, Fin: true, Len: int64(len(p)), Data: p})
+		}
+	case s.out.inFrame:
+		s.garbled()
+	default:
+		s.sent()
+		s.SentShared(m)
+		frames := m.Frames
+		if s.extra != nil {
+			frames = burstFor(m, s.extra)
+		}
+		if len(frames) >= longMessage && s.HasProgress() {
+			frames = s.announceBurst(m, frames)
+		}
+		s.payControl()
+		m.Send(s.t, frames)
+	}
+}
+
+// burstFor returns the burst as a client with x gets it.
+func burstFor(m *session.Shared, x *extra) []byte {
+	deflates, marks := x.deflate != nil && !x.deflate.out.off, x.marks && m.Positions != nil
+	switch {
+	case deflates && marks:
+		return m.As(session.Framings+2, func(dst []byte, m *session.Shared) []byte { return appendMarked(dst, m.Positions, deflatedBurst(m)) })
+	case deflates:
+		return deflatedBurst(m)
+	case marks:
+		return m.As(session.Framings+1, func(dst []byte, m *session.Shared) []byte { return appendMarked(dst, m.Positions, m.Frames) })
+	}
+	return m.Frames
+}
+
+// deflatedBurst is the burst with compressed messages.
+func deflatedBurst(m *session.Shared) []byte {
+	return m.As(session.Framings, func(dst []byte, m *session.Shared) []byte {
+		for i := range m.Messages {
+			dst = appendDeflated(dst, &m.Messages[i])
+		}
+		return dst
+	})
+}
+
+// write queues a copy of p behind all that was sent before.
+func (s *Conn) write(p []byte) {
+	s.sent()
+	s.t.Write(p)
+}
+
+// sent keeps the order between the reply and what is written past it, and
+// notes that the client hears from us.
+func (s *Conn) sent() {
+	if r := &s.loop().reply; r.ws == s {
+		r.flush()
+	}
+	if s.extra != nil && s.extra.ext != nil {
+		s.extra.ext.lastWrite = s.Worker().Ticks()
+	}
+}
+
+// An outgoing says where the data frames that a WebSocket sends have got to. The
+// zero value is between messages.
+type outgoing struct {
+	inFrame   bool // the header of a frame is out and its payload is not
+	inMessage bool // the beginning of a message is out and its end is not
+}
+
+// follow takes note that f is sent next, so that nothing comes between the header
+// of a frame and its last byte (RFC 6455 §5.4). A service that begins a frame inside
+// another loses the connection: the client could not read on.
+func (s *Conn) follow(f *wsproto.Frame) bool {
+	o := &s.out
+	switch {
+	case f.Off == 0 && o.inFrame, f.Off > 0 && !o.inFrame && len(f.Data) > 0:
+		s.garbled()
+		return false
+	case f.Off == 0 || o.inFrame:
+		o.inFrame, o.inMessage = !f.End(), !f.Last()
+	}
+	return true
+}
+
+func (s *Conn) garbled() {
+	s.State = session.StateEnded
+	s.t.Abort()
+}
+
+// SendFrames queues a copy of p, which are whole frames of a server.
+func (s *Conn) SendFrames(p []byte) {
+	if s.State == session.StateOpen {
+		s.write(p)
+	}
+}
+
+// SendSignal implements [session.Conversation].
+func (s *Conn) SendSignal(text []byte) bool {
+	if s.State != session.StateOpen || s.out.inMessage || s.out.inFrame {
+		return false
+	}
+	w := s.Worker()
+	w.Out = wsproto.AppendFrame(w.Out[:0], wsproto.OpText, text)
+	s.write(w.Out)
+	return true
+}
+
+// Follows implements [session.Channel].
+func (s *Conn) Follows() bool { return s.extra != nil && s.extra.marks }
+
+// appendMarked appends a burst followed by its marker.
+func appendMarked(dst []byte, p *session.Positions, burst []byte) []byte {
+	if p.Gap {
+		text := strconv.AppendInt([]byte("\uf0ffG"+p.Token), p.Away.Milliseconds(), 10)
+		dst = wsproto.AppendFrame(dst, wsproto.OpText, text)
+	}
+	return wsproto.AppendFrame(append(dst, burst...), wsproto.OpText, []byte("\uf0ffP"+p.Token+p.Last()))
+}
