@@ -52,6 +52,9 @@ func (c *control) counts() (attempt, count uint64, ok bool) {
 	return attempt, count, ok && hasAttempt
 }
 
+// firstApplicationCode is the lowest close code that RFC 6455 §7.4.2 leaves to others.
+const firstApplicationCode = 3000
+
 // maxReason is the room for a reason in a Close frame (RFC 6455 §5.5).
 const maxReason = 123
 

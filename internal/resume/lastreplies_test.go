@@ -114,3 +114,16 @@ func TestCloseBeforeTheGreetingOpensAFullWindow(t *testing.T) {
 		})
 	}
 }
+
+func TestReturnThatHasMissedTheLastRepliesIsNoCleanEnd(t *testing.T) {
+	for proof, want := range map[string]string{"~C$ 1 0": "~Xword 1006 session lost", "~C$ 1 1": "~Xword 4000 "} {
+		o := newOwner(t)
+		p := o.beginAndClose()
+		o.service.say("reply")
+		p.socket.Confirm("")
+		p.cut()
+		p = p.back()
+		p.send(proof)
+		p.want(want)
+	}
+}

@@ -29,6 +29,15 @@ func TestRevokedClientGetsItsCodeBehindTheFrameUnderWay(t *testing.T) {
 	o.wantNothingLeft()
 }
 
+func TestRevokedClientThatHasClosedGetsItsCodeToo(t *testing.T) {
+	o := newOwner(t)
+	p := o.beginAndClose()
+	o.service.send(wsproto.Frame{Op: wsproto.OpText, Fin: true, Len: 8, Data: []byte("half")})
+	p.socket.Revoke(wsproto.CodePolicyViolation, "")
+	o.service.send(wsproto.Frame{Op: wsproto.OpText, Fin: true, Len: 8, Off: 4, Data: []byte("rest")})
+	p.want("halfrest", "~X$ 1008 ")
+}
+
 func TestRevokedSessionEndsWithoutTheRestOfItsFrame(t *testing.T) {
 	for name, event := range map[string]func(*peer){
 		"the client returns":     func(*peer) {},

@@ -129,7 +129,7 @@ func (s *Socket) Abort() {
 // Revoke implements [session.Conversation]. A pair goes on to the end of the frame under way, so that the X can follow.
 func (s *Socket) Revoke(code wsproto.Code, reason string) {
 	session.DropHeld(s.recv)
-	if s.link == nil || !websocket.IsInFrame(s.link) || s.State != session.StateOpen || s.awaitsLastReplies() || s.recv.Pair() == nil {
+	if s.link == nil || !websocket.IsInFrame(s.link) || s.State != session.StateOpen || s.recv.Pair() == nil {
 		s.terminate(code, reason)
 	} else {
 		s.Loses()

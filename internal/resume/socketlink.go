@@ -168,7 +168,7 @@ func (c *candidate) Frame(_ session.Channel, f *wsproto.Frame) {
 		c.refuse(Denied, wsproto.CodeAbnormal)
 	case s.State == session.StateEnded, s.is(revoked):
 		s.Abort()
-		c.refuse(Unknown, s.code)
+		c.refuse(Unknown, s.codeForReturn(count))
 	case uint32(attempt) <= s.attempt: // it was delayed, and its count is outdated
 		c.link.Close(wsproto.CodeNormal, "")
 	case count < s.acked || count > s.out.Count():
@@ -178,6 +178,16 @@ func (c *candidate) Frame(_ session.Channel, f *wsproto.Frame) {
 		s.attempt = uint32(attempt)
 		s.attach(c, count)
 	}
+}
+
+// codeForReturn is the code of an ended session for a client with count messages. A regular one would hide that the last
+// replies are missing.
+func (s *Socket) codeForReturn(count uint64) wsproto.Code {
+	isRegular := s.code == wsproto.CodeNormal || s.code == wsproto.CodeNoStatus || s.code >= firstApplicationCode
+	if isRegular && count < s.out.Count() && !s.is(revoked) {
+		return wsproto.CodeAbnormal
+	}
+	return s.code
 }
 
 // refuse tells the client that it has no session.
