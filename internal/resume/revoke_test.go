@@ -43,7 +43,7 @@ func TestRevokedSessionEndsWithoutTheRestOfItsFrame(t *testing.T) {
 		"the client returns":     func(*peer) {},
 		"the connection is lost": func(p *peer) { p.cut() },
 		"the backend is lost":    func(p *peer) { p.socket.Close(wsproto.CodeInternalError, "") },
-		"the client reads on":    func(p *peer) { p.socket.Abort(); p.owner.loop.Advance(testGrace + time.Second) },
+		"the client reads on":    func(p *peer) { p.socket.Abort(); p.owner.loop.Advance(5 * time.Minute) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := newOwner(t)

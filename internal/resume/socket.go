@@ -129,15 +129,15 @@ func (s *Socket) Abort() {
 // Revoke implements [session.Conversation]. A pair goes on to the end of the frame under way, so that the X can follow.
 func (s *Socket) Revoke(code wsproto.Code, reason string) {
 	session.DropHeld(s.recv)
+	s.code = code
+	s.flags |= endDue | revoked
 	if s.link == nil || !websocket.IsInFrame(s.link) || s.State != session.StateOpen || s.recv.Pair() == nil {
 		s.terminate(code, reason)
-	} else {
-		s.Loses()
-		s.dropInbox()
-		s.code = code
-		startWait(s, closing, s.options.Grace+noticeTime)
+		return
 	}
-	s.flags |= endDue | revoked
+	s.Loses()
+	s.dropInbox()
+	startWait(s, closing, s.options.Grace+noticeTime)
 }
 
 var (
@@ -156,7 +156,7 @@ func (s *Socket) terminate(code wsproto.Code, reason string) {
 	if s.State == session.StateEnded {
 		return
 	}
-	if s.is(revoked) { // whatever ends it in the end
+	if s.is(revoked) && code != s.code {
 		code, reason = s.code, ""
 	}
 	if s.State == session.StateClosing && s.acked+1 < s.out.Count() || s.State == session.StateOpen && s.unsent > 0 {
@@ -190,8 +190,8 @@ func (s *Socket) end(code wsproto.Code, reason []byte) {
 		s.releaseService(code, reason)
 	}
 	linger := s.options.Grace
-	if s.link != nil && s.acked < s.out.Count() || s.is(linkMidway) { // the client learns of the end only behind its messages
-		linger += noticeTime
+	if s.is(revoked) && (s.acked < s.out.Count() || s.is(linkMidway)) { // a slow client returns late, and 1006 would bring it back
+		linger += maxExtensions * noticeTime
 	}
 	s.flags &^= takesLast
 	s.State, s.code, s.unsent = session.StateEnded, code, 0
