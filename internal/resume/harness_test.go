@@ -54,7 +54,7 @@ func newLoopOf(t *testing.T, r *Registry, index int) *owner {
 // wantNothingLeft lets every wait run out.
 func (o *owner) wantNothingLeft() {
 	o.t.Helper()
-	for range 3 + maxExtensions {
+	for range 5 {
 		o.loop.Advance(testGrace + noticeTime)
 	}
 	stats := o.options.Stats

@@ -2,7 +2,6 @@ package resume
 
 import (
 	"testing"
-	"time"
 
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -43,7 +42,7 @@ func TestRevokedSessionEndsWithoutTheRestOfItsFrame(t *testing.T) {
 		"the client returns":     func(*peer) {},
 		"the connection is lost": func(p *peer) { p.cut() },
 		"the backend is lost":    func(p *peer) { p.socket.Close(wsproto.CodeInternalError, "") },
-		"the client reads on":    func(p *peer) { p.socket.Abort(); p.owner.loop.Advance(5 * time.Minute) },
+		"the client reads on":    func(p *peer) { p.socket.Abort(); p.owner.loop.Advance(lateReturnTime) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := newOwner(t)

@@ -2,6 +2,7 @@ package resume
 
 import (
 	"errors"
+	"time"
 	"unique"
 
 	"github.com/kzfast/kzfast/internal/replay"
@@ -181,6 +182,9 @@ func (s *Socket) sendLost(code wsproto.Code, reason string) {
 // lingerCost is charged for a session that is over, so that the budget bounds their number.
 const lingerCost = 512
 
+// lateReturnTime is how long the slowest client takes to read two default windows.
+const lateReturnTime = 2 * time.Minute
+
 // end takes the session off the list. It lingers until the client's Close frame shows that the client knows.
 func (s *Socket) end(code wsproto.Code, reason []byte) {
 	if s.in != nil && s.in.head < len(s.in.records.B) || s.acked < s.out.Count() && code == wsproto.CodeAbnormal {
@@ -191,7 +195,7 @@ func (s *Socket) end(code wsproto.Code, reason []byte) {
 	}
 	linger := s.options.Grace
 	if s.is(revoked) && (s.acked < s.out.Count() || s.is(linkMidway)) { // a slow client returns late, and 1006 would bring it back
-		linger += maxExtensions * noticeTime
+		linger += lateReturnTime
 	}
 	s.flags &^= takesLast
 	s.State, s.code, s.unsent = session.StateEnded, code, 0
