@@ -167,6 +167,9 @@ func (g *generator) byteStream(port netip.AddrPort, receiver any) *session.KeptS
 	if k.Receiver = receiver; k.Datagrams {
 		k.Message = g.message()
 	}
+	if k.Closing == nil || receiver != nil {
+		k.In, k.Out = session.Volume{}, session.Volume{}
+	}
 	if !k.Framed {
 		k.Part = nil
 	}
@@ -324,6 +327,9 @@ func (g *generator) pair(scheme string, far any) *proxy.KeptPair {
 
 func (g *generator) fitPair(k *proxy.KeptPair, scheme string, far any) {
 	k.Far, k.BackEnd, k.Dialing, k.Closing = far, g.backEndAt(scheme), true, false
+	if !k.Asked {
+		k.Close = nil
+	}
 	if k.HasHead = scheme == "ws"; !k.HasHead { // only that service sends a PROXY header
 		k.Head = nil
 	}
@@ -342,7 +348,7 @@ func (g *generator) fitPair(k *proxy.KeptPair, scheme string, far any) {
 func (g *generator) closingPair() *proxy.KeptPair {
 	k := g.pair("ws", nil)
 	k.BackEnd, k.Dialing, k.Closing, k.Trip = "", false, true, nil
-	k.RelayedTo = netip.AddrPort{}
+	k.RelayedTo, k.Asked, k.Close = netip.AddrPort{}, false, nil
 	return k
 }
 
@@ -378,7 +384,7 @@ func (g *generator) proxyLoop() *proxy.KeptLoop {
 	k, uri := random[proxy.KeptLoop](g.sample), g.backEndAt("tcp")
 	gone := &k.Leaving[0]
 	g.fitPair(gone, "tcp", g.byteStream(netip.AddrPort{}, nil))
-	gone.Left, gone.Close = random[proxy.KeptLeaver](g.sample), nil
+	gone.Left, gone.Close, gone.Asked = random[proxy.KeptLeaver](g.sample), nil, false
 	if gone.Left.Service, gone.Left.Accept = "tcp", "tcp://"+g.raw.String(); !gone.Left.HasBye {
 		gone.Left.Code, gone.Left.Reason = 0, ""
 	}

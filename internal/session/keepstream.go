@@ -53,7 +53,10 @@ func (s *Stream) Keep(p Passage) (any, bool) {
 		}
 	}
 	if s.closing != nil {
-		k.Closing, k.In, k.Out = new(*s.closing), s.In, s.Out.Volume()
+		k.Closing = new(*s.closing)
+	}
+	if s.closing != nil && !s.IsListed() {
+		k.In, k.Out = s.In, s.Out.Volume()
 	}
 	if s.message != nil {
 		k.Datagrams, k.Message = true, s.message.Keep()

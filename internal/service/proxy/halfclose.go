@@ -30,6 +30,9 @@ func (p *pair) passesFINs(far session.Channel) bool {
 
 // forwardBackendFIN reports whether the client may go on sending.
 func (p *pair) forwardBackendFIN() bool {
+	if !p.passesFINs(p.far) {
+		return p.holdBackendFIN()
+	}
 	near := streamOf(p.near)
 	if p.awaitsReset() { // only the client's socket is still needed
 		p.lease.Idle()
@@ -44,9 +47,21 @@ func (p *pair) forwardBackendFIN() bool {
 	return true
 }
 
+// holdBackendFIN keeps a WebSocket client open while its upload waits for the backend. Its own Close frame may be behind that, so
+// it would take the backend's 1000 for a confirmation.
+func (p *pair) holdBackendFIN() bool {
+	isBehind := p.hasControlFrames() && (p.nearPaused || session.IsBehind(p.far.Connection()))
+	if isBehind {
+		streamOf(p.far).SetTimeout(session.Tick)
+	}
+	return isBehind
+}
+
 // Timeout implements [session.Pair].
 func (p *pair) Timeout(far *session.Stream) {
 	switch near := streamOf(p.near); {
+	case near == nil && far.HasEOF():
+		far.EOF()
 	case near == nil:
 	case p.awaitsReset():
 		p.checkReset(near, far)

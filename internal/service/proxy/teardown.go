@@ -6,6 +6,7 @@ import (
 	"io"
 	"syscall"
 
+	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
@@ -193,7 +194,7 @@ func (t *teardown) closeBackend() {
 func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	p := t.p
 	if !p.far.Kind().HasControlFrames() {
-		return p.passesFINs(p.far) && !p.isCutOff() && p.forwardBackendFIN()
+		return isBytes(p.far) && !p.isCutOff() && p.forwardBackendFIN()
 	}
 	p.recordEnd(code, nil)
 	if p.hasClientClosed() || !p.isConnected() || p.near.Kind() == session.KindDatagrams || !p.isCutOff() && p.mayHandOver(code, reason) {
@@ -201,7 +202,11 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	}
 	t.down, p.sawData = direction{ending, closeFrame{p.closeCode(code), string(reason)}}, false
 	session.BackendEnded(p.near, nil)
-	p.near.CloseWrite(p.codeForClient(t.down.frame.code), t.down.frame.reason)
+	if isBytes(p.near) && outcomes.IsServerFault(uint16(code)) { // it has no other way to learn of that
+		p.near.Close(wsproto.CodeAbnormal, "")
+	} else {
+		p.near.CloseWrite(t.down.frame.code, t.down.frame.reason)
+	}
 	return true
 }
 
@@ -252,8 +257,7 @@ func (t *teardown) answerBackend(near session.Channel, answer closeFrame) {
 // onBackendClosed ends the client's side after far, which was connected, has ended with frame.
 func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 	p, cause := t.p, far.Cause()
-	isLostWebSocket := !isBytes(far) && (errors.Is(cause, syscall.ECONNRESET) || cause != nil && !isAnswerTo(0, frame.code, far))
-	if isBytes(p.near) && (hasBrokenOff(far) || isLostWebSocket) {
+	if isBytes(p.near) && (hasBrokenOff(far) || !isBytes(far) && hasFailed(far, frame.code)) {
 		p.near.Connection().CloseWithReset()
 	}
 	switch {
@@ -262,10 +266,6 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 	case cause == nil || p.hasClientClosed() && errors.Is(cause, io.EOF) || isHalfClosed(far):
 		session.BackendEnded(p.near, nil)
 		p.closeClient(p.closeCode(frame.code), frame.reason)
-	case errors.Is(cause, io.EOF) && session.IsBehind(far.Connection()) && p.hasControlFrames(): // 1000 could pass for the answer to a close behind its upload
-		session.BackendEnded(p.near, cause)
-		session.Loses(p.near)
-		p.closeClient(wsproto.CodeAbnormal, "")
 	default:
 		p.onBackendLost(cause, true)
 	}
@@ -297,16 +297,8 @@ func (p *pair) closeClient(code wsproto.Code, reason string) {
 	p.DropHeld()
 	if near := p.near; near != nil { // which Close may end at once
 		near.Resume()
-		near.Close(p.codeForClient(code), reason)
+		near.Close(code, reason)
 	}
-}
-
-// codeForClient turns a backend's error into a reset for a TCP client, which has no other way to learn of it.
-func (p *pair) codeForClient(code wsproto.Code) wsproto.Code {
-	if code == wsproto.CodeInternalError && isBytes(p.near) {
-		return wsproto.CodeAbnormal
-	}
-	return code
 }
 
 // isAnswerTo reports whether the end of ch with code confirms a close that it was sent. Libraries echo the code, or
@@ -317,6 +309,15 @@ func isAnswerTo(sent, code wsproto.Code, ch session.Channel) bool {
 		return session.WasSentNothing(ch) || ws != nil && ws.HasReceivedAll()
 	}
 	return code == sent || code == wsproto.CodeNormal || code == wsproto.CodeNoStatus
+}
+
+// hasFailed reports whether a WebSocket backend that has ended with code has reported an error, or is lost. One that has just
+// closed its connection counts if it has left messages unconfirmed.
+func hasFailed(far session.Dialed, code wsproto.Code) bool {
+	if errors.Is(far.Cause(), io.ErrUnexpectedEOF) {
+		return !isAnswerTo(0, code, far)
+	}
+	return far.Cause() != nil || outcomes.IsServerFault(uint16(code))
 }
 
 // hasBrokenOff reports whether ch has ended in a way that a FIN would make look complete.

@@ -110,6 +110,9 @@ func (s *Conn) Close(code wsproto.Code, reason string) {
 // Revoke implements [session.Conversation]. A pair goes on to the end of the frame under way, so that the Close frame can follow.
 func (s *Conn) Revoke(code wsproto.Code, reason string) {
 	session.DropHeld(s.recv)
+	if s.AwaitsAnswer() && s.In.Messages > 0 { // 1000 would confirm them
+		s.Loses()
+	}
 	if s.State != session.StateOpen || !s.out.inFrame || s.recv.Pair() == nil || s.AwaitsAnswer() {
 		s.Close(code, reason)
 		return

@@ -21,6 +21,7 @@ const (
 
 	transitTime     = 50 * time.Millisecond // for which a message may be on its way to the gateway
 	closeTimeout    = 5 * time.Second       // the default of kz:ws.close.timeout
+	maxExtraTime    = 30 * time.Second      // of a closing handshake
 	responseTimeout = 60 * time.Second      // the default of kz:response.timeout
 )
 
@@ -43,6 +44,8 @@ var exceptions = []exception{
 	{delivery, "The 1000 of a kick confirms nothing", []string{falseSuccess}, (*end).isToldOfKick},
 	{delivery, "They are answered at once", []string{lost, masked}, func(e *end) bool { return e.carrier == "emulated" && e.closedAt != 0 }},
 	{delivery, "They are answered at once", []string{cut}, (*end).isAnsweredBehindDownload},
+	{delivery, "They also answer before their application has read everything", []string{falseSuccess, masked}, (*end).isAnsweredByLibrary},
+	{limits, "A TCP backend has the same time for its FIN", []string{lost, cut}, (*end).isStalledTCPBackend},
 	{protocol, "`proxy` with a WebSocket on either side, or with `kz:handover` | Ends both directions", []string{lost, masked}, (*end).hasHalfClosedOnWebSocket},
 	{protocol, "or if it is the TCP backend of a WebSocket client", []string{masked}, func(e *end) bool { return e.carrier == "tcp" && !e.isClient() && e.other.carrier != "tcp" }},
 	{limits, "Send timeout: a client or backend reads nothing while data is waiting", []string{late}, (*end).waitsForSendTimeout},
@@ -115,7 +118,8 @@ func (e *end) isCutAtDeadline() bool {
 
 // isAnsweredByFIN reports whether the other end has sent a FIN while its host had room for all that it has not handled.
 func (e *end) isAnsweredByFIN() bool {
-	return e.other.script.manner == "half-closes" && e.other.missing() <= 2*peerBufferBytes
+	isOwnClose := !e.isClient() && e.other.carrier == "tcp" // which may cross that of e, as two Close frames may
+	return e.other.script.manner == "half-closes" && (e.other.missing() <= 2*peerBufferBytes || isOwnClose)
 }
 
 // hasClosedOnTCP reports whether e awaits an answer from an end that has none.
@@ -193,5 +197,15 @@ func (e *end) isAnsweredBehindDownload() bool {
 
 // waitsForSendTimeout reports whether the other end has half-closed, and leaves more unread than its host can hold.
 func (e *end) waitsForSendTimeout() bool {
-	return e.other.script.manner == "half-closes" && e.other.missing() > 2*peerBufferBytes
+	return e.other.script.manner == "half-closes" && (e.other.missing() > 2*peerBufferBytes || e.other.carrier == "tcp" && e.other.missing() > 0)
+}
+
+// isAnsweredByLibrary reports whether KAAZING's library had received all that the application has not handled.
+func (e *end) isAnsweredByLibrary() bool {
+	return e.other.carrier == "emulated" && e.closedAt != 0 && e.other.script.manner != "vanished" && e.other.missing() <= 2*peerBufferBytes
+}
+
+// isStalledTCPBackend reports whether e has been silent for longer than any extra time, with bytes that its host had acknowledged.
+func (e *end) isStalledTCPBackend() bool {
+	return !e.isClient() && e.carrier == "tcp" && e.script.pace.pause > maxExtraTime && e.missing() <= 2*peerBufferBytes
 }
