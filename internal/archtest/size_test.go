@@ -17,21 +17,46 @@ const (
 	maxFiles   = 45 // of a folder, without tests
 )
 
+// ceilings are the sizes of what exceeds those limits. They may only shrink.
+var ceilings = map[string]int{
+	"internal/emulation/wseclient.Conn fields":        26,
+	"internal/emulation/wseclient.Conn methods":       58,
+	"internal/front files":                            81,
+	"internal/front.KeptVisit fields":                 26,
+	"internal/front.Route fields":                     48,
+	"internal/front.Worker methods":                   52,
+	"internal/front.exchange fields":                  30,
+	"internal/front.exchange methods":                 146,
+	"internal/front.relay fields":                     26,
+	"internal/front.visit fields":                     32,
+	"internal/front.visit methods":                    119,
+	"internal/front/resolve.Target fields":            32,
+	"internal/service/proxy.pair methods":             102,
+	"internal/session files":                          52,
+	"internal/session.Request fields":                 26,
+	"internal/session.Stream methods":                 56,
+	"internal/session.Worker fields":                  31,
+	"internal/session.Worker methods":                 69,
+	"internal/session/websocket.Conn methods":         146,
+	"internal/session/websocket.KeptWebSocket fields": 27,
+}
+
 // A size is that of a type.
 type size struct {
 	fields  int
 	methods map[string]bool // by name: files for several systems have the same
 }
 
-// TestSizes holds types and folders of gateway/ and admin/ to the limits above.
+// TestSizes holds the types and folders of the gateway, its sessions and its administration to the limits above.
 func TestSizes(t *testing.T) {
 	check := func(name, what string, n, most int) {
 		t.Helper()
+		most = max(most, ceilings[name+" "+what])
 		if n > most {
 			t.Errorf("%s has %d %s; %d are the most: cut it by subject", name, n, what, most)
 		}
 	}
-	for _, folder := range foldersBelow(t, "internal/gateway", "internal/admin") {
+	for _, folder := range foldersBelow(t, "internal/gateway", "internal/admin", "internal/session", "internal/emulation", "internal/front", "internal/service/proxy") {
 		files, types := measure(t, folder)
 		check(folder, "files", files, maxFiles)
 		for name, s := range types {

@@ -9,8 +9,6 @@ import (
 	"testing"
 )
 
-const maxSessionInterfaces = 45
-
 // transportAssertions lists, by package, the types that a transport may be asserted to have. They serve to move, meter or
 // snapshot a connection. None of them tells who the client is.
 var transportAssertions = map[string][]string{
@@ -21,6 +19,7 @@ var transportAssertions = map[string][]string{
 	"httpproxy": {"*h2client.Conn"},
 	"reverse":   {"Socket", "interface{Socket() session.Transport}"},
 	"session":   {"*Throttle", "*datagramStream"},
+	"websocket": {"*session.Throttle"},
 	"tunnels":   {"reverse.Socket"},
 }
 
@@ -60,23 +59,6 @@ func checkFilters(t *testing.T, p *checkedPackage) {
 		}
 	}
 }
-
-func TestSessionHasFewInterfaces(t *testing.T) {
-	typeCheck(t, []string{"./internal/session"}, func(p *checkedPackage) {
-		var names []string
-		for _, o := range p.info.Defs {
-			if o, ok := o.(*types.TypeName); ok && o.Parent() == o.Pkg().Scope() && types.IsInterface(o.Type()) && !o.IsAlias() {
-				names = append(names, o.Name())
-			}
-		}
-		names = append(names, "Transport", "Handler") // which it shares with the engine
-		if slices.Sort(names); len(names) > maxSessionInterfaces {
-			t.Errorf("session has %d interfaces, want at most %d: %v", len(names), maxSessionInterfaces, names)
-		}
-		t.Log(len(names), "interfaces")
-	})
-}
-
 
 func isTransport(t types.Type) bool {
 	m, _, _ := types.LookupFieldOrMethod(t, true, nil, "CloseFast")

@@ -197,8 +197,8 @@ func (d *Download) cut() {
 	v.Cut()
 }
 
-// HalfClosed implements [httpsite.HalfCloser]. A client that is gone altogether answers the next write with a reset.
-func (d *Download) HalfClosed() {}
+// OutlastsHalfClose implements [httpsite.Visitor]. A client that is gone altogether answers the next write with a reset.
+func (d *Download) OutlastsHalfClose() bool { return true }
 
 // Left implements [httpsite.Visitor]. It may also be called in place of Start.
 func (d *Download) Left() {

@@ -50,7 +50,7 @@ func (l *waitingList) remove(e *list.Element) {
 	if e == nil {
 		return
 	}
-	client := clientOf(e.Value.(session.Channel).RemoteAddr())
+	client := clientOf(channelAt(e).RemoteAddr())
 	if l.byClient[client]--; l.byClient[client] == 0 {
 		delete(l.byClient, client)
 	}
@@ -62,7 +62,7 @@ func (l *waitingList) remove(e *list.Element) {
 func (l *waitingList) above(in *list.List, share int32) *list.Element {
 	e := in.Front()
 	for n := 0; e != nil && n < maxLook; n++ {
-		if l.byClient[clientOf(e.Value.(session.Channel).RemoteAddr())] > share {
+		if l.byClient[clientOf(channelAt(e).RemoteAddr())] > share {
 			return e
 		}
 		e = e.Next()
@@ -88,7 +88,7 @@ func (w *Table) MakeRoom(addr netip.AddrPort) bool {
 		w.respondToRefusal()
 		return false
 	}
-	ch := e.Value.(session.Channel)
+	ch := channelAt(e)
 	session.Exceeds(ch, session.ErrTooManyWaiting)
 	ch.Abort()
 	return true
@@ -117,3 +117,5 @@ func (w *Table) calm() {
 	l.refusing = false
 	w.Logger.Info("sessions accepted again", "component", "session", "loop", w.Index)
 }
+
+func channelAt(e *list.Element) session.Channel { return e.Value.(session.Channel) }

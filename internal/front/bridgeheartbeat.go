@@ -123,8 +123,8 @@ func RetireHeartbeats(ctx context.Context, workers []*Worker) (clients int, undo
 		loops = append(loops, w.Worker)
 	}
 	hasHeartbeat := func(c session.Conversation) bool {
-		b, ok := c.(interface{ hasHeartbeat() bool })
-		return ok && b.hasHeartbeat()
+		b := bridgeOf(c)
+		return b != nil && b.hasHeartbeat()
 	}
 	for began := time.Now(); time.Since(began) < retireTime; time.Sleep(retireInterval) {
 		left, err := session.CountReturnable(ctx, loops, hasHeartbeat)

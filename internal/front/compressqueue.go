@@ -151,7 +151,7 @@ func (v *visit) mustStream() bool {
 	return v.status == 0 && v.offer.Coding != compression.Identity && v.w.compressor.isBusy()
 }
 
-// IsYielding is for [httpsite.IsYielding].
+// IsYielding implements [httpsite.Visit].
 func (v *visit) IsYielding() bool {
 	return v.encoding != nil && v.encoding.yielding && !v.x.t.Over() && (v.pacer == nil || v.pacer.tokens > 0)
 }

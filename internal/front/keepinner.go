@@ -90,6 +90,6 @@ func (p *innerPassage) Continue(number int, open func(session.Transport) session
 // Continue implements [session.Continuer].
 func (p *phase) Continue(ch session.Channel, _ any, _ session.Passage) session.Receiver {
 	i := p.next
-	i.ws, p.next = ch.(*websocket.Conn), nil
+	i.ws, p.next = websocket.Of(ch), nil
 	return i
 }

@@ -61,7 +61,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 	end := &v.expiry
 	if v.Tunnels() {
 		k := &KeptRelay{Client: v.RemoteAddr()}
-		if c, ok := v.visitor.(session.Claim); ok {
+		if c := v.claim(); c != nil {
 			k.setPlacement(c.Placement())
 		}
 		return v.keep(k, end, p)

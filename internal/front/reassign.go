@@ -53,7 +53,7 @@ func (v *visit) Reassign(r *session.Route, site session.ClaimHolder) {
 	}
 	v.throttle(upgradedClient{v.x}, session.Unframed, nil) // where its messages begin is known only to a throttle that it has had from the start
 	v.watchSilence()
-	if claim, ok := v.visitor.(session.Claim); ok && site != nil {
+	if claim := v.claim(); claim != nil && site != nil {
 		site.MigrateClaim(claim)
 	}
 	if next := v.w.options.Current(r); next != nil {

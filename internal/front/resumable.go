@@ -66,11 +66,11 @@ func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field
 	if v.terms.FollowsRedirect {
 		resume.HideRedirect(status, fields)
 	}
-	source, ok := v.visitor.(httpsite.Divertible)
+	source := v.proxy()
 	candidate := resume.Candidate{
 		Status: status, Fields: fields, GetsIDs: v.terms.GetsIDs(), CountsBytes: v.countsBytes, DecodesGzip: v.terms.DecodesGzip, IsUploading: !v.bodyDone,
 	}
-	if !ok || v.isHead || !candidate.Qualifies(v.route.Resumption.Stats) {
+	if source == nil || v.isHead || !candidate.Qualifies(v.route.Resumption.Stats) {
 		return false
 	}
 	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {

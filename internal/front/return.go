@@ -99,16 +99,19 @@ func (x *exchange) continueSession(req *request, aliases []Alias) (outcome, resu
 		req.letPageRead()
 		return x.unavailable(), resume.Resumed
 	}
-	if result := resume.Authorize(s, &req.resume, req.Head, req.Principal); result != resume.Resumed {
-		if stream, ok := s.(*resume.Stream); ok {
-			stream.Refused(&req.resume, result)
+	result := resume.Authorize(s, &req.resume, req.Head, req.Principal)
+	switch s := s.(type) {
+	case *resume.Socket:
+		if result == resume.Resumed {
+			return x.continueSocket(req, s), result
 		}
-		return answered, result
+	case *resume.Stream:
+		if result == resume.Resumed {
+			return x.continueStream(req, s), result
+		}
+		s.Refused(&req.resume, result)
 	}
-	if socket, ok := s.(*resume.Socket); ok {
-		return x.continueSocket(req, socket), resume.Resumed
-	}
-	return x.continueStream(req, s.(*resume.Stream)), resume.Resumed
+	return answered, result
 }
 
 func (x *exchange) acknowledge(req *request) resume.Result {

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
@@ -39,24 +40,21 @@ const maxPooledTarget = 256
 
 // TargetOf returns what the client of c has asked the router for. The target is empty if that was the accept URI itself.
 func TargetOf(c session.Conversation) (session.Target, resolve.Kind) {
-	if s, ok := c.(*resume.Stream); ok {
-		return s.Target(), resolve.KindHTTP
+	target, kind := session.TargetOf(c), resolve.KindWebSocket
+	switch c := c.(type) {
+	case *resume.Stream:
+		target, kind = c.Target(), resolve.KindHTTP
+	case *emulation.EventStream:
+		kind = resolve.KindHTTP
+	case *visit:
+		if len(c.target) > 0 { // else the old process has begun it
+			target = session.Target(c.target)
+		}
+		if !c.upgrade {
+			kind = resolve.KindHTTP
+		}
 	}
-	if c.Kind() == session.KindEvents {
-		return session.TargetOf(c), resolve.KindHTTP
-	}
-	v, ok := c.(*visit)
-	if !ok {
-		return session.TargetOf(c), resolve.KindWebSocket
-	}
-	kind := resolve.KindHTTP
-	if v.upgrade {
-		kind = resolve.KindWebSocket
-	}
-	if len(v.target) == 0 { // the old process has begun it
-		return session.TargetOf(c), kind
-	}
-	return session.Target(v.target), kind
+	return target, kind
 }
 
 // TakeTarget is for [resume.ClientVisit].

@@ -1,5 +1,10 @@
 package front
 
+import (
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
+)
+
 // A site may end its visit at any time, but the exchange goes on using that visit after it has called the site. So an end
 // during such a call takes effect when the call returns.
 
@@ -47,4 +52,16 @@ func (w *Worker) abortInterruptedCall() {
 	if w.calling != nil {
 		w.Loop.Post(w.calling.Abort)
 	}
+}
+
+// proxy returns the visitor if it passes bodies on unchanged, and otherwise nil.
+func (v *visit) proxy() httpsite.Proxy {
+	p, _ := v.visitor.(httpsite.Proxy)
+	return p
+}
+
+// claim returns the visitor if it counts an upgraded connection with its backend, and otherwise nil.
+func (v *visit) claim() session.Claim {
+	c, _ := v.visitor.(session.Claim)
+	return c
 }

@@ -34,10 +34,11 @@ func (s *hastySite) Visit(v httpsite.Visit) httpsite.Visitor {
 	return s
 }
 
-func (s *hastySite) Content([]byte, bool) { s.called("Content") }
-func (s *hastySite) HalfClosed()          { s.called("HalfClosed") }
-func (s *hastySite) Drained()             { s.called("Drained") }
-func (s *hastySite) Left()                { s.called("Left") }
+func (s *hastySite) Content([]byte, bool)    { s.called("Content") }
+func (s *hastySite) HalfClosed()             { s.called("HalfClosed") }
+func (s *hastySite) OutlastsHalfClose() bool { return true }
+func (s *hastySite) Drained()                { s.called("Drained") }
+func (s *hastySite) Left()                   { s.called("Left") }
 
 // A bodyRecorder is a site that keeps the request body.
 type bodyRecorder struct {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
 // data handles bytes from the client: the request body, pipelined requests, or those of an upgraded connection.
@@ -61,9 +60,9 @@ func (x *exchange) Splice(fd int) int {
 	if v == nil || x.state == stateDone || v.Tunnels() {
 		return 0
 	}
-	site, ok := v.visitor.(httpsite.ContentSplicer)
+	site := v.proxy()
 	n := v.body.Ahead()
-	if !ok || n == 0 || exceeds(v.bodySize+int64(n), v.maxBody) {
+	if site == nil || n == 0 || exceeds(v.bodySize+int64(n), v.maxBody) {
 		return 0
 	}
 	moved := site.SpliceContent(fd, n)
@@ -153,16 +152,13 @@ func (v *visit) eof() {
 
 // onHalfClose follows the end of the client's direction behind a complete request.
 func (v *visit) onHalfClose() {
-	if site, ok := v.visitor.(httpsite.HalfCloser); ok && v.call == callActive {
-		site.HalfClosed()
+	if v.outlastsHalfClose() && v.call == callActive {
+		v.visitor.HalfClosed()
 	}
 	v.limitSilence()
 }
 
-func (v *visit) outlastsHalfClose() bool {
-	_, ok := v.visitor.(httpsite.HalfCloser)
-	return ok
-}
+func (v *visit) outlastsHalfClose() bool { return v.visitor != nil && v.visitor.OutlastsHalfClose() }
 
 // isHalfClosed reports whether the client has ended its direction behind a complete request.
 func (v *visit) isHalfClosed() bool { return v.x.halfClosed && v.bodyDone }

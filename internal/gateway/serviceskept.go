@@ -33,7 +33,7 @@ func (l *services) hold() (goOn func()) {
 func (l *services) keepLoop(w *session.Worker, p *accept.Passage) (list []keptService) {
 	l.tunnels.KeepLoop(l.listeners.Engine.Loop(w.Index), accept.OfNoClient{Passage: p}, func(name string, what any) { list = append(list, keptService{name, what}) })
 	for _, s := range l.list {
-		k, ok := s.ws.(session.LoopKeeper)
+		k, ok := s.ws.(loopKeeper)
 		if !ok {
 			continue
 		}
@@ -59,7 +59,7 @@ func (l *services) restoreLoop(w *session.Worker, list []keptService, p *accept.
 				return
 			}
 			if s := l.formerly(k.Name); s != nil {
-				if s, ok := s.ws.(session.LoopKeeper); ok && s.ContinueLoop(w, k.What, p) {
+				if s, ok := s.ws.(loopKeeper); ok && s.ContinueLoop(w, k.What, p) {
 					return
 				}
 			}
@@ -100,4 +100,16 @@ type holder interface {
 	// Hold waits until the loops have been given what these goroutines are about, and has
 	// them begin nothing new until goOn is called.
 	Hold() (goOn func())
+}
+
+// A loopKeeper is a service that has more on each loop than its conversations, which goes on
+// in the new process.
+type loopKeeper interface {
+	// KeepLoop describes what the service has on the loop of w, and changes nothing. kept is as
+	// from [session.Conversation].Keep. If it has a method Files() []int, the new process gets these files too.
+	KeepLoop(w *session.Worker, p session.Passage) (kept any)
+	// ContinueLoop goes on with it, before the conversations of that loop and before Start. It
+	// is called more than once for w if there are fewer loops now. It reports false if kept is
+	// that of a service of another type.
+	ContinueLoop(w *session.Worker, kept any, p session.Passage) bool
 }

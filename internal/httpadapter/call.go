@@ -195,13 +195,16 @@ func (c *call) Content(p []byte, whole bool) {
 	}
 }
 
-// HalfClosed implements [httpsite.HalfCloser]. The client gets whatever the handler still writes.
+// HalfClosed implements [httpsite.Visitor]. The client gets whatever the handler still writes.
 func (c *call) HalfClosed() {
 	close(c.halfClosed)
 	if !c.site.options.HalfClose {
 		c.cancel()
 	}
 }
+
+// OutlastsHalfClose implements [httpsite.Visitor].
+func (c *call) OutlastsHalfClose() bool { return true }
 
 // IsWaiting implements [httpsite.Visitor].
 func (c *call) IsWaiting() bool { return c.site.options.Forwards && !c.forwarding.Load() }

@@ -117,9 +117,14 @@ type Client struct {
 	Accept string         // the path of the accept URI that it has come to
 }
 
+func callOf(ctx context.Context) (*call, bool) {
+	c, ok := ctx.Value(callKey{}).(*call)
+	return c, ok
+}
+
 // LogBackend adds u to the access log's line for the request to which ctx belongs.
 func LogBackend(ctx context.Context, u session.BackendUse) {
-	if c, ok := ctx.Value(callKey{}).(*call); ok {
+	if c, ok := callOf(ctx); ok {
 		c.loop.Post(func() {
 			if v := c.visit; v != nil {
 				v.Worker().LogBackend(v, u)
@@ -130,7 +135,7 @@ func LogBackend(ctx context.Context, u session.BackendUse) {
 
 // ClientOf returns the client of the request to which ctx belongs, and false if it belongs to none.
 func ClientOf(ctx context.Context) (Client, bool) {
-	c, ok := ctx.Value(callKey{}).(*call)
+	c, ok := callOf(ctx)
 	if !ok {
 		return Client{}, false
 	}
@@ -140,7 +145,7 @@ func ClientOf(ctx context.Context) (Client, bool) {
 // HalfClosed returns a channel that is closed when the client of the request to which ctx belongs half-closes its
 // connection behind that request. It is nil if ctx belongs to none.
 func HalfClosed(ctx context.Context) <-chan struct{} {
-	if c, ok := ctx.Value(callKey{}).(*call); ok {
+	if c, ok := callOf(ctx); ok {
 		return c.halfClosed
 	}
 	return nil
@@ -149,7 +154,7 @@ func HalfClosed(ctx context.Context) <-chan struct{} {
 // BeginForwarding says that the request to which ctx belongs has got a backend. Until then the server may refuse it after
 // all, and end ctx.
 func BeginForwarding(ctx context.Context) {
-	if c, ok := ctx.Value(callKey{}).(*call); ok {
+	if c, ok := callOf(ctx); ok {
 		c.forwarding.Store(true)
 	}
 }
@@ -157,7 +162,7 @@ func BeginForwarding(ctx context.Context) {
 // BackendFailed tells operators why the handler of the request with ctx aborts its response next. It must be called on the
 // handler's goroutine.
 func BackendFailed(ctx context.Context, err error) {
-	if c, ok := ctx.Value(callKey{}).(*call); ok {
+	if c, ok := callOf(ctx); ok {
 		c.backendErr = err
 	}
 }

@@ -113,7 +113,7 @@ func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
 			k.Link = link.(*websocket.KeptWebSocket)
 		}
 	}
-	if _, isReleased := s.recv.(session.Discard); isReleased {
+	if s.recv == (session.Discard{}) {
 		return k, true
 	}
 	k.Receiver, ok = s.recv.Keep(p)

@@ -81,7 +81,7 @@ func IsResumable(status int, fields []http1.Field) bool {
 // BeginStream takes over a response with these fields from source, and the place of v among the conversations.
 // countsBytes says that the client has asked by [BeginBytes], and until is the end of its login, or zero. The caller gives v the returned visitor, and responds
 // with the returned fields.
-func (t *Table) BeginStream(v ClientVisit, source httpsite.Divertible, o *Options, countsBytes bool, fields []http1.Field, until time.Time) (httpsite.Visitor, []http1.Field) {
+func (t *Table) BeginStream(v ClientVisit, source httpsite.Proxy, o *Options, countsBytes bool, fields []http1.Field, until time.Time) (httpsite.Visitor, []http1.Field) {
 	fields = relabelGzip(fields)
 	s := &Stream{source: source, link: v, target: v.TakeTarget(), header: repeatedHeader(fields)}
 	fields = forbidCaching(fields)

@@ -50,6 +50,7 @@ type source struct {
 
 func (s *source) Divert(to httpsite.Visit)         { s.to = to }
 func (s *source) Drained()                         { s.isPaused = false }
+func (s *source) SpliceContent(int, int) int       { return 0 }
 func (s *source) Left()                            { s.isCancelled = true }
 func (s *source) Keep(session.Passage) (any, bool) { return &KeptSource{Some: true}, true }
 

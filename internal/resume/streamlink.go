@@ -30,6 +30,8 @@ type streamLink Stream
 // Content implements [httpsite.Visitor]. A return may repeat the body of the first request, which nobody needs.
 func (l *streamLink) Content([]byte, bool)           {}
 func (l *streamLink) Abandoned(session.Conversation) {}
+func (l *streamLink) HalfClosed()                    {}
+func (l *streamLink) OutlastsHalfClose() bool        { return false }
 func (l *streamLink) IsWaiting() bool                { return false }
 
 // Drained implements [httpsite.Visitor].

@@ -2,18 +2,6 @@ package session
 
 import "net/netip"
 
-// A LoopKeeper is a [Service] that has more on each loop than its conversations, which goes on
-// in the new process.
-type LoopKeeper interface {
-	// KeepLoop describes what the service has on the loop of w, and changes nothing. kept is as
-	// from [Conversation].Keep. If it has a method Files() []int, the new process gets these files too.
-	KeepLoop(w *Worker, p Passage) (kept any)
-	// ContinueLoop goes on with it, before the conversations of that loop and before Start. It
-	// is called more than once for w if there are fewer loops now. It reports false if kept is
-	// that of a service of another type.
-	ContinueLoop(w *Worker, kept any, p Passage) bool
-}
-
 // StillServesAt is [StillServes] for a connection to a back end whose client has gone. It is
 // counted with the service and accept URI where it began.
 func StillServesAt(far Channel, service, accept string) {

@@ -24,11 +24,10 @@ func (s *State) noteRoutingChange() { s.routingChanged.Store(monotonic.Now()) }
 // endpoint is down or drained, but would be its home otherwise, is not displaced. HomeOf must be called on the client's
 // event loop.
 func (p *Pool) HomeOf(client any) *Backend {
-	h, ok := client.(Leaseholder)
-	if !ok {
+	l := leaseOf(client)
+	if l == nil {
 		return nil
 	}
-	l := h.Lease()
 	// A client without a key was placed by another policy, or by a release that did not save keys.
 	if !l.hasConn || !l.hasSlot || l.pool.State != p.State || l.key == 0 || l.rejected {
 		return nil

@@ -102,13 +102,20 @@ func (l *Lease) outlastsDrain(e *Endpoint) bool {
 // A Leaseholder is the part of a service that holds the lease of one client.
 type Leaseholder interface{ Lease() *Lease }
 
+// leaseOf returns the lease of a [Leaseholder], and nil for anything else.
+func leaseOf(client any) *Lease {
+	if h, ok := client.(Leaseholder); ok {
+		return h.Lease()
+	}
+	return nil
+}
+
 // MustLeave reports whether client is a [Leaseholder] that uses the backend at addr, or at any address if that is zero,
 // and has no pinned session that may stay. It must be called on the client's event loop.
 func (b *BackendState) MustLeave(client any, addr netip.AddrPort) bool {
-	h, ok := client.(Leaseholder)
-	if !ok {
+	l := leaseOf(client)
+	if l == nil {
 		return false
 	}
-	l := h.Lease()
 	return l.hasSlot && l.Backend().BackendState == b && (!addr.IsValid() || l.endpoint.Addr == addr) && !l.outlastsDrain(l.endpoint)
 }

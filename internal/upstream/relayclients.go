@@ -126,12 +126,12 @@ func CanGoDirect(client any, members []netip.AddrPort) bool {
 
 // retiredLease returns the lease of client if it leads through one of the members, which gets no new clients.
 func retiredLease(client any, members []netip.AddrPort) *Lease {
-	h, ok := client.(Leaseholder)
-	if !ok || !h.Lease().hasSlot {
+	l := leaseOf(client)
+	if l == nil || !l.hasSlot {
 		return nil
 	}
-	if r := h.Lease().endpoint.relay; r == nil || !r.retired.Load() || !slices.Contains(members, r.Via) {
+	if r := l.endpoint.relay; r == nil || !r.retired.Load() || !slices.Contains(members, r.Via) {
 		return nil
 	}
-	return h.Lease()
+	return l
 }

@@ -88,7 +88,7 @@ func viaHTTP2(t session.Transport) (opened session.Transport) {
 
 func viaThrottle(t session.Transport) session.Transport {
 	w := front.NewWorker(new(looptest.Loop[session.Transport]), 0, new(front.Options))
-	link := websocket.AcceptLink(w, t, new(session.Route), false, websocket.DiscardLink{})
+	link := websocket.AcceptLink(w.Worker, t, new(session.Route), false, websocket.DiscardLink{})
 	return new(session.KeptThrottle).Restore(&link.Entry, t, new(session.Stream), session.Unframed)
 }
 

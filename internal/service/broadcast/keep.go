@@ -90,7 +90,7 @@ func (s *Service) Hold() (goOn func()) {
 	}
 }
 
-// KeepLoop implements [session.LoopKeeper].
+// KeepLoop is for an upgrade.
 func (s *Service) KeepLoop(w *session.Worker, p session.Passage) any {
 	late := &s.hubs[w.Index].late
 	k := &KeptLoop{First: late.first}
@@ -107,7 +107,7 @@ func (s *Service) KeepLoop(w *session.Worker, p session.Passage) any {
 	return k
 }
 
-// ContinueLoop implements [session.LoopKeeper].
+// ContinueLoop is for an upgrade.
 func (s *Service) ContinueLoop(w *session.Worker, kept any, p session.Passage) bool {
 	k, ok := kept.(*KeptLoop)
 	if !ok {

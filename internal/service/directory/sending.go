@@ -66,8 +66,8 @@ func (s *sending) send(n int) int {
 	return n
 }
 
-// HalfClosed implements [httpsite.HalfCloser]. A client that is gone altogether answers the next write with a reset.
-func (s *sending) HalfClosed() {}
+// OutlastsHalfClose implements [httpsite.Visitor]. A client that is gone altogether answers the next write with a reset.
+func (s *sending) OutlastsHalfClose() bool { return true }
 
 // Left implements [httpsite.Visitor].
 func (s *sending) Left() {

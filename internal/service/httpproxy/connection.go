@@ -264,7 +264,7 @@ func (c *connection) endResponse() {
 // pauseIfClientSlow stops reading while the client is slow.
 func (c *connection) pauseIfClientSlow() {
 	if c.visit != nil && c.visit.Over() {
-		c.throttled = c.throttled || !httpsite.IsYielding(c.visit)
+		c.throttled = c.throttled || !c.visit.IsYielding()
 		c.t.Pause()
 	}
 }

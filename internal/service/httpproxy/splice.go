@@ -2,7 +2,7 @@ package httpproxy
 
 import "github.com/kzfast/kzfast/internal/session/httpsite"
 
-var _ httpsite.ContentSplicer = visitor{}
+var _ httpsite.Proxy = visitor{}
 
 // Splice implements engine.Splicer for the response body. Heads and the framing of chunks are left to Data.
 // So is the last byte: only a read shows that a backend has sent more than it announced, which the next request would take
@@ -18,7 +18,7 @@ func (c *connection) Splice(fd int) int {
 	return moved
 }
 
-// SpliceContent implements [httpsite.ContentSplicer]. The filter of trailers has to see a whole body, and the first bytes
+// SpliceContent implements [httpsite.Proxy]. The filter of trailers has to see a whole body, and the first bytes
 // behind Expect: 100-continue end the wait for the backend.
 func (c visitor) SpliceContent(fd, n int) int {
 	if c.t == nil || c.early != nil || c.buffer != nil || c.req.expectsContinue {

@@ -45,6 +45,10 @@ func (c visitor) Abandoned(session.Conversation) {
 	c.abandon()
 }
 
+// OutlastsHalfClose implements [httpsite.Visitor], as the next method does.
+func (c visitor) OutlastsHalfClose() bool { return false }
+func (c visitor) HalfClosed()             {}
+
 // abandon records that nobody waits for the response. The lease may take the connection, to see when it comes.
 func (c *connection) abandon() {
 	if c.connected && c.lease.Abandon() && !c.isHTTP2() {
@@ -85,7 +89,7 @@ func (c *connection) sendContent(p []byte, whole bool) {
 	}
 }
 
-// Divert implements [httpsite.Divertible].
+// Divert implements [httpsite.Proxy].
 func (c visitor) Divert(to httpsite.Visit) {
 	c.v, c.visit, c.dechunk = to, to, true
 	c.host, c.public, c.requestHead = nil, nil, nil // only the response head needs them

@@ -30,7 +30,7 @@ type KeptSpare struct {
 	Greeting []byte
 }
 
-// KeepLoop implements [session.LoopKeeper].
+// KeepLoop is for an upgrade.
 func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 	q, k := &s.pools[w.Index], new(KeptLoop)
 	for p := range q.leaving {
@@ -64,7 +64,7 @@ func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 	return k
 }
 
-// ContinueLoop implements [session.LoopKeeper].
+// ContinueLoop is for an upgrade.
 func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage) bool {
 	k, ok := kept.(*KeptLoop)
 	if !ok {

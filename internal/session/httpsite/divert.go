@@ -8,9 +8,12 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A Divertible is a [Visitor] whose response body can outlive its request.
-type Divertible interface {
+// A Proxy is a [Visitor] that passes bodies on unchanged. Its response body can outlive its request.
+type Proxy interface {
 	Visitor
+	// SpliceContent is [session.Transport].SpliceFrom for the next n bytes of the request body. If it moves any, Content is
+	// called without them.
+	SpliceContent(fd, n int) (moved int)
 	// Divert is called during [Visit].Respond. The body is written to the visit to from now on, without any framing.
 	Divert(to Visit)
 }
@@ -33,6 +36,7 @@ func (Responded) Switch([]byte, []http1.Field, session.Transport, []byte) {}
 func (Responded) SendFile(int, int64, int) (int, error)                   { return 0, errors.ErrUnsupported }
 func (Responded) SpliceFrom(int, int) int                                 { return 0 }
 func (Responded) CloseWrite()                                             {}
+func (Responded) IsYielding() bool                                        { return false }
 func (Responded) Room() int                                               { return 0 }
 func (Responded) Pause()                                                  {}
 func (Responded) Resume()                                                 {}

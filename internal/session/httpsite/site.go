@@ -27,19 +27,13 @@ type Visitor interface {
 	Left()
 	// Abandoned comes before Left if the visit ends early, and before the access log has its line. visit is nil for a subrequest.
 	Abandoned(visit session.Conversation)
+	// OutlastsHalfClose reports whether it goes on for as long as it likes after its client has half-closed the connection
+	// behind the request. Any other takes a late FIN, or 5 s without progress after an early one, for a client that has left.
+	OutlastsHalfClose() bool
+	// HalfClosed reports that half-close.
+	HalfClosed()
 	// IsWaiting reports whether the request has yet to reach a backend.
 	IsWaiting() bool
-}
-
-// A HalfCloser is a [Visitor] that goes on for as long as it likes after its client has half-closed the connection behind
-// the request. Any other takes a late FIN, or 5 s without progress after an early one, for a client that has left.
-type HalfCloser interface{ HalfClosed() }
-
-// A ContentSplicer is a [Visitor] that passes the content of its request on unchanged.
-type ContentSplicer interface {
-	// SpliceContent is [session.Transport].SpliceFrom for the next n bytes of the content. If it moves any, Content is called
-	// without them.
-	SpliceContent(fd, n int) (moved int)
 }
 
 // A Requester has an HTTP request and takes its response: a [Visit], or a subrequest of the gateway. Its methods are for the loop.
@@ -108,6 +102,8 @@ type Visit interface {
 	CloseWrite()
 	// Over reports that the client is slow to read: Drained follows.
 	Over() bool
+	// IsYielding reports whether it is Over only until the next turn of the loop, and not because its client is slow.
+	IsYielding() bool
 	// Room is the most bytes that should be written now: 0 while Over, and few if the route has a rate or the
 	// HTTP/2 connection is congested.
 	Room() int
@@ -116,12 +112,6 @@ type Visit interface {
 	Resume()
 	// CheckReset reports whether a paused client has reset its connection, which nothing else would notice. Left follows.
 	CheckReset() bool
-}
-
-// IsYielding reports whether v is Over only until the next turn of the loop, and not because its client is slow.
-func IsYielding(v Visit) bool {
-	y, ok := v.(interface{ IsYielding() bool })
-	return ok && y.IsYielding()
 }
 
 // A Companion belongs to one client's connection and ends with it.
@@ -136,3 +126,5 @@ func (NoVisitor) Drained()                       {}
 func (NoVisitor) Left()                          {}
 func (NoVisitor) Abandoned(session.Conversation) {}
 func (NoVisitor) IsWaiting() bool                { return false }
+func (NoVisitor) HalfClosed()                    {}
+func (NoVisitor) OutlastsHalfClose() bool        { return false }

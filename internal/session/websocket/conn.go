@@ -106,7 +106,11 @@ func Of(ch session.Channel) *Conn {
 	if ch == nil {
 		return nil
 	}
-	s, _ := ch.Link().(*Conn)
+	return asConn(ch.Link())
+}
+
+func asConn(c session.Conversation) *Conn {
+	s, _ := c.(*Conn)
 	return s
 }
 

@@ -43,7 +43,7 @@ func (s *Conn) Rehome(recv session.Receiver, d *session.Dialing, _ session.DialI
 // EvictNow is Evict without waiting for the Close frame of a WebSocket's client: the service is told at once.
 func EvictNow(c session.Conversation) {
 	session.Evict(c)
-	if s, ok := c.(*Conn); ok {
+	if s := asConn(c); s != nil {
 		s.finish(wsproto.CodeServiceRestart, nil, nil)
 		s.t.Close()
 	}
@@ -51,6 +51,6 @@ func EvictNow(c session.Conversation) {
 
 // IsInFrame reports whether c is a WebSocket to which only a part of a frame has been sent.
 func IsInFrame(c session.Conversation) bool {
-	s, ok := c.(*Conn)
-	return ok && s.out.inFrame
+	s := asConn(c)
+	return s != nil && s.out.inFrame
 }
