@@ -114,10 +114,16 @@ func closeForDrain(c Conversation, code wsproto.Code) bool {
 	return c.Drain(code)
 }
 
+// KickReason is the reason in the Close frame of Kill. By it the next gateway tells that 1000 from an answer.
+const KickReason = "closed by an operator"
+
 // Kill closes c for an operator.
 func (w *Worker) Kill(c Conversation, code wsproto.Code) {
-	Revoke(c, ByOperator, code, "closed by an operator")
+	Revoke(c, ByOperator, code, KickReason)
 }
+
+// IsDrained reports whether a drain or a stop has begun the end of c.
+func IsDrained(c Conversation) bool { return c.entry().end == ByDrain }
 
 // CloseThose closes the open conversations for which which reports true, HTTP requests included. Safe for any goroutine;
 // it does not wait.

@@ -110,8 +110,8 @@ func (s *Stream) Drain(code wsproto.Code) bool {
 	return s.AwaitsAnswer() || s.CloseWrite(code, "")
 }
 
-// IsUnconfirmed implements [Dialed]. A backend that has fallen silent counts only if it has replied to some of its messages,
-// but not to all.
+// IsUnconfirmed implements [Dialed]. A backend that has replied to all its messages has handled them, and one that has not
+// replied at all has its workload's time.
 func (s *Stream) IsUnconfirmed() bool {
 	if s.closing == nil || s.IsReported() {
 		return false
@@ -119,7 +119,8 @@ func (s *Stream) IsUnconfirmed() bool {
 	sent, clock := s.Out.Volume(), &s.closing.clock
 	owesReplies := s.In.Messages > 0 && s.In.Messages < sent.Messages && s.In.Bytes < sent.Bytes
 	isReplying := DurationOf(s.Worker().Ticks()-clock.heard) < earlyAnswerTime && s.In.Messages-clock.first.Messages <= s.closingPeer().mostReplies()
-	return owesReplies || isReplying
+	mayBeReading := s.In.Messages == 0 && s.Out.Workload(s.Worker(), BackendSide).Total() > 0
+	return owesReplies || isReplying || mayBeReading
 }
 
 // EOF implements [Handler]. The end of one direction is the end of both, unless a pair forwards it.

@@ -217,6 +217,9 @@ func (t *teardown) onClientClosed(near session.Channel, frame closeFrame) {
 	if hasBrokenOff(near) && frame.code == wsproto.CodeAbnormal || isBytes(near) && t.up.state == failed && near.IsIncomplete() {
 		frame = resetFrame
 	}
+	if frame.code == wsproto.CodeNormal && !near.Kind().HasControlFrames() && session.IsDrained(near) && t.down.state == open {
+		frame.code = wsproto.CodeGoingAway // 1000 could pass for the answer to a Close frame that is on its way
+	}
 	if t.up.state <= ending {
 		t.isAbandoned = t.up.state == ending || frame.code == wsproto.CodeAbnormal
 		t.up.state = ending
@@ -242,7 +245,7 @@ func (t *teardown) onClientClosed(near session.Channel, frame closeFrame) {
 func (t *teardown) answerBackend(near session.Channel, answer closeFrame) {
 	switch far := t.p.far; {
 	case t.down.state != ending || far == nil:
-	case !isAnswerTo(t.down.frame.code, answer.code, near):
+	case !answer.confirms(t.down.frame.code, near):
 		t.down.state = failed
 		far.Close(answer.code, answer.reason)
 	case near.IsIncomplete():
@@ -274,7 +277,7 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 // answerClient completes the close that the client has begun.
 func (t *teardown) answerClient(far session.Dialed, answer closeFrame) {
 	switch p := t.p; {
-	case isAnswerTo(t.up.frame.code, answer.code, far), p.confirmsAll(answer, far.Cause()):
+	case answer.confirms(t.up.frame.code, far), p.confirmsAll(answer, far.Cause()):
 		t.confirmClient()
 	case far.Cause() == nil:
 		p.closeClient(p.closeCode(answer.code), answer.reason)
@@ -301,21 +304,21 @@ func (p *pair) closeClient(code wsproto.Code, reason string) {
 	}
 }
 
-// isAnswerTo reports whether the end of ch with code confirms a close that it was sent. Libraries echo the code, or
-// send 1000 or none. Some just close the connection.
-func isAnswerTo(sent, code wsproto.Code, ch session.Channel) bool {
-	if code == wsproto.CodeAbnormal {
+// confirms reports whether f, the end of ch, answers a close with the code sent. Libraries echo the code, or send 1000 or
+// none. Some just close the connection.
+func (f closeFrame) confirms(sent wsproto.Code, ch session.Channel) bool {
+	if f.code == wsproto.CodeAbnormal {
 		ws := websocket.Of(ch)
 		return session.WasSentNothing(ch) || ws != nil && ws.HasReceivedAll()
 	}
-	return code == sent || code == wsproto.CodeNormal || code == wsproto.CodeNoStatus
+	return (f.code == sent || f.code == wsproto.CodeNormal || f.code == wsproto.CodeNoStatus) && f.reason != session.KickReason
 }
 
 // hasFailed reports whether a WebSocket backend that has ended with code has reported an error, or is lost. One that has just
 // closed its connection counts if it has left messages unconfirmed.
 func hasFailed(far session.Dialed, code wsproto.Code) bool {
 	if errors.Is(far.Cause(), io.ErrUnexpectedEOF) {
-		return !isAnswerTo(0, code, far)
+		return !closeFrame{code: code}.confirms(0, far)
 	}
 	return far.Cause() != nil || outcomes.IsServerFault(uint16(code))
 }

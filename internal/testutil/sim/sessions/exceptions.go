@@ -45,6 +45,7 @@ var exceptions = []exception{
 	{delivery, "They are answered at once", []string{lost, masked}, func(e *end) bool { return e.carrier == "emulated" && e.closedAt != 0 }},
 	{delivery, "They are answered at once", []string{cut}, (*end).isAnsweredBehindDownload},
 	{delivery, "They also answer before their application has read everything", []string{falseSuccess, masked}, (*end).isAnsweredByLibrary},
+	{delivery, "wait for the answer for [a limited time]", []string{cut}, (*end).hasLibraryTimedOut},
 	{limits, "A TCP backend has the same time for its FIN", []string{lost, cut}, (*end).isStalledTCPBackend},
 	{protocol, "`proxy` with a WebSocket on either side, or with `kz:handover` | Ends both directions", []string{lost, masked}, (*end).hasHalfClosedOnWebSocket},
 	{protocol, "or if it is the TCP backend of a WebSocket client", []string{masked}, func(e *end) bool { return e.carrier == "tcp" && !e.isClient() && e.other.carrier != "tcp" }},
@@ -71,7 +72,7 @@ func (e *end) hasNothingToConfirm() bool {
 
 // hasTimedOut reports whether a closing handshake has failed openly, with a WebSocket that is slower than the manual assumes.
 func (e *end) hasTimedOut() bool {
-	if !e.isTooSlow() && !e.other.isTooSlow() || e.isClient() && e.wasRevoked() && e.missing() > 0 {
+	if !e.isTooSlow() && !e.other.isTooSlow() || e.carrier == "websocket" && e.isClient() && e.wasRevoked() && e.missing() > 0 {
 		return false
 	}
 	closer := e
@@ -81,7 +82,7 @@ func (e *end) hasTimedOut() bool {
 	began := closer.closedAt
 	if e.wasInterrupted() && (began == 0 || e.subject.eventAt < began) {
 		began = e.subject.eventAt
-	} else if began == 0 || closer.verdict.isSuccess() && !closer.isToldOfKick() {
+	} else if began == 0 || closer.verdict.isSuccess() && closer.carrier != "emulated" && !closer.isToldOfKick() {
 		return false
 	}
 	hasFailed := func(x *end) bool { return x.verdict.isFailure() && x.toldAt-began >= closeTimeout-time.Second }
@@ -93,10 +94,10 @@ func (e *end) isToldOfKick() bool {
 	return e.Is("event", "kick") && e.verdict == normal && e.toldAt >= e.subject.eventAt
 }
 
-// isTooSlow reports whether e may need longer than the extra time of the closing handshake.
+// isTooSlow reports whether e may need longer than the extra time of the closing handshake. Many messages of a TCP end can arrive as one.
 func (e *end) isTooSlow() bool {
 	p := e.script.pace
-	return (e.hasCodes() || e.carrier == "emulated") && (p.pause > 0 || p.bytesPerSecond == crawlRate || e.isClient() && p.perMessage > 0)
+	return (e.hasCodes() || e.carrier == "emulated") && (p.pause > 0 || p.bytesPerSecond == crawlRate || (e.isClient() || e.other.carrier == "tcp") && p.perMessage > 0)
 }
 
 // isOvertakenByDrain reports whether the client lacks only what came too late for the gateway's Close frame.
@@ -112,8 +113,8 @@ func (e *end) isToldOfDrain() bool {
 }
 
 func (e *end) isCutAtDeadline() bool {
-	isDrainedStream := e.wasDrained() && e.Is("client", "tcp") && max(e.toldAt, e.other.toldAt) >= e.deadline()-time.Second
-	return (e.metDeadline() || isDrainedStream) && !e.verdict.isSuccess()
+	isLate := e.wasDrained() && max(e.toldAt, e.other.toldAt) >= e.deadline()-time.Second
+	return (e.metDeadline() || isLate) && !e.verdict.isSuccess()
 }
 
 // isAnsweredByFIN reports whether the other end has sent a FIN while its host had room for all that it has not handled.
@@ -130,10 +131,10 @@ func (e *end) hasClosedOnTCP() bool {
 // lacksOnlyLateBytes reports whether e has all that a TCP end has sent before the end of the session, unless that is a backend.
 func (e *end) lacksOnlyLateBytes() bool {
 	switch {
-	case e.other.carrier != "tcp":
-		return false
 	case e.isClient():
-		return e.hasClosedOnTCP()
+		return e.other.carrier == "tcp" && e.hasClosedOnTCP()
+	case e.other.carrier != "tcp" && (e.carrier != "tcp" || !e.Is("target", "back")): // the inner gateway's client is TCP then
+		return false
 	case e.other.script.ticks == 0: // an upload is delivered
 		return false
 	case e.wasDrained() && e.handled >= e.other.sentBefore(e.subject.eventAt):
@@ -156,19 +157,19 @@ func (e *end) hasSilentTCPClient() bool {
 
 // isRevokedInMessage reports whether e cannot be told in order, because the rest of a request or a message must not reach it.
 func (e *end) isRevokedInMessage() bool {
-	return e.wasRevoked() && (e.Is("client", "request", "tcp") || !e.isClient() && (e.missing() > 0 || e.carrier == "tcp"))
+	return e.wasRevoked() && (e.Is("client", "request", "tcp") || !e.isClient() && (e.missing() > 0 || e.carrier == "tcp" || e.Is("path", "relay")))
 }
 
-// isRevokedWhileClosing reports whether e had closed, and must not be told of a success because its last messages were discarded.
-func (e *end) isRevokedWhileClosing() bool {
-	return e.wasRevoked() && e.closedAt != 0 && (e.other.missing() > 0 || e.other.handledAt > e.subject.eventAt)
-}
+// isRevokedWhileClosing reports whether e had closed, and must not be told of a success that nobody has confirmed.
+func (e *end) isRevokedWhileClosing() bool { return e.wasRevoked() && e.closedAt != 0 }
 
 func (e *end) isRequestAborted() bool {
 	return e.Is("client", "request") && e.wasDrained() && e.verdict == broken && e.toldAt > e.deadline()-time.Second
 }
 
-func (e *end) hasAbsentClient() bool { return e.other.carrier == "resumable" && e.other.isFaulty() }
+func (e *end) hasAbsentClient() bool {
+	return e.other.carrier == "resumable" && (e.other.isFaulty() || e.other.hasNoWayBack())
+}
 
 // hasNoWayBack reports whether a resumable session has ended in a failure because the only gateway in front of its own has gone.
 func (e *end) hasNoWayBack() bool {
@@ -177,7 +178,7 @@ func (e *end) hasNoWayBack() bool {
 
 // lacksOutbox reports whether a resumable client was told of the end while its library still held messages.
 func (e *end) lacksOutbox() bool {
-	return e.other.carrier == "resumable" && e.other.closedAt == 0 && !e.other.verdict.isFailure() && e.restartAt == 0
+	return e.other.carrier == "resumable" && !e.other.isConfirmed() && (e.other.closedAt == 0 || e.wasDrained()) && !e.other.verdict.isFailure() && e.restartAt == 0
 }
 
 func (e *end) hasResponseTimedOut() bool {
@@ -202,10 +203,16 @@ func (e *end) waitsForSendTimeout() bool {
 
 // isAnsweredByLibrary reports whether KAAZING's library had received all that the application has not handled.
 func (e *end) isAnsweredByLibrary() bool {
-	return e.other.carrier == "emulated" && e.closedAt != 0 && e.other.script.manner != "vanished" && e.other.missing() <= 2*peerBufferBytes
+	return e.other.carrier == "emulated" && e.closedAt != 0 && e.other.script.manner != "vanished" &&
+		(e.other.missing() <= 2*peerBufferBytes || e.other.script.pace.pause > 0) // it goes on receiving during a pause
 }
 
 // isStalledTCPBackend reports whether e has been silent for longer than any extra time, with bytes that its host had acknowledged.
 func (e *end) isStalledTCPBackend() bool {
 	return !e.isClient() && e.carrier == "tcp" && e.script.pace.pause > maxExtraTime && e.missing() <= 2*peerBufferBytes
+}
+
+// hasLibraryTimedOut reports whether our library has given up on the answer of a backend that went on to handle everything.
+func (e *end) hasLibraryTimedOut() bool {
+	return e.carrier == "resumable" && e.closedAt != 0 && e.toldAt-e.closedAt >= maxExtraTime && e.other.missing() == 0
 }

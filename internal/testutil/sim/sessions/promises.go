@@ -71,6 +71,8 @@ func (e *end) mayHoldStop() bool {
 	switch {
 	case e.carrier == "request", e.carrier == "tcp" && e.missing() > 0:
 		return true
+	case e.carrier == "resumable" && e.isFaulty(): // it may yet return for its end
+		return true
 	case hasAnswered:
 		return e.script.pace != pace{}
 	default:
