@@ -24,7 +24,7 @@ type KeptEvents struct {
 	Receiver any
 }
 
-// Keep implements [session.Conversation].
+// Keep implements [session.Session].
 func (s *EventStream) Keep(p session.Passage) (any, bool) {
 	k := &KeptEvents{ID: s.ID, Remote: s.remote, Source: s.source, Once: s.once, Block: s.block, Partial: s.out.Keep(), Cut: bytes.Clone(s.cut.Bytes())}
 	var ok bool

@@ -47,7 +47,7 @@ type KeptUpload struct {
 	Layers  uint8
 }
 
-// Keep implements [session.Conversation].
+// Keep implements [session.Session].
 func (s *WebSocket) Keep(p session.Passage) (any, bool) {
 	k := &KeptEmulated{
 		ID: s.ID, Remote: s.remote, Encoding: uint8(s.enc), Up: s.upSeq.Keep(), Down: s.downSeq.Keep(),

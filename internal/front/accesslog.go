@@ -78,7 +78,7 @@ func (x *exchange) logBackend(u session.BackendUse) {
 // LogBackend is for [session.Worker.LogBackend].
 func (v *visit) LogBackend(u session.BackendUse) { v.x.logBackend(u) }
 
-// Describe implements [session.Conversation]. The next process logs an upgraded connection as a session.
+// Describe implements [session.Session]. The next process logs an upgraded connection as a session.
 func (v *visit) Describe(a *session.About) {
 	if v.Tunnels() && v.x != nil && v.x.record != nil {
 		a.Access = v.x.record.access()

@@ -114,7 +114,7 @@ func (h *backendHandshake) unlist() {
 	h.Worker().Uncount(h)
 }
 
-// Close implements [session.Conversation].
+// Close implements [session.Session].
 func (h *backendHandshake) Close(code wsproto.Code, _ string) {
 	if x := h.x; x.handshake == h && h.response == nil {
 		x.cancelBackendHandshake()
@@ -123,12 +123,12 @@ func (h *backendHandshake) Close(code wsproto.Code, _ string) {
 }
 
 // IsDrainedHandshake reports whether c waits for a backend's response, after which a drain would refuse it.
-func IsDrainedHandshake(_ *session.Worker, c session.Conversation) bool {
+func IsDrainedHandshake(_ *session.Worker, c session.Session) bool {
 	h, ok := c.(*backendHandshake)
 	return ok && h.route.Draining.Load()
 }
 
-// RemoteAddr implements [session.Conversation].
+// RemoteAddr implements [session.Session].
 func (h *backendHandshake) RemoteAddr() netip.AddrPort {
 	if h.x.handshake != h {
 		return netip.AddrPort{}
@@ -136,7 +136,7 @@ func (h *backendHandshake) RemoteAddr() netip.AddrPort {
 	return h.x.t.RemoteAddr()
 }
 
-// Kind implements [session.Conversation], as the following methods do. The request stays with the service that has asked.
+// Kind implements [session.Session], as the following methods do. The request stays with the service that has asked.
 func (h *backendHandshake) Kind() session.Kind                           { return session.KindHandshake }
 func (h *backendHandshake) Connection() session.Transport                { return h.x.t }
 func (h *backendHandshake) Served() any                                  { return nil }
@@ -154,7 +154,7 @@ func (h *backendHandshake) Drain(code wsproto.Code) bool {
 	return true
 }
 
-// Keep implements [session.Conversation]: the new process serves the request from its beginning.
+// Keep implements [session.Session]: the new process serves the request from its beginning.
 func (h *backendHandshake) Keep(p session.Passage) (any, bool) { return keepUnanswered(h.x, p) }
 
 // cookiesOf adds the cookies that a back end gives to those of an answer which is no 101.

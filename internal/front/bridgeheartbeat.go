@@ -122,7 +122,7 @@ func RetireHeartbeats(ctx context.Context, workers []*Worker) (clients int, undo
 		w.noHeartbeats.Store(true)
 		loops = append(loops, w.Worker)
 	}
-	hasHeartbeat := func(c session.Conversation) bool {
+	hasHeartbeat := func(c session.Session) bool {
 		b := bridgeOf(c)
 		return b != nil && b.hasHeartbeat()
 	}

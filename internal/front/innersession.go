@@ -59,7 +59,7 @@ func (s *innerSession) noteEvents(p []byte) {
 
 func (s *innerSession) canResume() bool { return *s == innerConfirmed || *s == innerHasEventID }
 
-// Detach implements [session.Conversation] for a WebSocket. Until the client has sent something, a Close frame would end its session.
+// Detach implements [session.Session] for a WebSocket. Until the client has sent something, a Close frame would end its session.
 func (b *bridge) Detach(code wsproto.Code) bool {
 	if !b.inner.canResume() || b.entry.In.Bytes == 0 {
 		return false
@@ -68,7 +68,7 @@ func (b *bridge) Detach(code wsproto.Code) bool {
 	return b.closeWebSocket(code, "")
 }
 
-// Detach implements [session.Conversation]. A response is cut behind what is queued for the client.
+// Detach implements [session.Session]. A response is cut behind what is queued for the client.
 func (v *visit) Detach(code wsproto.Code) bool {
 	if v.Tunnels() {
 		return v.bridge.Detach(code)

@@ -27,7 +27,7 @@ type KeptInner struct {
 	Secure             bool
 }
 
-// Keep implements [session.Conversation].
+// Keep implements [session.Session].
 func (i *inner) Keep(session.Passage) (any, bool) {
 	o := &i.outer
 	if len(o.owners) > 0 { // the snapshot has no room for what they have granted

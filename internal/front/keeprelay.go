@@ -57,7 +57,7 @@ func (k KeptOutput) restore(w *session.Worker, o *session.Output, to session.Sid
 // Busy is for [session.Kept].Busy: no service of another type can take over bytes that were never decoded.
 func (k *KeptRelay) Busy() bool { return true }
 
-// Evict implements [session.Conversation]. Only a WebSocket can be told that it is cut; anything else is reset.
+// Evict implements [session.Session]. Only a WebSocket can be told that it is cut; anything else is reset.
 func (y *relay) Evict() {
 	if y.open && y.frames.state == passOpaque && y.near.t != nil {
 		y.Ends(session.ByServer)
@@ -66,7 +66,7 @@ func (y *relay) Evict() {
 	y.Close(wsproto.CodeServiceRestart, "")
 }
 
-// Keep implements [session.Conversation]. A relay that still asks a member is none yet: its client's
+// Keep implements [session.Session]. A relay that still asks a member is none yet: its client's
 // request is [Unanswered].
 func (y *relay) Keep(p session.Passage) (any, bool) {
 	if y.asks() {

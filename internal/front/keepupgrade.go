@@ -9,10 +9,10 @@ type upgradeRelay struct {
 	claim session.Claim // nil if no site counts it
 }
 
-// Served implements [session.Conversation].
+// Served implements [session.Session].
 func (u *upgradeRelay) Served() any { return u.claim }
 
-// Keep implements [session.Conversation].
+// Keep implements [session.Session].
 func (u *upgradeRelay) Keep(p session.Passage) (any, bool) {
 	k := &KeptRelay{Client: u.remote, Member: u.member, Refused: u.deaf}
 	if u.claim != nil {

@@ -55,7 +55,7 @@ func (k *KeptVisit) Files() []int {
 	return nil
 }
 
-// Keep implements [session.Conversation]. A tunnel goes on as a relay does. A request whose visitor has no snapshot begins
+// Keep implements [session.Session]. A tunnel goes on as a relay does. A request whose visitor has no snapshot begins
 // anew if it can; see [Unanswered].
 func (v *visit) Keep(p session.Passage) (any, bool) {
 	end := &v.expiry

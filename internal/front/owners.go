@@ -48,7 +48,7 @@ func checkOwners(w *Worker, req *request) verdict {
 }
 
 // ownersOf returns the owners of an open conversation, in the present configuration.
-func (w *Worker) ownersOf(c session.Conversation) []*Route { return w.current(session.OwnersOf(c)) }
+func (w *Worker) ownersOf(c session.Session) []*Route { return w.current(session.OwnersOf(c)) }
 
 func (w *Worker) current(routes []*session.Route) (owners []*Route) {
 	for _, o := range routes {

@@ -45,7 +45,7 @@ func (x *exchange) followReloads() (open bool) {
 	return true
 }
 
-// Reassign implements [session.Conversation]. The old site finishes a request, but an upgraded connection needs nothing of the old
+// Reassign implements [session.Session]. The old site finishes a request, but an upgraded connection needs nothing of the old
 // generation any more.
 func (v *visit) Reassign(r *session.Route, site session.ClaimHolder) {
 	if !v.Tunnels() {
@@ -64,13 +64,13 @@ func (v *visit) Reassign(r *session.Route, site session.ClaimHolder) {
 	}
 }
 
-// Reassign implements [session.Conversation].
+// Reassign implements [session.Session].
 func (y *relay) Reassign(*session.Route, session.ClaimHolder) {
 	y.throttle(&y.near, session.Unframed, nil)
 	y.port = nil
 }
 
-// Reassign implements [session.Conversation].
+// Reassign implements [session.Session].
 func (u *upgradeRelay) Reassign(_ *session.Route, site session.ClaimHolder) {
 	u.throttle(&u.near, session.Unframed, nil)
 	u.watchSilence()

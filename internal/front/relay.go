@@ -122,7 +122,7 @@ func (e *relayEnd) Timeout() {
 	}
 }
 
-// Close implements [session.Conversation]. A WebSocket gets the code, and a client that still waits for the member's
+// Close implements [session.Session]. A WebSocket gets the code, and a client that still waits for the member's
 // response gets 503. An upgrade to another protocol is reset, as in [visit.Close]. Any other client sees its connection end.
 func (y *relay) Close(code wsproto.Code, reason string) {
 	y.Ends(session.ByServer)
@@ -144,7 +144,7 @@ func (y *relay) Close(code wsproto.Code, reason string) {
 	}
 }
 
-// RemoteAddr implements [session.Conversation], as the following methods do.
+// RemoteAddr implements [session.Session], as the following methods do.
 func (y *relay) RemoteAddr() netip.AddrPort    { return y.remote }
 func (y *relay) Kind() session.Kind            { return session.KindBridge }
 func (y *relay) Connection() session.Transport { return y.near.t }
@@ -162,7 +162,7 @@ func (y *relay) Drain(code wsproto.Code) bool {
 // answers. When a member dies in silence its clients learn of it so, although
 // they are connected to this one; a false alarm costs them nothing.
 func (w *Worker) VerifyTunnels(member string) {
-	w.Walk(func(c session.Conversation) bool {
+	w.Walk(func(c session.Session) bool {
 		y, ok := c.(*relay)
 		if !ok || y.member != member || y.far.t == nil {
 			return true

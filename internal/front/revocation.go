@@ -19,7 +19,7 @@ type accessDeadline struct {
 }
 
 // arm starts the timer for c, which gets at least grace from now. It replaces the timer of watchLogin, but not a firm one.
-func (l *accessDeadline) arm(c session.Conversation, e *session.Entry, grace time.Duration) {
+func (l *accessDeadline) arm(c session.Session, e *session.Entry, grace time.Duration) {
 	if l.at.IsZero() || l.firm {
 		return
 	}
@@ -86,7 +86,7 @@ func (v *visit) limitStream(sized bool) {
 
 // Withdraw is [session.Revoke] for a client that a reload does not admit any more. A request that is under way gets grace
 // to finish, also across an upgrade, unless more of it could reach the backend.
-func Withdraw(c session.Conversation, why session.End, code wsproto.Code, reason string, grace time.Duration) {
+func Withdraw(c session.Session, why session.End, code wsproto.Code, reason string, grace time.Duration) {
 	v, ok := c.(*visit)
 	if !ok || v.wantsUpgrade || v.Tunnels() || v.isUnsent() {
 		session.Revoke(c, why, code, reason)
@@ -99,7 +99,7 @@ func Withdraw(c session.Conversation, why session.End, code wsproto.Code, reason
 	}
 }
 
-// Revoke implements [session.Conversation]. A request that no backend has acted on gets a response.
+// Revoke implements [session.Session]. A request that no backend has acted on gets a response.
 func (v *visit) Revoke(code wsproto.Code, reason string) {
 	if v.status != 0 || !v.wantsUpgrade && !v.IsWaiting() {
 		v.cutOffClient(code, reason)
@@ -111,7 +111,7 @@ func (v *visit) Revoke(code wsproto.Code, reason string) {
 	x.dismiss(d, code)
 }
 
-// Revoke implements [session.Conversation].
+// Revoke implements [session.Session].
 func (y *relay) Revoke(code wsproto.Code, reason string) {
 	y.cutOffClient(code, reason)
 	y.Close(code, reason)

@@ -101,7 +101,7 @@ func greetingLetter(p []byte) byte {
 }
 
 // greet sends what the client expects behind the 101, and registers it for moves. c is the conversation of b.
-func (b *bridge) greet(c session.Conversation) {
+func (b *bridge) greet(c session.Session) {
 	s, w := b.frames.signals, b.entry.Worker()
 	if s == nil {
 		return
@@ -129,7 +129,7 @@ func (b *bridge) dropLateGreeting(p []byte) []byte {
 	return p
 }
 
-// SendSignal implements [session.Conversation], for the request to move.
+// SendSignal implements [session.Session], for the request to move.
 func (b *bridge) SendSignal(text []byte) bool {
 	if b.frames.signals == nil || !b.sendText(text) {
 		return false

@@ -39,7 +39,7 @@ func (req *request) WantsSession() bool {
 const maxPooledTarget = 256
 
 // TargetOf returns what the client of c has asked the router for. The target is empty if that was the accept URI itself.
-func TargetOf(c session.Conversation) (session.Target, resolve.Kind) {
+func TargetOf(c session.Session) (session.Target, resolve.Kind) {
 	target, kind := session.TargetOf(c), resolve.KindWebSocket
 	switch c := c.(type) {
 	case *resume.Stream:

@@ -95,7 +95,7 @@ func (v *visit) reset() {
 // Tunnels reports whether the response was 101, after which bytes pass both ways. It has nothing to do with reverse tunnels.
 func (v *visit) Tunnels() bool { return v.status == 101 }
 
-// Served implements [session.Conversation], as the following methods do.
+// Served implements [session.Session], as the following methods do.
 func (v *visit) Served() any                   { return v.visitor }
 func (v *visit) Connection() session.Transport { return v.x.t }
 func (v *visit) HasBacklog() bool              { return session.IsBehind(v.x.t) }
@@ -122,7 +122,7 @@ func (v *visit) Request() *session.Request { return v.request }
 
 func (v *visit) Worker() *session.Worker { return v.w.Worker }
 
-// RemoteAddr is also for [session.Conversation].
+// RemoteAddr is also for [session.Session].
 func (v *visit) RemoteAddr() netip.AddrPort {
 	if v.x == nil {
 		return netip.AddrPort{}

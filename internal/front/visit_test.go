@@ -158,7 +158,7 @@ func TestCloseAllLeavesNewRequestsAlone(t *testing.T) {
 	for c := range w.All() {
 		closing[w.RouteOf(c)] = true
 	}
-	session.CloseThose([]*session.Worker{w.Worker}, 1001, func(w *session.Worker, c session.Conversation) bool { return closing[w.RouteOf(c)] })
+	session.CloseThose([]*session.Worker{w.Worker}, 1001, func(w *session.Worker, c session.Session) bool { return closing[w.RouteOf(c)] })
 	sites[1].visit.Reply().Fail(502, "")
 	sites[1].visit.Answer()
 	ask(2)

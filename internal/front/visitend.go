@@ -48,7 +48,7 @@ func (v *visit) cancel(why session.End) {
 	x.abort(reset)
 }
 
-// Close implements [session.Conversation]. A WebSocket gets the code; anything else is reset.
+// Close implements [session.Session]. A WebSocket gets the code; anything else is reset.
 func (v *visit) Close(code wsproto.Code, reason string) {
 	if v.closeWebSocket(code, reason) {
 		return

@@ -122,7 +122,7 @@ func (l *services) sampleFeeds() {
 	if changed {
 		l.members.Own.Republish()
 	} else if len(yielding) > 0 { // the other balancers know by now
-		session.MoveThose(l.traffic.Sessions, feedMoveRate, func(c session.Conversation) bool {
+		session.MoveThose(l.traffic.Sessions, feedMoveRate, func(c session.Session) bool {
 			about, _ := session.WorkerOf(c).About(c)
 			return about.Balanced && yielding[about.Route]
 		})

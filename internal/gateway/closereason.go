@@ -14,7 +14,7 @@ import (
 
 // judge returns why c, whose route has the successor s, cannot go on, and the successor whose route is the cause. why is nil
 // if c can go on. A reload and its dry run both decide by it.
-func (m *migration) judge(w *session.Worker, c session.Conversation, s *successor) (by *successor, why *closeCause) {
+func (m *migration) judge(w *session.Worker, c session.Session, s *successor) (by *successor, why *closeCause) {
 	if s.route != nil {
 		if why = cmp.Or(m.connectionCloseReason(c, &s.route.Route), closeReason(w, c, s.review, s.continues)); why != nil {
 			return s, why
@@ -28,7 +28,7 @@ func (m *migration) judge(w *session.Worker, c session.Conversation, s *successo
 
 // judgeTarget is judge by the other routes whose rules apply to the request of c now, as that of a new service below the
 // path of its own. A client that they admit stays with its own service.
-func (m *migration) judgeTarget(w *session.Worker, c session.Conversation, s *successor) (by *successor, why *closeCause) {
+func (m *migration) judgeTarget(w *session.Worker, c session.Session, s *successor) (by *successor, why *closeCause) {
 	found, owners := m.reassess().RoutesOf(c, s.route)
 	for _, to := range append([]*front.Route{found}, owners...) {
 		if to == nil || to == s.route {
@@ -45,7 +45,7 @@ func (m *migration) judgeTarget(w *session.Worker, c session.Conversation, s *su
 
 // hasPassedOwner reports whether r has admitted c as one of its owners. An upgrade finds the owners anew, also for a client that
 // release 1.5.0 has let in without their login.
-func hasPassedOwner(w *session.Worker, c session.Conversation, r *front.Route) bool {
+func hasPassedOwner(w *session.Worker, c session.Session, r *front.Route) bool {
 	isSame := func(o *session.Route) bool { return o.Accept == r.Accept }
 	return slices.ContainsFunc(session.OwnersOf(c), isSame) && (r.Guard == nil || w.UserOf(c) != "")
 }
@@ -76,7 +76,7 @@ func (m *migration) newDetour(k detour) *successor {
 
 // closeReason returns why a conversation cannot go on with the successor of its route, or nil. v is the review of that route;
 // continues says whether its service takes over conversations.
-func closeReason(w *session.Worker, c session.Conversation, v *review, continues bool) *closeCause {
+func closeReason(w *session.Worker, c session.Session, v *review, continues bool) *closeCause {
 	switch {
 	case session.IsRequest(c):
 		return v.ofRequest(w.UserOf(c), session.OriginOf(c))
@@ -95,7 +95,7 @@ func closeReason(w *session.Worker, c session.Conversation, v *review, continues
 }
 
 // connectionCloseReason returns nil unless the certificate or the network of the client of c disqualifies it for r.
-func (m *migration) connectionCloseReason(c session.Conversation, r *session.Route) *closeCause {
+func (m *migration) connectionCloseReason(c session.Session, r *session.Route) *closeCause {
 	if why := certificateCloseReason(c, m.g.listeners); why != nil {
 		return why
 	}
@@ -106,7 +106,7 @@ func (m *migration) connectionCloseReason(c session.Conversation, r *session.Rou
 }
 
 // certificateCloseReason returns nil unless the client of c has shown a certificate that ls do not trust.
-func certificateCloseReason(c session.Conversation, ls *accept.Listeners) *closeCause {
+func certificateCloseReason(c session.Session, ls *accept.Listeners) *closeCause {
 	if !ls.VerifiesClients() {
 		return nil
 	}

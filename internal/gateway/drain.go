@@ -126,7 +126,7 @@ func (d *drain) sendAway(ctx context.Context, deadline time.Time, done func(cont
 		d.detachSlice()
 		var spared session.Filter
 		if time.Since(began) < time.Until(deadline) { // the second half is for their closing handshakes
-			spared = session.Conversation.HasBacklog
+			spared = session.Session.HasBacklog
 		}
 		switch ready, delayed := d.takers(); {
 		case d.running().members.Alone():
@@ -239,7 +239,7 @@ func (d *drain) closeRest(ctx context.Context, minAge time.Duration) {
 		return
 	}
 	code := wsproto.Code(d.running().cfg.Gateway.DrainCloseCode)
-	_ = session.WalkAll(ctx, d.workers(), func(w *session.Worker, c session.Conversation) bool { // fails only with ctx
+	_ = session.WalkAll(ctx, d.workers(), func(w *session.Worker, c session.Session) bool { // fails only with ctx
 		if !w.IsRecentRequest(c, minAge) {
 			session.CloseNow(c, code)
 		}

@@ -21,7 +21,7 @@ const closeGrace = 100 * time.Millisecond
 // snapshot describes a conversation for the new process, or says why that cannot continue it. The reload and its dry run
 // both decide by it. Both results are nil if there is nothing to continue: the conversation is over, or it is a request
 // that the new process serves from its beginning.
-func snapshot(w *session.Worker, c session.Conversation, p *accept.Passage) (*session.Kept, *closeCause) {
+func snapshot(w *session.Worker, c session.Session, p *accept.Passage) (*session.Kept, *closeCause) {
 	streams := len(p.Streams)
 	p.Refused = ""
 	k, ok := w.Keep(c, p)
@@ -45,20 +45,20 @@ func snapshot(w *session.Worker, c session.Conversation, p *accept.Passage) (*se
 
 // An eviction is a conversation that a reload ends.
 type eviction struct {
-	session.Conversation
+	session.Session
 	id  uint32 // tells it from a later request that reuses its memory
 	why *closeCause
 }
 
 // newEviction returns the entry for c, which cannot be continued.
-func newEviction(w *session.Worker, c session.Conversation, why *closeCause) eviction {
+func newEviction(w *session.Worker, c session.Session, why *closeCause) eviction {
 	about, _ := w.About(c)
 	return eviction{c, about.ID, why}
 }
 
 // state reports whether d has yet to end, and whether it has yet to be told to.
 func (d eviction) state(w *session.Worker) (alive, open bool) {
-	about, alive := w.About(d.Conversation)
+	about, alive := w.About(d.Session)
 	alive = alive && about.ID == d.id
 	return alive, alive && !about.Closing
 }
@@ -82,14 +82,14 @@ func withoutEnded(w *session.Worker, list []eviction) []eviction {
 }
 
 // evict ends the conversations of list on their loop. It counts those that were not closing already.
-func evict(w *session.Worker, list []eviction, end func(session.Conversation), closed map[string]int) {
+func evict(w *session.Worker, list []eviction, end func(session.Session), closed map[string]int) {
 	for _, d := range list {
 		alive, open := d.state(w)
 		if open {
 			closed[d.why.reason]++
 		}
 		if alive {
-			end(d.Conversation)
+			end(d.Session)
 		}
 	}
 }

@@ -128,7 +128,7 @@ func (u *unfinished) addTo(ids map[uint32]bool) {
 func (u *upgrader) findUnfinished(ctx context.Context, version byte) *unfinished {
 	open := &unfinished{visits: make([][]eviction, len(u.traffic.Sessions))}
 	// A stopped loop makes the freeze fail.
-	_ = session.WalkAll(context.WithoutCancel(ctx), u.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool {
+	_ = session.WalkAll(context.WithoutCancel(ctx), u.traffic.Sessions, func(w *session.Worker, c session.Session) bool {
 		if !session.IsRequest(c) {
 			return true
 		}

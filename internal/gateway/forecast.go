@@ -159,7 +159,7 @@ func predict(ctx context.Context, g *Gateway, next *Outlook, realms map[string]*
 		outcomes map[outcome]int
 		cuts     map[string]*tunnels.Cut
 	}, len(g.traffic.Sessions))
-	err := session.WalkAll(ctx, g.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool {
+	err := session.WalkAll(ctx, g.traffic.Sessions, func(w *session.Worker, c session.Session) bool {
 		l, p := &loops[w.Index], prospects[w.RouteOf(c).Latest()]
 		if about, alive := w.About(c); p == nil || !alive || about.Closing {
 			return true
@@ -201,13 +201,13 @@ func (p *prospect) ofAddress(client netip.AddrPort) *closeCause {
 }
 
 // inPlace returns why a reload within the process would end a conversation, or nil. It runs on the conversation's loop.
-func (p *prospect) inPlace(w *session.Worker, c session.Conversation) *closeCause {
+func (p *prospect) inPlace(w *session.Worker, c session.Session) *closeCause {
 	_, why := p.migration.judge(w, c, p.migration.successorOfRetired(p.from))
 	return why
 }
 
 // inUpgrade is inPlace for a new process.
-func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map[string]*tunnels.Cut, version byte) *closeCause {
+func (p *prospect) inUpgrade(w *session.Worker, c session.Session, cuts map[string]*tunnels.Cut, version byte) *closeCause {
 	var pipes []string
 	about, why := snapshot(w, c, &accept.Passage{Version: version, Tunnelled: func(pipe string) { pipes = append(pipes, pipe) }})
 	switch {
@@ -234,7 +234,7 @@ func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map
 
 // ofReplayed returns why a new process will refuse a request that it serves from its beginning, or nil unless that is
 // certain. p may be nil.
-func (p *prospect) ofReplayed(w *session.Worker, c session.Conversation) *closeCause {
+func (p *prospect) ofReplayed(w *session.Worker, c session.Session) *closeCause {
 	if about, alive := w.About(c); p == nil || !alive || about.Closing {
 		return nil
 	}

@@ -143,7 +143,7 @@ func endLeftovers(l *engine.Loop, f *frozenLoop) error {
 // the loops serve on. It describes only those that match.
 func (u *upgrader) findUnkeepable(ctx context.Context, lists [][]eviction, match func(id uint32) bool) {
 	passages := make([]accept.Passage, len(lists))
-	_ = session.WalkAll(context.WithoutCancel(ctx), u.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool { // a stopped loop makes the freeze fail
+	_ = session.WalkAll(context.WithoutCancel(ctx), u.traffic.Sessions, func(w *session.Worker, c session.Session) bool { // a stopped loop makes the freeze fail
 		if about, _ := w.About(c); match(about.ID) && !session.IsRequest(c) {
 			p := &passages[w.Index]
 			p.Streams, p.Version = p.Streams[:0], u.version

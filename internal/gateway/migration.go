@@ -97,7 +97,7 @@ func (m *migration) currentRoute(r *session.Route) *front.Route {
 // run calls move for all conversations and requests, a few in each turn of a loop, and returns how many it closes, by reason.
 func (m *migration) run() map[string]int {
 	g := m.g
-	_ = session.WalkAll(context.Background(), g.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool {
+	_ = session.WalkAll(context.Background(), g.traffic.Sessions, func(w *session.Worker, c session.Session) bool {
 		m.move(w, c)
 		return true
 	}) // the loops stop only after the reload
@@ -109,7 +109,7 @@ func (m *migration) run() map[string]int {
 
 // move reassigns c to its new route or closes it, if its present route is retired. It tries again later if c is connecting to
 // a backend. It runs on the loop of w.
-func (m *migration) move(w *session.Worker, c session.Conversation) {
+func (m *migration) move(w *session.Worker, c session.Session) {
 	s := m.successorOf(w.RouteOf(c))
 	if s == nil {
 		return
@@ -133,7 +133,7 @@ func (m *migration) move(w *session.Worker, c session.Conversation) {
 }
 
 // end closes c because of the route next, which is nil if its service is removed. A request gets some time to finish.
-func (m *migration) end(w *session.Worker, c session.Conversation, next *front.Route, why *closeCause) {
+func (m *migration) end(w *session.Worker, c session.Session, next *front.Route, why *closeCause) {
 	closeNow := ifOpen(w, c, func() { c.Close(why.code, why.reason) })
 	switch {
 	case why.isAboutAccess():
@@ -153,7 +153,7 @@ func (m *migration) end(w *session.Worker, c session.Conversation, next *front.R
 
 // outlivesService reports whether c is a request that may finish although its service is removed. One that no backend has
 // yet may only if the configuration still has a route for it.
-func (m *migration) outlivesService(c session.Conversation) bool {
+func (m *migration) outlivesService(c session.Session) bool {
 	if c.Kind() != session.KindRequest {
 		return false
 	}
@@ -162,7 +162,7 @@ func (m *migration) outlivesService(c session.Conversation) bool {
 }
 
 // withdraw ends a conversation whose client the route r does not admit.
-func (m *migration) withdraw(c session.Conversation, r *session.Route, why *closeCause) {
+func (m *migration) withdraw(c session.Session, r *session.Route, why *closeCause) {
 	end := session.ByLogin
 	if why == &addressDenied { // which has a report of its own
 		end = session.ByServer
@@ -212,7 +212,7 @@ func (m *migration) closeUntrusted() {
 		return
 	}
 	for i, w := range ls.Workers {
-		revoke := func(c session.Conversation) bool {
+		revoke := func(c session.Session) bool {
 			if about, open := w.About(c); open && !about.Fenced && certificateCloseReason(c, ls) != nil {
 				m.withdraw(c, about.Route, &certificateWithdrawn)
 			}

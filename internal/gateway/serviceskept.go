@@ -106,7 +106,7 @@ type holder interface {
 // in the new process.
 type loopKeeper interface {
 	// KeepLoop describes what the service has on the loop of w, and changes nothing. kept is as
-	// from [session.Conversation].Keep. If it has a method Files() []int, the new process gets these files too.
+	// from [session.Session].Keep. If it has a method Files() []int, the new process gets these files too.
 	KeepLoop(w *session.Worker, p session.Passage) (kept any)
 	// ContinueLoop goes on with it, before the conversations of that loop and before Start. It
 	// is called more than once for w if there are fewer loops now. It reports false if kept is

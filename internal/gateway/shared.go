@@ -79,12 +79,12 @@ func (s *shared) relayReturns(g *Gateway) {
 }
 
 // migrateLater moves a conversation that has just begun on a retired route, once its service has opened it.
-func (s *shared) migrateLater(w *session.Worker, c session.Conversation) {
+func (s *shared) migrateLater(w *session.Worker, c session.Session) {
 	w.Loop.Post(ifOpen(w, c, func() { s.current.Load().migration.move(w, c) }))
 }
 
 // ifOpen returns a function that calls fn unless c has begun to close by then.
-func ifOpen(w *session.Worker, c session.Conversation, fn func()) func() {
+func ifOpen(w *session.Worker, c session.Session, fn func()) func() {
 	d := newEviction(w, c, nil)
 	return func() {
 		if _, open := d.state(w); open {

@@ -114,7 +114,7 @@ func (g *Gateway) startLoops() error {
 	for i := range e.NumLoops() {
 		w, all := front.NewWorker(accept.Loop{Loop: e.Loop(i)}, i, o), g.shared
 		w.Emulation.Loops, w.EndBy = e.NumLoops(), endBy
-		w.Stale = func(c session.Conversation) { all.migrateLater(w.Worker, c) }
+		w.Stale = func(c session.Session) { all.migrateLater(w.Worker, c) }
 		g.configure(w)
 		workers, sessions = append(workers, w), append(sessions, w.Worker)
 	}

@@ -140,7 +140,7 @@ func (s *Socket) Over() bool {
 // SetHighWater implements [session.Channel]. The window takes the place of that mark.
 func (s *Socket) SetHighWater(int) {}
 
-// SendSignal implements [session.Conversation].
+// SendSignal implements [session.Session].
 func (s *Socket) SendSignal(text []byte) bool {
 	if s.State != session.StateOpen || s.link == nil || s.is(linkMidway) {
 		return false

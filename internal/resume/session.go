@@ -11,7 +11,7 @@ import (
 
 // A Session is a [*Socket] or a [*Stream].
 type Session interface {
-	session.Conversation
+	session.Session
 	// Route is the route whose rules a return has to pass. A reload may have retired it.
 	Route() *session.Route
 	// Verify reports whether user may continue the session by r: [Resumed] if so. It changes nothing.
@@ -70,7 +70,7 @@ func (c *core) common() *core { return c }
 
 func (c *core) id() ID { return ID{c.table.registry.Owner, c.key} }
 
-// RemoteAddr implements [session.Conversation]. It is the address of the client's latest connection.
+// RemoteAddr implements [session.Session]. It is the address of the client's latest connection.
 func (c *core) RemoteAddr() netip.AddrPort {
 	if c.clientIP == [16]byte{} && c.clientPort == 0 {
 		return netip.AddrPort{}
@@ -80,7 +80,7 @@ func (c *core) RemoteAddr() netip.AddrPort {
 
 func (c *core) setClient(a netip.AddrPort) { c.clientIP, c.clientPort = a.Addr().As16(), a.Port() }
 
-// Describe implements [session.Conversation].
+// Describe implements [session.Session].
 func (c *core) Describe(a *session.About) {
 	if d, isAbsent := c.AbsentFor(); isAbsent {
 		a.Absent = max(d, 1)

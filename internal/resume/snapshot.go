@@ -95,7 +95,7 @@ type SocketSnapshot struct {
 	Deflated                       bool
 }
 
-// Keep implements [session.Conversation].
+// Keep implements [session.Session].
 func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
 	if !session.Reads(p, snapshotVersion) || s.is(deflated) && !session.Reads(p, websocket.DeflateSnapshot) {
 		return nil, false
@@ -123,7 +123,7 @@ func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
 // Busy is for [session.Kept].Busy: a service of another type cannot go on in the middle of a message.
 func (k *SocketSnapshot) Busy() bool { return k.Out.InMessage || k.InboxWaiting > 0 }
 
-// Evict implements [session.Conversation]: the next program knows no returns, so the session ends for good.
+// Evict implements [session.Session]: the next program knows no returns, so the session ends for good.
 func (s *Socket) Evict() { s.terminate(wsproto.CodeServiceRestart, "") }
 
 // RestoreSocket continues a socket as a conversation of r.
@@ -186,7 +186,7 @@ type StreamSnapshot struct {
 	Signer          signer     // the same
 }
 
-// Keep implements [session.Conversation].
+// Keep implements [session.Session].
 func (s *Stream) Keep(p session.Passage) (_ any, ok bool) {
 	if !session.Reads(p, snapshotVersion) {
 		return nil, false
@@ -224,7 +224,7 @@ func (s *Stream) snapshotAlone() *StreamSnapshot {
 	return k
 }
 
-// Keep implements [session.Conversation]. The stream has all the state.
+// Keep implements [session.Session]. The stream has all the state.
 func (l *streamLink) Keep(session.Passage) (any, bool) { return nil, true }
 
 // Busy is for [session.Kept].Busy: a service of another type cannot complete the response.

@@ -127,7 +127,7 @@ func (s *Socket) Abort() {
 	s.terminate(wsproto.CodeAbnormal, lostReason)
 }
 
-// Revoke implements [session.Conversation]. A pair goes on to the end of the frame under way, so that the X can follow.
+// Revoke implements [session.Session]. A pair goes on to the end of the frame under way, so that the X can follow.
 func (s *Socket) Revoke(code wsproto.Code, reason string) {
 	session.DropHeld(s.recv)
 	s.code = code

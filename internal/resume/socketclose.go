@@ -23,7 +23,7 @@ func (s *Socket) CloseWrite(code wsproto.Code, reason string) bool {
 	return true
 }
 
-// Drain implements [session.Conversation]. Our E waits for the end of the message under way.
+// Drain implements [session.Session]. Our E waits for the end of the message under way.
 func (s *Socket) Drain(code wsproto.Code) bool {
 	if s.State != session.StateOpen || s.code != 0 || s.link == nil || !s.out.InMessage() {
 		return s.CloseWrite(code, "")

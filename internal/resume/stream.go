@@ -321,13 +321,13 @@ func (s *Stream) releaseSource() {
 	}
 }
 
-// Close implements [session.Conversation]. The response is cut, and cannot be resumed.
+// Close implements [session.Session]. The response is cut, and cannot be resumed.
 func (s *Stream) Close(wsproto.Code, string) { s.discard(session.ByServer) }
 
 // Target returns what the first request has asked the router for.
 func (s *Stream) Target() session.Target { return cmp.Or(s.target, session.TargetOf(s)) }
 
-// Kind implements [session.Conversation], as the following methods do. The old site finishes the response after a reload.
+// Kind implements [session.Session], as the following methods do. The old site finishes the response after a reload.
 func (s *Stream) Kind() session.Kind                           { return session.KindRequest }
 func (s *Stream) Served() any                                  { return s.source }
 func (s *Stream) HasBacklog() bool                             { return session.IsBehind(s.Connection()) }

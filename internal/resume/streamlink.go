@@ -16,7 +16,7 @@ import (
 // A ClientVisit is a request of the client of a [Stream].
 type ClientVisit interface {
 	httpsite.Visit
-	session.Conversation
+	session.Session
 	// TakeTarget returns the target of the request, which the visit then forgets.
 	TakeTarget() session.Target
 	// RespondUnsized is Respond for a body that the visit has to frame.
@@ -28,11 +28,11 @@ type ClientVisit interface {
 type streamLink Stream
 
 // Content implements [httpsite.Visitor]. A return may repeat the body of the first request, which nobody needs.
-func (l *streamLink) Content([]byte, bool)           {}
-func (l *streamLink) Abandoned(session.Conversation) {}
-func (l *streamLink) HalfClosed()                    {}
-func (l *streamLink) OutlastsHalfClose() bool        { return false }
-func (l *streamLink) IsWaiting() bool                { return false }
+func (l *streamLink) Content([]byte, bool)      {}
+func (l *streamLink) Abandoned(session.Session) {}
+func (l *streamLink) HalfClosed()               {}
+func (l *streamLink) OutlastsHalfClose() bool   { return false }
+func (l *streamLink) IsWaiting() bool           { return false }
 
 // Drained implements [httpsite.Visitor].
 func (l *streamLink) Drained() {

@@ -42,7 +42,7 @@ func (w *Worker) LogBackend(client any, u BackendUse) {
 	switch c := client.(type) {
 	case interface{ LogBackend(BackendUse) }: // a request, which writes its own line
 		c.LogBackend(u)
-	case Conversation:
+	case Session:
 		a := w.accesses[c.entry()]
 		a.Backend.Add(u)
 		w.setAccess(c.entry(), a)
@@ -50,7 +50,7 @@ func (w *Worker) LogBackend(client any, u BackendUse) {
 }
 
 // logRequest notes the host, the referrer and the ID of the request that has opened c. Sessions share equal strings.
-func (w *Worker) logRequest(c Conversation, req *Request) {
+func (w *Worker) logRequest(c Session, req *Request) {
 	if _, isInner := w.accesses[c.entry()]; w.Ended == nil || isInner { // an inner handshake has no header of its own
 		return
 	}
@@ -70,7 +70,7 @@ func (w *Worker) setAccess(e *Entry, a Access) {
 }
 
 // accessOf returns nil if nothing is noted for c.
-func (w *Worker) accessOf(c Conversation) *Access {
+func (w *Worker) accessOf(c Session) *Access {
 	if c.Kind() == KindBridge {
 		if own := w.about(c).Access; own != (Access{}) { // an upgraded request has its own record
 			return new(own)

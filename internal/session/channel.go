@@ -7,7 +7,7 @@ import (
 // A Channel is a session that carries messages to and from a service: a WebSocket, a resumable or an emulated one, an
 // event stream, a TCP connection or datagrams.
 type Channel interface {
-	Conversation
+	Session
 	// SendFrame sends a message, a fragment of one, or a chunk of a frame
 	// whose other chunks follow or went before. The frame is only read, and
 	// only during the call; its Data may alias what the service was given.
@@ -56,7 +56,7 @@ type Receiver interface {
 	Connected(ch Channel)
 	// Pair returns the receiver as a [Pair] if it joins a client to a backend, and nil otherwise.
 	Pair() Pair
-	// IsWaiting and Keep are those of [Conversation].
+	// IsWaiting and Keep are those of [Session].
 	IsWaiting() bool
 	Keep(p Passage) (kept any, ok bool)
 }

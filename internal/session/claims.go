@@ -63,11 +63,11 @@ func (l *clientLimits) release(e *Entry) {
 }
 
 // WorkerOf returns the worker that lists c.
-func WorkerOf(c Conversation) *Worker { return c.entry().Worker() }
+func WorkerOf(c Session) *Worker { return c.entry().Worker() }
 
 // Recount counts an established conversation under the limits of its present route, as after a reload. It stays open even
 // if it exceeds them.
-func Recount(c Conversation, user string) {
+func Recount(c Session, user string) {
 	e := c.entry()
 	w, limits := e.Worker(), e.Route().Options.Clients
 	owners := w.limits.owners[e]

@@ -6,9 +6,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Conversation is a session with a client or a backend, whatever carries it. It embeds an [Entry], by which its loop's
+// A Session is the exchange with one client or backend, whatever carries it. It embeds an [Entry], by which its loop's
 // [Worker] lists it. No method has a default, so a new kind does not compile until it has decided on each of them.
-type Conversation interface {
+type Session interface {
 	// Kind says what the session is at the moment.
 	Kind() Kind
 	// RemoteAddr is the peer's address.
@@ -73,7 +73,7 @@ const (
 func (k Kind) HasControlFrames() bool { return k == KindWebSocket || k == KindResumable }
 
 // IsRequest reports whether c is an HTTP request that has not been upgraded, and so ends by itself.
-func IsRequest(c Conversation) bool {
+func IsRequest(c Session) bool {
 	kind := c.Kind()
 	return kind == KindRequest || kind == KindHandshake
 }
@@ -87,9 +87,9 @@ func IsBehind(t Transport) bool {
 	return isBehind
 }
 
-// entryOf returns the entry of a client that is a [Conversation], and nil for any other httpsite.Requester or for nil.
+// entryOf returns the entry of a client that is a [Session], and nil for any other httpsite.Requester or for nil.
 func entryOf(client any) *Entry {
-	if c, ok := client.(Conversation); ok {
+	if c, ok := client.(Session); ok {
 		return c.entry()
 	}
 	return nil

@@ -12,7 +12,7 @@ const minDetachAge = time.Second
 // DetachSome disconnects up to n clients of the workers that lose nothing by it. Safe for any goroutine; it does not wait.
 func DetachSome(workers []*Worker, n int, code wsproto.Code) {
 	share(workers, n, func(w *Worker, q *quota) {
-		w.Walk(func(c Conversation) bool {
+		w.Walk(func(c Session) bool {
 			if c.entry().State == StateOpen && w.age(c.entry()) >= minDetachAge {
 				q.spend(func() bool { return c.Detach(code) })
 			}

@@ -2,7 +2,7 @@
 //
 //	client ◀─▶ Transport ◀─▶ Channel ◀─▶ Receiver (echo, broadcast), or Pair (proxy) ◀─▶ Dialed ◀─▶ backend
 //
-// Every kind of session implements [Conversation], and those that carry messages also [Channel]. The package has only the
+// Every kind of session implements [Session], and those that carry messages also [Channel]. The package has only the
 // simplest kind, [Stream]. The others are in websocket, resume, emulation and front, and httpsite has the interfaces for
 // HTTP requests. What goes to many sessions is encoded once ([Shared]).
 //

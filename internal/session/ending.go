@@ -140,7 +140,7 @@ func (e *Entry) SaveClientAddr() {
 }
 
 // RecordEnd adds c to [Worker.RecentlyClosed], and describes it. [Worker.Over] does that for all but requests.
-func (w *Worker) RecordEnd(c Conversation, code wsproto.Code) About {
+func (w *Worker) RecordEnd(c Session, code wsproto.Code) About {
 	e, a := c.entry(), w.about(c)
 	if a.Client = w.clients[e]; !a.Client.IsValid() {
 		a.Client = c.RemoteAddr()

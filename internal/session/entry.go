@@ -41,7 +41,7 @@ func (e *Entry) entry() *Entry { return e }
 func (e *Entry) Route() *Route { return e.Tally.Route }
 
 // CarrierOf returns what carries c.
-func CarrierOf(c Conversation) Carrier { return c.entry().Tally.Carrier }
+func CarrierOf(c Session) Carrier { return c.entry().Tally.Carrier }
 
 // Worker is the loop's worker, for dialling and timers.
 func (e *Entry) Worker() *Worker { return e.Tally.worker }
@@ -199,7 +199,7 @@ func (w *Worker) endBy(err error) End {
 }
 
 // Over counts the end of a conversation, which its service is told of now.
-func (w *Worker) Over(c Conversation, code wsproto.Code) {
+func (w *Worker) Over(c Session, code wsproto.Code) {
 	e, t := c.entry(), c.entry().Tally
 	e.marks |= told
 	e.Resumes()
@@ -224,7 +224,7 @@ func (w *Worker) Over(c Conversation, code wsproto.Code) {
 }
 
 // Answered counts the end of a request at a site. It is no conversation that [Worker].Ended is told of.
-func (w *Worker) Answered(c Conversation) {
+func (w *Worker) Answered(c Session) {
 	e := c.entry()
 	e.marks |= told
 	e.Tally.End(e.end, w.age(e))
@@ -311,14 +311,14 @@ type About struct {
 }
 
 // About describes c, without its client. It reports false when c is over.
-func (w *Worker) About(c Conversation) (a About, open bool) {
+func (w *Worker) About(c Session) (a About, open bool) {
 	if e := c.entry(); e.index < 0 || e.IsReported() {
 		return a, false
 	}
 	return w.about(c), true
 }
 
-func (w *Worker) about(c Conversation) About {
+func (w *Worker) about(c Session) About {
 	e := c.entry()
 	a := About{
 		ID: e.id, Route: e.Route(), Carrier: e.Tally.Carrier, User: w.users[e],
@@ -341,7 +341,7 @@ var ids atomic.Uint32
 func NewID() uint32 { return ids.Add(1) & (1<<31 - 1) }
 
 // Uncount takes c off the list as if it had never been added. It does nothing if c is not listed.
-func (w *Worker) Uncount(c Conversation) {
+func (w *Worker) Uncount(c Session) {
 	if e := c.entry(); !e.IsReported() {
 		e.marks |= told
 		e.Tally.Opened--

@@ -51,7 +51,7 @@ type Continuer interface {
 }
 
 // Keep describes c. It returns nil when c is over, and reports false when c cannot go on.
-func (w *Worker) Keep(c Conversation, p Passage) (k *Kept, ok bool) {
+func (w *Worker) Keep(c Session, p Passage) (k *Kept, ok bool) {
 	e := c.entry()
 	if e.IsReported() || e.State == StateEnded {
 		return nil, true
@@ -71,10 +71,10 @@ func (k *Kept) Busy() bool {
 }
 
 // RouteOf is the route of c.
-func (w *Worker) RouteOf(c Conversation) *Route { return c.entry().Route() }
+func (w *Worker) RouteOf(c Session) *Route { return c.entry().Route() }
 
 // Continue lists c, as Add does, with what k knows of it.
-func (w *Worker) Continue(c Conversation, k *Kept, r *Route) {
+func (w *Worker) Continue(c Session, k *Kept, r *Route) {
 	w.Add(c, r, k.Carrier)
 	e := c.entry()
 	e.id, e.In, e.State, e.Arrival = k.ID, k.In, k.State, k.Arrival
@@ -197,7 +197,7 @@ func (w *Worker) ContinueTallies(list []KeptTally, route func(number int) *Route
 }
 
 // Discontinue takes c off the list after its continuation has failed halfway.
-func (w *Worker) Discontinue(c Conversation) {
+func (w *Worker) Discontinue(c Session) {
 	if e := c.entry(); !e.IsReported() {
 		e.Ends(ByFault)
 		w.Answered(c)

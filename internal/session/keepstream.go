@@ -44,7 +44,7 @@ func (k *KeptStream) open(t Transport, recv Receiver) *Stream {
 // Busy is for [Kept].Busy. Only datagrams have messages.
 func (k *KeptStream) Busy() bool { return k.Message != nil }
 
-// Keep implements [Conversation].
+// Keep implements [Session].
 func (s *Stream) Keep(p Passage) (any, bool) {
 	k, ok := new(KeptStream), true
 	if s.index >= 0 {

@@ -42,15 +42,15 @@ func share(workers []*Worker, n int, job func(*Worker, *quota)) {
 }
 
 // canLeave reports whether c is open and no HTTP request, which is left to finish.
-func canLeave(c Conversation) bool { return c.entry().State == StateOpen && !IsRequest(c) }
+func canLeave(c Session) bool { return c.entry().State == StateOpen && !IsRequest(c) }
 
 // CloseSome closes up to n open conversations of the loop, in slices. HTTP requests in flight are left to finish.
 func (w *Worker) CloseSome(n int, code wsproto.Code) { w.closeSome(newQuota(n), code, nil) }
 
 // A Filter selects conversations. nil selects none.
-type Filter func(Conversation) bool
+type Filter func(Session) bool
 
-func (f Filter) has(c Conversation) bool { return f != nil && f(c) }
+func (f Filter) has(c Session) bool { return f != nil && f(c) }
 
 // CloseSome is [Worker.CloseSome] for n conversations of all workers together, except the spared ones. Safe for any
 // goroutine; it does not wait.
@@ -63,14 +63,14 @@ func SendAway(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 	share(workers, n, func(w *Worker, q *quota) {
 		w.moveSome(q, true, func() {
 			if w.Count() > len(w.movers) {
-				w.closeSome(q, code, func(c Conversation) bool { _, moves := w.movers[c.entry()]; return moves || spared.has(c) })
+				w.closeSome(q, code, func(c Session) bool { _, moves := w.movers[c.entry()]; return moves || spared.has(c) })
 			}
 		})
 	})
 }
 
 func (w *Worker) closeSome(q *quota, code wsproto.Code, spared Filter) {
-	w.Walk(func(c Conversation) bool {
+	w.Walk(func(c Session) bool {
 		if canLeave(c) && !spared.has(c) {
 			q.spend(func() bool { return closeForDrain(c, code) })
 		}
@@ -85,12 +85,12 @@ func HasOnlyRequests(ctx context.Context, workers []*Worker) bool {
 
 // HasEmulations reports whether the workers may have an emulated WebSocket. It must not be called on a loop.
 func HasEmulations(ctx context.Context, workers []*Worker) bool {
-	return !holdsForAll(ctx, workers, func(c Conversation) bool { return c.entry().Tally.Carrier != Emulations })
+	return !holdsForAll(ctx, workers, func(c Session) bool { return c.entry().Tally.Carrier != Emulations })
 }
 
-func holdsForAll(ctx context.Context, workers []*Worker, holds func(Conversation) bool) bool {
+func holdsForAll(ctx context.Context, workers []*Worker, holds func(Session) bool) bool {
 	var other atomic.Bool
-	err := WalkAll(ctx, workers, func(_ *Worker, c Conversation) bool {
+	err := WalkAll(ctx, workers, func(_ *Worker, c Session) bool {
 		if !holds(c) {
 			other.Store(true)
 		}
@@ -100,13 +100,13 @@ func holdsForAll(ctx context.Context, workers []*Worker, holds func(Conversation
 }
 
 // IsRecentRequest reports whether c is an HTTP request that has certainly begun less than age ago.
-func (w *Worker) IsRecentRequest(c Conversation, age time.Duration) bool {
+func (w *Worker) IsRecentRequest(c Session, age time.Duration) bool {
 	return IsRequest(c) && w.age(c.entry())+Tick < age
 }
 
 // closeForDrain closes c, and reports false if that is under way already. A byte stream cannot end in order in the middle of a
 // transfer, so that comes first.
-func closeForDrain(c Conversation, code wsproto.Code) bool {
+func closeForDrain(c Session, code wsproto.Code) bool {
 	if c.Kind() == KindBytes && c.Served() != nil && c.HasBacklog() {
 		return false
 	}
@@ -118,19 +118,19 @@ func closeForDrain(c Conversation, code wsproto.Code) bool {
 const KickReason = "closed by an operator"
 
 // Kill closes c for an operator.
-func (w *Worker) Kill(c Conversation, code wsproto.Code) {
+func (w *Worker) Kill(c Session, code wsproto.Code) {
 	Revoke(c, ByOperator, code, KickReason)
 }
 
 // IsDrained reports whether a drain or a stop has begun the end of c.
-func IsDrained(c Conversation) bool { return c.entry().end == ByDrain }
+func IsDrained(c Session) bool { return c.entry().end == ByDrain }
 
 // CloseThose closes the open conversations for which which reports true, HTTP requests included. Safe for any goroutine;
 // it does not wait.
-func CloseThose(workers []*Worker, code wsproto.Code, which func(*Worker, Conversation) bool) {
+func CloseThose(workers []*Worker, code wsproto.Code, which func(*Worker, Session) bool) {
 	for _, w := range workers {
 		w.Loop.Post(func() {
-			w.Walk(func(c Conversation) bool {
+			w.Walk(func(c Session) bool {
 				if which(w, c) {
 					CloseNow(c, code)
 				}
@@ -141,7 +141,7 @@ func CloseThose(workers []*Worker, code wsproto.Code, which func(*Worker, Conver
 }
 
 // CloseNow closes c at the deadline of a drain, even in the middle of a request or of a transfer on a byte stream.
-func CloseNow(c Conversation, code wsproto.Code) {
+func CloseNow(c Session, code wsproto.Code) {
 	switch e := c.entry(); {
 	case c.Kind() == KindBytes && !e.IsReported() && (e.isPaused() || e.State == StateOpen && c.HasBacklog()):
 		Revoke(c, ByDrain, code, "")
@@ -171,7 +171,7 @@ func Release(workers []*Worker, surplus, limit int, sent *atomic.Int64) {
 
 // release begins at a random conversation, so that it is not always the latest arrivals that go.
 func (w *Worker) release(q *quota, sent *atomic.Int64) {
-	visit := func(c Conversation) bool {
+	visit := func(c Session) bool {
 		if e := c.entry(); e.Arrival == Returns && e.State == StateOpen && c.Kind() != KindResumable && q.spend(func() bool { return w.sendBack(c) }) {
 			sent.Add(1)
 		}
@@ -184,9 +184,9 @@ func (w *Worker) release(q *quota, sent *atomic.Int64) {
 
 // SendBack has up to n clients for which which reports true connect again, and returns their number. Requests end by
 // themselves, but for tunnels. It must not be called on a loop.
-func SendBack(ctx context.Context, workers []*Worker, n int, which func(Conversation) bool) (sent int, err error) {
+func SendBack(ctx context.Context, workers []*Worker, n int, which func(Session) bool) (sent int, err error) {
 	q := newQuota(n)
-	err = WalkAll(ctx, workers, func(w *Worker, c Conversation) bool {
+	err = WalkAll(ctx, workers, func(w *Worker, c Session) bool {
 		if canLeave(c) && which(c) {
 			q.spend(func() bool { return w.sendBack(c) })
 		}
@@ -196,9 +196,9 @@ func SendBack(ctx context.Context, workers []*Worker, n int, which func(Conversa
 }
 
 // CountReturnable returns the number of clients that [SendBack] would consider. It must not be called on a loop.
-func CountReturnable(ctx context.Context, workers []*Worker, which func(Conversation) bool) (int, error) {
+func CountReturnable(ctx context.Context, workers []*Worker, which func(Session) bool) (int, error) {
 	var n atomic.Int64
-	err := WalkAll(ctx, workers, func(_ *Worker, c Conversation) bool {
+	err := WalkAll(ctx, workers, func(_ *Worker, c Session) bool {
 		if canLeave(c) && which(c) {
 			n.Add(1)
 		}
@@ -209,7 +209,7 @@ func CountReturnable(ctx context.Context, workers []*Worker, which func(Conversa
 
 // sendBack has a client connect again: by a move if it can, else by a close. It reports false for one that has been
 // asked to move, or cannot be asked now.
-func (w *Worker) sendBack(c Conversation) bool {
+func (w *Worker) sendBack(c Session) bool {
 	e := c.entry()
 	word, moves := w.movers[e]
 	if !moves {

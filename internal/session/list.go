@@ -5,7 +5,7 @@ import "slices"
 // A list holds the conversations of one loop in pages: a single array that grows by copying would leave more garbage
 // than all entries take.
 type list struct {
-	pages   []*[pageSize]Conversation
+	pages   []*[pageSize]Session
 	n       int
 	cursors []*Cursor // those that are open
 }
@@ -13,16 +13,16 @@ type list struct {
 // pageSize leaves room for the allocator's header in 8 KiB. With 512 entries, a page would take 9,472 bytes.
 const pageSize = 511
 
-func (l *list) at(i int) *Conversation { return &l.pages[i/pageSize][i%pageSize] }
+func (l *list) at(i int) *Session { return &l.pages[i/pageSize][i%pageSize] }
 
-func (l *list) put(i int, c Conversation) {
+func (l *list) put(i int, c Session) {
 	*l.at(i) = c
 	c.entry().index = int32(i)
 }
 
-func (l *list) add(c Conversation) {
+func (l *list) add(c Session) {
 	if l.n == len(l.pages)*pageSize {
-		l.pages = append(l.pages, new([pageSize]Conversation))
+		l.pages = append(l.pages, new([pageSize]Session))
 	}
 	l.put(l.n, c)
 	l.n++
@@ -55,7 +55,7 @@ func (l *list) remove(e *Entry, o *origins) {
 
 // Swap exchanges the places of two listed conversations. When a new conversation replaces an old one, Swap before the
 // old one is removed lets exactly those walks visit the new one that have not yet visited the old one.
-func (w *Worker) Swap(a, b Conversation) {
+func (w *Worker) Swap(a, b Session) {
 	i, j := a.entry().index, b.entry().index
 	w.conversations.put(int(i), b)
 	w.conversations.put(int(j), a)
@@ -66,7 +66,7 @@ func (w *Worker) Swap(a, b Conversation) {
 }
 
 // Replace gives successor the place of c on the list, with its ID, counts, login and limits. c is not listed any more.
-func (w *Worker) Replace(c, successor Conversation) {
+func (w *Worker) Replace(c, successor Session) {
 	from, to := c.entry(), successor.entry()
 	*to = *from
 	w.conversations.put(int(to.index), successor)
@@ -112,7 +112,7 @@ func (e *Entry) Release() {
 }
 
 // Restart begins c anew at r, with the same line in the access log.
-func (w *Worker) Restart(c Conversation, r *Route) {
+func (w *Worker) Restart(c Session, r *Route) {
 	access := w.accessOf(c)
 	w.Remove(c)
 	w.Add(c, r, WebSockets)

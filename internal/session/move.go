@@ -38,9 +38,9 @@ func MoveUnlessResumable(workers []*Worker, n int) {
 }
 
 // MoveThose is [MoveSome] for the clients for which which reports true.
-func MoveThose(workers []*Worker, n int, which func(Conversation) bool) {
+func MoveThose(workers []*Worker, n int, which func(Session) bool) {
 	share(workers, n, func(w *Worker, q *quota) {
-		w.Walk(func(c Conversation) bool {
+		w.Walk(func(c Session) bool {
 			if e := c.entry(); w.movers[e] != asked && which(c) {
 				q.spend(func() bool { return w.ask(e) })
 			}
@@ -51,7 +51,7 @@ func MoveThose(workers []*Worker, n int, which func(Conversation) bool) {
 
 // moveSome asks clients to move until q is spent or all have been asked, and then calls done, which may be nil.
 func (w *Worker) moveSome(q *quota, resumableToo bool, done func()) {
-	w.Walk(func(c Conversation) bool {
+	w.Walk(func(c Session) bool {
 		if e := c.entry(); w.movers[e] != asked && (resumableToo || c.Kind() != KindResumable) {
 			q.spend(func() bool { return w.ask(e) })
 		}
@@ -71,7 +71,7 @@ func (w *Worker) ask(e *Entry) bool {
 }
 
 // SetMover notes the word of a client that can move, unless that is empty. The client may be asked again.
-func (w *Worker) SetMover(c Conversation, word string) {
+func (w *Worker) SetMover(c Session, word string) {
 	if word == "" {
 		return
 	}
@@ -82,7 +82,7 @@ func (w *Worker) SetMover(c Conversation, word string) {
 }
 
 // MoverOf returns the word of a client that can move and has not been asked to.
-func (w *Worker) MoverOf(c Conversation) string { return w.movers[c.entry()] }
+func (w *Worker) MoverOf(c Session) string { return w.movers[c.entry()] }
 
 // MaxWord is the longest word of a client, in bytes.
 const MaxWord = 32

@@ -18,7 +18,7 @@ type origins struct {
 }
 
 // ComesFrom says in which page the client of c runs; nil for none.
-func (w *Worker) ComesFrom(c Conversation, origin []byte) {
+func (w *Worker) ComesFrom(c Session, origin []byte) {
 	w.origins.set(c.entry().index, w.origins.number(origin))
 }
 

@@ -4,7 +4,7 @@ package session
 // front/resolve finds them. They have admitted the client, and their logins and limits hold for as long as it stays.
 
 // SetOwners notes the owners of c, unless c is not listed.
-func (w *Worker) SetOwners(c Conversation, owners []*Route) {
+func (w *Worker) SetOwners(c Session, owners []*Route) {
 	if e := c.entry(); len(owners) > 0 && e.index >= 0 {
 		w.setOwners(e, owners)
 	}
@@ -31,7 +31,7 @@ func OwnersOf(conversation any) []*Route {
 }
 
 // OwnersAt returns the owners that c would have at r, a route of the present configuration.
-func (w *Worker) OwnersAt(c Conversation, r *Route) []*Route {
+func (w *Worker) OwnersAt(c Session, r *Route) []*Route {
 	if w.FindOwners == nil {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (w *Worker) OwnersAt(c Conversation, r *Route) []*Route {
 }
 
 // followOwners replaces the owners of c after a reload or an upgrade has given it another route.
-func (w *Worker) followOwners(c Conversation) {
+func (w *Worker) followOwners(c Session) {
 	if e := c.entry(); e.index >= 0 {
 		w.setOwners(e, w.OwnersAt(c, e.Route()))
 	}

@@ -79,7 +79,7 @@ func (Discard) Drained(Channel)                      {}
 func (Discard) Closed(Channel, wsproto.Code, []byte) {}
 
 // Identify notes the user, the origin and the target of c, for which req has asked.
-func (w *Worker) Identify(c Conversation, req *Request) {
+func (w *Worker) Identify(c Session, req *Request) {
 	w.ComesFrom(c, req.Origin)
 	w.SetTarget(c, req.Target)
 	w.SetUser(c, req.Principal)
@@ -88,17 +88,17 @@ func (w *Worker) Identify(c Conversation, req *Request) {
 }
 
 // SetUser notes who has logged in to c, which is listed.
-func (w *Worker) SetUser(c Conversation, user string) {
+func (w *Worker) SetUser(c Session, user string) {
 	if user != "" {
 		w.users[c.entry()] = user
 	}
 }
 
 // UserOf returns who has logged in to c, or "".
-func (w *Worker) UserOf(c Conversation) string { return w.users[c.entry()] }
+func (w *Worker) UserOf(c Session) string { return w.users[c.entry()] }
 
 // Arrives notes how the client of c has come, and whether it can move.
-func (w *Worker) Arrives(c Conversation, u *Upgrade) {
+func (w *Worker) Arrives(c Session, u *Upgrade) {
 	e := c.entry()
 	if e.Arrival = u.Arrival; u.Arrival != Direct {
 		e.Tally.Balanced++

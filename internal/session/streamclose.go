@@ -91,7 +91,7 @@ func (s *Stream) Confirm(string) {
 	s.Close(wsproto.CodeNormal, "")
 }
 
-// Revoke implements [Conversation].
+// Revoke implements [Session].
 func (s *Stream) Revoke(code wsproto.Code, reason string) {
 	if s.HasBacklog() {
 		s.Loses()
@@ -101,7 +101,7 @@ func (s *Stream) Revoke(code wsproto.Code, reason string) {
 	s.Close(code, reason)
 }
 
-// Drain implements [Conversation].
+// Drain implements [Session].
 func (s *Stream) Drain(code wsproto.Code) bool {
 	if s.IsDatagrams() || s.recv.Pair() == nil {
 		s.Close(code, "")

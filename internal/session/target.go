@@ -14,13 +14,13 @@ func (t Target) Split() (authority, path []byte) {
 }
 
 // TargetOf returns the target that c was opened with.
-func TargetOf(c Conversation) Target {
+func TargetOf(c Session) Target {
 	e := c.entry()
 	return e.Worker().targets[e]
 }
 
 // SetTarget notes the target of c, unless c is not listed.
-func (w *Worker) SetTarget(c Conversation, t Target) {
+func (w *Worker) SetTarget(c Session, t Target) {
 	if e := c.entry(); t != "" && e.index >= 0 {
 		w.targets[e] = t
 	}

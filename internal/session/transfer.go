@@ -27,9 +27,9 @@ func Transfer(s Service, ch Channel, old Receiver) Receiver {
 	return Discard{}
 }
 
-// Reassign moves an open session to r; see [Conversation].Reassign. It reports false, and changes nothing, if the session
+// Reassign moves an open session to r; see [Session].Reassign. It reports false, and changes nothing, if the session
 // cannot move yet.
-func Reassign(c Conversation, r *Route, site ClaimHolder) bool {
+func Reassign(c Session, r *Route, site ClaimHolder) bool {
 	if c.IsWaiting() {
 		return false
 	}
@@ -41,7 +41,7 @@ func Reassign(c Conversation, r *Route, site ClaimHolder) bool {
 }
 
 // relist makes c a session of r as far as lists and counts go.
-func relist(c Conversation, r *Route) {
+func relist(c Session, r *Route) {
 	e := c.entry()
 	w := e.Worker()
 	if from, to := e.Route().state(), r.state(); from != to {
@@ -81,7 +81,7 @@ func Follow(far, near Channel) {
 }
 
 // OriginOf returns the origin of the page that the client of c runs in, as in [Kept].
-func OriginOf(c Conversation) string {
+func OriginOf(c Session) string {
 	e := c.entry()
 	return e.Worker().origins.name(e.index)
 }

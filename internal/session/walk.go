@@ -34,7 +34,7 @@ func (w *Worker) Cursor() *Cursor {
 }
 
 // Next returns the next conversation. At the end it closes the cursor and returns nil.
-func (c *Cursor) Next() Conversation {
+func (c *Cursor) Next() Session {
 	if c.left == 0 {
 		c.Close()
 		return nil
@@ -58,8 +58,8 @@ func (c *Cursor) Close() {
 
 // All yields each conversation of the loop in this turn, the latest first. Conversations may end meanwhile. A loop that
 // serves clients uses [Worker.Walk] instead.
-func (w *Worker) All() iter.Seq[Conversation] {
-	return func(yield func(Conversation) bool) {
+func (w *Worker) All() iter.Seq[Session] {
+	return func(yield func(Session) bool) {
 		cursor := w.Cursor()
 		defer cursor.Close()
 		for c := cursor.Next(); c != nil; c = cursor.Next() {
@@ -73,9 +73,9 @@ func (w *Worker) All() iter.Seq[Conversation] {
 // Walk calls visit for the conversations of a new [Cursor] until visit returns false: for [PerTurn] of them at once, and
 // for as many in each later turn. Then it calls done, which may be nil. visit may add and remove conversations. If it
 // panics, the walk continues with the next conversation.
-func (w *Worker) Walk(visit func(Conversation) bool, done func()) { w.walk(w.Cursor(), visit, done) }
+func (w *Worker) Walk(visit func(Session) bool, done func()) { w.walk(w.Cursor(), visit, done) }
 
-func (w *Worker) walk(cursor *Cursor, visit func(Conversation) bool, done func()) {
+func (w *Worker) walk(cursor *Cursor, visit func(Session) bool, done func()) {
 	var step func()
 	step = func() {
 		ended := false
@@ -101,11 +101,11 @@ func (w *Worker) walk(cursor *Cursor, visit func(Conversation) bool, done func()
 // WalkAll runs [Worker.Walk] on all workers concurrently and waits for the walks. When visit returns false, only the walk
 // of that worker ends. When ctx ends, so do the walks, but visit may still be running as WalkAll returns. It must not be
 // called on a loop.
-func WalkAll(ctx context.Context, workers []*Worker, visit func(*Worker, Conversation) bool) error {
+func WalkAll(ctx context.Context, workers []*Worker, visit func(*Worker, Session) bool) error {
 	done := make(chan struct{}, len(workers))
 	for _, w := range workers {
 		posted := w.Loop.Post(func() {
-			w.Walk(func(c Conversation) bool { return ctx.Err() == nil && visit(w, c) }, func() { done <- struct{}{} })
+			w.Walk(func(c Session) bool { return ctx.Err() == nil && visit(w, c) }, func() { done <- struct{}{} })
 		})
 		if !posted {
 			return ErrStopped

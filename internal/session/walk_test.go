@@ -52,7 +52,7 @@ func TestConcurrentWalksVisitEachConversationOnce(t *testing.T) {
 		for c := range w.All() {
 			due[c.(*listed).name] = true
 		}
-		w.Walk(func(c Conversation) bool {
+		w.Walk(func(c Session) bool {
 			own := c.(*listed)
 			if !due[own.name] {
 				t.Fatalf("%d was visited twice, or was added after the walk began", own.name)
@@ -104,7 +104,7 @@ func TestWalkTakesOneSliceATurnAndSurvivesAPanic(t *testing.T) {
 		addListed(w, route, i)
 	}
 	visited, done := 0, false
-	w.Walk(func(Conversation) bool {
+	w.Walk(func(Session) bool {
 		if visited++; visited == PerTurn+1 {
 			panic("in visit")
 		}

@@ -29,10 +29,10 @@ type Worker struct {
 	CutOff func(Cutoff)
 
 	// Stale is told of a conversation that begins on a retired route, before its service is; nil for nobody.
-	Stale func(Conversation)
+	Stale func(Session)
 	// FindOwners returns the owners that the target of a conversation has at a route of the present configuration. It is nil
 	// if no target can have any.
-	FindOwners func(Conversation, *Route) []*Route
+	FindOwners func(Session, *Route) []*Route
 	// AnswerTimeout is for a backend's part of a WebSocket handshake.
 	AnswerTimeout time.Duration
 
@@ -104,7 +104,7 @@ func DurationOf(ticks uint32) time.Duration { return time.Duration(ticks) * 10 *
 func TicksOf(d time.Duration) uint32 { return uint32(d / (10 * time.Millisecond)) }
 
 // Add lists c, as a conversation of r that is carried by by.
-func (w *Worker) Add(c Conversation, r *Route, by Carrier) {
+func (w *Worker) Add(c Session, r *Route, by Carrier) {
 	e := c.entry()
 	e.Tally, e.id, e.began = w.Tally(r, by), NewID(), w.moment()
 	w.conversations.add(c)
@@ -120,7 +120,7 @@ func (w *Worker) Add(c Conversation, r *Route, by Carrier) {
 
 // Remove takes c off the list. It does nothing when c is not on it, as no connection to
 // a back end is.
-func (w *Worker) Remove(c Conversation) {
+func (w *Worker) Remove(c Session) {
 	e := c.entry()
 	e.NoteDrained()
 	if len(w.endings.pending) > 0 {

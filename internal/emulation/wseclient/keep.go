@@ -41,7 +41,7 @@ type KeptRequester struct {
 // process sends it. Releases that do not know this number find no connection, and close the client with 1012.
 const unasked = -1
 
-// Keep implements [session.Conversation]. Two downstreams, which there are for one round trip in a conversation, cannot go on.
+// Keep implements [session.Session]. Two downstreams, which there are for one round trip in a conversation, cannot go on.
 func (e *Conn) Keep(p session.Passage) (any, bool) {
 	if e.upTarget == "" || e.State == session.StateEnded || e.next != nil {
 		return nil, false

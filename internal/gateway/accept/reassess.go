@@ -14,7 +14,7 @@ type Reassessment struct{ *Listeners }
 
 // RoutesOf returns the route that the request of c would find, and the owners whose rules would apply to it as well.
 // Both are nil if c has no target. own is the route that continues c, or nil.
-func (ls Reassessment) RoutesOf(c session.Conversation, own *front.Route) (found *front.Route, owners []*front.Route) {
+func (ls Reassessment) RoutesOf(c session.Session, own *front.Route) (found *front.Route, owners []*front.Route) {
 	target, kind := front.TargetOf(c)
 	if target == "" {
 		return nil, nil
@@ -30,11 +30,11 @@ func (ls Reassessment) RoutesOf(c session.Conversation, own *front.Route) (found
 }
 
 // OwnerFinder returns [session.Worker].FindOwners. routeOf completes a route.
-func (ls Reassessment) OwnerFinder(routeOf func(*session.Route) *front.Route) func(session.Conversation, *session.Route) []*session.Route {
+func (ls Reassessment) OwnerFinder(routeOf func(*session.Route) *front.Route) func(session.Session, *session.Route) []*session.Route {
 	if !ls.mayHaveOwners {
 		return nil
 	}
-	return func(c session.Conversation, r *session.Route) (list []*session.Route) {
+	return func(c session.Session, r *session.Route) (list []*session.Route) {
 		_, owners := ls.RoutesOf(c, routeOf(r))
 		for _, o := range owners {
 			list = append(list, &o.Route)
@@ -44,7 +44,7 @@ func (ls Reassessment) OwnerFinder(routeOf func(*session.Route) *front.Route) fu
 }
 
 // AddressOf returns the address by which the client of c counts: that of its proxy, if that is not trusted any more.
-func (ls Reassessment) AddressOf(c session.Conversation) netip.AddrPort {
+func (ls Reassessment) AddressOf(c session.Session) netip.AddrPort {
 	if t := c.Connection(); t != nil {
 		if proxy, ok := ls.untrustedProxy(t); ok {
 			return proxy

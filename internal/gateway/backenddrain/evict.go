@@ -24,7 +24,7 @@ func (d *Drains) evict(ctx context.Context, a *activeDrain, until time.Time) {
 		return a.match
 	}
 	t := current().target()
-	mustLeave := func(c session.Conversation) bool { return t.state.MustLeave(c.Served(), t.addr) }
+	mustLeave := func(c session.Session) bool { return t.state.MustLeave(c.Served(), t.addr) }
 	all, began, sent := 0, time.Now(), 0
 	enough := until.Sub(began) * 9 / 10 // those that move need a while
 	for ctx.Err() == nil && current().isInUse() && time.Now().Before(until) {
@@ -44,7 +44,7 @@ func (d *Drains) evict(ctx context.Context, a *activeDrain, until time.Time) {
 		return
 	}
 	if m.isInUse() {
-		session.CloseThose(d.o.Workers(), wsproto.CodeServiceRestart, func(_ *session.Worker, c session.Conversation) bool { return mustLeave(c) })
+		session.CloseThose(d.o.Workers(), wsproto.CodeServiceRestart, func(_ *session.Worker, c session.Session) bool { return mustLeave(c) })
 	}
 	if all+left > 0 {
 		d.o.Log.Info("back end left by its clients", "service", m.Service, "backend", m.uri(), "closed", left)

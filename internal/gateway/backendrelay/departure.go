@@ -79,15 +79,15 @@ func (all *Services) leavePeers(ctx context.Context, others []cluster.Other, car
 		}
 	}
 	if len(draining) > 0 {
-		session.MoveThose(all.Workers(), moveBatch, func(c session.Conversation) bool { return upstream.CanLeaveRelay(c.Served(), draining) })
+		session.MoveThose(all.Workers(), moveBatch, func(c session.Session) bool { return upstream.CanLeaveRelay(c.Served(), draining) })
 	}
 	if len(stopping) > 0 {
-		_, _ = session.SendBack(ctx, all.Workers(), moveBatch, func(c session.Conversation) bool { // fails only with ctx
+		_, _ = session.SendBack(ctx, all.Workers(), moveBatch, func(c session.Session) bool { // fails only with ctx
 			return upstream.CanGoDirect(c.Served(), stopping) && needsClose(c)
 		})
 	}
 	if len(due) > 0 {
-		session.CloseThose(all.Workers(), wsproto.CodeServiceRestart, func(_ *session.Worker, c session.Conversation) bool {
+		session.CloseThose(all.Workers(), wsproto.CodeServiceRestart, func(_ *session.Worker, c session.Session) bool {
 			return upstream.IsRelayedThrough(c.Served(), due) && needsClose(c)
 		})
 	}
@@ -97,7 +97,7 @@ func (all *Services) leavePeers(ctx context.Context, others []cluster.Other, car
 }
 
 // needsClose reports false for a request, which may still finish, and for a client that is handed over when its relay ends.
-func needsClose(c session.Conversation) bool {
+func needsClose(c session.Session) bool {
 	h, ok := c.Served().(interface{ OutlastsBackend() bool })
 	return !session.IsRequest(c) && (!ok || !h.OutlastsBackend())
 }

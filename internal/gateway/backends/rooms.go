@@ -44,12 +44,12 @@ func (w *Monitor) WatchRooms(ctx context.Context, loops []*session.Worker) {
 	}
 }
 
-func (s *Service) homeOf(c session.Conversation) *upstream.Backend {
+func (s *Service) homeOf(c session.Session) *upstream.Backend {
 	return s.pool.HomeOf(c.Served())
 }
 
 func (s *Service) countDisplaced(ctx context.Context, loops []*session.Worker) {
-	n, err := session.CountReturnable(ctx, loops, func(c session.Conversation) bool { return s.homeOf(c) != nil })
+	n, err := session.CountReturnable(ctx, loops, func(c session.Session) bool { return s.homeOf(c) != nil })
 	if err != nil {
 		return
 	}
@@ -66,7 +66,7 @@ func (s *Service) rehome(ctx context.Context, loops []*session.Worker) {
 	if s.batch == 0 || !s.upstream().Rehome {
 		return
 	}
-	n, _ := session.SendBack(ctx, loops, s.batch, func(c session.Conversation) bool {
+	n, _ := session.SendBack(ctx, loops, s.batch, func(c session.Session) bool {
 		home := s.homeOf(c)
 		return home != nil && home.Stats.Up()
 	})

@@ -118,7 +118,7 @@ type keptLife struct {
 	Inner  any
 }
 
-// Keep implements [session.Conversation].
+// Keep implements [session.Session].
 func (r *timedReceiver) Keep(p session.Passage) (any, bool) {
 	k := new(keptLife)
 	if !r.expires.IsZero() {

@@ -27,7 +27,7 @@ func (t *Traffic) Each(ctx context.Context, clients func(uint32) bool, yield fun
 		rows = rows[:0]
 		return goesOn
 	}
-	_, err := t.walk(ctx, selection.Start, func(w *session.Worker, c session.Conversation) bool {
+	_, err := t.walk(ctx, selection.Start, func(w *session.Worker, c session.Session) bool {
 		if a, open := w.About(c); open {
 			if clients != nil && clients(a.ID) {
 				a.Client = c.RemoteAddr()
@@ -62,7 +62,7 @@ func (t *Traffic) Close(ctx context.Context, ids []uint32, code uint16) (int, er
 		wanted[id] = true
 	}
 	var closed atomic.Int64 // a loop that is late may still be at it when ctx ends
-	_, err := t.walk(ctx, selection.Start, func(w *session.Worker, c session.Conversation) bool {
+	_, err := t.walk(ctx, selection.Start, func(w *session.Worker, c session.Session) bool {
 		if a, open := w.About(c); open && !a.Fenced && wanted[a.ID] {
 			w.Kill(c, wsproto.Code(code))
 			closed.Add(1)
@@ -82,7 +82,7 @@ func (t *Traffic) Scan(ctx context.Context, from selection.Offset, visit func(*a
 		}
 		return more
 	}
-	at, err := t.walk(ctx, from, func(w *session.Worker, c session.Conversation) bool {
+	at, err := t.walk(ctx, from, func(w *session.Worker, c session.Session) bool {
 		a, open := w.About(c)
 		a.Client = c.RemoteAddr()
 		return !open || offer(&a)
@@ -95,7 +95,7 @@ func (t *Traffic) Scan(ctx context.Context, from selection.Offset, visit func(*a
 
 // walk calls fn for every conversation from an offset on, on its loop and in slices; false ends the slice. Between two
 // slices then runs here, and may end the walk. It returns the offset that it has reached.
-func (t *Traffic) walk(ctx context.Context, at selection.Offset, fn func(*session.Worker, session.Conversation) bool, then func() bool) (selection.Offset, error) {
+func (t *Traffic) walk(ctx context.Context, at selection.Offset, fn func(*session.Worker, session.Session) bool, then func() bool) (selection.Offset, error) {
 	for ; at.Loop < len(t.Sessions); at.Loop, at.Left = at.Loop+1, selection.Start.Left {
 		left, goesOn, err := walkLoop(ctx, t.Sessions[at.Loop], at.Left, fn, then)
 		if !goesOn {
@@ -105,7 +105,7 @@ func (t *Traffic) walk(ctx context.Context, at selection.Offset, fn func(*sessio
 	return at, nil
 }
 
-func walkLoop(ctx context.Context, w *session.Worker, from int, fn func(*session.Worker, session.Conversation) bool, then func() bool) (left int, goesOn bool, err error) {
+func walkLoop(ctx context.Context, w *session.Worker, from int, fn func(*session.Worker, session.Session) bool, then func() bool) (left int, goesOn bool, err error) {
 	var cursor *session.Cursor
 	w.Loop.Post(func() { cursor = w.Cursor(); cursor.SkipTo(from) })
 	defer w.Loop.Post(func() { cursor.Close() })

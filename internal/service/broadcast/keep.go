@@ -186,7 +186,7 @@ func (h *hub) rejoin(s *subscriber, next uint64) {
 	}
 }
 
-// Keep implements [session.Conversation].
+// Keep implements [session.Session].
 func (s *subscriber) Keep(session.Passage) (any, bool) {
 	said := s.said.keep()
 	if s.pace == steady && said == (KeptAssembly{}) {

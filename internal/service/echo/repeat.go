@@ -14,7 +14,7 @@ type repeater struct {
 	message session.Assembler
 }
 
-// Keep implements [session.Conversation].
+// Keep implements [session.Session].
 func (r *repeater) Keep(session.Passage) (any, bool) { return r.message.Keep(), true }
 
 // Frame implements [session.Receiver].

@@ -70,6 +70,6 @@ func (t *upgradeClaim) Placement() session.Placement {
 }
 
 // Abandoned implements [httpsite.Visitor].
-func (t *upgradeClaim) Abandoned(c session.Conversation) { t.lease.ClientLeft(c) }
+func (t *upgradeClaim) Abandoned(c session.Session) { t.lease.ClientLeft(c) }
 
 func (t *upgradeClaim) Left() { t.lease.Release() }

@@ -34,7 +34,7 @@ func (c visitor) Left() {
 }
 
 // Abandoned implements [httpsite.Visitor].
-func (c visitor) Abandoned(session.Conversation) {
+func (c visitor) Abandoned(session.Session) {
 	if c.t == nil || c.v == nil || c.responding { // queued or answered
 		return
 	}

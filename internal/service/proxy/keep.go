@@ -60,7 +60,7 @@ type KeptLeaver struct {
 	Reason          string
 }
 
-// Keep implements [session.Conversation].
+// Keep implements [session.Session].
 func (p *pair) Keep(pass session.Passage) (any, bool) {
 	k, ok := p.snapshot(pass)
 	return &k, ok

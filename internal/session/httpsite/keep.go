@@ -10,7 +10,7 @@ type KeptVisitor interface {
 	Continue(v Visit, site Site, p session.Passage) Visitor
 }
 
-// A Keeper is a [Visitor] that can go on in the new process; see [session.Conversation].Keep.
+// A Keeper is a [Visitor] that can go on in the new process; see [session.Session].Keep.
 type Keeper interface {
 	Keep(p session.Passage) (kept any, ok bool)
 }

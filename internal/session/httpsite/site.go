@@ -26,7 +26,7 @@ type Visitor interface {
 	// Left says that the client has gone, or is made to. Nothing may be done with the visit any more.
 	Left()
 	// Abandoned comes before Left if the visit ends early, and before the access log has its line. visit is nil for a subrequest.
-	Abandoned(visit session.Conversation)
+	Abandoned(visit session.Session)
 	// OutlastsHalfClose reports whether it goes on for as long as it likes after its client has half-closed the connection
 	// behind the request. Any other takes a late FIN, or 5 s without progress after an early one, for a client that has left.
 	OutlastsHalfClose() bool
@@ -121,10 +121,10 @@ type Companion interface{ Close() }
 type NoVisitor struct{}
 
 // Content implements [Visitor], as the following methods do.
-func (NoVisitor) Content([]byte, bool)           {}
-func (NoVisitor) Drained()                       {}
-func (NoVisitor) Left()                          {}
-func (NoVisitor) Abandoned(session.Conversation) {}
-func (NoVisitor) IsWaiting() bool                { return false }
-func (NoVisitor) HalfClosed()                    {}
-func (NoVisitor) OutlastsHalfClose() bool        { return false }
+func (NoVisitor) Content([]byte, bool)      {}
+func (NoVisitor) Drained()                  {}
+func (NoVisitor) Left()                     {}
+func (NoVisitor) Abandoned(session.Session) {}
+func (NoVisitor) IsWaiting() bool           { return false }
+func (NoVisitor) HalfClosed()               {}
+func (NoVisitor) OutlastsHalfClose() bool   { return false }

@@ -107,7 +107,7 @@ func (s *Conn) Close(code wsproto.Code, reason string) {
 	}
 }
 
-// Revoke implements [session.Conversation]. A pair goes on to the end of the frame under way, so that the Close frame can follow.
+// Revoke implements [session.Session]. A pair goes on to the end of the frame under way, so that the Close frame can follow.
 func (s *Conn) Revoke(code wsproto.Code, reason string) {
 	session.DropHeld(s.recv)
 	if s.AwaitsAnswer() && s.In.Messages > 0 { // 1000 would confirm them

@@ -109,7 +109,7 @@ func Of(ch session.Channel) *Conn {
 	return asConn(ch.Link())
 }
 
-func asConn(c session.Conversation) *Conn {
+func asConn(c session.Session) *Conn {
 	s, _ := c.(*Conn)
 	return s
 }

@@ -66,7 +66,7 @@ type KeptExtension struct {
 	Out                wsx.KeptSender
 }
 
-// Keep implements [session.Conversation].
+// Keep implements [session.Session].
 func (s *Conn) Keep(p session.Passage) (any, bool) {
 	if s.shaking() {
 		return nil, false

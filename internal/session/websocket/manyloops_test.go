@@ -65,7 +65,7 @@ func BenchmarkWalk(b *testing.B) {
 		w.Add(new(session.Stream), route, session.Raw)
 	}
 	for b.Loop() {
-		for w.Walk(func(c session.Conversation) bool { return !c.IsClosing() }, nil); len(loop.Posts) > 0; {
+		for w.Walk(func(c session.Session) bool { return !c.IsClosing() }, nil); len(loop.Posts) > 0; {
 			loop.Turn()
 		}
 	}

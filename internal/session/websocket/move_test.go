@@ -131,7 +131,7 @@ func TestSendBack(t *testing.T) {
 	for range 6 {
 		all = append(all, upgraded(w, route))
 	}
-	even := func(c session.Conversation) bool { return private(c, "index").Int()%2 == 0 } // the one that can move, and three others
+	even := func(c session.Session) bool { return private(c, "index").Int()%2 == 0 } // the one that can move, and three others
 	var sent []int
 	for range 3 {
 		n, err := session.SendBack(t.Context(), []*session.Worker{w}, 2, even)

@@ -41,7 +41,7 @@ func (s *Conn) Rehome(recv session.Receiver, d *session.Dialing, _ session.DialI
 }
 
 // EvictNow is Evict without waiting for the Close frame of a WebSocket's client: the service is told at once.
-func EvictNow(c session.Conversation) {
+func EvictNow(c session.Session) {
 	session.Evict(c)
 	if s := asConn(c); s != nil {
 		s.finish(wsproto.CodeServiceRestart, nil, nil)
@@ -50,7 +50,7 @@ func EvictNow(c session.Conversation) {
 }
 
 // IsInFrame reports whether c is a WebSocket to which only a part of a frame has been sent.
-func IsInFrame(c session.Conversation) bool {
+func IsInFrame(c session.Session) bool {
 	s := asConn(c)
 	return s != nil && s.out.inFrame
 }

@@ -217,7 +217,7 @@ func (s *Conn) SendFrames(p []byte) {
 	}
 }
 
-// SendSignal implements [session.Conversation].
+// SendSignal implements [session.Session].
 func (s *Conn) SendSignal(text []byte) bool {
 	if s.State != session.StateOpen || s.out.inMessage || s.out.inFrame {
 		return false
