@@ -2,7 +2,7 @@
 // member processes on loopback addresses of their own, killed, paused,
 // partitioned, starved and restarted, and the clients that people use.
 //
-// Each subject has a package of tests: browser, clients, cluster, compatibility, congestion, docs, httpproxy,
+// Each subject has a package of tests: browser, clients, cluster, compatibility, congestion, docs, endings, httpproxy,
 // operations, proxy, reload, resume, reverse, security, soak, storm and transparency. Package smoke has one test of each
 // main job, and is the only one that make test runs. What they share is in harness and below it.
 // All tests run in this directory, so their paths are relative to it. To run one:
