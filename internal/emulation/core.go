@@ -36,7 +36,11 @@ func (s *core) Data([]byte) {}
 
 // assemble returns the message that f completes. It aborts ch, whose core s is, if an incomplete one exceeds limit.
 func (s *core) assemble(ch session.Channel, f *wsproto.Frame, limit int) (payload []byte, op wsproto.Opcode, ok bool) {
-	if s.State != session.StateOpen || f.Op.Control() {
+	if f.Op.Control() {
+		return nil, 0, false
+	}
+	if s.State != session.StateOpen {
+		s.Loses()
 		return nil, 0, false
 	}
 	payload, op, ok = s.out.Add(f)

@@ -18,6 +18,7 @@ type streamClosing struct {
 	HasAll    bool // its host has acknowledged everything
 	clock     CloseClock
 	interval  time.Duration // until the next look
+	readAt    uint32        // the tick of the latest read, or of the start
 	wasPaused bool          // since the last look
 }
 
@@ -53,7 +54,7 @@ func (s *Stream) beginClosing() bool {
 	}
 	s.Ends(ByServer)
 	s.SaveClientAddr()
-	s.State, s.closing = StateClosing, &streamClosing{HasAll: hasAll, interval: Tick, wasPaused: s.isPaused()}
+	s.State, s.closing = StateClosing, &streamClosing{HasAll: hasAll, interval: Tick, readAt: s.Worker().Ticks(), wasPaused: s.isPaused()}
 	s.closing.clock.Start(s.Worker(), s.closingPeer())
 	s.t.SetTimeout(Tick)
 	return true
@@ -118,7 +119,7 @@ func (s *Stream) IsUnconfirmed() bool {
 	}
 	sent, clock := s.Out.Volume(), &s.closing.clock
 	owesReplies := s.In.Messages > 0 && s.In.Messages < sent.Messages && s.In.Bytes < sent.Bytes
-	isReplying := DurationOf(s.Worker().Ticks()-clock.heard) < earlyAnswerTime && s.In.Messages-clock.first.Messages <= s.closingPeer().mostReplies()
+	isReplying := DurationOf(s.Worker().Ticks()-s.closing.readAt) < earlyAnswerTime && s.In.Messages-clock.first.Messages <= s.closingPeer().mostReplies()
 	mayBeReading := s.In.Messages == 0 && s.Out.Workload(s.Worker(), BackendSide).Total() > 0
 	return owesReplies || isReplying || mayBeReading
 }
@@ -153,7 +154,7 @@ func (s *Stream) end(code wsproto.Code, cause error) {
 // readWhileClosing reports whether a read is delivered.
 func (s *Stream) readWhileClosing() bool {
 	c := s.closing
-	c.clock.Heard(s.Worker())
+	c.readAt = s.Worker().Ticks()
 	if c.Discards && c.clock.bytesSinceStart(s.closingPeer()) > MaxDiscarded {
 		s.t.Close() // which discards at a limited rate
 	}

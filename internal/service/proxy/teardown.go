@@ -260,30 +260,25 @@ func (t *teardown) answerBackend(near session.Channel, answer closeFrame) {
 // onBackendClosed ends the client's side after far, which was connected, has ended with frame.
 func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 	p, cause := t.p, far.Cause()
+	isAnswer := p.hasClientClosed() && !p.passesFINs(far)
+	if isAnswer && (frame.confirms(t.up.frame.code, far) || p.confirmsAll(frame, cause)) {
+		t.confirmClient()
+		return
+	}
 	if isBytes(p.near) && (hasBrokenOff(far) || !isBytes(far) && hasFailed(far, frame.code)) {
 		p.near.Connection().CloseWithReset()
 	}
 	switch {
-	case p.hasClientClosed() && !p.passesFINs(far):
-		t.answerClient(far, frame)
+	case isAnswer && cause != nil:
+		session.Loses(p.near)
+		p.closeClient(wsproto.CodeAbnormal, "")
+	case isAnswer:
+		p.closeClient(p.closeCode(frame.code), frame.reason)
 	case cause == nil || p.hasClientClosed() && errors.Is(cause, io.EOF) || isHalfClosed(far):
 		session.BackendEnded(p.near, nil)
 		p.closeClient(p.closeCode(frame.code), frame.reason)
 	default:
 		p.onBackendLost(cause, true)
-	}
-}
-
-// answerClient completes the close that the client has begun.
-func (t *teardown) answerClient(far session.Dialed, answer closeFrame) {
-	switch p := t.p; {
-	case answer.confirms(t.up.frame.code, far), p.confirmsAll(answer, far.Cause()):
-		t.confirmClient()
-	case far.Cause() == nil:
-		p.closeClient(p.closeCode(answer.code), answer.reason)
-	default:
-		session.Loses(p.near)
-		p.closeClient(wsproto.CodeAbnormal, "")
 	}
 }
 

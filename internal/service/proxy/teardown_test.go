@@ -1,0 +1,174 @@
+package proxy
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
+	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+const goingAwayClose = "\x03\xe9"
+
+// connectedSender returns a WebSocket client whose one message has reached a WebSocket backend.
+func connectedSender(t *testing.T) (r *rig, client *websocket.Conn, near, far frameWire) {
+	r = newWebSocketRig(t)
+	client, near = acceptSender(t, r, session.Options{})
+	far = frameWire{r.last(1), t, false}
+	far.acceptHandshake()
+	far.want("text:x")
+	return r, client, near, far
+}
+
+func TestTCPClientLearnsHowItsWebSocketBackendAnswers(t *testing.T) {
+	for name, tt := range map[string]struct {
+		answer  func(far frameWire)
+		isReset bool
+	}{
+		"an echo":        {func(far frameWire) { far.send(wsproto.OpClose, normalClose) }, false},
+		"another code":   {func(far frameWire) { far.send(wsproto.OpClose, ownClose) }, false},
+		"a server error": {func(far frameWire) { far.send(wsproto.OpClose, "\x03\xf3") }, true},
+		"a reset":        {func(far frameWire) { far.Handler.Closed(syscall.ECONNRESET) }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newWebSocketRig(t)
+			near, far := r.acceptTCP("request"), frameWire{r.last(1), t, false}
+			far.acceptHandshake()
+			near.Handler.EOF()
+			far.send(wsproto.OpText, "reply")
+			if near.Closed || near.Text() != "reply" {
+				t.Fatalf("before the answer: closed %v, got %q", near.Closed, near.Text())
+			}
+			tt.answer(far)
+			if !near.Closed || near.Resets != tt.isReset {
+				t.Errorf("closed %v; reset %v, want %v", near.Closed, near.Resets, tt.isReset)
+			}
+		})
+	}
+}
+
+func TestBackendWaitsForItsTCPClient(t *testing.T) {
+	r := newWebSocketRig(t)
+	near, far := r.acceptTCP(""), frameWire{r.last(1), t, false}
+	far.acceptHandshake()
+	far.send(wsproto.OpText, "last")
+	far.send(wsproto.OpClose, ownClose)
+	near.Says("the rest of an upload")
+	if got := far.take(); !near.SaidAll || len(got) != 1 || !strings.HasSuffix(got[0], "upload") {
+		t.Fatalf("the client has a FIN: %v; the backend got %q", near.SaidAll, got)
+	}
+	near.Handler.EOF()
+	far.want("close:" + ownClose)
+}
+
+func TestTCPBackendKeepsItsConnectionWhileItWorks(t *testing.T) {
+	r := newRig(t, Options{})
+	c, far := r.joined()
+	for range 20 {
+		c.text("request")
+	}
+	c.ends(wsproto.CodeNormal)
+	look := func(after time.Duration) {
+		for range after / time.Second {
+			r.l.Advance(time.Second)
+			far.Handler.Timeout()
+		}
+	}
+	look(8 * time.Second)
+	if !far.SaidAll || far.Closed || !session.AwaitsBackend(far.Handler) {
+		t.Fatalf("after a pause: FIN %v, closed %v, awaited by a stop %v", far.SaidAll, far.Closed, session.AwaitsBackend(far.Handler))
+	}
+	for range 20 {
+		far.Says("reply")
+	}
+	look(time.Second)
+	if session.AwaitsBackend(far.Handler) {
+		t.Error("a stop waits for a backend that has replied to everything")
+	}
+	look(time.Minute)
+	if !far.Closed {
+		t.Error("a backend that never closes keeps its connection")
+	}
+}
+
+func TestStopWaitsForHeldMessages(t *testing.T) {
+	r := newRig(t, Options{})
+	c := r.open("")
+	c.text("last words")
+	c.ends(wsproto.CodeGoingAway)
+	held := r.w.Holding()
+	r.last(1).Connect()
+	if held != 1 || r.w.Holding() != 0 {
+		t.Errorf("%d pairs hold messages during the dial, and %d afterwards; want 1 and 0", held, r.w.Holding())
+	}
+}
+
+func TestDrainWaitsForATransferAndResetsItAtTheDeadline(t *testing.T) {
+	r := newRig(t, Options{})
+	near, far := r.acceptTCP(""), r.last(1)
+	far.Connect()
+	far.Full = true
+	near.Says("an upload")
+	r.w.CloseSome(1, wsproto.CodeGoingAway)
+	r.l.Settle()
+	if near.SaidAll || near.Closed {
+		t.Fatal("the client is closed in the middle of its upload")
+	}
+	for c := range r.w.All() {
+		session.CloseNow(c, wsproto.CodeGoingAway)
+	}
+	near.Handler.Closed(nil)
+	for name, conn := range map[string]*looptest.Conn{"client": near, "backend": far} {
+		if !conn.Closed || !conn.Resets {
+			t.Errorf("the %s: closed %v, reset %v", name, conn.Closed, conn.Resets)
+		}
+	}
+}
+
+func TestBackendIsNotConfirmedWhatADrainHasDiscarded(t *testing.T) {
+	_, client, near, far := connectedSender(t)
+	client.Drain(wsproto.CodeGoingAway)
+	near.want("close:" + goingAwayClose)
+	far.send(wsproto.OpText, "too late")
+	far.send(wsproto.OpClose, ownClose)
+	near.send(wsproto.OpClose, normalClose)
+	if far.want(signOfLife); !far.Closed {
+		t.Error("the backend stays connected")
+	}
+}
+
+func TestKickOfAnotherGatewayIsNoAnswer(t *testing.T) {
+	_, _, near, far := connectedSender(t)
+	near.send(wsproto.OpClose, ownClose)
+	far.send(wsproto.OpClose, normalClose+session.KickReason)
+	near.want("close:" + normalClose + session.KickReason)
+}
+
+func TestKickLetsTheFrameUnderWayEnd(t *testing.T) {
+	r, client, near, far := connectedSender(t)
+	payload := strings.Repeat("x", 200<<10)
+	frame := string(wsproto.AppendFrame(nil, wsproto.OpText, []byte(payload)))
+	far.Says(frame[:1000])
+	r.w.Kill(client, wsproto.CodeNormal)
+	near.send(wsproto.OpText, "discarded")
+	far.Says(frame[1000:])
+	near.want("text:"+payload, "close:"+normalClose+session.KickReason)
+	far.want()
+}
+
+func TestPingsThatWaitedBehindAPauseAreNoFlood(t *testing.T) {
+	_, _, near, far := connectedSender(t)
+	far.Full = true
+	near.send(wsproto.OpText, "x")
+	far.Drain()
+	for range 2 * websocket.MaxControlRate {
+		near.send(wsproto.OpPing, "")
+	}
+	if near.Closed {
+		t.Error("the client is closed")
+	}
+}
