@@ -75,6 +75,6 @@ func (p *pair) Timeout(far *session.Stream) {
 }
 
 // isHalfClosed reports whether the client was told that the backend far, which has failed since, sends no more.
-func isHalfClosed(far session.Dialed) bool {
-	return isBytes(far) && far.Connection().HasEOF() && !errors.Is(far.Cause(), io.EOF)
+func (p *pair) isHalfClosed(far session.Dialed) bool {
+	return isBytes(p.near) && isBytes(far) && far.Connection().HasEOF() && !errors.Is(far.Cause(), io.EOF)
 }

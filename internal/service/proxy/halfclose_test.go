@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -62,6 +64,40 @@ func TestHalfCloseBeforeFallbackToWebSocket(t *testing.T) {
 	if far.Handler.Data(wsproto.AppendClose(nil, wsproto.CodeNormal, nil)); !near.Closed || far.Out.Len() > 0 {
 		t.Errorf("the backend's Close frame was not taken for an answer: the client is closed: %v; the backend got %q", near.Closed, far.Text())
 	}
+}
+
+// Two gateways carry TCP over a WebSocket, and the client learns how the backend's connection has ended.
+func TestEndOfTCPBackendCrossesWebSocket(t *testing.T) {
+	for cause, wantsReset := range map[error]bool{io.EOF: false, syscall.ECONNRESET: true} {
+		r := newRig(t, Options{Targets: []Target{{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "b", Target: "/"}}}})
+		near := r.acceptTCP("request")
+		far := r.last(1)
+		shaken(t, far)
+		frame := r.s.endingFor(cause, true, false)
+		far.Says(string(wsproto.AppendClose(nil, frame.code, []byte(frame.reason))))
+		if near.Resets != wantsReset || near.SaidAll == wantsReset {
+			t.Errorf("%v: the client is reset: %v; it has a FIN: %v", cause, near.Resets, near.SaidAll)
+		}
+	}
+}
+
+type webSocketRecorder struct{ *recorder }
+
+func (webSocketRecorder) Kind() session.Kind { return session.KindWebSocket }
+
+// A backend that resets its connection behind its FIN has dropped the upload, so 1000 would be a false confirmation.
+func TestResetBehindHeldFINIsALoss(t *testing.T) {
+	r := newRig(t, Options{})
+	r.w.Loop = endedLoop{r.l}
+	near := webSocketRecorder{&recorder{Stub: sessiontest.NewStub(r.w), w: r.w}}
+	c := &client{near.recorder, r.s.Open(near, new(session.Request))}
+	far := r.last(1)
+	far.Connect()
+	far.Full = true
+	c.recv.Frame(near, &wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: 1, Data: []byte("a")})
+	far.Handler.EOF()
+	far.Handler.Closed(syscall.EPIPE)
+	c.closedWith(t, wsproto.CodeServiceRestart)
 }
 
 // A client that half-closes right after its request may be gone, so the silence of an HTTP backend is limited.

@@ -202,7 +202,7 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	}
 	t.down, p.sawData = direction{ending, closeFrame{p.closeCode(code), string(reason)}}, false
 	session.BackendEnded(p.near, nil)
-	if isBytes(p.near) && outcomes.IsServerFault(uint16(code)) { // it has no other way to learn of that
+	if isBytes(p.near) && t.down.frame.isFault() { // it has no other way to learn of that
 		p.near.Close(wsproto.CodeAbnormal, "")
 	} else {
 		p.near.CloseWrite(t.down.frame.code, t.down.frame.reason)
@@ -265,7 +265,7 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 		t.confirmClient()
 		return
 	}
-	if isBytes(p.near) && (hasBrokenOff(far) || !isBytes(far) && hasFailed(far, frame.code)) {
+	if isBytes(p.near) && (hasBrokenOff(far) || !isBytes(far) && hasFailed(far, frame)) {
 		p.near.Connection().CloseWithReset()
 	}
 	switch {
@@ -274,7 +274,7 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 		p.closeClient(wsproto.CodeAbnormal, "")
 	case isAnswer:
 		p.closeClient(p.closeCode(frame.code), frame.reason)
-	case cause == nil || p.hasClientClosed() && errors.Is(cause, io.EOF) || isHalfClosed(far):
+	case cause == nil || p.hasClientClosed() && errors.Is(cause, io.EOF) || p.isHalfClosed(far):
 		session.BackendEnded(p.near, nil)
 		p.closeClient(p.closeCode(frame.code), frame.reason)
 	default:
@@ -309,13 +309,17 @@ func (f closeFrame) confirms(sent wsproto.Code, ch session.Channel) bool {
 	return (f.code == sent || f.code == wsproto.CodeNormal || f.code == wsproto.CodeNoStatus) && f.reason != session.KickReason
 }
 
-// hasFailed reports whether a WebSocket backend that has ended with code has reported an error, or is lost. One that has just
+// hasFailed reports whether a WebSocket backend that has ended with frame has reported an error, or is lost. One that has just
 // closed its connection counts if it has left messages unconfirmed.
-func hasFailed(far session.Dialed, code wsproto.Code) bool {
+func hasFailed(far session.Dialed, frame closeFrame) bool {
 	if errors.Is(far.Cause(), io.ErrUnexpectedEOF) {
-		return !closeFrame{code: code}.confirms(0, far)
+		return !frame.confirms(0, far)
 	}
-	return far.Cause() != nil || outcomes.IsServerFault(uint16(code))
+	return far.Cause() != nil || frame.isFault()
+}
+
+func (f closeFrame) isFault() bool {
+	return outcomes.IsServerFault(uint16(f.code)) && f != backendFINFrame
 }
 
 // hasBrokenOff reports whether ch has ended in a way that a FIN would make look complete.
