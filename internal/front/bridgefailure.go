@@ -36,6 +36,7 @@ func (b *bridge) reportFailure(to session.Side) {
 	}
 	switch {
 	case b.frames.state == passOpaque || at == nil:
+	case to == session.ClientSide && !b.hasClientClosed(): // a Close frame that we have not read meets a reset
 	case end.Conn == nil || end.SawEOF || received.IsEmpty() || hasOurClose || at.SawClose():
 	case at.AtBoundary():
 		end.Conn.Send(websocket.AppendSignOfLife(b.entry.Worker(), nil, to))

@@ -82,8 +82,12 @@ func TestBridgeTellsAFailureFromAnAnswer(t *testing.T) {
 				stays, leaves = leaves, stays
 			}
 			tt.before(stays, leaves)
-			if got := stays.warningBy(func() { b.sideEnded(leaver, tt.err) }); got != tt.want {
-				t.Errorf("%s from the %v: got %q, want %q", name, leaver, got, tt.want)
+			want := tt.want
+			if leaver == session.Backend && !b.hasClientClosed() { // an ordinary client sees no more than the end
+				want = ""
+			}
+			if got := stays.warningBy(func() { b.sideEnded(leaver, tt.err) }); got != want {
+				t.Errorf("%s from the %v: got %q, want %q", name, leaver, got, want)
 			}
 		}
 	}

@@ -111,17 +111,16 @@ func (s *Stream) Drain(code wsproto.Code) bool {
 	return s.AwaitsAnswer() || s.CloseWrite(code, "")
 }
 
-// IsUnconfirmed implements [Dialed]. A backend that has replied to all its messages has handled them, and one that has not
-// replied at all has its workload's time.
+// IsUnconfirmed implements [Dialed]. A backend that has fallen silent counts only if it has replied to some of its messages, and
+// not to all. Any other may be one that never replies and never closes.
 func (s *Stream) IsUnconfirmed() bool {
 	if s.closing == nil || s.IsReported() {
 		return false
 	}
 	sent, clock := s.Out.Volume(), &s.closing.clock
-	owesReplies := s.In.Messages > 0 && s.In.Messages < sent.Messages && s.In.Bytes < sent.Bytes
+	owesReplies := s.In.Messages > 1 && s.In.Messages < sent.Messages && s.In.Bytes < sent.Bytes // the first may be a greeting
 	isReplying := DurationOf(s.Worker().Ticks()-s.closing.readAt) < earlyAnswerTime && s.In.Messages-clock.first.Messages <= s.closingPeer().mostReplies()
-	mayBeReading := s.In.Messages == 0 && s.Out.Workload(s.Worker(), BackendSide).Total() > 0
-	return owesReplies || isReplying || mayBeReading
+	return owesReplies || isReplying
 }
 
 // EOF implements [Handler]. The end of one direction is the end of both, unless a pair forwards it.

@@ -31,15 +31,13 @@ func (s *Service) endingFor(cause error, connected, vendor bool) closeFrame {
 		return closeFrame{wsproto.CodeTryAgainLater, "back end not reached"}
 	case errors.As(cause, &fault):
 		return closeFrame{wsproto.CodeInternalError, "back end broke the protocol"}
-	case errors.Is(cause, io.EOF), errors.Is(cause, io.ErrUnexpectedEOF):
-		return backendFINFrame
 	}
-	return closeFrame{wsproto.CodeServiceRestart, "back end lost abruptly"}
+	return backendLostFrame
 }
 
-// backendFINFrame reports a backend's FIN, with which many protocols end a complete response. A gateway in front of this one turns
-// it into a FIN again for a TCP client. Releases up to 1.6.0 also send it for a failure.
-var backendFINFrame = closeFrame{wsproto.CodeServiceRestart, "back end lost"}
+// backendLostFrame also reports a backend's FIN, with which many protocols end a complete response. So a gateway in front of
+// this one turns it into a FIN again for a TCP client.
+var backendLostFrame = closeFrame{wsproto.CodeServiceRestart, "back end lost"}
 
 // onBackendLost closes a client whose backend has ended without a Close frame, or could not be reached.
 func (p *pair) onBackendLost(cause error, connected bool) {

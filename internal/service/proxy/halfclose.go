@@ -47,6 +47,14 @@ func (p *pair) forwardBackendFIN() bool {
 	return true
 }
 
+// watchHalfClosedClient polls for the end of a client that has sent its FIN. It is not read from any more, so nothing else would
+// notice that its keepalive probes have failed while the backend is silent.
+func (p *pair) watchHalfClosedClient() {
+	if p.hasClientClosed() && p.isConnected() && !p.awaitsReset() {
+		streamOf(p.far).SetTimeout(halfClosedIdleTimeout)
+	}
+}
+
 // holdBackendFIN keeps a WebSocket client open while its upload waits for the backend. Its own Close frame may be behind that, so
 // it would take the backend's 1000 for a confirmation.
 func (p *pair) holdBackendFIN() bool {
@@ -65,7 +73,10 @@ func (p *pair) Timeout(far *session.Stream) {
 	case near == nil:
 	case p.awaitsReset():
 		p.checkReset(near, far)
+	case p.hasClientClosed() && near.WasReset():
+		near.Abort()
 	case !far.HasEOF():
+		p.watchHalfClosedClient()
 	case p.sawData || p.nearPaused || near.Sending():
 		p.sawData = false
 		far.SetTimeout(halfClosedIdleTimeout)

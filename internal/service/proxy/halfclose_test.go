@@ -66,18 +66,15 @@ func TestHalfCloseBeforeFallbackToWebSocket(t *testing.T) {
 	}
 }
 
-// Two gateways carry TCP over a WebSocket, and the client learns how the backend's connection has ended.
-func TestEndOfTCPBackendCrossesWebSocket(t *testing.T) {
-	for cause, wantsReset := range map[error]bool{io.EOF: false, syscall.ECONNRESET: true} {
-		r := newRig(t, Options{Targets: []Target{{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "b", Target: "/"}}}})
-		near := r.acceptTCP("request")
-		far := r.last(1)
-		shaken(t, far)
-		frame := r.s.endingFor(cause, true, false)
-		far.Says(string(wsproto.AppendClose(nil, frame.code, []byte(frame.reason))))
-		if near.Resets != wantsReset || near.SaidAll == wantsReset {
-			t.Errorf("%v: the client is reset: %v; it has a FIN: %v", cause, near.Resets, near.SaidAll)
-		}
+// Two gateways carry TCP over a WebSocket, and the backend's FIN reaches the client as one.
+func TestFINOfTCPBackendCrossesWebSocket(t *testing.T) {
+	r := newWebSocketRig(t)
+	near, far := r.acceptTCP("request"), r.last(1)
+	shaken(t, far)
+	frame := r.s.endingFor(io.EOF, true, false)
+	far.Says(string(wsproto.AppendClose(nil, frame.code, []byte(frame.reason))))
+	if near.Resets || !near.SaidAll {
+		t.Errorf("the client is reset: %v; it has a FIN: %v", near.Resets, near.SaidAll)
 	}
 }
 

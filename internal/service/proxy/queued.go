@@ -91,5 +91,7 @@ func (p *pair) checkReset(near, far *session.Stream) {
 	}
 	if p.hasGivenUp = false; far.HasEOF() {
 		p.closeClient(wsproto.CodeNormal, "")
+	} else {
+		p.watchHalfClosedClient()
 	}
 }

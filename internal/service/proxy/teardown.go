@@ -145,6 +145,7 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 			return false
 		}
 		t.up.state = ending
+		p.watchHalfClosedClient()
 		return true
 	case p.vendor, !p.isConnected() && p.early == nil:
 		return false
@@ -187,6 +188,8 @@ func (t *teardown) closeBackend() {
 		p.far.CloseWrite(code, frame.reason)
 	case !streamOf(p.far).HalfClose():
 		p.closeClient(wsproto.CodeNormal, "")
+	default:
+		p.watchHalfClosedClient()
 	}
 }
 
@@ -202,7 +205,7 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	}
 	t.down, p.sawData = direction{ending, closeFrame{p.closeCode(code), string(reason)}}, false
 	session.BackendEnded(p.near, nil)
-	if isBytes(p.near) && t.down.frame.isFault() { // it has no other way to learn of that
+	if isBytes(p.near) && outcomes.IsServerFault(uint16(code)) && t.down.frame != backendLostFrame { // it has no other way to learn of that
 		p.near.Close(wsproto.CodeAbnormal, "")
 	} else {
 		p.near.CloseWrite(t.down.frame.code, t.down.frame.reason)
@@ -217,7 +220,7 @@ func (t *teardown) onClientClosed(near session.Channel, frame closeFrame) {
 	if hasBrokenOff(near) && frame.code == wsproto.CodeAbnormal || isBytes(near) && t.up.state == failed && near.IsIncomplete() {
 		frame = resetFrame
 	}
-	if frame.code == wsproto.CodeNormal && !near.Kind().HasControlFrames() && session.IsDrained(near) && t.down.state == open {
+	if frame.code == wsproto.CodeNormal && session.IsDrained(near) && t.up.state == open && t.down.state == open {
 		frame.code = wsproto.CodeGoingAway // 1000 could pass for the answer to a Close frame that is on its way
 	}
 	if t.up.state <= ending {
@@ -315,11 +318,7 @@ func hasFailed(far session.Dialed, frame closeFrame) bool {
 	if errors.Is(far.Cause(), io.ErrUnexpectedEOF) {
 		return !frame.confirms(0, far)
 	}
-	return far.Cause() != nil || frame.isFault()
-}
-
-func (f closeFrame) isFault() bool {
-	return outcomes.IsServerFault(uint16(f.code)) && f != backendFINFrame
+	return far.Cause() != nil || outcomes.IsServerFault(uint16(frame.code))
 }
 
 // hasBrokenOff reports whether ch has ended in a way that a FIN would make look complete.

@@ -78,6 +78,8 @@ func TestTCPBackendKeepsItsConnectionWhileItWorks(t *testing.T) {
 			far.Handler.Timeout()
 		}
 	}
+	far.Says("reply")
+	far.Says("reply")
 	look(8 * time.Second)
 	if !far.SaidAll || far.Closed || !session.AwaitsBackend(far.Handler) {
 		t.Fatalf("after a pause: FIN %v, closed %v, awaited by a stop %v", far.SaidAll, far.Closed, session.AwaitsBackend(far.Handler))

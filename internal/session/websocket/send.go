@@ -82,7 +82,7 @@ func (s *Conn) sendMasked(f *wsproto.Frame, overwrite bool) {
 }
 
 func (s *Conn) sendFrame(f *wsproto.Frame) {
-	if s.follow(f) && !s.loop().reply.put(s, f) {
+	if r := &s.loop().reply; s.follow(f) && (r.ws != s || !r.put(s, f)) {
 		s.Sent(f)
 		s.queueFrame(f)
 	}

@@ -46,6 +46,9 @@ var exceptions = []exception{
 	{delivery, "They are answered at once", []string{cut}, (*end).isAnsweredBehindDownload},
 	{delivery, "They also answer before their application has read everything", []string{falseSuccess, masked}, (*end).isAnsweredByLibrary},
 	{delivery, "wait for the answer for [a limited time]", []string{cut}, (*end).hasLibraryTimedOut},
+	{delivery, "a TCP backend shows that only by its replies", []string{lost, cut}, (*end).isPausedTCPBackendInStop},
+	{protocol, "A gateway's `back end lost` becomes a FIN", []string{masked}, (*end).isTCPClientOfTwoHops},
+	{protocol, "if a half-close came first", []string{masked}, (*end).hasHalfClosedOnTwoHops},
 	{limits, "A TCP backend has the same time for its FIN", []string{lost, cut}, (*end).isStalledTCPBackend},
 	{protocol, "`proxy` with a WebSocket on either side, or with `kz:handover` | Ends both directions", []string{lost, masked}, (*end).hasHalfClosedOnWebSocket},
 	{protocol, "or if it is the TCP backend of a WebSocket client", []string{masked}, func(e *end) bool { return e.carrier == "tcp" && !e.isClient() && e.other.carrier != "tcp" }},
@@ -215,4 +218,17 @@ func (e *end) isStalledTCPBackend() bool {
 // hasLibraryTimedOut reports whether our library has given up on the answer of a backend that went on to handle everything.
 func (e *end) hasLibraryTimedOut() bool {
 	return e.carrier == "resumable" && e.closedAt != 0 && e.toldAt-e.closedAt >= maxExtraTime && e.other.missing() == 0
+}
+
+func (e *end) isTCPClientOfTwoHops() bool {
+	return e.isClient() && e.carrier == "tcp" && e.other.carrier == "websocket" && e.Is("path", "tiers", "tunnel")
+}
+
+func (e *end) hasHalfClosedOnTwoHops() bool {
+	return e.carrier == "tcp" && e.other.carrier == "tcp" && e.closedAt != 0 && e.Is("path", "tiers", "tunnel")
+}
+
+// isPausedTCPBackendInStop reports whether e was silent during a stop, with bytes that its host had acknowledged.
+func (e *end) isPausedTCPBackendInStop() bool {
+	return !e.isClient() && e.carrier == "tcp" && e.Is("event", "stop") && e.script.pace.pause > 0 && e.missing() <= 2*peerBufferBytes
 }
