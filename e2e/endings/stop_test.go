@@ -24,16 +24,12 @@ func TestStopDeliversWhatIsUnderWay(t *testing.T) {
 
 func drain(m *harness.Member) { m.Operate(m.Runs(), "drain", "--force", "--wait", "--deadline", "30s") }
 
-// startUpload returns when a TCP client has been uploading to a slow backend for a moment. The client reads only afterwards.
+// startUpload returns when a TCP client has been uploading to a slow backend for a moment. A FIN makes it give up.
 func startUpload(s *site, bytesPerSecond int) (client, backend *peer, atClient, atBackend func() result) {
 	client, backend = s.connect()
 	backend.bytesPerSecond = bytesPerSecond
-	done := make(chan result, 1)
-	go func() {
-		client.sendAndClose(uploadBytes/1000, 1000)
-		done <- client.read()
-	}()
-	atClient, atBackend = func() result { return <-done }, backend.start()
+	go client.sendAndClose(uploadBytes/1000, 1000)
+	atClient, atBackend = client.start(), backend.start()
 	time.Sleep(transitTime)
 	return client, backend, atClient, atBackend
 }

@@ -67,12 +67,19 @@ func (s *Stream) WasReached() bool                             { return false }
 func (s *Stream) Connection() Transport                        { return s.t }
 func (s *Stream) Served() any                                  { return s.recv.Pair() }
 func (s *Stream) Describe(*About)                              {}
-func (s *Stream) HasBacklog() bool                             { return IsBehind(s.t) || s.Over() || s.isPaused() }
 func (s *Stream) IsWaiting() bool                              { return s.recv.IsWaiting() }
 func (s *Stream) SendSignal([]byte) bool                       { return false }
 func (s *Stream) Detach(wsproto.Code) bool                     { return false }
 func (s *Stream) Follows() bool                                { return false }
 func (s *Stream) Link() Channel                                { return nil }
+
+// HasBacklog also counts an upload that waits for a slow backend, since a client may give it up on a FIN.
+func (s *Stream) HasBacklog() bool {
+	if pair := s.recv.Pair(); pair != nil && pair.Destination(s) != nil && IsBehind(pair.Destination(s).t) {
+		return true
+	}
+	return IsBehind(s.t) || s.Over() || s.isPaused()
+}
 
 func (s *Stream) Kind() Kind {
 	if s.IsDatagrams() {
