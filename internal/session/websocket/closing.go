@@ -127,7 +127,7 @@ func (s *Conn) Revoke(code wsproto.Code, reason string) {
 func (s *Conn) cut() {
 	if s.out.inFrame {
 		s.Loses()
-	} else if s.In.Messages > 0 {
+	} else if s.In.Messages > 0 || s.dials() && !s.Out.IsEmpty() { // a backend may yet reply, and close, before it reads our FIN
 		s.sendPong([]byte(signOfLife))
 	}
 	s.sent()

@@ -85,7 +85,11 @@ func (e *endpoint) speakWebSocket(c net.Conn, in io.Reader, side ws.State) {
 		wsutil.WriteMessage(c, side, ws.OpClose, ws.NewCloseFrameBody(4000, ""))
 	}
 	for e.ending == "" {
-		f, err := ws.ReadFrame(in)
+		header, err := ws.ReadHeader(in)
+		f := ws.Frame{Header: header, Payload: make([]byte, header.Length)}
+		if err == nil {
+			_, err = io.ReadFull(in, f.Payload)
+		}
 		if err != nil {
 			e.end(ws.StatusAbnormalClosure)
 			return
