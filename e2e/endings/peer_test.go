@@ -158,7 +158,11 @@ func (p *peer) next() (int, ending) {
 		return p.nextRecord()
 	}
 	for size := 0; ; {
-		f, err := ws.ReadFrame(p.socket)
+		header, err := ws.ReadHeader(p.socket)
+		f := ws.Frame{Header: header, Payload: make([]byte, header.Length)}
+		if err == nil {
+			_, err = io.ReadFull(p.socket, f.Payload)
+		}
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			return 0, stillOpen

@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -84,8 +85,8 @@ func TestVanishedClientIsNoNormalClose(t *testing.T) {
 		c.text("last words")
 		c.ends(wsproto.CodeAbnormal)
 		far := r.now()
-		if got := len(far.Text()); got != len("last words")+6 || !far.Closed || far.Aborted {
-			t.Errorf("the backend got %q; closed %v, reset %v", far.Text(), far.Closed, far.Aborted)
+		if got := (frameWire{far, t, false}).take(); !slices.Equal(got, []string{"text:last words", signOfLife}) || !far.Closed || far.Aborted {
+			t.Errorf("the backend got %q; closed %v, reset %v", got, far.Closed, far.Aborted)
 		}
 		far.Handler.Closed(nil)
 		if f := r.s.Pool().Backends()[0].Figures(); !f.Up || f.Connections != 0 {
