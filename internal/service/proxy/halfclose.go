@@ -85,7 +85,7 @@ func (p *pair) Timeout(far *session.Stream) {
 	}
 }
 
-// isHalfClosed reports whether the client was told that the backend far, which has failed since, sends no more.
-func (p *pair) isHalfClosed(far session.Dialed) bool {
-	return isBytes(p.near) && isBytes(far) && far.Connection().HasEOF() && !errors.Is(far.Cause(), io.EOF)
+// isHalfClosed reports whether the client near was told that the backend far, which has failed since, sends no more.
+func isHalfClosed(near session.Channel, far session.Dialed) bool {
+	return isBytes(near) && isBytes(far) && far.Connection().HasEOF() && !errors.Is(far.Cause(), io.EOF)
 }

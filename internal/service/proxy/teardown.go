@@ -90,7 +90,11 @@ func (p *pair) IsAwaited(slow session.Channel) bool {
 }
 
 func (p *pair) StillClosing(slow session.Channel) {
-	if waiting := websocket.Of(p.other(slow)); waiting != nil {
+	other := p.near
+	if slow == p.near {
+		other = p.far
+	}
+	if waiting := websocket.Of(other); waiting != nil {
 		waiting.ReportProgress()
 	}
 }
@@ -122,14 +126,6 @@ func (p *pair) DropHeld() {
 	case p.far != nil && !p.isConnected():
 		p.far.Abort()
 	}
-}
-
-// other returns the side that is not ch, or nil.
-func (p *pair) other(ch session.Channel) session.Channel {
-	if ch != p.near {
-		return p.near
-	}
-	return p.far
 }
 
 // forwardClientClose reports false if the client is to be answered at once. KAAZING's clients always are.
@@ -277,7 +273,7 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 		p.closeClient(wsproto.CodeAbnormal, "")
 	case isAnswer:
 		p.closeClient(p.closeCode(frame.code), frame.reason)
-	case cause == nil || p.hasClientClosed() && errors.Is(cause, io.EOF) || p.isHalfClosed(far):
+	case cause == nil || p.hasClientClosed() && errors.Is(cause, io.EOF) || isHalfClosed(p.near, far):
 		session.BackendEnded(p.near, nil)
 		p.closeClient(p.closeCode(frame.code), frame.reason)
 	default:
