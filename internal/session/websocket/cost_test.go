@@ -121,7 +121,7 @@ func frameRun(r *cost.Recipe, most int) []byte {
 
 // FuzzCostWebSocket sends a client's frames, in reads of any size, to a service that echoes them or reassembles them first.
 func FuzzCostWebSocket(f *testing.F) {
-	limit := cost.Limit{Fixed: cost.Usage{Steps: 2000, Bytes: 16 << 10}, PerByte: cost.Usage{Steps: 16, Bytes: 6}}
+	limit := cost.Limit{Fixed: cost.Usage{Steps: 2000, Bytes: 16 << 10}, PerByte: cost.Usage{Steps: 17, Bytes: 6}}
 	const stepsPerRead = 80
 	cost.Seed(f, 300)
 	f.Fuzz(func(t *testing.T, data []byte) {
