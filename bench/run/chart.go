@@ -19,7 +19,7 @@ const (
 	longestBar = 3 // doublings; the figure beside a longer bar is exact
 )
 
-var barColors = [...]string{won: "#1a7f64", tied: "#8c959f", lost: "#cf5c1f"}
+var barColors = [...]string{won: "#1a7f64", tied: "#8c959f", unresolved: "#d0d7de", lost: "#cf5c1f"}
 
 // chart draws the rows that compare kzfast with other products, as SVG.
 func chart(rows []ratioRow) []byte {

@@ -92,9 +92,10 @@ func TestWeakFailoverIsNotPublished(t *testing.T) {
 
 func TestTieDependsOnTheNoise(t *testing.T) {
 	for want, cases := range map[outcome][][]float64{
-		won:  {{0.94}, {0.78, 0.79, 0.8, 0.81, 1.3}},
-		tied: {{0.95}, {1.05}, {0.6, 0.7, 0.8, 1, 1.1}, {0.9, 1, 1.2, 1.3, 1.4}},
-		lost: {{1.06}, {0.7, 1.19, 1.2, 1.21, 1.22}},
+		won:        {{0.94}, {0.78, 0.79, 0.8, 0.81, 1.3}},
+		tied:       {{0.95}, {1.05}, {0.6, 0.9, 1, 1.1, 1.4}},
+		unresolved: {{0.6, 0.7, 0.8, 1, 1.1}, {0.9, 1, 1.2, 1.3, 1.4}, {0.5, 0.63, 1.5, 1.8, 2}, {0.5, 0.7, 1, 1.4, 2}},
+		lost:       {{1.06}, {0.7, 1.19, 1.2, 1.21, 1.22}},
 	} {
 		for _, rounds := range cases {
 			if got := ratioOf(seriesOf(rounds)).outcome(); got != want {

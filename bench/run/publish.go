@@ -91,6 +91,6 @@ func score(rows []ratioRow) string {
 			count[row.Ratio.outcome()]++
 		}
 	}
-	return fmt.Sprintf("Of %d rows in all, kzfast wins %d, ties %d (within noise) and loses %d.",
-		count[won]+count[tied]+count[lost], count[won], count[tied], count[lost])
+	return fmt.Sprintf("Of %d rows in all, kzfast wins %d, ties %d and loses %d. Noise leaves %d unresolved.",
+		count[won]+count[tied]+count[lost]+count[unresolved], count[won], count[tied], count[lost], count[unresolved])
 }

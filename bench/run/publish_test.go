@@ -48,7 +48,7 @@ func TestOneRunWritesThreePages(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantAll(t, pages[ratiosPage], "| **Proxy requests** | | | | page over HTTP/2 | **1.30×** | HAProxy |", "| POST of 2 kB | failed |", "| event over HTTP/2 | not measured |", "at most 3.0%")
-	wantAll(t, pages[readmePage], "| page over HTTP/2 | **1.30×** | HAProxy |", "as installed | 0.49× | HAProxy |", "Of 3 rows in all, kzfast wins 1, ties 1 (within noise) and loses 1.")
+	wantAll(t, pages[readmePage], "| page over HTTP/2 | **1.30×** | HAProxy |", "as installed | 0.49× | HAProxy |", "Of 3 rows in all, kzfast wins 1, ties 1 and loses 1.")
 	wantAll(t, pages[chartFile], ">page over HTTP/2<", ">1.30× HAProxy<", ">0.49× HAProxy<")
 	if err := xml.Unmarshal([]byte(pages[chartFile]), new(struct{})); err != nil {
 		t.Errorf("the chart: %v", err)
@@ -69,7 +69,7 @@ func TestPublishedRatioIsThatOfTheWorseLoad(t *testing.T) {
 		t.Fatal(err)
 	}
 	others, self, _ := strings.Cut(pages[ratiosPage], "kzfast compared with itself")
-	wantAll(t, others, "| page over HTTP/2 | 1.00×, tie | nginx |", "| POST of 2 kB | not measured |", "wins 1, ties 2 (within noise) and loses 0")
+	wantAll(t, others, "| page over HTTP/2 | 1.00×, tie | nginx |", "| POST of 2 kB | not measured |", "wins 1, ties 2 and loses 0")
 	wantAll(t, self, "| compressed script of 900 kB | 1.20× | kzfast, precompressed |")
 }
 

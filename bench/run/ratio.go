@@ -16,24 +16,28 @@ type outcome int
 const (
 	won outcome = iota
 	tied
+	unresolved
 	lost
 )
 
-// outcome calls a tie what the noise cannot tell apart. Rounds vary, and even two identical servers differ by equalWithin,
-// so a win or a loss needs both quartiles beyond that.
+// tiedWithin is how far from 1 both quartiles of a tie may be. Ratios vary by about as much between runs.
+const tiedWithin = 0.1
+
+// outcome judges a ratio by its quartiles. Even two identical servers differ by equalWithin, so a win or a loss needs both
+// quartiles beyond that. A tie needs evidence too: rounds that show neither a difference nor equality are unresolved.
 func (r ratio) outcome() outcome {
 	switch {
 	case r.High < 1-equalWithin:
 		return won
 	case r.Low > 1+equalWithin:
 		return lost
+	case r.Low >= 1-tiedWithin && r.High <= 1+tiedWithin:
+		return tied
 	}
-	return tied
+	return unresolved
 }
 
 func (r ratio) String() string {
-	if r.outcome() == tied {
-		return formatRatio(r.Median) + "×, tie"
-	}
-	return formatRatio(r.Median) + "×"
+	notes := [lost + 1]string{tied: ", tie", unresolved: ", unresolved"}
+	return formatRatio(r.Median) + "×" + notes[r.outcome()]
 }

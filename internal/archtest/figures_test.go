@@ -10,7 +10,7 @@ import (
 
 var (
 	figure     = regexp.MustCompile(`\d+(?:[.,]\d+)*`)
-	tableRatio = regexp.MustCompile(`(?m)^\|[^|]+\| \**([0-9.]+)×(, tie|\*\*)?`)
+	tableRatio = regexp.MustCompile(`(?m)^\|[^|]+\| \**([0-9.]+)×(, tie|, unresolved|\*\*)?`)
 )
 
 func between(text, begin, end string) string {
@@ -49,18 +49,21 @@ func differingFigures(readme, benchmarks string) (faults []string) {
 }
 
 func scoreOf(table string) string {
-	var wins, ties, losses int
+	var wins, ties, losses, unresolved int
 	for _, m := range tableRatio.FindAllStringSubmatch(table, -1) {
 		switch m[2] {
 		case "":
 			wins++
 		case "**":
 			losses++
-		default:
+		case ", tie":
 			ties++
+		default:
+			unresolved++
 		}
 	}
-	return fmt.Sprintf("Of %d rows in all, kzfast wins %d, ties %d (within noise) and loses %d.", wins+ties+losses, wins, ties, losses)
+	return fmt.Sprintf("Of %d rows in all, kzfast wins %d, ties %d and loses %d. Noise leaves %d unresolved.",
+		wins+ties+losses+unresolved, wins, ties, losses, unresolved)
 }
 
 func TestReadmeRepeatsTheFiguresOfTheBenchmarks(t *testing.T) {
