@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
@@ -51,6 +52,10 @@ func TestCheckAgreesWithTheStart(t *testing.T) {
 		protected = "<realm-name>r</realm-name><authorization-constraint><require-valid-user/></authorization-constraint>"
 	)
 	echo := echoXML("a", "ws://127.0.0.1:PORT/")
+	socket := filepath.Join(t.TempDir(), "log")
+	if err := syscall.Mknod(socket, syscall.S_IFSOCK|0o600, 0); err != nil {
+		t.Fatal(err)
+	}
 	home := newShell(t)
 	home.expect(0, "", "certs", "--make", "localhost", "127.0.0.1")
 	for name, tt := range map[string]struct {
@@ -87,6 +92,7 @@ func TestCheckAgreesWithTheStart(t *testing.T) {
 		"interface of probes":   {echo + gatewayXML("kz:probe.listen", "@nope0:OTHER"), failsHere, "does not exist"},
 		"missing bridge":        {echo + gatewayXML("kz:bridge.directory", "DIR/none"), failsHere, "the gateway would not start"},
 		"log in no directory":   {echo + gatewayXML("kz:access.log", "DIR/none/access.log"), failsHere, "does not exist"},
+		"socket as log":         {echo + gatewayXML("kz:access.log", socket), failsHere, "to reach syslog"},
 		"directory as log":      {echo + gatewayXML("kz:access.log", "DIR"), failsHere, "is a directory"},
 	} {
 		t.Run(name, func(t *testing.T) {

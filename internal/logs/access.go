@@ -2,111 +2,87 @@ package logs
 
 import (
 	"bytes"
-	"fmt"
-	"io"
+	"errors"
 	"os"
 	"slices"
 	"time"
 
-	"gopkg.in/natefinch/lumberjack.v2"
-)
-
-// How large a file of the access log grows, and how many old ones are kept.
-const (
-	accessMegabytes = 100
-	accessFiles     = 10
-)
-
-// How an access log is opened.
-const (
-	accessFlags = os.O_WRONLY | os.O_APPEND | os.O_CREATE
-	accessMode  = 0o640
+	"github.com/kzfast/kzfast/internal/util/missing"
 )
 
 // stdout is the target of an access log that shares the output of the log.
 const stdout = "stdout"
 
-// An accessFile is one that the log rotates, or that others do: see [Log.Reopen]. A device or a pipe stays open.
+// An accessFile is an access log with a path and a queue of its own.
 type accessFile struct {
-	path  string
 	json  bool
 	queue *queue
-	file  io.WriteCloser
-}
-
-// output returns what a writes to now, or nil if that is not open yet.
-func (a *accessFile) output() io.WriteCloser {
-	if late, ok := a.file.(*lateFile); ok {
-		return late.current()
-	}
-	return a.file
-}
-
-func (a *accessFile) isRotated() bool {
-	_, ok := a.output().(rotatingFile)
-	return ok
-}
-
-// A rotatingFile is renamed and replaced when it reaches its size.
-type rotatingFile struct{ *lumberjack.Logger }
-
-// Write tries twice. A rotation fails at its last step where chown is forbidden, as under the systemd unit,
-// but it has created the new file by then.
-func (f rotatingFile) Write(p []byte) (int, error) {
-	n, err := f.Logger.Write(p)
-	if err != nil && n == 0 {
-		return f.Logger.Write(p)
-	}
-	return n, err
+	out   *accessOutput
 }
 
 // Access opens an access log, which has a line for each HTTP request and for each
 // conversation that ended, as text or JSON: at a path, or on "stdout" with the log itself.
+// It does not wait for the reader of a named pipe.
 func (l *Log) Access(target string, json bool) (*AccessLog, error) {
 	if target == stdout {
 		return NewAccessLog(batched{l.queue}, json), nil
 	}
-	a := l.findAccess(target, json) // that of the generation before
-	if a != nil && !a.isRotated() { // a pipe may have no reader for the moment
-		return NewAccessLog(batched{a.queue}, json), CheckAccess(target)
+	if a := l.findAccess(target, json); a != nil { // that of the generation before, whose file may have been moved away
+		return NewAccessLog(batched{a.queue}, json), a.out.start()
 	}
-	f, err := os.OpenFile(target, accessFlags, accessMode)
-	if err != nil {
-		return nil, fmt.Errorf("access log: %w", err)
+	out := newAccessOutput(target, nil, l.logger, l.missing)
+	if err := out.start(); err != nil {
+		out.close()
+		return nil, err
 	}
-	if a != nil { // it may have been moved away
-		f.Close()
-		return NewAccessLog(batched{a.queue}, json), l.Reopen()
-	}
-	return l.addAccess(target, json, outputOf(f)), nil
+	return l.addAccess(out, json), nil
 }
 
-// outputOf returns what writes to f, which has just been opened, and takes f over.
-func outputOf(f *os.File) io.WriteCloser {
-	if info, err := f.Stat(); err == nil && !info.Mode().IsRegular() {
-		return f
+// ResumeAccess is [Log.Access] for a process whose clients are waiting: it neither fails nor blocks. The file is opened
+// in the background, and lines wait in the queue until then. If the previous process has left a pipe or a device for
+// this target, they go there instead. pipe may be nil, and belongs to the log.
+func (l *Log) ResumeAccess(target string, json bool, pipe *os.File) *AccessLog {
+	if target == stdout {
+		return NewAccessLog(batched{l.queue}, json)
 	}
-	f.Close()
-	return rotatingFile{&lumberjack.Logger{Filename: f.Name(), MaxSize: accessMegabytes, MaxBackups: accessFiles}}
+	out := newAccessOutput(target, pipe, l.logger, l.missing)
+	out.reopenInBackground()
+	return l.addAccess(out, json)
 }
 
-func (l *Log) addAccess(path string, json bool, file io.WriteCloser) *AccessLog {
-	a := &accessFile{path: path, json: json, file: file, queue: newQueue(file, accessNotice(json))}
+func (l *Log) addAccess(out *accessOutput, json bool) *AccessLog {
+	a := &accessFile{json: json, out: out, queue: newQueue(out, accessNotice(json))}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.files = append(l.files, a)
 	return NewAccessLog(batched{a.queue}, json)
 }
 
-func (l *Log) findAccess(path string, json bool) *accessFile {
+func (l *Log) accessFiles() []*accessFile {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, a := range l.files {
-		if a.path == path && a.json == json {
+	return slices.Clone(l.files)
+}
+
+func (l *Log) findAccess(path string, json bool) *accessFile {
+	for _, a := range l.accessFiles() {
+		if a.out.path == path && a.json == json {
 			return a
 		}
 	}
 	return nil
+}
+
+// AccessPipes returns the access logs that are pipes or devices, by path. Their readers may exit when they are closed, so
+// the next process has to inherit them.
+func (l *Log) AccessPipes() map[string]*os.File {
+	pipes := make(map[string]*os.File)
+	for _, a := range l.accessFiles() {
+		if file, isStream := a.out.current(); file != nil && isStream {
+			pipes[a.out.path] = file
+		}
+	}
+	return pipes
 }
 
 // CloseAccessExcept closes the access logs that a reload has left unused: all but that of these arguments of [Log.Access].
@@ -119,24 +95,24 @@ func (l *Log) CloseAccessExcept(target string, json bool) {
 	for _, a := range all {
 		if a != used {
 			a.queue.Close(FlushTime)
+			a.out.close()
+			a.queue.Close(flushTime) // it now counts the lines that a failing output has held up
 			l.queue.gone.Add(a.queue.gone.Load())
-			a.file.Close()
 		}
 	}
 }
 
-// Reopen has the next lines go to new files, when somebody has moved the old ones away.
-func (l *Log) Reopen() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, a := range l.files {
-		if rotated, ok := a.output().(rotatingFile); ok {
-			if err := rotated.Close(); err != nil {
-				return err
-			}
+// Reopen has the next lines go to new files, when somebody has moved the old ones away. A log whose new file cannot be
+// opened keeps the old one, and retries. Reopen waits for each file for [missing.Patience] at most.
+func (l *Log) Reopen() (err error) {
+	for _, a := range l.accessFiles() {
+		select {
+		case failure := <-a.out.reopenInBackground():
+			err = errors.Join(err, failure)
+		case <-time.After(missing.Patience):
 		}
 	}
-	return nil
+	return err
 }
 
 // accessNotice makes the line that tells of lost ones.

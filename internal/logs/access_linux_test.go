@@ -18,7 +18,7 @@ func forbidChown(t *testing.T) {
 	runtime.LockOSThread()
 	filter := []unix.SockFilter{
 		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}, // the number of the system call
-		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FCHOWNAT, Jf: 1},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FCHOWN, Jf: 1},
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EPERM)},
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
 	}
@@ -39,9 +39,9 @@ func TestRotationWithoutChownLosesNoLine(t *testing.T) {
 	if _, err := l.Access(path, false); err != nil {
 		t.Fatal(err)
 	}
-	file := l.files[0].file
-	defer func() { _ = file.Close() }()
-	if err := os.Truncate(path, accessMegabytes<<20); err != nil {
+	file := l.files[0].out
+	defer file.close()
+	if err := os.Truncate(path, maxAccessBytes); err != nil {
 		t.Fatal(err)
 	}
 	forbidChown(t)

@@ -19,6 +19,9 @@ func CheckAccess(target string) error {
 	if strings.HasPrefix(target, "/proc/") { // a gateway may open its own /proc/1/fd/1 where its rehearsal may not
 		return nil
 	}
+	if standardStream(target) != nil {
+		return nil
+	}
 	if err := checkWritable(target); err != nil {
 		return fmt.Errorf("access log: %w; let the gateway write to that path, or change <kz:access.log>", err)
 	}
@@ -35,9 +38,9 @@ func checkWritable(path string) error {
 	case info.Mode()&(fs.ModeNamedPipe|fs.ModeDevice) != 0:
 		return mayWrite(path, false)
 	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|syscall.O_NONBLOCK, 0)
+	f, err := os.OpenFile(path, accessFlags, 0)
 	if err != nil {
-		return err
+		return explainOpen(path, err)
 	}
 	return f.Close()
 }
@@ -49,31 +52,42 @@ func checkCreatable(path string) error {
 	return nil // the file is created wherever the link leads
 }
 
-// CheckReader fails if target is a named pipe that the next process may wait for when it opens it: one that has no
-// reader, or one that l cannot test because it does not hold it open.
+// CheckReader fails if the next process may wait or fail when it opens target as releases up to 1.6.0 do: if that is a
+// named pipe without a reader, one that l cannot test because it does not hold it open, or a standard stream that cannot
+// be opened by its path.
 func (l *Log) CheckReader(target string) error {
-	if !IsNamedPipe(target) {
+	if !IsNamedPipe(target) && (target == stdout || standardStream(target) == nil) {
 		return nil
 	}
-	if l.AccessPipes()[target] == nil {
+	if IsNamedPipe(target) && l.AccessPipes()[target] == nil {
 		return fmt.Errorf("access log: the pipe %s is not open; start its reader, and reload with this release first", target)
 	}
-	f, err := os.OpenFile(target, os.O_WRONLY|syscall.O_NONBLOCK, 0)
+	f, err := os.OpenFile(target, accessFlags, 0)
 	if err != nil {
-		return fmt.Errorf("access log: %w; start the reader", explainPipe(err))
+		return fmt.Errorf("access log: %w; start the reader, or change <kz:access.log>", explainOpen(target, err))
 	}
 	return f.Close()
 }
 
 // IsNamedPipe reports whether the target of an access log is one.
-func IsNamedPipe(target string) bool {
-	info, err := os.Stat(target)
-	return target != stdout && err == nil && info.Mode()&fs.ModeNamedPipe != 0
+func IsNamedPipe(target string) bool { return hasType(target, fs.ModeNamedPipe) }
+
+// IsSocket reports whether the target of an access log is a socket, such as syslog's, which cannot be opened.
+func IsSocket(target string) bool {
+	return hasType(target, fs.ModeSocket) && standardStream(target) == nil
 }
 
-// explainPipe adds what the kernel means by "no such device or address".
-func explainPipe(err error) error {
-	if errors.Is(err, syscall.ENXIO) {
+func hasType(target string, kind fs.FileMode) bool {
+	info, err := os.Stat(target)
+	return target != stdout && err == nil && info.Mode()&kind != 0
+}
+
+// explainOpen adds what the kernel means by "no such device or address".
+func explainOpen(path string, err error) error {
+	switch {
+	case IsSocket(path):
+		return fmt.Errorf("%w, as for a socket; to reach syslog, log to stdout or to a named pipe", err)
+	case errors.Is(err, syscall.ENXIO) && IsNamedPipe(path):
 		return fmt.Errorf("%w, as for a pipe without a reader", err)
 	}
 	return err

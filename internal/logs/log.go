@@ -4,7 +4,7 @@
 //	                                           └▶ tail  ─▶ operators
 //	AccessLog ─▶ Record ─▶ queue, in batches ─▶ standard output, or a file
 //
-// Event loops log too: all locks here are held for a copy only.
+// Event loops log too: all locks that they take here are held for a copy only.
 package logs
 
 import (
@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
@@ -29,6 +30,7 @@ type Log struct {
 	levels
 	logger     *slog.Logger
 	queue      *queue
+	missing    *missing.Resources
 	tail       tail
 	counts     [4]atomic.Uint64 // lines by level: debug, info, warn, error
 	timestamps atomic.Bool
@@ -54,6 +56,7 @@ func New(out io.Writer, format string, level slog.Level) (*Log, error) {
 	l.queue = newQueue(out, notice(handler))
 	l.set(map[string]slog.Level{"": level})
 	l.logger = slog.New(parts{log: l, next: handler(secrets.Writer(io.MultiWriter(&l.tail, l.queue)))})
+	l.missing = missing.New(l.logger)
 	return l, nil
 }
 
@@ -72,12 +75,16 @@ func droppedText(lines int) string { return fmt.Sprintf("%d log lines dropped", 
 // Logger is where to log.
 func (l *Log) Logger() *slog.Logger { return l.logger }
 
+// Missing returns the resources of the process, among which a failing access log is listed.
+func (l *Log) Missing() *missing.Resources { return l.missing }
+
 // Close writes what is logged so far, for [FlushTime] at most. Nothing is logged afterwards.
 func (l *Log) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, a := range l.files {
 		a.queue.Close(FlushTime)
+		a.out.cancel()
 	}
 	l.queue.Close(FlushTime)
 }

@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -171,30 +170,6 @@ func TestTailIsBounded(t *testing.T) {
 	stop()
 	if len(last) < tailBytes || len(last) > 2*tailBytes || cap(l.tail.text) > 4*tailBytes {
 		t.Errorf("%d bytes remembered in %d", len(last), cap(l.tail.text))
-	}
-}
-
-// A pipe or a device is written to, and never renamed as a full file is.
-func TestAccessLogOfPipe(t *testing.T) {
-	pipe := filepath.Join(t.TempDir(), "pipe")
-	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	heard := make(chan string, 1)
-	go func() { heard <- read(pipe) }()
-	l, _ := New(io.Discard, "text", slog.LevelInfo)
-	access, err := l.Access(pipe, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, rotated := l.files[0].file.(rotatingFile); rotated {
-		t.Error("it will be renamed")
-	}
-	access.Begin(time.Now(), "request").End()
-	l.Close()
-	l.files[0].file.Close()
-	if got := <-heard; !strings.Contains(got, "msg=request") {
-		t.Errorf("got %q", got)
 	}
 }
 

@@ -67,7 +67,7 @@ var (
 func newReloader(all *logs.Log, o Options, s *signals) *reloader {
 	log := all.Logger()
 	return &reloader{
-		log: log, logs: all, options: o, panics: panics.Catcher{Logger: log}, signals: s, supported: takeover.Supported, missing: missing.New(log),
+		log: log, logs: all, options: o, panics: panics.Catcher{Logger: log}, signals: s, supported: takeover.Supported, missing: all.Missing(),
 		asked: make(chan request, 1), ready: make(chan chan error),
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
@@ -83,6 +84,8 @@ func predictOpening(file string, cfg *conf.Config) conf.Diagnostics {
 	fault := ""
 	if info, err := os.Stat(log); err == nil && info.IsDir() {
 		fault = "is a directory; name a file in it"
+	} else if logs.IsSocket(log) {
+		fault = "is a socket; to reach syslog, log to stdout under systemd, or to a named pipe that 'logger' reads"
 	} else if _, err := os.Stat(filepath.Dir(log)); errors.Is(err, fs.ErrNotExist) || isNoDirectory(filepath.Dir(log)) {
 		fault = "is in a directory that does not exist; create that"
 	}

@@ -65,19 +65,33 @@ func New(log *slog.Logger) *Resources { return &Resources{log: log} }
 
 // Open tries to open r in the background, until that succeeds or ctx ends. attempted is closed after the first attempt.
 func (s *Resources) Open(ctx context.Context, r Resource) (attempted <-chan struct{}) {
+	first := make(chan struct{})
+	go s.retry(ctx, s.add(ctx, r), first)
+	return first
+}
+
+// Do is [Resources.Open] on the caller's goroutine, for a caller that has nothing to do without r. It makes no attempt
+// once ctx has ended, and fails only then.
+func (s *Resources) Do(ctx context.Context, r Resource) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	s.retry(ctx, s.add(ctx, r), make(chan struct{}))
+	return ctx.Err()
+}
+
+func (s *Resources) add(ctx context.Context, r Resource) *pending {
 	p := &pending{Failure: Failure{Resource: r}, began: time.Now(), ended: ctx.Done()}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pending = append(s.pending, p)
-	first := make(chan struct{})
-	go s.retry(ctx, p, first)
-	return first
+	return p
 }
 
 // retry is the goroutine of one resource. Nobody waits for its end, since an attempt may never return.
 func (s *Resources) retry(ctx context.Context, p *pending, attempted chan<- struct{}) {
 	err := s.attempt(p)
-	if err != nil {
+	if err != nil && ctx.Err() == nil {
 		s.log.Warn("resource missing", "resource", p.Name, "err", err, "remedy", p.Remedy)
 	}
 	close(attempted)

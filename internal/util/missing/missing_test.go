@@ -94,3 +94,23 @@ func TestUnwantedResourceIsForgotten(t *testing.T) {
 		}
 	})
 }
+
+func TestDoWaitsUntilTheResourceWorksOrIsNotWanted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, repairedAt := newResources(), time.Now().Add(time.Minute)
+		r := Resource{Open: func() error {
+			if time.Now().Before(repairedAt) {
+				return fs.ErrPermission
+			}
+			return nil
+		}}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := s.Do(ctx, r); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("with a deadline: %v", err)
+		}
+		if err := s.Do(t.Context(), r); err != nil || time.Now().Before(repairedAt) || s.List() != nil {
+			t.Errorf("got %v at %v, and missing are %v", err, time.Now(), s.List())
+		}
+	})
+}

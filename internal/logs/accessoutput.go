@@ -1,0 +1,144 @@
+package logs
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"sync"
+
+	"github.com/kzfast/kzfast/internal/util/missing"
+)
+
+// An accessOutput appends to whatever the path of an access log led to when it was last opened. A write that fails or
+// stalls is a missing resource: it raises an alarm and is retried, while later lines wait in the queue.
+type accessOutput struct {
+	path      string
+	log       *slog.Logger
+	resources *missing.Resources
+	ctx       context.Context
+	cancel    context.CancelFunc // ends all retries
+
+	// Owned by the caller of Write.
+	cutAt         fs.FileInfo // the file as a failed write has left it
+	saidUnrotated bool
+
+	opening      sync.Mutex // held while the path is opened, which may block; taken before mu
+	awaitsReader bool       // the path has led to a pipe without a reader, and has not been opened since
+
+	mu       sync.Mutex
+	file     *os.File           // nil until the path has been opened
+	isStream bool               // file is a pipe or a device
+	endRetry context.CancelFunc // nil unless the path is being opened in the background
+}
+
+// newAccessOutput opens nothing. It takes over pipe, which may be nil.
+func newAccessOutput(path string, pipe *os.File, log *slog.Logger, resources *missing.Resources) *accessOutput {
+	o := &accessOutput{path: path, log: log, resources: resources, file: pipe, isStream: pipe != nil}
+	o.ctx, o.cancel = context.WithCancel(context.Background())
+	return o
+}
+
+func (o *accessOutput) resource(attempt func() error) missing.Resource {
+	return missing.Resource{
+		Name:   "the access log",
+		Remedy: "let the gateway write to " + o.path + ", free space on its disk, or start the reader if it is a pipe",
+		Open:   attempt,
+	}
+}
+
+func (o *accessOutput) current() (file *os.File, isStream bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.file, o.isStream
+}
+
+// Write blocks until p, which holds whole lines, is written. It fails only after cancel.
+func (o *accessOutput) Write(p []byte) (n int, err error) {
+	next := o.resource(func() (err error) {
+		n, err = o.writeOrReopen(p, n)
+		return err
+	})
+	for n < len(p) && err == nil {
+		err = o.resources.Do(o.ctx, next)
+	}
+	return n, err
+}
+
+// writeOrReopen is writeNext that turns to the path if the open file is of no use.
+func (o *accessOutput) writeOrReopen(p []byte, n int) (_ int, err error) {
+	if o.prepare(len(p) - n) {
+		if n, err = o.writeNext(p, n); err == nil {
+			return n, nil
+		}
+	}
+	if err := o.reopen(); err != nil {
+		return n, err
+	}
+	return o.writeNext(p, n)
+}
+
+// prepare rotates a file that has no room for size more bytes. It reports false if there is no file, or it was deleted.
+// A file that was only moved stays in use: logrotate is about to create its successor, and fails if that exists.
+func (o *accessOutput) prepare(size int) bool {
+	file, isStream := o.current()
+	if file == nil || isStream {
+		return file != nil
+	}
+	info, err := file.Stat() // others append and truncate too
+	if err != nil || isDeleted(info) {
+		return false
+	}
+	if info.Size()+int64(size) > maxAccessBytes {
+		o.rotate(file, info)
+	}
+	return true
+}
+
+// writeNext makes one write from p[n:], and returns the new offset. A line that a failure has cut is completed if the
+// file still ends with its first part, and otherwise repeated.
+func (o *accessOutput) writeNext(p []byte, n int) (int, error) {
+	file, isStream := o.current()
+	if o.cutAt != nil && !isUnchanged(file, o.cutAt) {
+		n = bytes.LastIndexByte(p[:n], '\n') + 1
+	}
+	next := p[n:]
+	if isStream {
+		next = atomicPrefix(next)
+	}
+	written, err := file.Write(next)
+	if o.cutAt = nil; err != nil {
+		o.cutAt, _ = file.Stat()
+		err = fmt.Errorf("access log: %w", err)
+	}
+	return n + written, err
+}
+
+// close ends all retries, and closes the file.
+func (o *accessOutput) close() {
+	o.cancel()
+	file, _ := o.current()
+	closeOwn(file)
+}
+
+// pipeBuf is the most that Linux writes to a pipe in one piece, in bytes.
+const pipeBuf = 4096
+
+// atomicPrefix returns the first lines of p, as many as neither another writer nor the end of the process can tear in a pipe.
+func atomicPrefix(p []byte) []byte {
+	end := bytes.LastIndexByte(p[:min(len(p), pipeBuf)], '\n')
+	if end < 0 {
+		end = bytes.IndexByte(p, '\n')
+	}
+	if end < 0 {
+		return p
+	}
+	return p[:end+1]
+}
+
+func isUnchanged(f *os.File, before fs.FileInfo) bool {
+	now, err := f.Stat()
+	return err == nil && os.SameFile(now, before) && now.Size() == before.Size()
+}

@@ -1,0 +1,103 @@
+package logs
+
+import (
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// How large a file of the access log grows, and how many backups are kept.
+const (
+	maxAccessBytes = 100 << 20
+	maxBackups     = 10
+)
+
+// backupTime is the time in the name of a backup, such as access-2026-01-31T23-59-59.000.log. It is UTC.
+const backupTime = "2006-01-02T15-04-05.000"
+
+// rotate replaces a full file, which info describes, if it is a regular file under its own name that may be renamed.
+// Any other file keeps growing.
+func (o *accessOutput) rotate(file *os.File, info fs.FileInfo) {
+	if o.isRetrying() {
+		return
+	}
+	unlock, ok := tryLock(file) // against the other members that share it
+	if !ok {
+		return
+	}
+	defer unlock()
+	named, err := os.Lstat(o.path)
+	if err == nil && !named.Mode().IsRegular() {
+		return
+	}
+	if err == nil && os.SameFile(named, info) { // otherwise somebody else has rotated it
+		if err := backUp(o.path); err != nil {
+			o.sayUnrotated(err)
+			return
+		}
+		createLike(o.path, info)
+	}
+	if o.reopen() != nil {
+		o.reopenInBackground()
+	}
+}
+
+func (o *accessOutput) sayUnrotated(err error) {
+	if !o.saidUnrotated {
+		o.saidUnrotated = true
+		o.log.Warn("access log not rotated", "err", err, "remedy", "it keeps growing, so rotate it with logrotate")
+	}
+}
+
+// createLike creates a file with the mode and the owner of its predecessor, as far as this process may.
+func createLike(path string, old fs.FileInfo) {
+	file, err := os.OpenFile(path, accessFlags|os.O_CREATE|os.O_EXCL, old.Mode().Perm())
+	if err != nil {
+		return // the next open tells
+	}
+	_ = file.Chmod(old.Mode().Perm()) // whatever the umask is
+	copyOwner(file, old)
+	_ = file.Close()
+}
+
+// backUp renames the file at path to a backup.
+func backUp(path string) error {
+	prefix, ext := backupAffixes(path)
+	if err := os.Rename(path, filepath.Join(filepath.Dir(path), prefix+time.Now().UTC().Format(backupTime)+ext)); err != nil {
+		return err
+	}
+	go pruneBackups(path)
+	return nil
+}
+
+// pruneBackups deletes all but the latest backups of path, including those that somebody has compressed. It has a
+// goroutine of its own, since lines would overflow the queue while a large file is deleted.
+func pruneBackups(path string) {
+	prefix, ext := backupAffixes(path)
+	entries, _ := os.ReadDir(filepath.Dir(path))
+	byTime := make(map[string][]string)
+	for _, e := range entries {
+		for _, suffix := range []string{ext, ext + ".gz"} {
+			rest, hasPrefix := strings.CutPrefix(e.Name(), prefix)
+			stamp, hasSuffix := strings.CutSuffix(rest, suffix)
+			if _, err := time.Parse(backupTime, stamp); err == nil && hasPrefix && hasSuffix && !e.IsDir() {
+				byTime[stamp] = append(byTime[stamp], e.Name())
+			}
+		}
+	}
+	stamps := slices.Sorted(maps.Keys(byTime))
+	for _, stamp := range stamps[:max(len(stamps)-maxBackups, 0)] {
+		for _, name := range byTime[stamp] {
+			_ = os.Remove(filepath.Join(filepath.Dir(path), name)) // the next rotation tries again
+		}
+	}
+}
+
+func backupAffixes(path string) (prefix, ext string) {
+	ext = filepath.Ext(path)
+	return strings.TrimSuffix(filepath.Base(path), ext) + "-", ext
+}
