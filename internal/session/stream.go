@@ -19,6 +19,8 @@ type Stream struct {
 	cause   error
 	message *Assembler     // of one that is to be a datagram; nil for tcp
 	closing *streamClosing // nil until CloseWrite
+
+	resumedAt uint32 // the tick at which the latest pause ended; 0 for none
 }
 
 // MaxDatagram is what fits into a datagram over IPv4, in bytes. More is cut.
@@ -73,13 +75,15 @@ func (s *Stream) Detach(wsproto.Code) bool                     { return false }
 func (s *Stream) Follows() bool                                { return false }
 func (s *Stream) Link() Channel                                { return nil }
 
-// HasBacklog also counts an upload that waits for a slow backend, since a client may give it up on a FIN.
+// HasBacklog counts a congested transfer in either direction, since a FIN would cut it short.
 func (s *Stream) HasBacklog() bool {
-	if pair := s.recv.Pair(); pair != nil && pair.Destination(s) != nil && IsBehind(pair.Destination(s).t) {
+	if pair := s.recv.Pair(); pair != nil && pair.Destination(s) != nil && pair.Destination(s).isCongested() {
 		return true
 	}
-	return IsBehind(s.t) || s.Over() || s.isPaused()
+	return s.isCongested()
 }
+
+func (s *Stream) isCongested() bool { return IsBehind(s.t) || s.Over() || s.isHeldBack() }
 
 func (s *Stream) Kind() Kind {
 	if s.IsDatagrams() {
@@ -193,6 +197,9 @@ func (s *Stream) Pause() {
 
 // Resume implements [Channel].
 func (s *Stream) Resume() {
+	if s.isPaused() {
+		s.resumedAt = max(s.Worker().Ticks(), 1)
+	}
 	s.Resumes()
 	s.t.Resume()
 }

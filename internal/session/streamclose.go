@@ -211,5 +211,5 @@ func (s *Stream) isUploading(peer *ClosingPeer) bool {
 	clock := &s.closing.clock
 	isEarly := DurationOf(s.Worker().Ticks()-clock.began) < earlyAnswerTime
 	read := s.In.Bytes - clock.last.Bytes
-	return peer.isPaused() || read >= MinBacklogRead || read > 0 && isEarly
+	return peer.isPaused() || s.isHeldBack() || read >= MinBacklogRead || read > 0 && isEarly
 }

@@ -37,6 +37,8 @@ type Throttle struct {
 	paused  bool   // by the handler
 	eof     bool   // follows held
 	closed  bool   // by the handler, which gets no more bytes
+
+	resumedAt uint32 // the tick at which waiting last ended; 0 for none
 }
 
 // A MessageReader is a handler that decodes a WebSocket, and so knows where messages begin.
@@ -212,7 +214,7 @@ func (t *Throttle) Wake() {
 		t.stop = t.wakeIn(wait)
 		return
 	}
-	t.held, t.waiting = nil, false
+	t.held, t.waiting, t.resumedAt = nil, false, max(t.w.Ticks(), 1)
 	if !t.paused {
 		t.Transport.Resume()
 	}
