@@ -247,6 +247,9 @@ func (t *teardown) answerBackend(near session.Channel, answer closeFrame) {
 	case !answer.confirms(t.down.frame.code, near):
 		t.down.state = failed
 		far.Close(answer.code, answer.reason)
+	case near.IsIncomplete() && session.IsDrained(near) && t.down.frame.code != wsproto.CodeGoingAway:
+		t.down.state = failed
+		far.Close(wsproto.CodeGoingAway, "")
 	case near.IsIncomplete():
 		t.down.state = failed
 		far.Close(wsproto.CodeAbnormal, "")

@@ -174,3 +174,43 @@ func TestPingsThatWaitedBehindAPauseAreNoFlood(t *testing.T) {
 		t.Error("the client is closed")
 	}
 }
+
+func TestDrainLetsASenderRestartAfterAPause(t *testing.T) {
+	for _, direction := range []string{"upload", "download"} {
+		t.Run(direction, func(t *testing.T) {
+			r := newRig(t, Options{})
+			near, far := r.acceptTCP(""), r.last(1)
+			far.Connect()
+			sender, receiver := near, far
+			if direction == "download" {
+				sender, receiver = far, near
+			}
+			isClosedAfter := func(d time.Duration) bool {
+				r.l.Time = r.l.Time.Add(d)
+				r.w.CloseSome(1, wsproto.CodeGoingAway)
+				r.l.Settle()
+				return near.SaidAll || near.Closed
+			}
+			receiver.Full = true
+			sender.Says(strings.Repeat("x", 64<<10))
+			receiver.Drain()
+			if isClosedAfter(200 * time.Millisecond) {
+				t.Fatal("the client is closed before the sender could go on")
+			}
+			if !isClosedAfter(400 * time.Millisecond) {
+				t.Error("the drain waits for a sender that has finished")
+			}
+		})
+	}
+}
+
+func TestBackendWhoseCloseCrossesADrainIsToldOfTheDrain(t *testing.T) {
+	r, _, near, far := connectedSender(t)
+	r.w.CloseSome(1, wsproto.CodeGoingAway)
+	r.l.Settle()
+	near.want("close:" + goingAwayClose)
+	far.send(wsproto.OpText, "too late")
+	far.send(wsproto.OpClose, ownClose)
+	near.send(wsproto.OpClose, normalClose) // as an answer without a code is passed on
+	far.want("close:" + goingAwayClose)
+}
