@@ -125,7 +125,7 @@ func (d *Directory) Set(id string, a *Advert) {
 	if old == nil {
 		d.recordReturn(id)
 	}
-	m.load.sample(&own, monotonic.Nanos(d.o.now()), m.self || d.isSoleEntry())
+	m.load.sample(&own, monotonic.Nanos(d.o.now()), m.self, d.entryRole())
 	if old != nil && sameOffer(old, &own) {
 		return
 	}

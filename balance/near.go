@@ -48,11 +48,11 @@ func (d *Directory) keeps(g *group, p Policy, here *Target) bool {
 func (g *group) busier(t *Target, stale int64) bool {
 	sum, n := g.total(stale)
 	load := g.loadOf(t, stale)
-	if t.Local && t.load.sharesEntry.Load() && g.sentElsewhere() >= firstRelays {
+	if t.Local && t.load.entryRole() == sharedEntry && g.sentElsewhere() >= firstRelays {
 		recent := min(load-min(load, uint64(t.load.earlier.Load())), g.unseenGrowth(n))
 		load, sum = load-recent, sum-min(sum, recent)
 	}
-	if t.Local && !t.load.isSoleEntry.Load() {
+	if t.Local && t.load.entryRole() != soleEntry {
 		sum += g.unseenRelays(sum / n)
 	}
 	return 8*n*load > 9*sum

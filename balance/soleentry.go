@@ -3,6 +3,17 @@ package balance
 // A member's own load is always newer than the samples of the others. Once it knows that clients enter at them too, it allows for
 // those that may have come since; see group.busier. That would be wrong if nearly all entered here, as behind a floating address.
 
+// An entryRole is what a member knows about where clients enter the cluster.
+type entryRole uint32
+
+const (
+	unknownEntry entryRole = iota // there is no evidence yet
+	soleEntry
+	sharedEntry
+)
+
+func (l *load) entryRole() entryRole { return entryRole(l.entry.Load()) }
+
 // entries compares the clients of this balancer with those of the others. It is guarded by Directory.mu.
 type entries struct {
 	own, foreign float64  // older clients count less
@@ -37,17 +48,19 @@ func (d *Directory) countEntries() {
 	}
 	e.own, e.foreign = decay*e.own+float64(own), decay*e.foreign+float64(foreign)
 	if e.own >= minClients || e.foreign >= minClients {
-		isSole := e.foreign < foreignShare*e.own
-		self.load.isSoleEntry.Store(isSole)
-		self.load.sharesEntry.Store(!isSole)
+		role := sharedEntry
+		if e.foreign < foreignShare*e.own {
+			role = soleEntry
+		}
+		self.load.entry.Store(uint32(role))
 	}
 }
 
 // NoteRelay records that another member has relayed a client here. That shows sooner than a load sample that clients enter at
 // other members too. It is safe for any goroutine.
 func (d *Directory) NoteRelay() {
-	if own := d.ownLoad.Load(); own != nil && !own.isSoleEntry.Load() {
-		own.sharesEntry.Store(true)
+	if own := d.ownLoad.Load(); own != nil {
+		own.entry.CompareAndSwap(uint32(unknownEntry), uint32(sharedEntry))
 	}
 }
 
@@ -62,8 +75,10 @@ func (m *member) attempts() (n uint16) {
 	return n
 }
 
-// isSoleEntry is the last result of countEntries. Held lock: mu.
-func (d *Directory) isSoleEntry() bool {
-	self := d.members[d.o.SelfID]
-	return self != nil && self.load.isSoleEntry.Load()
+// entryRole returns that of this member. Held lock: mu.
+func (d *Directory) entryRole() entryRole {
+	if self := d.members[d.o.SelfID]; self != nil {
+		return self.load.entryRole()
+	}
+	return unknownEntry
 }

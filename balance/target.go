@@ -65,6 +65,7 @@ type load struct {
 	since   atomic.Int64  // when earlier was set
 	grown   atomic.Uint32 // by how much conns rose in that second, apart from the clients of this balancer
 	counted uint64        // drawn when earlier was set; guarded by Directory.mu
+	lately  uint64        // by how much drawn had risen then; likewise
 	// openUntil is the time in monotonic nanoseconds until which the member is known to
 	// take clients; 0 means that nothing is known.
 	openUntil    atomic.Int64
@@ -72,11 +73,10 @@ type load struct {
 	before       atomic.Uint64 // of those, how many before the sample
 	arrivals     arrivals
 	redirects    redirects
-	isSoleEntry  atomic.Bool // of this member; see Directory.countEntries
-	sharesEntry  atomic.Bool // likewise; neither is set before there is evidence
-	keepsNobody  atomic.Bool // see Directory.checkEmptiness
-	isMisleading bool        // likewise; guarded by Directory.mu
-	tag          uint16      // stands for the member in ways
+	entry        atomic.Uint32 // of this member: an entryRole
+	keepsNobody  atomic.Bool   // see Directory.checkEmptiness
+	isMisleading bool          // likewise; guarded by Directory.mu
+	tag          uint16        // stands for the member in ways
 }
 
 func newLoad(member string) *load { return &load{tag: shortHash([]byte(member))} }
@@ -85,19 +85,25 @@ func newLoad(member string) *load { return &load{tag: shortHash([]byte(member))}
 const minSampleGap = 750 * time.Millisecond
 
 // sample takes the counts of a fresh advert and starts handed anew. Another member's sample has waited for a heartbeat, so it
-// lacks about half of the clients that were sent there since the one before, unless isWhole says to take it as it is.
-func (l *load) sample(a *Advert, now int64, isWhole bool) {
+// lacks about half of the clients that were sent there since the one before. At a steady rate as many have left, and a sole entry would
+// keep too many. So it allows only for half of the growth, or for a rise in its rate that the sample does not show.
+func (l *load) sample(a *Advert, now int64, isOwn bool, role entryRole) {
 	var missing uint64
 	if since := l.since.Load(); since == 0 {
 		l.earlier.Store(a.Conns)
 		l.since.Store(now)
 	} else if now-since >= int64(minSampleGap) {
-		earlier, drawn := l.conns.Load(), l.drawn.Load()
-		l.grown.Store(uint32(max(int64(a.Conns)-int64(earlier)-int64(drawn-l.counted), 0)))
-		if !isWhole {
-			missing = (drawn - l.counted) / 2
+		earlier, sent := l.conns.Load(), l.drawn.Load()-l.counted
+		growth := uint64(a.Conns - min(a.Conns, earlier))
+		l.grown.Store(uint32(growth - min(growth, sent)))
+		switch {
+		case isOwn:
+		case role == soleEntry:
+			missing = max(min(growth, sent)/2, sent-min(sent, l.lately+growth))
+		default:
+			missing = sent / 2
 		}
-		l.counted = drawn
+		l.counted, l.lately = l.counted+sent, sent
 		l.earlier.Store(earlier)
 		l.since.Store(now)
 	}
