@@ -27,7 +27,7 @@ func (s *successTable) print(t *talk) {
 	}
 }
 
-// percentage formats a share. Only a share of 1 is 100%.
+// percentage formats a share of whole thousandths, rounded down.
 func percentage(share float64) string {
 	thousandths := int(math.Round(share * 1000))
 	return fmt.Sprintf("%d%%", thousandths/10)
