@@ -18,6 +18,17 @@ func (c *Cursor) AtBoundary() bool { return c.have == 0 && c.payload == 0 }
 // SawClose reports whether a Close frame has begun.
 func (c *Cursor) SawClose() bool { return c.closed }
 
+// CloseCode returns the status code of an unmasked Close frame that has just been passed, and 0 otherwise. It is not part of a snapshot.
+func (c *Cursor) CloseCode() Code {
+	switch {
+	case !c.closed || !c.AtBoundary() || Opcode(c.header[0]&0x0F) != OpClose || c.header[1] > maxControl:
+		return 0
+	case c.header[1] < 2:
+		return CodeNoStatus
+	}
+	return Code(binary.BigEndian.Uint16(c.header[2:]))
+}
+
 // Messages returns the number of messages whose first header has been passed. It wraps, and is not part of a snapshot.
 func (c *Cursor) Messages() uint32 { return c.messages }
 
@@ -35,8 +46,18 @@ func (c *Cursor) SkipFrame(p []byte) (n int) {
 		n = c.skipHeader(p)
 	}
 	rest := min(c.payload, uint64(len(p)-n))
+	if c.closed {
+		c.keepCloseCode(p[n:][:rest])
+	}
 	c.payload -= rest
 	return n + int(rest)
+}
+
+// keepCloseCode copies what p, the next bytes of a payload, has of the status code behind the two bytes of the header.
+func (c *Cursor) keepCloseCode(p []byte) {
+	if passed := uint64(c.header[1]) - c.payload; passed < 2 {
+		copy(c.header[2+passed:4], p)
+	}
 }
 
 func (c *Cursor) skipHeader(p []byte) (n int) {

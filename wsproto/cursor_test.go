@@ -3,8 +3,37 @@ package wsproto
 import (
 	"bytes"
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
+
+func TestCursorFindsCloseCode(t *testing.T) {
+	for _, c := range []struct {
+		frame []byte
+		want  Code
+	}{
+		{AppendClose(nil, 1011, []byte("broken")), 1011},
+		{AppendClose(nil, 4000, nil), 4000},
+		{AppendFrame(nil, OpClose, nil), CodeNoStatus},
+		{AppendMaskedClose(nil, 1011, nil, [4]byte{1, 2, 3, 4}), 0},
+		{AppendFrame(nil, OpClose, make([]byte, 300)), 0},
+		{AppendFrame(nil, OpBinary, []byte{3, 243}), 0},
+	} {
+		stream := append(AppendFrame(nil, OpText, make([]byte, 200)), c.frame...)
+		for size := 1; size <= len(stream); size++ {
+			var cursor Cursor
+			for p := range slices.Chunk(stream, size) {
+				if early := cursor.CloseCode(); early != 0 {
+					t.Fatalf("% x in pieces of %d bytes: code %d before the end", c.frame, size, early)
+				}
+				cursor.Skip(p)
+			}
+			if got := cursor.CloseCode(); got != c.want {
+				t.Fatalf("% x in pieces of %d bytes: code %d, want %d", c.frame, size, got, c.want)
+			}
+		}
+	}
+}
 
 // The cursor is at a boundary exactly where a frame ends, however the stream is cut, and also when it is replaced by its
 // snapshot at each cut.

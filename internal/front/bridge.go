@@ -193,23 +193,3 @@ func (c bridgedClient) Send(p []byte) { c.frames.forward(c.Transport, p) }
 func (c bridgedClient) Close() { c.CloseFast() }
 
 func (c bridgedClient) CloseWrite() bool { return c.Transport.CloseWrite() }
-
-// A bridgedServer is the handler of a back end's connection behind an upgrade.
-type bridgedServer struct {
-	*splice.End
-	b *bridge
-}
-
-func (s bridgedServer) Data(p []byte) { s.b.fromServer(p) }
-
-func (s bridgedServer) EOF() {
-	s.b.sideEnded(session.Backend, nil)
-	s.b.entry.Ends(session.ByServer)
-	s.End.EOF()
-}
-
-func (s bridgedServer) Closed(err error) {
-	s.b.sideEnded(session.Backend, err)
-	s.b.entry.Ends(session.ByServer)
-	s.End.Closed(err)
-}

@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/httpsite"
@@ -48,11 +49,12 @@ type visit struct {
 	status   int // is 0 until the head has left
 	framing  framing
 	offer    compression.Offer
-	encoding *encoding // is nil unless the body is being compressed
-	duplex   bool      // see Duplex
-	pacer    *pacer    // is nil unless the route has a rate
-	stopWake func()    // stops the timer of wakeIn; nil without
-	bridge             // carries the bytes behind a 101
+	encoding *encoding       // is nil unless the body is being compressed
+	duplex   bool            // see Duplex
+	ticket   outcomes.Ticket // of a WebSocket whose backend can still fail it
+	pacer    *pacer          // is nil unless the route has a rate
+	stopWake func()          // stops the timer of wakeIn; nil without
+	bridge                   // carries the bytes behind a 101
 }
 
 var _ httpsite.Visit = (*visit)(nil)
@@ -200,6 +202,7 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 		v.frames.state, counted = passOpen, session.Frames
 		v.clientFrames = new(wsproto.Cursor)
 	}
+	v.recordStart()
 	v.frames.signals = v.frames.signals.negotiate(fields, first, v.w.options.Heartbeats && !v.w.noHeartbeats.Load())
 	v.expiry.arm(v, &v.Entry, 0)
 	x := v.x
@@ -211,9 +214,10 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 	client := v.throttle(upgradedClient{x}, counted, nil)
 	v.watchSilence()
 	v.greet(v)
-	server.SetHandler(bridgedServer{&v.server, &v.bridge})
+	backend := bridgedServer{&v.server, v}
+	server.SetHandler(backend)
 	if len(first) > 0 {
-		v.fromServer(first)
+		backend.Data(first)
 	}
 	if p := x.heldBytes(); p != nil {
 		early := x.takeHeld()

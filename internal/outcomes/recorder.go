@@ -71,6 +71,15 @@ func (r *Recorder) Reject(t Ticket) {
 	}
 }
 
+// End records that the backend has ended the WebSocket of t with a close code, which is 1006 if it has sent none.
+func (r *Recorder) End(t Ticket, c Client, code uint16) {
+	if IsServerFault(code) {
+		r.Fail(t, c)
+	} else if code > 1001 && code != 1005 { // as 1008 and the codes of applications
+		r.Reject(t)
+	}
+}
+
 func (r *Recorder) isOpen(t Ticket) bool {
 	return r != nil && t != 0 && (r.tick.Load()-uint32(t-1))%numBuckets <= settleTicks
 }
@@ -111,9 +120,6 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 
 // IsServerFault reports whether a backend's WebSocket close code blames the server: 1006, and 1011 to 1014.
 func IsServerFault(code uint16) bool { return code == 1006 || code >= 1011 && code <= 1014 }
-
-// IsRejection reports whether such a code blames the client, as 1008 and those of applications do, unless [IsServerFault] is true.
-func IsRejection(code uint16) bool { return code > 1001 && code != 1005 }
 
 // Respond records a client that has got a final HTTP status.
 func (r *Recorder) Respond(c Client, status int) {

@@ -7,6 +7,7 @@ import (
 	"unique"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/replay"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/httpsite"
@@ -28,11 +29,12 @@ type ClientVisit interface {
 type streamLink Stream
 
 // Content implements [httpsite.Visitor]. A return may repeat the body of the first request, which nobody needs.
-func (l *streamLink) Content([]byte, bool)      {}
-func (l *streamLink) Abandoned(session.Session) {}
-func (l *streamLink) HalfClosed()               {}
-func (l *streamLink) OutlastsHalfClose() bool   { return false }
-func (l *streamLink) IsWaiting() bool           { return false }
+func (l *streamLink) Content([]byte, bool)         {}
+func (l *streamLink) Abandoned(session.Session)    {}
+func (l *streamLink) HalfClosed()                  {}
+func (l *streamLink) Outcomes() *outcomes.Recorder { return nil }
+func (l *streamLink) OutlastsHalfClose() bool      { return false }
+func (l *streamLink) IsWaiting() bool              { return false }
 
 // Drained implements [httpsite.Visitor].
 func (l *streamLink) Drained() {

@@ -332,6 +332,9 @@ func (w *Worker) about(c Session) About {
 // moment is the number of ticks of 100 ms since the worker began, which wraps after 13 years.
 func (w *Worker) moment() uint32 { return uint32(w.Loop.Now().Sub(w.began) / Tick) }
 
+// Age returns how long the session has lasted, in whole ticks.
+func (e *Entry) Age() time.Duration { return e.Worker().age(e) }
+
 func (w *Worker) age(e *Entry) time.Duration { return time.Duration(w.moment()-e.began) * Tick }
 
 // ids are given to the conversations of all loops.

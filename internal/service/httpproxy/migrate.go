@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -71,5 +72,8 @@ func (t *upgradeClaim) Placement() session.Placement {
 
 // Abandoned implements [httpsite.Visitor].
 func (t *upgradeClaim) Abandoned(c session.Session) { t.lease.ClientLeft(c) }
+
+// Outcomes implements [httpsite.Visitor].
+func (t *upgradeClaim) Outcomes() *outcomes.Recorder { return t.lease.Owner().(*Handler).o.Outcomes }
 
 func (t *upgradeClaim) Left() { t.lease.Release() }

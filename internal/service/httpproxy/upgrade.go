@@ -69,7 +69,6 @@ func (c *connection) switchProtocols(r *http1.Response, in []byte) {
 	c.logAttempt(nil)
 	c.lease.Endpoint().Answered(r.Status, c.waited())
 	c.lease.Responded(r.Status)
-	c.h.o.Outcomes.Respond(c.v, r.Status)
 	v, server, fields := c.visit, c.t, c.site.responseFields(c, r)
 	server.SetTimeout(0)
 	v.SetVisitor(&upgradeClaim{lease: c.lease})

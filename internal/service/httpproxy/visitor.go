@@ -1,6 +1,7 @@
 package httpproxy
 
 import (
+	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/util/buffers"
@@ -45,9 +46,10 @@ func (c visitor) Abandoned(session.Session) {
 	c.abandon()
 }
 
-// OutlastsHalfClose implements [httpsite.Visitor], as the next method does.
-func (c visitor) OutlastsHalfClose() bool { return false }
-func (c visitor) HalfClosed()             {}
+// OutlastsHalfClose implements [httpsite.Visitor], as the next methods do.
+func (c visitor) OutlastsHalfClose() bool      { return false }
+func (c visitor) Outcomes() *outcomes.Recorder { return c.h.o.Outcomes }
+func (c visitor) HalfClosed()                  {}
 
 // abandon records that nobody waits for the response. The lease may take the connection, to see when it comes.
 func (c *connection) abandon() {

@@ -29,11 +29,10 @@ func (p *pair) recordEnd(code wsproto.Code, cause error) {
 		return
 	}
 	hasReplied := errors.Is(cause, io.EOF) && p.sawData && code != wsproto.CodeAbnormal // a TCP backend has ended in order
-	if outcomes.IsServerFault(uint16(code)) || cause != nil && !hasReplied {
-		p.s.o.Outcomes.Fail(ticket, p)
-	} else if outcomes.IsRejection(uint16(code)) {
-		p.s.o.Outcomes.Reject(ticket)
+	if cause != nil && !hasReplied {
+		code = wsproto.CodeAbnormal
 	}
+	p.s.o.Outcomes.End(ticket, p, uint16(code))
 }
 
 // minDepartureWait is the wait after which a client that leaves has probably given up on its backend.

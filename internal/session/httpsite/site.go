@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -34,6 +35,8 @@ type Visitor interface {
 	HalfClosed()
 	// IsWaiting reports whether the request has yet to reach a backend.
 	IsWaiting() bool
+	// Outcomes returns the recorder for the outcome of a [Visit].Switch, or nil.
+	Outcomes() *outcomes.Recorder
 }
 
 // A Requester has an HTTP request and takes its response: a [Visit], or a subrequest of the gateway. Its methods are for the loop.
@@ -121,10 +124,11 @@ type Companion interface{ Close() }
 type NoVisitor struct{}
 
 // Content implements [Visitor], as the following methods do.
-func (NoVisitor) Content([]byte, bool)      {}
-func (NoVisitor) Drained()                  {}
-func (NoVisitor) Left()                     {}
-func (NoVisitor) Abandoned(session.Session) {}
-func (NoVisitor) IsWaiting() bool           { return false }
-func (NoVisitor) HalfClosed()               {}
-func (NoVisitor) OutlastsHalfClose() bool   { return false }
+func (NoVisitor) Content([]byte, bool)         {}
+func (NoVisitor) Drained()                     {}
+func (NoVisitor) Left()                        {}
+func (NoVisitor) Abandoned(session.Session)    {}
+func (NoVisitor) IsWaiting() bool              { return false }
+func (NoVisitor) Outcomes() *outcomes.Recorder { return nil }
+func (NoVisitor) HalfClosed()                  {}
+func (NoVisitor) OutlastsHalfClose() bool      { return false }

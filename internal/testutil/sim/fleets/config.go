@@ -33,13 +33,20 @@ func (f *fleet) config(m *member) string {
 	if f.isCluster {
 		services = f.cluster(m) + f.balancedProxy(m)
 	}
-	return fmt.Sprintf(`<gateway-config xmlns:kz="urn:kzfast:config:1"%s>
+	text := fmt.Sprintf(`<gateway-config xmlns:kz="urn:kzfast:config:1"%s>
   <service-defaults><accept-options><%[2]s.bind>%s:%d</%[2]s.bind></accept-options></service-defaults>
   %[5]s
   %s
   <kz:gateway><kz:loops>1</kz:loops>%s</kz:gateway>
 </gateway-config>`, defaults, f.scheme(), m.host.Addr, f.port(), services, security, f.rebalancing())
+	if f.Is("service", "http.proxy") {
+		return toHTTPProxy.Replace(text)
+	}
+	return text
 }
+
+// toHTTPProxy turns the proxy of a configuration into an http.proxy, with the schemes and binds that belong to it.
+var toHTTPProxy = strings.NewReplacer(">proxy<", ">http.proxy<", ">ws", ">http", "<ws", "<http", "</ws", "</http")
 
 func (f *fleet) cluster(m *member) string {
 	var seeds []*world.Host

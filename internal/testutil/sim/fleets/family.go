@@ -49,12 +49,15 @@ var Family = scenario.Family{
 			"rejected", // the application closes every fifth visitor with 1011, at any member
 		}},
 		{Name: "entry", Values: []string{"all", "first"}}, // the members to which the public name leads
+		{Name: "service", Values: []string{"proxy", "http.proxy"}},
 		{Name: "backend", Values: []string{"shared", "sidecar"}},
 		{Name: "accept", Values: []string{"name", "wildcard"}}, // of the balancer
 		{Name: "defaults", Values: []string{"1.5", "none"}},
 	},
 	Exclusions: []scenario.Exclusion{
 		{When: "mode=redirect client=ordinary,browser", Reason: "clients that follow no redirect cannot connect in this mode (reference/balancer.md)"},
+		{When: "service=http.proxy mode!=redirect", Reason: "a balancer for HTTP always redirects"},
+		{When: "service=http.proxy client=in-band", Reason: "it does not redirect inside a WebSocket"},
 		{When: "accept=wildcard mode!=relay", Reason: "the configuration is refused, because a redirect would lose the client's host name"},
 		{When: "entry=first rebalance=all", Reason: "this kind of rebalancing does not work behind a floating address (reference/draining.md)"},
 		{When: "entry=first rebalance=redirected policy=local", Reason: "clients move without effect there (reference/draining.md)"},
