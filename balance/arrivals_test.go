@@ -215,3 +215,17 @@ func TestWhoGivesUpIsNotMissed(t *testing.T) {
 		t.Errorf("one of 30 clients did not arrive: %v", got)
 	}
 }
+
+func TestRedirectsToTheSiteOfAnEarlierReleaseAreNoEvidence(t *testing.T) {
+	d := New(Options{SelfID: "self"})
+	a := offer("other")
+	a.Entries[0].Targets = []string{"http://other:8081/echo"}
+	d.Set("other", a)
+	site := d.members["other"].targets[0]
+	for want, isReported := range []bool{false, true} {
+		site.sessions.isReported.Store(isReported)
+		if d.Redirected(visitor(1), site); site.load.redirects.count.Load() != int64(want) {
+			t.Errorf("with reports %v, the redirects that must arrive are not %d", isReported, want)
+		}
+	}
+}

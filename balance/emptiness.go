@@ -42,7 +42,7 @@ func (m *member) keepsClients() bool {
 }
 
 func (m *member) reportsOutcomes() bool {
-	return slices.ContainsFunc(m.targets, func(t *Target) bool { return t.sessions.isReported })
+	return slices.ContainsFunc(m.targets, func(t *Target) bool { return t.sessions.isReported.Load() })
 }
 
 // markPoor marks the records whose share of successful clients is less than half of the best. That takes no client away

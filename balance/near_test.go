@@ -282,6 +282,26 @@ func TestLateSampleDoesNotHideRelayedClients(t *testing.T) {
 	}
 }
 
+func TestSoleEntryAllowsForASampleFromBeforeTheBurst(t *testing.T) {
+	now := vectorNow
+	d := New(Options{SelfID: "self", now: func() time.Time { return now }})
+	sample := func(id string) {
+		a := offer(id)
+		a.Conns = 10
+		d.Set(id, a)
+	}
+	sample("self")
+	sample("other")
+	d.members["self"].load.entry.Store(uint32(soleEntry))
+	q := &Query{Balancer: echo, Policy: LeastConnections}
+	near(t, d, q, 60)
+	now = now.Add(time.Second)
+	sample("other")
+	if n := near(t, d, q, 10); n["self"] < 4 {
+		t.Errorf("clients by member: %v, want about half here", n)
+	}
+}
+
 func TestBusyMembersShareTheRoomOfANewcomer(t *testing.T) {
 	d := New(Options{SelfID: memberID(0)})
 	for i, conns := range []uint32{100, 100, 100, 100, 0} {

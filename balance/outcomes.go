@@ -66,8 +66,8 @@ func (d *Directory) HearOutcomes(member string, report []byte) {
 // [Directory.Judge]. Held lock: mu.
 func (m *member) forgetEstimates() {
 	for _, t := range m.targets {
-		if r := t.sessions; r.isReported {
-			r.estimate, r.isReported = outcomes.Estimate{}, false
+		if r := t.sessions; r.isReported.Swap(false) {
+			r.estimate = outcomes.Estimate{}
 		}
 	}
 }
@@ -82,7 +82,8 @@ func (d *Directory) hear(member string, r outcomes.Report) {
 	for _, e := range r.Estimates {
 		for _, t := range from.targets {
 			if t.service == e.Key {
-				t.sessions.estimate, t.sessions.isReported = e.Value, true
+				t.sessions.estimate = e.Value
+				t.sessions.isReported.Store(true)
 			}
 		}
 	}

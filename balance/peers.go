@@ -42,5 +42,5 @@ func (d *Directory) Peers() []Peer {
 // isUnproven is false for a target that reports no outcomes. Held lock: Directory.mu.
 func (t *Target) isUnproven() bool {
 	e := &t.sessions.estimate
-	return t.sessions.isReported && (e.Attempts == 0 || e.Streak.Failures > 0)
+	return t.sessions.isReported.Load() && (e.Attempts == 0 || e.Streak.Failures > 0)
 }

@@ -31,7 +31,8 @@ func TestPeers(t *testing.T) {
 		d.SetSuspect("other", c.isSuspect)
 		if c.estimate != nil {
 			r := d.members["other"].targets[0].sessions
-			r.estimate, r.isReported = *c.estimate, true
+			r.estimate = *c.estimate
+			r.isReported.Store(true)
 		}
 		got := slices.DeleteFunc(d.Peers(), func(p Peer) bool { return p.Member == "self" })
 		if !slices.Equal(got, c.want) {

@@ -71,7 +71,7 @@ func (s *ways) place(key uint32) *atomic.Uint64 { return &s.places[key*0x9E3779B
 
 // Redirected notes that a visitor is sent to t. It is safe for any goroutine and waits for nobody.
 func (d *Directory) Redirected(v Visitor, t *Target) {
-	if v == 0 {
+	if v == 0 || t.class == HTTP && !t.sessions.isReported.Load() { // earlier releases do not report who arrives at a site
 		return
 	}
 	t.load.redirects.add(v)

@@ -24,15 +24,15 @@ const doubtTime = 20 * time.Second
 // A record is the estimate and the verdict of one target or member. Its plain fields are guarded by Directory.mu.
 type record struct {
 	estimate    outcomes.Estimate
-	isReported  bool // by the member, which a release before 1.7.0 does not
 	isPoor      bool // see markPoor
 	judgment    outcomes.Judgment
 	trial       trial
 	leadsTrials bool      // this balancer is the first to send one
 	usedAt      time.Time // by a target or a member, at a verdict
 
-	isDue   atomic.Bool   // the next client is a trial
-	doubted atomic.Uint64 // the outcomes.Addresses that have lately failed; see Query.hasFailedAt
+	isReported atomic.Bool   // by the member, which a release before 1.7.0 does not
+	isDue      atomic.Bool   // the next client is a trial
+	doubted    atomic.Uint64 // the outcomes.Addresses that have lately failed; see Query.hasFailedAt
 }
 
 func (r *record) isFailing() bool { return r.judgment.Verdict == outcomes.Failing }
@@ -67,7 +67,7 @@ func (d *Directory) Judge() (changed bool) {
 			t.sessions.usedAt, t.sessions.leadsTrials = now, m.self
 			if list := pools[t.balancer]; m.standing(t) <= Unreached && !slices.Contains(list, t.sessions) {
 				pools[t.balancer] = append(list, t.sessions)
-				if !t.sessions.isReported && m.advert.Conns > 0 { // it holds clients, which is all that it can show
+				if !t.sessions.isReported.Load() && m.advert.Conns > 0 { // it holds clients, which is all that it can show
 					t.sessions.estimate.LastSuccess = now.Add(-outcomes.SettleTime)
 				}
 			}

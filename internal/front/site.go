@@ -20,6 +20,9 @@ func (x *exchange) serveSite(req *request) outcome {
 			return then
 		}
 	}
+	if req.route.Balanced {
+		x.w.arrived(x.t, req.Head)
+	}
 	req.form, req.purpose = formSite, forResponse
 	if req.Head.IsUpgrade() {
 		req.purpose = forSession

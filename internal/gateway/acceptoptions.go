@@ -60,6 +60,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		Handshake:    s.handshake,
 		ForwardAuth:  s.forwardAuth,
 		Forwards:     s.handshake != nil && c.ConnectOptions.ClientRequest,
+		Balanced:     len(c.Balances) > 0,
 		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Policy == upstream.Hash,
 		TakesOdd:     c.Redirect != nil && c.Redirect.KeepPath || c.FixedResponse != nil,
 		Redirects:    c.Redirect != nil,

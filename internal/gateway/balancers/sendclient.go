@@ -93,7 +93,7 @@ func (b *balancer) count(q *balance.Query, t *balance.Target, client front.Clien
 		b.sentOn.Add(1)
 		b.all.Sent(t)
 	}
-	if how == front.ActionRedirect && client != front.ClientHTTP && b.class != balance.HTTP { // sites do not report who arrives
+	if how == front.ActionRedirect && client != front.ClientHTTP { // monitors and crawlers may follow no redirect
 		b.all.Table.Redirected(q.Visitor, t)
 	}
 }

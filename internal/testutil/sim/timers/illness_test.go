@@ -24,14 +24,17 @@ import (
 type illness struct {
 	isFirewalled                 bool // else its backend fails
 	alarm, reason, symptom, hint string
+	isSite                       bool // the service is an http.proxy
 }
 
 func TestOperatorsSeeAnIllMember(t *testing.T) {
 	for _, c := range []illness{
-		{false, "member_failing", "failing", "have failed", "backend of service chat"},
-		{true, "member_unreached", "unreached", "redirected to it have not arrived", "to clients"},
+		{false, "member_failing", "failing", "have failed", "backend of service chat", false},
+		{true, "member_unreached", "unreached", "redirected to it have not arrived", "to clients", false},
 	} {
 		t.Run(c.reason, func(t *testing.T) { simulate(t, c.play) })
+		c.isSite = true
+		t.Run(c.reason+" site", func(t *testing.T) { simulate(t, c.play) })
 	}
 }
 
@@ -44,7 +47,12 @@ func (c illness) play(r *rig) {
 			echoMessages(w, req)
 		}
 	})
-	members := r.startCluster(3, publicService("balancer", "ws", "properties", elements("kz:balancer.mode", "redirect"))+balancedProxy())
+	services, public := publicService("balancer", "ws", "properties", elements("kz:balancer.mode", "redirect"))+balancedProxy(), publicURI
+	if c.isSite {
+		toSite := strings.NewReplacer(">proxy<", ">http.proxy<", "ws:", "http:", "ws.bind", "http.bind", "/own", "/own/")
+		services, public = toSite.Replace(services), toSite.Replace(public)
+	}
+	members := r.startCluster(3, services)
 	viewer, ill := members[0], members[2]
 	inside := []string{viewer.ip, members[1].ip, ill.ip, r.Host("chat").Addr.String()}
 	r.Filter(func(p kernel.Packet) kernel.Verdict {
@@ -63,7 +71,7 @@ func (c illness) play(r *rig) {
 	}
 	time.Sleep(10 * time.Second)
 	for _, m := range members {
-		c.wantShown(m, ill)
+		c.wantShown(m, ill, public)
 	}
 
 	isIll = false
@@ -73,7 +81,7 @@ func (c illness) play(r *rig) {
 	r.wantLogged = []string{"gw1 WARN member avoided event=balancer.member_avoided member=" + ill.id(), "gw1 member readmitted"}
 }
 
-func (c illness) wantShown(m, ill *member) {
+func (c illness) wantShown(m, ill *member, public string) {
 	if alarms := m.alarms(); len(alarms) != 1 || alarms[0].About != ill.id() || !m.hasAlarm(c.alarm, "member gw3 is avoided", c.symptom, c.hint) {
 		m.r.errorf("%s has the alarms %+v, want only %s", m.host.Name, alarms, c.alarm)
 	}
@@ -83,7 +91,7 @@ func (c illness) wantShown(m, ill *member) {
 	m.awaitSum(0, "gateway_balancer_member_success_ratio", ill.id())
 	m.awaitOutput("members", "SUCCESS", " 100%\n", " 0%  ", c.symptom)
 	m.awaitOutput("balancer", "suspect", " 100%\n", " 0%  ", c.symptom)
-	m.awaitOutput("balancer --kind http "+strings.Replace(publicURI, ".test", ".test:80", 1), c.symptom)
+	m.awaitOutput("balancer --kind http "+strings.Replace(public, ".test", ".test:80", 1), c.symptom)
 }
 
 // sees returns the entry of another member in m's overview.
