@@ -33,3 +33,19 @@ func TestWithHelmChartServesUntilTheLoadBalancerHasNoticed(t *testing.T) {
 		t.Errorf("without the value, the probe has changed: %+v", probe)
 	}
 }
+
+// The API server requires progressDeadlineSeconds, which defaults to 600, to exceed minReadySeconds: see
+// ValidateDeploymentSpec in Kubernetes' pkg/apis/apps/validation.
+func TestWithHelmChartLeavesARolloutItsTenMinutes(t *testing.T) {
+	t.Parallel()
+	for _, seconds := range []int32{0, 600} {
+		spec := rendered[apps.Deployment](t, "deployment.yaml", "--set", fmt.Sprintf("workload=Deployment,service.deregistrationSeconds=%d", seconds)).Spec
+		deadline := int32(600)
+		if spec.ProgressDeadlineSeconds != nil {
+			deadline = *spec.ProgressDeadlineSeconds
+		}
+		if deadline != 600+seconds || deadline <= spec.MinReadySeconds {
+			t.Errorf("deregistrationSeconds %d: the deadline is %d s, and minReadySeconds %d", seconds, deadline, spec.MinReadySeconds)
+		}
+	}
+}

@@ -15,6 +15,8 @@ spec:
     rollingUpdate: {maxSurge: 100%, maxUnavailable: 0}
   # Time for the other members and the load balancer to notice a new pod.
   minReadySeconds: {{ max 3 (.Values.service.deregistrationSeconds | default 0) }}
+  # That wait counts against the deadline, and Kubernetes rejects a deadline that is not longer. 600 is its default.
+  progressDeadlineSeconds: {{ add 600 (.Values.service.deregistrationSeconds | default 0) }}
   selector:
     matchLabels: {{- include "kzfast.selector" . | nindent 6 }}
   template: {{- include "kzfast.pod" $context | nindent 4 }}
