@@ -224,7 +224,7 @@ func (p *played) serve(t interface{ Fatal(...any) }, ctx context.Context, socket
 		t.Fatal(err)
 	}
 	return func() {
-		served()
+		served.Wait()
 		log.Close()
 	}
 }

@@ -1,10 +1,7 @@
 package gateway
 
 import (
-	"cmp"
-	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -12,9 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
-	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/certs"
 
 	"github.com/kzfast/kzfast/conf"
@@ -69,84 +64,6 @@ func (m *management) serve(o admin.Options, calls net.Listener) error {
 		return err
 	}
 	return m.serveProbes(operators)
-}
-
-// startSocket is serveSocket that does not keep the services of an upgrade waiting for a file server.
-func (m *management) startSocket() {
-	if m.upgraded {
-		missing.Await(missing.Go(m.serveSocket))
-	} else {
-		m.serveSocket()
-	}
-}
-
-// serveSocket opens the unix socket for the commands of kzfast. A gateway that cannot have
-// one serves its clients all the same. While another gateway has it, which may be the one
-// that this one takes over from, it tries again.
-func (m *management) serveSocket() {
-	path := cmp.Or(m.cfg.Gateway.Operators.Socket, access.SocketPath(m.cfg.File))
-	wait, err := m.server.ServeSocket(m.tasks.Ctx, path)
-	if errors.Is(err, access.ErrBusy) {
-		m.logSocketTaken(path)
-		m.tasks.Go(func() {
-			for errors.Is(err, access.ErrBusy) && m.tasks.Ctx.Err() == nil {
-				m.tasks.Pause(time.Second)
-				wait, err = m.server.ServeSocket(m.tasks.Ctx, path)
-			}
-			if err == nil {
-				m.log.Info("admin socket", "path", path)
-				wait()
-			}
-		})
-		return
-	}
-	if err != nil {
-		m.log.Warn("no admin socket", "err", err, "remedy", "for the commands of kzfast, give the gateway a folder to write to, or name a path in <kz:admin.socket>")
-		m.serveWithoutFiles(path)
-		if m.hadSocket {
-			m.retrySocket(path)
-		}
-		return
-	}
-	m.tasks.Go(wait)
-	m.log.Info("admin socket", "path", path)
-}
-
-// retrySocket keeps trying to open an admin socket that an upgrade has lost.
-func (m *management) retrySocket(path string) {
-	m.missing.Open(m.tasks.Ctx, missing.Resource{
-		Name: "the admin socket", Remedy: "give the gateway a folder there that only it can write to",
-		Open: func() error {
-			wait, err := m.server.ServeSocket(m.tasks.Ctx, path)
-			if err == nil {
-				m.tasks.Go(wait)
-				m.log.Info("admin socket", "path", path)
-			}
-			return err
-		},
-	})
-}
-
-// logSocketTaken reports that another gateway has the socket. The default path derives from the configuration's, so members
-// that run one file on one machine share it. With a key, they pass commands on to each other.
-func (m *management) logSocketTaken(path string) {
-	level, remedy := slog.LevelInfo, "none if another member runs this file: commands go to that one, and reach this one with --member"
-	if c := m.cfg.Cluster; c == nil || m.cfg.Gateway.Operators.Socket != "" {
-		level, remedy = slog.LevelWarn, "if both gateways are meant to run, give each its own path in <kz:admin.socket>; otherwise stop the other one"
-	} else if len(c.Keys) == 0 {
-		remedy += " if the cluster has a key"
-	}
-	m.log.Log(context.Background(), level, "admin socket taken", "path", path, "remedy", remedy)
-}
-
-// serveWithoutFiles answers 'kzfast healthcheck' where there can be no socket at path.
-func (m *management) serveWithoutFiles(path string) {
-	l, err := access.ListenForProbes(path)
-	if err != nil {
-		m.log.Debug("no socket for probes", "err", err)
-		return
-	}
-	m.tasks.Go(m.server.ServeProbes(m.tasks.Ctx, l, false))
 }
 
 // serveOperators opens the address of the Command Center.

@@ -55,10 +55,19 @@ func goTo(where string) http.Handler {
 	})
 }
 
+// A Socket is an admin socket that is being served.
+type Socket struct {
+	// Wait returns when the socket is closed and its requests have ended.
+	Wait func()
+	// Restore puts the socket back if its file or folder has been removed, and reports whether it had to. It fails with
+	// [ErrBusy] if another process has taken the path. Open connections are not affected.
+	Restore func() (reopened bool, err error)
+}
+
 // ServeSocket answers whoever may open the unix socket at path, until ctx ends: those are
 // administrators. Only the user of this process may, and root.
-func (c *Control) ServeSocket(ctx context.Context, path string) (wait func(), err error) {
-	socket, unlock, err := listenSocket(path, c.o.Listeners)
+func (c *Control) ServeSocket(ctx context.Context, path string) (*Socket, error) {
+	socket, err := listenSocket(path, c.o.Listeners)
 	if err != nil {
 		return nil, fmt.Errorf("admin socket %s: %w", path, err)
 	}
@@ -67,11 +76,11 @@ func (c *Control) ServeSocket(ctx context.Context, path string) (wait func(), er
 	c.browsers.Store(l.browsers)
 	l.browsers.resume(&c.o.Before.Invitations)
 	served := c.serve(ctx, socket, nil, l)
-	return func() {
+	wait := func() {
 		served()
 		l.browsers.served.Wait()
-		unlock()
-	}, nil
+	}
+	return &Socket{Wait: wait, Restore: socket.restore}, nil
 }
 
 // Serve answers operators at an address until ctx ends. They speak TLS if secure is not nil, and

@@ -2,6 +2,7 @@ package access
 
 import (
 	"net"
+	"os"
 	"syscall"
 )
 
@@ -15,14 +16,27 @@ func peerOf(c *net.UnixConn) string {
 }
 
 func peerID(c *net.UnixConn) (id uint32, ok bool) {
-	raw, err := c.SyscallConn()
-	if err != nil {
+	peer := peerCredentials(c)
+	if peer == nil {
 		return 0, false
 	}
-	_ = raw.Control(func(fd uintptr) {
-		if peer, err := syscall.GetsockoptUcred(int(fd), syscall.SOL_SOCKET, syscall.SO_PEERCRED); err == nil {
-			id, ok = peer.Uid, true
-		}
-	})
-	return id, ok
+	return peer.Uid, true
+}
+
+// isOtherProcess reports whether the kernel names another process as the peer of c.
+func isOtherProcess(c *net.UnixConn) bool {
+	peer := peerCredentials(c)
+	return peer != nil && int(peer.Pid) != os.Getpid()
+}
+
+// peerCredentials returns nil if the kernel does not tell.
+func peerCredentials(c *net.UnixConn) (peer *syscall.Ucred) {
+	if raw, err := c.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) {
+			if found, err := syscall.GetsockoptUcred(int(fd), syscall.SOL_SOCKET, syscall.SO_PEERCRED); err == nil {
+				peer = found
+			}
+		})
+	}
+	return peer
 }

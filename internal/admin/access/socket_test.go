@@ -17,11 +17,11 @@ import (
 func serveSocket(t *testing.T, c *Control, path string) (end func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	wait, err := c.ServeSocket(ctx, path)
+	socket, err := c.ServeSocket(ctx, path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	end = func() { cancel(); wait() }
+	end = func() { cancel(); socket.Wait() }
 	t.Cleanup(end)
 	return end
 }

@@ -10,43 +10,139 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 )
 
-// listenSocket opens a socket for the user of this process. A lock beside it tells whether
-// a socket that is there already is in use, also when two gateways start at once.
-func listenSocket(path string, all *inherit.Listeners) (l net.Listener, unlock func(), err error) {
+// A socketFile listens at a unix socket for the user of this process, and can put the socket back if its file is removed. A
+// lock beside it tells whether a socket that is there already is in use, also when two gateways start at once.
+type socketFile struct {
+	path     string
+	all      *inherit.Listeners
+	listener atomic.Pointer[net.UnixListener]
+
+	mu     sync.Mutex  // for the rest; taken before that of all
+	file   fs.FileInfo // of listener; nil if it has none
+	lock   lock
+	closed bool
+}
+
+// listenSocket opens the socket at path, or inherits it.
+func listenSocket(path string, all *inherit.Listeners) (*socketFile, error) {
 	if err := CheckSocketPath(path); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	var held lock
-	if err = ownFolder(filepath.Dir(path)); err == nil {
-		held, err = takeLock(path + ".lock")
+	s := &socketFile{path: path, all: all}
+	unclaimed := s.claim()
+	if errors.Is(unclaimed, ErrBusy) {
+		return nil, unclaimed
 	}
-	if errors.Is(err, ErrBusy) {
-		return nil, nil, err
-	}
-	if err != nil { // the socket of the old process serves as well as it did there
-		l, err = all.Listen("unix", path, func() (net.Listener, error) { return nil, err })
-		return l, func() {}, err
-	}
-	defer func() {
-		if err != nil {
-			held.release()
+	isNew := false
+	l, err := all.Listen("unix", path, func() (net.Listener, error) {
+		if unclaimed != nil { // which is no reason to give up the socket of the old process
+			return nil, unclaimed
 		}
-	}()
-	l, err = all.Listen("unix", path, func() (net.Listener, error) {
-		if err := removeStale(path); err != nil {
-			return nil, err
-		}
+		isNew = true
 		return privateSocket(path)
 	})
 	if err != nil {
-		return nil, nil, err
+		s.lock.release()
+		return nil, err
 	}
-	return l, held.release, nil
+	s.listener.Store(l.(*net.UnixListener))
+	if isNew || leadsHere(path) { // an inherited socket may have lost its file
+		s.file, _ = os.Lstat(path)
+	}
+	return s, nil
+}
+
+// claim checks the folder and takes the lock, unless it is held already.
+func (s *socketFile) claim() (err error) {
+	if err := ownFolder(filepath.Dir(s.path)); err != nil || s.lock.isHeld() {
+		return err
+	}
+	s.lock.release()
+	s.lock, err = takeLock(s.path + ".lock")
+	return err
+}
+
+// restore puts back the socket and its lock if they are gone, and reports whether it has opened a new socket.
+func (s *socketFile) restore() (reopened bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.closed:
+		return false, nil
+	case isAt(s.path, s.file):
+		if !s.lock.isHeld() {
+			_ = s.claim() // the socket works without
+		}
+		return false, nil
+	}
+	if err := s.claim(); err != nil {
+		return false, err
+	}
+	l, err := privateSocket(s.path)
+	if err != nil {
+		s.lock.release()
+		return false, err
+	}
+	s.file, _ = os.Lstat(s.path)
+	s.all.Replace(s.listener.Swap(l), l)
+	return true, nil
+}
+
+// Accept implements [net.Listener].
+func (s *socketFile) Accept() (net.Conn, error) {
+	for {
+		l := s.listener.Load()
+		if c, err := l.Accept(); err == nil || l == s.listener.Load() {
+			return c, err
+		}
+	}
+}
+
+// Addr implements [net.Listener].
+func (s *socketFile) Addr() net.Addr { return s.listener.Load().Addr() }
+
+// Close implements [net.Listener]. It removes the socket and the lock, unless they are another process's by now.
+func (s *socketFile) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if isAt(s.path, s.file) {
+		_ = os.Remove(s.path)
+	}
+	s.lock.release()
+	s.file, s.closed = nil, true
+	return s.listener.Load().Close()
+}
+
+// isAt reports whether path names file, which may be nil.
+func isAt(path string, file fs.FileInfo) bool {
+	there, err := os.Lstat(path)
+	return err == nil && os.SameFile(there, file)
+}
+
+// isListening reports whether a process has the socket at path open, even if it is too busy to accept.
+func isListening(path string) bool {
+	c, err := net.Dial("unix", path)
+	if err == nil {
+		c.Close()
+	}
+	return err == nil || errors.Is(err, syscall.EAGAIN)
+}
+
+// leadsHere reports whether this process listens at path.
+func leadsHere(path string) bool {
+	c, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: path})
+	if err != nil {
+		return errors.Is(err, syscall.EAGAIN) // commands have queued up during the upgrade
+	}
+	defer c.Close()
+	return !isOtherProcess(c)
 }
 
 // removeStale removes the socket of a gateway that was killed, and no other file.
@@ -59,6 +155,8 @@ func removeStale(path string) error {
 		return err
 	case info.Mode().Type() != fs.ModeSocket:
 		return errors.New("the file exists and is not a socket; set another path in <kz:admin.socket>")
+	case isListening(path): // its lock may have been removed
+		return ErrBusy
 	}
 	return os.Remove(path)
 }
@@ -94,8 +192,11 @@ func writable(dir string) bool {
 	return err == nil && info.IsDir() && syscall.Access(dir, 2) == nil
 }
 
-// privateSocket opens a socket that only its owner may open, from the first moment on.
-func privateSocket(path string) (net.Listener, error) {
+// privateSocket opens a socket that only its owner may open, from the first moment on. Closing it leaves its file.
+func privateSocket(path string) (*net.UnixListener, error) {
+	if err := removeStale(path); err != nil {
+		return nil, err
+	}
 	c := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
 		// Linux gives the file the mode of the socket. Elsewhere the call fails, and the
 		// folder keeps others out until the file has its mode.
@@ -109,11 +210,16 @@ func privateSocket(path string) (net.Listener, error) {
 		l.Close()
 		return nil, err
 	}
-	return l, nil
+	socket := l.(*net.UnixListener)
+	socket.SetUnlinkOnClose(false)
+	return socket, nil
 }
 
-// A lock is held until release, or until the process ends.
-type lock struct{ file *os.File }
+// A lock is held until release, or until the process ends. The zero value is not held.
+type lock struct {
+	file *os.File
+	info fs.FileInfo
+}
 
 // takeLock fails with [ErrBusy] when somebody else holds the lock of that path.
 func takeLock(path string) (lock, error) {
@@ -129,17 +235,24 @@ func takeLock(path string) (lock, error) {
 			}
 			return lock{}, err
 		}
-		held, err := f.Stat()
-		if there, gone := os.Lstat(path); err == nil && gone == nil && os.SameFile(there, held) {
-			return lock{f}, nil
+		if info, err := f.Stat(); err == nil && isAt(path, info) {
+			return lock{f, info}, nil
 		}
 		f.Close() // its last holder has removed it meanwhile
 	}
 }
 
-func (l lock) release() {
-	_ = os.Remove(l.file.Name()) // while it is held, so that nobody else's is removed
-	l.file.Close()
+// isHeld reports whether the lock keeps others out, which it does only while its file is in place.
+func (l *lock) isHeld() bool { return l.file != nil && isAt(l.file.Name(), l.info) }
+
+func (l *lock) release() {
+	if l.isHeld() {
+		_ = os.Remove(l.file.Name())
+	}
+	if l.file != nil {
+		l.file.Close()
+	}
+	*l = lock{}
 }
 
 // ownerOf is the user that a file belongs to.

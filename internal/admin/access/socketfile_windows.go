@@ -8,10 +8,13 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 )
 
+// A socketFile does not exist on Windows.
+type socketFile struct{ net.Listener }
+
 // listenSocket fails: no gateway runs on Windows.
-func listenSocket(string, *inherit.Listeners) (net.Listener, func(), error) {
-	return nil, nil, errors.ErrUnsupported
-}
+func listenSocket(string, *inherit.Listeners) (*socketFile, error) { return nil, errors.ErrUnsupported }
+
+func (*socketFile) restore() (bool, error) { return false, errors.ErrUnsupported }
 
 // othersMay is not known: files have no such modes here, and this one is meant for another machine.
 func othersMay(fs.FileInfo) bool { return false }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 )
@@ -96,6 +97,14 @@ func (l *Listeners) Listen(network, addr string, open func() (net.Listener, erro
 	return ln, nil
 }
 
+// Replace closes old, which Listen has returned, and puts next in its place.
+func (l *Listeners) Replace(old, next net.Listener) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open[slices.Index(l.open, old)] = next
+	old.Close()
+}
+
 func (l *Listeners) inherit(network, addr string) net.Listener {
 	for _, k := range l.before {
 		if k.Network != network || anywhere(k.Addr) != anywhere(addr) {
@@ -109,9 +118,6 @@ func (l *Listeners) inherit(network, addr string) net.Listener {
 		ln, err := net.FileListener(f)
 		if err != nil {
 			return nil
-		}
-		if u, ok := ln.(*net.UnixListener); ok {
-			u.SetUnlinkOnClose(true)
 		}
 		return ln
 	}
