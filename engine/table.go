@@ -22,8 +22,11 @@ type table struct {
 
 type page [pageSize]atomic.Pointer[Conn]
 
+// minTableFiles leaves room for a limit of open files that is raised while the process runs. It costs 32 KiB.
+const minTableFiles = 1 << 24
+
 func newTable(files uint64) *table {
-	n := min(files, 1<<30)>>pageBits + 1
+	n := min(max(files, minTableFiles), 1<<30)>>pageBits + 1
 	return &table{pages: make([]atomic.Pointer[page], n)}
 }
 

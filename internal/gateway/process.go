@@ -5,7 +5,6 @@ import (
 	"math"
 	"os"
 	"runtime"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -35,17 +34,11 @@ type process struct {
 // about describes it to operators.
 func (p *process) about() *api.Process {
 	host, _ := os.Hostname()
-	program, _ := Program()
+	program, _ := os.Executable()
 	return &api.Process{
 		Host: host, PID: os.Getpid(), Go: runtime.Version(), System: runtime.GOOS + "/" + runtime.GOARCH, Config: p.cfg.File,
 		ConfigHash: p.cfg.Hash(), Program: program, Time: time.Now(),
 	}
-}
-
-// Program is the path of the program that this process runs, also when another one is there by now.
-func Program() (string, error) {
-	path, err := os.Executable()
-	return strings.TrimSuffix(path, " (deleted)"), err
 }
 
 // A usage is what the process has of the machine.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"net/netip"
-	"os"
 	"slices"
 
 	"github.com/kzfast/kzfast/conf"
@@ -66,27 +65,4 @@ func (g hostNetwork) reload() error {
 	}
 	_, err := g.given.Reloads.Reload(false)
 	return err
-}
-
-// runningProgram describes the executable of this process, or is nil if that is not known.
-var runningProgram = func() os.FileInfo {
-	info, err := os.Stat("/proc/self/exe")
-	if err != nil {
-		info, _ = statProgram()
-	}
-	return info
-}()
-
-func statProgram() (os.FileInfo, error) {
-	path, err := Program()
-	if err != nil {
-		return nil, err
-	}
-	return os.Stat(path)
-}
-
-// ProgramChanged reports whether the executable that runs is gone from its place on disk.
-func ProgramChanged() bool {
-	next, err := statProgram()
-	return runningProgram != nil && (err != nil || !os.SameFile(next, runningProgram))
 }

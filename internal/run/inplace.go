@@ -81,6 +81,7 @@ func (r *reloader) prepareWithin(ctx context.Context, dryRun bool) prepared {
 
 // prepare reads the configuration, and builds the successor of g.
 func (r *reloader) prepare(g *gateway.Gateway, dryRun bool, p *prepared) (err error) {
+	r.options.reenterWorkDir()
 	reading := r.options.Reading.Fresh()
 	p.cfg, p.warnings = load(r.options.Config, reading)
 	p.files = reading.Files

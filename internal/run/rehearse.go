@@ -36,6 +36,7 @@ func rehearse(ctx context.Context, program string, o Options) (*gateway.Outlook,
 	if err := resolver.Default.Export(); err != nil { // also for the upgrade that may follow
 		return nil, err
 	}
+	o.reenterWorkDir()
 	within, cancel := context.WithTimeout(ctx, rehearsalTime)
 	defer cancel()
 	cmd := exec.CommandContext(within, program, append(os.Args[1:], fmt.Sprintf("--%s=%d", RehearsalFlag, formats.State.Writes))...)

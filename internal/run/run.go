@@ -38,7 +38,12 @@ type Options struct {
 	// Generate sets Config and Reading for a gateway without a file, and is nil for one with a file. It may read and write
 	// files, so a process that inherits the result does not call it.
 	Generate func(*Options) error
+
+	workDir string // as it was named at the start, which may be through a symbolic link; "" if unknown
 }
+
+// reenterWorkDir makes relative paths mean what they would in a restart. If the directory is gone, the process stays where it is.
+func (o *Options) reenterWorkDir() { _ = os.Chdir(o.workDir) }
 
 // locate decides which configuration o loads. inherited are the files of a snapshot, or nil.
 func (o *Options) locate(inherited conf.Files) error {
@@ -75,6 +80,7 @@ func Gateway(ctx context.Context, o Options) error {
 	}
 	defer log.Close()
 	log.SetTimestamps(o.Timestamps)
+	o.workDir, _ = os.Getwd()
 	return serve(ctx, o, log)
 }
 

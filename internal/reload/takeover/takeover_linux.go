@@ -75,14 +75,16 @@ func inherit(files []int, yes bool) {
 
 func become(program, value string) error {
 	defer keepParentSignal()()
-	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, variable+"=") })
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, variable+"=") || strings.HasPrefix(v, pathVariable+"=")
+	})
 	var files unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err == nil {
-		defer unix.Setrlimit(unix.RLIMIT_NOFILE, &files) // Exec sets it back to what this process was given
+		_ = unix.Setrlimit(unix.RLIMIT_NOFILE, &files) // or else Exec restores the limits of the start, and undoes a prlimit
 	}
 	// The timer of a CPU profile survives execve, and its SIGPROF would kill a program that has no handler yet.
 	_, _ = unix.Setitimer(unix.ItimerProf, unix.Itimerval{})
-	return fmt.Errorf("%s: %w", program, unix.Exec(program, os.Args, append(env, variable+"="+value)))
+	return fmt.Errorf("%s: %w", program, unix.Exec(program, os.Args, append(env, variable+"="+value, pathVariable+"="+startPath)))
 }
 
 // Receive returns what the old process has left; nil when this process has just begun. After an error all

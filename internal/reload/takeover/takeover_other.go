@@ -5,6 +5,9 @@ package takeover
 // Supported reports whether this system can replace a running process.
 const Supported = false
 
+// StartPath returns "": a link that has moved would only make reloads fail.
+func StartPath() string { return "" }
+
 // NewSpool returns an empty spool.
 func NewSpool() (Spool, error) { return -1, ErrUnsupported }
 
