@@ -4,6 +4,7 @@ package reload
 
 import (
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -85,5 +86,28 @@ func TestReloadNamesTheMemberThatNobodyChose(t *testing.T) {
 	out, err := cmd.Output()
 	if err != nil || !strings.HasPrefix(string(out), "reloaded in ") || !strings.Contains(notes.String(), "this is member ") || !strings.Contains(notes.String(), socket) {
 		t.Errorf("%v: %s%s", err, &notes, out)
+	}
+}
+
+func TestCommandsForOneMemberNameIt(t *testing.T) {
+	t.Parallel()
+	r := harness.NewRig(t, 2)
+	r.RunCluster(echoAt("/echo"))
+	m := r.Members[1]
+	m.WantSaid("members", r.Members[0].Name)
+	_, socket, _ := strings.Cut(m.Text(m.Began), "admin socket  path=")
+	socket, _, _ = strings.Cut(socket, "\n")
+	for line, wantNote := range map[string]bool{
+		"profile heap": true, "logs": true, "loglevel": true, "config": true, "services restart echo": true,
+		"members": false, "healthcheck": false, "config -o json": false, "logs --member " + m.Name: false, "logs --socket " + socket: false,
+		"logs --config " + filepath.Join(r.Dir, m.Name+".xml"): false,
+	} {
+		cmd := exec.Command(harness.Kzfast(t), strings.Fields(line)...)
+		var notes strings.Builder
+		cmd.Env, cmd.Stderr = append(cmd.Environ(), "KZFAST_SOCKET="+socket), &notes
+		out, err := cmd.Output()
+		if err != nil || strings.Contains(notes.String(), "this is member "+m.Name) != wantNote || strings.Contains(string(out), "this is member") {
+			t.Errorf("%s: %v: %s%s", line, err, &notes, out)
+		}
 	}
 }

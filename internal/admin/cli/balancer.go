@@ -30,6 +30,7 @@ would get and why the others are skipped. The exit status is 1 if there is no ta
 				q.Set(name, value)
 			}
 		}
+		noteMember(t, member)
 		if err := t.of(member, q); err != nil {
 			return err
 		}

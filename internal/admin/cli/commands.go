@@ -71,6 +71,7 @@ func Commands(o Options) []*cobra.Command {
 // A talk is one command that is carried out.
 type talk struct {
 	*gateway
+	where  *where
 	cmd    *cobra.Command
 	out    io.Writer
 	json   bool
@@ -95,7 +96,7 @@ func command(o Options, c *cobra.Command, run func(t *talk, args []string) error
 		if format != "text" && format != "json" {
 			return fail(Usage, "-o %s: want text or json", format)
 		}
-		t := &talk{cmd: cmd, out: cmd.OutOrStdout(), json: format == "json"}
+		t := &talk{where: &a.where, cmd: cmd, out: cmd.OutOrStdout(), json: format == "json"}
 		t.colour = terminal(t.out) && os.Getenv("NO_COLOR") == ""
 		if a.readsFile && cmd.Flags().Changed("file") {
 			t.names = names{}

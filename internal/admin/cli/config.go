@@ -22,6 +22,7 @@ func newConfig(o Options) *cobra.Command {
 defaults of all other options that have an effect. JSON output has only the former.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
+		noteMember(t, member)
 		m, err := t.member(member)
 		if err != nil {
 			return err

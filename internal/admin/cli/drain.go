@@ -49,6 +49,7 @@ sessions stay until --deadline; without one, --wait ends once they are idle for 
 		if of.uri != "" {
 			return t.drainBackEnd(&of, deadline, force, wait)
 		}
+		noteMember(t, of.member)
 		m, err := t.member(of.member)
 		if err != nil {
 			return err
@@ -141,6 +142,7 @@ func newUndrain(o Options) *cobra.Command {
 			_, err := t.changeBackEnd(&of, "undrain", backEndChange{})
 			return err
 		}
+		noteMember(t, of.member)
 		m, err := t.member(of.member)
 		if err != nil {
 			return err

@@ -55,6 +55,7 @@ func NewExplain(o Options, ofFile func(file string, q api.Inquiry) (*api.Explana
 		}
 		e := new(api.Explanation)
 		if file == "" {
+			noteMember(t, "")
 			err = t.send(http.MethodPost, "explain", nil, q, e)
 		} else {
 			e, err = ofFile(file, q)

@@ -35,6 +35,7 @@ func newLogs(o Options) *cobra.Command {
 		if err := least.UnmarshalText([]byte(level)); err != nil {
 			return fail(Usage, "--level %s: want debug, info, warn or error", level)
 		}
+		noteMember(t, member)
 		m, err := t.member(member)
 		if err != nil {
 			return err
@@ -141,6 +142,7 @@ default level. Levels are debug, info, warn and error; default resets a logger.
   kzfast loglevel cluster debug --for 10m`,
 		Args: cobra.MaximumNArgs(2),
 	}, func(t *talk, args []string) error {
+		noteMember(t, member)
 		q := url.Values{}
 		if err := t.of(member, q); err != nil {
 			return err

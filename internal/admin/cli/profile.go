@@ -73,6 +73,7 @@ func (p *profileRequest) run(t *talk) error {
 	if err := p.checkView(); err != nil {
 		return err
 	}
+	noteMember(t, p.member)
 	members, missing, err := p.targets(t)
 	if err != nil {
 		return err

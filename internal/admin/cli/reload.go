@@ -7,14 +7,12 @@ import (
 	"io/fs"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
@@ -54,9 +52,7 @@ re-execute itself. It does not list changes to a service's settings.`,
 		if err != nil {
 			return err
 		}
-		if member == "" && !c.namesGateway() && t.hasNeighbours() {
-			t.note("this is member %s at %s; choose another with --member, --config or --socket", t.called(members[0].ID), t.socket)
-		}
+		noteMember(t, member)
 		var done []api.Reload
 		for _, m := range members {
 			v, err := t.reload(m, dryRun, nil)
@@ -80,22 +76,6 @@ re-execute itself. It does not list changes to a service's settings.`,
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect of a reload without reloading")
 	c.memberFlag(&member, "`member` to reload, or all (default: the local one)")
 	return c.Command
-}
-
-// namesGateway reports whether a flag says which gateway is meant.
-func (w *where) namesGateway() bool { return w.socket != "" || w.config != "" || w.url != "" }
-
-// hasNeighbours reports whether the operator could have meant another gateway: of the same cluster, or of this machine.
-func (g *gateway) hasNeighbours() bool {
-	if all, err := g.members("all"); err == nil && len(all) > 1 {
-		return true
-	}
-	for _, dir := range append(socketFolders(), access.SocketFolder()) {
-		if live, _ := answering(dir); slices.ContainsFunc(live, func(s string) bool { return s != g.socket }) {
-			return true
-		}
-	}
-	return false
 }
 
 // isGone reports whether nobody listens at the socket of a local gateway, which stays open during a reload.

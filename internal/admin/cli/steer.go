@@ -16,6 +16,7 @@ func serviceCommands(o Options) (list []*cobra.Command) {
 	} {
 		member := ""
 		a := command(o, &cobra.Command{Use: c[0] + " NAME", Short: c[1], Args: cobra.ExactArgs(1)}, func(t *talk, args []string) error {
+			noteMember(t, member)
 			q := url.Values{}
 			if member == "all" {
 				q.Set("member", member)

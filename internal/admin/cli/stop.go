@@ -23,6 +23,7 @@ A supervisor may start the gateway again. For a service, use 'systemctl stop' or
 		if t.socket == "" {
 			return fail(Usage, "run this on the machine of the member, without --url; from elsewhere, 'kzfast drain' takes it out of service")
 		}
+		noteMember(t, "")
 		pid, err := t.processID()
 		if err != nil {
 			return err

@@ -65,6 +65,7 @@ exit status is 1. Interrupting the command only ends the watch.`,
 		if t.token != "" || self.Process == nil || self.Process.Program == "" {
 			return fail(Usage, "run this on the machine of the member, without --url")
 		}
+		noteMember(t, "")
 		m := &local{self}
 		u := &upgrade{Program: m.Process.Program, Before: m.Process.Program + ".before"}
 		if err := t.upgrade(u, m, args[0], watch); err != nil {

@@ -1,0 +1,61 @@
+package cli
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+// notePatience bounds what a slow member can add to a command by way of its note.
+const notePatience = 500 * time.Millisecond
+
+// noteMember is for commands that concern a single member. If the operator could have meant another one, it says on the
+// standard error which one answers. member is the value of --member.
+func noteMember(t *talk, member string) {
+	if member != "" || t.json || t.where.url != "" || t.where.socket != "" {
+		return
+	}
+	c, err := get[api.Cluster](t.gateway, "cluster", url.Values{"member": {"self"}}) // which waits for no other member
+	if err != nil || len(c.Members) == 0 {
+		return // the command fails by itself
+	}
+	self, members := c.Members[0], 0
+	for _, n := range c.States {
+		members += n
+	}
+	if members -= c.States[api.Failed] + c.States[api.Left]; !isAmbiguous(t, self, members > 1) {
+		return
+	}
+	choices := "--config or --socket"
+	if t.cmd.Flags().Lookup("member") != nil {
+		choices = "--member, " + choices
+	}
+	t.note("this is member %s at %s; choose another with %s", clean(namesOf(c.Members).of(self.ID)), t.socket, choices)
+}
+
+// isAmbiguous reports whether the command line fits another gateway as well as self.
+func isAmbiguous(t *talk, self api.Member, hasPeers bool) bool {
+	if t.where.config != "" {
+		return hasPeers && t.sharesConfig(self)
+	}
+	return hasPeers || slices.ContainsFunc(append(socketFolders(), access.SocketFolder()), func(dir string) bool {
+		live, _ := answering(dir)
+		return slices.ContainsFunc(live, func(s string) bool { return s != t.socket })
+	})
+}
+
+// sharesConfig reports whether another member on the host of self runs the same file. Either may then have the socket.
+func (g *gateway) sharesConfig(self api.Member) bool {
+	ctx, cancel := context.WithTimeout(g.ctx, notePatience)
+	defer cancel()
+	hurried := *g
+	hurried.ctx = ctx
+	all, _ := hurried.members("all")
+	return self.Process != nil && slices.ContainsFunc(all, func(m api.Member) bool {
+		return !m.Self && m.Process != nil && m.Process.Host == self.Process.Host && m.Process.Config == self.Process.Config
+	})
+}
