@@ -15,6 +15,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/adminsocket"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/tasks"
@@ -64,6 +65,16 @@ func (m *management) serve(o admin.Options, calls net.Listener) error {
 		return err
 	}
 	return m.serveProbes(operators)
+}
+
+// startSocket opens the admin socket. It does not keep the services of an upgrade waiting for a file server.
+func (m *management) startSocket() {
+	o := adminsocket.Options{Config: m.cfg, Server: m.server, Log: m.log, Tasks: m.tasks, Missing: m.missing, Inherited: m.hadSocket}
+	if m.upgraded {
+		missing.Await(missing.Go(func() { adminsocket.Start(o) }))
+	} else {
+		adminsocket.Start(o)
+	}
 }
 
 // serveOperators opens the address of the Command Center.

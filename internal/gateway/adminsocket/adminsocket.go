@@ -1,4 +1,6 @@
-package gateway
+// Package adminsocket keeps the unix socket for the commands of kzfast open. A gateway serves its clients without one, and
+// keeps trying: another gateway may give the path up, and a cleaner may remove the file at any time.
+package adminsocket
 
 import (
 	"cmp"
@@ -7,15 +9,27 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/util/coalesce"
 	"github.com/kzfast/kzfast/internal/util/missing"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// An adminSocket keeps the unix socket for the commands of kzfast open. A gateway serves its clients without one, and keeps
-// trying: another gateway may give the path up, and a cleaner may remove the file at any time.
-type adminSocket struct {
-	m    *management
+// Options is what [Start] needs.
+type Options struct {
+	Config    *conf.Config
+	Server    *admin.Server
+	Log       *slog.Logger
+	Tasks     *tasks.Group       // the socket closes when it ends
+	Missing   *missing.Resources // lists a socket that has been lost
+	Inherited bool               // the previous process had a socket
+}
+
+// A keeper holds the state of the attempts, which never overlap.
+type keeper struct {
+	Options
 	path string
 
 	socket    *access.Socket // nil until it has been opened
@@ -24,45 +38,37 @@ type adminSocket struct {
 	hasProbes bool           // serveWithoutFiles has run
 }
 
-// startSocket opens the admin socket. It does not keep the services of an upgrade waiting for a file server.
-func (m *management) startSocket() {
-	a := &adminSocket{m: m, path: cmp.Or(m.cfg.Gateway.Operators.Socket, access.SocketPath(m.cfg.File)), expected: m.hadSocket}
-	if m.upgraded {
-		missing.Await(missing.Go(a.start))
-	} else {
-		a.start()
-	}
-}
-
-func (a *adminSocket) start() {
-	err := a.open()
+// Start returns after the first attempt to open the socket, and watches it from then on.
+func Start(o Options) {
+	k := &keeper{Options: o, path: cmp.Or(o.Config.Gateway.Operators.Socket, access.SocketPath(o.Config.File)), expected: o.Inherited}
+	err := k.open()
 	if err != nil {
-		a.m.log.Warn("no admin socket", "err", err, "remedy", "for the commands of kzfast, give the gateway a folder to write to, or name a path in <kz:admin.socket>")
+		k.Log.Warn("no admin socket", "err", err, "remedy", "for the commands of kzfast, give the gateway a folder to write to, or name a path in <kz:admin.socket>")
 	}
-	a.m.tasks.Go(func() { a.watch(err) })
+	k.Tasks.Go(func() { k.watch(err) })
 }
 
 // watch repeats open once a second, until the process stops. err is the result of the first attempt.
-func (a *adminSocket) watch(err error) {
-	for ; ; err = a.open() {
-		if err != nil && a.expected && !a.awaitReturn() {
+func (k *keeper) watch(err error) {
+	for ; ; err = k.open() {
+		if err != nil && k.expected && !k.awaitReturn() {
 			return
 		}
 		select {
 		case <-coalesce.After(time.Second):
-		case <-a.m.tasks.Ctx.Done():
+		case <-k.Tasks.Ctx.Done():
 			return
 		}
 	}
 }
 
 // awaitReturn raises an alarm until open succeeds. It reports false if the process stops first.
-func (a *adminSocket) awaitReturn() bool {
+func (k *keeper) awaitReturn() bool {
 	returned := make(chan struct{})
-	a.m.missing.Open(a.m.tasks.Ctx, missing.Resource{
+	k.Missing.Open(k.Tasks.Ctx, missing.Resource{
 		Name: "the admin socket", Remedy: "give the gateway a folder there that only it can write to",
 		Open: func() error {
-			err := a.open()
+			err := k.open()
 			if err == nil {
 				close(returned)
 			}
@@ -72,62 +78,62 @@ func (a *adminSocket) awaitReturn() bool {
 	select {
 	case <-returned:
 		return true
-	case <-a.m.tasks.Ctx.Done():
+	case <-k.Tasks.Ctx.Done():
 		return false
 	}
 }
 
 // open makes sure that the socket is in place. It is no error if another gateway has it.
-func (a *adminSocket) open() error {
-	opened, err := a.listen()
-	wasTaken := a.taken
-	a.taken = errors.Is(err, access.ErrBusy)
+func (k *keeper) open() error {
+	opened, err := k.listen()
+	wasTaken := k.taken
+	k.taken = errors.Is(err, access.ErrBusy)
 	switch {
 	case opened:
-		a.expected = true
-		a.m.log.Info("admin socket", "path", a.path)
-	case a.taken:
+		k.expected = true
+		k.Log.Info("admin socket", "path", k.path)
+	case k.taken:
 		if !wasTaken {
-			a.logTaken()
+			k.logTaken()
 		}
 		return nil
-	case err != nil && !a.hasProbes:
-		a.hasProbes = true
-		a.serveWithoutFiles()
+	case err != nil && !k.hasProbes:
+		k.hasProbes = true
+		k.serveWithoutFiles()
 	}
 	return err
 }
 
-func (a *adminSocket) listen() (opened bool, err error) {
-	if a.socket == nil {
-		if a.socket, err = a.m.server.ServeSocket(a.m.tasks.Ctx, a.path); err != nil {
+func (k *keeper) listen() (opened bool, err error) {
+	if k.socket == nil {
+		if k.socket, err = k.Server.ServeSocket(k.Tasks.Ctx, k.path); err != nil {
 			return false, err
 		}
-		a.m.tasks.Go(a.socket.Wait)
+		k.Tasks.Go(k.socket.Wait)
 		opened = true
 	}
-	reopened, err := a.socket.Restore() // also at once, for an inherited socket whose file is gone
+	reopened, err := k.socket.Restore() // also at once, for an inherited socket whose file is gone
 	return err == nil && (opened || reopened), err
 }
 
 // logTaken reports that another gateway has the socket. The default path derives from the configuration's, so members
 // that run one file on one machine share it. With a key, they pass commands on to each other.
-func (a *adminSocket) logTaken() {
+func (k *keeper) logTaken() {
 	level, remedy := slog.LevelInfo, "none if another member runs this file: commands go to that one, and reach this one with --member"
-	if c := a.m.cfg.Cluster; c == nil || a.m.cfg.Gateway.Operators.Socket != "" {
+	if c := k.Config.Cluster; c == nil || k.Config.Gateway.Operators.Socket != "" {
 		level, remedy = slog.LevelWarn, "if both gateways are meant to run, give each its own path in <kz:admin.socket>; otherwise stop the other one"
 	} else if len(c.Keys) == 0 {
 		remedy += " if the cluster has a key"
 	}
-	a.m.log.Log(context.Background(), level, "admin socket taken", "path", a.path, "remedy", remedy)
+	k.Log.Log(context.Background(), level, "admin socket taken", "path", k.path, "remedy", remedy)
 }
 
 // serveWithoutFiles answers 'kzfast healthcheck' while there can be no socket at the path.
-func (a *adminSocket) serveWithoutFiles() {
-	l, err := access.ListenForProbes(a.path)
+func (k *keeper) serveWithoutFiles() {
+	l, err := access.ListenForProbes(k.path)
 	if err != nil {
-		a.m.log.Debug("no socket for probes", "err", err)
+		k.Log.Debug("no socket for probes", "err", err)
 		return
 	}
-	a.m.tasks.Go(a.m.server.ServeProbes(a.m.tasks.Ctx, l, false))
+	k.Tasks.Go(k.Server.ServeProbes(k.Tasks.Ctx, l, false))
 }

@@ -1,4 +1,4 @@
-package gateway
+package adminsocket
 
 import (
 	"log/slog"
@@ -22,9 +22,9 @@ func TestTakenAdminSocketIsLogged(t *testing.T) {
 		"no cluster":      {nil, "", "WARN", "its own path"},
 	} {
 		var log strings.Builder
-		m := &management{cfg: &conf.Config{Cluster: c.cluster}, log: slog.New(slog.NewTextHandler(&log, nil))}
-		m.cfg.Gateway.Operators.Socket = c.socket
-		m.logSocketTaken("admin.sock")
+		k := &keeper{Options: Options{Config: &conf.Config{Cluster: c.cluster}, Log: slog.New(slog.NewTextHandler(&log, nil))}, path: "admin.sock"}
+		k.Config.Gateway.Operators.Socket = c.socket
+		k.logTaken()
 		if line := log.String(); !strings.Contains(line, "level="+c.level) || !strings.Contains(line, c.remedy) {
 			t.Errorf("%s: %s", name, line)
 		}
