@@ -111,3 +111,21 @@ func TestCommandsForOneMemberNameIt(t *testing.T) {
 		}
 	}
 }
+
+// Members that run one file share the path of the admin socket, so --config does not choose between them.
+func TestProfileNamesOneOfTheMembersThatShareAFile(t *testing.T) {
+	t.Parallel()
+	r := harness.NewRig(t, 1)
+	m := r.Members[0]
+	r.Spec.Shell = `set -- "$@" -D "gossip=$GOSSIP" -D "clients=$CLIENTS";`
+	ports := func(gossip int) []string {
+		return []string{"GOSSIP=" + harness.Itoa(gossip), "CLIENTS=" + harness.Itoa(harness.FreePort())}
+	}
+	xml := "<cluster>" + harness.Elements("name", r.Cluster, "accept", "tcp://{ip}:${gossip}", "connect", m.ID()) + "</cluster>" +
+		strings.Replace(echoAt("/echo"), "{port}", "${clients}", 1)
+	for _, gossip := range []int{r.Gossip, harness.FreePort()} {
+		m.Env = ports(gossip)
+		r.Run(0, xml)
+	}
+	m.WantSaid("profile heap --top 1", "this is member "+strings.TrimPrefix(m.ID(), "tcp://"))
+}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"net"
 	"net/url"
 	"slices"
 	"time"
@@ -55,7 +56,15 @@ func (g *gateway) sharesConfig(self api.Member) bool {
 	hurried := *g
 	hurried.ctx = ctx
 	all, _ := hurried.members("all")
-	return self.Process != nil && slices.ContainsFunc(all, func(m api.Member) bool {
-		return !m.Self && m.Process != nil && m.Process.Host == self.Process.Host && m.Process.Config == self.Process.Config
+	return slices.ContainsFunc(all, func(m api.Member) bool {
+		if m.Process == nil || self.Process == nil { // without a cluster key, only the address is known
+			return !m.Self && hostOf(m) == hostOf(self)
+		}
+		return !m.Self && m.Process.Host == self.Process.Host && m.Process.Config == self.Process.Config
 	})
+}
+
+func hostOf(m api.Member) string {
+	host, _, _ := net.SplitHostPort(short(m.ID))
+	return host
 }
