@@ -24,8 +24,8 @@ type Server struct {
 	alarms   *alarms.Alarms
 	happened chan struct{} // has a value when there is an event that Run has not seen
 
-	api    http.Handler // all endpoints, for requests whose operator is known
-	scrape http.Handler // for Prometheus
+	api    http.Handler      // all endpoints, for requests whose operator is known
+	scrape *metrics.Exporter // for Prometheus
 }
 
 // New makes the server of one member. [Server.Run] has it look around.
@@ -53,6 +53,7 @@ func New(o Options) *Server {
 		o.Metrics = append(o.Metrics, new(metrics.Baseline).Next(o.Before.Series, o.Metrics...).Measure)
 	}
 	s.scrape = metrics.Handler(o.Panics, o.Metrics...)
+	s.scrape.Restore(o.Before.Series)
 	s.api = api.Catching(o.Panics, s.handler())
 	s.Control = access.New(access.Options{
 		API: s.api, Page: page.Handler(), Users: users, Keys: o.Keys, TokenFile: o.TokenFile, Hosts: o.Hosts,

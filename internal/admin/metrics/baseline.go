@@ -12,6 +12,12 @@ type KeptSeries struct {
 	Value  float64
 	Counts []uint64
 	Sum    float64
+
+	Placement Placement
+}
+
+func (v *series) keep(m *Metric) KeptSeries {
+	return KeptSeries{Metric: m.Name, Labels: slices.Clone(v.labels), Value: v.value, Counts: slices.Clone(v.counts), Sum: v.sum}
 }
 
 // Read gives all counters and histograms of the sources that have counted something.
@@ -24,7 +30,7 @@ func Read(sources ...Source) (list []KeptSeries) {
 	for _, m := range All {
 		for _, v := range s.series[m] {
 			if m.Type != Gauge && !m.transient {
-				list = append(list, KeptSeries{m.Name, slices.Clone(v.labels), v.value, v.counts, v.sum})
+				list = append(list, v.keep(m))
 			}
 		}
 	}
@@ -60,25 +66,22 @@ const maxOrphans = 2000
 func (b *Baseline) Next(before []KeptSeries, sources ...Source) *Baseline {
 	b = cmp.Or(b, new(Baseline))
 	next, live := &Baseline{epoch: b.epoch + 1}, gather(sources)
-	metrics, orphanedIn := make(map[string]*Metric), make(map[[2]string]int)
-	for _, m := range All {
-		metrics[m.Name] = m
-	}
+	metrics, orphanedIn := metricsByName(), make(map[[2]string]int)
 	for _, s := range b.series {
 		orphanedIn[s.key()] = s.orphanedIn
 	}
 	var orphans []baseSeries
 	for _, k := range before {
 		s := baseSeries{KeptSeries: k, metric: metrics[k.Metric]}
-		if s.metric == nil || s.metric.Type == Gauge || len(s.metric.Labels) != len(k.Labels) {
-			continue // of another release
+		if !k.fits(s.metric) {
+			continue
 		}
 		v := live.series[s.metric][keyOf(k.Labels)]
 		if v != nil {
 			s.less(v)
 		}
 		switch {
-		case s.isZero():
+		case s.series().isZero():
 		case v != nil:
 			next.series = append(next.series, s)
 		default:
@@ -107,8 +110,11 @@ func (b *Baseline) Measure(e Emitter) {
 
 func (k *KeptSeries) key() [2]string { return [2]string{k.Metric, keyOf(k.Labels)} }
 
-func (k *KeptSeries) isZero() bool {
-	return k.Value == 0 && k.Sum == 0 && !slices.ContainsFunc(k.Counts, func(n uint64) bool { return n > 0 })
+func (k *KeptSeries) series() *series { return &series{value: k.Value, counts: k.Counts, sum: k.Sum} }
+
+// fits reports whether m, which may be nil, can continue k. Another release may have other metrics.
+func (k *KeptSeries) fits(m *Metric) bool {
+	return m != nil && m.Type != Gauge && len(m.Labels) == len(k.Labels)
 }
 
 // less takes away what v has.

@@ -15,15 +15,23 @@ import (
 	"github.com/kzfast/kzfast/internal/util/timeslice"
 )
 
+// An Exporter is the handler of scrapes.
+type Exporter struct {
+	http.Handler
+	sources []Source
+	limiter *limiter
+}
+
 // Handler answers scrapes with what the sources emit, and with the usual figures of a
 // Go process. When a source panics, the answer is status 500.
 //
 // A scrape of thousands of routes takes long enough to delay clients, so each of its three steps runs in time slices:
 // gathering, conversion, and encoding with compression.
-func Handler(c *panics.Catcher, sources ...Source) http.Handler {
+func Handler(c *panics.Catcher, sources ...Source) *Exporter {
+	x := &Exporter{sources: sources, limiter: &limiter{metrics: make(map[*Metric]*roster)}}
 	process := prometheus.NewRegistry()
 	process.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	encode := promhttp.HandlerForTransactional(gatherer{c, sources, process}, promhttp.HandlerOpts{
+	encode := promhttp.HandlerForTransactional(gatherer{c, sources, x.limiter, process}, promhttp.HandlerOpts{
 		EnableOpenMetrics: true, MaxRequestsInFlight: 4, ErrorHandling: promhttp.HTTPErrorOnError, ErrorLog: &cutShort{log: c.Logger},
 		DisableCompression: true, // so that slicedWriter comes before the compressor
 	})
@@ -31,16 +39,25 @@ func Handler(c *panics.Catcher, sources ...Source) http.Handler {
 	if err != nil {
 		panic(err) // the options are constant
 	}
-	return compress(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	x.Handler = compress(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		encode.ServeHTTP(&slicedWriter{ResponseWriter: w}, r)
 	}))
+	return x
 }
+
+// Keep returns the counters and histograms for a snapshot.
+func (x *Exporter) Keep() []KeptSeries { return x.limiter.keep(Read(x.sources...)) }
+
+// Restore has x show each series where the previous process did. It must come before the first scrape, and leaves the values
+// to a [Baseline].
+func (x *Exporter) Restore(before []KeptSeries) { x.limiter.restore(before) }
 
 // A gatherer joins our metrics with those of the process. It bypasses [prometheus.Registry], whose channels and checks for
 // each series cost several times as much as all the rest.
 type gatherer struct {
 	panics  *panics.Catcher
 	sources []Source
+	limiter *limiter
 	process prometheus.Gatherer
 }
 
@@ -51,7 +68,8 @@ func (g gatherer) Gather() (families []*dto.MetricFamily, done func(), err error
 	}
 	s, _ := scrapes.Get().(*scrape)
 	err = g.panics.Run("metrics", func() error {
-		s.gather(g.sources, new(timeslice.Slicer))
+		s.slicer = new(timeslice.Slicer)
+		g.limiter.gather(s, g.sources)
 		for _, m := range All {
 			if len(s.series[m]) > 0 {
 				families = append(families, s.family(m))

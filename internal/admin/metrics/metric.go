@@ -24,6 +24,14 @@ const (
 // All lists every metric, in the order of docs/reference/metrics.md.
 var All []*Metric
 
+func metricsByName() map[string]*Metric {
+	metrics := make(map[string]*Metric, len(All))
+	for _, m := range All {
+		metrics[m.Name] = m
+	}
+	return metrics
+}
+
 func define(t Type, buckets []float64, name, help string, labels []string) *Metric {
 	m := &Metric{Name: "gateway_" + name, Type: t, Labels: labels, Help: help, Buckets: buckets}
 	All = append(All, m)

@@ -8,12 +8,6 @@ import (
 	"github.com/kzfast/kzfast/internal/util/timeslice"
 )
 
-// maxSeries is how many series one metric may have. What is beyond is summed up in one
-// whose labels are all "other".
-const maxSeries = 2000
-
-var others = slices.Repeat([]string{"other"}, 16) // more than any metric has labels
-
 // A scrape gathers what sources emit. Values of one series are added up.
 type scrape struct {
 	series map[*Metric]map[string]*series
@@ -21,7 +15,7 @@ type scrape struct {
 	key    []byte // see find
 	memory memory
 
-	isUnbounded bool // maxSeries does not apply
+	limiter *limiter // nil if maxSeries does not apply
 }
 
 func newScrape() *scrape { return &scrape{series: make(map[*Metric]map[string]*series)} }
@@ -33,26 +27,62 @@ type series struct {
 	sum    float64
 }
 
+// newSeries returns a series of m that outlives a scrape.
+func newSeries(m *Metric, labels []string) *series {
+	v := &series{labels: slices.Clone(labels)}
+	if m.Type == Histogram {
+		v.counts = make([]uint64, len(m.Buckets)+1)
+	}
+	return v
+}
+
+func (v *series) add(o *series) {
+	v.value, v.sum = v.value+o.value, v.sum+o.sum
+	for i := range min(len(v.counts), len(o.counts)) {
+		v.counts[i] += o.counts[i]
+	}
+}
+
+func (v *series) reset() {
+	v.value, v.sum = 0, 0
+	clear(v.counts)
+}
+
+func (v *series) isZero() bool {
+	return v.value == 0 && v.sum == 0 && !slices.ContainsFunc(v.counts, func(n uint64) bool { return n > 0 })
+}
+
 func (s *scrape) at(m *Metric, labels []string) *series {
 	s.slicer.Step()
 	labels = legible(labels)
+	of := s.seriesOf(m)
+	switch v := s.find(of, labels); {
+	case v != nil:
+		return v
+	case s.limiter == nil:
+	case m.Type != Gauge:
+		return s.limiter.at(s, m, labels)
+	case len(of) >= maxSeries: // a gauge has no past, so any of its series may be the excess
+		labels = others[:len(m.Labels)]
+		if v = s.find(of, labels); v != nil {
+			return v
+		}
+	}
+	return s.insert(m, string(s.key), labels)
+}
+
+func (s *scrape) seriesOf(m *Metric) map[string]*series {
 	of := s.series[m]
 	if of == nil {
 		of = make(map[string]*series)
 		s.series[m] = of
 	}
-	if v := s.find(of, labels); v != nil {
-		return v
-	}
-	if len(of) >= maxSeries && !s.isUnbounded {
-		labels = others[:len(m.Labels)]
-		if v := s.find(of, labels); v != nil {
-			return v
-		}
-	}
+	return of
+}
+
+func (s *scrape) insert(m *Metric, key string, labels []string) *series {
 	v := s.memory.series.one()
-	v.labels = labels
-	of[string(s.key)] = v
+	v.labels, s.series[m][key] = labels, v
 	return v
 }
 
@@ -88,13 +118,11 @@ func (s *scrape) Histogram(m *Metric, counts []uint64, sum float64, labels ...st
 // itself: two sums of the excess may have different members.
 func gather(sources []Source) *scrape {
 	s := newScrape()
-	s.isUnbounded = true
-	s.gather(sources, nil)
+	s.gather(sources)
 	return s
 }
 
-func (s *scrape) gather(sources []Source, slicer *timeslice.Slicer) {
-	s.slicer = slicer
+func (s *scrape) gather(sources []Source) {
 	for _, source := range sources {
 		source(s)
 	}

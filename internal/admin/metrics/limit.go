@@ -1,0 +1,171 @@
+package metrics
+
+import (
+	"slices"
+	"sync"
+)
+
+// maxSeries is how many series one metric may have. The excess is summed in one series whose labels are all "other".
+const maxSeries = 2000
+
+var others = slices.Repeat([]string{"other"}, 16) // more than any metric has labels
+
+// A Placement says how scrapes show a counter or histogram. Snapshots have these numbers.
+type Placement uint8
+
+const (
+	unplaced Placement = iota // no scrape has shown any of its counts
+	shown                     // under its own labels
+	summed                    // in "other"
+)
+
+// A limiter applies maxSeries to counters and histograms. A series stays where scrapes have shown its counts, because moving
+// them into or out of "other" would look like traffic or like a reset.
+type limiter struct {
+	mu      sync.Mutex // held while a scrape gathers
+	scrapes uint64
+	metrics map[*Metric]*roster
+}
+
+// A roster has the series of one metric.
+type roster struct {
+	metric     *Metric
+	entries    map[string]*entry
+	shown      int
+	ended      *series  // the sum of the excess that no source emits any more
+	candidates []*entry // for a place, in the present scrape
+}
+
+type entry struct {
+	key    string
+	scrape uint64  // the latest that had the series
+	excess *series // its value in that scrape; nil if it is shown
+}
+
+func (l *limiter) rosterOf(m *Metric) *roster {
+	r := l.metrics[m]
+	if r == nil {
+		r = &roster{metric: m, entries: make(map[string]*entry), ended: newSeries(m, others[:len(m.Labels)])}
+		l.metrics[m] = r
+	}
+	return r
+}
+
+// gather fills s from the sources.
+func (l *limiter) gather(s *scrape, sources []Source) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.scrapes++
+	for _, r := range l.metrics {
+		r.candidates = r.candidates[:0]
+	}
+	s.limiter = l
+	s.gather(sources)
+	for _, r := range l.metrics {
+		r.dropEnded(s)
+		r.admit(s)
+		r.sumExcess(s)
+	}
+}
+
+// at returns the series that takes the values with these labels, whose key is in s.key.
+func (l *limiter) at(s *scrape, m *Metric, labels []string) *series {
+	r := l.rosterOf(m)
+	e := r.entries[string(s.key)]
+	if e == nil {
+		e = &entry{key: string(s.key), excess: newSeries(m, labels)}
+		r.entries[e.key] = e
+	}
+	isFirst := e.scrape != l.scrapes
+	e.scrape = l.scrapes
+	if e.excess == nil {
+		return s.insert(m, e.key, labels)
+	}
+	if isFirst {
+		if e.excess.isZero() {
+			r.candidates = append(r.candidates, e)
+		}
+		e.excess.reset()
+	}
+	return e.excess
+}
+
+// dropEnded forgets the series that s lacks. What they have added to "other" stays there.
+func (r *roster) dropEnded(s *scrape) {
+	for key, e := range r.entries {
+		if s.slicer.Step(); e.scrape == s.limiter.scrapes {
+			continue
+		}
+		if delete(r.entries, key); e.excess == nil {
+			r.shown--
+		} else {
+			r.ended.add(e.excess)
+		}
+	}
+}
+
+// admit gives the free places to series that have added nothing to "other" so far.
+func (r *roster) admit(s *scrape) {
+	for _, e := range r.candidates {
+		if r.shown < maxSeries && !slices.Equal(e.excess.labels, r.ended.labels) {
+			s.series[r.metric][e.key], e.excess = e.excess, nil
+			r.shown++
+		}
+	}
+	clear(r.candidates)
+}
+
+func (r *roster) sumExcess(s *scrape) {
+	if len(r.entries) == r.shown && r.ended.isZero() {
+		return
+	}
+	other := newSeries(r.metric, r.ended.labels)
+	other.add(r.ended)
+	for _, e := range r.entries {
+		if s.slicer.Step(); e.excess != nil {
+			other.add(e.excess)
+		}
+	}
+	s.seriesOf(r.metric)[keyOf(other.labels)] = other
+}
+
+// keep adds their placements to the series of a snapshot, and appends the excess that has ended.
+func (l *limiter) keep(list []KeptSeries) []KeptSeries {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	metrics := metricsByName()
+	for i := range list {
+		k := &list[i]
+		switch e := l.rosterOf(metrics[k.Metric]).entries[keyOf(k.Labels)]; {
+		case e == nil:
+		case e.excess == nil:
+			k.Placement = shown
+		case !e.excess.isZero():
+			k.Placement = summed
+		}
+	}
+	for _, m := range All {
+		if r := l.metrics[m]; r != nil && !m.transient && !r.ended.isZero() {
+			list = append(list, r.ended.keep(m))
+		}
+	}
+	return list
+}
+
+// restore takes over the placements of a snapshot. It must come before the first scrape.
+func (l *limiter) restore(list []KeptSeries) {
+	metrics := metricsByName()
+	for _, k := range list {
+		m := metrics[k.Metric]
+		if k.Placement == unplaced || !k.fits(m) {
+			continue
+		}
+		r, e := l.rosterOf(m), &entry{key: keyOf(k.Labels)}
+		if r.entries[e.key] = e; k.Placement == shown {
+			r.shown++
+		} else {
+			e.excess = newSeries(m, k.Labels)
+			e.excess.add(k.series())
+		}
+	}
+}
