@@ -234,9 +234,17 @@ func (b *narrowBackend) dropSegments(flags uint32, ifSet bool) {
 	if ifSet {
 		test.Jt, test.Jf = 1, 0
 	}
-	filter := []unix.SockFilter{
-		{Code: unix.BPF_LD | unix.BPF_B | unix.BPF_ABS, K: flagsOffset}, test, {Code: unix.BPF_RET | unix.BPF_K, K: 1 << 16}, {Code: unix.BPF_RET | unix.BPF_K},
-	}
+	b.filter(unix.SockFilter{Code: unix.BPF_LD | unix.BPF_B | unix.BPF_ABS, K: flagsOffset}, test)
+}
+
+// dropLargerThan has it drop the segments of more than that many bytes, as an MTU black hole does.
+func (b *narrowBackend) dropLargerThan(size uint32) {
+	b.filter(unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_LEN}, unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JGT | unix.BPF_K, K: size, Jt: 1})
+}
+
+// filter drops the segments for which test skips an instruction.
+func (b *narrowBackend) filter(load, test unix.SockFilter) {
+	filter := []unix.SockFilter{load, test, {Code: unix.BPF_RET | unix.BPF_K, K: 1 << 16}, {Code: unix.BPF_RET | unix.BPF_K}}
 	b.control(func(fd int) error {
 		return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]})
 	})
@@ -259,6 +267,31 @@ func TestPathThatDropsAllDataEndsInATimeout(t *testing.T) {
 	}
 }
 
+// resendTime is enough for the kernel to repeat a segment several times, and for the pacer to act on that.
+const resendTime = time.Second
+
+func TestPostsInAnMTUBlackHoleHoldNobodyBack(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	c := newPacingCell(t, "direct", "request")
+	b, at := c.listenNarrow()
+	b.control(func(fd int) error { return unix.Listen(fd, 128) })
+	b.dropLargerThan(1400)
+	b.acceptEvery(0)
+	g := c.run(c.service(c.at, c.connects(at), "", ""))
+	const posts, size = 3, 2000
+	for range posts {
+		conn := dialAsWayClient(t, c.at)
+		defer conn.Close()
+		fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", c.at, size, strings.Repeat("x", size))
+	}
+	eventually(t, "the POSTs have connections", func() bool { return appPool(g).Endpoints()[0].Leases() == posts })
+	time.Sleep(resendTime)
+	if c.crowd(10)(); appPool(g).HasPaced() || appDrops(g) > 0 || b.heard.Load() != 10 {
+		t.Errorf("clients were held back: %v; %d connections count as dropped; %d requests have arrived", appPool(g).HasPaced(), appDrops(g), b.heard.Load())
+	}
+}
+
 // With a full listen queue, a kernel can acknowledge the SYN and drop all that follows. A filter does the same at will.
 func TestUnacknowledgedRequestIsRepeatedOnlyIfThatIsSafe(t *testing.T) {
 	testkit.Slow(t)
@@ -277,12 +310,11 @@ func TestUnacknowledgedRequestIsRepeatedOnlyIfThatIsSafe(t *testing.T) {
 			b.dropSegments(flagSYN, false)
 			g := c.run(c.service(c.at, c.connects(at), "", ""))
 			wait := c.crowd(1)
-			eventually(t, "the drop is noticed", func() bool {
-				if tt.isRepeated && !appPool(g).HasPaced() { // a drop is counted before its socket stops retransmitting
-					return false
-				}
-				return slices.ContainsFunc(appPool(g).Endpoints(), func(e *upstream.Endpoint) bool { return e.Pacing().Drops > 0 })
-			})
+			if tt.isRepeated {
+				eventually(t, "the connection is given up", appPool(g).HasPaced)
+			} else {
+				time.Sleep(resendTime)
+			}
 			b.control(func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_DETACH_FILTER, 0) })
 			b.acceptEvery(0)
 			if wait(); b.heard.Load() != 1 || appPool(g).HasPaced() != tt.isRepeated {

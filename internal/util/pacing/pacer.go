@@ -48,17 +48,18 @@ type Pacer struct {
 	Queue      Queue
 	Handshakes Handshakes
 
-	mu        sync.Mutex
-	inFlight  int // connects that are not acknowledged, with or without pacing
-	window    window
-	givingWay int           // connections that new ones wait for; see giveWayAfter
-	until     time.Time     // the end of the pacing
-	hasDemand bool          // the window was found full since the last OnRoom
-	hasScout  bool          // see Watch.scouts
-	suspended bool          // see Suspend
-	rtt       time.Duration // 0 until a check has measured it
-	fastest   time.Duration // of the responses, which bounds the round trip meanwhile; 0 without any
-	dropShare float64
+	mu         sync.Mutex
+	inFlight   int // connects that are not acknowledged, with or without pacing
+	window     window
+	givingWay  int           // connections that new ones wait for; see giveWayAfter
+	until      time.Time     // the end of the pacing
+	hasDemand  bool          // the window was found full since the last OnRoom
+	hasScout   bool          // see Watch.scouts
+	suspended  bool          // see Suspend
+	rtt        time.Duration // 0 until a check has measured it
+	fastest    time.Duration // of the responses, which bounds the round trip meanwhile; 0 without any
+	dropShare  float64
+	overflowAt time.Time // when a connect was last dropped, and too many others for a lossy path
 
 	progressAt   time.Time // of the latest acknowledgment or response
 	stalledSince time.Time // when the first connection was dialed that has been dropped since; zero without one
@@ -204,14 +205,18 @@ func (p *Pacer) noteLoss() bool {
 	return p.dropShare > overflowing
 }
 
-// noteDrop records that a connection which was dialed at began has been dropped, and begins the pacing if necessary.
-func (p *Pacer) noteDrop(now, began time.Time) {
-	if p.noteLoss() || !p.isPacing(now) {
+// noteDrop records that the connection of w has been dropped, and begins the pacing if necessary.
+func (p *Pacer) noteDrop(now time.Time, w *Watch) {
+	isOverflowing := p.noteLoss()
+	if isOverflowing || !p.isPacing(now) {
 		p.until = now.Add(holdTime)
+	}
+	if isOverflowing && !w.wasConnected {
+		p.overflowAt = now
 	}
 	p.status.Drops++
 	if p.stalledSince.IsZero() {
-		p.stalledSince = latest(began, p.progressAt)
+		p.stalledSince = latest(w.began, p.progressAt)
 	}
 }
 

@@ -254,7 +254,7 @@ func TestOnlyARetransmissionBeginsThePacingOfAnUnknownServer(t *testing.T) {
 		{"a request that was resent just now", State{Connected: true, Resent: true, Repeatable: true}, false, false},
 		{"a resent SYN", State{Resent: true}, true, true},
 		{"a resent GET", State{Connected: true, Resent: true, SinceSent: time.Second, Repeatable: true}, true, true},
-		{"a resent POST", State{Connected: true, Resent: true, SinceSent: time.Second}, false, true},
+		{"a resent POST", State{Connected: true, Resent: true, SinceSent: time.Second}, false, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			g := newGateway()
@@ -267,14 +267,49 @@ func TestOnlyARetransmissionBeginsThePacingOfAnUnknownServer(t *testing.T) {
 	}
 }
 
+// dropAtOnce has that many connections stay in the state s until they are given up.
+func dropAtOnce(g *gateway, n int, s State) {
+	var all sync.WaitGroup
+	for range n {
+		w := g.Begin(time.Time{}, time.Time{}).Watch(0)
+		all.Go(func() { _ = checkUntilEnd(&w, s, time.Minute) })
+	}
+	all.Wait()
+}
+
+// A path that loses large packets still passes connects.
+func TestNobodyGivesWayToAPostWithoutAnOverflow(t *testing.T) {
+	for name, meanwhile := range map[string]func(*gateway){
+		"nothing else": func(*gateway) {},
+		"a lost SYN":   func(g *gateway) { dropAtOnce(g, 1, State{Resent: true}) },
+		"large GETs": func(g *gateway) {
+			dropAtOnce(g, 9, State{Connected: true, Resent: true, SinceSent: time.Second, Repeatable: true})
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGateway()
+			var posts sync.WaitGroup
+			posts.Go(func() { dropAtOnce(g, 3, State{Connected: true, Resent: true, SinceSent: time.Second}) })
+			time.Sleep(slowPoll)
+			meanwhile(g)
+			if time.Sleep(2 * giveWayAfter); g.IsFull() {
+				t.Errorf("with %s, new connections wait", name)
+			}
+			posts.Wait()
+		})
+	}
+}
+
 func TestStuckPostMakesNewConnectionsGiveWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, post := newGateway(), State{Connected: true, Resent: true, SinceSent: time.Second}
 		w := g.Begin(time.Time{}, time.Time{}).Watch(0)
+		time.Sleep(time.Millisecond)
+		dropAtOnce(g, 3, State{Resent: true})
 		for _, step := range []struct {
 			lasts  time.Duration
 			isFull bool
-		}{{giveWayAfter / 2, false}, {giveWayAfter, true}, {maxHold, false}} {
+		}{{giveWayAfter / 4, false}, {giveWayAfter, true}, {maxHold, false}} {
 			if _ = checkUntilEnd(&w, post, step.lasts); g.IsFull() != step.isFull {
 				t.Errorf("after %v: full %v", w.Age(), !step.isFull)
 			}

@@ -25,6 +25,9 @@ const (
 	// Bytes that cannot be repeated depend on the kernel, which needs a free place in the queue just when it resends them.
 	// From giveWayAfter on, new connections wait for them, and so do not keep that queue full. That ends after
 	// maxHold: the host may be gone, which only a new dial finds out.
+	//
+	// Such bytes count as dropped only if the queue drops connects too. Otherwise the path may be losing its large packets
+	// (an MTU black hole), and holding other clients back would help nobody.
 	giveWayAfter = 600 * time.Millisecond
 	maxHold      = 5 * time.Second
 )
@@ -166,7 +169,7 @@ func (w *Watch) Check(s State) (next time.Duration, err error) {
 	}
 	next, isDropped := w.judge(s, now)
 	if isDropped && !w.isStuck {
-		p.noteDrop(now, w.began)
+		p.noteDrop(now, w)
 		w.isStuck = true
 	}
 	switch age := now.Sub(w.began); {
@@ -196,7 +199,7 @@ func (w *Watch) CheckResent() error {
 		return nil
 	}
 	if !w.isStuck {
-		p.noteDrop(now, w.began)
+		p.noteDrop(now, w)
 	}
 	w.end()
 	return &DroppedError{Dialed: w.began}
@@ -249,7 +252,7 @@ func (w *Watch) judge(s State, now time.Time) (next time.Duration, isDropped boo
 		return max(slowPoll, age/8), false
 	case s.Connected && s.Resent && s.Repeatable && w.mayRepeat:
 		return waitFor(allowance+dataMargin, s.SinceSent)
-	case s.Connected && s.Resent:
+	case s.Connected && s.Resent && p.overflowAt.After(w.began):
 		return waitFor(allowance, s.SinceSent)
 	case s.Connected && isPacing:
 		return min(max(fastPoll, age/2), slowPoll), false
@@ -281,7 +284,7 @@ func (w *Watch) Rejected() error {
 	if p.rtt == 0 {
 		p.rtt = time.Microsecond
 	}
-	p.noteDrop(now, w.began)
+	p.noteDrop(now, w)
 	time.AfterFunc(p.allowance(now), p.Cancel)
 	isLastTry := w.isLastTry(now)
 	if w.pacer = nil; isLastTry {
