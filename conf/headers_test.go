@@ -42,6 +42,7 @@ func TestHashKeysAreReadAsPeopleTypeThem(t *testing.T) {
 	for text, want := range map[string]upstream.Sticky{
 		" Path ": {Path: true}, "USER": {User: true}, "Query : Room": {Query: "Room"}, "query:doc[id]": {Query: "doc[id]"},
 		"address": {}, "Cookie:sid": {Cookie: "sid"}, "header: X-Room": {Header: "X-Room"},
+		"path:1": {Path: true, Depth: 1}, "Path : 3": {Path: true, Depth: 3},
 		"Session-Header : Mcp-Session-Id": {SessionHeader: "Mcp-Session-Id"},
 	} {
 		s := mustParse(t, "a.xml", proxyWith("proxy", "ws", element("kz:connect.policy", "Hash")+element("kz:connect.hash", text), forwarding)).Services[0]
@@ -54,8 +55,9 @@ func TestHashKeysAreReadAsPeopleTypeThem(t *testing.T) {
 func TestWrongProxyOptionNamesPlaceAndRemedy(t *testing.T) {
 	const redirects = "<connect-options><http.maximum.redirects>1</http.maximum.redirects></connect-options>"
 	for _, c := range []struct{ scheme, tag, values, more, remedy string }{
-		{"ws", "kz:connect.hash", "uri|query|query:|query:?room|query:room=1|path:1|user:name|session-header|session-header:A B", "", "write address, path, user, query:NAME"},
-		{"ws", "kz:connect.hash", "path", "", "add <kz:connect.request>client"},
+		{"ws", "kz:connect.hash", "uri|query|query:|query:?room|query:room=1|user:name|session-header|session-header:A B", "", "write address, path, path:DEPTH, user, query:NAME"},
+		{"ws", "kz:connect.hash", "path:|path:0|path:-1|path:101|path:two|path:/echo|path:1.5|path:1:2|path:99999999999999999999", forwarding, "such as path:2"},
+		{"ws", "kz:connect.hash", "path|path:2", "", "add <kz:connect.request>client"},
 		{"ws", "kz:connect.hash", "session-header:Mcp-Session-Id", "", "use http.proxy"},
 		{"ws", "kz:connect.hash", "session-header:Content-Length", forwarding, "kzfast handles itself"},
 		{"ws", "kz:connect.hash", "user", "", "add a <realm-name>"},

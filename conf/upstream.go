@@ -39,7 +39,7 @@ var upstreamRows = []Entry{
 	oneOf("kz:connect.policy", "in-order", "[Load balancing policy](../load-balancing.md#policies). `in-order` uses the first reachable backend",
 		means("in-order", upstream.InOrder), means("least-connections", upstream.LeastConnections), means("round-robin", upstream.RoundRobin), means("hash", upstream.Hash)).
 		since(Defaults14, "round-robin", namedReplicas),
-	row("kz:connect.hash", Name, "address", "Key for the `hash` policy ([sticky sessions](../load-balancing.md#sticky-sessions)): `address`, `cookie:NAME`, `header:NAME`, [`session-header:NAME`](../load-balancing.md#session-ids-in-a-header-mcp), or for [rooms](../load-balancing.md#same-room-same-backend) `path`, `query:NAME` or `user`"),
+	row("kz:connect.hash", Name, "address", "Key for the `hash` policy ([sticky sessions](../load-balancing.md#sticky-sessions)): `address`, `cookie:NAME`, `header:NAME`, [`session-header:NAME`](../load-balancing.md#session-ids-in-a-header-mcp), or for [rooms](../load-balancing.md#same-room-same-backend) `path`, [`path:DEPTH`](../load-balancing.md#session-ids-in-the-path-sockjs), `query:NAME` or `user`"),
 	row("kz:connect.weights", CSV, "", "Weights in the order of the connects, such as `2,1,0`. 0 marks a backup").unset("1 each").each(weightsFault),
 	row("kz:connect.maximum", Integer, "0", "Maximum connections per backend and member (`http.proxy`: requests in flight). 0 is unlimited").reading(countUpTo(1<<31 - 1)),
 	row("kz:connect.rate", Integer, "0", "Maximum new connections per second and backend (`http.proxy`: requests). 0 is unlimited").reading(countUpTo(1<<31 - 1)),
@@ -118,7 +118,10 @@ var pinnedSessions = condition{"with the `kz:connect.hash` `cookie:NAME` or `ses
 
 const maxWeight = 65535
 
-const hashKeys = "address, path, user, query:NAME, cookie:NAME, header:NAME or session-header:NAME"
+// maxHashDepth is the most segments that the hash key path:DEPTH takes.
+const maxHashDepth = 100
+
+const hashKeys = "address, path, path:DEPTH, user, query:NAME, cookie:NAME, header:NAME or session-header:NAME"
 
 func weightsFault(items []string, e *Entry) string {
 	sum := 0
@@ -144,6 +147,8 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 		if by.SessionHeader != "" {
 			l.checkHeaderName(n, n.one("properties").one("kz:connect.hash"), by.SessionHeader, nil)
 		}
+	case u.Policy == upstream.Hash && by.Path:
+		l.errorf(p.pos("kz:connect.hash"), "E-4", "%s: <kz:connect.hash> %q has no depth from 1 to %d; write how many segments below the accept's path count, such as path:2", l.service(n), shown(p.text("kz:connect.hash")), maxHashDepth)
 	case u.Policy == upstream.Hash:
 		l.errorf(p.pos("kz:connect.hash"), "E-4", "%s: <kz:connect.hash> %q is not a hash key; write %s", l.service(n), shown(p.text("kz:connect.hash")), hashKeys)
 	case p.has("kz:connect.hash") && !n.one("properties").spoilt("kz:connect.policy"):
@@ -191,6 +196,9 @@ func parseHashKey(text string) (by upstream.Sticky, ok bool) {
 	case "address":
 		return upstream.Sticky{}, !named
 	case "path":
+		if depth, isNumber := parseDigits(name); isNumber && depth >= 1 && depth <= maxHashDepth {
+			return upstream.Sticky{Path: true, Depth: int(depth)}, true
+		}
 		return upstream.Sticky{Path: true}, !named
 	case "user":
 		return upstream.Sticky{User: true}, !named

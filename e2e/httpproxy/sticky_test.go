@@ -31,19 +31,24 @@ func twoOfEach(t *testing.T, script string, arguments func(front string, backend
 	return apps[0], members
 }
 
-func TestWithMCPOnTwoBackends(t *testing.T) {
-	t.Parallel()
-	app, members := twoOfEach(t, "mcp_server.mjs", func(front string, backends []string) []string {
+// hashing returns the arguments of a member that proxies the URLs below path, and hashes key.
+func hashing(t *testing.T, path, key string) func(front string, backends []string) []string {
+	return func(front string, backends []string) []string {
 		file := filepath.Join(t.TempDir(), "member.xml")
 		text := fmt.Sprintf(`<gateway-config><service>
-			<name>mcp</name><accept>%s</accept><connect>%s</connect><connect>%s</connect><type>http.proxy</type>
-			<properties><kz:connect.policy>hash</kz:connect.policy><kz:connect.hash>session-header:Mcp-Session-Id</kz:connect.hash></properties>
-		</service></gateway-config>`, front, backends[0], backends[1])
+			<name>app</name><accept>%s</accept><connect>%s</connect><connect>%s</connect><type>http.proxy</type>
+			<properties><kz:connect.policy>hash</kz:connect.policy><kz:connect.hash>%s</kz:connect.hash></properties>
+		</service></gateway-config>`, front+path, backends[0]+path, backends[1]+path, key)
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		return []string{"-config", file}
-	})
+	}
+}
+
+func TestWithMCPOnTwoBackends(t *testing.T) {
+	t.Parallel()
+	app, members := twoOfEach(t, "mcp_server.mjs", hashing(t, "", "session-header:Mcp-Session-Id"))
 	app.Client("20 sessions on 2 backends\n", backend.AppFile(t, "mcp_sessions.mjs"), members[0], members[1])
 }
 
@@ -53,4 +58,11 @@ func TestWithSocketIOOnTwoBackends(t *testing.T) {
 		return []string{"run", "--sticky", "--front", front, "--behind", backends[0] + "," + backends[1]}
 	})
 	app.Client("20 sessions\n", backend.AppFile(t, "socketio_sessions.mjs"), members[0], members[1])
+}
+
+func TestWithSockJSOnTwoBackends(t *testing.T) {
+	t.Parallel()
+	app, members := twoOfEach(t, "sockjs_server.mjs", hashing(t, "echo/", "path:2"))
+	const want = "websocket: 2 backends\nxhr-streaming: 2 backends\nxhr-polling: 2 backends\neventsource: 2 backends\n"
+	app.Client(want, backend.AppFile(t, "sockjs_sessions.mjs"), members[0]+"echo")
 }

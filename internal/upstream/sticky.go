@@ -29,6 +29,7 @@ type Sticky struct {
 	SessionHeader  string // the name of a header in which the backend issues an ID; see [Sticky.ForClient]
 	Query          string // the name of a parameter
 	Path, User     bool
+	Depth          int // how many leading segments of the path count; 0 for all
 }
 
 const (
@@ -82,7 +83,7 @@ func (s Sticky) valueOf(c *session.Request) []byte {
 	case s.Query != "":
 		return parameter(string(c.Query), s.Query)
 	case s.Path: // never empty: the service's own path is a room like any other
-		return []byte(path.Clean("/" + decoded(string(c.Below), url.PathUnescape)))
+		return []byte(leadingSegments(path.Clean("/"+decoded(string(c.Below), url.PathUnescape)), s.Depth))
 	case s.User:
 		return []byte(c.Principal)
 	}
@@ -121,6 +122,19 @@ func parseHex(digits []byte) uint64 {
 		return 0
 	}
 	return n
+}
+
+// leadingSegments cuts a clean, absolute path after depth segments, unless depth is 0.
+func leadingSegments(p string, depth int) string {
+	for i := 1; i < len(p) && depth > 0; i++ {
+		if p[i] != '/' {
+			continue
+		}
+		if depth--; depth == 0 {
+			return p[:i]
+		}
+	}
+	return p
 }
 
 // parameter returns the decoded value of the first query parameter with that name, or nil.
