@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // A Reload replaces the running generation of a gateway by one with another configuration, within the process:
@@ -22,7 +23,7 @@ import (
 //     open one, use the new routes. The pause grows with the number of routes, but not of connections.
 //  4. It stops the old generation's health checks, feeds and tunnels, and starts those of the new one.
 //  5. Conversations move to the new services, a few in each turn of a loop: see [migration]. Requests in flight finish
-//     with the old ones.
+//     with the old ones. No client that waits for a backend gets one before the new rules have admitted it.
 //
 // A generation is a [Gateway]: all that is built from one configuration. Package run calls these methods.
 type Reload struct{ old, next *Gateway }
@@ -94,6 +95,7 @@ func (r *Reload) Commit(number int64) (*Gateway, error) {
 	r.stopOld()
 	r.startNext()
 	closed := g.migration.run()
+	g.services.eachPool((*upstream.Pool).EndReview)
 	for _, w := range g.traffic.Sessions {
 		onLoop(g.lifetime.Ctx, w, func() { session.DropRetiredRoutes(w) })
 	}
@@ -131,6 +133,7 @@ func (r *Reload) switchGenerations() (pause time.Duration, err error) {
 	defer sockets.Finish()
 
 	old.tasks.Cancel()
+	g.services.eachPool((*upstream.Pool).AwaitReview)
 	g.tunnels.Activate(old.tunnels)
 	g.management.openCenters(g.services)
 	began := time.Now()

@@ -84,6 +84,15 @@ func (s *service) pool() *upstream.Pool {
 	return nil
 }
 
+// eachPool calls fn with the pool of each service that has one.
+func (l *services) eachPool(fn func(*upstream.Pool)) {
+	for _, s := range l.list {
+		if p := s.pool(); p != nil {
+			fn(p)
+		}
+	}
+}
+
 // upstreams returns the back ends of the service, those that it only listens to included.
 func (s *service) upstreams() []*upstream.Backend {
 	if r, ok := s.run.(interface{ BackEnds() []*upstream.Backend }); ok {

@@ -38,8 +38,11 @@ func (a Attempt) Start() { a.Continue(a.Lease.Acquire()) }
 
 // StartLate is Start for a lease that may have been made before a reload.
 func (a Attempt) StartLate() {
-	a.Lease.followReload()
-	a.Start()
+	if a.Lease.followReload() {
+		a.Start()
+	} else {
+		a.Continue(ErrBusy)
+	}
 }
 
 // Continue goes on with the result of acquiring the lease.

@@ -91,12 +91,13 @@ type cursor struct {
 	step func(*list.Element) *list.Element
 }
 
-// next returns nil at the end.
+// next returns nil at the end, and at a waiter that a reload has yet to review, so that nobody overtakes it.
 func (c *cursor) next() *waiter {
 	w := waiterAt(c.at)
-	if w != nil {
-		c.at = c.step(c.at)
+	if w == nil || w.lease.awaitsReview() {
+		return nil
 	}
+	c.at = c.step(c.at)
 	return w
 }
 
@@ -104,8 +105,9 @@ func (c *cursor) next() *waiter {
 func (q *waitQueue) all() iter.Seq[*waiter] {
 	return func(yield func(*waiter) bool) {
 		for i := range q.lanes {
-			for c := (cursor{q.lanes[i].waiters.Front(), (*list.Element).Next}); c.at != nil; {
-				if !yield(c.next()) {
+			for at := q.lanes[i].waiters.Front(); at != nil; {
+				w := waiterAt(at)
+				if at = at.Next(); !yield(w) {
 					return
 				}
 			}

@@ -115,8 +115,8 @@ func (l *Lease) Err() error {
 // [ErrBusy] if the client should [Lease.Wait]. Any other error is final, and is that of the last attempt if there was one.
 func (l *Lease) Acquire() error {
 	l.Release()
-	if l.retry.hasAttempted() {
-		l.followReload()
+	if l.retry.hasAttempted() && !l.followReload() {
+		return ErrBusy
 	}
 	if l.pool.o.Rate > 0 { // no event tells the queue that the rate limit allows another lease, and waiters come first
 		l.pool.queue.dispatch()

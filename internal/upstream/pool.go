@@ -65,6 +65,7 @@ type Pool struct {
 	monitored atomic.Bool // see Monitor
 
 	connectTimeout time.Duration // see SetConnectTimeout
+	isReviewing    atomic.Bool   // see AwaitReview
 
 	resolved      atomic.Pointer[resolution]
 	resolvedUntil atomic.Int64 // when resolved expires, in nanoseconds since created

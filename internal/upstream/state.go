@@ -89,14 +89,40 @@ func (p *Pool) replaces(old *Pool) bool {
 	return len(old.o.Accepts) > 0 && (slices.Equal(p.o.Accepts, old.o.Accepts) || !slices.ContainsFunc(old.o.Accepts, isLost))
 }
 
-// followReload moves a lease that holds nothing to the active pool, if that replaces its own and can serve it.
-func (l *Lease) followReload() {
+// AwaitReview keeps the clients of earlier pools waiting until [Pool.EndReview]: the configuration of p may not admit them, so
+// they must not reach its backends. One that is migrated goes on when it is its turn. The call must come before Activate.
+func (p *Pool) AwaitReview() { p.isReviewing.Store(true) }
+
+// EndReview lets the remaining clients of earlier pools go on.
+func (p *Pool) EndReview() {
+	p.isReviewing.Store(false)
+	p.queue.dispatch()
+}
+
+// nextPool returns the active pool if that replaces the pool of l and can serve it, and otherwise the pool of l.
+func (l *Lease) nextPool() *Pool {
 	if l.retry != nil && l.retry.bound != nil { // its endpoint belongs to this pool
-		return
+		return l.pool
 	}
 	if active := l.pool.active.Load(); active != l.pool && active.replaces(l.pool) && (!l.isInView() || active.hasView()) {
-		l.pool = active
+		return active
 	}
+	return l.pool
+}
+
+// awaitsReview reports whether l may not follow a reload yet.
+func (l *Lease) awaitsReview() bool {
+	return l.pool.active.Load().isReviewing.Load() && l.nextPool() != l.pool
+}
+
+// followReload moves a lease that holds nothing to its next pool. It reports false if the client has to wait for that.
+func (l *Lease) followReload() bool {
+	next := l.nextPool()
+	if next != l.pool && next.isReviewing.Load() {
+		return false
+	}
+	l.pool = next
+	return true
 }
 
 // Migrate moves the lease to p, with its slot and its connection. It keeps its place in the wait queue if p has the same

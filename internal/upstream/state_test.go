@@ -76,6 +76,37 @@ func TestWaiterAvoidsTheSameEndpointAfterAReload(t *testing.T) {
 	}
 }
 
+func TestNoClientFollowsAReloadBeforeItsReview(t *testing.T) {
+	r, lp := newRig(t, 1, Options{Accepts: accepts, Maximum: 1}), new(loop)
+	retrying := r.NewLease(Request{})
+	_ = retrying.Acquire()
+	retrying.Skip(errOff)
+	r.connect(Request{})
+	var served []int
+	leases := make([]Lease, 4)
+	for i := range leases {
+		leases[i] = r.NewLease(Request{})
+		leases[i].Wait(time.Time{}, lp.Post, func(error) { served = append(served, i) })
+	}
+	next := newRig(t, 5, Options{Accepts: accepts, Maximum: 1, State: r.State})
+	next.AwaitReview()
+	next.Activate()
+	leases[0].Migrate(next.Pool)
+	leases[2].Migrate(next.Pool)
+	next.queue.dispatch()
+	if lp.Settle(); !slices.Equal(served, []int{0}) {
+		t.Errorf("during the review, %v are served", served)
+	}
+	if err := retrying.Acquire(); !errors.Is(err, ErrBusy) {
+		t.Errorf("during the review, a retry gets %v", err)
+	}
+	leases[1].Release()
+	next.EndReview()
+	if lp.Settle(); !slices.Equal(served, []int{0, 2, 3}) || retrying.Acquire() != nil {
+		t.Errorf("after the review, %v are served", served)
+	}
+}
+
 func TestRotationContinuesInReloads(t *testing.T) {
 	o := Options{Policy: RoundRobin, Weights: []int{99, 1}}
 	r, light := newRig(t, 2, o), 0
