@@ -77,13 +77,13 @@ func (s *Stream) Link() Channel                                { return nil }
 
 // HasBacklog counts a congested transfer in either direction, since a FIN would cut it short.
 func (s *Stream) HasBacklog() bool {
-	if pair := s.recv.Pair(); pair != nil && pair.Destination(s) != nil && pair.Destination(s).isCongested() {
+	if pair := s.recv.Pair(); pair != nil && pair.Destination(s) != nil && isCongested(pair.Destination(s)) {
 		return true
 	}
-	return s.isCongested()
+	return isCongested(s)
 }
 
-func (s *Stream) isCongested() bool { return IsBehind(s.t) || s.Over() || s.isHeldBack() }
+func isCongested(s *Stream) bool { return IsBehind(s.t) || s.Over() || isHeldBack(s) }
 
 func (s *Stream) Kind() Kind {
 	if s.IsDatagrams() {

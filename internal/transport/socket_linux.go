@@ -1,4 +1,4 @@
-package session
+package transport
 
 import (
 	"time"
@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// silenceAfterDrops returns the time since the socket of t last accepted data, or 0 if it has never dropped a segment.
-func silenceAfterDrops(t Transport) (silence time.Duration) {
+// SilenceAfterDrops returns the time since the socket of t last accepted data, or 0 if it has never dropped a segment.
+func SilenceAfterDrops(t Transport) (silence time.Duration) {
 	_ = t.Control(func(fd int) error { // without a TCP socket there are no drops
 		var memory [unix.SK_MEMINFO_VARS]uint32
 		size := uint32(unsafe.Sizeof(memory))
@@ -26,8 +26,8 @@ func silenceAfterDrops(t Transport) (silence time.Duration) {
 	return silence
 }
 
-// unreadBytes returns the number of bytes in the socket of t, where they wait while the loop is busy.
-func unreadBytes(t Transport) (n int) {
+// UnreadBytes returns the number of bytes in the socket of t, where they wait while the loop is busy.
+func UnreadBytes(t Transport) (n int) {
 	_ = t.Control(func(fd int) (err error) { // without a socket there are none
 		n, err = unix.IoctlGetInt(fd, unix.SIOCINQ)
 		return err

@@ -1,4 +1,4 @@
-package session
+package transport
 
 import (
 	"net"
@@ -47,14 +47,14 @@ func awaitSocket(t *testing.T, what string, holds func() bool) {
 
 func TestUnreadBytesAreSeen(t *testing.T) {
 	own, peer := connectedSockets(t)
-	peer.Write(make([]byte, MinBacklogRead))
-	awaitSocket(t, "its unread bytes", func() bool { return unreadBytes(own) == MinBacklogRead })
+	peer.Write(make([]byte, 1000))
+	awaitSocket(t, "its unread bytes", func() bool { return UnreadBytes(own) == 1000 })
 }
 
 func TestSilenceCountsOnlyAfterADrop(t *testing.T) {
 	own, peer := connectedSockets(t)
 	time.Sleep(20 * time.Millisecond)
-	if d := silenceAfterDrops(own); d != 0 {
+	if d := SilenceAfterDrops(own); d != 0 {
 		t.Fatalf("a silence of %v without a drop", d)
 	}
 	dropAll := &unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
@@ -64,5 +64,5 @@ func TestSilenceCountsOnlyAfterADrop(t *testing.T) {
 		t.Fatal(err)
 	}
 	peer.Write([]byte("dropped"))
-	awaitSocket(t, "a silence", func() bool { return silenceAfterDrops(own) > 0 })
+	awaitSocket(t, "a silence", func() bool { return SilenceAfterDrops(own) > 0 })
 }
