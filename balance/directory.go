@@ -202,25 +202,8 @@ func (d *Directory) SetOpen(id string, until time.Time) {
 	}
 }
 
-// Bind gives the balancer URI the affinity of its service, nil for none.
-// Without Bind a balancer URI works and has no affinity. Binding anew, with
-// other keys for example, takes effect for picks from then on.
-func (d *Directory) Bind(balancer string, aff *Affinity) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.bound[balancer] == aff {
-		return
-	}
-	d.bound[balancer] = aff
-	for _, m := range d.members {
-		if m.advert != nil && slices.ContainsFunc(m.advert.Entries, func(e Entry) bool { return e.Balance == balancer }) {
-			d.offer(m)
-		}
-	}
-	d.swap()
-}
-
-// Configure replaces Options.Even, and the affinities of all balancer URIs; see [Directory.Bind].
+// Configure replaces Options.Even, and the affinities of all balancer URIs. A balancer URI without one works, and has no
+// affinity. New affinities, with other keys for example, take effect for picks from then on.
 func (d *Directory) Configure(even bool, affinities map[string]*Affinity) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -351,4 +352,13 @@ func TestHTTPBalancerOfWebSockets(t *testing.T) {
 	if got, ok := d.Pick(&Query{Balancer: at, Class: SSE}); ok {
 		t.Errorf("an event stream got %s", got.URI)
 	}
+}
+
+// Bind is [Directory.Configure] for the affinity of one balancer URI.
+func (d *Directory) Bind(balancer string, aff *Affinity) {
+	d.mu.Lock()
+	affinities := maps.Clone(d.bound)
+	d.mu.Unlock()
+	affinities[balancer] = aff
+	d.Configure(d.even.Load(), affinities)
 }
