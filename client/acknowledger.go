@@ -74,13 +74,6 @@ func (s *stream) await(signal <-chan struct{}, timeout <-chan time.Time) {
 	}
 }
 
-func trySignal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // notify sends a request that has no response body. isRetry keeps later requests off its connection, which may be silent.
 func (s *stream) notify(ctx context.Context, what string, isRetry bool) (status int, retryAfter time.Duration, err error) {
 	req := s.requestFor(ctx, what, 0)

@@ -128,12 +128,7 @@ func joined(errs []error) error {
 }
 
 // pass lets another contact ask.
-func (r *race) pass() {
-	select {
-	case r.turn <- struct{}{}:
-	default:
-	}
-}
+func (r *race) pass() { signal(r.turn) }
 
 // drop waits for the end of a contact that is not needed any more.
 func (r *race) drop() {

@@ -109,7 +109,7 @@ func (s *stream) Read(p []byte) (n int, err error) {
 	for n == 0 && len(p) > 0 && s.err == nil {
 		n, err = s.readBody(p)
 		s.offset.Add(int64(n))
-		trySignal(s.acks.progress)
+		signal(s.acks.progress)
 		switch {
 		case errors.Is(err, io.EOF):
 			s.isComplete.Store(true)

@@ -68,7 +68,7 @@ func (s *stream) replaceBody() error {
 	defer s.mu.Unlock()
 	s.body, s.overlap, s.reconnection = r.body, s.offset.Load()-r.from, nil
 	s.acks.acked.Store(r.from)
-	trySignal(s.acks.returned)
+	signal(s.acks.returned)
 	return nil
 }
 

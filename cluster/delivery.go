@@ -1,6 +1,10 @@
 package cluster
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/kzfast/kzfast/internal/util/coalesce"
+)
 
 // A delivery hands events to the owner's function in order, on one goroutine.
 // While the owner is slow, newer adverts, loads and link states of a member
@@ -30,10 +34,7 @@ func (d *delivery) push(e Event) {
 	d.mu.Lock()
 	d.add(e)
 	d.mu.Unlock()
-	select {
-	case d.signal <- struct{}{}:
-	default:
-	}
+	coalesce.Signal(d.signal)
 }
 
 func (d *delivery) add(e Event) {

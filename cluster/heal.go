@@ -130,12 +130,7 @@ func (h *healer) run() {
 
 func jitter(d time.Duration) time.Duration { return d*4/5 + rand.N(d*2/5) }
 
-func (h *healer) nudge() {
-	select {
-	case h.wake <- struct{}{}:
-	default:
-	}
-}
+func (h *healer) nudge() { coalesce.Signal(h.wake) }
 
 // look resolves the seeds anew. Names are asked for on goroutines of their own,
 // so a slow DNS delays nothing else.

@@ -156,10 +156,7 @@ func (c *Cluster) outrank(other uint64, seen stamp) {
 // changed brings our record to the others.
 func (c *Cluster) changed() {
 	c.box.put(c.pub.kick)
-	select {
-	case c.remeta <- struct{}{}:
-	default:
-	}
+	coalesce.Signal(c.remeta)
 }
 
 // updateMeta lets gossip carry our newest metadata. The call into memberlist

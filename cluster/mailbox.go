@@ -1,6 +1,10 @@
 package cluster
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/kzfast/kzfast/internal/util/coalesce"
+)
 
 const (
 	maxMail      = 8192     // queued messages of others
@@ -43,10 +47,7 @@ func (b *mailbox) add(j job) bool {
 	}
 	b.jobs = append(b.jobs, j)
 	b.mu.Unlock()
-	select {
-	case b.signal <- struct{}{}:
-	default:
-	}
+	coalesce.Signal(b.signal)
 	return true
 }
 

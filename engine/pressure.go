@@ -92,10 +92,7 @@ func (w *memoryWatcher) start(e *Engine) {
 // wake asks for a sample. Safe for any goroutine.
 func (w *memoryWatcher) wake() {
 	w.engine.limits.resample.Store(math.MaxInt64)
-	select {
-	case w.wakeup <- struct{}{}:
-	default:
-	}
+	coalesce.Signal(w.wakeup)
 }
 
 func (w *memoryWatcher) run() {

@@ -2,7 +2,11 @@
 
 package engine
 
-import "golang.org/x/sys/unix"
+import (
+	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/util/coalesce"
+)
 
 // Sockets is the number of connections that have a file descriptor.
 func (e *Engine) Sockets() int { return int(e.live.Load() - e.carried.Load()) }
@@ -77,10 +81,7 @@ func (e *Engine) checkLimits() {
 	if e.vacancies(0) > 0 && !e.starved.Load() {
 		return
 	}
-	select {
-	case e.limits.reached <- struct{}{}:
-	default:
-	}
+	coalesce.Signal(e.limits.reached)
 }
 
 // exceeded names the limit that forbids accepting another conn, even to send it away; "" for none.

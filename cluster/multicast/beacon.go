@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/util/coalesce"
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
@@ -84,12 +85,7 @@ func (b *Beacon) open() (*socket, error) {
 }
 
 // Reopen has the beacon choose its interfaces and join the group again, and ask who else is there. It does not wait.
-func (b *Beacon) Reopen() {
-	select {
-	case b.reopen <- struct{}{}:
-	default:
-	}
-}
+func (b *Beacon) Reopen() { coalesce.Signal(b.reopen) }
 
 // run announces on s, which may be nil, and on the sockets that replace it.
 func (b *Beacon) run(s *socket) {
@@ -233,10 +229,7 @@ func (b *Beacon) fresh(instance, seq uint64) bool {
 func (b *Beacon) take(d *datagram) {
 	b.heard.Store(true)
 	if d.kind == query {
-		select {
-		case b.asked <- struct{}{}:
-		default:
-		}
+		coalesce.Signal(b.asked)
 	}
 	b.o.Found(d.addr)
 }

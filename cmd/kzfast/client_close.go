@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/client"
+	"github.com/kzfast/kzfast/internal/util/coalesce"
 )
 
 const (
@@ -129,9 +130,6 @@ type progressConn struct {
 
 func (c progressConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	select {
-	case c.progress <- struct{}{}:
-	default:
-	}
+	coalesce.Signal(c.progress)
 	return n, err
 }

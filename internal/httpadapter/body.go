@@ -9,6 +9,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/util/coalesce"
 )
 
 const (
@@ -52,12 +53,7 @@ func (b *body) add(p []byte, whole bool) (pause bool) {
 	return pause
 }
 
-func (b *body) wake() {
-	select {
-	case b.arrived <- struct{}{}:
-	default:
-	}
-}
+func (b *body) wake() { coalesce.Signal(b.arrived) }
 
 func (b *body) setDeadline(t time.Time) {
 	b.mu.Lock()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/coalesce"
 	"github.com/kzfast/kzfast/internal/util/striped"
 )
 
@@ -122,10 +123,7 @@ func (q *queue) makeDue() {
 		return
 	}
 	q.due = true
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
+	coalesce.Signal(q.wake)
 }
 
 // hurry is makeDue for a caller that does not hold q.mu.

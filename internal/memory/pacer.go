@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/coalesce"
 )
 
 const (
@@ -42,10 +44,7 @@ func (p *Pacer) CountHandshake() {
 	if p.handshakes.Add(1)%stormHandshakes != 0 {
 		return
 	}
-	select {
-	case p.batches <- struct{}{}:
-	default:
-	}
+	coalesce.Signal(p.batches)
 }
 
 // Run raises GOGC during storms until done is closed. After each it restores calmPercent, and returns the garbage

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/util/coalesce"
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
@@ -127,12 +128,7 @@ func (r *replica) adopt(host string, b *bundle) bool {
 }
 
 // notify wakes the goroutine of host, if this member has one.
-func (r *replica) notify(host string) {
-	select {
-	case r.received[host] <- struct{}{}:
-	default:
-	}
-}
+func (r *replica) notify(host string) { coalesce.Signal(r.received[host]) }
 
 // request returns the request for what is newer than our certificate of host, or of all hosts if host is empty. It forgets
 // expired certificates.

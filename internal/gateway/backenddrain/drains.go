@@ -94,10 +94,7 @@ func (d *Drains) Start() {
 // HandleEvent has the drains of a member that joins late, or after a partition, applied without delay.
 func (d *Drains) HandleEvent(e cluster.Event) {
 	if e.Kind == cluster.Changed {
-		select {
-		case d.wake <- struct{}{}:
-		default:
-		}
+		coalesce.Signal(d.wake)
 	}
 }
 

@@ -47,12 +47,7 @@ func (r *Relays) ReadOffers(c *cluster.Cluster) {
 	r.directory.update(c)
 }
 
-func (r *Relays) wake() {
-	select {
-	case r.wakeup <- struct{}{}:
-	default:
-	}
-}
+func (r *Relays) wake() { coalesce.Signal(r.wakeup) }
 
 // Services are the services of one generation that have kz:connect.relay.
 type Services struct {

@@ -118,12 +118,7 @@ func (r *reach) SentTo(t *balance.Target) {
 }
 
 // wake asks for an early look at the members. Safe for any goroutine.
-func (r *reach) wake() {
-	select {
-	case r.sent <- struct{}{}:
-	default:
-	}
-}
+func (r *reach) wake() { coalesce.Signal(r.sent) }
 
 // watch runs until the gateway stops.
 func (r *reach) watch() {

@@ -1,4 +1,5 @@
-// Package coalesce aligns periodic work to the clock, so that an idle process wakes once for all of it.
+// Package coalesce merges wake-ups. [Signal] merges those of one goroutine. [After] aligns periodic work to the clock, so
+// that an idle process wakes once for all of it.
 //
 // Each timer that fires by itself wakes three of the runtime's threads, which costs more than most periodic work does.
 // Periods that divide one another, such as 250 ms and 1 s, share their wake-ups.
@@ -16,4 +17,12 @@ import "time"
 func After(period time.Duration) <-chan time.Time {
 	now := time.Now()
 	return time.After(now.Add(period / 8).Truncate(period).Add(period).Sub(now))
+}
+
+// Signal wakes the goroutine that receives from c, unless a signal is pending already. It never blocks.
+func Signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }

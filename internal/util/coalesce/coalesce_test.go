@@ -24,3 +24,13 @@ func TestAfterFiresAtMultiplesOfThePeriod(t *testing.T) {
 		})
 	}
 }
+
+func TestSignalsMergeWithoutBlocking(t *testing.T) {
+	c := make(chan struct{}, 1)
+	Signal(c)
+	Signal(c)
+	Signal(nil)
+	if got := len(c); got != 1 {
+		t.Errorf("%d signals are pending, want 1", got)
+	}
+}
