@@ -16,7 +16,6 @@ const (
 	recordHead = 5                           // type, version, length (§5.1)
 	maxPlain   = 16 << 10                    // what one record carries
 	maxRecord  = recordHead + maxPlain + 256 // on the wire (§5.2)
-	sealCost   = recordHead + 1 + sealTag    // what a record adds to what it carries
 	sealTag    = 16                          // of every suite
 	secretSize = sha256.Size
 	maxUpdates = 16 // KeyUpdates with no data between them

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// control calls fn with the descriptor of f, which stays open meanwhile even if another goroutine closes f.
-func control(f *os.File, fn func(fd int) error) error {
+// Control calls fn with the descriptor of f, which stays open meanwhile even if another goroutine closes f.
+func Control(f *os.File, fn func(fd int) error) error {
 	c, err := f.SyscallConn()
 	if err != nil {
 		return err
@@ -20,7 +20,7 @@ func control(f *os.File, fn func(fd int) error) error {
 
 // duplicate returns another descriptor of f.
 func duplicate(f *os.File) (own *os.File, err error) {
-	err = control(f, func(fd int) error {
+	err = Control(f, func(fd int) error {
 		fd, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
 		if err == nil {
 			own = os.NewFile(uintptr(fd), f.Name())

@@ -122,7 +122,7 @@ func TestResetClosesTheFile(t *testing.T) {
 		c.SetLinger(0)
 		c.Close()
 		d := <-s.started
-		for deadline := time.Now().Add(time.Minute); control(d.file, func(int) error { return nil }) == nil; <-time.After(time.Millisecond) {
+		for deadline := time.Now().Add(time.Minute); Control(d.file, func(int) error { return nil }) == nil; <-time.After(time.Millisecond) {
 			if time.Now().After(deadline) {
 				t.Fatal("the file is still open")
 			}

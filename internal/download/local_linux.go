@@ -18,5 +18,5 @@ var localSystems = map[int64]bool{
 // IsLocal reports whether f is on a disk or in the memory of this machine.
 func IsLocal(f *os.File) bool {
 	var st unix.Statfs_t
-	return control(f, func(fd int) error { return unix.Fstatfs(fd, &st) }) == nil && localSystems[int64(st.Type)]
+	return Control(f, func(fd int) error { return unix.Fstatfs(fd, &st) }) == nil && localSystems[int64(st.Type)]
 }

@@ -20,7 +20,7 @@ func prefetch(f *os.File, offset, n int64) (cached int64) {
 	if !IsLocal(f) {
 		return 0
 	}
-	_ = control(f, func(fd int) error { // an error leaves cached at 0
+	_ = Control(f, func(fd int) error { // an error leaves cached at 0
 		sent, err := unix.Sendfile(devNull(), fd, &offset, int(n))
 		cached = int64(max(sent, 0))
 		return err

@@ -319,10 +319,8 @@ func (i *inner) Closed(session.Channel, wsproto.Code, []byte) { i.release() }
 func (i *inner) release() {
 	i.admission.end()
 	i.capitals, i.searched = 0, 0
-	if i.held != nil {
-		i.w.Reuse.Release(i.held)
-		i.held = nil
-	}
+	i.w.Reuse.Release(i.held)
+	i.held = nil
 }
 
 // arm bounds the handshake where silence does not: a service without an inactivity

@@ -65,10 +65,7 @@ func Unanswered(h session.Handler) (t session.Transport, read []byte, ok bool) {
 		if h.state == stateDone || h.up != nil || h.poll != nil || h.visit != nil && (h.visit.retryLen == 0 || h.visit.status != 0) {
 			return nil, nil, false
 		}
-		if h.held != nil {
-			read = slices.Clone(h.heldBytes())
-		}
-		return h.t, read, true
+		return h.t, slices.Clone(h.heldBytes()), true
 	case *relayEnd:
 		if y := h.r; h == &y.near && y.asks() {
 			return h.t, slices.Clone(y.sent), true

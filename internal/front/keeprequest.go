@@ -17,9 +17,7 @@ func (x *exchange) describe(d *delivery, p session.Passage) (k session.KeptReque
 		Via: uint8(d.via), Legacy: d.legacy, Upgrade: d.upgrade, Close: d.close, Head: d.isHead, Carrier: d.carrier, CORS: linesOf(d.cors),
 		Renewed: linesOf(d.renewed.cookies()), Took: time.Since(x.since),
 	}
-	if x.held != nil {
-		k.Held = slices.Clone(x.heldBytes())
-	}
+	k.Held = slices.Clone(x.heldBytes())
 	if r := x.record; r != nil {
 		k.Recorded, k.Method, k.Path, k.Agent, k.User = true, string(r.Method), string(r.Path), string(r.Agent), r.User
 		k.Access = r.access()

@@ -278,9 +278,7 @@ func headEnd(b []byte) int {
 func (y *relay) drop() {
 	y.pending.end()
 	y.pending = nil
-	if y.answer != nil {
-		y.w.Reuse.Release(y.answer)
-		y.answer = nil
-	}
+	y.w.Reuse.Release(y.answer)
+	y.answer = nil
 	y.sent, y.cookie, y.tried, y.source, y.route, y.charged, y.requestID = nil, nil, nil, nil, nil, nil, ""
 }

@@ -142,10 +142,7 @@ func (req *request) header(name string) []byte {
 			return nil
 		}
 	}
-	v, ok := req.Head.Header(name)
-	if !ok {
-		return nil
-	}
+	v, _ := req.Head.Header(name)
 	return v
 }
 

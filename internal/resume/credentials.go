@@ -93,8 +93,7 @@ func (c Credentials) Append(head *http1.Request, user string, rule *mode.Credent
 	least := leastBoundCookie(head)
 	eachPart(head, func(at place, name, value []byte) {
 		if len(c) < maxCredentials*digestLen && isCredential(at, name, rule, least) {
-			d := digestOf(at, name, value)
-			c = append(c, d[:]...)
+			c = c.and(digestOf(at, name, value))
 		}
 	})
 	return c

@@ -82,12 +82,14 @@ func (a *Alarms) update(now time.Time, causes []cause, j *record.Journal) {
 }
 
 // Raised gives the alarms that are up.
-func (a *Alarms) Raised() []api.Alarm {
+func (a *Alarms) Raised() []api.Alarm { return a.those(func(w *watched) bool { return w.up }) }
+
+func (a *Alarms) those(matches func(*watched) bool) []api.Alarm {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var list []api.Alarm
 	for _, w := range a.known {
-		if w.up {
+		if matches(w) {
 			list = append(list, w.Alarm)
 		}
 	}
@@ -106,17 +108,7 @@ func (a *Alarms) Emit(e metrics.Emitter) {
 }
 
 // Pending gives the alarms that are up, and those whose cause is there.
-func (a *Alarms) Pending() []api.Alarm {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	var list []api.Alarm
-	for _, w := range a.known {
-		if !w.gone {
-			list = append(list, w.Alarm)
-		}
-	}
-	return api.Distinct(list)
-}
+func (a *Alarms) Pending() []api.Alarm { return a.those(func(w *watched) bool { return !w.gone }) }
 
 // A KeptAlarm is one that is raised, or about to be.
 type KeptAlarm struct {

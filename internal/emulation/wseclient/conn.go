@@ -285,12 +285,9 @@ func (e *Conn) leave(how func(session.Transport)) {
 			q.leave(how)
 		}
 	}
-	e.up, e.down, e.next = nil, nil, nil
 	e.message.Release()
-	if e.out != nil {
-		buffers.Put(e.out)
-		e.out = nil
-	}
+	buffers.Put(e.out)
+	e.up, e.down, e.next, e.out = nil, nil, nil, nil
 	if e.stopTimer != nil {
 		e.stopTimer()
 		e.stopTimer = nil

@@ -104,8 +104,8 @@ func fromPath(target []byte) []byte {
 // both; a stray percent sign stands for itself.
 func sameTarget(inner, outer []byte) bool {
 	for len(inner) > 0 && len(outer) > 0 {
-		ci, ni := decodeByte(inner)
-		co, no := decodeByte(outer)
+		ci, ni := http1.ReadAgain(inner)
+		co, no := http1.ReadAgain(outer)
 		if ci != co {
 			return false
 		}
@@ -128,13 +128,4 @@ func isReserved(end []byte) bool {
 		end = end[1+next:]
 	}
 	return true
-}
-
-func decodeByte(p []byte) (c byte, n int) {
-	if p[0] == '%' && len(p) >= 3 {
-		if hi, lo := http1.Unhex(p[1]), http1.Unhex(p[2]); hi < 16 && lo < 16 {
-			return hi<<4 | lo, 3
-		}
-	}
-	return p[0], 1
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/download"
 )
 
 // A trail is the way to a file. While each of its steps is what it was, so is the file.
@@ -86,18 +88,6 @@ func (t trail) end() *step { return &t[len(t)-1] }
 // stateIn is the state of an open file.
 func stateIn(f *os.File) (state, error) {
 	var st unix.Stat_t
-	err := inspect(f, func(fd int) error { return unix.Fstat(fd, &st) })
+	err := download.Control(f, func(fd int) error { return unix.Fstat(fd, &st) })
 	return stateOf(&st), err
-}
-
-// inspect lends fn the descriptor of f.
-func inspect(f *os.File, fn func(fd int) error) error {
-	c, err := f.SyscallConn()
-	if err != nil {
-		return err
-	}
-	if failed := c.Control(func(fd uintptr) { err = fn(int(fd)) }); failed != nil {
-		return failed
-	}
-	return err
 }

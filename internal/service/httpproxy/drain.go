@@ -8,12 +8,8 @@ func (h *Handler) CloseIdle() {
 		return
 	}
 	for _, w := range h.o.Workers() {
-		w.Loop.Post(func() { h.poolOf(w).closeDrained() })
+		w.Loop.Post(func() { h.poolOf(w).closeIdle((*upstream.Endpoint).Drained) })
 	}
-}
-
-func (p *pool) closeDrained() {
-	p.closeIdle((*upstream.Endpoint).Drained)
 }
 
 // Lease implements [upstream.Leaseholder].

@@ -8,14 +8,7 @@ import (
 )
 
 // CloseIdle replaces the prepared connections to backends that are drained. Safe for any goroutine.
-func (s *Service) CloseIdle() {
-	if s.o.Strategy != mode.Prepared || s.o.Workers == nil {
-		return
-	}
-	for _, w := range s.o.Workers() {
-		w.Loop.Post(func() { s.closeDrained(w) })
-	}
-}
+func (s *Service) CloseIdle() { s.postToPools(s.closeDrained) }
 
 func (s *Service) closeDrained(w *session.Worker) {
 	q := &s.pools[w.Index]

@@ -26,6 +26,16 @@ type pool struct {
 // refillDelay is the pause before a pool tries a back end again that refused.
 const refillDelay = time.Second
 
+// postToPools runs job on each loop, if the service prepares connections.
+func (s *Service) postToPools(job func(*session.Worker)) {
+	if s.o.Strategy != mode.Prepared || s.o.Workers == nil {
+		return
+	}
+	for _, w := range s.o.Workers() {
+		w.Loop.Post(func() { job(w) })
+	}
+}
+
 // take gives p a prepared connection, or dials when there is none; then it
 // fills the pool up again. Only raw streams are prepared: a
 // WebSocket's handshake names its client's subprotocol.

@@ -106,11 +106,7 @@ func New(o Options) *Service {
 
 // Start begins to look after the backends, and fills the pools of prepared connections.
 func (s *Service) Start() {
-	if s.o.Strategy == mode.Prepared && s.o.Workers != nil {
-		for _, w := range s.o.Workers() {
-			w.Loop.Post(func() { s.refill(w) })
-		}
-	}
+	s.postToPools(s.refill)
 	if s.ownsPool() {
 		s.upstreams.Start()
 	}
@@ -125,11 +121,7 @@ func (s *Service) Stop() {
 	if s.active.Load() != s {
 		return
 	}
-	if s.o.Strategy == mode.Prepared && s.o.Workers != nil {
-		for _, w := range s.o.Workers() {
-			w.Loop.Post(func() { s.empty(w) })
-		}
-	}
+	s.postToPools(s.empty)
 	s.handovers.stop()
 }
 

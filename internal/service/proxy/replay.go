@@ -60,10 +60,9 @@ func (b *replayBuffer) reset() {
 // recordForReplay adds f to the client's replay buffer, and has the loop sweep that from now on.
 func (p *pair) recordForReplay(f *wsproto.Frame) {
 	p.handover.add(f, p.s.o.Memory)
-	if p.handover.listed {
-		return
+	if !p.handover.listed {
+		p.listForSweep()
 	}
-	p.listForSweep()
 }
 
 func (p *pair) listForSweep() {

@@ -133,8 +133,6 @@ func Deflates(far session.Channel) bool {
 const DeflateSnapshot = 5
 
 func (c *compression) release() {
-	if c.message != nil {
-		buffers.Put(c.message)
-		c.message = nil
-	}
+	buffers.Put(c.message)
+	c.message = nil
 }

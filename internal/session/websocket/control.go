@@ -142,9 +142,6 @@ func (s *Conn) payControl() {
 
 // settle forgets what is owed.
 func (x *extra) settle() {
-	x.ping = false
-	if x.pong != nil {
-		buffers.Put(x.pong)
-		x.pong = nil
-	}
+	buffers.Put(x.pong)
+	x.ping, x.pong = false, nil
 }
