@@ -51,9 +51,7 @@ func normal(u *url.URL) (*url.URL, error) {
 		n.Host = strings.Replace(n.Host, n.Hostname(), ascii, 1)
 	}
 	n.Host = strings.TrimSuffix(n.Host, ":"+defaultPort(n.Scheme))
-	if n.Path == "" {
-		n.Path = "/"
-	}
+	n.Path = cmp.Or(n.Path, "/")
 	n.Fragment, n.RawFragment, n.ForceQuery = "", "", false
 	return &n, nil
 }

@@ -336,9 +336,7 @@ func encrypt(ctx context.Context, c net.Conn, cfg *tls.Config, host string) (net
 	if cfg == nil {
 		cfg = new(tls.Config)
 	}
-	if cfg.ServerName == "" {
-		cfg.ServerName = host
-	}
+	cfg.ServerName = cmp.Or(cfg.ServerName, host)
 	cfg.NextProtos = nil // HTTP/2 has no place for this handshake
 	t := tls.Client(&watchedConn{Conn: c}, cfg)
 	if err := t.HandshakeContext(ctx); err != nil {

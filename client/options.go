@@ -107,10 +107,7 @@ func (o Options) withDefaults() (Options, error) {
 		}
 		o.Jar = jar
 	}
-	if o.MaxRedirects == 0 {
-		o.MaxRedirects = 5
-	}
-	o.MaxRedirects = max(o.MaxRedirects, 0)
+	o.MaxRedirects = max(cmp.Or(o.MaxRedirects, 5), 0)
 	o.HandshakeTimeout = cmp.Or(o.HandshakeTimeout, 10*time.Second)
 	o.DirectiveTimeout = cmp.Or(o.DirectiveTimeout, 3*time.Second)
 	o.AnswerTimeout = cmp.Or(o.AnswerTimeout, 3*time.Second)
@@ -118,9 +115,7 @@ func (o Options) withDefaults() (Options, error) {
 	o.Pong = cmp.Or(o.Pong, 2500*time.Millisecond)
 	o.CloseTimeout = cmp.Or(o.CloseTimeout, 5*time.Second)
 	o.ResponseTimeout = cmp.Or(o.ResponseTimeout, 10*time.Second)
-	if o.MaxMessage == 0 {
-		o.MaxMessage = 16 << 20
-	}
+	o.MaxMessage = cmp.Or(o.MaxMessage, 16<<20)
 	if o.Proxy == nil && o.LookupNetIP == nil && o.DialContext == nil {
 		o.Proxy = http.ProxyFromEnvironment
 	}

@@ -3,7 +3,9 @@ package cluster
 import (
 	"errors"
 	"io"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -215,10 +217,7 @@ func (m *mux) Shutdown() error {
 		return nil
 	}
 	m.closed = true
-	var open []*stream
-	for s := range m.open {
-		open = append(open, s)
-	}
+	open := slices.Collect(maps.Keys(m.open))
 	m.mu.Unlock()
 	close(m.done)
 	err := m.Transport.Shutdown()

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -104,9 +105,7 @@ func (o *Options) complete() ([]seed, error) {
 	if o.Before != nil {
 		o.instance, o.now, o.settle = o.Before.Instance, time.UnixMilli(int64(o.Before.Epoch)), -1
 	}
-	if o.settle == 0 {
-		o.settle = settleDefault
-	}
+	o.settle = cmp.Or(o.settle, settleDefault)
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}

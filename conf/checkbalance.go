@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 )
@@ -74,12 +75,7 @@ func (l *loader) markUnserved() {
 	}
 }
 
-func orNone(s string) string {
-	if s == "" {
-		return "none"
-	}
-	return s
-}
+func orNone(s string) string { return cmp.Or(s, "none") }
 
 // balancePos is where a service names a balance URI.
 func (l *loader) balancePos(s *Service, u URI) Pos { return l.balances[use{s, u}] }

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -139,9 +140,7 @@ func (r *report) add(p Pos, rule string, s Severity, format string, args ...any)
 		return
 	}
 	r.given[kind]++
-	if p.File == "" {
-		p.File = r.file
-	}
+	p.File = cmp.Or(p.File, r.file)
 	r.list = append(r.list, Diagnostic{Pos: p, Rule: rule, Severity: s, Text: fmt.Sprintf(format, args...)})
 }
 

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"strings"
 	"time"
 )
 
@@ -138,10 +139,5 @@ func sendableCode(code int) bool {
 }
 
 func isFieldValue(s string) bool {
-	for _, c := range []byte(s) {
-		if c < ' ' || c > '~' {
-			return false
-		}
-	}
-	return true
+	return !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
 }

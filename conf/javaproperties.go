@@ -77,12 +77,7 @@ func (l *loader) resolveJavaProperties() {
 
 // isJavaProperty tells KAAZING Gateway's own properties from parameters of a file.
 func isJavaProperty(name string) bool {
-	for _, prefix := range []string{"org.kaazing.gateway.", "com.kaazing.gateway.", "feature."} {
-		if strings.HasPrefix(name, prefix) {
-			return true
-		}
-	}
-	return false
+	return strings.HasPrefix(name, "org.kaazing.gateway.") || strings.HasPrefix(name, "com.kaazing.gateway.") || strings.HasPrefix(name, "feature.")
 }
 
 func (l *loader) setByJava(p *javaProperty, value string) {

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"encoding/xml"
 	"slices"
 	"strings"
@@ -34,9 +35,7 @@ var usualPrefixes = map[string]string{"kz": KZNamespace, "xi": includeNamespace}
 
 // defaultTo puts n and the elements below it into a namespace, unless they have one.
 func (n *node) defaultTo(space string) {
-	if n.space == "" {
-		n.space = space
-	}
+	n.space = cmp.Or(n.space, space)
 	for _, c := range n.children {
 		c.defaultTo(space)
 	}

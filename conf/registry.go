@@ -1,6 +1,9 @@
 package conf
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // An Entry is one row of the registry: an element (option, property, block) or
 // a service type, and what kzfast does with it.
@@ -67,12 +70,7 @@ func (e Entry) Status() string {
 func (e Entry) KZ() bool { return len(e.Name) > 3 && e.Name[:3] == "kz:" }
 
 // canonical is the tag that an alias stands for, else the row's own.
-func (e *Entry) canonical() string {
-	if e.Alias != "" {
-		return e.Alias
-	}
-	return e.Name
-}
+func (e *Entry) canonical() string { return cmp.Or(e.Alias, e.Name) }
 
 // row makes the row of an element with a value.
 func row(name string, t ValueType, def, meaning string) Entry {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"hash/maphash"
+	"maps"
 	"regexp"
 	"slices"
 	"sort"
@@ -96,11 +97,7 @@ func shifts(x, y []uint64) []int {
 				votes[j-i]++
 			}
 		}
-		list := make([]int, 0, len(votes))
-		for shift := range votes {
-			list = append(list, shift)
-		}
-		slices.SortFunc(list, func(s, t int) int {
+		list := slices.SortedFunc(maps.Keys(votes), func(s, t int) int {
 			return cmp.Or(votes[t]-votes[s], max(s, -s)-max(t, -t), s-t)
 		})
 		if len(list) > 0 {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -116,9 +117,7 @@ func (d *dialog) ask(question, called, standard string, take func(string) error)
 		if !d.watched {
 			fmt.Fprintln(d.out, answer)
 		}
-		if answer == "" {
-			answer = standard
-		}
+		answer = cmp.Or(answer, standard)
 		err := take(answer)
 		var f *draft.FrontError
 		if err == nil || end != nil {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -14,10 +15,7 @@ import (
 
 // timeseries is the history of the figures that the request names, of this member.
 func (s *Server) timeseries(r *http.Request) (list []api.Series, err error) {
-	seconds := r.FormValue("range")
-	if seconds == "" {
-		seconds = "300"
-	}
+	seconds := cmp.Or(r.FormValue("range"), "300")
 	n, err := strconv.Atoi(seconds)
 	reach := time.Duration(n) * time.Second
 	if err != nil || !slices.Contains(record.Reaches(), reach) {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,10 +14,7 @@ import (
 // names one by its id, name or instance; "self" and "all" are the other values. What
 // another member asks is answered by this one alone.
 func (s *others) scope(r *http.Request, fallback string) (self bool, others []api.Member, err error) {
-	which := r.URL.Query().Get("member") // FormValue would read a body that is JSON
-	if which == "" {
-		which = fallback
-	}
+	which := cmp.Or(r.URL.Query().Get("member"), fallback) // FormValue would read a body that is JSON
 	if which != "all" || access.Operator(r.Context()).Via == api.ViaMember {
 		return s.find(r, which)
 	}

@@ -1,10 +1,12 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 )
@@ -47,9 +49,7 @@ func Run(ctx context.Context, o Options) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 
-	if o.Interval == 0 {
-		o.Interval = 250 * time.Millisecond
-	}
+	o.Interval = cmp.Or(o.Interval, 250*time.Millisecond)
 	places, taken, err := freePlaces(ctx)
 	if err != nil {
 		return err
@@ -200,12 +200,7 @@ const keyHelp = "keys: 1 or 2 kill -9 that member, r restart it, d drain one, u 
 // whole reports whether the live members agree on who they are.
 func (s *show) whole() bool {
 	alive := s.alive()
-	for _, m := range s.members {
-		if m.alive() && !m.view.sees(alive) {
-			return false
-		}
-	}
-	return len(alive) > 0
+	return len(alive) > 0 && !slices.ContainsFunc(s.members, func(m *member) bool { return m.alive() && !m.view.sees(alive) })
 }
 
 func (s *show) alive() []*place {

@@ -2,6 +2,7 @@ package demo
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -55,10 +56,5 @@ func (s *show) effected(step Step, since time.Duration) bool {
 
 // gone reports whether every member that was told to end has.
 func (s *show) gone() bool {
-	for _, m := range s.members {
-		if m.phase == killed || m.phase == draining {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(s.members, func(m *member) bool { return m.phase == killed || m.phase == draining })
 }

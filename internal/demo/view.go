@@ -37,13 +37,6 @@ func (v *view) read(line string) {
 
 // sees reports whether the member knows exactly these, and balances to all.
 func (v *view) sees(alive []*place) bool {
-	if v.members != len(alive) {
-		return false
-	}
-	for _, p := range alive {
-		if !slices.Contains(v.targets, p.URI()) {
-			return false
-		}
-	}
-	return true
+	isMissing := func(p *place) bool { return !slices.Contains(v.targets, p.URI()) }
+	return v.members == len(alive) && !slices.ContainsFunc(alive, isMissing)
 }

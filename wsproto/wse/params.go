@@ -2,6 +2,7 @@ package wse
 
 import (
 	"bytes"
+	"cmp"
 	"strconv"
 	"time"
 
@@ -140,15 +141,11 @@ func (p *Params) ForBrowser(userAgent []byte) {
 	if !bytes.Contains(userAgent, []byte("Trident/7.0")) {
 		return
 	}
-	if p.Padding == 0 {
-		p.Padding = 2048
-	}
+	p.Padding = cmp.Or(p.Padding, 2048)
 	if p.CacheControl == nil {
 		p.CacheControl = []byte("private")
 	}
-	if p.FirstFlush == 0 {
-		p.FirstFlush = 200 * time.Millisecond
-	}
+	p.FirstFlush = cmp.Or(p.FirstFlush, 200*time.Millisecond)
 }
 
 // number parses a decimal between 1 and limit, cutting larger ones; 0 for

@@ -8,13 +8,5 @@ const passPrefix = "kzfast-"
 // the same host: browsers send it to all ports, and no back end may have it.
 func IsPass(name []byte) bool {
 	rest, ok := bytes.CutPrefix(name, []byte(passPrefix))
-	if !ok || len(rest) != 8 {
-		return false
-	}
-	for _, c := range rest {
-		if (c < '0' || c > '9') && (c < 'a' || c > 'f') {
-			return false
-		}
-	}
-	return true
+	return ok && len(rest) == 8 && len(bytes.TrimLeft(rest, "0123456789abcdef")) == 0
 }

@@ -2,6 +2,8 @@ package access
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 )
 
@@ -36,10 +38,7 @@ func (o *openRequests) enter(allowed func() bool, end context.CancelFunc) (leave
 // endForbidden ends those that are not allowed any more.
 func (o *openRequests) endForbidden() {
 	o.mu.Lock()
-	list := make([]*openRequest, 0, len(o.open))
-	for one := range o.open {
-		list = append(list, one)
-	}
+	list := slices.Collect(maps.Keys(o.open))
 	o.mu.Unlock()
 	for _, one := range list {
 		if !one.allowed() {

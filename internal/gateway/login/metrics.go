@@ -1,6 +1,7 @@
 package login
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/metrics"
@@ -45,10 +46,7 @@ func (c *loginCounts) count(r *auth.Result, took time.Duration) {
 // Measure is a [metrics.Source].
 func (l *Logins) Measure(e metrics.Emitter) {
 	for c, r := range l.realms {
-		scheme := c.Scheme
-		if scheme == "" {
-			scheme = "certificate"
-		}
+		scheme := cmp.Or(c.Scheme, "certificate")
 		for i, result := range loginResults {
 			e.Value(metrics.AuthAttempts, float64(r.results[i].Load()), c.Name, scheme, result)
 		}

@@ -2,6 +2,7 @@ package report
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -61,10 +62,7 @@ func publicPath(path []byte) []byte {
 
 // RemedyAt says what to do about a reason for which something fails that stands in the configuration.
 func RemedyAt(reason, what string, at conf.Pos) string {
-	remedy := outage.Remedy(reason)
-	if remedy == "" {
-		remedy = "check that server"
-	}
+	remedy := cmp.Or(outage.Remedy(reason), "check that server")
 	return fmt.Sprintf("%s; %s is at %s", remedy, what, Place(at))
 }
 

@@ -2,6 +2,7 @@ package origin
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -29,12 +30,7 @@ func (p *Policy) wildcardConstraint(o []byte) (longest *Constraint) {
 
 // isBalancerPage reports whether o is the origin of a balance URI.
 func (p *Policy) isBalancerPage(o []byte) bool {
-	for _, balancer := range p.Balance {
-		if balancer == string(o) || matchesWildcard(balancer, o) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Balance, func(balancer string) bool { return balancer == string(o) || matchesWildcard(balancer, o) })
 }
 
 // CoversPage reports whether the accept has a wildcard host that covers a canonical origin. That page is the service's own

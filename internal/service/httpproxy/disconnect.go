@@ -1,6 +1,7 @@
 package httpproxy
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"os"
@@ -30,9 +31,7 @@ func (c *connection) EOF() {
 
 // Closed implements [session.Handler].
 func (c *connection) Closed(err error) {
-	if err == nil {
-		err = io.EOF
-	}
+	err = cmp.Or(err, io.EOF)
 	c.onDisconnect(err)
 }
 

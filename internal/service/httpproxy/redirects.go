@@ -2,6 +2,7 @@ package httpproxy
 
 import (
 	"bytes"
+	"cmp"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -61,9 +62,7 @@ func (c *connection) resolveRedirect() {
 		switch {
 		case c.v == nil: // the client has gone
 		case err != nil || len(addrs) == 0:
-			if err == nil {
-				err = outage.ErrUnknownName
-			}
+			err = cmp.Or(err, outage.ErrUnknownName)
 			c.fail(err)
 		default:
 			c.redirect.addrs, c.redirect.path = addrs, path

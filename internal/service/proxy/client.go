@@ -174,9 +174,7 @@ func (q *clientRequest) applyTo(h *wsproto.Handshake, d *session.Dialing, edit *
 // target is the path and query of a connect URI with those of the client behind them.
 func (q *clientRequest) target(connect string) string {
 	path, query, _ := strings.Cut(connect, "?")
-	if path == "" {
-		path = "/"
-	}
+	path = cmp.Or(path, "/")
 	switch below := q.below; {
 	case below == "":
 	case below[0] == ';' || below[0] == '&' || below[0] == '%' && !strings.HasSuffix(q.accept, "/") && !strings.HasSuffix(path, "/"):

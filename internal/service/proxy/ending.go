@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"time"
@@ -68,10 +69,4 @@ func (p *pair) countLoss(cause error, connected bool) {
 }
 
 // causeOf is why a dialed channel has ended.
-func causeOf(ch session.Dialed) error {
-	cause := ch.Cause()
-	if cause == nil {
-		return io.ErrUnexpectedEOF
-	}
-	return cause
-}
+func causeOf(ch session.Dialed) error { return cmp.Or(ch.Cause(), io.ErrUnexpectedEOF) }

@@ -1,6 +1,7 @@
 package snmp
 
 import (
+	"maps"
 	"runtime"
 	"runtime/metrics"
 	"slices"
@@ -107,10 +108,7 @@ func (m *machine) traffic(r *reading) {
 		return
 	}
 	if m.names == nil {
-		for name := range cards {
-			m.names = append(m.names, name)
-		}
-		slices.Sort(m.names)
+		m.names = slices.Sorted(maps.Keys(cards))
 	}
 	r.traffic = cards
 	for _, name := range m.names {

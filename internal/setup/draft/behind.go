@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -107,10 +108,7 @@ func parseBackEnd(answer, route string) (b backEnd, err error) {
 		if u.Path != "" && u.Path != "/" {
 			return b, correct(u.Scheme+"://"+u.Host, "%s: omit %s: a TCP backend has no path", answer, u.Path)
 		}
-		port := u.Port()
-		if port == "" {
-			port = broker
-		}
+		port := cmp.Or(u.Port(), broker)
 		if port == "" {
 			return b, fmt.Errorf("%s: add the port, as in tcp://%s:7000", answer, u.Host)
 		}
@@ -169,8 +167,6 @@ func (p *Plan) behindAt(host, port string) bool {
 }
 
 func withPath(u *url.URL) string {
-	if u.Path == "" {
-		u.Path = "/"
-	}
+	u.Path = cmp.Or(u.Path, "/")
 	return u.String()
 }
