@@ -2,30 +2,75 @@
 
 package engine
 
-import "time"
+import (
+	"time"
 
-// A moment is the time at which a tick was first observed.
+	"github.com/kzfast/kzfast/internal/util/runclock"
+)
+
+// The engine counts ticks in two ways. Real ticks never stop. Those of timers and timeouts leave out the pauses of the
+// process, which package runclock finds. Both are monotonic: a step of the wall clock moves no timer.
+
+// A moment is what the clocks showed when a real tick was first observed.
 type moment struct {
-	tick uint32
-	time time.Time
+	tick    uint32 // real
+	paused  uint32 // the real ticks so far for which the process did not run
+	time    time.Time
+	runTime time.Time // that, less the paused ticks
 }
 
 // Now returns the time, at most one tick (100 ms) old. It reads the wall clock only once a tick.
-func (l *Loop) Now() time.Time {
-	e := l.engine
-	now, m := e.now(), e.coarse.Load()
-	for m.tick < now {
-		e.coarse.CompareAndSwap(m, &moment{now, time.Now().Add(time.Duration(e.ahead.Load()))})
-		m = e.coarse.Load()
+func (l *Loop) Now() time.Time { return l.engine.moment().time }
+
+// RunTime is [Loop.Now] by the clock of timeouts, which stands still while the process is paused. The result may be compared
+// only with another of the same engine.
+func (l *Loop) RunTime() time.Time { return l.engine.moment().runTime }
+
+// OnPause has l call fn with the length of the pauses since the last call, before any timer that a pause has postponed would
+// have fired. Loop only.
+func (l *Loop) OnPause(fn func(time.Duration)) { l.onPause = fn }
+
+// reportPause passes on what is new among the paused ticks.
+func (l *Loop) reportPause(paused uint32) {
+	if pause := ticksSince(l.reportedPause, paused); pause > 0 && l.onPause != nil {
+		l.reportedPause = paused
+		l.Post(func() { l.onPause(pause) })
 	}
-	return m.time
 }
 
-// now returns the present tick.
-func (e *Engine) now() uint32 { return uint32(e.elapsed() / tick) }
+// now returns the present tick of timeouts.
+func (e *Engine) now() uint32 {
+	m := e.moment()
+	return m.tick - m.paused
+}
 
-// elapsed is the time since New by the engine's clock. That clock is monotonic: a step of the wall clock moves no timer.
-func (e *Engine) elapsed() time.Duration { return e.uptime() + time.Duration(e.ahead.Load()) }
+// elapsed is the time since New by the clock of timeouts.
+func (e *Engine) elapsed() time.Duration {
+	m, sinceStart := e.readClock()
+	return sinceStart - time.Duration(m.paused)*tick
+}
+
+func (e *Engine) moment() *moment {
+	m, _ := e.readClock()
+	return m
+}
+
+// readClock returns the real time since New, and the moment of its tick.
+func (e *Engine) readClock() (*moment, time.Duration) {
+	for {
+		m := e.coarse.Load() // before the time, or a pause between the two would be deducted from an earlier time
+		sinceStart := e.realElapsed()
+		if uint32(sinceStart/tick) <= m.tick {
+			return m, sinceStart
+		}
+		paused := (runclock.Paused() - e.pausedBefore) / tick
+		now := time.Now().Add(time.Duration(e.ahead.Load()))
+		e.coarse.CompareAndSwap(m, &moment{uint32(sinceStart / tick), uint32(paused), now, now.Add(-paused * tick)})
+	}
+}
+
+// realElapsed is the time since New, pauses included.
+func (e *Engine) realElapsed() time.Duration { return e.uptime() + time.Duration(e.ahead.Load()) }
 
 // uptime is the real time since New, which [Engine.Advance] does not change.
 func (e *Engine) uptime() time.Duration { return time.Since(e.start) }

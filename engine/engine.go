@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // An Engine is a set of loops with the sockets on them. Its methods are safe for
@@ -20,6 +22,8 @@ type Engine struct {
 	table *table
 	start time.Time
 	quit  chan struct{}
+
+	pausedBefore time.Duration // by runclock.Paused, at the start
 
 	coarse     atomic.Pointer[moment] // see Loop.Now
 	busyUntil  atomic.Int64           // the uptime at which the busy spell ends; see setBusy
@@ -61,10 +65,10 @@ func New(o Options) (*Engine, error) {
 		return nil, err
 	}
 	e := &Engine{
-		opts: o, table: newTable(hard), start: time.Now(),
+		opts: o, table: newTable(hard), start: time.Now(), pausedBefore: runclock.Paused(),
 		quit: make(chan struct{}), stopped: make(chan struct{}),
 	}
-	e.coarse.Store(&moment{0, e.start})
+	e.coarse.Store(&moment{time: e.start, runTime: e.start})
 	for i := range o.Loops {
 		l, err := newLoop(e, i)
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/overload"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // ErrHandshakeTimeout ends a TLS conn whose handshake took too long.
@@ -134,7 +135,7 @@ func (h *Handshaker) forClient(hello *tls.ClientHelloInfo) (*tls.Config, error) 
 // reaches it. nil from next closes the conn.
 func (h *Handshaker) Open(next func(*TLS) Handler) func(*Conn) Handler {
 	return func(c *Conn) Handler {
-		s := &handshake{h: h, loop: c.Loop(), opened: time.Now()}
+		s := &handshake{h: h, loop: c.Loop(), opened: runclock.Now()}
 		m := &memConn{c: c, next: next, tickets: h.opts.Client && h.config.ClientSessionCache != nil, meet: newMeeting(c, s)}
 		m.conn = h.conn(m)
 		s.t = &TLS{c: c, lib: m}

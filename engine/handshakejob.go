@@ -13,6 +13,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/memory"
 	"github.com/kzfast/kzfast/internal/util/overload"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 var (
@@ -35,7 +36,7 @@ type handshake struct {
 	h      *Handshaker
 	t      *TLS
 	loop   *Loop
-	opened time.Time
+	opened time.Time // by package runclock, as is queued
 
 	queued time.Time // zero while it awaits the ClientHello
 	entry  *overload.Entry[job]
@@ -57,7 +58,7 @@ func (s *handshake) receive(in []byte) {
 func (s *handshake) awaitsHello() bool { return s.entry == nil && !s.ended }
 
 func (s *handshake) enqueue(l lane) {
-	s.queued, s.lane = time.Now(), l
+	s.queued, s.lane = runclock.Now(), l
 	s.entry = s.h.slots.submit(s, l)
 }
 
@@ -66,9 +67,9 @@ func (s *handshake) enqueue(l lane) {
 func (s *handshake) remaining() time.Duration {
 	timeout, waited := s.h.opts.Timeout, time.Duration(s.waited.Load())
 	if s.entry != nil && waited == 0 {
-		return min(queueTimeouts*timeout-time.Since(s.queued), timeout)
+		return min(queueTimeouts*timeout-runclock.Since(s.queued), timeout)
 	}
-	return timeout + waited - time.Since(s.opened)
+	return timeout + waited - runclock.Since(s.opened)
 }
 
 // wasDelayed reports whether the handshake waits for its first slot, or has waited for long enough to move a timer.
@@ -108,7 +109,7 @@ func (s *handshake) mayStart() bool {
 
 // start implements [job], on any goroutine.
 func (s *handshake) start() {
-	s.waited.Store(max(int64(time.Since(s.queued)), 1))
+	s.waited.Store(max(int64(runclock.Since(s.queued)), 1))
 	s.loop.engine.running.Add(1)
 	memory.Collector.CountHandshake()
 	go s.run()
@@ -157,7 +158,7 @@ func (s *handshake) end(result Shaken, r records) {
 	e := s.loop.engine
 	defer e.helpers.Done()
 	if s.h.opts.Ended != nil {
-		result.Took = time.Since(s.opened)
+		result.Took = runclock.Since(s.opened)
 		s.h.opts.Ended(result)
 	}
 	err := result.Err

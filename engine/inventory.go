@@ -12,16 +12,16 @@ import (
 func ArmedTimers(e *Engine) (callbacks []string) {
 	for _, l := range e.loop {
 		done := make(chan struct{})
-		if l.Post(func() { callbacks = l.appendCallbacks(callbacks); close(done) }) {
+		if l.Post(func() { callbacks = appendCallbacks(appendCallbacks(callbacks, &l.timers), &l.realTimers); close(done) }) {
 			<-done
 		}
 	}
 	return callbacks
 }
 
-func (l *Loop) appendCallbacks(names []string) []string {
-	for i := range l.timers.slots {
-		head := &l.timers.slots[i]
+func appendCallbacks(names []string, w *wheel[Timer, *Timer]) []string {
+	for i := range w.slots {
+		head := &w.slots[i]
 		for t := head.timer.next; t != head; t = t.timer.next {
 			names = append(names, runtime.FuncForPC(reflect.ValueOf(t.fn).Pointer()).Name())
 		}

@@ -58,7 +58,8 @@ type Loop struct {
 	watched    map[int]func() // see Watch
 	wheel      wheel[Conn, *Conn]
 	timers     wheel[Timer, *Timer]
-	alarmDue   uint32 // the tick for which alarm is set, or never
+	realTimers wheel[Timer, *Timer] // in real ticks
+	alarmDue   uint32               // the real tick for which alarm is set, or never
 	attachment netpoll.PollAttachment
 	iov        iovecs
 	chunks     []*buffers.Buffer
@@ -78,6 +79,9 @@ type Loop struct {
 	}
 	still  bool    // see obey
 	unread []*Conn // that were to be read meanwhile
+
+	onPause       func(time.Duration)
+	reportedPause uint32 // the paused ticks that it has been told of
 
 	// What any goroutine may add to.
 	mu     sync.Mutex
@@ -117,6 +121,7 @@ func newLoop(e *Engine, index int) (*Loop, error) {
 	l.openParking()
 	l.wheel.init()
 	l.timers.init()
+	l.realTimers.init()
 	return l, nil
 }
 

@@ -109,7 +109,7 @@ func allowed(list []string, name string) bool {
 }
 
 // basics are the packages that any other may import.
-var basics = []string{"memory", "reload/registry", "util/backoff", "util/buffers", "util/checked", "util/coalesce", "util/netif", "util/pseudofile", "util/resolver", "util/reuse", "util/striped", "util/throttle", "util/unixsock"}
+var basics = []string{"memory", "reload/registry", "util/backoff", "util/buffers", "util/checked", "util/coalesce", "util/netif", "util/pseudofile", "util/resolver", "util/reuse", "util/runclock", "util/striped", "util/throttle", "util/unixsock"}
 
 func TestImports(t *testing.T) {
 	testkit.Slow(t)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
@@ -79,8 +80,10 @@ func (c *blockingConn) await(deadline *time.Time, isDone func() bool) error {
 		c.mu.Lock()
 		done, err, changed := isDone(), c.err, c.changed
 		var expired <-chan time.Time
+		var isLate bool
 		if deadline != nil && !deadline.IsZero() {
-			expired = time.After(time.Until(*deadline))
+			left := runclock.Until(*deadline)
+			expired, isLate = time.After(left), left <= 0
 		}
 		c.mu.Unlock()
 		switch {
@@ -88,11 +91,12 @@ func (c *blockingConn) await(deadline *time.Time, isDone func() bool) error {
 			return nil
 		case err != nil:
 			return err
+		case isLate:
+			return os.ErrDeadlineExceeded
 		}
 		select {
 		case <-changed:
 		case <-expired:
-			return os.ErrDeadlineExceeded
 		}
 	}
 }
@@ -190,12 +194,12 @@ func (c *blockingConn) SetDeadline(t time.Time) error {
 }
 
 func (c *blockingConn) SetReadDeadline(t time.Time) error {
-	c.update(func() { c.readDeadline = t })
+	c.update(func() { c.readDeadline = runclock.FromReal(t) })
 	return nil
 }
 
 func (c *blockingConn) SetWriteDeadline(t time.Time) error {
-	c.update(func() { c.writeDeadline = t })
+	c.update(func() { c.writeDeadline = runclock.FromReal(t) })
 	return nil
 }
 

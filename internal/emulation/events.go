@@ -189,6 +189,14 @@ func (s *EventStream) Timeout() {
 	s.arm()
 }
 
+// AdvanceHeartbeat brings the next heartbeat forward by a pause of the process, during which the client's timeout went on.
+func (s *EventStream) AdvanceHeartbeat(pause time.Duration) {
+	if s.State == session.StateOpen && !s.held && s.t != nil {
+		s.lastWrite -= session.TicksOf(pause)
+		s.arm()
+	}
+}
+
 func (s *EventStream) arm() {
 	s.t.SetTimeout(max(eventsKeepAlive-s.since(s.lastWrite), time.Millisecond))
 }

@@ -21,7 +21,8 @@ func TestNewIDNamesItsLoop(t *testing.T) {
 
 type stillLoop struct{ session.Loop }
 
-func (stillLoop) Now() time.Time { return time.Time{} }
+func (stillLoop) Now() time.Time     { return time.Time{} }
+func (stillLoop) RunTime() time.Time { return time.Time{} }
 
 // A loop's timers fire late, so a snapshot may find one overdue.
 func TestKeepOverdueWait(t *testing.T) {

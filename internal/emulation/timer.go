@@ -57,6 +57,14 @@ func (s *WebSocket) Timeout() {
 	s.arm()
 }
 
+// AdvanceHeartbeat brings the next heartbeat forward by a pause of the process, during which the client's timeout went on.
+func (s *WebSocket) AdvanceHeartbeat(pause time.Duration) {
+	if s.State == session.StateOpen && s.clock == nil && !s.held && s.Connection() != nil {
+		s.lastWrite -= session.TicksOf(pause)
+		s.arm()
+	}
+}
+
 // isHeld reports whether the client's next frame may be waiting in an upload that we do not read.
 func (s *WebSocket) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
 

@@ -64,8 +64,10 @@ type stillTimer struct {
 	fn  func() // nil when stopped or fired
 }
 
-func (l *stillLoop) Post(fn func()) bool { l.posts = append(l.posts, fn); return true }
-func (l *stillLoop) Now() time.Time      { return l.now }
+func (l *stillLoop) Post(fn func()) bool                             { l.posts = append(l.posts, fn); return true }
+func (l *stillLoop) Now() time.Time                                  { return l.now }
+func (l *stillLoop) RunTime() time.Time                              { return l.now }
+func (l *stillLoop) AfterRealTime(d time.Duration, fn func()) func() { return l.After(d, fn) }
 func (l *stillLoop) After(d time.Duration, fn func()) func() {
 	t := &stillTimer{l.now.Add(d), fn}
 	l.timers = append(l.timers, t)

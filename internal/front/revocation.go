@@ -27,7 +27,7 @@ func (l *accessDeadline) arm(c session.Session, e *session.Entry, grace time.Dur
 		l.at = earliest // for the snapshot, so that an upgrade does not renew the grace
 	}
 	l.disarm()
-	l.firm, l.stop = true, e.Worker().Loop.After(min(time.Until(l.at), session.LongestLogin), func() { session.Revoke(c, session.ByLogin, l.code, l.reason) })
+	l.firm, l.stop = true, e.Worker().Loop.AfterRealTime(min(time.Until(l.at), session.LongestLogin), func() { session.Revoke(c, session.ByLogin, l.code, l.reason) })
 }
 
 func (l *accessDeadline) disarm() {
@@ -60,7 +60,7 @@ func (v *visit) watchLogin() {
 	if !v.IsWaiting() {
 		life = max(life, loginGrace)
 	}
-	l.stop = v.w.Loop.After(life, func() {
+	l.stop = v.w.Loop.AfterRealTime(life, func() {
 		if v.isUnsent() {
 			session.Revoke(v, session.ByLogin, wsproto.CodePolicyViolation, l.reason)
 		}

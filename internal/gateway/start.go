@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/gateway/traffic"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/resolver"
@@ -116,6 +117,8 @@ func (g *Gateway) startLoops() error {
 		w.Emulation.Loops, w.EndBy = e.NumLoops(), endBy
 		w.Stale = func(c session.Session) { all.migrateLater(w.Worker, c) }
 		g.configure(w)
+		heartbeats := &traffic.Heartbeats{Worker: w.Worker}
+		w.Loop.Post(func() { e.Loop(i).OnPause(heartbeats.Advance) })
 		workers, sessions = append(workers, w), append(sessions, w.Worker)
 	}
 	g.listeners.Run(e, workers)

@@ -47,7 +47,7 @@ func (k *keepalive) isUnanswered() bool { return k.checksLeft > 0 }
 // noteAlive takes anything from the server for the answer to a PING.
 func (c *Conn) noteAlive() {
 	k := &c.keepalive
-	if k.readAt = c.o.Loop.Now(); k.isUnanswered() {
+	if k.readAt = c.o.Loop.RunTime(); k.isUnanswered() {
 		k.checksLeft = 0
 		k.stop()
 		c.startKeepalive()
@@ -60,7 +60,7 @@ func (c *Conn) pingInterval() time.Duration {
 
 // untilPing adds a tick, by which the loop's clock may have been late.
 func (c *Conn) untilPing() time.Duration {
-	return c.pingInterval() + session.Tick - c.o.Loop.Now().Sub(c.keepalive.readAt)
+	return c.pingInterval() + session.Tick - c.o.Loop.RunTime().Sub(c.keepalive.readAt)
 }
 
 // startKeepalive sets the timer for the next PING. It outlasts the call, so most calls find it set.

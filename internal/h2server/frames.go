@@ -102,7 +102,7 @@ func (c *Conn) windowUpdate(h http2.Header, p []byte) error {
 			return err
 		}
 	}
-	c.creditAt = c.w.loop.Now()
+	c.creditAt = c.w.loop.RunTime()
 	if h.Stream == 0 {
 		if c.window += more; c.window > http2.MaxWindow {
 			return http2.Error{Code: http2.FlowControlError, Text: "a window out of its range"}

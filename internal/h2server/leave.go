@@ -34,7 +34,7 @@ func (c *Conn) leave() {
 	c.w.leaving[c] = struct{}{}
 	out := http2.AppendGoAway(c.buffer(), http2.MaxWindow, http2.NoError)
 	c.wrote(append(http2.Header{Length: len(farewell), Type: http2.Ping}.Append(out), farewell...))
-	c.goodbye = c.w.loop.Now().Add(goodbyeTime)
+	c.goodbye = c.w.loop.RunTime().Add(goodbyeTime)
 	c.wake(c.goodbye)
 }
 

@@ -73,7 +73,7 @@ func (c *Conn) deferRequest(s *Stream, head []byte) {
 		c.reportedAt = c.w.loop.Now().Unix()
 		report(c.t)
 	}
-	c.startDeferred(c.w.loop.Now()) // a short deadline would pass before the next tick
+	c.startDeferred(c.w.loop.RunTime()) // a short deadline would pass before the next tick
 }
 
 // startDeferred gives the waiting requests their handlers, as far as there are tokens.

@@ -109,7 +109,7 @@ func (c *Conn) open(h http2.Header, r *http2.Request) {
 	c.idle = time.Time{}
 	c.speaks()
 	c.strain = max(c.strain-framesPerRequest, 0)
-	if c.deferred > 0 || !c.pacer.take(c.w.loop.Now()) {
+	if c.deferred > 0 || !c.pacer.take(c.w.loop.RunTime()) {
 		c.deferRequest(s, r.Text)
 	} else {
 		s.start(r.Text)

@@ -39,7 +39,7 @@ func (s *Stream) armSendTimeout(d time.Duration) {
 // send timeout decides.
 func (s *Stream) sendTimedOut() {
 	c, timeout := s.c, s.c.options.SendTimeout
-	isMoving := c.w.loop.Now().Sub(c.creditAt) < timeout || c.t.Over() || c.t.Sending()
+	isMoving := c.w.loop.RunTime().Sub(c.creditAt) < timeout || c.t.Over() || c.t.Sending()
 	switch {
 	case s.sendWindow > 0 && isMoving, s.isInSocket():
 		s.restartSendTimeout()
@@ -72,6 +72,6 @@ func (c *Conn) sendProbe() uint32 {
 // onPingAck takes the payload of an acknowledged ping.
 func (c *Conn) onPingAck(payload []byte) {
 	if n := binary.BigEndian.Uint32(payload[len(probePrefix):]); string(payload[:len(probePrefix)]) == probePrefix && n <= c.probesSent && n > c.probesAcked {
-		c.probesAcked, c.creditAt = n, c.w.loop.Now()
+		c.probesAcked, c.creditAt = n, c.w.loop.RunTime()
 	}
 }

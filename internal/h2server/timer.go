@@ -11,13 +11,13 @@ import (
 // connection itself wait for. It is not set anew when one of them is put off.
 
 // after is the time in d, which the loop's clock, up to a tick late, does not reach before.
-func (c *Conn) after(d time.Duration) time.Time { return c.w.loop.Now().Add(d + session.Tick) }
+func (c *Conn) after(d time.Duration) time.Time { return c.w.loop.RunTime().Add(d + session.Tick) }
 
 // wake has the timer fire at that time or before. It ignores the zero time.
 func (c *Conn) wake(at time.Time) {
 	if !at.IsZero() && (c.due.IsZero() || at.Before(c.due)) {
 		c.due = at
-		c.t.SetTimeout(max(at.Sub(c.w.loop.Now()), session.Tick))
+		c.t.SetTimeout(max(at.Sub(c.w.loop.RunTime()), session.Tick))
 	}
 }
 
@@ -42,7 +42,7 @@ func (c *Conn) await(d time.Duration) {
 func (c *Conn) Timeout() {
 	c.w.busy = c
 	defer c.settle()
-	now := c.w.loop.Now()
+	now := c.w.loop.RunTime()
 	c.due = time.Time{}
 	c.resetLingering(now)
 	if past(c.idle, now) {

@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 const (
@@ -58,7 +59,7 @@ func (b *body) wake() { coalesce.Signal(b.arrived) }
 func (b *body) setDeadline(t time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.deadline = t
+	b.deadline = runclock.FromReal(t)
 	b.wake()
 }
 
@@ -71,12 +72,15 @@ func (b *body) Read(p []byte) (int, error) {
 		}
 		var expired <-chan time.Time
 		if !deadline.IsZero() {
-			expired = time.After(time.Until(deadline))
+			left := runclock.Until(deadline)
+			if left <= 0 {
+				return 0, os.ErrDeadlineExceeded
+			}
+			expired = time.After(left)
 		}
 		select {
 		case <-b.arrived:
 		case <-expired:
-			return 0, os.ErrDeadlineExceeded
 		case <-b.call.gone:
 			return 0, io.ErrUnexpectedEOF
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/latency"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // A Session is a [*Socket] or a [*Stream].
@@ -48,11 +49,11 @@ type wait struct {
 	session  Session
 	kind     waitKind
 	since    time.Time
-	deadline time.Time
-	stop     func()   // of the timer
-	index    int      // in Table.evictable; -1 if the session holds no memory
-	user     string   // of a session that is not listed any more
-	absence  *absence // of the kind absent
+	deadline time.Time // by package runclock
+	stop     func()    // of the timer
+	index    int       // in Table.evictable; -1 if the session holds no memory
+	user     string    // of a session that is not listed any more
+	absence  *absence  // of the kind absent
 
 	extensions int // beyond the deadline, of noticeTime each
 }
@@ -111,7 +112,7 @@ var errExpired = errors.New("no return within kz:client.grace")
 func startWait(s Session, kind waitKind, d time.Duration) {
 	c, user, now := s.common(), userOf(s), time.Now()
 	c.stopWait()
-	c.wait = &wait{session: s, kind: kind, since: now, deadline: now.Add(d), index: -1, user: user}
+	c.wait = &wait{session: s, kind: kind, since: now, deadline: runclock.Now().Add(d), index: -1, user: user}
 	c.wait.stop = c.Worker().Loop.After(d, c.wait.timeOut)
 	if kind == absent {
 		c.countAbsent(1)

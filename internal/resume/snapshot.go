@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -45,7 +46,7 @@ func (c *core) snapshot() CoreSnapshot {
 	k := CoreSnapshot{Key: c.key, Secret: slices.Clone(c.secret[:]), Client: c.RemoteAddr(), Grace: c.options.Grace, Window: c.options.Window}
 	k.Credentials = c.table.credentials[c.key]
 	if w := c.wait; w != nil {
-		k.Waits, k.Waited, k.Left = true, time.Since(w.since), time.Until(w.deadline)
+		k.Waits, k.Waited, k.Left = true, time.Since(w.since), runclock.Until(w.deadline)
 	}
 	return k
 }

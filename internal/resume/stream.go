@@ -103,7 +103,7 @@ func (t *Table) BeginStream(v ClientVisit, source httpsite.Proxy, o *Options, co
 func (s *Stream) expireAt(at time.Time) {
 	if !at.IsZero() {
 		expire := func() { session.Revoke(s, session.ByLogin, wsproto.CodePolicyViolation, "") }
-		s.login = &loginExpiry{at, s.Worker().Loop.After(time.Until(at), expire)}
+		s.login = &loginExpiry{at, s.Worker().Loop.AfterRealTime(time.Until(at), expire)}
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/takeover"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/util/resolver"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // Options is what a gateway takes from the command line.
@@ -81,6 +82,7 @@ func Gateway(ctx context.Context, o Options) error {
 	defer log.Close()
 	log.SetTimestamps(o.Timestamps)
 	o.workDir, _ = os.Getwd()
+	go runclock.Watch(context.WithoutCancel(ctx))
 	return serve(ctx, o, log)
 }
 

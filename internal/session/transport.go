@@ -34,8 +34,12 @@ type Loop interface {
 	Post(fn func()) bool
 	// Now is the time of the current turn, coarse (about 100 ms).
 	Now() time.Time
-	// After runs fn on the loop after d; stop cancels it.
+	// RunTime is Now by the clock of timeouts, which stands still while the process is paused. It may be compared only with itself.
+	RunTime() time.Time
+	// After runs fn on the loop after d by that clock; stop cancels it.
 	After(d time.Duration, fn func()) (stop func())
+	// AfterRealTime is After for a time that goes on during a pause, such as the life of a credential.
+	AfterRealTime(d time.Duration, fn func()) (stop func())
 	// Dial connects without blocking. open is called before Dial
 	// returns, with a stream that queues writes until it is connected; the
 	// handler may have a Connected method. A failure ends in Closed.

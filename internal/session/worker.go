@@ -94,8 +94,10 @@ func (w *Worker) resetScratch() {
 }
 
 // Ticks is the time since the worker began in units of 10 ms, which wraps after
-// 16 months. It does not follow the wall clock when that is set.
-func (w *Worker) Ticks() uint32 { return uint32(w.Loop.Now().Sub(w.began) / (10 * time.Millisecond)) }
+// 16 months. It leaves out pauses of the process, and does not follow the wall clock when that is set.
+func (w *Worker) Ticks() uint32 {
+	return uint32(w.Loop.RunTime().Sub(w.began) / (10 * time.Millisecond))
+}
 
 // DurationOf is how long a number of ticks lasts.
 func DurationOf(ticks uint32) time.Duration { return time.Duration(ticks) * 10 * time.Millisecond }

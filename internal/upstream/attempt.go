@@ -14,7 +14,7 @@ type Caller interface {
 	// OnAcquired gets the result of each [Lease.Acquire] or wait, after which the lease may belong to a later
 	// configuration. It reports false if the caller goes on by itself, for example on an idle connection.
 	OnAcquired(err error) bool
-	// BeginWait reports whether the client waits for an endpoint, and until when. The zero time never comes.
+	// BeginWait reports whether the client waits for an endpoint, and until when by package runclock. The zero time never comes.
 	BeginWait() (deadline time.Time, waits bool)
 	// Dial opens the connection that [Lease.DialInfo] describes. [Lease.Connected] or [Attempt.Fail] follows.
 	Dial()

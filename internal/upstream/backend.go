@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // Stats count the connections and failures of a backend, and log its outages. Connected and Opened raise the gauge of
@@ -90,7 +91,7 @@ func (b *Backend) Check(ctx context.Context, timeout time.Duration) (failures ma
 	if !b.canVerify() {
 		return nil, nil
 	}
-	probeCtx, cancel := context.WithTimeout(ctx, timeout)
+	probeCtx, cancel := runclock.WithTimeout(ctx, timeout)
 	defer cancel()
 	began, endpoints := time.Now(), b.endpoints()
 	results := make([]error, len(endpoints))

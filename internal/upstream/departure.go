@@ -48,7 +48,7 @@ func (q *waitQueue) extendWait(w *waiter) bool {
 		return false
 	}
 	w.lane.remove(w)
-	r.isOverdue, r.deadline = true, r.deadline.Add(overdueWaits*r.deadline.Sub(w.since))
+	r.isOverdue, r.deadline = true, r.deadline.Add(overdueWaits*w.timeFrom(w.since))
 	q.lanes[overdueLane].insert(w)
 	return true
 }

@@ -1,13 +1,13 @@
 package upstream
 
 import (
-	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // A directCheck tests the direct path before the first clients are relayed. When a backend restarts, all members are cut
@@ -45,7 +45,7 @@ func (l *Lease) wasJustRefused() bool {
 
 // checkDirectPath probes all backends, looks up the names for which a peer knows another address, and serves the waiters.
 func (p *Pool) checkDirectPath() {
-	ctx, cancel := context.WithTimeout(p.health.ctx, retestTime)
+	ctx, cancel := runclock.WithTimeout(p.health.ctx, retestTime)
 	defer cancel()
 	var checks sync.WaitGroup
 	for _, b := range p.backends {

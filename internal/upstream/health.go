@@ -9,6 +9,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/backoff"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 const (
@@ -281,7 +282,7 @@ func (h *healthChecker) startProbes() (sleep time.Duration) {
 // probe probes e and records and returns the result. generation and why are those of its probeState at the start.
 func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) error {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(h.ctx, probeTimeout)
+	ctx, cancel := runclock.WithTimeout(h.ctx, probeTimeout)
 	err := e.Backend.Probe(ctx, e.Addr)
 	cancel()
 	if h.ctx.Err() != nil {

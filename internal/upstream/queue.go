@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/overload"
 	"github.com/kzfast/kzfast/internal/util/pacing"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // A waitQueue holds the clients of a service for which no endpoint is free or healthy, from all event loops, each in
@@ -65,11 +66,15 @@ type waiter struct {
 	isPromised bool      // see Lease.PromiseSlot
 }
 
+// deadline is by package runclock.
 func (w *waiter) deadline() time.Time { return w.lease.retry.deadline }
+
+// timeFrom returns the time from t, which derives from [time.Now], until the deadline.
+func (w *waiter) timeFrom(t time.Time) time.Duration { return w.deadline().Sub(runclock.FromReal(t)) }
 
 // isDue reports whether a paced client may go on. Past its deadline, one that is dropped each time would never end.
 func (w *waiter) isDue(now time.Time) bool {
-	return !now.Before(w.notBefore) && now.Before(w.deadline())
+	return !now.Before(w.notBefore) && runclock.Until(w.deadline()) > 0
 }
 
 // An outcome is how the connection attempt of a dequeued client has ended.
@@ -85,8 +90,8 @@ const (
 const forever = 100 * 365 * 24 * time.Hour
 
 // Wait joins the wait queue after Acquire has returned [ErrBusy]. Later, done gets what Acquire would have returned, or
-// [outage.ErrNoneFree] or [outage.ErrBackedUp] at the deadline; the zero deadline never comes. post must run a function on the lease's event
-// loop, and report false if that has ended. After a Release, done is not called.
+// [outage.ErrNoneFree] or [outage.ErrBackedUp] at the deadline, which is by package runclock; the zero deadline never comes. post must run a
+// function on the lease's event loop, and report false if that has ended. After a Release, done is not called.
 func (l *Lease) Wait(deadline time.Time, post func(func()) bool, done func(error)) {
 	w := l.newWaiter(deadline)
 	deliver := func() {
@@ -131,7 +136,7 @@ func (l *Lease) newWaiter(deadline time.Time) *waiter {
 	l.Release()
 	r := l.retryState()
 	if deadline.IsZero() {
-		deadline = time.Now().Add(forever)
+		deadline = runclock.Now().Add(forever)
 	}
 	if r.deadline.IsZero() {
 		r.deadline = deadline
@@ -273,7 +278,7 @@ func (q *waitQueue) serveAndUnlock(s serving) {
 		}
 	}
 	for i := range q.lanes {
-		for w := q.lanes[i].first(); w != nil && !time.Now().Before(w.deadline()); w = q.lanes[i].first() {
+		for w := q.lanes[i].first(); w != nil && runclock.Until(w.deadline()) <= 0; w = q.lanes[i].first() {
 			if q.extendWait(w) {
 				continue
 			}
@@ -352,7 +357,7 @@ func (q *waitQueue) armTimer() {
 	delay := resolveInterval
 	for i := range q.lanes {
 		if w := q.lanes[i].first(); w != nil {
-			delay = min(delay, time.Until(w.deadline()))
+			delay = min(delay, runclock.Until(w.deadline()))
 		}
 	}
 	if rate := q.state.active.Load().o.Rate; rate > 0 {

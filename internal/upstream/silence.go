@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 const (
@@ -84,7 +85,7 @@ func (p *Pool) markIfUnreachable(ctx context.Context, e *Endpoint, silentFor fun
 		return false
 	}
 	began := time.Now()
-	limited, cancel := context.WithTimeout(ctx, confirmTimeout)
+	limited, cancel := runclock.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	err := e.Backend.Probe(limited, e.Addr)
 	timedOut := isConnectTimeout(err)

@@ -54,7 +54,7 @@ func (r *recovery) patientAt(w *waiter) time.Time { return w.since.Add(r.timeout
 
 // deferral returns until when w is deferred. That leaves it at least half of its time in the queue.
 func (r *recovery) deferral(w *waiter) time.Time {
-	limit := max(w.deadline().Sub(r.began)/2, 1)
+	limit := max(w.timeFrom(r.began)/2, 1)
 	switch {
 	case w.lease.retry.hasClosed: // it never leaves, so these are spread out
 		return r.began.Add(rand.N(min(limit, closedSpread*r.timeout)))

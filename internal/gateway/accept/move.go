@@ -55,6 +55,12 @@ func (l Loop) After(d time.Duration, fn func()) (stop func()) {
 	return func() { t.Stop() }
 }
 
+// AfterRealTime implements [session.Loop].
+func (l Loop) AfterRealTime(d time.Duration, fn func()) (stop func()) {
+	t := l.Loop.AfterRealTime(d, fn)
+	return func() { t.Stop() }
+}
+
 // Dial implements [session.Loop].
 func (l Loop) Dial(to session.DialInfo, open func(session.Transport) session.Handler) {
 	dialer.Dial(l.Loop, to, open)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // A drain must not outlive its server, or the next container at that address would get no clients. But DNS answers may
@@ -94,7 +95,7 @@ func (d *Drains) observe(u *usage, o order, decided []match) {
 }
 
 func (d *Drains) probeAbsent(u *usage, uri string, probe func(context.Context) error) {
-	ctx, cancel := context.WithTimeout(d.o.Tasks.Ctx, probeTimeout)
+	ctx, cancel := runclock.WithTimeout(d.o.Tasks.Ctx, probeTimeout)
 	defer cancel()
 	err := probe(ctx)
 	_, hasResponded := errors.AsType[upstream.BadResponse](err)

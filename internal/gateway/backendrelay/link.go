@@ -16,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 	"github.com/kzfast/kzfast/internal/util/splice"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
@@ -113,7 +114,7 @@ func (k *link) dial() bool {
 	k.state, k.service, k.path, k.head = dialing, b.service.State, b.path, nil
 	k.lease = b.service.Pool.NewLease(upstream.Request{})
 	k.lease.Bind(endpoints[i])
-	k.deadline = time.Now().Add(connectTimeout)
+	k.deadline = runclock.Now().Add(connectTimeout)
 	k.attempt().Start()
 	return true
 }

@@ -33,7 +33,7 @@ type Client struct {
 }
 
 func (c *Client) open() {
-	c.last = c.w.Loop.Now()
+	c.last = c.w.Loop.RunTime()
 	req, claim, why := c.d.Workers[c.w.Index].AdmitStream(c, c.d.Route)
 	if req == nil {
 		if why == front.NoRoom {
@@ -52,7 +52,7 @@ func (c *Client) expire() {
 	if c.ended {
 		return
 	}
-	if left := c.d.Idle - c.w.Loop.Now().Sub(c.last); left > 0 {
+	if left := c.d.Idle - c.w.Loop.RunTime().Sub(c.last); left > 0 {
 		c.w.Loop.After(left, c.expire)
 		return
 	}
@@ -67,7 +67,7 @@ func (c *Client) receive(data []byte) {
 	if c.ended {
 		return
 	}
-	c.last = c.w.Loop.Now()
+	c.last = c.w.Loop.RunTime()
 	switch {
 	case !c.paused:
 		c.handler.Data(data)
@@ -90,7 +90,7 @@ func (c *Client) Send(b []byte) {
 	if c.ended {
 		return
 	}
-	c.last = c.w.Loop.Now()
+	c.last = c.w.Loop.RunTime()
 	for datagram := range session.SplitDatagrams(b) {
 		_ = c.d.raw.Write(func(fd uintptr) bool {
 			if unix.Sendto(int(fd), datagram, unix.MSG_DONTWAIT, sockaddr(c.addr)) == nil {

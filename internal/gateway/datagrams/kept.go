@@ -57,7 +57,7 @@ func Inherit(o Options, s *KeptSocket) (*Socket, error) {
 
 // Keep describes the client.
 func (c *Client) Keep() *KeptClient {
-	k := &KeptClient{Accept: c.d.Accept, Client: c.addr, Silent: c.w.Loop.Now().Sub(c.last), Paused: c.paused}
+	k := &KeptClient{Accept: c.d.Accept, Client: c.addr, Silent: c.w.Loop.RunTime().Sub(c.last), Paused: c.paused}
 	for _, data := range c.held {
 		k.Held = append(k.Held, keptDatagram{data})
 	}
@@ -66,7 +66,7 @@ func (c *Client) Keep() *KeptClient {
 
 // Resume goes on with a client on the loop of w.
 func (d *Socket) Resume(k *KeptClient, w *session.Worker, open func(session.Transport) session.Handler) {
-	c := &Client{d: d, addr: k.Client, w: w, last: w.Loop.Now().Add(-k.Silent), paused: k.Paused}
+	c := &Client{d: d, addr: k.Client, w: w, last: w.Loop.RunTime().Add(-k.Silent), paused: k.Paused}
 	for _, h := range k.Held {
 		c.hold(h.Data)
 	}

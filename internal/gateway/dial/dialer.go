@@ -3,7 +3,6 @@
 package dial
 
 import (
-	"context"
 	"log/slog"
 	"net/netip"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/util/resolver"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
@@ -67,7 +67,7 @@ func (d *Dialer) resolve(c *conf.Service, to conf.URI) []netip.AddrPort {
 	if fixed, ok := fixedAddrs(u); ok {
 		return fixed
 	}
-	ctx, cancel := context.WithTimeout(d.Tasks.Ctx, resolver.Patience)
+	ctx, cancel := runclock.WithTimeout(d.Tasks.Ctx, resolver.Patience)
 	defer cancel()
 	addrs, _ := d.Names.Lookup(ctx, u.Host) // without addresses the client is told so
 	return withPort(addrs, u.Port)

@@ -54,6 +54,8 @@ type dryLoop struct{ Dialed dryConn }
 func (l *dryLoop) Dial(_ session.DialInfo, open func(session.Transport) session.Handler) {
 	open(&l.Dialed)
 }
-func (*dryLoop) Post(func()) bool                   { return true }
-func (*dryLoop) Now() time.Time                     { return time.Now() }
-func (*dryLoop) After(time.Duration, func()) func() { return func() {} }
+func (*dryLoop) Post(func()) bool                           { return true }
+func (*dryLoop) Now() time.Time                             { return time.Now() }
+func (*dryLoop) RunTime() time.Time                         { return time.Now() }
+func (*dryLoop) AfterRealTime(time.Duration, func()) func() { return func() {} }
+func (*dryLoop) After(time.Duration, func()) func()         { return func() {} }

@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // A Server is an authentication server that [Logins.Check] probes.
@@ -47,7 +48,7 @@ func (l *Logins) watchModule(c *conf.Realm, module auth.Login) {
 
 // Check probes all authentication servers, and returns a finding for each that fails.
 func (l *Logins) Check(ctx context.Context) []api.Finding {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := runclock.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	errs := make([]error, len(l.servers))
 	var probes sync.WaitGroup

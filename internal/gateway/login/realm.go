@@ -25,6 +25,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/failover"
 	"github.com/kzfast/kzfast/internal/util/panics"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
@@ -148,14 +149,14 @@ func (l *Logins) newLogin(m *conf.LoginModule) (auth.Login, error) {
 		return l.newLDAP(m)
 	}
 	dialer := &failover.Dialer{Timeout: askTimeout, Redials: l.Redials}
+	transport := l.stores.Renewing(l.MaxAge, &http.Transport{
+		Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, MaxIdleConnsPerHost: maxAsking, IdleConnTimeout: time.Minute,
+	})
 	client := &http.Client{
-		Timeout: askTimeout,
-		Transport: l.stores.Renewing(l.MaxAge, &http.Transport{
-			Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, MaxIdleConnsPerHost: maxAsking, IdleConnTimeout: time.Minute,
-		}),
+		Transport:     timedTransport{transport},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
-	context.AfterFunc(l.tasks.Ctx, client.CloseIdleConnections)
+	context.AfterFunc(l.tasks.Ctx, transport.CloseIdleConnections)
 	if m.Type == "jwt" {
 		client.CheckRedirect = auth.KeepsTLS
 		return &auth.JWT{
@@ -232,8 +233,8 @@ func (r *realm) judge(client auth.Client, authorization []byte, roles []string) 
 	default:
 		return overloaded
 	}
-	began := time.Now()
-	queued, leave := context.WithTimeout(r.ctx, loginTimeout)
+	began := runclock.Now()
+	queued, leave := runclock.WithTimeout(r.ctx, loginTimeout)
 	defer leave()
 	place := r.asking.acquire(queued)
 	if place == nil {
@@ -241,7 +242,7 @@ func (r *realm) judge(client auth.Client, authorization []byte, roles []string) 
 	}
 	defer r.asking.release(place)
 	// A server that got only what the queue has left of the time would be blamed for being late.
-	ctx, cancel := context.WithTimeout(r.ctx, max(loginTimeout-time.Since(began), askTimeout))
+	ctx, cancel := runclock.WithTimeout(r.ctx, max(loginTimeout-runclock.Since(began), askTimeout))
 	defer cancel()
 	departure := time.AfterFunc(assumedPatience, func() { place.Abandon() })
 	res := r.Check(ctx, client, authorization, roles)

@@ -71,7 +71,7 @@ func (r *timedReceiver) hold(ch session.Channel, t *ticket, clients *logincache.
 // scheduleRecheck verifies a cached login after a random delay, and closes the conversation if the server rejects it.
 func (r *timedReceiver) scheduleRecheck(ch session.Channel) {
 	loop, stop := ch.Worker().Loop, r.stop
-	cancel := loop.After(logincache.GracePeriod/4+rand.N(logincache.GracePeriod*3/4), func() {
+	cancel := loop.AfterRealTime(logincache.GracePeriod/4+rand.N(logincache.GracePeriod*3/4), func() {
 		r.stop, r.rechecking = stop, true
 		r.ticket.recheck(func(s auth.Status) {
 			loop.Post(func() {

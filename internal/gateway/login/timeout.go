@@ -87,7 +87,7 @@ func (s *timedService) limit(ch session.Channel, recv session.Receiver, user str
 	}
 	r := &timedReceiver{Receiver: recv, expires: expires, stop: func() {}}
 	if life > 0 {
-		r.stop = ch.Worker().Loop.After(life, func() {
+		r.stop = ch.Worker().Loop.AfterRealTime(life, func() {
 			session.Revoke(ch, session.ByLogin, code, reason)
 		})
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // maxProbeResponse bounds the bytes that are read of a response.
@@ -131,7 +132,9 @@ func (r *reach) connect(addr netip.AddrPort) (net.Conn, error) {
 	if r.transport != nil {
 		return r.transport.DialTimeout(addr.String(), doorTimeout)
 	}
-	return r.dial.Names.Dial(r.tasks.Ctx, &net.Dialer{Timeout: doorTimeout}, "tcp", addr)
+	ctx, cancel := runclock.WithTimeout(r.tasks.Ctx, doorTimeout)
+	defer cancel()
+	return r.dial.Names.Dial(ctx, new(net.Dialer), "tcp", addr)
 }
 
 // A probeConn notes whether the member has sent anything. Its timeout starts with the first read, so that the time
@@ -139,15 +142,21 @@ func (r *reach) connect(addr netip.AddrPort) (net.Conn, error) {
 type probeConn struct {
 	net.Conn
 	responded bool
+	deadline  time.Time // by package runclock
 }
 
 func (c *probeConn) Read(p []byte) (int, error) {
 	if !c.responded {
-		_ = c.SetDeadline(time.Now().Add(doorTimeout))
+		c.deadline = runclock.Now().Add(doorTimeout)
 	}
-	n, err := c.Conn.Read(p)
-	c.responded = c.responded || n > 0
-	return n, err
+	for {
+		_ = c.SetDeadline(time.Now().Add(runclock.Until(c.deadline)))
+		n, err := c.Conn.Read(p)
+		if !errors.Is(err, os.ErrDeadlineExceeded) || runclock.Until(c.deadline) <= 0 {
+			c.responded = c.responded || n > 0
+			return n, err
+		}
+	}
 }
 
 // Check connects to where clients of the other members arrive, for [admin.Doctor].

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/position"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // seekInterval is how often a subscriber polls for a position that this member has not reached yet.
@@ -41,7 +42,7 @@ func (s *subscriber) resumeAt(since []byte) {
 		return
 	}
 	s.pace, s.cursor = seeking, &c
-	s.seek(now.Add(2 * s.service().o.Resume.Skew))
+	s.seek(runclock.Now().Add(2 * s.service().o.Resume.Skew))
 }
 
 // seek resolves the client's cursor, retrying until the deadline if this member lags behind the client.
@@ -59,7 +60,7 @@ func (s *subscriber) seek(deadline time.Time) {
 	case v == position.Found && n < s.h.seen:
 		s.endSeek()
 		s.replay(n, c)
-	case v != position.Gap && now.Before(deadline):
+	case v != position.Gap && runclock.Until(deadline) > 0:
 		s.h.from.w.Loop.After(seekInterval, func() { s.seek(deadline) })
 	default:
 		s.endSeek()

@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/internal/util/monotonic"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // noTimeout stands for a wait without a limit. The queue is ordered by deadline, so a request keeps its place in an upgrade.
@@ -46,7 +47,7 @@ func (c *connection) OnAcquired(acquired error) bool {
 
 func (c *connection) BeginWait() (time.Time, bool) {
 	if c.req.queued.IsZero() {
-		c.req.queued = time.Now()
+		c.req.queued = runclock.Now()
 	}
 	if c.req.expectsContinue { // stops the timeout for a body that the client may not send yet
 		c.visit.Pause()

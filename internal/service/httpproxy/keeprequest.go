@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 func init() { columns.Register("proxied request", new(KeptRequest)) }
@@ -76,7 +77,7 @@ func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 		Responding: c.responding, KeepAlive: c.keepAlive, Dechunk: c.dechunk, Duplex: c.duplex, Trails: c.responseDone,
 	}
 	if !a.queued.IsZero() {
-		k.Queued = max(time.Since(a.queued), 1)
+		k.Queued = max(runclock.Since(a.queued), 1)
 	}
 	if c.redirect != nil {
 		k.Redirect, k.Redirects = c.redirect.to.String(), c.redirect.count
@@ -151,7 +152,7 @@ func (k *KeptRequest) restore(s *site, v httpsite.Visit) (*connection, error) {
 		throttled: k.Responding && v.Over(),
 	}
 	if k.Queued > 0 {
-		c.req.queued = time.Now().Add(-k.Queued)
+		c.req.queued = runclock.Now().Add(-k.Queued)
 	}
 	if len(k.Held) > 0 {
 		c.held = buffers.Clone(k.Held)

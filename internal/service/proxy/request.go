@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // ServeHTTP sends the request body to the backend, and what the backend sends as the response body. An HTTP backend gets
@@ -77,7 +78,7 @@ func abortIf(ctx context.Context, err error) {
 // acquireConn connects the backend that a client gets. Without an error, the caller must release the lease.
 func (s *Service) acquireConn(r *http.Request, user string) (upstream.Lease, net.Conn, error) {
 	client, _ := netip.ParseAddrPort(r.RemoteAddr)
-	ctx, deadline := r.Context(), time.Now().Add(s.o.Wait)
+	ctx, deadline := r.Context(), runclock.Now().Add(s.o.Wait)
 	lease := s.upstreams.NewLease(s.requestOf(client.Addr(), &session.Request{Fields: fieldsOf(r.Header), Query: []byte(r.URL.RawQuery), Principal: user}))
 	c, err := lease.Connect(ctx, deadline, dialForRequest)
 	return lease, c, err
@@ -104,7 +105,7 @@ func dialForRequest(ctx context.Context, lease *upstream.Lease) (net.Conn, error
 	if client, _ := httpadapter.ClientOf(ctx); t.Reversed {
 		to.Client = client.Addr
 	}
-	limited, cancel := context.WithTimeout(ctx, session.DialTimeout)
+	limited, cancel := runclock.WithTimeout(ctx, session.DialTimeout)
 	defer cancel()
 	c, err := t.Dial(limited, to)
 	if !upstream.IsDropped(err) {
@@ -128,7 +129,7 @@ func (c leasedConn) Close() error {
 func (s *Service) reconnect(ctx context.Context, e *upstream.Endpoint) (net.Conn, error) {
 	lease := s.upstreams.NewLease(upstream.Request{Framed: true})
 	lease.Bind(e)
-	c, err := lease.Connect(ctx, time.Now().Add(s.o.Wait), dialForRequest)
+	c, err := lease.Connect(ctx, runclock.Now().Add(s.o.Wait), dialForRequest)
 	if err != nil {
 		return nil, err
 	}

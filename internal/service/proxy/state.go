@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // A State is the part of a proxy service that outlasts reloads. Each configuration has a [Service] of its own on top of
@@ -40,4 +41,4 @@ func (s *Service) Activate() {
 var epoch = time.Now()
 
 // clock returns a monotonic time that takes a third of the memory of a [time.Time].
-func clock() time.Duration { return time.Since(epoch) }
+func clock() time.Duration { return runclock.Since(epoch) }

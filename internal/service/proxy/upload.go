@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 const (
@@ -37,7 +39,7 @@ func newUpload(body io.ReadCloser) *upload {
 }
 
 func (u *upload) mark(reading bool) {
-	now := time.Now()
+	now := runclock.Now()
 	u.last.Store(&now)
 	u.reading.Store(reading)
 }
@@ -53,7 +55,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (u *upload) idle() time.Duration { return time.Since(*u.last.Load()) }
+func (u *upload) idle() time.Duration { return runclock.Since(*u.last.Load()) }
 
 // cancelIfGone cancels a request whose client ends its direction long after the request.
 func (u *upload) cancelIfGone(ctx context.Context, cancel func(), halfClosed <-chan struct{}) {
@@ -87,7 +89,7 @@ type download struct {
 }
 
 func (d *download) startWaiting() {
-	now := time.Now()
+	now := runclock.Now()
 	d.waitingSince.Store(&now)
 }
 
@@ -100,7 +102,7 @@ func (d *download) Read(p []byte) (int, error) {
 
 func (d *download) idle() time.Duration {
 	if since := d.waitingSince.Load(); since != nil {
-		return time.Since(*since)
+		return runclock.Since(*since)
 	}
 	return 0
 }
@@ -113,7 +115,8 @@ func (d *download) cancelIfIdle(ctx context.Context, cancel func(), halfClosed <
 	case <-ctx.Done():
 		return
 	}
-	for left := responseIdleTimeout; left > 0; left = responseIdleTimeout - d.idle() {
+	began := runclock.Now()
+	for left := responseIdleTimeout; left > 0; left = responseIdleTimeout - min(d.idle(), runclock.Since(began)) {
 		select {
 		case <-time.After(left):
 		case <-ctx.Done():

@@ -44,7 +44,7 @@ func (s *Conn) checkLink() {
 	switch ping, limit := limiter.SilenceLimits(s); {
 	case ping <= 0:
 	case s.silence&pinged == 0 && s.Silence() >= ping-session.Tick:
-		s.silence |= pinged
+		s.silence.pingedAfter(s.Worker(), ping)
 		s.signal(wsx.Ping)
 	case s.silence&pinged != 0 && s.Silence() >= limit-session.Tick && !s.keptWaiting():
 		limiter.ClientGone()

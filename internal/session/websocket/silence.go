@@ -61,17 +61,29 @@ func (s *silence) check(w *session.Worker, limit time.Duration) due {
 	case *s&pinged != 0 && silent >= limit-session.Tick:
 		return dueEnd
 	case *s&pinged == 0 && silent >= limit/2-session.Tick:
-		*s |= pinged
+		s.pingedAfter(w, limit/2)
 		return duePing
 	}
 	return dueNothing
 }
 
+// pingedAfter notes a Ping that was due after a silence of d. If it is late, the peer still has all its time to answer.
+func (s *silence) pingedAfter(w *session.Worker, d time.Duration) {
+	s.shortenTo(w, d)
+	*s |= pinged
+}
+
 // allow leaves the peer half of a limit, which may be new to it, to show that it is there.
 func (s *silence) allow(w *session.Worker, limit time.Duration) {
-	if limit > 0 && s.lasts(w) > limit/2 {
-		*s = silence((w.Ticks()-session.TicksOf(limit/2))<<flagBits) | *s&flags
+	if limit > 0 {
+		s.shortenTo(w, limit/2)
 	}
+}
+
+func (s *silence) shortenTo(w *session.Worker, d time.Duration) { s.set(w, min(s.lasts(w), d)) }
+
+func (s *silence) set(w *session.Worker, d time.Duration) {
+	*s = silence((w.Ticks()-session.TicksOf(d))<<flagBits) | *s&flags
 }
 
 // next is the time until check has something else to say.
@@ -110,12 +122,27 @@ func (s *Conn) arm() {
 	s.t.SetTimeout(next)
 }
 
+// AdvanceHeartbeat brings the next heartbeat forward by a pause of the process, during which the client's timeout went on.
+func (s *Conn) AdvanceHeartbeat(pause time.Duration) {
+	w, limit := s.Worker(), s.inactivity()
+	if s.State != session.StateOpen || limit <= 0 {
+		return
+	}
+	if s.silence&pinged == 0 {
+		s.silence.set(w, min(s.silence.lasts(w)+pause, limit/2))
+	}
+	if s.promises() {
+		s.extra.ext.lastWrite -= session.TicksOf(pause)
+	}
+	s.arm()
+}
+
 // Timeout implements [session.Handler].
 func (s *Conn) Timeout() {
 	limit := s.inactivity()
 	switch {
 	case s.State == session.StateEnded || s.shaking():
-		s.timedOut()
+		s.lose(os.ErrDeadlineExceeded)
 		s.t.Abort()
 		return
 	case s.hasBegunClosing():
@@ -134,7 +161,7 @@ func (s *Conn) Timeout() {
 		if s.isBehind() {
 			s.Loses()
 		}
-		s.timedOut()
+		s.lose(os.ErrDeadlineExceeded)
 		s.t.Close()
 		return
 	case duePing:
@@ -148,9 +175,6 @@ func (s *Conn) Timeout() {
 	}
 	s.arm()
 }
-
-// timedOut ends the connection with a peer that has been silent for too long.
-func (s *Conn) timedOut() { s.lose(os.ErrDeadlineExceeded) }
 
 // isReading is [session.ReadProgress.Look]. A peer without a backlog costs no memory.
 func (s *Conn) isReading() bool {

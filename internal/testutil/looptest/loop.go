@@ -49,6 +49,12 @@ func (l *Loop[T]) Post(fn func()) bool {
 // Now is Time.
 func (l *Loop[T]) Now() time.Time { return l.Time }
 
+// RunTime implements [session.Loop].
+func (l *Loop[T]) RunTime() time.Time { return l.Now() }
+
+// AfterRealTime implements [session.Loop].
+func (l *Loop[T]) AfterRealTime(d time.Duration, fn func()) (stop func()) { return l.After(d, fn) }
+
 // After has fn run by Advance.
 func (l *Loop[T]) After(d time.Duration, fn func()) (stop func()) {
 	t := &timer{l.Time.Add(d), fn}

@@ -74,6 +74,12 @@ func (l *Loop) After(d time.Duration, fn func()) (stop func()) {
 	return l.AfterExactly(time.Until(l.Now().Add(d+2*session.Tick-1).Truncate(session.Tick)), fn)
 }
 
+// RunTime implements [session.Loop].
+func (l *Loop) RunTime() time.Time { return l.Now() }
+
+// AfterRealTime implements [session.Loop].
+func (l *Loop) AfterRealTime(d time.Duration, fn func()) (stop func()) { return l.After(d, fn) }
+
 // AfterExactly is After without the rounding.
 func (l *Loop) AfterExactly(d time.Duration, fn func()) (stop func()) {
 	timer := time.AfterFunc(d, func() { l.Post(func() { fn() }) })

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/resolver"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // A Dialer connects to servers whose names may have several addresses. It is safe for any goroutine.
@@ -62,10 +63,10 @@ func (d *Dialer) connect(ctx context.Context, addr netip.AddrPort) (net.Conn, er
 // DialContext is for [net/http.Transport], which does not pass on the request's deadline. An address that accepts a request
 // and does not respond also counts as silent.
 func (d *Dialer) DialContext(ctx context.Context, _, server string) (c net.Conn, err error) {
-	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
+	ctx, cancel := runclock.WithTimeout(ctx, d.Timeout)
 	defer cancel()
 	err = d.Try(ctx, server, d.Timeout, func(_ context.Context, connected net.Conn) error {
-		c = &conn{Conn: connected, d: d, began: time.Now()}
+		c = &conn{Conn: connected, d: d, began: runclock.Now()}
 		return nil
 	})
 	return c, err
@@ -80,7 +81,7 @@ type conn struct {
 }
 
 func (c *conn) Write(p []byte) (int, error) {
-	c.since.CompareAndSwap(0, int64(time.Since(c.began)))
+	c.since.CompareAndSwap(0, int64(runclock.Since(c.began)))
 	return c.Conn.Write(p)
 }
 
@@ -95,7 +96,7 @@ func (c *conn) Read(p []byte) (int, error) {
 func (c *conn) Close() error {
 	if to, ok := c.RemoteAddr().(*net.TCPAddr); ok {
 		if since := c.since.Swap(0); since > 0 {
-			c.d.silent.Failed(to.AddrPort(), time.Since(c.began)-time.Duration(since))
+			c.d.silent.Failed(to.AddrPort(), runclock.Since(c.began)-time.Duration(since))
 		}
 	}
 	return c.Conn.Close()

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // Silent is the set of servers that recently failed to respond. The zero value is empty, and safe for any goroutine.
@@ -89,8 +91,8 @@ func (s *Silent[K]) Succeeded(k K) {
 func (s *Silent[K]) Try(ctx context.Context, list []K, timeout time.Duration, try func(context.Context, K) error) error {
 	var errs []error
 	for i, k := range s.Last(list) {
-		attempt, cancel := context.WithTimeout(ctx, timeShare(ctx, len(list)-i, timeout))
-		began := time.Now()
+		attempt, cancel := runclock.WithTimeout(ctx, timeShare(ctx, len(list)-i, timeout))
+		began := runclock.Now()
 		err := try(attempt, k)
 		cancel()
 		if err == nil {
@@ -99,7 +101,7 @@ func (s *Silent[K]) Try(ctx context.Context, list []K, timeout time.Duration, tr
 		}
 		errs = append(errs, err)
 		if ctx.Err() != context.Canceled { // a caller that gave up is not the server's fault
-			s.Failed(k, time.Since(began))
+			s.Failed(k, runclock.Since(began))
 		}
 		if ctx.Err() != nil {
 			break
@@ -110,8 +112,8 @@ func (s *Silent[K]) Try(ctx context.Context, list []K, timeout time.Duration, tr
 
 // timeShare returns the timeout for one of n servers.
 func timeShare(ctx context.Context, n int, timeout time.Duration) time.Duration {
-	if end, ok := ctx.Deadline(); ok {
-		return min(timeout, max(time.Until(end)/time.Duration(n), minTimeout))
+	if left, ok := runclock.Left(ctx); ok {
+		return min(timeout, max(left/time.Duration(n), minTimeout))
 	}
 	return timeout
 }

@@ -14,6 +14,7 @@ var locals = []patch{
 	{"internal", "resolver.Default", "resolver.OfProcess()"},
 	{"internal/download", "devNull = sync.OnceValue(", "devNull = oncePerProcess(sync.OnceValue, "},
 	{"internal/session", "ids.", "idsOfProcess()."},
+	{"internal/util/runclock", "latest.", "latestOfProcess()."},
 }
 
 // productFiles returns the files of the product that locals change, by their paths.

@@ -19,6 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
 	"github.com/kzfast/kzfast/internal/util/resolver"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 const (
@@ -66,6 +67,7 @@ func do(p *kernel.Process, f func() error) error {
 
 // start runs in a new process. snapshot is that of an upgrade, or nil.
 func (g *Gateway) start(reading conf.Options, snapshot []byte) error {
+	go runclock.Watch(context.Background())
 	cfg, err := g.load(reading)
 	if err != nil {
 		return err

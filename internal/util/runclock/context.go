@@ -1,0 +1,94 @@
+package runclock
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// A timeoutContext ends at a time of the clock. Its Deadline is its parent's, because package net would set its own on a
+// socket, where a pause counts.
+type timeoutContext struct {
+	context.Context // the parent
+
+	deadline time.Time
+	ended    context.Context // with the cause DeadlineExceeded at the deadline
+	end      context.CancelCauseFunc
+
+	mu    sync.Mutex
+	timer *time.Timer
+}
+
+// deadlineKey finds the nearest timeoutContext.
+type deadlineKey struct{}
+
+// WithTimeout is [context.WithTimeout] by this clock. [Left] takes the place of the context's Deadline.
+func WithTimeout(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	c := &timeoutContext{Context: parent, deadline: Now().Add(timeout)}
+	c.ended, c.end = context.WithCancelCause(parent)
+	c.check()
+	return c, c.cancel
+}
+
+// Left returns the time until the earliest deadline of ctx, by either clock, and false if it has none.
+func Left(ctx context.Context) (left time.Duration, isLimited bool) {
+	if deadline, ok := ctx.Deadline(); ok {
+		left, isLimited = time.Until(deadline), true
+	}
+	for {
+		c, ok := ctx.Value(deadlineKey{}).(*timeoutContext)
+		if !ok {
+			return left, isLimited
+		}
+		if own := Until(c.deadline); !isLimited || own < left {
+			left, isLimited = own, true
+		}
+		ctx = c.Context
+	}
+}
+
+// check ends c at its deadline, and sets a timer for whatever is left.
+func (c *timeoutContext) check() {
+	left := Until(c.deadline)
+	if left <= 0 {
+		c.end(context.DeadlineExceeded)
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ended.Err() == nil {
+		c.timer = time.AfterFunc(left, c.check)
+	}
+}
+
+func (c *timeoutContext) cancel() {
+	c.end(nil)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.timer != nil {
+		c.timer.Stop()
+	}
+}
+
+// Done implements [context.Context].
+func (c *timeoutContext) Done() <-chan struct{} { return c.ended.Done() }
+
+// Err implements [context.Context].
+func (c *timeoutContext) Err() error {
+	if errors.Is(context.Cause(c.ended), context.DeadlineExceeded) {
+		return context.DeadlineExceeded
+	}
+	return c.ended.Err()
+}
+
+// Value implements [context.Context]. It does not reveal c.ended, whose children would report a timeout as a cancellation.
+func (c *timeoutContext) Value(key any) any {
+	if key == (deadlineKey{}) {
+		return c
+	}
+	return c.Context.Value(key)
+}
+
+// AfterFunc spares each child of c a goroutine; see [context.AfterFunc].
+func (c *timeoutContext) AfterFunc(f func()) (stop func() bool) { return context.AfterFunc(c.ended, f) }
