@@ -17,7 +17,8 @@ import (
 const (
 	subjectService = "subject"
 	drainDeadline  = 10 * time.Second
-	pauseTime      = 2 * time.Second
+	// A long pause exceeds the close timeout. A short one is within the patience of another gateway, and of a resumable client.
+	shortPause, longPause = 2 * time.Second, 7 * time.Second
 	// cleanupTime is how long the gateways may take to notice that a peer has left. It outlasts TCP keep-alive and a grace period.
 	cleanupTime = 200 * time.Second
 	// settleTime is how long two gateways get to find each other.
@@ -101,10 +102,17 @@ func (d *deployment) act() error {
 		return d.revoke()
 	case "pause":
 		g.Pause()
-		time.Sleep(pauseTime)
+		time.Sleep(d.pauseTime())
 		g.Resume()
 	}
 	return nil
+}
+
+func (d *deployment) pauseTime() time.Duration {
+	if len(d.hosts()) > 1 || d.Is("client", "resumable") {
+		return shortPause
+	}
+	return longPause
 }
 
 // revoke removes the client's user, and reloads the gateway that has logged it in.
