@@ -39,7 +39,7 @@ var exceptions = []exception{
 	{protocol, "The login expired, access was revoked", []string{cut}, func(e *end) bool { return e.wasRevoked() && e.verdict == revoked }},
 	{delivery, "It has answered when its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByFIN},
 	{delivery, "It has answered when its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByHost},
-	{delivery, "Behind another proxy over TCP, that is the proxy's host", []string{falseSuccess, masked}, func(e *end) bool { return e.hasClosedOnTCP() && e.Is("path", "tiers") }},
+	{delivery, "Behind another proxy over TCP, that is the proxy's host", []string{falseSuccess, masked}, (*end).isAnsweredByProxyHost},
 	{delivery, "What a TCP end sends afterwards is discarded", []string{lost}, (*end).lacksOnlyLateBytes},
 	{delivery, "The 1000 of a kick confirms nothing", []string{falseSuccess}, (*end).isToldOfKick},
 	{delivery, "They are answered at once", []string{lost, masked}, func(e *end) bool { return e.carrier == "emulated" && e.closedAt != 0 }},
@@ -150,6 +150,11 @@ func (e *end) isAnsweredByHost() bool {
 	return e.hasClosedOnTCP() && e.other.script.manner != "vanished" && e.other.missing() <= 2*peerBufferBytes
 }
 
+// isAnsweredByProxyHost reports whether the hop between two tiers is TCP, which it is only for a TCP backend.
+func (e *end) isAnsweredByProxyHost() bool {
+	return e.isClient() && e.hasClosedOnTCP() && e.Is("path", "tiers")
+}
+
 func (e *end) hasHalfClosedOnWebSocket() bool {
 	return e.carrier == "tcp" && e.other.carrier != "tcp" && e.closedAt != 0 || e.carrier == "events" && e.closedAt != 0
 }
@@ -220,8 +225,9 @@ func (e *end) hasLibraryTimedOut() bool {
 	return e.carrier == "resumable" && e.closedAt != 0 && e.toldAt-e.closedAt >= maxExtraTime && e.other.missing() == 0
 }
 
+// isTCPClientOfTwoHops reports whether the inner gateway has lost a WebSocket backend. An error code has to become a reset.
 func (e *end) isTCPClientOfTwoHops() bool {
-	return e.isClient() && e.carrier == "tcp" && e.other.carrier == "websocket" && e.Is("path", "tiers", "tunnel")
+	return e.isClient() && e.carrier == "tcp" && e.other.carrier == "websocket" && e.Is("path", "tiers", "tunnel") && !e.Is("failure", "error-code")
 }
 
 func (e *end) hasHalfClosedOnTwoHops() bool {
