@@ -4,6 +4,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/splice"
@@ -193,3 +194,55 @@ func (c bridgedClient) Send(p []byte) { c.frames.forward(c.Transport, p) }
 func (c bridgedClient) Close() { c.CloseFast() }
 
 func (c bridgedClient) CloseWrite() bool { return c.Transport.CloseWrite() }
+
+// A bridgedServer is the handler of a backend's connection behind an upgrade. It also tells the balancers whether the
+// backend keeps its WebSockets; see package outcomes.
+type bridgedServer struct {
+	*splice.End
+	v *visit
+}
+
+func (s bridgedServer) Data(p []byte) {
+	if s.v.fromServer(p); s.v.frames.cursor.SawClose() {
+		s.recordEnd(s.v.frames.cursor.CloseCode())
+	}
+}
+
+func (s bridgedServer) EOF() {
+	s.noteEnd(nil)
+	s.End.EOF()
+}
+
+func (s bridgedServer) Closed(err error) {
+	s.noteEnd(err)
+	s.End.Closed(err)
+}
+
+func (s bridgedServer) noteEnd(err error) {
+	s.recordEnd(wsproto.CodeAbnormal)
+	s.v.sideEnded(session.Backend, err)
+	s.v.Ends(session.ByServer)
+}
+
+// recordStart follows a 101. Only the end of a WebSocket shows whether its backend has failed.
+func (s bridgedServer) recordStart() {
+	v := s.v
+	if v.visitor == nil {
+		return
+	}
+	if ticket := v.visitor.Outcomes().Start(v); v.frames.state == passOpen {
+		v.frames.ticket = ticket
+	}
+}
+
+// recordEnd follows the backend's Close frame or the end of its connection. Neither counts as a response to the client or to us.
+func (s bridgedServer) recordEnd(code wsproto.Code) {
+	v := s.v
+	if v.frames.ticket == 0 || code == 0 {
+		return
+	}
+	if !v.hasClientClosed() && !v.client.SawEOF && !v.frames.closing() && v.Age() <= outcomes.SettleTime {
+		v.visitor.Outcomes().End(v.frames.ticket, v, uint16(code))
+	}
+	v.frames.ticket = 0
+}

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -16,6 +17,7 @@ type passthrough struct {
 	clock      *session.CloseClock // nil until it is closing
 	isCutOff   bool                // access has ended: the client's bytes are dropped
 	pingOwed   bool                // a Ping is sent at the next frame boundary
+	ticket     outcomes.Ticket     // while a backend's frames can still fail the client's start
 }
 
 // A passState is how far a passthrough is with closing. The numbers are part of its snapshot.

@@ -67,7 +67,6 @@ type Route struct {
 	Events    bool                  // Service gets event streams
 	Handshake session.HandshakeFunc // nil unless a handshake can wait for its backend's response
 	Forwards  bool                  // kz:connect.request: every handshake goes to Handshake, also for a path below the route's
-	Balanced  bool                  // a balancer redirects clients to it
 	Hashes    bool                  // Service chooses a back end by a part of the request
 	Sibling   string                // the same service over TLS as an https URL; empty for none
 	Guard     Guard                 // nil admits everybody

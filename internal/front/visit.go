@@ -7,7 +7,6 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/httpsite"
@@ -49,12 +48,11 @@ type visit struct {
 	status   int // is 0 until the head has left
 	framing  framing
 	offer    compression.Offer
-	encoding *encoding       // is nil unless the body is being compressed
-	duplex   bool            // see Duplex
-	ticket   outcomes.Ticket // of a WebSocket whose backend can still fail it
-	pacer    *pacer          // is nil unless the route has a rate
-	stopWake func()          // stops the timer of wakeIn; nil without
-	bridge                   // carries the bytes behind a 101
+	encoding *encoding // is nil unless the body is being compressed
+	duplex   bool      // see Duplex
+	pacer    *pacer    // is nil unless the route has a rate
+	stopWake func()    // stops the timer of wakeIn; nil without
+	bridge             // carries the bytes behind a 101
 }
 
 var _ httpsite.Visit = (*visit)(nil)
@@ -202,7 +200,6 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 		v.frames.state, counted = passOpen, session.Frames
 		v.clientFrames = new(wsproto.Cursor)
 	}
-	v.recordStart()
 	v.frames.signals = v.frames.signals.negotiate(fields, first, v.w.options.Heartbeats && !v.w.noHeartbeats.Load())
 	v.expiry.arm(v, &v.Entry, 0)
 	x := v.x
@@ -215,6 +212,7 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 	v.watchSilence()
 	v.greet(v)
 	backend := bridgedServer{&v.server, v}
+	backend.recordStart()
 	server.SetHandler(backend)
 	if len(first) > 0 {
 		backend.Data(first)

@@ -44,7 +44,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	isHTTP := s.site != nil && (s.ws == nil || balance.ClassOf(a.URI.Scheme) == balance.HTTP)
 	r := &front.Route{
 		Route: session.Route{
-			State:  g.routeState(a),
+			State: g.routeState(a), Balanced: len(c.Balances) > 0,
 			Accept: a.URI.String(), Name: c.Name, Path: a.URI.Path, Service: g.logins.WithTimeout(s.ws, c),
 			Options: session.Options{
 				Limits:         wsproto.Limits{MaxMessage: o.MaximumMessageSize, NoUTF8: !o.UTF8},
@@ -60,7 +60,6 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		Handshake:    s.handshake,
 		ForwardAuth:  s.forwardAuth,
 		Forwards:     s.handshake != nil && c.ConnectOptions.ClientRequest,
-		Balanced:     len(c.Balances) > 0,
 		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Policy == upstream.Hash,
 		TakesOdd:     c.Redirect != nil && c.Redirect.KeepPath || c.FixedResponse != nil,
 		Redirects:    c.Redirect != nil,

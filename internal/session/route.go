@@ -11,12 +11,13 @@ import (
 // A Route is one bound accept URI as far as its conversations are concerned. All but
 // its counters is immutable.
 type Route struct {
-	Accept  string // canonical accept URI, as the cluster knows it
-	Name    string // service name
-	Path    string // path of the accept URI
-	Service Service
-	Options Options
-	State   *RouteState // nil for a route that shares none
+	Accept   string // canonical accept URI, as the cluster knows it
+	Name     string // service name
+	Path     string // path of the accept URI
+	Service  Service
+	Options  Options
+	State    *RouteState // nil for a route that shares none
+	Balanced bool        // balancers send clients to it
 
 	_         [64]byte     // every message reads the cache lines above, and the next ones are written
 	Lost      atomic.Int64 // conversations of the old process that could not go on; safe for any goroutine
