@@ -79,9 +79,11 @@ func (r *runner) attempt(t *testing.T, batch []*script, isLast bool) (repeat []*
 }
 
 // isTimeless reports whether no expired timeout can explain f. An end that has sent nothing gets its own code after one too.
+// A stall can also make a backlog spend longer than [ledger.transitTime] at a second gateway.
 func isTimeless(f finding) bool {
 	mayHaveTimedOut := func(a account) bool { return isAbnormal(a.told) || a.closedFirst && len(a.sent) == 0 }
-	return f.rule == corrupt || f.isDataLoss() && !mayHaveTimedOut(f.clientSaw) && !mayHaveTimedOut(f.backendSaw)
+	mayBeInTransit := f.rule == backlog && f.topology != oneGateway
+	return f.rule == corrupt || f.isDataLoss() && !mayBeInTransit && !mayHaveTimedOut(f.clientSaw) && !mayHaveTimedOut(f.backendSaw)
 }
 
 // playBatch plays scripts that share a deployment. It also returns the longest stall of the machine meanwhile.

@@ -84,7 +84,7 @@ func (l *ledger) findings() (list []finding) {
 	for _, d := range l.directions() {
 		broken, owed := d.lost, d.from.sentBytes
 		if l.wasClosedFirstByGateway(d) {
-			broken, owed = backlog, d.from.bytesSentBefore(l.actedAt)
+			broken, owed = backlog, d.from.bytesSentBefore(l.actedAt.Add(-l.transitTime(d)))
 		}
 		if d.to.closedFirst && len(d.to.sent) == 0 { // it has nothing to confirm, and does not wait for a sender that pauses
 			owed = min(owed, d.from.bytesSentBefore(d.to.toldAt))
@@ -146,6 +146,15 @@ func (l *ledger) wasClosedFirstByGateway(d direction) bool {
 	}
 	hasAnsweredFirst := !d.to.closedAt.IsZero() && d.to.closedAt.Before(d.from.toldAt)
 	return d.to.told == ws.StatusGoingAway && (hasAnsweredFirst || isAbnormal(d.from.told) && l.metDeadline(d.from))
+}
+
+// transitTime returns how long messages may take to reach the gateway that closes. It cannot know of those that a second
+// gateway has yet to pass on.
+func (l *ledger) transitTime(d direction) time.Duration {
+	if d.lost == lostDown && l.topology != oneGateway && !l.actsOnBack {
+		return maxStall
+	}
+	return 0
 }
 
 // goingAway returns the code that the client is told at a drain or a shutdown.
