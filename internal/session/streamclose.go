@@ -93,7 +93,8 @@ func (s *Stream) Confirm(string) {
 	s.Close(wsproto.CodeNormal, "")
 }
 
-// Revoke implements [Session].
+// Revoke implements [Session]. The receiver is told at once, since a peer that keeps sending delays the end of its connection.
+// It gets the code and the reason that a WebSocket would echo, which confirm nothing.
 func (s *Stream) Revoke(code wsproto.Code, reason string) {
 	if s.HasBacklog() {
 		s.Loses()
@@ -101,6 +102,10 @@ func (s *Stream) Revoke(code wsproto.Code, reason string) {
 	}
 	DropHeld(s.recv)
 	s.Close(code, reason)
+	if !s.IsReported() {
+		s.Worker().Over(s, wsproto.CodeNormal)
+		s.recv.Closed(s, code, []byte(reason))
+	}
 }
 
 // Drain implements [Session].
@@ -122,6 +127,11 @@ func (s *Stream) IsUnconfirmed() bool {
 	owesReplies := s.In.Messages > 1 && s.In.Messages < sent.Messages && s.In.Bytes < sent.Bytes // the first may be a greeting
 	isReplying := DurationOf(s.Worker().Ticks()-s.closing.readAt) < earlyAnswerTime && s.In.Messages-clock.first.Messages <= s.closingPeer().mostReplies()
 	return owesReplies || isReplying
+}
+
+// IsLingering reports whether the peer has ignored our FIN for [MaxReadTime], although its host has everything.
+func (s *Stream) IsLingering() bool {
+	return s.closing != nil && s.closing.HasAll && DurationOf(s.Worker().Ticks()-s.closing.clock.held) >= MaxReadTime
 }
 
 // EOF implements [Handler]. The end of one direction is the end of both, unless a pair forwards it.

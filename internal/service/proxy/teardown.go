@@ -103,6 +103,10 @@ func (p *pair) AnswerFor(slow session.Channel) {
 	switch t := p.teardown(); {
 	case slow != p.near:
 		t.confirmClient()
+		// A backend that is still working looks like one that never stops sending. So it keeps its connection, but not its slot.
+		if far := streamOf(slow); far != nil && far.IsLingering() {
+			p.lease.Idle()
+		}
 	case t.down.frame.code == wsproto.CodeGoingAway && p.sawData: // a gateway that drains takes all that is still being sent
 		p.sawData = false
 		p.StillClosing(slow)
