@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -20,7 +21,7 @@ const (
 const backupTime = "2006-01-02T15-04-05.000"
 
 // rotate replaces a full file, which info describes, if it is a regular file under its own name that may be renamed.
-// Any other file keeps growing.
+// Any other file keeps growing, with one warning.
 func (o *accessOutput) rotate(file *os.File, info fs.FileInfo) {
 	if o.isRetrying() {
 		return
@@ -32,6 +33,7 @@ func (o *accessOutput) rotate(file *os.File, info fs.FileInfo) {
 	defer unlock()
 	named, err := os.Lstat(o.path)
 	if err == nil && !named.Mode().IsRegular() {
+		o.sayUnrotated(fmt.Errorf("%s is a link", o.path))
 		return
 	}
 	if err == nil && os.SameFile(named, info) { // otherwise somebody else has rotated it

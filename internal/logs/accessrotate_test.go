@@ -3,6 +3,7 @@ package logs
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -111,5 +112,21 @@ func TestTruncatedFileIsNotRotatedEarly(t *testing.T) {
 	must(t, writeLine(o, "before"), os.Truncate(path, 0), writeLine(o, "after"))
 	if got := read(path); got != "after\n" || len(namesIn(dir)) != 1 {
 		t.Errorf("got %.80q, and the files %q", got, namesIn(dir))
+	}
+}
+
+func TestFullFileBehindALinkIsReportedOnce(t *testing.T) {
+	dir := t.TempDir()
+	path, target := filepath.Join(dir, "access.log"), filepath.Join(dir, "target")
+	must(t, os.Symlink(target, path))
+	var warnings strings.Builder
+	o := openOutput(t, path)
+	o.log = slog.New(slog.NewTextHandler(&warnings, nil))
+	if must(t, writeLine(o, "early")); warnings.Len() > 0 {
+		t.Errorf("a small file is reported: %s", &warnings)
+	}
+	must(t, os.Truncate(target, maxAccessBytes), writeLine(o, "late"), writeLine(o, "later"))
+	if strings.Count(warnings.String(), "access log not rotated") != 1 || len(namesIn(dir)) != 2 {
+		t.Errorf("the files are %q, and the log has %q; want no backup, and one warning", namesIn(dir), &warnings)
 	}
 }
