@@ -20,7 +20,7 @@ func (x *exchange) serveSite(req *request) outcome {
 			return then
 		}
 	}
-	if req.route.Balanced {
+	if req.route.Balanced && req.Head.IsUpgrade() { // plain requests would crowd the awaited clients out of the report
 		x.w.arrived(x.t, req.Head)
 	}
 	req.form, req.purpose = formSite, forResponse

@@ -84,6 +84,19 @@ func TestLoginIsForOneRequest(t *testing.T) {
 	}
 }
 
+// A report names few arrivals, and a member with more tells nothing about any redirected client.
+func TestOnlyUpgradesArriveAtASite(t *testing.T) {
+	w, _ := newTestWorker()
+	arrivals, route := 0, pageRoute(new(prompt), nil)
+	w.options.Arrived, route.Balanced = func(Client, bool) { arrivals++ }, true
+	if connect(w, route).data(fmt.Appendf(nil, pageHead, "", "")); arrivals != 0 {
+		t.Error("a plain request counts as an arrival")
+	}
+	if connect(w, route).data([]byte(upgradeHead)); arrivals != 1 {
+		t.Errorf("%d arrivals after one upgrade", arrivals)
+	}
+}
+
 // A request behind one that is answered as soon as it is complete may have to wait.
 func TestRequestBehindAPromptAnswerWaits(t *testing.T) {
 	w, loop := newTestWorker()

@@ -70,7 +70,8 @@ func (b *balancer) answer(d decision, sq *front.Query, a *front.Answer, now time
 	}
 }
 
-// count notes where a client was sent, and whether its cookie led there.
+// count notes where a client was sent, and whether its cookie led there. Plain requests are not awaited there: monitors and
+// crawlers may follow no redirect, and sites report only upgrades.
 func (b *balancer) count(q *balance.Query, t *balance.Target, client front.ClientKind, how front.Action) {
 	if sticky := q.Cookie.Outcome(t); sticky != balance.NoCookie {
 		b.sticky[sticky].Add(1)
@@ -93,7 +94,8 @@ func (b *balancer) count(q *balance.Query, t *balance.Target, client front.Clien
 		b.sentOn.Add(1)
 		b.all.Sent(t)
 	}
-	if how == front.ActionRedirect && client != front.ClientHTTP { // monitors and crawlers may follow no redirect
+	isPlain := client == front.ClientHTTP || client == front.ClientEmulated && b.class == balance.HTTP
+	if how == front.ActionRedirect && !isPlain {
 		b.all.Table.Redirected(q.Visitor, t)
 	}
 }
