@@ -5,6 +5,7 @@ package compatibility
 import (
 	"bufio"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"strings"
@@ -31,27 +32,64 @@ func wantWholeLines(t *testing.T, text string) (paths []string) {
 	return paths
 }
 
-func TestAccessLogOutlastsAFullDisk(t *testing.T) {
-	t.Parallel()
-	k := newTakeover(t)
+// logToFullDisk starts a member, and fills the disk of its access log after the first line. text reads the log.
+func (k *takeover) logToFullDisk() (filler string, text func() string) {
+	t := k.t
+	t.Helper()
 	k.write("disk/hidden", "")
 	k.inMountNamespace("-t tmpfs -o size=256k tmpfs disk")
 	k.startLogging(harness.Kzfast(t), k.path("disk/access.log"))
 	disk := fmt.Sprintf("/proc/%d/root%s/", k.Cmd.Process.Pid, k.path("disk"))
-	text := func() string { return string(harness.ReadFile(t, disk+"access.log")) }
+	text = func() string { return string(harness.ReadFile(t, disk+"access.log")) }
 	harness.Eventually(t, harness.Patience, func() bool { return text() != "" }, "the access log stays empty")
 	if os.WriteFile(disk+"filler", make([]byte, 256<<10), 0o600) == nil {
 		t.Fatal("the disk is not full")
 	}
+	return disk + "filler", text
+}
+
+func TestAccessLogOutlastsAFullDisk(t *testing.T) {
+	t.Parallel()
+	k := newTakeover(t)
+	filler, text := k.logToFullDisk()
 	const requests = 250 // more than a page of 64 kB
 	for range requests {
 		k.request(longPath)
 	}
 	k.WantAlarm(t, resourceMissing, "the access log", "no space left")
-	k.must(os.Remove(disk + "filler"))
+	k.must(os.Remove(filler))
 	k.WantNoAlarm(t, resourceMissing)
 	harness.Eventually(t, harness.Patience, func() bool { s := text(); return strings.Count(s, longPath) == requests && s[len(s)-1] == '\n' }, "lines are lost")
 	wantWholeLines(t, text())
+}
+
+func TestUpgradeCountsTheLinesThatWaitForAFullDisk(t *testing.T) {
+	t.Parallel()
+	k := newTakeover(t)
+	filler, text := k.logToFullDisk()
+	const requests = 250
+	for round := 1; round <= 2; round++ {
+		for range requests {
+			k.request(longPath)
+		}
+		k.WantAlarm(t, resourceMissing, "no space left")
+		from := k.Mark()
+		k.ReplaceProgram()
+		if reloaded, err := k.hangUp(); !reloaded {
+			t.Fatalf("no upgrade: %v", err)
+		}
+		k.WaitFor("log lines dropped", from, harness.Patience)
+		lost := float64(1 + round*requests - strings.Count(text(), "\n"))
+		if got := maps.Collect(k.Samples())["gateway_log_dropped_total"]; got != lost {
+			t.Errorf("upgrade %d: %v lines are counted as dropped, want %v", round, got, lost)
+		}
+	}
+	k.must(os.Remove(filler))
+	k.request("/last")
+	harness.Eventually(t, harness.Patience, func() bool { return strings.Contains(text(), "path=/last ") }, "the log has not returned")
+	if s := text(); s[strings.LastIndex(s, "ts=")-1] != '\n' {
+		t.Errorf("the log ends with %q", s[len(s)-500:])
+	}
 }
 
 func TestAccessLogOutlastsAForbiddenFile(t *testing.T) {

@@ -24,12 +24,10 @@ import (
 // A Log is that of the process.
 type Log interface {
 	admin.Log
-	// Keep describes what operators have made of the log and see of it, and Resume takes it over in
+	// Keep flushes the log and describes what operators have made of it and see of it. Resume takes that over in
 	// the new process.
 	Keep() []byte
 	Resume([]byte) error
-	// Flush waits a moment until everything is written.
-	Flush()
 	// AccessPipes returns the open access logs that the new process has to inherit, by path.
 	AccessPipes() map[string]*os.File
 }

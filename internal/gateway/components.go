@@ -35,7 +35,7 @@ func components() []component {
 		Snapshot: func(g *Gateway, s *wholeState) { s.Journal = g.report.Journal.Keep() },
 		Restore:  func(g *Gateway, s *wholeState) { g.report.Journal.Continue(&s.Journal) },
 	}, {
-		stage: beforeBuild, Snapshot: snapshotLog, Restore: restoreLog,
+		stage: beforeBuild, late: true, Snapshot: snapshotLog, Restore: restoreLog,
 	}, {
 		stage:    beforeBuild,
 		Snapshot: func(g *Gateway, s *wholeState) { s.Secret = g.secret },
@@ -137,7 +137,6 @@ func (g *Gateway) restore(at startStage) {
 func snapshotLog(g *Gateway, s *wholeState) {
 	if log := g.given.Log; log != nil {
 		s.Log = log.Keep()
-		log.Flush()
 	}
 }
 

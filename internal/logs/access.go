@@ -20,6 +20,18 @@ type accessFile struct {
 	out   *accessOutput
 }
 
+// unwritten corrects the queue's count of pending lines by those that the output has already taken.
+func (a *accessFile) unwritten(pending int) int { return max(pending-int(a.out.progress.Load()), 0) }
+
+// finishAccess writes the last lines of a, and reports those that its output has not taken in time.
+func (l *Log) finishAccess(a *accessFile) {
+	a.queue.Close(FlushTime)
+	if n := a.unwritten(a.queue.pendingLines()); n > 0 {
+		l.logger.Warn(droppedText(n), "file", a.out.path, "reason", "they were still waiting when the access log was closed")
+	}
+	a.out.cancel()
+}
+
 // Access opens an access log, which has a line for each HTTP request and for each
 // conversation that ended, as text or JSON: at a path, or on "stdout" with the log itself.
 // It does not wait for the reader of a named pipe.
@@ -94,7 +106,7 @@ func (l *Log) CloseAccessExcept(target string, json bool) {
 	l.mu.Unlock()
 	for _, a := range all {
 		if a != used {
-			a.queue.Close(FlushTime)
+			l.finishAccess(a)
 			a.out.close()
 			a.queue.Close(flushTime) // it now counts the lines that a failing output has held up
 			l.queue.gone.Add(a.queue.gone.Load())

@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"os"
 	"sync"
+	"sync/atomic"
+	"syscall"
 
 	"github.com/kzfast/kzfast/internal/util/missing"
 )
@@ -21,7 +23,10 @@ type accessOutput struct {
 	ctx       context.Context
 	cancel    context.CancelFunc // ends all retries
 
+	progress atomic.Int64 // whole lines that the Write in progress has written
+
 	// Owned by the caller of Write.
+	checkedEnd    bool        // see endCutLine
 	cutAt         fs.FileInfo // the file as a failed write has left it
 	saidUnrotated bool
 
@@ -59,8 +64,10 @@ func (o *accessOutput) current() (file *os.File, isStream bool) {
 func (o *accessOutput) Write(p []byte) (n int, err error) {
 	next := o.resource(func() (err error) {
 		n, err = o.writeOrReopen(p, n)
+		o.progress.Store(int64(countLines(p[:n])))
 		return err
 	})
+	defer o.progress.Store(0)
 	for n < len(p) && err == nil {
 		err = o.resources.Do(o.ctx, next)
 	}
@@ -101,6 +108,12 @@ func (o *accessOutput) prepare(size int) bool {
 // file still ends with its first part, and otherwise repeated.
 func (o *accessOutput) writeNext(p []byte, n int) (int, error) {
 	file, isStream := o.current()
+	if !o.checkedEnd && !isStream && n == 0 {
+		if err := o.endCutLine(file); err != nil {
+			return n, fmt.Errorf("access log: %w", err)
+		}
+	}
+	o.checkedEnd = true
 	if o.cutAt != nil && !isUnchanged(file, o.cutAt) {
 		n = bytes.LastIndexByte(p[:n], '\n') + 1
 	}
@@ -114,6 +127,30 @@ func (o *accessOutput) writeNext(p []byte, n int) (int, error) {
 		err = fmt.Errorf("access log: %w", err)
 	}
 	return n + written, err
+}
+
+// endCutLine ends a line that an earlier process has left unfinished in a regular file.
+func (o *accessOutput) endCutLine(file *os.File) (err error) {
+	if endsInsideLine(o.path, file) {
+		_, err = file.WriteString("\n")
+	}
+	return err
+}
+
+// endsInsideLine reports false if path is unreadable, no longer leads to file, or is being appended to by another member.
+func endsInsideLine(path string, file *os.File) bool {
+	reader, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return false
+	}
+	defer closeOwn(reader)
+	info, err := reader.Stat()
+	if err != nil {
+		return false
+	}
+	var last [1]byte
+	_, err = reader.ReadAt(last[:], info.Size()-1)
+	return err == nil && last[0] != '\n' && isUnchanged(file, info)
 }
 
 // close ends all retries, and closes the file.

@@ -187,3 +187,42 @@ func TestAtomicPrefixEndsWithALine(t *testing.T) {
 		}
 	}
 }
+
+func TestTruncatedStandardOutputHasNoHole(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "gateway.log")
+	out := testkit.Must(os.Create(path))
+	defer closeOwn(out)
+	testkit.Must(out.WriteString("before\n"))
+	l := testkit.Must(New(out, "text", slog.LevelInfo))
+	defer l.Close()
+	must(t, os.Truncate(path, 0))
+	testkit.Must(l.Access(stdout, false)).Begin(time.Now(), "after").End()
+	testkit.Eventually(t, "the line", func() bool { return strings.Contains(read(path), "msg=after") })
+	if !strings.HasPrefix(read(path), "ts=") {
+		t.Errorf("got %q", read(path))
+	}
+}
+
+func TestCutLineOfAnEarlierProcessIsEnded(t *testing.T) {
+	for before, want := range map[string]string{"": "one\ntwo\n", "whole\n": "whole\none\ntwo\n", "cu": "cu\none\ntwo\n"} {
+		path := filepath.Join(t.TempDir(), "access.log")
+		must(t, os.WriteFile(path, []byte(before), 0o600))
+		o := openOutput(t, path)
+		if must(t, writeLine(o, "one"), writeLine(o, "two")); read(path) != want {
+			t.Errorf("got %q, want %q", read(path), want)
+		}
+	}
+}
+
+func TestStopReportsWaitingLines(t *testing.T) {
+	var out strings.Builder
+	l := testkit.Must(New(&out, "text", slog.LevelInfo))
+	access := l.ResumeAccess(filepath.Join(t.TempDir(), "gone", "access.log"), false, nil)
+	for range 3 {
+		access.Begin(time.Now(), "request").End()
+	}
+	l.Close()
+	if <-l.queue.ended; !strings.Contains(out.String(), "3 log lines dropped") {
+		t.Errorf("got %q", out.String())
+	}
+}

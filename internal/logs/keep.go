@@ -14,6 +14,8 @@ type kept struct {
 	Lasting map[string]slog.Level // levels set for good, by component
 	Passing []keptLevel
 	Tail    []byte
+
+	Unwritten int // lines that end with the old process
 }
 
 // A keptLevel ends by itself.
@@ -24,10 +26,12 @@ type keptLevel struct {
 	Until     time.Time
 }
 
-// Keep describes l, which goes on as it is.
+// Keep flushes and describes l, which goes on as it is.
 func (l *Log) Keep() []byte {
+	k := l.describe()
+	k.Unwritten = l.Flush()
 	var b bytes.Buffer
-	if err := gob.NewEncoder(&b).Encode(l.describe()); err != nil {
+	if err := gob.NewEncoder(&b).Encode(k); err != nil {
 		l.logger.Error("log levels and last lines are not handed over", "err", err)
 	}
 	return b.Bytes()
@@ -59,6 +63,7 @@ func (l *Log) Resume(state []byte) error {
 	if err := gob.NewDecoder(bytes.NewReader(state)).Decode(&k); err != nil {
 		return fmt.Errorf("log levels and last lines: %w", err)
 	}
+	l.unwritten.Store(int64(k.Unwritten))
 	for part, level := range k.Lasting {
 		_ = l.SetLevel(part, level.String(), 0)
 	}
@@ -77,15 +82,22 @@ func (l *Log) Resume(state []byte) error {
 	return nil
 }
 
+// ReportUnwritten counts and logs the lines that the old process could not write. It must come after the metrics have been
+// restored, because their baseline deducts what has been counted by then.
+func (l *Log) ReportUnwritten() {
+	if n := l.unwritten.Swap(0); n > 0 {
+		l.queue.gone.Add(uint64(n))
+		l.logger.Warn(droppedText(int(n)), "reason", "they were still waiting for their output at the upgrade")
+	}
+}
+
 // flushTime is short because clients wait for the new process.
 const flushTime = 50 * time.Millisecond
 
-// Flush writes what is logged so far, unless the output stalls.
-func (l *Log) Flush() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, a := range l.files {
-		a.queue.Flush(flushTime)
+// Flush writes what is logged so far, unless the output stalls. It returns how many lines are left.
+func (l *Log) Flush() (left int) {
+	for _, a := range l.accessFiles() {
+		left += a.unwritten(a.queue.Flush(flushTime))
 	}
-	l.queue.Flush(flushTime)
+	return left + l.queue.Flush(flushTime)
 }

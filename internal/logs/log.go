@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,7 +35,8 @@ type Log struct {
 	tail       tail
 	counts     [4]atomic.Uint64 // lines by level: debug, info, warn, error
 	timestamps atomic.Bool
-	journaled  bool // the output goes to journald
+	unwritten  atomic.Int64 // lines of the previous process; see [Log.ReportUnwritten]
+	journaled  bool         // the output goes to journald
 
 	mu    sync.Mutex
 	files []*accessFile
@@ -53,11 +55,21 @@ func New(out io.Writer, format string, level slog.Level) (*Log, error) {
 	default:
 		return nil, fmt.Errorf("log format %s: want text or json", format)
 	}
+	appendIfRegular(out)
 	l.queue = newQueue(out, notice(handler))
 	l.set(map[string]slog.Level{"": level})
 	l.logger = slog.New(parts{log: l, next: handler(secrets.Writer(io.MultiWriter(&l.tail, l.queue)))})
 	l.missing = missing.New(l.logger)
 	return l, nil
+}
+
+// appendIfRegular keeps an output that a shell has opened with > from leaving a hole in its file after a truncation.
+func appendIfRegular(out io.Writer) {
+	if f, ok := out.(*os.File); ok {
+		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+			setAppend(f)
+		}
+	}
 }
 
 // notice makes the line that tells of lost ones.
@@ -80,11 +92,8 @@ func (l *Log) Missing() *missing.Resources { return l.missing }
 
 // Close writes what is logged so far, for [FlushTime] at most. Nothing is logged afterwards.
 func (l *Log) Close() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, a := range l.files {
-		a.queue.Close(FlushTime)
-		a.out.cancel()
+	for _, a := range l.accessFiles() {
+		l.finishAccess(a)
 	}
 	l.queue.Close(FlushTime)
 }

@@ -150,12 +150,22 @@ func (q *queue) Close(patience time.Duration) {
 	}
 }
 
-// Flush waits until all lines are written, for as long as patience at most.
-func (q *queue) Flush(patience time.Duration) {
-	for end := time.Now().Add(patience); q.busy() && time.Now().Before(end); {
+// Flush waits until all lines are written, for as long as patience at most. It returns how many are left.
+func (q *queue) Flush(patience time.Duration) (left int) {
+	for end := time.Now().Add(patience); q.busy(); time.Sleep(time.Millisecond) {
+		if !time.Now().Before(end) {
+			return q.pendingLines()
+		}
 		q.hurry()
-		time.Sleep(time.Millisecond)
 	}
+	return 0
+}
+
+// pendingLines counts the lines that wait, and the whole batch that is being written.
+func (q *queue) pendingLines() int {
+	q.lock()
+	defer q.mu.Unlock()
+	return q.lines
 }
 
 func (q *queue) busy() bool {

@@ -52,6 +52,7 @@ func (r *reloader) resume(ctx context.Context, before *takeover.Received) error 
 		return r.reportFailure(cfg, err)
 	}
 	resumeCollector()
+	r.logs.ReportUnwritten()
 	r.use(g, cfg, before.Returned)
 	r.manager.tell(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
 	go r.logFindings(cfg)
