@@ -22,6 +22,7 @@ type Name struct {
 	settled bool      // a lookup has ended, or an earlier process has left an answer
 	asked   time.Time // when the latest lookup began
 	expires time.Time
+	recheck time.Time // when the answer to a lookup that began earlier expires; see [Resolver.Prepare]
 	pending *lookup
 	turn    int // see [Resolver.Next]
 
@@ -171,6 +172,9 @@ func (n *Name) finish(found answer, err error) {
 	if err == nil {
 		n.omitted = n.omittedBy(found)
 		n.answer, n.expires = found, time.Now().Add(ttl)
+		if n.asked.Before(n.recheck) {
+			n.expires = n.recheck
+		}
 		n.endDenial()
 	} else if isNotFound(err) {
 		n.onDenied()

@@ -23,6 +23,8 @@ const (
 	ttl = 30 * time.Second
 	// minInterval is the least time between two lookups that failures cause.
 	minInterval = time.Second
+	// fileCacheTime is how long Go's resolver may go on using what it has read from the hosts file and resolv.conf.
+	fileCacheTime = 5 * time.Second
 	// Grace is how long a caller waits for a newer answer to a name that has been looked up before.
 	Grace = 250 * time.Millisecond
 	// Patience is how long a start or a reload waits for a new name. With the default timeout of 5 s, it is enough to
@@ -142,7 +144,7 @@ func (r *Resolver) lookup(ctx context.Context, host string, force bool) ([]netip
 func (r *Resolver) graceEnd() time.Time { return r.lookups[0].began.Add(Grace) }
 
 // Prepare looks the names of a configuration up side by side, and waits for them within bounds: [Patience] for new names
-// and [Grace] for others.
+// and [Grace] for others. The answers expire early, since they may not reflect a recent edit of the system's files.
 func (r *Resolver) Prepare(hosts ...string) {
 	deadlines := make(map[*lookup]time.Time)
 	r.mu.Lock()
@@ -151,6 +153,7 @@ func (r *Resolver) Prepare(hosts ...string) {
 		if n == nil {
 			continue
 		}
+		n.recheck = time.Now().Add(fileCacheTime)
 		n.start()
 		if deadlines[n.pending] = n.pending.began.Add(Patience); n.settled {
 			deadlines[n.pending] = r.graceEnd()

@@ -181,6 +181,25 @@ func TestHeldNameIsLookedUpByEachHolderAndForgottenWithTheLast(t *testing.T) {
 	})
 }
 
+func TestReloadIsFollowedByOneLookupAfterTheFileCache(t *testing.T) {
+	withResolver(t, func(t *testing.T, r *Resolver, dns *fakeDNS) {
+		backend := r.Hold("a")
+		dns.set(newAddr, nil, 0)
+		useFor := func(d time.Duration) {
+			for range d / time.Second {
+				<-time.After(time.Second)
+				backend.Addrs()
+				synctest.Wait()
+			}
+		}
+		useFor(fileCacheTime)
+		wantAddr(t, backend.Addrs(), newAddr)
+		if useFor(ttl - time.Second); dns.count() != 2 {
+			t.Errorf("%d lookups, want 2", dns.count())
+		}
+	})
+}
+
 func TestFullCacheReplacesExpiredNames(t *testing.T) {
 	withResolver(t, func(t *testing.T, r *Resolver, _ *fakeDNS) {
 		backend := r.Hold("backend")
