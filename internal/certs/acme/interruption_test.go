@@ -74,6 +74,21 @@ func TestStaleLockIsRemovedAndLogged(t *testing.T) {
 	})
 }
 
+func TestRemovedStorageIsCreatedAgain(t *testing.T) {
+	runFleet(t, func(f *fleet) {
+		folder := f.t.TempDir()
+		f.start("a", folder, nil)
+		f.wantCertificate(30*time.Second, 1)
+		if err := os.RemoveAll(folder); err != nil {
+			f.t.Fatal(err)
+		}
+		time.Sleep(lookEvery + time.Minute)
+		if _, err := os.Stat(folder); err != nil || !f.hasCertificate() {
+			f.t.Errorf("the certificate has not returned: %v", err)
+		}
+	})
+}
+
 func TestCertificatesThatArriveTooOldAreOrderedRarely(t *testing.T) {
 	for days, want := range map[int]string{100: "has already expired", 80: "was already due for renewal"} {
 		t.Run(want, func(t *testing.T) {
