@@ -167,7 +167,7 @@ func (k *outerLink) tick() {
 	}
 	k.keepalive(down, silence)
 	k.retryOffers()
-	if len(k.bound) == 0 && len(k.streams) == 0 && time.Since(k.created) > handshakeTimeout {
+	if len(k.bound) == 0 && len(k.streams) == 0 && int(k.ticks) > toTicks(handshakeTimeout) {
 		k.close(errNoName)
 	}
 }
