@@ -64,7 +64,7 @@ const preface = `# Prometheus metrics
 Alert rules and a Grafana dashboard are in [deploy](../../deploy), and the [runbook](../operating.md) explains each alert.
 
 - Durations are in seconds and sizes in bytes.
-- Counters and ` + "`process_*`" + ` keep their values across reloads, as do the latest 2,000 series of services that were removed. ` + "`go_*`" + ` metrics start again from zero.
+- Counters and ` + "`process_*`" + ` keep their values across reloads, as do the latest 2,000 series of services that were removed. ` + "`go_*`" + ` metrics start again from zero in an upgrade, as do the series of backend addresses, such as ` + "`gateway_upstream_address_latency_seconds`" + `, and ` + "`gateway_upstream_dropped_connections_total`" + `.
 - ` + "`service`" + ` is the name in the configuration. ` + "`transport`" + ` is ws, wse, sse, http, httpxe, tcp, tls or udp. ` + "`dir`" + ` is in or out, seen from the gateway.
   ` + "`side`" + ` is accept for clients and connect for backends. ` + "`peer`" + ` is another member.
 - Cardinality is bounded: no label contains a session, user, client address, path or origin. A metric has at most 2000 series, and the excess is summed into a series
