@@ -173,7 +173,7 @@ func (n *Name) finish(found answer, err error) {
 		n.omitted = n.omittedBy(found)
 		n.answer, n.expires = found, time.Now().Add(ttl)
 		if n.asked.Before(n.recheck) {
-			n.expires = n.recheck
+			n.expires = n.asked.Add(max(n.recheck.Sub(n.asked), minInterval))
 		}
 		n.endDenial()
 	} else if isNotFound(err) {
