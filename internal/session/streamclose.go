@@ -27,9 +27,9 @@ type streamClosing struct {
 func (s *Stream) HalfClose() bool { return !s.IsDatagrams() && s.t.CloseWrite() }
 
 // IsUndelivered reports whether bytes have yet to reach the host of the final end, as far as the transport can tell.
-func (s *Stream) IsUndelivered() bool { return s.awaitsReceipt() || s.t.Sending() }
+func (s *Stream) IsUndelivered() bool { return awaitsReceipt(s) || s.t.Sending() }
 
-func (s *Stream) awaitsReceipt() bool { return s.Out.Volume().Bytes > 0 && s.t.Receipts().IsPending() }
+func awaitsReceipt(s *Stream) bool { return s.Out.Volume().Bytes > 0 && s.t.Receipts().IsPending() }
 
 // AwaitsAnswer reports whether the peer is an outer gateway whose FIN stands for a Close frame.
 func (s *Stream) AwaitsAnswer() bool { return s.t.HasEOF() && s.t.Receipts().IsRequested() }
@@ -175,7 +175,7 @@ func (s *Stream) closingPeer() *ClosingPeer {
 	c := s.closing
 	return &ClosingPeer{
 		Side: s.Side(), Channel: s, Pair: s.recv.Pair(), Transport: s.t, Sent: &s.Out, Received: s.In, IsPaused: c.wasPaused, IsIgnored: c.Discards,
-		AwaitsReceipt: s.awaitsReceipt(),
+		AwaitsReceipt: awaitsReceipt(s),
 	}
 }
 
