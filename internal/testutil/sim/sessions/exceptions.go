@@ -206,7 +206,9 @@ func (e *end) isAnsweredBehindDownload() bool {
 
 // waitsForSendTimeout reports whether the other end has half-closed, and leaves more unread than its host can hold.
 func (e *end) waitsForSendTimeout() bool {
-	return e.other.script.manner == "half-closes" && (e.other.missing() > 2*peerBufferBytes || e.other.carrier == "tcp" && e.other.missing() > 0)
+	o := e.other
+	isStuck := o.script.manner == "error-code" && o.handled >= o.script.faultAfter && o.closedAt == 0 // in a write, ahead of its Close frame
+	return (o.script.manner == "half-closes" || isStuck) && (e.other.missing() > 2*peerBufferBytes || e.other.carrier == "tcp" && e.other.missing() > 0)
 }
 
 // isAnsweredByLibrary reports whether KAAZING's library had received all that the application has not handled.
