@@ -105,6 +105,7 @@ func (a Attempt) Fail(f Failure, err error) {
 		a.Lease.Fail(err)
 	case HandshakeFailed:
 		a.Lease.FailHandshake(err)
+		a.Lease.endpoint.noteRefusal(err)
 	case ClientRejected:
 		a.Lease.Skip(err)
 	}

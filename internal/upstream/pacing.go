@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/pacing"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
 // Each endpoint has a [pacing.Pacer], whose window limits the connections that the backend has not acknowledged. A lease
@@ -124,6 +125,13 @@ func (l *Lease) isStalled(err error) bool {
 func (e *Endpoint) suspendPacing(err error) {
 	if isConnectError(err) && !errors.Is(err, unixsock.ErrQueueFull) {
 		e.pacer.Suspend()
+	}
+}
+
+// noteRefusal tells the pacer if err is a status that has marked e down.
+func (e *Endpoint) noteRefusal(err error) {
+	if _, isRefused := errors.AsType[*wsproto.DisagreedError](err); isRefused {
+		e.pacer.Refused()
 	}
 }
 

@@ -64,6 +64,7 @@ type Pacer struct {
 	progressAt   time.Time // of the latest acknowledgment or response
 	stalledSince time.Time // when the first connection was dialed that has been dropped since; zero without one
 	servedAt     time.Time // of the latest response
+	refusedAt    time.Time // of the first refusal since
 	servedDial   time.Time // the latest at which a connection was dialed that has had its response
 
 	status Status
@@ -154,6 +155,21 @@ func (p *Pacer) Suspend() {
 	p.mu.Lock()
 	p.suspended, p.until = true, time.Time{}
 	p.notifyAndUnlock()
+}
+
+// Refused records a response that marks the server down, and suspends the pacing if it has long given no other. Each probe
+// then brings it up only until its next refusal, and in that moment a window would let only a few waiting clients try.
+func (p *Pacer) Refused() {
+	const longEnough = 500 * time.Millisecond
+	p.mu.Lock()
+	if !p.refusedAt.After(p.servedAt) {
+		p.refusedAt = time.Now()
+	}
+	refusesAll := time.Since(p.refusedAt) >= longEnough
+	p.mu.Unlock()
+	if refusesAll {
+		p.Suspend()
+	}
 }
 
 // Served records that the server has responded on a new connection, which has taken elapsed since the dial. A server that
