@@ -27,8 +27,7 @@ const faulty = 255
 func newReload(o Options) *cobra.Command {
 	var member string
 	var dryRun bool
-	var c *asking
-	c = command(o, &cobra.Command{
+	c := command(o, &cobra.Command{
 		Use:   "reload",
 		Short: "Reload the configuration, and the binary if it has changed",
 		Long: `Apply the configuration on disk, like SIGHUP or 'systemctl reload'. Connections stay open
