@@ -47,6 +47,7 @@ type Query struct {
 	Client   netip.Addr // for ByCookieOrAddress, and see Directory.HasDoubts; the zero value means unknown
 	Avoid    []string   // members to pass over while there is another
 	Visitor  Visitor    // of a client that will be redirected; 0: unknown
+	IsPlain  bool       // an HTTP request, whose arrival no member reports
 	Counted  bool       // an earlier pick has given the client to this member
 
 	// Trial is 0 for a client. Else it only shows where the Trial-th one from now would be

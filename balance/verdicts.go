@@ -195,7 +195,8 @@ func (g *group) overrule(q *Query) *Target {
 // takeTrial returns the target for which this client is a trial, or nil.
 func (g *group) takeTrial(q *Query) *Target {
 	for _, t := range g.trials {
-		if q.Trial == 0 && !q.Counted && t.record.isDue.Load() && !slices.Contains(q.Avoid, t.Member) &&
+		showsResult := !q.IsPlain || t.record == t.sessions
+		if showsResult && q.Trial == 0 && !q.Counted && t.record.isDue.Load() && !slices.Contains(q.Avoid, t.Member) &&
 			t.record.isDue.CompareAndSwap(true, false) {
 			return t.Target
 		}

@@ -19,6 +19,7 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 		canRetry:   !sq.Admitted && b.policy == balance.Local && front.CanDeferMove(r),
 		innerLogin: b.Route.Guard != nil && r.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol),
 	}
+	f.query.IsPlain = sq.Client == front.ClientHTTP || sq.Client == front.ClientEmulated && b.class == balance.HTTP
 	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && front.IsRedirectOptional(r)
 	if redirects, _ := f.redirects(); !redirects || f.optional { // reads the counters of all loops, which a redirect can do without
 		f.full = b.all.Full()

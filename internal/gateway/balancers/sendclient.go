@@ -94,8 +94,7 @@ func (b *balancer) count(q *balance.Query, t *balance.Target, client front.Clien
 		b.sentOn.Add(1)
 		b.all.Sent(t)
 	}
-	isPlain := client == front.ClientHTTP || client == front.ClientEmulated && b.class == balance.HTTP
-	if how == front.ActionRedirect && !isPlain {
+	if how == front.ActionRedirect && !q.IsPlain {
 		b.all.Table.Redirected(q.Visitor, t)
 	}
 }
