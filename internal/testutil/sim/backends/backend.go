@@ -73,11 +73,12 @@ func (b *backend) fallIll() {
 	b.w.Notef("%s has recovered", backendName(b.index))
 }
 
-// suffers reports whether b has that illness for an attempt that began at the given time. The time at which the attempt
-// reaches b does not matter, or a run that holds it back would be lucky or unlucky beside its control.
+// suffers reports whether b has that illness for an attempt that began at the given time. An attempt that is held back
+// does not meet an illness that began later, or its run would be unlucky beside the control. Nor is it refused after the
+// recovery, which would mark a healthy backend down.
 func (b *backend) suffers(illness string, attemptAt time.Time) bool {
 	since := attemptAt.Sub(b.began) - b.illnessAt
-	return b.index == 0 && b.Is("illness", illness) && since >= 0 && since < illnessTime
+	return b.index == 0 && b.Is("illness", illness) && since >= 0 && since < illnessTime && (b.isIll || illness != "fails-fast")
 }
 
 func (b *backend) listen(config *tls.Config) {
