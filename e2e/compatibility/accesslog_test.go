@@ -38,7 +38,7 @@ func (k *takeover) logToFullDisk() (filler string, text func() string) {
 	t.Helper()
 	k.write("disk/hidden", "")
 	k.inMountNamespace("-t tmpfs -o size=256k tmpfs disk")
-	k.startLogging(harness.Kzfast(t), k.path("disk/access.log"))
+	k.startWithAlarms(harness.Kzfast(t), k.path("disk/access.log"))
 	disk := fmt.Sprintf("/proc/%d/root%s/", k.Cmd.Process.Pid, k.path("disk"))
 	text = func() string { return string(harness.ReadFile(t, disk+"access.log")) }
 	harness.Eventually(t, harness.Patience, func() bool { return text() != "" }, "the access log stays empty")
@@ -97,7 +97,7 @@ func TestAccessLogOutlastsAForbiddenFile(t *testing.T) {
 	k := newTakeover(t)
 	k.runBy(unprivileged(t))
 	log := k.path("access.log")
-	k.startLogging(harness.Kzfast(t), log)
+	k.startWithAlarms(harness.Kzfast(t), log)
 	replace := func(text string) {
 		k.must(os.Rename(log, log+".1"))
 		k.giveAway(k.write("access.log", text))
@@ -121,7 +121,7 @@ func TestAccessLogPipeHoldsNothingUp(t *testing.T) {
 	t.Parallel()
 	k := newTakeover(t)
 	k.must(syscall.Mkfifo(k.path("pipe"), 0o600))
-	k.startLogging(harness.Kzfast(t), k.path("pipe"))
+	k.startWithAlarms(harness.Kzfast(t), k.path("pipe"))
 	k.WantAlarm(t, resourceMissing, "without a reader")
 	reader, err := os.OpenFile(k.path("pipe"), os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	k.must(err)
@@ -163,4 +163,11 @@ func TestAccessLogOnJournalSocket(t *testing.T) {
 	if text, _ := bufio.NewReader(c).ReadString(0); !strings.Contains(text, "path=/first ") {
 		t.Errorf("the socket has got %q", text)
 	}
+}
+
+// startWithAlarms also waits for the admin socket, which opens after the ports.
+func (k *takeover) startWithAlarms(program, log string) {
+	k.t.Helper()
+	k.startLogging(program, log)
+	k.WaitFor("admin socket", k.Began, harness.Patience)
 }
