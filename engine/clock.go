@@ -63,9 +63,9 @@ func (e *Engine) readClock() (*moment, time.Duration) {
 		if uint32(sinceStart/tick) <= m.tick {
 			return m, sinceStart
 		}
-		paused := (runclock.Paused() - e.pausedBefore) / tick
+		paused := (runclock.Paused() - e.pausedBefore).Truncate(tick)
 		now := time.Now().Add(time.Duration(e.ahead.Load()))
-		e.coarse.CompareAndSwap(m, &moment{uint32(sinceStart / tick), uint32(paused), now, now.Add(-paused * tick)})
+		e.coarse.CompareAndSwap(m, &moment{uint32(sinceStart / tick), uint32(paused / tick), now, now.Add(-paused)})
 	}
 }
 

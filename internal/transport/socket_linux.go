@@ -14,7 +14,10 @@ func SilenceAfterDrops(t Transport) (silence time.Duration) {
 		size := uint32(unsafe.Sizeof(memory))
 		_, _, errno := unix.RawSyscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.SOL_SOCKET, unix.SO_MEMINFO,
 			uintptr(unsafe.Pointer(&memory)), uintptr(unsafe.Pointer(&size)), 0)
-		if errno != 0 || memory[unix.SK_MEMINFO_DROPS] == 0 {
+		if errno != 0 {
+			return errno
+		}
+		if memory[unix.SK_MEMINFO_DROPS] == 0 {
 			return nil
 		}
 		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
