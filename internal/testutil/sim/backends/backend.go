@@ -187,8 +187,9 @@ func (c *serverConn) serveStream() {
 
 // respond sends a response, or only a part of it if the backend resets connections. It reports whether all was sent.
 func (c *serverConn) respond(m marker, response []byte) bool {
-	if c.suffers("resets", c.results[m.id].attemptAt) && m.id%3 != 0 {
-		_, _ = c.conn.Write(response[:len(response)/2*(m.id%3-1)])
+	fate := (m.id + m.id/3) % 3 // the id alone would be in step with a round robin over three backends
+	if c.suffers("resets", c.results[m.id].attemptAt) && fate != 0 {
+		_, _ = c.conn.Write(response[:len(response)/2*(fate-1)])
 		reset(c.socket)
 		return false
 	}
