@@ -105,7 +105,7 @@ func (s *socket) getOption(o option, buffer unsafe.Pointer, size *uint32) unix.E
 	case o.level == unix.IPPROTO_TCP && !isTCP:
 		return unix.EOPNOTSUPP
 	case o == option{unix.SOL_SOCKET, unix.SO_PEERCRED}:
-		storeOption(unix.Ucred{Pid: 1, Uid: uint32(os.Geteuid()), Gid: uint32(os.Getegid())}, buffer, size)
+		storeOption(unix.Ucred{Pid: int32(os.Getpid()), Uid: uint32(os.Geteuid()), Gid: uint32(os.Getegid())}, buffer, size)
 	case o == option{unix.SOL_SOCKET, unix.SO_PEERNAME}:
 		if !s.remote.IsValid() {
 			return unix.ENOTCONN
