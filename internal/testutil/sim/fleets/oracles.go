@@ -57,7 +57,9 @@ func compare(control, subject *fleet) scenario.Outcome {
 
 // forgiveFirstVictims takes the visitors from which the cluster learns out of the late ones.
 func (c *comparison) forgiveFirstVictims(visitors []*client) {
-	if !c.hasIllBackend() && !c.Is("illness", "firewall", "expired", "wrong-dns") {
+	// A balancer that has never reached a port cannot tell that it is closed to clients too, and goes on redirecting them.
+	isUnproven := c.Is("illness", "closed-port") && !c.Is("mode", "relay") && !c.Is("client", "ordinary", "browser")
+	if !c.hasIllBackend() && !c.Is("illness", "firewall", "expired", "wrong-dns") && !isUnproven {
 		return
 	}
 	n := learningVictims
