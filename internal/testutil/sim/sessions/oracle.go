@@ -122,6 +122,9 @@ func (e *end) checkFailure() string {
 	if e.other.carrier == "tcp" && e.other.script.manner == "half-closes" { // which is how that carrier closes
 		return ""
 	}
+	if e.other.carrier == "events" && e.sent() == 0 { // that carrier has no close, so only lost events make its end a failure
+		return ""
+	}
 	return "was not told of the other end's failure"
 }
 
