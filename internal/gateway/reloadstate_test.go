@@ -14,6 +14,7 @@ import (
 	"weak"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
@@ -178,8 +179,11 @@ func TestStateOfRemovedServicesAndBackendsIsFreed(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return m.HeapAlloc, g.registry.Len()
 	}
+	for i := range 2000 { // alarms would fill the journal meanwhile, the more so on a slow machine
+		g.report.Journal.Add(api.Event{Text: fmt.Sprintf("%100d", i)})
+	}
 	const reloads = 1000
-	heap, objects := reloadAndMeasure(reloads / 2) // enough to fill the journal and the baseline of the metrics
+	heap, objects := reloadAndMeasure(reloads / 2) // enough to fill the baseline of the metrics
 	laterHeap, laterObjects := reloadAndMeasure(reloads)
 	if growth := (int64(laterHeap) - int64(heap)) / reloads; laterObjects != objects || growth > 200 {
 		t.Errorf("the registry has gone from %d to %d objects, and the heap has grown by %d bytes with each reload", objects, laterObjects, growth)
