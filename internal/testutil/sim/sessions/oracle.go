@@ -152,7 +152,7 @@ func (e *end) checkTime() string {
 		return ""
 	case e.verdict == untold:
 		return "was never told of the end"
-	case e.handled <= e.direct.handled && e.other.script.ticks >= 0 && !e.other.isFaulty() && e.handledAt > e.direct.handledAt*5/4+slack:
+	case e.handled <= e.direct.handled && e.other.script.ticks >= 0 && !e.other.isFaulty() && e.handledAt > e.direct.handledAt*5/4+slack+e.missedPause():
 		return fmt.Sprintf("handled its last byte at %v instead of %v", e.handledAt, e.direct.handledAt)
 	case e.wasDrained() && e.toldAt < e.deadline()+slack:
 		return ""
@@ -160,6 +160,15 @@ func (e *end) checkTime() string {
 		return fmt.Sprintf("waited %v after the last activity", e.toldAt-e.subject.activeAt)
 	}
 	return ""
+}
+
+// missedPause returns the pause of e if the control's last read took everything just before it, which depends on how the
+// bytes were cut into reads.
+func (e *end) missedPause() time.Duration {
+	if p := e.script.pace; e.direct.handledAt < p.pause && e.direct.handled >= p.pauseAfter && e.direct.handled-p.pauseAfter < readBytes {
+		return p.pause
+	}
+	return 0
 }
 
 // checkPongs finds an end that gets no pong at all, although its session is open for long enough.
