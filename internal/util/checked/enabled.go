@@ -2,18 +2,25 @@
 
 package checked
 
+import "sync"
+
 // Enabled reports whether this build has the tag "checked".
 const Enabled = true
 
 // A Scope checks the memory that one loop may use until the end of the present callback. It belongs to that loop.
 // The zero value is ready.
 type Scope struct {
+	mu       sync.Mutex // for scratch, which is added while the loop runs
 	scratch  []*[]byte
 	released []*entry // in the present callback
 }
 
 // AddScratch has the memory of the slices overwritten at each [Scope.End]. They must own it, and use it from the front.
-func (s *Scope) AddScratch(slices ...*[]byte) { s.scratch = append(s.scratch, slices...) }
+func (s *Scope) AddScratch(slices ...*[]byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.scratch = append(s.scratch, slices...)
+}
 
 // Hold is [Hold] for a struct that callers up the stack may still write to, until [Scope.End].
 func (s *Scope) Hold(x any) {
@@ -25,7 +32,10 @@ func (s *Scope) Hold(x any) {
 
 // End says that the callback has returned.
 func (s *Scope) End() {
-	for _, p := range s.scratch {
+	s.mu.Lock()
+	scratch := s.scratch
+	s.mu.Unlock()
+	for _, p := range scratch {
 		fillUsed((*p)[:0])
 	}
 	for _, e := range s.released {
