@@ -26,6 +26,9 @@ func TestLostMessagesAreNotConfirmed(t *testing.T) {
 	for _, p := range []path{oneGateway, tunnel} {
 		c[string(p)+"/TCP backend has vanished"] = func(t *testing.T) { backendHasVanished(t, setup{path: p, backend: "tcp"}) }
 	}
+	for _, p := range []path{oneGateway, tiers} {
+		c[string(p)+"/backend of an open TCP client is reset"] = func(t *testing.T) { backendIsResetFirst(t, p) }
+	}
 	for _, p := range []path{oneGateway, tunnel, tiers, relay} {
 		c[string(p)+"/backend has vanished"] = func(t *testing.T) { backendHasVanished(t, setup{path: p}) }
 		c[string(p)+"/client has vanished"] = func(t *testing.T) { clientHasVanished(t, p) }
@@ -43,6 +46,14 @@ func receiverIsReset(sender, receiver *peer) {
 	time.Sleep(transitTime)
 	receiver.reset()
 	sender.wantFailure(sender.read())
+}
+
+func backendIsResetFirst(t *testing.T, p path) {
+	client, backend := setup{path: p, client: "tcp"}.start(t).connect()
+	client.send(3, 100)
+	backend.next()
+	backend.reset()
+	client.wantFailure(client.read())
 }
 
 func backendHasVanished(t *testing.T, s setup) {

@@ -194,6 +194,12 @@ func (c *CloseClock) hasExpired(w *Worker, p *ClosingPeer, isAwaited bool) bool 
 	return isSilent && beyondTimeout(c.advanced) >= MaxReadTime
 }
 
+// isWithinLimits reports whether a peer with the largest workload would still have time.
+func (c *CloseClock) isWithinLimits(w *Worker) bool {
+	now := w.Ticks()
+	return DurationOf(now-c.advanced) < w.CloseTimeout+MaxReadTime && DurationOf(now-c.began) < MaxHeldTime
+}
+
 // extraTime returns how long the peer may take beyond the close timeout without being seen working.
 func (c *CloseClock) extraTime(p *ClosingPeer, isAwaited, isSilent bool) time.Duration {
 	switch {

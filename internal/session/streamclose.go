@@ -21,6 +21,7 @@ type streamClosing struct {
 	interval  time.Duration // until the next look
 	readAt    uint32        // the tick of the latest read, or of the start
 	wasPaused bool          // since the last look
+	isOverdue bool          // its clock has expired
 }
 
 // HalfClose sends a FIN behind what is queued, and awaits no answer. It reports false if the transport cannot.
@@ -118,20 +119,23 @@ func (s *Stream) Drain(code wsproto.Code) bool {
 }
 
 // IsUnconfirmed implements [Dialed]. A backend that has fallen silent counts only if it has replied to some of its messages, and
-// not to all. Any other may be one that never replies and never closes.
+// not to all, or has said anything and may be reading a long one. Any other may be one that never replies and never closes.
 func (s *Stream) IsUnconfirmed() bool {
 	if s.closing == nil || s.IsReported() {
 		return false
 	}
 	sent, clock := s.Out.Volume(), &s.closing.clock
-	owesReplies := s.In.Messages > 1 && s.In.Messages < sent.Messages && s.In.Bytes < sent.Bytes // the first may be a greeting
+	hasSkipped := s.In.Messages > 1 && s.In.Messages < sent.Messages // the first may be a greeting
+	mayBeReading := s.In.Messages > 0 && s.Out.Workload(s.Worker(), BackendSide).Reading > time.Second
+	owesReplies := s.In.Bytes < sent.Bytes && (hasSkipped || mayBeReading)
 	isReplying := DurationOf(s.Worker().Ticks()-s.closing.readAt) < earlyAnswerTime && s.In.Messages-clock.first.Messages <= s.closingPeer().mostReplies()
 	return owesReplies || isReplying
 }
 
-// IsLingering reports whether the peer has ignored our FIN for [MaxReadTime], although its host has everything.
+// IsLingering reports whether the peer has ignored our FIN for all its time or for [MaxReadTime], although its host has everything.
 func (s *Stream) IsLingering() bool {
-	return s.closing != nil && s.closing.HasAll && DurationOf(s.Worker().Ticks()-s.closing.clock.held) >= MaxReadTime
+	c := s.closing
+	return c != nil && c.HasAll && (c.isOverdue || DurationOf(s.Worker().Ticks()-c.clock.held) >= MaxReadTime)
 }
 
 // EOF implements [Handler]. The end of one direction is the end of both, unless a pair forwards it.
@@ -205,8 +209,11 @@ func (s *Stream) checkClosing() {
 	case peer.Side == BackendSide && peer.IsAwaited():
 		peer.Pair.AnswerFor(s)
 	}
-	switch peer = s.closingPeer(); {
-	case !c.clock.Look(s.Worker(), peer):
+	peer = s.closingPeer()
+	c.isOverdue = c.clock.Look(s.Worker(), peer)
+	isPromised := peer.Side == BackendSide && peer.IsAwaited() // its client has been confirmed, so nobody would learn of a cut
+	switch {
+	case !c.isOverdue, isPromised && c.clock.isWithinLimits(s.Worker()):
 		c.wasPaused, c.interval = s.isPaused(), min(max(2*c.interval, Tick), earlyAnswerTime)
 		s.t.SetTimeout(c.interval)
 	case peer.Side == ClientSide:

@@ -37,7 +37,7 @@ func (s *Service) endingFor(cause error, connected, vendor bool) closeFrame {
 }
 
 // backendLostFrame also reports a backend's FIN, with which many protocols end a complete response. So a gateway in front of
-// this one turns it into a FIN again for a TCP client.
+// this one turns it into a FIN again for a TCP client, unless [websocket.ReportFailure] has come first.
 var backendLostFrame = closeFrame{wsproto.CodeServiceRestart, "back end lost"}
 
 // onBackendLost closes a client whose backend has ended without a Close frame, or could not be reached.

@@ -88,7 +88,7 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	if p.handover != nil && (session.Reads(pass, websocket.DeflateSnapshot) || !websocket.Deflates(p.far)) {
 		k.Trip = p.handover.snapshot(p)
 	}
-	if k.Closing || !p.isConnected() {
+	if k.Closing && p.end.up.state != delivered || !p.isConnected() { // after a confirmation, the backend may still be working
 		if p.handover != nil && p.handover.moved && !k.Closing {
 			k.Far = noConnection
 		}
@@ -136,6 +136,8 @@ func (p *pair) unpause() {
 func (s *Service) restorePair(w *session.Worker, k *KeptPair) *pair {
 	p := &pair{s: s, w: w, protocol: k.Protocol, vendor: k.Vendor, nearPaused: k.NearHeld, farPaused: k.FarHeld, deflate: k.Deflate}
 	switch {
+	case k.Closing && k.BackEnd != "":
+		p.teardown().up.state = delivered
 	case k.Closing:
 		p.teardown().up.state = failed
 	case k.Close != nil:

@@ -205,11 +205,15 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	}
 	t.down, p.sawData = direction{ending, closeFrame{p.closeCode(code), string(reason)}}, false
 	session.BackendEnded(p.near, nil)
-	if isBytes(p.near) && outcomes.IsServerFault(uint16(code)) && t.down.frame != backendLostFrame { // it has no other way to learn of that
+	isFault := outcomes.IsServerFault(uint16(code)) && (t.down.frame != backendLostFrame || websocket.HasReportedFailure(p.far))
+	if isFault && isBytes(p.near) { // it has no other way to learn of that
 		p.near.Close(wsproto.CodeAbnormal, "")
-	} else {
-		p.near.CloseWrite(t.down.frame.code, t.down.frame.reason)
+		return true
 	}
+	if isFault && t.down.frame == backendLostFrame {
+		websocket.ReportFailure(p.near)
+	}
+	p.near.CloseWrite(t.down.frame.code, t.down.frame.reason)
 	return true
 }
 
@@ -224,7 +228,7 @@ func (t *teardown) onClientClosed(near session.Channel, frame closeFrame) {
 		frame.code = wsproto.CodeGoingAway // 1000 could pass for the answer to a Close frame that is on its way
 	}
 	if t.up.state <= ending {
-		t.isAbandoned = t.up.state == ending || frame.code == wsproto.CodeAbnormal
+		t.isAbandoned = t.up.state == ending && !isBytes(near) || frame.code == wsproto.CodeAbnormal // a FIN is a success
 		t.up.state = ending
 	}
 	t.up.frame = frame
@@ -271,7 +275,8 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 		t.confirmClient()
 		return
 	}
-	if isBytes(p.near) && (hasBrokenOff(far) || !isBytes(far) && hasFailed(far, frame)) {
+	isFault := hasBrokenOff(far) || !isBytes(far) && hasFailed(far, frame)
+	if isFault && isBytes(p.near) {
 		p.near.Connection().CloseWithReset()
 	}
 	switch {
@@ -284,6 +289,9 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 		session.BackendEnded(p.near, nil)
 		p.closeClient(p.closeCode(frame.code), frame.reason)
 	default:
+		if isFault && p.s.endingFor(cause, true, p.vendor) == backendLostFrame {
+			websocket.ReportFailure(p.near)
+		}
 		p.onBackendLost(cause, true)
 	}
 }

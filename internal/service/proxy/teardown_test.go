@@ -65,6 +65,14 @@ func TestBackendWaitsForItsTCPClient(t *testing.T) {
 	far.want("close:" + ownClose)
 }
 
+// lookFor lets time pass, and fires the timer of c in each second.
+func (r *rig) lookFor(d time.Duration, c *looptest.Conn) {
+	for range d / time.Second {
+		r.l.Advance(time.Second)
+		c.Handler.Timeout()
+	}
+}
+
 func TestTCPBackendKeepsItsConnectionWhileItWorks(t *testing.T) {
 	r := newRig(t, Options{})
 	c, far := r.joined()
@@ -72,26 +80,20 @@ func TestTCPBackendKeepsItsConnectionWhileItWorks(t *testing.T) {
 		c.text("request")
 	}
 	c.ends(wsproto.CodeNormal)
-	look := func(after time.Duration) {
-		for range after / time.Second {
-			r.l.Advance(time.Second)
-			far.Handler.Timeout()
-		}
-	}
 	far.Says("reply")
 	far.Says("reply")
-	look(8 * time.Second)
+	r.lookFor(8*time.Second, far)
 	if !far.SaidAll || far.Closed || !session.AwaitsBackend(far.Handler) {
 		t.Fatalf("after a pause: FIN %v, closed %v, awaited by a stop %v", far.SaidAll, far.Closed, session.AwaitsBackend(far.Handler))
 	}
 	for range 20 {
 		far.Says("reply")
 	}
-	look(time.Second)
+	r.lookFor(time.Second, far)
 	if session.AwaitsBackend(far.Handler) {
 		t.Error("a stop waits for a backend that has replied to everything")
 	}
-	look(time.Minute)
+	r.lookFor(time.Minute, far)
 	if !far.Closed {
 		t.Error("a backend that never closes keeps its connection")
 	}
@@ -213,4 +215,83 @@ func TestBackendWhoseCloseCrossesADrainIsToldOfTheDrain(t *testing.T) {
 	far.send(wsproto.OpClose, ownClose)
 	near.send(wsproto.OpClose, normalClose) // as an answer without a code is passed on
 	far.want("close:" + goingAwayClose)
+}
+
+func TestConfirmedTCPBackendMayBeSilentForTheLongestTime(t *testing.T) {
+	r := newRig(t, Options{})
+	c, far := r.joined()
+	c.text("first")
+	c.text("second")
+	c.ends(wsproto.CodeNormal)
+	if r.lookFor(30*time.Second, far); far.Closed {
+		t.Fatal("the backend was cut, although its client had been confirmed")
+	}
+	if r.lookFor(10*time.Second, far); !far.Closed {
+		t.Error("a backend that never closes keeps its connection")
+	}
+}
+
+func TestStopWaitsForATCPBackendInALongMessage(t *testing.T) {
+	for name, tt := range map[string]struct {
+		bytes     int
+		isAwaited bool
+	}{"a long message": {100_000, true}, "a short one": {100, false}} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, Options{})
+			c, far := r.joined()
+			c.text("first")
+			far.Says("a reply, or a greeting")
+			c.text(strings.Repeat("x", tt.bytes))
+			c.ends(wsproto.CodeNormal)
+			if r.lookFor(time.Second, far); session.AwaitsBackend(far.Handler) != tt.isAwaited {
+				t.Errorf("a stop waits: %v", !tt.isAwaited)
+			}
+		})
+	}
+}
+
+func TestFailureOfABackendPassesASecondGateway(t *testing.T) {
+	const failurePong, backendLost = "kzfast failure", "\x03\xf4back end lost"
+	t.Run("the inner gateway marks it", func(t *testing.T) {
+		_, _, near, far := connectedSender(t)
+		far.Handler.Closed(syscall.ECONNRESET)
+		near.want("pong:"+failurePong, "close:"+backendLost)
+	})
+	t.Run("a gateway in between passes the mark on", func(t *testing.T) {
+		_, _, near, far := connectedSender(t)
+		far.send(wsproto.OpPong, failurePong)
+		far.send(wsproto.OpClose, backendLost)
+		near.want("pong:"+failurePong, "close:"+backendLost)
+	})
+	for name, isMarked := range map[string]bool{"a marked loss is a reset": true, "any other is a FIN": false} {
+		t.Run(name, func(t *testing.T) {
+			r := newWebSocketRig(t)
+			near, far := r.acceptTCP("request"), frameWire{r.last(1), t, false}
+			if far.acceptHandshake(); isMarked {
+				far.send(wsproto.OpPong, failurePong)
+			}
+			if far.send(wsproto.OpClose, backendLost); near.Resets != isMarked || !near.Resets && !near.SaidAll {
+				t.Errorf("reset %v, FIN %v", near.Resets, near.SaidAll)
+			}
+		})
+	}
+}
+
+// A resumable client, or one that reads slowly, stays for a while after its confirmation.
+func TestBackendOfAConfirmedClientSurvivesAnUpgrade(t *testing.T) {
+	r := newRig(t, Options{})
+	c, far := r.joined()
+	p := c.recv.(*pair)
+	c.text("first")
+	c.text("second")
+	p.teardown().up = direction{ending, closeFrame{code: wsproto.CodeNormal}}
+	p.teardown().closeBackend()
+	r.lookFor(time.Second, far)
+	_, pass := r.reload(Options{}, c)
+	if len(pass.Conns) != 1 {
+		t.Fatal("the backend has lost its connection")
+	}
+	if c.ends(wsproto.CodeNormal); pass.Conns[0].Closed {
+		t.Error("the backend gets no time for its messages")
+	}
 }

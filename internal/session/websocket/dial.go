@@ -27,6 +27,8 @@ type dialed struct {
 
 	hasFailedOffer bool // the handshake is repeated without compression
 	isRedirected   bool
+
+	hasReportedFailure bool // see signOfFailure
 }
 
 // dialedLimits leave the size of a message to the other side of a proxy.

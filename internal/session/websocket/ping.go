@@ -57,6 +57,22 @@ func AppendSignOfLife(w *session.Worker, dst []byte, to session.Side) []byte {
 	return wsproto.AppendMaskedFrame(dst, wsproto.OpPong, []byte(signOfLife), w.Mask())
 }
 
+// signOfFailure is the payload of a Pong that tells the next gateway that the following Close frame stands for a failure.
+const signOfFailure = ownPingPrefix + " failure"
+
+// ReportFailure sends that Pong to a client that could be a gateway.
+func ReportFailure(client session.Channel) {
+	if s := Of(client); s != nil && !s.IsLink() && s.State == session.StateOpen && !s.out.inFrame {
+		s.sendPong([]byte(signOfFailure))
+	}
+}
+
+// HasReportedFailure reports whether a backend has sent that Pong.
+func HasReportedFailure(backend session.Channel) bool {
+	s := Of(backend)
+	return s != nil && s.dials() && s.extra.dialed.hasReportedFailure
+}
+
 // forwardsPings reports whether s takes part in forwarding. KAAZING's extensions have pings of their own.
 func (s *Conn) forwardsPings() bool {
 	r := s.Route()
@@ -143,6 +159,10 @@ func (s *Conn) forgetPendingPings(p pendingPings) {
 
 // onPong forwards a Pong unless it answers a Ping of ours. It reports whether the Pong answers a forwarded Ping.
 func (s *Conn) onPong(payload []byte) (isAnswer bool) {
+	if s.dials() && string(payload) == signOfFailure {
+		s.extra.dialed.hasReportedFailure = true
+		return false
+	}
 	if hops := hopCount(payload); hops != nil {
 		if *hops == 0 {
 			s.onSignOfLife()

@@ -19,10 +19,11 @@ const (
 	limits   = "limits.md"
 	protocol = "protocol.md"
 
-	transitTime     = 50 * time.Millisecond // for which a message may be on its way to the gateway
-	closeTimeout    = 5 * time.Second       // the default of kz:ws.close.timeout
-	maxExtraTime    = 30 * time.Second      // of a closing handshake
-	responseTimeout = 60 * time.Second      // the default of kz:response.timeout
+	transitTime       = 50 * time.Millisecond // for which a message may be on its way to the gateway
+	closeTimeout      = 5 * time.Second       // the default of kz:ws.close.timeout
+	maxExtraTime      = 30 * time.Second      // of a closing handshake
+	halfClosedTimeout = 30 * time.Second      // of a silent TCP client
+	responseTimeout   = 60 * time.Second      // the default of kz:response.timeout
 )
 
 var exceptions = []exception{
@@ -47,8 +48,6 @@ var exceptions = []exception{
 	{delivery, "They also answer before their application has read everything", []string{falseSuccess, masked}, (*end).isAnsweredByLibrary},
 	{delivery, "wait for the answer for [a limited time]", []string{cut}, (*end).hasLibraryTimedOut},
 	{delivery, "a TCP backend shows that only by its replies", []string{lost, cut}, (*end).isPausedTCPBackendInStop},
-	{protocol, "A gateway's `back end lost` becomes a FIN", []string{masked}, (*end).isTCPClientOfTwoHops},
-	{protocol, "if a half-close came first", []string{masked}, (*end).hasHalfClosedOnTwoHops},
 	{limits, "A TCP backend has the same time for its FIN", []string{lost, cut}, (*end).isStalledTCPBackend},
 	{protocol, "`proxy` with a WebSocket on either side, or with `kz:handover` | Ends both directions", []string{lost, masked}, (*end).hasHalfClosedOnWebSocket},
 	{protocol, "or if it is the TCP backend of a WebSocket client", []string{masked}, func(e *end) bool { return e.carrier == "tcp" && !e.isClient() && e.other.carrier != "tcp" }},
@@ -160,7 +159,7 @@ func (e *end) hasHalfClosedOnWebSocket() bool {
 }
 
 func (e *end) hasSilentTCPClient() bool {
-	return !e.isClient() && e.closedAt != 0 && e.other.carrier == "tcp" && e.direct.verdict == untold && e.carrier == "tcp"
+	return !e.isClient() && e.carrier == "tcp" && e.other.carrier == "tcp" && e.closedAt != 0 && e.toldAt-e.closedAt >= halfClosedTimeout
 }
 
 // isRevokedInMessage reports whether e cannot be told in order, because the rest of a request or a message must not reach it.
@@ -225,15 +224,6 @@ func (e *end) isStalledTCPBackend() bool {
 // hasLibraryTimedOut reports whether our library has given up on the answer of a backend that went on to handle everything.
 func (e *end) hasLibraryTimedOut() bool {
 	return e.carrier == "resumable" && e.closedAt != 0 && e.toldAt-e.closedAt >= maxExtraTime && e.other.missing() == 0
-}
-
-// isTCPClientOfTwoHops reports whether the inner gateway has lost a WebSocket backend. An error code has to become a reset.
-func (e *end) isTCPClientOfTwoHops() bool {
-	return e.isClient() && e.carrier == "tcp" && e.other.carrier == "websocket" && e.Is("path", "tiers", "tunnel") && !e.Is("failure", "error-code")
-}
-
-func (e *end) hasHalfClosedOnTwoHops() bool {
-	return e.carrier == "tcp" && e.other.carrier == "tcp" && e.closedAt != 0 && e.Is("path", "tiers", "tunnel")
 }
 
 // isPausedTCPBackendInStop reports whether e was silent during a stop, with bytes that its host had acknowledged.
