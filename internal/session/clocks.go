@@ -55,11 +55,13 @@ func (p *ClosingPeer) IsAwaited() bool { return p.awaiter() != nil }
 func (p *ClosingPeer) mostReplies() uint64 {
 	const minRequestBytes = 16
 	sent := p.Sent.Volume()
-	if p.Channel != nil && p.Channel.Kind() == KindBytes {
+	if p.isBytes() {
 		return max(sent.Messages, sent.Bytes/minRequestBytes)
 	}
 	return sent.Messages
 }
+
+func (p *ClosingPeer) isBytes() bool { return p.Channel != nil && p.Channel.Kind() == KindBytes }
 
 func (p *ClosingPeer) isPaused() bool {
 	throttle, _ := p.Transport.(*Throttle)
@@ -194,17 +196,13 @@ func (c *CloseClock) hasExpired(w *Worker, p *ClosingPeer, isAwaited bool) bool 
 	return isSilent && beyondTimeout(c.advanced) >= MaxReadTime
 }
 
-// isWithinLimits reports whether a peer with the largest workload would still have time.
-func (c *CloseClock) isWithinLimits(w *Worker) bool {
-	now := w.Ticks()
-	return DurationOf(now-c.advanced) < w.CloseTimeout+MaxReadTime && DurationOf(now-c.began) < MaxHeldTime
-}
-
 // extraTime returns how long the peer may take beyond the close timeout without being seen working.
 func (c *CloseClock) extraTime(p *ClosingPeer, isAwaited, isSilent bool) time.Duration {
 	switch {
 	case p.IsInFrame:
 		return MaxReadTime
+	case isAwaited && p.Side == BackendSide && p.isBytes(): // its client has been confirmed, so nobody would learn of a cut
+		return max(c.workload.Total(), min(p.Side.WorkloadOf(Volume{Messages: p.mostReplies()}).Handling, MaxReadTime))
 	case isAwaited:
 	case !isSilent && !p.IsIgnored: // its answer may be behind an upload
 		return c.workload.Total() + byteTime(c.bytesSinceStart(p))

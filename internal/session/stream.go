@@ -21,6 +21,7 @@ type Stream struct {
 	closing *streamClosing // nil until CloseWrite
 
 	resumedAt uint32 // the tick at which the latest pause ended; 0 for none
+	wasBehind bool   // a drain or a close has seen bytes wait for the peer
 }
 
 // MaxDatagram is what fits into a datagram over IPv4, in bytes. More is cut.
@@ -83,7 +84,14 @@ func (s *Stream) HasBacklog() bool {
 	return isCongested(s)
 }
 
-func isCongested(s *Stream) bool { return IsBehind(s.t) || s.Over() || isHeldBack(s) }
+func isCongested(s *Stream) bool { return noteBacklog(s) || s.Over() || isHeldBack(s) }
+
+// noteBacklog reports whether bytes wait for the peer to make room, and remembers that.
+func noteBacklog(s *Stream) bool {
+	isBehind := IsBehind(s.t)
+	s.wasBehind = s.wasBehind || isBehind
+	return isBehind
+}
 
 func (s *Stream) Kind() Kind {
 	if s.IsDatagrams() {

@@ -21,7 +21,6 @@ type streamClosing struct {
 	interval  time.Duration // until the next look
 	readAt    uint32        // the tick of the latest read, or of the start
 	wasPaused bool          // since the last look
-	isOverdue bool          // its clock has expired
 }
 
 // HalfClose sends a FIN behind what is queued, and awaits no answer. It reports false if the transport cannot.
@@ -119,23 +118,28 @@ func (s *Stream) Drain(code wsproto.Code) bool {
 }
 
 // IsUnconfirmed implements [Dialed]. A backend that has fallen silent counts only if it has replied to some of its messages, and
-// not to all, or has said anything and may be reading a long one. Any other may be one that never replies and never closes.
+// not to all, or was seen to be slow and may still be reading. Any other may be one that never replies and never closes.
 func (s *Stream) IsUnconfirmed() bool {
 	if s.closing == nil || s.IsReported() {
 		return false
 	}
 	sent, clock := s.Out.Volume(), &s.closing.clock
 	hasSkipped := s.In.Messages > 1 && s.In.Messages < sent.Messages // the first may be a greeting
-	mayBeReading := s.In.Messages > 0 && s.Out.Workload(s.Worker(), BackendSide).Reading > time.Second
+	mayBeReading := s.wasBehind && s.Out.Workload(s.Worker(), BackendSide).Reading > time.Second
 	owesReplies := s.In.Bytes < sent.Bytes && (hasSkipped || mayBeReading)
 	isReplying := DurationOf(s.Worker().Ticks()-s.closing.readAt) < earlyAnswerTime && s.In.Messages-clock.first.Messages <= s.closingPeer().mostReplies()
 	return owesReplies || isReplying
 }
 
-// IsLingering reports whether the peer has ignored our FIN for all its time or for [MaxReadTime], although its host has everything.
+// IsLingering reports whether the peer has ignored our FIN, although its host has everything: silently for the close timeout,
+// or else for [MaxReadTime].
 func (s *Stream) IsLingering() bool {
-	c := s.closing
-	return c != nil && c.HasAll && (c.isOverdue || DurationOf(s.Worker().Ticks()-c.clock.held) >= MaxReadTime)
+	c, w := s.closing, s.Worker()
+	if c == nil || !c.HasAll {
+		return false
+	}
+	held := DurationOf(w.Ticks() - c.clock.held)
+	return min(held, DurationOf(w.Ticks()-c.readAt)) >= w.CloseTimeout || held >= MaxReadTime
 }
 
 // EOF implements [Handler]. The end of one direction is the end of both, unless a pair forwards it.
@@ -200,6 +204,7 @@ func (s *Stream) checkClosing() {
 	c.HasAll = !s.IsUndelivered()
 	switch {
 	case !c.HasAll:
+		noteBacklog(s)
 	case s.t.HasEOF():
 		s.end(wsproto.CodeNormal, io.EOF)
 		return
@@ -209,11 +214,8 @@ func (s *Stream) checkClosing() {
 	case peer.Side == BackendSide && peer.IsAwaited():
 		peer.Pair.AnswerFor(s)
 	}
-	peer = s.closingPeer()
-	c.isOverdue = c.clock.Look(s.Worker(), peer)
-	isPromised := peer.Side == BackendSide && peer.IsAwaited() // its client has been confirmed, so nobody would learn of a cut
-	switch {
-	case !c.isOverdue, isPromised && c.clock.isWithinLimits(s.Worker()):
+	switch peer = s.closingPeer(); {
+	case !c.clock.Look(s.Worker(), peer):
 		c.wasPaused, c.interval = s.isPaused(), min(max(2*c.interval, Tick), earlyAnswerTime)
 		s.t.SetTimeout(c.interval)
 	case peer.Side == ClientSide:

@@ -217,34 +217,35 @@ func TestBackendWhoseCloseCrossesADrainIsToldOfTheDrain(t *testing.T) {
 	far.want("close:" + goingAwayClose)
 }
 
-func TestConfirmedTCPBackendMayBeSilentForTheLongestTime(t *testing.T) {
-	r := newRig(t, Options{})
-	c, far := r.joined()
-	c.text("first")
-	c.text("second")
-	c.ends(wsproto.CodeNormal)
-	if r.lookFor(30*time.Second, far); far.Closed {
-		t.Fatal("the backend was cut, although its client had been confirmed")
-	}
-	if r.lookFor(10*time.Second, far); !far.Closed {
-		t.Error("a backend that never closes keeps its connection")
+func TestConfirmedTCPBackendGetsTimeForEachPossibleRequest(t *testing.T) {
+	for bytes, want := range map[int]time.Duration{3: 6 * time.Second, 160: 15 * time.Second, 2000: 35 * time.Second} {
+		r := newRig(t, Options{})
+		c, far := r.joined()
+		c.text(strings.Repeat("x", bytes))
+		c.ends(wsproto.CodeNormal)
+		if r.lookFor(want-time.Second, far); far.Closed {
+			t.Errorf("%d bytes: the backend was cut before %v", bytes, want)
+		}
+		if r.lookFor(2*time.Second, far); !far.Closed {
+			t.Errorf("%d bytes: the backend keeps its connection after %v", bytes, want)
+		}
 	}
 }
 
 func TestStopWaitsForATCPBackendInALongMessage(t *testing.T) {
-	for name, tt := range map[string]struct {
-		bytes     int
-		isAwaited bool
-	}{"a long message": {100_000, true}, "a short one": {100, false}} {
+	for name, isSlow := range map[string]bool{"a slow reader": true, "a fast one that never closes": false} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, Options{})
 			c, far := r.joined()
-			c.text("first")
-			far.Says("a reply, or a greeting")
-			c.text(strings.Repeat("x", tt.bytes))
+			c.text(strings.Repeat("x", 100_000))
+			if isSlow {
+				far.Queued = 1000
+			}
 			c.ends(wsproto.CodeNormal)
-			if r.lookFor(time.Second, far); session.AwaitsBackend(far.Handler) != tt.isAwaited {
-				t.Errorf("a stop waits: %v", !tt.isAwaited)
+			r.lookFor(time.Second, far)
+			far.Queued = 0
+			if r.lookFor(time.Second, far); session.AwaitsBackend(far.Handler) != isSlow {
+				t.Errorf("a stop waits: %v", !isSlow)
 			}
 		})
 	}

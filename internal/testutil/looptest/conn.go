@@ -23,6 +23,7 @@ type Conn struct {
 	Out       bytes.Buffer // what was written
 	HighWater int          // bytes in Out above which Over is true; 0 for none
 	Full      bool         // what Over answers
+	Queued    int          // bytes that wait for the peer to make room
 	Paused    bool
 	Dialling  bool // the test has neither had it connected nor spoken
 	Closed    bool
@@ -38,6 +39,8 @@ func (c *Conn) Write(p []byte) {
 func (c *Conn) Send(p []byte)              { c.Write(p) }
 func (c *Conn) Lend(p []byte)              { c.Write(p) }
 func (c *Conn) Pending() int               { return 0 }
+func (c *Conn) Sending() bool              { return c.Queued > 0 }
+func (c *Conn) Backlog() (int64, bool)     { return -int64(c.Queued), c.Queued > 0 }
 func (c *Conn) Over() bool                 { return c.Full }
 func (c *Conn) SetLimit(int)               {}
 func (c *Conn) SetHighWater(n int)         { c.HighWater = n }
