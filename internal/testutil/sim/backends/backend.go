@@ -74,11 +74,18 @@ func (b *backend) fallIll() {
 }
 
 // suffers reports whether b has that illness for an attempt that began at the given time. An attempt that is held back
-// does not meet an illness that began later, or its run would be unlucky beside the control. Nor is it refused after the
-// recovery, which would mark a healthy backend down.
+// does not meet an illness that began later, or its run would be unlucky beside the control.
 func (b *backend) suffers(illness string, attemptAt time.Time) bool {
 	since := attemptAt.Sub(b.began) - b.illnessAt
-	return b.index == 0 && b.Is("illness", illness) && since >= 0 && since < illnessTime && (b.isIll || illness != "fails-fast")
+	return b.index == 0 && b.Is("illness", illness) && since >= 0 && since < illnessTime
+}
+
+// refuses reports whether b fails fast for m. It refuses nobody after its recovery, which would mark a healthy backend down.
+func (b *backend) refuses(m marker) bool {
+	r := &b.results[m.id]
+	isAffected := b.suffers("fails-fast", r.attemptAt)
+	r.wasRefused, r.wasSpared = isAffected && b.isIll, isAffected && !b.isIll
+	return r.wasRefused
 }
 
 func (b *backend) listen(config *tls.Config) {
@@ -169,7 +176,7 @@ func (c *serverConn) serveStream() {
 		c.w.Failf("foreign-bytes", "a stream begins with %q", text)
 		return
 	}
-	if c.suffers("fails-fast", c.results[m.id].attemptAt) {
+	if c.refuses(m) {
 		return
 	}
 	c.conn.SetReadDeadline(time.Time{})

@@ -41,7 +41,7 @@ func (c *serverConn) serveRequest() bool {
 		return false
 	}
 	switch {
-	case c.suffers("fails-fast", c.results[m.id].attemptAt):
+	case c.refuses(m):
 		return c.respondHTTP(m, "503 Service Unavailable", "", nil)
 	case c.Is("illness", "redirects") && m.protocol == get && m.redirect && !strings.Contains(request.URL.Path, movedPath):
 		return c.respondHTTP(m, "307 Temporary Redirect", "Location: "+backendPath(c.index)+movedPath+m.String()+"\r\n", nil)

@@ -25,6 +25,8 @@ type result struct {
 	wait time.Duration // from its arrival to its response or its last error
 
 	isDiverted bool // see backend.relievesPrimary
+	// Its latest request has met a backend that fails fast, or has been delayed until after the recovery.
+	wasRefused, wasSpared bool
 
 	attemptAt        time.Time // when its latest attempt began
 	attempts, prompt int       // in all, and those that a backend has read at once
@@ -41,6 +43,12 @@ func (r *result) noteReceived(attempt int) {
 
 func (r result) hasBrokenOff() bool { return errors.Is(r.err, errBrokenOff) }
 func (r result) hasTimedOut() bool  { return errors.Is(r.err, os.ErrDeadlineExceeded) }
+
+// cameTooSoon reports whether r differs from the other run only in that its request has reached an ill backend sooner. A full
+// listen queue can delay a connection by 15 s, which outlasts the illness.
+func (r result) cameTooSoon(other result) bool {
+	return r.wasRefused && !r.hasTimedOut() && other.wasSpared
+}
 
 // A clientConn is one attempt of a client.
 type clientConn struct {

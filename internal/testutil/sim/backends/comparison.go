@@ -48,7 +48,7 @@ type comparison struct {
 func (c *comparison) add(subject, control results) {
 	for i, a := range subject {
 		b := control[i]
-		if a.hasBrokenOff() || b.hasBrokenOff() {
+		if a.hasBrokenOff() || b.hasBrokenOff() || a.cameTooSoon(b) || b.cameTooSoon(a) {
 			continue
 		}
 		c.with.add(a)
