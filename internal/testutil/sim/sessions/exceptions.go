@@ -179,13 +179,21 @@ func (e *end) hasAbsentClient() bool {
 }
 
 // hasNoWayBack reports whether a resumable session has ended in a failure because the only gateway in front of its own has gone.
+// A TCP backend gets a FIN even then.
 func (e *end) hasNoWayBack() bool {
-	return e.Is("client", "resumable") && e.Is("path", "tiers") && e.Is("target", "front") && e.Is("event", "stop", "drain") && e.verdict.isFailure()
+	hasFailed := e.verdict.isFailure() || e.carrier == "tcp" && e.other.verdict.isFailure()
+	return e.Is("client", "resumable") && e.Is("path", "tiers") && e.Is("target", "front") && e.Is("event", "stop", "drain") && hasFailed
 }
 
 // lacksOutbox reports whether a resumable client was told of the end while its library still held messages.
 func (e *end) lacksOutbox() bool {
-	return e.other.carrier == "resumable" && !e.other.isConfirmed() && (e.other.closedAt == 0 || e.wasDrained()) && !e.other.verdict.isFailure() && e.restartAt == 0
+	isConfirmed := e.other.isConfirmed() && !e.other.hasCrossedInnerDrain()
+	return e.other.carrier == "resumable" && !isConfirmed && (e.other.closedAt == 0 || e.wasDrained()) && !e.other.verdict.isFailure() && e.restartAt == 0
+}
+
+// hasCrossedInnerDrain reports whether e's 1000 may be no answer, but the FIN of a draining gateway behind a TCP hop.
+func (e *end) hasCrossedInnerDrain() bool {
+	return e.other.carrier == "tcp" && e.Is("target", "back") && e.wasDrained() && e.verdict == normal && e.closedAt > e.subject.eventAt
 }
 
 func (e *end) hasResponseTimedOut() bool {
