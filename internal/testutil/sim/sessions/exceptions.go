@@ -164,7 +164,8 @@ func (e *end) hasSilentTCPClient() bool {
 
 // isRevokedInMessage reports whether e cannot be told in order, because the rest of a request or a message must not reach it.
 func (e *end) isRevokedInMessage() bool {
-	return e.wasRevoked() && (e.Is("client", "request", "tcp") || !e.isClient() && (e.missing() > 0 || e.carrier == "tcp" || e.Is("path", "relay")))
+	isTCPHop := e.Is("backend", "tcp") && e.Is("path", "tiers", "tunnel") && e.Is("target", "back") // which the inner gateway resets
+	return e.wasRevoked() && (e.Is("client", "request", "tcp") || isTCPHop || !e.isClient() && (e.missing() > 0 || e.carrier == "tcp" || e.Is("path", "relay")))
 }
 
 // isRevokedWhileClosing reports whether e had closed, and must not be told of a success that nobody has confirmed.
@@ -178,11 +179,12 @@ func (e *end) hasAbsentClient() bool {
 	return e.other.carrier == "resumable" && (e.other.isFaulty() || e.other.hasNoWayBack())
 }
 
-// hasNoWayBack reports whether a resumable session has ended in a failure because the only gateway in front of its own has gone.
-// A TCP backend gets a FIN even then.
+// hasNoWayBack reports whether a resumable session has ended in a failure because the only gateway in front of its own has gone,
+// or has kicked a client that is too slow to return in time. A TCP backend gets a FIN even then.
 func (e *end) hasNoWayBack() bool {
+	isCutOff := e.Is("event", "stop", "drain") || e.Is("event", "kick") && !e.Is("client-pace", "fast")
 	hasFailed := e.verdict.isFailure() || e.carrier == "tcp" && e.other.verdict.isFailure()
-	return e.Is("client", "resumable") && e.Is("path", "tiers") && e.Is("target", "front") && e.Is("event", "stop", "drain") && hasFailed
+	return e.Is("client", "resumable") && e.Is("path", "tiers") && e.Is("target", "front") && isCutOff && hasFailed
 }
 
 // lacksOutbox reports whether a resumable client was told of the end while its library still held messages.
