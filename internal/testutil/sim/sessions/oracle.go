@@ -152,7 +152,7 @@ func (e *end) checkTime() string {
 		return ""
 	case e.verdict == untold:
 		return "was never told of the end"
-	case e.handled <= e.direct.handled && e.other.script.ticks >= 0 && !e.other.isFaulty() && e.handledAt > e.direct.handledAt*5/4+slack+e.missedPause():
+	case e.handled <= e.direct.handled && e.other.script.ticks >= 0 && !e.other.isFaulty() && e.handledAt > e.dueTime()*5/4+slack+e.missedPause():
 		return fmt.Sprintf("handled its last byte at %v instead of %v", e.handledAt, e.direct.handledAt)
 	case e.wasDrained() && e.toldAt < e.deadline()+slack:
 		return ""
@@ -160,6 +160,15 @@ func (e *end) checkTime() string {
 		return fmt.Sprintf("waited %v after the last activity", e.toldAt-e.subject.activeAt)
 	}
 	return ""
+}
+
+// dueTime returns when e should have handled its last byte. If its replies compete with its own congested messages, it reads
+// on only when its buffer gets room. How often that is depends on the buffers of the path, so only the congestion's end counts.
+func (e *end) dueTime() time.Duration {
+	if e.script.replies && e.other.script.pace != (pace{}) && e.direct.sent() > 2*peerBufferBytes {
+		return max(e.direct.handledAt, e.other.direct.handledAt)
+	}
+	return e.direct.handledAt
 }
 
 // missedPause returns the pause of e if the control's last read took everything just before it, which depends on how the
