@@ -53,18 +53,6 @@ func (l *list) remove(e *Entry, o *origins) {
 	o.set(int32(l.n), 0)
 }
 
-// Swap exchanges the places of two listed conversations. When a new conversation replaces an old one, Swap before the
-// old one is removed lets exactly those walks visit the new one that have not yet visited the old one.
-func (w *Worker) Swap(a, b Session) {
-	i, j := a.entry().index, b.entry().index
-	w.conversations.put(int(i), b)
-	w.conversations.put(int(j), a)
-	o := &w.origins
-	ofA, ofB := o.at(i), o.at(j)
-	o.set(i, ofB)
-	o.set(j, ofA)
-}
-
 // Replace gives successor the place of c on the list, with its ID, counts, login and limits. c is not listed any more.
 func (w *Worker) Replace(c, successor Session) {
 	from, to := c.entry(), successor.entry()

@@ -39,10 +39,6 @@ func TestConcurrentWalksVisitEachConversationOnce(t *testing.T) {
 	names := 0
 	add := func() { names++; addListed(w, route, names) }
 	pick := func() *listed { return (*w.conversations.at(rnd.IntN(w.Count()))).(*listed) }
-	replace := func(old *listed) {
-		w.Swap(old, addListed(w, route, old.name))
-		w.Remove(old)
-	}
 	for range 8 * PerTurn {
 		add()
 	}
@@ -66,7 +62,7 @@ func TestConcurrentWalksVisitEachConversationOnce(t *testing.T) {
 			case 2, 3:
 				add()
 			case 4:
-				replace(own)
+				w.Replace(own, &listed{name: own.name})
 			}
 			return true
 		}, func() {
