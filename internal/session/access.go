@@ -60,13 +60,9 @@ func (w *Worker) logRequest(c Session, req *Request) {
 }
 
 func (w *Worker) setAccess(e *Entry, a Access) {
-	if !e.IsListed() {
-		return
+	if e.IsListed() {
+		w.accesses[e] = a
 	}
-	if w.accesses == nil {
-		w.accesses = make(map[*Entry]Access)
-	}
-	w.accesses[e] = a
 }
 
 // accessOf returns nil if nothing is noted for c.

@@ -6,7 +6,7 @@ import (
 	"github.com/kzfast/kzfast/internal/clientlimit"
 )
 
-// clientLimits is what a worker knows of the conversations whose route limits its clients. The maps are nil until then.
+// clientLimits is what a worker knows of the conversations whose route limits its clients.
 type clientLimits struct {
 	claims map[*Entry]clientlimit.Claim
 	meters map[*Entry]*clientlimit.Meter // see [Entry.Meter]
@@ -28,22 +28,17 @@ type LimitFunc func(client netip.AddrPort, option clientlimit.Option, effect Eff
 // Hold takes over a claim, and releases it when the conversation is over.
 func (e *Entry) Hold(c *clientlimit.Claim) {
 	if !c.IsZero() {
-		e.hold(c.Take())
+		e.Worker().limits.claims[e] = c.Take()
 	}
-}
-
-func (e *Entry) hold(c clientlimit.Claim) {
-	l := &e.Worker().limits
-	if l.claims == nil {
-		l.claims = make(map[*Entry]clientlimit.Claim)
-	}
-	l.claims[e] = c
 }
 
 // ReleaseLimits takes the conversation out of the counts of its client.
 func (e *Entry) ReleaseLimits() {
 	if l := &e.Worker().limits; len(l.claims)+len(l.meters) > 0 {
-		l.release(e)
+		c := l.claims[e]
+		c.Release()
+		delete(l.claims, e)
+		delete(l.meters, e)
 	}
 }
 
@@ -51,15 +46,8 @@ func (e *Entry) ReleaseLimits() {
 func (e *Entry) CountAsClosing() {
 	if c, ok := e.Worker().limits.claims[e]; ok {
 		c.MarkClosing()
-		e.hold(c)
+		e.Worker().limits.claims[e] = c
 	}
-}
-
-func (l *clientLimits) release(e *Entry) {
-	c := l.claims[e]
-	c.Release()
-	delete(l.claims, e)
-	delete(l.meters, e)
 }
 
 // WorkerOf returns the worker that lists c.
@@ -98,9 +86,6 @@ func (e *Entry) Meter() *clientlimit.Meter {
 	w := e.Worker()
 	m := w.limits.meters[e]
 	if m == nil {
-		if w.limits.meters == nil {
-			w.limits.meters = make(map[*Entry]*clientlimit.Meter)
-		}
 		m = new(clientlimit.Meter)
 		w.limits.meters[e] = m
 	}

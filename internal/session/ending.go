@@ -75,9 +75,6 @@ func (e *Entry) Note(n Ending) {
 		return
 	}
 	l := &e.Worker().endings
-	if l.pending == nil {
-		l.pending = make(map[*Entry]Ending)
-	}
 	known := l.pending[e]
 	if known.By == 0 && known.Err == nil {
 		known.By, known.Why, known.Err = n.By, n.Why, n.Err

@@ -270,9 +270,6 @@ func (e *Entry) isPaused() bool {
 // Resumes ends what Pauses began, if it did.
 func (e *Entry) Resumes() {
 	w := e.Worker()
-	if len(w.paused) == 0 {
-		return
-	}
 	if since, ok := w.paused[e]; ok {
 		e.Tally.Paused += time.Since(since)
 		delete(w.paused, e)
@@ -285,11 +282,8 @@ func (e *Entry) NoteFull(t Transport) bool {
 	return true
 }
 
-func (e *Entry) NoteDrained() {
-	if w := e.Worker(); len(w.full) > 0 {
-		delete(w.full, e)
-	}
-}
+// NoteDrained undoes NoteFull.
+func (e *Entry) NoteDrained() { delete(e.Worker().full, e) }
 
 // An About is what there is to know about a conversation.
 type About struct {

@@ -11,14 +11,10 @@ func (w *Worker) SetOwners(c Session, owners []*Route) {
 }
 
 func (w *Worker) setOwners(e *Entry, owners []*Route) {
-	l := &w.limits
-	switch {
-	case len(owners) > 0 && l.owners == nil:
-		l.owners = map[*Entry][]*Route{e: owners}
-	case len(owners) > 0:
-		l.owners[e] = owners
-	case len(l.owners) > 0:
-		delete(l.owners, e)
+	if len(owners) > 0 {
+		w.limits.owners[e] = owners
+	} else {
+		delete(w.limits.owners, e)
 	}
 }
 

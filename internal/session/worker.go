@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/util/latency"
 	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto"
@@ -78,10 +79,13 @@ func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 		tallies:       make(map[tallyKey]*Tally),
 		users:         make(map[*Entry]string),
 		paused:        make(map[*Entry]time.Time), full: make(map[*Entry]Transport),
-		targets: make(map[*Entry]Target),
-		movers:  make(map[*Entry]string),
-		holding: make(map[Pair]struct{}),
-		clients: make(map[*Entry]netip.AddrPort),
+		targets:  make(map[*Entry]Target),
+		movers:   make(map[*Entry]string),
+		holding:  make(map[Pair]struct{}),
+		clients:  make(map[*Entry]netip.AddrPort),
+		accesses: make(map[*Entry]Access),
+		endings:  endings{pending: make(map[*Entry]Ending)},
+		limits:   clientLimits{make(map[*Entry]clientlimit.Claim), make(map[*Entry]*clientlimit.Meter), make(map[*Entry][]*Route)},
 	}
 	w.Reuse.OnPanic(w.resetScratch)
 	w.Reuse.AddScratch(&w.Out)
@@ -125,28 +129,18 @@ func (w *Worker) Add(c Session, r *Route, by Carrier) {
 func (w *Worker) Remove(c Session) {
 	e := c.entry()
 	e.NoteDrained()
-	if len(w.endings.pending) > 0 {
-		delete(w.endings.pending, e)
-	}
+	delete(w.endings.pending, e)
 	if e.index < 0 {
 		return
 	}
 	w.conversations.remove(e, &w.origins)
 	e.Route().state().sessions.AddOn(w.Index, -1)
 	e.ReleaseLimits()
-	w.setOwners(e, nil)
-	if len(w.users) > 0 {
-		delete(w.users, e)
-	}
-	if len(w.targets) > 0 {
-		delete(w.targets, e)
-	}
-	if len(w.accesses) > 0 {
-		delete(w.accesses, e)
-	}
-	if len(w.clients) > 0 {
-		delete(w.clients, e)
-	}
+	delete(w.limits.owners, e)
+	delete(w.users, e)
+	delete(w.targets, e)
+	delete(w.accesses, e)
+	delete(w.clients, e)
 	if word, moves := w.movers[e]; moves {
 		delete(w.movers, e)
 		if word == asked {
