@@ -36,7 +36,7 @@ var ceilings = map[string]int{
 	"internal/session.Request fields":                 26,
 	"internal/session.Stream methods":                 56,
 	"internal/session.Worker fields":                  31,
-	"internal/session.Worker methods":                 68,
+	"internal/session.Worker methods":                 67,
 	"internal/session/websocket.Conn methods":         146,
 	"internal/session/websocket.KeptWebSocket fields": 27,
 }

@@ -172,7 +172,7 @@ func noteReturn(s Session, from netip.AddrPort) {
 	c.setClient(from)
 	if !c.isWaiting(lingering) {
 		c.stopWait()
-		session.Recount(s, userOf(s))
+		session.Recount(s)
 	}
 }
 

@@ -55,7 +55,7 @@ func WorkerOf(c Session) *Worker { return c.entry().Worker() }
 
 // Recount counts an established conversation under the limits of its present route, as after a reload. It stays open even
 // if it exceeds them.
-func Recount(c Session, user string) {
+func Recount(c Session) {
 	e := c.entry()
 	w, limits := e.Worker(), e.Route().Options.Clients
 	owners := w.limits.owners[e]
@@ -63,7 +63,7 @@ func Recount(c Session, user string) {
 		e.ReleaseLimits()
 		return
 	}
-	addr := c.RemoteAddr().Addr()
+	addr, user := c.RemoteAddr().Addr(), w.users[e]
 	old := w.limits.claims[e]
 	claim := limits.Recount(old, addr, user)
 	for _, o := range owners {

@@ -13,7 +13,7 @@ const minDetachAge = time.Second
 func DetachSome(workers []*Worker, n int, code wsproto.Code) {
 	share(workers, n, func(w *Worker, q *quota) {
 		w.Walk(func(c Session) bool {
-			if c.entry().State == StateOpen && w.age(c.entry()) >= minDetachAge {
+			if c.entry().State == StateOpen && c.entry().Age() >= minDetachAge {
 				q.spend(func() bool { return c.Detach(code) })
 			}
 			return !q.isSpent()

@@ -171,7 +171,7 @@ func LoginOf(ch Channel) (user string, age time.Duration) {
 		return "", 0
 	}
 	w, e := ch.Worker(), ch.entry()
-	return w.users[e], w.age(e)
+	return w.users[e], e.Age()
 }
 
 // Fails says that the conversation ends because of err. nil is no reason.
@@ -208,7 +208,7 @@ func (w *Worker) Over(c Session, code wsproto.Code) {
 	}
 	e.ReleaseLimits() // before the socket closes: the client may be connecting again already
 	e.Ends(ByFault)
-	t.End(e.end, w.age(e))
+	t.End(e.end, e.Age())
 	if e.end == ByClient || e.end == ByFault && code == wsproto.CodeAbnormal {
 		t.ClientCodes.Count(int(code), 1)
 	} else {
@@ -227,7 +227,7 @@ func (w *Worker) Over(c Session, code wsproto.Code) {
 func (w *Worker) Answered(c Session) {
 	e := c.entry()
 	e.marks |= told
-	e.Tally.End(e.end, w.age(e))
+	e.Tally.End(e.end, e.Age())
 }
 
 // Serves says that far, a connection to a back end, is there for the client of near from
@@ -316,7 +316,7 @@ func (w *Worker) about(c Session) About {
 	e := c.entry()
 	a := About{
 		ID: e.id, Route: e.Route(), Carrier: e.Tally.Carrier, User: w.users[e],
-		Opened: w.began.Add(time.Duration(e.began) * Tick), Age: w.age(e), In: e.In, Out: e.Out.Volume(),
+		Opened: w.began.Add(time.Duration(e.began) * Tick), Age: e.Age(), In: e.In, Out: e.Out.Volume(),
 		Balanced: e.Arrival != Direct, Closing: e.State != StateOpen, Fenced: e.State != StateOpen,
 	}
 	c.Describe(&a)
@@ -327,9 +327,7 @@ func (w *Worker) about(c Session) About {
 func (w *Worker) moment() uint32 { return uint32(w.Loop.Now().Sub(w.began) / Tick) }
 
 // Age returns how long the session has lasted, in whole ticks.
-func (e *Entry) Age() time.Duration { return e.Worker().age(e) }
-
-func (w *Worker) age(e *Entry) time.Duration { return time.Duration(w.moment()-e.began) * Tick }
+func (e *Entry) Age() time.Duration { return time.Duration(e.Worker().moment()-e.began) * Tick }
 
 // ids are given to the conversations of all loops.
 var ids atomic.Uint32

@@ -15,5 +15,5 @@ func WaitedForFirstReply(client any) time.Duration {
 	if !hasSent || hasReply || e.In.Bytes > maxLoginBytes || e.end != notEnded && e.end != ByClient && e.end != ByFault {
 		return 0
 	}
-	return e.Worker().age(e)
+	return e.Age()
 }

@@ -56,7 +56,7 @@ func (w *Worker) Keep(c Session, p Passage) (k *Kept, ok bool) {
 	if e.IsReported() || e.State == StateEnded {
 		return nil, true
 	}
-	k = &Kept{Carrier: e.Tally.Carrier, ID: e.id, Age: w.age(e), In: e.In, Out: e.Out.Volume(), State: e.State, Arrival: e.Arrival, User: w.users[e], Origin: w.origins.name(e.index)}
+	k = &Kept{Carrier: e.Tally.Carrier, ID: e.id, Age: e.Age(), In: e.In, Out: e.Out.Volume(), State: e.State, Arrival: e.Arrival, User: w.users[e], Origin: w.origins.name(e.index)}
 	k.Target, k.Access, k.Done = w.targets[e], w.accessOf(c), e.Out.Done(w, ClientSide)
 	k.Paused, k.IsIncomplete = e.isPaused(), e.IsIncomplete()
 	k.What, ok = c.Keep(p)
@@ -95,7 +95,7 @@ func (w *Worker) Continue(c Session, k *Kept, r *Route) {
 		e.Pauses()
 	}
 	w.followOwners(c)
-	Recount(c, k.User)
+	Recount(c)
 }
 
 // Resume has the service of r go on with a conversation, and counts it as lost if that cannot.

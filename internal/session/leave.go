@@ -101,7 +101,7 @@ func holdsForAll(ctx context.Context, workers []*Worker, holds func(Session) boo
 
 // IsRecentRequest reports whether c is an HTTP request that has certainly begun less than age ago.
 func (w *Worker) IsRecentRequest(c Session, age time.Duration) bool {
-	return IsRequest(c) && w.age(c.entry())+Tick < age
+	return IsRequest(c) && c.entry().Age()+Tick < age
 }
 
 // closeForDrain closes c, and reports false if that is under way already. A byte stream cannot end in order in the middle of a

@@ -33,10 +33,9 @@ func Reassign(c Session, r *Route, site ClaimHolder) bool {
 	if c.IsWaiting() {
 		return false
 	}
-	user := WorkerOf(c).UserOf(c)
 	relist(c, r)
 	c.Reassign(r, site)
-	Recount(c, user)
+	Recount(c)
 	return true
 }
 

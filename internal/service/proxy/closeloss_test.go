@@ -102,7 +102,7 @@ func TestClosingConnectionsOfAClientAreBounded(t *testing.T) {
 		backends[i].acceptHandshake()
 		near.send(wsproto.OpClose, normalClose)
 		if i%2 == 0 {
-			session.Recount(client, "") // as in a reload
+			session.Recount(client) // as in a reload
 		}
 	}
 	if len(backends) != 9 {
