@@ -34,10 +34,10 @@ var ceilings = map[string]int{
 	"internal/service/proxy.pair methods":             102,
 	"internal/session files":                          52,
 	"internal/session.Request fields":                 26,
-	"internal/session.Stream methods":                 56,
+	"internal/session.Stream methods":                 55,
 	"internal/session.Worker fields":                  31,
-	"internal/session.Worker methods":                 67,
-	"internal/session/websocket.Conn methods":         146,
+	"internal/session.Worker methods":                 66,
+	"internal/session/websocket.Conn methods":         144,
 	"internal/session/websocket.KeptWebSocket fields": 27,
 }
 

@@ -103,7 +103,7 @@ func (x *exchange) extend(req *request, a *Answer) outcome {
 	}
 	i.ws = websocket.Accept(w.Worker, x.t, w.phase(i), &session.Upgrade{Request: session.Request{Origin: i.outer.page, Target: req.Target, Owners: req.Owners, Fields: req.Fields, ID: req.ID}, Extensions: granted})
 	i.ws.Hold(&x.admission.claim)
-	i.ws.SetHandler(innerConn{i})
+	i.ws.Connection().SetHandler(innerConn{i})
 	i.arm()
 	if len(early) > 0 {
 		i.ws.HandlerFor(innerConn{i}).Data(early)
@@ -261,7 +261,7 @@ func (i *inner) serve(r *wsx.Request, req *session.Request) {
 	i.release()
 	i.t.Resume()
 	i.t.SetTimeout(0)
-	i.ws.SetHandler(i.ws)
+	i.ws.Connection().SetHandler(i.ws)
 	req.Target, req.Owners = session.TargetOf(i.ws), session.OwnersOf(i.ws)
 	i.ws.Continue(&i.route.Route, &session.Upgrade{Request: *req, Extensions: granted})
 	i.ws.Hold(&claim)

@@ -21,7 +21,7 @@ type Passage interface {
 
 // RouteOf is the route that c belongs to, or will when its handshake is complete.
 func (w *Worker) RouteOf(c session.Session) *session.Route {
-	r := w.Worker.RouteOf(c)
+	r := c.Route()
 	if p, ok := r.Service.(*phase); ok {
 		return &p.route.Route
 	}

@@ -18,7 +18,7 @@ func IsServedWebSocket(c session.Session) bool {
 	if b := bridgeOf(c); b != nil {
 		return b.entry != nil && b.frames.state != passOpaque && b.entry.Tally.Carrier != session.Relays
 	}
-	return session.CarrierOf(c) == session.WebSockets
+	return c.Kind().HasControlFrames()
 }
 
 // CanRebalance reports whether c is such a WebSocket, and a close would end no session at a gateway behind this one and

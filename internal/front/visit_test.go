@@ -169,9 +169,9 @@ func TestCloseAllLeavesNewRequestsAlone(t *testing.T) {
 	ask(1)
 	closing := make(map[*session.Route]bool)
 	for c := range w.All() {
-		closing[w.RouteOf(c)] = true
+		closing[c.Route()] = true
 	}
-	session.CloseThose([]*session.Worker{w.Worker}, 1001, func(w *session.Worker, c session.Session) bool { return closing[w.RouteOf(c)] })
+	session.CloseThose([]*session.Worker{w.Worker}, 1001, func(_ *session.Worker, c session.Session) bool { return closing[c.Route()] })
 	sites[1].visit.Reply().Fail(502, "")
 	sites[1].visit.Answer()
 	ask(2)

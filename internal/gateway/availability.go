@@ -123,7 +123,7 @@ func (l *services) sampleFeeds() {
 		l.members.Own.Republish()
 	} else if len(yielding) > 0 { // the other balancers know by now
 		session.MoveThose(l.traffic.Sessions, feedMoveRate, func(c session.Session) bool {
-			about, _ := session.WorkerOf(c).About(c)
+			about, _ := c.Worker().About(c)
 			return about.Balanced && yielding[about.Route]
 		})
 	}

@@ -160,7 +160,7 @@ func predict(ctx context.Context, g *Gateway, next *Outlook, realms map[string]*
 		cuts     map[string]*tunnels.Cut
 	}, len(g.traffic.Sessions))
 	err := session.WalkAll(ctx, g.traffic.Sessions, func(w *session.Worker, c session.Session) bool {
-		l, p := &loops[w.Index], prospects[w.RouteOf(c).Latest()]
+		l, p := &loops[w.Index], prospects[c.Route().Latest()]
 		if about, alive := w.About(c); p == nil || !alive || about.Closing {
 			return true
 		}

@@ -110,7 +110,7 @@ func (m *migration) run() map[string]int {
 // move reassigns c to its new route or closes it, if its present route is retired. It tries again later if c is connecting to
 // a backend. It runs on the loop of w.
 func (m *migration) move(w *session.Worker, c session.Session) {
-	s := m.successorOf(w.RouteOf(c))
+	s := m.successorOf(c.Route())
 	if s == nil {
 		return
 	}

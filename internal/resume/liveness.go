@@ -40,7 +40,7 @@ func (l *socketLink) SilenceLimits(link *websocket.Conn) (ping, limit time.Durat
 		return ping, limit
 	}
 	busy := s.busyLimit(limit)
-	if unanswered := link.Unanswered(); unanswered > 0 { // no message is moving, so the silence began with the last packet
+	if unanswered := link.Connection().Unanswered(); unanswered > 0 { // no message is moving, so the silence began with the last packet
 		return ping, min(busy, limit+max(link.Silence()-unanswered, 0))
 	}
 	return ping, busy

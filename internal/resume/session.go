@@ -10,11 +10,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// A Session is a [*Socket] or a [*Stream].
+// A Session is a [*Socket] or a [*Stream]. A return has to pass the rules of its Route.
 type Session interface {
 	session.Session
-	// Route is the route whose rules a return has to pass. A reload may have retired it.
-	Route() *session.Route
 	// Verify reports whether user may continue the session by r: [Resumed] if so. It changes nothing.
 	Verify(r *Request, user string) Result
 

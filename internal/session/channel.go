@@ -34,8 +34,6 @@ type Channel interface {
 	Follows() bool
 	// Link returns the WebSocket that carries the session's pings at the moment, or nil.
 	Link() Channel
-	// Worker is the loop's worker, for dialling and timers.
-	Worker() *Worker
 }
 
 // A Receiver is a service's side of one conversation, or one value for all

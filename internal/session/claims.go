@@ -50,9 +50,6 @@ func (e *Entry) CountAsClosing() {
 	}
 }
 
-// WorkerOf returns the worker that lists c.
-func WorkerOf(c Session) *Worker { return c.entry().Worker() }
-
 // Recount counts an established conversation under the limits of its present route, as after a reload. It stays open even
 // if it exceeds them.
 func Recount(c Session) {

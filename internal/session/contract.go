@@ -46,10 +46,14 @@ type Session interface {
 	// Close ends the session behind what is queued, and tells the peer the code if there is a way to.
 	Close(code wsproto.Code, reason string)
 
-	// IsClosing reports whether the end of the session has begun. [Entry] implements the last three methods.
+	// IsClosing reports whether the end of the session has begun. [Entry] implements this and the following methods.
 	IsClosing() bool
 	// IsIncomplete reports whether messages of the session were discarded, or may not have arrived.
 	IsIncomplete() bool
+	// Route is where the session is counted. A reload may have retired it.
+	Route() *Route
+	// Worker is the loop's worker, for dialling and timers.
+	Worker() *Worker
 	entry() *Entry
 }
 

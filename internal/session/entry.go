@@ -40,9 +40,6 @@ func (e *Entry) entry() *Entry { return e }
 // Route is what the conversation belongs to.
 func (e *Entry) Route() *Route { return e.Tally.Route }
 
-// CarrierOf returns what carries c.
-func CarrierOf(c Session) Carrier { return c.entry().Tally.Carrier }
-
 // Worker is the loop's worker, for dialling and timers.
 func (e *Entry) Worker() *Worker { return e.Tally.worker }
 
@@ -237,7 +234,7 @@ func Serves(far, near Channel) {
 	if e.Route() != nil {
 		return
 	}
-	e.Tally = e.Worker().tally(near.entry().Route(), dialedBy(far), true)
+	e.Tally = e.Worker().tally(near.Route(), dialedBy(far), true)
 	e.Tally.Opened++
 	e.began = e.Worker().moment()
 	fitQueue(far, e.Route())

@@ -70,9 +70,6 @@ func (k *Kept) Busy() bool {
 	return k.Paused || ok && b.Busy()
 }
 
-// RouteOf is the route of c.
-func (w *Worker) RouteOf(c Session) *Route { return c.entry().Route() }
-
 // Continue lists c, as Add does, with what k knows of it.
 func (w *Worker) Continue(c Session, k *Kept, r *Route) {
 	w.Add(c, r, k.Carrier)

@@ -127,9 +127,6 @@ func (s *Stream) SetTimeout(d time.Duration) { s.t.SetTimeout(d) }
 // HasEOF reports whether the peer has ended its direction.
 func (s *Stream) HasEOF() bool { return s.t.HasEOF() }
 
-// Sending is [Transport].Sending.
-func (s *Stream) Sending() bool { return s.t.Sending() }
-
 // ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.
 func (s *Stream) ReadsToEnd() {}
 

@@ -74,7 +74,7 @@ func (s *Stream) Reassign(r *Route, _ ClaimHolder) {
 // Follow counts far, a connection to a backend, with the route to which its client near has been reassigned.
 func Follow(far, near Channel) {
 	if e := far.entry(); e.Route() != nil && !e.IsReported() {
-		e.recount(near.entry().Route())
+		e.recount(near.Route())
 		fitQueue(far, e.Route())
 	}
 }

@@ -77,7 +77,7 @@ func (p *pair) Timeout(far *session.Stream) {
 		near.Abort()
 	case !far.HasEOF():
 		p.watchHalfClosedClient()
-	case p.sawData || p.nearPaused || near.Sending():
+	case p.sawData || p.nearPaused || near.Connection().Sending():
 		p.sawData = false
 		far.SetTimeout(halfClosedIdleTimeout)
 	default:

@@ -42,8 +42,8 @@ func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 		if frame := p.teardown().up.frame; frame.code != 0 {
 			one.Left.HasBye, one.Left.Code, one.Left.Reason = true, frame.code, frame.reason
 		}
-		if p.far != nil && w.RouteOf(p.far) != nil {
-			one.Left.Service, one.Left.Accept = w.RouteOf(p.far).Name, w.RouteOf(p.far).Accept
+		if p.far != nil && p.far.Route() != nil {
+			one.Left.Service, one.Left.Accept = p.far.Route().Name, p.far.Route().Accept
 		}
 		k.Leaving = append(k.Leaving, one)
 	}

@@ -85,7 +85,7 @@ func (p *pair) checkReset(near, far *session.Stream) {
 	switch {
 	case near.WasReset():
 		p.lease.ReplyWasted()
-	case near.Sending() && p.silence() < maxResetWait:
+	case near.Connection().Sending() && p.silence() < maxResetWait:
 		far.SetTimeout(session.Tick)
 		return
 	}

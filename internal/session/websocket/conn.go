@@ -325,8 +325,5 @@ func (s *Conn) tooManyFragments() bool {
 	return n > maxFragments && s.in.dec.Announced() < int64(n)*minFragment && !s.dials()
 }
 
-// HandlerFor returns what has to receive the bytes of the client for h, which is s or was given to SetHandler.
+// HandlerFor returns what has to receive the bytes of the client for h, which is s or has replaced it as the handler of its connection.
 func (s *Conn) HandlerFor(h session.Handler) session.Handler { return session.HandlerOf(s.t, h) }
-
-// SetHandler makes h receive the events of the client's connection in place of s.
-func (s *Conn) SetHandler(h session.Handler) { s.t.SetHandler(h) }

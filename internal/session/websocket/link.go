@@ -81,7 +81,7 @@ func (s *Conn) SetLinkReceiver(recv LinkReceiver) {
 
 // ReassignLink gives a link the route and the owners of its session.
 func (s *Conn) ReassignLink(carried session.Session) {
-	w, r, owners := s.Worker(), s.Worker().RouteOf(carried), session.OwnersOf(carried)
+	w, r, owners := s.Worker(), carried.Route(), session.OwnersOf(carried)
 	if s.Route() != r || len(owners) > 0 {
 		stateOf(w).reply.settle()
 		s.Tally = w.Tally(r, session.WebSockets)

@@ -15,9 +15,6 @@ func (s *Conn) Silence() time.Duration {
 	return s.silence.lasts(s.Worker())
 }
 
-// Unanswered is [session.Transport].Unanswered.
-func (s *Conn) Unanswered() time.Duration { return s.t.Unanswered() }
-
 // armLink sets the timer of a link whose receiver limits its silence.
 func (s *Conn) armLink() {
 	limiter := s.linkReceiver()
