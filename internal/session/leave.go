@@ -61,7 +61,7 @@ func CloseSome(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 // SendAway is CloseSome, but each loop first asks the clients that can move to do so, and closes only the others.
 func SendAway(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 	share(workers, n, func(w *Worker, q *quota) {
-		w.moveSome(q, true, func() {
+		w.moveSome(q, anySession, func() {
 			if w.Count() > len(w.movers) {
 				w.closeSome(q, code, func(c Session) bool { _, moves := w.movers[c.entry()]; return moves || spared.has(c) })
 			}

@@ -28,31 +28,24 @@ func Mover(r *http1.Request) string {
 const asked = ""
 
 // MoveSome asks up to n clients of the workers to move. Safe for any goroutine; it does not wait.
-func MoveSome(workers []*Worker, n int) {
-	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, true, nil) })
-}
+func MoveSome(workers []*Worker, n int) { MoveThose(workers, n, anySession) }
+
+func anySession(Session) bool { return true }
 
 // MoveUnlessResumable is [MoveSome] without the resumable sessions, which a move would end.
 func MoveUnlessResumable(workers []*Worker, n int) {
-	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, false, nil) })
+	MoveThose(workers, n, func(c Session) bool { return c.Kind() != KindResumable })
 }
 
 // MoveThose is [MoveSome] for the clients for which which reports true.
 func MoveThose(workers []*Worker, n int, which func(Session) bool) {
-	share(workers, n, func(w *Worker, q *quota) {
-		w.Walk(func(c Session) bool {
-			if e := c.entry(); w.movers[e] != asked && which(c) {
-				q.spend(func() bool { return w.ask(e) })
-			}
-			return !q.isSpent()
-		}, nil)
-	})
+	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, which, nil) })
 }
 
-// moveSome asks clients to move until q is spent or all have been asked, and then calls done, which may be nil.
-func (w *Worker) moveSome(q *quota, resumableToo bool, done func()) {
+// moveSome asks those clients to move until q is spent or all have been asked, and then calls done, which may be nil.
+func (w *Worker) moveSome(q *quota, which func(Session) bool, done func()) {
 	w.Walk(func(c Session) bool {
-		if e := c.entry(); w.movers[e] != asked && (resumableToo || c.Kind() != KindResumable) {
+		if e := c.entry(); w.movers[e] != asked && which(c) {
 			q.spend(func() bool { return w.ask(e) })
 		}
 		return !q.isSpent() && w.leaving < len(w.movers)
