@@ -66,23 +66,22 @@ func (s *Conn) onControl(f *wsproto.Frame) {
 
 // ping sends a Ping of our own.
 func (s *Conn) ping() {
-	w := s.Worker()
+	l := s.loop()
 	if !s.dials() {
-		stateOf(w).pinged[&s.Entry] = time.Now()
+		l.pinged[&s.Entry] = time.Now()
 	}
-	if p, ok := stateOf(w).pendingPings[s]; ok {
+	if p, ok := l.pendingPings[s]; ok {
 		p.isOvertaken = true
-		stateOf(w).pendingPings[s] = p
+		l.pendingPings[s] = p
 	}
 	s.control(wsproto.OpPing, s.ownPing())
 }
 
 // answered measures how long the peer took to answer our Ping.
 func (s *Conn) answered() {
-	w := s.Worker()
-	if at, ok := stateOf(w).pinged[&s.Entry]; ok {
+	if at, ok := s.loop().pinged[&s.Entry]; ok {
 		s.Tally.RTT.Observe(time.Since(at))
-		delete(stateOf(w).pinged, &s.Entry)
+		delete(s.loop().pinged, &s.Entry)
 	}
 }
 

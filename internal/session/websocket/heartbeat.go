@@ -53,7 +53,5 @@ func (h *heartbeat) Frame(ch session.Channel, f *wsproto.Frame) {
 func (h *heartbeat) ReportProgress(next int64) {
 	const room = 64 // for the longest word and size
 	var text [room]byte
-	w := h.ws.Worker()
-	w.Out = wsproto.AppendFrame(w.Out[:0], wsproto.OpText, AppendAnnounced(append(text[:0], h.text...), next))
-	h.ws.SendFrames(w.Out)
+	h.ws.SendSignal(AppendAnnounced(append(text[:0], h.text...), next))
 }

@@ -41,14 +41,14 @@ var errNotInflated = errors.New("the message was not inflated to its end")
 
 // inflateLater queues a complete message of s, and takes over its buffer.
 func (s *Conn) inflateLater(op wsproto.Opcode, message *buffers.Buffer) {
-	w, c := s.Worker(), s.extra.deflate
+	l, c := s.loop(), s.extra.deflate
 	if c.job == nil {
 		c.job = new(inflation)
 	}
 	*c.job = inflation{ws: s, op: op, message: message, err: errNotInflated}
-	stateOf(w).reply.inflated = maxInflatedPerRead
-	stateOf(w).inflations.waiting = append(stateOf(w).inflations.waiting, c.job)
-	stateOf(w).scheduleInflation()
+	l.reply.inflated = maxInflatedPerRead
+	l.inflations.waiting = append(l.inflations.waiting, c.job)
+	l.scheduleInflation()
 }
 
 // pendingInflation returns nil unless a message of s is queued or being inflated.

@@ -103,10 +103,9 @@ func (s *Conn) onPing(f *wsproto.Frame) {
 	if s.IsLink() && !s.t.Over() {
 		s.sendPong(s.ownPing())
 	}
-	w := s.Worker()
-	p := stateOf(w).pendingPings[to]
+	p := s.loop().pendingPings[to]
 	p.from, p.latest, p.count, p.isAnswered, p.isOvertaken = s, string(f.Data), p.count+1, false, false
-	stateOf(w).pendingPings[to] = p
+	s.loop().pendingPings[to] = p
 	if hops := hopCount(f.Data); hops != nil {
 		*hops++
 	}
@@ -121,25 +120,23 @@ func (s *Conn) limitPongWait() {
 	if r == nil || r.AbsentAfter() == 0 {
 		return
 	}
-	w := s.Worker()
-	switch p, isPending := stateOf(w).pendingPings[s]; {
+	switch p, isPending := s.loop().pendingPings[s]; {
 	case !isPending:
 	case s.Silence() >= r.AbsentAfter():
 		s.answerForLateClient()
 	case p.stop == nil:
-		p.stop = w.Loop.After(pongWait, s.answerForLateClient)
-		stateOf(w).pendingPings[s] = p
+		p.stop = s.Worker().Loop.After(pongWait, s.answerForLateClient)
+		s.loop().pendingPings[s] = p
 	}
 }
 
 // answerForLateClient answers the pending Ping of a link. It stays pending, because the client's Pong may be under way.
 func (s *Conn) answerForLateClient() {
-	w := s.Worker()
-	p := stateOf(w).pendingPings[s]
+	p := s.loop().pendingPings[s]
 	if p.stop != nil {
 		p.stop()
 	}
-	stateOf(w).pendingPings[s] = pendingPings{from: p.from, latest: p.latest, count: p.count, isAnswered: true}
+	s.loop().pendingPings[s] = pendingPings{from: p.from, latest: p.latest, count: p.count, isAnswered: true}
 	p.answer()
 }
 
@@ -188,12 +185,11 @@ func (s *Conn) onPong(payload []byte) (isAnswer bool) {
 
 // takePendingPing returns the sender of the forwarded Ping that a Pong of s answers, or nil.
 func (s *Conn) takePendingPing(pong []byte) *Conn {
-	w := s.Worker()
-	p := stateOf(w).pendingPings[s]
+	p := s.loop().pendingPings[s]
 	switch {
 	case p.count > 1:
 		p.count--
-		stateOf(w).pendingPings[s] = p
+		s.loop().pendingPings[s] = p
 	case p.count == 1 && p.latest == string(pong):
 		s.forgetPendingPings(p)
 	default:

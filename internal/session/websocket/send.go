@@ -37,7 +37,7 @@ func (s *Conn) SendFrame(f *wsproto.Frame) {
 // Forward is SendFrame for a frame that the caller has received and does not need any more: f.Data may be overwritten.
 func Forward(to session.Dialed, f *wsproto.Frame) {
 	s, ok := to.(*Conn)
-	if !ok || s.State != session.StateOpen || !s.dials() {
+	if !ok || s.State != session.StateOpen {
 		unmask(f)
 		to.SendFrame(f)
 		return
