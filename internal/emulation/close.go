@@ -147,8 +147,7 @@ func (s *WebSocket) remove() {
 
 // finish tells the service, once, that the conversation is over.
 func (s *WebSocket) finish(code wsproto.Code) {
-	if s.code == 0 {
-		s.code = code
+	if !s.IsReported() {
 		s.w.Over(s, code)
 		s.recv.Closed(s, code, nil)
 	}

@@ -16,7 +16,6 @@ type core struct {
 	recv   session.Receiver
 	out    session.Assembler
 	remote netip.AddrPort // where the first request came from
-	code   wsproto.Code   // reported to the service, 0 while open
 }
 
 func (w *Table) newCore(id wse.ID, remote netip.AddrPort, bound int32) core {

@@ -111,10 +111,9 @@ func (s *EventStream) clientLeft(hasFailed bool) {
 
 // remove ends the stream for good. code is counted, and the service is told serviceCode.
 func (s *EventStream) remove(code, serviceCode wsproto.Code) {
-	if s.code != 0 {
+	if s.w.streams[s.ID] != s {
 		return
 	}
-	s.code = code
 	delete(s.w.streams, s.ID)
 	s.release()
 	s.w.Over(s, code)

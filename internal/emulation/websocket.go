@@ -208,7 +208,7 @@ func (s *WebSocket) Drained() {
 	if s.is(modePongDue) {
 		s.pong()
 	}
-	if s.code == 0 {
+	if !s.IsReported() {
 		s.recv.Drained(s)
 	}
 }
