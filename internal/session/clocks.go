@@ -2,7 +2,7 @@ package session
 
 import "time"
 
-// This file has the one rule for how long a peer may take to answer a close. Every kind of session leaves that to a [CloseClock].
+// This file has the one rule for how long a peer may take to answer a close. Sessions leave that to a [CloseClock].
 //
 // A close waits only for something that is undelivered. A peer has the close timeout, plus the [Workload] that it may have
 // left of what it was sent. That time starts anew while its host is still receiving, while we do not read from it, during
