@@ -121,7 +121,7 @@ func (f *fleet) newClient() fleetClient {
 }
 
 func (f *fleet) attempt(c fleetClient, retries int) {
-	entry, q := f.members[f.rand.IntN(f.entries)], &Query{Balancer: echo, Policy: f.policy}
+	entry, q := f.members[f.rand.IntN(f.entries)], &Query{Balancer: echo, Policy: f.policy, Client: c.addr}
 	var t *Target
 	if f.follows {
 		q.Visitor = VisitorAt(c.addr)

@@ -27,30 +27,20 @@ type record struct {
 	isPoor      bool // see markPoor
 	judgment    outcomes.Judgment
 	trial       trial
-	leadsTrials bool      // this balancer is the first to send one
-	usedAt      time.Time // by a target or a member, at a verdict
+	leadsTrials bool               // this balancer is the first to send one
+	unserved    outcomes.Addresses // at any member, at the last verdict
+	usedAt      time.Time          // by a target or a member, at a verdict
 
 	isReported atomic.Bool   // by the member, which a release before 1.7.0 does not
 	isDue      atomic.Bool   // the next client is a trial
+	unfit      atomic.Uint64 // the outcomes.Addresses that are not to be that client
 	doubted    atomic.Uint64 // the outcomes.Addresses that have lately failed; see Query.hasFailedAt
 }
 
 func (r *record) isFailing() bool { return r.judgment.Verdict == outcomes.Failing }
 
-// A trial measures the time since the last client of a record.
-type trial struct {
-	attempts uint16 // of the estimate, at the last verdict
-	since    time.Time
-	passed   int     // clients that the other members have had meanwhile
-	lag      float64 // 0 at one balancer, and from 1 to 1.5 at the others, which step in if that one has no clients
-	isArmed  bool    // record.isDue was set
-}
-
-// isDue allows about one client in a hundred. If that takes too long for a readmission within a minute, it allows one in thirty.
-func (t *trial) isDue(now time.Time) bool {
-	clients, seconds := float64(t.passed), now.Sub(t.since).Seconds()
-	return clients >= 100*(1+t.lag) && seconds >= 2+5*t.lag || clients >= 30 && seconds >= 40+9*t.lag
-}
+// needsAddress reports whether a pick of r's target depends on the client's address.
+func (r *record) needsAddress() bool { return r.doubted.Load()|r.unfit.Load() != 0 }
 
 // Judge renews all verdicts, and reports whether the table has changed. Call it once in each [outcomes.Tick].
 func (d *Directory) Judge() (changed bool) {
@@ -81,7 +71,7 @@ func (d *Directory) Judge() (changed bool) {
 	for _, balancer := range slices.Sorted(maps.Keys(pools)) {
 		changed = d.judge(pools[balancer], failingEvidence, now) || changed
 		markPoor(pools[balancer], now)
-		hasDoubts = hasDoubts || slices.ContainsFunc(pools[balancer], func(r *record) bool { return r.doubted.Load() != 0 })
+		hasDoubts = hasDoubts || slices.ContainsFunc(pools[balancer], (*record).needsAddress)
 	}
 	d.hasDoubts.Store(hasDoubts)
 	d.forgetRecords(now)
@@ -95,7 +85,7 @@ func (d *Directory) Judge() (changed bool) {
 // judge compares each of peers with the others, and reports whether the table has to change. Held lock: mu.
 func (d *Directory) judge(peers []*record, least outcomes.Evidence, now time.Time) (changed bool) {
 	var unprovenSince time.Time
-	clients := 0
+	clients := 0.0
 	for _, r := range peers {
 		wasFailing := r.isFailing()
 		if r.estimate.Streak.Failures > 0 || r.judgment.Streak.Failures > 0 {
@@ -108,11 +98,13 @@ func (d *Directory) judge(peers []*record, least outcomes.Evidence, now time.Tim
 		if r.judgment.Verdict == outcomes.Unproven {
 			unprovenSince = r.estimate.Streak.First
 		}
-		clients += int(max(int16(r.estimate.Attempts-r.trial.attempts), 0))
+		share, _ := r.estimate.Share()
+		clients += share * float64(max(int16(r.estimate.Attempts-r.trial.attempts), 0))
 	}
 	for _, r := range peers {
 		isNeededAsWitness := !unprovenSince.IsZero() && (r.trial.since.Before(unprovenSince) || r.trial.isDue(now))
 		changed = d.scheduleTrial(r, clients, isNeededAsWitness, now) || changed
+		r.noteBadClients(peers)
 	}
 	return changed
 }
@@ -126,23 +118,6 @@ func estimatesBeside(r *record, peers []*record) (list []*outcomes.Estimate) {
 	return list
 }
 
-// scheduleTrial asks for a client for a failing member, or for an idle one with which a suspected one could be compared. It
-// reports whether that has changed. Held lock: mu.
-func (d *Directory) scheduleTrial(r *record, clients int, isNeededAsWitness bool, now time.Time) (changed bool) {
-	t := &r.trial
-	wasArmed := t.isArmed
-	if t.passed += clients; t.attempts != r.estimate.Attempts || t.isArmed && !r.isDue.Load() {
-		if *t = (trial{attempts: r.estimate.Attempts, since: now}); !r.leadsTrials {
-			t.lag = 1 + float64(d.intn(500))/1000
-		}
-		isNeededAsWitness = false
-	}
-	if t.isArmed = isNeededAsWitness || r.isFailing() && t.isDue(now); t.isArmed != wasArmed {
-		r.isDue.Store(t.isArmed)
-	}
-	return t.isArmed != wasArmed
-}
-
 // forgetRecords drops the records that no target uses, unless they await the return of a failing member. Held lock: mu.
 func (d *Directory) forgetRecords(now time.Time) {
 	const restartTime = 10 * time.Minute
@@ -151,7 +126,7 @@ func (d *Directory) forgetRecords(now time.Time) {
 	})
 }
 
-// HasDoubts reports whether a pick needs Query.Client, to tell whether that client has just failed at a member.
+// HasDoubts reports whether a pick needs Query.Client, to tell whether that client has lately failed.
 func (d *Directory) HasDoubts() bool { return d.hasDoubts.Load() }
 
 // hasFailedAt reports whether a client is among the latest to fail at t, and is about to be sent back there by its cookie or by a
@@ -190,22 +165,4 @@ func (g *group) overrule(q *Query) *Target {
 		}
 	}
 	return nil
-}
-
-// takeTrial returns the target for which this client is a trial, or nil.
-func (g *group) takeTrial(q *Query) *Target {
-	for _, t := range g.trials {
-		showsResult := !q.IsPlain || t.record == t.sessions
-		if showsResult && q.Trial == 0 && !q.Counted && t.record.isDue.Load() && !slices.Contains(q.Avoid, t.Member) &&
-			t.record.isDue.CompareAndSwap(true, false) {
-			return t.Target
-		}
-	}
-	return nil
-}
-
-// A trialTarget is a target whose record awaits a trial.
-type trialTarget struct {
-	*Target
-	record *record
 }

@@ -97,6 +97,39 @@ func checkIllness(t *testing.T, f *fleet, rate float64, fallIll func(*fleetMembe
 	}
 }
 
+func TestBadClientsDoNotUseUpTheTrials(t *testing.T) {
+	const seeds = 20
+	for _, c := range []struct {
+		rate      float64
+		addresses int
+	}{{1.3, 0}, {1.3, 4}} {
+		var sum tally
+		late := 0
+		for seed := range uint64(seeds) {
+			f := newFleet(seed, 3)
+			ill := f.members[2]
+			f.addresses, f.badShare = c.addresses, 0.2
+			f.run(20*time.Second, c.rate)
+			ill.failsAfter = step
+			for !ill.Avoids(ill.id) && f.steps < 3000 {
+				f.run(time.Second, c.rate)
+			}
+			f.run(10*time.Second, c.rate)
+			n := f.count(time.Duration(80+2*seed)*time.Second, c.rate)
+			sum.attempts, sum.failures, ill.failsAfter = sum.attempts+n.attempts, sum.failures+n.failures, 0
+			if f.run(time.Minute, c.rate); f.avoided() != "" {
+				late++
+			}
+		}
+		if 100*sum.failures > 3*sum.attempts {
+			t.Errorf("%+v: %d of %d good clients fail", c, sum.failures, sum.attempts)
+		}
+		if late > seeds/5 {
+			t.Errorf("%+v: %d of %d members are still avoided a minute after their recovery", c, late, seeds)
+		}
+	}
+}
+
 func TestOutsiderGetsNoMemberAvoided(t *testing.T) {
 	outsider := fleetClient{netip.MustParseAddr("203.0.113.7"), true}
 	for name, attack := range map[string]func(f *fleet, victim *fleetMember){

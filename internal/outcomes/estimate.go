@@ -43,6 +43,7 @@ type Estimate struct {
 	LastSuccess, LastFailure time.Time
 	Known                    Addresses // of clients that have ever succeeded
 	Streak                   Streak
+	Unserved                 Addresses // of the clients that have failed or were rejected in the last 5 to 10 s, settled or not
 }
 
 // A Streak is the failures since the last success. An outsider can add failures, but cannot take successes away.

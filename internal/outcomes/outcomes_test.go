@@ -127,6 +127,7 @@ func TestLateReportDoesNotReadmit(t *testing.T) {
 
 func sampleReport() Report {
 	e := Estimate{Successes: 12.5, Failures: 3, Attempts: 7, LastSuccess: at(1), LastFailure: at(5), Known: 1 << 63, Streak: Streak{9, 6, at(2), at(5)}}
+	e.Unserved = 12
 	return Report{Estimates: []Keyed[Estimate]{{1, e}, {2, Estimate{}}}, Misses: []Keyed[Batch]{{3, Batch{At: at(4), Failures: 2, Failed: 5}}}}
 }
 

@@ -16,6 +16,8 @@ const (
 	SettleTime = (settleTicks + 1) * Tick
 
 	numBuckets = 8
+	// unservedTicks is half of the time for which an address is in [Estimate.Unserved] at most.
+	unservedTicks = 5
 )
 
 // A Recorder settles the outcomes of the clients of one service. It keeps no memory for a session: successes are the starts
@@ -24,10 +26,12 @@ type Recorder struct {
 	tick     atomic.Uint32
 	attempts atomic.Uint32
 	buckets  [numBuckets]bucket // by the tick in which a client began
+	unserved atomic.Uint64      // Addresses
 
 	mu       sync.Mutex
 	settled  uint32 // the first tick that is not
 	estimate Estimate
+	earlier  Addresses // unserved, before it was last cleared
 }
 
 type bucket struct {
@@ -59,13 +63,14 @@ func (r *Recorder) Start(c Client) Ticket {
 // Fail records that the backend has failed the session of t.
 func (r *Recorder) Fail(t Ticket, c Client) {
 	if r.isOpen(t) {
-		r.buckets[t-1].fail(c)
+		r.buckets[t-1].fail(r.lose(c))
 	}
 }
 
 // Reject records that the backend has turned the client of t away, which is probably the client's fault.
-func (r *Recorder) Reject(t Ticket) {
+func (r *Recorder) Reject(t Ticket, c Client) {
 	if r.isOpen(t) {
+		r.lose(c)
 		r.buckets[t-1].rejected.Add(1)
 		r.buckets[t-1].started.Add(-1)
 	}
@@ -76,7 +81,7 @@ func (r *Recorder) End(t Ticket, c Client, code uint16) {
 	if IsServerFault(code) {
 		r.Fail(t, c)
 	} else if code > 1001 && code != 1005 { // as 1008 and the codes of applications
-		r.Reject(t)
+		r.Reject(t, c)
 	}
 }
 
@@ -90,12 +95,19 @@ func (r *Recorder) Refuse(c Client) {
 		r.attempts.Add(1)
 		b := &r.buckets[r.tick.Load()%numBuckets]
 		b.started.Add(1)
-		b.fail(c)
+		b.fail(r.lose(c))
 	}
 }
 
-func (b *bucket) fail(c Client) {
-	b.failedAt.Or(uint64(AddressOf(c.RemoteAddr().Addr())))
+// lose notes a client that has failed or was rejected, and returns its address.
+func (r *Recorder) lose(c Client) Addresses {
+	a := AddressOf(c.RemoteAddr().Addr())
+	r.unserved.Or(uint64(a))
+	return a
+}
+
+func (b *bucket) fail(a Addresses) {
+	b.failedAt.Or(uint64(a))
 	b.failed.Add(1)
 }
 
@@ -114,7 +126,10 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 			Succeeded: Addresses(b.sampled.Swap(0)), Failed: Addresses(b.failedAt.Swap(0)),
 		})
 	}
-	r.estimate.Attempts = uint16(r.attempts.Load())
+	if r.tick.Load()%unservedTicks == 0 {
+		r.earlier = Addresses(r.unserved.Swap(0))
+	}
+	r.estimate.Attempts, r.estimate.Unserved = uint16(r.attempts.Load()), r.earlier|Addresses(r.unserved.Load())
 	return r.estimate
 }
 
@@ -127,7 +142,7 @@ func (r *Recorder) Respond(c Client, status int) {
 	case status >= 500:
 		r.Refuse(c)
 	case status >= 400:
-		r.Reject(r.Start(c))
+		r.Reject(r.Start(c), c)
 	default:
 		r.Start(c)
 	}

@@ -46,7 +46,7 @@ func AppendReport(dst []byte, r Report, limit int, now time.Time) (_ []byte, est
 		e, s, fits := &k.Value, &k.Value.Streak, false
 		dst, fits = appendRecord(dst, end, kindEstimate, uint64(k.Key),
 			uint64(math.Ceil(weightScale*e.Successes)), uint64(weightScale*e.Failures), uint64(e.Attempts), ageOf(e.LastSuccess, now), uint64(e.Known),
-			uint64(s.Failures), uint64(s.Addresses), ageOf(s.First, now), ageOf(e.LastFailure, now))
+			uint64(s.Failures), uint64(s.Addresses), ageOf(s.First, now), ageOf(e.LastFailure, now), uint64(e.Unserved))
 		if !fits {
 			break
 		}
@@ -81,6 +81,7 @@ func ParseReport(b []byte, now time.Time) (r Report) {
 			if e.LastFailure = f.time(); e.Streak.Failures > 0 {
 				e.Streak.Last = e.LastFailure
 			}
+			e.Unserved = Addresses(f.next())
 			r.Estimates = append(r.Estimates, Keyed[Estimate]{key, e})
 		case kindBlocked:
 			r.Blocked = append(r.Blocked, uint16(key))
