@@ -80,8 +80,15 @@ func (b *backend) serve(conn net.Conn) {
 		m = b.f.byAddr[conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()]
 	}
 	rw := buffered(conn)
+	if b.f.Is("client", "download") {
+		serveDownload(rw, conn, m)
+		return
+	}
 	if _, err := ws.Upgrade(rw); err != nil {
 		return
+	}
+	if m.isIll && b.f.dropsAfter() > 0 {
+		defer time.AfterFunc(b.f.dropsAfter(), func() { closeWithError(conn) }).Stop()
 	}
 	b.conns[conn] = m
 	defer delete(b.conns, conn)
@@ -90,7 +97,7 @@ func (b *backend) serve(conn net.Conn) {
 		if err != nil {
 			return
 		}
-		if strings.HasPrefix(string(message), rejectedPrefix) {
+		if strings.HasPrefix(string(message), rejectedPrefix) || m.isIll && b.f.Is("illness", "monitored") && string(message) != monitorName {
 			break
 		}
 		if _, err := conn.Write(ws.MustCompileFrame(ws.NewTextFrame([]byte(m.name + " " + string(message))))); err != nil {

@@ -42,6 +42,7 @@ type client struct {
 	uselessMoves int             // that have not led to an emptier member, once the cluster has had time to adapt
 	lastServer   *member
 	isStranded   bool // it was offline when it left
+	setbacks     int  // failed attempts, and sessions that an ill member has ended, in the last unnoticedTime
 }
 
 func newClient(f *fleet, v visit) *client {
@@ -106,6 +107,9 @@ func (c *client) onResponse(message string) {
 
 // onClose notes the end of a connection or of an attempt.
 func (c *client) onClose() {
+	if c.quit != nil && c.f.now() > c.f.end-unnoticedTime && (c.server == nil || c.server.isIll) {
+		c.setbacks++
+	}
 	if c.server != nil {
 		c.server.sessions--
 		c.server, c.offlineSince = nil, c.f.now()
@@ -118,8 +122,8 @@ func (c *client) leave() {
 		c.offline += c.f.now() - c.offlineSince
 	}
 	c.isStranded = c.firstServer == nil || c.isResident && c.server == nil && c.f.now()-c.offlineSince > maxOffline
-	c.onClose()
 	c.quit = nil
+	c.onClose()
 }
 
 func (c *client) lookup(_ context.Context, name string) ([]netip.Addr, error) {

@@ -10,7 +10,10 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/sim/world"
 )
 
-const keepsRare = "ten members take five times the real time of three, and must be rare"
+const (
+	keepsRare = "ten members take five times the real time of three, and must be rare"
+	takesLong = "an illness without a verdict needs a long scenario, which would take too much real time"
+)
 
 // Family compares a cluster and its balancer with DNS round robin.
 var Family = scenario.Family{
@@ -28,6 +31,8 @@ var Family = scenario.Family{
 			"wrong-dns",       // the member's name leads to the first member
 			"clone",           // the member has the URL of the first member
 			"crash", "freeze", "unplugged",
+			"drops-soon", "drops-late", // the backend closes each of the member's WebSockets with 1011, after 6 or 15 s
+			"monitored", // as backend-fails, but it still serves a monitor
 		}},
 		{Name: "who", Values: []string{"one", "newcomer", "restarted", "all"}},
 		{Name: "course", Values: []string{"lasting", "passing"}},
@@ -37,6 +42,7 @@ var Family = scenario.Family{
 			"follower", // follows redirects
 			"library",  // package client
 			"in-band",  // package client, redirected inside the WebSocket like kzfast.js
+			"download", // a plain HTTP request that follows redirects
 		}},
 		{Name: "policy", Values: []string{"auto", "least-connections", "random", "round-robin", "weighted", "local"}},
 		{Name: "mode", Values: []string{"auto", "relay", "redirect"}},
@@ -69,6 +75,15 @@ var Family = scenario.Family{
 		{When: "illness=expired members!=2", Reason: "only this illness has TLS, and the handshakes of more members take too much real time"},
 		{When: "illness=expired course=passing", Reason: "so do those of a long scenario"},
 		{When: "members=5,10 course=passing", Reason: "large fleets take too much real time for a long scenario"},
+		{When: "client=download service=proxy", Reason: "a proxy takes only WebSockets"},
+		{When: "client=download illness!=none,firewall,crash", Reason: "the other illnesses would repeat what WebSockets show"},
+		{When: "client=download visits=rejected", Reason: "the application rejects only WebSockets"},
+		{When: "client=download rebalance!=off", Reason: "rebalancing does not move requests"},
+		{When: "client=download illness=firewall members=5,10", Reason: takesLong},
+		{When: "client=download illness=firewall course=passing", Reason: takesLong},
+		{When: "illness=drops-soon,drops-late,monitored members=5,10", Reason: takesLong},
+		{When: "illness=drops-soon,drops-late,monitored course=passing", Reason: takesLong},
+		{When: "illness=drops-soon,drops-late,monitored entry=first", Reason: "the control would never use the ill member"},
 		{When: "members=10 visits!=long", Reason: keepsRare},
 		{When: "members=10 entry=first", Reason: keepsRare},
 		{When: "members=10 accept=wildcard", Reason: keepsRare},

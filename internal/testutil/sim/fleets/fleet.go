@@ -54,6 +54,7 @@ func (f *fleet) play(w *world.World) {
 	go f.playIllness()
 	go f.reportProgress()
 	go f.watchVerdicts()
+	f.startMonitor()
 	isLooping := f.watchRelays()
 	for _, v := range f.visits {
 		if f.sleepUntil(v.arrival); *isLooping {

@@ -88,8 +88,10 @@ func (f *fleet) setIll(m *member, isIll bool) {
 		}
 	}
 	switch f.Get("illness") {
-	case "backend-fails":
+	case "backend-fails", "monitored":
 		either(func() { m.backend.dismiss(m) }, func() {})
+	case "drops-soon", "drops-late":
+		either(func() { time.AfterFunc(f.dropsAfter(), func() { m.backend.dismiss(m) }) }, func() {})
 	case "backend-refuses":
 		either(func() { m.backend.refuse(m) }, func() { m.backend.listen() })
 	case "wrong-dns":

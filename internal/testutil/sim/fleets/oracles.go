@@ -45,6 +45,10 @@ func compare(control, subject *fleet) scenario.Outcome {
 	c.late = only(visitors[min(learningVisitors, len(visitors)):], func(v *client) bool { return v.arrival > c.lastChange()+learningTime })
 	c.forgiveFirstVictims(visitors)
 	c.out.Timeline = summary(control, subject)
+	if c.isUnnoticed() {
+		c.checkUnnoticed()
+		return c.out
+	}
 	c.checkVisitors()
 	c.checkStranded()
 	c.checkBystanders()

@@ -58,11 +58,20 @@ func (c *plainClient) attempt(ctx context.Context, host, follow string) {
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() {
+		if c.f.Is("client", "download") {
+			_ = conn.Close()
+			return
+		}
 		_, _ = conn.Write(ws.MustCompileFrame(ws.MaskFrame(ws.NewCloseFrame(ws.NewCloseFrameBody(ws.StatusNormalClosure, "")))))
 		conn.SetDeadline(time.Now().Add(time.Second))
 	})()
 	rw := buffered(conn)
-	if isUpgraded, to := c.handshake(rw, host, follow); isUpgraded {
+	if c.f.Is("client", "download") {
+		if to := c.download(rw, conn, host); to != nil && host == publicName {
+			_ = conn.Close()
+			c.attempt(ctx, to.Hostname(), follow)
+		}
+	} else if isUpgraded, to := c.handshake(rw, host, follow); isUpgraded {
 		c.converse(ctx, conn, rw)
 	} else if to != nil && c.f.Is("client", "follower") && host == publicName {
 		_ = conn.Close()

@@ -18,6 +18,9 @@ const (
 	// A member that has recovered has this long to get its share again. Traffic is sparse meanwhile, to save real time.
 	readmissionTime = time.Minute
 
+	// Without a verdict, the cluster has this long to adapt, and is then measured for as long.
+	unnoticedTime = 50 * time.Second
+
 	// Visitors keep arriving for this long after the cluster has had its time to adapt.
 	finalPeriod = 10 * time.Second
 )
@@ -52,6 +55,8 @@ type visit struct {
 func newPlan(s scenario.Scenario) *plan {
 	p := &plan{Scenario: s, size: number(s, "members")}
 	switch {
+	case p.isUnnoticed():
+		p.end = p.lastChange() + 2*unnoticedTime
 	case s.Is("course", "passing"):
 		p.end = recovery + readmissionTime + finalPeriod
 	case s.Is("traffic", "sparse") && s.Is("illness", "backend-fails", "firewall") && p.size <= 3:
@@ -81,7 +86,7 @@ func (p *plan) addVisitors(r *rand.Rand) {
 		}
 		v := visit{id: len(p.visits), arrival: at, isRejected: p.Is("visits", "rejected") && r.IntN(5) == 0}
 		if !p.Is("visits", "short") {
-			v.stay = scenario.Between(r, 2*time.Second, 8*time.Second)
+			v.stay = scenario.Between(r, 2*time.Second, 8*time.Second) + p.dropsAfter()
 		}
 		p.visits = append(p.visits, v)
 	}
@@ -92,6 +97,8 @@ func (p *plan) gap(at time.Duration, n int, r *rand.Rand) time.Duration {
 	mean := sparseGap
 	switch {
 	case p.Is("course", "passing") && at > recovery && at < p.end-finalPeriod:
+	case p.Is("traffic", "steady") && p.isUnnoticed():
+		mean = 2 * steadyGap // to save real time
 	case p.Is("traffic", "steady"):
 		mean = steadyGap
 	case p.Is("traffic", "bursty") && n == 0 && p.Is("course", "lasting"):
