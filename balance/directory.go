@@ -80,8 +80,6 @@ type member struct {
 	load     *load
 	arrived  *record   // of the clients that are redirected there
 	meter    meter     // see countEntries
-	lately   float64   // clients sent there, of which older ones count less; see checkEmptiness
-	drawn    uint64    // load.drawn at the last sample
 	targets  []*Target // sorted by balancer, class, URI
 }
 

@@ -21,6 +21,8 @@ type fleet struct {
 
 	policy    Policy
 	follows   bool
+	isPlain   bool    // its redirects are not awaited
+	longShare float64 // of the clients, which stay to the end
 	stay      time.Duration
 	badShare  float64 // of the clients, which every member fails, and which retry
 	addresses int     // from which the clients come; 0 is one each
@@ -126,10 +128,13 @@ func (f *fleet) attempt(c fleetClient, retries int) {
 	if f.follows {
 		q.Visitor = VisitorAt(c.addr)
 		t, _ = entry.Pick(q)
-		entry.Redirected(q.Visitor, t)
+		if !f.isPlain {
+			entry.Redirected(q.Visitor, t)
+		}
 	} else {
 		t, _ = entry.PickNear(q)
 	}
+	t.Count(ViaHere)
 	server := f.byID[t.Member]
 	succeeded := (!f.follows || !server.isFirewalled) && f.serve(server, c)
 	if !c.isBad {
@@ -146,10 +151,11 @@ func (f *fleet) serve(m *fleetMember, c fleetClient) (succeeded bool) {
 	ticket, stay := m.recorder.Start(c), time.Duration(f.rand.ExpFloat64()*float64(f.stay))
 	if succeeded = (m.failsAfter == 0 || m.spares > 0 && f.rand.Float64() < m.spares) && !c.isBad; !succeeded {
 		stay = m.failsAfter
-		f.after(stay, func() { m.recorder.Fail(ticket, c) })
+		f.after(stay, func() { m.recorder.End(ticket, c, 1011, stay) })
 	}
-	m.conns++
-	f.after(stay, func() { m.conns-- })
+	if m.conns++; !succeeded || f.longShare == 0 || f.rand.Float64() >= f.longShare {
+		f.after(stay, func() { m.conns-- })
+	}
 	return succeeded
 }
 

@@ -26,10 +26,30 @@ func (d *Directory) near(g *group, q *Query) *Target {
 		hi++
 	}
 	here := g.targets[lo+d.intn(hi-lo)]
-	if !d.avoided(g, q, here) && d.keeps(g, q.Policy, here) {
-		return here
+	if d.avoided(g, q, here) {
+		return d.drawOther(g, q, here)
 	}
-	return d.drawOther(g, q, here)
+	if t := d.leakyTurn(g, q, here); t != nil {
+		return t
+	}
+	if !d.keeps(g, q.Policy, here) {
+		if t := d.drawOther(g, q, here); !t.isLeaky() {
+			return t
+		}
+	}
+	return here
+}
+
+// leakyTurn gives a leaky target its turn if all clients enter here, where it would otherwise get none or all. It returns nil
+// if load is to decide.
+func (d *Directory) leakyTurn(g *group, q *Query, here *Target) *Target {
+	if q.Policy == Local || q.Policy == Auto || here.load.entryRole() != soleEntry || !slices.ContainsFunc(g.targets, (*Target).isLeaky) {
+		return nil
+	}
+	if t := g.targets[d.intn(len(g.targets))]; (t.isLeaky() || here.isLeaky()) && !t.skipsTurns() && !d.avoided(g, q, t) {
+		return t
+	}
+	return nil
 }
 
 // keeps reports whether the policy leaves a client here, where it has come.
@@ -128,20 +148,23 @@ func (d *Directory) DefersMove(q *Query) bool {
 	if q.Policy != Local || !d.even.Load() || g == nil || g.standing != Active || t.pools[q.Balancer].hasDraining() {
 		return false
 	}
-	own, sum, least := 0, 0, math.MaxInt32
+	own, sum, n, least := 0, 0, 0, math.MaxInt32
 	for _, t := range g.targets {
+		if !t.Local && t.isLeaky() {
+			continue
+		}
 		conns := int(t.load.conns.Load())
-		if sum, least = sum+conns, min(least, conns); t.Local {
+		if sum, n, least = sum+conns, n+1, min(least, conns); t.Local {
 			own = conns
 		}
 	}
-	return own*len(g.targets) > sum && own > least+max(1, least/8)
+	return own*n > sum && own > least+max(1, least/8)
 }
 
 func (g *group) surplus() int {
 	var own, sum, n int
 	for i, t := range g.targets {
-		if i > 0 && g.targets[i-1].Member == t.Member {
+		if i > 0 && g.targets[i-1].Member == t.Member || !t.Local && t.isLeaky() {
 			continue
 		}
 		conns := int(t.load.conns.Load())

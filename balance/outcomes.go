@@ -78,7 +78,6 @@ func (d *Directory) hear(member string, r outcomes.Report) {
 		return
 	}
 	d.hearDoorHints(from, r.Blocked)
-	defer d.checkEmptiness(from)
 	for _, e := range r.Estimates {
 		for _, t := range from.targets {
 			if t.service == e.Key {

@@ -26,6 +26,9 @@ func (d *Directory) Peers() []Peer {
 				continue
 			}
 			for _, t := range g.targets {
+				if !t.Local && t.isLeaky() {
+					continue
+				}
 				at, isListed := index[t.Member]
 				if !isListed {
 					at, index[t.Member] = len(peers), len(peers)

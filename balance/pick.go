@@ -127,7 +127,8 @@ func (d *Directory) byCookie(g *group, q *Query) *Target {
 	if q.Affinity != NoAffinity && g.standing == Active {
 		for i := range q.Cookie.n {
 			lo, hi := g.find(&q.Cookie.found[i])
-			if lo == hi || d.avoided(g, q, g.targets[lo]) || d.even.Load() && g.busier(g.targets[lo], d.staleBefore()) {
+			if lo == hi || d.avoided(g, q, g.targets[lo]) || q.isUnboundFrom(g.targets[lo]) ||
+				d.even.Load() && g.busier(g.targets[lo], d.staleBefore()) {
 				continue
 			}
 			return g.targets[lo+d.intn(hi-lo)]
@@ -139,7 +140,9 @@ func (d *Directory) byCookie(g *group, q *Query) *Target {
 // byAddress returns the target that the client's address asks for, or nil.
 func (d *Directory) byAddress(g *group, q *Query) *Target {
 	if q.Affinity == ByCookieOrAddress && q.Client.IsValid() {
-		return d.rendezvous(g, q)
+		if t := d.rendezvous(g, q); t != nil && !q.isUnboundFrom(t) {
+			return t
+		}
 	}
 	return nil
 }
@@ -202,9 +205,9 @@ func (d *Directory) once(g *group, p Policy) *Target {
 	return g.targets[d.intn(n)]
 }
 
-// lighter returns a unless b has less load.
+// lighter returns a unless b has less load, and keeps its clients.
 func (d *Directory) lighter(g *group, a, b *Target) *Target {
-	if stale := d.staleBefore(); a.load.keepsNobody.Load() || g.loadOf(b, stale) < g.loadOf(a, stale) && !b.load.keepsNobody.Load() {
+	if stale := d.staleBefore(); !b.isLeaky() && (g.loadOf(b, stale) < g.loadOf(a, stale) || a.skipsTurns()) {
 		return b
 	}
 	return a

@@ -42,15 +42,15 @@ func (g *group) bound(stale int64) uint64 {
 	return ((sum+1)*5 + 4*n - 1) / (4 * n)
 }
 
-// total is the load of all members together, and their number.
+// total is the load of all members together that keep their clients, and their number, which is at least 1.
 func (g *group) total(stale int64) (sum, members uint64) {
 	for i, t := range g.targets {
-		if i == 0 || g.targets[i-1].Member != t.Member {
+		if (i == 0 || g.targets[i-1].Member != t.Member) && !t.isLeaky() {
 			sum += g.loadOf(t, stale)
 			members++
 		}
 	}
-	return sum, members
+	return sum, max(members, 1)
 }
 
 // appendPrefix appends the bytes of the client's prefix: all of an IPv4

@@ -1,5 +1,7 @@
 package balance
 
+import "slices"
+
 // A member's own load is always newer than the samples of the others. Once it knows that clients enter at them too, it allows for
 // those that may have come since; see group.busier. That would be wrong if nearly all entered here, as behind a floating address.
 
@@ -62,6 +64,10 @@ func (d *Directory) NoteRelay() {
 	if own := d.ownLoad.Load(); own != nil {
 		own.entry.CompareAndSwap(uint32(unknownEntry), uint32(sharedEntry))
 	}
+}
+
+func (m *member) reportsOutcomes() bool {
+	return slices.ContainsFunc(m.targets, func(t *Target) bool { return t.sessions.isReported.Load() })
 }
 
 // attempts returns the clients of all services of m so far. It wraps around.

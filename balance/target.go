@@ -68,15 +68,13 @@ type load struct {
 	lately  uint64        // by how much drawn had risen then; likewise
 	// openUntil is the time in monotonic nanoseconds until which the member is known to
 	// take clients; 0 means that nothing is known.
-	openUntil    atomic.Int64
-	drawn        atomic.Uint64 // clients this balancer ever sent to the member
-	before       atomic.Uint64 // of those, how many before the sample
-	arrivals     arrivals
-	redirects    redirects
-	entry        atomic.Uint32 // of this member: an entryRole
-	keepsNobody  atomic.Bool   // see Directory.checkEmptiness
-	isMisleading bool          // likewise; guarded by Directory.mu
-	tag          uint16        // stands for the member in ways
+	openUntil atomic.Int64
+	drawn     atomic.Uint64 // clients this balancer ever sent to the member
+	before    atomic.Uint64 // of those, how many before the sample
+	arrivals  arrivals
+	redirects redirects
+	entry     atomic.Uint32 // of this member: an entryRole
+	tag       uint16        // stands for the member in ways
 }
 
 func newLoad(member string) *load { return &load{tag: shortHash([]byte(member))} }
@@ -108,9 +106,7 @@ func (l *load) sample(a *Advert, now int64, isOwn bool, role entryRole) {
 		l.since.Store(now)
 	}
 	l.conns.Store(a.Conns)
-	if !l.isMisleading {
-		l.sampled.Store(now)
-	}
+	l.sampled.Store(now)
 	l.before.Store(l.drawn.Load() - missing)
 }
 

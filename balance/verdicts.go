@@ -24,7 +24,7 @@ const doubtTime = 20 * time.Second
 // A record is the estimate and the verdict of one target or member. Its plain fields are guarded by Directory.mu.
 type record struct {
 	estimate    outcomes.Estimate
-	isPoor      bool // see markPoor
+	turnover    turnover
 	judgment    outcomes.Judgment
 	trial       trial
 	leadsTrials bool               // this balancer is the first to send one
@@ -40,7 +40,9 @@ type record struct {
 func (r *record) isFailing() bool { return r.judgment.Verdict == outcomes.Failing }
 
 // needsAddress reports whether a pick of r's target depends on the client's address.
-func (r *record) needsAddress() bool { return r.doubted.Load()|r.unfit.Load() != 0 }
+func (r *record) needsAddress() bool {
+	return r.doubted.Load()|r.unfit.Load()|r.turnover.unbound.Load() != 0
+}
 
 // Judge renews all verdicts, and reports whether the table has changed. Call it once in each [outcomes.Tick].
 func (d *Directory) Judge() (changed bool) {
@@ -55,8 +57,11 @@ func (d *Directory) Judge() (changed bool) {
 		m.arrived.usedAt, m.arrived.leadsTrials = now, d.order[(i+1)%len(d.order)] == d.o.SelfID
 		for _, t := range m.targets {
 			t.sessions.usedAt, t.sessions.leadsTrials = now, m.self
-			if list := pools[t.balancer]; m.standing(t) <= Unreached && !slices.Contains(list, t.sessions) {
-				pools[t.balancer] = append(list, t.sessions)
+			if m.standing(t) > Unreached {
+				continue
+			}
+			if t.sessions.turnover.count(t); !slices.Contains(pools[t.balancer], t.sessions) {
+				pools[t.balancer] = append(pools[t.balancer], t.sessions)
 				if !t.sessions.isReported.Load() && m.advert.Conns > 0 { // it holds clients, which is all that it can show
 					t.sessions.estimate.LastSuccess = now.Add(-outcomes.SettleTime)
 				}
@@ -70,7 +75,7 @@ func (d *Directory) Judge() (changed bool) {
 	hasDoubts := false
 	for _, balancer := range slices.Sorted(maps.Keys(pools)) {
 		changed = d.judge(pools[balancer], failingEvidence, now) || changed
-		markPoor(pools[balancer], now)
+		markLeaks(pools[balancer])
 		hasDoubts = hasDoubts || slices.ContainsFunc(pools[balancer], (*record).needsAddress)
 	}
 	d.hasDoubts.Store(hasDoubts)

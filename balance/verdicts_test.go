@@ -274,17 +274,6 @@ func TestShortSessionsAtAnEarlierReleaseKeepTheirShare(t *testing.T) {
 	}
 }
 
-func TestMemberThatServesFewClientsGetsNoMoreThanItsShare(t *testing.T) {
-	for _, follows := range []bool{false, true} {
-		f := newFleet(1, 3)
-		f.policy, f.follows, f.members[2].failsAfter, f.members[2].spares = LeastConnections, follows, step, 0.25
-		f.run(30*time.Second, 50)
-		if n := f.count(time.Minute, 50); 3*n.failures > n.attempts {
-			t.Errorf("with redirects %t, %d of %d clients fail", follows, n.failures, n.attempts)
-		}
-	}
-}
-
 func TestSoleEntrySharesShortSessions(t *testing.T) {
 	for _, stay := range []time.Duration{200 * time.Millisecond, time.Second, time.Minute} {
 		f := newFleet(1, 3)

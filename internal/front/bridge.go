@@ -4,7 +4,6 @@ import (
 	"io"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/splice"
@@ -241,8 +240,8 @@ func (s bridgedServer) recordEnd(code wsproto.Code) {
 	if v.frames.ticket == 0 || code == 0 {
 		return
 	}
-	if !v.hasClientClosed() && !v.client.SawEOF && !v.frames.closing() && v.Age() <= outcomes.SettleTime {
-		v.visitor.Outcomes().End(v.frames.ticket, v, uint16(code))
+	if !v.hasClientClosed() && !v.client.SawEOF && !v.frames.closing() {
+		v.visitor.Outcomes().End(v.frames.ticket, v, uint16(code), v.Age())
 	}
 	v.frames.ticket = 0
 }

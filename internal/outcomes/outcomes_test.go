@@ -46,13 +46,49 @@ func TestRecorderSettlesInOrder(t *testing.T) {
 			t.Fatalf("after %d s: %+v", second, e)
 		}
 	}
-	r.Fail(late, a)
+	r.End(late, a, 1011, 3*Tick)
 	r.Settle(at(6))
-	r.Fail(survivor, b) // too late to count
+	r.End(survivor, b, 1011, SettleTime) // too late to be a failure
 	for second := 7; second < 20; second++ {
 		e := r.Settle(at(second))
 		if want := (Streak{1, AddressOf(a.RemoteAddr().Addr()), at(2), at(2)}); e.Streak != want || e.LastSuccess != at(1) || e.Known != AddressOf(b.RemoteAddr().Addr()) {
 			t.Fatalf("after %d s: %+v", second, e)
+		}
+	}
+}
+
+func TestLateEndIsALossButNoFailure(t *testing.T) {
+	const c = client("192.0.2.1")
+	for code, want := range map[uint16]int{1000: 0, 1001: 0, 1005: 0, 1006: 1, 1008: 1, 1011: 1} {
+		var r Recorder
+		ticket := r.Start(c)
+		for second := range numBuckets { // the ticket's bucket is in use again
+			r.Settle(at(second))
+		}
+		r.End(ticket, c, code, numBuckets*Tick)
+		if e := r.Settle(at(numBuckets)); e.Unserved.Len() != want || e.Failures > 0 {
+			t.Errorf("after the close code %d: %+v, want %d unserved", code, e, want)
+		}
+	}
+}
+
+func TestOnlyRepeatedLossesCount(t *testing.T) {
+	var l losses
+	wave := func() (most float64) {
+		for _, n := range [15]uint32{600, 400} {
+			most = max(most, l.add(n, false))
+		}
+		return most
+	}
+	if first, second := wave(), wave(); first > 0 || second < 100 {
+		t.Errorf("%v are lost in the first wave, and %v in the second", first, second)
+	}
+	for _, hasClients := range []bool{false, true} {
+		for range 30 {
+			l.add(0, hasClients)
+		}
+		if n := l.add(0, false); (n == 0) != hasClients {
+			t.Errorf("with new clients %t, %v are lost after half a minute without a loss", hasClients, n)
 		}
 	}
 }
@@ -127,7 +163,7 @@ func TestLateReportDoesNotReadmit(t *testing.T) {
 
 func sampleReport() Report {
 	e := Estimate{Successes: 12.5, Failures: 3, Attempts: 7, LastSuccess: at(1), LastFailure: at(5), Known: 1 << 63, Streak: Streak{9, 6, at(2), at(5)}}
-	e.Unserved = 12
+	e.Unserved, e.Recent, e.Lost = 12, 40, 9
 	return Report{Estimates: []Keyed[Estimate]{{1, e}, {2, Estimate{}}}, Misses: []Keyed[Batch]{{3, Batch{At: at(4), Failures: 2, Failed: 5}}}}
 }
 

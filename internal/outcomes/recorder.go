@@ -15,6 +15,9 @@ const (
 	// SettleTime is the most time after its start in which a session can fail.
 	SettleTime = (settleTicks + 1) * Tick
 
+	// Fade is the weight that a count of the clients of about the last minute keeps with each tick.
+	Fade = 1 - 1.0/60
+
 	numBuckets = 8
 	// unservedTicks is half of the time for which an address is in [Estimate.Unserved] at most.
 	unservedTicks = 5
@@ -24,13 +27,15 @@ const (
 // that no failure has followed. It is safe for any goroutine, and only Settle takes a lock. A nil Recorder records nothing.
 type Recorder struct {
 	tick     atomic.Uint32
-	attempts atomic.Uint32
+	attempts atomic.Uint32      // since the last tick
+	lost     atomic.Uint32      // likewise
 	buckets  [numBuckets]bucket // by the tick in which a client began
 	unserved atomic.Uint64      // Addresses
 
 	mu       sync.Mutex
 	settled  uint32 // the first tick that is not
 	estimate Estimate
+	losses   losses
 	earlier  Addresses // unserved, before it was last cleared
 }
 
@@ -47,7 +52,7 @@ type Client interface {
 	RemoteAddr() netip.AddrPort
 }
 
-// Start records that a client has got its backend. It counts as a success unless [Recorder.Fail] follows within [SettleTime].
+// Start records that a client has got its backend. It counts as a success unless [Recorder.End] follows within [SettleTime].
 func (r *Recorder) Start(c Client) Ticket {
 	if r == nil {
 		return 0
@@ -60,33 +65,28 @@ func (r *Recorder) Start(c Client) Ticket {
 	return Ticket(i + 1)
 }
 
-// Fail records that the backend has failed the session of t.
-func (r *Recorder) Fail(t Ticket, c Client) {
-	if r.isOpen(t) {
-		r.buckets[t-1].fail(r.lose(c))
-	}
-}
-
-// Reject records that the backend has turned the client of t away, which is probably the client's fault.
-func (r *Recorder) Reject(t Ticket, c Client) {
-	if r.isOpen(t) {
+// End records that the backend has ended the WebSocket of t at the given age with a close code, which is 1006 if it has sent none.
+func (r *Recorder) End(t Ticket, c Client, code uint16, age time.Duration) {
+	switch {
+	case r == nil, t == 0, code <= 1001, code == 1005:
+	case age > SettleTime || !r.isOpen(t):
 		r.lose(c)
-		r.buckets[t-1].rejected.Add(1)
-		r.buckets[t-1].started.Add(-1)
+	case IsServerFault(code):
+		r.buckets[t-1].fail(r.lose(c))
+	default: // as 1008 and the codes of applications
+		r.reject(t, c)
 	}
 }
 
-// End records that the backend has ended the WebSocket of t with a close code, which is 1006 if it has sent none.
-func (r *Recorder) End(t Ticket, c Client, code uint16) {
-	if IsServerFault(code) {
-		r.Fail(t, c)
-	} else if code > 1001 && code != 1005 { // as 1008 and the codes of applications
-		r.Reject(t, c)
-	}
+// reject records that the backend has turned the client of t away, which is probably the client's fault.
+func (r *Recorder) reject(t Ticket, c Client) {
+	r.lose(c)
+	r.buckets[t-1].rejected.Add(1)
+	r.buckets[t-1].started.Add(-1)
 }
 
 func (r *Recorder) isOpen(t Ticket) bool {
-	return r != nil && t != 0 && (r.tick.Load()-uint32(t-1))%numBuckets <= settleTicks
+	return (r.tick.Load()-uint32(t-1))%numBuckets <= settleTicks
 }
 
 // Refuse records that a client has got no backend.
@@ -103,6 +103,7 @@ func (r *Recorder) Refuse(c Client) {
 func (r *Recorder) lose(c Client) Addresses {
 	a := AddressOf(c.RemoteAddr().Addr())
 	r.unserved.Or(uint64(a))
+	r.lost.Add(1)
 	return a
 }
 
@@ -129,8 +130,34 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 	if r.tick.Load()%unservedTicks == 0 {
 		r.earlier = Addresses(r.unserved.Swap(0))
 	}
-	r.estimate.Attempts, r.estimate.Unserved = uint16(r.attempts.Load()), r.earlier|Addresses(r.unserved.Load())
+	e, attempts := &r.estimate, r.attempts.Swap(0)
+	e.Attempts, e.Unserved = e.Attempts+uint16(attempts), r.earlier|Addresses(r.unserved.Load())
+	e.Recent, e.Lost = Fade*e.Recent+float64(attempts), r.losses.add(r.lost.Swap(0), attempts > 0)
 	return r.estimate
+}
+
+// losses computes [Estimate.Lost].
+type losses struct {
+	total   float64 // fades
+	latest  float64 // of about 5 s
+	burst   float64 // the peak of latest; it fades
+	silence int     // ticks since the first client after the last loss
+}
+
+// add counts the losses of a tick, and returns the estimate.
+func (l *losses) add(n uint32, hasClients bool) float64 {
+	const latestFade, burstFactor, maxSilence = 0.8, 1.5, 30
+	switch {
+	case n > 0:
+		l.silence = 0
+	case l.silence >= maxSilence:
+		*l = losses{}
+	case l.silence > 0 || hasClients:
+		l.silence++
+	}
+	l.total, l.latest = Fade*l.total+float64(n), latestFade*l.latest+float64(n)
+	l.burst = max(Fade*l.burst, l.latest)
+	return max(l.total-burstFactor*l.burst, 0)
 }
 
 // IsServerFault reports whether a backend's WebSocket close code blames the server: 1006, and 1011 to 1014.
@@ -139,10 +166,11 @@ func IsServerFault(code uint16) bool { return code == 1006 || code >= 1011 && co
 // Respond records a client that has got a final HTTP status.
 func (r *Recorder) Respond(c Client, status int) {
 	switch {
+	case r == nil:
 	case status >= 500:
 		r.Refuse(c)
 	case status >= 400:
-		r.Reject(r.Start(c), c)
+		r.reject(r.Start(c), c)
 	default:
 		r.Start(c)
 	}

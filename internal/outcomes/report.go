@@ -46,7 +46,8 @@ func AppendReport(dst []byte, r Report, limit int, now time.Time) (_ []byte, est
 		e, s, fits := &k.Value, &k.Value.Streak, false
 		dst, fits = appendRecord(dst, end, kindEstimate, uint64(k.Key),
 			uint64(math.Ceil(weightScale*e.Successes)), uint64(weightScale*e.Failures), uint64(e.Attempts), ageOf(e.LastSuccess, now), uint64(e.Known),
-			uint64(s.Failures), uint64(s.Addresses), ageOf(s.First, now), ageOf(e.LastFailure, now), uint64(e.Unserved))
+			uint64(s.Failures), uint64(s.Addresses), ageOf(s.First, now), ageOf(e.LastFailure, now), uint64(e.Unserved),
+			uint64(math.Round(e.Recent)), uint64(math.Round(e.Lost)))
 		if !fits {
 			break
 		}
@@ -81,7 +82,7 @@ func ParseReport(b []byte, now time.Time) (r Report) {
 			if e.LastFailure = f.time(); e.Streak.Failures > 0 {
 				e.Streak.Last = e.LastFailure
 			}
-			e.Unserved = Addresses(f.next())
+			e.Unserved, e.Recent, e.Lost = Addresses(f.next()), float64(f.count()), float64(f.count())
 			r.Estimates = append(r.Estimates, Keyed[Estimate]{key, e})
 		case kindBlocked:
 			r.Blocked = append(r.Blocked, uint16(key))

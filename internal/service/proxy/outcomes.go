@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -25,14 +24,14 @@ func (p *pair) recordStart() {
 // recordEnd follows the backend's Close frame, or the end of its connection for cause.
 func (p *pair) recordEnd(code wsproto.Code, cause error) {
 	ticket := p.ticket
-	if p.ticket = 0; ticket == 0 || p.near == nil || p.hasClientClosed() || p.isCutOff() || clock()-p.began > outcomes.SettleTime {
+	if p.ticket = 0; ticket == 0 || p.near == nil || p.hasClientClosed() || p.isCutOff() {
 		return
 	}
 	hasReplied := errors.Is(cause, io.EOF) && p.sawData && code != wsproto.CodeAbnormal // a TCP backend has ended in order
 	if cause != nil && !hasReplied {
 		code = wsproto.CodeAbnormal
 	}
-	p.s.o.Outcomes.End(ticket, p, uint16(code))
+	p.s.o.Outcomes.End(ticket, p, uint16(code), clock()-p.began)
 }
 
 // minDepartureWait is the wait after which a client that leaves has probably given up on its backend.

@@ -1,0 +1,146 @@
+package balance
+
+import (
+	"math"
+	"sync/atomic"
+
+	"github.com/kzfast/kzfast/internal/outcomes"
+)
+
+// A member that loses its clients is empty, which load takes for room, and affinity leads them back there. A verdict ends that.
+// This file is for the illnesses that get none: late failures, a member that still serves a few clients, plain requests that do
+// not arrive, and releases that report no outcomes. Such a member keeps its turn, and loses only what it would get beyond that.
+
+const (
+	// A target is leaky if it has lost lossMargin more clients than lossFactor times the rate of the others explains.
+	lossFactor, lossMargin = 1.5, 5
+
+	// keptShare is the part of its new clients by which a member has to grow, if it does not report what becomes of them.
+	keptShare = 0.5
+
+	// victimTicks is half of the time for which the address of a lost client is remembered at most.
+	victimTicks = 30
+)
+
+// A turnover is what has become of the clients of a record in about the last minute. Its plain fields are guarded by Directory.mu.
+type turnover struct {
+	now, before usage
+	given       float64 // clients from this balancer; it fades
+	grown       float64 // connections of the member, since their low point; it fades
+	ticks       int
+	victims     [2]outcomes.Addresses // of lost clients; the newest first
+
+	isLeaky    atomic.Bool   // it is not preferred for being empty
+	skipsTurns atomic.Bool   // it is leaky, and the balancer of its earlier release gives it more than its share
+	unbound    atomic.Uint64 // the outcomes.Addresses that affinity does not lead there
+}
+
+// A usage has the counts of a record at one tick.
+type usage struct {
+	sent          uint64 // by this balancer, ever
+	conns, handed uint64 // see load
+}
+
+// count adds one of the record's targets to the present tick.
+func (v *turnover) count(t *Target) {
+	for i := range t.sent {
+		v.now.sent += t.sent[i].Load()
+	}
+	v.now.conns, v.now.handed = uint64(t.load.conns.Load()), t.load.handed()
+}
+
+// advance ends a tick.
+func (v *turnover) advance(unserved outcomes.Addresses) {
+	if v.ticks++; v.ticks > 1 {
+		v.given = outcomes.Fade*v.given + float64(v.now.sent-min(v.now.sent, v.before.sent))
+		v.grown = max(outcomes.Fade*v.grown+float64(v.now.conns)-float64(v.before.conns), 0)
+	}
+	v.now, v.before = usage{}, v.now
+	if v.ticks%victimTicks == 0 {
+		v.victims = [2]outcomes.Addresses{0, v.victims[0]}
+	}
+	v.victims[0] |= unserved
+}
+
+// A lossRate is a number of clients that have been lost, and one of clients that have not.
+type lossRate struct{ lost, kept float64 }
+
+// reportedLoss is the rate that the member reports, or zero if it reports none. One added to each count makes an idle member
+// a poor witness.
+func (r *record) reportedLoss() lossRate {
+	if !r.isReported.Load() {
+		return lossRate{}
+	}
+	return lossRate{r.estimate.Lost + 1, max(r.estimate.Recent-r.estimate.Lost, 0) + 1}
+}
+
+// apparentLoss is the rate that the count of connections suggests. It cannot tell a short session from a failed one.
+func (r *record) apparentLoss() lossRate {
+	v := &r.turnover
+	return lossRate{v.given, float64(v.before.conns) + 1}
+}
+
+func (l lossRate) plus(o lossRate) lossRate { return lossRate{l.lost + o.lost, l.kept + o.kept} }
+
+// excess returns the losses that the rate of the others does not explain. all includes l.
+func (l lossRate) excess(all lossRate) float64 {
+	if all.kept-l.kept < 0.5 { // there is no other
+		return 0
+	}
+	return l.lost - lossFactor*l.kept*(all.lost-l.lost)/(all.kept-l.kept)
+}
+
+// markLeaks finds the leaky ones among the records of a balancer URI. Held lock: Directory.mu.
+func markLeaks(peers []*record) {
+	var reported, apparent lossRate
+	for _, r := range peers {
+		if r.turnover.advance(r.estimate.Unserved); !r.isFailing() {
+			reported, apparent = reported.plus(r.reportedLoss()), apparent.plus(r.apparentLoss())
+		}
+	}
+	for _, r := range peers {
+		v, own, excess := &r.turnover, r.reportedLoss(), 0.0
+		othersReport := reported.kept > own.kept
+		switch {
+		case r.isFailing():
+		case own.kept > 0 && othersReport && 2*(r.estimate.Recent+float64(v.before.handed)) >= v.given: // its clients arrive
+			excess = own.excess(reported)
+		case reported.kept > 0 || v.before.conns == 0: // a service without a backend can only be unreachable
+			excess = r.apparentLoss().excess(apparent) - v.grown/keptShare - float64(v.before.handed)
+		}
+		v.isLeaky.Store(excess > lossMargin)
+		v.skipsTurns.Store(excess > lossMargin && own.kept == 0 && othersReport)
+		v.unbound.Store(uint64(r.unboundAddresses(peers)))
+	}
+}
+
+// unboundAddresses returns the clients that a leaky r has lost, or all if it has lost far more than any peer. One outsider can
+// make a target leaky, but that does not end the affinity of others.
+func (r *record) unboundAddresses(peers []*record) outcomes.Addresses {
+	if !r.turnover.isLeaky.Load() {
+		return 0
+	}
+	own, most := r.turnover.victims[0]|r.turnover.victims[1], 0
+	for _, o := range peers {
+		if o != r {
+			most = max(most, (o.turnover.victims[0] | o.turnover.victims[1]).Len())
+		}
+	}
+	switch {
+	case own.Len() >= most+failingEvidence.Addresses:
+		return math.MaxUint64
+	case own.Len() < failingEvidence.Addresses:
+		return own
+	}
+	return 0
+}
+
+func (t *Target) skipsTurns() bool { return t.sessions.turnover.skipsTurns.Load() }
+
+func (t *Target) isLeaky() bool { return t.sessions.turnover.isLeaky.Load() }
+
+// isUnboundFrom reports whether the client's affinity to t does not count. A site keeps its sessions, as in [Query.hasFailedAt].
+func (q *Query) isUnboundFrom(t *Target) bool {
+	unbound := outcomes.Addresses(t.sessions.turnover.unbound.Load())
+	return unbound != 0 && t.class != HTTP && unbound&outcomes.AddressOf(q.Client) != 0
+}
