@@ -20,6 +20,8 @@ const (
 
 	// victimTicks is half of the time for which the address of a lost client is remembered at most.
 	victimTicks = 30
+
+	allAddresses outcomes.Addresses = math.MaxUint64
 )
 
 // A turnover is what has become of the clients of a record in about the last minute. Its plain fields are guarded by Directory.mu.
@@ -128,7 +130,7 @@ func (r *record) unboundAddresses(peers []*record) outcomes.Addresses {
 	}
 	switch {
 	case own.Len() >= most+failingEvidence.Addresses:
-		return math.MaxUint64
+		return allAddresses
 	case own.Len() < failingEvidence.Addresses:
 		return own
 	}
@@ -139,8 +141,12 @@ func (t *Target) skipsTurns() bool { return t.sessions.turnover.skipsTurns.Load(
 
 func (t *Target) isLeaky() bool { return t.sessions.turnover.isLeaky.Load() }
 
-// isUnboundFrom reports whether the client's affinity to t does not count. A site keeps its sessions, as in [Query.hasFailedAt].
+// isUnboundFrom reports whether the client's affinity to t does not count. One page with an error must not end a session at a
+// site, so there it holds only for WebSockets, and only if many clients are lost.
 func (q *Query) isUnboundFrom(t *Target) bool {
 	unbound := outcomes.Addresses(t.sessions.turnover.unbound.Load())
-	return unbound != 0 && t.class != HTTP && unbound&outcomes.AddressOf(q.Client) != 0
+	if t.class == HTTP {
+		return unbound == allAddresses && !q.IsPlain
+	}
+	return unbound != 0 && unbound&outcomes.AddressOf(q.Client) != 0
 }

@@ -68,6 +68,9 @@ func (c *comparison) checkUnnoticed() {
 		c.checkUnreached()
 		return
 	}
+	if c.Is("visits", "rejected") && !c.Is("affinity", "none") {
+		return // the addresses of bad clients hide those of the victims (reference/balancer.md)
+	}
 	got, want := setbacks(c.subject.clients), setbacks(c.control.clients)
 	allowed := slack + int(unnoticedFactor*float64(want)+unnoticedDeviations*math.Sqrt(float64(got+want)))
 	c.report("attracted", got > allowed, "clients fail or are dropped %d times in the last %v, and %d times in the control (limit %d)", got, unnoticedTime, want, allowed)
