@@ -65,8 +65,9 @@ func (w *Worker) SetHolding(p Pair, isHolding bool) {
 // Holding returns the number of such pairs.
 func (w *Worker) Holding() int { return len(w.holding) }
 
-// AwaitsBackend reports whether h handles a closing backend that has yet to confirm messages.
+// AwaitsBackend reports whether h handles a closing backend that has yet to confirm messages. The link of a resumable client
+// counts too: it acknowledges messages while it reads them, and the reset that this provokes after an exit would lose the rest.
 func AwaitsBackend(h Handler) bool {
-	far, ok := h.(Dialed)
-	return ok && far.entry().Side() == BackendSide && far.IsUnconfirmed()
+	peer, ok := h.(Dialed)
+	return ok && (peer.entry().Side() == BackendSide || peer.entry().IsLink()) && peer.IsUnconfirmed()
 }
