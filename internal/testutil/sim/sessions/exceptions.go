@@ -37,6 +37,8 @@ var exceptions = []exception{
 	{delivery, "Nothing more passes in either direction", []string{lost, masked, wrongCode}, (*end).wasRevoked},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedInMessage},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedWhileClosing},
+	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedBehindLastMessages},
+	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedInHandover},
 	{protocol, "The login expired, access was revoked", []string{cut}, func(e *end) bool { return e.wasRevoked() && e.verdict == revoked }},
 	{delivery, "It has answered when its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByFIN},
 	{delivery, "It has answered when its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByHost},
@@ -137,6 +139,8 @@ func (e *end) lacksOnlyLateBytes() bool {
 		return e.other.carrier == "tcp" && e.hasClosedOnTCP()
 	case e.other.carrier != "tcp" && (e.carrier != "tcp" || !e.Is("target", "back")): // the inner gateway's client is TCP then
 		return false
+	case e.other.carrier == "emulated" && e.other.script.pace.bytesPerSecond > 0 && e.wasDrained() && e.handled == 0:
+		return true // the library has not begun its upload, since it was still reading the responses that open its session
 	case e.other.script.ticks == 0: // an upload is delivered
 		return false
 	case e.wasDrained() && e.handled >= e.other.sentBefore(e.subject.eventAt):
@@ -170,6 +174,18 @@ func (e *end) isRevokedInMessage() bool {
 
 // isRevokedWhileClosing reports whether e had closed, and must not be told of a success that nobody has confirmed.
 func (e *end) isRevokedWhileClosing() bool { return e.wasRevoked() && e.closedAt != 0 }
+
+// isRevokedBehindLastMessages reports whether a crawling resumable client was removed when its backend had closed already.
+// It loses its connection before it has read up to the end, and has no session to return to.
+func (e *end) isRevokedBehindLastMessages() bool {
+	hasBackendClosed := e.other.closedAt != 0 && e.other.closedAt < e.subject.eventAt
+	return e.carrier == "resumable" && e.wasRevoked() && hasBackendClosed && e.isTooSlow() && e.missing() > 0
+}
+
+// isRevokedInHandover reports whether the gateway has aborted a handshake just as the restarted backend accepted it.
+func (e *end) isRevokedInHandover() bool {
+	return !e.isClient() && e.Is("path", "handover") && e.wasRevoked() && e.sent() == 0 && e.toldAt-e.subject.eventAt < transitTime
+}
 
 func (e *end) isRequestAborted() bool {
 	return e.Is("client", "request") && e.wasDrained() && e.verdict == broken && e.toldAt > e.deadline()-time.Second
