@@ -113,7 +113,8 @@ func (s *Conn) Revoke(code wsproto.Code, reason string) {
 	if s.AwaitsAnswer() && s.In.Messages > 0 { // 1000 would confirm them
 		s.Loses()
 	}
-	if s.State != session.StateOpen || !s.out.inFrame || s.recv.Pair() == nil || s.AwaitsAnswer() {
+	hasClosed := s.AwaitsAnswer() && s.closing().Peer.Reason != session.KickReason // a relay passes its own kick on as a Close frame
+	if s.State != session.StateOpen || !s.out.inFrame || s.recv.Pair() == nil || hasClosed {
 		s.Close(code, reason)
 		return
 	}
