@@ -72,8 +72,19 @@ func (c *comparison) checkUnnoticed() {
 		return // the addresses of bad clients hide those of the victims (reference/balancer.md)
 	}
 	got, want := setbacks(c.subject.clients), setbacks(c.control.clients)
-	allowed := slack + int(unnoticedFactor*float64(want)+unnoticedDeviations*math.Sqrt(float64(got+want)))
+	factor := unnoticedFactor
+	if c.Is("illness", "monitored") && c.drawsEachAttempt() {
+		factor *= float64(c.size) / float64(c.size-1) // a retry can meet the ill member again; in the control it takes the next address
+	}
+	allowed := slack + int(factor*float64(want)+unnoticedDeviations*math.Sqrt(float64(got+want)))
+	allowed = max(allowed, learningVictims) // fewer are no evidence
 	c.report("attracted", got > allowed, "clients fail or are dropped %d times in the last %v, and %d times in the control (limit %d)", got, unnoticedTime, want, allowed)
+}
+
+// drawsEachAttempt reports whether the balancer, and not DNS, chooses the member for an attempt.
+func (p *plan) drawsEachAttempt() bool {
+	isRedirected := !p.Is("client", "ordinary", "browser") && !p.Is("mode", "relay")
+	return isRedirected || p.Is("policy", "round-robin", "weighted") || p.Is("affinity", "cookie-ip")
 }
 
 // checkUnreached requires that a member that requests cannot reach gets no more than its turn of the redirects.
