@@ -224,7 +224,8 @@ func (t *teardown) onClientClosed(near session.Channel, frame closeFrame) {
 	if hasBrokenOff(near) && frame.code == wsproto.CodeAbnormal || isBytes(near) && t.up.state == failed && near.IsIncomplete() {
 		frame = resetFrame
 	}
-	if frame.code == wsproto.CodeNormal && session.IsDrained(near) && t.up.state == open && t.down.state == open {
+	isForced := session.IsDrained(near) && t.up.state == open || t.up.state == failed && p.farPaused && frame.reason != session.KickReason
+	if frame.code == wsproto.CodeNormal && isForced && t.down.state == open {
 		frame.code = wsproto.CodeGoingAway // 1000 could pass for the answer to a Close frame that is on its way
 	}
 	if t.up.state <= ending {

@@ -24,6 +24,16 @@ func connectedSender(t *testing.T) (r *rig, client *websocket.Conn, near, far fr
 	return r, client, near, far
 }
 
+// The backend's own Close frame may wait behind its unread messages, and 1000 would confirm them.
+func TestPausedBackendOfARemovedClientGetsNoConfirmation(t *testing.T) {
+	r, client, near, far := connectedSender(t)
+	near.Full = true
+	far.send(wsproto.OpText, "fills the client's queue")
+	r.w.Kill(client, wsproto.CodeNormal)
+	near.send(wsproto.OpClose, normalClose)
+	far.want("close:" + goingAwayClose)
+}
+
 func TestTCPClientLearnsHowItsWebSocketBackendAnswers(t *testing.T) {
 	for name, tt := range map[string]struct {
 		answer  func(far frameWire)
