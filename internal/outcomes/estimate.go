@@ -45,7 +45,7 @@ type Estimate struct {
 	Streak                   Streak
 	Unserved                 Addresses // of the clients that have failed or were rejected in the last 5 to 10 s, settled or not
 
-	// Recent counts all clients, and Lost those that have failed or were rejected, however late. Both fade by [Fade].
+	// Recent counts all clients, and Lost those that have failed or were rejected in their first minute. Both fade by [Fade].
 	// Lost leaves out a single burst, as when a backend restarts, and is 0 once new clients have stayed for half a minute.
 	Recent, Lost float64
 }

@@ -161,6 +161,21 @@ func TestLateReportDoesNotReadmit(t *testing.T) {
 	}
 }
 
+func TestExpiredSessionsAreNoLoss(t *testing.T) {
+	const c = client("192.0.2.1")
+	for age, isLost := range map[time.Duration]bool{30 * time.Second: true, time.Hour: false} {
+		var r Recorder
+		var e Estimate
+		for second := range 60 {
+			r.End(r.Start(c), c, 4001, age)
+			e = r.Settle(at(second))
+		}
+		if e.Lost > 0 != isLost || e.Unserved != 0 != isLost {
+			t.Errorf("sessions that end after %v: %+v", age, e)
+		}
+	}
+}
+
 func sampleReport() Report {
 	e := Estimate{Successes: 12.5, Failures: 3, Attempts: 7, LastSuccess: at(1), LastFailure: at(5), Known: 1 << 63, Streak: Streak{9, 6, at(2), at(5)}}
 	e.Unserved, e.Recent, e.Lost = 12, 40, 9

@@ -15,8 +15,10 @@ const (
 	// SettleTime is the most time after its start in which a session can fail.
 	SettleTime = (settleTicks + 1) * Tick
 
-	// Fade is the weight that a count of the clients of about the last minute keeps with each tick.
-	Fade = 1 - 1.0/60
+	// recentTime is how long a client counts as recent. Older sessions may just expire, and a newcomer has none of those.
+	recentTime = time.Minute
+	// Fade is the weight that a count of recent clients keeps with each tick.
+	Fade = 1 - float64(Tick)/float64(recentTime)
 
 	numBuckets = 8
 	// unservedTicks is half of the time for which an address is in [Estimate.Unserved] at most.
@@ -68,7 +70,7 @@ func (r *Recorder) Start(c Client) Ticket {
 // End records that the backend has ended the WebSocket of t at the given age with a close code, which is 1006 if it has sent none.
 func (r *Recorder) End(t Ticket, c Client, code uint16, age time.Duration) {
 	switch {
-	case r == nil, t == 0, code <= 1001, code == 1005:
+	case r == nil, t == 0, code <= 1001, code == 1005, age > recentTime:
 	case age > SettleTime || !r.isOpen(t):
 		r.lose(c)
 	case IsServerFault(code):
