@@ -92,6 +92,9 @@ func (g *generator) subscribers(f *fan, appendMessage *func([]byte, uint32, uint
 
 func (g *generator) publish(f *fan, appendMessage func([]byte, uint32, uint32) []byte) error {
 	round := func(end time.Time) (int64, error) { return f.round(end, appendMessage) }
+	if g.o.Total > 0 {
+		return g.total(&f.count, func(n int64) error { return f.total(n, appendMessage) })
+	}
 	if g.o.Next != nil {
 		return g.rounds(round)
 	}

@@ -57,6 +57,9 @@ func (g *generator) browse() error {
 	if err != nil {
 		return err
 	}
+	if g.o.Total > 0 {
+		return g.total(&b.count, b.total)
+	}
 	b.begin(b.sent + int64(g.o.Browser.Prime))
 	if err := b.drain(); err != nil {
 		return err

@@ -167,6 +167,9 @@ func (u *churner) progress() int64 { return u.count }
 
 func (g *generator) churn() error {
 	u := &churner{g: g, budget: -1}
+	if g.o.Total > 0 {
+		return g.total(&u.count, u.total)
+	}
 	if g.o.Queued {
 		return g.rounds(u.queuedRound)
 	}

@@ -12,8 +12,9 @@ type echoer struct {
 	g     *generator
 	count int64 // whole messages received
 	sent  int64
-	more  bool // closed loop: replace each message that came back
-	touch bool // send one message on each connection as soon as it is open
+	limit int64 // of sent; 0 is none
+	more  bool  // closed loop: replace each message that came back
+	touch bool  // send one message on each connection as soon as it is open
 
 	// Closed loop only.
 	turn  int       // door whose connections talk
@@ -64,6 +65,9 @@ func (e *echoer) gone(c *conn, err error) error { return lost(c, err) }
 
 // send writes n messages at once.
 func (e *echoer) send(c *conn, n int) {
+	if e.limit > 0 {
+		n = min(n, int(e.limit-e.sent))
+	}
 	if n == 0 {
 		return
 	}
@@ -97,6 +101,9 @@ func (g *generator) echo() error {
 	}
 	if err := e.drain(); err != nil {
 		return err
+	}
+	if g.o.Total > 0 {
+		return g.total(&e.count, e.total)
 	}
 	if g.o.Next != nil {
 		return g.rounds(e.round)

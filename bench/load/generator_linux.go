@@ -46,6 +46,8 @@ type generator struct {
 	pids    []int
 	dialled int
 	result  *Result
+
+	lockstep *lockstep // nil unless the server takes turns; see takeTurns
 }
 
 // Run does what o says and returns what it found. With an error the result
@@ -184,7 +186,15 @@ func (g *generator) add(d driver) *conn {
 }
 
 // turn serves the events at hand, waiting for at most timeout.
-func (g *generator) turn(timeout time.Duration) error { return g.serve(g.ep.wait(timeout)) }
+func (g *generator) turn(timeout time.Duration) error {
+	if g.lockstep != nil {
+		if err := g.takeTurns(); err != nil {
+			return err
+		}
+		timeout = 0
+	}
+	return g.serve(g.ep.wait(timeout))
+}
 
 func (g *generator) serve(events []unix.EpollEvent) error {
 	for _, e := range events {
@@ -208,7 +218,7 @@ func (g *generator) until(what string, progress func() int64, done func() bool) 
 		now := time.Now()
 		if p := progress(); p != last {
 			last, since = p, now
-		} else if now.Sub(since) > stall {
+		} else if now.Sub(since) > stall+g.o.Spread {
 			return fmt.Errorf("%s: nothing happened for %v, at %d", what, stall, last)
 		}
 	}

@@ -66,6 +66,13 @@ type Options struct {
 	Cookie bool `json:"cookie,omitempty"` // redirect: the response must set a cookie
 	Queued bool `json:"queued,omitempty"` // redirect in rounds: the process PID is stopped while Conns clients connect
 
+	// Total ends a run of echo, redirect, handshake, broadcast or browse after exactly so many operations, without a warm-up.
+	// The processes PID and Backend are stopped outside their turns. With Calm, PID is not, and rests after each event.
+	Total   int           `json:"total,omitempty"`
+	Backend int           `json:"backend,omitempty"`
+	Calm    bool          `json:"calm,omitempty"`
+	Spread  time.Duration `json:"spread,omitempty"` // the least time that these operations take
+
 	Browser *Browser `json:"browser,omitempty"` // nil: clients send only the headers that they must
 
 	Warmup   time.Duration `json:"warmup"`             // before the measured interval
@@ -93,6 +100,17 @@ func (o *Options) hasRounds() bool {
 		return o.Kind == "ws" && !o.Deflate
 	}
 	return o.Mode == Broadcast || o.Mode == Browse || o.Mode == Events || (o.Mode == Redirect || o.Mode == Handshake) && o.Rate == 0
+}
+
+// hasTotal reports whether the run can end after Total operations.
+func (o *Options) hasTotal() bool {
+	if o.Total < 0 || o.Next != nil || o.Rate != 0 || o.PID <= 0 || o.Backend <= 0 {
+		return false
+	}
+	if o.Mode == Echo {
+		return o.Kind == "ws" && !o.Deflate && o.Doors == ""
+	}
+	return o.Mode == Redirect || o.Mode == Handshake || o.Mode == Broadcast || o.Mode == Browse
 }
 
 // maxConns is what 16 bits of a message's tag can name; the descriptor limit
@@ -156,6 +174,8 @@ func (o *Options) complete() (target, error) {
 		return t, fmt.Errorf("mode %q: rounds need plain WebSockets, pages over HTTP/1.1, or redirects or handshakes without a rate", o.Mode)
 	case o.Queued && (o.Mode != Redirect || o.Next == nil || o.PID <= 0):
 		return t, fmt.Errorf("mode %q, pid %d: queued clients need the mode redirect, rounds and the server's process", o.Mode, o.PID)
+	case o.Total != 0 && !o.hasTotal():
+		return t, fmt.Errorf("mode %q, total %d: want plain echoes, redirects, handshakes, broadcasts or browsers, no rate, and the processes of server and backend", o.Mode, o.Total)
 	case o.Size < tagBytes:
 		return t, fmt.Errorf("size %d: a message needs %d bytes for its tag", o.Size, tagBytes)
 	case o.Letter < 1 || o.Letter > 4 || (o.Size-tagBytes)%o.Letter != 0:
@@ -164,8 +184,8 @@ func (o *Options) complete() (target, error) {
 		return t, fmt.Errorf("flood %d: want a number up to %d, TLS and a rate", o.Flood, maxConns-o.Conns-o.Extra)
 	case o.Mode == Stays && o.Kind != "ws" && o.Rate > 0:
 		return t, fmt.Errorf("kind %q, rate %d: only WebSockets talk", o.Kind, o.Rate)
-	case (o.Mode == Browse || o.Mode == Events) && (o.Kind != "h2" || o.Next == nil || len(t.path) > maxBrowserPath):
-		return t, fmt.Errorf("mode %q: want the kind h2, rounds, and a path of at most %d bytes", o.Mode, maxBrowserPath)
+	case (o.Mode == Browse || o.Mode == Events) && (o.Kind != "h2" || o.Next == nil && o.Total == 0 || len(t.path) > maxBrowserPath):
+		return t, fmt.Errorf("mode %q: want the kind h2, rounds or a total, and a path of at most %d bytes", o.Mode, maxBrowserPath)
 	case o.Kind == "h2" && (o.Mode != Page && o.Browser == nil || o.Cert == ""):
 		return t, fmt.Errorf("kind %q: only pages and browsers over TLS come so", o.Kind)
 	case o.Depth < 1 || o.Burst < 1 || o.Rate < 0 || o.Extra < 0 || o.Churn < 0:
