@@ -6,6 +6,7 @@ FUZZTIME  ?= 30s
 TOOL      := tool -modfile=$(CURDIR)/.ci/tools.mod
 BASE      ?= main
 BENCHFLAGS ?=
+COUNTFLAGS ?=
 ROW       ?=
 ROWFLAGS   = $(if $(ROW),-workloads $(ROW) -rounds 6)
 DRILL     ?= all
@@ -21,7 +22,7 @@ GOFILES    = $$(git ls-files '*.go' 2>/dev/null || find . -name '*.go')
 export CGO_ENABLED := 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
-.PHONY: help build demo preview film run test slow foreign deps short e2e check lint fmt tidy cover golden record docs cross libraries fuzz simulate autobahn predecessor bench benchpublish benchall benchquick benchcmp soak storm scale dist release clean FORCE
+.PHONY: help build demo preview film run test slow foreign deps short e2e check lint fmt tidy cover golden record docs cross libraries fuzz simulate autobahn predecessor bench benchpublish benchall benchquick benchcmp count soak storm scale dist release clean FORCE
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z0-9]+:.*## /{printf "  %-12s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
@@ -157,11 +158,17 @@ benchquick: ## does every benchmark work? (minutes)
 	$(GO) -C bench run ./cmd/bench -quick $(BENCHFLAGS)
 	$(GO) -C bench run ./cmd/bench -quick -headline $(BENCHFLAGS)
 
+CLONEBASE = rm -rf bin/base && git clone -q . bin/base && git -C bin/base checkout -q $$(git rev-parse $(BASE))
 benchcmp: ## this commit against BASE (main): the rows of make benchpublish, or ROW, with both taking turns; refuses a dirty tree
 	@test -z "$$(git status --porcelain)" || { echo "benchcmp: commit or remove your changes first"; exit 1; }
-	rm -rf bin/base && git clone -q . bin/base && git -C bin/base checkout -q $(BASE)
+	$(CLONEBASE)
 	$(GO) -C bench run ./cmd/bench -headline -base ../bin/base -only base,kzfast -rounds 12 -json ../bin/benchcmp.json $(ROWFLAGS) $(BENCHFLAGS)
 	$(GO) $(TOOL) benchstat -col '/server@(base kzfast-plain kzfast)' bin/benchcmp.txt
+
+WITHBASE = $(filter-out file,$(origin BASE))
+count: ## instructions, system calls and allocations of one operation, beside nginx and any BASE: make count ROW=redirect COUNTFLAGS='-functions 30' (needs valgrind)
+	$(if $(WITHBASE),$(CLONEBASE))
+	$(GO) -C bench run ./cmd/count $(if $(WITHBASE),-base ../bin/base) $(if $(ROW),-operations $(ROW)) $(COUNTFLAGS)
 
 soak: build ## the slow drills, with a table of figures and goals: make soak DRILL=kill SOAKFLAGS='-scale 0.1' (docs/dev/drills.md)
 	$(GO) -C e2e test -c -o ../bin/soak.test ./soak

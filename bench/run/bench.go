@@ -337,7 +337,7 @@ func (b *Bench) loadCommand(ctx context.Context, o load.Options, more ...string)
 	if o.Also != 0 {
 		args = append(args, "-also", strconv.Itoa(o.Also))
 	}
-	for flag, on := range map[string]bool{"-hybrid": o.Hybrid, "-split": o.Split, "-gzip": o.Gzip, "-cookie": o.Cookie, "-queued": o.Queued} {
+	for flag, on := range map[string]bool{"-hybrid": o.Hybrid, "-split": o.Split, "-gzip": o.Gzip, "-cookie": o.Cookie, "-queued": o.Queued, "-calm": o.Calm} {
 		if on {
 			args = append(args, flag)
 		}
@@ -348,6 +348,9 @@ func (b *Bench) loadCommand(ctx context.Context, o load.Options, more ...string)
 	}
 	if o.Count != 0 {
 		args = append(args, "-count", strconv.Itoa(o.Count))
+	}
+	if o.Total != 0 {
+		args = append(args, "-total", strconv.Itoa(o.Total), "-backend", strconv.Itoa(o.Backend), "-spread", o.Spread.String())
 	}
 	if o.Patience != 0 {
 		args = append(args, "-patience", o.Patience.String())

@@ -46,11 +46,9 @@ func (b *Bench) buildOwn(ctx context.Context) error {
 		{"go", "build", "-o", b.bin("floor-go"), "./floor/go"},
 	}
 	bench := filepath.Join(b.Root, "bench")
-	sources, err := filepath.Glob(filepath.Join(bench, "floor", "c", "*.c"))
-	if err != nil {
+	if err := b.buildFloor(ctx); err != nil {
 		return err
 	}
-	need = append(need, append([]string{"gcc", "-O2", "-Wall", "-o", b.bin("floor-c")}, sources...))
 	for _, args := range need {
 		if err := b.compile(ctx, bench, args...); err != nil {
 			return err
@@ -58,6 +56,15 @@ func (b *Bench) buildOwn(ctx context.Context) error {
 	}
 	b.attempt(ctx, "kzfast", b.Root, "go", "build", "-o", b.bin("kzfast"), "./cmd/kzfast")
 	return nil
+}
+
+// buildFloor compiles the floor in C, which is also the backend of proxies.
+func (b *Bench) buildFloor(ctx context.Context) error {
+	sources, err := filepath.Glob(filepath.Join(b.Root, "bench", "floor", "c", "*.c"))
+	if err != nil {
+		return err
+	}
+	return b.compile(ctx, b.Root, append([]string{"gcc", "-O2", "-Wall", "-o", b.bin("floor-c")}, sources...)...)
 }
 
 func (b *Bench) wanted(server string) bool {
