@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"sync/atomic"
 	"time"
 )
 
@@ -132,7 +133,7 @@ func (a *Affinity) cookieName(secure bool) string {
 
 // idsOf names the member under each key.
 func (a *Affinity) idsOf(member string) cookieIDs {
-	ids := cookieIDs{aff: a, n: uint8(len(a.keys))}
+	ids := cookieIDs{aff: a, n: uint8(len(a.keys)), recent: new([3]atomic.Pointer[signedValue])}
 	for i := range a.keys {
 		msg := append(append(a.group[:len(a.group):len(a.group)], 0), member...)
 		sum := longMAC(a.keys[i].kid[:], string(msg))

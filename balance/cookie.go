@@ -5,6 +5,7 @@ import (
 	"crypto/subtle"
 	"encoding/base64"
 	"strconv"
+	"sync/atomic"
 	"time"
 )
 
@@ -88,6 +89,15 @@ type cookieIDs struct {
 	aff  *Affinity
 	n    uint8
 	list [maxKeys]cookieID
+	// recent has the values signed last, by exp modulo 3: within a second, clients that are
+	// admitted, redirected, and redirected again get three dates.
+	recent *[3]atomic.Pointer[signedValue]
+}
+
+// A signedValue is the cookie value of all clients with the same member and date. It is immutable.
+type signedValue struct {
+	exp  int64
+	text [valueLen]byte
 }
 
 func (ids *cookieIDs) has(id *cookieID) bool {
@@ -225,8 +235,8 @@ func (a *Affinity) Admitted(now time.Time) time.Time {
 // AppendSetCookie appends the value of a Set-Cookie header that binds the
 // client to t's member. date is [Affinity.Sent] when the answer redirects the
 // client, [Affinity.Admitted] when it lets the client in. secure says whether the
-// request came over TLS. Unless the keys have changed since t was picked, it
-// allocates nothing beyond growing dst.
+// request came over TLS. It signs and allocates once for each target and date,
+// unless the keys have changed since t was picked.
 func (a *Affinity) AppendSetCookie(dst []byte, t *Target, secure bool, date time.Time) []byte {
 	dst = append(dst, a.cookieName(secure)...)
 	dst = append(dst, '=')
@@ -245,22 +255,27 @@ func (a *Affinity) AppendSetCookie(dst []byte, t *Target, secure bool, date time
 }
 
 func (a *Affinity) appendValue(dst []byte, t *Target, exp int64) []byte {
-	k := &a.keys[0]
-	at := len(dst)
-	dst = append(dst, "1."...)
-	dst = appendHex(dst, uint64(k.id), 2)
-	dst = append(dst, '.')
-	dst = appendHex(dst, uint64(exp), 8)
-	dst = append(dst, '.')
-	ids := t.ids
+	ids := &t.ids
 	if ids.aff != a { // the balancer was bound to other keys after t was picked
-		ids = a.idsOf(t.name)
+		rebound := a.idsOf(t.name)
+		ids = &rebound
 	}
-	dst = append(dst, ids.list[0].member[:]...)
-	var mac [22]byte
-	a.sign(k, &mac, dst[at:])
-	dst = append(dst, '.')
-	return append(dst, mac[:]...)
+	slot := &ids.recent[uint64(exp)%uint64(len(ids.recent))]
+	v := slot.Load()
+	if v == nil || v.exp != exp {
+		v = a.newValue(&ids.list[0], exp)
+		slot.Store(v)
+	}
+	return append(dst, v.text[:]...)
+}
+
+func (a *Affinity) newValue(id *cookieID, exp int64) *signedValue {
+	v := &signedValue{exp: exp}
+	signed := append(appendHex(append(v.text[:0], "1."...), uint64(id.key), 2), '.')
+	signed = append(append(appendHex(signed, uint64(uint32(exp)), 8), '.'), id.member[:]...)
+	v.text[signedLen] = '.'
+	a.sign(&a.keys[0], (*[22]byte)(v.text[macAt:]), signed)
+	return v
 }
 
 func appendHex(dst []byte, n uint64, width int) []byte {

@@ -254,6 +254,26 @@ func TestCookieAllocations(t *testing.T) {
 	}
 }
 
+func TestCookieIsSignedOncePerTargetAndDate(t *testing.T) {
+	a := vectorAffinity(t)
+	tg := vectorTarget(t, a)
+	for _, second := range []time.Duration{0, -backSoon, returnMark, 0, 3, 0} {
+		date := vectorNow.Add(second * time.Second)
+		want := a.AppendSetCookie(nil, vectorTarget(t, a), true, date) // a new target has signed nothing yet
+		if got := a.AppendSetCookie(nil, tg, true, date); !bytes.Equal(got, want) {
+			t.Errorf("second %d: got %s, want %s", second, got, want)
+		}
+	}
+	buf := make([]byte, 0, 512)
+	if n := testing.AllocsPerRun(10, func() {
+		for _, date := range [...]time.Time{vectorNow, a.Admitted(vectorNow), vectorNow.Add(returnMark * time.Second)} {
+			buf = a.AppendSetCookie(buf[:0], tg, true, date)
+		}
+	}); n != 0 {
+		t.Errorf("the three dates of one second were signed again %v times", n)
+	}
+}
+
 func FuzzReadCookie(f *testing.F) {
 	f.Add([]byte("a=b; "+vectorPair), true)
 	f.Add([]byte("gwha-YZo3oS_B=1.01.69570a80.c05Kz8d59Eyj.t7TMYTh3dIEWmkIO4z006A"), false)
