@@ -6,8 +6,11 @@ import (
 	"slices"
 )
 
-// ListHas reports whether a comma-separated list has token, without case.
+// ListHas reports whether a comma-separated list has token, without case. token has no comma and no blank.
 func ListHas(list []byte, token string) bool {
+	if len(list) <= len(token) { // there is no room for a second element
+		return len(list) > 0 && EqualFold(list, token)
+	}
 	for item := range Items(list, ',') {
 		if EqualFold(item, token) {
 			return true

@@ -47,3 +47,17 @@ func TestHasOptionAgreesWithListHas(t *testing.T) {
 		}
 	}
 }
+
+func TestListHas(t *testing.T) {
+	for list, want := range map[string]bool{
+		"": false, "clos": false, "cloze": false, "c,ose": false, "closed": false, "a,b": false,
+		"close": true, "CLOSE": true, " close": true, "close,": true, "a, close": true,
+	} {
+		if got := ListHas([]byte(list), "close"); got != want {
+			t.Errorf("%q: got %v, want %v", list, got, want)
+		}
+	}
+	if ListHas(nil, "") {
+		t.Error("an empty list has an empty token")
+	}
+}
