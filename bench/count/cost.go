@@ -2,6 +2,7 @@ package count
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -17,8 +18,10 @@ type Totals struct {
 // A Cost is that of one operation.
 type Cost struct {
 	Instructions float64 `json:"instructions"`
-	Syscalls     float64 `json:"syscalls"`
-	Allocations  float64 `json:"allocations"`
+	// OutsideRuntime is the part of Instructions that is not in Go's package runtime, whose scheduler works by the clock.
+	OutsideRuntime float64 `json:"outsideRuntime"`
+	Syscalls       float64 `json:"syscalls"`
+	Allocations    float64 `json:"allocations"`
 
 	Functions map[string]float64 `json:"-"` // the parts of Instructions
 	Calls     map[string]float64 `json:"-"` // the parts of Syscalls
@@ -35,8 +38,11 @@ func PerOperation(short, long Totals) Cost {
 		Functions:   difference(short.Functions, long.Functions, n),
 		Calls:       difference(short.Calls, long.Calls, n),
 	}
-	for _, part := range c.Functions {
+	for name, part := range c.Functions {
 		c.Instructions += part
+		if !strings.HasPrefix(name, "runtime.") {
+			c.OutsideRuntime += part
+		}
 	}
 	for name, part := range c.Calls {
 		if slices.Contains(ignoredCalls, name) {

@@ -71,10 +71,10 @@ func TestParseAllocations(t *testing.T) {
 
 func TestPerOperationCancelsTheStart(t *testing.T) {
 	short := Totals{Operations: 10, Allocations: 1020, Functions: map[string]int64{"start": 9000, "serve": 500, "early": 100}, Calls: map[string]int64{"read": 30, "futex": 5}}
-	long := Totals{Operations: 110, Allocations: 1220, Functions: map[string]int64{"start": 9000, "serve": 5500, "late": 300}, Calls: map[string]int64{"read": 330, "futex": 900}}
+	long := Totals{Operations: 110, Allocations: 1220, Functions: map[string]int64{"start": 9000, "serve": 5500, "runtime.sysmon": 300}, Calls: map[string]int64{"read": 330, "futex": 900}}
 	c := PerOperation(short, long)
-	if c.Instructions != 52 || c.Syscalls != 3 || c.Allocations != 2 {
-		t.Errorf("got %+v, want 52 instructions, 3 system calls and 2 allocations", c)
+	if c.Instructions != 52 || c.OutsideRuntime != 49 || c.Syscalls != 3 || c.Allocations != 2 {
+		t.Errorf("got %+v, want 52 instructions, 49 outside the runtime, 3 system calls and 2 allocations", c)
 	}
 	var parts strings.Builder
 	WriteParts(&parts, Row{Cost: c}, 1)
@@ -86,15 +86,15 @@ func TestPerOperationCancelsTheStart(t *testing.T) {
 }
 
 func TestGrowth(t *testing.T) {
-	r := Record{Costs: map[string]Cost{"page": {Instructions: 1000, Syscalls: 10}}}
+	r := Record{Costs: map[string]Cost{"page": {OutsideRuntime: 1000, Syscalls: 10}}}
 	for _, c := range []struct {
 		name, operation string
 		cost            Cost
 		want            []string
 	}{
-		{"smaller", "page", Cost{Instructions: 500, Syscalls: 5}, nil},
-		{"at the limit", "page", Cost{Instructions: 1030, Syscalls: 10.5, Allocations: 0.5}, nil},
-		{"instructions", "page", Cost{Instructions: 1031, Syscalls: 10}, []string{"page: instructions grew from 1000 to 1031"}},
+		{"smaller", "page", Cost{OutsideRuntime: 500, Syscalls: 5}, nil},
+		{"at the limit", "page", Cost{OutsideRuntime: 1030, Syscalls: 10.5, Allocations: 0.5}, nil},
+		{"instructions", "page", Cost{OutsideRuntime: 1031, Syscalls: 10}, []string{"page: instructions outside the runtime grew from 1000 to 1031"}},
 		{"the others", "page", Cost{Syscalls: 11, Allocations: 1}, []string{"page: system calls grew from 10.00 to 11.00", "page: allocations grew from 0.00 to 1.00"}},
 		{"new operation", "post", Cost{}, []string{"post: no count is recorded"}},
 	} {

@@ -38,7 +38,8 @@ func (r Record) Write(path string) error {
 	hundredths := func(x float64) float64 { return math.Round(max(x, 0)*100) / 100 }
 	rounded := Record{r.Toolchain, map[string]Cost{}}
 	for name, c := range r.Costs {
-		rounded.Costs[name] = Cost{Instructions: math.Round(c.Instructions), Syscalls: hundredths(c.Syscalls), Allocations: hundredths(c.Allocations)}
+		rounded.Costs[name] = Cost{Instructions: math.Round(c.Instructions), OutsideRuntime: math.Round(c.OutsideRuntime),
+			Syscalls: hundredths(c.Syscalls), Allocations: hundredths(c.Allocations)}
 	}
 	text, err := json.MarshalIndent(rounded, "", "  ")
 	if err != nil {

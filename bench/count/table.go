@@ -18,13 +18,13 @@ type Row struct {
 	Cost
 }
 
-// figures are the counts of a Cost.
+// figures are the counts of a Cost that repeat well enough to be compared.
 var figures = []struct {
 	name     string
 	decimals int
 	of       func(Cost) float64
 }{
-	{"instructions", 0, func(c Cost) float64 { return c.Instructions }},
+	{"instructions outside the runtime", 0, func(c Cost) float64 { return c.OutsideRuntime }},
 	{"system calls", 2, func(c Cost) float64 { return c.Syscalls }},
 	{"allocations", 2, func(c Cost) float64 { return c.Allocations }},
 }
@@ -32,13 +32,13 @@ var figures = []struct {
 // WriteTable prints a line for each row.
 func WriteTable(w io.Writer, rows []Row) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprint(table, "operation\tserver\tinstructions\tsystem calls\tallocations\t\n")
+	fmt.Fprint(table, "operation\tserver\tinstructions\toutside the runtime\tsystem calls\tallocations\t\n")
 	for _, r := range rows {
 		allocations := "-"
 		if r.IsGo {
 			allocations = fmt.Sprintf("%.2f", max(r.Allocations, 0))
 		}
-		fmt.Fprintf(table, "%s\t%s\t%.0f\t%.2f\t%s\t\n", r.Operation, r.Server, r.Instructions, r.Syscalls, allocations)
+		fmt.Fprintf(table, "%s\t%s\t%.0f\t%.0f\t%.2f\t%s\t\n", r.Operation, r.Server, r.Instructions, r.OutsideRuntime, r.Syscalls, allocations)
 	}
 	return table.Flush()
 }

@@ -14,9 +14,9 @@ import (
 
 func TestCheckFailsIfACountHasGrownTwice(t *testing.T) {
 	page := func(instructions float64) []count.Row {
-		return []count.Row{{Operation: "page", Server: own, Cost: count.Cost{Instructions: instructions}}}
+		return []count.Row{{Operation: "page", Server: own, Cost: count.Cost{OutsideRuntime: instructions}}}
 	}
-	recorded := count.Record{Costs: map[string]count.Cost{"page": {Instructions: 100}}}
+	recorded := count.Record{Costs: map[string]count.Cost{"page": {OutsideRuntime: 100}}}
 	for _, c := range []struct {
 		first, second float64
 		fails         bool
