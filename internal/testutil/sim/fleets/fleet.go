@@ -147,9 +147,16 @@ func (f *fleet) awaitTCP() {
 func (f *fleet) hasRoom(m *member) bool {
 	total := 0
 	for _, other := range f.members {
-		total += other.sessions
+		total += f.loadOf(other)
 	}
-	return m.sessions*f.size <= total
+	return f.loadOf(m)*f.size <= total
+}
+
+// loadOf returns the sessions of m, and those that have begun and ended since its load may have been sampled.
+func (f *fleet) loadOf(m *member) int {
+	return m.sessions + count(f.clients, func(c *client) bool {
+		return c.firstServer == m && c.server == nil && f.now()-c.arrival < time.Second
+	})
 }
 
 func (f *fleet) now() time.Duration { return time.Since(f.epoch) }
