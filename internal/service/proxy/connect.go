@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/emulation/wseclient"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/websocket"
@@ -40,6 +41,8 @@ func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream
 
 // init prepares the lease and the handover for a new client.
 func (p *pair) init(client netip.AddrPort, req *session.Request) {
+	agent, _ := http1.Find(req.Fields, "User-Agent")
+	p.isGateway = string(agent) == http1.Agent
 	r := p.s.requestOf(client.Addr(), req)
 	r.HealthyOnly = p.s.o.Handover != mode.NoHandover
 	p.lease = p.s.upstreams.NewLease(r)

@@ -26,6 +26,7 @@ type KeptPair struct {
 	Head     []byte
 	HasHead  bool
 	Vendor   bool
+	Gateway  bool // the client is one
 	NearHeld bool
 	FarHeld  bool
 	Dialing  bool                  // it was queued, dialing or connected
@@ -67,7 +68,7 @@ func (p *pair) Keep(pass session.Passage) (any, bool) {
 }
 
 func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
-	k = KeptPair{Protocol: p.protocol, Vendor: p.vendor, NearHeld: p.nearPaused, FarHeld: p.farPaused, Dialing: p.state != stateIdle, Closing: p.isCutOff() && (p.near != nil || p.end.up.state == failed), Asked: p.hasClientClosed(), Deflate: p.deflate}
+	k = KeptPair{Protocol: p.protocol, Vendor: p.vendor, Gateway: p.isGateway, NearHeld: p.nearPaused, FarHeld: p.farPaused, Dialing: p.state != stateIdle, Closing: p.isCutOff() && (p.near != nil || p.end.up.state == failed), Asked: p.hasClientClosed(), Deflate: p.deflate}
 	r := p.lease.Request()
 	k.Key = r.Key
 	if r.Pin != 0 {
@@ -134,7 +135,7 @@ func (p *pair) unpause() {
 }
 
 func (s *Service) restorePair(w *session.Worker, k *KeptPair) *pair {
-	p := &pair{s: s, w: w, protocol: k.Protocol, vendor: k.Vendor, nearPaused: k.NearHeld, farPaused: k.FarHeld, deflate: k.Deflate}
+	p := &pair{s: s, w: w, protocol: k.Protocol, vendor: k.Vendor, isGateway: k.Gateway, nearPaused: k.NearHeld, farPaused: k.FarHeld, deflate: k.Deflate}
 	switch {
 	case k.Closing && k.BackEnd != "":
 		p.teardown().up.state = delivered

@@ -31,6 +31,7 @@ type pair struct {
 	state      backendState
 	sends      uint8 // of the handshake that have failed, up to 2; see mayResend
 	vendor     bool  // near is KAAZING Gateway's client
+	isGateway  bool  // near is another gateway, by its User-Agent
 	sawData    bool  // either side has sent data
 	nearPaused bool  // near is paused
 	farPaused  bool  // far is paused

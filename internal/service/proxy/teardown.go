@@ -210,7 +210,7 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 		p.near.Close(wsproto.CodeAbnormal, "")
 		return true
 	}
-	if isFault && t.down.frame == backendLostFrame {
+	if isFault && p.isGateway && t.down.frame == backendLostFrame {
 		websocket.ReportFailure(p.near)
 	}
 	p.near.CloseWrite(t.down.frame.code, t.down.frame.reason)
@@ -290,7 +290,7 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 		session.BackendEnded(p.near, nil)
 		p.closeClient(p.closeCode(frame.code), frame.reason)
 	default:
-		if isFault && p.s.endingFor(cause, true, p.vendor) == backendLostFrame {
+		if isFault && p.isGateway && p.s.endingFor(cause, true, p.vendor) == backendLostFrame {
 			websocket.ReportFailure(p.near)
 		}
 		p.onBackendLost(cause, true)

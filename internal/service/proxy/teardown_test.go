@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
@@ -263,17 +264,31 @@ func TestStopWaitsForATCPBackendInALongMessage(t *testing.T) {
 
 func TestFailureOfABackendPassesASecondGateway(t *testing.T) {
 	const failurePong, backendLost = "kzfast failure", "\x03\xf4back end lost"
-	t.Run("the inner gateway marks it", func(t *testing.T) {
-		_, _, near, far := connectedSender(t)
-		far.Handler.Closed(syscall.ECONNRESET)
-		near.want("pong:"+failurePong, "close:"+backendLost)
-	})
-	t.Run("a gateway in between passes the mark on", func(t *testing.T) {
-		_, _, near, far := connectedSender(t)
-		far.send(wsproto.OpPong, failurePong)
-		far.send(wsproto.OpClose, backendLost)
-		near.want("pong:"+failurePong, "close:"+backendLost)
-	})
+	for agent, want := range map[string][]string{
+		http1.Agent: {"pong:" + failurePong, "close:" + backendLost},
+		"curl/8":    {"close:" + backendLost},
+	} {
+		connect := func(t *testing.T) (near, far frameWire) {
+			r := newWebSocketRig(t)
+			near = frameWire{new(looptest.Conn), t, true}
+			request := session.Request{Fields: []http1.Field{{Name: []byte("User-Agent"), Value: []byte(agent)}}}
+			websocket.Accept(r.w, near.Conn, &session.Route{Service: r.s}, &session.Upgrade{Request: request})
+			far = frameWire{r.last(1), t, false}
+			far.acceptHandshake()
+			return near, far
+		}
+		t.Run("the inner gateway tells "+agent, func(t *testing.T) {
+			near, far := connect(t)
+			far.Handler.Closed(syscall.ECONNRESET)
+			near.want(want...)
+		})
+		t.Run("a gateway in between tells "+agent, func(t *testing.T) {
+			near, far := connect(t)
+			far.send(wsproto.OpPong, failurePong)
+			far.send(wsproto.OpClose, backendLost)
+			near.want(want...)
+		})
+	}
 	for name, isMarked := range map[string]bool{"a marked loss is a reset": true, "any other is a FIN": false} {
 		t.Run(name, func(t *testing.T) {
 			r := newWebSocketRig(t)

@@ -60,7 +60,7 @@ func AppendSignOfLife(w *session.Worker, dst []byte, to session.Side) []byte {
 // signOfFailure is the payload of a Pong that tells the next gateway that the following Close frame stands for a failure.
 const signOfFailure = ownPingPrefix + " failure"
 
-// ReportFailure sends that Pong to a client that could be a gateway.
+// ReportFailure sends that Pong to a client that is a gateway.
 func ReportFailure(client session.Channel) {
 	if s := Of(client); s != nil && !s.IsLink() && s.State == session.StateOpen && !s.out.inFrame {
 		s.sendPong([]byte(signOfFailure))
