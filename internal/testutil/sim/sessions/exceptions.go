@@ -39,6 +39,7 @@ var exceptions = []exception{
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedWhileClosing},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedBehindLastMessages},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedInHandover},
+	{delivery, "a client with a frame under way in both directions can get 1006", []string{cut}, (*end).isRevokedInBothFrames},
 	{protocol, "The login expired, access was revoked", []string{cut}, func(e *end) bool { return e.wasRevoked() && e.verdict == revoked }},
 	{delivery, "It has answered when its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByFIN},
 	{delivery, "It has answered when its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByHost},
@@ -180,6 +181,11 @@ func (e *end) isRevokedWhileClosing() bool { return e.wasRevoked() && e.closedAt
 func (e *end) isRevokedBehindLastMessages() bool {
 	hasBackendClosed := e.other.closedAt != 0 && e.other.closedAt < e.subject.eventAt
 	return e.carrier == "resumable" && e.wasRevoked() && hasBackendClosed && e.isTooSlow() && e.missing() > 0
+}
+
+// isRevokedInBothFrames reports whether a bridge had to end the upload inside a frame, so that its server never finished its own.
+func (e *end) isRevokedInBothFrames() bool {
+	return e.isClient() && e.wasRevoked() && e.Is("path", "relay", "http.proxy") && e.missing() > 0 && e.other.missing() > 0
 }
 
 // isRevokedInHandover reports whether the gateway has aborted a handshake just as the restarted backend accepted it.
