@@ -20,6 +20,7 @@ const (
 
 	unnoticedFactor     = 1.15 // times the setbacks in the control
 	unnoticedDeviations = 2.5  // standard deviations, on top of that
+	learningWaves       = 4    // of losses, after which a member counts as leaky
 )
 
 func (p *plan) isUnnoticed() bool {
@@ -78,6 +79,9 @@ func (c *comparison) checkUnnoticed() {
 	}
 	allowed := slack + int(factor*float64(want)+unnoticedDeviations*math.Sqrt(float64(got+want)))
 	allowed = max(allowed, learningVictims) // fewer are no evidence
+	if !c.Is("rebalance", "off") {
+		allowed += learningWaves * residentsPerMember // it refills the member when the rule ends (reference/balancer.md)
+	}
 	c.report("attracted", got > allowed, "clients fail or are dropped %d times in the last %v, and %d times in the control (limit %d)", got, unnoticedTime, want, allowed)
 }
 
