@@ -37,14 +37,18 @@ func replyToClose(c net.Conn, replies int) {
 	if _, err := ws.Upgrade(c); err != nil {
 		return
 	}
-	for f, err := ws.ReadFrame(c); err == nil; f, err = ws.ReadFrame(c) {
-		if f.Header.OpCode != ws.OpClose {
+	for {
+		messages, err := wsutil.ReadClientMessage(c, nil)
+		if err != nil {
+			return
+		}
+		if messages[0].OpCode != ws.OpClose {
 			continue
 		}
 		for range replies {
 			wsutil.WriteServerBinary(c, make([]byte, 1000))
 		}
-		wsutil.WriteServerMessage(c, ws.OpClose, ws.UnmaskFrameInPlace(f).Payload)
+		wsutil.WriteServerMessage(c, ws.OpClose, messages[0].Payload)
 		return
 	}
 }
