@@ -45,6 +45,9 @@ func (s *WebSocket) Timeout() {
 		if s.clock != nil && len(s.queued()) == 0 && !s.Out.IsEmpty() {
 			s.w.expire(s.ID)
 		}
+		if t := s.unreceived(); t != nil && s.clock != nil && s.Out.IsEmpty() { // only our CLOSE is undelivered
+			t.Abort()
+		}
 		s.Ends(session.ByIdling)
 		s.reset()
 		return
