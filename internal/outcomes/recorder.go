@@ -14,6 +14,8 @@ const (
 	settleTicks = 4
 	// SettleTime is the most time after its start in which a session can fail.
 	SettleTime = (settleTicks + 1) * Tick
+	// MinDepartureWait is the wait for a backend after which a client that leaves has probably given up, and has failed.
+	MinDepartureWait = time.Second
 
 	// recentTime is how long a client counts as recent. Older sessions may just expire, and a newcomer has none of those.
 	recentTime = time.Minute

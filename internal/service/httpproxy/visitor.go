@@ -36,6 +36,9 @@ func (c visitor) Left() {
 
 // Abandoned implements [httpsite.Visitor].
 func (c visitor) Abandoned(session.Session) {
+	if c.v != nil && (c.lease.IsWaiting() || c.t != nil && !c.connected) && c.waited() >= outcomes.MinDepartureWait {
+		c.h.o.Outcomes.Refuse(c.v)
+	}
 	if c.t == nil || c.v == nil || c.responding { // queued or answered
 		return
 	}

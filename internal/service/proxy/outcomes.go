@@ -4,8 +4,8 @@ import (
 	"errors"
 	"io"
 	"net/netip"
-	"time"
 
+	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -34,12 +34,9 @@ func (p *pair) recordEnd(code wsproto.Code, cause error) {
 	p.s.o.Outcomes.End(ticket, p, uint16(code), clock()-p.began)
 }
 
-// minDepartureWait is the wait after which a client that leaves has probably given up on its backend.
-const minDepartureWait = time.Second
-
 // recordDeparture follows a client that has left.
 func (p *pair) recordDeparture() {
-	if (p.state == stateQueued || p.state == stateDialing) && !p.isCutOff() && (p.hasWaited || clock()-p.began >= minDepartureWait) {
+	if (p.state == stateQueued || p.state == stateDialing) && !p.isCutOff() && (p.hasWaited || clock()-p.began >= outcomes.MinDepartureWait) {
 		p.s.o.Outcomes.Refuse(p)
 	}
 }
