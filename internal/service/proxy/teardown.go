@@ -210,8 +210,8 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 		p.near.Close(wsproto.CodeAbnormal, "")
 		return true
 	}
-	if isFault && p.isGateway && t.down.frame == backendLostFrame {
-		websocket.ReportFailure(p.near)
+	if isFault {
+		p.reportFailure(t.down.frame)
 	}
 	p.near.CloseWrite(t.down.frame.code, t.down.frame.reason)
 	return true
@@ -290,10 +290,19 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 		session.BackendEnded(p.near, nil)
 		p.closeClient(p.closeCode(frame.code), frame.reason)
 	default:
-		if isFault && p.isGateway && p.s.endingFor(cause, true, p.vendor) == backendLostFrame {
-			websocket.ReportFailure(p.near)
+		p.countLoss(cause, true)
+		frame = p.s.endingFor(cause, true, p.vendor)
+		if isFault {
+			p.reportFailure(frame)
 		}
-		p.onBackendLost(cause, true)
+		p.closeClient(frame.code, frame.reason)
+	}
+}
+
+// reportFailure tells a gateway in front of this one that frame, which is about to follow, stands for no FIN.
+func (p *pair) reportFailure(frame closeFrame) {
+	if p.isGateway && frame == backendLostFrame {
+		websocket.ReportFailure(p.near)
 	}
 }
 
