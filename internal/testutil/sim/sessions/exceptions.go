@@ -198,7 +198,8 @@ func (e *end) isRequestAborted() bool {
 }
 
 func (e *end) hasAbsentClient() bool {
-	return e.other.carrier == "resumable" && (e.other.isFaulty() || e.other.hasNoWayBack())
+	hasLostRelay := e.Is("path", "relay") && e.Is("target", "front") && e.wasDrained() && e.toldAt >= e.deadline()
+	return e.other.carrier == "resumable" && (e.other.isFaulty() || e.other.hasNoWayBack() || hasLostRelay && e.other.verdict.isFailure())
 }
 
 // hasNoWayBack reports whether a resumable session has ended in a failure because the only gateway in front of its own has gone,

@@ -1,0 +1,32 @@
+//go:build linux
+
+package timers
+
+import (
+	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/sim/fleets"
+	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
+	"github.com/kzfast/kzfast/internal/testutil/sim/sessions"
+)
+
+// TestRareScenarios plays generated scenarios that have shown a fault, and that the gate's sample is unlikely to contain.
+func TestRareScenarios(t *testing.T) {
+	for name, text := range map[string]string{
+		"a shutdown does not wait for a vanished emulated client that was sent nothing": "sessions 163986527 client=emulated path=handover " +
+			"option=gradual event=stop up=many replies=on client-pace=crawls closer=backend other=fails failure=vanishes attempt=retry",
+		"clients that give up on a silent backend count against an http.proxy": "fleets 493322993 members=5 illness=backend-silent who=newcomer " +
+			"client=follower mode=redirect affinity=cookie-ip rebalance=redirected traffic=steady visits=short entry=first service=http.proxy " +
+			"backend=shared defaults=1.5",
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, s, err := scenario.Parse([]scenario.Family{sessions.Family, fleets.Family}, text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, finding := range f.Run(s).Findings {
+				t.Errorf("%+v", finding)
+			}
+		})
+	}
+}
