@@ -44,6 +44,7 @@ const (
 	betterPeer   = "better"        // in a goal: the peer against which kzfast does worst
 	tunedNginx   = "nginx-tuned"
 	tunedHAProxy = "haproxy-tuned"
+	gnetServer   = "gnet-tuned" // an echo on gnet's own loop, with gobwas/ws
 )
 
 // The Locations of the redirects in mixed.xml.
@@ -81,7 +82,7 @@ func cpuLine(title string, limit float64, peer string) []headlineLine {
 // contests lists all, in the order of the table.
 func contests() []contest {
 	return withH2load(slices.Concat(proxiedSiteContests(), grpcContests(), staticSiteContests(), siteSizeContests(),
-		broadcastContests(), messageContests(), calmContests(), httpContests(), fleetContests(), newClientContests(), idleContests(), checkContests()))
+		broadcastContests(), messageContests(), calmContests(), httpContests(), fleetContests(), newClientContests(), idleContests(), gnetContests(), checkContests()))
 }
 
 func messageContests() []contest {
@@ -190,6 +191,20 @@ func idleContests() []contest {
 	}
 }
 
+// gnetContests compare kzfast's echo service with one on gnet's server. They have no goal.
+func gnetContests() []contest {
+	calm := messages(echoedWS, 200, 125)
+	calm.Rate, calm.Touch = 1000, true
+	idle := load.Options{Mode: load.Idle, URL: echoedWS, Conns: 15000, Touch: true, Brief: true}
+	peers := []string{gnetServer}
+	return []contest{
+		{name: "gnet-busy", load: messages(echoedWS, 1000, 125), peers: peers, lines: cpuLine("echo under load", 0, "")},
+		{name: "gnet-64k", load: messages(echoedWS, 20, 64<<10), peers: peers, lines: cpuLine("echo of 64 KiB", 0, "")},
+		{name: "gnet-calm", load: calm, peers: peers, lines: cpuLine("echo at 1,000 a second", 0, "")},
+		{name: "gnet-idle", setup: fresh, load: idle, peers: peers, rounds: 1, lines: []headlineLine{{"memory per idle client of an echo", memory, goal{}}}},
+	}
+}
+
 // checkContests have a true ratio of 1.
 func checkContests() []contest {
 	public, direct := messages("ws://"+conf.Public+"/echo", 1000, 125), messages("ws://"+conf.Direct+"/echo", 1000, 125)
@@ -208,7 +223,7 @@ func (c contest) isNamed(name string) bool {
 }
 
 // leadingRows get all rounds of a run that limits the others to [Bench.OtherRounds]. A name also stands for its family.
-var leadingRows = []string{"redirect", "storm", "broadcast", "busy", "message", "idle", "browser-message", "browser-page", "browser-post", "file-300k", "file-10m"}
+var leadingRows = []string{"redirect", "storm", "broadcast", "busy", "message", "idle", "browser-message", "browser-page", "browser-post", "file-300k", "file-10m", "calm-1000", "gnet"}
 
 // inFamily reports whether row has one of the names, with or without a suffix.
 func inFamily(row string, names []string) bool {

@@ -18,7 +18,7 @@ import (
 )
 
 // headlineServers listen on headlinePort and the ports after it, in this order.
-var headlineServers = []string{own, otherCheckout, twin, "nginx", tunedNginx, "haproxy", tunedHAProxy, "uwebsockets", fewerRoutes, nchan}
+var headlineServers = []string{own, otherCheckout, twin, "nginx", tunedNginx, "haproxy", tunedHAProxy, "uwebsockets", fewerRoutes, nchan, gnetServer}
 
 const headlinePort = 21040
 
@@ -42,7 +42,13 @@ func (e *entrant) isKzfast() bool { return strings.HasPrefix(e.name, own) || e.n
 // program is the name of the binary that e runs.
 func (e *entrant) program() string { return programOf(e.name) }
 
+// onlyEchoes reports whether e is no proxy.
+func (e *entrant) onlyEchoes() bool { return e.name == "uwebsockets" || e.name == gnetServer }
+
 func programOf(server string) string {
+	if server == gnetServer {
+		return server
+	}
 	name, _, _ := strings.Cut(server, "-")
 	return name
 }

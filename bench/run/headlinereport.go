@@ -13,7 +13,7 @@ import (
 var headlineMarks = marks{"<!-- headline:begin, written by make benchpublish -->", "<!-- headline:end -->"}
 
 // serverTitles are what a reader calls the servers.
-var serverTitles = map[string]string{own: "kzfast", otherCheckout: "base", twin: "an identical kzfast", "uwebsockets": "uWebSockets", nchan: "nchan",
+var serverTitles = map[string]string{own: "kzfast", otherCheckout: "base", twin: "an identical kzfast", "uwebsockets": "uWebSockets", nchan: "nchan", gnetServer: "gnet's server",
 	"nginx": "nginx", tunedNginx: "tuned nginx", "haproxy": "HAProxy", tunedHAProxy: "tuned HAProxy", fewerRoutes: "kzfast with 1,000 routes", betterPeer: "the better peer"}
 
 // peerColumns are the servers with a column of their own. The remaining peers of a contest are in the column "other".

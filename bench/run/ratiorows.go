@@ -17,6 +17,7 @@ var groups = []struct {
 	{"Serve files", []string{"browser-file", "browser-deep-link", "browser-script", "browser-many-files", "file"}},
 	{"Send few messages", []string{"calm"}},
 	{"Run a large configuration", []string{"growth"}},
+	{"Echo beside a server on gnet's own loop", []string{"gnet"}},
 }
 
 // groupOf returns the index of a row's group, or -1.

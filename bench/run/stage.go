@@ -151,7 +151,7 @@ func (b *Bench) age(ctx context.Context, e *entrant) error {
 	errs := make([]error, len(traffic))
 	var loads sync.WaitGroup
 	for i, o := range traffic {
-		if o.URL == proxiedWS || e.name != "uwebsockets" && e.setup != cluster {
+		if o.URL == proxiedWS || !e.onlyEchoes() && e.setup != cluster {
 			o.Count /= max(b.Scale, 1)
 			loads.Go(func() { _, errs[i] = b.drive(ctx, b.aimedAt(e, o)) })
 		}
