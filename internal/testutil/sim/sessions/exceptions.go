@@ -46,6 +46,7 @@ var exceptions = []exception{
 	{delivery, "Behind another proxy over TCP, that is the proxy's host", []string{falseSuccess, masked}, (*end).isAnsweredByProxyHost},
 	{delivery, "What a TCP end sends afterwards is discarded", []string{lost}, (*end).lacksOnlyLateBytes},
 	{delivery, "The 1000 of a kick confirms nothing", []string{falseSuccess}, (*end).isToldOfKick},
+	{delivery, "nor does the 1000 for a removed client without close codes", []string{falseSuccess, masked}, (*end).hasCrossedRemoval},
 	{delivery, "They are answered at once", []string{lost, masked}, func(e *end) bool { return e.carrier == "emulated" && e.closedAt != 0 }},
 	{delivery, "They are answered at once", []string{cut}, (*end).isAnsweredBehindDownload},
 	{delivery, "They also answer before their application has read everything", []string{falseSuccess, masked}, (*end).isAnsweredByLibrary},
@@ -97,6 +98,11 @@ func (e *end) hasTimedOut() bool {
 // isToldOfKick reports whether e's 1000 is the code of a kick, and so no answer to its own close.
 func (e *end) isToldOfKick() bool {
 	return e.Is("event", "kick") && e.verdict == normal && e.toldAt >= e.subject.eventAt
+}
+
+// hasCrossedRemoval reports whether a backend has closed after its client was removed, but before it has read the gateway's 1000.
+func (e *end) hasCrossedRemoval() bool {
+	return !e.isClient() && !e.other.hasCodes() && e.wasRevoked() && e.verdict == normal && e.closedAt >= e.subject.eventAt-transitTime
 }
 
 // isTooSlow reports whether e may need longer than the extra time of the closing handshake. Many messages of a TCP end can arrive as one.
