@@ -33,6 +33,7 @@ var exceptions = []exception{
 	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{lost}, (*end).isOvertakenByDrain},
 	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{masked}, (*end).isToldOfDrain},
 	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{wrongCode}, (*end).wasDrained},
+	{delivery, "a TCP backend can get a reset instead", []string{cut}, (*end).isResetInDrain},
 	{delivery, "At the deadline, what is left is cut", []string{lost, cut}, (*end).isCutAtDeadline},
 	{delivery, "Nothing more passes in either direction", []string{lost, masked, wrongCode}, (*end).wasRevoked},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedInMessage},
@@ -40,6 +41,7 @@ var exceptions = []exception{
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedBehindLastMessages},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedInHandover},
 	{delivery, "a client with a frame under way in both directions can get 1006", []string{cut}, (*end).isRevokedInBothFrames},
+	{delivery, "The backend can get 1006 if the client is slow to answer", []string{cut}, (*end).hasSlowRevokedClient},
 	{protocol, "The login expired, access was revoked", []string{cut}, func(e *end) bool { return e.wasRevoked() && e.verdict == revoked }},
 	{delivery, "It has answered when its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByFIN},
 	{delivery, "It has answered when its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByHost},
@@ -123,6 +125,11 @@ func (e *end) isToldOfDrain() bool {
 	return e.wasDrained() && (e.verdict == goingAway || !e.hasCodes() || !e.other.hasCodes())
 }
 
+// isResetInDrain reports whether a TCP backend has learned that its later bytes were discarded.
+func (e *end) isResetInDrain() bool {
+	return !e.isClient() && e.carrier == "tcp" && e.wasDrained() && e.other.missing() > 0
+}
+
 func (e *end) isCutAtDeadline() bool {
 	isLate := e.wasDrained() && max(e.toldAt, e.other.toldAt) >= e.deadline()-time.Second
 	return (e.metDeadline() || isLate) && !e.verdict.isSuccess()
@@ -194,6 +201,11 @@ func (e *end) isRevokedInBothFrames() bool {
 	return e.isClient() && e.wasRevoked() && e.Is("path", "relay", "http.proxy") && e.missing() > 0 && e.other.missing() > 0
 }
 
+// hasSlowRevokedClient reports whether a gateway has given up on the answer of a removed client that is still reading.
+func (e *end) hasSlowRevokedClient() bool {
+	return !e.isClient() && e.wasRevoked() && e.other.script.pace != pace{} && e.toldAt-e.subject.eventAt >= closeTimeout-time.Second
+}
+
 // isRevokedInHandover reports whether the gateway has aborted a handshake just as the restarted backend accepted it.
 func (e *end) isRevokedInHandover() bool {
 	return !e.isClient() && e.Is("path", "handover") && e.wasRevoked() && e.sent() == 0 && e.toldAt-e.subject.eventAt < transitTime
@@ -204,16 +216,16 @@ func (e *end) isRequestAborted() bool {
 }
 
 func (e *end) hasAbsentClient() bool {
-	hasLostRelay := e.Is("path", "relay") && e.Is("target", "front") && e.wasDrained() && e.toldAt >= e.deadline()
-	return e.other.carrier == "resumable" && (e.other.isFaulty() || e.other.hasNoWayBack() || hasLostRelay && e.other.verdict.isFailure())
+	return e.other.carrier == "resumable" && (e.other.isFaulty() || e.other.hasNoWayBack())
 }
 
 // hasNoWayBack reports whether a resumable session has ended in a failure because the only gateway in front of its own has gone,
-// or has kicked a client that is too slow to return in time. A TCP backend gets a FIN even then.
+// or has kicked a client that is too slow to return in time. A backend that has closed, or speaks TCP, is not told of that.
 func (e *end) hasNoWayBack() bool {
 	isCutOff := e.Is("event", "stop", "drain") || e.Is("event", "kick") && !e.Is("client-pace", "fast")
-	hasFailed := e.verdict.isFailure() || e.carrier == "tcp" && e.other.verdict.isFailure()
-	return e.Is("client", "resumable") && e.Is("path", "tiers") && e.Is("target", "front") && isCutOff && hasFailed
+	hasFailed := e.verdict.isFailure() || (e.carrier == "tcp" || e.closedAt != 0) && !e.isClient() && e.other.verdict.isFailure()
+	isBehindFront := e.Is("path", "tiers") || e.Is("path", "relay") && e.wasDrained() && e.subject.client.toldAt >= e.deadline()
+	return e.Is("client", "resumable") && isBehindFront && e.Is("target", "front") && isCutOff && hasFailed
 }
 
 // lacksOutbox reports whether a resumable client was told of the end while its library still held messages.
