@@ -116,22 +116,25 @@ func markLeaks(peers []*record) {
 	}
 }
 
-// unboundAddresses returns the clients that a leaky r has lost, or all if it has lost far more than any peer. One outsider can
-// make a target leaky, but that does not end the affinity of others.
+func (v *turnover) lostAddresses() outcomes.Addresses { return v.victims[0] | v.victims[1] }
+
+// unboundAddresses returns the clients whose affinity to r does not count. One outsider can make a target leaky, and an
+// address stands for all who share it or its bit. So the losses must either have many more addresses than any peer's, in
+// proportion to its clients, or account for most of r's connections.
 func (r *record) unboundAddresses(peers []*record) outcomes.Addresses {
 	if !r.turnover.isLeaky.Load() {
 		return 0
 	}
-	own, most := r.turnover.victims[0]|r.turnover.victims[1], 0
+	own, usual := r.turnover.lostAddresses(), 0.0
 	for _, o := range peers {
-		if o != r {
-			most = max(most, (o.turnover.victims[0] | o.turnover.victims[1]).Len())
+		if kept := o.reportedLoss().kept; o != r && kept > 0 {
+			usual = max(usual, float64(o.turnover.lostAddresses().Len())*max(r.reportedLoss().kept/kept, 1))
 		}
 	}
 	switch {
-	case own.Len() >= most+failingEvidence.Addresses:
+	case float64(own.Len()) >= lossFactor*usual+float64(failingEvidence.Addresses):
 		return allAddresses
-	case own.Len() < failingEvidence.Addresses:
+	case own.Len() < failingEvidence.Addresses && r.turnover.before.conns <= 2*uint64(own.Len()):
 		return own
 	}
 	return 0

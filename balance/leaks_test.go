@@ -1,7 +1,6 @@
 package balance
 
 import (
-	"fmt"
 	"net/netip"
 	"testing"
 	"time"
@@ -64,24 +63,45 @@ func TestLeakyMemberIsNoReasonToRebalance(t *testing.T) {
 }
 
 func TestAffinityToALeakyMember(t *testing.T) {
-	outsider, other := netip.MustParseAddr("203.0.113.7"), netip.MustParseAddr("192.0.2.1")
-	for _, isIll := range []bool{false, true} {
-		t.Run(fmt.Sprint("ill=", isIll), func(t *testing.T) {
+	lost, other := netip.MustParseAddr("203.0.113.7"), netip.MustParseAddr("192.0.2.1")
+	for _, c := range []struct {
+		name                  string
+		second                func(f *fleet, last *fleetMember)
+		bindsLost, bindsOther bool
+	}{
+		{"it loses all clients", func(f *fleet, last *fleetMember) {
+			last.failsAfter = 6 * time.Second
+			f.run(time.Second, 10)
+		}, false, false},
+		{"it loses its only client", func(f *fleet, _ *fleetMember) {
+			f.serve(f.members[0], f.newClient())
+			f.serve(f.members[1], f.newClient())
+			f.run(time.Second, 0)
+		}, false, true},
+		{"an outsider may share its address", func(f *fleet, _ *fleetMember) { f.run(time.Second, 10) }, true, true},
+		{"it has four times the others' clients and losses", func(f *fleet, last *fleetMember) {
+			for _, m := range []*fleetMember{f.members[0], f.members[1], last, last, last, last} {
+				c := f.newClient()
+				c.isBad = f.steps%60 == 0
+				f.serve(m, c)
+			}
+			f.serve(last, fleetClient{lost, true})
+			f.run(time.Second, 0)
+		}, true, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
 			f := newFleet(1, 3)
 			d, last := f.members[0].Directory, f.members[2]
 			d.Bind(echo, vectorAffinity(t))
-			if isIll {
-				last.failsAfter = 6 * time.Second
+			for range 50 {
+				f.serve(last, fleetClient{lost, true})
+				c.second(f, last)
 			}
-			for range 40 {
-				f.serve(last, fleetClient{outsider, true})
-				f.run(time.Second, 10)
-			}
-			isBound := func(a netip.Addr) bool {
+			binds := func(a netip.Addr) bool {
 				return spread(t, d, &Query{Balancer: echo, Client: a, Cookie: wishFor(last.id)}, 30)[last.id] == 30
 			}
-			if isBound(outsider) || isBound(other) == isIll {
-				t.Errorf("the cookie binds a client that it has lost: %t; and another: %t", isBound(outsider), isBound(other))
+			if binds(lost) != c.bindsLost || binds(other) != c.bindsOther {
+				t.Errorf("the cookie binds a client that it has lost: %t; and another: %t", binds(lost), binds(other))
 			}
 		})
 	}
