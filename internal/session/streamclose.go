@@ -200,8 +200,9 @@ func (s *Stream) Timeout() {
 
 // checkClosing polls for the peer's answer, since no event reports an acknowledgement.
 func (s *Stream) checkClosing() {
-	c, peer := s.closing, s.closingPeer()
-	c.HasAll = !s.IsUndelivered()
+	c := s.closing
+	c.HasAll = !s.IsUndelivered() // first: asking for a lost receipt fails the transport, which then has nothing pending
+	peer := s.closingPeer()
 	switch {
 	case !c.HasAll:
 		noteBacklog(s)

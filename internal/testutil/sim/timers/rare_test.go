@@ -15,6 +15,8 @@ func TestRareScenarios(t *testing.T) {
 	for name, text := range map[string]string{
 		"a shutdown does not wait for a vanished emulated client that was sent nothing": "sessions 163986527 client=emulated path=handover " +
 			"option=gradual event=stop up=many replies=on client-pace=crawls closer=backend other=fails failure=vanishes attempt=retry",
+		"a kick behind a tunnel confirms nothing after the backend's FIN": "sessions 283242283 backend=tcp path=tunnel option=two-loops event=kick " +
+			"target=back up=large down=many replies=on other=fails failure=half-closes attempt=retry",
 		"clients that give up on a silent backend count against an http.proxy": "fleets 493322993 members=5 illness=backend-silent who=newcomer " +
 			"client=follower mode=redirect affinity=cookie-ip rebalance=redirected traffic=steady visits=short entry=first service=http.proxy " +
 			"backend=shared defaults=1.5",
