@@ -53,7 +53,7 @@ var exceptions = []exception{
 	{delivery, "They are answered at once", []string{cut}, (*end).isAnsweredBehindDownload},
 	{delivery, "They also answer before their application has read everything", []string{falseSuccess, masked}, (*end).isAnsweredByLibrary},
 	{delivery, "wait for the answer for [a limited time]", []string{cut}, (*end).hasLibraryTimedOut},
-	{delivery, "a TCP backend shows that only by its replies", []string{lost, cut}, (*end).isPausedTCPBackendInStop},
+	{delivery, "a TCP backend shows that only by its replies", []string{lost, cut}, (*end).isSilentTCPBackendInStop},
 	{limits, "A TCP backend has the same time for its FIN", []string{lost, cut}, (*end).isStalledTCPBackend},
 	{protocol, "`proxy` with a WebSocket on either side, or with `kz:handover` | Ends both directions", []string{lost, masked}, (*end).hasHalfClosedOnWebSocket},
 	{protocol, "or if it is the TCP backend of a WebSocket client", []string{masked}, func(e *end) bool { return e.carrier == "tcp" && !e.isClient() && e.other.carrier != "tcp" }},
@@ -93,7 +93,10 @@ func (e *end) hasTimedOut() bool {
 	} else if began == 0 || closer.verdict.isSuccess() && closer.carrier != "emulated" && !closer.isToldOfKick() {
 		return false
 	}
-	hasFailed := func(x *end) bool { return x.verdict.isFailure() && x.toldAt-began >= closeTimeout-time.Second }
+	hasFailed := func(x *end) bool {
+		isToldByFIN := !x.isClient() && x.carrier == "tcp" && x.other.verdict == goingAway // a WebSocket's failure is no reset
+		return (x.verdict.isFailure() || isToldByFIN) && x.toldAt-began >= closeTimeout-time.Second
+	}
 	return hasFailed(e) || hasFailed(e.other)
 }
 
@@ -277,7 +280,8 @@ func (e *end) hasLibraryTimedOut() bool {
 	return e.carrier == "resumable" && e.closedAt != 0 && e.toldAt-e.closedAt >= maxExtraTime && e.other.missing() == 0
 }
 
-// isPausedTCPBackendInStop reports whether e was silent during a stop, with bytes that its host had acknowledged.
-func (e *end) isPausedTCPBackendInStop() bool {
-	return !e.isClient() && e.carrier == "tcp" && e.Is("event", "stop") && e.script.pace.pause > 0 && e.missing() <= 2*peerBufferBytes
+// isSilentTCPBackendInStop reports whether e gave no sign of work during a stop, with bytes that its host had acknowledged.
+func (e *end) isSilentTCPBackendInStop() bool {
+	looksIdle := e.script.pace.pause > 0 || e.script.pace != pace{} && e.sent() >= e.other.sent()
+	return !e.isClient() && e.carrier == "tcp" && e.Is("event", "stop") && looksIdle && e.missing() <= 2*peerBufferBytes
 }
