@@ -78,7 +78,11 @@ func (s *Stream) Link() Channel                                { return nil }
 
 // HasBacklog counts a congested transfer in either direction, since a FIN would cut it short.
 func (s *Stream) HasBacklog() bool {
-	if pair := s.recv.Pair(); pair != nil && pair.Destination(s) != nil && isCongested(pair.Destination(s)) {
+	switch pair := s.recv.Pair(); {
+	case pair == nil:
+	case pair.Destination(s) != nil:
+		return isCongested(pair.Destination(s)) || isCongested(s)
+	case s.Side() == ClientSide && s.State == StateOpen && s.t.HasEOF() && s.In.Bytes > 0: // our FIN would pass for the backend's answer
 		return true
 	}
 	return isCongested(s)

@@ -17,6 +17,8 @@ func TestRareScenarios(t *testing.T) {
 			"option=gradual event=stop up=many replies=on client-pace=crawls closer=backend other=fails failure=vanishes attempt=retry",
 		"a kick behind a tunnel confirms nothing after the backend's FIN": "sessions 283242283 backend=tcp path=tunnel option=two-loops event=kick " +
 			"target=back up=large down=many replies=on other=fails failure=half-closes attempt=retry",
+		"a shutdown does not answer a TCP client's FIN for its backend": "sessions 633956475 client=tcp event=stop up=few down=many replies=on " +
+			"client-pace=pauses backend-pace=pauses other=mute",
 		"clients that give up on a silent backend count against an http.proxy": "fleets 493322993 members=5 illness=backend-silent who=newcomer " +
 			"client=follower mode=redirect affinity=cookie-ip rebalance=redirected traffic=steady visits=short entry=first service=http.proxy " +
 			"backend=shared defaults=1.5",
