@@ -282,6 +282,7 @@ func (e *end) hasLibraryTimedOut() bool {
 
 // isSilentTCPBackendInStop reports whether e gave no sign of work during a stop, with bytes that its host had acknowledged.
 func (e *end) isSilentTCPBackendInStop() bool {
-	looksIdle := e.script.pace.pause > 0 || e.script.pace != pace{} && e.sent() >= e.other.sent()
+	isPaced := e.script.pace.bytesPerSecond > 0 // it reads, and so replies, only every half second
+	looksIdle := e.script.pace.pause > 0 || isPaced && (e.script.replies || e.sent() >= e.other.sent())
 	return !e.isClient() && e.carrier == "tcp" && e.Is("event", "stop") && looksIdle && e.missing() <= 2*peerBufferBytes
 }
