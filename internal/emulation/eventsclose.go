@@ -51,10 +51,12 @@ func (s *EventStream) Close(code wsproto.Code, _ string) {
 	if len(s.queued()) > 0 {
 		s.Loses()
 	}
-	if s.t != nil {
+	if t := s.t; t != nil {
 		s.w.Out = sse.AppendRetry(s.w.Out[:0], retryAfter(code))
-		s.t.Write(s.w.Out)
-		s.detach()
+		t.Write(s.w.Out)
+		if s.detach(); s.Out.IsEmpty() { // the client has nothing to acknowledge, so no shutdown waits for it
+			t.CloseFast()
+		}
 	}
 	s.w.Loop.Post(func() { s.remove(wsproto.CodeNormal, wsproto.CodeNormal) })
 }

@@ -19,6 +19,8 @@ func TestRareScenarios(t *testing.T) {
 			"target=back up=large down=many replies=on other=fails failure=half-closes attempt=retry",
 		"a shutdown does not answer a TCP client's FIN for its backend": "sessions 633956475 client=tcp event=stop up=few down=many replies=on " +
 			"client-pace=pauses backend-pace=pauses other=mute",
+		"a shutdown does not wait for a vanished event stream without events": "sessions 363159110 client=events backend=tcp option=gradual event=stop replies=on " +
+			"client-pace=slow closer=backend closes=later other=fails failure=vanished",
 		"clients that give up on a silent backend count against an http.proxy": "fleets 493322993 members=5 illness=backend-silent who=newcomer " +
 			"client=follower mode=redirect affinity=cookie-ip rebalance=redirected traffic=steady visits=short entry=first service=http.proxy " +
 			"backend=shared defaults=1.5",
