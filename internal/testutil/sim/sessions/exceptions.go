@@ -141,7 +141,9 @@ func (e *end) isCutAtDeadline() bool {
 // isAnsweredByFIN reports whether the other end has sent a FIN while its host had room for all that it has not handled.
 func (e *end) isAnsweredByFIN() bool {
 	isOwnClose := !e.isClient() && e.other.carrier == "tcp" // which may cross that of e, as two Close frames may
-	return e.other.script.manner == "half-closes" && (e.other.missing() <= 2*peerBufferBytes || isOwnClose)
+	// A slow library holds its upload back itself, so the gateway sees no backlog when it passes the FIN on.
+	hasCrossed := e.other.carrier == "tcp" && e.isPacedLibrary() && e.verdict == normal && e.other.faultAt < e.closedAt
+	return e.other.script.manner == "half-closes" && (e.other.missing() <= 2*peerBufferBytes || isOwnClose || hasCrossed)
 }
 
 // hasClosedOnTCP reports whether e awaits an answer from an end that has none.
@@ -249,7 +251,11 @@ func (e *end) hasResponseTimedOut() bool {
 
 // waitsForAcknowledgements reports whether the other end is a library that sends only as fast as it reads the gateway's responses.
 func (e *end) waitsForAcknowledgements() bool {
-	return (e.other.carrier == "resumable" || e.other.carrier == "emulated") && e.other.script.pace != pace{} && e.verdict != untold
+	return e.other.isPacedLibrary() && e.verdict != untold
+}
+
+func (e *end) isPacedLibrary() bool {
+	return (e.carrier == "resumable" || e.carrier == "emulated") && e.script.pace != pace{}
 }
 
 // isAnsweredBehindDownload reports whether KAAZING's library may have given up on an answer that waited behind unread messages.
