@@ -1,7 +1,6 @@
 package wsproto
 
 import (
-	"encoding/base64"
 	"errors"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -52,11 +51,7 @@ func CheckUpgrade(r *http1.Request) *http1.StatusError {
 	return nil
 }
 
-func validKey(key []byte) bool {
-	if len(key) != 24 {
-		return false
-	}
-	var raw [18]byte
-	n, err := base64.StdEncoding.Decode(raw[:], key)
-	return err == nil && n == 16
+// validKey reports whether key is base64 of 16 bytes.
+func validKey[T string | []byte](key T) bool {
+	return len(key) == 24 && key[22] == '=' && key[23] == '=' && http1.IsBase64(key[:22])
 }

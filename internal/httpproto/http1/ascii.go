@@ -53,13 +53,14 @@ const (
 	targetByte             // request target that we write: visible ASCII without " < > #
 	takenByte              // request target that we take: browsers and curl send also " < > and 80-FF
 	hostByte               // registered name: letters, digits, - . _ ~
+	base64Byte             // letters, digits, + /
 )
 
 var class = func() (t [256]uint8) {
 	for c := range t {
 		switch {
 		case c >= '0' && c <= '9', c >= 'A' && c <= 'Z', c >= 'a' && c <= 'z':
-			t[c] = tokenByte | hostByte
+			t[c] = tokenByte | hostByte | base64Byte
 		case c < 0x80 && bytes.IndexByte([]byte("!#$%&'*+-.^_`|~"), byte(c)) >= 0:
 			t[c] = tokenByte
 		}
@@ -76,6 +77,8 @@ var class = func() (t [256]uint8) {
 			t[c] |= takenByte
 		}
 	}
+	t['+'] |= base64Byte
+	t['/'] |= base64Byte
 	return t
 }()
 
@@ -88,6 +91,19 @@ func IsValue[T string | []byte](s T) bool { return consistsOf(s, valueByte) }
 
 // IsTarget reports whether s has only bytes that a request target may have (RFC 9112 §3.2).
 func IsTarget[T string | []byte](s T) bool { return consistsOf(s, targetByte) }
+
+// IsBase64 reports whether s has only bytes of the standard base64 alphabet, without padding.
+func IsBase64[T string | []byte](s T) bool { return consistsOf(s, base64Byte) }
+
+// span returns how many bytes at the front of b are of a class.
+func span(b []byte, bit uint8) int {
+	for i, c := range b {
+		if class[c]&bit == 0 {
+			return i
+		}
+	}
+	return len(b)
+}
 
 func consistsOf[T string | []byte](s T, bit uint8) bool {
 	for i := range len(s) {

@@ -15,7 +15,7 @@ const maxUnsortedOptions = 64
 // Every field is looked up in the result, so a long list is reduced to the names that h has, and sorted for [HasOption].
 func ConnectionOptions(h []Field) (list []byte) {
 	for i := range h {
-		if EqualFold(h[i].Name, "Connection") && !IsOneOf(h[i].Value, "", "keep-alive", "close") {
+		if h[i].is("Connection") && !IsOneOf(h[i].Value, "", "keep-alive", "close") {
 			list = appendLine(list, h[i].Value)
 		}
 	}
@@ -30,6 +30,9 @@ func ConnectionOptions(h []Field) (list []byte) {
 	slices.SortFunc(names, compareOptions)
 	return bytes.Join(names, []byte{','})
 }
+
+// ConnectionOptions is the function [ConnectionOptions] for a parsed head.
+func (h *fields) ConnectionOptions() []byte { return ConnectionOptions(h.candidates("Connection")) }
 
 // HasOption reports whether a result of [ConnectionOptions] has name.
 func HasOption(options, name []byte) bool {

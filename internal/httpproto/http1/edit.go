@@ -14,7 +14,8 @@ func (r *Request) DeleteHeader(name string) {
 
 // ReplaceHeaders removes the lines that match, which must have no bearing on the framing, and adds f behind the others.
 func (r *Request) ReplaceHeaders(match func(Field) bool, f Field) {
-	r.list = append(slices.DeleteFunc(r.list, match), f)
+	r.list = slices.DeleteFunc(r.list, match)
+	r.add(f.Name, f.Value)
 }
 
 // DeleteToken removes an element from a header that is a list, and the header if nothing is left of it.

@@ -7,8 +7,8 @@ import "fmt"
 // its name, and its parameters for [NextParam]. An element that does not follow
 // the grammar ends the walk with an error.
 func (h *fields) EachExtension(header string, fn func(name, params []byte) bool) error {
-	for i := range h.list {
-		if !EqualFold(h.list[i].Name, header) {
+	for i := range h.candidates(header) {
+		if !h.list[i].is(header) {
 			continue
 		}
 		for rest := h.list[i].Value; ; {

@@ -12,6 +12,9 @@ type Field struct {
 	Value []byte // without surrounding blanks
 }
 
+// is reports whether f has that name, without case. Most clients spell a name as its standard does.
+func (f *Field) is(name string) bool { return string(f.Name) == name || EqualFold(f.Name, name) }
+
 // Limits bound a request or response head. They are read only and may be
 // shared. Zero values mean the defaults in brackets.
 type Limits struct {
@@ -40,25 +43,47 @@ func (l Limits) withDefaults() Limits {
 // of joined values are reused by the next parse.
 type fields struct {
 	list    []Field
+	names   nameFilter // has every name in list
 	joined  []byte
 	skipped int // fields before list, while the rest of an incomplete head is checked
 }
 
-func (h *fields) reset() { h.list, h.joined, h.skipped = h.list[:0], h.joined[:0], 0 }
+func (h *fields) reset() {
+	h.list, h.names, h.joined, h.skipped = h.list[:0], nameFilter{}, h.joined[:0], 0
+}
+
+func (h *fields) add(name, value []byte) {
+	h.list = append(h.list, Field{name, value})
+	h.names.add(name)
+}
 
 func (h *fields) count() int { return h.skipped + len(h.list) }
 
 // Headers returns all header lines in the order of the head. The slice and what
 // it holds are valid until the next Parse or until the parsed bytes change.
+// A caller that changes a name in it must call [Request.SetHeaders].
 func (h *fields) Headers() []Field { return h.list }
 
 // Header returns the first value of a header; the name's case does not matter.
-func (h *fields) Header(name string) (value []byte, ok bool) { return Find(h.list, name) }
+func (h *fields) Header(name string) (value []byte, ok bool) {
+	if h.names.lacks(name) {
+		return nil, false
+	}
+	return Find(h.list, name)
+}
+
+// candidates returns the fields among which to search for name: all, or none.
+func (h *fields) candidates(name string) []Field {
+	if h.names.lacks(name) {
+		return nil
+	}
+	return h.list
+}
 
 // Find returns the first value of a header in h; the name's case does not matter.
 func Find(h []Field, name string) (value []byte, ok bool) {
 	for i := range h {
-		if EqualFold(h[i].Name, name) {
+		if h[i].is(name) {
 			return h[i].Value, true
 		}
 	}
@@ -67,8 +92,8 @@ func Find(h []Field, name string) (value []byte, ok bool) {
 
 // Each calls fn with every value of a header in order until fn returns false.
 func (h *fields) Each(name string, fn func(value []byte) bool) {
-	for i := range h.list {
-		if EqualFold(h.list[i].Name, name) && !fn(h.list[i].Value) {
+	for i := range h.candidates(name) {
+		if h.list[i].is(name) && !fn(h.list[i].Value) {
 			return
 		}
 	}
@@ -76,8 +101,8 @@ func (h *fields) Each(name string, fn func(value []byte) bool) {
 
 // Count returns how many lines a header has.
 func (h *fields) Count(name string) (n int) {
-	for i := range h.list {
-		if EqualFold(h.list[i].Name, name) {
+	for i := range h.candidates(name) {
+		if h.list[i].is(name) {
 			n++
 		}
 	}
@@ -87,8 +112,8 @@ func (h *fields) Count(name string) (n int) {
 // HasToken reports whether a header, over all its lines, holds token as an
 // element of its comma-separated list. Case does not matter.
 func (h *fields) HasToken(name, token string) bool {
-	for i := range h.list {
-		if EqualFold(h.list[i].Name, name) && ListHas(h.list[i].Value, token) {
+	for i := range h.candidates(name) {
+		if h.list[i].is(name) && ListHas(h.list[i].Value, token) {
 			return true
 		}
 	}
@@ -127,10 +152,7 @@ func (h *fields) line(b []byte, lim *Limits) (n int, err *StatusError) {
 	if h.count() >= lim.MaxHeaders {
 		return 0, tooLarge("more than %d header lines", lim.MaxHeaders)
 	}
-	colon := 0
-	for colon < len(b) && class[b[colon]]&tokenByte != 0 {
-		colon++
-	}
+	colon := span(b, tokenByte)
 	if colon == len(b) {
 		return 0, nil
 	}
@@ -142,7 +164,7 @@ func (h *fields) line(b []byte, lim *Limits) (n int, err *StatusError) {
 	}
 	value, n, err := lineRest(b, colon+1)
 	if n > 0 {
-		h.list = append(h.list, Field{b[:colon:colon], value})
+		h.add(b[:colon:colon], value)
 	}
 	return n, err
 }
@@ -209,10 +231,7 @@ func textEnd(b []byte, i int) int {
 		}
 		i++
 	}
-	for i < len(b) && class[b[i]]&valueByte != 0 {
-		i++
-	}
-	return i
+	return i + span(b[i:], valueByte)
 }
 
 // skipPrintableBlocks advances i past blocks of 32 bytes that are all printable ASCII.
@@ -238,11 +257,11 @@ const ones, tops = 0x0101010101010101, 0x8080808080808080
 // field content.
 func blankControls(b []byte) {
 	if len(b) >= 8 {
-		found := controls(b[len(b)-8:])
-		for i := 0; i < len(b)-8; i += 8 {
-			found |= controls(b[i:])
+		found := unprintable(binary.LittleEndian.Uint64(b[len(b)-8:]))
+		for rest := b; len(rest) > 8; rest = rest[8:] {
+			found |= unprintable(binary.LittleEndian.Uint64(rest))
 		}
-		if found == 0 {
+		if found&tops == 0 {
 			return
 		}
 	}

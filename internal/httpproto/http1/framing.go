@@ -27,11 +27,11 @@ func (r *Request) finish() *StatusError {
 				r.Expect100 = r.Minor > 0
 			}
 		case len("Connection"):
-			if EqualFold(f.Name, "Connection") && !r.Close {
+			if f.is("Connection") && !r.Close {
 				r.Close = ListHas(f.Value, "close")
 			}
 		case len("Content-Length"):
-			if EqualFold(f.Name, "Content-Length") {
+			if f.is("Content-Length") {
 				k.lengths, k.length = k.lengths+1, f.Value
 			}
 		case len("Transfer-Encoding"):
@@ -61,6 +61,10 @@ func (r *Request) authority(k *known) *StatusError {
 	if k.hosts > 1 {
 		return errHostRepeated
 	}
+	if len(k.host) > 0 && r.host == nil && string(k.host) == string(r.plainHost) {
+		r.Authority = k.host
+		return nil
+	}
 	if len(k.host) == 0 {
 		if r.host == nil && r.Minor == 0 {
 			return nil
@@ -76,7 +80,7 @@ func (r *Request) authority(k *known) *StatusError {
 		return badRequest("authority %.64q", k.host)
 	}
 	if plainAuthority(k.host) {
-		r.Authority = k.host
+		r.Authority, r.plainHost = k.host, append(r.plainHost[:0], k.host...)
 	} else {
 		r.address = AppendAuthority(r.address[:0], k.host)
 		r.Authority = r.address

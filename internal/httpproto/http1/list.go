@@ -9,7 +9,7 @@ import (
 // ListHas reports whether a comma-separated list has token, without case. token has no comma and no blank.
 func ListHas(list []byte, token string) bool {
 	if len(list) <= len(token) { // there is no room for a second element
-		return len(list) > 0 && EqualFold(list, token)
+		return len(list) > 0 && (string(list) == token || EqualFold(list, token))
 	}
 	for item := range Items(list, ',') {
 		if EqualFold(item, token) {
@@ -50,7 +50,7 @@ func indexFrom(b []byte, i int, c byte) int {
 // JoinLines returns the values of a list header as one list. It allocates only if the header has several lines.
 func JoinLines(h []Field, name string) (list []byte) {
 	for i := range h {
-		if EqualFold(h[i].Name, name) {
+		if h[i].is(name) {
 			list = appendLine(list, h[i].Value)
 		}
 	}

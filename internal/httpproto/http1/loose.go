@@ -22,6 +22,10 @@ func (r *Response) ParseLoose(b []byte) (n int, err error) {
 		return 0, err
 	}
 	for len(rest) > 0 {
+		if n := r.regularLine(rest); n > 0 {
+			rest = rest[n:]
+			continue
+		}
 		if line, rest = cutLine(rest); len(line) == 0 {
 			break
 		}
@@ -35,9 +39,23 @@ func (r *Response) ParseLoose(b []byte) (n int, err error) {
 		if colon <= 0 || !IsToken(line[:colon]) || bytes.IndexByte(line, 0) >= 0 {
 			return 0, fmt.Errorf("response head: line %.64q", line)
 		}
-		r.list = append(r.list, Field{line[:colon:colon], TrimBlanks(printable(line[colon+1:]))})
+		r.add(line[:colon:colon], TrimBlanks(printable(line[colon+1:])))
 	}
 	return end, r.looseFraming()
+}
+
+// regularLine adds the header line at the front of b if it follows the grammar, and returns its length or 0. b ends with LF.
+func (r *Response) regularLine(b []byte) int {
+	colon := span(b, tokenByte)
+	if colon == 0 || b[colon] != ':' {
+		return 0
+	}
+	end := textEnd(b, colon+1)
+	if b[end] != '\r' || b[end+1] != '\n' {
+		return 0
+	}
+	r.add(b[:colon:colon], TrimBlanks(b[colon+1:end]))
+	return end + 2
 }
 
 // headEnd is the length of a head with its blank line, 0 if that is not there.
@@ -104,7 +122,7 @@ func (r *Response) looseFraming() error {
 		f := &r.list[i]
 		switch len(f.Name) {
 		case len("Content-Length"):
-			if !EqualFold(f.Name, "Content-Length") {
+			if !f.is("Content-Length") {
 				continue
 			}
 			n, ok := Decimal(f.Value)

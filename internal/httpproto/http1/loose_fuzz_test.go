@@ -39,7 +39,8 @@ func FuzzExtensions(f *testing.F) {
 	f.Add([]byte(`a; b="c"; d , , e;f=g`))
 	f.Add([]byte(`permessage-deflate; client_max_window_bits, x;y="`))
 	parts := func(list []byte) (again []byte, n int, err error) {
-		h := fields{list: []Field{{Name: []byte("E"), Value: list}}}
+		var h fields
+		h.add([]byte("E"), list)
 		err = h.EachExtension("E", func(name, params []byte) bool {
 			n++
 			again = append(append(again, name...), ';')

@@ -5,6 +5,9 @@ import "bytes"
 // QueryParam returns the raw value of the first query parameter with exactly
 // this name; a parameter without "=" has an empty value.
 func (r *Request) QueryParam(name string) (value []byte, ok bool) {
+	if len(r.RawQuery) == 0 {
+		return nil, false
+	}
 	r.eachParam(func(_, n, v []byte) bool {
 		if string(n) == name {
 			value, ok = v, true

@@ -47,6 +47,8 @@ type Request struct {
 	host    []byte // of the absolute or authority form
 	path    []byte // buffer of Path
 	address []byte // buffer of Authority
+
+	plainHost []byte // a copy of the latest Host that was valid and needed no change; the next is usually the same
 }
 
 // form is how the target was written (RFC 9112 §3.2).
@@ -149,10 +151,7 @@ const maxMethod = 32
 
 // requestLine reads the first line. n is its length, 0 when it has no end yet.
 func (r *Request) requestLine(b []byte, lim *Limits) (n int, err *StatusError) {
-	i := 0
-	for i < len(b) && i <= maxMethod && class[b[i]]&tokenByte != 0 {
-		i++
-	}
+	i := span(b[:min(len(b), maxMethod+1)], tokenByte)
 	switch {
 	case i > maxMethod:
 		return 0, errMethod
@@ -166,11 +165,8 @@ func (r *Request) requestLine(b []byte, lim *Limits) (n int, err *StatusError) {
 		r.Odd = errMethod
 	}
 	r.Method = b[:i:i]
-	i++
-	start := i
-	for i < len(b) && i-start <= lim.MaxTarget && class[b[i]]&takenByte != 0 {
-		i++
-	}
+	start := i + 1
+	i = start + span(b[start:], takenByte)
 	switch {
 	case i-start > lim.MaxTarget:
 		return 0, errTarget
@@ -213,6 +209,9 @@ const versionForm = "HTTP/1.1\r\n"
 
 // version reads `HTTP/d.d` CRLF. m is 0 when it has no end yet.
 func version(b []byte) (minor, m int, err *StatusError) {
+	if len(b) >= len(versionForm) && string(b[:len(versionForm)]) == versionForm {
+		return 1, len(versionForm), nil
+	}
 	for i := 0; i < len(versionForm) && i < len(b); i++ {
 		switch c := b[i]; i {
 		case 5, 7:

@@ -2,7 +2,12 @@ package http1
 
 // SetHeaders replaces the header lines of r, which reuses the memory of list from then on. The lines that frame the body
 // or name the host must stay as they were parsed.
-func (r *Request) SetHeaders(list []Field) { r.list = list }
+func (r *Request) SetHeaders(list []Field) {
+	r.list, r.names = list, nameFilter{}
+	for i := range list {
+		r.names.add(list[i].Name)
+	}
+}
 
 // WithoutToken returns a comma-separated list less the elements that equal token, without case. It copies only if it
 // removes one.
