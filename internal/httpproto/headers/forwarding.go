@@ -3,6 +3,7 @@ package headers
 import (
 	"bytes"
 	"net/netip"
+	"slices"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
@@ -86,12 +87,37 @@ func (f *Forwarding) Replaces(name []byte) bool {
 	return MayNameHost(name) || http1.IsOneOf(name, f.names...)
 }
 
+// Without returns f less the fields that e drops.
+func (f *Forwarding) Without(e *Edit) *Forwarding {
+	less := *f
+	less.names = slices.DeleteFunc(slices.Clone(f.names), func(name string) bool { return e.Drops([]byte(name)) })
+	return &less
+}
+
+// A description is a client with the text of its addresses, which several fields repeat. That of an unknown one is empty.
+type description struct {
+	*Client
+	addr, local []byte
+}
+
+// addrSpace has room for the text of two addresses.
+type addrSpace [2][len("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff")]byte
+
+func (c *Client) describe(space *addrSpace) description {
+	d := description{Client: c, addr: bare(c.Addr).AppendTo(space[0][:0])}
+	if local := bare(c.Local); !local.IsUnspecified() {
+		d.local = local.AppendTo(space[1][:0])
+	}
+	return d
+}
+
 // AppendLines appends the fields for c to a request head.
 func (f *Forwarding) AppendLines(dst []byte, c *Client) []byte {
+	d := c.describe(new(addrSpace))
 	for _, name := range f.names {
 		if f.writes(name, c) {
-			dst = append(append(dst, name...), ": "...)
-			dst = append(f.appendValue(dst, name, c), "\r\n"...)
+			dst = append(append(dst, name...), ':', ' ')
+			dst = append(f.appendValue(dst, name, &d), '\r', '\n')
 		}
 	}
 	return dst
@@ -99,59 +125,57 @@ func (f *Forwarding) AppendLines(dst []byte, c *Client) []byte {
 
 // AppendFields appends the fields for c to a list. They share no memory with c.
 func (f *Forwarding) AppendFields(dst []http1.Field, c *Client) []http1.Field {
-	var scratch [128]byte
+	d, text := c.describe(new(addrSpace)), make([]byte, 0, len(f.names)*(32+len(c.Host)/2))
 	for _, name := range f.names {
 		if f.writes(name, c) {
-			field := bytes.Clone(f.appendValue(append(scratch[:0], name...), name, c))
-			dst = append(dst, http1.Field{Name: field[:len(name):len(name)], Value: field[len(name):]})
+			field := f.appendValue(append(text, name...), name, &d)
+			dst = append(dst, http1.Field{Name: slices.Clip(field[:len(name)]), Value: slices.Clip(field[len(name):])})
+			text = field[len(field):]
 		}
 	}
 	return dst
 }
 
 func (f *Forwarding) writes(name string, c *Client) bool {
-	return name != ForwardedHost || len(c.Host) > 0 || !f.omitsNoHost
+	return len(c.Host) > 0 || name != ForwardedHost || !f.omitsNoHost
 }
 
 // appendValue writes the value of one field. Host and protocol are no lists, since applications believe the first entry.
-func (f *Forwarding) appendValue(dst []byte, name string, c *Client) []byte {
+func (f *Forwarding) appendValue(dst []byte, name string, d *description) []byte {
 	switch name {
 	case ForwardedHost:
-		return append(dst, c.Host...)
+		return append(dst, d.Host...)
 	case ForwardedProto:
-		return append(dst, c.proto()...)
+		return append(dst, d.proto()...)
 	case ForwardedFor:
-		return f.appendChain(dst, c)
+		return f.appendChain(dst, d)
 	case ForwardedServer:
-		dst = c.appendReceived(dst, name)
-		if local := c.local(); local.IsValid() {
-			return local.AppendTo(dst)
+		if dst = d.appendReceived(dst, name); len(d.local) == 0 {
+			return append(dst, unknownNode...)
 		}
-		return append(dst, unknownNode...)
+		return append(dst, d.local...)
 	default:
-		return c.appendElement(c.appendReceived(dst, name))
+		return d.appendElement(d.appendReceived(dst, name))
 	}
 }
 
 // appendChain writes the value of X-Forwarded-For.
-func (f *Forwarding) appendChain(dst []byte, c *Client) []byte {
-	var scratch [len("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff")]byte
-	addr := bare(c.Addr).AppendTo(scratch[:0])
-	if f.chain == chainReplaced || c.Relayed {
-		return append(dst, addr...)
+func (f *Forwarding) appendChain(dst []byte, d *description) []byte {
+	if f.chain == chainReplaced || d.Relayed {
+		return append(dst, d.addr...)
 	}
 	start := len(dst)
-	dst = c.appendReceived(dst, ForwardedFor)
-	if f.chain == chainCompleted {
+	dst = d.appendReceived(dst, ForwardedFor)
+	if f.chain == chainCompleted && len(dst) > start {
 		list := bytes.TrimSuffix(dst[start:], []byte(separator))
 		switch last := bytes.TrimSpace(list[bytes.LastIndexByte(list, ',')+1:]); {
 		case len(last) == 0:
 			dst = dst[:start]
-		case bytes.Equal(last, addr):
+		case bytes.Equal(last, d.addr):
 			return dst[:start+len(list)]
 		}
 	}
-	return append(dst, addr...)
+	return append(dst, d.addr...)
 }
 
 const separator = ", "
@@ -178,14 +202,6 @@ func (c *Client) proto() string {
 		return "https"
 	}
 	return "http"
-}
-
-// local is the zero address if the client has connected to none.
-func (c *Client) local() netip.Addr {
-	if a := bare(c.Local); !a.IsUnspecified() {
-		return a
-	}
-	return netip.Addr{}
 }
 
 // bare returns a without what only this host understands.

@@ -48,6 +48,9 @@ func TestForwardingDescribesTheClient(t *testing.T) {
 			`X-Forwarded-Host: a"b\`, "X-Forwarded-Proto: http", "X-Forwarded-For: 192.0.2.7", "X-Forwarded-Server: unknown",
 			`Forwarded: for=192.0.2.7;by=unknown;proto=http;host="a\"b\\"`,
 		}},
+		{"injected, with an edit", Injected.Without(&Edit{Remove: []string{"forwarded", "x_forwarded_server"}, ClientIP: ForwardedFor}), nameless, []string{
+			"X-Forwarded-Proto: http",
+		}},
 		{"handshake behind a proxy", InHandshake, behindProxy, []string{
 			"X-Forwarded-For: 198.51.100.1, 192.0.2.7", "X-Forwarded-Proto: https", "X-Forwarded-Host: app.test:8443",
 		}},

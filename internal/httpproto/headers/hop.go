@@ -4,8 +4,9 @@ import "github.com/kzfast/kzfast/internal/httpproto/http1"
 
 // A Hop says which fields of one kind of message end at the gateway (RFC 9110 §7.6.1). It is immutable.
 type Hop struct {
-	// ending are the fields that end here, besides those that do so in every message.
+	// ending are the fields that end here.
 	ending []string
+	filter NameFilter // of ending
 	// protected are the fields that pass even if Connection names them. Otherwise a sender could have the gateway remove
 	// what the receiver relies on.
 	protected []string
@@ -15,33 +16,43 @@ type Hop struct {
 
 var (
 	// RequestHop and ResponseHop are for http.proxy, where a body passes in its own framing.
-	RequestHop = &Hop{
+	RequestHop = newHop(Hop{
 		ending:    []string{"HTTP2-Settings"},
 		protected: []string{"Via", "Host", "Content-Length", "Transfer-Encoding"}, protectsForwarding: true,
-	}
-	ResponseHop = &Hop{
+	})
+	ResponseHop = newHop(Hop{
 		ending:    []string{"HTTP2-Settings"},
 		protected: []string{"Content-Length", "Transfer-Encoding"},
-	}
+	})
 
 	// HandshakeHop and HandshakeResponseHop are for a proxy that forwards a WebSocket handshake. It writes each message anew,
 	// so the framing ends here too.
-	HandshakeHop = &Hop{
+	HandshakeHop = newHop(Hop{
 		ending:    []string{"HTTP2-Settings", "TE", "Trailer", "Transfer-Encoding", "Content-Length"},
 		protected: credentials,
-	}
-	HandshakeResponseHop = &Hop{
+	})
+	HandshakeResponseHop = newHop(Hop{
 		ending:    []string{"Trailer", "Transfer-Encoding", "Content-Length"},
 		protected: credentials,
-	}
+	})
 )
+
+// newHop completes h with the fields that end in every message.
+func newHop(h Hop) *Hop {
+	h.ending = append(h.ending, "Connection", "Upgrade", "Keep-Alive", "Proxy-Connection")
+	h.filter.Add(h.ending...)
+	return &h
+}
+
+// Names lists the fields that end here even if Connection does not name them. The caller must not modify the list.
+func (h *Hop) Names() []string { return h.ending }
 
 // credentials are the fields by which a backend decides whether to admit a client.
 var credentials = []string{"Cookie", "Authorization", "Origin"}
 
 // Ends reports whether the field with that name must not be passed on. listed is [http1.ConnectionOptions] of the message.
 func (h *Hop) Ends(name, listed []byte) bool {
-	if isAboutConnection(name) || http1.IsOneOf(name, h.ending...) {
+	if h.filter.MayHave(name) && http1.IsOneOf(name, h.ending...) {
 		return true
 	}
 	return len(listed) > 0 && http1.HasOption(listed, name) && !h.protects(name)
@@ -49,12 +60,4 @@ func (h *Hop) Ends(name, listed []byte) bool {
 
 func (h *Hop) protects(name []byte) bool {
 	return http1.IsOneOf(name, h.protected...) || h.protectsForwarding && IsForwarding(name)
-}
-
-func isAboutConnection(name []byte) bool {
-	switch len(name) {
-	case len("Upgrade"), len("Connection"), len("Proxy-Connection"):
-		return http1.IsOneOf(name, "Upgrade", "Connection", "Keep-Alive", "Proxy-Connection")
-	}
-	return false
 }

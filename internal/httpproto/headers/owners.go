@@ -34,7 +34,7 @@ func (r *Rules) ApplyOwners(owners []Owner, c *Client) (fields []http1.Field) {
 		for _, f := range r.addedBy(o, c) {
 			added = append(Replace(added, string(f.Name), nil), f)
 		}
-		reserved = append(reserved, o.Edit.reserved(Source{Addr: c.Addr, Received: c.Received})...)
+		reserved = append(reserved, o.Edit.Reserved(Source{Addr: c.Addr, Received: c.Received})...)
 	}
 	fields = c.Received
 	for _, name := range reserved {
@@ -94,8 +94,8 @@ func (r *Rules) withholds(name []byte) bool {
 	return ResemblesForwarding(name) && (r.Injected == nil || !IsForwarding(name) || r.Injected.Replaces(name))
 }
 
-// reserved lists the fields that e does not take from the sender of s.
-func (e *Edit) reserved(s Source) []string {
+// Reserved lists the fields that e does not take from the sender of s. For the zero Source, those are all that it drops.
+func (e *Edit) Reserved(s Source) []string {
 	if e == nil {
 		return nil
 	}

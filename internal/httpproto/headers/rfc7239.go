@@ -3,7 +3,6 @@ package headers
 import (
 	"bytes"
 	"iter"
-	"net/netip"
 	"slices"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -13,25 +12,25 @@ import (
 const unknownNode = "unknown"
 
 // appendElement writes this gateway's element of Forwarded (RFC 7239 §4).
-func (c *Client) appendElement(dst []byte) []byte {
-	dst = appendNode(append(dst, "for="...), bare(c.Addr))
-	dst = appendNode(append(dst, ";by="...), c.local())
-	dst = append(append(dst, ";proto="...), c.proto()...)
-	if len(c.Host) > 0 {
-		dst = appendQuoted(append(dst, ";host="...), c.Host)
+func (d *description) appendElement(dst []byte) []byte {
+	dst = appendNode(append(dst, "for="...), d.addr)
+	dst = appendNode(append(dst, ";by="...), d.local)
+	dst = append(append(dst, ";proto="...), d.proto()...)
+	if len(d.Host) > 0 {
+		dst = appendQuoted(append(dst, ";host="...), d.Host)
 	}
 	return dst
 }
 
-// appendNode writes an address as RFC 7239 §6 does.
-func appendNode(dst []byte, a netip.Addr) []byte {
+// appendNode writes the text of an address as RFC 7239 §6 does.
+func appendNode(dst, addr []byte) []byte {
 	switch {
-	case !a.IsValid():
+	case len(addr) == 0:
 		return append(dst, unknownNode...)
-	case a.Is6():
-		return append(a.AppendTo(append(dst, `"[`...)), `]"`...)
+	case bytes.IndexByte(addr, ':') >= 0:
+		return append(append(append(dst, `"[`...), addr...), `]"`...)
 	}
-	return a.AppendTo(dst)
+	return append(dst, addr...)
 }
 
 // appendQuoted writes a parameter value: a token, or else a quoted string.
@@ -39,7 +38,9 @@ func appendQuoted(dst, value []byte) []byte {
 	if http1.IsToken(value) {
 		return append(dst, value...)
 	}
-	dst = append(dst, '"')
+	if dst = append(dst, '"'); bytes.IndexByte(value, '"') < 0 && bytes.IndexByte(value, '\\') < 0 {
+		return append(append(dst, value...), '"')
+	}
 	for _, c := range value {
 		if c == '"' || c == '\\' {
 			dst = append(dst, '\\')

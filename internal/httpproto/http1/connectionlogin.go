@@ -16,20 +16,27 @@ func (h *fields) LogsInConnection(names ...string) (found bool) {
 
 // HeadLogsInConnection is LogsInConnection for the credentials in the request head at the front of p, whose lines end with CRLF.
 func HeadLogsInConnection(p []byte) bool {
-	for line := range bytes.Lines(p) {
-		switch line[0] {
-		case '\r':
+	for {
+		end := bytes.IndexByte(p, '\n')
+		if p = p[end+1:]; end < 0 || len(p) == 0 || p[0] == '\r' {
 			return false
-		case 'A', 'a', 'P', 'p':
-			if (HasPrefix(line, "Authorization:") || HasPrefix(line, "Proxy-Authorization:")) && hasConnectionScheme(fieldValue(line)) {
-				return true
-			}
+		}
+		if first := p[0] | 0x20; (first == 'a' || first == 'p') && isConnectionLogin(p) {
+			return true
+		}
+	}
+}
+
+// isConnectionLogin examines the header line at the front of p.
+func isConnectionLogin(p []byte) bool {
+	for _, name := range [...]string{"Authorization", "Proxy-Authorization"} {
+		if n := len(name); n < len(p) && p[n] == ':' && EqualFold(p[:n], name) {
+			value, _, _ := bytes.Cut(p[n+1:], []byte{'\n'})
+			return hasConnectionScheme(bytes.TrimSpace(value))
 		}
 	}
 	return false
 }
-
-func fieldValue(line []byte) []byte { return bytes.TrimSpace(line[bytes.IndexByte(line, ':')+1:]) }
 
 func hasConnectionScheme(value []byte) bool {
 	if blank := bytes.IndexAny(value, " \t"); blank >= 0 {

@@ -5,7 +5,6 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
@@ -36,15 +35,6 @@ func (s *site) receivedFields(r *session.Request) []http1.Field {
 	hosts := s.h.o.Hosts.From(r.Client != nil && r.Client.Peer().Trusted)
 	fields, _ = hosts.Filter(fields, r.Host)
 	return fields
-}
-
-// appendForwarded tells the backend who the client is, if use-forwarded says so. c lacks the addresses.
-func (s *site) appendForwarded(dst []byte, v httpsite.Requester, c headers.Client) []byte {
-	if s.h.o.Forwarded != mode.Inject {
-		return dst
-	}
-	c.Addr, c.Local = v.RemoteAddr().Addr(), v.LocalAddr().Addr()
-	return headers.InjectedBy(s.h.o.OmitsForwarded).AppendLines(dst, &c)
 }
 
 // isFromTrustedProxy reports whether a trusted proxy has named the client in a header.

@@ -149,10 +149,12 @@ type Options struct {
 type Handler struct {
 	o          Options
 	via        string
-	pools      []*pool      // see poolOf
-	idleBudget *idle.Budget // nil without Options.KeepAliveConnections
-	backends   []backend    // by target
-	sites      []*site      // by accept
+	injected   *headers.Forwarding // what Options.Request leaves of the fields of use-forwarded inject
+	special    headers.NameFilter  // see specialNames
+	pools      []*pool             // see poolOf
+	idleBudget *idle.Budget        // nil without Options.KeepAliveConnections
+	backends   []backend           // by target
+	sites      []*site             // by accept
 	upstreams  *upstream.Pool
 	logs       throttle.Throttle
 }
@@ -163,7 +165,8 @@ func New(o Options) *Handler {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	o.BufferUsage = cmp.Or(o.BufferUsage, new(BufferUsage))
-	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid()}
+	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid(), special: specialNames(&o)}
+	h.injected = headers.InjectedBy(o.OmitsForwarded).Without(o.Request)
 	h.addBackends(&o)
 	h.pools, h.idleBudget = make([]*pool, max(o.Loops, 1)), newServiceBudget(&h.o)
 	return h

@@ -7,22 +7,12 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// appendEdited completes the edit of a request. dst[own:] are lines that the proxy has written, which it applies to as well.
-func (s *site) appendEdited(dst []byte, own int, login headers.Login) []byte {
-	edit := s.h.o.Request
-	if edit == nil {
-		return dst
+// appendAdded appends the fields that Options.Request adds for login.
+func (h *Handler) appendAdded(dst []byte, login headers.Login) []byte {
+	for _, f := range h.o.Request.Added(login) {
+		dst = appendField(dst, f.Name, f.Value)
 	}
-	kept := dst[:own]
-	for line := range bytes.Lines(dst[own:]) {
-		if name, _, _ := bytes.Cut(line, []byte{':'}); !edit.Drops(name) {
-			kept = append(kept, line...)
-		}
-	}
-	for _, f := range edit.Added(login) {
-		kept = appendField(kept, f.Name, f.Value)
-	}
-	return kept
+	return dst
 }
 
 // appendSource tells the backend the client IP and the stripped prefix.

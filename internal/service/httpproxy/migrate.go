@@ -34,8 +34,7 @@ func (c *connection) followLease() error {
 			host = string(c.host)
 		}
 		head := appendHead(nil, r, string(r.Target), host, func(name []byte) bool { return from.o.Request.Drops(name) || to.o.Request.Drops(name) })
-		head = bytes.TrimSuffix(head, []byte("\r\n"))
-		head = c.site.appendEdited(head, len(head), c.req.login)
+		head = to.appendAdded(bytes.TrimSuffix(head, []byte("\r\n")), c.req.login)
 		return append(c.appendSource(head, r.Headers()), "\r\n"...)
 	})
 }

@@ -50,7 +50,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 		dst = append(dst, r.Target[i:]...)
 	}
 	dst = append(dst, " HTTP/1.1\r\n"...)
-	listed := http1.ConnectionOptions(r.Headers())
+	listed := r.ConnectionOptions()
 	if !a.http10 && http1.ListHas(listed, "upgrade") {
 		a.upgrade = offeredProtocols(r)
 	}
@@ -63,8 +63,17 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 	a.hasToken = hasToken
 	upgrade, key, keys := a.upgrade, []byte(nil), 0
 	fields := s.receivedFields(req)
-	for i := range fields {
-		name, value := fields[i].Name, fields[i].Value
+	var chains []http1.Field // with the lists that earlier proxies have begun
+	for rest := fields; len(rest) > 0; rest = rest[1:] {
+		if len(listed) == 0 {
+			if dst, rest = h.appendOrdinary(dst, rest); len(rest) == 0 {
+				break
+			}
+		}
+		name, value := rest[0].Name, rest[0].Value
+		if headers.IsForwarding(name) {
+			chains = fields
+		}
 		switch len(name) {
 		case len("TE"):
 			if http1.EqualFold(name, "TE") {
@@ -105,10 +114,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 			}
 		}
 		if s.keeps(name, listed) && (!relayed || !http1.EqualFold(name, headers.ForwardedFor)) {
-			if sticky := &h.o.Upstream.Sticky; sticky.SessionHeader != "" {
-				value = sticky.ForBackend(http1.Field{Name: name, Value: value})
-			}
-			dst = appendField(dst, name, value)
+			dst = appendField(dst, name, h.o.Upstream.Sticky.ForBackend(http1.Field{Name: name, Value: value}))
 		}
 	}
 	if keys == 1 {
@@ -125,12 +131,15 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 	if trailers {
 		dst = append(dst, "TE: trailers\r\n"...)
 	}
-	own := len(dst)
-	dst = s.appendForwarded(dst, v, headers.Client{Host: public, Secure: secure, Relayed: relayed, Received: fields})
+	if h.o.Forwarded == mode.Inject {
+		dst = h.injected.AppendLines(dst, &headers.Client{
+			Addr: v.RemoteAddr().Addr(), Local: v.LocalAddr().Addr(), Host: public, Secure: secure, Relayed: relayed, Received: chains,
+		})
+	}
 	if h.o.Request.NeedsLogin() || !c.connected || b.isGRPC {
 		a.login = headers.LoginOf(req.Principal, req.Roles)
 	}
-	dst = s.appendEdited(dst, own, a.login)
+	dst = h.appendAdded(dst, a.login)
 	if h.o.Request.NeedsSource() {
 		dst = c.appendSource(dst, r.Headers())
 	}
@@ -141,6 +150,31 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 		dst = append(dst, "Connection: close\r\n"...)
 	}
 	return append(dst, '\r', '\n')
+}
+
+// specialNames returns the fields that appendRequest may change, drop or take note of. All others pass as they are, unless
+// Connection names them.
+func specialNames(o *Options) (f headers.NameFilter) {
+	f.Add("TE", "Host", "Cookie", "Sec-WebSocket-Key", headers.Protocol, o.Relayed, o.Upstream.Sticky.SessionHeader)
+	f.Add(headers.RequestHop.Names()...)
+	f.Add(o.Request.Reserved(headers.Source{})...)
+	f.AddForwarding()
+	return f
+}
+
+// appendOrdinary appends fields up to the first one that may be special, and returns the rest. Inlined, its loop would
+// save and restore the many variables of its caller for each field.
+//
+//go:noinline
+func (h *Handler) appendOrdinary(dst []byte, fields []http1.Field) (_ []byte, rest []http1.Field) {
+	for i := range fields {
+		f := &fields[i]
+		if h.special.MayHave(f.Name) {
+			return dst, fields[i:]
+		}
+		dst = appendField(dst, f.Name, f.Value)
+	}
+	return dst, nil
 }
 
 func appendField[N, V string | []byte](dst []byte, name N, value V) []byte {

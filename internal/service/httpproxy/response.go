@@ -29,7 +29,7 @@ func (h *Handler) fail(v httpsite.Visit, err error) {
 // responseFields returns the header fields of r for the client, with Location and cookies rewritten. They are valid
 // until the next call on this loop.
 func (s *site) responseFields(c *connection, r *http1.Response) []http1.Field {
-	listed, fields, sized := http1.ConnectionOptions(r.Headers()), c.pool.fields[:0], false
+	listed, fields, sized := r.ConnectionOptions(), c.pool.fields[:0], false
 	if len(listed) > 0 && (r.Status == 101 || r.Status == 426) {
 		listed = nil // it names Upgrade, which is for the client too
 	}
@@ -107,7 +107,10 @@ func (s *site) hideBackend(c *connection, to string) string {
 // idleTimeoutOf returns how long the connection of r may stay idle. If the backend has announced a timeout of its own,
 // the result is safely below that.
 func (h *Handler) idleTimeoutOf(r *http1.Response) (timeout time.Duration, announced bool) {
-	line, _ := r.Header("Keep-Alive")
+	line, ok := r.Header("Keep-Alive")
+	if !ok {
+		return h.o.KeepAliveTimeout, false
+	}
 	for param := range bytes.SplitSeq(line, []byte{','}) {
 		name, value, _ := bytes.Cut(bytes.TrimSpace(param), []byte{'='})
 		if !http1.EqualFold(name, "timeout") {

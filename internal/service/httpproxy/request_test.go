@@ -1,0 +1,25 @@
+package httpproxy
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/mode"
+)
+
+func TestNoDroppedFieldIsOrdinary(t *testing.T) {
+	o := Options{Forwarded: mode.Exclude, Relayed: headers.RelayedClient, Request: &headers.Edit{
+		Set: []http1.Field{{Name: []byte("A-Set")}}, Remove: []string{"B-Removed"},
+		User: "C-User", Roles: "D-Roles", ClientIP: "E-IP", Prefix: "G-Prefix", KeepPrivate: true,
+	}}
+	s := &site{h: &Handler{o: o, special: specialNames(&o)}}
+	const dropped = "a_set b.removed c-user D_ROLES e-ip g-prefix kz_relayed_client forwarded x_forwarded_for X-Forwarded-Client-Certificate-Chain " +
+		"connection keep-alive proxy-connection upgrade http2-settings"
+	for name := range strings.FieldsSeq(dropped) {
+		if head, _ := s.h.appendOrdinary(nil, []http1.Field{{Name: []byte(name)}}); s.keeps([]byte(name), nil) || head != nil {
+			t.Errorf("%s reaches the backend", name)
+		}
+	}
+}
