@@ -56,12 +56,21 @@ func (req *request) allowReaderHeaders() {
 // IsEventSource reports whether r comes from one, or from a library that is like it. The vendor's
 // client does not name the type, or has reserved parameters in its query (protocol.md §0).
 func IsEventSource(r *http1.Request) bool {
-	if string(r.Method) != "GET" || r.HasBody() || !r.HasToken("Accept", "text/event-stream") {
+	if string(r.Method) != "GET" || r.HasBody() || !acceptsEvents(r) {
 		return false
 	}
 	_, wrapped := r.Header("X-Origin")
 	count := func(part string) int { return bytes.Count(r.Target, []byte(part)) }
 	return !wrapped && count("?.k")+count("&.k") == count("?.kpos")+count("&.kpos")
+}
+
+// acceptsEvents reports whether r accepts an event stream. Most of the long lists that browsers send have no hyphen.
+func acceptsEvents(r *http1.Request) (found bool) {
+	r.Each("Accept", func(list []byte) bool {
+		found = bytes.IndexByte(list, '-') >= 0 && http1.ListHas(list, "text/event-stream")
+		return !found
+	})
+	return found
 }
 
 // identify notes whether req comes from an EventSource, and whether another member passes it on.

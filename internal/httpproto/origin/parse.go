@@ -22,6 +22,9 @@ func Canonical(v []byte) string {
 // missing port added for these. ok is false for anything else: a path, user
 // info, odd characters.
 func appendCanonical(dst, v []byte) (_ []byte, ok bool) {
+	if authority, found := bytes.CutPrefix(v, []byte("https://")); found && len(v) <= maxOrigin {
+		return appendAuthority(append(dst, "https://"...), authority, "443")
+	}
 	scheme, authority, found := bytes.Cut(v, []byte("://"))
 	if !found || len(v) > maxOrigin || len(scheme) == 0 || !alphanumeric(scheme) {
 		return dst, false
