@@ -154,7 +154,7 @@ func (x *exchange) serveRequests(p []byte) {
 			return
 		}
 		isNewHead := !x.progress.IsStarted()
-		n, err := w.req.ParseFrom(p, &x.progress, x.port.head(&w.options.Head))
+		n, err := parseHead(x, p)
 		switch {
 		case err != nil && x.switchToHTTP2(p):
 			return

@@ -61,20 +61,28 @@ func (v *visit) writeHead(status int, reason []byte, fields []http1.Field, isUnf
 	v.setUnframed(isUnframed)
 	status, reason, fields = v.toPage(status, reason, fields)
 	v.countResponse(status)
-	out := appendHead(v.w.Out[:0], status, reason, v.withRenewed(fields))
+	fields = v.withRenewed(fields)
+	if s, ok := v.x.t.(http2Stream); !ok || v.encoding != nil || !s.WriteHead(status, fields) {
+		v.w.Out = append(appendHead(v.w.Out[:0], status, reason, fields), connectionLine(v, isUnframed)...)
+		v.w.Out = append(v.w.Out, '\r', '\n')
+		v.sendHead(v.w.Out)
+	}
+	v.limitSilence()
+}
+
+// connectionLine returns the header line that tells an HTTP/1 client whether its connection lasts, or "".
+func connectionLine(v *visit, isUnframed bool) string {
 	switch {
 	case v.close && v.framing == framedByUs && v.route != nil && v.route.Resumption != nil,
 		v.close && !isUnframed && v.inner == innerConfirmed:
 		// After "Connection: close", Node's fetch takes a cut for the end of a chunked body, and would not resume it.
-		out = append(out, "Keep-Alive: timeout=0\r\n"...)
+		return "Keep-Alive: timeout=0\r\n"
 	case v.close:
-		out = append(out, "Connection: close\r\n"...)
+		return "Connection: close\r\n"
 	case v.http10:
-		out = append(out, "Connection: keep-alive\r\n"...)
+		return "Connection: keep-alive\r\n"
 	}
-	v.w.Out = append(out, '\r', '\n')
-	v.sendHead(v.w.Out)
-	v.limitSilence()
+	return ""
 }
 
 // appendHead appends a head without its last line.

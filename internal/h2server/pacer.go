@@ -32,37 +32,38 @@ const (
 // Requests wait only if their client is giving up, so the newest go first (see package overload). The oldest would expire
 // before their responses, and earn no tokens. They still get a fixed share, or that map would starve a patient request.
 type pacer struct {
-	// The times at which its two token buckets will be full again. Responses add to the first one.
-	allowance, ceiling time.Time
+	// How long after at its two token buckets will be full again. Responses add to the first one.
+	allowance, ceiling time.Duration
 	// The same for the share of the oldest requests, which holds one tick's worth.
-	oldestShare time.Time
+	oldestShare time.Duration
+	at          time.Time // of the latest call of take
 }
 
 // take takes a token from both buckets, and reports whether they had one.
 func (p *pacer) take(now time.Time) bool {
-	allowance := max(p.allowance.Sub(now), 0) + abandonInterval
-	ceiling := max(p.ceiling.Sub(now), 0) + minAbandonInterval
-	if allowance > abandonBurst*abandonInterval || ceiling > abandonBurst*minAbandonInterval {
+	passed := min(now.Sub(p.at), time.Hour)
+	*p = pacer{max(p.allowance-passed, 0), max(p.ceiling-passed, 0), max(p.oldestShare-passed, 0), now}
+	if p.allowance > (abandonBurst-1)*abandonInterval || p.ceiling > (abandonBurst-1)*minAbandonInterval {
 		return false
 	}
-	p.allowance, p.ceiling = now.Add(allowance), now.Add(ceiling)
+	p.allowance += abandonInterval
+	p.ceiling += minAbandonInterval
 	return true
 }
 
 // takeOldestShare reports whether the token that was just taken goes to the oldest request.
-func (p *pacer) takeOldestShare(now time.Time) bool {
-	used := max(p.oldestShare.Sub(now), 0) + oldestInterval
-	if used > session.Tick {
+func (p *pacer) takeOldestShare() bool {
+	if p.oldestShare+oldestInterval > session.Tick {
 		return false
 	}
-	p.oldestShare = now.Add(used)
+	p.oldestShare += oldestInterval
 	return true
 }
 
 // refund returns the tokens of a request whose response has begun.
 func (p *pacer) refund() {
-	p.allowance = p.allowance.Add(-(1 + abandonsPerResponse) * abandonInterval)
-	p.ceiling = p.ceiling.Add(-minAbandonInterval)
+	p.allowance -= (1 + abandonsPerResponse) * abandonInterval
+	p.ceiling -= minAbandonInterval
 }
 
 // deferRequest has a new stream wait for a token. Its body is held as for a paused handler.
@@ -83,7 +84,7 @@ func (c *Conn) startDeferred(now time.Time) {
 			c.wake(now.Add(abandonInterval))
 			return
 		}
-		s := c.nextDeferred(now)
+		s := c.nextDeferred()
 		head := s.held[:s.deferredHead]
 		s.held = s.held[len(head):]
 		s.stopDeferring()
@@ -93,8 +94,8 @@ func (c *Conn) startDeferred(now time.Time) {
 }
 
 // nextDeferred returns the waiting request that gets the next token. There must be one.
-func (c *Conn) nextDeferred(now time.Time) *Stream {
-	if c.pacer.takeOldestShare(now) {
+func (c *Conn) nextDeferred() *Stream {
+	if c.pacer.takeOldestShare() {
 		return c.streams[slices.IndexFunc(c.streams, (*Stream).isDeferred)]
 	}
 	i := len(c.streams) - 1

@@ -30,18 +30,33 @@ func (s *Stream) writeResponse(p []byte) {
 				s.partialHead = append(s.partialHead, p...)
 			}
 			return
-		case r.Status == 101, // no client can ask for it
-			r.Status == 401 && r.LogsInConnection("WWW-Authenticate"): // a stream is no connection
-			s.reset(http2.HTTP11Required)
-			return
-		case s.isGRPC && s.translateError(r):
-			return
 		}
-		s.sendHead(r)
+		s.respond(r)
 		s.partialHead, p = nil, p[n:]
 	}
 	if s.response == responseStreaming {
 		s.writeBody(p)
+	}
+}
+
+// WriteHead is Write for a response head that has not been made into text. If it reports false, the caller has to do that.
+func (s *Stream) WriteHead(status int, fields []http1.Field) bool {
+	r := &s.c.w.response
+	if !s.isOpen() || s.response != responseAwaited || len(s.partialHead) > 0 || !r.Set(status, fields) {
+		return false
+	}
+	s.respond(r)
+	return true
+}
+
+// respond sends a response head, or what stands for it in HTTP/2.
+func (s *Stream) respond(r *http1.Response) {
+	switch {
+	case r.Status == 101, // no client can ask for it
+		r.Status == 401 && r.LogsInConnection("WWW-Authenticate"): // a stream is no connection
+		s.reset(http2.HTTP11Required)
+	case !s.isGRPC || !s.translateError(r):
+		s.sendHead(r)
 	}
 }
 

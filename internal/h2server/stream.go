@@ -93,6 +93,9 @@ const (
 // Under is the connection of the stream.
 func (s *Stream) Under() session.Transport { return s.c.t }
 
+// LinesOf returns the header lines of p if that is the request head, as the handler is being given it. It may return none.
+func (s *Stream) LinesOf(p []byte) []http1.Line { return s.c.w.request.LinesOf(p) }
+
 // Write implements [session.Transport]. p is part of an HTTP/1.1 response.
 func (s *Stream) Write(p []byte) {
 	if s.isOpen() {

@@ -56,7 +56,7 @@ func (d *Decoder) eachField(block []byte, scratch *[]byte, allowance int, add fu
 // add takes the next field.
 func (r *Response) add(f field) error {
 	switch {
-	case f.kind == invalidName, f.invalidValue:
+	case f.kind == invalidName, f.valueKind == invalidValue:
 		return Error{ProtocolError, "the invalid response header " + quote(f.name())}
 	case f.kind <= unknownPseudo:
 		status, ok := http1.Decimal(f.value())

@@ -31,6 +31,11 @@ func (d *Decoder) Decode(r *Request, block []byte) error {
 	allowed := r.limit + maxExpansion*len(block)
 	block, err := d.readSizeUpdates(block)
 	for err == nil && len(block) > 0 {
+		if f, found := d.table.at(int(block[0]) - indexed); found && block[0] != 0xFF { // most, after a connection's first request
+			block = block[1:]
+			r.add(f)
+			continue
+		}
 		var f field
 		isLiteral := block[0]&indexed == 0
 		if f, block, err = d.readField(block, &r.scratch); err != nil {

@@ -3,6 +3,8 @@ package http2
 import (
 	"bytes"
 	"strings"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // A fieldKind is what the name of a header field means for a request.
@@ -23,12 +25,21 @@ const (
 	contentLength
 )
 
+// A valueKind says how a value may pass into HTTP/1.1.
+type valueKind uint8
+
+const (
+	plainValue   valueKind = iota // as it is
+	oddValue                      // it has a control character, or whitespace around it as gRPC libraries leave in metadata
+	invalidValue                  // not at all (RFC 9113 §8.2.1)
+)
+
 // A field is a header field as a line of HTTP/1.1. It is validated once, however often a client refers to it.
 type field struct {
-	line         []byte // "Name: value\r\n"
-	nameLen      uint32
-	kind         fieldKind
-	invalidValue bool
+	line      []byte // "Name: value\r\n"
+	nameLen   uint32
+	kind      fieldKind
+	valueKind valueKind
 }
 
 func (f field) name() []byte  { return f.line[:f.nameLen] }
@@ -47,12 +58,29 @@ func newField(name []byte) field {
 	return field{line: append(name, ": "...), nameLen: uint32(len(name)), kind: kind}
 }
 
-// end completes the line, and checks its value (RFC 9113 §8.2.1). It allows whitespace around the value, which gRPC
-// libraries leave in metadata and error messages.
+// end completes the line, and checks its value.
 func (f *field) end() {
 	f.line = append(f.line, "\r\n"...)
-	v := f.value()
-	f.invalidValue = bytes.IndexByte(v, '\n') >= 0 || bytes.IndexByte(v, '\r') >= 0 || bytes.IndexByte(v, 0) >= 0
+	f.valueKind = kindOfValue(f.value())
+}
+
+func kindOfValue(v []byte) valueKind {
+	switch {
+	case http1.IsPlainValue(v):
+		return plainValue
+	case bytes.IndexByte(v, '\n') >= 0 || bytes.IndexByte(v, '\r') >= 0 || bytes.IndexByte(v, 0) >= 0:
+		return invalidValue
+	}
+	return oddValue
+}
+
+// isConnectionSpecific reports whether HTTP/2 forbids the field with that name, which is in lower case (RFC 9113 §8.2.2).
+func isConnectionSpecific(name []byte) bool {
+	switch string(name) {
+	case "connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade":
+		return true
+	}
+	return false
 }
 
 func kindOf(name []byte) fieldKind {
@@ -65,8 +93,6 @@ func kindOf(name []byte) fieldKind {
 		return authority
 	case ":path":
 		return path
-	case "connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade":
-		return connectionSpecific
 	case "te":
 		return te
 	case "host":
@@ -78,8 +104,11 @@ func kindOf(name []byte) fieldKind {
 	case "":
 		return invalidName
 	}
-	if name[0] == ':' {
+	switch {
+	case name[0] == ':':
 		return unknownPseudo
+	case isConnectionSpecific(name):
+		return connectionSpecific
 	}
 	for _, c := range name {
 		if (c < 'a' || c > 'z') && c != '-' && strings.IndexByte("0123456789!#$%&'*+.^_`|~", c) < 0 {

@@ -26,6 +26,9 @@ type Request struct {
 	began  bool      // the request line is written
 	cookie []byte    // all of them, joined
 
+	lines      []http1.Line // the header lines of Text
+	needsParse bool         // lines are not all that a parser would find
+
 	omitted  int // bytes of fields that count against the limit without being written
 	literals int // bytes that the literal fields have decoded to
 
@@ -34,7 +37,7 @@ type Request struct {
 
 // Begin starts a head. Nothing is added to one of more than limit bytes, which then has no end.
 func (r *Request) Begin(limit int) {
-	*r = Request{Text: r.Text[:0], cookie: r.cookie[:0], values: r.values[:0], scratch: r.scratch, Length: -1, limit: limit}
+	*r = Request{Text: r.Text[:0], cookie: r.cookie[:0], lines: r.lines[:0], values: r.values[:0], scratch: r.scratch, Length: -1, limit: limit}
 }
 
 // BeginTrailers starts the trailers of a request.
@@ -50,6 +53,15 @@ func (r *Request) HasPseudo() bool { return r.has != 0 }
 func (r *Request) LacksPort() bool {
 	a := r.pseudo[authority]
 	return len(a) > 0 && len(http1.TrimPort(a)) == len(a)
+}
+
+// LinesOf returns the header lines of p for [http1.Request.ParseLines], if p is the memory of Text after End. Otherwise, or if
+// the head needs a parser's judgment, it returns none.
+func (r *Request) LinesOf(p []byte) []http1.Line {
+	if r.needsParse || len(p) == 0 || len(p) != len(r.Text) || &p[0] != &r.Text[0] {
+		return nil
+	}
+	return r.lines
 }
 
 func (r *Request) fail(why string) {
@@ -72,7 +84,9 @@ func quote(text []byte) string { return fmt.Sprintf("%q", text[:min(len(text), 6
 func (r *Request) add(f field) {
 	switch {
 	case r.fault != "" || r.full():
-	case f.invalidValue:
+	case f.kind == regular && f.valueKind == plainValue && r.began:
+		r.addLine(f)
+	case f.valueKind == invalidValue:
 		r.fail("a header with a line break or a null byte")
 	case f.kind <= unknownPseudo:
 		r.addPseudo(f)
@@ -118,7 +132,7 @@ func (r *Request) requestLine() bool {
 	r.IsHead = string(p[method]) == "HEAD"
 	r.Text = append(append(append(append(r.Text, p[method]...), ' '), target...), " HTTP/1.1\r\n"...)
 	if len(p[authority]) > 0 {
-		r.Text = append(append(append(r.Text, "Host: "...), p[authority]...), "\r\n"...)
+		r.write("Host", p[authority])
 	}
 	return true
 }
@@ -126,8 +140,11 @@ func (r *Request) requestLine() bool {
 // addField writes a field without the whitespace around its value, so that rules and backends see the same. The fields
 // that route or frame the request must have none.
 func (r *Request) addField(f field) {
-	value := http1.TrimBlanks(f.value())
-	r.omitted += len(f.value()) - len(value)
+	value := f.value()
+	if f.valueKind != plainValue {
+		value, r.needsParse = http1.TrimBlanks(value), true
+		r.omitted += len(f.value()) - len(value)
+	}
 	switch f.kind {
 	case invalidName:
 		r.fail("the header name " + quote(f.name()))
@@ -161,11 +178,22 @@ func (r *Request) addField(f field) {
 		}
 		r.Length = int64(n)
 	}
-	if len(value) == len(f.value()) {
-		r.Text = append(r.Text, f.line...)
+	if len(value) < len(f.value()) {
+		r.write(string(f.name()), value)
 		return
 	}
-	r.Text = append(append(append(r.Text, f.line[:f.nameLen+2]...), value...), "\r\n"...)
+	r.addLine(f)
+}
+
+func (r *Request) addLine(f field) {
+	r.Text = append(r.Text, f.line...)
+	r.lines = append(r.lines, http1.Line{NameLen: f.nameLen, Len: uint32(len(f.line))})
+}
+
+// write adds a line that the client has not sent in this form.
+func (r *Request) write(name string, value []byte) {
+	r.Text = append(append(append(append(r.Text, name...), ':', ' '), value...), '\r', '\n')
+	r.lines = append(r.lines, http1.Line{NameLen: uint32(len(name)), Len: uint32(len(name) + len(value) + len(": \r\n"))})
 }
 
 // End writes the end of the head. ended says that no content follows. The client is told
@@ -175,8 +203,9 @@ func (r *Request) End(ended bool) error {
 		r.requestLine()
 	}
 	if len(r.cookie) > 0 {
-		r.Text = append(append(append(r.Text, "Cookie: "...), r.cookie...), "\r\n"...)
-		r.cookie = r.cookie[:0] // or full would count it twice
+		r.write("Cookie", r.cookie)
+		r.needsParse = r.needsParse || r.cookie[len(r.cookie)-1] == ' ' // behind an empty one
+		r.cookie = r.cookie[:0]                                         // or full would count it twice
 	}
 	switch {
 	case r.fault != "":
@@ -184,14 +213,16 @@ func (r *Request) End(ended bool) error {
 	case ended && r.Length > 0:
 		return Error{ProtocolError, "less content than content-length says"}
 	case r.full():
+		r.needsParse = true
 		r.pad()
 		return nil
 	case !ended && r.Length < 0:
-		r.Text = append(r.Text, "Transfer-Encoding: chunked\r\n"...)
+		r.write("Transfer-Encoding", []byte("chunked"))
 	case r.Length < 0 && (string(r.pseudo[method]) == "POST" || string(r.pseudo[method]) == "PUT" || string(r.pseudo[method]) == "PATCH"):
-		r.Text = append(r.Text, "Content-Length: 0\r\n"...)
+		r.write("Content-Length", []byte("0"))
 	}
-	r.Text = append(r.Text, "Connection: close\r\n\r\n"...)
+	r.write("Connection", []byte("close"))
+	r.Text = append(r.Text, "\r\n"...)
 	return nil
 }
 

@@ -2,6 +2,7 @@ package http2
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
@@ -9,19 +10,23 @@ import (
 // Header blocks of ours name what the static table of HPACK has (RFC 7541 appendix A) and write out
 // the rest. So they depend on nothing that was sent before, and a connection keeps no table for them.
 
-var statusIndex = map[int]byte{200: 8, 204: 9, 206: 10, 304: 11, 400: 12, 404: 13, 500: 14}
+// indexedStatuses follow each other in the static table, from the index status on.
+var indexedStatuses = [...]int{200, 204, 206, 304, 400, 404, 500}
 
-var nameIndex = map[string]byte{
-	"accept-ranges": 18, "access-control-allow-origin": 20, "age": 21, "allow": 22, "cache-control": 24, "content-disposition": 25,
-	"content-encoding": 26, "content-language": 27, "content-length": 28, "content-location": 29, "content-range": 30, "content-type": 31,
-	"date": 33, "etag": 34, "expires": 36, "last-modified": 44, "link": 45, "location": 46, "proxy-authenticate": 48, "refresh": 52,
-	"retry-after": 53, "server": 54, "set-cookie": 55, "strict-transport-security": 56, "vary": 59, "via": 60, "www-authenticate": 61,
-}
+// indexedNames has the indexes of the names that our header blocks refer to, by the length of the name.
+var indexedNames = func() (byLength [32][]uint8) {
+	for _, i := range []uint8{18, 20, 21, 22, 24, 25, 26, 27, 28, 29, 30, 31, 33, 34, 36, 44, 45, 46, 48, 52, 53, 54, setCookie, 56, 59, 60, 61} {
+		length := staticTable[i-1].nameLen
+		byLength[length] = append(byLength[length], i)
+	}
+	return byLength
+}()
 
 const (
 	indexed      = 0x80
 	neverIndexed = 0x10
-	status       = 8 // of the name in the static table
+	status       = 8  // of the name in the static table
+	setCookie    = 55 // likewise
 
 	// NoTable tells the peer that we use no table, which it has to hear after it has set the size of ours.
 	NoTable = 0x20
@@ -31,17 +36,17 @@ const (
 // those of HTTP/1.1's connection, and the length of a response that cannot have content (RFC 9113 §8.1.1). A gRPC status
 // has no length either, which its client would take for metadata.
 func AppendResponse(dst []byte, r *http1.Response) []byte {
-	if i, ok := statusIndex[r.Status]; ok {
-		dst = append(dst, indexed|i)
+	if i := slices.Index(indexedStatuses[:], r.Status); i >= 0 {
+		dst = append(dst, indexed|byte(status+i))
 	} else {
 		dst = append(dst, status, 3, byte('0'+r.Status/100), byte('0'+r.Status/10%10), byte('0'+r.Status%10))
 	}
-	listed := http1.ConnectionOptions(r.Headers())
+	listed := r.ConnectionOptions()
+	omitsLength := r.ForbidsFraming() || r.ContentLength == 0 && r.Count("Grpc-Status") > 0
 	for _, f := range r.Headers() {
-		if http1.EqualFold(f.Name, "Content-Length") && (r.ForbidsFraming() || r.ContentLength == 0 && r.Count("Grpc-Status") > 0) {
-			continue
+		if !omitsLength || !http1.EqualFold(f.Name, "Content-Length") {
+			dst = appendField(dst, f, listed)
 		}
-		dst = appendField(dst, f, listed)
 	}
 	return dst
 }
@@ -59,32 +64,32 @@ func AppendTrailers(dst, lines []byte) []byte {
 
 // appendField leaves out the fields of the connection, among them those that the Connection header has listed.
 func appendField(dst []byte, f http1.Field, listed []byte) []byte {
-	var space [64]byte
-	name := space[:0]
-	for _, c := range f.Name {
-		if c >= 'A' && c <= 'Z' {
-			c += 'a' - 'A'
+	if len(listed) >= len(f.Name) && http1.ListHas(listed, string(f.Name)) {
+		return dst
+	}
+	switch i := indexOf(f.Name); i {
+	case 0:
+		literal := http1.AppendLower(appendNumber(append(dst, 0), 0, 7, len(f.Name)), f.Name)
+		if name := literal[len(literal)-len(f.Name):]; isConnectionSpecific(name) || string(name) == "te" {
+			return literal[:len(dst)]
 		}
-		name = append(name, c)
-	}
-	switch string(name) {
-	case "connection", "proxy-connection", "keep-alive", "te", "transfer-encoding", "upgrade":
-		return dst
-	}
-	if len(listed) >= len(name) && http1.ListHas(listed, string(name)) {
-		return dst
-	}
-	kind := byte(0)
-	if string(name) == "set-cookie" {
-		kind = neverIndexed
-	}
-	if i, ok := nameIndex[string(name)]; ok {
-		dst = appendNumber(dst, kind, 4, int(i))
-	} else {
-		dst = appendNumber(append(dst, kind), 0, 7, len(name))
-		dst = append(dst, name...)
+		dst = literal
+	case setCookie:
+		dst = appendNumber(dst, neverIndexed, 4, i)
+	default:
+		dst = appendNumber(dst, 0, 4, i)
 	}
 	return append(appendNumber(dst, 0, 7, len(f.Value)), f.Value...)
+}
+
+// indexOf returns the index of a name among indexedNames, or 0.
+func indexOf(name []byte) int {
+	for _, i := range indexedNames[min(len(name), len(indexedNames)-1)] {
+		if known := staticTable[i-1].name(); known[0]|0x20 == name[0]|0x20 && (bytes.Equal(known, name) || http1.EqualFold(known, name)) {
+			return int(i)
+		}
+	}
+	return 0
 }
 
 // appendNumber appends n, of which the first byte has so many bits behind first (RFC 7541 §5.1).

@@ -32,7 +32,7 @@ type dynamicTable struct {
 type tableEntry struct {
 	start, end, nameLen uint16
 	kind                fieldKind
-	invalidValue        bool
+	valueKind           valueKind
 }
 
 // at returns the field with a static or dynamic index. Its line is valid until the next add.
@@ -45,7 +45,7 @@ func (t *dynamicTable) at(index int) (field, bool) {
 		return field{}, false
 	}
 	e := &t.entries[i]
-	return field{t.lines[e.start:e.end], uint32(e.nameLen), e.kind, e.invalidValue}, true
+	return field{t.lines[e.start:e.end], uint32(e.nameLen), e.kind, e.valueKind}, true
 }
 
 func (t *dynamicTable) setLimit(limit int) {
@@ -76,7 +76,7 @@ func (t *dynamicTable) add(f field) {
 	}
 	start := len(t.lines)
 	t.lines = append(t.lines, f.line...)
-	t.entries = append(t.entries, tableEntry{uint16(start), uint16(len(t.lines)), uint16(f.nameLen), f.kind, f.invalidValue})
+	t.entries = append(t.entries, tableEntry{uint16(start), uint16(len(t.lines)), uint16(f.nameLen), f.kind, f.valueKind})
 	t.size += size
 }
 

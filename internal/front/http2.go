@@ -3,8 +3,26 @@ package front
 import (
 	"bytes"
 
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 )
+
+// An http2Stream is a transport that has heads as fields, so that they need not be parsed from text. A wrapper around it
+// hides these methods, and sees all the text.
+type http2Stream interface {
+	LinesOf(head []byte) []http1.Line
+	WriteHead(status int, fields []http1.Field) bool
+}
+
+// parseHead parses the request head at the front of p into the worker's request; see [http1.Request.ParseFrom].
+func parseHead(x *exchange, p []byte) (n int, err error) {
+	w := x.w
+	limits := x.port.head(&w.options.Head)
+	if s, ok := x.t.(http2Stream); ok && w.req.ParseLines(p, s.LinesOf(p), limits) {
+		return len(p), nil
+	}
+	return w.req.ParseFrom(p, &x.progress, limits)
+}
 
 // switchToHTTP2 hands the connection to the port's HTTP/2 server if p, its first bytes, begin the client preface. This is
 // HTTP/2 with prior knowledge (RFC 9113 §3.3). No HTTP/1.1 parser accepts the preface, so only a request that has failed to
