@@ -4,7 +4,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -25,7 +24,6 @@ func somaxconn() int {
 // sysQueued returns the number of connections in the queue of a listening socket, or 0 if the kernel does not tell.
 func sysQueued(fd int) int {
 	var info unix.TCPInfo
-	size := uint32(unsafe.Offsetof(info.Sacked))
-	_, _, _ = unix.RawSyscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.IPPROTO_TCP, unix.TCP_INFO, uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
+	sysTCPInfo(fd, &info)
 	return int(info.Unacked)
 }

@@ -48,15 +48,16 @@ func (l *Loop) DialWith(addr netip.AddrPort, o DialOptions, open func(*Conn) Han
 	c.flags |= flagConnecting | flagBlocked
 	c.out = l.takeOut()
 	l.admit(c, open)
+	overTCP := isTCP(addr)
 	switch {
-	case err != nil || c.flags&flagDead != 0 || PipeName(addr) != "":
+	case err != nil || c.flags&flagDead != 0:
+	case overTCP:
+		err = cmp.Or(o.Sources, &l.engine.ports.system).Connect(fd, addr)
 	case unixsock.Is(addr):
 		err = l.engine.connectUnix(fd, addr)
-	default:
-		err = cmp.Or(o.Sources, &l.engine.ports.system).Connect(fd, addr)
 	}
 	l.watchDial(c, addr, &o, err)
-	if isTCP(addr) && !o.IsProbe {
+	if overTCP && !o.IsProbe {
 		l.watchServer(c, addr)
 		l.backdate(c, addr, o.Pacing.Waited)
 	}
@@ -101,6 +102,10 @@ func (l *Loop) dialSocket(addr netip.AddrPort, o *Options) (int, error) {
 // may have been meant for an earlier owner of the fd.
 func (l *Loop) finishConnect(c *Conn) {
 	fd := int(c.fd)
+	if sysPeer(fd).IsValid() { // a TCP socket with an error has no peer
+		l.established(c)
+		return
+	}
 	if v, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_ERROR); err != nil || v != 0 {
 		if err == nil {
 			err = syscall.Errno(v)
@@ -108,14 +113,15 @@ func (l *Loop) finishConnect(c *Conn) {
 		c.fail(fmt.Errorf("engine: dial: %w", err))
 		return
 	}
-	if _, err := unix.Getpeername(fd); err == nil || isUnix(fd) { // BSD forgets a Unix peer that has closed already
+	if isUnix(fd) { // which is connected at once
 		l.established(c)
 	}
 }
 
 // established tells the handler of a dialled conn, and sends what has waited.
 func (l *Loop) established(c *Conn) {
-	if c.flags&flagDead == 0 && l.dropIfResent(c) {
+	d := l.dials[c]
+	if d != nil && c.flags&flagDead == 0 && d.dropIfResent() {
 		return
 	}
 	c.flags &^= flagConnecting
@@ -128,5 +134,7 @@ func (l *Loop) established(c *Conn) {
 	if c.flags&flagDead == 0 && c.out != nil {
 		c.flush(l)
 	}
-	l.checkEstablished(c)
+	if d != nil && d.pacing.IsPaced() { // frees its place as early as possible, now that its first bytes have left
+		d.checkAfter(0)
+	}
 }

@@ -11,8 +11,8 @@ import (
 // sysDialState returns what the kernel knows about a new connection, and whether it has bytes that are unacknowledged. It
 // reports false under gVisor, which leaves the counters at zero.
 func sysDialState(fd int) (s pacing.State, isSending, ok bool) {
-	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
-	if err != nil || info.Segs_out == 0 {
+	var info unix.TCPInfo
+	if !sysTCPInfo(fd, &info) || info.Segs_out == 0 {
 		return s, false, false
 	}
 	s = pacing.State{
@@ -29,8 +29,8 @@ func sysDialState(fd int) (s pacing.State, isSending, ok bool) {
 
 // sysWasSYNResent reports whether a connection that has sent no bytes took more than one SYN, and has received none.
 func sysWasSYNResent(fd int) bool {
-	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
-	return err == nil && info.Total_retrans > 0 && info.Bytes_received == 0
+	var info unix.TCPInfo
+	return sysTCPInfo(fd, &info) && info.Total_retrans > 0 && info.Bytes_received == 0
 }
 
 // sysResendOften has the kernel repeat a few unacknowledged segments six times before it backs off.

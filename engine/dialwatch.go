@@ -194,9 +194,9 @@ func (d *dialWatch) verify() {
 
 // dropIfResent ends a conn that has just been established if the server may not know of it, and reports whether it has.
 // That is the last moment for a conn whose first bytes cannot be repeated; see [pacing.Watch.CheckResent].
-func (l *Loop) dropIfResent(c *Conn) bool {
-	d := l.dials[c]
-	if d == nil || d.pacing.Age() < firstResend || d.isRepeatable() || !sysWasSYNResent(int(c.fd)) {
+func (d *dialWatch) dropIfResent() bool {
+	c := d.conn
+	if d.pacing.Age() < firstResend || d.isRepeatable() || !sysWasSYNResent(int(c.fd)) {
 		return false
 	}
 	dropped := d.pacing.CheckResent()
@@ -204,11 +204,4 @@ func (l *Loop) dropIfResent(c *Conn) bool {
 		c.fail(dropped)
 	}
 	return d.isDropped
-}
-
-// checkEstablished frees the place of a paced dial as early as possible, once its first bytes have left.
-func (l *Loop) checkEstablished(c *Conn) {
-	if d := l.dials[c]; d != nil && d.pacing.IsPaced() {
-		d.checkAfter(0)
-	}
 }

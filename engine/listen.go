@@ -219,11 +219,11 @@ func setListenerOptions(fd int, o *Options) error {
 // setConnOptions turns on nodelay, probes and the stall timeout, and bounds what
 // the kernel holds.
 func setConnOptions(fd int, o *Options) error {
-	errs := []error{socket.SetNoDelay(fd, 1), boundKernel(fd, o)}
+	err := errors.Join(setOption(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1), boundKernel(fd, o), setKeepAlive(fd, o))
 	if o.StallTimeout > 0 {
-		errs = append(errs, setStallTimeout(fd, int(o.StallTimeout/time.Millisecond)))
+		return errors.Join(err, setStallTimeout(fd, int(o.StallTimeout/time.Millisecond)))
 	}
-	return errors.Join(append(errs, setKeepAlive(fd, o))...)
+	return err
 }
 
 func setKeepAlive(fd int, o *Options) error {
@@ -231,7 +231,7 @@ func setKeepAlive(fd int, o *Options) error {
 		return nil
 	}
 	idle := max(int(o.KeepAlive/time.Second), 1)
-	return socket.SetKeepAlive(fd, true, idle, max(idle/(2*keepAliveProbes), 1), keepAliveProbes)
+	return sysKeepAlive(fd, idle, max(idle/(2*keepAliveProbes), 1), keepAliveProbes)
 }
 
 func closeAll(fds []int) {

@@ -3,20 +3,19 @@ package engine
 import (
 	"time"
 
-	"github.com/panjf2000/gnet/v2/pkg/socket"
 	"golang.org/x/sys/unix"
 )
 
 const reportsAcks = true
 
 func sysAckState(fd int) ackState {
-	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
-	if err != nil {
+	var info unix.TCPInfo
+	if !sysTCPInfo(fd, &info) {
 		return ackState{}
 	}
 	heard := min(info.Last_ack_recv, info.Last_data_recv)
 	return ackState{
-		established: awaitsPeer(info),
+		established: awaitsPeer(&info),
 		zeroWindow:  info.Unacked == 0 && info.Notsent_bytes > 0 && info.Snd_wnd < info.Snd_mss,
 		hasUnsent:   info.Notsent_bytes > 0,
 		inFlight:    info.Unacked > 0,
@@ -45,5 +44,5 @@ func awaitsPeer(info *unix.TCPInfo) bool {
 // sysProbeOften has the kernel send a keepalive probe each second while the connection is quiet.
 func sysProbeOften(fd int) {
 	const mostProbes = 127 // Options.StallTimeout still decides when the kernel gives up
-	_ = socket.SetKeepAlive(fd, true, 1, 1, mostProbes)
+	_ = sysKeepAlive(fd, 1, 1, mostProbes)
 }

@@ -77,6 +77,9 @@ func (s *Sources) tryPath(p path, connect func(from netip.Addr) error) error {
 		return f.err
 	}
 	err := connect(p.from)
+	if err == nil {
+		return nil
+	}
 	if errors.Is(err, syscall.EADDRNOTAVAIL) && !p.from.IsValid() && lacksIPv6(p.to) {
 		return os.NewSyscallError("connect", syscall.EAFNOSUPPORT) // as from a kernel without IPv6
 	}
@@ -134,7 +137,10 @@ func BindSource(fd int, from netip.Addr) error {
 }
 
 func socketAddress(addr netip.AddrPort) unix.Sockaddr {
-	return socket.NetAddrToSockaddr(net.TCPAddrFromAddrPort(netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port())))
+	if ip := addr.Addr().Unmap(); ip.Is4() {
+		return &unix.SockaddrInet4{Addr: ip.As4(), Port: int(addr.Port())}
+	}
+	return socket.NetAddrToSockaddr(net.TCPAddrFromAddrPort(addr))
 }
 
 // A PortRange describes the system's ephemeral ports.

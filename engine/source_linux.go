@@ -14,12 +14,12 @@ import (
 func useAllPorts(fd int) {
 	const lowest, highest = 1, 65535
 	bounds := uint32(highest<<16 | lowest)
-	_ = unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_LOCAL_PORT_RANGE, int(int32(bounds)))
+	_ = setOption(fd, unix.IPPROTO_IP, unix.IP_LOCAL_PORT_RANGE, int(int32(bounds)))
 }
 
 // deferPortChoice leaves the choice of a port to connect, which can use one port for many destinations.
 func deferPortChoice(fd int) {
-	_ = unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
+	_ = setOption(fd, unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
 }
 
 // EphemeralPorts reads the system's current range.

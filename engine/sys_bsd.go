@@ -4,6 +4,7 @@ package engine
 
 import (
 	"net/netip"
+	"os"
 	"syscall"
 
 	gio "github.com/panjf2000/gnet/v2/pkg/io"
@@ -77,6 +78,16 @@ func (v *iovecs) send(fd, k int) (int, syscall.Errno) {
 
 // sysUnsent returns the number of bytes that may not have been sent: these systems do not tell them from those in flight.
 func sysUnsent(fd int) int { return sysUnacked(fd) }
+
+// setOption sets a socket option of type int.
+func setOption(fd, level, name, value int) error {
+	return os.NewSyscallError("setsockopt", unix.SetsockoptInt(fd, level, name, value))
+}
+
+// sysKeepAlive turns keepalive probes on. The times are in seconds.
+func sysKeepAlive(fd, idle, interval, probes int) error {
+	return socket.SetKeepAlive(fd, true, idle, interval, probes)
+}
 
 // unanswered is always false: the kernel counts the probes alone.
 func unanswered(int) bool { return false }

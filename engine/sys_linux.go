@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/binary"
 	"net/netip"
+	"os"
 	"syscall"
 	"unsafe"
 
@@ -129,13 +131,38 @@ func (v *iovecs) send(fd, k int) (int, syscall.Errno) {
 	}
 }
 
+// setOption sets a socket option of type int.
+func setOption(fd, level, name, value int) error {
+	v := int32(value)
+	if _, _, e := syscall.RawSyscall6(unix.SYS_SETSOCKOPT, uintptr(fd), uintptr(level), uintptr(name), uintptr(unsafe.Pointer(&v)), unsafe.Sizeof(v), 0); e != 0 {
+		return os.NewSyscallError("setsockopt", e)
+	}
+	return nil
+}
+
+// sysTCPInfo fills info, and reports whether fd is a TCP socket.
+func sysTCPInfo(fd int, info *unix.TCPInfo) bool {
+	size := uint32(unsafe.Sizeof(*info))
+	_, _, e := syscall.RawSyscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.IPPROTO_TCP, unix.TCP_INFO, uintptr(unsafe.Pointer(info)), uintptr(unsafe.Pointer(&size)), 0)
+	return e == 0
+}
+
 // unanswered reports whether the peer owes an answer to a probe.
 func unanswered(fd int) bool {
-	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
-	return err == nil && info.Probes > 0
+	var info unix.TCPInfo
+	return sysTCPInfo(fd, &info) && info.Probes > 0
+}
+
+// sysKeepAlive turns keepalive probes on. The times are in seconds.
+func sysKeepAlive(fd, idle, interval, probes int) error {
+	if err := setOption(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1); err != nil {
+		return err
+	}
+	return cmp.Or(setOption(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, idle), setOption(fd, unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, interval),
+		setOption(fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, probes))
 }
 
 // setStallTimeout sets TCP_USER_TIMEOUT in milliseconds, 0 being the kernel's own way.
 func setStallTimeout(fd, ms int) error {
-	return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, ms)
+	return setOption(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, ms)
 }

@@ -1,6 +1,10 @@
 package engine
 
-import "golang.org/x/sys/unix"
+import (
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
 
 // sysUnacked returns the number of written bytes that the peer has not acknowledged. For a pipe it is the memory of
 // what the other end has not read.
@@ -11,9 +15,9 @@ func sysUnacked(fd int) int {
 
 // sysUnsent returns the number of those bytes that have not even been sent.
 func sysUnsent(fd int) int {
-	n, err := unix.IoctlGetInt(fd, unix.SIOCOUTQNSD)
-	if err != nil { // a pipe
+	var n int32
+	if _, _, e := unix.RawSyscall(unix.SYS_IOCTL, uintptr(fd), unix.SIOCOUTQNSD, uintptr(unsafe.Pointer(&n))); e != 0 { // a pipe
 		return sysUnacked(fd)
 	}
-	return n
+	return int(n)
 }
