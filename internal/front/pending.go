@@ -79,7 +79,7 @@ func isStraightFromRelay(head *http1.Request) bool {
 // waitToken returns the token of a handshake, or nil. Browsers send it in .kh, which older gateways keep from the backend too.
 func waitToken(head *http1.Request) []byte {
 	token, ok := head.Header(waitHeader)
-	if !ok {
+	if !ok && len(head.RawQuery) > 0 {
 		_, token, _ = bytes.Cut(head.RawQuery, []byte(".kh=wait_"))
 		token, _, _ = bytes.Cut(token, []byte("&"))
 	}

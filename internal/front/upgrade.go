@@ -107,20 +107,20 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 	x.t.Write(w.Out) // sent at the end of the turn, when the service knows the client, which so misses no message
 
 	req.Since = session.Position(head)
-	w.upgrade = session.Upgrade{Request: req.Request, Heartbeat: beat, Mover: session.Mover(head), Extensions: granted, Arrival: came}
-	w.upgrade.Progress = websocket.WantsProgress(head)
+	u := &w.upgrade // in place: a literal would be built on the stack and then copied
+	u.Request, u.Heartbeat, u.Mover, u.Extensions, u.Arrival = req.Request, beat, session.Mover(head), granted, came
+	u.Progress, u.LinkDeflate = websocket.WantsProgress(head), isResumable && deflate
 	early := req.early()
 	var handler session.Handler
 	if isResumable {
-		w.upgrade.LinkDeflate = deflate
 		x.t.SetTimeout(0)
 		credentials := resume.Credentials{}.Append(head, req.Principal, &route.Resumption.Credentials).WithResponse(req.withRenewed(agreed.Fields), &route.Resumption.Credentials)
-		s, link := w.resumable.AcceptSocket(x.t, &route.Route, route.Resumption, &req.resume, &w.upgrade)
+		s, link := w.resumable.AcceptSocket(x.t, &route.Route, route.Resumption, &req.resume, u)
 		s.Hold(&x.admission.claim)
 		s.Bind(credentials)
 		handler = link
 	} else {
-		s := websocket.Accept(w.Worker, x.t, &route.Route, &w.upgrade)
+		s := websocket.Accept(w.Worker, x.t, &route.Route, u)
 		s.Hold(&x.admission.claim)
 		handler = s.HandlerFor(s)
 	}

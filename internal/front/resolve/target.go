@@ -161,7 +161,11 @@ func (t *Target[R]) spell() {
 	if len(t.Resource) < len(t.Path) {
 		raw = raw[:len(raw)-len(http1.Below(raw, t.Resource))]
 	}
-	t.RawPath, t.Below = raw, http1.Below(raw, t.traits.Path)
+	if t.RawPath = raw; len(t.head.RawPath) == len(t.head.Path) && len(raw) >= len(t.traits.Path) { // it has no escapes
+		t.Below = raw[len(t.traits.Path):]
+	} else {
+		t.Below = http1.Below(raw, t.traits.Path)
+	}
 }
 
 var errEnvelope = http1.NewStatusError(http.StatusBadRequest, errors.New("envelope without a whole request head"))

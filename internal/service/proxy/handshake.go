@@ -40,7 +40,8 @@ func haveHandshakes(targets []Target) bool {
 // ForwardHandshake is a [session.HandshakeFunc] that tries each backend until one responds. Unless the client's request is
 // forwarded, the backend only chooses the subprotocol, and the client learns of a rejection by a close code.
 func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse)) (cancel func()) {
-	q := &handshake{clientRequest: s.clientRequestOf(r.Client.RemoteAddr(), r), protocols: r.Protocols, client: r.Client.RemoteAddr(), respond: respond, forwards: s.o.Forwarding.Client}
+	client := r.Client.RemoteAddr()
+	q := &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols, client: client, respond: respond, forwards: s.o.Forwarding.Client}
 	if q.since = clock(); !r.Asked.IsZero() {
 		q.since -= max(time.Since(r.Asked), 0)
 	}

@@ -53,9 +53,9 @@ func (p *pair) Connected(session.Channel) {
 		return
 	}
 	p.sends = 0
-	p.logAttempt(nil)
-	p.countResponse(http.StatusSwitchingProtocols)
 	now := clock()
+	p.logBackend(p.lease.LogEntry(now-p.began, nil))
+	p.countResponse(http.StatusSwitchingProtocols)
 	p.lease.Connected(now - p.began)
 	p.state, p.began = stateConnected, now
 	p.recordStart()

@@ -144,13 +144,14 @@ func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver 
 		return p
 	}
 	p := &pair{s: s, w: ch.Worker(), near: ch, protocol: o.Protocol, vendor: o.Vendor, deflate: o.Deflate}
-	if q := s.clientRequestOf(ch.RemoteAddr(), o); q != nil {
+	client := ch.RemoteAddr()
+	if q := s.clientRequestOf(client, o); q != nil {
 		p.handshake = &handshake{clientRequest: q}
 	}
-	p.init(ch.RemoteAddr(), o)
+	p.init(client, o)
 	ch.SetHighWater(s.o.MaxPending)
 	if s.o.Head != nil {
-		head := s.o.Head(ch.RemoteAddr(), o)
+		head := s.o.Head(client, o)
 		if head == nil {
 			ch.Close(wsproto.CodePolicyViolation, "")
 			return nil

@@ -58,7 +58,14 @@ func DialHandshake(w *session.Worker, to session.DialInfo, d *session.Dialing, s
 	if shake.Headers == nil {
 		shake.Headers = agent
 	}
-	s := &Conn{Entry: w.BackendEntry(), recv: recv, extra: &extra{dialed: &dialed{shake: shake}}}
+	all := new(struct { // one allocation, which is smaller than three
+		conn   Conn
+		extra  extra
+		dialed dialed
+	})
+	s := &all.conn
+	s.Entry, s.recv, s.extra = w.BackendEntry(), recv, &all.extra
+	all.extra.dialed, all.dialed.shake = &all.dialed, shake
 	s.silence.heard(w)
 	s.dial(w, to, d)
 	return s
@@ -78,12 +85,13 @@ func (s *Conn) dial(w *session.Worker, to session.DialInfo, d *session.Dialing) 
 	}
 	w.Loop.Dial(to, func(t session.Transport) session.Handler {
 		s.t = t
-		head, err := shake.Append(nil)
-		if err != nil {
+		l := stateOf(w)
+		var err error
+		if l.request, err = shake.Append(l.request[:0]); err != nil {
 			t.Abort()
 			return s
 		}
-		t.Write(head)
+		t.Write(l.request)
 		t.SetTimeout(connectTimeout + w.AnswerTimeout)
 		return handshake{s}
 	})
@@ -142,12 +150,12 @@ func (h handshake) Data(p []byte) {
 		s.borrowIncoming(s.loop())
 	}
 	s.in.held = buffers.Append(s.in.held, p)
-	var r http1.Response
+	r := &s.loop().response
 	n, err := r.ParseFinal(&s.in.held.B, http1.Limits{})
 	if err == nil && n == 0 {
 		return
 	}
-	if err == nil && h.redirected(&r) {
+	if err == nil && h.redirected(r) {
 		return
 	}
 	if err == nil && r.Status == http.StatusBadRequest && d.shake.Deflate {
@@ -156,10 +164,10 @@ func (h handshake) Data(p []byte) {
 	}
 	var protocol string
 	if err == nil {
-		if r.Status != 101 && h.refused(&r, s.in.held.B[n:], false) {
+		if r.Status != 101 && h.refused(r, s.in.held.B[n:], false) {
 			return
 		}
-		protocol, err = d.shake.Check(&r)
+		protocol, err = d.shake.Check(r)
 	}
 	if errors.Is(err, wsproto.ErrDeflate) {
 		h.redialWithoutDeflate()
@@ -171,7 +179,7 @@ func (h handshake) Data(p []byte) {
 		return
 	}
 	if c := s.recv.Pair(); c != nil {
-		c.HandshakeAccepted(&r, protocol)
+		c.HandshakeAccepted(r, protocol)
 	}
 	if d.hasFailedOffer {
 		d.FailedOffers.Add(d.shake.Target, s.Worker().Loop.Now())

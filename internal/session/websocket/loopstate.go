@@ -3,6 +3,7 @@ package websocket
 import (
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -16,6 +17,9 @@ type loopState struct {
 	chunks        [2]wsproto.Frame // what an extension makes of a frame
 	spareIncoming *incoming        // nil while a WebSocket has it
 	inflations    inflationQueue
+
+	request  []byte         // scratch space for a handshake with a backend
+	response http1.Response // the same for its response
 
 	pinged       map[*session.Entry]time.Time // when a Ping was sent that has no answer yet
 	pendingPings map[*Conn]pendingPings       // by the WebSocket that owes the answer

@@ -182,9 +182,7 @@ func (p *Pacer) Served(elapsed time.Duration) {
 	if p.fastest == 0 || elapsed < p.fastest {
 		p.fastest = elapsed
 	}
-	if p.servedAt = now; now.Add(-elapsed).After(p.servedDial) {
-		p.servedDial = now.Add(-elapsed)
-	}
+	p.servedAt, p.servedDial = now, latest(p.servedDial, now.Add(-elapsed))
 }
 
 // IsQueued reports whether a connection that has had no response since it was dialed, age ago, seems to await its turn in

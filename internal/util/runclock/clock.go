@@ -54,31 +54,35 @@ func Watch(ctx context.Context) {
 	}
 }
 
-// read notices a pause itself, so the clock is right for whichever goroutine runs first after one.
-func read() reading {
+// read returns a reading and the time since, which has no pause. It notices a pause itself, so the clock is right for whichever
+// goroutine runs first after one.
+func read() (reading, time.Duration) {
 	for {
 		last := latest.Load() // before the time, or a pause between the two would be deducted from an earlier time
 		if last == nil {
-			return reading{at: time.Now()}
+			return reading{at: time.Now()}, 0
 		}
 		gap := time.Since(last.at)
 		if gap < recordPeriod {
-			return reading{last.at.Add(gap), last.paused}
+			return *last, gap
 		}
 		next := &reading{last.at.Add(gap), last.paused + max(gap-MaxGap, 0)}
 		if latest.CompareAndSwap(last, next) {
-			return *next
+			return *next, 0
 		}
 	}
 }
 
 // Paused returns how long the clock has stood still in all.
-func Paused() time.Duration { return read().paused }
+func Paused() time.Duration {
+	r, _ := read()
+	return r.paused
+}
 
 // Now returns the time of the clock.
 func Now() time.Time {
-	r := read()
-	return r.at.Add(-r.paused)
+	r, since := read()
+	return r.at.Add(since - r.paused)
 }
 
 // Since returns how long the process has run since t, a time of this clock.
