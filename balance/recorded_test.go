@@ -3,7 +3,7 @@ package balance
 import (
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
 // Adverts and cookies of earlier releases are understood.

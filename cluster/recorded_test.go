@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
 // Members of earlier releases are understood.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
 // Answers of members of earlier releases are understood. Programs of operators read them as well.

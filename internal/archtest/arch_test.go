@@ -51,8 +51,8 @@ func quoted(cell string) (words []string) {
 
 // reach is who may have a package anywhere below it.
 var reach = map[string][]string{
-	"github.com/panjf2000/gnet/v2":    {"engine", "internal/dialer", "internal/reverse", "internal/testutil/sitetest", "internal/testutil/sim/*", "internal/gateway", "internal/gateway/*", "internal/run", "cmd/kzfast"},
-	"github.com/hashicorp/memberlist": {"cluster", "internal/testutil/memnet", "internal/testutil/sim/*", "internal/gateway", "internal/gateway/*", "internal/run", "cmd/kzfast"},
+	"github.com/panjf2000/gnet/v2":    {"engine", "internal/dialer", "internal/reverse", "internal/testutil/sitetest", "internal/testutil/sim/*", "internal/testutil/clustertest", "internal/gateway", "internal/gateway/*", "internal/run", "cmd/kzfast"},
+	"github.com/hashicorp/memberlist": {"cluster", "internal/testutil/memnet", "internal/testutil/sim/*", "internal/testutil/clustertest", "internal/gateway", "internal/gateway/*", "internal/run", "cmd/kzfast"},
 }
 
 type pkg struct {

@@ -94,7 +94,7 @@ func (w *wiring) lastingFunctions(t *testing.T) map[string]conf.ReloadClass {
 
 func readWiring(t *testing.T) *wiring {
 	w := &wiring{callers: make(map[string][]string)}
-	typeCheck(t, []string{"./internal/gateway/...", "./internal/run"}, func(p *checkedPackage) {
+	typeCheck(t, []string{"./internal/gateway/...", "./internal/run", "./internal/testutil/clustertest"}, func(p *checkedPackage) {
 		for _, f := range p.files {
 			for _, d := range f.Decls {
 				in := "a variable"

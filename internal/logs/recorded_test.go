@@ -5,7 +5,7 @@ import (
 	"encoding/gob"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
 // What operators have made of the log of an earlier release goes on in this one.

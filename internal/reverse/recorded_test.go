@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
 // linkMessages has every message of a link. The recorded samples use its field names.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
 // Operators who have logged in at an earlier release stay logged in.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/internal/certs/acme"
-	"github.com/kzfast/kzfast/internal/gateway/clustertest"
+	"github.com/kzfast/kzfast/internal/testutil/clustertest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/caddyserver/certmagic"
 
-	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/testutil/recorded"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 

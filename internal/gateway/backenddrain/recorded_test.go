@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/gateway/clustertest"
-	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/testutil/clustertest"
+	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
 // sampleOrder has every field set. Its times follow the start of a bubble, which is fixed, so it is never pruned.

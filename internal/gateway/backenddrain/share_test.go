@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/gateway/clustertest"
+	"github.com/kzfast/kzfast/internal/testutil/clustertest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/dialer"
-	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/testutil/recorded"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/upstream"
 )

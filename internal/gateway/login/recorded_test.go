@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/testutil/recorded"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 

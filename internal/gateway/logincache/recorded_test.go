@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
 // What members of earlier releases tell of their clients is understood.

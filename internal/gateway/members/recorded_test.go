@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/balance"
-	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
 // Members of earlier releases say how many clients they have.
