@@ -24,8 +24,7 @@ func parseURI(text string) (*url.URL, error) {
 
 // cause is err without the URI that could not be parsed, which may hold a token.
 func cause(err error) error {
-	var parse *url.Error
-	if errors.As(err, &parse) {
+	if parse, ok := errors.AsType[*url.Error](err); ok {
 		return parse.Err
 	}
 	return err

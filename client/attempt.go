@@ -69,8 +69,7 @@ func (d *dialer) final(err error) bool {
 
 // expired reports whether the server rejected the credentials as invalid or expired.
 func expired(err error) bool {
-	var status *StatusError
-	if errors.As(err, &status) {
+	if status, ok := errors.AsType[*StatusError](err); ok {
 		return status.Code == http.StatusUnauthorized || status.Code == http.StatusForbidden
 	}
 	return closeCode(err) == wsproto.CodePolicyViolation

@@ -262,8 +262,7 @@ func (c *Conn) endWith(e *CloseError, code wsproto.Code) {
 // broken ends the connection after a failed read, telling a peer that broke
 // the protocol so.
 func (c *Conn) broken(err error) {
-	var broke *wsproto.CloseError
-	if errors.As(err, &broke) {
+	if broke, ok := errors.AsType[*wsproto.CloseError](err); ok {
 		c.endWith(&CloseError{Code: broke.Code, Err: err}, broke.Code)
 		return
 	}

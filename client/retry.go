@@ -56,8 +56,7 @@ func (b *retrier) next(err error) time.Duration {
 
 // requestedDelay returns the Retry-After of the response that err stands for, or 0.
 func requestedDelay(err error) time.Duration {
-	var status *StatusError
-	if errors.As(err, &status) {
+	if status, ok := errors.AsType[*StatusError](err); ok {
 		return status.RetryAfter
 	}
 	return 0
@@ -84,12 +83,10 @@ func planned(code wsproto.Code) bool {
 // closeCode is the close code err stands for: 1006 for a failed attempt, as a
 // browser would say.
 func closeCode(err error) wsproto.Code {
-	var ended *CloseError
-	if errors.As(err, &ended) {
+	if ended, ok := errors.AsType[*CloseError](err); ok {
 		return ended.Code
 	}
-	var broke *wsproto.CloseError
-	if errors.As(err, &broke) {
+	if broke, ok := errors.AsType[*wsproto.CloseError](err); ok {
 		return broke.Code
 	}
 	if errors.Is(err, ErrNoMember) {
@@ -111,12 +108,10 @@ func retryable(err error) bool {
 	if errors.Is(err, errNotTaken) || errors.Is(err, ErrLoginRedirect) { // the login may be renewed meanwhile
 		return true
 	}
-	var cert *tls.CertificateVerificationError
-	if errors.As(err, &cert) {
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return false
 	}
-	var status *StatusError
-	if errors.As(err, &status) {
+	if status, ok := errors.AsType[*StatusError](err); ok {
 		switch status.Code {
 		case http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests:
 			return true

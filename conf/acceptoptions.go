@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -202,16 +203,13 @@ func (l *loader) binds(n *node, s settings) map[string]Bind {
 			used = append(used, bindLayers[canonicalScheme(schemeOf(a.text))]...)
 		}
 	}
-	var tags []string
-	for tag := range s.nodes {
-		if strings.HasSuffix(tag, ".bind") {
-			tags = append(tags, tag)
-		}
-	}
-	slices.Sort(tags)
 	binds := make(map[string]Bind)
-	for _, tag := range tags {
-		c, scheme := s.nodes[tag], strings.TrimSuffix(tag, ".bind")
+	for _, tag := range slices.Sorted(maps.Keys(s.nodes)) {
+		scheme, isBind := strings.CutSuffix(tag, ".bind")
+		if !isBind {
+			continue
+		}
+		c := s.nodes[tag]
 		if b, err := parseBind(tag, c.text); err == nil {
 			binds[scheme] = b
 		}

@@ -13,12 +13,10 @@ func (l *loader) checkBalance() {
 	var balancerURIs []URI
 	accepted := make(map[URI]bool)
 	balanced := make(map[URI]*Service)
-	for _, s := range l.cfg.Services {
-		for _, a := range s.Accepts {
-			if s.Type == "balancer" {
-				balancerURIs = append(balancerURIs, a.URI)
-				accepted[a.URI] = true
-			}
+	for s, a := range l.cfg.Accepts {
+		if s.Type == "balancer" {
+			balancerURIs = append(balancerURIs, a.URI)
+			accepted[a.URI] = true
 		}
 	}
 	l.cfg.balanced = make(map[URI][]*Service)
@@ -41,15 +39,13 @@ func (l *loader) checkBalance() {
 			l.warnf(l.balancePos(s, s.Balances[0]), "H-8", "service %q has balance URIs but there is no cluster element; it will only be balanced inside this process: add a cluster to balance over members", shown(s.Name))
 		}
 	}
-	for _, s := range l.cfg.Services {
-		for _, a := range s.Accepts {
-			switch {
-			case s.Type != "balancer" || balanced[a.URI] != nil || l.unsure:
-			case l.ns.balancesApart():
-				l.warnf(a.Pos, "H-2", "balancer %q: no service in this file is balanced by %s; make sure that a service on another member has <balance>%s</balance>", shown(s.Name), a.URI, a.URI)
-			default:
-				l.errorf(a.Pos, "H-2", "balancer %q: Detected orphaned balancer accept URI: %s, no balance URIs in the configuration file point to this balancer service.  Unable to launch the Gateway.; it leads nowhere, add <balance>%s</balance> to a service, or use namespace %s if one of another member has it", shown(s.Name), a.URI, a.URI, NS201606.URI())
-			}
+	for s, a := range l.cfg.Accepts {
+		switch {
+		case s.Type != "balancer" || balanced[a.URI] != nil || l.unsure:
+		case l.ns.balancesApart():
+			l.warnf(a.Pos, "H-2", "balancer %q: no service in this file is balanced by %s; make sure that a service on another member has <balance>%s</balance>", shown(s.Name), a.URI, a.URI)
+		default:
+			l.errorf(a.Pos, "H-2", "balancer %q: Detected orphaned balancer accept URI: %s, no balance URIs in the configuration file point to this balancer service.  Unable to launch the Gateway.; it leads nowhere, add <balance>%s</balance> to a service, or use namespace %s if one of another member has it", shown(s.Name), a.URI, a.URI, NS201606.URI())
 		}
 	}
 	l.checkBalancers()
@@ -67,11 +63,9 @@ func (l *loader) markUnserved() {
 			started[u] = started[u] || s.Tolerated == ""
 		}
 	}
-	for _, s := range l.cfg.Services {
-		for _, a := range s.Accepts {
-			serves, balanced := started[a.URI]
-			a.Unserved = s.Type == "balancer" && balanced && !serves
-		}
+	for s, a := range l.cfg.Accepts {
+		serves, balanced := started[a.URI]
+		a.Unserved = s.Type == "balancer" && balanced && !serves
 	}
 }
 
@@ -176,15 +170,13 @@ func unlike(a, b *Service) string {
 // this is B-1.
 func (l *loader) checkBalancers() {
 	first := make(map[URI]*Service)
-	for _, s := range l.cfg.Services {
-		for _, a := range s.Accepts {
-			if s.Type != "balancer" {
-				continue
-			}
-			if other := first[a.URI]; other != nil && other != s {
-				l.warnf(a.Pos, "H-10", "balancers %q and %q both accept %s; keep one, with both binds", shown(other.Name), shown(s.Name), a.URI)
-			}
-			first[a.URI] = s
+	for s, a := range l.cfg.Accepts {
+		if s.Type != "balancer" {
+			continue
 		}
+		if other := first[a.URI]; other != nil && other != s {
+			l.warnf(a.Pos, "H-10", "balancers %q and %q both accept %s; keep one, with both binds", shown(other.Name), shown(s.Name), a.URI)
+		}
+		first[a.URI] = s
 	}
 }

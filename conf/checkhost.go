@@ -120,10 +120,7 @@ func (c *Config) CheckHost(r Resolver) Diagnostics {
 		rep.errorf(Pos{}, "B-5", "cannot list the interfaces of this host: %v", err)
 		return rep.list
 	}
-	for _, s := range c.Services {
-		if s.Tolerated != "" {
-			continue
-		}
+	for s := range c.Started {
 		for _, a := range s.Accepts {
 			h.checkAccept(&rep, s, a)
 		}
@@ -226,12 +223,7 @@ func (h *host) checkCluster(rep *report, c *Cluster) {
 			rep.errorf(c.Pos, "C-11", "cluster connect %s: %v; correct the host", u, err)
 			continue
 		}
-		group := 0
-		for _, a := range addrs {
-			if a.IsMulticast() {
-				group++
-			}
-		}
+		group := len(keep(addrs, netip.Addr.IsMulticast))
 		if _, literal := u.Addr(); u.Scheme == "udp" && addrs[0].IsMulticast() && !addrs[0].Is4() && !literal {
 			rep.errorf(c.Pos, "C-12", "cluster connect %s: %s resolves to %s, and IPv6 multicast is not supported; use a group of 224.0.0.0/4", u, u.Host, addrs[0])
 		}

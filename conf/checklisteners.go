@@ -54,10 +54,7 @@ func (k *listenerCheck) accepts(c *Config) (list []listener) {
 		udp  bool
 	}
 	first := make(map[socket]int)
-	for _, s := range c.Services {
-		if s.Tolerated != "" {
-			continue
-		}
+	for s := range c.Started {
 		for _, a := range s.Accepts {
 			for _, l := range k.listenersAt(a.Bind, listener{udp: a.URI.Scheme == "udp", pos: a.Pos, claim: claim{s: s, a: a}}) {
 				if i, taken := first[socket{l.addr, l.udp}]; taken {

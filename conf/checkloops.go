@@ -9,11 +9,9 @@ import (
 // connections until none are left.
 func (l *loader) checkLoops() {
 	served := make(serviceIndex)
-	for _, s := range l.cfg.Services {
-		for _, a := range s.Accepts {
-			if at := canonicalEndpoint(a.URI); s.Tolerated == "" && a.Bind.Pipe == "" && served[at] == nil {
-				served[at] = s
-			}
+	for s, a := range l.cfg.Accepts {
+		if at := canonicalEndpoint(a.URI); s.Tolerated == "" && a.Bind.Pipe == "" && served[at] == nil {
+			served[at] = s
 		}
 	}
 	for _, s := range l.cfg.Services {

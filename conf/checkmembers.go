@@ -58,11 +58,9 @@ func (m *members) single(c *Config) {
 	if c.Cluster != nil && c.Cluster.Name == "kzha" {
 		m.add(at(c), "M-1", Info, "cluster name kzha was required in 3.x; any name that is the same on all members will do now")
 	}
-	for _, s := range c.Services {
-		for _, a := range s.Accepts {
-			if s.Type == "balancer" && a.Bind.Option == "" && !a.URI.IsWildcard() && !s.AcceptOptions.ReusePort && len(m.cfgs) > 1 {
-				m.warnf(a.Pos, "M-6", "balancer %q: accept %s has no bind option, so every member opens the addresses of %s; bind it to the member's own address with %s.bind", shown(s.Name), a.URI, a.URI.Host, nearestBind(a.URI))
-			}
+	for s, a := range c.Accepts {
+		if s.Type == "balancer" && a.Bind.Option == "" && !a.URI.IsWildcard() && !s.AcceptOptions.ReusePort && len(m.cfgs) > 1 {
+			m.warnf(a.Pos, "M-6", "balancer %q: accept %s has no bind option, so every member opens the addresses of %s; bind it to the member's own address with %s.bind", shown(s.Name), a.URI, a.URI.Host, nearestBind(a.URI))
 		}
 	}
 	if c.Namespace < NS201409 {
@@ -208,10 +206,8 @@ func (m *members) balancers() {
 func (m *members) counterparts() {
 	accepted := make(map[URI]bool)
 	for _, c := range m.cfgs {
-		for _, s := range c.Services {
-			for _, a := range s.Accepts {
-				accepted[a.URI] = accepted[a.URI] || s.Type == "balancer"
-			}
+		for s, a := range c.Accepts {
+			accepted[a.URI] = accepted[a.URI] || s.Type == "balancer"
 		}
 	}
 	for _, c := range m.cfgs {
@@ -253,16 +249,14 @@ func acceptURIs(s *Service) []URI {
 func (m *members) nodes() {
 	first := make(map[URI]*Config)
 	for _, c := range m.cfgs {
-		for _, s := range c.Services {
-			for _, a := range s.Accepts {
-				if len(s.Balances) == 0 || a.Bind.Pipe != "" || a.URI.Anywhere() { // others are told an address
-					continue
-				}
-				if other := first[a.URI]; other != nil && other != c {
-					m.warnf(a.Pos, "M-11", "service %q: accept %s is also used by a member in %s; a redirect cannot tell them apart: use this member's own host name", shown(s.Name), a.URI, other.File)
-				}
-				first[a.URI] = c
+		for s, a := range c.Accepts {
+			if len(s.Balances) == 0 || a.Bind.Pipe != "" || a.URI.Anywhere() { // others are told an address
+				continue
 			}
+			if other := first[a.URI]; other != nil && other != c {
+				m.warnf(a.Pos, "M-11", "service %q: accept %s is also used by a member in %s; a redirect cannot tell them apart: use this member's own host name", shown(s.Name), a.URI, other.File)
+			}
+			first[a.URI] = c
 		}
 	}
 }
@@ -319,11 +313,9 @@ func (m *members) keys() {
 // balancerHosts is M-10.
 func (m *members) balancerHosts(r Resolver) {
 	for _, c := range m.cfgs {
-		for _, s := range c.Services {
-			for _, a := range s.Accepts {
-				if s.Type == "balancer" && !a.URI.IsWildcard() {
-					m.leadsHere(r, s, a)
-				}
+		for s, a := range c.Accepts {
+			if s.Type == "balancer" && !a.URI.IsWildcard() {
+				m.leadsHere(r, s, a)
 			}
 		}
 	}

@@ -9,11 +9,9 @@ import (
 // pipe are in this file.
 func (l *loader) checkPipes() {
 	behind := make(map[string]*Service) // pipe by name
-	for _, s := range l.cfg.Services {
-		for _, a := range s.Accepts {
-			if s.Tolerated == "" && a.Bind.Pipe != "" {
-				behind[a.Bind.Pipe] = s
-			}
+	for s, a := range l.cfg.Accepts {
+		if s.Tolerated == "" && a.Bind.Pipe != "" {
+			behind[a.Bind.Pipe] = s
 		}
 	}
 	for _, s := range l.cfg.Services {

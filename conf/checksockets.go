@@ -62,10 +62,7 @@ func (c claim) like(d claim) bool {
 func (l *loader) checkSockets() {
 	byPort := make(map[Bind]*claims)
 	number := 0
-	for _, s := range l.cfg.Services {
-		if s.Tolerated != "" {
-			continue
-		}
+	for s := range l.cfg.Started {
 		for _, a := range s.Accepts {
 			number++
 			c := claim{number, s, a, a.Bind.Socket()}

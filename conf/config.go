@@ -70,3 +70,23 @@ func (c *Config) Service(name string) *Service {
 	}
 	return nil
 }
+
+// Started yields the services that the gateway starts: all but the tolerated ones.
+func (c *Config) Started(yield func(*Service) bool) {
+	for _, s := range c.Services {
+		if s.Tolerated == "" && !yield(s) {
+			return
+		}
+	}
+}
+
+// Accepts yields each accept of each service, tolerated or not, in the order of the file.
+func (c *Config) Accepts(yield func(*Service, *Accept) bool) {
+	for _, s := range c.Services {
+		for _, a := range s.Accepts {
+			if !yield(s, a) {
+				return
+			}
+		}
+	}
+}

@@ -1,6 +1,9 @@
 package conf
 
-import "strings"
+import (
+	"maps"
+	"strings"
+)
 
 // ParseDefines reads -D words the way a shell would split them: blanks
 // separate words, single or double quotes keep blanks together. Words that are
@@ -52,8 +55,6 @@ func words(text string) []string {
 // defines merges GatewayOpts and Define.
 func (o *Options) defines() map[string]string {
 	defs := ParseDefines(o.GatewayOpts)
-	for k, v := range o.Define {
-		defs[k] = v
-	}
+	maps.Copy(defs, o.Define)
 	return defs
 }

@@ -55,8 +55,7 @@ func readFile(path string) ([]byte, error) {
 
 // reason is the system's reason without the path, which messages name already.
 func reason(err error) error {
-	var pe *fs.PathError
-	if errors.As(err, &pe) {
+	if pe, ok := errors.AsType[*fs.PathError](err); ok {
 		return pe.Err
 	}
 	return err

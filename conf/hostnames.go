@@ -11,10 +11,7 @@ import (
 // its cluster and its login servers.
 func (c *Config) HostNames() []string {
 	var hosts []string
-	for _, s := range c.Services {
-		if s.Tolerated != "" {
-			continue
-		}
+	for s := range c.Started {
 		for _, a := range s.Accepts {
 			hosts = append(hosts, a.Bind.Host)
 		}

@@ -40,11 +40,9 @@ func (c *Config) markOwnBinds() {
 			backendPorts[u.Port] = backendPorts[u.Port] || isLoopback(u)
 		}
 	}
-	for _, s := range c.Services {
-		for _, a := range s.Accepts {
-			if a.Bind.Host == name {
-				a.Bind.member, a.Bind.besideBackend = c.Cluster, backendPorts[a.Bind.Port]
-			}
+	for _, a := range c.Accepts {
+		if a.Bind.Host == name {
+			a.Bind.member, a.Bind.besideBackend = c.Cluster, backendPorts[a.Bind.Port]
 		}
 	}
 }

@@ -8,9 +8,7 @@ func (s *Service) CanRelay(connect URI) bool {
 }
 
 // RelaysBackends reports whether the service has kz:connect.relay. The WebSockets of an http.proxy follow that service.
-func (s *Service) RelaysBackends() bool {
-	return s.Site == nil && (s.Proxy != nil && s.Proxy.Upstream.Relay || s.HTTPProxy != nil && s.HTTPProxy.Upstream.Relay)
-}
+func (s *Service) RelaysBackends() bool { return s.Site == nil && s.Upstream().Relay }
 
 var relayableInCluster = condition{"in a cluster, unless all backends use UDP, a tunnel, a pipe or a Unix socket", func(_ *node, s *Service) bool {
 	return s.inCluster && slices.ContainsFunc(s.Connects, s.CanRelay)

@@ -248,8 +248,7 @@ func (l *loader) checkedURI(n, c *node, t *serviceType) (URI, bool) {
 	if c.name == "connect" {
 		u, err = l.parseConnect(c.text, t)
 	}
-	var fault *uriError
-	if errors.As(err, &fault) {
+	if fault, ok := errors.AsType[*uriError](err); ok {
 		l.errorf(c.pos, fault.rule, "%s: %s %v", l.service(n), c.name, err)
 		return URI{}, false
 	}

@@ -261,15 +261,5 @@ func (l *loader) expandAt(text string, at Pos, n *node) (string, bool) {
 
 // textPos moves a position from the start of a text to its first ${.
 func textPos(text string, at Pos) Pos {
-	i := strings.Index(text, "${")
-	if i <= 0 {
-		return at
-	}
-	if nl := strings.LastIndexByte(text[:i], '\n'); nl >= 0 {
-		at.Line += strings.Count(text[:i], "\n")
-		at.Col = i - nl
-		return at
-	}
-	at.Col += i
-	return at
+	return at.behind([]byte(text[:max(strings.Index(text, "${"), 0)]))
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"io"
+	"strings"
 
 	"github.com/kzfast/kzfast/internal/util/textfile"
 )
@@ -94,18 +95,8 @@ func (p Pos) before(q Pos) bool { return p.Line < q.Line || p.Line == q.Line && 
 // firstWord is where the first character of text that is no white space
 // stands, when text starts at p.
 func firstWord(p Pos, text string) Pos {
-	for _, c := range []byte(text) {
-		switch c {
-		case '\n':
-			p.Line++
-			p.Col = 1
-		case ' ', '\t', '\r':
-			p.Col++
-		default:
-			return p
-		}
-	}
-	return p
+	blanks := len(text) - len(strings.TrimLeft(text, " \t\r\n"))
+	return p.behind([]byte(text[:blanks]))
 }
 
 // A syntaxError is a fault of the XML itself.

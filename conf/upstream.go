@@ -253,3 +253,14 @@ func IsProbePath(path string) bool {
 
 // probeSchemes are the schemes of back ends that can respond to a GET.
 var probeSchemes = []string{"http", "https", "ws", "wss"}
+
+// Upstream returns how s chooses its backends. It has zero values unless s is a proxy.
+func (s *Service) Upstream() *Upstream {
+	switch {
+	case s.Proxy != nil:
+		return &s.Proxy.Upstream
+	case s.HTTPProxy != nil:
+		return &s.HTTPProxy.Upstream
+	}
+	return new(Upstream)
+}

@@ -35,9 +35,7 @@ must trust, and print the lines to add to the configuration.`,
 				text, err = makeCertificate(args)
 			} else {
 				cfg, faults := check.Load(args[0], o)
-				for _, d := range faults {
-					fmt.Fprintln(cmd.ErrOrStderr(), d)
-				}
+				fmt.Fprint(cmd.ErrOrStderr(), faults)
 				if cfg == nil {
 					return errReported
 				}

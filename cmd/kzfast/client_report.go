@@ -140,8 +140,7 @@ func (r *reporter) failed(err error) {
 		r.emit(event{Event: "failed", Error: err.Error()})
 	default:
 		r.say("failed: %v", err)
-		var refused *client.StatusError
-		if errors.As(err, &refused) && (refused.Code == 403 || refused.Code == 404) {
+		if refused, ok := errors.AsType[*client.StatusError](err); ok && (refused.Code == 403 || refused.Code == 404) {
 			r.say("run 'kzfast refusals' on the gateway's host for the reason and the remedy")
 		}
 	}

@@ -20,7 +20,7 @@ import (
 const rehearsalFlag = run.RehearsalFlag
 
 // tryBuild is the part of a start that check runs too.
-var tryBuild check.Builder = run.TryBuild
+var tryBuild check.Builder = gateway.TryBuild
 
 var buildOffline = gateway.Offline
 

@@ -124,8 +124,7 @@ func (d *dialog) ask(question, called, standard string, take func(string) error)
 			return err
 		}
 		fmt.Fprintf(d.out, "   %v.\n", err)
-		var c *draft.Correction
-		if errors.As(err, &c) {
+		if c, ok := errors.AsType[*draft.Correction](err); ok {
 			called, standard = c.Answer, c.Answer
 		}
 		if errors.As(err, &f) {

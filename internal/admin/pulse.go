@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"net/http"
 	"net/url"
@@ -63,7 +64,7 @@ type neighbour struct {
 func (s *others) refresh(ctx context.Context, patience time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	for _, answered := range s.askAll() {
+	for _, answered := range s.askSome(math.MaxInt, freshTime) {
 		select {
 		case <-answered:
 		case <-ctx.Done():
@@ -71,8 +72,6 @@ func (s *others) refresh(ctx context.Context, patience time.Duration) {
 		}
 	}
 }
-
-func (s *others) askAll() []chan struct{} { return s.askSome(math.MaxInt, freshTime) }
 
 // askSome asks members whose last answer is older than age, so that up to most questions are
 // under way: members that are slow to answer get fewer. It gives what is closed with each answer that is
@@ -110,11 +109,7 @@ func (s *others) askSome(most int, age time.Duration) (answers []chan struct{}) 
 			answers = append(answers, n.asking)
 		}
 	}
-	for id, n := range s.neighbours {
-		if !present[id] && n.asking == nil {
-			delete(s.neighbours, id)
-		}
-	}
+	maps.DeleteFunc(s.neighbours, func(id string, n *neighbour) bool { return !present[id] && n.asking == nil })
 	return answers
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/page"
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/util/coalesce"
 )
 
 // A Server answers operators and their programs, at as many listeners as there are.
@@ -38,12 +39,7 @@ func New(o Options) *Server {
 		others: newOthers(&o, audit, record.NewNews(o.Journal, &o.Before.News)), history: record.NewHistory(&o.Before.History),
 		current: latest, happened: make(chan struct{}, 1),
 	}
-	o.Journal.OnEvent(func() {
-		select {
-		case s.happened <- struct{}{}:
-		default:
-		}
-	})
+	o.Journal.OnEvent(func() { coalesce.Signal(s.happened) })
 	s.alarms = alarms.New(alarms.Options{
 		Cluster: o.Members.Cluster, Balancers: func() []api.BalancerURI { return o.Balancer.Balancers() }, Certificates: o.Settings.Certificates,
 		Troubles: o.Troubles.Troubles, Metrics: []metrics.Source{latest.measureGossip}, History: s.history, Journal: o.Journal,

@@ -197,8 +197,7 @@ func (o Options) describe(p *part) string {
 func (x *file) read(seen hash.Hash, readFile reader) (contents, error) {
 	o := x.o
 	fail := func(file string, err error) (contents, error) {
-		var pe *fs.PathError
-		if errors.As(err, &pe) {
+		if pe, ok := errors.AsType[*fs.PathError](err); ok {
 			err = pe.Err
 		}
 		return contents{}, fmt.Errorf("%s: %w", o.place(file), err)
@@ -242,8 +241,7 @@ func (x *file) read(seen hash.Hash, readFile reader) (contents, error) {
 	case err == nil && o.Serving && len(c.pairs) == 0:
 		err = errNoKey
 	}
-	var p *part
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*part](err); ok {
 		if p.keys && errors.Is(p.err, errLoneKey) {
 			p.err = errOtherKey
 		}

@@ -78,8 +78,7 @@ func read(data, keys []byte, password string) (c contents, err error) {
 	if err == nil && keys != nil {
 		var more []block
 		more, err = parts(format(keys), keys)
-		var p *part
-		if errors.As(err, &p) {
+		if p, ok := errors.AsType[*part](err); ok {
 			p.keys = true
 		}
 		for i := range more {

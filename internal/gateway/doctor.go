@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -75,7 +76,7 @@ func (d *doctor) Examine(ctx context.Context) []api.Finding {
 	return d.examine(ctx, d.examinations)
 }
 
-func (d *doctor) examine(ctx context.Context, each []examination) (list []api.Finding) {
+func (d *doctor) examine(ctx context.Context, each []examination) []api.Finding {
 	found := make([][]api.Finding, len(each))
 	var all sync.WaitGroup
 	for i, c := range each {
@@ -93,10 +94,7 @@ func (d *doctor) examine(ctx context.Context, each []examination) (list []api.Fi
 		})
 	}
 	all.Wait()
-	for _, f := range found {
-		list = append(list, f...)
-	}
-	return list
+	return slices.Concat(found...)
 }
 
 // Troubles implements [admin.Troubles].
@@ -126,10 +124,7 @@ func (d *doctor) checkFiles(context.Context) []api.Finding {
 // checkNames looks up the hosts of our accepts: clients are sent to them, or come by them.
 func (d *doctor) checkNames(ctx context.Context) (list []api.Finding) {
 	seen := make(map[string]bool)
-	for _, s := range d.cfg.Services {
-		if s.Tolerated != "" {
-			continue
-		}
+	for s := range d.cfg.Started {
 		for _, a := range s.Accepts {
 			host := a.URI.Host
 			if _, err := netip.ParseAddr(host); err == nil || seen[host] || check.Unnamed(a.URI) || a.URI.IsWildcard() || a.Bind.Pipe != "" {

@@ -24,10 +24,8 @@ func identityOf(c *conf.Service) serviceIdentity {
 }
 
 func identitiesOf(cfg *conf.Config) (list []serviceIdentity) {
-	for _, c := range cfg.Services {
-		if c.Tolerated == "" {
-			list = append(list, identityOf(c))
-		}
+	for c := range cfg.Started {
+		list = append(list, identityOf(c))
 	}
 	return list
 }

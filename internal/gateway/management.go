@@ -165,10 +165,8 @@ func knownHosts(cfg *conf.Config) []string {
 	if host := cfg.Gateway.Operators.Listen.Host; host != "" {
 		hosts = append(hosts, host)
 	}
-	for _, s := range cfg.Services {
-		for _, a := range s.Accepts {
-			hosts = append(hosts, strings.ToLower(a.URI.Host))
-		}
+	for _, a := range cfg.Accepts {
+		hosts = append(hosts, strings.ToLower(a.URI.Host))
 	}
 	return hosts
 }

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"context"
-	"slices"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 
@@ -18,8 +17,7 @@ func makeSNMP(g *Gateway, s *service) error {
 		},
 	}
 	o.Asked = func(op string) func(int) { return g.management.server.Asked(op) }
-	if roles := g.cfg.Gateway.Operators.Roles; len(roles) > 0 &&
-		!slices.ContainsFunc(roles, func(role string) bool { return !slices.Contains(s.conf.RequireRoles, role) }) {
+	if roles := g.cfg.Gateway.Operators.Roles; len(roles) > 0 && hasAll(s.conf.RequireRoles, roles) {
 		o.Role = api.Administrator // whoever is let in has the roles of one
 	}
 	if c := g.cfg.Cluster; c != nil && len(c.Keys) == 0 {

@@ -108,14 +108,11 @@ func (r *reloader) prepare(g *gateway.Gateway, dryRun bool, p *prepared) (err er
 // load reads a configuration, and returns its diagnostics as text. It returns nil for one with errors.
 func load(file string, o conf.Options) (*conf.Config, string) {
 	cfg, faults := check.Load(file, o)
-	var said strings.Builder
-	for _, d := range faults {
-		fmt.Fprintln(&said, d)
-	}
+	said := faults.String()
 	if cfg != nil && cfg.Skipped > 0 {
-		fmt.Fprintf(&said, "%s: %d element(s) without effect, listed above\n", file, cfg.Skipped)
+		said += fmt.Sprintf("%s: %d element(s) without effect, listed above\n", file, cfg.Skipped)
 	}
-	return cfg, said.String()
+	return cfg, said
 }
 
 // faultsOf returns what 'kzfast check' says of a configuration that gives no gateway, and err if check finds nothing.

@@ -120,6 +120,3 @@ func Rehearse(format int, o Options) error {
 	}
 	return json.NewEncoder(os.Stdout).Encode(next)
 }
-
-// TryBuild builds the gateway of cfg as a start does, and discards it. It opens no port and writes no file.
-func TryBuild(cfg *conf.Config) error { return gateway.TryBuild(cfg) }

@@ -180,8 +180,7 @@ func (r *reloader) attempt(ctx context.Context, q request) {
 	}
 	if err != nil {
 		v.State, v.Text = api.Refused, err.Error()
-		var f faulty
-		if errors.As(err, &f) {
+		if f, ok := errors.AsType[faulty](err); ok {
 			v.Check = string(f)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -71,11 +72,7 @@ func (c *Control) Invite(r *http.Request) (any, error) {
 func (b *browserListener) invite(o api.Operator, own bool, now time.Time) (*api.Invitation, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for hash, i := range b.invited {
-		if now.After(i.until) {
-			delete(b.invited, hash)
-		}
-	}
+	maps.DeleteFunc(b.invited, func(_ [sha256.Size]byte, i invitation) bool { return now.After(i.until) })
 	if len(b.invited) >= maxInvitations {
 		return nil, &api.Problem{Status: http.StatusTooManyRequests, Title: "too many invitations are open", Detail: "wait a minute"}
 	}

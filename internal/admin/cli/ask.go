@@ -77,15 +77,13 @@ func (g *gateway) open(ctx context.Context, method, path string, query url.Value
 	}
 	answer, err := g.http.Do(r)
 	if err != nil {
-		var u *url.Error
-		if errors.As(err, &u) {
+		if u, ok := errors.AsType[*url.Error](err); ok {
 			err = u.Err // without the URL
 		}
 		if errors.Is(err, context.DeadlineExceeded) {
 			return nil, fail(Unreached, "%s: no response within %v: the process is paused or its machine overloaded; try another member", g.name, patience)
 		}
-		var unknown x509.UnknownAuthorityError
-		if errors.As(err, &unknown) {
+		if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 			return nil, fail(Unreached, "%s: %v; pass this authority's certificate with --cacert", g.name, err)
 		}
 		return nil, fail(Unreached, "%s: %v", g.name, err)

@@ -28,17 +28,7 @@ settings to change. This needs no running gateway.`,
 		if err != nil {
 			return err
 		}
-		ill := slices.ContainsFunc(l.Items, isFault)
-		if t.json {
-			err = t.printJSON(l)
-		} else {
-			t.printFindings(l.Items)
-		}
-		t.missing(l.Missing)
-		if err == nil && ill {
-			return errNo
-		}
-		return err
+		return showFaults(t, l, l, slices.ContainsFunc(l.Items, isFault), func() { t.printFindings(l.Items) })
 	}).Command
 	addSizing(c)
 	return c

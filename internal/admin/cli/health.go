@@ -40,8 +40,7 @@ container's HEALTHCHECK expects. With --ready the gateway must also accept clien
 	ask := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		err := ask(cmd, args)
-		var f *Failure
-		if errors.As(err, &f) {
+		if f, ok := errors.AsType[*Failure](err); ok {
 			return &Failure{No, f.Text} // Docker knows no other
 		}
 		return err

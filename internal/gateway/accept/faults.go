@@ -26,8 +26,7 @@ func (k *socket) openFault(err error, continued bool) error {
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
 		remedy = fmt.Sprintf("; %s is not an address of this host: set %s.bind", k.addr.Addr(), k.accept.URI.Scheme)
 	}
-	var cause syscall.Errno
-	if errors.As(err, &cause) {
+	if cause, ok := errors.AsType[syscall.Errno](err); ok {
 		err = cause // the rest of it is said here
 	}
 	return fmt.Errorf("%s: [B-4] error: service %q: cannot open %s for %s: %w%s", k.accept.Pos, k.owner.Name, report.Address(k.addr), k.accept.URI, err, remedy)

@@ -139,10 +139,7 @@ func (ls *Listeners) Plan() error {
 	ls.resolved = make(map[conf.Bind][]netip.AddrPort)
 	var all, below []spot
 	names := conf.Remembered(ls.Config.Resolver())
-	for _, s := range ls.Config.Services {
-		if s.Tolerated != "" {
-			continue
-		}
+	for s := range ls.Config.Started {
 		for _, a := range s.Accepts {
 			addrs, err := addressesOf(a, names)
 			if err != nil && ls.Offline {

@@ -20,11 +20,10 @@ func (ls *Listeners) listenDatagrams(k *socket) (d *datagrams.Socket, err error)
 }
 
 func (ls *Listeners) datagramOptions(k *socket) datagrams.Options {
-	o := datagrams.Options{
+	return datagrams.Options{
 		Log: ls.Log, Tasks: ls.Tasks, Route: k.raw, Accept: k.addr, Interface: k.owner.AcceptOptions.UDPInterface,
 		Idle: cmp.Or(k.owner.AcceptOptions.InactivityTimeout, ls.Config.Gateway.DatagramIdle), Counts: &k.counts.Counts, Workers: ls.Workers,
 	}
-	return o
 }
 
 // Rejoin renews the memberships of multicast groups that have ended with their interface.

@@ -2,6 +2,7 @@ package backenddrain
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -91,11 +92,9 @@ func (d *Drains) decide(sets ...orders) map[target]decision {
 				drained[m.target()] = decision{m, o}
 				continue
 			}
-			for t := range drained {
-				if t.state == m.BackendState && (!m.addr.IsValid() || t.addr == m.addr) {
-					delete(drained, t)
-				}
-			}
+			maps.DeleteFunc(drained, func(t target, _ decision) bool {
+				return t.state == m.BackendState && (!m.addr.IsValid() || t.addr == m.addr)
+			})
 		}
 	}
 	return drained

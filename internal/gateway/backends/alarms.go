@@ -152,7 +152,7 @@ func (s *Service) withoutBackend() (api.Severity, string) {
 
 // lastResort returns what becomes of a new client while all backends are down.
 func (s *Service) lastResort() (best upstream.Fate) {
-	if p := s.Config.Proxy; s.upstream().RefuseUnhealthy || s.Withdrawn.Load() || p != nil && p.HandsOver() {
+	if p := s.Config.Proxy; s.Config.Upstream().RefuseUnhealthy || s.Withdrawn.Load() || p != nil && p.HandsOver() {
 		return upstream.Rejected
 	}
 	for _, v := range s.servers() {

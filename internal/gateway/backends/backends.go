@@ -43,17 +43,6 @@ type Service struct {
 	batch     int          // how many of them are closed at a time
 }
 
-// upstream returns the load balancing options of the service.
-func (s *Service) upstream() *conf.Upstream {
-	switch c := s.Config; {
-	case c.Proxy != nil:
-		return &c.Proxy.Upstream
-	case c.HTTPProxy != nil:
-		return &c.HTTPProxy.Upstream
-	}
-	return new(conf.Upstream)
-}
-
 // A BackEnd is one of a service, with its place in the configuration.
 type BackEnd struct {
 	*upstream.Backend

@@ -63,7 +63,7 @@ func (s *Service) countDisplaced(ctx context.Context, loops []*session.Worker) {
 
 // rehome has one batch of displaced clients reconnect. They stay while their home passes its probes but fails clients.
 func (s *Service) rehome(ctx context.Context, loops []*session.Worker) {
-	if s.batch == 0 || !s.upstream().Rehome {
+	if s.batch == 0 || !s.Config.Upstream().Rehome {
 		return
 	}
 	n, _ := session.SendBack(ctx, loops, s.batch, func(c session.Session) bool {
@@ -79,13 +79,13 @@ func (s *Service) rehome(ctx context.Context, loops []*session.Worker) {
 // address have nothing to share.
 func (s *Service) splitRooms() (t api.Trouble, ok bool) {
 	n := s.displaced.Load()
-	if n == 0 || s.upstream().Hash == (upstream.Sticky{}) {
+	if n == 0 || s.Config.Upstream().Hash == (upstream.Sticky{}) {
 		return t, false
 	}
 	t.Name, t.About, t.Severity, t.Lasts = "rooms_split", s.Config.Name, api.Warning, report.MishapTime
 	t.Text = fmt.Sprintf("rooms of service %s are split: new clients get another backend than %d of the connected ones", s.Config.Name, n)
 	t.Remedy = "have those clients reconnect, or set <kz:connect.rehome> to on; the service is at " + report.Place(s.Config.Pos)
-	if s.upstream().Rehome {
+	if s.Config.Upstream().Rehome {
 		t.Remedy = "none is needed: they are closed with 1012 as soon as their own backend serves clients"
 	}
 	return t, true

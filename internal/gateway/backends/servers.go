@@ -100,7 +100,7 @@ func (v server) state() (state, reason string) {
 		return "drained", "drained by an operator"
 	case v.lacksTunnel():
 		return "down", "it has no tunnel"
-	case h.Condition != "" && h.Clients == upstream.Served && !v.service.upstream().RefuseUnhealthy:
+	case h.Condition != "" && h.Clients == upstream.Served && !v.service.Config.Upstream().RefuseUnhealthy:
 		return string(h.Condition), h.Reason + ", but it still serves clients"
 	case h.Condition != "":
 		return string(h.Condition), h.Reason

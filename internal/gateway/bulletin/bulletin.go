@@ -114,10 +114,7 @@ func (b *Bulletin) Stopped() {
 func (b *Bulletin) accepts(binds bool) []string {
 	var lines []string
 	places := b.places()
-	for _, s := range b.cfg.Services {
-		if s.Tolerated != "" {
-			continue
-		}
+	for s := range b.cfg.Started {
 		for _, a := range s.Accepts {
 			line := a.URI.String()
 			switch {
@@ -150,9 +147,7 @@ func (b *Bulletin) places() map[string]string {
 
 // Bound prints the state of each balanced service: bound or unbound.
 func (b *Bulletin) Bound(state string) {
-	for _, s := range b.cfg.Services {
-		if s.Tolerated == "" {
-			b.report.Bound(b.member, s, state)
-		}
+	for s := range b.cfg.Started {
+		b.report.Bound(b.member, s, state)
 	}
 }

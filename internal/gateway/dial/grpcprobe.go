@@ -33,7 +33,7 @@ var servingStatuses = map[uint64]string{0: "UNKNOWN", 2: "NOT_SERVING", 3: "SERV
 // checkGRPC calls grpc.health.v1.Health/Check on conn, a connection to the backend u. With kz:connect.probe the backend
 // must report SERVING. Without, any response shows that it is alive, even that it does not know the method.
 func checkGRPC(ctx context.Context, conn net.Conn, c *conf.Service, u conf.URI) error {
-	service, isStrict := conf.ParseGRPCProbe(healthPathOf(c))
+	service, isStrict := conf.ParseGRPCProbe(c.Upstream().Probe)
 	target := url.URL{Scheme: "http", Host: u.Authority(), Path: grpcCheckPath}
 	if c.Carrier(u).TLS {
 		target.Scheme = "https"

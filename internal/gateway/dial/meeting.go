@@ -60,10 +60,7 @@ func (m *Meeting) Doors(address string) (at []netip.AddrPort, pending bool) {
 		return []netip.AddrPort{netip.AddrPortFrom(ip, uint16(port))}, false
 	}
 	ips, settled := m.d.Names.Cached(host)
-	for _, ip := range ips {
-		at = append(at, netip.AddrPortFrom(ip, uint16(port)))
-	}
-	return at, !settled
+	return withPort(ips, int(port)), !settled
 }
 
 // mostHosts bounds those whose TLS is remembered: outer gateways name them.

@@ -36,7 +36,7 @@ const dropTime = 300 * time.Millisecond
 //     process that hangs;
 //   - of a TCP backend, that the connection stays open for a moment.
 func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.ProbeFunc {
-	healthPath := healthPathOf(c)
+	healthPath := c.Upstream().Probe
 	var preamble []byte
 	if c.ConnectOptions.ProxyProtocol {
 		preamble = ownHead()
@@ -97,17 +97,6 @@ func (d *Dialer) dialProbe(ctx context.Context, to session.DialInfo) (net.Conn, 
 		}
 		tasks.Pause(ctx, queuePoll)
 	}
-}
-
-// healthPathOf returns kz:connect.probe, or "".
-func healthPathOf(c *conf.Service) string {
-	switch {
-	case c.Proxy != nil:
-		return c.Proxy.Upstream.Probe
-	case c.HTTPProxy != nil:
-		return c.HTTPProxy.Upstream.Probe
-	}
-	return ""
 }
 
 // targetOf returns the path and the query of u.

@@ -2,6 +2,7 @@ package refusals
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -52,11 +53,7 @@ func (p *refusedPages) add(page string, opened func() uint64, now time.Time) {
 
 // forget drops pages that have not come for a while. mu is held.
 func (p *refusedPages) forget(now time.Time) {
-	for page, k := range p.byOrigin {
-		if now.Sub(k.last) > pageTime {
-			delete(p.byOrigin, page)
-		}
-	}
+	maps.DeleteFunc(p.byOrigin, func(_ string, k *refusedPage) bool { return now.Sub(k.last) > pageTime })
 }
 
 // makeRoom drops the page that has come least often if there are too many. mu is held.

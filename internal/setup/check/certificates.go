@@ -43,11 +43,9 @@ func Misnamed(st *conf.Store, s *certs.Store) string {
 
 // TLSAccepts lists the accepts that need a certificate.
 func TLSAccepts(cfg *conf.Config) (list []*conf.Accept) {
-	for _, s := range cfg.Services {
-		for _, a := range s.Accepts {
-			if a.TLS && s.Tolerated == "" {
-				list = append(list, a)
-			}
+	for s, a := range cfg.Accepts {
+		if a.TLS && s.Tolerated == "" {
+			list = append(list, a)
 		}
 	}
 	return list

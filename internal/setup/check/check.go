@@ -99,9 +99,7 @@ func Failure(found conf.Diagnostics) error {
 // it is tried on each file without errors.
 func Report(out, changes, notes io.Writer, files []string, o conf.Options, here bool, build Builder) bool {
 	faults := checkFiles(files, o, here, build, changes, notes)
-	for _, d := range faults {
-		fmt.Fprintln(out, d)
-	}
+	fmt.Fprint(out, faults)
 	errs, warnings := len(faults.Errors()), len(faults.Warnings())
 	fmt.Fprintf(out, "%d file(s): %d error(s), %d warning(s)", len(files), errs, warnings)
 	if n := faults.Skipped(); n > 0 {

@@ -89,12 +89,10 @@ func Unnamed(u conf.URI) bool { return u.Anywhere() }
 
 // asked reports on which of its ports an authority reaches us. It knows the public ones.
 func asked(cfg *conf.Config) (http, tls bool) {
-	for _, s := range cfg.Services {
-		for _, a := range s.Accepts {
-			if s.Tolerated == "" {
-				http = http || a.URI.Port == 80 && !a.URI.Secure() && !a.URI.Raw() && !a.Reversed
-				tls = tls || a.URI.Port == 443 && a.TLS
-			}
+	for s, a := range cfg.Accepts {
+		if s.Tolerated == "" {
+			http = http || a.URI.Port == 80 && !a.URI.Secure() && !a.URI.Raw() && !a.Reversed
+			tls = tls || a.URI.Port == 443 && a.TLS
 		}
 	}
 	return http, tls

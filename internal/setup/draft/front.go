@@ -44,8 +44,7 @@ func (p *Plan) Front(answer string) error {
 	var fronts []front
 	for i, text := range list {
 		f, err := p.parseFront(text)
-		var c *Correction
-		if errors.As(err, &c) {
+		if c, ok := errors.AsType[*Correction](err); ok {
 			list[i] = c.Answer
 			c.Answer = strings.Join(list, ",")
 		}

@@ -97,11 +97,9 @@ func placesOf(found conf.Diagnostics, rules []string) (list []conf.Pos) {
 // balancerNames are the host names that clients know.
 func balancerNames(members []*conf.Config) (names []string) {
 	for _, c := range members {
-		for _, s := range c.Services {
-			for _, a := range s.Accepts {
-				if s.Type == "balancer" && !slices.Contains(names, a.URI.Host) && !assumed(a.URI.Host) {
-					names = append(names, a.URI.Host)
-				}
+		for s, a := range c.Accepts {
+			if s.Type == "balancer" && !slices.Contains(names, a.URI.Host) && !assumed(a.URI.Host) {
+				names = append(names, a.URI.Host)
 			}
 		}
 	}
@@ -112,11 +110,9 @@ func balancerNames(members []*conf.Config) (names []string) {
 func addresses(members []*conf.Config, names []string) (list []string) {
 	for _, c := range members {
 		var own []string
-		for _, s := range c.Services {
-			for _, a := range s.Accepts {
-				if ip, err := netip.ParseAddr(a.Bind.Host); s.Type == "balancer" && err == nil && !ip.IsUnspecified() {
-					own = append(own, a.Bind.Host)
-				}
+		for s, a := range c.Accepts {
+			if ip, err := netip.ParseAddr(a.Bind.Host); s.Type == "balancer" && err == nil && !ip.IsUnspecified() {
+				own = append(own, a.Bind.Host)
 			}
 		}
 		if len(own) == 0 && c.Cluster != nil {
