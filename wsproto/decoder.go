@@ -84,7 +84,14 @@ func (d *Decoder) Next(p []byte, lim *Limits, f *Frame) (n int, ok bool, err err
 	d.direct = 0
 	if d.flags&inFrame == 0 {
 		var e *CloseError
-		if n, e = d.header(p, lim); e != nil {
+		if d.have == 0 {
+			n, e = d.begin(p, lim)
+			d.direct = uint8(n)
+		}
+		if n == 0 && e == nil {
+			n, e = d.splitHeader(p, lim)
+		}
+		if e != nil {
 			return n, false, e
 		}
 		if d.flags&inFrame == 0 {
@@ -113,15 +120,8 @@ func (d *Decoder) Next(p []byte, lim *Limits, f *Frame) (n int, ok bool, err err
 			return n, false, e
 		}
 	}
-	*f = Frame{
-		Op:   Opcode(d.first & 0x0F),
-		Fin:  d.first&bitFin != 0,
-		RSV1: d.first&bitRSV1 != 0,
-		Mask: kept,
-		Len:  d.size,
-		Off:  off,
-		Data: data,
-	}
+	f.Op, f.Fin, f.RSV1 = Opcode(d.first&0x0F), d.first&bitFin != 0, d.first&bitRSV1 != 0
+	f.Mask, f.Len, f.Off, f.Data = kept, d.size, off, data
 	if d.left == 0 {
 		d.flags &^= inFrame
 	}
@@ -148,17 +148,9 @@ var (
 	errTextCut  = errors.New("text message ends inside a UTF-8 character")
 )
 
-// header reads a header from the front of p, from bytes kept earlier, or both.
+// splitHeader adds the front of p to the part of a header that was kept earlier, if any.
 // It leaves the decoder inside the frame, or keeps what there is.
-func (d *Decoder) header(p []byte, lim *Limits) (n int, err *CloseError) {
-	if d.have == 0 {
-		if n, err = d.begin(p, lim); n > 0 || err != nil {
-			d.direct = uint8(n)
-			return n, err
-		}
-		d.have = uint8(copy(d.head[:], p))
-		return len(p), nil
-	}
+func (d *Decoder) splitHeader(p []byte, lim *Limits) (n int, err *CloseError) {
 	old := int(d.have)
 	have := old + copy(d.head[old:], p)
 	n, err = d.begin(d.head[:have], lim)
@@ -177,8 +169,11 @@ func (d *Decoder) begin(b []byte, lim *Limits) (n int, err *CloseError) {
 	if len(b) < 2 {
 		return 0, nil
 	}
-	if err = d.check(b[0], b[1], lim); err != nil {
-		return 0, err
+	isUsual := d.isUsual(b[0], b[1], lim)
+	if !isUsual {
+		if err = d.check(b[0], b[1], lim); err != nil {
+			return 0, err
+		}
 	}
 	n = 2
 	size := int64(b[1] & 0x7F)
@@ -202,17 +197,25 @@ func (d *Decoder) begin(b []byte, lim *Limits) (n int, err *CloseError) {
 		if len(b) < n+4 {
 			return 0, d.fits(b[0], size, lim)
 		}
-		copy(d.head[maskAt:], b[n:n+4])
+		*(*[4]byte)(d.head[maskAt:]) = [4]byte(b[n:])
 		n += 4
 	}
-	return n, d.enter(b[0], size, lim)
+	if !isUsual || size > lim.maxMessage(false) {
+		if err = d.fits(b[0], size, lim); err != nil {
+			return n, err
+		}
+	}
+	d.enter(b[0], size)
+	return n, nil
+}
+
+// isUsual reports whether a header begins as nearly all do: it is that of a whole, uncompressed message, and is valid here.
+func (d *Decoder) isUsual(b0, b1 byte, lim *Limits) bool {
+	return (b0 == bitFin|byte(OpText) || b0 == bitFin|byte(OpBinary)) && d.flags&inMessage == 0 && (b1&bitMask == 0) == lim.Client
 }
 
 // check judges a header's first two bytes in the decoder's state.
 func (d *Decoder) check(b0, b1 byte, lim *Limits) *CloseError {
-	if (b0 == bitFin|byte(OpText) || b0 == bitFin|byte(OpBinary)) && d.flags&inMessage == 0 && (b1&bitMask == 0) == lim.Client {
-		return nil // what nearly everybody sends
-	}
 	h := ws.Header{
 		Fin:    b0&bitFin != 0,
 		OpCode: ws.OpCode(b0 & 0x0F),
@@ -255,35 +258,29 @@ func (d *Decoder) fits(b0 byte, size int64, lim *Limits) *CloseError {
 }
 
 // enter makes the checked frame the current one.
-func (d *Decoder) enter(b0 byte, size int64, lim *Limits) *CloseError {
-	if err := d.fits(b0, size, lim); err != nil {
-		return err
-	}
+func (d *Decoder) enter(b0 byte, size int64) {
 	d.first, d.size, d.left = b0, size, size
-	d.flags |= inFrame
-	op := Opcode(b0 & 0x0F)
-	if op.Control() {
-		return nil
-	}
-	if op != OpContinuation {
-		d.flags &^= isText | compressed
-		d.total, d.frames, d.text = 0, 0, utf8Whole
+	flags := d.flags &^ inMessage
+	switch op := Opcode(b0 & 0x0F); {
+	case op.Control():
+		d.flags |= inFrame
+		return
+	case op == OpContinuation:
+		d.total += size
+		d.frames = min(d.frames, math.MaxUint16-1) + 1
+	default:
+		d.total, d.frames, d.text, flags = size, 1, utf8Whole, 0
 		if op == OpText {
-			d.flags |= isText
+			flags = isText
 		}
 		if b0&bitRSV1 != 0 {
-			d.flags |= compressed
+			flags |= compressed
 		}
 	}
-	d.total += size
-	if d.frames < math.MaxUint16 {
-		d.frames++
-	}
-	d.flags &^= inMessage
 	if b0&bitFin == 0 {
-		d.flags |= inMessage
+		flags |= inMessage
 	}
-	return nil
+	d.flags = flags | inFrame
 }
 
 // HeaderBytes returns how many header bytes stand directly before the Data of

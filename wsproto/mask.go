@@ -11,7 +11,7 @@ import (
 )
 
 // shortMask is the number of bytes up to which words are faster than the library.
-const shortMask = 64
+const shortMask = 256
 
 // longMask is the number of bytes from which the vector instructions of [subtle.XORBytes] repay spelling the mask out.
 const longMask = 2 << 10
@@ -40,9 +40,7 @@ func Mask(p []byte, mask [4]byte, off int64) {
 	case n >= 8:
 		key := uint64(key)<<32 | uint64(key)
 		end := binary.LittleEndian.Uint64(p[n-8:]) ^ bits.RotateLeft64(key, last)
-		for q := p; len(q) >= 8; q = q[8:] {
-			binary.LittleEndian.PutUint64(q, binary.LittleEndian.Uint64(q)^key)
-		}
+		maskWords(p, key)
 		binary.LittleEndian.PutUint64(p[n-8:], end)
 	case n >= 4:
 		a, b := binary.LittleEndian.Uint32(p)^key, binary.LittleEndian.Uint32(p[n-4:])^bits.RotateLeft32(key, last)
@@ -53,6 +51,32 @@ func Mask(p []byte, mask [4]byte, off int64) {
 			p[i] ^= byte(key >> (8 * i))
 		}
 	}
+}
+
+// maskWords masks the whole words at the front of p.
+func maskWords(p []byte, key uint64) {
+	at := 0
+	for ; at <= len(p)-32; at += 32 {
+		q := (*[32]byte)(p[at:])
+		maskWord(q[0:], key)
+		maskWord(q[8:], key)
+		maskWord(q[16:], key)
+		maskWord(q[24:], key)
+	}
+	p = p[at:]
+	if len(p) >= 8 {
+		maskWord(p, key)
+	}
+	if len(p) >= 16 {
+		maskWord(p[8:], key)
+	}
+	if len(p) >= 24 {
+		maskWord(p[16:], key)
+	}
+}
+
+func maskWord(p []byte, key uint64) {
+	binary.LittleEndian.PutUint64(p, binary.LittleEndian.Uint64(p)^key)
 }
 
 // maskBlocks masks the whole blocks at the front of p, and returns the rest.
