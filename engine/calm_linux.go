@@ -122,7 +122,11 @@ func (l *Loop) serveReady(idleSince *time.Duration) (done bool, err error) {
 		events := p.events[:sysPollNow(p.poller, p.events[:])]
 		l.batch.beginPoll(l.engine.isStormAt(began))
 		for i := range events {
-			if err := l.event(int(events[i].Fd), events[i].Events, 0); err != nil {
+			if i == 0 && int(events[i].Fd) != l.waker.fd { // posted tasks may be many
+				l.wokenAt = began
+			}
+			err := l.event(int(events[i].Fd), events[i].Events, 0)
+			if l.wokenAt = 0; err != nil {
 				return true, err
 			}
 		}

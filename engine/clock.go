@@ -26,6 +26,16 @@ func (l *Loop) Now() time.Time { return l.engine.moment().time }
 // only with another of the same engine.
 func (l *Loop) RunTime() time.Time { return l.engine.moment().runTime }
 
+// Tick returns a number that changes whenever [Loop.Now] and [Loop.RunTime] do, so what was derived from them holds while it
+// stays the same. The event that wakes a calm loop counts as having happened at that wake-up. Loop only.
+func (l *Loop) Tick() uint32 {
+	uptime := l.wokenAt
+	if uptime == 0 {
+		uptime = l.engine.uptime()
+	}
+	return uint32((uptime + time.Duration(l.engine.ahead.Load())) / tick)
+}
+
 // OnPause has l call fn with the length of the pauses since the last call, before any timer that a pause has postponed would
 // have fired. Loop only.
 func (l *Loop) OnPause(fn func(time.Duration)) { l.onPause = fn }

@@ -51,6 +51,7 @@ type Loop struct {
 	discards   discardPacer
 	batch      batch
 	parking    parking
+	wokenAt    time.Duration // the uptime at which a parked loop woke up, during its first event; else 0
 	splicePipe splicePipe
 	own        fdSet // the descriptors of its conns
 	acceptors  map[int]*acceptor

@@ -112,13 +112,13 @@ func (t *Flow) count(s Shape, n uint64) Volume {
 // SentShared counts a burst for the client.
 func (e *Entry) SentShared(m *Shared) {
 	n, t := uint64(len(m.Messages)), e.Tally
-	e.AddOut(Volume{m.payload, n})
 	t.Fanout += n
 	t.Out.Bytes += m.payload
 	t.Out.Messages[m.first.kind][m.first.class] += uint64(m.first.n)
 	for _, c := range m.rest {
 		t.Out.Messages[c.kind][c.class] += uint64(c.n)
 	}
+	e.AddOut(Volume{m.payload, n})
 }
 
 // Tunnelled counts bytes whose messages are not looked at.
@@ -321,7 +321,7 @@ func (w *Worker) about(c Session) About {
 }
 
 // moment is the number of ticks of 100 ms since the worker began, which wraps after 13 years.
-func (w *Worker) moment() uint32 { return uint32(w.Loop.Now().Sub(w.began) / Tick) }
+func (w *Worker) moment() uint32 { return uint32(w.Uptime() / Tick) }
 
 // Age returns how long the session has lasted, in whole ticks.
 func (e *Entry) Age() time.Duration { return time.Duration(e.Worker().moment()-e.began) * Tick }

@@ -203,10 +203,13 @@ func (w *Worker) Discontinue(c Session) {
 }
 
 // Uptime is for how long w has been there, old processes included.
-func (w *Worker) Uptime() time.Duration { return w.Loop.Now().Sub(w.began) }
+func (w *Worker) Uptime() time.Duration { return w.readClock().uptime }
 
 // SetUptime sets it back, before anything is continued.
-func (w *Worker) SetUptime(d time.Duration) { w.began = w.Loop.Now().Add(-max(d, w.Uptime())) }
+func (w *Worker) SetUptime(d time.Duration) {
+	w.began = w.Loop.Now().Add(-max(d, w.Uptime()))
+	w.clock.isSet = false
+}
 
 // LastID is that of the latest conversation.
 func LastID() uint32 { return ids.Load() }

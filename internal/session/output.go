@@ -67,17 +67,24 @@ func (o *Output) IsEmpty() bool { return o.messages.count() == 0 }
 
 // Add counts v as sent now. It reads the clock only for each whole second of work.
 func (o *Output) Add(w *Worker, to Side, v Volume) {
-	before, had := *o, o.Volume()
 	o.bytes.add(v.Bytes)
 	o.messages.add(v.Messages)
-	hadReading, hadHandling := to.seconds(had)
-	reading, handling := to.seconds(Volume{had.Bytes + v.Bytes, had.Messages + v.Messages})
+	if to == BackendSide || o.bytes.count()%slowestBytesPerSecond < v.Bytes || o.messages.count()%clientMessagesPerSecond < v.Messages {
+		o.prolong(w, to, v)
+	}
+}
+
+// prolong adds the whole seconds of work that v, which has just been counted, has completed.
+func (o *Output) prolong(w *Worker, to Side, v Volume) {
+	has := o.Volume()
+	reading, handling := to.seconds(has)
+	hadReading, hadHandling := to.seconds(Volume{has.Bytes - v.Bytes, has.Messages - v.Messages})
 	if reading == hadReading && handling == hadHandling {
 		return
 	}
 	now := w.second()
-	o.bytes.setLeft(now, before.bytes.left(now, hadReading)+reading-hadReading)
-	o.messages.setLeft(now, before.messages.left(now, hadHandling)+handling-hadHandling)
+	o.bytes.setLeft(now, o.bytes.left(now, hadReading)+reading-hadReading)
+	o.messages.setLeft(now, o.messages.left(now, hadHandling)+handling-hadHandling)
 }
 
 // Workload returns what the slowest peer has left to do now.

@@ -38,6 +38,7 @@ type Worker struct {
 	AnswerTimeout time.Duration
 
 	began         time.Time
+	clock         workerClock
 	conversations list
 	origins       origins
 
@@ -87,6 +88,7 @@ func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 		endings:  endings{pending: make(map[*Entry]Ending)},
 		limits:   clientLimits{make(map[*Entry]clientlimit.Claim), make(map[*Entry]*clientlimit.Meter), make(map[*Entry][]*Route)},
 	}
+	w.clock.ticker, _ = l.(ticker)
 	w.Reuse.OnPanic(w.resetScratch)
 	w.Reuse.AddScratch(&w.Out)
 	return w
@@ -99,8 +101,31 @@ func (w *Worker) resetScratch() {
 
 // Ticks is the time since the worker began in units of 10 ms, which wraps after
 // 16 months. It leaves out pauses of the process, and does not follow the wall clock when that is set.
-func (w *Worker) Ticks() uint32 {
-	return uint32(w.Loop.RunTime().Sub(w.began) / (10 * time.Millisecond))
+func (w *Worker) Ticks() uint32 { return w.readClock().ticks }
+
+// A ticker is a [Loop] whose clocks stand still between ticks.
+type ticker interface{ Tick() uint32 }
+
+// A workerClock has the times since a worker began. Each message needs them, so they are converted once a tick.
+type workerClock struct {
+	ticker ticker // nil if the loop is none
+	isSet  bool
+	tick   uint32 // of the ticker, for which the times hold
+	ticks  uint32
+	uptime time.Duration
+}
+
+func (w *Worker) readClock() *workerClock {
+	c := &w.clock
+	if c.ticker != nil {
+		tick := c.ticker.Tick()
+		if c.isSet && tick == c.tick {
+			return c
+		}
+		c.tick, c.isSet = tick, true
+	}
+	c.ticks, c.uptime = TicksOf(w.Loop.RunTime().Sub(w.began)), w.Loop.Now().Sub(w.began)
+	return c
 }
 
 // DurationOf is how long a number of ticks lasts.
