@@ -14,14 +14,14 @@ const unsentPart = 8
 // boundKernel keeps the kernel from holding much that is not read or not sent.
 // Bytes that are sent and not yet acknowledged are not limited.
 func boundKernel(fd int, o *Options) error {
-	var errs []error
+	var receiveErr, unsentErr error
 	if o.receive > 0 {
-		errs = append(errs, unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, o.receive/2))
+		receiveErr = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, o.receive/2)
 	}
 	if o.KernelBuffer > 0 {
-		errs = append(errs, limitUnsent(fd, o.KernelBuffer/unsentPart))
+		unsentErr = limitUnsent(fd, o.KernelBuffer/unsentPart)
 	}
-	return errors.Join(errs...)
+	return errors.Join(receiveErr, unsentErr)
 }
 
 // sendInBulk calls send, which offers n bytes that need no copy, while the socket may hold the whole of Options.KernelBuffer

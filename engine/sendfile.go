@@ -3,6 +3,7 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"syscall"
@@ -32,42 +33,62 @@ func (c *Conn) SendFile(fd int, offset int64, n int) (sent int, err error) {
 	if !c.canBypassQueue() {
 		return 0, nil
 	}
-	var errno syscall.Errno
-	sendInBulk(int(c.fd), n, &l.engine.opts, func() { sent, errno = c.sendFile(l, fd, offset, n) })
+	sent, errno := c.sendFile(l, fd, offset, n)
+	c.countZeroCopy(l, sent)
 	switch {
 	case errno == syscall.EPIPE, errno == syscall.ECONNRESET, errno == syscall.ETIMEDOUT:
 		c.fail(errno)
 		return 0, nil
-	case errno != 0 && errno != syscall.EAGAIN: // the file or its file system is at fault, and a read will tell how
+	case sent > 0 || errno == syscall.EAGAIN:
+	case errno != 0: // the file or its file system is at fault, and a read will tell how
 		return 0, errors.ErrUnsupported
-	case errno == 0 && sent == 0:
+	default:
 		return 0, io.ErrUnexpectedEOF
 	}
-	c.countZeroCopy(l, sent)
 	if sent < n {
 		c.awaitRoom(l)
 	}
 	return sent, nil
 }
 
-// sendFile sends a memory file from its mapping if the socket has room for all n bytes, which saves a tenth of the CPU time.
-// Everything else is left to sendfile, as is a memory file where the loop has no ring: a seccomp filter may punish vmsplice too.
-func (c *Conn) sendFile(l *Loop, file int, offset int64, n int) (int, syscall.Errno) {
-	socket, pipe, filled := int(c.fd), &l.splicePipe, 0
-	if content := memfile.Content(file); l.batch.ring != nil && minSplice <= n && n <= c.spliceLimit(l) && offset+int64(n) <= int64(len(content)) {
-		if room, _ := sysSendRoom(socket); n <= room.bytes && pipe.open(l) {
-			filled = sysVmsplice(pipe.w, content[offset:][:n])
+// sendFile sends what the socket takes; errno is that of its last call. A client that keeps up takes a file of moderate size
+// under the usual bound on unsent bytes, which is then left alone.
+func (c *Conn) sendFile(l *Loop, file int, offset int64, n int) (sent int, errno syscall.Errno) {
+	socket, pipe, o := int(c.fd), &l.splicePipe, &l.engine.opts
+	filled := c.mapIntoPipe(l, file, offset, n)
+	n = cmp.Or(filled, n)
+	sendRest := func() {
+		var more int
+		if filled > 0 {
+			more, errno = sysSplice(pipe.r, socket, n-sent)
+		} else {
+			more, errno = sysSendFile(socket, file, offset+int64(sent), n-sent)
 		}
+		sent += more
 	}
-	if filled == 0 {
-		return sysSendFile(socket, file, offset, n)
+	if n <= o.KernelBuffer/2 {
+		sendRest()
 	}
-	sent, errno := sysSplice(pipe.r, socket, filled)
+	if sent < n && (errno == 0 || errno == syscall.EAGAIN) {
+		sendInBulk(socket, n, o, sendRest)
+	}
 	if sent < filled { // the rest must not reach another conn
 		pipe.close()
 		pipe.state = splicePipeUnavailable // until its timer fires
 	}
 	return sent, errno
+}
+
+// mapIntoPipe fills the loop's pipe from the mapping of a memory file if the socket has room for all n bytes, which saves a
+// tenth of the CPU time. Everything else is left to sendfile, as is a memory file where the loop has no ring: a seccomp filter
+// may punish vmsplice too.
+func (c *Conn) mapIntoPipe(l *Loop, file int, offset int64, n int) (filled int) {
+	if content := memfile.Content(file); l.batch.ring != nil && minSplice <= n && n <= c.spliceLimit(l) && offset+int64(n) <= int64(len(content)) {
+		if room, _ := sysSendRoom(int(c.fd)); n <= room.bytes && l.splicePipe.open(l) {
+			return sysVmsplice(l.splicePipe.w, content[offset:][:n])
+		}
+	}
+	return 0
 }
 
 // SendFile reports [errors.ErrUnsupported]: the bytes have to be encrypted.

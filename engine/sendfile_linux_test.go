@@ -115,3 +115,37 @@ func TestFileMayFillTheKernelBufferButLaterWritesMayNot(t *testing.T) {
 		t.Errorf("%d bytes have left by sendfile, and %d are queued", s.ZeroCopyBytes, s.Pending)
 	}
 }
+
+// The test has given the socket a limit of its own, which raising and restoring the bound would overwrite.
+func TestFileThatFitsLeavesTheBoundAlone(t *testing.T) {
+	const ownLimit = 999_999
+	content := noise(100_000)
+	file := testkit.Must(memfile.New(content))
+	defer file.Close()
+	e := start(t, Options{Loops: 1, KernelBuffer: 1 << 20})
+	c, read := serveDescriptor(t, e, int(file), []byte("head"), content, func(c *Conn) {
+		_ = unix.SetsockoptInt(int(c.fd), unix.SOL_SOCKET, unix.SO_SNDBUF, 2*len(content))
+		_ = limitUnsent(int(c.fd), ownLimit)
+	})
+	read()
+	onLoop(t, c.Loop(), func() {
+		if n, _ := unix.GetsockoptInt(int(c.fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT); n != ownLimit {
+			t.Errorf("the limit on unsent bytes was set to %d", n)
+		}
+	})
+}
+
+func TestFileThatDoesNotFitGoesOnUnderTheRaisedBound(t *testing.T) {
+	content := noise(390_001)
+	file := testkit.Must(memfile.New(content))
+	defer file.Close()
+	e := start(t, Options{Loops: 1, KernelBuffer: 1 << 20})
+	_, read := serveDescriptor(t, e, int(file), []byte("head"), content, func(c *Conn) {
+		_ = unix.SetsockoptInt(int(c.fd), unix.SOL_SOCKET, unix.SO_SNDBUF, 200_000)
+		_ = limitUnsent(int(c.fd), 1000)
+	})
+	if sent := exactStats(e).ZeroCopyBytes; sent < 300_000 {
+		t.Errorf("the socket has taken %d bytes before the client reads", sent)
+	}
+	read()
+}
