@@ -141,6 +141,9 @@ func (c *Conn) Over() bool { return c.flags&flagOver != 0 }
 // HasEOF reports whether the handler has been told of the peer's FIN.
 func (c *Conn) HasEOF() bool { return c.flags&flagEOF != 0 }
 
+// DeliversWholeReads reports true for a socket. A carrier may find many pieces for c in one read of its own.
+func (c *Conn) DeliversWholeReads() bool { return !c.isCarried() }
+
 // Pause stops reading at the end of the present turn: no Data and no EOF come until
 // Resume, and the peer soon has to stop sending. Pausing a paused conn does
 // nothing.

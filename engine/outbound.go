@@ -178,10 +178,10 @@ func (c *Conn) dropOut(l *Loop) {
 func (l *Loop) giveOut(o *outbound) {
 	for i := range o.chunks {
 		l.dropChunk(&o.chunks[i])
+		o.chunks[i] = chunk{}
 	}
-	clear(o.chunks)
 	if len(l.outs) < spareOuts && cap(o.chunks) <= 16 {
-		*o = outbound{chunks: o.chunks[:0]}
+		o.n, o.lent, o.off, o.chunks = 0, 0, 0, o.chunks[:0]
 		l.outs = append(l.outs, o)
 	}
 }

@@ -94,6 +94,9 @@ func (t *TLS) Unanswered() time.Duration { return t.c.Unanswered() }
 func (t *TLS) WriteSize() int               { return t.c.WriteSize() }
 func (t *TLS) ResetStream(code uint32) bool { return t.c.ResetStream(code) }
 
+// DeliversWholeReads is [Conn.DeliversWholeReads], but crypto/tls delivers each record by itself.
+func (t *TLS) DeliversWholeReads() bool { return t.ours() && t.c.DeliversWholeReads() }
+
 // HasEOF is [Conn.HasEOF], for a close_notify as well.
 func (t *TLS) HasEOF() bool { return t.flags&(endOwed|endTold) == endOwed|endTold }
 

@@ -59,8 +59,7 @@ func (c *Conn) send(p []byte, lent bool) {
 		return
 	}
 	l := c.loop.Load()
-	gathered := c.Pending()
-	if gathered+len(p) <= maxBatchedCopy && l.batch.wants(c) {
+	if l.batch.wants(c) && c.Pending()+len(p) <= maxBatchedCopy {
 		if c.out == nil {
 			c.out = l.takeOut()
 		}
@@ -74,7 +73,7 @@ func (c *Conn) send(p []byte, lent bool) {
 	switch {
 	case c.isCarried():
 		n, errno = l.carriedOf(c).takeBoth(p)
-	case gathered == 0:
+	case c.Pending() == 0:
 		n, errno = sysSend(int(c.fd), p)
 	default:
 		n, errno = l.iov.send2(int(c.fd), c.out.head(), p)
@@ -84,19 +83,23 @@ func (c *Conn) send(p []byte, lent bool) {
 		return
 	}
 	c.countSent(l, n)
-	if n == gathered+len(p) {
-		c.dropOut(l)
-		return
+	if c.out != nil || n < len(p) {
+		c.queueRest(l, n, p, lent)
 	}
-	if n >= gathered {
+}
+
+// queueRest follows a send that has offered what was gathered and then p, of which the kernel has taken n bytes.
+func (c *Conn) queueRest(l *Loop, n int, p []byte, lent bool) {
+	if gathered := c.Pending(); n < gathered {
+		c.out.consume(l, n)
+	} else {
 		c.dropOut(l)
+		p = p[n-gathered:]
+	}
+	if len(p) > 0 {
 		c.block(l)
-		c.enqueue(p[n-gathered:], lent)
-		return
+		c.enqueue(p, lent)
 	}
-	c.out.consume(l, n)
-	c.block(l)
-	c.enqueue(p, lent)
 }
 
 // block makes c wait for writability; what it has gathered becomes its queue.

@@ -81,8 +81,10 @@ type Transport interface {
 	// Control calls fn with the socket, to set options. It fails if the transport has no socket of its own.
 	Control(fn func(fd int) error) error
 
-	// The remaining methods bypass Write and Close, so a [Filter] refuses them.
+	// A [Filter] refuses the remaining methods: it may cut up its input, and the others bypass Write and Close.
 
+	// DeliversWholeReads reports whether one call of Handler.Data brings all that a read from the socket has returned.
+	DeliversWholeReads() bool
 	// CloseWrite half-closes the connection behind what is queued. It reports false if the transport cannot.
 	CloseWrite() bool
 	// SendFile sends up to n bytes of the file fd from offset, and queues nothing: if it sends none, Handler.Drained or
@@ -111,6 +113,7 @@ func (Defaults) CheckReset() bool                      { return false }
 func (Defaults) CloseWithReset()                       {}
 func (Defaults) ResetStream(uint32) bool               { return false }
 func (Defaults) Control(func(int) error) error         { return errors.ErrUnsupported }
+func (Defaults) DeliversWholeReads() bool              { return false }
 func (Defaults) CloseWrite() bool                      { return false }
 func (Defaults) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
 func (Defaults) SpliceFrom(int, int) int               { return 0 }
@@ -118,6 +121,7 @@ func (Defaults) SpliceFrom(int, int) int               { return 0 }
 // A Filter is embedded by a wrapper that changes, holds or meters bytes. It refuses whatever would bypass that wrapper.
 type Filter struct{ Transport }
 
+func (Filter) DeliversWholeReads() bool              { return false }
 func (Filter) CloseWrite() bool                      { return false }
 func (Filter) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
 func (Filter) SpliceFrom(int, int) int               { return 0 }

@@ -42,6 +42,7 @@ func (c *spyConn) ResetStream(uint32) bool               { return c.saw("ResetSt
 func (c *spyConn) Verify()                               { c.saw("Verify") }
 func (c *spyConn) Retired() bool                         { return c.saw("Retired") }
 func (c *spyConn) Receipts() transport.Receipts          { c.saw("Receipts"); return nil }
+func (c *spyConn) DeliversWholeReads() bool              { return c.saw("DeliversWholeReads") }
 func (c *spyConn) CloseWrite() bool                      { return c.saw("CloseWrite") }
 func (c *spyConn) SendFile(int, int64, int) (int, error) { c.saw("SendFile"); return 7, nil }
 func (c *spyConn) SpliceFrom(int, int) int               { c.saw("SpliceFrom"); return 7 }
@@ -129,7 +130,7 @@ func TestAbilitiesOfWrapperStacks(t *testing.T) {
 	var (
 		queries   = []string{"HasEOF", "Sending", "Backlog", "Unanswered", "CheckReset", "LocalAddr", "Control", "CloseWithReset", "WriteSize", "ResetStream", "Verify", "Retired", "Receipts"}
 		halfClose = slices.Concat(queries, []string{"CloseWrite"})
-		all       = slices.Concat(halfClose, []string{"SendFile", "SpliceFrom"})
+		all       = slices.Concat(halfClose, []string{"DeliversWholeReads", "SendFile", "SpliceFrom"})
 		shared    = []string{"Backlog", "LocalAddr"} // a stream leaves the socket of its siblings alone
 	)
 	for name, tt := range map[string]struct {

@@ -161,6 +161,7 @@ func (s *Conn) Data(p []byte) {
 			break
 		}
 		w.HasMoreInput = at < len(p)
+		l.reply.endsTurn = at == len(p) && s.t.DeliversWholeReads()
 		l.reply.at(at, s.in.dec.HeaderBytes(), &w.Frame)
 		if !l.reply.joins(&w.Frame) {
 			l.reply.change(&w.Frame)

@@ -21,9 +21,10 @@ type reply struct {
 	buf        []byte // that read
 	start, end int    // the collected bytes are buf[start:end]
 	frame      *wsproto.Frame
-	payload    int // where frame.Data lies in buf
-	header     int // bytes of the frame's header directly before it
-	inflated   int // bytes that its compressed messages have inflated to
+	payload    int  // where frame.Data lies in buf
+	header     int  // bytes of the frame's header directly before it
+	inflated   int  // bytes that its compressed messages have inflated to
+	endsTurn   bool // nothing follows the frame in this turn of the loop
 	run
 }
 
@@ -42,7 +43,9 @@ func (r *run) joins(f *wsproto.Frame) bool {
 
 // change counts the run, and begins another one with f.
 func (r *reply) change(f *wsproto.Frame) {
-	r.settle()
+	if r.in > 0 {
+		r.settle()
+	}
 	r.Shape, r.out = session.ShapeOf(f), 0
 }
 
@@ -121,5 +124,5 @@ func (r *reply) flush() {
 func (r *reply) done() {
 	r.flush()
 	r.settle()
-	r.ws, r.buf, r.frame, r.inflated = nil, nil, nil, 0
+	r.ws, r.buf, r.frame, r.inflated, r.endsTurn = nil, nil, nil, 0, false
 }
