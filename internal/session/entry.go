@@ -313,7 +313,7 @@ func (w *Worker) about(c Session) About {
 	e := c.entry()
 	a := About{
 		ID: e.id, Route: e.Route(), Carrier: e.Tally.Carrier, User: w.users[e],
-		Opened: w.began.Add(time.Duration(e.began) * Tick), Age: e.Age(), In: e.In, Out: e.Out.Volume(),
+		Opened: w.clock.began.Add(time.Duration(e.began) * Tick), Age: e.Age(), In: e.In, Out: e.Out.Volume(),
 		Balanced: e.Arrival != Direct, Closing: e.State != StateOpen, Fenced: e.State != StateOpen,
 	}
 	c.Describe(&a)

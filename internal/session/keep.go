@@ -203,11 +203,11 @@ func (w *Worker) Discontinue(c Session) {
 }
 
 // Uptime is for how long w has been there, old processes included.
-func (w *Worker) Uptime() time.Duration { return w.readClock().uptime }
+func (w *Worker) Uptime() time.Duration { return w.clock.read(w.Loop).uptime }
 
 // SetUptime sets it back, before anything is continued.
 func (w *Worker) SetUptime(d time.Duration) {
-	w.began = w.Loop.Now().Add(-max(d, w.Uptime()))
+	w.clock.began = w.Loop.Now().Add(-max(d, w.Uptime()))
 	w.clock.isSet = false
 }
 

@@ -37,7 +37,6 @@ type Worker struct {
 	// AnswerTimeout is for a backend's part of a WebSocket handshake.
 	AnswerTimeout time.Duration
 
-	began         time.Time
 	clock         workerClock
 	conversations list
 	origins       origins
@@ -74,7 +73,7 @@ const DialTimeout = 5 * time.Second
 // for their part of a WebSocket handshake.
 func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 	w := &Worker{
-		Loop: l, Index: index, Reuse: reuse.Of(l), began: l.Now(),
+		Loop: l, Index: index, Reuse: reuse.Of(l), clock: workerClock{began: l.Now()},
 		AnswerTimeout: answerTimeout,
 		Rand:          rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		tallies:       make(map[tallyKey]*Tally),
@@ -101,13 +100,14 @@ func (w *Worker) resetScratch() {
 
 // Ticks is the time since the worker began in units of 10 ms, which wraps after
 // 16 months. It leaves out pauses of the process, and does not follow the wall clock when that is set.
-func (w *Worker) Ticks() uint32 { return w.readClock().ticks }
+func (w *Worker) Ticks() uint32 { return w.clock.read(w.Loop).ticks }
 
 // A ticker is a [Loop] whose clocks stand still between ticks.
 type ticker interface{ Tick() uint32 }
 
 // A workerClock has the times since a worker began. Each message needs them, so they are converted once a tick.
 type workerClock struct {
+	began  time.Time
 	ticker ticker // nil if the loop is none
 	isSet  bool
 	tick   uint32 // of the ticker, for which the times hold
@@ -115,8 +115,8 @@ type workerClock struct {
 	uptime time.Duration
 }
 
-func (w *Worker) readClock() *workerClock {
-	c := &w.clock
+// read brings c up to date with the clocks of l.
+func (c *workerClock) read(l Loop) *workerClock {
 	if c.ticker != nil {
 		tick := c.ticker.Tick()
 		if c.isSet && tick == c.tick {
@@ -124,7 +124,7 @@ func (w *Worker) readClock() *workerClock {
 		}
 		c.tick, c.isSet = tick, true
 	}
-	c.ticks, c.uptime = TicksOf(w.Loop.RunTime().Sub(w.began)), w.Loop.Now().Sub(w.began)
+	c.ticks, c.uptime = TicksOf(l.RunTime().Sub(c.began)), l.Now().Sub(c.began)
 	return c
 }
 

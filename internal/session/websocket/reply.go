@@ -111,6 +111,16 @@ func (r *reply) put(s *Conn, f *wsproto.Frame) bool {
 	return true
 }
 
+// pass writes p, the encoding of f, to t. The last frame that a turn has read need not wait in the queue for others.
+func (r *reply) pass(t session.Transport, f *wsproto.Frame, p []byte) {
+	if r.endsTurn && r.frame == f {
+		r.endsTurn = false
+		t.Send(p)
+	} else {
+		t.Write(p)
+	}
+}
+
 // flush sends what is collected. Everything else a session writes goes after.
 func (r *reply) flush() {
 	if r.end > r.start {

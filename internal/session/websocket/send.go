@@ -68,7 +68,7 @@ func (s *Conn) sendMasked(f *wsproto.Frame, overwrite bool) {
 	if head := len(w.Out); len(payload) <= smallWrite {
 		w.Out = append(w.Out, payload...)
 		wsproto.Mask(w.Out[head:], xor(d.mask, f.Mask), f.Off)
-		s.writeSmall(f, w.Out)
+		stateOf(w).reply.pass(s.t, f, w.Out)
 		return
 	}
 	if !overwrite {
@@ -99,16 +99,6 @@ func (s *Conn) writeFrame(f *wsproto.Frame) {
 // smallWrite is the payload below which another copy costs less than another write.
 const smallWrite = 512
 
-// writeSmall writes p, the encoding of f. The last frame that a turn has read need not wait in the queue for others.
-func (s *Conn) writeSmall(f *wsproto.Frame, p []byte) {
-	if r := &s.loop().reply; r.endsTurn && r.frame == f {
-		r.endsTurn = false
-		s.t.Send(p)
-	} else {
-		s.t.Write(p)
-	}
-}
-
 func (s *Conn) queueFrame(f *wsproto.Frame) {
 	if f.Off == 0 {
 		w := s.Worker()
@@ -116,7 +106,7 @@ func (s *Conn) queueFrame(f *wsproto.Frame) {
 		if len(f.Data) <= smallWrite {
 			w.Out = append(w.Out, f.Data...)
 			s.sent()
-			s.writeSmall(f, w.Out)
+			stateOf(w).reply.pass(s.t, f, w.Out)
 			return
 		}
 		s.write(w.Out)
@@ -129,20 +119,11 @@ func (s *Conn) queueFrame(f *wsproto.Frame) {
 
 // SendShared implements [session.Channel]. Most subscribers get the frames as they are, and have nothing that goes first.
 func (s *Conn) SendShared(m *session.Shared) {
-	if s.State != session.StateOpen {
-		return
-	}
-	if s.extra != nil || s.out.inFrame || s.HasProgress() || m.Copied || s.loop().reply.ws == s {
-		s.sendBurst(m)
-		return
-	}
-	s.SentShared(m)
-	s.t.Lend(m.Frames)
-}
-
-// sendBurst is SendShared for any open WebSocket.
-func (s *Conn) sendBurst(m *session.Shared) {
 	switch {
+	case s.State != session.StateOpen:
+	case s.extra == nil && !s.out.inFrame && !s.HasProgress() && !m.Copied && s.loop().reply.ws != s:
+		s.SentShared(m)
+		s.t.Lend(m.Frames)
 	case s.dials() || s.textPings():
 		for i := range m.Messages {
 			p := m.Messages[i].Payload
