@@ -7,18 +7,25 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 )
 
-// An http2Stream is a transport that has heads as fields, so that they need not be parsed from text. A wrapper around it
-// hides these methods, and sees all the text.
-type http2Stream interface {
+// An HTTP2Stream has heads as fields, so that they need not be parsed from text. Its methods are those of h2server.Stream.
+type HTTP2Stream interface {
 	LinesOf(head []byte) []http1.Line
 	WriteHead(status int, fields []http1.Field) bool
+}
+
+// streamOf returns the stream of x, or nil if its heads have to pass as text.
+func streamOf(x *exchange) HTTP2Stream {
+	if x.port == nil || x.port.StreamOf == nil {
+		return nil
+	}
+	return x.port.StreamOf(x.t)
 }
 
 // parseHead parses the request head at the front of p into the worker's request; see [http1.Request.ParseFrom].
 func parseHead(x *exchange, p []byte) (n int, err error) {
 	w := x.w
 	limits := x.port.head(&w.options.Head)
-	if s, ok := x.t.(http2Stream); ok && w.req.ParseLines(p, s.LinesOf(p), limits) {
+	if s := streamOf(x); s != nil && w.req.ParseLines(p, s.LinesOf(p), limits) {
 		return len(p), nil
 	}
 	return w.req.ParseFrom(p, &x.progress, limits)

@@ -62,7 +62,7 @@ func (v *visit) writeHead(status int, reason []byte, fields []http1.Field, isUnf
 	status, reason, fields = v.toPage(status, reason, fields)
 	v.countResponse(status)
 	fields = v.withRenewed(fields)
-	if s, ok := v.x.t.(http2Stream); !ok || v.encoding != nil || !s.WriteHead(status, fields) {
+	if s := streamOf(v.x); s == nil || v.encoding != nil || !s.WriteHead(status, fields) {
 		v.w.Out = append(appendHead(v.w.Out[:0], status, reason, fields), connectionLine(v, isUnframed)...)
 		v.w.Out = append(v.w.Out, '\r', '\n')
 		v.sendHead(v.w.Out)

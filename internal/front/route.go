@@ -35,6 +35,8 @@ type Port struct {
 	Faults *Faults // nil counts none
 	// OpenHTTP2 returns the handler of a connection that begins with the HTTP/2 preface. nil: the port has no cleartext HTTP/2.
 	OpenHTTP2 func(t session.Transport) session.Handler
+	// StreamOf returns t if that is an HTTP/2 stream without a wrapper, and otherwise nil. nil: all heads pass as text.
+	StreamOf func(t session.Transport) HTTP2Stream
 
 	// Retired says that a reload has replaced the port. Successor then finds the one that serves t: see [Port.Current].
 	Retired   atomic.Bool

@@ -104,6 +104,14 @@ type stream struct{ *h2server.Stream }
 // Loop implements [accepted].
 func (s stream) Loop() *engine.Loop { return s.Under().(accepted).Loop() }
 
+// bareStream is [front.Port].StreamOf. It looks through no wrapper, since that may have to see every byte.
+func bareStream(t session.Transport) front.HTTP2Stream {
+	if s, ok := t.(stream); ok {
+		return s.Stream
+	}
+	return nil
+}
+
 // streamOf returns the stream that t is, whoever it speaks for.
 func streamOf(t session.Transport) (s stream, ok bool) {
 	t, _ = transport.SenderOf(t)

@@ -76,7 +76,7 @@ func (ls *Listeners) Run(e *engine.Engine, workers []*front.Worker) {
 func (ls *Listeners) planHTTP2() {
 	for _, k := range ls.sockets {
 		for _, p := range k.ports {
-			p.http2 = ls.overHTTP2(p)
+			p.http2, p.StreamOf = ls.overHTTP2(p), bareStream
 			if !p.tls && (p.h2c || p.grpc) {
 				p.OpenHTTP2 = func(t session.Transport) session.Handler {
 					return ls.streams[t.(accepted).Loop().Index()].Open(t, p.http2)
