@@ -23,6 +23,7 @@ type stillLoop struct{ session.Loop }
 
 func (stillLoop) Now() time.Time     { return time.Time{} }
 func (stillLoop) RunTime() time.Time { return time.Time{} }
+func (stillLoop) Tick() uint32       { return 0 }
 
 // A loop's timers fire late, so a snapshot may find one overdue.
 func TestKeepOverdueWait(t *testing.T) {

@@ -67,6 +67,7 @@ type stillTimer struct {
 func (l *stillLoop) Post(fn func()) bool                             { l.posts = append(l.posts, fn); return true }
 func (l *stillLoop) Now() time.Time                                  { return l.now }
 func (l *stillLoop) RunTime() time.Time                              { return l.now }
+func (l *stillLoop) Tick() uint32                                    { return uint32(l.now.UnixNano()) }
 func (l *stillLoop) AfterRealTime(d time.Duration, fn func()) func() { return l.After(d, fn) }
 func (l *stillLoop) After(d time.Duration, fn func()) func() {
 	t := &stillTimer{l.now.Add(d), fn}

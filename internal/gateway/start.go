@@ -104,7 +104,7 @@ func (g *Gateway) startLoops() error {
 	if err != nil {
 		return err
 	}
-	e.SetMaxConns(g.cfg.Gateway.MaximumConnections)
+	g.limitConnections(e)
 	g.resumable.Budget = e
 	if g.before != nil {
 		e.Inherit(g.before.Listeners)
@@ -126,6 +126,8 @@ func (g *Gateway) startLoops() error {
 	g.tunnels.Run(e)
 	return nil
 }
+
+func (g *Gateway) limitConnections(e *engine.Engine) { e.SetMaxConns(g.cfg.Gateway.MaximumConnections) }
 
 // runOn gives a generation the loops.
 func (g *Gateway) runOn(e *engine.Engine, sessions []*session.Worker) {

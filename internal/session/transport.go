@@ -36,6 +36,8 @@ type Loop interface {
 	Now() time.Time
 	// RunTime is Now by the clock of timeouts, which stands still while the process is paused. It may be compared only with itself.
 	RunTime() time.Time
+	// Tick changes whenever Now and RunTime do.
+	Tick() uint32
 	// After runs fn on the loop after d by that clock; stop cancels it.
 	After(d time.Duration, fn func()) (stop func())
 	// AfterRealTime is After for a time that goes on during a pause, such as the life of a credential.

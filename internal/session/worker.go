@@ -87,7 +87,6 @@ func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 		endings:  endings{pending: make(map[*Entry]Ending)},
 		limits:   clientLimits{make(map[*Entry]clientlimit.Claim), make(map[*Entry]*clientlimit.Meter), make(map[*Entry][]*Route)},
 	}
-	w.clock.ticker, _ = l.(ticker)
 	w.Reuse.OnPanic(w.resetScratch)
 	w.Reuse.AddScratch(&w.Out)
 	return w
@@ -102,29 +101,21 @@ func (w *Worker) resetScratch() {
 // 16 months. It leaves out pauses of the process, and does not follow the wall clock when that is set.
 func (w *Worker) Ticks() uint32 { return w.clock.read(w.Loop).ticks }
 
-// A ticker is a [Loop] whose clocks stand still between ticks.
-type ticker interface{ Tick() uint32 }
-
 // A workerClock has the times since a worker began. Each message needs them, so they are converted once a tick.
 type workerClock struct {
 	began  time.Time
-	ticker ticker // nil if the loop is none
 	isSet  bool
-	tick   uint32 // of the ticker, for which the times hold
+	tick   uint32 // of the loop, for which the times hold
 	ticks  uint32
 	uptime time.Duration
 }
 
 // read brings c up to date with the clocks of l.
 func (c *workerClock) read(l Loop) *workerClock {
-	if c.ticker != nil {
-		tick := c.ticker.Tick()
-		if c.isSet && tick == c.tick {
-			return c
-		}
+	if tick := l.Tick(); tick != c.tick || !c.isSet {
 		c.tick, c.isSet = tick, true
+		c.ticks, c.uptime = TicksOf(l.RunTime().Sub(c.began)), l.Now().Sub(c.began)
 	}
-	c.ticks, c.uptime = TicksOf(l.RunTime().Sub(c.began)), l.Now().Sub(c.began)
 	return c
 }
 

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A tickingLoop is a [ticker] whose clock the test moves.
+// A tickingLoop is a [Loop] whose clock the test moves.
 type tickingLoop struct {
 	Loop
 	tick uint32

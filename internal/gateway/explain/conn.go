@@ -57,5 +57,6 @@ func (l *dryLoop) Dial(_ session.DialInfo, open func(session.Transport) session.
 func (*dryLoop) Post(func()) bool                           { return true }
 func (*dryLoop) Now() time.Time                             { return time.Now() }
 func (*dryLoop) RunTime() time.Time                         { return time.Now() }
+func (*dryLoop) Tick() uint32                               { return uint32(time.Now().UnixMilli()) }
 func (*dryLoop) AfterRealTime(time.Duration, func()) func() { return func() {} }
 func (*dryLoop) After(time.Duration, func()) func()         { return func() {} }

@@ -211,7 +211,7 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 		return true
 	}
 	if isFault {
-		p.reportFailure(t.down.frame)
+		t.reportFailure(t.down.frame)
 	}
 	p.near.CloseWrite(t.down.frame.code, t.down.frame.reason)
 	return true
@@ -293,15 +293,15 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 		p.countLoss(cause, true)
 		frame = p.s.endingFor(cause, true, p.vendor)
 		if isFault {
-			p.reportFailure(frame)
+			t.reportFailure(frame)
 		}
 		p.closeClient(frame.code, frame.reason)
 	}
 }
 
 // reportFailure tells a gateway in front of this one that frame, which is about to follow, stands for no FIN.
-func (p *pair) reportFailure(frame closeFrame) {
-	if p.isGateway && frame == backendLostFrame {
+func (t *teardown) reportFailure(frame closeFrame) {
+	if p := t.p; p.isGateway && frame == backendLostFrame {
 		websocket.ReportFailure(p.near)
 	}
 }

@@ -52,6 +52,9 @@ func (l *Loop[T]) Now() time.Time { return l.Time }
 // RunTime implements [session.Loop].
 func (l *Loop[T]) RunTime() time.Time { return l.Now() }
 
+// Tick implements [session.Loop].
+func (l *Loop[T]) Tick() uint32 { return uint32(l.Now().UnixNano()) }
+
 // AfterRealTime implements [session.Loop].
 func (l *Loop[T]) AfterRealTime(d time.Duration, fn func()) (stop func()) { return l.After(d, fn) }
 

@@ -77,6 +77,9 @@ func (l *Loop) After(d time.Duration, fn func()) (stop func()) {
 // RunTime implements [session.Loop].
 func (l *Loop) RunTime() time.Time { return l.Now() }
 
+// Tick implements [session.Loop].
+func (l *Loop) Tick() uint32 { return uint32(l.Now().UnixNano()) }
+
 // AfterRealTime implements [session.Loop].
 func (l *Loop) AfterRealTime(d time.Duration, fn func()) (stop func()) { return l.After(d, fn) }
 

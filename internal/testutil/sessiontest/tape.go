@@ -62,6 +62,7 @@ type stillTimer struct {
 func (l *StillLoop) Post(fn func()) bool                             { l.Posts = append(l.Posts, fn); return true }
 func (l *StillLoop) Now() time.Time                                  { return l.Time }
 func (l *StillLoop) RunTime() time.Time                              { return l.Time }
+func (l *StillLoop) Tick() uint32                                    { return uint32(l.Time.UnixNano()) }
 func (l *StillLoop) AfterRealTime(d time.Duration, fn func()) func() { return l.After(d, fn) }
 func (l *StillLoop) After(d time.Duration, fn func()) func() {
 	t := &stillTimer{l.Time.Add(d), fn}
