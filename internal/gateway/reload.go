@@ -151,7 +151,7 @@ func (r *Reload) switchGenerations() (pause time.Duration, err error) {
 		g.current.Store(g)
 	})
 	pause = time.Since(began)
-	g.listeners.Engine.SetMaxConns(g.cfg.Gateway.MaximumConnections)
+	g.limitConnections(g.listeners.Engine)
 	return pause, nil
 }
 
