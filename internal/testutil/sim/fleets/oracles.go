@@ -104,6 +104,9 @@ func (c *comparison) checkRelays() {
 	if c.Is("policy", "round-robin", "weighted") || c.Is("affinity", "cookie-ip") || c.hasIllBackend() {
 		return
 	}
+	if c.Is("visits", "rejected") && c.Is("course", "passing") { // they return together, and can get a member avoided (reference/balancer.md)
+		return
+	}
 	welcome := only(c.late, func(v *client) bool { return v.hadRoom && c.twin(v).isPrompt() })
 	c.limit("needless-relays", "late visitors of a member with room are relayed", relayedShare, welcome,
 		func(v *client) bool { return v.isRelayed })
