@@ -104,7 +104,8 @@ func (c *comparison) checkRelays() {
 	if c.Is("policy", "round-robin", "weighted") || c.Is("affinity", "cookie-ip") || c.hasIllBackend() {
 		return
 	}
-	if c.Is("visits", "rejected") && c.Is("course", "passing") { // they return together, and can get a member avoided (reference/balancer.md)
+	// A balancer counts the retries of rejected visitors as load, which hasRoom cannot. A crowd of them can also get a member avoided.
+	if c.Is("visits", "rejected") {
 		return
 	}
 	welcome := only(c.late, func(v *client) bool { return v.hadRoom && c.twin(v).isPrompt() })

@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/testutil/sim/fleets"
+	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
 	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
 	"github.com/kzfast/kzfast/internal/testutil/sim/sessions"
 )
 
 // TestRareScenarios plays generated scenarios that have shown a fault, and that the gate's sample is unlikely to contain.
 func TestRareScenarios(t *testing.T) {
+	kernel.Need(t)
 	for name, text := range map[string]string{
 		"a shutdown does not wait for a vanished emulated client that was sent nothing": "sessions 163986527 client=emulated path=handover " +
 			"option=gradual event=stop up=many replies=on client-pace=crawls closer=backend other=fails failure=vanishes attempt=retry",
