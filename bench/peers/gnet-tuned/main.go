@@ -53,7 +53,9 @@ func (*server) OnTraffic(c gnet.Conn) gnet.Action {
 			return gnet.Close
 		}
 	}
-	_, _ = c.Discard(used)
+	if used > 0 { // Discard(0) would drop the start of a frame
+		_, _ = c.Discard(used)
+	}
 	if !ok {
 		return gnet.Close
 	}
