@@ -80,7 +80,10 @@ func TestMembersThatShareAFileRotateItOnce(t *testing.T) {
 	for range members {
 		outputs = append(outputs, openOutput(t, path))
 	}
-	must(t, os.Truncate(path, maxAccessBytes))
+	// The full file ends with a whole line, or a member that writes before the rotation would add a line feed.
+	file, _ := outputs[0].current()
+	must(t, file.Truncate(maxAccessBytes-1))
+	testkit.Must(file.WriteString("\n"))
 	var writers sync.WaitGroup
 	for _, o := range outputs {
 		writers.Go(func() {
