@@ -107,13 +107,17 @@ func (g *group) ahead(n uint32) *group {
 	return &c
 }
 
-// avoided reports whether the client is to be sent elsewhere than to t's member
-// if there is another: it was there moments ago and did not get in. That does
+// avoided reports whether the client is to be sent elsewhere than to t's member if there is another.
+func (d *Directory) avoided(g *group, q *Query, t *Target) bool {
+	return q.hasFailedAt(t) || d.hasMissed(g, q, t)
+}
+
+// hasMissed reports whether the client was at t's member moments ago and did not get in. That does
 // not count when the member is known to take clients: then the client opens a
 // second connection, or had a short one.
-func (d *Directory) avoided(g *group, q *Query, t *Target) bool {
+func (d *Directory) hasMissed(g *group, q *Query, t *Target) bool {
 	n := q.Cookie.returned(&t.ids)
-	return n > maxReturns || n > 0 && !d.Admits(t) || slices.Contains(q.Avoid, t.Member) || q.hasFailedAt(t) || q.Visitor != 0 && d.closed(g, q.Visitor, t)
+	return n > maxReturns || n > 0 && !d.Admits(t) || slices.Contains(q.Avoid, t.Member) || q.Visitor != 0 && d.closed(g, q.Visitor, t)
 }
 
 // Admits reports whether clients get in at t's member for all we know.
@@ -158,15 +162,22 @@ func (g *group) find(id *cookieID) (lo, hi int) {
 	return lo, hi
 }
 
-// draw applies the policy. A policy that keeps choosing members to avoid is
-// overruled.
+// draw applies the policy, and overrules one that keeps choosing members to avoid. Bad clients raise doubts about healthy
+// members, so a doubt gives a leaky target no extra turn.
 func (d *Directory) draw(g *group, q *Query) *Target {
-	for range drawTries {
-		if t := d.once(g, q.Policy); len(g.targets) == 1 || !d.avoided(g, q, t) {
+	turn := d.once(g, q.Policy)
+	if len(g.targets) == 1 || !d.avoided(g, q, turn) {
+		return turn
+	}
+	for range drawTries - 1 {
+		if t := d.once(g, q.Policy); !t.isLeaky() && !d.avoided(g, q, t) {
 			return t
 		}
 	}
-	return d.scan(g, q, nil)
+	if t := d.scan(g, q, nil); !t.isLeaky() || turn.isLeaky() || d.hasMissed(g, q, turn) {
+		return t
+	}
+	return turn
 }
 
 const drawTries = 8

@@ -51,7 +51,8 @@ func (d *Directory) scheduleTrial(r *record, clients float64, isNeededAsWitness 
 }
 
 // noteBadClients keeps the clients that peers have not served from the trial of a failing r, and voids a trial whose client
-// is one of them. Good clients may share their addresses, so a trial does not wait long for another. Held lock: mu.
+// is one of them. Good clients may share their addresses, so a trial does not wait long for another. While all peers fail,
+// any client will do, and every trial is void. Held lock: mu.
 func (r *record) noteBadClients(peers []*record) {
 	const maxTicks, maxClients = 10, 20
 	if r.unfit.Store(0); !r.isFailing() {
@@ -64,10 +65,10 @@ func (r *record) noteBadClients(peers []*record) {
 		}
 	}
 	t := &r.trial
-	if last := r.estimate.Unserved &^ t.explained; last.Len() == 1 && last&bad != 0 {
+	if last := r.estimate.Unserved &^ t.explained; last.Len() == 1 && last&bad != 0 || r.judgment.IsShared {
 		t.isVoid = true
 	}
-	if t.isArmed && t.armedTicks <= maxTicks && t.armedClients <= maxClients {
+	if t.isArmed && !r.judgment.IsShared && t.armedTicks <= maxTicks && t.armedClients <= maxClients {
 		r.unfit.Store(uint64(bad))
 	}
 	r.unserved = bad | r.estimate.Unserved

@@ -245,6 +245,52 @@ func TestVerdictEndsWhenAllFailAlike(t *testing.T) {
 	}
 }
 
+// failCrowd has 14 bad clients retry at each of members for some seconds, in which no good client comes.
+func (f *fleet) failCrowd(seconds int, members ...*fleetMember) {
+	crowd := make([]fleetClient, 14)
+	for i := range crowd {
+		crowd[i] = fleetClient{netip.AddrFrom4([4]byte{192, 0, 2, byte(i)}), true}
+	}
+	for range seconds {
+		for _, m := range members {
+			for _, c := range crowd {
+				f.serve(m, c)
+			}
+		}
+		f.run(time.Second, 0)
+	}
+}
+
+func TestBadClientsAloneDoNotEndAVerdict(t *testing.T) {
+	f, ill := illFleet(t)
+	if f.failCrowd(20, f.members[:2]...); !f.members[0].Avoids(ill.id) {
+		t.Error("the ill member is readmitted")
+	}
+}
+
+func TestRecoveredMemberIsTriedAtOnceWhenTheOthersFail(t *testing.T) {
+	f, ill := illFleet(t)
+	f.members[0].failsAfter, f.members[1].failsAfter = step, step
+	f.failCrowd(20, f.members[:2]...)
+	f.run(3*time.Second, 2)
+	ill.failsAfter = 0
+	if f.run(12*time.Second, 1); f.members[0].Avoids(ill.id) {
+		t.Error("the only member that works is still avoided")
+	}
+}
+
+func TestDoubtGivesALeakyMemberNoExtraTurn(t *testing.T) {
+	f := newFleet(1, 3)
+	leaky := f.members[2]
+	leaky.failsAfter = 8 * time.Second
+	f.run(time.Minute, 10)
+	f.failCrowd(8, f.members[:2]...)
+	client := netip.MustParseAddr("192.0.2.1")
+	if n := spread(t, f.members[0].Directory, &Query{Balancer: echo, Client: client, Visitor: VisitorAt(client)}, 300)[leaky.id]; n > 130 {
+		t.Errorf("the leaky member gets %d of 300 redirects", n)
+	}
+}
+
 func TestIdleMemberIsTriedForAComparison(t *testing.T) {
 	f := newFleet(1, 3)
 	f.entries, f.members[0].failsAfter = 1, step

@@ -21,8 +21,11 @@ const (
 type Judgment struct {
 	Verdict Verdict
 	Streak  Streak
+	// IsShared is true if the member stays Failing although the latest clients of all the others have failed too.
+	IsShared bool
 
 	excused   int       // failures of the streak that other members have shared
+	pending   Streak    // whose failures are the next to be excused
 	witnessed time.Time // an early success of another member that is well after the start of the streak
 	attempts  uint16    // of the estimate, when the streak last grew
 }
@@ -37,15 +40,19 @@ const (
 	skew = 1500 * time.Millisecond
 	// forgetAfter is how long a verdict lasts without a client.
 	forgetAfter = 15 * time.Minute
+	// outageAddresses is how many addresses must fail at each other member to end the verdict Failing. Fewer may be bad clients
+	// that keep retrying while no good one comes.
+	outageAddresses = 32
 )
 
 // Judge returns the verdict on e beside the estimates of the other members. previous is its last result for that member.
-// Only a success lifts the verdict Failing, so a restart, which forgets the streak, does not.
+// A success or a common outage lifts the verdict Failing. A restart, which forgets the streak, does not.
 func Judge(e *Estimate, others []*Estimate, least Evidence, previous Judgment, now time.Time) Judgment {
 	if previous.Streak.isEndedBy(e.LastSuccess) {
 		previous = Judgment{}
 	}
-	j := Judgment{Streak: e.Streak, excused: previous.excused, witnessed: previous.witnessed, attempts: previous.attempts}
+	j := previous
+	j.Verdict, j.Streak, j.IsShared = Healthy, e.Streak, false
 	if j.Streak.Failures != previous.Streak.Failures {
 		j.attempts = e.Attempts
 	}
@@ -57,12 +64,16 @@ func Judge(e *Estimate, others []*Estimate, least Evidence, previous Judgment, n
 		known |= o.Known
 	}
 	s := j.Streak
-	better := slices.DeleteFunc(slices.Clone(others), func(o *Estimate) bool { return least.isMetBy(o.Streak, known) })
+	better, outage := least.unmetBy(others, known), Evidence{least.Failures, outageAddresses}
 	switch {
 	case s.Failures == 0, now.Sub(s.Last) > forgetAfter:
 		return Judgment{}
+	case len(better) == 0 && previous.Verdict == Failing && len(outage.unmetBy(others, known)) > 0:
+		j.IsShared = true
 	case len(better) == 0:
-		return Judgment{Streak: s, excused: s.Failures, attempts: j.attempts}
+		j.witnessed = time.Time{}
+		j.excuse(others, now)
+		return j
 	}
 	for _, o := range better {
 		if from, _ := s.middle(); j.witnessed.Before(from) && o.LastSuccess.After(from) {
@@ -70,7 +81,7 @@ func Judge(e *Estimate, others []*Estimate, least Evidence, previous Judgment, n
 		}
 	}
 	if j.witnessed.IsZero() && len(better) < len(others) {
-		j.excused = s.Failures
+		j.excuse(slices.DeleteFunc(slices.Clone(others), func(o *Estimate) bool { return slices.Contains(better, o) }), now)
 	}
 	s.Failures -= min(j.excused, s.Failures)
 	isSignificant := least.isMetBy(s, known) && math.Pow(failureRate(others), float64(s.Failures)) < chance
@@ -83,6 +94,18 @@ func Judge(e *Estimate, others []*Estimate, least Evidence, previous Judgment, n
 		j.Verdict = Doubtful
 	}
 	return j
+}
+
+// excuse discounts the failures that others have shared. Successes settle later than failures, so it waits until each of the
+// others has failed a client as recent, or has had the time to report a success.
+func (j *Judgment) excuse(others []*Estimate, now time.Time) {
+	if j.pending.Failures <= j.excused {
+		j.pending = j.Streak
+	}
+	isBehind := func(o *Estimate) bool { return o.Streak.Last.Before(j.pending.Last) }
+	if now.Sub(j.pending.Last) > SettleTime+skew || !slices.ContainsFunc(others, isBehind) {
+		j.excused = j.pending.Failures
+	}
 }
 
 // isAlone rules out a backend that has gone down or come back for every member, which shows as a success before or after
@@ -115,6 +138,11 @@ func (s Streak) middle() (from, to time.Time) {
 // isMetBy requires many addresses, or most of the known ones if clients have few, as behind a NAT or on a laptop.
 func (least Evidence) isMetBy(s Streak, known Addresses) bool {
 	return s.Failures >= least.Failures && (s.Addresses.Len() >= least.Addresses || s.Addresses.coversMostOf(known))
+}
+
+// unmetBy returns the estimates whose streaks fall short of the evidence.
+func (least Evidence) unmetBy(estimates []*Estimate, known Addresses) []*Estimate {
+	return slices.DeleteFunc(slices.Clone(estimates), func(e *Estimate) bool { return least.isMetBy(e.Streak, known) })
 }
 
 // failureRate is that of all estimates together, and a half without any clients.

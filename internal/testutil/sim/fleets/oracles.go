@@ -71,6 +71,9 @@ func (c *comparison) forgiveFirstVictims(visitors []*client) {
 		n *= 2
 	}
 	victims := only(visitors, func(v *client) bool { return !v.isInAtFirstAttempt() || v.wait > c.twin(v).wait+maxDelay })
+	for c.needsThirdBurst() && n < len(victims) && victims[n].arrival-victims[n-1].arrival < burstInterval/2 {
+		n++ // a burst is over before its outcomes are reported
+	}
 	c.late = only(c.late, func(v *client) bool { return !slices.Contains(victims[:min(n, len(victims))], v) })
 }
 

@@ -26,6 +26,11 @@ func TestRareScenarios(t *testing.T) {
 		"clients that give up on a silent backend count against an http.proxy": "fleets 493322993 members=5 illness=backend-silent who=newcomer " +
 			"client=follower mode=redirect affinity=cookie-ip rebalance=redirected traffic=steady visits=short entry=first service=http.proxy " +
 			"backend=shared defaults=1.5",
+		"bad clients between two bursts do not readmit an ill member": "fleets 284185361 members=2 illness=backend-fails who=newcomer " +
+			"client=follower policy=weighted mode=relay affinity=cookie rebalance=redirected traffic=bursty visits=rejected entry=first " +
+			"accept=wildcard defaults=none",
+		"bad clients at a healthy member do not excuse a later burst of failures": "fleets 904182256 members=2 illness=backend-fails " +
+			"who=newcomer client=browser policy=local rebalance=all traffic=bursty visits=rejected backend=sidecar",
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, s, err := scenario.Parse([]scenario.Family{sessions.Family, fleets.Family}, text)
