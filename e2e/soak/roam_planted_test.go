@@ -17,7 +17,7 @@ var missingFence = []harness.Change{
 	{File: "internal/resume/socketlink.go", Before: "type socketLink Socket\n", After: `type socketLink Socket
 
 type unfenced struct {
-	session.Discard
+	websocket.DiscardLink
 	socket *Socket
 }
 
