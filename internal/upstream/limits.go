@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -55,6 +56,11 @@ func (e *Endpoint) isFull(l *Lease) bool {
 func (e *Endpoint) isAtLimit(l *Lease) bool {
 	o := &l.pool.o
 	return o.Maximum > 0 && l.isAtMaximum(slots(e.leases.Load())) || o.Rate > 0 && e.rateClock(l).Load() > monotonic.Nanos(time.Now().Add(rateBurst))
+}
+
+// IsHeldByLimit reports whether an endpoint that is up is at its connection limit or its rate limit for l.
+func (l *Lease) IsHeldByLimit() bool {
+	return slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool { return !e.down.Load() && e.isAtLimit(l) })
 }
 
 // reserve counts l against the limits. It fails if another goroutine has taken the last slot.

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
@@ -161,6 +162,27 @@ func TestQueuedClientMayWaitForContinue(t *testing.T) {
 	check(t, err)
 	if got := bodyOf(t, resp); got != "hi" {
 		t.Errorf("%s %q", resp.Status, got)
+	}
+}
+
+func TestClientThatGivesUpAtTheLimitHasNotFailed(t *testing.T) {
+	arrived, recorder := make(chan bool), new(outcomes.Recorder)
+	h, addr := serve(t, startBackend(t, func(_ http.ResponseWriter, r *http.Request) { hold(r, arrived, true, nil) }),
+		Options{Upstream: upstream.Options{Maximum: 1}, ResponseTimeout: time.Hour, Outcomes: recorder})
+	first, _ := dial(t, addr)
+	io.WriteString(first, "GET /a/ HTTP/1.1\r\nHost: g\r\n\r\n")
+	next(t, arrived)
+	c, _ := dial(t, addr)
+	io.WriteString(c, "GET /a/ HTTP/1.1\r\nHost: g\r\n\r\n")
+	wait(t, func() bool { return h.Pool().Waiting() == 1 })
+	h.on(func() {})
+	h.engine().Advance(2 * outcomes.MinDepartureWait)
+	h.on(func() {})
+	check(t, c.(*net.TCPConn).SetLinger(0))
+	c.Close()
+	wait(t, func() bool { return h.Pool().Waiting() == 0 })
+	if e := recorder.Settle(time.Now()); e.Streak.Failures > 0 {
+		t.Errorf("the client counts as failed: %+v", e)
 	}
 }
 
