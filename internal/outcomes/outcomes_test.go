@@ -57,6 +57,41 @@ func TestRecorderSettlesInOrder(t *testing.T) {
 	}
 }
 
+func TestOnlyADialWithoutAResultFails(t *testing.T) {
+	const c = client("192.0.2.1")
+	for ticks, want := range map[int]int{0: 0, settleTicks: 0, settleTicks + 1: 1, numBuckets: 1} {
+		var r Recorder
+		var e Estimate
+		d := r.BeginDial(c)
+		for second := range 3 * numBuckets {
+			if second == ticks {
+				r.EndDial(d)
+			}
+			e = r.Settle(at(second + 1))
+		}
+		if s := e.Streak; s.Failures != want || want > 0 && (s.First != at(0) || s.Addresses.Len() != 1) {
+			t.Errorf("a result after %d ticks: %+v", ticks, s)
+		}
+	}
+}
+
+func TestClientThatGivesUpFailsWhenItBegan(t *testing.T) {
+	const c = client("192.0.2.1")
+	for ticks, want := range map[int]int{1: 0, 2: 1} {
+		var r Recorder
+		d := r.BeginDial(c)
+		for second := range ticks {
+			r.Settle(at(second + 1))
+		}
+		r.BeginDial(c) // it holds back the present tick
+		r.GiveUp(d, c)
+		r.EndDial(d)
+		if s := r.Settle(at(ticks + 1)).Streak; s.Failures != want {
+			t.Errorf("after %d ticks: %+v", ticks, s)
+		}
+	}
+}
+
 func TestLateEndIsALossButNoFailure(t *testing.T) {
 	const c = client("192.0.2.1")
 	for code, want := range map[uint16]int{1000: 0, 1001: 0, 1005: 0, 1006: 1, 1008: 1, 1011: 1} {

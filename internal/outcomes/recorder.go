@@ -14,8 +14,6 @@ const (
 	settleTicks = 4
 	// SettleTime is the most time after its start in which a session can fail.
 	SettleTime = (settleTicks + 1) * Tick
-	// MinDepartureWait is the wait for a backend after which a client that leaves has probably given up, and has failed.
-	MinDepartureWait = time.Second
 
 	// recentTime is how long a client counts as recent. Older sessions may just expire, and a newcomer has none of those.
 	recentTime = time.Minute
@@ -44,8 +42,8 @@ type Recorder struct {
 }
 
 type bucket struct {
-	started, failed, rejected atomic.Int64
-	sampled, failedAt         atomic.Uint64 // Addresses
+	started, failed, rejected, dialing atomic.Int64
+	sampled, failedAt, dialedFor       atomic.Uint64 // Addresses
 }
 
 // A Ticket stands for a session whose outcome is open. The zero value stands for none.
@@ -96,11 +94,14 @@ func (r *Recorder) isOpen(t Ticket) bool {
 // Refuse records that a client has got no backend.
 func (r *Recorder) Refuse(c Client) {
 	if r != nil {
-		r.attempts.Add(1)
-		b := &r.buckets[r.tick.Load()%numBuckets]
-		b.started.Add(1)
-		b.fail(r.lose(c))
+		r.refuseIn(&r.buckets[r.tick.Load()%numBuckets], c)
 	}
+}
+
+func (r *Recorder) refuseIn(b *bucket, c Client) {
+	r.attempts.Add(1)
+	b.started.Add(1)
+	b.fail(r.lose(c))
 }
 
 // lose notes a client that has failed or was rejected, and returns its address.
@@ -122,14 +123,16 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 	defer r.mu.Unlock()
 	for tick := r.tick.Add(1); r.settled != tick; r.settled++ {
 		b, age := &r.buckets[r.settled%numBuckets], tick-r.settled
-		if age <= settleTicks && b.started.Load() > b.failed.Load() {
+		if age <= settleTicks && (b.started.Load() > b.failed.Load() || b.dialing.Load() > 0) {
 			break
 		}
 		failed := int(b.failed.Swap(0))
-		r.estimate.Add(Batch{
+		batch := Batch{
 			At: now.Add(-time.Duration(age) * Tick), Successes: max(int(b.started.Swap(0))-failed, 0), Failures: failed, Rejections: int(b.rejected.Swap(0)),
 			Succeeded: Addresses(b.sampled.Swap(0)), Failed: Addresses(b.failedAt.Swap(0)),
-		})
+		}
+		b.takeDials(&batch)
+		r.estimate.Add(batch)
 	}
 	if r.tick.Load()%unservedTicks == 0 {
 		r.earlier = Addresses(r.unserved.Swap(0))

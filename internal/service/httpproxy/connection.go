@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -23,6 +24,7 @@ type connection struct {
 	w       *session.Worker
 	backend *backend
 	lease   upstream.Lease // counts the socket, and the request under way
+	dial    outcomes.Dial  // while a client waits for a connection
 	socket
 	exchange
 }
@@ -309,6 +311,7 @@ func (c *connection) closeSocket(end func(session.Transport)) {
 // release frees the lease, the pool entry and the buffers of a connection that has ended. It is idempotent.
 func (c *connection) release() {
 	c.lease.Release()
+	c.endDial()
 	c.connected = false
 	c.leavePool()
 	buffers.Put(c.early)

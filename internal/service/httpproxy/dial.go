@@ -49,6 +49,11 @@ func (c *connection) BeginWait() (time.Time, bool) {
 	if c.req.queued.IsZero() {
 		c.req.queued = runclock.Now()
 	}
+	if c.lease.IsHeldByLimit() { // the site is only busy, and a verdict would cost its users their affinity
+		c.endDial()
+	} else {
+		c.beginDial()
+	}
 	if c.req.expectsContinue { // stops the timeout for a body that the client may not send yet
 		c.visit.Pause()
 	}
@@ -73,7 +78,22 @@ func (c *connection) Dial() {
 		c.client = to.Client.Addr()
 	}
 	to.Timeout = c.h.o.ConnectTimeout
+	c.beginDial()
 	c.w.Loop.Dial(to, c.open)
+}
+
+// beginDial starts the time in which the client has to get a connection, by any number of attempts.
+func (c *connection) beginDial() {
+	if c.dial == 0 && c.visit != nil {
+		c.dial = c.h.o.Outcomes.BeginDial(c.visit)
+	}
+}
+
+func (c *connection) endDial() {
+	if c.dial != 0 {
+		c.h.o.Outcomes.EndDial(c.dial)
+		c.dial = 0
+	}
 }
 
 // MayRetry goes on by itself after a redirect, whose addresses are not those of the pool.
@@ -107,6 +127,7 @@ func (c *connection) reuseIdle() bool {
 	}
 	c.lease.Reuse(&idle.lease)
 	idle.leavePool()
+	c.endDial()
 	c.socket = idle.socket
 	c.t.SetHandler(c)
 	c.sendBuffered()
@@ -115,6 +136,7 @@ func (c *connection) reuseIdle() bool {
 
 // Connected is called by the transport.
 func (c *connection) Connected() {
+	c.endDial()
 	c.connected = true
 	c.lease.Connected(time.Since(c.since))
 	if c.early != nil { // else the client has gone

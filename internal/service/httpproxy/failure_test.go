@@ -176,8 +176,9 @@ func TestClientThatGivesUpAtTheLimitHasNotFailed(t *testing.T) {
 	io.WriteString(c, "GET /a/ HTTP/1.1\r\nHost: g\r\n\r\n")
 	wait(t, func() bool { return h.Pool().Waiting() == 1 })
 	h.on(func() {})
-	h.engine().Advance(2 * outcomes.MinDepartureWait)
-	h.on(func() {})
+	for range 2 * outcomes.SettleTime / outcomes.Tick {
+		recorder.Settle(time.Now())
+	}
 	check(t, c.(*net.TCPConn).SetLinger(0))
 	c.Close()
 	wait(t, func() bool { return h.Pool().Waiting() == 0 })

@@ -36,10 +36,8 @@ func (c visitor) Left() {
 
 // Abandoned implements [httpsite.Visitor].
 func (c visitor) Abandoned(session.Session) {
-	// A site at its limits is only busy, and a verdict would cost its users their affinity.
-	lacksBackend := c.lease.IsWaiting() && !c.lease.IsHeldByLimit() || c.t != nil && !c.connected
-	if c.v != nil && lacksBackend && c.waited() >= outcomes.MinDepartureWait {
-		c.h.o.Outcomes.Refuse(c.v)
+	if c.v != nil {
+		c.h.o.Outcomes.GiveUp(c.dial, c.v)
 	}
 	if c.t == nil || c.v == nil || c.responding { // queued or answered
 		return

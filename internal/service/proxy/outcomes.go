@@ -34,9 +34,9 @@ func (p *pair) recordEnd(code wsproto.Code, cause error) {
 	p.s.o.Outcomes.End(ticket, p, uint16(code), clock()-p.began)
 }
 
-// recordDeparture follows a client that has left.
+// recordDeparture follows a client that has left. After a wait, it has probably given up on its backend.
 func (p *pair) recordDeparture() {
-	if (p.state == stateQueued || p.state == stateDialing) && !p.isCutOff() && (p.hasWaited || clock()-p.began >= outcomes.MinDepartureWait) {
+	if (p.state == stateQueued || p.state == stateDialing) && !p.isCutOff() && (p.hasWaited || clock()-p.began >= outcomes.Tick) {
 		p.s.o.Outcomes.Refuse(p)
 	}
 }

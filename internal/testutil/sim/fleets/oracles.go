@@ -42,7 +42,7 @@ type comparison struct {
 func compare(control, subject *fleet) scenario.Outcome {
 	c := &comparison{plan: subject.plan, control: control, subject: subject}
 	visitors := only(subject.clients, func(v *client) bool { return !v.isResident && !v.isRejected && v.arrival > c.lastChange() })
-	c.late = only(visitors[min(learningVisitors, len(visitors)):], func(v *client) bool { return v.arrival > c.lastChange()+learningTime })
+	c.late = only(visitors[min(learningVisitors, len(visitors)):], func(v *client) bool { return v.arrival > c.learnedAt() })
 	c.forgiveFirstVictims(visitors)
 	c.out.Timeline = summary(control, subject)
 	if c.isUnnoticed() {
@@ -71,9 +71,6 @@ func (c *comparison) forgiveFirstVictims(visitors []*client) {
 		n *= 2
 	}
 	victims := only(visitors, func(v *client) bool { return !v.isInAtFirstAttempt() || v.wait > c.twin(v).wait+maxDelay })
-	for c.needsThirdBurst() && n < len(victims) && victims[n].arrival-victims[n-1].arrival < burstInterval/2 {
-		n++ // a burst is over before its outcomes are reported
-	}
 	c.late = only(c.late, func(v *client) bool { return !slices.Contains(victims[:min(n, len(victims))], v) })
 }
 

@@ -63,20 +63,22 @@ func newPlan(s scenario.Scenario) *plan {
 		p.end = p.lastChange() + time.Duration(p.size)*learningVictims*sparseGap + 3*finalPeriod
 	case s.Is("traffic", "sparse"):
 		p.end = p.lastChange() + learningVisitors*sparseGap + 2*finalPeriod
-	case p.needsThirdBurst():
-		p.end = p.lastChange() + learningTime + finalPeriod + burstInterval + time.Second
 	default:
-		p.end = p.lastChange() + learningTime + finalPeriod
+		p.end = p.learnedAt() + finalPeriod
 	}
 	p.addResidents(residentsPerMember * p.size)
 	p.addVisitors(rand.New(rand.NewPCG(s.Seed, 0)))
 	return p
 }
 
-// needsThirdBurst reports whether the cluster may learn from two bursts: beside bad clients, the first could have met a short
-// outage of all members (reference/balancer.md).
-func (p *plan) needsThirdBurst() bool {
-	return p.Is("traffic", "bursty") && p.Is("visits", "rejected") && p.Is("course", "lasting") && p.hasIllBackend()
+// learnedAt returns the time after which visitors are judged. Beside bad clients, or if its failures take seconds, a burst could
+// have met a short outage of all members, so the cluster may learn from two (reference/balancer.md).
+func (p *plan) learnedAt() time.Duration {
+	isAmbiguous := p.Is("illness", "backend-silent") || p.hasIllBackend() && p.Is("visits", "rejected")
+	if isAmbiguous && p.Is("traffic", "bursty") && p.Is("course", "lasting") {
+		return p.lastChange() + learningTime + burstInterval + time.Second
+	}
+	return p.lastChange() + learningTime
 }
 
 // addResidents spreads n arrivals evenly over the middle of the time before the onset.

@@ -26,6 +26,11 @@ func TestRareScenarios(t *testing.T) {
 		"clients that give up on a silent backend count against an http.proxy": "fleets 493322993 members=5 illness=backend-silent who=newcomer " +
 			"client=follower mode=redirect affinity=cookie-ip rebalance=redirected traffic=steady visits=short entry=first service=http.proxy " +
 			"backend=shared defaults=1.5",
+		"patient clients of a silent backend count against an http.proxy before the connect timeout": "fleets 353942996 " +
+			"illness=backend-silent who=restarted client=library policy=round-robin mode=redirect traffic=steady entry=first " +
+			"service=http.proxy defaults=none",
+		"clients that give up during pacing count against an http.proxy": "fleets 381568220 illness=backend-silent client=follower " +
+			"policy=random mode=redirect rebalance=redirected traffic=steady visits=short entry=first service=http.proxy defaults=none",
 		"bad clients between two bursts do not readmit an ill member": "fleets 284185361 members=2 illness=backend-fails who=newcomer " +
 			"client=follower policy=weighted mode=relay affinity=cookie rebalance=redirected traffic=bursty visits=rejected entry=first " +
 			"accept=wildcard defaults=none",
