@@ -130,8 +130,12 @@ func (s *Socket) resumeLink() {
 	}
 }
 
-// dropInbox leaves the records to the garbage collector, since the service may be looking at one.
-func (s *Socket) dropInbox() { s.in = nil }
+// dropInbox leaves the records to the garbage collector, since the service may be looking at one. A link that the inbox has
+// paused is read again, or the end of its client would go unnoticed.
+func (s *Socket) dropInbox() {
+	s.in = nil
+	s.resumeLink()
+}
 
 // cutInbox drops what follows offset, which is inbox.waiting or inbox.whole.
 func (s *Socket) cutInbox(offset int) {

@@ -194,6 +194,19 @@ func TestClientThatHasNotSeenTheGreetingGetsBackpressure(t *testing.T) {
 	}
 }
 
+func TestLinkIsReadAgainWhenTheServiceCloses(t *testing.T) {
+	o := newOwner(t)
+	p := o.open()
+	p.socket.Pause()
+	message := strings.Repeat("x", testWindow/2)
+	if p.send(message, message, message); !p.Paused {
+		t.Fatal("the link is read beyond the window")
+	}
+	if p.socket.Close(wsproto.CodeServiceRestart, ""); p.Paused {
+		t.Error("the link stays paused, so neither the client's answer nor its FIN is seen")
+	}
+}
+
 func TestMessageAboveTheWindowIsNotKept(t *testing.T) {
 	o := newOwner(t)
 	p := o.begin()
