@@ -25,8 +25,9 @@ func (r *Recorder) EndDial(d Dial) {
 	}
 }
 
-// GiveUp records that the client of d has left, before [Recorder.EndDial]. It has failed if it has waited for a whole [Tick].
+// GiveUp is [Recorder.EndDial] for a client that has left. It has failed if it has waited for a whole [Tick].
 func (r *Recorder) GiveUp(d Dial, c Client) {
+	defer r.EndDial(d)
 	switch b, age := r.bucketOf(d); {
 	case age <= 1:
 	case b == nil:

@@ -85,7 +85,6 @@ func TestClientThatGivesUpFailsWhenItBegan(t *testing.T) {
 		}
 		r.BeginDial(c) // it holds back the present tick
 		r.GiveUp(d, c)
-		r.EndDial(d)
 		if s := r.Settle(at(ticks + 1)).Streak; s.Failures != want {
 			t.Errorf("after %d ticks: %+v", ticks, s)
 		}

@@ -24,6 +24,9 @@ func (c *connection) followLease() error {
 	if to == from {
 		return nil
 	}
+	if to.o.Outcomes != from.o.Outcomes {
+		c.endDial()
+	}
 	c.h, c.pool, c.site = to, to.poolOf(c.w), &site{to, c.site.accept}
 	return c.rewriteHead(func(r *http1.Request) []byte {
 		host := c.backend.Connect.Host

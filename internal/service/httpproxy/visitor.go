@@ -38,6 +38,7 @@ func (c visitor) Left() {
 func (c visitor) Abandoned(session.Session) {
 	if c.v != nil {
 		c.h.o.Outcomes.GiveUp(c.dial, c.v)
+		c.dial = 0
 	}
 	if c.t == nil || c.v == nil || c.responding { // queued or answered
 		return
