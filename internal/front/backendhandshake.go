@@ -11,17 +11,42 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
+// A Handshaker is the service of a route, for handshakes that wait for its backend. With the zero value, none does.
+type Handshaker struct {
+	Begin      session.HandshakeFunc
+	Negotiates bool // the backends respond to handshakes, and so can choose a subprotocol
+	// IsProven reports whether the service has just reached a backend. It is nil unless moving clients wait for that.
+	IsProven func() bool
+}
+
+// holdsMove reports whether req waits for its backend because rebalancing may have sent it. Its client keeps the old connection
+// meanwhile. After a redirect, a move looks like any other connection of such a client.
+func holdsMove(x *exchange, req *request) bool {
+	isProven, head := req.route.Handshake.IsProven, req.Head
+	if isProven == nil || head == nil || head.Chunked || session.Mover(head) == "" {
+		return false
+	}
+	hasWaited := x.handshake != nil && x.handshake.route == req.route
+	return (CanDeferMove(head) || arrival(head) == session.Returns) && (hasWaited || !isProven())
+}
+
 // negotiateProtocol chooses among the subprotocols that an admitted handshake offers. The backend is dialed first if the
-// route forwards handshakes, or if there are several to choose from. The request then waits, and is parsed, admitted and
-// brought here again. The result is nil while it waits and after a refusal; the outcome says which.
+// route forwards handshakes, if there are several to choose from, or for a move. The request then waits, and is parsed, admitted
+// and brought here again. The result is nil while it waits and after a refusal; the outcome says which.
 func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.HandshakeResponse, then outcome) {
 	route, known := req.route, true
-	if route.Forwards || route.Handshake != nil && bytes.IndexByte(offered, ',') >= 0 {
+	if route.Forwards || route.Handshake.Negotiates && bytes.IndexByte(offered, ',') >= 0 {
 		req.Protocols, known = route.Subprotocols.offer(offered)
 	}
-	if a = &x.w.agreed; !route.Forwards && len(req.Protocols) < 2 { // the backend has no choice
+	hasChoice := route.Forwards || len(req.Protocols) > 1
+	if a = &x.w.agreed; !hasChoice {
 		a.Protocol, known = route.Subprotocols.choose(offered)
-	} else if known && x.w.dry == nil {
+	}
+	req.MayBeMoving = holdsMove(x, req)
+	if req.MayBeMoving && !hasChoice && a.Protocol != "" {
+		req.Protocols = []string{a.Protocol}
+	}
+	if (hasChoice || req.MayBeMoving) && known && x.w.dry == nil {
 		a, then = x.backendResponse(req)
 	}
 	switch {
@@ -91,7 +116,7 @@ func (x *exchange) startBackendHandshake(req *request) {
 	w.Identify(h, &req.Request)
 	h.expiry = accessDeadline{at: req.accessDeadline().at, code: wsproto.CodePolicyViolation}
 	h.expiry.arm(h, &h.Entry, 0)
-	h.cancel = route.Handshake(w.Worker, &req.Request, func(a *session.HandshakeResponse) {
+	h.cancel = route.Handshake.Begin(w.Worker, &req.Request, func(a *session.HandshakeResponse) {
 		if x.handshake == h {
 			h.unlist()
 			h.response = a

@@ -219,8 +219,10 @@ func makeProxy(g *Gateway, s *service) error {
 	}
 	p := proxy.New(o)
 	s.ws, s.site, s.run = p, always(p.Site()), p
-	if (o.Forwarding.Client || o.Strategy == mode.Immediate && o.Head == nil) && p.CanForwardHandshake() {
-		s.handshake = p.ForwardHandshake
+	canDialFirst := o.Strategy == mode.Immediate && o.Head == nil
+	s.handshake.Begin, s.handshake.Negotiates = p.ForwardHandshake, (o.Forwarding.Client || canDialFirst) && p.CanForwardHandshake()
+	if canDialFirst && g.cfg.Gateway.RebalanceRate > 0 {
+		s.handshake.IsProven = p.IsProven
 	}
 	return nil
 }

@@ -30,6 +30,22 @@ type handshake struct {
 	forwards bool // the backend gets the client's request, and the client its response
 }
 
+// needsResponse reports whether the client waits for more than a connection.
+func (q *handshake) needsResponse() bool { return q.forwards || len(q.protocols) > 1 }
+
+// firstProtocol returns the subprotocol that the client prefers, if it offers any.
+func (q *handshake) firstProtocol() string {
+	if len(q.protocols) == 0 {
+		return ""
+	}
+	return q.protocols[0]
+}
+
+// ownResponse accepts the client of p without a backend's response.
+func ownResponse(p *pair) *session.HandshakeResponse {
+	return &session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: p.handshake.firstProtocol(), Begun: p}
+}
+
 // CanForwardHandshake reports whether every backend has a WebSocket handshake, whose response [Service.ForwardHandshake] can wait for.
 func (s *Service) CanForwardHandshake() bool { return s.hasHandshakes }
 
@@ -49,8 +65,11 @@ func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respon
 		q.rewrite = s.o.Site.ResponseRewriter(w, r)
 	}
 	p := &pair{s: s, w: w, deflate: r.Deflate, handshake: q}
+	if !q.needsResponse() {
+		p.protocol = q.firstProtocol()
+	}
 	if !q.forwards {
-		w.Loop.After(subprotocolTimeout, p.acceptFirstProtocol)
+		limitWait(p, r.MayBeMoving)
 	}
 	p.init(q.client, r)
 	if s.o.Head == nil {
@@ -69,13 +88,25 @@ func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respon
 // subprotocolTimeout is how long a client waits for a subprotocol where the backend decides on nothing else.
 const subprotocolTimeout = time.Second
 
-// acceptFirstProtocol accepts a client that waits only for a subprotocol, with the first that it offers.
+// limitWait accepts the client of p after subprotocolTimeout. A moving client would then close its old connection, so it waits
+// on until some backend connection succeeds, or its own has failed.
+func limitWait(p *pair, mayBeMoving bool) {
+	p.w.Loop.After(subprotocolTimeout, func() {
+		if mayBeMoving && p.awaitsResponse() && !p.s.IsProven() {
+			limitWait(p, true)
+		} else {
+			p.acceptFirstProtocol()
+		}
+	})
+}
+
+// acceptFirstProtocol accepts a client whose request is not forwarded, with the first subprotocol that it offers.
 func (p *pair) acceptFirstProtocol() {
 	if !p.awaitsResponse() {
 		return
 	}
 	request := p.handshake.clientRequest
-	p.handshake.response = &session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: p.handshake.protocols[0], Begun: p}
+	p.handshake.response = ownResponse(p)
 	if p.respond() && request != nil {
 		p.handshake = &handshake{clientRequest: request} // another backend may have to be asked
 	}
@@ -117,7 +148,7 @@ func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 	if p.handshake.forwards {
 		a.Fields = p.responseFields(r)
 	} else if protocol == "" {
-		a.Protocol = p.handshake.protocols[0] // browsers leave when they are told of none
+		a.Protocol = p.handshake.firstProtocol() // browsers leave when they are told of none
 	}
 	p.handshake.response = a
 }

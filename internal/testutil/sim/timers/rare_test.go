@@ -5,6 +5,7 @@ package timers
 import (
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/testutil/sim/backends"
 	"github.com/kzfast/kzfast/internal/testutil/sim/fleets"
 	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
 	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
@@ -36,9 +37,14 @@ func TestRareScenarios(t *testing.T) {
 			"accept=wildcard defaults=none",
 		"bad clients at a healthy member do not excuse a later burst of failures": "fleets 904182256 members=2 illness=backend-fails " +
 			"who=newcomer client=browser policy=local rebalance=all traffic=bursty visits=rejected backend=sidecar",
+		"a client that moves to a silent backend keeps its old connection": "fleets 700223315 members=2 illness=backend-silent who=newcomer " +
+			"client=in-band policy=random mode=redirect affinity=auto rebalance=redirected visits=short defaults=none",
+		"a resumable session that a drain closes notices that its paused client has left": "backends 575353273 client=forwarded-websocket " +
+			"behavior=some-stall traffic=surge replicas=least-connections workers=parallel latency=random listen-queue=long illness=restarts " +
+			"limit=maximum resend=default option=probe session=grace event=drain",
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, s, err := scenario.Parse([]scenario.Family{sessions.Family, fleets.Family}, text)
+			f, s, err := scenario.Parse([]scenario.Family{sessions.Family, backends.Family, fleets.Family}, text)
 			if err != nil {
 				t.Fatal(err)
 			}
