@@ -19,15 +19,14 @@ type Handshaker struct {
 	IsProven func() bool
 }
 
-// holdsMove reports whether req waits for its backend because rebalancing may have sent it. Its client keeps the old connection
-// meanwhile. After a redirect, a move looks like any other connection of such a client.
+// holdsMove reports whether req is a move that waits for its backend. Its client keeps the old connection meanwhile.
 func holdsMove(x *exchange, req *request) bool {
 	isProven, head := req.route.Handshake.IsProven, req.Head
-	if isProven == nil || head == nil || head.Chunked || session.Mover(head) == "" {
+	if isProven == nil || head == nil || head.Chunked || !isMove(head) {
 		return false
 	}
 	hasWaited := x.handshake != nil && x.handshake.route == req.route
-	return (CanDeferMove(head) || arrival(head) == session.Returns) && (hasWaited || !isProven())
+	return hasWaited || !isProven()
 }
 
 // negotiateProtocol chooses among the subprotocols that an admitted handshake offers. The backend is dialed first if the
@@ -42,11 +41,11 @@ func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.H
 	if a = &x.w.agreed; !hasChoice {
 		a.Protocol, known = route.Subprotocols.choose(offered)
 	}
-	req.MayBeMoving = holdsMove(x, req)
-	if req.MayBeMoving && !hasChoice && a.Protocol != "" {
+	req.IsMove = holdsMove(x, req)
+	if req.IsMove && !hasChoice && a.Protocol != "" {
 		req.Protocols = []string{a.Protocol}
 	}
-	if (hasChoice || req.MayBeMoving) && known && x.w.dry == nil {
+	if (hasChoice || req.IsMove) && known && x.w.dry == nil {
 		a, then = x.backendResponse(req)
 	}
 	switch {

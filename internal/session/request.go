@@ -52,7 +52,7 @@ type Request struct {
 	Begun     any       // what a [HandshakeFunc] has given with the answer that begins the conversation
 	Vendor    bool      // the client came by the extended handshake, and expects the close codes of KAAZING Gateway
 
-	MayBeMoving bool // for a [HandshakeFunc]: once it is accepted, the client may close a connection to another member
+	IsMove bool // for a [HandshakeFunc]: once it is accepted, the client closes its connection to another member
 }
 
 // CloneTarget returns a request with copies of what a backend may be told of r: its host, path, query, header and ID.

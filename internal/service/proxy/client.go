@@ -140,7 +140,7 @@ func (f *Forwarding) stripGatewayParams(query []byte) string {
 }
 
 // ownParams are those of kzfast's own clients, which work without KAAZING's conventions too.
-var ownParams = []string{".kl", ".kh", ".kmove", ".kback", ".kpos", ".kresume"}
+var ownParams = []string{".kl", ".kh", ".kmove", ".kmoving", ".kback", ".kpos", ".kresume"}
 
 // ownFields are the header fields of a request of our own.
 var ownFields = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}

@@ -69,7 +69,7 @@ func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respon
 		p.protocol = q.firstProtocol()
 	}
 	if !q.forwards {
-		limitWait(p, r.MayBeMoving)
+		limitWait(p, r.IsMove)
 	}
 	p.init(q.client, r)
 	if s.o.Head == nil {
@@ -90,9 +90,9 @@ const subprotocolTimeout = time.Second
 
 // limitWait accepts the client of p after subprotocolTimeout. A moving client would then close its old connection, so it waits
 // on until some backend connection succeeds, or its own has failed.
-func limitWait(p *pair, mayBeMoving bool) {
+func limitWait(p *pair, isMove bool) {
 	p.w.Loop.After(subprotocolTimeout, func() {
-		if mayBeMoving && p.awaitsResponse() && !p.s.IsProven() {
+		if isMove && p.awaitsResponse() && !p.s.IsProven() {
 			limitWait(p, true)
 		} else {
 			p.acceptFirstProtocol()
