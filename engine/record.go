@@ -49,6 +49,7 @@ const (
 	endOwed                              // the peer's close_notify came, the handler does not know yet
 	endTold                              // nothing more is delivered
 	plainNext                            // the next Data is a prefix, and not encrypted
+	closeNotified                        // our close_notify is written
 )
 
 // records is the record layer of one connection after its handshake (RFC 8446 §5; record12.go
@@ -247,6 +248,15 @@ func (r *records) sealAlert(k *key, dst []byte, a tls.AlertError) []byte {
 		level = alertWarning
 	}
 	return r.sealOne(k, dst, recordAlert, []byte{level, byte(a)})
+}
+
+// alertLen returns the length of a sealed alert.
+func (r *records) alertLen() int {
+	const alert, contentType = 2, 1
+	if r.isTLS12() {
+		return recordHead + len(key{}.iv) - suites[r.suite].iv + alert + sealTag
+	}
+	return recordHead + alert + contentType + sealTag
 }
 
 func (r *records) sealOne(k *key, dst []byte, kind byte, p []byte) []byte {

@@ -320,6 +320,15 @@ func TestRecordEveryByteWrong(t *testing.T) {
 }
 
 // A key that has been used enough is replaced before the next record.
+func TestAlertLen(t *testing.T) {
+	for i := 1; i < len(suites); i++ {
+		r := records{suite: uint8(i), tails: new(secretTails)}
+		if sealed := r.sealAlert(new(key), nil, alertCloseNotify); len(sealed) != r.alertLen() {
+			t.Errorf("%s: an alert takes %d bytes, not %d", tls.CipherSuiteName(suites[i].id), len(sealed), r.alertLen())
+		}
+	}
+}
+
 func TestRecordLimit(t *testing.T) {
 	r, _, _ := shake(t)
 	r.tx.seq = maxSealed - 2

@@ -52,10 +52,18 @@ func (c *Conn) unacked() int {
 		return 0
 	}
 	n := sysUnacked(int(c.fd))
-	if n == 1 && c.flags&flagFinSent != 0 { // the FIN has a sequence number too
+	if c.flags&flagFinSent != 0 && n <= c.endLen() {
 		return 0
 	}
 	return n
+}
+
+// endLen returns how many sequence numbers only end the stream: one for the FIN, and those of a close_notify before it.
+func (c *Conn) endLen() int {
+	if t, ok := c.handler.(*TLS); ok && t.flags&closeNotified != 0 {
+		return 1 + t.alertLen()
+	}
+	return 1
 }
 
 // track has the sweeps look at c.

@@ -153,6 +153,7 @@ func (t *TLS) notifyClose() {
 	case !t.writable():
 	case t.ours():
 		t.sendAlert(alertCloseNotify)
+		t.flags |= closeNotified
 	default:
 		_ = t.lib.conn.CloseWrite()
 	}
