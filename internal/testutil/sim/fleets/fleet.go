@@ -149,7 +149,19 @@ func (f *fleet) hasRoom(m *member) bool {
 	for _, other := range f.members {
 		total += f.loadOf(other)
 	}
-	return f.loadOf(m)*f.size <= total
+	return f.loadOf(m)*f.size <= total && !f.wasBusy(m)
+}
+
+// wasBusy reports whether m was an eighth above the mean a second ago. Its samples of the others can be that old.
+func (f *fleet) wasBusy(m *member) bool {
+	earlier := func(m *member) int {
+		return m.sessions - count(f.clients, func(c *client) bool { return c.server == m && f.now()-c.arrival < time.Second })
+	}
+	total := 0
+	for _, other := range f.members {
+		total += earlier(other)
+	}
+	return 8*f.size*earlier(m) > 9*total
 }
 
 // loadOf returns the sessions of m, and those that have begun and ended since its load may have been sampled.
