@@ -14,6 +14,9 @@ import (
 const (
 	// A target is leaky if it has lost lossMargin more clients than lossFactor times the rate of the others explains.
 	lossFactor, lossMargin = 1.5, 5
+	// Load can send all new clients to one member, so that the others have no rate. Beyond unwitnessedMargin lost clients, it
+	// stops doing so until they have one.
+	unwitnessedMargin = 15
 
 	// keptShare is the part of its new clients by which a member has to grow, if it does not report what becomes of them.
 	keptShare = 0.5
@@ -32,7 +35,8 @@ type turnover struct {
 	ticks       int
 	victims     [2]outcomes.Addresses // of lost clients; the newest first
 
-	isLeaky    atomic.Bool   // it is not preferred for being empty
+	mayBeLeaky atomic.Bool   // it is not preferred for being empty
+	isLeaky    atomic.Bool   // nor by rebalancing, nor as an alternative to another member
 	skipsTurns atomic.Bool   // it is leaky, and the balancer of its earlier release gives it more than its share
 	unbound    atomic.Uint64 // the outcomes.Addresses that affinity does not lead there
 }
@@ -92,6 +96,18 @@ func (l lossRate) excess(all lossRate) float64 {
 	return l.lost - lossFactor*l.kept*(all.lost-l.lost)/(all.kept-l.kept)
 }
 
+// unwitnessedLoss returns the losses of r that those of its peers do not explain, with no allowance for idle peers.
+func (r *record) unwitnessedLoss(peers []*record) float64 {
+	var others lossRate
+	for _, o := range peers {
+		if l := o.reportedLoss(); o != r && l.kept > 0 && !o.isFailing() {
+			others = others.plus(lossRate{o.estimate.Lost, l.kept})
+		}
+	}
+	own := r.reportedLoss()
+	return own.excess(own.plus(others))
+}
+
 // markLeaks finds the leaky ones among the records of a balancer URI. Held lock: Directory.mu.
 func markLeaks(peers []*record) {
 	var reported, apparent lossRate
@@ -111,6 +127,7 @@ func markLeaks(peers []*record) {
 			excess = r.apparentLoss().excess(apparent) - v.grown/keptShare - float64(v.before.handed)
 		}
 		v.isLeaky.Store(excess > lossMargin)
+		v.mayBeLeaky.Store(excess > lossMargin || own.lost > unwitnessedMargin && !r.isFailing() && r.unwitnessedLoss(peers) > unwitnessedMargin)
 		v.skipsTurns.Store(excess > lossMargin && own.kept == 0 && othersReport)
 		v.unbound.Store(uint64(r.unboundAddresses(peers)))
 	}
@@ -143,6 +160,8 @@ func (r *record) unboundAddresses(peers []*record) outcomes.Addresses {
 func (t *Target) skipsTurns() bool { return t.sessions.turnover.skipsTurns.Load() }
 
 func (t *Target) isLeaky() bool { return t.sessions.turnover.isLeaky.Load() }
+
+func (t *Target) mayBeLeaky() bool { return t.sessions.turnover.mayBeLeaky.Load() }
 
 // isUnboundFrom reports whether the client's affinity to t does not count. One page with an error must not end a session at a
 // site, so there it holds only for WebSockets, and only if many clients are lost.

@@ -53,6 +53,20 @@ func TestEmptyHealthyMemberIsPreferred(t *testing.T) {
 	}
 }
 
+func TestLossesWithoutAWitnessEndThePreference(t *testing.T) {
+	for othersLost, want := range map[float64]bool{0: true, 1: false} {
+		favored, idle := new(record), new(record)
+		favored.estimate.Recent, favored.estimate.Lost = 200, 25
+		idle.estimate.Recent, idle.estimate.Lost = 6, othersLost
+		favored.isReported.Store(true)
+		idle.isReported.Store(true)
+		markLeaks([]*record{favored, idle})
+		if v := &favored.turnover; v.mayBeLeaky.Load() != want || v.isLeaky.Load() {
+			t.Errorf("the other has lost %v: may be leaky %v, is leaky %v", othersLost, v.mayBeLeaky.Load(), v.isLeaky.Load())
+		}
+	}
+}
+
 func TestLeakyMemberIsNoReasonToRebalance(t *testing.T) {
 	f := newFleet(1, 3)
 	f.stay, f.members[2].failsAfter = time.Hour, 6*time.Second

@@ -33,7 +33,7 @@ func (d *Directory) near(g *group, q *Query) *Target {
 		return t
 	}
 	if !d.keeps(g, q.Policy, here) {
-		if t := d.drawOther(g, q, here); !t.isLeaky() {
+		if t := d.drawOther(g, q, here); !t.mayBeLeaky() {
 			return t
 		}
 	}
@@ -43,10 +43,10 @@ func (d *Directory) near(g *group, q *Query) *Target {
 // leakyTurn gives a leaky target its turn if all clients enter here, where it would otherwise get none or all. It returns nil
 // if load is to decide.
 func (d *Directory) leakyTurn(g *group, q *Query, here *Target) *Target {
-	if q.Policy == Local || q.Policy == Auto || here.load.entryRole() != soleEntry || !slices.ContainsFunc(g.targets, (*Target).isLeaky) {
+	if q.Policy == Local || q.Policy == Auto || here.load.entryRole() != soleEntry || !slices.ContainsFunc(g.targets, (*Target).mayBeLeaky) {
 		return nil
 	}
-	if t := g.targets[d.intn(len(g.targets))]; (t.isLeaky() || here.isLeaky()) && !t.skipsTurns() && !d.avoided(g, q, t) {
+	if t := g.targets[d.intn(len(g.targets))]; (t.mayBeLeaky() || here.mayBeLeaky()) && !t.skipsTurns() && !d.avoided(g, q, t) {
 		return t
 	}
 	return nil

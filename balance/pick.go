@@ -218,7 +218,7 @@ func (d *Directory) once(g *group, p Policy) *Target {
 
 // lighter returns a unless b has less load, and keeps its clients.
 func (d *Directory) lighter(g *group, a, b *Target) *Target {
-	if stale := d.staleBefore(); !b.isLeaky() && (g.loadOf(b, stale) < g.loadOf(a, stale) || a.skipsTurns()) {
+	if stale := d.staleBefore(); !b.mayBeLeaky() && (g.loadOf(b, stale) < g.loadOf(a, stale) || a.skipsTurns()) {
 		return b
 	}
 	return a

@@ -42,6 +42,10 @@ func TestRareScenarios(t *testing.T) {
 		"a resumable session that a drain closes notices that its paused client has left": "backends 575353273 client=forwarded-websocket " +
 			"behavior=some-stall traffic=surge replicas=least-connections workers=parallel latency=random listen-queue=long illness=restarts " +
 			"limit=maximum resend=default option=probe session=grace event=drain",
+		"a shutdown does not wait for a vanished client to acknowledge a close_notify": "sessions 185258373 client=tcp tls=on event=stop " +
+			"closer=backend other=fails failure=vanished",
+		"a member that load gives all new clients does not keep those that it drops": "fleets 97913278 members=2 illness=drops-soon " +
+			"policy=least-connections mode=relay affinity=none traffic=steady visits=short backend=shared accept=wildcard defaults=1.5",
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, s, err := scenario.Parse([]scenario.Family{sessions.Family, backends.Family, fleets.Family}, text)
