@@ -21,6 +21,7 @@ const (
 	unnoticedFactor     = 1.15 // times the setbacks in the control
 	unnoticedDeviations = 2.5  // standard deviations, on top of that
 	learningWaves       = 4    // of losses, after which a member counts as leaky
+	siteVictims         = 13   // release nobody from affinity to a site: it takes ten hashes of addresses, and some collide
 )
 
 func (p *plan) isUnnoticed() bool {
@@ -69,8 +70,8 @@ func (c *comparison) checkUnnoticed() {
 		c.checkUnreached()
 		return
 	}
-	if c.Is("visits", "rejected") && !c.Is("affinity", "none") {
-		return // the addresses of bad clients hide those of the victims (reference/balancer.md)
+	if c.isBeyondTheRule() {
+		return
 	}
 	got, want := setbacks(c.subject.clients), setbacks(c.control.clients)
 	factor := unnoticedFactor
@@ -83,6 +84,16 @@ func (c *comparison) checkUnnoticed() {
 		allowed += learningWaves * residentsPerMember // it refills the member when the rule ends (reference/balancer.md)
 	}
 	c.report("attracted", got > allowed, "clients fail or are dropped %d times in the last %v, and %d times in the control (limit %d)", got, unnoticedTime, want, allowed)
+}
+
+// isBeyondTheRule reports whether an exception in "Members that lose clients" of reference/balancer.md applies.
+func (c *comparison) isBeyondTheRule() bool {
+	hasAffinity := !c.Is("affinity", "none")
+	if c.Is("visits", "rejected") { // bad clients hide the victims' addresses, and with a monitor's successes their rate too
+		return hasAffinity || c.Is("illness", "monitored") && c.Is("policy", "least-connections")
+	}
+	victims := count(c.subject.clients, func(v *client) bool { return v.setbacks > 0 })
+	return hasAffinity && c.Is("service", "http.proxy") && victims < siteVictims
 }
 
 // drawsEachAttempt reports whether the balancer, and not DNS, chooses the member for an attempt.
