@@ -332,7 +332,10 @@ func TestLastBytesBehindAnUpgradeReachAClientThatKeepsSending(t *testing.T) {
 	if got != size {
 		t.Errorf("%sthe client got %d of %d bytes: %v", integrity.MarkRead(end), got, size, end)
 	}
-	eventually(t, "the session to end", func() bool { return g.Sessions() == 0 })
+	eventually(t, "the session to end", func() bool {
+		io.WriteString(conn, "a") // only a failed write tells a closed backend from a half-closed one
+		return g.Sessions() == 0
+	})
 }
 
 // A backend that refuses an upload and closes without reading it resets its connection. The client still gets its status.
