@@ -44,12 +44,12 @@ const (
 type recordFlags uint8
 
 const (
-	recordClient recordFlags = 1 << iota // we are the client
-	updateOwed                           // a KeyUpdate goes before the next data
-	endOwed                              // the peer's close_notify came, the handler does not know yet
-	endTold                              // nothing more is delivered
-	plainNext                            // the next Data is a prefix, and not encrypted
-	closeNotified                        // our close_notify is written
+	recordClient  recordFlags = 1 << iota // we are the client
+	updateOwed                            // a KeyUpdate goes before the next data
+	endOwed                               // the peer's close_notify came, the handler does not know yet
+	endTold                               // nothing more is delivered
+	plainNext                             // the next Data is a prefix, and not encrypted
+	closeNotified                         // our close_notify is written
 )
 
 // records is the record layer of one connection after its handshake (RFC 8446 §5; record12.go

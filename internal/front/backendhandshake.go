@@ -15,8 +15,10 @@ import (
 type Handshaker struct {
 	Begin      session.HandshakeFunc
 	Negotiates bool // the backends respond to handshakes, and so can choose a subprotocol
-	// IsProven reports whether the service has just reached a backend. It is nil unless moving clients wait for that.
-	IsProven func() bool
+
+	// These are nil unless moving clients wait for a backend.
+	BeginMove session.HandshakeFunc
+	IsProven  func() bool // the service has just reached a backend
 }
 
 // holdsMove reports whether req is a move that waits for its backend. Its client keeps the old connection meanwhile.
@@ -41,12 +43,15 @@ func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.H
 	if a = &x.w.agreed; !hasChoice {
 		a.Protocol, known = route.Subprotocols.choose(offered)
 	}
-	req.IsMove = holdsMove(x, req)
-	if req.IsMove && !hasChoice && a.Protocol != "" {
+	begin, isHeld := route.Handshake.Begin, holdsMove(x, req)
+	if isHeld {
+		begin = route.Handshake.BeginMove
+	}
+	if isHeld && !hasChoice && a.Protocol != "" {
 		req.Protocols = []string{a.Protocol}
 	}
-	if (hasChoice || req.IsMove) && known && x.w.dry == nil {
-		a, then = x.backendResponse(req)
+	if (hasChoice || isHeld) && known && x.w.dry == nil {
+		a, then = x.backendResponse(req, begin)
 	}
 	switch {
 	case !known && req.form != formEvents: // which has no subprotocols
@@ -64,10 +69,10 @@ func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.H
 
 // backendResponse returns the backend's response if that has come and begins a conversation. Otherwise it asks the backend, or
 // passes its refusal on.
-func (x *exchange) backendResponse(req *request) (a *session.HandshakeResponse, then outcome) {
+func (x *exchange) backendResponse(req *request, begin session.HandshakeFunc) (a *session.HandshakeResponse, then outcome) {
 	h, route := x.handshake, req.route
 	if h == nil || h.route != route {
-		x.startBackendHandshake(req)
+		x.startBackendHandshake(req, begin)
 		return nil, waits
 	}
 	x.handshake = nil
@@ -100,7 +105,7 @@ type backendHandshake struct {
 }
 
 // startBackendHandshake passes the request on. The backend has all the time that the service gives it.
-func (x *exchange) startBackendHandshake(req *request) {
+func (x *exchange) startBackendHandshake(req *request, begin session.HandshakeFunc) {
 	x.cancelBackendHandshake()
 	w, route := x.w, req.route
 	h := &backendHandshake{delivery: *req.delivery, x: x}
@@ -115,7 +120,7 @@ func (x *exchange) startBackendHandshake(req *request) {
 	w.Identify(h, &req.Request)
 	h.expiry = accessDeadline{at: req.accessDeadline().at, code: wsproto.CodePolicyViolation}
 	h.expiry.arm(h, &h.Entry, 0)
-	h.cancel = route.Handshake.Begin(w.Worker, &req.Request, func(a *session.HandshakeResponse) {
+	h.cancel = begin(w.Worker, &req.Request, func(a *session.HandshakeResponse) {
 		if x.handshake == h {
 			h.unlist()
 			h.response = a

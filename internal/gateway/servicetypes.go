@@ -222,7 +222,7 @@ func makeProxy(g *Gateway, s *service) error {
 	canDialFirst := o.Strategy == mode.Immediate && o.Head == nil
 	s.handshake.Begin, s.handshake.Negotiates = p.ForwardHandshake, (o.Forwarding.Client || canDialFirst) && p.CanForwardHandshake()
 	if canDialFirst && g.cfg.Gateway.RebalanceRate > 0 {
-		s.handshake.IsProven = p.IsProven
+		s.handshake.BeginMove, s.handshake.IsProven = p.HoldMove, p.IsProven
 	}
 	return nil
 }

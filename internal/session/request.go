@@ -51,8 +51,6 @@ type Request struct {
 	Asked     time.Time // when its wait for a [HandshakeFunc] began, which may be before an upgrade of the process; zero for now
 	Begun     any       // what a [HandshakeFunc] has given with the answer that begins the conversation
 	Vendor    bool      // the client came by the extended handshake, and expects the close codes of KAAZING Gateway
-
-	IsMove bool // for a [HandshakeFunc]: once it is accepted, the client closes its connection to another member
 }
 
 // CloneTarget returns a request with copies of what a backend may be told of r: its host, path, query, header and ID.

@@ -56,6 +56,15 @@ func haveHandshakes(targets []Target) bool {
 // ForwardHandshake is a [session.HandshakeFunc] that tries each backend until one responds. Unless the client's request is
 // forwarded, the backend only chooses the subprotocol, and the client learns of a rejection by a close code.
 func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse)) (cancel func()) {
+	return s.beginHandshake(w, r, respond, false)
+}
+
+// HoldMove is [Service.ForwardHandshake] for a client that closes its old connection once it is accepted. It takes any backend.
+func (s *Service) HoldMove(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse)) (cancel func()) {
+	return s.beginHandshake(w, r, respond, true)
+}
+
+func (s *Service) beginHandshake(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse), isMove bool) (cancel func()) {
 	client := r.Client.RemoteAddr()
 	q := &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols, client: client, respond: respond, forwards: s.o.Forwarding.Client}
 	if q.since = clock(); !r.Asked.IsZero() {
@@ -69,7 +78,7 @@ func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respon
 		p.protocol = q.firstProtocol()
 	}
 	if !q.forwards {
-		limitWait(p, r.IsMove)
+		limitWait(p, isMove)
 	}
 	p.init(q.client, r)
 	if s.o.Head == nil {

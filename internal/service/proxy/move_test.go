@@ -13,8 +13,8 @@ import (
 func moves(t *testing.T) *asker {
 	t.Helper()
 	a := &asker{rig: newRig(t, Options{})}
-	r := &session.Request{Client: &looptest.Conn{Remote: netip.MustParseAddrPort("192.0.2.1:5")}, Protocols: []string{"a"}, IsMove: true}
-	a.leave = a.s.ForwardHandshake(a.w, r, func(answer *session.HandshakeResponse) { a.answer = answer })
+	r := &session.Request{Client: &looptest.Conn{Remote: netip.MustParseAddrPort("192.0.2.1:5")}, Protocols: []string{"a"}}
+	a.leave = a.s.HoldMove(a.w, r, func(answer *session.HandshakeResponse) { a.answer = answer })
 	a.l.Advance(3 * subprotocolTimeout)
 	if a.answer != nil {
 		t.Fatalf("the client gets %+v while the backend is silent", a.answer)
