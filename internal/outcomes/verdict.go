@@ -135,9 +135,12 @@ func (s Streak) middle() (from, to time.Time) {
 	return s.First.Add(margin), s.Last.Add(-margin)
 }
 
-// isMetBy requires many addresses, or most of the known ones if clients have few, as behind a NAT or on a laptop.
+// isMetBy requires many addresses, or most of the known ones if clients have few, as behind a NAT or on a laptop. The known
+// addresses are only a sample, so a streak with many others shows that clients do not have few.
 func (least Evidence) isMetBy(s Streak, known Addresses) bool {
-	return s.Failures >= least.Failures && (s.Addresses.Len() >= least.Addresses || s.Addresses.coversMostOf(known))
+	const few = 10
+	hasFew := s.Addresses.coversMostOf(known) && (s.Addresses.Len() < few || known.coversMostOf(s.Addresses))
+	return s.Failures >= least.Failures && (s.Addresses.Len() >= least.Addresses || hasFew)
 }
 
 // unmetBy returns the estimates whose streaks fall short of the evidence.

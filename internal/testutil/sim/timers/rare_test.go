@@ -46,6 +46,8 @@ func TestRareScenarios(t *testing.T) {
 			"closer=backend other=fails failure=vanished",
 		"a member that load gives all new clients does not keep those that it drops": "fleets 97913278 members=2 illness=drops-soon " +
 			"policy=least-connections mode=relay affinity=none traffic=steady visits=short backend=shared accept=wildcard defaults=1.5",
+		"a dozen bad clients after a burst are no outage that readmits an ill member": "fleets 833026428 members=2 illness=backend-fails " +
+			"traffic=bursty visits=rejected",
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, s, err := scenario.Parse([]scenario.Family{sessions.Family, backends.Family, fleets.Family}, text)
