@@ -35,8 +35,8 @@ type turnover struct {
 	ticks       int
 	victims     [2]outcomes.Addresses // of lost clients; the newest first
 
-	mayBeLeaky atomic.Bool   // it is not preferred for being empty
-	isLeaky    atomic.Bool   // nor by rebalancing, nor as an alternative to another member
+	isLeaky    atomic.Bool   // it is not preferred for being empty
+	mayBeLeaky atomic.Bool   // it is leaky or has unwitnessed losses, so load gives it no new client beyond its turn
 	skipsTurns atomic.Bool   // it is leaky, and the balancer of its earlier release gives it more than its share
 	unbound    atomic.Uint64 // the outcomes.Addresses that affinity does not lead there
 }
