@@ -3,6 +3,7 @@ package upstream
 import (
 	"cmp"
 	"errors"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -139,6 +140,17 @@ func (e *Endpoint) noteRefusal(err error) {
 // serving others. A timeout that is not the operator's should wait for that.
 func (l *Lease) IsQueued(age time.Duration) bool {
 	return l.endpoint.hasWindow() && l.endpoint.pacer.IsQueued(age) || !l.pool.o.Unpaced && l.awaitsResponse()
+}
+
+// Observe returns the ticket for a dial to addr that has no lease there, as after a redirect. If addr is an endpoint of the
+// backend uri, the dial's TLS handshake has as much time as those of its clients.
+func (p *Pool) Observe(uri string, addr netip.AddrPort) pacing.Ticket {
+	if b := p.backendAt(uri); b != nil {
+		if e := p.current().listedAt(b, addr); e != nil && e.hasWindow() {
+			return e.pacer.Observe()
+		}
+	}
+	return pacing.Ticket{}
 }
 
 // Pacing returns what is known about the listen queue of e.

@@ -73,6 +73,7 @@ func (c *connection) Dial() {
 	if c.redirect != nil { // it counts for the backend, but says nothing about the health of an endpoint
 		c.lease.AcquireAt(c.h.upstreams.Lookup(c.backend.upstream.URI, netip.AddrPort{}))
 		to = session.DialInfo{Addr: c.redirect.addrs[0], Path: c.redirect.path}
+		to.Pacing = c.h.upstreams.Observe(c.backend.upstream.URI, to.Addr)
 	} else if to = c.lease.DialInfo(c.backend.Path); c.backend.Reversed && c.v != nil {
 		to.Client = c.v.RemoteAddr()
 		c.client = to.Client.Addr()

@@ -1,6 +1,9 @@
 package pacing
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 const (
 	// slowPoll is the least time between two checks of a connection while nothing is paced.
@@ -42,8 +45,9 @@ func (*DroppedError) Error() string { return "the server's listen queue has drop
 
 // A Ticket is the place of one dial in a window. The zero value is for a dial that is not paced.
 type Ticket struct {
-	pacer *Pacer
-	taken time.Time // when the place was
+	pacer    *Pacer
+	taken    time.Time // when the place was
+	observed *Pacer    // of the server, for a dial that takes no place
 	// Waited is the part of the connect timeout that the client has used up: the time for which it has waited while the
 	// server has taken no connection from anyone.
 	Waited time.Duration
@@ -79,7 +83,13 @@ func (t Ticket) Cancel() {
 }
 
 // IsQueued is [Pacer.IsQueued].
-func (t Ticket) IsQueued(age time.Duration) bool { return t.pacer != nil && t.pacer.IsQueued(age) }
+func (t Ticket) IsQueued(age time.Duration) bool {
+	p := cmp.Or(t.pacer, t.observed)
+	return p != nil && p.IsQueued(age)
+}
+
+// Observe returns the ticket for a dial that is not paced, but waits in the same listen queue.
+func (p *Pacer) Observe() Ticket { return Ticket{observed: p} }
 
 // A Watch follows one dial until the server has taken or dropped it. It belongs to one goroutine.
 type Watch struct {

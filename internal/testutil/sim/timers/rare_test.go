@@ -48,6 +48,8 @@ func TestRareScenarios(t *testing.T) {
 			"policy=least-connections mode=relay affinity=none traffic=steady visits=short backend=shared accept=wildcard defaults=1.5",
 		"a dozen bad clients after a burst are no outage that readmits an ill member": "fleets 833026428 members=2 illness=backend-fails " +
 			"traffic=bursty visits=rejected",
+		"a followed redirect waits its turn at a busy TLS backend": "backends 350461866 client=mixed behavior=some-stall traffic=surge " +
+			"replicas=hash workers=serial latency=bimodal listen-queue=long illness=redirects resend=redirects option=tls session=grace",
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, s, err := scenario.Parse([]scenario.Family{sessions.Family, backends.Family, fleets.Family}, text)
