@@ -25,7 +25,9 @@ func TestBalancerSecure(t *testing.T) {
 			{Balance: "ws://b:80/", Service: "s", Type: "echo", Targets: []string{"ws://plain:80/", "wss://tls:443/"}, Weight: 1},
 		}})
 		l := slog.New(slog.DiscardHandler)
-		all := &Balancers{Options: Options{Table: table, Log: l, Refusals: refusals.New("", l, nil, nil, nil), Full: func() bool { return false }, Sent: func(*balance.Target) {}}}
+		all := &Balancers{Options: Options{
+			Config: new(conf.Config), Table: table, Log: l, Refusals: refusals.New("", l, nil, nil, nil), Full: func() bool { return false }, Sent: func(*balance.Target) {},
+		}}
 		b := &balancer{counts: new(counts), all: all, Route: new(front.Route), uri: "ws://b:80/", class: balance.WS, mode: conf.RedirectAll, secure: c.setting}
 		var r http1.Request
 		if _, err := r.Parse([]byte("GET / HTTP/1.1\r\nHost: b\r\n\r\n"), http1.Limits{}); err != nil {
@@ -35,6 +37,33 @@ func TestBalancerSecure(t *testing.T) {
 		b.Balance(&front.Query{Request: &r, Secure: c.port, Transport: imagined{}}, &a)
 		if got := strings.Contains(string(a.Location), "tls"); got != c.want {
 			t.Errorf("secure %d on a port with TLS %v: sent to %s", c.setting, c.port, a.Location)
+		}
+	}
+}
+
+func TestRedirectMarksOnlyAMoveDuringRebalancing(t *testing.T) {
+	for _, c := range []struct {
+		rate         int
+		scheme, says string
+		want         bool
+	}{{10, "ws", "follow, moving", true}, {0, "ws", "follow, moving", false}, {10, "ws", "follow", false}, {10, "http", "follow, moving", false}} {
+		uri, table, l := c.scheme+"://b:80/", balance.New(balance.Options{SelfID: "self"}), slog.New(slog.DiscardHandler)
+		table.Set("self", &balance.Advert{State: balance.Up, Entries: []balance.Entry{
+			{Balance: uri, Service: "s", Type: "proxy", Targets: []string{c.scheme + "://own:80/"}},
+		}})
+		all := &Balancers{Options: Options{
+			Config: new(conf.Config), Table: table, Log: l, Refusals: refusals.New("", l, nil, nil, nil), Full: func() bool { return false }, Sent: func(*balance.Target) {},
+		}}
+		all.Config.Gateway.RebalanceRate = c.rate
+		b := &balancer{counts: new(counts), all: all, Route: new(front.Route), uri: uri, class: balance.ClassOf(c.scheme), mode: conf.RedirectAll}
+		var r http1.Request
+		if _, err := r.Parse([]byte("GET / HTTP/1.1\r\nHost: b\r\nKz-Redirect: "+c.says+"\r\n\r\n"), http1.Limits{}); err != nil {
+			t.Fatal(err)
+		}
+		var a front.Answer
+		b.Balance(&front.Query{Request: &r, Transport: imagined{}}, &a)
+		if a.Action != front.ActionRedirect || strings.HasSuffix(string(a.Location), "?.kmoving=Y") != c.want {
+			t.Errorf("%+v: action %d, to %s", c, a.Action, a.Location)
 		}
 	}
 }
