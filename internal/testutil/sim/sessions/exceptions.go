@@ -141,8 +141,10 @@ func (e *end) isCutAtDeadline() bool {
 // isAnsweredByFIN reports whether the other end has sent a FIN while its host had room for all that it has not handled.
 func (e *end) isAnsweredByFIN() bool {
 	isOwnClose := !e.isClient() && e.other.carrier == "tcp" // which may cross that of e, as two Close frames may
-	// A slow library holds its upload back itself, so the gateway sees no backlog when it passes the FIN on.
-	hasCrossed := e.other.carrier == "tcp" && e.isPacedLibrary() && e.verdict == normal && e.other.faultAt < e.closedAt
+	// The gateway sees no backlog when it passes the FIN on, if a slow library holds its upload back itself, or if a client goes on
+	// sending because it has yet to read the Close frame.
+	isUnaware := e.isPacedLibrary() || e.isClient() && e.script.pace.pause > 0
+	hasCrossed := e.other.carrier == "tcp" && isUnaware && e.verdict == normal && e.other.faultAt < e.closedAt
 	return e.other.script.manner == "half-closes" && (e.other.missing() <= 2*peerBufferBytes || isOwnClose || hasCrossed)
 }
 
