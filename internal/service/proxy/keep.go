@@ -95,6 +95,9 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 		}
 		return k, true
 	}
+	if p.far == nil { // it has ended, and the client is still reading
+		return k, k.Closing
+	}
 	k.BackEnd, k.RelayedTo = p.lease.URI(), p.lease.RelayedTo()
 	k.Far, ok = p.far.Keep(pass)
 	return k, ok

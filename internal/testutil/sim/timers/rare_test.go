@@ -50,6 +50,8 @@ func TestRareScenarios(t *testing.T) {
 			"traffic=bursty visits=rejected",
 		"a followed redirect waits its turn at a busy TLS backend": "backends 350461866 client=mixed behavior=some-stall traffic=surge " +
 			"replicas=hash workers=serial latency=bimodal listen-queue=long illness=redirects resend=redirects option=tls session=grace",
+		"an upgrade keeps a client that still reads after its backend has confirmed its close": "sessions 890852029 client=tcp tls=on " +
+			"path=tiers option=gradual event=upgrade up=none down=many client-pace=crawls backend-pace=pauses other=other-code",
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, s, err := scenario.Parse([]scenario.Family{sessions.Family, backends.Family, fleets.Family}, text)
