@@ -11,47 +11,18 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Handshaker is the service of a route, for handshakes that wait for its backend. With the zero value, none does.
-type Handshaker struct {
-	Begin      session.HandshakeFunc
-	Negotiates bool // the backends respond to handshakes, and so can choose a subprotocol
-
-	// These are nil unless moving clients wait for a backend.
-	BeginMove session.HandshakeFunc
-	IsProven  func() bool // the service has just reached a backend
-}
-
-// holdsMove reports whether req is a move that waits for its backend. Its client keeps the old connection meanwhile.
-func holdsMove(x *exchange, req *request) bool {
-	isProven, head := req.route.Handshake.IsProven, req.Head
-	if isProven == nil || head == nil || head.Chunked || !isMove(head) {
-		return false
-	}
-	hasWaited := x.handshake != nil && x.handshake.route == req.route
-	return hasWaited || !isProven()
-}
-
 // negotiateProtocol chooses among the subprotocols that an admitted handshake offers. The backend is dialed first if the
-// route forwards handshakes, if there are several to choose from, or for a move. The request then waits, and is parsed, admitted
-// and brought here again. The result is nil while it waits and after a refusal; the outcome says which.
+// route forwards handshakes, or if there are several to choose from. The request then waits, and is parsed, admitted and
+// brought here again. The result is nil while it waits and after a refusal; the outcome says which.
 func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.HandshakeResponse, then outcome) {
 	route, known := req.route, true
-	if route.Forwards || route.Handshake.Negotiates && bytes.IndexByte(offered, ',') >= 0 {
+	if route.Forwards || route.Handshake != nil && bytes.IndexByte(offered, ',') >= 0 {
 		req.Protocols, known = route.Subprotocols.offer(offered)
 	}
-	hasChoice := route.Forwards || len(req.Protocols) > 1
-	if a = &x.w.agreed; !hasChoice {
+	if a = &x.w.agreed; !route.Forwards && len(req.Protocols) < 2 { // the backend has no choice
 		a.Protocol, known = route.Subprotocols.choose(offered)
-	}
-	begin, isHeld := route.Handshake.Begin, holdsMove(x, req)
-	if isHeld {
-		begin = route.Handshake.BeginMove
-	}
-	if isHeld && !hasChoice && a.Protocol != "" {
-		req.Protocols = []string{a.Protocol}
-	}
-	if (hasChoice || isHeld) && known && x.w.dry == nil {
-		a, then = x.backendResponse(req, begin)
+	} else if known && x.w.dry == nil {
+		a, then = x.backendResponse(req)
 	}
 	switch {
 	case !known && req.form != formEvents: // which has no subprotocols
@@ -69,10 +40,10 @@ func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.H
 
 // backendResponse returns the backend's response if that has come and begins a conversation. Otherwise it asks the backend, or
 // passes its refusal on.
-func (x *exchange) backendResponse(req *request, begin session.HandshakeFunc) (a *session.HandshakeResponse, then outcome) {
+func (x *exchange) backendResponse(req *request) (a *session.HandshakeResponse, then outcome) {
 	h, route := x.handshake, req.route
 	if h == nil || h.route != route {
-		x.startBackendHandshake(req, begin)
+		x.startBackendHandshake(req)
 		return nil, waits
 	}
 	x.handshake = nil
@@ -105,7 +76,7 @@ type backendHandshake struct {
 }
 
 // startBackendHandshake passes the request on. The backend has all the time that the service gives it.
-func (x *exchange) startBackendHandshake(req *request, begin session.HandshakeFunc) {
+func (x *exchange) startBackendHandshake(req *request) {
 	x.cancelBackendHandshake()
 	w, route := x.w, req.route
 	h := &backendHandshake{delivery: *req.delivery, x: x}
@@ -120,7 +91,7 @@ func (x *exchange) startBackendHandshake(req *request, begin session.HandshakeFu
 	w.Identify(h, &req.Request)
 	h.expiry = accessDeadline{at: req.accessDeadline().at, code: wsproto.CodePolicyViolation}
 	h.expiry.arm(h, &h.Entry, 0)
-	h.cancel = begin(w.Worker, &req.Request, func(a *session.HandshakeResponse) {
+	h.cancel = route.Handshake(w.Worker, &req.Request, func(a *session.HandshakeResponse) {
 		if x.handshake == h {
 			h.unlist()
 			h.response = a

@@ -1,7 +1,6 @@
 package front
 
 import (
-	"bytes"
 	"net/http"
 	"net/netip"
 
@@ -216,21 +215,6 @@ func Follows(r *http1.Request) bool { return r.HasToken(redirectHeader, "follow"
 func CanDeferMove(r *http1.Request) bool {
 	back, _ := r.QueryParam(".kback") // a page in a browser sends no header
 	return string(back) == "M" || r.HasToken(redirectHeader, "moving")
-}
-
-// MarkMove appends to the location of a redirect that its client is moving. Clients themselves say so only to the balancer.
-func MarkMove(location []byte) []byte {
-	separator := byte('?')
-	if bytes.IndexByte(location, '?') >= 0 {
-		separator = '&'
-	}
-	return append(append(location, separator), ".kmoving=Y"...)
-}
-
-// isMove reports whether the client of r keeps an old connection until r has succeeded.
-func isMove(r *http1.Request) bool {
-	mark, _ := r.QueryParam(".kmoving")
-	return string(mark) == "Y" || CanDeferMove(r)
 }
 
 // IsRedirectOptional reports whether a client that follows also accepts a 101 in place of its redirect. It has to say so,

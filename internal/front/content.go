@@ -76,7 +76,7 @@ func (x *exchange) content(req *request, limit int) (content []byte, then outcom
 		return nil, waits
 	}
 	b, content, x.next = http1.BodyOf(r), p[n:n], int32(n)
-	if r.Chunked && req.route != nil && (req.route.NeedsLogin() || req.route.Handshake.Negotiates || len(req.owners) > 0) {
+	if r.Chunked && req.route != nil && (req.route.NeedsLogin() || req.route.Handshake != nil || len(req.owners) > 0) {
 		content = make([]byte, 0, size)
 	}
 	for !b.Done() {

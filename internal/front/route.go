@@ -58,20 +58,20 @@ type Routes = resolve.Routes[*Route]
 // [session.Route]. One of Service, Balancer, Meeting and Site serves its clients.
 type Route struct {
 	session.Route
-	Direct    string        // Accept as others are told, where that is a wildcard address; empty: Accept
-	Balancer  Balancer      // instead of Service
-	Meeting   Meeting       // instead of Service: inner gateways come here
-	Site      httpsite.Site // instead of all these: answers plain HTTP requests
-	Admin     bool          // Site is the Command Center, whose requests are no sessions
-	Passes    bool          // Site is http.proxy: its backend gets odd requests, and may get CORS preflights
-	TakesOdd  bool          // Site redirects with the path or ignores it, and gets odd requests too
-	Redirects bool          // it is an http.redirect, whose responses say "Vary: Origin" even if it admits every origin
-	Events    bool          // Service gets event streams
-	Handshake Handshaker    // lets a handshake wait for its backend
-	Forwards  bool          // kz:connect.request: every handshake goes to Handshake, also for a path below the route's
-	Hashes    bool          // Service chooses a back end by a part of the request
-	Sibling   string        // the same service over TLS as an https URL; empty for none
-	Guard     Guard         // nil admits everybody
+	Direct    string                // Accept as others are told, where that is a wildcard address; empty: Accept
+	Balancer  Balancer              // instead of Service
+	Meeting   Meeting               // instead of Service: inner gateways come here
+	Site      httpsite.Site         // instead of all these: answers plain HTTP requests
+	Admin     bool                  // Site is the Command Center, whose requests are no sessions
+	Passes    bool                  // Site is http.proxy: its backend gets odd requests, and may get CORS preflights
+	TakesOdd  bool                  // Site redirects with the path or ignores it, and gets odd requests too
+	Redirects bool                  // it is an http.redirect, whose responses say "Vary: Origin" even if it admits every origin
+	Events    bool                  // Service gets event streams
+	Handshake session.HandshakeFunc // nil unless a handshake can wait for its backend's response
+	Forwards  bool                  // kz:connect.request: every handshake goes to Handshake, also for a path below the route's
+	Hashes    bool                  // Service chooses a back end by a part of the request
+	Sibling   string                // the same service over TLS as an https URL; empty for none
+	Guard     Guard                 // nil admits everybody
 	// ForwardAuth is nil unless an authentication server judges each request.
 	ForwardAuth *ForwardAuth
 	// These are for [resolve.Traits], which explains them.

@@ -89,8 +89,7 @@ func (g *socketRig) request(text string) *meteredConn {
 
 // askBackend makes handshakes wait for a backend, which never responds.
 func (g *socketRig) askBackend() {
-	g.route.Handshake.Negotiates = true
-	g.route.Handshake.Begin = func(*session.Worker, *session.Request, func(*session.HandshakeResponse)) func() { return func() {} }
+	g.route.Handshake = func(*session.Worker, *session.Request, func(*session.HandshakeResponse)) func() { return func() {} }
 }
 
 func upgradeWith(lines string) string {

@@ -59,7 +59,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		Events: s.ws != nil && balance.ClassOf(a.URI.Scheme) == balance.SSE, Sibling: g.services.accepts.Sibling(c, a),
 		Handshake:    s.handshake,
 		ForwardAuth:  s.forwardAuth,
-		Forwards:     s.handshake.Negotiates && c.ConnectOptions.ClientRequest,
+		Forwards:     s.handshake != nil && c.ConnectOptions.ClientRequest,
 		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Policy == upstream.Hash,
 		TakesOdd:     c.Redirect != nil && c.Redirect.KeepPath || c.FixedResponse != nil,
 		Redirects:    c.Redirect != nil,

@@ -20,7 +20,7 @@ type service struct {
 	site      func(a *conf.Accept) (httpsite.Site, error) // what answers plain HTTP at one accept; nil for nothing
 	protocols []string                                    // subprotocols of the service itself
 	pass      bool                                        // agrees to the client's subprotocol
-	handshake front.Handshaker                            // for the handshakes that wait for a backend
+	handshake session.HandshakeFunc                       // nil unless a backend responds to the handshakes of clients
 	isCenter  bool                                        // site is the Command Center
 	routes    []*front.Route
 	byAccept  map[*conf.Accept]*front.Route

@@ -219,10 +219,8 @@ func makeProxy(g *Gateway, s *service) error {
 	}
 	p := proxy.New(o)
 	s.ws, s.site, s.run = p, always(p.Site()), p
-	canDialFirst := o.Strategy == mode.Immediate && o.Head == nil
-	s.handshake.Begin, s.handshake.Negotiates = p.ForwardHandshake, (o.Forwarding.Client || canDialFirst) && p.CanForwardHandshake()
-	if canDialFirst && g.cfg.Gateway.RebalanceRate > 0 {
-		s.handshake.BeginMove, s.handshake.IsProven = p.HoldMove, p.IsProven
+	if (o.Forwarding.Client || o.Strategy == mode.Immediate && o.Head == nil) && p.CanForwardHandshake() {
+		s.handshake = p.ForwardHandshake
 	}
 	return nil
 }

@@ -52,8 +52,6 @@ func (b *balancer) answer(d decision, sq *front.Query, a *front.Answer, now time
 		a.Location = t.AppendURI(a.Location, &r)
 	}
 	switch {
-	case d.action == front.ActionRedirect && b.all.Config.Gateway.RebalanceRate > 0 && b.class == balance.WS && front.CanDeferMove(sq.Request):
-		a.Location = front.MarkMove(a.Location) // not for a site, whose backend gets the query as it is
 	case d.action == front.ActionServe:
 		a.Local = b.all.RouteOf[t.URI]
 	case d.action == front.ActionRelay:

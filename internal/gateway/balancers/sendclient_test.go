@@ -41,29 +41,23 @@ func TestBalancerSecure(t *testing.T) {
 	}
 }
 
-func TestRedirectMarksOnlyAMoveDuringRebalancing(t *testing.T) {
-	for _, c := range []struct {
-		rate         int
-		scheme, says string
-		want         bool
-	}{{10, "ws", "follow, moving", true}, {0, "ws", "follow, moving", false}, {10, "ws", "follow", false}, {10, "http", "follow, moving", false}} {
-		uri, table, l := c.scheme+"://b:80/", balance.New(balance.Options{SelfID: "self"}), slog.New(slog.DiscardHandler)
-		table.Set("self", &balance.Advert{State: balance.Up, Entries: []balance.Entry{
-			{Balance: uri, Service: "s", Type: "proxy", Targets: []string{c.scheme + "://own:80/"}},
-		}})
-		all := &Balancers{Options: Options{
-			Config: new(conf.Config), Table: table, Log: l, Refusals: refusals.New("", l, nil, nil, nil), Full: func() bool { return false }, Sent: func(*balance.Target) {},
-		}}
-		all.Config.Gateway.RebalanceRate = c.rate
-		b := &balancer{counts: new(counts), all: all, Route: new(front.Route), uri: uri, class: balance.ClassOf(c.scheme), mode: conf.RedirectAll}
-		var r http1.Request
-		if _, err := r.Parse([]byte("GET / HTTP/1.1\r\nHost: b\r\nKz-Redirect: "+c.says+"\r\n\r\n"), http1.Limits{}); err != nil {
-			t.Fatal(err)
-		}
-		var a front.Answer
-		b.Balance(&front.Query{Request: &r, Transport: imagined{}}, &a)
-		if a.Action != front.ActionRedirect || strings.HasSuffix(string(a.Location), "?.kmoving=Y") != c.want {
-			t.Errorf("%+v: action %d, to %s", c, a.Action, a.Location)
-		}
+// The released Go clients take a redirect that adds a parameter for a login server's, and withhold their credentials.
+func TestRedirectOfAMoveAddsNoParameter(t *testing.T) {
+	const uri = "ws://b:80/"
+	table, l := balance.New(balance.Options{SelfID: "self"}), slog.New(slog.DiscardHandler)
+	table.Set("self", &balance.Advert{State: balance.Up, Entries: []balance.Entry{{Balance: uri, Service: "s", Type: "proxy", Targets: []string{"ws://own:80/"}}}})
+	all := &Balancers{Options: Options{
+		Config: new(conf.Config), Table: table, Log: l, Refusals: refusals.New("", l, nil, nil, nil), Full: func() bool { return false }, Sent: func(*balance.Target) {},
+	}}
+	all.Config.Gateway.RebalanceRate = 10
+	b := &balancer{counts: new(counts), all: all, Route: new(front.Route), uri: uri, class: balance.WS, mode: conf.RedirectAll, keep: true}
+	var r http1.Request
+	if _, err := r.Parse([]byte("GET /?sig=1 HTTP/1.1\r\nHost: b\r\nKz-Redirect: follow, moving\r\n\r\n"), http1.Limits{}); err != nil {
+		t.Fatal(err)
+	}
+	var a front.Answer
+	b.Balance(&front.Query{Request: &r, Transport: imagined{}}, &a)
+	if _, query, _ := strings.Cut(string(a.Location), "?"); a.Action != front.ActionRedirect || query != "sig=1" {
+		t.Errorf("action %d, to %s; want a redirect with the client's own query", a.Action, a.Location)
 	}
 }

@@ -84,7 +84,7 @@ func (r *rig) proxy(o upstream.Options) *front.Route {
 	s := proxy.New(proxy.Options{Targets: []proxy.Target{target}, Forwarding: proxy.Forwarding{Client: true}, Wait: 30 * time.Second, Upstream: o})
 	s.Start()
 	r.t.Cleanup(s.Stop)
-	return &front.Route{Route: session.Route{Service: s}, Handshake: front.Handshaker{Begin: s.ForwardHandshake, Negotiates: true}, Forwards: true}
+	return &front.Route{Route: session.Route{Service: s}, Handshake: s.ForwardHandshake, Forwards: true}
 }
 
 // listen returns the function that accepts the clients of route.

@@ -139,7 +139,8 @@ func (f *Forwarding) stripGatewayParams(query []byte) string {
 	return strings.Join(kept, "&")
 }
 
-// ownParams are those of kzfast's own clients, which work without KAAZING's conventions too.
+// ownParams are those of kzfast's own clients, which work without KAAZING's conventions too. A balancer of release 1.7.0
+// adds .kmoving.
 var ownParams = []string{".kl", ".kh", ".kmove", ".kmoving", ".kback", ".kpos", ".kresume"}
 
 // ownFields are the header fields of a request of our own.

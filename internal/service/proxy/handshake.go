@@ -30,22 +30,6 @@ type handshake struct {
 	forwards bool // the backend gets the client's request, and the client its response
 }
 
-// needsResponse reports whether the client waits for more than a connection.
-func (q *handshake) needsResponse() bool { return q.forwards || len(q.protocols) > 1 }
-
-// firstProtocol returns the subprotocol that the client prefers, if it offers any.
-func (q *handshake) firstProtocol() string {
-	if len(q.protocols) == 0 {
-		return ""
-	}
-	return q.protocols[0]
-}
-
-// ownResponse accepts the client of p without a backend's response.
-func ownResponse(p *pair) *session.HandshakeResponse {
-	return &session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: p.handshake.firstProtocol(), Begun: p}
-}
-
 // CanForwardHandshake reports whether every backend has a WebSocket handshake, whose response [Service.ForwardHandshake] can wait for.
 func (s *Service) CanForwardHandshake() bool { return s.hasHandshakes }
 
@@ -56,15 +40,6 @@ func haveHandshakes(targets []Target) bool {
 // ForwardHandshake is a [session.HandshakeFunc] that tries each backend until one responds. Unless the client's request is
 // forwarded, the backend only chooses the subprotocol, and the client learns of a rejection by a close code.
 func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse)) (cancel func()) {
-	return s.beginHandshake(w, r, respond, false)
-}
-
-// HoldMove is [Service.ForwardHandshake] for a client that closes its old connection once it is accepted. It takes any backend.
-func (s *Service) HoldMove(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse)) (cancel func()) {
-	return s.beginHandshake(w, r, respond, true)
-}
-
-func (s *Service) beginHandshake(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse), isMove bool) (cancel func()) {
 	client := r.Client.RemoteAddr()
 	q := &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols, client: client, respond: respond, forwards: s.o.Forwarding.Client}
 	if q.since = clock(); !r.Asked.IsZero() {
@@ -74,11 +49,8 @@ func (s *Service) beginHandshake(w *session.Worker, r *session.Request, respond 
 		q.rewrite = s.o.Site.ResponseRewriter(w, r)
 	}
 	p := &pair{s: s, w: w, deflate: r.Deflate, handshake: q}
-	if !q.needsResponse() {
-		p.protocol = q.firstProtocol()
-	}
 	if !q.forwards {
-		limitWait(p, isMove)
+		w.Loop.After(subprotocolTimeout, p.acceptFirstProtocol)
 	}
 	p.init(q.client, r)
 	if s.o.Head == nil {
@@ -97,25 +69,13 @@ func (s *Service) beginHandshake(w *session.Worker, r *session.Request, respond 
 // subprotocolTimeout is how long a client waits for a subprotocol where the backend decides on nothing else.
 const subprotocolTimeout = time.Second
 
-// limitWait accepts the client of p after subprotocolTimeout. A moving client would then close its old connection, so it waits
-// on until some backend connection succeeds, or its own has failed.
-func limitWait(p *pair, isMove bool) {
-	p.w.Loop.After(subprotocolTimeout, func() {
-		if isMove && p.awaitsResponse() && !p.s.IsProven() {
-			limitWait(p, true)
-		} else {
-			p.acceptFirstProtocol()
-		}
-	})
-}
-
-// acceptFirstProtocol accepts a client whose request is not forwarded, with the first subprotocol that it offers.
+// acceptFirstProtocol accepts a client that waits only for a subprotocol, with the first that it offers.
 func (p *pair) acceptFirstProtocol() {
 	if !p.awaitsResponse() {
 		return
 	}
 	request := p.handshake.clientRequest
-	p.handshake.response = ownResponse(p)
+	p.handshake.response = &session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: p.handshake.protocols[0], Begun: p}
 	if p.respond() && request != nil {
 		p.handshake = &handshake{clientRequest: request} // another backend may have to be asked
 	}
@@ -157,7 +117,7 @@ func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 	if p.handshake.forwards {
 		a.Fields = p.responseFields(r)
 	} else if protocol == "" {
-		a.Protocol = p.handshake.firstProtocol() // browsers leave when they are told of none
+		a.Protocol = p.handshake.protocols[0] // browsers leave when they are told of none
 	}
 	p.handshake.response = a
 }

@@ -67,7 +67,7 @@ func (p *pair) moveTo(s *Service) bool {
 	switch {
 	case !p.updateHead(p.near):
 		p.reject(wsproto.CodePolicyViolation, http.StatusForbidden)
-	case p.awaitsResponse() && p.handshake.needsResponse() && !s.CanForwardHandshake():
+	case p.awaitsResponse() && !s.CanForwardHandshake():
 		p.reject(wsproto.CodeServiceRestart, http.StatusServiceUnavailable)
 	default:
 		return true

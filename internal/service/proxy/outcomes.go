@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"net/netip"
-	"time"
 
 	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/wsproto"
@@ -15,12 +14,8 @@ import (
 // RemoteAddr implements [outcomes.Client].
 func (p *pair) RemoteAddr() netip.AddrPort { return p.clientAddr() }
 
-// IsProven reports whether a backend connection has succeeded within the last second. Safe for any goroutine.
-func (s *State) IsProven() bool { return int64(clock()) < s.provenUntil.Load() }
-
 // recordStart follows the connection of a new client's backend.
 func (p *pair) recordStart() {
-	p.s.provenUntil.Store(int64(p.began + time.Second))
 	if p.handover == nil || !p.handover.moved {
 		p.ticket = p.s.o.Outcomes.Start(p)
 	}

@@ -64,9 +64,6 @@ func (p *pair) Connected(session.Channel) {
 	}
 	p.far.SetHighWater(p.s.o.MaxPending)
 	if p.awaitsResponse() {
-		if p.handshake.response == nil { // the backend speaks no WebSocket
-			p.handshake.response = ownResponse(p)
-		}
 		if !p.respond() {
 			p.far.Abort()
 		}

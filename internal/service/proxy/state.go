@@ -16,8 +16,6 @@ type State struct {
 	handovers HandoverStats
 	pools     []pool       // by worker index; each touched on its loop only
 	prepared  atomic.Int64 // connections that wait for a client
-
-	provenUntil atomic.Int64 // by clock; see IsProven
 }
 
 // NewState returns the state of a new service on that many event loops.

@@ -37,8 +37,6 @@ func TestRareScenarios(t *testing.T) {
 			"accept=wildcard defaults=none",
 		"bad clients at a healthy member do not excuse a later burst of failures": "fleets 904182256 members=2 illness=backend-fails " +
 			"who=newcomer client=browser policy=local rebalance=all traffic=bursty visits=rejected backend=sidecar",
-		"a client that moves to a silent backend keeps its old connection": "fleets 700223315 members=2 illness=backend-silent who=newcomer " +
-			"client=in-band policy=random mode=redirect affinity=auto rebalance=redirected visits=short defaults=none",
 		"a resumable session that a drain closes notices that its paused client has left": "backends 575353273 client=forwarded-websocket " +
 			"behavior=some-stall traffic=surge replicas=least-connections workers=parallel latency=random listen-queue=long illness=restarts " +
 			"limit=maximum resend=default option=probe session=grace event=drain",
