@@ -28,7 +28,9 @@ type Release struct {
 var (
 	// Latest is the release that a cluster is upgraded from, and goes back to. Whoever makes a
 	// release names its commit here.
-	Latest = Release160
+	Latest = Release170
+	// Release170 is 1.7.0, whose rules for ill members hurt some healthy fleets.
+	Release170 = newRelease("51652309")
 	// Release160 is 1.6.0, whose new rules hurt some healthy setups.
 	Release160 = newRelease("5effb593")
 	// Release150 is 1.5.0, in which some requests get round an access rule.
@@ -44,7 +46,7 @@ var (
 	// Release100 is 1.0.0, which has no tunnels, no handover and no drain of back ends.
 	Release100 = newRelease("4add6fd7")
 	// Releases are all: programs that were written for any of them go on.
-	Releases = []*Release{newRelease("f95c439"), newRelease("eb2d651"), Release100, Release110, Release120, Release130, Release140, Release150, Release160}
+	Releases = []*Release{newRelease("f95c439"), newRelease("eb2d651"), Release100, Release110, Release120, Release130, Release140, Release150, Release160, Release170}
 	// Operated are those that have more than a gateway and its client: an API, metrics, and commands
 	// that write configurations.
 	Operated = Releases[1:]
