@@ -66,7 +66,7 @@ type Entry struct {
 	Plain bool
 	// HasFeed marks a broadcast that is receiving its feed. Members of earlier releases do not set it.
 	HasFeed bool
-	// IsAvoided has members of earlier releases take Targets for disabled. Later ones reach their own verdict, and never see it.
+	// IsAvoided has members of 1.7.0 and earlier releases take Targets for disabled. Later ones reach their own verdict, and never see it.
 	IsAvoided bool
 	// Weight is the share of clients under [Weighted]; 0 counts as 1.
 	Weight uint16

@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"net/netip"
 	"sync/atomic"
-
-	"github.com/kzfast/kzfast/internal/outcomes"
 )
 
 // A member may live and take clients while the way of some of them to it is closed: by a
@@ -32,8 +30,6 @@ func VisitorAt(a netip.Addr) Visitor {
 	return Visitor(max(1, shortHash(appendPrefix(buf[:0], a))))
 }
 
-func (v Visitor) addresses() outcomes.Addresses { return 1 << (v % 64) }
-
 // shortHash is FNV-1a, folded: members of all releases have to agree on it.
 func shortHash(b []byte) uint16 {
 	sum := uint32(2166136261)
@@ -52,6 +48,8 @@ const (
 type Arrivals struct {
 	list   atomic.Pointer[visitors]
 	number byte // of the next report
+
+	endsStreak atomic.Bool // see EndStreak
 }
 
 type visitors struct {
@@ -73,6 +71,10 @@ func (a *Arrivals) Add(v Visitor) {
 	}
 }
 
+// EndStreak has the next report say that many have arrived, which ends the verdict [Unreached] at every member. It is safe for
+// any goroutine.
+func (a *Arrivals) EndStreak() { a.endsStreak.Store(true) }
+
 // Append appends a report of those since the last one. Who comes this very moment may be in none.
 func (a *Arrivals) Append(dst []byte) []byte {
 	dst = append(dst, a.number)
@@ -81,7 +83,8 @@ func (a *Arrivals) Append(dst []byte) []byte {
 	if l == nil || l.count.Load() > 0 {
 		a.list.Store(new(visitors))
 	}
-	if l == nil { // nobody has counted yet
+	endsStreak := a.endsStreak.Swap(false)
+	if l == nil || endsStreak { // without l, nobody has counted yet
 		return append(dst, manyVisitors)
 	}
 	n := l.count.Load()

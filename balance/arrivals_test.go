@@ -229,17 +229,3 @@ func TestRedirectsToTheSiteOfAnEarlierReleaseAreNoEvidence(t *testing.T) {
 		}
 	}
 }
-
-func TestPlainRequestIsNoTrialOfArrivals(t *testing.T) {
-	target := &Target{sessions: new(record)}
-	for r, isTaken := range map[*record]bool{target.sessions: true, new(record): false} {
-		r.isDue.Store(true)
-		g := group{trials: []trialTarget{{target, r}}}
-		if got := g.takeTrial(&Query{IsPlain: true}) != nil; got != isTaken {
-			t.Errorf("a plain request is taken for a trial: %v, want %v", got, isTaken)
-		}
-		if got := g.takeTrial(new(Query)) != nil; got == isTaken {
-			t.Errorf("the next client is taken for a trial: %v, want %v", got, !isTaken)
-		}
-	}
-}

@@ -38,7 +38,8 @@ const (
 	tagDisabled
 	tagPlain
 	tagHasFeed
-	tagAvoided // a target that is also listed as disabled, for the sake of earlier releases
+	tagAvoidedBy170 // the same as tagAvoided, as release 1.7.0 writes it; that release would send clients there
+	tagAvoided      // a target that is also listed as disabled, for the sake of earlier releases
 )
 
 // Append appends the canonical wire form of a to dst and returns the result.
@@ -170,7 +171,7 @@ func (e *Entry) field(tag uint64, v []byte) (err error) {
 		e.Service, err = string(v), checkName("service", string(v))
 	case tagType:
 		e.Type, err = string(v), checkName("type", string(v))
-	case tagAvoided:
+	case tagAvoided, tagAvoidedBy170:
 		e.Disabled = slices.DeleteFunc(e.Disabled, func(t string) bool { return t == string(v) })
 		fallthrough
 	case tagTarget:

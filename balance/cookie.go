@@ -74,6 +74,16 @@ func (c *Cookie) returned(ids *cookieIDs) uint8 {
 	return 0
 }
 
+// date returns the date in the cookie that names the member of ids, or the zero time if none does.
+func (c *Cookie) date(ids *cookieIDs) time.Time {
+	for i := range c.n {
+		if ids.has(&c.found[i]) {
+			return time.Unix(c.exp[i]-ids.aff.ttl, 0)
+		}
+	}
+	return time.Time{}
+}
+
 // Sent is the date of the cookie in an answer that sends the client to t.
 func (a *Affinity) Sent(c *Cookie, t *Target, now time.Time) time.Time {
 	return now.Add(time.Duration(min(c.returned(&t.ids), maxReturns)) * returnMark * time.Second)

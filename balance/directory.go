@@ -41,12 +41,13 @@ type Directory struct {
 
 	// NoLoadRelays keeps the policy Auto from relaying clients to even out the load.
 	NoLoadRelays atomic.Bool
+	// OnlyObserves keeps verdicts and the bound on load from having an effect on picks, from the next [Directory.Assess] on.
+	OnlyObserves atomic.Bool
 	table        atomic.Pointer[table]
 	picks        selections
 	ways         ways
 
-	hasDoubts atomic.Bool          // see HasDoubts
-	ownLoad   atomic.Pointer[load] // nil until this member has been mentioned
+	ownLoad atomic.Pointer[load] // nil until this member has been mentioned
 
 	losses losses
 
@@ -61,8 +62,7 @@ type Directory struct {
 	warned      map[reference]bool
 	sharedNames map[sharedName]bool // pairs of members said to share a name
 	entries     entries
-	records     map[recordKey]*record
-	rotation    rotation
+	reported    lastReports
 }
 
 // A reference is a target as the balancer map of KAAZING Gateway knew it.
@@ -78,9 +78,10 @@ type member struct {
 	linkDown bool
 	doors    doorFaults
 	load     *load
-	arrived  *record   // of the clients that are redirected there
-	meter    meter     // see countEntries
-	targets  []*Target // sorted by balancer, class, URI
+	arrived  *record               // of the clients that are redirected there
+	records  map[recordKey]*record // of the clients of its services
+	meter    meter                 // see countEntries
+	targets  []*Target             // sorted by balancer, class, URI
 }
 
 // New returns an empty directory.
@@ -103,7 +104,7 @@ func New(o Options) *Directory {
 		refs:        make(map[reference]int),
 		warned:      make(map[reference]bool),
 		sharedNames: make(map[sharedName]bool),
-		records:     make(map[recordKey]*record),
+		reported:    make(lastReports),
 	}
 	d.even.Store(o.Even)
 	d.table.Store(&table{})
@@ -225,7 +226,7 @@ func (d *Directory) Configure(even bool, affinities map[string]*Affinity) {
 func (d *Directory) member(id string) *member {
 	m := d.members[id]
 	if m == nil {
-		m = &member{id: id, name: id, self: id == d.o.SelfID, load: newLoad(id), arrived: d.record(recordKey{member: id})}
+		m = &member{id: id, name: id, self: id == d.o.SelfID, load: newLoad(id), arrived: newRecord()}
 		d.members[id] = m
 		d.order = slices.Sorted(maps.Keys(d.members))
 		if m.self {
@@ -239,6 +240,7 @@ func (d *Directory) member(id string) *member {
 func (d *Directory) offer(m *member) {
 	d.release(m)
 	m.targets = nil
+	m.renewRecords()
 	for i := range m.advert.Entries {
 		e := &m.advert.Entries[i]
 		for i, uri := range slices.Concat(e.Targets, e.Disabled) {
@@ -248,7 +250,7 @@ func (d *Directory) offer(m *member) {
 				d.warn(ref, "advert target refused", m)
 				continue
 			}
-			t.sent, t.sessions = d.sentTo(ref), d.record(recordKey{m.id, e.Balance, e.Service})
+			t.sent = d.sentTo(ref)
 			if d.refs[ref]++; d.refs[ref] == 2 {
 				d.shared++
 				d.warn(ref, "target advertised twice", m)

@@ -9,7 +9,11 @@
 //	adverts, health ──▶ Directory (one writer) ──▶ atomic table ──▶ Pick (any goroutine)
 //
 //	balancer URI ─▶ class and TLS ─▶ best tier (up, else suspect, else link down)
-//	             ─▶ affinity cookie, client prefix, or policy ─▶ *Target
+//	             ─▶ affinity cookie, trial, client prefix, or policy ─▶ *Target
+//
+// Members also report what becomes of their clients (reports.go). Once a second,
+// [Directory.Assess] turns the reports into one verdict on each service of a
+// member (verdicts.go), and a pick reads only that verdict (avoidance.go).
 //
 // A [Target] carries its redirect addresses ready for copying
 // ([Target.AppendURI]); an [Affinity] reads and writes the cookie that brings

@@ -93,7 +93,7 @@ func (f *fleet) report(m *fleetMember) {
 	m.Set(m.id, advert)
 	if m.HearArrivals(m.id, arrivals); !m.isSilent {
 		report = m.AppendOutcomes(nil, map[string]outcomes.Estimate{advert.Entries[0].Service: m.recorder.Settle(f.now())}, 60)
-		m.Judge()
+		m.Assess()
 	}
 	f.after(time.Duration(f.rand.IntN(3))*step, func() {
 		for _, o := range f.members {
@@ -111,8 +111,6 @@ type fleetClient struct {
 	isBad bool
 }
 
-func (c fleetClient) RemoteAddr() netip.AddrPort { return netip.AddrPortFrom(c.addr, 1) }
-
 func (f *fleet) newClient() fleetClient {
 	f.clients++
 	n := f.rand.IntN(1 << 24)
@@ -123,7 +121,7 @@ func (f *fleet) newClient() fleetClient {
 }
 
 func (f *fleet) attempt(c fleetClient, retries int) {
-	entry, q := f.members[f.rand.IntN(f.entries)], &Query{Balancer: echo, Policy: f.policy, Client: c.addr}
+	entry, q := f.members[f.rand.IntN(f.entries)], &Query{Balancer: echo, Policy: f.policy, Client: c.addr, IsPlain: f.isPlain}
 	var t *Target
 	if f.follows {
 		q.Visitor = VisitorAt(c.addr)
@@ -134,7 +132,11 @@ func (f *fleet) attempt(c fleetClient, retries int) {
 	} else {
 		t, _ = entry.PickNear(q)
 	}
-	t.Count(ViaHere)
+	if t.Local && !f.follows {
+		t.Count(ViaHere)
+	} else {
+		t.Count(ViaHandshake)
+	}
 	server := f.byID[t.Member]
 	succeeded := (!f.follows || !server.isFirewalled) && f.serve(server, c)
 	if !c.isBad {
@@ -148,10 +150,10 @@ func (f *fleet) serve(m *fleetMember, c fleetClient) (succeeded bool) {
 	if f.follows {
 		m.arrivals.Add(VisitorAt(c.addr))
 	}
-	ticket, stay := m.recorder.Start(c), time.Duration(f.rand.ExpFloat64()*float64(f.stay))
+	ticket, stay := m.recorder.Start(), time.Duration(f.rand.ExpFloat64()*float64(f.stay))
 	if succeeded = (m.failsAfter == 0 || m.spares > 0 && f.rand.Float64() < m.spares) && !c.isBad; !succeeded {
 		stay = m.failsAfter
-		f.after(stay, func() { m.recorder.End(ticket, c, 1011, stay) })
+		f.after(stay, func() { m.recorder.End(ticket, 1011, stay) })
 	}
 	if m.conns++; !succeeded || f.longShare == 0 || f.rand.Float64() >= f.longShare {
 		f.after(stay, func() { m.conns-- })

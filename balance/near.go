@@ -26,47 +26,32 @@ func (d *Directory) near(g *group, q *Query) *Target {
 		hi++
 	}
 	here := g.targets[lo+d.intn(hi-lo)]
-	if d.avoided(g, q, here) {
+	if d.hasMissed(g, q, here) {
 		return d.drawOther(g, q, here)
 	}
-	if t := d.leakyTurn(g, q, here); t != nil {
-		return t
-	}
-	if !d.keeps(g, q.Policy, here) {
-		if t := d.drawOther(g, q, here); !t.mayBeLeaky() {
+	if !d.keeps(g, q, here) {
+		if t := d.drawOther(g, q, here); !q.isBounded(t) {
 			return t
 		}
 	}
 	return here
 }
 
-// leakyTurn gives a leaky target its turn if all clients enter here, where it would otherwise get none or all. It returns nil
-// if load is to decide.
-func (d *Directory) leakyTurn(g *group, q *Query, here *Target) *Target {
-	if q.Policy == Local || q.Policy == Auto || here.load.entryRole() != soleEntry || !slices.ContainsFunc(g.targets, (*Target).mayBeLeaky) {
-		return nil
-	}
-	if t := g.targets[d.intn(len(g.targets))]; (t.mayBeLeaky() || here.mayBeLeaky()) && !t.skipsTurns() && !d.avoided(g, q, t) {
-		return t
-	}
-	return nil
-}
-
 // keeps reports whether the policy leaves a client here, where it has come.
-func (d *Directory) keeps(g *group, p Policy, here *Target) bool {
-	switch p {
+func (d *Directory) keeps(g *group, q *Query, here *Target) bool {
+	switch q.Policy {
 	case Local:
 		return true
 	case Auto: // a member that asks clients to leave does not take them back
-		return !d.even.Load() || d.NoLoadRelays.Load() || g.surplus() == 0 || !g.busier(here, d.staleBefore())
+		return !d.even.Load() || d.NoLoadRelays.Load() || g.surplus() == 0 || !g.busier(q, here, d.staleBefore())
 	}
-	return !g.busier(here, d.staleBefore())
+	return !g.busier(q, here, d.staleBefore())
 }
 
 // busier reports whether t's member has more load than the mean of all in g and an
 // eighth, which leaves room for chance.
-func (g *group) busier(t *Target, stale int64) bool {
-	sum, n := g.total(stale)
+func (g *group) busier(q *Query, t *Target, stale int64) bool {
+	sum, n := g.total(q, stale)
 	load := g.loadOf(t, stale)
 	if t.Local && t.load.entryRole() == sharedEntry && g.sentElsewhere() >= firstRelays {
 		recent := min(load-min(load, uint64(t.load.earlier.Load())), g.unseenGrowth(n))
@@ -150,9 +135,6 @@ func (d *Directory) DefersMove(q *Query) bool {
 	}
 	own, sum, n, least := 0, 0, 0, math.MaxInt32
 	for _, t := range g.targets {
-		if !t.Local && t.isLeaky() {
-			continue
-		}
 		conns := int(t.load.conns.Load())
 		if sum, n, least = sum+conns, n+1, min(least, conns); t.Local {
 			own = conns
@@ -164,7 +146,7 @@ func (d *Directory) DefersMove(q *Query) bool {
 func (g *group) surplus() int {
 	var own, sum, n int
 	for i, t := range g.targets {
-		if i > 0 && g.targets[i-1].Member == t.Member || !t.Local && t.isLeaky() {
+		if i > 0 && g.targets[i-1].Member == t.Member {
 			continue
 		}
 		conns := int(t.load.conns.Load())
@@ -185,7 +167,7 @@ func (g *group) surplus() int {
 // than here's, which serves the client if there is none.
 func (d *Directory) drawOther(g *group, q *Query, here *Target) *Target {
 	for range drawTries {
-		if t := d.once(g, LeastConnections); t.Member != here.Member && !d.avoided(g, q, t) {
+		if t := d.once(g, q, LeastConnections); t.Member != here.Member && !d.hasMissed(g, q, t) {
 			return t
 		}
 	}

@@ -13,15 +13,15 @@ func (d *Directory) PickOwn(q *Query) (t *Target, ok bool) {
 	if p == nil {
 		return nil, false
 	}
-	if g := table.group(q, true); g != nil && q.Affinity != ByFreeCookie {
-		if bound := cmp.Or(d.byCookie(g, q), d.byAddress(g, q)); bound != nil && !bound.Local {
+	if g := table.group(q, true); g != nil {
+		if bound := cmp.Or(d.byCookie(g, q, true), d.byAddress(g, q)); bound != nil && !bound.Local {
 			return nil, false
 		}
 	}
 	for _, r := range p.own {
 		t := r.target
 		if t.exact && r.standing <= MemberFull && t.class == q.Class && t.Secure == q.Secure && !slices.Contains(q.Avoid, t.Member) {
-			if !q.Counted {
+			if !q.Counted && q.Preview == 0 {
 				t.load.drawn.Add(1)
 			}
 			return t, true

@@ -26,16 +26,13 @@ func (d *Directory) Peers() []Peer {
 				continue
 			}
 			for _, t := range g.targets {
-				if !t.Local && t.isLeaky() {
-					continue
-				}
 				at, isListed := index[t.Member]
 				if !isListed {
 					at, index[t.Member] = len(peers), len(peers)
 					peers = append(peers, Peer{Member: t.Member, Conns: int(t.load.conns.Load()), IsUnproven: true, IsFailing: true})
 				}
 				peers[at].IsUnproven = peers[at].IsUnproven && t.isUnproven()
-				peers[at].IsFailing = peers[at].IsFailing && t.sessions.estimate.Streak.Failures > 1
+				peers[at].IsFailing = peers[at].IsFailing && t.sessions.estimate.Streak > 1
 			}
 		}
 	}
@@ -45,5 +42,5 @@ func (d *Directory) Peers() []Peer {
 // isUnproven is false for a target that reports no outcomes. Held lock: Directory.mu.
 func (t *Target) isUnproven() bool {
 	e := &t.sessions.estimate
-	return t.sessions.isReported.Load() && (e.Attempts == 0 || e.Streak.Failures > 0)
+	return t.sessions.isReported.Load() && (e.Attempts == 0 || e.Streak > 0)
 }

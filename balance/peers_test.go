@@ -9,7 +9,7 @@ import (
 
 func TestPeers(t *testing.T) {
 	failed := func(n int) *outcomes.Estimate {
-		return &outcomes.Estimate{Attempts: 5, Streak: outcomes.Streak{Failures: n}}
+		return &outcomes.Estimate{Attempts: 5, Streak: n}
 	}
 	for name, c := range map[string]struct {
 		estimate  *outcomes.Estimate // nil for a release that reports none

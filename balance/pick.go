@@ -44,15 +44,16 @@ type Query struct {
 	Policy   Policy
 	Affinity AffinityMode
 	Cookie   Cookie     // what [Affinity.Read] found
-	Client   netip.Addr // for ByCookieOrAddress, and see Directory.HasDoubts; the zero value means unknown
+	Client   netip.Addr // for ByCookieOrAddress; the zero value means unknown
 	Avoid    []string   // members to pass over while there is another
 	Visitor  Visitor    // of a client that will be redirected; 0: unknown
-	IsPlain  bool       // an HTTP request, whose arrival no member reports
+	IsPlain  bool       // a request whose arrival is not awaited: plain HTTP, or an upgrade at a site that may follow no redirect
+	IsMoving bool       // it still has its old connection
 	Counted  bool       // an earlier pick has given the client to this member
 
-	// Trial is 0 for a client. Else it only shows where the Trial-th one from now would be
+	// Preview is 0 for a client. Else it only shows where the Preview-th one from now would be
 	// sent: nothing is counted, no turn is taken.
-	Trial uint32
+	Preview uint32
 }
 
 // Pick chooses a target, or reports false when no live member offers one.
@@ -66,8 +67,8 @@ func (d *Directory) pick(q *Query, near bool) (t *Target, ok bool) {
 	if g == nil {
 		return nil, false
 	}
-	if q.Trial > 0 {
-		return d.choose(g.ahead(q.Trial-1), q, near), true
+	if q.Preview > 0 {
+		return d.choose(g.ahead(q.Preview-1), q, near), true
 	}
 	since := d.picks.begin()
 	t = d.choose(g, q, near)
@@ -78,18 +79,19 @@ func (d *Directory) pick(q *Query, near bool) (t *Target, ok bool) {
 	return t, true
 }
 
+// choose tries the client's cookie first, which may also lead to an avoided target.
 func (d *Directory) choose(g *group, q *Query, near bool) *Target {
-	if t := g.overrule(q); t != nil {
+	if t := d.byCookie(g, q, near); t != nil {
 		return t
 	}
-	if !near || q.Affinity != ByFreeCookie {
-		if t := d.byCookie(g, q); t != nil {
-			return t
-		}
+	if g.all != nil {
+		return d.placeAvoiding(g, q, near)
 	}
-	if t := g.takeTrial(q); t != nil {
-		return t
-	}
+	return d.place(g, q, near)
+}
+
+// place chooses one of g's targets for a client that no cookie leads anywhere.
+func (d *Directory) place(g *group, q *Query, near bool) *Target {
 	if t := d.byAddress(g, q); t != nil {
 		return t
 	}
@@ -107,17 +109,17 @@ func (g *group) ahead(n uint32) *group {
 	return &c
 }
 
-// avoided reports whether the client is to be sent elsewhere than to t's member if there is another.
-func (d *Directory) avoided(g *group, q *Query, t *Target) bool {
-	return q.hasFailedAt(t) || d.hasMissed(g, q, t)
+// hasMissed reports whether the client has been sent to t's member and has not got in, so that it should go elsewhere.
+func (d *Directory) hasMissed(g *group, q *Query, t *Target) bool {
+	return d.isBack(q, t) || d.closed(g, q.Visitor, t)
 }
 
-// hasMissed reports whether the client was at t's member moments ago and did not get in. That does
+// isBack reports whether the client was at t's member moments ago and did not get in. That does
 // not count when the member is known to take clients: then the client opens a
 // second connection, or had a short one.
-func (d *Directory) hasMissed(g *group, q *Query, t *Target) bool {
+func (d *Directory) isBack(q *Query, t *Target) bool {
 	n := q.Cookie.returned(&t.ids)
-	return n > maxReturns || n > 0 && !d.Admits(t) || slices.Contains(q.Avoid, t.Member) || q.Visitor != 0 && d.closed(g, q.Visitor, t)
+	return n > maxReturns || n > 0 && !d.Admits(t) || slices.Contains(q.Avoid, t.Member)
 }
 
 // Admits reports whether clients get in at t's member for all we know.
@@ -126,27 +128,55 @@ func (d *Directory) Admits(t *Target) bool {
 }
 
 // byCookie returns the target that the client's cookie asks for, or nil.
-func (d *Directory) byCookie(g *group, q *Query) *Target {
-	// A member in doubt is not eligible through a cookie.
-	if q.Affinity != NoAffinity && g.standing == Active {
-		for i := range q.Cookie.n {
-			lo, hi := g.find(&q.Cookie.found[i])
-			if lo == hi || d.avoided(g, q, g.targets[lo]) || q.isUnboundFrom(g.targets[lo]) ||
-				d.even.Load() && g.busier(g.targets[lo], d.staleBefore()) {
-				continue
-			}
-			return g.targets[lo+d.intn(hi-lo)]
+func (d *Directory) byCookie(g *group, q *Query, near bool) *Target {
+	if q.Affinity == NoAffinity {
+		return nil
+	}
+	all := g.withAvoided()
+	for i := range q.Cookie.n {
+		lo, hi := all.find(&q.Cookie.found[i])
+		if lo == hi {
+			continue
+		}
+		// If one of the member's services is avoided, the client gets another.
+		t := all.targets[lo+d.intn(hi-lo)]
+		if lo, hi = g.find(&q.Cookie.found[i]); g != all && lo < hi {
+			t = g.targets[lo+d.intn(hi-lo)]
+		}
+		if d.whyNotByCookie(g, q, t, near) == "" {
+			return t
 		}
 	}
 	return nil
 }
 
+// whyNotByCookie says why the client's cookie does not lead to t, whose member it names. It is empty if the cookie does.
+func (d *Directory) whyNotByCookie(g *group, q *Query, t *Target, near bool) string {
+	v := t.verdict(near)
+	staysAnyway := t.Local && !v.IsAvoided // unless the policy relays it
+	switch {
+	case near && q.Affinity == ByFreeCookie && staysAnyway:
+		return "the policy decides, because <kz:balancer.affinity> is auto"
+	case near && q.Affinity == ByFreeCookie && !t.Local:
+		return "following it would need a relay; set <kz:balancer.affinity> to cookie to allow that"
+	case g.standing != Active:
+		return g.standing.Reason()
+	case q.isReleased(t, v):
+		return "the client has already been sent there while it is ill"
+	case d.isBack(q, t):
+		return "the client has just come back from there"
+	case d.closed(g, q.Visitor, t) && d.wasSentSinceClosed(q, t):
+		return "the client was sent there and has not arrived"
+	case d.even.Load() && g.busier(q, t, d.staleBefore()):
+		return "its member is busier than the others, and <kz:rebalance.rate> is set"
+	}
+	return ""
+}
+
 // byAddress returns the target that the client's address asks for, or nil.
 func (d *Directory) byAddress(g *group, q *Query) *Target {
 	if q.Affinity == ByCookieOrAddress && q.Client.IsValid() {
-		if t := d.rendezvous(g, q); t != nil && !q.isUnboundFrom(t) {
-			return t
-		}
+		return d.rendezvous(g, q)
 	}
 	return nil
 }
@@ -162,27 +192,19 @@ func (g *group) find(id *cookieID) (lo, hi int) {
 	return lo, hi
 }
 
-// draw applies the policy, and overrules one that keeps choosing members to avoid. Bad clients raise doubts about healthy
-// members, so a doubt gives a leaky target no extra turn.
+// draw applies the policy, and overrules one that keeps choosing members that the client has missed.
 func (d *Directory) draw(g *group, q *Query) *Target {
-	turn := d.once(g, q.Policy)
-	if len(g.targets) == 1 || !d.avoided(g, q, turn) {
-		return turn
-	}
-	for range drawTries - 1 {
-		if t := d.once(g, q.Policy); !t.isLeaky() && !d.avoided(g, q, t) {
+	for range drawTries {
+		if t := d.once(g, q, q.Policy); len(g.targets) == 1 || !d.hasMissed(g, q, t) {
 			return t
 		}
 	}
-	if t := d.scan(g, q, nil); !t.isLeaky() || turn.isLeaky() || d.hasMissed(g, q, turn) {
-		return t
-	}
-	return turn
+	return d.scan(g, q, nil)
 }
 
 const drawTries = 8
 
-// scan searches from a random position for a target that is neither avoided nor
+// scan searches from a random position for a target that is neither missed nor
 // of last's member. When there is none it returns last, or a random target if
 // last is nil.
 func (d *Directory) scan(g *group, q *Query, last *Target) *Target {
@@ -190,7 +212,7 @@ func (d *Directory) scan(g *group, q *Query, last *Target) *Target {
 	first := d.intn(n)
 	for i := range n {
 		t := g.targets[(first+i)%n]
-		if !d.avoided(g, q, t) && (last == nil || t.Member != last.Member) {
+		if !d.hasMissed(g, q, t) && (last == nil || t.Member != last.Member) {
 			return t
 		}
 	}
@@ -200,7 +222,7 @@ func (d *Directory) scan(g *group, q *Query, last *Target) *Target {
 	return g.targets[first]
 }
 
-func (d *Directory) once(g *group, p Policy) *Target {
+func (d *Directory) once(g *group, q *Query, p Policy) *Target {
 	n := len(g.targets)
 	switch {
 	case p == RoundRobin:
@@ -208,7 +230,7 @@ func (d *Directory) once(g *group, p Policy) *Target {
 	case n > 1 && (p == LeastConnections || d.even.Load() && (p == Random || p == Auto)):
 		i := d.intn(n)
 		j := (i + 1 + d.intn(n-1)) % n
-		return d.lighter(g, g.targets[i], g.targets[j])
+		return d.lighter(g, q, g.targets[i], g.targets[j])
 	case p == Weighted && g.sums != nil:
 		at := uint64(d.intn(int(g.sums[n-1])))
 		return g.targets[sort.Search(n, func(i int) bool { return g.sums[i] > at })]
@@ -216,9 +238,9 @@ func (d *Directory) once(g *group, p Policy) *Target {
 	return g.targets[d.intn(n)]
 }
 
-// lighter returns a unless b has less load, and keeps its clients.
-func (d *Directory) lighter(g *group, a, b *Target) *Target {
-	if stale := d.staleBefore(); !b.mayBeLeaky() && (g.loadOf(b, stale) < g.loadOf(a, stale) || a.skipsTurns()) {
+// lighter returns a unless b has less load, and load may prefer it.
+func (d *Directory) lighter(g *group, q *Query, a, b *Target) *Target {
+	if stale := d.staleBefore(); g.loadOf(b, stale) < g.loadOf(a, stale) && !q.isBounded(b) {
 		return b
 	}
 	return a

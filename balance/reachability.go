@@ -74,7 +74,7 @@ func (d *Directory) Redirected(v Visitor, t *Target) {
 	if v == 0 || t.class == HTTP && !t.sessions.isReported.Load() { // earlier releases do not report who arrives at a site
 		return
 	}
-	t.load.redirects.add(v)
+	t.load.redirects.count.Add(1)
 	now, key := monotonic.Nanos(d.o.now()), t.load.wayOf(v)
 	p := d.ways.place(key)
 	// One whose arrival may have been in a lost report is awaited anew.
@@ -94,11 +94,24 @@ func (w way) holds(now int64) bool {
 // comes back, and the member has told since that it did not arrive. Who arrives nowhere, such as a monitor
 // that only looks at redirects, finds no way closed.
 func (d *Directory) closed(g *group, v Visitor, t *Target) bool {
+	if v == 0 {
+		return false
+	}
 	now := monotonic.Nanos(d.o.now())
 	if !d.ways.shut(v, t.load, now) {
 		return false
 	}
-	return slices.ContainsFunc(g.targets, func(o *Target) bool { return !d.ways.shut(v, o.load, now) })
+	return slices.ContainsFunc(g.withAvoided().targets, func(o *Target) bool { return !d.ways.shut(v, o.load, now) })
+}
+
+// wasSentSinceClosed reports whether the client's own cookie dates from the attempts that have closed its way to t. Other
+// clients at its address may have made those, and their failure does not release its affinity.
+func (d *Directory) wasSentSinceClosed(q *Query, t *Target) bool {
+	const backdated = (backSoon + 1) * time.Second // the date is rounded down, and see Affinity.Admitted
+	now := d.o.now()
+	w := way(d.ways.place(t.load.wayOf(q.Visitor)).Load())
+	age := time.Duration(monotonic.Nanos(now) - w.since(monotonic.Nanos(now)))
+	return now.Sub(q.Cookie.date(&t.ids)) <= age+backdated
 }
 
 // shut is closed without a look at the other targets.
@@ -140,23 +153,17 @@ func (d *Directory) HearArrivals(member string, report []byte) {
 		return
 	}
 	now, a, number, named := monotonic.Nanos(d.o.now()), &m.load.arrivals, report[0], report[2:]
-	arrived := outcomes.Batch{At: d.o.now().Add(-outcomes.Tick)}
-	if number > 0 || report[1] != manyVisitors { // else it is the first report of a process, which has not counted yet
-		arrived.Successes = int(report[1])
-	}
+	// The first report of a process has manyVisitors too, so a restart ends a verdict.
+	m.arrived.estimate.Add(outcomes.Batch{At: d.o.now().Add(-outcomes.Tick), Successes: int(report[1])})
 	if n := 2 * int(report[1]); number != a.number || n > len(named) {
 		a.many.Store(now)
 	} else if n > 0 {
 		named = named[:n]
 		a.last.Store(now)
 		for ; len(named) > 0; named = named[2:] {
-			v := Visitor(binary.BigEndian.Uint16(named))
-			d.ways.named(v, m.load, now)
-			arrived.Succeeded |= v.addresses()
+			d.ways.named(Visitor(binary.BigEndian.Uint16(named)), m.load, now)
 		}
 	}
-	m.arrived.estimate.Add(arrived)
-	m.arrived.estimate.Attempts += uint16(arrived.Successes)
 	a.number = number + 1
 	a.known.Store(a.heard[0])
 	a.heard = [2]int64{a.heard[1], now}

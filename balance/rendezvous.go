@@ -14,13 +14,13 @@ func (d *Directory) rendezvous(g *group, q *Query) *Target {
 	var buf [16]byte
 	prefix := appendPrefix(buf[:0], q.Client)
 	stale := d.staleBefore()
-	bound := g.bound(stale)
+	bound := g.bound(q, stale)
 	var best *Target
 	var top [sha256.Size]byte
 	for pass := 0; pass < 2 && best == nil; pass++ {
 		for i, t := range g.targets {
 			again := i > 0 && g.targets[i-1].Member == t.Member
-			if again || t.ids.aff == nil || d.avoided(g, q, t) {
+			if again || t.ids.aff == nil || d.hasMissed(g, q, t) {
 				continue
 			}
 			// The second pass answers when every member allowed is over the bound.
@@ -37,15 +37,16 @@ func (d *Directory) rendezvous(g *group, q *Query) *Target {
 
 // bound is the load no member may pass: 1.25 times the mean over members,
 // the client at hand included, rounded up.
-func (g *group) bound(stale int64) uint64 {
-	sum, n := g.total(stale)
+func (g *group) bound(q *Query, stale int64) uint64 {
+	sum, n := g.total(q, stale)
 	return ((sum+1)*5 + 4*n - 1) / (4 * n)
 }
 
-// total is the load of all members together that keep their clients, and their number, which is at least 1.
-func (g *group) total(stale int64) (sum, members uint64) {
+// total is the load of all members together, and their number, which is at least 1. It leaves out those that load must not
+// prefer, whose emptiness would make the others seem busy.
+func (g *group) total(q *Query, stale int64) (sum, members uint64) {
 	for i, t := range g.targets {
-		if (i == 0 || g.targets[i-1].Member != t.Member) && !t.isLeaky() {
+		if (i == 0 || g.targets[i-1].Member != t.Member) && !q.isBounded(t) {
 			sum += g.loadOf(t, stale)
 			members++
 		}

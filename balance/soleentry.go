@@ -33,7 +33,7 @@ func (d *Directory) countEntries() {
 	const decay, minClients, foreignShare = 0.8, 8, 0.25
 	var own, foreign int64
 	for _, m := range d.members {
-		now := meter{m.load.drawn.Load(), m.attempts()}
+		now := meter{m.load.drawn.Load(), m.total().Attempts}
 		sent := int64(now.drawn - m.meter.drawn)
 		if own += sent; m.reportsOutcomes() {
 			foreign += max(int64(int16(now.attempts-m.meter.attempts)), 0) - sent
@@ -68,17 +68,6 @@ func (d *Directory) NoteRelay() {
 
 func (m *member) reportsOutcomes() bool {
 	return slices.ContainsFunc(m.targets, func(t *Target) bool { return t.sessions.isReported.Load() })
-}
-
-// attempts returns the clients of all services of m so far. It wraps around.
-func (m *member) attempts() (n uint16) {
-	counted := make(map[uint32]bool)
-	for _, t := range m.targets {
-		if !counted[t.service] {
-			n, counted[t.service] = n+t.sessions.estimate.Attempts, true
-		}
-	}
-	return n
 }
 
 // entryRole returns that of this member. Held lock: mu.

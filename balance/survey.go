@@ -1,7 +1,6 @@
 package balance
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -14,11 +13,16 @@ type Prospect struct {
 	Conns    int  // of its member, as it told last
 	Hidden   bool // the member has another one, with the port and path of the balancer
 	Sent     [numVias]uint64
-	Outcomes Assessment
+	Outcomes Diagnosis
 }
 
 // Reason says in words what speaks against the target's standing, "" for [Active].
-func (x *Prospect) Reason() string { return cmp.Or(x.Outcomes.Symptom(), x.Standing.Reason()) }
+func (x *Prospect) Reason() string {
+	if x.Standing == Failing || x.Standing == Unreached {
+		return x.Outcomes.Symptom()
+	}
+	return x.Standing.Reason()
+}
 
 // Survey lists the targets of each balancer URI, those included that get no clients now.
 // They are sorted by URI. It waits for writers of the table, so it belongs off the event loops.
@@ -30,7 +34,7 @@ func (d *Directory) Survey() (uris []string, targets map[string][]Prospect) {
 	for uri, p := range t.pools {
 		for _, r := range p.all {
 			x := Prospect{Target: r.target, Standing: r.standing, Conns: int(r.target.load.conns.Load()), Hidden: !r.target.exact}
-			x.Outcomes = d.members[r.target.Member].assessTarget(r.target, r.standing)
+			x.Outcomes = r.target.diagnose()
 			for i := range x.Sent {
 				x.Sent[i] = r.target.sent[i].Load()
 			}
@@ -50,12 +54,59 @@ func (s Standing) Reason() string {
 	}[s]
 }
 
-// Why says why [Directory.Pick] does not choose x for q, "" when it may.
-func (d *Directory) Why(q *Query, x *Prospect) string {
-	g := d.table.Load().group(q, false)
+// Why says what keeps the client of q from x, or what leads it there in spite of a verdict. near is as for [Directory.PickNear],
+// and chosen is the result of the pick. Why is empty if only the cookie and the policy decide.
+func (d *Directory) Why(q *Query, x *Prospect, near bool, chosen *Target) string {
+	g := d.table.Load().group(q, near)
+	if g == nil || !slices.Contains(g.withAvoided().targets, x.Target) {
+		return whyNotListed(q, x, near)
+	}
+	isAvoided, isChosen := slices.Contains(g.avoided, x.Target), x.Target == chosen
+	avoided := "its member is avoided, because " + x.Outcomes.Symptom()
+	if q.Affinity != NoAffinity && q.Cookie.Outcome(x.Target) == Hit {
+		why := d.whyNotByCookie(g, q, x.Target, near)
+		switch {
+		case why == "" && isAvoided && isChosen:
+			return avoided + ", but the affinity cookie names it, and the client stays until it has failed there during a lasting verdict"
+		case why != "" && isAvoided && !isChosen:
+			return avoided + "; the affinity cookie names it, but " + why
+		case why != "" && !isChosen:
+			return "the affinity cookie names its member, but " + why
+		}
+	}
 	switch {
-	case g != nil && slices.Contains(g.targets, x.Target):
+	case isAvoided && isChosen && x.verdict(near).IsTrialDue:
+		return avoided + ", but the next new client is a trial"
+	case isAvoided && isChosen:
+		return avoided + ", but the client has tried all other members"
+	case isAvoided:
+		return avoided + ", and other targets are healthy"
+	case isChosen:
 		return ""
+	case d.hasMissed(g, q, x.Target):
+		return "a client with this address was sent there and has not arrived"
+	case q.isBounded(x.Target) && d.goesByLoad(q, near):
+		return "load does not prefer its member, which has lately had far more than its turn of the new clients"
+	}
+	return ""
+}
+
+// goesByLoad reports whether the members' load has a say in where the client of q goes.
+func (d *Directory) goesByLoad(q *Query, near bool) bool {
+	switch q.Policy {
+	case LeastConnections:
+		return true
+	case Random:
+		return near || d.even.Load()
+	case Auto:
+		return d.even.Load()
+	}
+	return false
+}
+
+// whyNotListed says why x is not among the targets for the client of q.
+func whyNotListed(q *Query, x *Prospect, near bool) string {
+	switch {
 	case x.class != q.Class:
 		return "it is for clients of another protocol"
 	case x.Secure && !q.Secure:
@@ -68,6 +119,8 @@ func (d *Directory) Why(q *Query, x *Prospect) string {
 		return "its member has another target with the balancer's port and path"
 	case x.Standing != Active:
 		return x.Reason() + ", and other targets are healthy"
+	case near:
+		return "this member cannot relay clients there; see 'kzfast alarms'"
 	}
 	return "the targets have just changed"
 }

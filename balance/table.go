@@ -26,8 +26,18 @@ type group struct {
 	targets  []*Target
 	sums     []uint64       // running weights; nil when all are equal
 	next     *atomic.Uint32 // round-robin position
-	avoided  []*Target      // rank behind targets only for a verdict
-	trials   []trialTarget
+
+	// Both are nil unless a verdict keeps new clients from some targets, but not from all.
+	avoided []*Target // are missing in targets
+	all     *group    // the group as it would be without verdicts
+}
+
+// withAvoided returns g as it would be without verdicts.
+func (g *group) withAvoided() *group {
+	if g.all != nil {
+		return g.all
+	}
+	return g
 }
 
 type ranked struct {
@@ -66,9 +76,9 @@ func (m *member) standing(t *Target) Standing {
 		return Unlinked
 	case m.suspect:
 		return Suspect
-	case t.sessions.isFailing():
+	case t.sessions.assessment.IsAvoided:
 		return Failing
-	case m.arrived.isFailing():
+	case m.arrived.assessment.IsAvoided:
 		return Unreached
 	}
 	return Active
@@ -137,7 +147,7 @@ func (d *Directory) swap() {
 				}
 				seen[ref] = st
 			}
-			p.add(m, tg, st)
+			p.add(tg, st)
 		}
 	}
 	for _, p := range t.pools {
@@ -162,28 +172,23 @@ func (t *table) pool(d *Directory, balancer string) *pool {
 	return p
 }
 
-func (p *pool) add(m *member, t *Target, st Standing) {
+func (p *pool) add(t *Target, st Standing) {
 	p.all = append(p.all, ranked{t, st})
 	if t.exact && st <= Unlinked {
-		p.groups[groupIndex(t.class, t.Secure)].add(t, st, t.sessions, m.arrived)
+		p.groups[groupIndex(t.class, t.Secure)].add(t, st)
 	}
 }
 
 func (p *pool) addNear(t *Target, st Standing) {
 	if t.exact && st <= Unlinked {
-		p.near[groupIndex(t.class, t.Secure)].add(t, st, t.sessions)
+		p.near[groupIndex(t.class, t.Secure)].add(t, st)
 	}
 }
 
-// add adds a target with the records whose trials it can take.
-func (g *group) add(t *Target, st Standing, records ...*record) {
-	for _, r := range records {
-		if r.trial.isArmed && st <= Unreached {
-			g.trials = append(g.trials, trialTarget{t, r})
-		}
-	}
+// add adds a target, unless g has some of a better standing. An avoided one counts as active until [group.finish].
+func (g *group) add(t *Target, st Standing) {
 	if st == Failing || st == Unreached {
-		g.avoided = append(g.avoided, t)
+		g.avoided, st = append(g.avoided, t), Active
 	}
 	switch {
 	case g.targets == nil:
@@ -208,9 +213,22 @@ func (d *Directory) position(balancer string) *atomic.Uint32 {
 
 func (p *pool) finish() {
 	for i := range p.groups {
-		p.groups[i].sumWeights()
-		p.near[i].sumWeights()
+		p.groups[i].finish()
+		p.near[i].finish()
 	}
+}
+
+// finish takes the avoided targets out of g, unless that leaves none.
+func (g *group) finish() {
+	g.sumWeights()
+	if len(g.avoided) == 0 || len(g.avoided) == len(g.targets) {
+		g.avoided = nil
+		return
+	}
+	g.all = &group{standing: g.standing, targets: g.targets, sums: g.sums, next: g.next}
+	g.targets = slices.DeleteFunc(slices.Clone(g.targets), func(t *Target) bool { return slices.Contains(g.avoided, t) })
+	g.sums = nil
+	g.sumWeights()
 }
 
 func (g *group) sumWeights() {

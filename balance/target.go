@@ -50,8 +50,11 @@ type Target struct {
 	ids      cookieIDs
 	load     *load
 	sent     *Sent
-	service  uint32 // stands for its name in reports
-	sessions *record
+
+	service    string
+	serviceKey uint32  // stands for the service in reports
+	sessions   *record // of the service's clients
+	arrived    *record // of the clients that are redirected to the member
 }
 
 // Authority is the host and port of the URI, as a Host header names them.
@@ -198,7 +201,8 @@ func newTarget(m *member, e *Entry, uri string, disabled bool, aff *Affinity) *T
 		pathEnd: to.pathEnd,
 		exact:   from.port() == to.port() && from.path == to.path,
 		path:    from.path, disabled: disabled,
-		load: m.load, service: serviceKey(e.Service),
+		load: m.load, service: e.Service, serviceKey: serviceKey(e.Service),
+		sessions: m.records[recordKey{e.Balance, e.Service}], arrived: m.arrived,
 	}
 	web, socket := "http:", "ws:"
 	if to.secure {

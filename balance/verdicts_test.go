@@ -1,9 +1,7 @@
 package balance
 
 import (
-	"flag"
 	"fmt"
-	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -11,19 +9,15 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/formats"
 )
 
-var fleets = flag.Int("fleets", 300, "the number of healthy fleets in TestNoHealthyMemberIsAvoided")
-
-var firstFleet = flag.Uint64("first-fleet", 0, "the seed of the first of them")
-
 var allPolicies = []Policy{Random, RoundRobin, LeastConnections, Weighted, Local, Auto}
 
 func oneOf[T any](f *fleet, values ...T) T { return values[f.rand.IntN(len(values))] }
 
 func TestNoHealthyMemberIsAvoided(t *testing.T) {
-	for seed := *firstFleet; seed < *firstFleet+uint64(*fleets); seed++ {
+	for seed := range uint64(200) {
 		f := newFleet(seed, []int{2, 3, 3, 5, 2, 3, 3, 10}[seed%8])
-		f.policy, f.follows, f.entries = oneOf(f, allPolicies...), oneOf(f, true, false), oneOf(f, 1, f.entries, f.entries)
-		f.stay, f.badShare, f.addresses = oneOf(f, 0, time.Second, time.Minute), oneOf(f, 0, 0.05, 0.2, 0.5), oneOf(f, 0, 0, 1, 4)
+		f.policy, f.follows = oneOf(f, allPolicies...), oneOf(f, true, false)
+		f.stay, f.addresses = oneOf(f, 0, time.Second, time.Minute), oneOf(f, 0, 0, 1, 4)
 		rate, outageAt, outage := oneOf(f, 0.2, 1, 5, 30), 20+f.rand.IntN(20), oneOf(f, 0, 1, 3, 10, 30)
 		for second := range 90 {
 			for _, m := range f.members {
@@ -32,8 +26,8 @@ func TestNoHealthyMemberIsAvoided(t *testing.T) {
 				}
 			}
 			if f.run(time.Second, rate); f.avoided() != "" {
-				t.Errorf("fleet %d avoids %s after %d s: %d members, %d entries, policy %d, redirects %t, %v clients/s from %d addresses, %v bad, outage of %d s at %d s",
-					seed, f.avoided(), second, len(f.members), f.entries, f.policy, f.follows, rate, f.addresses, f.badShare, outage, outageAt)
+				t.Errorf("fleet %d avoids %s after %d s: %d members, policy %d, redirects %t, %v clients/s, outage of %d s at %d s",
+					seed, f.avoided(), second, len(f.members), f.policy, f.follows, rate, outage, outageAt)
 				break
 			}
 		}
@@ -80,83 +74,36 @@ func TestIllMemberIsAvoidedAndReadmitted(t *testing.T) {
 }
 
 func checkIllness(t *testing.T, f *fleet, rate float64, fallIll func(*fleetMember)) {
-	ill, period := f.members[len(f.members)-1], time.Duration(max(300/rate, 15))*time.Second
+	ill, period := f.members[len(f.members)-1], time.Duration(max(400/rate, 15))*time.Second
 	f.run(30*time.Second, rate)
 	fallIll(ill)
 	lost := f.count(10*time.Second, rate).failures
 	for i := 0; lost < 20 && f.avoided() == "" && i < 1000; i++ {
 		lost += f.count(time.Second, rate).failures
 	}
-	if n := f.count(period, rate); 100*n.failures > 3*n.attempts {
+	trials := 3 + int(period/(30*time.Second))
+	if n := f.count(period, rate); 100*(n.failures-trials) > 3*n.attempts {
 		t.Errorf("after the first %d, %d of %d clients fail", lost, n.failures, n.attempts)
 	}
 	ill.failsAfter, ill.isFirewalled = 0, false
-	f.run(time.Minute, rate)
+	if f.run(50*time.Second, rate); f.avoided() != "" {
+		t.Error("the member is still avoided 50 s after its repair")
+	}
 	if n := f.count(period, rate); 2*len(f.members)*n.atLast < n.attempts {
-		t.Errorf("a minute after its recovery, the member gets %d of %d clients", n.atLast, n.attempts)
+		t.Errorf("after its repair, the member gets %d of %d clients", n.atLast, n.attempts)
 	}
 }
 
-func TestBadClientsDoNotUseUpTheTrials(t *testing.T) {
-	const seeds = 20
-	for _, c := range []struct {
-		rate      float64
-		addresses int
-	}{{1.3, 0}, {1.3, 4}} {
-		var sum tally
-		late := 0
-		for seed := range uint64(seeds) {
-			f := newFleet(seed, 3)
-			ill := f.members[2]
-			f.addresses, f.badShare = c.addresses, 0.2
-			f.run(20*time.Second, c.rate)
-			ill.failsAfter = step
-			for !ill.Avoids(ill.id) && f.steps < 3000 {
-				f.run(time.Second, c.rate)
-			}
-			f.run(10*time.Second, c.rate)
-			n := f.count(time.Duration(80+2*seed)*time.Second, c.rate)
-			sum.attempts, sum.failures, ill.failsAfter = sum.attempts+n.attempts, sum.failures+n.failures, 0
-			if f.run(time.Minute, c.rate); f.avoided() != "" {
-				late++
-			}
-		}
-		if 100*sum.failures > 3*sum.attempts {
-			t.Errorf("%+v: %d of %d good clients fail", c, sum.failures, sum.attempts)
-		}
-		if late > seeds/5 {
-			t.Errorf("%+v: %d of %d members are still avoided a minute after their recovery", c, late, seeds)
-		}
-	}
-}
-
-func TestOutsiderGetsNoMemberAvoided(t *testing.T) {
-	outsider := fleetClient{netip.MustParseAddr("203.0.113.7"), true}
-	for name, attack := range map[string]func(f *fleet, victim *fleetMember){
-		"fails on purpose": func(f *fleet, victim *fleetMember) {
-			f.serve(victim, outsider)
-			f.serve(f.members[0], fleetClient{addr: outsider.addr})
-		},
-		"ignores redirects": func(f *fleet, victim *fleetMember) {
-			entry, v := f.members[0], VisitorAt(outsider.addr)
-			to, _ := entry.Pick(&Query{Balancer: echo})
-			if entry.Redirected(v, to); to.Member != victim.id {
-				f.byID[to.Member].arrivals.Add(v)
-			}
-		},
-	} {
-		for _, rate := range []float64{0.05, 1, 20} {
-			f := newFleet(1, 3)
-			f.follows = true
-			f.run(2*time.Minute, rate)
-			for i := range 3000 {
-				for range 5 {
-					attack(f, f.members[2])
-				}
-				if f.run(step, rate); f.avoided() != "" {
-					t.Fatalf("beside %v clients a second, an outsider that %s gets %s avoided after %v", rate, name, f.avoided(), time.Duration(i)*step)
-				}
-			}
+func TestMemberServesAgainSoonAfterADeploy(t *testing.T) {
+	for seed := range uint64(20) {
+		f := newFleet(seed, 3)
+		f.follows = seed%2 == 0
+		f.run(10*time.Second, 20)
+		f.members[2].failsAfter = step
+		f.run(8*time.Second, 20)
+		f.members[2].failsAfter = 0
+		if f.run(15*time.Second, 20); f.avoided() != "" {
+			t.Errorf("fleet %d still avoids the member", seed)
 		}
 	}
 }
@@ -171,39 +118,52 @@ func illFleet(t *testing.T) (*fleet, *fleetMember) {
 	return f, f.members[2]
 }
 
-func TestClientIsNotRedirectedToWhereItHasJustFailed(t *testing.T) {
-	f := newFleet(1, 3)
-	ill := f.members[2]
-	f.run(10*time.Second, 5)
-	ill.failsAfter = step
-	var c fleetClient
-	for range 5 {
-		c = f.newClient()
-		f.serve(ill, c)
-	}
-	sentBack := func(c fleetClient) int {
-		return spread(t, f.members[0].Directory, &Query{Balancer: echo, Client: c.addr, Visitor: VisitorAt(c.addr)}, 30)[ill.id]
-	}
-	f.run(7*time.Second, 0)
-	if again, others := sentBack(c), sentBack(f.newClient()); again > 0 || others == 0 {
-		t.Errorf("of 30 redirects, %d of a client that has failed lead there, and %d of another", again, others)
-	}
-	if f.run(doubtTime, 0); sentBack(c) == 0 {
-		t.Error("the client is kept from a member against which there is no verdict")
+func TestRestartEndsTheVerdict(t *testing.T) {
+	for name, fallIll := range illnesses {
+		f := newFleet(1, 3)
+		f.follows = true
+		ill := f.members[2]
+		fallIll(ill)
+		if f.run(12*time.Second, 20); f.avoided() != ill.id {
+			t.Fatalf("a member that %s is not avoided", name)
+		}
+		*ill = fleetMember{Directory: cluster(Options{SelfID: ill.id, now: f.now}, 3), id: ill.id}
+		if f.run(3*time.Second, 0); f.avoided() != "" {
+			t.Errorf("a member that %s is still avoided", name)
+		}
 	}
 }
 
-func TestRestartDoesNotReadmit(t *testing.T) {
-	f, ill := illFleet(t)
-	for _, m := range f.members[:2] {
-		m.Drop(ill.id)
+func TestOperatorEndsTheVerdictAtAllMembers(t *testing.T) {
+	for name, fallIll := range illnesses {
+		f := newFleet(1, 3)
+		f.follows = true
+		ill := f.members[2]
+		fallIll(ill)
+		f.run(12*time.Second, 20)
+		if f.run(6*time.Second, 0); f.avoided() != ill.id {
+			t.Fatalf("a member that %s is not avoided", name)
+		}
+		ill.recorder.EndStreak()
+		ill.arrivals.EndStreak()
+		if f.run(3*time.Second, 0); f.avoided() != "" {
+			t.Errorf("a member that %s is still avoided", name)
+		}
 	}
-	*ill = fleetMember{Directory: cluster(Options{SelfID: ill.id, now: f.now}, 3), id: ill.id}
-	if f.run(3*time.Second, 0); !f.members[0].Avoids(ill.id) {
-		t.Error("the member is readmitted without a success")
+}
+
+func TestObservingDivertsNobody(t *testing.T) {
+	f := newFleet(1, 3)
+	for _, m := range f.members {
+		m.OnlyObserves.Store(true)
 	}
-	if f.run(30*time.Second, 20); f.avoided() != "" {
-		t.Error("the member is not readmitted by its successes")
+	f.members[2].failsAfter = step
+	f.run(10*time.Second, 20)
+	if n := f.count(30*time.Second, 20); 4*n.atLast < n.attempts || f.avoided() != "" {
+		t.Errorf("the ill member gets %d of %d clients", n.atLast, n.attempts)
+	}
+	if x := f.members[0].Diagnoses()[2]; x.Illness != Failing || x.IsAvoided {
+		t.Errorf("its diagnosis is %+v", x)
 	}
 }
 
@@ -213,14 +173,14 @@ func TestRollbackToAnEarlierReleaseEndsTheVerdict(t *testing.T) {
 	if f.run(10*time.Second, 20); f.avoided() != "" {
 		t.Error("the member is still avoided, although it keeps its clients and cannot report that")
 	}
-	if share := f.members[0].Assessments()[2].Success(); share != nil {
+	if share := f.members[0].Diagnoses()[2].Success(); share != nil {
 		t.Errorf("its share of successes is %v, want none", *share)
 	}
 }
 
 func TestPreviewAtAnAvoidedMemberNamesAnother(t *testing.T) {
 	_, ill := illFleet(t)
-	if got, _ := ill.PickNear(&Query{Balancer: echo, Trial: 1, Counted: true}); got.Member == ill.id {
+	if got, _ := ill.PickNear(&Query{Balancer: echo, Preview: 2}); got.Member == ill.id {
 		t.Error("the preview keeps the client at the avoided member")
 	}
 }
@@ -245,53 +205,7 @@ func TestVerdictEndsWhenAllFailAlike(t *testing.T) {
 	}
 }
 
-// failCrowd has 14 bad clients retry at each of members for some seconds, in which no good client comes.
-func (f *fleet) failCrowd(seconds int, members ...*fleetMember) {
-	crowd := make([]fleetClient, 14)
-	for i := range crowd {
-		crowd[i] = fleetClient{netip.AddrFrom4([4]byte{192, 0, 2, byte(i)}), true}
-	}
-	for range seconds {
-		for _, m := range members {
-			for _, c := range crowd {
-				f.serve(m, c)
-			}
-		}
-		f.run(time.Second, 0)
-	}
-}
-
-func TestBadClientsAloneDoNotEndAVerdict(t *testing.T) {
-	f, ill := illFleet(t)
-	if f.failCrowd(20, f.members[:2]...); !f.members[0].Avoids(ill.id) {
-		t.Error("the ill member is readmitted")
-	}
-}
-
-func TestRecoveredMemberIsTriedAtOnceWhenTheOthersFail(t *testing.T) {
-	f, ill := illFleet(t)
-	f.members[0].failsAfter, f.members[1].failsAfter = step, step
-	f.failCrowd(20, f.members[:2]...)
-	f.run(3*time.Second, 2)
-	ill.failsAfter = 0
-	if f.run(12*time.Second, 1); f.members[0].Avoids(ill.id) {
-		t.Error("the only member that works is still avoided")
-	}
-}
-
-func TestDoubtGivesALeakyMemberNoExtraTurn(t *testing.T) {
-	f := newFleet(1, 3)
-	leaky := f.members[2]
-	leaky.failsAfter = 8 * time.Second
-	f.run(time.Minute, 10)
-	f.failCrowd(8, f.members[:2]...)
-	client := netip.MustParseAddr("192.0.2.1")
-	if n := spread(t, f.members[0].Directory, &Query{Balancer: echo, Client: client, Visitor: VisitorAt(client)}, 300)[leaky.id]; n > 130 {
-		t.Errorf("the leaky member gets %d of 300 redirects", n)
-	}
-}
-
-func TestIdleMemberIsTriedForAComparison(t *testing.T) {
+func TestIdleMemberServesAsAComparison(t *testing.T) {
 	f := newFleet(1, 3)
 	f.entries, f.members[0].failsAfter = 1, step
 	if f.run(15*time.Second, 20); f.avoided() != f.members[0].id {
@@ -299,14 +213,49 @@ func TestIdleMemberIsTriedForAComparison(t *testing.T) {
 	}
 }
 
-func TestEmptinessOfAnEarlierReleaseAttractsNoClients(t *testing.T) {
+// The member closes its clients too late for a verdict, or plain requests do not reach it, or its release reports nothing.
+func TestLoadGivesAnIllMemberAtMostOneAndAHalfTurns(t *testing.T) {
+	for name, change := range map[string]func(*fleet, *fleetMember){
+		"relays":          func(_ *fleet, m *fleetMember) { m.failsAfter = 7 * time.Second },
+		"redirects":       func(f *fleet, m *fleetMember) { f.follows, m.failsAfter = true, 7*time.Second },
+		"sole entry":      func(f *fleet, m *fleetMember) { f.entries, m.failsAfter = 1, 7*time.Second },
+		"serves a few":    func(_ *fleet, m *fleetMember) { m.failsAfter, m.spares = step, 0.5 },
+		"plain requests":  func(f *fleet, m *fleetMember) { f.follows, f.isPlain, m.isFirewalled = true, true, true },
+		"earlier release": func(f *fleet, m *fleetMember) { f.follows, m.isSilent, m.failsAfter = true, true, step },
+	} {
+		for _, size := range []int{3, 10} {
+			for _, rate := range []float64{1, 100} {
+				f := newFleet(1, size)
+				f.policy, f.stay = LeastConnections, 5*time.Minute
+				change(f, f.members[size-1])
+				f.run(time.Minute, rate)
+				n := f.count(time.Duration(max(1000/rate, 60))*time.Second, rate)
+				if turns := float64(size*n.atLast) / float64(n.attempts); turns > 1.5 {
+					t.Errorf("%s, %d members, %v clients/s: the member gets %.2f times its turn", name, size, rate, turns)
+				}
+			}
+		}
+	}
+}
+
+func TestEmptyHealthyMemberIsPreferred(t *testing.T) {
 	for _, follows := range []bool{false, true} {
 		f := newFleet(1, 3)
-		old := f.members[2]
-		f.policy, f.follows, f.entries, old.isSilent, old.failsAfter = LeastConnections, follows, 2, true, step
+		f.policy, f.follows, f.stay = LeastConnections, follows, time.Hour
+		f.members[0].conns, f.members[1].conns = 1000, 1000
+		if n := f.count(time.Minute, 20); float64(3*n.atLast) < 1.25*float64(n.attempts) {
+			t.Errorf("with redirects %t, the empty member gets %d of %d clients", follows, n.atLast, n.attempts)
+		}
+	}
+}
+
+func TestMemberOfAnEarlierReleaseGetsItsShare(t *testing.T) {
+	for _, follows := range []bool{false, true} {
+		f := newFleet(1, 3)
+		f.policy, f.follows, f.stay, f.members[2].isSilent = LeastConnections, follows, time.Second, true
 		f.run(10*time.Second, 20)
-		if n := f.count(time.Minute, 20); 50*n.failures > n.attempts {
-			t.Errorf("with redirects %t, %d of %d clients of healthy members fail", follows, n.failures, n.attempts)
+		if n := f.count(time.Minute, 20); 10*n.atLast < 3*n.attempts {
+			t.Errorf("with redirects %t, it gets %d of %d clients", follows, n.atLast, n.attempts)
 		}
 	}
 }
@@ -332,8 +281,12 @@ func TestSoleEntrySharesShortSessions(t *testing.T) {
 }
 
 func TestEarlierReleasesTakeAnAvoidedTargetForDisabled(t *testing.T) {
-	_, ill := illFleet(t)
+	f, ill := illFleet(t)
 	advert := offer(ill.id)
+	if ill.MarkAvoided(advert) > 0 {
+		t.Error("a young verdict would cost the clients of earlier releases their affinity")
+	}
+	f.run(45*time.Second, 20)
 	if n := ill.MarkAvoided(advert); n != 1 {
 		t.Fatalf("%d entries are marked, want 1", n)
 	}

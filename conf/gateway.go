@@ -31,6 +31,7 @@ type Gateway struct {
 	RequestBufferTotal int64         `conf:"kz:request.buffer.total"`
 	RebalanceRate      int           `conf:"kz:rebalance.rate"` // clients a second; 0: none
 	RebalancesAll      bool          `conf:"kz:rebalance.clients"`
+	ObservesIllMembers bool          `conf:"kz:ill.members"`
 	ServerHeader       string        `conf:"kz:server.header"`    // else Config.Product
 	BridgeDirectory    string        `conf:"kz:bridge.directory"` // absolute; "" serves no bridge pages
 	AccessLog          string        `conf:"kz:access.log"`       // stdout or an absolute path; "" for none
@@ -65,6 +66,7 @@ var gatewayBlock = blockOf("kz:gateway",
 	row("kz:maximum.connections", Integer, "0", "Maximum open connections").unset("80% of the open-file limit").within(0, 1<<31-1),
 	row("kz:rebalance.rate", Integer, "0", "Clients per second that a member with more than its share sends to the others. 0 disables [rebalancing](draining.md#rebalancing)").within(0, 100000),
 	oneOf("kz:rebalance.clients", "redirected", "Which clients are rebalanced: those that a balancer has `redirected`, or `all` WebSockets, which are closed with 1012 and must reconnect", means("redirected", false), means("all", true)),
+	oneOf("kz:ill.members", "avoid", "What balancers do about a member that [fails its clients](balancer.md#ill-members): `avoid` it, or only `observe` it and raise the alarm", means("avoid", false), means("observe", true)),
 	row("kz:kernel.buffer", Size, "1M", "Size of the kernel's receive buffer for each connection. A client can send half of it per round trip. Unsent data in the kernel is limited to an eighth of this size, or to the whole size in a download. 0 leaves the buffers to the kernel, as is always the case for tunnels and their ports").needs(NewProcess),
 	requestBufferTotalRow,
 	row("kz:reload.on-change", Switch, "disabled", "Reload when the configuration, its includes, user files or key files change on disk. Cluster members stagger their reloads over up to 5 s"),

@@ -53,6 +53,9 @@ func (x *exchange) backendResponse(req *request) (a *session.HandshakeResponse, 
 		return a, answered
 	}
 	res := &x.w.res
+	if req.alwaysSetsCookie {
+		res.Cookies = append(res.Cookies, req.cookie)
+	}
 	if len(a.Fields) == 0 && len(a.Body) == 0 {
 		x.fail(a.Status, a.Reason)
 		res.Failure = !a.FromBackend

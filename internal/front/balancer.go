@@ -71,6 +71,8 @@ type Answer struct {
 	Client     string         // relay: value of [RelayedClient] for the member
 	Patient    bool           // relay: the member may take its time
 	NoneStatus int            // status of a refusal: 503, 404 or 400
+
+	AlwaysSetsCookie bool // serve and relay: the client gets SetCookie even if its backend refuses it
 }
 
 // balance answers an admitted upgrade request at a balancer URI (protocol.md §4.3). No session comes into being unless
@@ -143,7 +145,7 @@ func (x *exchange) balancePlain(req *request, kind ClientKind, suffix []byte) ou
 func (req *request) serveAt(a *Answer) bool {
 	req.target.ServeAt(a.Local)
 	req.setTarget(req.target)
-	req.cookie = a.SetCookie
+	req.cookie, req.alwaysSetsCookie = a.SetCookie, a.AlwaysSetsCookie
 	return req.target.Fault == nil
 }
 

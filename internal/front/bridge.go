@@ -229,7 +229,7 @@ func (s bridgedServer) recordStart() {
 	if v.visitor == nil {
 		return
 	}
-	if ticket := v.visitor.Outcomes().Start(v); v.frames.state == passOpen {
+	if ticket := v.visitor.Outcomes().Start(); v.frames.state == passOpen {
 		v.frames.ticket = ticket
 	}
 }
@@ -241,7 +241,7 @@ func (s bridgedServer) recordEnd(code wsproto.Code) {
 		return
 	}
 	if !v.hasClientClosed() && !v.client.SawEOF && !v.frames.closing() {
-		v.visitor.Outcomes().End(v.frames.ticket, v, uint16(code), v.Age())
+		v.visitor.Outcomes().End(v.frames.ticket, uint16(code), v.Age())
 	}
 	v.frames.ticket = 0
 }

@@ -31,7 +31,7 @@ type relay struct {
 	requestID string          // for the next try as well
 	answer    *buffers.Buffer // the member's response head until it is whole
 	cookie    []byte          // Set-Cookie lines for the response
-	renewed   int32           // is the length of the first of them, from an authentication server, which a refusal gets too
+	renewed   int32           // is the length of the first of them, which a refusal gets too, such as those of an authentication server
 	sent      []byte          // by the client so far: its request and what came early
 	early     int             // where in sent the request ends
 	source    *delivery       // of a request for an event stream; nil for a WebSocket, and once open

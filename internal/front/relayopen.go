@@ -42,6 +42,9 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	if y.renewed = int32(len(y.cookie)); len(a.SetCookie) > 0 {
 		y.cookie = http1.AppendField(y.cookie, "Set-Cookie", a.SetCookie)
 	}
+	if a.AlwaysSetsCookie {
+		y.renewed = int32(len(y.cookie))
+	}
 	y.charged, y.requestID, y.route = slices.Clone(x.admission.charged), x.requestID, route
 	if mover := session.Mover(r); mover != "" { // the member greets, and echoes heartbeats
 		y.frames.signals = &Signals{Mover: mover}

@@ -40,6 +40,8 @@ type request struct {
 	balanced bool   // a balancer of this member has chosen route, which the request does not name
 	cookie   []byte // that balancer's Set-Cookie value for the client that gets in
 
+	alwaysSetsCookie bool // a client that its backend refuses gets cookie too
+
 	// Of resumable sessions.
 	resume          resume.Request
 	addsLastEventID bool // see allowLastEventID

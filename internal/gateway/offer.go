@@ -78,12 +78,30 @@ func (l *services) managedAt() (uris []string) {
 }
 
 // offers reports whether a target is configured here.
-func (l *services) offers(balancer, target string) bool {
+func (l *services) offers(balancer, target string) bool { return l.behind(balancer, target) != nil }
+
+// behind returns the service that has a target, or nil.
+func (l *services) behind(balancer, target string) *service {
 	for _, s := range l.list {
 		if slices.ContainsFunc(s.conf.Balances, func(u conf.URI) bool { return u.String() == balancer }) &&
 			slices.ContainsFunc(s.conf.Accepts, func(a *conf.Accept) bool { return l.members.Direct(a.URI).String() == target }) {
-			return true
+			return s
 		}
 	}
-	return false
+	return nil
+}
+
+// endVerdict ends the verdict on a target that is configured here, and reports whether there was one. The other members
+// follow with the next load sample.
+func (l *services) endVerdict(balancer, target string) bool {
+	_, targets := l.members.Table.Survey()
+	isIll := func(p balance.Prospect) bool {
+		return p.Local && p.URI == target && p.Outcomes.Illness != balance.Active
+	}
+	if !slices.ContainsFunc(targets[balancer], isIll) {
+		return false
+	}
+	l.behind(balancer, target).outcomes().EndStreak()
+	l.members.Arrivals.EndStreak()
+	return true
 }

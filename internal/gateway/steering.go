@@ -34,12 +34,14 @@ func (s *steering) StopService(name string) error { return s.running().services.
 func (s *steering) StartService(name string) error { return s.running().services.halt(name, false) }
 
 // Enable implements [admin.Steering]. The member's advert tells the balancers of all
-// members, those of earlier releases included.
+// members, those of earlier releases included. Enabling a target also ends a verdict on it.
 func (s *steering) Enable(balancer, target string, enabled bool) error {
 	if !s.running().services.offers(balancer, target) {
 		return fmt.Errorf("this member has no target %s for the balancer %s; send the request to the member that offers it", target, balancer)
 	}
-	if !s.running().members.Own.Enable(balancer, target, enabled) {
+	endsVerdict := enabled && s.running().services.endVerdict(balancer, target)
+	isChanged := s.running().members.Own.Enable(balancer, target, enabled)
+	if !isChanged && !endsVerdict {
 		return fmt.Errorf("target %s is already %s", target, map[bool]string{true: "enabled", false: "disabled"}[enabled])
 	}
 	s.log.Info("target changed", "balancer", balancer, "target", target, "enabled", enabled)

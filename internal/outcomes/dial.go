@@ -7,14 +7,12 @@ package outcomes
 type Dial uint32
 
 // BeginDial records that a client waits for a connection.
-func (r *Recorder) BeginDial(c Client) Dial {
+func (r *Recorder) BeginDial() Dial {
 	if r == nil {
 		return 0
 	}
 	tick := r.tick.Load()
-	b := &r.buckets[tick%numBuckets]
-	b.dialedFor.Or(uint64(AddressOf(c.RemoteAddr().Addr())))
-	b.dialing.Add(1)
+	r.buckets[tick%numBuckets].dialing.Add(1)
 	return Dial(tick + 1)
 }
 
@@ -26,14 +24,15 @@ func (r *Recorder) EndDial(d Dial) {
 }
 
 // GiveUp is [Recorder.EndDial] for a client that has left. It has failed if it has waited for a whole [Tick].
-func (r *Recorder) GiveUp(d Dial, c Client) {
+func (r *Recorder) GiveUp(d Dial) {
 	defer r.EndDial(d)
 	switch b, age := r.bucketOf(d); {
 	case age <= 1:
 	case b == nil:
-		r.Refuse(c)
+		r.Refuse()
 	default:
-		r.refuseIn(b, c)
+		r.attempts.Add(1)
+		b.failed.Add(1)
 	}
 }
 
@@ -47,11 +46,4 @@ func (r *Recorder) bucketOf(d Dial) (b *bucket, age uint32) {
 		b = &r.buckets[began%numBuckets]
 	}
 	return b, age
-}
-
-// takeDials adds the clients of b that still wait to the failures of batch. Beside a success they are only slow.
-func (b *bucket) takeDials(batch *Batch) {
-	if n, addresses := b.dialing.Swap(0), b.dialedFor.Swap(0); n > 0 && batch.Successes == 0 {
-		batch.Failures, batch.Failed = batch.Failures+int(n), batch.Failed|Addresses(addresses)
-	}
 }

@@ -8,7 +8,7 @@ import (
 
 // A report is a sequence of records. Each is its length in one byte, and then varints: its kind, its key, and its fields.
 // A reader skips unknown kinds and further fields. Times are ages in tenths of a second plus one, or 0 for none, so clocks
-// need not agree.
+// need not agree. Release 1.7.0 has fields about the addresses of clients, which are written as 0 and skipped.
 
 const (
 	kindEstimate = 1
@@ -37,17 +37,16 @@ type Keyed[T any] struct {
 func AppendReport(dst []byte, r Report, limit int, now time.Time) (_ []byte, estimates int) {
 	end := len(dst) + limit
 	for _, m := range r.Misses {
-		dst, _ = appendRecord(dst, end-limit/2, kindMisses, uint64(m.Key), ageOf(m.Value.At, now), uint64(m.Value.Failures), uint64(m.Value.Failed))
+		dst, _ = appendRecord(dst, end-limit/2, kindMisses, uint64(m.Key), ageOf(m.Value.At, now), uint64(m.Value.Failures))
 	}
 	for _, key := range r.Blocked {
 		dst, _ = appendRecord(dst, end-limit/2, kindBlocked, uint64(key))
 	}
 	for _, k := range r.Estimates {
-		e, s, fits := &k.Value, &k.Value.Streak, false
+		e, fits := &k.Value, false
 		dst, fits = appendRecord(dst, end, kindEstimate, uint64(k.Key),
-			uint64(math.Ceil(weightScale*e.Successes)), uint64(weightScale*e.Failures), uint64(e.Attempts), ageOf(e.LastSuccess, now), uint64(e.Known),
-			uint64(s.Failures), uint64(s.Addresses), ageOf(s.First, now), ageOf(e.LastFailure, now), uint64(e.Unserved),
-			uint64(math.Round(e.Recent)), uint64(math.Round(e.Lost)))
+			uint64(math.Ceil(weightScale*e.Successes)), uint64(weightScale*e.Failures), uint64(e.Attempts), ageOf(e.LastSuccess, now),
+			0, uint64(e.Streak), 0, 0, ageOf(e.LastFailure, now))
 		if !fits {
 			break
 		}
@@ -77,17 +76,14 @@ func ParseReport(b []byte, now time.Time) (r Report) {
 		b = b[end:]
 		switch kind, key := f.next(), uint32(f.next()); kind {
 		case kindEstimate:
-			e := Estimate{Successes: f.weight(), Failures: f.weight(), Attempts: uint16(f.next()), LastSuccess: f.time(), Known: Addresses(f.next())}
-			e.Streak = Streak{Failures: f.count(), Addresses: Addresses(f.next()), First: f.time()}
-			if e.LastFailure = f.time(); e.Streak.Failures > 0 {
-				e.Streak.Last = e.LastFailure
-			}
-			e.Unserved, e.Recent, e.Lost = Addresses(f.next()), float64(f.count()), float64(f.count())
+			e := Estimate{Successes: f.weight(), Failures: f.weight(), Attempts: uint16(f.next()), LastSuccess: f.time()}
+			e.Streak = f.skip(1).count()
+			e.LastFailure = f.skip(2).time()
 			r.Estimates = append(r.Estimates, Keyed[Estimate]{key, e})
 		case kindBlocked:
 			r.Blocked = append(r.Blocked, uint16(key))
 		case kindMisses:
-			r.Misses = append(r.Misses, Keyed[Batch]{key, Batch{At: f.time(), Failures: f.count(), Failed: Addresses(f.next())}})
+			r.Misses = append(r.Misses, Keyed[Batch]{key, Batch{At: f.time(), Failures: f.count()}})
 		}
 	}
 	return r
@@ -114,6 +110,13 @@ func (f *fields) next() uint64 {
 	}
 	f.rest = f.rest[size:]
 	return n
+}
+
+func (f *fields) skip(n int) *fields {
+	for range n {
+		f.next()
+	}
+	return f
 }
 
 func (f *fields) count() int { return int(min(f.next(), 1<<30)) }

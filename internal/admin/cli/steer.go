@@ -36,7 +36,7 @@ func serviceCommands(o Options) (list []*cobra.Command) {
 func targetCommands(o Options) (list []*cobra.Command) {
 	for _, c := range [][2]string{
 		{"disable", "Stop sending new clients to a balancer target"},
-		{"enable", "Enable a disabled balancer target"},
+		{"enable", "Enable a balancer target that is disabled, or avoided as ill"},
 	} {
 		a := command(o, &cobra.Command{Use: c[0] + " URI TARGET", Short: c[1], Args: cobra.ExactArgs(2)}, func(t *talk, args []string) error {
 			return t.do(http.MethodPost, "balancer/targets/"+c[0], nil, map[string]string{"balancer": args[0], "target": args[1]})

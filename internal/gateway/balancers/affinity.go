@@ -32,7 +32,10 @@ func New(o Options) (*Balancers, error) {
 }
 
 // Activate applies the configuration to the table of targets, which all generations share.
-func (l *Balancers) Activate() { l.Table.Configure(l.Config.Gateway.RebalanceRate > 0, l.bound) }
+func (l *Balancers) Activate() {
+	l.Table.OnlyObserves.Store(l.Config.Gateway.ObservesIllMembers)
+	l.Table.Configure(l.Config.Gateway.RebalanceRate > 0, l.bound)
+}
 
 func (l *Balancers) affinityOf(s *conf.Service) (*balance.Affinity, error) {
 	p := s.Balancer

@@ -16,14 +16,14 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// trials is how many clients are imagined to tell the chance of each target.
-const trials = 1000
+// previews is how many clients are imagined to tell the chance of each target.
+const previews = 1000
 
 var actions = map[front.Action]string{
 	front.ActionNone: "none", front.ActionRedirect: "redirect", front.ActionServe: "serve", front.ActionRelay: "relay",
 }
 
-// Explain implements [admin.Balancer]. It calls [decide] with trial queries, which the table does not count.
+// Explain implements [admin.Balancer]. It calls [decide] with preview queries, which the table does not count.
 func (l *Balancers) Explain(question api.Question) (c api.Choice, err error) {
 	i := slices.IndexFunc(l.list, func(b *balancer) bool { return b.uri == question.Balancer })
 	if i < 0 {
@@ -40,21 +40,27 @@ func (l *Balancers) Explain(question api.Question) (c api.Choice, err error) {
 
 func (b *balancer) explain(sq *front.Query) (c api.Choice, d decision) {
 	f, targets := b.facts(sq, time.Now()), clientTable{b, sq.Transport}
-	f.query.Trial, f.query.Counted = 1, true
+	f.query.Preview = 1
 	q, d := f.query, decide(&f, targets)
+	q.Visitor = d.visitor
 	c.Action, c.Reason = actions[d.action], string(d.reason)
 	if d.target != nil {
 		c.Target = d.target.URI
 	}
 	sent := make(map[*balance.Target]int)
-	for f.query.Cookie = (balance.Cookie{}); f.query.Trial <= trials; f.query.Trial++ {
+	for f.query.Cookie = (balance.Cookie{}); f.query.Preview <= previews; f.query.Preview++ {
 		sent[decide(&f, targets).target]++
 	}
+	redirects, _ := f.redirects()
+	near := !redirects && d.action != front.ActionRedirect
 	_, prospects := b.all.Table.Survey()
 	for _, p := range prospects[b.uri] {
-		verdict := api.Verdict{Target: p.URI, Member: p.Member, Chance: float64(sent[p.Target]) / trials, Reason: b.all.Table.Why(&q, &p)}
+		verdict := api.Verdict{Target: p.URI, Member: p.Member, Chance: float64(sent[p.Target]) / previews, Reason: b.all.Table.Why(&q, &p, near, d.target)}
 		if verdict.Reason == "" {
 			verdict.Reason = b.speaks(&q, &p, d, verdict.Chance)
+		}
+		if near && p.Standing == balance.Unreached {
+			verdict.Reason += "; redirects avoid it, because " + p.Reason()
 		}
 		c.Reasons = append(c.Reasons, verdict)
 	}
@@ -64,25 +70,30 @@ func (b *balancer) explain(sq *front.Query) (c api.Choice, d decision) {
 // speaks says what decides between the targets that are in order.
 func (b *balancer) speaks(q *balance.Query, p *balance.Prospect, d decision, chance float64) string {
 	chosen, here := p.Target == d.target, d.action == front.ActionServe
+	isNamed := q.Cookie.Outcome(p.Target) == balance.Hit
 	switch {
 	case d.reason == reasonFull:
 		return string(d.reason)
-	case q.Cookie.Outcome(p.Target) == balance.Hit && chosen:
+	case isNamed && chosen:
 		return "the affinity cookie names its member"
-	case q.Cookie.Outcome(p.Target) == balance.Hit && here && b.affinity == balance.ByFreeCookie:
-		return "the affinity cookie names its member, but following it would need a relay; set <kz:balancer.affinity> to cookie to allow that"
-	case q.Cookie.Outcome(p.Target) == balance.Hit:
-		return "the affinity cookie names its member, but the client has just left that member, or it is busier than the others"
+	case isNamed && d.target != nil && d.target.Member == p.Member:
+		return "the affinity cookie names its member, which has several targets"
+	case isNamed:
+		return "the affinity cookie names its member, but it cannot be reached from here"
 	case here && chosen && (b.policy == balance.Auto || b.policy == balance.Local):
 		return "this member serves its clients locally"
 	case here && chosen:
 		return "this member serves the client locally, as it is no busier than the others"
 	case here:
 		return "the client is served by the member that it connected to"
-	case chance == 0:
-		return "its member is busier than the others, or cannot be reached from here"
+	case !chosen && d.target != nil && q.Cookie.Outcome(d.target) == balance.Hit:
+		return "the affinity cookie names another member"
+	case b.affinity == balance.ByCookieOrAddress && q.Client.IsValid() && chance == 0:
+		return "the client's address hashes to another member, or this one is busier than the others"
 	case b.affinity == balance.ByCookieOrAddress && q.Client.IsValid():
 		return "the client's address hashes to its member"
+	case chance == 0:
+		return "its member is busier than the others, or cannot be reached from here"
 	}
 	return "the policy " + conf.Word(b.conf.Policy) + " may choose it"
 }

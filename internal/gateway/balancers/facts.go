@@ -16,10 +16,13 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	f := facts{
 		query: balance.Query{Balancer: b.uri, Secure: secure, Class: b.class, Policy: b.policy, Affinity: b.affinity, Avoid: sq.Avoid},
 		kind:  sq.Client, follows: front.Follows(r), relayed: front.IsRelayed(r), mode: b.mode, policy: b.policy, storm: b.all.Table.IsStorm(now),
-		canRetry:   !sq.Admitted && b.policy == balance.Local && front.CanDeferMove(r),
 		innerLogin: b.Route.Guard != nil && r.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol),
 	}
-	f.query.IsPlain = sq.Client == front.ClientHTTP || sq.Client == front.ClientEmulated && b.class == balance.HTTP
+	// A site redirects every upgrade, also that of a browser, which follows no redirect.
+	mayNotFollow := sq.Client == front.ClientEmulated || (sq.Client == front.ClientPlain && !f.follows)
+	f.query.IsPlain = sq.Client == front.ClientHTTP || (b.class == balance.HTTP && mayNotFollow)
+	f.query.IsMoving = !sq.Admitted && front.CanDeferMove(r)
+	f.canRetry = f.query.IsMoving && b.policy == balance.Local
 	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && front.IsRedirectOptional(r)
 	if redirects, _ := f.redirects(); !redirects || f.optional { // reads the counters of all loops, which a redirect can do without
 		f.full = b.all.Full()
@@ -35,7 +38,7 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 			return true
 		})
 	}
-	if b.affinity == balance.ByCookieOrAddress || b.all.Table.HasDoubts() {
+	if b.affinity == balance.ByCookieOrAddress {
 		f.query.Client = sq.Transport.RemoteAddr().Addr()
 	}
 	if sq.Admitted { // its login or its backend connection has been made here

@@ -61,12 +61,12 @@ func (l *Balancers) Measure(e metrics.Emitter) {
 }
 
 func (l *Balancers) measureOutcomes(e metrics.Emitter) {
-	for _, a := range l.Table.Assessments() {
+	for _, a := range l.Table.Diagnoses() {
 		if share := a.Success(); share != nil {
 			e.Value(metrics.BalancerMemberSuccess, *share, a.Member)
 		}
-		e.Value(metrics.BalancerMemberAvoided, report.Number(a.Avoided == balance.Failing), a.Member, "failing")
-		e.Value(metrics.BalancerMemberAvoided, report.Number(a.Avoided == balance.Unreached), a.Member, "unreached")
+		e.Value(metrics.BalancerMemberAvoided, report.Number(a.IsAvoided && a.Illness == balance.Failing), a.Member, "failing")
+		e.Value(metrics.BalancerMemberAvoided, report.Number(a.IsAvoided && a.Illness == balance.Unreached), a.Member, "unreached")
 	}
 }
 

@@ -44,6 +44,7 @@ func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
 // answer fills a from d, except for the cookie.
 func (b *balancer) answer(d decision, sq *front.Query, a *front.Answer, now time.Time) {
 	a.Location, a.SetCookie, a.Action, a.NoneStatus = a.Location[:0], a.SetCookie[:0], d.action, b.none
+	a.AlwaysSetsCookie = false
 	a.Patient = b.class == balance.HTTP // a back end may say nothing before it has news
 	t := d.target
 	if d.action == front.ActionRedirect || d.reason == reasonOptional {
@@ -107,9 +108,14 @@ func (b *balancer) remember(q *balance.Query, t *balance.Target, client front.Cl
 		return
 	}
 	date := b.cookies.Admitted(now)
-	if a.Action == front.ActionRedirect && client != front.ClientHTTP && client != front.ClientEvents {
+	isRedirect := a.Action == front.ActionRedirect
+	switch {
+	case isRedirect && client != front.ClientHTTP && client != front.ClientEvents:
 		date = b.cookies.Sent(&q.Cookie, t, now)
-	} else if !b.cookies.Due(&q.Cookie, t, now) {
+	case q.Cookie.NeedsDate(t):
+		a.AlwaysSetsCookie = true
+	case isRedirect && !q.IsPlain: // an event stream, whose arrival is awaited
+	case !b.cookies.Due(&q.Cookie, t, now):
 		return
 	}
 	a.SetCookie = b.cookies.AppendSetCookie(a.SetCookie, t, q.Secure, date)

@@ -77,6 +77,9 @@ func target(p *balance.Prospect) api.Target {
 		URI: p.URI, Member: p.Member, State: standings[p.Standing], Secure: p.Secure, Sessions: p.Conns,
 		Reason: p.Reason(), Success: p.Outcomes.Success(),
 	}
+	if t.Reason == "" {
+		t.Reason = p.Outcomes.Symptom() // of an ill member that is not avoided
+	}
 	if p.Hidden && p.Standing <= balance.Unlinked {
 		t.State, t.Reason = "hidden", "its member has another target with the balancer's port and path"
 	}

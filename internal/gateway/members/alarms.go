@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-
-	"github.com/kzfast/kzfast/balance"
 )
 
 // Troubles has an alarm for each member that takes clients, and that those who are redirected there do
@@ -21,9 +19,8 @@ func (m *Members) Troubles(now time.Time) (list []api.Trouble) {
 		}
 		list = append(list, api.Trouble{Alarm: api.Alarm{
 			Name: "member_unreached", Severity: api.Warning, About: u.Member,
-			Text: fmt.Sprintf("member %s accepts clients, but %s; they retry and are sent to other members", strings.TrimPrefix(m.nameOf(u.Member), "tcp://"), whose),
-			Remedy: "open " + strings.Join(m.addressesOf(u.Member), ", ") +
-				" to clients, in firewalls and at an address they can reach; or set <kz:balancer.mode> to relay, which never redirects",
+			Text:   fmt.Sprintf("member %s accepts clients, but %s; they retry and are sent to other members", strings.TrimPrefix(m.nameOf(u.Member), "tcp://"), whose),
+			Remedy: m.unreachedRemedy(u.Member),
 		}})
 	}
 	return slices.Concat(list, doorAlarms{m}.faults(), doorAlarms{m}.clones(), m.loopbackAlarm(), Discovery{m}.unmetSeeds(), m.releaseAlarms(now))
@@ -39,14 +36,17 @@ func (m *Members) nameOf(id string) string {
 	return id
 }
 
-// addressesOf are those at which the clients of another member arrive.
-func (m *Members) addressesOf(id string) (list []string) {
-	m.Table.Doors(func(member string, doors []balance.Door, _ uint64) {
-		for _, d := range doors {
-			if member == id {
-				list = append(list, fmt.Sprintf("port %d of %s", d.Port, d.Host))
+// unreachedRemedy says what to do about a member at which redirected clients do not arrive. It may be this member.
+func (m *Members) unreachedRemedy(id string) string {
+	var addresses []string
+	uris, targets := m.Table.Survey()
+	for _, uri := range uris {
+		for _, t := range targets[uri] {
+			if address := fmt.Sprintf("port %d of %s", t.Port, t.Host); t.Member == id && !slices.Contains(addresses, address) {
+				addresses = append(addresses, address)
 			}
 		}
-	})
-	return list
+	}
+	return "open " + strings.Join(addresses, ", ") + " to clients, in firewalls and at an address they can reach, and check its certificate; " +
+		"or set <kz:balancer.mode> to relay, which never redirects"
 }

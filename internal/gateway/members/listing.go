@@ -25,10 +25,9 @@ type listing struct {
 	due     atomic.Bool              // a change will be printed soon
 	printed atomic.Pointer[[]string] // the state printed last
 
-	verdicts balance.VerdictCursor // those that have been logged
-
 	mu        sync.Mutex        // held while a plain log gets its lines
 	balancers []balance.Mapping // that a plain log has seen
+	avoided   map[string]bool   // the members that have been logged as avoided
 }
 
 // members prints the member list banner. The states printed from then on

@@ -67,7 +67,7 @@ func (m *Members) tellLoad(l Load) {
 			m.Table.HearArrivals(m.ID, b[size:])
 			b = m.appendShare(b)
 			m.Joined.Load(m.Table.AppendOutcomes(b, l.settle(), cluster.MaxLoad-len(b)))
-			if m.Table.Judge() {
+			if m.Table.Assess() {
 				m.Own.republishVerdicts()
 			}
 			m.Own.republishLoad(uint32(n))

@@ -86,7 +86,7 @@ func (c *connection) Dial() {
 // beginDial starts the time in which the client has to get a connection, by any number of attempts.
 func (c *connection) beginDial() {
 	if c.dial == 0 && c.visit != nil {
-		c.dial = c.h.o.Outcomes.BeginDial(c.visit)
+		c.dial = c.h.o.Outcomes.BeginDial()
 	}
 }
 

@@ -182,7 +182,7 @@ func TestClientThatGivesUpAtTheLimitHasNotFailed(t *testing.T) {
 	check(t, c.(*net.TCPConn).SetLinger(0))
 	c.Close()
 	wait(t, func() bool { return h.Pool().Waiting() == 0 })
-	if e := recorder.Settle(time.Now()); e.Streak.Failures > 0 {
+	if e := recorder.Settle(time.Now()); e.Streak > 0 {
 		t.Errorf("the client counts as failed: %+v", e)
 	}
 }

@@ -217,9 +217,9 @@ func (p *pair) countUnserved(err error) {
 	var rejected *wsproto.DisagreedError
 	if !errors.As(err, &rejected) || !p.forwardsRequest() || p.isServerFault(rejected.Status) {
 		p.lease.CountUnserved(err)
-		p.s.o.Outcomes.Refuse(p)
+		p.s.o.Outcomes.Refuse()
 	} else {
-		p.s.o.Outcomes.Respond(p, rejected.Status)
+		p.s.o.Outcomes.Respond(rejected.Status)
 	}
 }
 

@@ -213,7 +213,7 @@ func (p *pair) onRejected() {
 		p.dial()
 		return
 	}
-	p.s.o.Outcomes.Respond(p, status)
+	p.s.o.Outcomes.Respond(status)
 	p.lease.Release()
 	p.respond()
 }

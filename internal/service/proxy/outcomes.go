@@ -3,7 +3,6 @@ package proxy
 import (
 	"errors"
 	"io"
-	"net/netip"
 
 	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/wsproto"
@@ -11,13 +10,10 @@ import (
 
 // A balanced service tells the balancers whether its clients get going; see package outcomes.
 
-// RemoteAddr implements [outcomes.Client].
-func (p *pair) RemoteAddr() netip.AddrPort { return p.clientAddr() }
-
 // recordStart follows the connection of a new client's backend.
 func (p *pair) recordStart() {
 	if p.handover == nil || !p.handover.moved {
-		p.ticket = p.s.o.Outcomes.Start(p)
+		p.ticket = p.s.o.Outcomes.Start()
 	}
 }
 
@@ -31,12 +27,12 @@ func (p *pair) recordEnd(code wsproto.Code, cause error) {
 	if cause != nil && !hasReplied {
 		code = wsproto.CodeAbnormal
 	}
-	p.s.o.Outcomes.End(ticket, p, uint16(code), clock()-p.began)
+	p.s.o.Outcomes.End(ticket, uint16(code), clock()-p.began)
 }
 
 // recordDeparture follows a client that has left. After a wait, it has probably given up on its backend.
 func (p *pair) recordDeparture() {
 	if (p.state == stateQueued || p.state == stateDialing) && !p.isCutOff() && (p.hasWaited || clock()-p.began >= outcomes.Tick) {
-		p.s.o.Outcomes.Refuse(p)
+		p.s.o.Outcomes.Refuse()
 	}
 }

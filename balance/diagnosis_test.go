@@ -16,7 +16,7 @@ func describeShare(share *float64) string {
 	return fmt.Sprint(*share)
 }
 
-func TestAssessmentsOfMembersAndTargets(t *testing.T) {
+func TestDiagnosesOfMembersAndTargets(t *testing.T) {
 	for name, c := range map[string]struct {
 		change  func(*fleetMember)
 		rate    float64
@@ -39,8 +39,8 @@ func TestAssessmentsOfMembersAndTargets(t *testing.T) {
 		f.run(20*time.Second, c.rate)
 		_, targets := viewer.Survey()
 		i := slices.IndexFunc(targets[echo], func(p Prospect) bool { return p.Member == subject.id })
-		for _, a := range []Assessment{viewer.Assessments()[2], targets[echo][i].Outcomes} {
-			if got := describeShare(a.Success()); got != c.share || a.Avoided != c.avoided || (a.Streak > 0) != (c.avoided != Active) {
+		for _, a := range []Diagnosis{viewer.Diagnoses()[2], targets[echo][i].Outcomes} {
+			if got := describeShare(a.Success()); got != c.share || a.Illness != c.avoided || (a.Streak > 0) != (c.avoided != Active) {
 				t.Errorf("%s: share %s of %+v, want %s and standing %d", name, got, a, c.share, c.avoided)
 			}
 		}
@@ -54,44 +54,20 @@ func TestMemberAddsUpItsServices(t *testing.T) {
 		{Balance: echo, Service: "b", Targets: []string{"ws://h:1/b"}},
 	}})
 	d.AppendOutcomes(nil, map[string]outcomes.Estimate{"a": {Successes: 20}, "b": {Failures: 10}}, 100)
-	if got := describeShare(d.Assessments()[0].Success()); got != "0.666" {
+	if got := describeShare(d.Diagnoses()[0].Success()); got != "0.666" {
 		t.Errorf("the share is %s, want 0.666", got)
 	}
 }
 
 func TestSymptoms(t *testing.T) {
-	for want, a := range map[string]Assessment{
+	for want, a := range map[string]Diagnosis{
 		"":                                 {},
-		"its last 230 clients have failed": {Avoided: Failing, Streak: 230},
-		"its last client has failed":       {Avoided: Failing, Streak: 1},
-		"the last 12 clients of its service chat have failed":  {Avoided: Failing, Streak: 12, Service: "chat"},
-		"the last 3 clients redirected to it have not arrived": {Avoided: Unreached, Streak: 3},
+		"its last 230 clients have failed": {Illness: Failing, Streak: 230},
+		"the last 12 clients of its service chat have failed":  {Illness: Failing, Streak: 12, Service: "chat"},
+		"the last 13 clients redirected to it have not arrived": {Illness: Unreached, Streak: 13},
 	} {
 		if got := a.Symptom(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-}
-
-func TestEachVerdictChangeIsReportedOnce(t *testing.T) {
-	f, ill := illFleet(t)
-	viewer := f.members[0]
-	var cursor VerdictCursor
-	want := func(when string, numAvoided, numReadmitted int) {
-		t.Helper()
-		if avoided, readmitted := viewer.VerdictChanges(&cursor); len(avoided) != numAvoided || len(readmitted) != numReadmitted {
-			t.Errorf("%s: avoided %v and readmitted %v, want %d and %d", when, avoided, readmitted, numAvoided, numReadmitted)
-		}
-	}
-	want("at first", 1, 0)
-	f.run(20*time.Second, 20)
-	want("after trials", 0, 0)
-	viewer.Drop(ill.id)
-	want("after its death", 0, 0)
-	f.run(2*time.Second, 0)
-	want("after its return", 0, 0)
-	ill.failsAfter = 0
-	f.run(time.Minute, 20)
-	want("after its recovery", 0, 1)
-	want("from then on", 0, 0)
 }

@@ -15,7 +15,7 @@ func TestRecoveryIsReportedOutOfTurn(t *testing.T) {
 	ill, other := cluster(Options{SelfID: memberID(0), now: clock}, 2), cluster(Options{SelfID: memberID(1), now: clock}, 2)
 	services := make(map[string]outcomes.Estimate)
 	for i := range MaxEntries - 1 {
-		services[fmt.Sprint("service ", i)] = outcomes.Estimate{Successes: 100, Attempts: 1000, LastSuccess: now, Known: 1 << 63}
+		services[fmt.Sprint("service ", i)] = outcomes.Estimate{Successes: 100, Attempts: 1000, LastSuccess: now}
 	}
 	heard := make(map[uint32]bool)
 	exchange := func(echo outcomes.Estimate) (streak int) {
@@ -25,9 +25,9 @@ func TestRecoveryIsReportedOutOfTurn(t *testing.T) {
 		for _, e := range outcomes.ParseReport(report, now).Estimates {
 			heard[e.Key] = true
 		}
-		return other.members[memberID(0)].targets[0].sessions.estimate.Streak.Failures
+		return other.members[memberID(0)].targets[0].sessions.estimate.Streak
 	}
-	failing := outcomes.Estimate{LastFailure: now, Streak: outcomes.Streak{Failures: 50, First: now}}
+	failing := outcomes.Estimate{LastFailure: now, Streak: 50}
 	if exchange(failing) == 0 {
 		t.Fatal("the first report lacks the first service")
 	}

@@ -1,0 +1,48 @@
+package outcomes
+
+import "time"
+
+// The evidence.
+const (
+	// Tick is the interval at which members settle, report and assess outcomes.
+	Tick = time.Second
+	// settleTicks is how long a session has to last to be a success, unless it ends in order.
+	settleTicks = 4
+	// SettleTime is the longest time after its start in which a session can fail.
+	SettleTime = (settleTicks + 1) * Tick
+	// ArrivalTicks is how long a redirected client has to arrive, and its member to report that.
+	ArrivalTicks = 3
+	// reportTime is how much later than a member's own report that of another member can arrive.
+	reportTime = 2 * Tick
+	// shareDecay is the weight that earlier outcomes keep in [Estimate.Share] with each tick that has clients.
+	shareDecay = 15.0 / 16
+)
+
+// The verdict.
+const (
+	// minStreak is how many clients in a row an ill member has failed.
+	minStreak = 12
+	// affinityTime is how long a verdict leaves affinity alone. It outlasts a deploy.
+	affinityTime = 30 * time.Second
+	// firstWait and maxWait bound the time from a member's latest failure to its next trial.
+	firstWait = 5 * time.Second
+	maxWait   = 40 * time.Second
+	// leaderWait is the part of that time after which one balancer tries the member. Its trial has usually failed or
+	// succeeded by the time that the other balancers would send theirs.
+	leaderWait = 0.75
+	// TrialTime is how long a balancer awaits the outcome of its trial before it sends another.
+	TrialTime = SettleTime + reportTime
+	// quietTime is how long a verdict lasts without a failure. It leaves time for the report of a trial after maxWait.
+	quietTime = 50 * time.Second
+)
+
+// The bound on load.
+const (
+	// maxTurns is how many times its turn a member gets before load stops preferring it. The manual promises 1.5, which
+	// leaves room for the delay of reports.
+	maxTurns = 1.3
+	// turnMargin is a number of clients on top of that, below which the counts fade once no clients come.
+	turnMargin = 0.5
+	// turnDecay is the weight that earlier clients keep with each tick, for a memory of half a minute.
+	turnDecay = 29.0 / 30
+)

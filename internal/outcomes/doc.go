@@ -1,0 +1,10 @@
+// Package outcomes tells a member that fails its clients from one that serves them.
+//
+//	clients ─▶ Recorder ─▶ Estimate ─▶ report to all members ─▶ Assess ─▶ Verdict
+//
+// A [Recorder] settles the outcome of each client of a service into an [Estimate], which members exchange ([AppendReport]).
+// Once a [Tick], each member passes the estimates of all members to [Assess], which applies the rule of "Ill members" in
+// docs/reference/balancer.md. All numbers of that rule are in constants.go.
+//
+// The package reads no clock, and knows nothing about a client but its outcome.
+package outcomes
