@@ -83,4 +83,12 @@ var patches = []patch{
 	{"net/dnsclient.go", "runtime_rand runtime.rand", "runtime_rand runtime.SimulatedRand"},
 	{"os/tempfile.go", "runtime_rand runtime.rand", "runtime_rand runtime.SimulatedRand"},
 	{"crypto/internal/sysrand/rand.go", "func Read(b []byte) {", "$0 if readSimulated(b) { return }"},
+
+	// Addresses depend on the collector's timing, so they must not decide the order of a map.
+	{"internal/runtime/maps/map.go", "typ.Hasher(", "hashKey(typ, "},
+	{"internal/runtime/maps/runtime.go", "typ.Hasher(", "hashKey(typ, "},
+	{"internal/runtime/maps/runtime_fast64.go", "typ.Hasher(", "hashKey(typ, "},
+	{"internal/runtime/maps/table.go", "typ.Hasher(", "hashKey(typ, "},
+	{"internal/runtime/maps/table.go", "maxTableCapacity = 1024", "maxTableCapacity = 8192"},
+	{"internal/runtime/maps/table.go", "t.split(typ, m)", "checkSplit(typ); $0"},
 }

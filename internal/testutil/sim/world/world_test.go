@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -179,6 +180,23 @@ func TestSeedDecidesTheTimeline(t *testing.T) {
 		if line != first.Timeline[i] {
 			t.Fatalf("line %d differs in a second run:\n%s\n%s", i, first.Timeline[i], line)
 		}
+	}
+}
+
+func TestAddressesDoNotDecideTheOrderOfAMap(t *testing.T) {
+	const size = 2000 // more than one table of an ordinary map holds
+	order := func() (numbers []int) {
+		passes(t, run(t, 1, func(*World) {
+			byPointer, byInterface := make(map[*int]int), make(map[any]int)
+			for i := range size {
+				byPointer[new(int)], byInterface[new(int)] = i, i
+			}
+			numbers = slices.AppendSeq(slices.Collect(maps.Values(byPointer)), maps.Values(byInterface))
+		}))
+		return numbers
+	}
+	if first, again := order(), order(); len(first) != 2*size || !slices.Equal(first, again) {
+		t.Errorf("two runs with one seed give %d and %d entries, in different orders", len(first), len(again))
 	}
 }
 
