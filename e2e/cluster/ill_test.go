@@ -3,33 +3,57 @@
 package cluster
 
 import (
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/illness"
 )
 
+const (
+	illRate   = 30 // new clients a second
+	illSample = 90 // clients
+	// maxTrialPercent bounds the failures of a sample during a verdict. Without one, at least a third fail.
+	maxTrialPercent = 10
+	// minTurnPercent is safely below the third of a sample that is a member's turn.
+	minTurnPercent = 20
+)
+
+// illAlarms has the alarm of each illness that leads to a verdict.
+var illAlarms = map[illness.Illness]string{illness.Failing: "member_failing", illness.Unreachable: "member_unreached"}
+
+// forEachIllness runs a subtest for each kind of verdict. They mostly wait, so they run at once.
+func forEachIllness(t *testing.T, test func(t *testing.T, ill illness.Illness)) {
+	var running sync.WaitGroup
+	for ill := range illAlarms {
+		running.Go(func() { t.Run(string(ill), func(t *testing.T) { test(t, ill) }) })
+	}
+	running.Wait()
+}
+
 // Under least-connections, an ill member is the emptiest one, and would attract the clients of the others.
 func TestIllMemberIsAvoidedAndReadmitted(t *testing.T) {
 	t.Parallel()
-	const sample = 150
-	c := illness.StartCluster(t, illness.Options{Policy: "least-connections"})
-	c.SetIll(true)
-	traffic := c.StartTraffic(60, illness.Ordinary, illness.Follower)
-	harness.Eventually(t, harness.Patience, func() bool { return c.Avoiding() == illness.Members }, "not all members avoid the ill one")
-	avoided := time.Now()
-	harness.Eventually(t, harness.Patience, func() bool { return len(traffic.Visits().Since(avoided)) >= sample }, "too few clients")
-	if failed := traffic.Visits().Since(avoided).Failed(); !failed.IsAtMost(10) {
-		t.Errorf("%v of the clients fail while the ill member is avoided, want only its trial clients", failed)
-	}
+	forEachIllness(t, func(t *testing.T, ill illness.Illness) {
+		c := illness.StartCluster(t, illness.Options{Illness: ill, Policy: "least-connections"})
+		c.SetIll(true)
+		traffic := c.StartTraffic(illRate, ill.Kinds()...)
+		wantAvoided(t, c, traffic)
+		c.Fleet.Members[0].WantAlarm(t, illAlarms[ill], c.IllMember().Name)
 
-	c.SetIll(false)
-	harness.Eventually(t, 2*harness.Patience, func() bool { return c.Avoiding() == 0 }, "the recovered member is not readmitted")
-	readmitted := time.Now()
-	isServedThere := func(v illness.Visit) bool { return v.Err == nil && v.ServedBy == illness.Ill }
-	harness.Eventually(t, harness.Patience, func() bool {
-		visits := traffic.Visits().Since(readmitted)
-		return len(visits) >= sample/5 && 5*len(visits.Where(isServedThere)) >= len(visits)
-	}, "the readmitted member does not serve a fifth of the new clients")
+		c.SetIll(false)
+		harness.Eventually(t, 2*harness.Patience, func() bool { return c.Avoiding() == 0 }, "the repaired member is not readmitted")
+		harness.Eventually(t, harness.Patience, func() bool { return traffic.Next(illSample / 3).ServedBy(illness.Ill).IsAtLeast(minTurnPercent) },
+			"the readmitted member does not get its turn")
+		c.Fleet.Members[0].WantNoAlarm(t, illAlarms[ill])
+	})
+}
+
+// wantAvoided waits for the verdict, and checks that only trials fail from then on.
+func wantAvoided(t *testing.T, c *illness.Cluster, traffic *illness.Traffic) {
+	t.Helper()
+	c.AwaitVerdict()
+	if failed := traffic.Next(illSample).Failed(); !failed.IsAtMost(maxTrialPercent) {
+		t.Errorf("%v of the clients fail while the ill member is avoided, want only its trials", failed)
+	}
 }

@@ -3,47 +3,108 @@
 package compatibility
 
 import (
-	"math"
 	"testing"
-	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/illness"
 )
 
-// One member of three is ill, in a cluster with members of 1.6.0, which report no outcomes and avoid nobody. No policy may
-// do worse than DNS round robin without a balancer, with which one client in three fails.
+const (
+	mixedRate   = 30 // new clients a second
+	mixedSample = 120
+	// maxTrialPercent bounds the failures at a balancer that avoids the ill member. Without a verdict, a third fail.
+	maxTrialPercent = 10
+	// minServedPercent is far enough below a member's turn that chance does not reach it.
+	minServedPercent = 15
+)
+
+// A mixedCluster has a member each of 1.6.0, 1.7.0 and the working tree.
+type mixedCluster struct {
+	*illness.Cluster
+	t       *testing.T
+	traffic *illness.Traffic
+	newest  int // the member of the working tree
+}
+
+// Each release takes the place of the ill member once. The cluster is healthy first, and again at the end.
 func TestReleasesBesideAnIllMember(t *testing.T) {
 	t.Parallel()
-	old := harness.Release160.Program(t)
-	for name, programs := range map[string][illness.Members]string{"ill-new": {old, old, ""}, "ill-old": {"", "", old}} {
-		for _, policy := range []string{"auto", "random", "round-robin", "least-connections", "weighted", "local"} {
-			t.Run(name+"/"+policy, func(t *testing.T) {
+	v160, v170, tree := harness.Release160.Program(t), harness.Release170.Program(t), ""
+	for _, tc := range []struct {
+		name     string
+		programs [illness.Members]string // the last one falls ill
+		newest   int
+		whileIll func(c *mixedCluster)
+	}{
+		{"ill-1.6.0", [...]string{tree, v170, v160}, 0, (*mixedCluster).wantBoundedByNewest},
+		{"ill-1.7.0", [...]string{tree, v160, v170}, 0, (*mixedCluster).wantAvoidedByNewest},
+		{"ill-tree", [...]string{v160, v170, tree}, illness.Ill, (*mixedCluster).wantAvoidedByAll},
+	} {
+		for _, policy := range []string{"auto", "least-connections"} {
+			t.Run(tc.name+"/"+policy, func(t *testing.T) {
 				t.Parallel()
-				wantNoWorseThanDNS(t, illness.StartCluster(t, illness.Options{Policy: policy, Programs: programs}))
+				c := &mixedCluster{Cluster: illness.StartCluster(t, illness.Options{Policy: policy, Programs: tc.programs}), t: t, newest: tc.newest}
+				c.wantCookiesHonored()
+				c.traffic = c.StartTraffic(mixedRate, illness.Failing.Kinds()...)
+				c.wantHealthy()
+				c.SetIll(true)
+				tc.whileIll(c)
+				c.SetIll(false)
+				c.wantHealthy()
 			})
 		}
 	}
 }
 
-func wantNoWorseThanDNS(t *testing.T, c *illness.Cluster) {
-	const sample = 600
-	kinds := []illness.Kind{illness.Ordinary, illness.Follower}
-	c.SetIll(true)
-	fellIll, traffic := time.Now(), c.StartTraffic(50, kinds...)
-	harness.Eventually(t, 3*harness.Patience, func() bool { return len(traffic.Visits().AfterGrace(fellIll)) >= sample }, "too few clients")
-	visits := traffic.Stop().AfterGrace(fellIll)
-	for _, kind := range kinds {
-		failed := visits.Where(func(v illness.Visit) bool { return v.Kind == kind }).Failed()
-		t.Logf("%s clients: %v fail", kind, failed)
-		if limit := chanceLimit(failed.All); failed.Some > limit {
-			t.Errorf("%v of the %s clients fail, want a third at most, or %d by chance", failed, kind, limit)
+// wantCookiesHonored checks that the balancer of each release returns clients to the member of each release.
+func (c *mixedCluster) wantCookiesHonored() {
+	for member := range illness.Members {
+		regulars := c.NewRegulars(member, 2*illness.Members)
+		if home := regulars.Return().ServedBy(member); home.Some != home.All {
+			c.t.Errorf("%v of the clients of member %d return to it, want all", home, member+1)
 		}
 	}
 }
 
-// chanceLimit is four standard deviations above a third of n clients that each pick a random member.
-func chanceLimit(n int) int {
-	const p = 1.0 / illness.Members
-	return int(p*float64(n) + 4*math.Sqrt(p*(1-p)*float64(n)))
+// wantHealthy waits until each member serves its share, and checks that no client fails meanwhile.
+func (c *mixedCluster) wantHealthy() {
+	harness.Eventually(c.t, 2*harness.Patience, func() bool {
+		visits := c.traffic.Next(mixedSample)
+		if failed := visits.Failed(); failed.Some > 0 {
+			c.t.Fatalf("%v of the clients of a healthy cluster fail", failed)
+		}
+		for member := range illness.Members {
+			if !visits.ServedBy(member).IsAtLeast(minServedPercent) {
+				return false
+			}
+		}
+		return c.Avoiding() == 0
+	}, "not every member of a healthy cluster gets its share")
+}
+
+// wantBoundedByNewest is for a member of 1.6.0, which reports no outcomes. Its emptiness must not attract the clients of the newest one.
+func (c *mixedCluster) wantBoundedByNewest() {
+	// One and a half turns are 50 %. The rest is three standard deviations of chance.
+	const maxPercent, samples = 62, 4
+	var visits illness.Visits
+	for range samples {
+		visits = append(visits, c.traffic.Next(mixedSample).At(c.newest)...)
+	}
+	if failed := visits.Failed(); !failed.IsAtMost(maxPercent) {
+		c.t.Errorf("%v of the newest member's clients fail, want at most one and a half turns", failed)
+	}
+}
+
+func (c *mixedCluster) wantAvoidedByNewest() {
+	harness.Eventually(c.t, harness.Patience, func() bool { return c.IsAvoidedAt(c.newest) }, "the newest member does not avoid the ill one")
+	if failed := c.traffic.Next(mixedSample).At(c.newest).Failed(); !failed.IsAtMost(maxTrialPercent) {
+		c.t.Errorf("%v of the newest member's clients fail, want only its trials", failed)
+	}
+}
+
+// wantAvoidedByAll is for a member of the working tree, which shows older ones its target as disabled once the verdict is 30 s old.
+func (c *mixedCluster) wantAvoidedByAll() {
+	c.wantAvoidedByNewest()
+	harness.Eventually(c.t, 2*harness.Patience, func() bool { return c.traffic.Next(mixedSample).Failed().IsAtMost(maxTrialPercent) },
+		"the older members do not avoid the ill one")
 }

@@ -38,7 +38,7 @@ var drills = []drill{
 	{"stop", "one of three members is stopped (SIGSTOP)", drillStop},
 	{"nearfull", "kill -9 when the survivors have just enough places", drillNearFull},
 	{"trapped", "a member lives and takes no clients", drillTrapped},
-	{"ill", "one of three members is alive and fails its clients, beside release 1.6.0 and HAProxy", drillIll},
+	{"ill", "one member of three or ten is alive but fails its clients or is unreachable, beside HAProxy", drillIll},
 	{"restart", "all members but one are killed and started together", drillRestart},
 	{"rolling", "planned restarts one after the other, with the clients of this project", drillRolling},
 	{"drain", "one of three members is drained, restarted, and gets its share back", drillDrain},

@@ -11,14 +11,8 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// The health checks of HAProxy, as options of its servers.
-const (
-	// OrdinaryChecks sends an HTTP request each second, to which an ill backend responds as a healthy one does.
-	OrdinaryChecks = "check inter 1s"
-	// ObserveLayer7 also judges a server by its responses to clients.
-	ObserveLayer7 = OrdinaryChecks + " observe layer7 error-limit 10 on-error mark-down"
-)
-
+// haproxyConfig has the options with which HAProxy notices most. It checks each server every second, judges it by its responses
+// to clients too, and retries a refused connection at another server. A failing backend passes the check.
 const haproxyConfig = `
 global
   nbthread 1
@@ -33,19 +27,20 @@ listen site
   balance %s
   option httpchk
   http-check expect status 426
-  default-server %s
+  option redispatch 1
+  default-server check inter 1s observe layer7 error-limit 10 on-error mark-down
 `
 
-// StartHAProxy starts a site in which HAProxy balances the three backends with an algorithm, such as leastconn.
-func StartHAProxy(t *testing.T, algorithm, checks string) *Site {
+// StartHAProxy starts a site in which HAProxy balances the backends. The policy is its algorithm, such as leastconn.
+func StartHAProxy(t *testing.T, o Options) *Site {
 	t.Helper()
 	program, dir, network := harness.Installed(t, "haproxy", "haproxy"), harness.TestFolder(t), harness.FreeNetwork(t)
-	s, port := newSite(t, network), harness.FreePort()
+	s, port := newSite(t, network, o), harness.FreePort()
 	front := fmt.Sprintf("%s.100:%d", network, port)
-	s.uri, s.entrances = fmt.Sprintf("ws://balancer.example.com:%d/echo", port), []string{front}
-	config := fmt.Appendf(nil, haproxyConfig, front, algorithm, checks)
+	s.setAddresses(fmt.Sprintf("ws://balancer.example.com:%d/echo", port), []string{front})
+	config := fmt.Appendf(nil, haproxyConfig, front, o.Policy)
 	for i, backend := range s.backends {
-		config = fmt.Appendf(config, "  server backend-%d %s\n", i+1, backend)
+		config = fmt.Appendf(config, "  server backend-%d %s\n", i+1, backend.server.Addr)
 	}
 	file := filepath.Join(dir, "haproxy.cfg")
 	if err := os.WriteFile(file, config, 0o600); err != nil {

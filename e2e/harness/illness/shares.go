@@ -8,13 +8,6 @@ import (
 	"time"
 )
 
-const (
-	// GraceTime is how long a cluster may take to notice an ill member.
-	GraceTime = 10 * time.Second
-	// graceClients is how many clients may meet the ill member first, if that takes longer.
-	graceClients = 20
-)
-
 // Visits are in the order in which they began.
 type Visits []Visit
 
@@ -28,24 +21,38 @@ func (vs Visits) Since(t time.Time) Visits {
 	return vs.Where(func(v Visit) bool { return v.Began.After(t) })
 }
 
-// AfterGrace returns the visits from [GraceTime] after the start of an illness, or after 20 clients have met it if that is later.
-func (vs Visits) AfterGrace(fellIll time.Time) Visits {
-	if met := vs.Where(Visit.hasMetIllness); len(met) >= graceClients {
-		vs = vs.Since(met[graceClients-1].Began)
-	}
-	return vs.Since(fellIll.Add(GraceTime))
+// At returns the visits that have arrived at an entrance.
+func (vs Visits) At(entrance int) Visits {
+	return vs.Where(func(v Visit) bool { return v.Entrance == entrance })
 }
 
 // Failed returns the share of the visits that have got no reply, for whatever reason.
-func (vs Visits) Failed() Share {
-	return Share{len(vs.Where(func(v Visit) bool { return v.Err != nil })), len(vs)}
+func (vs Visits) Failed() Share { return ShareOf(vs, func(v Visit) bool { return v.Err != nil }) }
+
+// ServedBy returns the share of the visits to which the backend of a member has replied.
+func (vs Visits) ServedBy(member int) Share {
+	return ShareOf(vs, func(v Visit) bool { return v.Err == nil && v.ServedBy == member })
 }
 
 // A Share is some of all clients.
 type Share struct{ Some, All int }
 
+// ShareOf returns the share of all that match.
+func ShareOf[T any](all []T, matches func(T) bool) Share {
+	s := Share{All: len(all)}
+	for _, one := range all {
+		if matches(one) {
+			s.Some++
+		}
+	}
+	return s
+}
+
 // IsAtMost reports whether there were clients, and the share does not exceed percent.
 func (s Share) IsAtMost(percent int) bool { return s.All > 0 && 100*s.Some <= percent*s.All }
+
+// IsAtLeast reports whether there were clients, and the share reaches percent.
+func (s Share) IsAtLeast(percent int) bool { return s.All > 0 && 100*s.Some >= percent*s.All }
 
 // String returns the share as in "1.0 % (3 of 300)".
 func (s Share) String() string {

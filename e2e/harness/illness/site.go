@@ -1,13 +1,13 @@
 //go:build linux
 
-// Package illness runs clients against a site in which one of three members is alive but fails them: its backend
-// responds with 101 and then closes with 1011. A site is a [Cluster], or HAProxy in front of the same backends.
+// Package illness runs clients against a site in which one member is alive but does not serve them. A site is a [Cluster],
+// or HAProxy in front of the same backends.
 package illness
 
 import (
-	"encoding/binary"
+	"cmp"
 	"fmt"
-	"net/http"
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -15,44 +15,56 @@ import (
 )
 
 const (
-	// Members is the size of a site.
+	// Members is the usual size of a site, and the smallest.
 	Members = 3
-	// Ill is the index of the member that falls ill. It is the last one.
+	// Ill is the index of the member that falls ill.
 	Ill = Members - 1
-
-	// Hello is a message to which a healthy backend replies with the index of its member.
-	Hello = "hello"
-	// BadRequest is a message on which every backend closes with 1011.
-	BadRequest = "bad request"
 )
 
+// An Illness is what goes wrong at the member [Ill].
+type Illness string
+
+// The illnesses.
 const (
-	final       = 0x80 // the FIN bit of a frame
-	codeNormal  = 1000
-	codeFailure = 1011
+	// Failing is a backend that responds with 101, and then closes with 1011.
+	Failing Illness = "failing"
+	// Unreachable is a member to which clients cannot connect, while other members can. The public name does not lead to it.
+	// Behind HAProxy, it is a backend that refuses connections.
+	Unreachable Illness = "unreachable"
+	// Quitting is a backend that responds with 101, and then closes with 1000, which balancers do not count as a failure.
+	Quitting Illness = "quitting"
 )
 
-// A Site is three backends and the public address at which clients reach them.
+// Kinds returns the kinds of plain clients that a balancer can send into the illness.
+func (i Illness) Kinds() []Kind {
+	if i == Unreachable {
+		return []Kind{Follower}
+	}
+	return []Kind{Ordinary, Follower}
+}
+
+// A Site is a backend for each member, and the public address at which clients reach them.
 type Site struct {
 	// ClientIPs are the source addresses, which new clients take in turn.
 	ClientIPs []string
+	// Entrances are the members to which the public name leads.
+	Entrances []int
 
 	t         *testing.T
+	illness   Illness
 	uri       string
-	entrances []string // ip:port of the URI's host, one for each member
-	backends  []string
-	firewall  string // the ip:port to which plain clients cannot connect, if any
-	isIll     atomic.Bool
+	addresses []string // ip:port of the URI's host, by member
+	backends  []*backend
+	firewall  *firewall // nil unless the illness keeps clients from a member
 	clients   atomic.Int64
 }
 
 // newSite starts the backends in network, each on the address of its member.
-func newSite(t *testing.T, network string) *Site {
+func newSite(t *testing.T, network string, o Options) *Site {
 	const clientNetworks, hostsPerNetwork = 4, 250
-	s := &Site{t: t}
-	for i := range Members {
-		backend := harness.WSBackend(t, fmt.Sprintf("%s.%d", network, i+1), func(_ *http.Request, c *harness.WSConn) { s.serve(i, c) })
-		s.backends = append(s.backends, backend.Addr)
+	s := &Site{t: t, illness: cmp.Or(o.Illness, Failing)}
+	for i := range o.size() {
+		s.backends = append(s.backends, startBackend(t, fmt.Sprintf("%s.%d", network, i+1), i))
 	}
 	for range clientNetworks {
 		clients := harness.FreeNetwork(t)
@@ -63,37 +75,38 @@ func newSite(t *testing.T, network string) *Site {
 	return s
 }
 
-// SetIll makes the backend of the member [Ill] fail its new sessions, or serve them again.
-func (s *Site) SetIll(isIll bool) { s.isIll.Store(isIll) }
-
-func (s *Site) serve(member int, c *harness.WSConn) {
-	isClosing := false
-	closeWith := func(payload []byte) {
-		if !isClosing {
-			c.Reply(final|harness.OpClose, payload)
-		}
-		isClosing = true
-	}
-	if member == Ill && s.isIll.Load() {
-		closeWith(closePayload(codeFailure))
-	}
-	for {
-		first, payload, err := c.RawFrame()
-		switch op := first &^ final; {
-		case err != nil:
-			return
-		case op == harness.OpClose:
-			closeWith(payload)
-			return
-		case isClosing:
-		case op == harness.OpPing:
-			c.Reply(final|harness.OpPong, payload)
-		case string(payload) == BadRequest:
-			closeWith(closePayload(codeFailure))
-		case string(payload) == Hello:
-			c.Reply(final|harness.OpText, []byte(harness.Itoa(member)))
-		}
+// setAddresses publishes the balancers at addresses under the host of uri.
+func (s *Site) setAddresses(uri string, addresses []string) {
+	s.uri, s.addresses = uri, addresses
+	for i := range addresses {
+		s.Entrances = append(s.Entrances, i)
 	}
 }
 
-func closePayload(code uint16) []byte { return binary.BigEndian.AppendUint16(nil, code) }
+// addFirewall makes [Site.SetIll] block clients at the member [Ill].
+func (s *Site) addFirewall() {
+	s.firewall = newFirewall(s.t, s.addresses[Ill])
+	s.Entrances = slices.Delete(s.Entrances, Ill, Ill+1)
+}
+
+// SetIll begins or ends the illness. It affects new connections only.
+func (s *Site) SetIll(isIll bool) {
+	switch backend := s.backends[Ill]; {
+	case s.firewall != nil:
+		s.firewall.set(isIll)
+	case s.illness == Unreachable:
+		backend.setListening(!isIll)
+	case !isIll:
+		backend.closeCode.Store(0)
+	case s.illness == Quitting:
+		backend.closeCode.Store(codeNormal)
+	default:
+		backend.closeCode.Store(codeFailure)
+	}
+}
+
+// DisconnectIllMember has the backend of the member [Ill] close its sessions with 1001, so that libraries reconnect.
+func (s *Site) DisconnectIllMember() { s.backends[Ill].closeSessions() }
+
+// entrance returns the member at which the nth client arrives, as with DNS round robin.
+func (s *Site) entrance(n int) int { return s.Entrances[n%len(s.Entrances)] }

@@ -6,7 +6,10 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/e2e/harness"
 )
 
 // These bounds lower the rate on a starved machine, where a backlog of clients would only grow.
@@ -17,6 +20,7 @@ const (
 
 // Traffic is plain clients that arrive at a steady rate.
 type Traffic struct {
+	t       *testing.T
 	stop    func()
 	running sync.WaitGroup
 
@@ -25,11 +29,10 @@ type Traffic struct {
 }
 
 // StartTraffic sends rate new clients a second, until [Traffic.Stop] or the end of the test. They take the kinds in turn,
-// and each kind takes the entrances in turn, as with DNS round robin. A client that fails for another reason than the
-// illness or a timeout fails the test.
+// and each kind takes the entrances in turn. A client that fails for another reason than the illness or a timeout fails the test.
 func (s *Site) StartTraffic(rate int, kinds ...Kind) *Traffic {
 	stopped := make(chan struct{})
-	tr := &Traffic{stop: sync.OnceFunc(func() { close(stopped) })}
+	tr := &Traffic{t: s.t, stop: sync.OnceFunc(func() { close(stopped) })}
 	s.t.Cleanup(func() {
 		if others := tr.Stop().Where(hasFailedUnexpectedly); len(others) > 0 {
 			s.t.Errorf("%d clients have failed for other reasons than the illness, the first with: %v", len(others), others[0].Err)
@@ -45,7 +48,7 @@ func (s *Site) StartTraffic(rate int, kinds ...Kind) *Traffic {
 			}
 			pending <- struct{}{}
 			tr.running.Go(func() {
-				tr.add(s.Visit(kinds[i%len(kinds)], i/len(kinds)%len(s.entrances)))
+				tr.add(s.Visit(kinds[i%len(kinds)], s.entrance(i/len(kinds))))
 				<-pending
 			})
 			if due = due.Add(time.Second / time.Duration(rate)); time.Since(due) > maxBacklog {
@@ -57,7 +60,7 @@ func (s *Site) StartTraffic(rate int, kinds ...Kind) *Traffic {
 }
 
 func hasFailedUnexpectedly(v Visit) bool {
-	return v.Err != nil && !v.hasMetIllness() && !os.IsTimeout(v.Err)
+	return v.Err != nil && !v.HasMetIllness() && !os.IsTimeout(v.Err)
 }
 
 func (tr *Traffic) add(v Visit) {
@@ -71,6 +74,31 @@ func (tr *Traffic) Visits() Visits {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	return slices.SortedFunc(slices.Values(tr.visits), func(a, b Visit) int { return a.Began.Compare(b.Began) })
+}
+
+// Next waits for the outcomes of n clients that begin from now on, and returns at least so many.
+func (tr *Traffic) Next(n int) (visits Visits) {
+	tr.t.Helper()
+	now := time.Now()
+	harness.Eventually(tr.t, harness.Patience, func() bool {
+		visits = tr.Visits().Since(now)
+		return len(visits) >= n
+	}, "fewer than %d clients have come", n)
+	return visits
+}
+
+// Await waits for a client that begins after since and matches. It reports false if none has come within the given time.
+func (tr *Traffic) Await(since time.Time, within time.Duration, matches func(Visit) bool) (found Visit, ok bool) {
+	ok = harness.Holds(within, func() bool {
+		tr.mu.Lock()
+		defer tr.mu.Unlock()
+		i := slices.IndexFunc(tr.visits, func(v Visit) bool { return v.Began.After(since) && matches(v) })
+		if i >= 0 {
+			found = tr.visits[i]
+		}
+		return i >= 0
+	})
+	return found, ok
 }
 
 // Stop waits for the outcomes of all clients, and returns them.

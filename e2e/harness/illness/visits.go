@@ -3,6 +3,7 @@
 package illness
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"net/http"
@@ -13,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// A Kind is a plain client: it makes one attempt, and keeps no cookie.
+// A Kind is how a plain client treats redirects.
 type Kind string
 
 // The kinds of plain clients.
@@ -25,9 +26,7 @@ const (
 // sessionTime is how long a plain client stays after its reply.
 const sessionTime = 10 * time.Second
 
-var errFirewall = errors.New("blocked by the firewall")
-
-// A Visit is the outcome of one plain client.
+// A Visit is the outcome of one attempt of a plain client.
 type Visit struct {
 	Kind     Kind
 	Began    time.Time
@@ -36,59 +35,99 @@ type Visit struct {
 	Err      error // why it has got no reply
 }
 
-// hasMetIllness reports whether the client has failed at the ill member, and not for another reason.
-func (v Visit) hasMetIllness() bool {
-	var closed *harness.Closed
-	return errors.Is(v.Err, errFirewall) || errors.As(v.Err, &closed) && closed.Code == codeFailure
+// HasMetIllness reports whether the client has failed at the ill member, and not for another reason.
+func (v Visit) HasMetIllness() bool {
+	if closed, ok := errors.AsType[*harness.Closed](v.Err); ok {
+		return closed.Code == codeFailure || closed.Code == codeNormal
+	}
+	return errors.Is(v.Err, errFirewall)
 }
 
-// Visit sends a new client to an entrance, and returns when it has got a reply or has failed.
-func (s *Site) Visit(kind Kind, entrance int) Visit {
-	v := Visit{Kind: kind, Began: time.Now(), Entrance: entrance}
-	c, err := s.connect(kind, entrance)
+// IsServedByIllMember reports whether the backend of the member [Ill] has replied.
+func (v Visit) IsServedByIllMember() bool { return v.Err == nil && v.ServedBy == Ill }
+
+// A Client is a plain client. Like a browser, it keeps its affinity cookie whatever happens.
+type Client struct {
+	Kind   Kind
+	Cookie string // name=value; empty before its first visit
+
+	site *Site
+	dial harness.Dialer
+}
+
+// NewClient returns a client with the next source address.
+func (s *Site) NewClient(kind Kind) *Client {
+	d := net.Dialer{Timeout: harness.DialTime, LocalAddr: &net.TCPAddr{IP: net.ParseIP(s.nextClientIP())}}
+	return &Client{Kind: kind, site: s, dial: func(address string) (net.Conn, error) {
+		if s.firewall.blocks(address) {
+			return nil, errFirewall
+		}
+		return d.Dial("tcp4", address)
+	}}
+}
+
+func (s *Site) nextClientIP() string { return s.ClientIPs[int(s.clients.Add(1))%len(s.ClientIPs)] }
+
+// Visit sends a new client to an entrance.
+func (s *Site) Visit(kind Kind, entrance int) Visit { return s.NewClient(kind).Visit(entrance) }
+
+// Visit makes one attempt at an entrance, and returns when the client has got a reply or has failed.
+func (c *Client) Visit(entrance int) Visit {
+	v := Visit{Kind: c.Kind, Began: time.Now(), Entrance: entrance}
+	ws, err := c.connect(c.site.addresses[entrance])
 	if v.Err = err; err != nil {
 		return v
 	}
-	if v.ServedBy, v.Err = Request(c, Hello); v.Err != nil {
-		c.Close()
+	if v.ServedBy, v.Err = Request(ws, Hello); v.Err != nil {
+		ws.Close()
 		return v
 	}
-	time.AfterFunc(sessionTime, func() { Leave(c) })
+	time.AfterFunc(sessionTime, func() { Leave(ws) })
 	return v
 }
 
-func (s *Site) connect(kind Kind, entrance int) (*harness.WSConn, error) {
-	dial := s.NewClient()
-	if kind == Ordinary {
-		return harness.Open(dial, s.entrances[entrance], s.uri)
+func (c *Client) connect(address string) (*harness.WSConn, error) {
+	if c.Kind == Ordinary {
+		return c.open(address, c.site.uri)
 	}
-	target, err := s.Redirect(dial, entrance)
+	target, err := c.redirect(address)
 	if err != nil {
 		return nil, err
 	}
-	if target.Host == s.firewall {
-		return nil, errFirewall
+	// The cookie belongs to the public name, so the member neither gets it nor replaces it.
+	return harness.Open(c.dial, target.Host, target.String())
+}
+
+func (c *Client) open(address, uri string) (*harness.WSConn, error) {
+	ws, response, err := harness.Knock(c.dial, address, uri, c.headers()...)
+	if err != nil {
+		return nil, err
 	}
-	return harness.Open(dial, target.Host, target.String())
+	if response.Status != http.StatusSwitchingProtocols {
+		ws.Close()
+		return nil, &harness.Refusal{URI: uri, Status: response.Status}
+	}
+	c.Cookie = cmp.Or(response.Cookie(), c.Cookie)
+	return ws, ws.SetDeadline(time.Time{})
 }
 
-// NewClient returns a dialer with the next source address.
-func (s *Site) NewClient() harness.Dialer {
-	ip := s.ClientIPs[int(s.clients.Add(1))%len(s.ClientIPs)]
-	d := net.Dialer{Timeout: harness.DialTime, LocalAddr: &net.TCPAddr{IP: net.ParseIP(ip)}}
-	return func(addr string) (net.Conn, error) { return d.Dial("tcp4", addr) }
-}
-
-// Redirect returns the URL to which the balancer at an entrance redirects a client.
-func (s *Site) Redirect(dial harness.Dialer, entrance int) (*url.URL, error) {
-	response, err := harness.Ask(dial, s.entrances[entrance], s.uri)
+func (c *Client) redirect(address string) (*url.URL, error) {
+	response, err := harness.Ask(c.dial, address, c.site.uri, c.headers()...)
 	if err != nil {
 		return nil, err
 	}
 	if response.Status != http.StatusFound {
-		return nil, &harness.Refusal{URI: s.uri, Status: response.Status}
+		return nil, &harness.Refusal{URI: c.site.uri, Status: response.Status}
 	}
+	c.Cookie = cmp.Or(response.Cookie(), c.Cookie)
 	return url.Parse(response.Location())
+}
+
+func (c *Client) headers() []string {
+	if c.Cookie == "" {
+		return nil
+	}
+	return []string{"Cookie: " + c.Cookie}
 }
 
 // Request sends a message, and returns the member whose backend replies.

@@ -1,5 +1,5 @@
-// Goclients is an illness.Library for package client. The drill also builds it with the package of release 1.5.0,
-// so it uses only what that release has, and stays in one file.
+// Goclients is an illness.Library for package client. The drill also builds it with the package of every release,
+// so it uses only what the first release has, and stays in one file.
 package main
 
 import (
@@ -10,7 +10,9 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/kzfast/kzfast/client"
@@ -20,7 +22,7 @@ type plan struct {
 	URI       string
 	Entrances []netip.Addr
 	Sources   []net.IP
-	Rate      int
+	Firewall  struct{ Address, File string }
 }
 
 func main() {
@@ -31,26 +33,23 @@ func main() {
 	var running sync.WaitGroup
 	for i := range p.Sources {
 		running.Go(func() { p.run(i) })
-		time.Sleep(time.Second / time.Duration(p.Rate))
 	}
 	running.Wait()
 }
 
 func (p *plan) run(i int) {
 	ctx := context.Background()
-	report := func(event string) { fmt.Println(i, event, time.Now().UnixMilli()) }
-	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: p.Sources[i]}}
+	report := func(event string) { fmt.Println(i, time.Now().UnixMilli(), event) }
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: p.Sources[i]}, Control: p.checkFirewall}
 	var c *client.Client
 	c, err := client.New(p.URI, client.Options{LookupNetIP: p.lookup, DialContext: dialer.DialContext}, client.Handlers{
-		Message: func(client.Message) { report("served") },
+		Message: func(m client.Message) { report(string(m.Data)) },
 		State: func(s client.State) {
-			switch {
-			case s.Phase == client.Open:
-				_ = c.Send(ctx, client.Text("hello")) // a failure shows as the next state
-			case s.Phase == client.Waiting && s.Code == 1011:
-				report("failed")
-			case s.Phase == client.Waiting:
-				report("lost")
+			switch s.Phase {
+			case client.Connecting:
+				report("attempt")
+			case client.Open:
+				_ = c.Send(ctx, client.Message{Text: true, Data: []byte("hello")}) // a failure shows as the next attempt
 			}
 		},
 	})
@@ -58,12 +57,19 @@ func (p *plan) run(i int) {
 		log.Fatal(err)
 	}
 	log.Print(c.Run(ctx))
-	report("lost")
 }
 
 func (p *plan) lookup(_ context.Context, host string) ([]netip.Addr, error) {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{ip}, nil
 	}
-	return append([]netip.Addr(nil), p.Entrances...), nil
+	return slices.Clone(p.Entrances), nil
+}
+
+// checkFirewall refuses a connection to the blocked address.
+func (p *plan) checkFirewall(_, address string, _ syscall.RawConn) error {
+	if _, err := os.Stat(p.Firewall.File); err == nil && address == p.Firewall.Address {
+		return syscall.ECONNREFUSED
+	}
+	return nil
 }
