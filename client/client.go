@@ -59,7 +59,8 @@ type Handlers struct {
 // where a redirect led, after close codes 1001, 1005, 1006 and 1011 to 1014,
 // after network errors, and after HTTP 5xx, 408, 425 and 429; with Options.Prepare
 // also after 1008, 401 and 403. Other close codes and answers, refused redirects and
-// certificates that do not verify are final (docs/reference/client-libraries.md).
+// certificates that do not verify are final (docs/reference/client-libraries.md). During
+// a move and for 3 s after it, no close code or status is final.
 type Client struct {
 	d   *dialer
 	h   Handlers
@@ -74,6 +75,8 @@ type Client struct {
 
 	backlog       backlog
 	inOpenHandler atomic.Bool
+
+	lastMove time.Time // when a move was last under way; owned by Run
 
 	left sync.WaitGroup // closing handshakes of connections that are not in use any more, and the sender of the backlog
 }
@@ -108,7 +111,7 @@ func (c *Client) Run(ctx context.Context) error {
 	for {
 		c.h.State(State{Phase: Connecting, URI: c.uri, Attempt: wait.n})
 		member, err := c.attempt(ctx, cancel, &wait)
-		end := State{Phase: Closed, URI: c.uri, Member: member, Code: closeCode(err), Err: err}
+		end := State{Phase: Closed, URI: c.uri, Member: member, Code: c.reportedCode(err), Err: err}
 		if code, mine := c.ending(); mine {
 			end.Code, end.Err, end.Final = code, nil, true
 			c.h.State(end)
@@ -117,7 +120,7 @@ func (c *Client) Run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			end.Code, end.Err = wsproto.CodeGoingAway, ctx.Err()
 		}
-		if end.Final = ctx.Err() != nil || c.d.final(err); end.Final || member != "" {
+		if end.Final = ctx.Err() != nil || c.isFinal(err); end.Final || member != "" {
 			c.h.State(end)
 		}
 		if end.Final {

@@ -29,6 +29,9 @@ const (
 	briefProbation = 100 * time.Millisecond // if it has brought a message, so that few are delivered twice
 )
 
+// settleTime is how long after a move a backend may still object to the client's second connection.
+const settleTime = 3 * time.Second
+
 // maxDeferrals is how many attempts of a move a member may turn down because it has more than its share of clients.
 const maxDeferrals = 10
 
@@ -117,7 +120,8 @@ func (l *line) serve(ctx context.Context) error {
 			l.sweep()
 		case <-done:
 			l.rest(l.conn)
-			if l.next == nil || l.next.over() || l.c.d.final(l.conn.err) && !l.isSuperseded() {
+			l.noteMove()
+			if l.next == nil || l.next.over() || l.c.isFinal(l.conn.err) {
 				return l.conn.err
 			}
 			l.change()
@@ -133,6 +137,7 @@ func (l *line) serve(ctx context.Context) error {
 
 // step goes on with a move when it is time.
 func (l *line) step(ctx context.Context) {
+	l.noteMove()
 	if l.cancelReplacement(); l.next == nil {
 		return
 	}
@@ -156,11 +161,32 @@ func (l *line) hasProved(lasted time.Duration) bool {
 	return l.silence != nil || lasted >= probation || lasted >= briefProbation && !l.next.inbox.empty()
 }
 
-// isSuperseded reports whether the server has closed conn unprompted since next opened, as one does that allows each user a
-// single connection.
-func (l *line) isSuperseded() bool {
-	lastSend := l.conn.born.Add(time.Duration(l.conn.lastSend.Load()))
-	return l.conn.owed.Load() <= 0 && !lastSend.After(l.since)
+// noteMove records the time if a move is under way.
+func (l *line) noteMove() {
+	if l.found != nil || l.next != nil {
+		l.c.lastMove = time.Now()
+	}
+}
+
+// isFinal reports whether err ends the client for good.
+func (c *Client) isFinal(err error) bool { return c.d.final(err) && !c.mayBeDueToMove(err) }
+
+// mayBeDueToMove reports whether err is a server's final close or refusal, during a move or just after one. A backend that
+// allows one connection per user closes either connection of a move, with a code of its own choice.
+func (c *Client) mayBeDueToMove(err error) bool {
+	closed, isClose := errors.AsType[*CloseError](err)
+	_, isRefusal := errors.AsType[*StatusError](err)
+	isFromServer := isRefusal || isClose && closed.Remote
+	return isFromServer && c.d.final(err) && time.Since(c.lastMove) < settleTime
+}
+
+// reportedCode returns the close code that the application sees for err. It might give up after the backend's own code.
+func (c *Client) reportedCode(err error) wsproto.Code {
+	code := closeCode(err)
+	if code != wsproto.CodeAbnormal && c.mayBeDueToMove(err) {
+		return wsproto.CodeServiceRestart
+	}
+	return code
 }
 
 // sweep delivers what has arrived on retired connections, and closes those that are done.
@@ -301,9 +327,14 @@ func isUnavailable(err error) bool {
 func (l *line) change() {
 	old := l.conn
 	end := State{Phase: Closed, URI: l.c.uri, Member: old.URI(), Code: wsproto.CodeServiceRestart, Moved: true}
+	isCutShort := old.over() && l.c.mayBeDueToMove(old.err) && old.awaitsResponse()
+	isLoss := isCutShort || l.silence != nil // after which the application repeats its requests
 	if l.silence != nil {
 		old.lost(errSilent)
-		end.Code, end.Err, end.Moved, l.silence = old.err.Code, old.err, false, nil
+		l.silence = nil
+	}
+	if isLoss {
+		end.Code, end.Err, end.Moved = l.c.reportedCode(old.err), old.err, false
 	}
 	l.next.replaceTimeout.Store(int64(old.o.ReplaceTimeout))
 	l.c.backlog.reclaim(old)

@@ -85,30 +85,3 @@ func TestMessageShortensProbation(t *testing.T) {
 		}
 	})
 }
-
-// A backend that allows each user one connection closes the old one itself. A close that answers a request is final all the same.
-func TestFinalCloseDuringProbation(t *testing.T) {
-	for _, logsOut := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newPair(t, func(w *pair, p *peer) {
-				w.move(p)
-				if time.Sleep(moveCheck); logsOut {
-					p.next()
-					p.frame(wsproto.OpText, "bye")
-				}
-				p.closeWith(4000)
-			})
-			r := launch(t, w.world, w.options(), "ws://b/", nil)
-			if time.Sleep(2 * moveCheck); logsOut {
-				_ = r.Send(t.Context(), Text("logout"))
-			}
-			time.Sleep(time.Second)
-			synctest.Wait()
-			if got := r.story(); strings.HasSuffix(got, "open ws://two/") == logsOut {
-				t.Errorf("logout %v: %s", logsOut, got)
-			}
-			_ = r.Close(wsproto.CodeNormal, "")
-			<-r.err
-		})
-	}
-}

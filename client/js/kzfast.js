@@ -93,6 +93,9 @@ const MOVE_CHECK = 50;
 const PROBATION = 500;
 const BRIEF_PROBATION = 100; // if it has brought a message, so that few are delivered twice
 
+// How long after a move a backend may still object to the client's second connection, in ms.
+const SETTLE_TIME = 3000;
+
 // How many attempts of a move a member may turn down because it has more than its share of clients.
 const MAX_DEFERRALS = 10;
 
@@ -179,6 +182,7 @@ export class ReconnectingWebSocket extends EventTarget {
   #marks; // of this connection
   #retired = new Map(); // sockets that we have moved from and still read, with the timers that close them
   #moveTimer = null;
+  #lastMove = -Infinity; // when a move was last under way
   #deferrals = 0; // that are left, if this client is the #next of another
   #isUrgent = false; // it replaces a connection whose member was leaving when it opened
   #farewell = null; // tells of the end after close(), at the latest when called
@@ -517,6 +521,7 @@ export class ReconnectingWebSocket extends EventTarget {
 
   #cancelReplacement() {
     if (this.#suspectedAt === null) return;
+    this.#noteMove();
     const next = this.#next;
     this.#suspectedAt = this.#next = null;
     this.#early = [];
@@ -559,6 +564,7 @@ export class ReconnectingWebSocket extends EventTarget {
     next.#deferrals = loss.moved ? MAX_DEFERRALS : 0;
     next.onclose = (e) => {
       if (this.#next !== next || e.moved) return;
+      this.#noteMove();
       this.#early = []; // of a connection that was never in use
       if (!e.willReconnect) this.#next = null;
     };
@@ -595,19 +601,26 @@ export class ReconnectingWebSocket extends EventTarget {
     return this.#suspectedAt !== null || this.#next.#isUrgent || lasted >= (this.#early.length > 0 ? BRIEF_PROBATION : PROBATION);
   }
 
-  // isSuperseded reports whether the server has closed this connection unprompted since the next one opened, as one does that
-  // allows each user a single connection.
-  #isSuperseded() { return this.#owed === 0 && this.#lastSend < this.#next.#openedAt; }
+  /** Records the time if a move is under way. */
+  #noteMove() {
+    if (this.#next) this.#lastMove = this.#clock.now();
+  }
 
-  // change puts the next connection into use. To the application that is the end of a
-  // connection and the beginning of another one, with no time between them.
-  #change() {
+  /** @param {number} time @param {number} ms @returns {boolean} whether less than ms have passed since; the clock may have been set back */
+  #isRecent(time, ms) { return Math.abs(this.#clock.now() - time) < ms; }
+
+  /**
+   * Puts the next connection into use. To the application that is the end of a connection and the beginning of another one,
+   * with no time between them.
+   * @param {typeof MOVED} loss what the application is told
+   */
+  #change(loss = this.#suspectedAt === null ? MOVED : SILENT) {
+    this.#noteMove();
     const next = this.#next;
     const early = this.#early;
     const watched = next.#timer !== null;
     const further = next.#next; // the member that we move to leaves as well
     const old = this.#socket;
-    const loss = this.#suspectedAt === null ? MOVED : SILENT;
     this.#suspectedAt = null;
     if (this.#o.maxQueued !== 0) this.#reclaim();
     this.#clock.clearTimeout(this.#moveTimer);
@@ -748,7 +761,16 @@ export class ReconnectingWebSocket extends EventTarget {
     this.#reclaim();
     const { said } = this.#place;
     this.#place.free();
-    if (!said && this.#next?.readyState === 1 && (!final || this.#isSuperseded())) return this.#change();
+    this.#noteMove();
+    // A backend that allows one connection per user closes either connection of a move, with a code of its own choice.
+    // The application sees 1012, because it might give up after that code.
+    const mayBeDueToMove = final && this.#isRecent(this.#lastMove, SETTLE_TIME);
+    const told = mayBeDueToMove && code !== 1006 ? { code: 1012, reason: `closed with ${code} during a move` } : { code, reason };
+    const loss = { ...told, willReconnect: !final || mayBeDueToMove, moved: false };
+    if (!said && this.#next?.readyState === 1) {
+      const isCutShort = mayBeDueToMove && this.#isRecent(this.#lastSend, this.#o.responseTimeout);
+      return isCutShort ? this.#change(loss) : this.#change();
+    }
     const wasOpen = this.#state === 'open';
     // Members may be out of reach for us, or refuse our origin, where the public address does not.
     if (!wasOpen) this.#directed = this.#o.kzfast && this.#visited.size < 2;
@@ -759,8 +781,9 @@ export class ReconnectingWebSocket extends EventTarget {
       this.#retries = 0;
       this.#brief = lasted ? 0 : this.#brief + 1;
     }
-    if (!this.#again({ code, reason, willReconnect: !final, moved: false })) return this.#finish(code, reason);
+    if (!this.#again(loss)) return this.#finish(code, reason);
     this.#next?.close();
+    if (mayBeDueToMove) this.#leave(); // or the backend would reject the next connection too
     this.#drop();
     if (this.#deferrals-- > 0 && code === 1013 && !wasOpen) this.#retries = 0; // no backoff, because a drain may follow
     const first = this.#retries === 0 && code === 1006;
@@ -768,7 +791,7 @@ export class ReconnectingWebSocket extends EventTarget {
     const delay = this.#minWait + this.#clock.random() * bound;
     this.#retries++;
     this.#state = 'waiting';
-    this.#ended({ code, reason, willReconnect: true, delay });
+    this.#ended({ ...told, willReconnect: true, delay });
     if (this.#state !== 'waiting' || this.#timer !== null) return; // a listener has called close() or reconnect()
     this.#wait(delay, () => this.#start());
     this.#offline = new AbortController();

@@ -87,6 +87,7 @@ const FEED_WITHIN = 1e4;
 const MOVE_CHECK = 50;
 const PROBATION = 500;
 const BRIEF_PROBATION = 100;
+const SETTLE_TIME = 3e3;
 const MAX_DEFERRALS = 10;
 const CLOSING = 3e3;
 const CONFIRMING = 4e4;
@@ -190,6 +191,8 @@ class ReconnectingWebSocket extends EventTarget {
   #retired = /* @__PURE__ */ new Map();
   // sockets that we have moved from and still read, with the timers that close them
   #moveTimer = null;
+  #lastMove = -Infinity;
+  // when a move was last under way
   #deferrals = 0;
   // that are left, if this client is the #next of another
   #isUrgent = false;
@@ -518,6 +521,7 @@ class ReconnectingWebSocket extends EventTarget {
   }
   #cancelReplacement() {
     if (this.#suspectedAt === null) return;
+    this.#noteMove();
     const next = this.#next;
     this.#suspectedAt = this.#next = null;
     this.#early = [];
@@ -558,6 +562,7 @@ class ReconnectingWebSocket extends EventTarget {
     next.#deferrals = loss.moved ? MAX_DEFERRALS : 0;
     next.onclose = (e) => {
       if (this.#next !== next || e.moved) return;
+      this.#noteMove();
       this.#early = [];
       if (!e.willReconnect) this.#next = null;
     };
@@ -591,20 +596,26 @@ class ReconnectingWebSocket extends EventTarget {
   #hasProved(lasted) {
     return this.#suspectedAt !== null || this.#next.#isUrgent || lasted >= (this.#early.length > 0 ? BRIEF_PROBATION : PROBATION);
   }
-  // isSuperseded reports whether the server has closed this connection unprompted since the next one opened, as one does that
-  // allows each user a single connection.
-  #isSuperseded() {
-    return this.#owed === 0 && this.#lastSend < this.#next.#openedAt;
+  /** Records the time if a move is under way. */
+  #noteMove() {
+    if (this.#next) this.#lastMove = this.#clock.now();
   }
-  // change puts the next connection into use. To the application that is the end of a
-  // connection and the beginning of another one, with no time between them.
-  #change() {
+  /** @param {number} time @param {number} ms @returns {boolean} whether less than ms have passed since; the clock may have been set back */
+  #isRecent(time, ms) {
+    return Math.abs(this.#clock.now() - time) < ms;
+  }
+  /**
+   * Puts the next connection into use. To the application that is the end of a connection and the beginning of another one,
+   * with no time between them.
+   * @param {typeof MOVED} loss what the application is told
+   */
+  #change(loss = this.#suspectedAt === null ? MOVED : SILENT) {
+    this.#noteMove();
     const next = this.#next;
     const early = this.#early;
     const watched = next.#timer !== null;
     const further = next.#next;
     const old = this.#socket;
-    const loss = this.#suspectedAt === null ? MOVED : SILENT;
     this.#suspectedAt = null;
     if (this.#o.maxQueued !== 0) this.#reclaim();
     this.#clock.clearTimeout(this.#moveTimer);
@@ -734,7 +745,14 @@ class ReconnectingWebSocket extends EventTarget {
     this.#reclaim();
     const { said } = this.#place;
     this.#place.free();
-    if (!said && this.#next?.readyState === 1 && (!final || this.#isSuperseded())) return this.#change();
+    this.#noteMove();
+    const mayBeDueToMove = final && this.#isRecent(this.#lastMove, SETTLE_TIME);
+    const told = mayBeDueToMove && code !== 1006 ? { code: 1012, reason: `closed with ${code} during a move` } : { code, reason };
+    const loss = { ...told, willReconnect: !final || mayBeDueToMove, moved: false };
+    if (!said && this.#next?.readyState === 1) {
+      const isCutShort = mayBeDueToMove && this.#isRecent(this.#lastSend, this.#o.responseTimeout);
+      return isCutShort ? this.#change(loss) : this.#change();
+    }
     const wasOpen = this.#state === "open";
     if (!wasOpen) this.#directed = this.#o.kzfast && this.#visited.size < 2;
     const turnedAway = code === 1013 && !this.#served;
@@ -744,8 +762,9 @@ class ReconnectingWebSocket extends EventTarget {
       this.#retries = 0;
       this.#brief = lasted ? 0 : this.#brief + 1;
     }
-    if (!this.#again({ code, reason, willReconnect: !final, moved: false })) return this.#finish(code, reason);
+    if (!this.#again(loss)) return this.#finish(code, reason);
     this.#next?.close();
+    if (mayBeDueToMove) this.#leave();
     this.#drop();
     if (this.#deferrals-- > 0 && code === 1013 && !wasOpen) this.#retries = 0;
     const first = this.#retries === 0 && code === 1006;
@@ -753,7 +772,7 @@ class ReconnectingWebSocket extends EventTarget {
     const delay = this.#minWait + this.#clock.random() * bound;
     this.#retries++;
     this.#state = "waiting";
-    this.#ended({ code, reason, willReconnect: true, delay });
+    this.#ended({ ...told, willReconnect: true, delay });
     if (this.#state !== "waiting" || this.#timer !== null) return;
     this.#wait(delay, () => this.#start());
     this.#offline = new AbortController();

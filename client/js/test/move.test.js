@@ -119,15 +119,77 @@ test('a message shortens the probation', () => {
   client.close();
 });
 
-for (const sends of [false, true]) {
-  test(`a final close of the old connection ${sends ? 'ends the client after a request' : 'ends the probation'}`, () => {
-    const { clock, client, first, ask } = start();
-    ask(first);
-    clock.advance(10);
-    if (sends) client.send('logout');
-    first.onmessage({ data: 'bye' });
+// The backend of the following tests allows one connection per user.
+const SETTLE_TIME = 3000;
+const summary = (closes) => closes.map((e) => [e.code, e.willReconnect, e.moved]);
+
+for (const code of [1000, 1008, 4000]) {
+  for (const { sends, after, moved } of [
+    { sends: false, after: 200, moved: true },
+    { sends: true, after: 0, moved: false },
+    { sends: true, after: 200, moved: false },
+    { sends: true, after: 1000, moved: true },
+  ]) {
+    test(`${sends ? 'a busy' : 'an idle'} client goes on when its old connection is closed with ${code} after ${after} ms`, () => {
+      const { clock, client, closes, first, ask } = start();
+      const second = ask(first);
+      if (sends) client.send('request');
+      clock.advance(after);
+      end(first, code);
+      client.send('next request');
+      clock.advance(60000);
+      assert.deepEqual([summary(closes), second.sent, second.readyState], [[[1012, true, moved]], ['next request'], 1]);
+      client.close();
+    });
+  }
+}
+
+for (const [name, closeDuringMove] of Object.entries({
+  'the old connection is closed before the new one is open': ({ clock, first }) => {
+    first.onmessage(MOVE);
+    clock.advance(0);
     end(first, 4000);
-    assert.equal(client.readyState, sends ? 3 : 1);
+  },
+  'the old connection is closed after the new one has failed': ({ first, ask }) => {
+    end(ask(first), 1011);
+    end(first, 4000);
+  },
+  'both connections are closed': ({ first, ask }) => {
+    end(ask(first), 4409);
+    end(first, 4000);
+  },
+  'the new connection is closed after its probation': ({ clock, first, move }) => {
+    const second = move(first);
+    clock.advance(200);
+    end(second, 4409);
+  },
+})) {
+  test(`reconnects when ${name}`, () => {
+    const q = start();
+    const { clock, client, closes, first, open } = q;
+    closeDuringMove(q);
+    assert.deepEqual([summary(closes).at(-1), first.readyState], [[1012, true, false], 3]);
+    client.send('request');
+    clock.advance(250);
+    assert.deepEqual(open().sent, ['request']);
     client.close();
   });
 }
+
+test('a backend that keeps closing the client after a move ends it', () => {
+  const { clock, client, closes, first, move, open } = start();
+  end(move(first), 4403);
+  while (client.readyState !== 3 && closes.length < 10) {
+    clock.advance(closes.at(-1).delay);
+    end(open(), 4403);
+  }
+  assert.deepEqual(closes.map((e) => e.code), [1012, 1012, 1012, 1012, 1012, 4403]);
+});
+
+test('a close is final again once a move has settled', () => {
+  const { clock, closes, first, move } = start();
+  const second = move(first);
+  clock.advance(SETTLE_TIME);
+  end(second, 4000);
+  assert.deepEqual(summary(closes).at(-1), [4000, false, false]);
+});
