@@ -47,20 +47,20 @@ func (d *dialer) noteEnd(conn *Conn, lasted time.Duration, served bool, err erro
 	if hasFailed {
 		d.jar.isWithheld.Store(true)
 	}
-	if hasFailed || code == wsproto.CodeAbnormal {
+	isTurnedAway := code == wsproto.CodeTryAgainLater && !served
+	if hasFailed || isTurnedAway || code == wsproto.CodeAbnormal {
 		d.blame(conn.addr)
 	}
 }
 
-// isBackendFailure reports whether a connection that has ended with code never got going.
+// isBackendFailure reports whether a connection that has ended with code never got going. 1013 is no failure: a backend
+// may send it while it prepares for this very client.
 func isBackendFailure(code wsproto.Code, wasBrief, served bool) bool {
 	switch code {
 	case wsproto.CodeInternalError, wsproto.CodeBadGateway:
 		return wasBrief
 	case wsproto.CodeServiceRestart:
 		return wasBrief && !served
-	case wsproto.CodeTryAgainLater: // it may have waited long for a backend
-		return !served
 	default:
 		return false
 	}

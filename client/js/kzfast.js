@@ -1987,11 +1987,12 @@ export class Client {
 }
 
 /**
+ * 1013 is no failure: a backend may send it while it prepares for this very client.
  * @param {number} code @param {boolean} wasBrief @param {boolean} served whether it has brought a message
  * @returns {boolean} whether a connection that has ended with code never got going
  */
 function isBackendFailure(code, wasBrief, served) {
-  return wasBrief && (code === 1011 || code === 1014 || (!served && (code === 1012 || code === 1013)));
+  return wasBrief && (code === 1011 || code === 1014 || (!served && code === 1012));
 }
 
 // Cookies are what the hosts of one client have set (RFC 6265, without Domain),

@@ -124,6 +124,7 @@ func TestReleasesNpmTests(t *testing.T) {
 					text = adds.Replace(text)
 				}
 				text = strings.ReplaceAll(text, `\.kh=i{16}&\.kresume`, `\.kh=i{16}&\.kh=progress&\.kresume`)
+				text = strings.ReplaceAll(text, `[1013, 'login=1']`, `[1013, 'gwha-a=m1; login=1']`) // only 1.7.0 drops that cookie
 				if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 					t.Fatal(err)
 				}

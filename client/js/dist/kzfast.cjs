@@ -1907,7 +1907,7 @@ class Client {
   }
 }
 function isBackendFailure(code, wasBrief, served) {
-  return wasBrief && (code === 1011 || code === 1014 || !served && (code === 1012 || code === 1013));
+  return wasBrief && (code === 1011 || code === 1014 || !served && code === 1012);
 }
 class Cookies {
   #all = [];

@@ -153,7 +153,7 @@ test('keeps cookies where they can be seen', async (t) => {
   assert.deepEqual(got, ['first=1', 'first=1; member=m1; here=x', 'here=x; member=m2']);
 });
 
-for (const [code, cookie] of [[1011, 'login=1'], [1013, 'login=1'], [1001, 'gwha-a=m1; login=1']]) {
+for (const [code, cookie] of [[1011, 'login=1'], [1013, 'gwha-a=m1; login=1'], [1001, 'gwha-a=m1; login=1']]) {
   test(`has the cookies ${cookie} after an early close with ${code}`, async (t) => {
     const s = await startServer(t);
     const got = [];
@@ -165,6 +165,19 @@ for (const [code, cookie] of [[1011, 'login=1'], [1013, 'login=1'], [1001, 'gwha
     await next('close');
     await next('open');
     assert.deepEqual(got, [undefined, cookie]);
+  });
+}
+
+for (const status of [502, 503, 504]) {
+  test(`keeps the affinity cookie of a refusal with ${status}`, async (t) => {
+    const s = await startServer(t);
+    const got = [];
+    s.refuse['/b'] = [`${status} No\r\nSet-Cookie: gwha-a=dated; Path=/b`];
+    s.handlers['/b'] = (ws, req) => { got.push(req.headers.cookie); echo(ws); };
+    const { next } = connect(t, s.base + '/b');
+    await next('close');
+    await next('open');
+    assert.deepEqual(got, ['gwha-a=dated']);
   });
 }
 
