@@ -76,6 +76,7 @@ func TestClientWhoseWayIsClosedGoesElsewhere(t *testing.T) {
 	c.expect("back, and has not arrived", visitor(1), true)
 	c.expect("another client", visitor(2), false)
 	for range 60 {
+		c.came.Add(visitor(2))
 		c.tell()
 	}
 	c.expect("a minute later", visitor(1), true)
@@ -87,6 +88,19 @@ func TestClientWhoseWayIsClosedGoesElsewhere(t *testing.T) {
 		c.tell()
 	}
 	c.expect("was away for long", visitor(1), false)
+}
+
+func TestWayToAMemberWithoutAnyArrivalsIsTriedAgain(t *testing.T) {
+	c := newCrossing(t)
+	c.here.Redirected(visitor(1), c.to)
+	for range 3 {
+		c.tell()
+	}
+	c.expect("back, and has not arrived", visitor(1), true)
+	for range 45 {
+		c.tell()
+	}
+	c.expect("45 s later", visitor(1), false)
 }
 
 // A program that only looks where it would be sent is not taken for one whose ways are closed.

@@ -1,6 +1,7 @@
 package balance
 
 import (
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/outcomes"
@@ -26,10 +27,8 @@ func (d *Directory) placeAvoiding(g *group, q *Query, near bool) *Target {
 	if q.Counted { // it is here already
 		return d.place(g.all, q, near)
 	}
-	for _, t := range g.avoided {
-		if d.takeTrial(g, q, t, near) {
-			return t
-		}
+	if t := d.trial(g, q, near); t != nil {
+		return t
 	}
 	t := d.place(g, q, near)
 	if d.hasMissed(g, q, t) {
@@ -38,24 +37,26 @@ func (d *Directory) placeAvoiding(g *group, q *Query, near bool) *Target {
 	return t
 }
 
-// takeTrial makes the client a trial of the avoided target t, if one is due and the client is fit for it.
-func (d *Directory) takeTrial(g *group, q *Query, t *Target, near bool) bool {
-	r := t.recordFor(near)
-	now, next := monotonic.Nanos(d.o.now()), r.nextTrial.Load()
-	if !r.verdict.Load().IsTrialDue || now < next {
-		return false
+// trial returns the avoided target for which the client is a trial, or nil. A trial is a client that would go there without
+// the verdict too, so no verdict ever sends a member more clients than it would get anyway.
+func (d *Directory) trial(g *group, q *Query, near bool) *Target {
+	now := monotonic.Nanos(d.o.now())
+	awaitsTrial := func(t *Target) bool {
+		r := t.recordFor(near)
+		showsNothing := q.IsPlain && r == t.arrived
+		return r.verdict.Load().IsTrialDue && r.nextTrial.Load() <= now && !showsNothing
 	}
-	showsNothing := q.IsPlain && r == t.arrived
-	if q.IsMoving || showsNothing || d.hasMissed(g, q, t) {
-		return false
+	if q.IsMoving || !slices.ContainsFunc(g.avoided, awaitsTrial) {
+		return nil
 	}
-	if home := d.byAddress(g.all, q); home != nil && home.Member != t.Member {
-		return false
+	t := d.place(g.all, q, near)
+	if !awaitsTrial(t) {
+		return nil
 	}
-	if q.Preview > 0 {
-		return q.Preview == 1
+	if q.Preview == 0 && t.recordFor(near).nextTrial.Swap(now+int64(outcomes.TrialTime)) > now { // another loop was faster
+		return nil
 	}
-	return r.nextTrial.CompareAndSwap(next, now+int64(outcomes.TrialTime))
+	return t
 }
 
 // isReleased reports whether the client's cookie no longer leads to t: the verdict has lasted, and the client has been sent

@@ -2,9 +2,12 @@ package balance
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/outcomes"
 )
 
 // A stickyFleet has three members with affinity, of which the last is avoided.
@@ -46,7 +49,7 @@ func (f *stickyFleet) cookie() (c Cookie) {
 func (f *stickyFleet) check(who string, q Query, want bool, text string) {
 	f.t.Helper()
 	d := f.members[0].Directory
-	q.Balancer, q.Preview = echo, max(q.Preview, 1)
+	q.Balancer, q.Preview = echo, 1
 	got := mustPick(f.t, d, &q)
 	if (got.Member == f.ill.id) != want {
 		f.t.Errorf("%s is sent to %s", who, got.Member)
@@ -89,30 +92,52 @@ func TestQuietMemberKeepsItsClients(t *testing.T) {
 	f.check("a second connection", Query{Cookie: f.cookie()}, true, "the client stays")
 }
 
+// trials returns how many of 100 clients at once the first member sends to the ill one.
+func (f *stickyFleet) trials(q Query) int {
+	q.Balancer = echo
+	return spread(f.t, f.members[0].Directory, &q, 100)[f.ill.id]
+}
+
 func TestWhoIsATrial(t *testing.T) {
 	f := newStickyFleet(t, illnesses["fails at once"])
 	f.run(12*time.Second, 0)
-	f.check("the next client", Query{}, true, "is a trial")
-	f.check("a plain request", Query{IsPlain: true}, true, "is a trial")
-	f.check("the client after it", Query{Preview: 2}, false, "is avoided")
-	f.check("a moving client", Query{IsMoving: true}, false, "is avoided")
-	trials := 0
-	for i := range byte(60) {
-		q := Query{Balancer: echo, Affinity: ByCookieOrAddress, Client: netip.AddrFrom4([4]byte{192, 0, 2, i}), Preview: 1}
-		d := f.members[0].Directory
-		home := d.byAddress(d.table.Load().group(&q, false).all, &q)
-		if got := mustPick(t, d, &q); got.Member == f.ill.id {
-			trials++
-			if home.Member != f.ill.id {
-				t.Errorf("%v is a trial, although its address leads to %s", q.Client, home.Member)
-			}
-		}
+	f.check("a client that would not go there anyway", Query{Policy: Local}, false, "is a trial")
+	if n := f.trials(Query{IsMoving: true}); n > 0 {
+		t.Errorf("%d moving clients are trials", n)
 	}
-	if trials == 0 {
-		t.Error("no client that is placed by its address is a trial")
-	}
-	if n := spread(t, f.members[0].Directory, &Query{Balancer: echo}, 100)[f.ill.id]; n != 1 {
+	if n := f.trials(Query{IsPlain: true}); n != 1 {
 		t.Errorf("%d of 100 clients at once are trials, want 1", n)
+	}
+	f.run(outcomes.TrialTime, 0)
+	if n := f.trials(Query{}); n != 1 {
+		t.Errorf("%d trials follow one without an outcome, want 1", n)
+	}
+}
+
+func TestPlacementByAddressResumesAfterAVerdict(t *testing.T) {
+	f := newStickyFleet(t, illnesses["fails at once"])
+	homes := func() (list []string) {
+		for i := range byte(30) {
+			q := Query{Balancer: echo, Affinity: ByCookieOrAddress, Client: netip.AddrFrom4([4]byte{192, 0, 2, i}), Preview: 1}
+			list = append(list, mustPick(t, f.members[0].Directory, &q).Member)
+		}
+		return list
+	}
+	for _, m := range f.members {
+		m.conns = 100000 // so that load has no say
+	}
+	f.keepFailing(2)
+	during := homes()
+	f.ill.failsAfter = 0
+	f.run(20*time.Second, 20)
+	after := homes()
+	if slices.Contains(during, f.ill.id) || !slices.Contains(after, f.ill.id) {
+		t.Errorf("during the verdict: %v; after it: %v", during, after)
+	}
+	for i, member := range after {
+		if member != f.ill.id && during[i] != member {
+			t.Errorf("the verdict has moved address %d from %s to %s", i, member, during[i])
+		}
 	}
 }
 
@@ -122,8 +147,9 @@ func TestUnreachedMemberLosesOnlyRedirects(t *testing.T) {
 		t.Errorf("a client that has reached it is relayed to %s", got.Member)
 	}
 	f.run(15*time.Second, 0)
-	f.check("a plain request", Query{IsPlain: true}, false, "have not arrived")
-	f.check("a WebSocket", Query{}, true, "is a trial")
+	if plain, upgrades := f.trials(Query{IsPlain: true}), f.trials(Query{}); plain != 0 || upgrades != 1 {
+		t.Errorf("%d plain requests and %d WebSockets are trials, want 0 and 1", plain, upgrades)
+	}
 }
 
 // As a client in a VPN that leads to only one member.
@@ -134,7 +160,7 @@ func TestAvoidedMemberIsTheLastResort(t *testing.T) {
 		d.Redirected(v, d.members[m.id].targets[0])
 	}
 	f.run(4*time.Second, 5)
-	f.check("a client that reaches no other", Query{Visitor: v, Preview: 2}, true, "is avoided")
+	f.check("a client that reaches no other", Query{Visitor: v, IsMoving: true}, true, "is avoided")
 }
 
 func TestClosedWayOfANeighborLeavesACookieAlone(t *testing.T) {
@@ -145,6 +171,6 @@ func TestClosedWayOfANeighborLeavesACookieAlone(t *testing.T) {
 	d.Redirected(v, f.target())
 	missed := f.cookie()
 	f.run(4*time.Second, 5)
-	f.check("the client that has not arrived", Query{Visitor: v, Cookie: missed, Preview: 2, Policy: Local}, false, "has not arrived")
+	f.check("the client that has not arrived", Query{Visitor: v, Cookie: missed, Policy: Local}, false, "has not arrived")
 	f.check("its neighbor", Query{Visitor: v, Cookie: f.old}, true, "")
 }

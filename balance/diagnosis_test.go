@@ -63,7 +63,7 @@ func TestSymptoms(t *testing.T) {
 	for want, a := range map[string]Diagnosis{
 		"":                                 {},
 		"its last 230 clients have failed": {Illness: Failing, Streak: 230},
-		"the last 12 clients of its service chat have failed":  {Illness: Failing, Streak: 12, Service: "chat"},
+		"the last 12 clients of its service chat have failed":   {Illness: Failing, Streak: 12, Service: "chat"},
 		"the last 13 clients redirected to it have not arrived": {Illness: Unreached, Streak: 13},
 	} {
 		if got := a.Symptom(); got != want {

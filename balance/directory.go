@@ -124,7 +124,7 @@ func (d *Directory) Set(id string, a *Advert) {
 	if old == nil {
 		d.recordReturn(id)
 	}
-	m.load.sample(&own, monotonic.Nanos(d.o.now()), m.self, d.entryRole())
+	m.load.sample(&own, monotonic.Nanos(d.o.now()), m.self)
 	if old != nil && sameOffer(old, &own) {
 		return
 	}

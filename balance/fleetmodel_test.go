@@ -3,6 +3,7 @@ package balance
 import (
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/outcomes"
@@ -21,8 +22,7 @@ type fleet struct {
 
 	policy    Policy
 	follows   bool
-	isPlain   bool    // its redirects are not awaited
-	longShare float64 // of the clients, which stay to the end
+	isPlain   bool // its redirects are not awaited
 	stay      time.Duration
 	badShare  float64 // of the clients, which every member fails, and which retry
 	addresses int     // from which the clients come; 0 is one each
@@ -155,10 +155,14 @@ func (f *fleet) serve(m *fleetMember, c fleetClient) (succeeded bool) {
 		stay = m.failsAfter
 		f.after(stay, func() { m.recorder.End(ticket, 1011, stay) })
 	}
-	if m.conns++; !succeeded || f.longShare == 0 || f.rand.Float64() >= f.longShare {
-		f.after(stay, func() { m.conns-- })
-	}
+	m.conns++
+	f.after(stay, func() { m.conns-- })
 	return succeeded
+}
+
+// releasesAffinity reports whether a verdict of the first member does.
+func (f *fleet) releasesAffinity() bool {
+	return slices.ContainsFunc(f.members[0].table.Load().pools[echo].all, func(r ranked) bool { return r.target.verdict(false).ReleasesAffinity })
 }
 
 // avoided returns a member that some balancer avoids, or "".

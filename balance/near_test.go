@@ -327,3 +327,14 @@ func TestFirstBurstIsSpreadUntilOtherEntriesAreKnown(t *testing.T) {
 		}
 	}
 }
+
+func TestMemberAtWhichNobodyEntersGetsItsShareOfShortSessions(t *testing.T) {
+	for _, isOld := range []bool{false, true} {
+		f := newFleet(1, 3)
+		f.policy, f.entries, f.stay, f.members[2].isSilent = LeastConnections, 2, 2*time.Second, isOld
+		f.run(10*time.Second, 50)
+		if n := f.count(time.Minute, 50); 100*n.atLast < 27*n.attempts {
+			t.Errorf("with an earlier release %t, it gets %d of %d clients", isOld, n.atLast, n.attempts)
+		}
+	}
+}

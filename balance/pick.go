@@ -165,7 +165,7 @@ func (d *Directory) whyNotByCookie(g *group, q *Query, t *Target, near bool) str
 		return "the client has already been sent there while it is ill"
 	case d.isBack(q, t):
 		return "the client has just come back from there"
-	case d.closed(g, q.Visitor, t) && d.wasSentSinceClosed(q, t):
+	case d.isAwaited(q, t) && d.closed(g, q.Visitor, t):
 		return "the client was sent there and has not arrived"
 	case d.even.Load() && g.busier(q, t, d.staleBefore()):
 		return "its member is busier than the others, and <kz:rebalance.rate> is set"

@@ -30,6 +30,9 @@ func (a *arrivals) isEmptySince(t time.Time) bool {
 const (
 	// closedFor is how long a way is believed to be closed.
 	closedFor = 10 * time.Minute
+	// desertedFor takes its place while nobody at all arrives at the member. All clients may share one address, and the
+	// member would then get none to show that it has been repaired.
+	desertedFor = 40 * time.Second
 	// givesUp is how long a client may try to connect. One that comes back later has perhaps not
 	// tried at all.
 	givesUp = 3 * time.Minute
@@ -78,16 +81,23 @@ func (d *Directory) Redirected(v Visitor, t *Target) {
 	now, key := monotonic.Nanos(d.o.now()), t.load.wayOf(v)
 	p := d.ways.place(key)
 	// One whose arrival may have been in a lost report is awaited anew.
-	if w := way(p.Load()); w.key() == key && w.holds(now) && (w.state() == closedTo || t.load.arrivals.many.Load() < w.since(now)) {
+	if w := way(p.Load()); w.key() == key && w.holds(&t.load.arrivals, now) && (w.state() == closedTo || t.load.arrivals.many.Load() < w.since(now)) {
 		return
 	}
 	p.Store(uint64(newWay(key, awaited, now)))
 }
 
 // holds reports whether w still says something against the way.
-func (w way) holds(now int64) bool {
-	age := now - w.since(now)
-	return w.state() == awaited && age < int64(givesUp) || w.state() == closedTo && age < int64(closedFor)
+func (w way) holds(a *arrivals, now int64) bool {
+	since := w.since(now)
+	age := time.Duration(now - since)
+	switch {
+	case w.state() != closedTo:
+		return w.state() == awaited && age < givesUp
+	case max(a.last.Load(), a.many.Load()) < since:
+		return age < desertedFor
+	}
+	return age < closedFor
 }
 
 // closed reports whether a visitor cannot get to t, and may get to another target: it was sent there,
@@ -104,10 +114,13 @@ func (d *Directory) closed(g *group, v Visitor, t *Target) bool {
 	return slices.ContainsFunc(g.withAvoided().targets, func(o *Target) bool { return !d.ways.shut(v, o.load, now) })
 }
 
-// wasSentSinceClosed reports whether the client's own cookie dates from the attempts that have closed its way to t. Other
-// clients at its address may have made those, and their failure does not release its affinity.
-func (d *Directory) wasSentSinceClosed(q *Query, t *Target) bool {
+// isAwaited reports whether the client's own cookie dates from the attempts on its way to t. Other clients at its address may
+// have made those, and their failure does not release its affinity.
+func (d *Directory) isAwaited(q *Query, t *Target) bool {
 	const backdated = (backSoon + 1) * time.Second // the date is rounded down, and see Affinity.Admitted
+	if q.Visitor == 0 {
+		return false
+	}
 	now := d.o.now()
 	w := way(d.ways.place(t.load.wayOf(q.Visitor)).Load())
 	age := time.Duration(monotonic.Nanos(now) - w.since(monotonic.Nanos(now)))
@@ -119,7 +132,7 @@ func (s *ways) shut(v Visitor, to *load, now int64) bool {
 	key := to.wayOf(v)
 	p := s.place(key)
 	w := way(p.Load())
-	if w.key() != key || !w.holds(now) || !s.missing(w, &to.arrivals, now) {
+	if w.key() != key || !w.holds(&to.arrivals, now) || !s.missing(w, &to.arrivals, now) {
 		return false
 	}
 	if w.state() == awaited {

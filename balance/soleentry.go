@@ -69,11 +69,3 @@ func (d *Directory) NoteRelay() {
 func (m *member) reportsOutcomes() bool {
 	return slices.ContainsFunc(m.targets, func(t *Target) bool { return t.sessions.isReported.Load() })
 }
-
-// entryRole returns that of this member. Held lock: mu.
-func (d *Directory) entryRole() entryRole {
-	if self := d.members[d.o.SelfID]; self != nil {
-		return self.load.entryRole()
-	}
-	return unknownEntry
-}

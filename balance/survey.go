@@ -75,8 +75,8 @@ func (d *Directory) Why(q *Query, x *Prospect, near bool, chosen *Target) string
 		}
 	}
 	switch {
-	case isAvoided && isChosen && x.verdict(near).IsTrialDue:
-		return avoided + ", but the next new client is a trial"
+	case isAvoided && x.verdict(near).IsTrialDue:
+		return avoided + ", but the next client that its policy sends there is a trial"
 	case isAvoided && isChosen:
 		return avoided + ", but the client has tried all other members"
 	case isAvoided:

@@ -67,6 +67,7 @@ type load struct {
 	earlier atomic.Uint32 // conns a second before
 	since   atomic.Int64  // when earlier was set
 	grown   atomic.Uint32 // by how much conns rose in that second, apart from the clients of this balancer
+	left    atomic.Uint32 // by how much it rose less than those clients explain, which is about as many as have left
 	counted uint64        // drawn when earlier was set; guarded by Directory.mu
 	lately  uint64        // by how much drawn had risen then; likewise
 	// openUntil is the time in monotonic nanoseconds until which the member is known to
@@ -86,9 +87,9 @@ func newLoad(member string) *load { return &load{tag: shortHash([]byte(member))}
 const minSampleGap = 750 * time.Millisecond
 
 // sample takes the counts of a fresh advert and starts handed anew. Another member's sample has waited for a heartbeat, so it
-// lacks about half of the clients that were sent there since the one before. At a steady rate as many have left, and a sole entry would
-// keep too many. So it allows only for half of the growth, or for a rise in its rate that the sample does not show.
-func (l *load) sample(a *Advert, now int64, isOwn bool, role entryRole) {
+// lacks about half of the clients that were sent there since the one before. At a steady rate as many have left,
+// so it allows only for half of the growth, or for a rise in its rate that the sample does not show.
+func (l *load) sample(a *Advert, now int64, isOwn bool) {
 	var missing uint64
 	if since := l.since.Load(); since == 0 {
 		l.earlier.Store(a.Conns)
@@ -97,12 +98,9 @@ func (l *load) sample(a *Advert, now int64, isOwn bool, role entryRole) {
 		earlier, sent := l.conns.Load(), l.drawn.Load()-l.counted
 		growth := uint64(a.Conns - min(a.Conns, earlier))
 		l.grown.Store(uint32(growth - min(growth, sent)))
-		switch {
-		case isOwn:
-		case role == soleEntry:
+		l.left.Store(uint32(sent - min(sent, growth)))
+		if !isOwn {
 			missing = max(min(growth, sent)/2, sent-min(sent, l.lately+growth))
-		default:
-			missing = sent / 2
 		}
 		l.counted, l.lately = l.counted+sent, sent
 		l.earlier.Store(earlier)

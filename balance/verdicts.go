@@ -87,20 +87,16 @@ func (d *Directory) Assess() (changed bool) {
 // Held lock: mu.
 func (d *Directory) comparisons() map[string]*comparison {
 	all := map[string]*comparison{"": {}}
-	for i, id := range d.order {
+	for _, id := range d.order {
 		m := d.members[id]
-		// A member that clients do not reach cannot try itself, so the next one does.
-		arrivals := all[""].add(m.arrived)
-		arrivals.IsServing = m.isServing() && len(m.targets) > 0
-		arrivals.LeadsTrials = d.order[(i+1)%len(d.order)] == d.o.SelfID
-
+		all[""].add(m.arrived).IsServing = m.isServing() && len(m.targets) > 0
 		for _, t := range m.targets {
 			if all[t.balancer] == nil {
 				all[t.balancer] = new(comparison)
 			}
 			e := all[t.balancer].add(t.sessions)
 			e.IsServing = e.IsServing || m.standing(t) <= Unreached
-			e.LeadsTrials, e.Conns = m.self, uint64(m.load.conns.Load())
+			e.Conns = uint64(m.load.conns.Load())
 			e.Served += t.sent[ViaHere].Load()
 			for via := range ViaHere {
 				e.Sent += t.sent[via].Load()
@@ -120,13 +116,16 @@ func (c *comparison) assess(enforces bool, now time.Time) (changed bool) {
 			verdict := a.Verdict
 			r.verdict.Store(&verdict)
 		}
-		changed = changed || a.IsIll != old.IsIll || a.IsAvoided != old.IsAvoided || a.ReleasesAffinity != old.ReleasesAffinity
+		changed = changed || a.IsIll != old.IsIll || a.IsAvoided != old.IsAvoided || isShownAsDisabled(a.Verdict) != isShownAsDisabled(old)
 	}
 	return changed
 }
 
-// MarkAvoided sets Entry.IsAvoided in this member's advert, and returns the number of such entries. Earlier releases take
-// them for disabled and drop their clients' affinity, so an entry is marked only while its verdict releases affinity.
+// isShownAsDisabled reports whether earlier releases are to take a target for disabled. They then drop the affinity of its
+// clients, and send no trials.
+func isShownAsDisabled(v outcomes.Verdict) bool { return v.ReleasesAffinity && !v.IsTrialDue }
+
+// MarkAvoided sets Entry.IsAvoided in this member's advert, and returns the number of such entries.
 func (d *Directory) MarkAvoided(own *Advert) (n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -137,7 +136,7 @@ func (d *Directory) MarkAvoided(own *Advert) (n int) {
 	for i := range own.Entries {
 		e := &own.Entries[i]
 		r := self.records[recordKey{e.Balance, e.Service}]
-		e.IsAvoided = self.arrived.assessment.ReleasesAffinity || (r != nil && r.assessment.ReleasesAffinity)
+		e.IsAvoided = isShownAsDisabled(self.arrived.assessment.Verdict) || (r != nil && isShownAsDisabled(r.assessment.Verdict))
 		if e.IsAvoided {
 			n++
 		}

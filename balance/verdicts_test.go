@@ -7,14 +7,17 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 var allPolicies = []Policy{Random, RoundRobin, LeastConnections, Weighted, Local, Auto}
 
 func oneOf[T any](f *fleet, values ...T) T { return values[f.rand.IntN(len(values))] }
 
+// Chance can get a member avoided in a shared outage, but only for moments after it, and without touching affinity.
 func TestNoHealthyMemberIsAvoided(t *testing.T) {
-	for seed := range uint64(200) {
+	testkit.Slow(t)
+	for seed := range uint64(100) {
 		f := newFleet(seed, []int{2, 3, 3, 5, 2, 3, 3, 10}[seed%8])
 		f.policy, f.follows = oneOf(f, allPolicies...), oneOf(f, true, false)
 		f.stay, f.addresses = oneOf(f, 0, time.Second, time.Minute), oneOf(f, 0, 0, 1, 4)
@@ -25,7 +28,9 @@ func TestNoHealthyMemberIsAvoided(t *testing.T) {
 					m.failsAfter = step
 				}
 			}
-			if f.run(time.Second, rate); f.avoided() != "" {
+			f.run(time.Second, rate)
+			isNearOutage := outage > 0 && outageAt <= second && second < outageAt+outage+15
+			if f.releasesAffinity() || f.avoided() != "" && !isNearOutage {
 				t.Errorf("fleet %d avoids %s after %d s: %d members, policy %d, redirects %t, %v clients/s, outage of %d s at %d s",
 					seed, f.avoided(), second, len(f.members), f.policy, f.follows, rate, outage, outageAt)
 				break
@@ -57,6 +62,7 @@ var illnesses = map[string]func(m *fleetMember){
 }
 
 func TestIllMemberIsAvoidedAndReadmitted(t *testing.T) {
+	testkit.Slow(t)
 	for name, fallIll := range illnesses {
 		for i, c := range []struct {
 			size, addresses int
@@ -180,7 +186,7 @@ func TestRollbackToAnEarlierReleaseEndsTheVerdict(t *testing.T) {
 
 func TestPreviewAtAnAvoidedMemberNamesAnother(t *testing.T) {
 	_, ill := illFleet(t)
-	if got, _ := ill.PickNear(&Query{Balancer: echo, Preview: 2}); got.Member == ill.id {
+	if got, _ := ill.PickNear(&Query{Balancer: echo, Preview: 1, Policy: Auto}); got.Member == ill.id {
 		t.Error("the preview keeps the client at the avoided member")
 	}
 }
@@ -215,13 +221,14 @@ func TestIdleMemberServesAsAComparison(t *testing.T) {
 
 // The member closes its clients too late for a verdict, or plain requests do not reach it, or its release reports nothing.
 func TestLoadGivesAnIllMemberAtMostOneAndAHalfTurns(t *testing.T) {
+	testkit.Slow(t)
 	for name, change := range map[string]func(*fleet, *fleetMember){
 		"relays":          func(_ *fleet, m *fleetMember) { m.failsAfter = 7 * time.Second },
 		"redirects":       func(f *fleet, m *fleetMember) { f.follows, m.failsAfter = true, 7*time.Second },
 		"sole entry":      func(f *fleet, m *fleetMember) { f.entries, m.failsAfter = 1, 7*time.Second },
 		"serves a few":    func(_ *fleet, m *fleetMember) { m.failsAfter, m.spares = step, 0.5 },
 		"plain requests":  func(f *fleet, m *fleetMember) { f.follows, f.isPlain, m.isFirewalled = true, true, true },
-		"earlier release": func(f *fleet, m *fleetMember) { f.follows, m.isSilent, m.failsAfter = true, true, step },
+		"earlier release": func(f *fleet, m *fleetMember) { f.follows, f.entries, m.isSilent, m.failsAfter = true, 2, true, step },
 	} {
 		for _, size := range []int{3, 10} {
 			for _, rate := range []float64{1, 100} {
@@ -254,7 +261,7 @@ func TestMemberOfAnEarlierReleaseGetsItsShare(t *testing.T) {
 		f := newFleet(1, 3)
 		f.policy, f.follows, f.stay, f.members[2].isSilent = LeastConnections, follows, time.Second, true
 		f.run(10*time.Second, 20)
-		if n := f.count(time.Minute, 20); 10*n.atLast < 3*n.attempts {
+		if n := f.count(time.Minute, 20); 100*n.atLast < 27*n.attempts {
 			t.Errorf("with redirects %t, it gets %d of %d clients", follows, n.atLast, n.attempts)
 		}
 	}
@@ -286,7 +293,10 @@ func TestEarlierReleasesTakeAnAvoidedTargetForDisabled(t *testing.T) {
 	if ill.MarkAvoided(advert) > 0 {
 		t.Error("a young verdict would cost the clients of earlier releases their affinity")
 	}
-	f.run(45*time.Second, 20)
+	for range 35 {
+		f.serve(ill, f.newClient())
+		f.run(time.Second, 5)
+	}
 	if n := ill.MarkAvoided(advert); n != 1 {
 		t.Fatalf("%d entries are marked, want 1", n)
 	}

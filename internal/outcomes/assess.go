@@ -8,9 +8,8 @@ import (
 // Evidence is what a balancer knows about one member in a tick.
 type Evidence struct {
 	Estimate
-	Previous    Assessment // the result of the last tick; zero at first
-	IsServing   bool       // it could take clients, but for a verdict
-	LeadsTrials bool       // this balancer tries it a little sooner than the others do
+	Previous  Assessment // the result of the last tick; zero at first
+	IsServing bool       // it could take clients, but for a verdict
 
 	Conns  uint64 // its load
 	Sent   uint64 // the clients that this balancer has ever redirected or relayed there
@@ -23,7 +22,7 @@ type Verdict struct {
 	IsAvoided bool // it gets no new clients; an ill member is not avoided if too many are, or if balancers only observe
 
 	// These are set only for an avoided member.
-	IsTrialDue       bool      // the next new client goes there
+	IsTrialDue       bool      // it gets the next client whose turn it is there
 	ReleasesAffinity bool      // a client that has been sent there since the verdict goes elsewhere
 	Since            time.Time // when the verdict fell
 	LastFailure      time.Time
@@ -52,12 +51,12 @@ func Assess(members []Evidence, enforces bool, now time.Time) []Assessment {
 	for i := range members {
 		m, a := &members[i], &list[i]
 		a.illness = m.Previous.illness.next(m, all, now)
-		a.turns = m.Previous.turns.next(m)
 		a.IsIll = a.illness.isActive
 		if a.IsIll && m.IsServing {
 			ill = append(ill, i)
 		}
 	}
+	countTurns(list, members)
 	if !enforces {
 		return list
 	}
@@ -106,7 +105,7 @@ type illness struct {
 	isActive bool
 	since    time.Time
 	age      time.Duration
-	wait     time.Duration // from the latest failure to the next trial
+	failedAt time.Duration // the age at the latest failure
 }
 
 // next returns the state of the illness one tick later.
@@ -137,7 +136,7 @@ func (v illness) next(m *Evidence, all summary, now time.Time) illness {
 	}
 	if newFailures > 0 {
 		v.failures += newFailures
-		v.wait = min(firstWait+v.age, maxWait) // the age is the sum of the earlier waits, so each failed trial doubles it
+		v.failedAt = v.age
 	}
 	haveOthersReported := now.Sub(v.firstFailure).Round(Tick) >= reportTime
 	v.isActive = v.failures >= minStreak && haveOthersReported && isRecent
@@ -149,14 +148,10 @@ func (v illness) next(m *Evidence, all summary, now time.Time) illness {
 
 // avoid returns the verdict on an ill member that is avoided.
 func (v illness) avoid(m *Evidence, now time.Time) Verdict {
-	quiet, trialWait := now.Sub(m.LastFailure), v.wait
-	if m.LeadsTrials {
-		trialWait = time.Duration(leaderWait * float64(v.wait))
-	}
-	mayBeRepaired := quiet >= v.wait
+	wait := min(firstWait+v.failedAt, maxWait) // the age is the sum of the earlier waits, so each failed trial doubles it
 	return Verdict{
 		IsIll: true, IsAvoided: true, Since: v.since, LastFailure: m.LastFailure,
-		IsTrialDue:       quiet >= trialWait,
-		ReleasesAffinity: v.age >= affinityTime && !mayBeRepaired,
+		IsTrialDue:       now.Sub(m.LastFailure) >= wait,
+		ReleasesAffinity: v.age >= affinityTime && v.failedAt >= lastingTime,
 	}
 }

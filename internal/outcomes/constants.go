@@ -24,12 +24,12 @@ const (
 	minStreak = 12
 	// affinityTime is how long a verdict leaves affinity alone. It outlasts a deploy.
 	affinityTime = 30 * time.Second
+	// lastingTime is the age of a verdict after which its member must have failed again, for affinity to be released. A
+	// member that is only quiet has probably recovered.
+	lastingTime = 10 * time.Second
 	// firstWait and maxWait bound the time from a member's latest failure to its next trial.
 	firstWait = 5 * time.Second
 	maxWait   = 40 * time.Second
-	// leaderWait is the part of that time after which one balancer tries the member. Its trial has usually failed or
-	// succeeded by the time that the other balancers would send theirs.
-	leaderWait = 0.75
 	// TrialTime is how long a balancer awaits the outcome of its trial before it sends another.
 	TrialTime = SettleTime + reportTime
 	// quietTime is how long a verdict lasts without a failure. It leaves time for the report of a trial after maxWait.
@@ -41,8 +41,6 @@ const (
 	// maxTurns is how many times its turn a member gets before load stops preferring it. The manual promises 1.5, which
 	// leaves room for the delay of reports.
 	maxTurns = 1.3
-	// turnMargin is a number of clients on top of that, below which the counts fade once no clients come.
-	turnMargin = 0.5
-	// turnDecay is the weight that earlier clients keep with each tick, for a memory of half a minute.
+	// turnDecay is the weight that earlier clients keep with each tick that has clients, for a memory of 30 such ticks.
 	turnDecay = 29.0 / 30
 )

@@ -9,26 +9,37 @@ type turns struct {
 	reported, sent, served float64 // older clients count less
 
 	// The totals at the last tick.
-	isKnown                bool
 	attempts               uint16
 	totalSent, totalServed uint64
 }
 
-// next returns the counts one tick later.
-func (t turns) next(m *Evidence) turns {
-	n := turns{isKnown: true, attempts: m.Attempts, totalSent: m.Sent, totalServed: m.Served}
-	if !t.isKnown {
-		return n
+// countTurns adds the clients of the last tick to list, which has the assessments of members.
+func countTurns(list []Assessment, members []Evidence) {
+	reportedDecay, placedDecay := 1.0, 1.0
+	for i := range members {
+		m, before := &members[i], &members[i].Previous.turns
+		if m.Attempts != before.attempts {
+			reportedDecay = turnDecay
+		}
+		if m.Sent+m.Served != before.totalSent+before.totalServed {
+			placedDecay = turnDecay
+		}
 	}
-	if t.attempts != 0 { // otherwise this may be the first report of a member that has run for long
-		n.reported = turnDecay*t.reported + float64(max(int16(m.Attempts-t.attempts), 0))
+	for i := range members {
+		m, before := &members[i], &members[i].Previous.turns
+		t := turns{attempts: m.Attempts, totalSent: m.Sent, totalServed: m.Served}
+		if before.attempts != 0 { // otherwise this may be the first report of a member that has run for long
+			t.reported = reportedDecay*before.reported + float64(max(int16(m.Attempts-before.attempts), 0))
+		}
+		if before.totalSent+before.totalServed != 0 { // likewise, since the counts outlast a restart of the member
+			t.sent = placedDecay*before.sent + float64(m.Sent-min(m.Sent, before.totalSent))
+			t.served = placedDecay*before.served + float64(m.Served-min(m.Served, before.totalServed))
+		}
+		list[i].turns = t
 	}
-	n.sent = turnDecay*t.sent + float64(m.Sent-min(m.Sent, t.totalSent))
-	n.served = turnDecay*t.served + float64(m.Served-min(m.Served, t.totalServed))
-	return n
 }
 
-// boundTurns sets HasHadItsTurns in list, which has the assessments of members.
+// boundTurns sets HasHadItsTurns in list.
 func boundTurns(list []Assessment, members []Evidence) {
 	var conns, placed, reported mean
 	for i := range members {
@@ -45,8 +56,8 @@ func boundTurns(list []Assessment, members []Evidence) {
 	for i := range members {
 		t := &list[i].turns
 		isEmptier := float64(members[i].Conns) < conns.value()
-		isOverBound := t.sent > maxTurns*placed.value()+turnMargin || t.reported > maxTurns*reported.value()+turnMargin
-		list[i].HasHadItsTurns = isEmptier && isOverBound
+		isOverBound := t.sent > maxTurns*placed.value() || t.reported > maxTurns*reported.value()
+		list[i].HasHadItsTurns = isEmptier && isOverBound && !list[i].IsAvoided
 	}
 }
 
