@@ -16,15 +16,16 @@ import (
 
 // An explanation is what kzfast balancer URI says about the ill member.
 type explanation struct {
+	entrance int // the member that is asked
 	isChosen bool
 	words    string // of the reason
 }
 
 var (
-	asTrial    = explanation{true, "the next new client is a trial"}
-	asAvoided  = explanation{false, "have failed, and other targets are healthy"}
-	asKept     = explanation{true, "the affinity cookie names it, and the client stays"}
-	asReleased = explanation{false, "the client has already been sent there"}
+	asTrial    = explanation{illness.Ill, true, "the next client that its policy sends there is a trial"}
+	asAvoided  = explanation{illness.Ill, false, "have failed, and other targets are healthy"}
+	asKept     = explanation{0, true, "the affinity cookie names it, and the client stays"}
+	asReleased = explanation{0, false, "the client has already been sent there"}
 )
 
 // Each explanation is followed by a real client, which has to fare as the command has said.
@@ -54,7 +55,7 @@ func TestBalancerExplainsAnIllMember(t *testing.T) {
 	wantExplained(t, c, absent, asKept, func() {})
 }
 
-// wantExplained calls prepare each second until the first member gives the explanation for a client, and then sends the client there.
+// wantExplained calls prepare each second until a member gives the explanation for a client, and then sends the client there.
 func wantExplained(t *testing.T, c *illness.Cluster, client *illness.Client, want explanation, prepare func()) {
 	t.Helper()
 	tick := time.NewTicker(time.Second) // each question starts a process
@@ -65,7 +66,7 @@ func wantExplained(t *testing.T, c *illness.Cluster, client *illness.Client, wan
 	if !harness.Holds(2*harness.Patience, func() bool {
 		prepare()
 		<-tick.C
-		choice = explain(t, c, client)
+		choice = explain(t, c, want.entrance, client)
 		return slices.ContainsFunc(choice.Reasons, hasWords)
 	}) {
 		t.Fatalf("kzfast balancer says %+v, want %q for the ill member", choice, want.words)
@@ -73,14 +74,14 @@ func wantExplained(t *testing.T, c *illness.Cluster, client *illness.Client, wan
 	if (choice.Target == target) != want.isChosen {
 		t.Errorf("kzfast balancer chooses %s with the reason %q", choice.Target, want.words)
 	}
-	if v := client.Visit(0); v.HasMetIllness() != want.isChosen {
+	if v := client.Visit(want.entrance); v.HasMetIllness() != want.isChosen {
 		t.Errorf("the reason is %q, but the client's visit is %+v", want.words, v)
 	}
 }
 
-func explain(t *testing.T, c *illness.Cluster, client *illness.Client) (choice api.Choice) {
+func explain(t *testing.T, c *illness.Cluster, member int, client *illness.Client) (choice api.Choice) {
 	t.Helper()
-	out := c.Fleet.Members[0].Operate(harness.Kzfast(t), "balancer", c.Fleet.URI(), "--cookie", client.Cookie)
+	out := c.Fleet.Members[member].Operate(harness.Kzfast(t), "balancer", c.Fleet.URI(), "--cookie", client.Cookie)
 	if err := json.Unmarshal([]byte(out), &choice); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

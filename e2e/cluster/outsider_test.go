@@ -39,13 +39,13 @@ func testOutsider(t *testing.T, misbehave misbehavior) {
 	misbehaveUntilAvoided(t, c, misbehave)
 
 	// The second return shows a cookie from the time of the verdict.
-	for range 2 {
+	for _, nth := range []string{"first", "second"} {
 		if failed := regulars.Return().Failed(); failed.Some > 0 {
-			t.Errorf("%v of the clients with affinity fail", failed)
+			t.Errorf("%v of the clients with affinity fail at their %s return", failed, nth)
 		}
-	}
-	if moved := regulars.Moved(); moved.Some > 0 {
-		t.Errorf("%v of the clients have lost their affinity", moved)
+		if moved := regulars.Moved(); moved.Some > 0 {
+			t.Errorf("%v of the clients have lost their affinity by their %s return", moved, nth)
+		}
 	}
 	harness.Eventually(t, harness.Patience/2, func() bool { return c.Avoiding() == 0 }, "their successes do not end the verdict")
 }

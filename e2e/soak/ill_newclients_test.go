@@ -22,6 +22,7 @@ const (
 
 // The waits between trials, as the manual gives them.
 const (
+	trialInterval    = 7 * time.Second // of one balancer
 	firstTrialWait   = 5 * time.Second
 	longestTrialWait = 40 * time.Second
 )
@@ -29,6 +30,7 @@ const (
 const (
 	illWarmUp     = 5 * time.Second
 	illDeployTime = 8 * time.Second
+	maxBurstTime  = 2 * time.Second // a burst that takes longer may have waited for the verdict to end
 )
 
 // An illRun is a site under steady traffic whose member has fallen ill.
@@ -60,12 +62,14 @@ func illLong(t *testing.T, c illCell) []illFigure {
 	if _, ok := run.traffic.Await(verdict.Add(longestTrialWait-firstTrialWait), illPatience, illness.Visit.HasMetIllness); !ok {
 		t.Fatal("the ill member gets no trial")
 	}
-	failed, trials := run.afterGrace(verdict).Failed(), scheduledTrials(time.Since(verdict))
-	besidesTrials := illness.Share{Some: max(failed.Some-trials, 0), All: failed.All}
+	visits := run.traffic.Visits()
+	counted, trials := run.afterGrace(visits, verdict), trialsAmong(visits, verdict)
+	besidesTrials := counted.Where(func(v illness.Visit) bool { return !trials[v.Began] }).Failed()
 	return []illFigure{
 		{what: "avoided after", figure: illSeconds(verdict.Sub(run.fellIll))},
-		{"fail", failed.String(), fmt.Sprintf("%d %% and %d trials", maxFailedPercent, trials), besidesTrials.IsAtMost(maxFailedPercent)},
-		returnFigure(run.repair(), maxLongReturn),
+		{what: "fail", figure: counted.Failed().String()},
+		{"fail besides the trials", besidesTrials.String(), fmt.Sprint(maxFailedPercent, " %"), besidesTrials.IsAtMost(maxFailedPercent)},
+		run.repair(c.Size, maxLongReturn),
 	}
 }
 
@@ -75,14 +79,19 @@ func illDeploy(t *testing.T, c illCell) []illFigure {
 	run := startIllRun(t, cluster.Site, c.rate, c.Illness.Kinds()...)
 	awaitIllVerdict(t, cluster)
 	time.Sleep(time.Until(run.fellIll.Add(illDeployTime)))
-	return []illFigure{returnFigure(run.repair(), maxDeployReturn)}
+	return []illFigure{run.repair(c.Size, maxDeployReturn)}
 }
 
 // illHAProxy counts from the end of the grace time. HAProxy has no state that changes after that.
 func illHAProxy(t *testing.T, c illCell) []illFigure {
 	run := startIllRun(t, illness.StartHAProxy(t, c.Options), c.rate, illness.Ordinary)
 	failed := run.sampleAfterGrace(c.rate).Failed()
-	return []illFigure{{what: "fail", figure: failed.String()}, {what: "serves again after", figure: illSeconds(run.repair())}}
+	figures := []illFigure{{what: "fail", figure: failed.String()}}
+	if c.Illness == illness.Unreachable { // otherwise HAProxy has never stopped sending clients
+		back := run.repair(c.Size, maxDeployReturn)
+		figures = append(figures, illFigure{what: back.what, figure: back.figure})
+	}
+	return figures
 }
 
 // sampleAfterGrace returns the clients of 5 s after the grace time, or of as long as it takes 100 to come.
@@ -94,38 +103,52 @@ func (r *illRun) sampleAfterGrace(rate int) illness.Visits {
 
 // afterGrace returns the clients that count. With sparse traffic, the twentieth client to meet the member would be a trial minutes
 // after the verdict. The count then begins with the verdict, which is stricter than the goal.
-func (r *illRun) afterGrace(verdict time.Time) illness.Visits {
-	visits, from := r.traffic.Visits(), verdict
+func (r *illRun) afterGrace(visits illness.Visits, verdict time.Time) illness.Visits {
+	from := verdict
 	if met := visits.Where(illness.Visit.HasMetIllness); len(met) >= illGraceClients && met[illGraceClients-1].Began.Before(from) {
 		from = met[illGraceClients-1].Began
 	}
 	return visits.Since(from).Since(r.fellIll.Add(illGraceTime))
 }
 
-// repair ends the illness, and returns the time until the member serves a client.
-func (r *illRun) repair() time.Duration {
+// repair ends the illness, and measures the time until the member serves a client. If sparse traffic has brought it none within
+// limit, a burst of clients shows whether it would have served the next one.
+func (r *illRun) repair(members int, limit time.Duration) illFigure {
+	const burstPerMember = 15 // a random policy then misses the member less than once in a million
+	f := illFigure{what: "serves again", figure: "no", goal: illSeconds(limit) + " or its next client"}
 	repaired := time.Now()
 	r.site.SetIll(false)
-	served, ok := r.traffic.Await(repaired, illPatience, illness.Visit.IsServedByIllMember)
-	if !ok {
-		r.t.Fatal("the repaired member serves no client")
+	if served, ok := r.traffic.Await(repaired, limit, illness.Visit.IsServedByIllMember); ok {
+		f.figure, f.isKept = "after "+illSeconds(served.Began.Sub(repaired)), true
+		return f
 	}
-	return served.Began.Sub(repaired)
+	for i := range burstPerMember * members {
+		if r.site.Visit(illness.Follower, r.site.Entrances[i%len(r.site.Entrances)]).IsServedByIllMember() {
+			f.figure, f.isKept = "with its next client, after "+illSeconds(time.Since(repaired)), time.Since(repaired) < limit+maxBurstTime
+			break
+		}
+	}
+	return f
 }
 
-// scheduledTrials returns how many trials a verdict of the given age has had, if each was one client and came as early as it may.
-func scheduledTrials(age time.Duration) (n int) {
-	earliestWait := func(failedAt time.Duration) time.Duration {
-		return min(firstTrialWait+failedAt, longestTrialWait) * 3 / 4
+// trialsAmong returns the start times of the failed visits that the rule explains as trials. A round of trials begins after a whole
+// wait without a failure, and has at most one client of each balancer.
+func trialsAmong(visits illness.Visits, verdict time.Time) map[time.Time]bool {
+	const clockError = 2 * time.Second // members date failures and verdicts by ticks of a second
+	trials, hasTried := make(map[time.Time]bool), make(map[int]bool)
+	var round, lastFailure time.Time
+	for _, v := range visits.Where(illness.Visit.HasMetIllness) {
+		wait := min(firstTrialWait+max(lastFailure.Sub(verdict), 0), longestTrialWait)
+		if v.Began.After(verdict) && v.Began.Sub(lastFailure) >= wait-clockError {
+			round = v.Began
+			clear(hasTried)
+		}
+		if v.Began.Sub(round) < trialInterval && !hasTried[v.Entrance] {
+			trials[v.Began], hasTried[v.Entrance] = true, true
+		}
+		lastFailure = v.Began
 	}
-	for at := earliestWait(0); at <= age; at += earliestWait(at) {
-		n++
-	}
-	return n
-}
-
-func returnFigure(took, limit time.Duration) illFigure {
-	return illFigure{"serves again after", illSeconds(took), illSeconds(limit), took <= limit}
+	return trials
 }
 
 func illSeconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }
