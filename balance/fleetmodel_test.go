@@ -1,6 +1,7 @@
 package balance
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -40,6 +41,7 @@ type fleetMember struct {
 	conns    uint32
 
 	failsAfter   time.Duration // 0 while it is healthy
+	closeCode    uint16        // of its failures; 0 is 1011
 	spares       float64       // the share of its clients that it serves all the same
 	isFirewalled bool          // for redirected clients
 	isSilent     bool          // it runs a release that reports no outcomes
@@ -153,7 +155,7 @@ func (f *fleet) serve(m *fleetMember, c fleetClient) (succeeded bool) {
 	ticket, stay := m.recorder.Start(), time.Duration(f.rand.ExpFloat64()*float64(f.stay))
 	if succeeded = (m.failsAfter == 0 || m.spares > 0 && f.rand.Float64() < m.spares) && !c.isBad; !succeeded {
 		stay = m.failsAfter
-		f.after(stay, func() { m.recorder.End(ticket, 1011, stay) })
+		f.after(stay, func() { m.recorder.End(ticket, cmp.Or(m.closeCode, 1011), stay) })
 	}
 	m.conns++
 	f.after(stay, func() { m.conns-- })

@@ -146,7 +146,7 @@ var (
 	BalancerSticky    = counter("balancer_sticky_total", "Affinity cookie lookups (sticky sessions). result: hit, miss, invalid.", "balance_uri", "result")
 	BalancerTable     = gauge("balancer_table_version", "Number of rebuilds of the target table.")
 
-	BalancerMemberSuccess = gauge("balancer_member_success_ratio", "Share of a member's recent clients of balanced services that have succeeded; 0 while it is avoided. Absent if it has reported none.", "member_id")
+	BalancerMemberSuccess = gauge("balancer_member_success_ratio", "Share of a member's recent clients of balanced services that have succeeded; 0 while it is ill. Absent if it has reported none.", "member_id")
 	BalancerMemberAvoided = gauge("balancer_member_avoided", "Whether balancers avoid a member. reason: failing (it fails its clients), unreached (redirected clients do not arrive).", "member_id", "reason")
 )
 
