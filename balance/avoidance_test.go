@@ -39,8 +39,10 @@ func newStickyFleet(t *testing.T, fallIll func(*fleetMember)) *stickyFleet {
 func (f *stickyFleet) target() *Target { return f.members[0].members[f.ill.id].targets[0] }
 
 // cookie returns the cookie of a client that is admitted at the ill member now.
-func (f *stickyFleet) cookie() (c Cookie) {
-	line, _, _ := strings.Cut(string(f.affinity.AppendSetCookie(nil, f.target(), false, f.affinity.Admitted(f.now()))), ";")
+func (f *stickyFleet) cookie() Cookie { return f.cookieOf(f.affinity.Admitted(f.now())) }
+
+func (f *stickyFleet) cookieOf(date time.Time) (c Cookie) {
+	line, _, _ := strings.Cut(string(f.affinity.AppendSetCookie(nil, f.target(), false, date)), ";")
 	f.affinity.Read(&c, []byte(line), false, f.now())
 	return c
 }
@@ -114,6 +116,23 @@ func TestWhoIsATrial(t *testing.T) {
 	}
 }
 
+func TestRoundRobinReachesATrial(t *testing.T) {
+	for _, size := range []int{2, 3, 4} {
+		for phase := range size {
+			f := newFleet(1, size)
+			ill := f.members[size-1]
+			ill.failsAfter = step
+			f.run(10*time.Second, 20)
+			d, q := f.members[0].Directory, &Query{Balancer: echo, Policy: RoundRobin}
+			spread(t, d, q, phase)
+			f.run(15*time.Second, 0)
+			if n := spread(t, d, q, size)[ill.id]; n != 1 {
+				t.Errorf("%d members, phase %d: %d trials in a round, want 1", size, phase, n)
+			}
+		}
+	}
+}
+
 func TestPlacementByAddressResumesAfterAVerdict(t *testing.T) {
 	f := newStickyFleet(t, illnesses["fails at once"])
 	homes := func() (list []string) {
@@ -169,8 +188,11 @@ func TestClosedWayOfANeighborLeavesACookieAlone(t *testing.T) {
 	f.run(20*time.Second, 5)
 	d, v := f.members[0].Directory, visitor(1)
 	d.Redirected(v, f.target())
-	missed := f.cookie()
+	missed := f.cookieOf(f.now())
 	f.run(4*time.Second, 5)
 	f.check("the client that has not arrived", Query{Visitor: v, Cookie: missed, Policy: Local}, false, "has not arrived")
 	f.check("its neighbor", Query{Visitor: v, Cookie: f.old}, true, "")
+	d.Reopen(v, f.target())
+	d.Redirected(v, f.target())
+	f.check("the neighbor's second connection", Query{Visitor: v, Cookie: f.cookieOf(f.now())}, true, "")
 }

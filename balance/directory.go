@@ -191,13 +191,13 @@ func (d *Directory) SetLink(id string, up bool) {
 	}
 }
 
-// SetOpen says that the member's port for clients takes connections, and until
-// when this may be believed. It does not build a new table.
-func (d *Directory) SetOpen(id string, until time.Time) {
+// SetProbeFailed says whether the latest probe of the member's ports has failed, although they were open. It does not build a
+// new table.
+func (d *Directory) SetProbeFailed(id string, hasFailed bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if m := d.members[id]; m != nil {
-		m.load.openUntil.Store(monotonic.Nanos(until))
+		m.load.hasProbeFailed.Store(hasFailed)
 	}
 }
 

@@ -45,13 +45,6 @@ func (d *Directory) Contacts() (list []Contact) {
 	return list
 }
 
-// Doors calls fn with the Member, Doors and Sent of each of [Directory.Contacts].
-func (d *Directory) Doors(fn func(member string, doors []Door, sent uint64)) {
-	for _, c := range d.Contacts() {
-		fn(c.Member, c.Doors, c.Sent)
-	}
-}
-
 // Picks returns a number that changes with each client of this balancer.
 func (d *Directory) Picks() uint32 { return d.picks.begun.Load() }
 

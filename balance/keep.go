@@ -1,7 +1,5 @@
 package balance
 
-import "github.com/kzfast/kzfast/internal/util/monotonic"
-
 // A KeptSent is how many clients this balancer has sent to a target, on its way into
 // the new process.
 type KeptSent struct {
@@ -21,20 +19,6 @@ func (d *Directory) KeepSent() (list []KeptSent) {
 		list = append(list, k)
 	}
 	return list
-}
-
-// Open lists the members whose ports for clients are known to take connections, see
-// [Directory.SetOpen].
-func (d *Directory) Open() (ids []string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	now := monotonic.Nanos(d.o.now())
-	for id, m := range d.members {
-		if m.load.openUntil.Load() > now {
-			ids = append(ids, id)
-		}
-	}
-	return ids
 }
 
 // ResumeSent adds the counts of the old process.

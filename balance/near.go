@@ -54,7 +54,8 @@ func (g *group) busier(q *Query, t *Target, stale int64) bool {
 	sum, n := g.total(q, stale)
 	load := g.loadOf(t, stale)
 	if t.Local && t.load.entryRole() == sharedEntry && g.sentElsewhere() >= firstRelays {
-		steady := uint64(t.load.earlier.Load()) + uint64(t.load.left.Load()) // new clients that only replace others are no growth
+		// New clients that only replace others are no growth. The factor leaves room for chance.
+		steady := uint64(t.load.earlier.Load()) + 2*uint64(t.load.left.Load())
 		recent := min(load-min(load, steady), g.unseenGrowth(n))
 		load, sum = load-recent, sum-min(sum, recent)
 	}

@@ -87,6 +87,7 @@ func TestReturnWithinMomentsGoesElsewhere(t *testing.T) {
 	a := vectorAffinity(t)
 	d.Bind(echo, a)
 	sent := mustPick(t, d, &Query{Balancer: echo})
+	d.SetProbeFailed(sent.Member, true)
 	backAfter := func(away time.Duration, written time.Time) (stays bool) {
 		t.Helper()
 		header := a.AppendSetCookie(nil, sent, true, written)
@@ -115,12 +116,9 @@ func TestReturnWithinMomentsGoesElsewhere(t *testing.T) {
 			t.Errorf("%s: sent to the same member: %v, want %v", c.name, got, c.stays)
 		}
 	}
-	d.SetOpen(sent.Member, vectorNow.Add(time.Second))
+	d.SetProbeFailed(sent.Member, false)
 	if !backAfter(0, vectorNow) {
 		t.Error("a second connection of a client whose member takes clients went elsewhere")
-	}
-	if backAfter(2*time.Second, vectorNow) {
-		t.Error("an old proof that the member takes clients was believed")
 	}
 }
 
@@ -152,7 +150,6 @@ func TestReturnsAreCounted(t *testing.T) {
 			times++
 			header := a.AppendSetCookie(nil, to, true, a.Sent(&q.Cookie, to, now))
 			now = now.Add(time.Second)
-			d.SetOpen(memberID(0), now.Add(time.Second))
 			q = &Query{Balancer: echo}
 			a.Read(&q.Cookie, header, true, now)
 			to = mustPick(t, d, q)

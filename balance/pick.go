@@ -111,20 +111,15 @@ func (g *group) ahead(n uint32) *group {
 
 // hasMissed reports whether the client has been sent to t's member and has not got in, so that it should go elsewhere.
 func (d *Directory) hasMissed(g *group, q *Query, t *Target) bool {
-	return d.isBack(q, t) || d.closed(g, q.Visitor, t)
+	return q.isBack(t) || d.closed(g, q.Visitor, t)
 }
 
-// isBack reports whether the client was at t's member moments ago and did not get in. That does
-// not count when the member is known to take clients: then the client opens a
-// second connection, or had a short one.
-func (d *Directory) isBack(q *Query, t *Target) bool {
+// isBack reports whether the client was at t's member moments ago and did not get in. Most clients that return so soon open a
+// second connection, or had a short one. So it takes a failed probe of the member, or many returns in a row.
+func (q *Query) isBack(t *Target) bool {
 	n := q.Cookie.returned(&t.ids)
-	return n > maxReturns || n > 0 && !d.Admits(t) || slices.Contains(q.Avoid, t.Member)
-}
-
-// Admits reports whether clients get in at t's member for all we know.
-func (d *Directory) Admits(t *Target) bool {
-	return t.Local || t.load.openUntil.Load() > monotonic.Nanos(d.o.now())
+	isRefused := n > 0 && t.load.hasProbeFailed.Load()
+	return isRefused || n > maxReturns || slices.Contains(q.Avoid, t.Member)
 }
 
 // byCookie returns the target that the client's cookie asks for, or nil.
@@ -163,7 +158,7 @@ func (d *Directory) whyNotByCookie(g *group, q *Query, t *Target, near bool) str
 		return g.standing.Reason()
 	case q.isReleased(t, v):
 		return "the client has already been sent there while it is ill"
-	case d.isBack(q, t):
+	case q.isBack(t):
 		return "the client has just come back from there"
 	case d.isAwaited(q, t) && d.closed(g, q.Visitor, t):
 		return "the client was sent there and has not arrived"

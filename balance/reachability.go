@@ -87,6 +87,14 @@ func (d *Directory) Redirected(v Visitor, t *Target) {
 	p.Store(uint64(newWay(key, awaited, now)))
 }
 
+// Reopen precedes [Directory.Redirected] for a client whose cookie has led it to t. If others at its address have closed the
+// way, this client is awaited anew, so that only its own failure counts against it.
+func (d *Directory) Reopen(v Visitor, t *Target) {
+	if d.ways.shut(v, t.load, monotonic.Nanos(d.o.now())) {
+		d.ways.place(t.load.wayOf(v)).Store(0)
+	}
+}
+
 // holds reports whether w still says something against the way.
 func (w way) holds(a *arrivals, now int64) bool {
 	since := w.since(now)
@@ -117,14 +125,14 @@ func (d *Directory) closed(g *group, v Visitor, t *Target) bool {
 // isAwaited reports whether the client's own cookie dates from the attempts on its way to t. Other clients at its address may
 // have made those, and their failure does not release its affinity.
 func (d *Directory) isAwaited(q *Query, t *Target) bool {
-	const backdated = (backSoon + 1) * time.Second // the date is rounded down, and see Affinity.Admitted
+	const rounding = time.Second // of the date
 	if q.Visitor == 0 {
 		return false
 	}
 	now := d.o.now()
 	w := way(d.ways.place(t.load.wayOf(q.Visitor)).Load())
 	age := time.Duration(monotonic.Nanos(now) - w.since(monotonic.Nanos(now)))
-	return now.Sub(q.Cookie.date(&t.ids)) <= age+backdated
+	return now.Sub(q.Cookie.date(&t.ids)) <= age+rounding
 }
 
 // shut is closed without a look at the other targets.

@@ -225,7 +225,7 @@ func (g *group) finish() {
 		g.avoided = nil
 		return
 	}
-	g.all = &group{standing: g.standing, targets: g.targets, sums: g.sums, next: g.next}
+	g.all = &group{standing: g.standing, targets: g.targets, sums: g.sums, next: new(atomic.Uint32)} // a client may take a turn in both
 	g.targets = slices.DeleteFunc(slices.Clone(g.targets), func(t *Target) bool { return slices.Contains(g.avoided, t) })
 	g.sums = nil
 	g.sumWeights()

@@ -70,9 +70,9 @@ type load struct {
 	left    atomic.Uint32 // by how much it rose less than those clients explain, which is about as many as have left
 	counted uint64        // drawn when earlier was set; guarded by Directory.mu
 	lately  uint64        // by how much drawn had risen then; likewise
-	// openUntil is the time in monotonic nanoseconds until which the member is known to
-	// take clients; 0 means that nothing is known.
-	openUntil atomic.Int64
+
+	hasProbeFailed atomic.Bool // see Directory.SetProbeFailed
+
 	drawn     atomic.Uint64 // clients this balancer ever sent to the member
 	before    atomic.Uint64 // of those, how many before the sample
 	arrivals  arrivals

@@ -311,7 +311,7 @@ func (g builder) buildSubjects() (err error) {
 	g.balancers, err = balancers.New(balancers.Options{
 		Config: g.cfg, Log: g.log, Member: g.members.ID, Table: g.members.Table, Dial: g.dial, Logins: g.logins, Vouchers: vouchers,
 		Refusals: g.refusals, RouteOf: g.services.routeOf, Full: g.full, OverLimit: g.listeners.Full,
-		Sent: g.members.Reach.SentTo, Refused: g.members.Refused, Health: g.services.health,
+		Refused: g.members.Refused, Health: g.services.health,
 		Newcomers: g.members.Newcomers, Scope: g.scope,
 	})
 	return err

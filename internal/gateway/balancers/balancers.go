@@ -37,7 +37,6 @@ type Options struct {
 	OverLimit func() bool
 	// Newcomers are the members that came less than young ago.
 	Newcomers func(young time.Duration) []string
-	Sent      func(*balance.Target)          // a client was redirected or relayed there
 	Refused   func() map[string][]api.Target // targets that other members may not offer, by balancer URI
 	Health    func(*front.Route) string      // of this member's service behind a route; "" when it does well
 }

@@ -77,7 +77,6 @@ func (s situation) build(t testing.TB) (*balancer, *front.Query) {
 	all := &Balancers{Relays: new(dial.Relays), known: time.Minute, Options: Options{
 		Config: new(conf.Config), Table: s.table(uri, c.scheme), Log: log, Refusals: refusals.New("", log, nil, nil, nil),
 		RouteOf:   map[string]*front.Route{c.scheme + "://127.0.0.1:80/": route},
-		Sent:      func(*balance.Target) {},
 		Full:      func() bool { return s.has("full") },
 		OverLimit: func() bool { return s.has("over the limit") },
 		Newcomers: func(time.Duration) []string { return []string{"here"} },

@@ -74,7 +74,8 @@ func (b *balancer) answer(d decision, sq *front.Query, a *front.Answer, now time
 // count notes where a client was sent, and whether its cookie led there. Plain requests are not awaited there: monitors and
 // crawlers may follow no redirect, and sites report only upgrades.
 func (b *balancer) count(q *balance.Query, t *balance.Target, client front.ClientKind, how front.Action) {
-	if sticky := q.Cookie.Outcome(t); sticky != balance.NoCookie {
+	sticky := q.Cookie.Outcome(t)
+	if sticky != balance.NoCookie {
 		b.sticky[sticky].Add(1)
 	}
 	via := balance.ViaHandshake
@@ -93,9 +94,11 @@ func (b *balancer) count(q *balance.Query, t *balance.Target, client front.Clien
 	t.Count(via)
 	if !t.Local {
 		b.sentOn.Add(1)
-		b.all.Sent(t)
 	}
 	if how == front.ActionRedirect && !q.IsPlain {
+		if sticky == balance.Hit {
+			b.all.Table.Reopen(q.Visitor, t)
+		}
 		b.all.Table.Redirected(q.Visitor, t)
 	}
 }

@@ -26,7 +26,7 @@ func TestBalancerSecure(t *testing.T) {
 		}})
 		l := slog.New(slog.DiscardHandler)
 		all := &Balancers{Options: Options{
-			Config: new(conf.Config), Table: table, Log: l, Refusals: refusals.New("", l, nil, nil, nil), Full: func() bool { return false }, Sent: func(*balance.Target) {},
+			Config: new(conf.Config), Table: table, Log: l, Refusals: refusals.New("", l, nil, nil, nil), Full: func() bool { return false },
 		}}
 		b := &balancer{counts: new(counts), all: all, Route: new(front.Route), uri: "ws://b:80/", class: balance.WS, mode: conf.RedirectAll, secure: c.setting}
 		var r http1.Request
@@ -47,7 +47,7 @@ func TestRedirectOfAMoveAddsNoParameter(t *testing.T) {
 	table, l := balance.New(balance.Options{SelfID: "self"}), slog.New(slog.DiscardHandler)
 	table.Set("self", &balance.Advert{State: balance.Up, Entries: []balance.Entry{{Balance: uri, Service: "s", Type: "proxy", Targets: []string{"ws://own:80/"}}}})
 	all := &Balancers{Options: Options{
-		Config: new(conf.Config), Table: table, Log: l, Refusals: refusals.New("", l, nil, nil, nil), Full: func() bool { return false }, Sent: func(*balance.Target) {},
+		Config: new(conf.Config), Table: table, Log: l, Refusals: refusals.New("", l, nil, nil, nil), Full: func() bool { return false },
 	}}
 	all.Config.Gateway.RebalanceRate = 10
 	b := &balancer{counts: new(counts), all: all, Route: new(front.Route), uri: uri, class: balance.WS, mode: conf.RedirectAll, keep: true}

@@ -252,11 +252,11 @@ func (m *Members) offered(id string, a *balance.Advert) {
 	o.advert = a
 	m.Table.Set(id, a)
 	m.Reach.wake()
-	m.Table.Doors(func(_ string, doors []balance.Door, _ uint64) {
-		for _, d := range doors { // so that their names are known when the first client is tunnelled
+	for _, c := range m.Table.Contacts() {
+		for _, d := range c.Doors { // so that their names are known when the first client is tunnelled
 			m.Dialer.Address(d.Host, d.Port)
 		}
-	})
+	}
 	if a.State == balance.Draining && (was == nil || was.State != balance.Draining) {
 		m.Report.Mark("cluster.member_draining", "Cluster member %s is draining", id)
 	}

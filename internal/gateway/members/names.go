@@ -10,7 +10,6 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 
-	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/util/resolver"
@@ -85,11 +84,11 @@ func (m *Members) addressesOfOthers(ctx context.Context) (list []netip.Addr) {
 		list = append(list, o.Addr.Addr())
 	}
 	var hosts []string
-	m.Table.Doors(func(_ string, doors []balance.Door, _ uint64) {
-		for _, d := range doors {
+	for _, c := range m.Table.Contacts() {
+		for _, d := range c.Doors {
 			hosts = append(hosts, d.Host)
 		}
-	})
+	}
 	slices.Sort(hosts)
 	for _, host := range slices.Compact(hosts) {
 		if a, err := netip.ParseAddr(host); err == nil {

@@ -34,11 +34,11 @@ type probeResult struct {
 
 // tryDoors probes each door of a member.
 func (r *reach) tryDoors(c balance.Contact) answer {
-	a := answer{member: c.Member, all: true}
+	a := answer{member: c.Member}
 	for i := range c.Doors {
 		p := r.probe(c, i)
 		a.results = append(a.results, p)
-		a.any, a.all = a.any || p.err == nil, a.all && p.err == nil && p.leadsTo == ""
+		a.any = a.any || p.err == nil
 		if p.err != nil {
 			a.err = p.err
 		}
@@ -166,18 +166,18 @@ func (r *reach) Check(context.Context) []api.Finding {
 		tries sync.WaitGroup
 		list  []api.Finding
 	)
-	r.table.Doors(func(member string, doors []balance.Door, _ uint64) {
-		for _, d := range doors {
+	for _, c := range r.table.Contacts() {
+		for _, d := range c.Doors {
 			tries.Go(func() {
 				if err := r.panics.Run("probe of a client port", func() error { return r.Try(d) }); err != nil {
 					mu.Lock()
 					defer mu.Unlock()
 					list = append(list, report.Finding(api.Critical, "open that port in the firewalls between the members, and check that the name resolves to the member",
-						"clients sent to %s cannot connect to port %d of %s: %v", member, d.Port, d.Host, err))
+						"clients sent to %s cannot connect to port %d of %s: %v", c.Member, d.Port, d.Host, err))
 				}
 			})
 		}
-	})
+	}
 	tries.Wait()
 	return list
 }

@@ -27,12 +27,10 @@ const (
 	doorPace   = 50 * time.Millisecond
 	// It is looked doorLooks times in a period which are due.
 	doorLooks = 3
-	// doorIdlePeriod is the time between two looks while no member needs tries. SentTo ends that wait.
+	// doorIdlePeriod is the time between two looks while no member needs tries.
 	doorIdlePeriod = 250 * time.Millisecond
-	// doorTimeout bounds a try. A good one is believed for doorProof longer than the next one
-	// takes to come.
+	// doorTimeout bounds a try.
 	doorTimeout = 500 * time.Millisecond
-	doorProof   = 200 * time.Millisecond
 	// doorInterest is how long after the last client was sent there a member's doors
 	// are tried: as long as its return says something against the member.
 	doorInterest = 5 * time.Second
@@ -84,10 +82,10 @@ type doorWatch struct {
 
 // An answer is how one try ended.
 type answer struct {
-	member   string
-	any, all bool  // doors that took the connection
-	err      error // of one that did not
-	results  []probeResult
+	member  string
+	any     bool  // a door took the connection
+	err     error // of one that did not
+	results []probeResult
 }
 
 // A doorState is what is known of the doors of one member.
@@ -109,14 +107,6 @@ type doorState struct {
 	isInherited bool
 }
 
-// SentTo asks for an early look at the doors, unless they are known to be open: a client was
-// sent to another member, and may open a second connection in a moment. Safe for any goroutine.
-func (r *reach) SentTo(t *balance.Target) {
-	if !r.table.Admits(t) {
-		r.wake()
-	}
-}
-
 // wake asks for an early look at the members. Safe for any goroutine.
 func (r *reach) wake() { coalesce.Signal(r.sent) }
 
@@ -132,7 +122,7 @@ func (r *reach) watch() {
 		case <-due:
 		case <-r.sent:
 		case a := <-k.answers:
-			k.judge(a, time.Now())
+			k.judge(a)
 			if e := k.members[a.member]; e != nil && e.closed() {
 				due = time.After(doorPeriod)
 			}
@@ -190,6 +180,7 @@ func (k *doorWatch) look(now time.Time) {
 			k.doubtSharers(e)
 		}
 		if e.present = present[id]; !e.present && now.Sub(e.seen) > doorMemory {
+			k.table.SetProbeFailed(id, false)
 			k.table.SetSuspect(id, false)
 			k.table.SetDoorFaults(id, nil)
 			delete(k.members, id)
@@ -231,6 +222,7 @@ func (e *doorState) update(c balance.Contact, now time.Time) {
 
 // publish tells the table what speaks against a member.
 func (k *doorWatch) publish(e *doorState) {
+	k.table.SetProbeFailed(e.Member, e.failures > 0)
 	k.table.SetSuspect(e.Member, e.failures >= doorFailures)
 	k.table.SetDoorFaults(e.Member, e.faults())
 }
@@ -276,8 +268,8 @@ func (k *doorWatch) try() {
 	}
 }
 
-// judge draws the conclusions from an answer that came now.
-func (k *doorWatch) judge(a answer, now time.Time) {
+// judge draws the conclusions from an answer.
+func (k *doorWatch) judge(a answer) {
 	id, e := a.member, k.members[a.member]
 	if e == nil {
 		return
@@ -286,9 +278,6 @@ func (k *doorWatch) judge(a answer, now time.Time) {
 	defer k.publish(e)
 	for _, p := range a.results {
 		k.judgePort(e, p)
-	}
-	if a.all {
-		k.table.SetOpen(id, now.Add(k.pace()+k.pace()/doorLooks+doorProof))
 	}
 	if a.any {
 		if e.failures >= doorFailures {

@@ -59,7 +59,7 @@ func TestDoubtOfAMember(t *testing.T) {
 	judge := func(times int, a answer) {
 		a.member = "m"
 		for range times {
-			k.judge(a, now)
+			k.judge(a)
 		}
 	}
 	expect := func(what string, want bool) {
@@ -70,14 +70,14 @@ func TestDoubtOfAMember(t *testing.T) {
 	}
 	judge(2*doorFailures, answer{err: errClosed})
 	expect("never reached from here", false)
-	judge(1, answer{any: true, all: true})
+	judge(1, answer{any: true})
 	judge(2*doorFailures, answer{any: true, err: errClosed})
 	expect("one closed port of two", false)
 	judge(doorFailures-1, answer{err: errClosed})
 	expect("closed for a moment", false)
 	judge(1, answer{err: errClosed})
 	expect("closed", true)
-	judge(1, answer{any: true, all: true})
+	judge(1, answer{any: true})
 	expect("open again", false)
 	judge(doorFailures, answer{err: errClosed})
 	k.offers("m", balance.Full, "10.0.0.1:80")
@@ -105,7 +105,7 @@ func TestFaultsOfADoor(t *testing.T) {
 		k.offers("m", balance.Up, "10.0.0.1:80")
 		k.look(time.Now())
 		for _, r := range probes {
-			k.judge(answer{member: "m", any: r != '-', results: []probeResult{results[r]}}, time.Now())
+			k.judge(answer{member: "m", any: r != '-', results: []probeResult{results[r]}})
 		}
 		got := ""
 		for _, f := range k.table.DoorFaults()["m"] {
@@ -126,15 +126,15 @@ func TestPaceOfTries(t *testing.T) {
 	}
 	k.look(time.Now())
 	e := k.members["m7"]
-	k.judge(answer{member: "m7", any: true, all: true}, time.Now())
+	k.judge(answer{member: "m7", any: true})
 	for failures, want := range []time.Duration{50 * doorPace, doorPeriod, doorPeriod, 50 * doorPace} {
 		if got := k.period(e); got != want {
 			t.Errorf("after %d failures it is tried each %v, want %v", failures, got, want)
 		}
-		k.judge(answer{member: "m7", err: errClosed}, time.Now())
+		k.judge(answer{member: "m7", err: errClosed})
 	}
-	k.judge(answer{member: "m7", any: true, all: true}, time.Now())
-	k.judge(answer{member: "m7", err: &net.OpError{Err: os.ErrDeadlineExceeded}}, time.Now())
+	k.judge(answer{member: "m7", any: true})
+	k.judge(answer{member: "m7", err: &net.OpError{Err: os.ErrDeadlineExceeded}})
 	if got := k.period(e); got != 50*doorPace {
 		t.Errorf("after a slow answer it is tried each %v, want %v", got, 50*doorPace)
 	}
@@ -163,8 +163,8 @@ func TestSilentDoorHoldsUpNobody(t *testing.T) {
 		e.until = time.Now().Add(time.Minute)
 	}
 	k.try()
-	for _, want := range []answer{{member: "good", any: true, all: true}, {member: "silent"}} {
-		if a := <-k.answers; a.member != want.member || a.any != want.any || a.all != want.all || (a.err == nil) != want.all {
+	for _, want := range []answer{{member: "good", any: true}, {member: "silent"}} {
+		if a := <-k.answers; a.member != want.member || a.any != want.any || (a.err == nil) != want.any {
 			t.Errorf("got %+v, want %+v", a, want)
 		}
 	}

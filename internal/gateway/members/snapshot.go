@@ -13,7 +13,7 @@ type KeptMembers struct {
 	Lives  []keptOther
 	Names  []resolver.KeptName // of backends, and by which clients reach members
 	Claims []resolver.KeptName
-	Open   []string // members that let clients in
+	Open   []string // unused; releases up to 1.7.0 list the members that let clients in
 }
 
 // A keptOther is an [other].
@@ -30,7 +30,6 @@ type keptOther struct {
 func (m *Members) Snapshot(k *KeptMembers) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	k.Open = m.Table.Open()
 	for id, o := range m.others {
 		k.Lives = append(k.Lives, keptOther{id, o.instance, o.name, o.state, o.since, o.unlinked})
 	}
@@ -51,7 +50,4 @@ func (m *Members) Restore(k *KeptMembers) {
 	}
 	m.replayAdverts()
 	m.forgetReplaced(m.Config.Cluster.MemberName) // an earlier release has kept this member's predecessor
-	for _, id := range k.Open {
-		m.Table.SetOpen(id, time.Now().Add(doorProof))
-	}
 }
