@@ -264,14 +264,15 @@ func TestLateSampleDoesNotHideRelayedClients(t *testing.T) {
 	now := vectorNow
 	d := New(Options{SelfID: "self", now: func() time.Time { return now }})
 	q := &Query{Balancer: echo, Policy: LeastConnections}
+	var kept uint32
 	for _, clients := range []int{60, 0} { // the other's second sample was taken when half of them had arrived
-		for id, conns := range map[string]uint32{"self": 100, "other": 20 + uint32(60-clients)/2} {
+		for id, conns := range map[string]uint32{"self": 100 + kept, "other": 20 + uint32(60-clients)/2} {
 			a := offer(id)
 			a.Conns = conns
 			d.Set(id, a)
 		}
 		d.NoteRelay()
-		near(t, d, q, clients)
+		kept = uint32(near(t, d, q, clients)["self"])
 		now = now.Add(time.Second)
 	}
 	if n := near(t, d, q, 10); n["other"] > 2 {
