@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"strings"
 	"time"
 
@@ -80,13 +81,40 @@ func (b *backend) serve(conn net.Conn) {
 		m = b.f.byAddr[conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()]
 	}
 	rw := buffered(conn)
-	if b.f.Is("client", "download") {
+	if status := b.errorStatus(rw, m); status != 0 {
+		respondWithError(rw, status)
+		return
+	}
+	if b.f.isPlainHTTP() {
+		b.conns[conn] = m
+		defer delete(b.conns, conn)
 		serveDownload(rw, conn, m)
 		return
 	}
-	if _, err := ws.Upgrade(rw); err != nil {
-		return
+	if _, err := ws.Upgrade(rw); err == nil {
+		b.serveWebSocket(rw, conn, m)
 	}
+}
+
+// errorStatus waits for the start of a request, and returns the status with which it fails, or 0.
+func (b *backend) errorStatus(rw bufferedConn, m *member) int {
+	start, _ := rw.Peek(len(pictureRequest)) // a connection that ends here fails in the next read too
+	switch {
+	case m.isDown:
+		return http.StatusServiceUnavailable
+	case string(start) == pictureRequest, m.isIll && b.f.isPlainHTTP() && b.f.Is("illness", "backend-fails"):
+		return http.StatusInternalServerError
+	}
+	return 0
+}
+
+func respondWithError(rw bufferedConn, status int) {
+	if _, err := http.ReadRequest(rw.Reader); err == nil {
+		_, _ = fmt.Fprintf(rw, "HTTP/1.1 %d %s\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", status, http.StatusText(status))
+	}
+}
+
+func (b *backend) serveWebSocket(rw bufferedConn, conn net.Conn, m *member) {
 	if m.isIll && b.f.dropsAfter() > 0 {
 		defer time.AfterFunc(b.f.dropsAfter(), func() { closeWithError(conn) }).Stop()
 	}
@@ -97,7 +125,11 @@ func (b *backend) serve(conn net.Conn) {
 		if err != nil {
 			return
 		}
-		if strings.HasPrefix(string(message), rejectedPrefix) || m.isIll && b.f.Is("illness", "monitored") && string(message) != monitorName {
+		if strings.HasPrefix(string(message), rejectedPrefix) {
+			m.rejectedAt = b.f.now()
+			break
+		}
+		if m.isIll && b.f.Is("illness", "monitored") && string(message) != monitorName {
 			break
 		}
 		if _, err := conn.Write(ws.MustCompileFrame(ws.NewTextFrame([]byte(m.name + " " + string(message))))); err != nil {
@@ -108,12 +140,21 @@ func (b *backend) serve(conn net.Conn) {
 	_, _ = io.Copy(io.Discard, conn)
 }
 
-// dismiss closes the WebSockets of m with 1011.
-func (b *backend) dismiss(m *member) { b.each(m, closeWithError) }
+// dismiss closes the WebSockets of m with 1011, or cuts its responses short.
+func (b *backend) dismiss(m *member) {
+	if b.f.isPlainHTTP() {
+		b.drop(m)
+	} else {
+		b.each(m, closeWithError)
+	}
+}
+
+// drop closes the connections of m without a word.
+func (b *backend) drop(m *member) { b.each(m, func(conn net.Conn) { _ = conn.Close() }) }
 
 // refuse drops the connections of m, and closes the port of a sidecar. A shared backend's port is closed by the filter.
 func (b *backend) refuse(m *member) {
-	b.each(m, func(conn net.Conn) { _ = conn.Close() })
+	b.drop(m)
 	if b.owner != nil {
 		b.process.Do(func() { _ = b.listener.Close() })
 		b.listener = nil

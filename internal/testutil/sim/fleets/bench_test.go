@@ -16,9 +16,9 @@ import (
 func BenchmarkFiveMembers(b *testing.B) {
 	for _, client := range []string{"ordinary", "library"} {
 		b.Run(client, func(b *testing.B) {
-			p := &plan{Scenario: parse(b, "fleets 1 members=5 affinity=auto client="+client), size: 5, end: 5 * time.Minute}
-			p.addResidents(500)
-			measure(b, func() scenario.Outcome { return world.Run(p.Seed, (&fleet{plan: p, isCluster: true}).play) })
+			p := newPlan(parse(b, "fleets 1 members=5 affinity=auto client="+client))
+			p.residents, p.finalPeriod, p.finalVisitors, p.meanGap = 500, 5*time.Minute-onset-learningTime, 0, time.Hour
+			measure(b, func() scenario.Outcome { return world.Run(p.Seed, (&fleet{plan: p}).play) })
 		})
 	}
 }
@@ -51,10 +51,10 @@ func usage(b *testing.B) (u syscall.Rusage) {
 	return u
 }
 
-func parse(b *testing.B, text string) scenario.Scenario {
+func parse(t testing.TB, text string) scenario.Scenario {
 	_, s, err := scenario.Parse([]scenario.Family{Family, LargeFamily}, text)
 	if err != nil {
-		b.Fatal(err)
+		t.Fatal(err)
 	}
 	return s
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -14,23 +13,33 @@ import (
 	"time"
 )
 
+// A role is the way in which a client comes and goes. It begins the client's name.
+type role string
+
+const (
+	resident role = "resident"     // connects before the onset, and stays to the end
+	regular  role = "regular"      // one of the visits of a user that keeps coming back
+	visitor  role = "visitor"      // comes once
+	rejected role = rejectedPrefix // comes once, and the application closes it with 1011
+)
+
 // A client plays one visit, and records what it experiences. It sends its name on each connection, and is online from the
 // backend's response until that connection ends.
 type client struct {
-	visit
-	f    *fleet
-	name string
-	rand *rand.Rand // the same sequence in both worlds
-	quit *time.Timer
+	f       *fleet
+	role    role
+	name    string
+	user    *user
+	arrival time.Duration
+	stay    time.Duration // from its first response, unless it is a resident
+	quit    *time.Timer   // nil once it has left
 
+	attempts     []*attempt
 	peer         *member // that has sent the latest bytes
 	server       *member // whose backend has responded; nil while the client is offline
 	offlineSince time.Duration
 
 	// Of the way to the first response.
-	entry       *member // that DNS has named first
-	hadRoom     bool    // the entry had no more than its share
-	attempts    int
 	firstServer *member // nil if the client never got in
 	wait        time.Duration
 	isRelayed   bool
@@ -42,29 +51,29 @@ type client struct {
 	uselessMoves int             // that have not led to an emptier member, once the cluster has had time to adapt
 	lastServer   *member
 	isStranded   bool // it was offline when it left
-	setbacks     int  // failed attempts, and sessions that an ill member has ended, in the last unnoticedTime
 }
 
-func newClient(f *fleet, v visit) *client {
-	kind := "visitor"
-	if v.isResident {
-		kind = "resident"
-	} else if v.isRejected {
-		kind = rejectedPrefix
-	}
-	return &client{visit: v, f: f, name: fmt.Sprint(kind, v.id), rand: rand.New(rand.NewPCG(f.Seed, uint64(v.id)+1))}
+// An attempt is one try of a client to get in, with the redirect that it may follow.
+type attempt struct {
+	began     time.Duration
+	entry     *member // that DNS has named first
+	hadRoom   bool    // the entry had no more than its share
+	isDoomed  bool    // clients could not reach the entry, so no balancer had a say
+	isFailure bool    // the client got no response, or none in time
+
+	home   *member // that had last served the user, if the user has not failed since
+	server *member // whose backend has responded
 }
 
 func (c *client) run() {
 	ctx, cancel := context.WithCancel(context.Background())
-	limit := patience
-	if c.isResident {
-		limit = c.f.end - c.arrival + time.Millisecond // after the last report
-	}
-	c.quit = time.AfterFunc(limit, func() {
+	c.quit = time.AfterFunc(patience, func() {
 		c.leave()
 		cancel()
 	})
+	if c.role == resident {
+		c.quit.Stop() // until the end
+	}
 	if c.f.Is("client", "library", "in-band") {
 		c.runLibrary(ctx)
 	} else {
@@ -74,10 +83,19 @@ func (c *client) run() {
 }
 
 func (c *client) onAttempt() {
-	if c.firstServer == nil {
-		c.attempts++
+	c.endAttempt()
+	c.attempts = append(c.attempts, &attempt{began: c.f.now(), home: c.user.home})
+}
+
+// endAttempt counts the latest attempt as a failure if it has had no response.
+func (c *client) endAttempt() {
+	if len(c.attempts) > 0 && c.latest().server == nil {
+		c.latest().isFailure = true
+		c.user.home = nil
 	}
 }
+
+func (c *client) latest() *attempt { return c.attempts[len(c.attempts)-1] }
 
 // onResponse takes a message from the backend.
 func (c *client) onResponse(message string) {
@@ -91,7 +109,7 @@ func (c *client) onResponse(message string) {
 		return
 	case c.firstServer == nil:
 		c.firstServer, c.wait, c.isRelayed = server, c.f.now()-c.arrival, server != c.peer
-		if !c.isResident {
+		if c.role != resident {
 			c.quit.Reset(c.stay)
 		}
 	default:
@@ -101,19 +119,23 @@ func (c *client) onResponse(message string) {
 			c.uselessMoves++
 		}
 	}
-	c.server, c.lastServer = server, server
+	if a := c.latest(); a.server == nil { // a planned move is no attempt of its own
+		a.server, a.isFailure = server, c.f.now()-a.began > maxWait
+	}
+	c.server, c.lastServer, c.user.home = server, server, server
 	server.sessions++
 }
 
 // onClose notes the end of a connection or of an attempt.
 func (c *client) onClose() {
-	if c.quit != nil && c.f.now() > c.f.end-unnoticedTime && (c.server == nil || c.server.isIll) {
-		c.setbacks++
+	if c.server == nil {
+		return
 	}
-	if c.server != nil {
-		c.server.sessions--
-		c.server, c.offlineSince = nil, c.f.now()
+	if c.quit != nil { // the client has not ended it
+		c.user.home = nil
 	}
+	c.server.sessions--
+	c.server, c.offlineSince = nil, c.f.now()
 }
 
 // leave completes the record.
@@ -121,7 +143,11 @@ func (c *client) leave() {
 	if c.server == nil && c.firstServer != nil {
 		c.offline += c.f.now() - c.offlineSince
 	}
-	c.isStranded = c.firstServer == nil || c.isResident && c.server == nil && c.f.now()-c.offlineSince > maxOffline
+	if c.firstServer == nil {
+		c.endAttempt()
+	}
+	isAwayForLong := c.role == resident && c.server == nil && c.f.now()-c.offlineSince > maxOffline
+	c.isStranded = c.firstServer == nil || isAwayForLong
 	c.quit = nil
 	c.onClose()
 }
@@ -137,8 +163,8 @@ func (c *client) lookup(_ context.Context, name string) ([]netip.Addr, error) {
 func (c *client) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	m := c.f.byAddr[netip.MustParseAddrPort(address).Addr()]
 	c.f.dials = append(c.f.dials, c.f.now())
-	if c.entry == nil {
-		c.entry, c.hadRoom = m, c.f.hasRoom(m)
+	if a := c.latest(); a.entry == nil {
+		a.entry, a.hadRoom, a.isDoomed = m, c.f.hasRoom(m), m.isIll && c.f.shutsClientsOut()
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {

@@ -29,16 +29,13 @@ func (f *fleet) config(m *member) string {
 	if f.hasTLS() {
 		security = f.security(m)
 	}
-	services := f.proxy(publicName, "")
-	if f.isCluster {
-		services = f.cluster(m) + f.balancedProxy(m)
-	}
+	services := f.cluster(m) + f.balancedProxy(m)
 	text := fmt.Sprintf(`<gateway-config xmlns:kz="urn:kzfast:config:1"%s>
   <service-defaults><accept-options><%[2]s.bind>%s:%d</%[2]s.bind></accept-options></service-defaults>
   %[5]s
   %s
   <kz:gateway><kz:loops>1</kz:loops>%s</kz:gateway>
-</gateway-config>`, defaults, f.scheme(), m.host.Addr, f.port(), services, security, f.rebalancing())
+</gateway-config>`, defaults, f.scheme(), m.host.Addr, f.port(), services, security, f.rebalancing()+f.illMembers())
 	if f.Is("service", "http.proxy") {
 		return toHTTPProxy.Replace(text)
 	}
@@ -73,16 +70,17 @@ func (f *fleet) balancedProxy(m *member) string {
       <kz:balancer.affinity>%s</kz:balancer.affinity>
     </properties>
   </service>`, public, f.Get("policy"), f.Get("mode"), strings.ReplaceAll(f.Get("affinity"), "-", "+")) +
-		f.proxy(own, "<balance>"+public+"</balance>")
+		f.proxy(own, public)
 }
 
-func (f *fleet) proxy(domain, balance string) string {
+func (f *fleet) proxy(domain, balancerURI string) string {
 	backend := "app.test"
 	if f.Is("backend", "sidecar") {
 		backend = "127.0.0.1"
 	}
-	return fmt.Sprintf(`<service><name>chat</name><accept>%s</accept><connect>ws://%s:%d/chat</connect>%s<type>proxy</type></service>`,
-		f.url(domain), backend, backendPort, balance)
+	return fmt.Sprintf(`<service>
+    <name>chat</name><accept>%s</accept><connect>ws://%s:%d/chat</connect><balance>%s</balance><type>proxy</type>
+  </service>`, f.url(domain), backend, backendPort, balancerURI)
 }
 
 func (f *fleet) security(m *member) string {
@@ -98,10 +96,17 @@ func (f *fleet) security(m *member) string {
 }
 
 func (f *fleet) rebalancing() string {
-	if !f.isCluster || f.Is("rebalance", "off") {
+	if f.Is("rebalance", "off") {
 		return ""
 	}
 	return "<kz:rebalance.rate>50</kz:rebalance.rate><kz:rebalance.clients>" + f.Get("rebalance") + "</kz:rebalance.clients>"
+}
+
+func (f *fleet) illMembers() string {
+	if f.isControl {
+		return "<kz:ill.members>observe</kz:ill.members>"
+	}
+	return ""
 }
 
 func (p *plan) url(domain string) string { return p.scheme() + "://" + domain + "/chat" }

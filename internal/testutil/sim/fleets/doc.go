@@ -1,17 +1,16 @@
 // Package fleets has two families of simulated scenarios with whole clusters.
 //
-// [Family] is about the balancer. Clients arrive through DNS round robin while members fall ill, and the same clients then
-// arrive at a control: gateways that form no cluster, and serve whoever reaches them. The cluster must never be worse than
-// that, and must help where the manual says so.
+// [Family] is about the balancer. Clients arrive through DNS round robin while members fall ill, or while a healthy fleet goes
+// through a deploy, an outage or an error page. A fleet with an ill member must meet the goals in goals.go. A healthy fleet must
+// also behave like its control: the same cluster with kz:ill.members set to observe.
 //
-//	 0 s   the members have started, and the residents begin to connect; they stay to the end
-//	 5 s   the onset: members fall ill, join or restart, and visitors begin to come and go
-//	15 s   the cluster has had its time to notice; visitors from here on are compared one by one
-//	25 s   the end, or later if traffic is sparse or a member restarts
+//	0 s    the members have started; residents connect and stay to the end, and regulars begin to come and go
+//	5 s    the onset: members fall ill, join or restart, or an incident begins, and visitors begin to arrive
+//	       the cluster learns of a lasting illness, or takes a repaired member back
+//	       the final period, whose visitors are judged one by one
+//	       the regulars of an ill member get their time to move away
 //
-// A passing illness ends at 15 s, and the comparison then covers the 70 s after that.
-//
-// The timeline has the measures of each world every five seconds, and ends with a table that compares the two.
+// The timeline has the measures of each world every five seconds, and ends with a table and the figures of each oracle.
 //
 // [LargeFamily] is about membership: up to 50 members without clients start, crash, starve, split and merge.
 package fleets

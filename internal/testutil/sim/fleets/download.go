@@ -16,7 +16,7 @@ import (
 
 // download sends a plain request, and returns where it is redirected. Otherwise it returns when the response has ended.
 func (c *plainClient) download(rw bufferedConn, conn net.Conn, host string) *url.URL {
-	if _, err := fmt.Fprintf(rw, "GET /chat HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\n\r\n", host, c.name); err != nil {
+	if _, err := fmt.Fprintf(rw, "GET /chat HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\n%s\r\n", host, c.name, c.cookieHeader(host)); err != nil {
 		return nil
 	}
 	response, err := http.ReadResponse(rw.Reader, nil)
@@ -24,6 +24,7 @@ func (c *plainClient) download(rw bufferedConn, conn net.Conn, host string) *url
 		return nil
 	}
 	defer response.Body.Close()
+	c.keepCookies(host, response)
 	if response.StatusCode != http.StatusOK {
 		to, _ := response.Location() // nil without that header
 		return to

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -21,7 +22,7 @@ const (
 // A fleet is one world's members, backends and clients, while they play a plan.
 type fleet struct {
 	*plan
-	isCluster bool // false for the control
+	isControl bool // its members only observe
 
 	w       *world.World
 	epoch   time.Time // time 0 of the plan
@@ -30,10 +31,19 @@ type fleet struct {
 	byName  map[string]*member
 	records map[string][]netip.Addr // DNS
 
-	clients    []*client // that have arrived, by ID
-	present    sync.WaitGroup
-	dials      []time.Duration // when clients have opened connections
-	isComplete bool            // the plan was played to its end
+	pace     pace
+	clients  []*client // in the order of arrival
+	visitors int       // that have arrived, and that the application wants
+	present  sync.WaitGroup
+	dials    []time.Duration // when clients have opened connections
+
+	verdictAt  time.Duration // when the first member was seen to avoid the ill one; 0 if it never was
+	curedAt    time.Duration // when the illness ended
+	settledAt  time.Duration // when the cluster has had its time to adapt to the last change
+	end        time.Duration // when the residents left; 0 until then
+	loads      [][]int       // the sessions of each member, in each second of the final period
+	isLooping  bool          // members relay clients in a circle
+	isComplete bool          // the plan was played to its end
 }
 
 // A member is one gateway of a fleet, across its restarts.
@@ -44,28 +54,26 @@ type member struct {
 	gateway  *world.Gateway // nil while it does not run
 	backend  *backend
 	isIll    bool
-	sessions int // that it serves, as their clients see it
+	isDown   bool // its backend answers 503, in an incident
+	sessions int  // that it serves, as their clients see it
+
+	rejectedAt time.Duration // when its backend last closed a client that the application does not want
 }
 
 func (m *member) domain() string { return m.name + ".gw.test" }
 
 func (f *fleet) play(w *world.World) {
 	f.setUp(w)
-	go f.playIllness()
-	go f.reportProgress()
-	go f.watchVerdicts()
+	f.w.Filter(f.filter)
+	f.watchRelays()
 	f.startMonitor()
-	isLooping := f.watchRelays()
-	for _, v := range f.visits {
-		if f.sleepUntil(v.arrival); *isLooping {
-			return
-		}
-		f.admit(v)
-	}
-	f.sleepUntil(f.end)
+	f.startTraffic()
+	go f.reportProgress()
+	go f.watchFalseVerdicts()
+	f.playStory()
 	f.checkAlarms()
-	f.present.Wait()
-	f.isComplete = !*isLooping
+	f.endTraffic()
+	f.isComplete = !f.isLooping
 	f.checkIdle()
 }
 
@@ -109,17 +117,6 @@ func (f *fleet) setRecord(name string, members ...*member) {
 	f.w.SetName(name, hosts...)
 }
 
-// admit starts a client on a host of its own, because the balancer tells clients apart by their addresses.
-func (f *fleet) admit(v visit) {
-	c := newClient(f, v)
-	f.clients = append(f.clients, c)
-	f.present.Add(1)
-	f.w.Host(c.name).Start(c.name, func() {
-		defer f.present.Done()
-		c.run()
-	})
-}
-
 // checkIdle ends the illness, and looks for leaks once the members have noticed that all clients are gone.
 func (f *fleet) checkIdle() {
 	f.cure()
@@ -155,7 +152,7 @@ func (f *fleet) hasRoom(m *member) bool {
 // wasBusy reports whether m was an eighth above the mean a second ago. Its samples of the others can be that old.
 func (f *fleet) wasBusy(m *member) bool {
 	earlier := func(m *member) int {
-		return m.sessions - count(f.clients, func(c *client) bool { return c.server == m && f.now()-c.arrival < time.Second })
+		return m.sessions - count(f.latestClients(), func(c *client) bool { return c.server == m })
 	}
 	total := 0
 	for _, other := range f.members {
@@ -166,10 +163,19 @@ func (f *fleet) wasBusy(m *member) bool {
 
 // loadOf returns the sessions of m, and those that have begun and ended since its load may have been sampled.
 func (f *fleet) loadOf(m *member) int {
-	return m.sessions + count(f.clients, func(c *client) bool {
-		return c.firstServer == m && c.server == nil && f.now()-c.arrival < time.Second
-	})
+	return m.sessions + count(f.latestClients(), func(c *client) bool { return c.firstServer == m && c.server == nil })
 }
+
+// latestClients returns those that have arrived within the last second.
+func (f *fleet) latestClients() []*client {
+	since := f.now() - time.Second
+	return f.clients[sort.Search(len(f.clients), func(i int) bool { return f.clients[i].arrival > since }):]
+}
+
+// last returns the member that falls ill, joins or restarts if only one does.
+func (f *fleet) last() *member { return f.members[f.size-1] }
+
+func (f *fleet) isOver() bool { return f.end > 0 }
 
 func (f *fleet) now() time.Duration { return time.Since(f.epoch) }
 

@@ -14,10 +14,8 @@ const (
 	downtime     = time.Second
 )
 
-// playIllness runs beside the clients, from the start to the recovery.
-func (f *fleet) playIllness() {
-	f.w.Filter(f.filter)
-	f.sleepUntil(onset)
+// beginIllness returns when the members are as ill as they will get, and all that can run do.
+func (f *fleet) beginIllness() {
 	f.markExposed()
 	for _, m := range f.members {
 		if f.isIll(m.index) {
@@ -25,7 +23,7 @@ func (f *fleet) playIllness() {
 			f.setIll(m, true)
 		}
 	}
-	switch last := f.members[f.size-1]; f.Get("who") {
+	switch last := f.last(); f.Get("who") {
 	case "newcomer":
 		go f.start(last)
 		time.Sleep(downtime)
@@ -36,10 +34,6 @@ func (f *fleet) playIllness() {
 		f.kill(last)
 		time.Sleep(downtime)
 		f.start(last)
-	}
-	if f.Is("course", "passing") {
-		f.sleepUntil(recovery)
-		f.cure()
 	}
 }
 
@@ -55,24 +49,12 @@ func (f *fleet) markExposed() {
 	}
 }
 
-// lastChange returns the time by which all members are as ill or as healthy as they will stay.
-func (p *plan) lastChange() time.Duration {
-	switch {
-	case p.Is("course", "passing"):
-		return recovery
-	case p.Is("who", "restarted"):
-		return onset + restartDelay + downtime
-	case p.Is("who", "newcomer"):
-		return onset + downtime
-	}
-	return onset
-}
-
 func (f *fleet) cure() {
 	for _, m := range f.members {
 		if m.isIll {
 			f.w.Notef("%s recovers", m.name)
 			f.setIll(m, false)
+			f.curedAt = f.now()
 		}
 	}
 }

@@ -8,9 +8,11 @@ import (
 	library "github.com/kzfast/kzfast/client"
 )
 
-// runLibrary stays connected through package client, with its default cookie jar, heartbeat and backoff.
+// runLibrary stays connected through package client, with its default heartbeat and backoff.
 func (c *client) runLibrary(ctx context.Context) {
-	options := library.Options{InBand: c.f.Is("client", "in-band"), LookupNetIP: c.lookup, DialContext: c.dial, Rand: c.rand.Float64}
+	options := library.Options{
+		InBand: c.f.Is("client", "in-band"), Jar: c.user.jar, LookupNetIP: c.lookup, DialContext: c.dial, Rand: c.user.rand.Float64,
+	}
 	if c.f.hasTLS() {
 		options.TLS = c.tlsConfig()
 	}

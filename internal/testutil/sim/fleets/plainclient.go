@@ -30,12 +30,11 @@ const (
 // public name.
 type plainClient struct {
 	*client
-	turn   int
-	cookie string
+	turn int
 }
 
 func (c *client) runPlain(ctx context.Context) {
-	p := &plainClient{client: c, turn: c.rand.IntN(1 << 20)}
+	p := &plainClient{client: c, turn: c.user.rand.IntN(1 << 20)}
 	for failures := 0; ctx.Err() == nil; p.turn++ {
 		c.onAttempt()
 		p.attempt(ctx, publicName, "follow")
@@ -45,7 +44,7 @@ func (c *client) runPlain(ctx context.Context) {
 		c.onClose()
 		select {
 		case <-ctx.Done():
-		case <-time.After(scenario.Between(c.rand, 0, plainBackoff<<min(failures, 3))):
+		case <-time.After(scenario.Between(c.user.rand, 0, plainBackoff<<min(failures, 3))):
 		}
 	}
 }
@@ -58,7 +57,7 @@ func (c *plainClient) attempt(ctx context.Context, host, follow string) {
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() {
-		if c.f.Is("client", "download") {
+		if c.f.isPlainHTTP() {
 			_ = conn.Close()
 			return
 		}
@@ -66,14 +65,14 @@ func (c *plainClient) attempt(ctx context.Context, host, follow string) {
 		conn.SetDeadline(time.Now().Add(time.Second))
 	})()
 	rw := buffered(conn)
-	if c.f.Is("client", "download") {
+	if c.f.isPlainHTTP() {
 		if to := c.download(rw, conn, host); to != nil && host == publicName {
 			_ = conn.Close()
 			c.attempt(ctx, to.Hostname(), follow)
 		}
 	} else if isUpgraded, to := c.handshake(rw, host, follow); isUpgraded {
 		c.converse(ctx, conn, rw)
-	} else if to != nil && c.f.Is("client", "follower") && host == publicName {
+	} else if to != nil && c.f.Is("client", "follower", "keeper") && host == publicName {
 		_ = conn.Close()
 		c.attempt(ctx, to.Hostname(), "follow, followed")
 	}
@@ -103,13 +102,10 @@ func (c *plainClient) connect(ctx context.Context, host string) (net.Conn, error
 func (c *plainClient) handshake(rw bufferedConn, host, follow string) (isUpgraded bool, to *url.URL) {
 	request := fmt.Sprintf("GET /chat HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
 		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n", host)
-	if c.f.Is("client", "follower") {
+	if c.f.Is("client", "follower", "keeper") {
 		request += "Kz-Redirect: " + follow + "\r\n"
 	}
-	if c.cookie != "" {
-		request += "Cookie: " + c.cookie + "\r\n"
-	}
-	if _, err := io.WriteString(rw, request+"\r\n"); err != nil {
+	if _, err := io.WriteString(rw, request+c.cookieHeader(host)+"\r\n"); err != nil {
 		return false, nil
 	}
 	response, err := http.ReadResponse(rw.Reader, nil)
@@ -117,14 +113,27 @@ func (c *plainClient) handshake(rw bufferedConn, host, follow string) (isUpgrade
 		return false, nil
 	}
 	defer response.Body.Close()
-	if c.f.Is("client", "browser") {
-		for _, cookie := range response.Cookies() {
-			c.cookie = cookie.Name + "=" + cookie.Value
-		}
-	}
+	c.keepCookies(host, response)
 	to, _ = response.Location() // nil without that header
 	return response.StatusCode == http.StatusSwitchingProtocols, to
 }
+
+// cookieHeader returns the line with the user's cookies for a host, or nothing.
+func (c *plainClient) cookieHeader(host string) (line string) {
+	for _, cookie := range c.user.jar.Cookies(pageAt(host)) {
+		line += "Cookie: " + cookie.String() + "\r\n"
+	}
+	return line
+}
+
+func (c *plainClient) keepCookies(host string, response *http.Response) {
+	if c.f.keepsCookies() {
+		c.user.jar.SetCookies(pageAt(host), response.Cookies())
+	}
+}
+
+// pageAt returns the URL by which a jar knows a host. The scheme lets it return secure cookies too.
+func pageAt(host string) *url.URL { return &url.URL{Scheme: "https", Host: host, Path: "/chat"} }
 
 // converse sends the client's name as a heartbeat, until the connection ends or a response is overdue.
 func (c *plainClient) converse(ctx context.Context, conn net.Conn, rw bufferedConn) {

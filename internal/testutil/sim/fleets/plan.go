@@ -3,7 +3,6 @@
 package fleets
 
 import (
-	"math/rand/v2"
 	"strconv"
 	"time"
 
@@ -12,113 +11,65 @@ import (
 
 // The schedule, counted from the moment at which the first members have started.
 const (
-	onset    = 5 * time.Second
-	recovery = onset + 10*time.Second // of a passing illness
+	onset = 5 * time.Second
 
-	// A member that has recovered has this long to get its share again. Traffic is sparse meanwhile, to save real time.
-	readmissionTime = time.Minute
-
-	// Without a verdict, the cluster has this long to adapt, and is then measured for as long.
-	unnoticedTime = 50 * time.Second
-
-	// Visitors keep arriving for this long after the cluster has had its time to adapt.
-	finalPeriod = 10 * time.Second
+	passingIllness = 10 * time.Second
+	longIllness    = 70 * time.Second // the wait for a trial has reached its maximum by then
 )
 
 const (
 	residentsPerMember = 10
-	patience           = 20 * time.Second // of a visitor that has not got in
-
-	sparseGap     = time.Second // between two visitors, on average
-	steadyGap     = time.Second / 8
-	burstSize     = 60 // visitors, within a second
-	burstInterval = 14 * time.Second
+	regularsPerMember  = 4
+	patience           = 20 * time.Second // of a client that has not got in, unless it is a resident
 )
 
 // A plan is all that the control and the subject have in common.
 type plan struct {
 	scenario.Scenario
-	size   int
-	visits []visit       // in the order of arrival
-	end    time.Duration // when the residents leave
-}
+	size      int
+	residents int
+	meanGap   time.Duration // between two visitors, unless they come in bursts
 
-// A visit is the part of a plan that concerns one client.
-type visit struct {
-	id         int
-	arrival    time.Duration
-	stay       time.Duration // of a visitor, from its first response
-	isResident bool          // it connects before the onset, and stays to the end
-	isRejected bool          // the application closes it with 1011
+	// The final period lasts at least this long, and until this many visitors have come.
+	finalPeriod   time.Duration
+	finalVisitors int
 }
 
 func newPlan(s scenario.Scenario) *plan {
-	p := &plan{Scenario: s, size: number(s, "members")}
-	switch {
-	case p.isUnnoticed():
-		p.end = p.lastChange() + 2*unnoticedTime
-	case s.Is("course", "passing"):
-		p.end = recovery + readmissionTime + finalPeriod
-	case s.Is("traffic", "sparse") && s.Is("illness", "backend-fails", "firewall") && p.size <= 3:
-		p.end = p.lastChange() + time.Duration(p.size)*learningVictims*sparseGap + 3*finalPeriod
-	case s.Is("traffic", "sparse"):
-		p.end = p.lastChange() + learningVisitors*sparseGap + 2*finalPeriod
-	default:
-		p.end = p.learnedAt() + finalPeriod
+	p := &plan{Scenario: s, size: number(s, "members"), meanGap: sparseGap, finalPeriod: 10 * time.Second, finalVisitors: 20}
+	p.residents = residentsPerMember * p.size
+	if p.isMissed() {
+		p.finalPeriod = loadWindow
 	}
-	p.addResidents(residentsPerMember * p.size)
-	p.addVisitors(rand.New(rand.NewPCG(s.Seed, 0)))
+	switch {
+	case s.Is("traffic", "steady") && p.isMissed():
+		p.meanGap = 2 * steadyGap // to save real time
+	case s.Is("traffic", "steady"):
+		p.meanGap = steadyGap
+	}
 	return p
 }
 
-// learnedAt returns the time after which visitors are judged. Beside bad clients, or if its failures take seconds, a burst could
-// have met a short outage of all members, so the cluster may learn from two (reference/balancer.md).
-func (p *plan) learnedAt() time.Duration {
-	isAmbiguous := p.Is("illness", "backend-silent") || p.hasIllBackend() && p.Is("visits", "rejected")
-	if isAmbiguous && p.Is("traffic", "bursty") && p.Is("course", "lasting") {
-		return p.lastChange() + learningTime + burstInterval + time.Second
+// illSince returns the time from which the members run, and are as ill as they will get.
+func (p *plan) illSince() time.Duration {
+	switch p.Get("who") {
+	case "restarted":
+		return onset + restartDelay + downtime
+	case "newcomer":
+		return onset + downtime
 	}
-	return p.lastChange() + learningTime
+	return onset
 }
 
-// addResidents spreads n arrivals evenly over the middle of the time before the onset.
-func (p *plan) addResidents(n int) {
-	for i := range n {
-		arrival := onset/5 + onset/2*time.Duration(i)/time.Duration(n)
-		p.visits = append(p.visits, visit{id: len(p.visits), arrival: arrival, isResident: true})
-	}
-}
-
-func (p *plan) addVisitors(r *rand.Rand) {
-	for n, at := 0, onset; ; n++ {
-		if at += p.gap(at, n, r); at >= p.end {
-			return
-		}
-		v := visit{id: len(p.visits), arrival: at, isRejected: p.Is("visits", "rejected") && r.IntN(5) == 0}
-		if !p.Is("visits", "short") {
-			v.stay = scenario.Between(r, 2*time.Second, 8*time.Second) + p.dropsAfter()
-		}
-		p.visits = append(p.visits, v)
-	}
-}
-
-// gap returns the time between visitor n and the one before it, which arrives at the given time.
-func (p *plan) gap(at time.Duration, n int, r *rand.Rand) time.Duration {
-	mean := sparseGap
+// lastChange returns the time by which all members are as ill or as healthy as they will stay.
+func (p *plan) lastChange() time.Duration {
 	switch {
-	case p.Is("course", "passing") && at > recovery && at < p.end-finalPeriod:
-	case p.Is("traffic", "steady") && p.isUnnoticed():
-		mean = 2 * steadyGap // to save real time
-	case p.Is("traffic", "steady"):
-		mean = steadyGap
-	case p.Is("traffic", "bursty") && n == 0 && p.Is("course", "lasting"):
-		return p.lastChange() - onset + time.Second // so that the cluster has visitors to learn from
-	case p.Is("traffic", "bursty") && n > 0 && n%burstSize == 0:
-		return burstInterval
-	case p.Is("traffic", "bursty"):
-		mean = time.Second / burstSize
+	case p.Is("course", "passing"):
+		return onset + passingIllness
+	case p.Is("course", "long"):
+		return onset + longIllness
 	}
-	return scenario.Between(r, 0, 2*mean)
+	return p.illSince()
 }
 
 // isAffected reports whether the scenario's illness, or its start or restart, concerns the member with index i.
@@ -126,6 +77,70 @@ func (p *plan) isAffected(i int) bool { return i == p.size-1 || p.Is("who", "all
 
 // isIll reports whether the member with index i falls ill at the onset.
 func (p *plan) isIll(i int) bool { return p.isAffected(i) && !p.Is("illness", "none") }
+
+// hasNoFailures reports whether nothing in the scenario fails a client.
+func (p *plan) hasNoFailures() bool {
+	return p.Is("illness", "none") && p.Is("incident", "none") && !p.Is("visits", "rejected") && !p.Is("who", "restarted")
+}
+
+func (p *plan) hasIllBackend() bool {
+	return p.Is("illness", "backend-fails", "backend-refuses", "backend-silent")
+}
+
+// isFatal reports whether the other members take the ill one for dead.
+func (p *plan) isFatal() bool { return p.Is("illness", "crash", "freeze", "unplugged") }
+
+// shutsClientsOut reports whether a client fails that DNS leads to the ill member, whatever the cluster does.
+func (p *plan) shutsClientsOut() bool {
+	return p.isFatal() || p.Is("illness", "firewall", "closed-port", "expired")
+}
+
+// showsInClients reports whether the cluster can learn of the illness only from clients that fail.
+func (p *plan) showsInClients() bool {
+	missesRedirects := p.isRedirected() && p.Is("illness", "firewall", "closed-port", "expired", "wrong-dns")
+	return p.hasIllBackend() || missesRedirects && !p.isMissed()
+}
+
+// isMissed reports whether the rule misses the illness (reference/balancer.md).
+func (p *plan) isMissed() bool {
+	return p.Is("illness", "drops-soon", "drops-late", "monitored") || p.Is("illness", "firewall") && p.isPlainHTTP()
+}
+
+// dropsAfter returns how long the backend of an ill member keeps a WebSocket, or 0 if the illness has no such time.
+func (p *plan) dropsAfter() time.Duration {
+	switch p.Get("illness") {
+	case "drops-soon":
+		return 6 * time.Second
+	case "drops-late":
+		return 15 * time.Second
+	}
+	return 0
+}
+
+func (p *plan) isPlainHTTP() bool { return p.Is("client", "download", "shopper") }
+
+func (p *plan) isRedirected() bool {
+	return !p.Is("client", "ordinary", "browser") && !p.Is("mode", "relay")
+}
+
+// hasOnePlace reports whether all clients have one address, which places them.
+func (p *plan) hasOnePlace() bool {
+	return p.Is("affinity", "cookie-ip") && p.Is("addresses", "shared")
+}
+
+// spreadsVisitors reports whether each member has its turn of the visitors.
+func (p *plan) spreadsVisitors() bool {
+	staysAtEntry := p.Is("policy", "local") || !p.isRedirected() && !p.Is("policy", "round-robin", "weighted")
+	return !p.hasOnePlace() && (p.Is("entry", "all") || !staysAtEntry)
+}
+
+func (p *plan) keepsCookies() bool { return !p.Is("client", "ordinary", "follower", "download") }
+
+// hasCookieAffinity reports whether clients send cookies that the balancer honors (reference/balancer.md).
+func (p *plan) hasCookieAffinity() bool {
+	needsCostlyRelay := p.Is("affinity", "auto") && !p.isRedirected() && p.Is("backend", "shared")
+	return p.keepsCookies() && !p.Is("affinity", "none") && !needsCostlyRelay
+}
 
 // number returns the value of a dimension whose values are numbers.
 func number(s scenario.Scenario, dimension string) int {

@@ -5,41 +5,44 @@ package fleets
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
-// promptWait is the longest wait of a client that has met no obstacle.
-const promptWait = 100 * time.Millisecond
-
-// measures are the rows of the table that compares two fleets. Each is given the clients that the application wants.
+// measures are the rows of the table that sums up a fleet. Each is given the clients that the application wants.
 var measures = []struct {
 	name  string
 	value func(clients []*client) any
 }{
 	{"clients", func(all []*client) any { return len(all) }},
 	{"  in at the first attempt", counting((*client).isInAtFirstAttempt)},
-	{"  in within four attempts", counting(func(c *client) bool { return c.firstServer != nil && c.attempts <= 4 })},
 	{"  never in", counting(func(c *client) bool { return c.firstServer == nil })},
 	{"  relayed", counting(func(c *client) bool { return c.isRelayed })},
 	{"wait, p50", waitQuantile(0.50)},
 	{"wait, p90", waitQuantile(0.90)},
 	{"wait, p99", waitQuantile(0.99)},
-	{"residents", counting(func(c *client) bool { return c.isResident })},
-	{"  offline for long", counting(func(c *client) bool { return c.isResident && c.offline > maxOffline })},
-	{"  offline at the end", counting(func(c *client) bool { return c.isResident && c.isStranded })},
+	{"residents", counting(func(c *client) bool { return c.role == resident })},
+	{"  offline for long", counting(func(c *client) bool { return c.role == resident && c.offline > maxOffline })},
+	{"  offline at the end", counting(func(c *client) bool { return c.role == resident && c.isStranded })},
 	{"  reconnects", func(all []*client) any { return movesBetween(all, 0, time.Hour) }},
 }
 
-// summary returns the lines of a table of all measures.
-func summary(control, subject *fleet) []string {
+// summary returns the lines of a table of all measures. control may be nil.
+func summary(subject, control *fleet) []string {
 	const row = "%-26s %10v %10v"
-	isWanted := func(c *client) bool { return !c.isRejected }
-	left, right := only(control.clients, isWanted), only(subject.clients, isWanted)
-	lines := []string{fmt.Sprintf(row, "", "control", "cluster")}
+	lines := []string{fmt.Sprintf(row, "", "subject", "control")}
 	for _, m := range measures {
-		lines = append(lines, fmt.Sprintf(row, m.name, m.value(left), m.value(right)))
+		var controlValue any = "-"
+		if control != nil {
+			controlValue = m.value(control.wantedClients())
+		}
+		lines = append(lines, fmt.Sprintf(row, m.name, m.value(subject.wantedClients()), controlValue))
 	}
 	return lines
+}
+
+func (f *fleet) wantedClients() []*client {
+	return only(f.clients, func(c *client) bool { return c.role != rejected })
 }
 
 func counting(matches func(*client) bool) func([]*client) any {
@@ -60,15 +63,34 @@ func waitQuantile(q float64) func([]*client) any {
 	}
 }
 
-func (c *client) isInAtFirstAttempt() bool { return c.firstServer != nil && c.attempts == 1 }
+func (c *client) isInAtFirstAttempt() bool { return c.attempts[0].server != nil }
 
-func (c *client) isPrompt() bool { return c.isInAtFirstAttempt() && c.wait <= promptWait }
+func (c *client) hasFailedFirst() bool { return len(c.attempts) > 0 && c.attempts[0].isFailure }
 
-// String tells the client's story.
+// String tells the story of the client's last attempts.
 func (c *client) String() string {
-	s := fmt.Sprintf("%s, which reached %s at %v and ", c.name, c.entry.name, c.arrival.Round(time.Millisecond))
-	if c.firstServer == nil {
-		return s + fmt.Sprintf("gave up after %d attempts", c.attempts)
+	const maxTold = 4
+	var told []string
+	for _, a := range c.attempts[max(len(c.attempts)-maxTold, 0):] {
+		told = append(told, a.String())
 	}
-	return s + fmt.Sprintf("was served by %s after %v, at attempt %d", c.firstServer.name, c.wait.Round(time.Millisecond), c.attempts)
+	story := fmt.Sprintf("%s, with %d attempts: %s", c.name, len(c.attempts), strings.Join(told, ", "))
+	if earlier := only(c.f.clients, func(o *client) bool { return o.user == c.user && o.arrival < c.arrival }); len(earlier) > 0 {
+		story += fmt.Sprintf("; its previous visit ended with an attempt %v", earlier[len(earlier)-1].latest())
+	}
+	return story
+}
+
+func (a *attempt) String() string {
+	s := fmt.Sprint("at ", a.began.Round(time.Millisecond))
+	if a.entry != nil {
+		s += " through " + a.entry.name
+	}
+	if a.server == nil {
+		return s + " in vain"
+	}
+	if a.home != nil && a.home != a.server {
+		return fmt.Sprintf("%s to %s instead of %s", s, a.server.name, a.home.name)
+	}
+	return s + " to " + a.server.name
 }

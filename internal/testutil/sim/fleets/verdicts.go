@@ -3,30 +3,122 @@
 package fleets
 
 import (
+	"fmt"
 	"net/http"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// watchVerdicts requires that the first member avoids nobody while all members are equally healthy or ill.
-func (f *fleet) watchVerdicts() {
-	if !f.isCluster || !f.Is("illness", "none") && !(f.Is("who", "all") && f.hasIllBackend()) || f.Is("who", "restarted") {
+const (
+	// newsTime is how long it takes until all members know what one has seen: a tick for its report, and one for their assessment.
+	newsTime = 2 * time.Second
+
+	// Chance keeps a member from this many of its turns in a row once in 3,000 times.
+	maxMissedTurns = 8
+)
+
+// watchVerdict notes when the first member begins to avoid an ill one.
+func (f *fleet) watchVerdict() {
+	if !f.showsInClients() || f.Is("who", "all") {
 		return
 	}
-	for at := onset; at <= f.end; at += progressInterval / 2 {
-		f.sleepUntil(at)
-		var balancers api.List[api.BalancerURI]
-		if err := f.members[0].gateway.Admin(http.MethodGet, "/api/v1/balancer?member=self", nil, &balancers); err != nil {
-			f.w.Failf("no-admin", "%s: %v", f.members[0].name, err)
+	for ; f.last().isIll && !f.isOver(); time.Sleep(time.Second) {
+		if reason, ok := f.avoids(f.members[0], f.last()); ok {
+			f.verdictAt = f.now()
+			f.w.Notef("%s is avoided %v after it fell ill, and %d clients have failed: %s",
+				f.last().name, (f.verdictAt - f.illSince()).Round(time.Second), len(f.victims()), reason)
 			return
 		}
-		for _, b := range balancers.Items {
-			for _, t := range b.Targets {
-				if t.State == "suspect" {
-					f.w.Failf("false-verdict", "%s is avoided although it is no worse than the others: %s", t.URI, t.Reason)
-					return
-				}
+	}
+}
+
+// watchFalseVerdicts requires that the first member avoids nobody in a fleet without failures.
+func (f *fleet) watchFalseVerdicts() {
+	if !f.hasNoFailures() {
+		return
+	}
+	for f.sleepUntil(onset); !f.isOver(); time.Sleep(progressInterval / 2) {
+		if suspects := f.suspectsOf(f.members[0]); len(suspects) > 0 {
+			f.w.Failf("false-verdict", "%s is avoided although no client has failed: %s", suspects[0].URI, suspects[0].Reason)
+			return
+		}
+	}
+}
+
+// checkReadmission requires that m, which has just been repaired, serves again within limit or with its next client, and that
+// its verdict then ends. Only the policy knows which client is the next of m, so m may have to wait for several visitors.
+func (f *fleet) checkReadmission(m *member, limit time.Duration) {
+	repairedAt := f.now()
+	time.Sleep(limit)
+	seen := f.visitors
+	f.await(func() bool {
+		_, hasServed := f.firstServiceOf(m, repairedAt)
+		hasMissedTurns := f.spreadsVisitors() && f.visitors-seen > maxMissedTurns*f.size
+		shouldHaveLapsed := f.now() > repairedAt+verdictLifetime+newsTime && f.visitors > seen
+		return hasServed || hasMissedTurns || shouldHaveLapsed || f.whyAvoided(m) == ""
+	})
+	servedAt, hasServed := f.firstServiceOf(m, repairedAt)
+	if !hasServed {
+		f.checkNotAvoided("slow-return", m, repairedAt)
+		return
+	}
+	f.w.Notef("%s has served again %v after its repair", m.name, (servedAt - repairedAt).Round(time.Millisecond))
+	f.sleepUntil(servedAt + successTime + newsTime)
+	f.checkNotAvoided("lasting-verdict", m, repairedAt)
+}
+
+// firstServiceOf returns the start of the first attempt since a given time that m has served.
+func (f *fleet) firstServiceOf(m *member, since time.Duration) (first time.Duration, ok bool) {
+	for _, c := range f.clients {
+		for _, a := range c.attempts {
+			isEarlier := !ok || a.began < first
+			if a.server == m && a.began >= since && isEarlier {
+				first, ok = a.began, true
 			}
 		}
 	}
+	return first, ok
+}
+
+func (f *fleet) checkNotAvoided(symptom string, m *member, repairedAt time.Duration) {
+	if m.rejectedAt > repairedAt {
+		return // no member can tell a client that the application rejects from a failed trial
+	}
+	if why := f.whyAvoided(m); why != "" {
+		f.w.Failf(symptom, "%v after the repair, %s", (f.now() - repairedAt).Round(time.Second), why)
+	}
+}
+
+// whyAvoided names a member that avoids m, with its reason. It is empty if none does.
+func (f *fleet) whyAvoided(m *member) string {
+	for _, viewer := range f.members {
+		if reason, ok := f.avoids(viewer, m); ok {
+			return fmt.Sprintf("%s avoids %s: %s", viewer.name, m.name, reason)
+		}
+	}
+	return ""
+}
+
+// avoids reports whether the balancer of viewer avoids m, and why.
+func (f *fleet) avoids(viewer, m *member) (reason string, ok bool) {
+	for _, t := range f.suspectsOf(viewer) {
+		if strings.Contains(t.URI, "//"+m.domain()) {
+			return t.Reason, true
+		}
+	}
+	return "", false
+}
+
+func (f *fleet) suspectsOf(viewer *member) (suspects []api.Target) {
+	var balancers api.List[api.BalancerURI]
+	if err := viewer.gateway.Admin(http.MethodGet, "/api/v1/balancer?member=self", nil, &balancers); err != nil {
+		f.w.Failf("no-admin", "%s: %v", viewer.name, err)
+	}
+	for _, b := range balancers.Items {
+		suspects = append(suspects, b.Targets...)
+	}
+	return slices.DeleteFunc(suspects, func(t api.Target) bool { return t.State != "suspect" })
 }

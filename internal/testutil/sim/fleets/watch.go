@@ -23,8 +23,11 @@ const (
 
 // reportProgress writes the measures of each interval into the timeline.
 func (f *fleet) reportProgress() {
-	for at, seen := progressInterval, 0; at <= f.end; at += progressInterval {
+	for at, seen := progressInterval, 0; ; at += progressInterval {
 		f.sleepUntil(at)
+		if f.isOver() {
+			return
+		}
 		arrived := f.clients[seen:]
 		seen = len(f.clients)
 		var sessions strings.Builder
@@ -33,17 +36,16 @@ func (f *fleet) reportProgress() {
 		}
 		f.w.Notef("at %v: sessions%s; %d new clients, of which %d had to retry and %d were relayed; %d residents offline; %d reconnects",
 			at, &sessions, len(arrived),
-			count(arrived, func(c *client) bool { return c.attempts > 1 }),
+			count(arrived, func(c *client) bool { return c.hasFailedFirst() }),
 			count(arrived, func(c *client) bool { return c.isRelayed }),
-			count(f.clients, func(c *client) bool { return c.isResident && c.server == nil && c.quit != nil }),
+			count(f.clients, func(c *client) bool { return c.role == resident && c.server == nil && c.quit != nil }),
 			movesBetween(f.clients, at-progressInterval, at))
 	}
 }
 
-// watchRelays cuts the members off from each other's client ports, and sets *isLooping, as soon as they open far more
+// watchRelays cuts the members off from each other's client ports, and sets isLooping, as soon as they open far more
 // connections there than clients have asked for. A loop would take up all the real time otherwise.
-func (f *fleet) watchRelays() (isLooping *bool) {
-	isLooping = new(bool)
+func (f *fleet) watchRelays() {
 	var second time.Duration
 	opened := 0
 	f.w.Filter(func(p kernel.Packet) kernel.Verdict {
@@ -53,13 +55,12 @@ func (f *fleet) watchRelays() (isLooping *bool) {
 		if now := f.now().Truncate(time.Second); now != second {
 			second, opened = now, 0
 		}
-		if opened++; !*isLooping && opened > maxRelaysPerDial*f.recentDials()+maxProbesPerPair*f.size*(f.size-1) {
-			*isLooping = true
+		if opened++; !f.isLooping && opened > maxRelaysPerDial*f.recentDials()+maxProbesPerPair*f.size*(f.size-1) {
+			f.isLooping = true
 			f.w.Failf("relay-loop", "within a second, members have opened %d connections to each other for %d of clients", opened, f.recentDials())
 		}
-		return kernel.Verdict{Reject: *isLooping}
+		return kernel.Verdict{Reject: f.isLooping}
 	})
-	return isLooping
 }
 
 // recentDials returns the number of connections of clients that members may still be working on.
@@ -72,18 +73,26 @@ func (f *fleet) recentDials() int {
 	return len(f.dials) - first
 }
 
-// checkAlarms writes the cluster's alarms into the timeline. A fleet in which nothing has happened must have none.
+// checkAlarms writes the cluster's alarms into the timeline. A healthy fleet must have none in the end.
 func (f *fleet) checkAlarms() {
-	if !f.isCluster {
-		return
-	}
 	f.checkAddressAlarms()
 	for _, a := range f.alarmsOf(f.members[0]) {
 		f.w.Notef("alarm %s: %s", a.Name, a.Text)
-		if f.Is("illness", "none") && a.Severity != api.Info {
+		if f.Is("illness", "none") && a.Severity != api.Info && !f.deserves(a) {
 			f.w.Failf("false-alarm", "a healthy fleet has the alarm %s: %s", a.Name, a.Text)
 		}
 	}
+}
+
+// deserves reports whether a healthy fleet has had the failures that an alarm is about.
+func (p *plan) deserves(a api.Alarm) bool {
+	switch a.Name {
+	case "member_failing":
+		return p.Is("visits", "rejected") // the retries of one such client can make a streak
+	case "back_end_faulty":
+		return !p.Is("incident", "none") // it outlasts the errors
+	}
+	return false
 }
 
 // addressAlarms are the alarms about a member's address, each with the illness that it names.
@@ -91,7 +100,7 @@ var addressAlarms = map[string]string{"member_port_closed": "closed-port", "memb
 
 // checkAddressAlarms requires that a lasting fault of a member's address has its alarm, and that nothing else has such an alarm.
 func (f *fleet) checkAddressAlarms() {
-	host, isRaised := f.members[f.size-1].domain(), false
+	host, isRaised := f.last().domain(), false
 	if f.Is("illness", "clone") {
 		host = f.members[0].domain()
 	}
@@ -146,7 +155,7 @@ func only(clients []*client, matches func(*client) bool) (found []*client) {
 func movesBetween(clients []*client, from, to time.Duration) (n int) {
 	for _, c := range clients {
 		for _, at := range c.moves {
-			if c.isResident && from < at && at <= to {
+			if c.role == resident && from < at && at <= to {
 				n++
 			}
 		}

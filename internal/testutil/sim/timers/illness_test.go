@@ -109,10 +109,10 @@ func closeWithError(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// sendVisitors starts ten clients a second for five minutes. Each follows redirects, and stays for up to a second.
+// sendVisitors starts five clients a second for five minutes. Each follows redirects, and stays for up to a second.
 func sendVisitors(uri string) {
-	for range 3000 {
-		time.Sleep(100 * time.Millisecond)
+	for range 1500 {
+		time.Sleep(200 * time.Millisecond)
 		go func() {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()

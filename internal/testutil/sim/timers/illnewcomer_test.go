@@ -42,8 +42,9 @@ func TestIllNewcomerCostsFewConnections(t *testing.T) {
 		newcomer.start()
 		r.SetName("balancer.test", members[0].host, members[1].host, newcomer.host)
 		time.Sleep(10 * time.Second)
-		if len(open) != clients || len(closed) > maxClosed {
-			r.errorf("%d of %d clients are connected, and %d were closed; want all, and at most %d", len(open), clients, len(closed), maxClosed)
+		r.eventually("the verdict releases the cookies of those that were moved", func() bool { return len(open) == clients })
+		if len(closed) > maxClosed {
+			r.errorf("%d of %d clients were closed, want at most %d", len(closed), clients, maxClosed)
 		}
 
 		isIll = false

@@ -32,20 +32,15 @@ func TestRareScenarios(t *testing.T) {
 			"service=http.proxy defaults=none",
 		"clients that give up during pacing count against an http.proxy": "fleets 381568220 illness=backend-silent client=follower " +
 			"policy=random mode=redirect rebalance=redirected traffic=steady visits=short entry=first service=http.proxy defaults=none",
-		"bad clients between two bursts do not readmit an ill member": "fleets 284185361 members=2 illness=backend-fails who=newcomer " +
-			"client=follower policy=weighted mode=relay affinity=cookie rebalance=redirected traffic=bursty visits=rejected entry=first " +
-			"accept=wildcard defaults=none",
-		"bad clients at a healthy member do not excuse a later burst of failures": "fleets 904182256 members=2 illness=backend-fails " +
-			"who=newcomer client=browser policy=local rebalance=all traffic=bursty visits=rejected backend=sidecar",
 		"a resumable session that a drain closes notices that its paused client has left": "backends 575353273 client=forwarded-websocket " +
 			"behavior=some-stall traffic=surge replicas=least-connections workers=parallel latency=random listen-queue=long illness=restarts " +
 			"limit=maximum resend=default option=probe session=grace event=drain",
 		"a shutdown does not wait for a vanished client to acknowledge a close_notify": "sessions 185258373 client=tcp tls=on event=stop " +
 			"closer=backend other=fails failure=vanished",
-		"a member that load gives all new clients does not keep those that it drops": "fleets 97913278 members=2 illness=drops-soon " +
-			"policy=least-connections mode=relay affinity=none traffic=steady visits=short backend=shared accept=wildcard defaults=1.5",
-		"a dozen bad clients after a burst are no outage that readmits an ill member": "fleets 833026428 members=2 illness=backend-fails " +
-			"traffic=bursty visits=rejected",
+		"load does not prefer a member that drops its clients": "fleets 1 members=5 illness=drops-soon client=follower " +
+			"policy=least-connections traffic=steady",
+		"round robin gives one of two members its trial": "fleets 1 members=2 incident=error-page-9 client=shopper policy=round-robin " +
+			"mode=redirect visits=short entry=first service=http.proxy",
 		"a followed redirect waits its turn at a busy TLS backend": "backends 350461866 client=mixed behavior=some-stall traffic=surge " +
 			"replicas=hash workers=serial latency=bimodal listen-queue=long illness=redirects resend=redirects option=tls session=grace",
 		"an upgrade keeps a client that still reads after its backend has confirmed its close": "sessions 890852029 client=tcp tls=on " +

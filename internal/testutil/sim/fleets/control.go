@@ -1,0 +1,53 @@
+//go:build linux
+
+package fleets
+
+import (
+	"math"
+	"slices"
+)
+
+// checkEvenness requires that the fullest member of a healthy fleet is no fuller than in the control.
+func (j *judgment) checkEvenness() {
+	got, mean := j.excessLoad()
+	want, _ := j.control.excessLoad()
+	// The load of a member that chance fills has a standard deviation of about the root of the mean. Without failures, most
+	// clients go the same way in both worlds. With them, the worlds part, and each has a deviation of its own.
+	deviations := 1.0
+	if !j.hasNoFailures() {
+		deviations = maxDeviations
+	}
+	allowed := want + slack + deviations*math.Sqrt(mean)
+	j.report("uneven", got > allowed, "the fullest member has %.1f sessions above the mean of %.1f, and %.1f in the control (limit %.1f)",
+		got, mean, want, allowed)
+}
+
+// excessLoad returns the sessions of the fullest member above the mean, and that mean, on average over the final period.
+// It leaves out a member that has started late, because that may fill more slowly than in the control.
+func (f *fleet) excessLoad() (excess, mean float64) {
+	for _, sessions := range f.loads {
+		if f.Is("who", "newcomer", "restarted") {
+			sessions = sessions[:f.size-1]
+		}
+		total := 0
+		for _, n := range sessions {
+			total += n
+		}
+		share := float64(total) / float64(len(sessions))
+		excess += float64(slices.Max(sessions)) - share
+		mean += share
+	}
+	samples := float64(len(f.loads))
+	return excess / samples, mean / samples
+}
+
+// checkPlacement requires that users whom their address places change members no more often than in the control, where only
+// the bound on load makes them. Users with cookies have checkAffinity.
+func (j *judgment) checkPlacement() {
+	if !j.Is("affinity", "cookie-ip") || j.keepsCookies() || !j.hasNoFailures() {
+		return
+	}
+	got, want := count(j.clients, (*client).hasChangedMember), count(j.control.clients, (*client).hasChangedMember)
+	allowed := want + slack + int(maxDeviations*math.Sqrt(float64(want)))
+	j.report("misplaced", got > allowed, "users without cookies change members %d times, and %d times in the control (limit %d)", got, want, allowed)
+}

@@ -1,0 +1,47 @@
+//go:build linux
+
+package fleets
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
+)
+
+// The generator has no traffic of 100 visitors a second, because a scenario with it takes as long as several others.
+func TestGoalsInHeavyTraffic(t *testing.T) {
+	kernel.Need(t)
+	for name, values := range map[string]string{
+		"one of three fails":           "members=3 illness=backend-fails policy=least-connections",
+		"one of ten fails":             "members=10 illness=backend-fails",
+		"one of three is out of reach": "members=3 illness=firewall client=follower",
+		"one of ten is out of reach":   "members=10 illness=firewall client=follower",
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPlan(parse(t, "fleets 1 "+values))
+			p.Values["visits"], p.meanGap, p.finalPeriod = "short", time.Second/100, 3*time.Second
+			out := p.run()
+			if len(out.Findings) > 0 || testing.Verbose() {
+				t.Log("\n" + strings.Join(out.Timeline, "\n"))
+			}
+			for _, finding := range out.Findings {
+				t.Errorf("%+v", finding)
+			}
+		})
+	}
+}
+
+// The members of this fleet have so many sessions that their maps hash them, and rebalancing amplifies any difference.
+func TestSmallFleetRepeats(t *testing.T) {
+	kernel.Need(t)
+	s := parse(t, "fleets 134779986 members=2 illness=drops-soon client=library affinity=auto rebalance=redirected traffic=steady "+
+		"visits=short backend=sidecar")
+	first, again := Family.Run(s).Timeline, Family.Run(s).Timeline
+	for i := range min(len(first), len(again)) {
+		if first[i] != again[i] {
+			t.Fatalf("line %d differs in a second run:\n%s\n%s", i+1, first[i], again[i])
+		}
+	}
+}

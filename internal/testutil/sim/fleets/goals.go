@@ -1,0 +1,163 @@
+//go:build linux
+
+package fleets
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+)
+
+// The goals for a fleet with an ill member.
+const (
+	// From learningTime on, or once learningVictims clients have met the member if that is later, this share of the clients
+	// without affinity may fail, besides the trials.
+	failedShare     = 0.03
+	learningTime    = 10 * time.Second
+	learningVictims = 20
+
+	// Once a verdict is this old, a client with affinity to the member gets in elsewhere by its second attempt.
+	affinityGrace = 30 * time.Second
+
+	// A repaired member serves again within these times, or with its next client.
+	maxReturnAfterDeploy  = 15 * time.Second
+	maxReturnAfterIllness = 50 * time.Second
+
+	// A member whose illness the rule misses gets at most this many times its turn of the new clients.
+	maxTurns = 1.5
+)
+
+// What the manual says about the rule (reference/balancer.md).
+const (
+	firstTrialWait  = 5 * time.Second // after the latest failure; it doubles with each failed trial
+	maxTrialWait    = 40 * time.Second
+	verdictLifetime = 50 * time.Second // without a failure
+	loadWindow      = time.Minute      // over which maxTurns holds
+)
+
+// victims returns the clients that the cluster has failed since the illness began, in the order of their first failures.
+func (f *fleet) victims() []*client {
+	failedAt := make(map[*client]time.Duration)
+	var victims []*client
+	for _, c := range f.wantedClients() {
+		i := slices.IndexFunc(c.attempts, func(a *attempt) bool { return a.isAvoidableFailure() && a.began >= f.illSince() })
+		if i >= 0 {
+			failedAt[c], victims = c.attempts[i].began, append(victims, c)
+		}
+	}
+	slices.SortStableFunc(victims, func(a, b *client) int { return cmp.Compare(failedAt[a], failedAt[b]) })
+	return victims
+}
+
+func (a *attempt) isAvoidableFailure() bool { return a.isFailure && !a.isDoomed }
+
+// checkFailures requires that few visitors fail or wait once the cluster has had time to learn.
+func (j *judgment) checkFailures() {
+	since, trials := j.settledAt, 0
+	var forgiven []*client
+	if j.Is("course", "lasting") && j.showsInClients() {
+		victims := j.victims()
+		forgiven = victims[:min(learningVictims, len(victims))]
+		since, trials = j.illSince()+learningTime, j.maxTrials()
+	}
+	late := only(j.visitorsSince(since), func(c *client) bool { return !slices.Contains(forgiven, c) })
+	allowed := trials + int(math.Ceil(failedShare*float64(len(late))))
+	text := fmt.Sprintf("late visitors fail their first attempt, or wait over %v", maxWait)
+	j.limit("more-failures", text, allowed, late, (*client).hasFailedFirst)
+}
+
+// maxTrials returns how many trials can fail between the verdict and the end. When a wait is over, each balancer may send one
+// until it hears of a failure, but together they send no more than the member's turn of the visitors meanwhile.
+func (j *judgment) maxTrials() int {
+	if j.verdictAt == 0 {
+		return 0
+	}
+	waits := 0
+	for at, wait := j.verdictAt-newsTime+firstTrialWait, firstTrialWait; at < j.end; at += wait {
+		waits++
+		wait = min(2*wait, maxTrialWait)
+	}
+	visitors := float64(successTime+newsTime) / float64(j.meanGap)
+	if j.Is("traffic", "bursty") {
+		visitors = burstSize
+	}
+	return waits * min(j.size, 1+int(visitors)/j.size)
+}
+
+// checkRelease requires that a client with affinity to an avoided member fails at most once after the grace period.
+func (j *judgment) checkRelease() {
+	if j.verdictAt == 0 || !j.hasCookieAffinity() {
+		return
+	}
+	isLate := func(a *attempt) bool { return a.began > j.verdictAt+affinityGrace && a.began < j.curedAt }
+	late := only(j.wantedClients(), func(c *client) bool { return slices.ContainsFunc(c.attempts, isLate) })
+	text := fmt.Sprintf("clients with cookies fail twice in a row although the verdict is %v old", affinityGrace)
+	j.limit("held", text, 0, late, func(c *client) bool {
+		var first *attempt // of the failures in a row
+		for _, a := range c.attempts {
+			switch {
+			case a.server != nil:
+				first = nil
+			case !isLate(a) || !a.isAvoidableFailure():
+			case first == nil:
+				first = a
+			case !j.isSamePage(first, a):
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// isSamePage reports whether two attempts are plain requests of which the second comes before the news of the first one's
+// failure. A balancer cannot tell them from the parallel requests of one page, and keeps them together.
+func (p *plan) isSamePage(first, second *attempt) bool {
+	return p.isPlainHTTP() && second.began-first.began < newsTime
+}
+
+// checkAffinity requires that a client's cookie leads it back to its member, unless the client has failed itself.
+func (j *judgment) checkAffinity() {
+	allLive := !j.isFatal() && !j.Is("who", "restarted")
+	if !allLive || !j.hasCookieAffinity() {
+		return
+	}
+	if !j.Is("rebalance", "off") {
+		return // the operator has put even load above affinity (reference/draining.md)
+	}
+	returning := only(j.clients, func(c *client) bool {
+		home := c.attempts[0].home
+		return home != nil && !j.hasLostItsAddress(home)
+	})
+	j.limit("lost-affinity", "returning users that have not failed get another member", 0, returning, (*client).hasChangedMember)
+}
+
+// hasLostItsAddress reports whether the other members have no URL at which they could reach m and no one else.
+func (j *judgment) hasLostItsAddress(m *member) bool {
+	isOriginal := j.Is("illness", "clone") && m.index == 0
+	return isOriginal || j.isIll(m.index) && j.Is("illness", "closed-port", "expired", "wrong-dns", "clone")
+}
+
+// hasChangedMember reports whether a visit has begun at another member than the user's previous one, without any failure.
+func (c *client) hasChangedMember() bool {
+	a := c.attempts[0]
+	return a.home != nil && a.server != nil && a.server != a.home
+}
+
+// checkAttraction requires that a member whose illness the rule misses gains little from being empty.
+func (j *judgment) checkAttraction() {
+	if j.Is("traffic", "bursty") {
+		return // a burst is over before the bound on load can act
+	}
+	if j.hasOnePlace() {
+		return // the one address may lead to the ill member
+	}
+	visitors := j.visitorsSince(j.settledAt)
+	share, n := maxTurns/float64(j.size), float64(len(visitors))
+	allowed := int(share*n + maxDeviations*math.Sqrt(n*share*(1-share)))
+	j.limit("attracted", "late visitors are given to the ill member", allowed, visitors, func(c *client) bool {
+		first := c.attempts[0]
+		return first.server == nil || first.server == j.last()
+	})
+}
