@@ -210,17 +210,37 @@ func (x *exchange) directive(req *request, a *Answer) outcome {
 // ("follow"), and that it came by one ("followed").
 const redirectHeader = "Kz-Redirect"
 
-// Follows reports whether the client of r may be redirected.
-func Follows(r *http1.Request) bool { return r.HasToken(redirectHeader, "follow") }
-
-// CanDeferMove reports whether the client of r is moving, and would try again while it keeps its old connection.
-func CanDeferMove(r *http1.Request) bool {
-	back, _ := r.QueryParam(".kback") // a page in a browser sends no header
-	return string(back) == "M" || r.HasToken(redirectHeader, "moving")
+// RedirectWishes are what a client has declared about redirects.
+type RedirectWishes struct {
+	// Follows is set if it may be redirected.
+	Follows bool
+	// IsOptional is set if it also accepts a 101 in place of its redirect. It has to say so, because scripts send "follow" only
+	// to read the Location. Those written for release 1.2.0 add "always".
+	IsOptional bool
+	// IsMoving is set if it keeps its old connection meanwhile, and would try again.
+	IsMoving bool
 }
 
-// IsRedirectOptional reports whether a client that follows also accepts a 101 in place of its redirect. It has to say so,
-// because scripts send "follow" only to read the Location. Those written for release 1.2.0 add "always".
-func IsRedirectOptional(r *http1.Request) bool {
-	return r.HasToken(redirectHeader, "optional") && !r.HasToken(redirectHeader, "always")
+// RedirectWishesOf reads the wishes of the client of r.
+func RedirectWishesOf(r *http1.Request) (w RedirectWishes) {
+	always := false
+	r.Each(redirectHeader, func(list []byte) bool {
+		for token := range http1.Items(list, ',') {
+			switch {
+			case http1.EqualFold(token, "follow"):
+				w.Follows = true
+			case http1.EqualFold(token, "optional"):
+				w.IsOptional = true
+			case http1.EqualFold(token, "always"):
+				always = true
+			case http1.EqualFold(token, "moving"):
+				w.IsMoving = true
+			}
+		}
+		return true
+	})
+	back, _ := r.QueryParam(".kback") // a page in a browser sends no header
+	w.IsMoving = w.IsMoving || string(back) == "M"
+	w.IsOptional = w.IsOptional && !always
+	return w
 }

@@ -13,17 +13,18 @@ import (
 // facts gathers the input of [decide].
 func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	r, secure := sq.Request, b.secure.Or(sq.Secure)
+	wishes := front.RedirectWishesOf(r)
 	f := facts{
 		query: balance.Query{Balancer: b.uri, Secure: secure, Class: b.class, Policy: b.policy, Affinity: b.affinity, Avoid: sq.Avoid},
-		kind:  sq.Client, follows: front.Follows(r), relayed: front.IsRelayed(r), mode: b.mode, policy: b.policy, storm: b.all.Table.IsStorm(now),
+		kind:  sq.Client, follows: wishes.Follows, relayed: front.IsRelayed(r), mode: b.mode, policy: b.policy, storm: b.all.Table.IsStorm(now),
 		innerLogin: b.Route.Guard != nil && r.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol),
 	}
 	// A site redirects every upgrade, also that of a browser, which follows no redirect.
 	mayNotFollow := sq.Client == front.ClientEmulated || (sq.Client == front.ClientPlain && !f.follows)
 	f.query.IsPlain = sq.Client == front.ClientHTTP || (b.class == balance.HTTP && mayNotFollow)
-	f.query.IsMoving = !sq.Admitted && front.CanDeferMove(r)
+	f.query.IsMoving = !sq.Admitted && wishes.IsMoving
 	f.canRetry = f.query.IsMoving && b.policy == balance.Local
-	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && front.IsRedirectOptional(r)
+	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && wishes.IsOptional
 	if redirects, _ := f.redirects(); !redirects || f.optional { // reads the counters of all loops, which a redirect can do without
 		f.full = b.all.Full()
 		f.overLimit = f.full && b.all.OverLimit()
