@@ -169,7 +169,7 @@ func (g *group) surplus() int {
 // than here's, which serves the client if there is none.
 func (d *Directory) drawOther(g *group, q *Query, here *Target) *Target {
 	for range drawTries {
-		if t := d.once(g, q, LeastConnections); t.Member != here.Member && !d.hasMissed(g, q, t) {
+		if t := d.once(g, q, LeastConnections); t.Member != here.Member && !d.hasMissed(g, q, t) && !q.isBounded(t) {
 			return t
 		}
 	}

@@ -127,22 +127,26 @@ func (d *Directory) byCookie(g *group, q *Query, near bool) *Target {
 	if q.Affinity == NoAffinity {
 		return nil
 	}
-	all := g.withAvoided()
 	for i := range q.Cookie.n {
-		lo, hi := all.find(&q.Cookie.found[i])
-		if lo == hi {
-			continue
+		// An avoided target is chosen only if its member has no other.
+		t := d.ofMember(g, &q.Cookie.found[i])
+		if t == nil && g.all != nil {
+			t = d.ofMember(g.all, &q.Cookie.found[i])
 		}
-		// If one of the member's services is avoided, the client gets another.
-		t := all.targets[lo+d.intn(hi-lo)]
-		if lo, hi = g.find(&q.Cookie.found[i]); g != all && lo < hi {
-			t = g.targets[lo+d.intn(hi-lo)]
-		}
-		if d.whyNotByCookie(g, q, t, near) == "" {
+		if t != nil && d.whyNotByCookie(g, q, t, near) == "" {
 			return t
 		}
 	}
 	return nil
+}
+
+// ofMember returns any of g's targets on the member with the given cookie id, or nil.
+func (d *Directory) ofMember(g *group, id *cookieID) *Target {
+	lo, hi := g.find(id)
+	if lo == hi {
+		return nil
+	}
+	return g.targets[lo+d.intn(hi-lo)]
 }
 
 // whyNotByCookie says why the client's cookie does not lead to t, whose member it names. It is empty if the cookie does.

@@ -31,8 +31,11 @@ func (d *Directory) AppendOutcomes(dst []byte, services map[string]outcomes.Esti
 		}
 	}
 	names := d.reported.order(services)
+	entered := d.entered()
 	for _, name := range names {
-		r.Estimates = append(r.Estimates, outcomes.Keyed[outcomes.Estimate]{Key: serviceKey(name), Value: services[name]})
+		e := services[name]
+		e.Entered = entered[name]
+		r.Estimates = append(r.Estimates, outcomes.Keyed[outcomes.Estimate]{Key: serviceKey(name), Value: e})
 	}
 	d.hear(d.o.SelfID, r)
 	dst, n := outcomes.AppendReport(dst, r, limit, now)
@@ -40,6 +43,17 @@ func (d *Directory) AppendOutcomes(dst []byte, services map[string]outcomes.Esti
 		d.reported[name] = lastReport{now, services[name].Streak}
 	}
 	return dst
+}
+
+// entered returns how many clients this member's balancers have served themselves, by service. Held lock: mu.
+func (d *Directory) entered() map[string]uint16 {
+	counts := make(map[string]uint16)
+	if self := d.members[d.o.SelfID]; self != nil {
+		for _, t := range self.targets {
+			counts[t.service] += uint16(t.sent[ViaHere].Load())
+		}
+	}
+	return counts
 }
 
 // lastReports holds what this member has last reported of each of its services. A report has room for only a few.

@@ -67,7 +67,7 @@ func (d *Directory) Why(q *Query, x *Prospect, near bool, chosen *Target) string
 		why := d.whyNotByCookie(g, q, x.Target, near)
 		switch {
 		case why == "" && isAvoided && isChosen:
-			return avoided + ", but the affinity cookie names it, and the client stays until it has failed there during a lasting verdict"
+			return avoided + ", but the affinity cookie names it, and the client stays until it has been sent there during a lasting verdict"
 		case why != "" && isAvoided && !isChosen:
 			return avoided + "; the affinity cookie names it, but " + why
 		case why != "" && !isChosen:

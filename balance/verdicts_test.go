@@ -256,6 +256,20 @@ func TestEmptyHealthyMemberIsPreferred(t *testing.T) {
 	}
 }
 
+func TestVisitsAtItsOwnURLCostAMemberNoClients(t *testing.T) {
+	f := newFleet(1, 3)
+	f.policy, f.entries, f.stay = LeastConnections, 1, 24*time.Hour
+	visited := f.members[2]
+	for range 90 {
+		visited.recorder.Respond(200)
+		visited.recorder.Respond(200)
+		f.run(time.Second, 1)
+	}
+	if total := f.members[0].conns + f.members[1].conns + visited.conns; 4*visited.conns < total {
+		t.Errorf("the member has %d of %d clients", visited.conns, total)
+	}
+}
+
 func TestMemberOfAnEarlierReleaseGetsItsShare(t *testing.T) {
 	for _, follows := range []bool{false, true} {
 		f := newFleet(1, 3)

@@ -6,6 +6,7 @@ import "time"
 type Estimate struct {
 	Successes, Failures      float64 // older outcomes count less
 	Attempts                 uint16  // all clients so far, settled or not; it wraps around
+	Entered                  uint16  // those of them that the member's own balancer has kept there; a [Recorder] leaves it 0
 	LastSuccess, LastFailure time.Time
 	Streak                   int // the failures since the last success
 }

@@ -123,7 +123,7 @@ func TestRejectionsOnlyLowerTheShare(t *testing.T) {
 }
 
 func sampleReport() Report {
-	e := Estimate{Successes: 12.5, Failures: 3, Attempts: 7, LastSuccess: at(1), LastFailure: at(5), Streak: 9}
+	e := Estimate{Successes: 12.5, Failures: 3, Attempts: 7, Entered: 5, LastSuccess: at(1), LastFailure: at(5), Streak: 9}
 	return Report{Estimates: []Keyed[Estimate]{{1, e}, {2, Estimate{}}}, Misses: []Keyed[Batch]{{3, Batch{At: at(4), Failures: 2}}}}
 }
 

@@ -20,7 +20,7 @@ func TestRecorded(t *testing.T) {
 	}
 	recorded.Test(t, recorded.Format{Name: "outcome-report", Write: func() []byte {
 		b, _ := AppendReport(nil, Report{
-			Estimates: []Keyed[Estimate]{{Key: 1, Value: Estimate{Successes: 2, Failures: 3, Attempts: 4, LastSuccess: at(5), LastFailure: at(7), Streak: 12}}},
+			Estimates: []Keyed[Estimate]{{Key: 1, Value: Estimate{Successes: 2, Failures: 3, Attempts: 4, Entered: 3, LastSuccess: at(5), LastFailure: at(7), Streak: 12}}},
 			Misses:    []Keyed[Batch]{{Key: 14, Value: Batch{At: at(8), Failures: 15}}},
 			Blocked:   []uint16{17},
 		}, 1000, at(10))

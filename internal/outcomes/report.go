@@ -8,7 +8,7 @@ import (
 
 // A report is a sequence of records. Each is its length in one byte, and then varints: its kind, its key, and its fields.
 // A reader skips unknown kinds and further fields. Times are ages in tenths of a second plus one, or 0 for none, so clocks
-// need not agree. Release 1.7.0 has fields about the addresses of clients, which are written as 0 and skipped.
+// need not agree. Release 1.7.0 has fields about addresses and late losses, which are written as 0 and skipped.
 
 const (
 	kindEstimate = 1
@@ -46,7 +46,7 @@ func AppendReport(dst []byte, r Report, limit int, now time.Time) (_ []byte, est
 		e, fits := &k.Value, false
 		dst, fits = appendRecord(dst, end, kindEstimate, uint64(k.Key),
 			uint64(math.Ceil(weightScale*e.Successes)), uint64(weightScale*e.Failures), uint64(e.Attempts), ageOf(e.LastSuccess, now),
-			0, uint64(e.Streak), 0, 0, ageOf(e.LastFailure, now))
+			0, uint64(e.Streak), 0, 0, ageOf(e.LastFailure, now), 0, 0, 0, uint64(e.Entered))
 		if !fits {
 			break
 		}
@@ -79,6 +79,7 @@ func ParseReport(b []byte, now time.Time) (r Report) {
 			e := Estimate{Successes: f.weight(), Failures: f.weight(), Attempts: uint16(f.next()), LastSuccess: f.time()}
 			e.Streak = f.skip(1).count()
 			e.LastFailure = f.skip(2).time()
+			e.Entered = uint16(f.skip(3).next())
 			r.Estimates = append(r.Estimates, Keyed[Estimate]{key, e})
 		case kindBlocked:
 			r.Blocked = append(r.Blocked, uint16(key))

@@ -61,6 +61,6 @@ type Choice struct {
 type Verdict struct {
 	Target string  `json:"target"`
 	Member string  `json:"member"`
-	Chance float64 `json:"chance"` // 0 to 1, of a client without a cookie
+	Chance float64 `json:"chance"` // 0 to 1, of a client without a cookie, unless that leads it to an avoided member
 	Reason string  `json:"reason"`
 }

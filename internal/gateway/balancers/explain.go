@@ -48,7 +48,11 @@ func (b *balancer) explain(sq *front.Query) (c api.Choice, d decision) {
 		c.Target = d.target.URI
 	}
 	sent := make(map[*balance.Target]int)
-	for f.query.Cookie = (balance.Cookie{}); f.query.Preview <= previews; f.query.Preview++ {
+	// The chances are those of a new client, unless that would give the chosen target none because of a verdict.
+	if d.target == nil || !b.all.Table.Avoids(d.target.Member) {
+		f.query.Cookie = balance.Cookie{}
+	}
+	for ; f.query.Preview <= previews; f.query.Preview++ {
 		sent[decide(&f, targets).target]++
 	}
 	redirects, _ := f.redirects()
