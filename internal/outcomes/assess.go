@@ -46,7 +46,7 @@ func (a *Assessment) Streak() int { return a.illness.streak }
 // is set, a verdict has only IsIll. The result depends on the arguments alone, and they are not changed.
 func Assess(members []Evidence, enforces bool, now time.Time) []Assessment {
 	list := make([]Assessment, len(members))
-	all := summarize(members)
+	all := summarize(members, now)
 	var ill []int
 	for i := range members {
 		m, a := &members[i], &list[i]
@@ -73,27 +73,39 @@ func Assess(members []Evidence, enforces bool, now time.Time) []Assessment {
 // A summary counts the members that are serving.
 type summary struct {
 	serving    int
-	succeeding int // their latest client, if they have had one, has not failed
-	failing    int // they have failed minStreak clients in a row
+	succeeding int // see Evidence.isSucceeding
+	failing    int // they have lately failed minStreak clients in a row
+
+	lastSuccess time.Time // of any member
 }
 
-func summarize(members []Evidence) (s summary) {
+func summarize(members []Evidence, now time.Time) (s summary) {
 	for i := range members {
 		m := &members[i]
 		if m.IsServing {
 			s.serving++
 		}
-		if m.isSucceeding() {
+		if m.isSucceeding(now) {
 			s.succeeding++
 		}
-		if m.IsServing && m.Streak >= minStreak {
+		if m.IsServing && m.Streak >= minStreak && m.hasFailedLately(now) {
 			s.failing++
+		}
+		if m.LastSuccess.After(s.lastSuccess) {
+			s.lastSuccess = m.LastSuccess
 		}
 	}
 	return s
 }
 
-func (m *Evidence) isSucceeding() bool { return m.IsServing && !m.LastFailure.After(m.LastSuccess) }
+// isSucceeding reports whether m is serving, and its latest client has not failed. A standby gets no clients until another
+// member is avoided, so it counts without any, and its old failures do not.
+func (m *Evidence) isSucceeding(now time.Time) bool {
+	hasFailed := m.LastFailure.After(m.LastSuccess) && m.hasFailedLately(now)
+	return m.IsServing && !hasFailed
+}
+
+func (m *Evidence) hasFailedLately(now time.Time) bool { return now.Sub(m.LastFailure) < quietTime }
 
 // An illness follows a member's streak. Its failures and its age count only while another member succeeds, so that an
 // outage of all members is held against none.
@@ -119,10 +131,13 @@ func (v illness) next(m *Evidence, all summary, now time.Time) illness {
 	newFailures := m.Streak - v.streak
 	v.streak = m.Streak
 	othersSucceeding := all.succeeding
-	if m.isSucceeding() {
+	if m.isSucceeding(now) {
 		othersSucceeding--
 	}
-	isRecent := now.Sub(m.LastFailure) < quietTime
+	isRecent := m.hasFailedLately(now)
+	if othersSucceeding == 0 && all.lastSuccess.Before(v.firstFailure) { // the others were only idle, and now fail too
+		return illness{streak: m.Streak}
+	}
 	if othersSucceeding == 0 {
 		v.isActive = v.isActive && isRecent
 		return v

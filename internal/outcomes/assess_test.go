@@ -51,6 +51,8 @@ func TestAssess(t *testing.T) {
 		"twelve failures":               {"sf1.1..", "sssssss", "----AAA"},
 		"a success ends the verdict":    {"ffffsff", "sssssss", "--AA---"},
 		"the other is idle":             {"ssfffff", ".......", "----AAA"},
+		"the idle one fails too":        {"ffffffff", ".....1..", "--AAA---"},
+		"the other has failed long ago": {"ff" + "s" + times(".", 50) + "fff", "ff" + times(".", 54), times("-", 55) + "A"},
 		"all fail":                      {"ssfffff", "ssfffff", "-------"},
 		"the other reports late":        {"ssfffff", "ssssfff", "-------"},
 		"the other recovers first":      {"fffffffs", "fffffsss", "--------"},

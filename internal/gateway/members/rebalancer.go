@@ -54,13 +54,32 @@ func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*sess
 			own = Share{WebSockets: n, Weight: memberWeight(c)}
 		}
 		list, isSteady := s.exchangeShares(own)
-		list = slices.DeleteFunc(list, func(o rebalance.Member) bool { return s.Table.Avoids(o.ID) }) // so a readmission is a join
+		list = allowForVerdicts(list, s.Table.Avoids)
 		isSteady = isSteady && !m.IsRollingOut(c.Gateway.DrainLinger)
 		if n := planner.Step(list, isSteady, c.Gateway.RebalanceRate); n > 0 {
 			_ = session.SendBackNewest(ctx, workers, n, front.CanRebalance) // fails only in a shutdown
 		}
 		s.rebalancer.isActive.Store(planner.IsActive())
 	}
+}
+
+// allowForVerdicts keeps rebalancing from filling an avoided member. One that has lost most of its clients is left out, so that
+// its readmission counts as a join. Any other counts as full: a verdict alone must not lead to closing anybody.
+func allowForVerdicts(all []rebalance.Member, isAvoided func(id string) bool) (list []rebalance.Member) {
+	total := 0
+	for _, m := range all {
+		total += m.Clients
+	}
+	for _, m := range all {
+		if isAvoided(m.ID) {
+			if 4*len(all)*m.Clients < total { // under a quarter of the mean
+				continue
+			}
+			m.IsFull = true
+		}
+		list = append(list, m)
+	}
+	return list
 }
 
 // memberWeight is the highest kz:weight if a balancer goes by weights, and otherwise 1.
