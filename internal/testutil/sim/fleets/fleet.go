@@ -57,6 +57,7 @@ type member struct {
 	isDown   bool // its backend answers 503, in an incident
 	sessions int  // that it serves, as their clients see it
 
+	repairedAt time.Duration // 0 if it never was
 	rejectedAt time.Duration // when its backend last closed a client that the application does not want
 }
 

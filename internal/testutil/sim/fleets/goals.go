@@ -103,7 +103,7 @@ func (j *judgment) checkRelease() {
 			case !isLate(a) || !a.isAvoidableFailure():
 			case first == nil:
 				first = a
-			case !j.isSamePage(first, a):
+			case !j.outrunsTheNews(first, a):
 				return true
 			}
 		}
@@ -111,10 +111,16 @@ func (j *judgment) checkRelease() {
 	})
 }
 
-// isSamePage reports whether two attempts are plain requests of which the second comes before the news of the first one's
-// failure. A balancer cannot tell them from the parallel requests of one page, and keeps them together.
-func (p *plan) isSamePage(first, second *attempt) bool {
-	return p.isPlainHTTP() && second.began-first.began < newsTime
+// outrunsTheNews reports whether the second of two attempts comes before its balancer can know that the first has failed, and
+// shows nothing of that itself.
+func (p *plan) outrunsTheNews(first, second *attempt) bool {
+	if second.began-first.began >= newsTime {
+		return false
+	}
+	mayBeOnePage := p.isPlainHTTP() // the parallel requests of a page stay together
+	// Our library drops its cookie after a failure, so another balancer may take it for a new client, and for its own trial.
+	mayBeAnotherTrial := p.Is("client", "library", "in-band") && second.entry != first.entry
+	return mayBeOnePage || mayBeAnotherTrial
 }
 
 // checkAffinity requires that a client's cookie leads it back to its member, unless the client has failed itself.

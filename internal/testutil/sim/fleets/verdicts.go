@@ -51,23 +51,23 @@ func (f *fleet) watchFalseVerdicts() {
 // checkReadmission requires that m, which has just been repaired, serves again within limit or with its next client, and that
 // its verdict then ends. Only the policy knows which client is the next of m, so m may have to wait for several visitors.
 func (f *fleet) checkReadmission(m *member, limit time.Duration) {
-	repairedAt := f.now()
+	m.repairedAt = f.now()
 	time.Sleep(limit)
 	seen := f.visitors
 	f.await(func() bool {
-		_, hasServed := f.firstServiceOf(m, repairedAt)
+		_, hasServed := f.firstServiceOf(m, m.repairedAt)
 		hasMissedTurns := f.spreadsVisitors() && f.visitors-seen > maxMissedTurns*f.size
-		shouldHaveLapsed := f.now() > repairedAt+verdictLifetime+newsTime && f.visitors > seen
+		shouldHaveLapsed := f.now() > m.repairedAt+verdictLifetime+newsTime && f.visitors > seen
 		return hasServed || hasMissedTurns || shouldHaveLapsed || f.whyAvoided(m) == ""
 	})
-	servedAt, hasServed := f.firstServiceOf(m, repairedAt)
+	servedAt, hasServed := f.firstServiceOf(m, m.repairedAt)
 	if !hasServed {
-		f.checkNotAvoided("slow-return", m, repairedAt)
+		f.checkNotAvoided("slow-return", m)
 		return
 	}
-	f.w.Notef("%s has served again %v after its repair", m.name, (servedAt - repairedAt).Round(time.Millisecond))
+	f.w.Notef("%s has served again %v after its repair", m.name, (servedAt - m.repairedAt).Round(time.Millisecond))
 	f.sleepUntil(servedAt + successTime + newsTime)
-	f.checkNotAvoided("lasting-verdict", m, repairedAt)
+	f.checkNotAvoided("lasting-verdict", m)
 }
 
 // firstServiceOf returns the start of the first attempt since a given time that m has served.
@@ -83,12 +83,12 @@ func (f *fleet) firstServiceOf(m *member, since time.Duration) (first time.Durat
 	return first, ok
 }
 
-func (f *fleet) checkNotAvoided(symptom string, m *member, repairedAt time.Duration) {
-	if m.rejectedAt > repairedAt {
+func (f *fleet) checkNotAvoided(symptom string, m *member) {
+	if m.rejectedAt > m.repairedAt {
 		return // no member can tell a client that the application rejects from a failed trial
 	}
 	if why := f.whyAvoided(m); why != "" {
-		f.w.Failf(symptom, "%v after the repair, %s", (f.now() - repairedAt).Round(time.Second), why)
+		f.w.Failf(symptom, "%v after the repair, %s", (f.now() - m.repairedAt).Round(time.Second), why)
 	}
 }
 

@@ -85,14 +85,21 @@ func (f *fleet) checkAlarms() {
 }
 
 // deserves reports whether a healthy fleet has had the failures that an alarm is about.
-func (p *plan) deserves(a api.Alarm) bool {
+func (f *fleet) deserves(a api.Alarm) bool {
 	switch a.Name {
 	case "member_failing":
-		return p.Is("visits", "rejected") // the retries of one such client can make a streak
+		// The retries of one rejected client can make a streak, and only a success ends one early.
+		return f.Is("visits", "rejected") || slices.ContainsFunc(f.members, f.awaitsSuccess)
 	case "back_end_faulty":
-		return !p.Is("incident", "none") // it outlasts the errors
+		return !f.Is("incident", "none") // it outlasts the errors
 	}
 	return false
+}
+
+// awaitsSuccess reports whether m has been repaired, and has had no client since whose success all members could know of.
+func (f *fleet) awaitsSuccess(m *member) bool {
+	servedAt, hasServed := f.firstServiceOf(m, m.repairedAt)
+	return m.repairedAt > 0 && (!hasServed || f.now() < servedAt+successTime+newsTime)
 }
 
 // addressAlarms are the alarms about a member's address, each with the illness that it names.
