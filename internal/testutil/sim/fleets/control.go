@@ -7,15 +7,23 @@ import (
 	"slices"
 )
 
+// The fullest member may be fuller than in the control by so many roots of the mean, which is about the standard deviation of
+// a load that chance decides.
+const (
+	alikeDeviations  = 1.0 // without failures, most clients go the same way in both worlds
+	partedDeviations = 2.0 // failures and retries make the worlds part
+)
+
 // checkEvenness requires that the fullest member of a healthy fleet is no fuller than in the control.
 func (j *judgment) checkEvenness() {
+	if j.Is("incident", "deploy") {
+		return // the clients of the next backend go to the others while a repaired member waits for its trial
+	}
 	got, mean := j.excessLoad()
 	want, _ := j.control.excessLoad()
-	// The load of a member that chance fills has a standard deviation of about the root of the mean. Without failures, most
-	// clients go the same way in both worlds. With them, the worlds part, and each has a deviation of its own.
-	deviations := 1.0
-	if !j.hasNoFailures() {
-		deviations = maxDeviations
+	deviations := partedDeviations
+	if j.hasNoFailures() {
+		deviations = alikeDeviations
 	}
 	allowed := want + slack + deviations*math.Sqrt(mean)
 	j.report("uneven", got > allowed, "the fullest member has %.1f sessions above the mean of %.1f, and %.1f in the control (limit %.1f)",

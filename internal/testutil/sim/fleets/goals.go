@@ -132,6 +132,9 @@ func (j *judgment) checkAffinity() {
 	if !j.Is("rebalance", "off") {
 		return // the operator has put even load above affinity (reference/draining.md)
 	}
+	if j.Is("backend", "shared") && j.Is("illness", "backend-refuses", "backend-silent") {
+		return // the ill member may reach the backend through another one, which the backend then takes for the client's member
+	}
 	returning := only(j.clients, func(c *client) bool {
 		home := c.attempts[0].home
 		return home != nil && !j.hasLostItsAddress(home)

@@ -69,10 +69,13 @@ func (j *judgment) checkStranded() {
 	j.limit("stranded", "clients never get in or never come back", 0, group, func(c *client) bool { return c.isStranded })
 }
 
-// mayBeHeld reports whether c made its last attempt while a cookie could still bind it to the ill member.
+// mayBeHeld reports whether c has left while a cookie could still bind it to the ill member: before it could finish a second
+// attempt after the grace period. checkRelease judges those attempts.
 func (j *judgment) mayBeHeld(c *client) bool {
-	isInGrace := j.verdictAt == 0 || c.latest().began < j.verdictAt+affinityGrace
-	return j.Is("course", "lasting") && j.hasIllBackend() && j.hasCookieAffinity() && isInGrace
+	isBound := j.Is("course", "lasting") && j.showsInClients() && j.hasCookieAffinity()
+	const lateAttempts = 2
+	thirdLast := c.attempts[max(len(c.attempts)-1-lateAttempts, 0)]
+	return isBound && (j.verdictAt == 0 || thirdLast.began < j.verdictAt+affinityGrace)
 }
 
 // checkBystanders requires that an illness leaves alone the residents whose connections it does not touch.

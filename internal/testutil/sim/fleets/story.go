@@ -4,13 +4,8 @@ package fleets
 
 import "time"
 
-const (
-	// The wait for a verdict ends after this many visitors for each member, of which about one in the number of members meets the ill one.
-	maxLearningVisitors = 2 * learningVictims
-
-	// After the affinity to an ill member has ended, this is long enough for each regular to come back and try twice.
-	releasePeriod = maxRegularPause + 2*plainTimeout
-)
+// After the affinity to an ill member has ended, releasePeriod is long enough for each regular to come back and try twice.
+const releasePeriod = maxRegularPause + 2*plainTimeout
 
 // playStory returns when the oracles have seen enough.
 func (f *fleet) playStory() {
@@ -32,14 +27,19 @@ func (f *fleet) playStory() {
 	f.playFinalPeriod()
 }
 
-// awaitLearning returns when the cluster has noticed a lasting illness, or has had every chance to.
+// awaitLearning returns when the cluster has noticed a lasting illness, has had every chance to, or no longer fails clients.
 func (f *fleet) awaitLearning() {
 	f.sleepUntil(f.illSince() + learningTime)
 	if !f.showsInClients() {
 		return
 	}
+	victims, visitorsThen := 0, f.visitors
 	f.await(func() bool {
-		return f.verdictAt > 0 || len(f.victims()) >= learningVictims || f.visitors >= maxLearningVisitors*f.size
+		if n := len(f.victims()); n > victims {
+			victims, visitorsThen = n, f.visitors
+		}
+		isHarmless := f.visitors-visitorsThen > maxMissedTurns*f.size
+		return f.verdictAt > 0 || victims >= learningVictims || isHarmless
 	})
 }
 
