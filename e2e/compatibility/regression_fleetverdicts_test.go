@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -79,7 +81,7 @@ func repairAndEnable(t *testing.T, program string) error {
 func connectThroughVPN(t *testing.T, program string) error {
 	t.Helper()
 	const private, insiders = 2, 8
-	const retryInterval = 500 * time.Millisecond
+	const maxAttempts, retryInterval = 50, 500 * time.Millisecond
 	public := []int{0, 1}
 	f := startAppFleet(t, fleetOptions{programs: threeOf(program)})
 	outsiders := f.newUsers(250)
@@ -92,22 +94,28 @@ func connectThroughVPN(t *testing.T, program string) error {
 	}
 	f.provokeVerdict(private, sendOutsider)
 
-	waiting := f.newUsers(insiders)
-	getsIn := func(u *fleetUser) bool {
-		u.reaches = []int{private}
-		_, err := u.visit(private)
-		return err == nil
-	}
+	var admitted atomic.Int32
+	var attempts sync.WaitGroup
 	began := time.Now()
-	for round := 0; len(waiting) > 0 && time.Since(began) < harness.Patience/2; round++ {
-		for i := range public {
-			sendOutsider(round*len(public) + i)
-		}
-		waiting = slices.DeleteFunc(waiting, getsIn)
-		time.Sleep(retryInterval)
+	for _, u := range f.newUsers(insiders) {
+		u.reaches = []int{private}
+		attempts.Go(func() {
+			for range maxAttempts {
+				if _, err := u.visit(private); err == nil {
+					admitted.Add(1)
+					return
+				}
+				time.Sleep(retryInterval)
+			}
+		})
 	}
-	if len(waiting) > 0 {
-		return fmt.Errorf("%d of %d users of the VPN get in", insiders-len(waiting), insiders)
+	for n := 0; n < maxAttempts*len(public) && admitted.Load() < insiders; n++ {
+		sendOutsider(n)
+		time.Sleep(retryInterval / time.Duration(len(public)))
+	}
+	attempts.Wait()
+	if admitted.Load() < insiders {
+		return fmt.Errorf("%d of %d users of the VPN get in", admitted.Load(), insiders)
 	}
 	t.Logf("all users of the VPN are in after %s", harness.Seconds(time.Since(began)))
 	return nil
