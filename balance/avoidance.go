@@ -24,7 +24,10 @@ func (t *Target) verdict(near bool) *outcomes.Verdict { return t.recordFor(near)
 
 // placeAvoiding is [Directory.place] for a group that has avoided targets.
 func (d *Directory) placeAvoiding(g *group, q *Query, near bool) *Target {
-	if q.Counted { // it is here already
+	// A client that never gets in at a healthy member may be one that reaches only an avoided member, as through a VPN.
+	keepsReturning := slices.ContainsFunc(g.targets, func(t *Target) bool { return q.Cookie.returned(&t.ids) > maxReturns })
+	isHere := q.Counted
+	if isHere || keepsReturning {
 		return d.place(g.all, q, near)
 	}
 	if t := d.trial(g, q, near); t != nil {

@@ -180,6 +180,13 @@ func TestAvoidedMemberIsTheLastResort(t *testing.T) {
 	}
 	f.run(4*time.Second, 5)
 	f.check("a client that reaches no other", Query{Visitor: v, IsMoving: true}, true, "is avoided")
+
+	// Where arrivals prove nothing, the client's quick returns do.
+	returning := Cookie{n: 1, soon: [maxCookies]uint8{maxReturns + 1}}
+	returning.found[0] = d.members[f.members[0].id].targets[0].ids.list[0]
+	if n := f.trials(Query{Cookie: returning, IsMoving: true}); n < 25 {
+		t.Errorf("a client that keeps returning from one healthy member goes to the avoided one %d of 100 times", n)
+	}
 }
 
 func TestClosedWayOfANeighborLeavesACookieAlone(t *testing.T) {
