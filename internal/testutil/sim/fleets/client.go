@@ -38,6 +38,7 @@ type client struct {
 	peer         *member // that has sent the latest bytes
 	server       *member // whose backend has responded; nil while the client is offline
 	offlineSince time.Duration
+	retryAt      time.Duration // when our library has said that it will try again
 
 	// Of the way to the first response.
 	firstServer *member // nil if the client never got in
@@ -147,7 +148,8 @@ func (c *client) leave() {
 		c.endAttempt()
 	}
 	isAwayForLong := c.role == resident && c.server == nil && c.f.now()-c.offlineSince > maxOffline
-	c.isStranded = c.firstServer == nil || isAwayForLong
+	stillBacksOff := c.retryAt >= c.f.now() && c.latest().began < c.f.settledAt // from failures that are over
+	c.isStranded = c.firstServer == nil || isAwayForLong && !stillBacksOff
 	c.quit = nil
 	c.onClose()
 }

@@ -32,6 +32,8 @@ func (c *client) onState(ctx context.Context, s library.State) {
 		c.onAttempt()
 	case library.Open:
 		_ = s.Conn.Write(ctx, library.Text(c.name)) // a failure ends the connection
+	case library.Waiting:
+		c.retryAt = c.f.now() + s.Delay
 	case library.Closed:
 		c.onClose()
 	}
