@@ -54,14 +54,12 @@ func awaitIllVerdict(t *testing.T, c *illness.Cluster) time.Time {
 	return time.Now()
 }
 
-// illLong repairs the member at the worst moment: the wait between trials is at its longest, and a trial has just failed.
+// illLong repairs the member at the worst moment: the wait between trials is at its longest, and a round of them has just failed.
 func illLong(t *testing.T, c illCell) []illFigure {
 	cluster := illness.StartCluster(t, c.Options)
 	run := startIllRun(t, cluster.Site, c.rate, c.Illness.Kinds()...)
 	verdict := awaitIllVerdict(t, cluster)
-	if _, ok := run.traffic.Await(verdict.Add(longestTrialWait-firstTrialWait), illPatience, illness.Visit.HasMetIllness); !ok {
-		t.Fatal("the ill member gets no trial")
-	}
+	run.awaitFailedTrials(verdict.Add(longestTrialWait - firstTrialWait))
 	visits := run.traffic.Visits()
 	counted, trials := run.afterGrace(visits, verdict), trialsAmong(visits, verdict)
 	besidesTrials := counted.Where(func(v illness.Visit) bool { return !trials[v.Began] }).Failed()
@@ -92,6 +90,15 @@ func illHAProxy(t *testing.T, c illCell) []illFigure {
 		figures = append(figures, illFigure{what: back.what, figure: back.figure})
 	}
 	return figures
+}
+
+// awaitFailedTrials returns when a round of trials after since has failed, and all balancers have heard of that.
+func (r *illRun) awaitFailedTrials(since time.Time) {
+	const reportTime = 2 * time.Second
+	if _, ok := r.traffic.Await(since, illPatience, illness.Visit.HasMetIllness); !ok {
+		r.t.Fatal("the ill member gets no trial")
+	}
+	time.Sleep(reportTime)
 }
 
 // sampleAfterGrace returns the clients of 5 s after the grace time, or of as long as it takes 100 to come.
