@@ -46,7 +46,7 @@ func (d *Directory) trial(g *group, q *Query, near bool) *Target {
 	now := monotonic.Nanos(d.o.now())
 	awaitsTrial := func(t *Target) bool {
 		r := t.recordFor(near)
-		showsNothing := q.IsPlain && r == t.arrived
+		showsNothing := q.MayNotArrive && r == t.arrived
 		return r.verdict.Load().IsTrialDue && r.nextTrial.Load() <= now && !showsNothing
 	}
 	if q.IsMoving || !slices.ContainsFunc(g.avoided, awaitsTrial) {

@@ -107,7 +107,7 @@ func TestWhoIsATrial(t *testing.T) {
 	if n := f.trials(Query{IsMoving: true}); n > 0 {
 		t.Errorf("%d moving clients are trials", n)
 	}
-	if n := f.trials(Query{IsPlain: true}); n != 1 {
+	if n := f.trials(Query{MayNotArrive: true}); n != 1 {
 		t.Errorf("%d of 100 clients at once are trials, want 1", n)
 	}
 	f.run(outcomes.TrialTime, 0)
@@ -166,7 +166,7 @@ func TestUnreachedMemberLosesOnlyRedirects(t *testing.T) {
 		t.Errorf("a client that has reached it is relayed to %s", got.Member)
 	}
 	f.run(15*time.Second, 0)
-	if plain, upgrades := f.trials(Query{IsPlain: true}), f.trials(Query{}); plain != 0 || upgrades != 1 {
+	if plain, upgrades := f.trials(Query{MayNotArrive: true}), f.trials(Query{}); plain != 0 || upgrades != 1 {
 		t.Errorf("%d plain requests and %d WebSockets are trials, want 0 and 1", plain, upgrades)
 	}
 }

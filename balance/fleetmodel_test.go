@@ -123,7 +123,7 @@ func (f *fleet) newClient() fleetClient {
 }
 
 func (f *fleet) attempt(c fleetClient, retries int) {
-	entry, q := f.members[f.rand.IntN(f.entries)], &Query{Balancer: echo, Policy: f.policy, Client: c.addr, IsPlain: f.isPlain}
+	entry, q := f.members[f.rand.IntN(f.entries)], &Query{Balancer: echo, Policy: f.policy, Client: c.addr, MayNotArrive: f.isPlain}
 	var t *Target
 	if f.follows {
 		q.Visitor = VisitorAt(c.addr)

@@ -38,18 +38,19 @@ const (
 // A Query is what a balancer knows about one client. It is only read, may be
 // reused, and need not outlive the call.
 type Query struct {
-	Balancer string // the matched accept URI of the balancer
-	Secure   bool   // the client speaks TLS
-	Class    Class
-	Policy   Policy
-	Affinity AffinityMode
-	Cookie   Cookie     // what [Affinity.Read] found
-	Client   netip.Addr // for ByCookieOrAddress; the zero value means unknown
-	Avoid    []string   // members to pass over while there is another
-	Visitor  Visitor    // of a client that will be redirected; 0: unknown
-	IsPlain  bool       // a request whose arrival is not awaited: plain HTTP, or an upgrade at a site that may follow no redirect
-	IsMoving bool       // it still has its old connection
-	Counted  bool       // an earlier pick has given the client to this member
+	Balancer     string // the matched accept URI of the balancer
+	Secure       bool   // the client speaks TLS
+	Class        Class
+	Policy       Policy
+	Affinity     AffinityMode
+	Cookie       Cookie     // what [Affinity.Read] found
+	Client       netip.Addr // for ByCookieOrAddress; the zero value means unknown
+	Avoid        []string   // members to pass over while there is another
+	Visitor      Visitor    // of a client that will be redirected; 0: unknown
+	IsPlain      bool       // an HTTP request, whose cookie is not renewed each time
+	MayNotArrive bool       // it may follow no redirect, or its member reports no arrival, so it is not awaited there
+	IsMoving     bool       // it still has its old connection
+	Counted      bool       // an earlier pick has given the client to this member
 
 	// Preview is 0 for a client. Else it only shows where the Preview-th one from now would be
 	// sent: nothing is counted, no turn is taken.

@@ -19,9 +19,11 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 		kind:  sq.Client, follows: wishes.Follows, relayed: front.IsRelayed(r), mode: b.mode, policy: b.policy, storm: b.all.Table.IsStorm(now),
 		innerLogin: b.Route.Guard != nil && r.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol),
 	}
+	isSite := b.class == balance.HTTP
+	f.query.IsPlain = sq.Client == front.ClientHTTP
 	// A site redirects every upgrade, also that of a browser, which follows no redirect.
 	mayNotFollow := sq.Client == front.ClientEmulated || (sq.Client == front.ClientPlain && !f.follows)
-	f.query.IsPlain = sq.Client == front.ClientHTTP || (b.class == balance.HTTP && mayNotFollow)
+	f.query.MayNotArrive = f.query.IsPlain || (isSite && mayNotFollow)
 	f.query.IsMoving = !sq.Admitted && wishes.IsMoving
 	f.canRetry = f.query.IsMoving && b.policy == balance.Local
 	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && wishes.IsOptional

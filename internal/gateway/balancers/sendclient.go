@@ -95,7 +95,7 @@ func (b *balancer) count(q *balance.Query, t *balance.Target, client front.Clien
 	if !t.Local {
 		b.sentOn.Add(1)
 	}
-	if how == front.ActionRedirect && !q.IsPlain {
+	if how == front.ActionRedirect && !q.MayNotArrive {
 		if sticky == balance.Hit {
 			b.all.Table.Reopen(q.Visitor, t)
 		}
@@ -117,7 +117,7 @@ func (b *balancer) remember(q *balance.Query, t *balance.Target, client front.Cl
 		date = b.cookies.Sent(&q.Cookie, t, now)
 	case q.Cookie.NeedsDate(t):
 		a.AlwaysSetsCookie = true
-	case isRedirect && !q.IsPlain: // an event stream, whose arrival is awaited
+	case isRedirect && !q.MayNotArrive: // an event stream, whose arrival is awaited
 	case !b.cookies.Due(&q.Cookie, t, now):
 		return
 	}
