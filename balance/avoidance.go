@@ -47,7 +47,8 @@ func (d *Directory) trial(g *group, q *Query, near bool) *Target {
 	awaitsTrial := func(t *Target) bool {
 		r := t.recordFor(near)
 		showsNothing := q.MayNotArrive && r == t.arrived
-		return r.verdict.Load().IsTrialDue && r.nextTrial.Load() <= now && !showsNothing
+		isReleased := q.Cookie.Outcome(t) == Hit // or its cookie would have led it there
+		return r.verdict.Load().IsTrialDue && r.nextTrial.Load() <= now && !showsNothing && !isReleased
 	}
 	if q.IsMoving || !slices.ContainsFunc(g.avoided, awaitsTrial) {
 		return nil

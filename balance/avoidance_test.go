@@ -88,6 +88,16 @@ func TestOnlyItsOwnFailureReleasesAClient(t *testing.T) {
 	f.check("the second request of a page", Query{Cookie: f.cookie(), IsPlain: true}, true, "the client stays")
 }
 
+func TestReleasedClientIsNoTrial(t *testing.T) {
+	f := newStickyFleet(t, illnesses["fails at once"])
+	f.keepFailing(32)
+	failed := f.cookie()
+	f.run(42*time.Second, 0)
+	if released, others := f.trials(Query{Cookie: failed}), f.trials(Query{}); released != 0 || others != 1 {
+		t.Errorf("%d released clients and %d new ones are trials, want 0 and 1", released, others)
+	}
+}
+
 func TestQuietMemberKeepsItsClients(t *testing.T) {
 	f := newStickyFleet(t, illnesses["fails at once"])
 	f.run(35*time.Second, 0)
