@@ -263,9 +263,10 @@ func TestMemberBehindAClosedDoor(t *testing.T) {
 		}
 		return cookie != ""
 	})
-	eventually(t, "second connection of a client goes where its first went", func() bool {
+	// Only a port that has been open counts against its member. The second probe follows the response to the first.
+	eventually(t, "second connection of a client goes where its first went, and that port is probed", func() bool {
 		_, to, _ := p.ask(1, follows, "Cookie: "+cookie)
-		return to == 0
+		return to == 0 && p.gs[0].listeners.Engine.Stats().Accepted >= 2
 	})
 	p.gs[0].listeners.Close()
 	eventually(t, "client returns to the other member", func() bool {
