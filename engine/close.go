@@ -98,6 +98,11 @@ func (c *Conn) finish(l *Loop) {
 		c.release(nil)
 		return
 	}
+	c.sendFIN(l)
+}
+
+// sendFIN ends our direction, unless that has happened.
+func (c *Conn) sendFIN(l *Loop) {
 	if c.flags&flagFinSent == 0 {
 		c.flags |= flagFinSent
 		if c.isCarried() {
@@ -176,7 +181,10 @@ func (c *Conn) unlink(l *Loop) {
 	l.wheel.disarm(c)
 	l.arrivals.forget(c)
 	l.untrack(c)
-	delete(l.resetting, c)
+	if len(l.resetting) > 0 {
+		delete(l.resetting, c)
+		delete(l.lingering, c)
+	}
 	c.dropOut(l)
 	l.engine.live.Add(-1)
 	l.portOf(c).conns--

@@ -29,10 +29,17 @@ type Discarder interface {
 // discarded notes input that has come after Close.
 func (c *Conn) discarded(n int) {
 	isFarewell := c.flags&flagHeard == 0 && n < minDiscardCharge // such as a Close frame or a close_notify
+	isCloseNotify := c.mayBeCloseNotify(n)
 	c.flags |= flagHeard
+	if isCloseNotify {
+		return
+	}
 	if h, ok := c.topHandler().(Discarder); ok && !h.Discarded(n) {
 		c.fail(nil)
-	} else if !isFarewell {
+		return
+	}
+	c.refuseInput(c.Loop())
+	if !isFarewell {
 		c.Loop().paceDiscarding(c, max(n, minDiscardCharge))
 	}
 }

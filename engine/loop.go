@@ -41,6 +41,7 @@ type Loop struct {
 	reuse      reuse.Guard
 	causes     map[*Conn]error
 	resetting  map[*Conn]bool           // closing conns that end in a reset; a conn has no flag to spare
+	lingering  map[*Conn]time.Duration  // since when such a reset has been delayed, by Engine.elapsed
 	lostPeers  map[*Conn]netip.AddrPort // of conns that have failed, until their handlers are told
 	tracked    map[*Conn]progress       // nil unless a sweep is due
 	servers    map[netip.AddrPort]*serverWatch
@@ -109,6 +110,7 @@ func newLoop(e *Engine, index int) (*Loop, error) {
 		engine: e, index: index, poller: p, waker: w,
 		space:     make([]byte, maxRecord+e.opts.ReadBuffer),
 		resetting: make(map[*Conn]bool),
+		lingering: make(map[*Conn]time.Duration),
 		causes:    make(map[*Conn]error),
 		lostPeers: make(map[*Conn]netip.AddrPort),
 		servers:   make(map[netip.AddrPort]*serverWatch),

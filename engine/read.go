@@ -115,7 +115,7 @@ func (l *Loop) peerEnded(c *Conn) {
 		c.handler.EOF()
 		l.current = nil
 	}
-	if c.flags&flagUnheard != 0 { // nothing can pass in either direction
-		c.Close()
+	if c.flags&(flagUnheard|flagClosing) == flagUnheard { // nothing can pass in either direction
+		c.fail(syscall.EPIPE)
 	}
 }

@@ -12,7 +12,7 @@ const keptWasReset = 1 << 30
 type ResettingCarrier interface{ CloseWithReset() }
 
 // CloseWithReset is [Conn.Close] with a reset in place of the FIN: unlike Abort, it waits until the peer has received
-// all that was written. A pipe or a Unix socket has no resets, and is closed in order.
+// all that was written, and the FIN of an earlier CloseWrite. A pipe or a Unix socket has no resets, and is closed in order.
 func (c *Conn) CloseWithReset() {
 	if c.flags&(flagDead|flagClosing) == 0 && (c.isCarried() || !isUnix(int(c.fd))) {
 		c.Loop().resetting[c] = true
@@ -25,22 +25,41 @@ func (t *TLS) CloseWithReset() { t.c.CloseWithReset() }
 
 // resetOnceReceived is [Conn.finish] after CloseWithReset. No event reports an acknowledgement, so it polls.
 func (c *Conn) resetOnceReceived(l *Loop) {
+	if c.flags&flagHalfClose != 0 {
+		c.sendFIN(l)
+	}
 	if c.isCarried() {
 		if by, ok := l.carriedOf(c).by.(ResettingCarrier); ok {
-			by.CloseWithReset()
+			if c.flags&flagFinSent == 0 { // releases up to 1.7.0 would let the reset overtake the FIN
+				by.CloseWithReset()
+			}
 			c.release(nil)
 			return
 		}
+	} else if _, ok := c.lingerTime(); ok {
+		l.readOnce(c) // the handler has to learn whether the peer is writing
 	}
-	if c.unacked() > 0 {
+	switch {
+	case c.flags&flagDead != 0:
+	case c.awaitsAck(), c.delaysReset(l):
 		c.setTimer(tick)
-		return
+	case c.flags&(flagFinSent|flagEOF) == flagFinSent|flagEOF: // both directions have ended meanwhile
+		c.release(nil)
+	default:
+		c.fail(nil)
 	}
-	c.fail(nil)
 }
 
-// ReceiveReset resets the conn once it has read the bytes that are held.
+// awaitsAck reports whether a reset would destroy bytes that are on their way. A Unix socket delivers them at once.
+func (c *Conn) awaitsAck() bool {
+	if c.unacked() == 0 {
+		return false
+	}
+	return c.isCarried() || !isUnix(int(c.fd))
+}
+
+// ReceiveReset resets the conn once it has read the bytes that are held, unless its EOF has come first.
 func (x *Carried) ReceiveReset() {
-	x.reset = true
+	x.reset = x.reset || !x.ended
 	x.ReceiveEnd()
 }

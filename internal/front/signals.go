@@ -69,8 +69,7 @@ func (s *Signals) negotiate(fields []http1.Field, first []byte, offersHeartbeat 
 	if s == nil || !allowsSignals(fields) {
 		return nil
 	}
-	server, _ := http1.Find(fields, "Server")
-	if http1.HasPrefix(server, "kzfast") || http1.HasPrefix(server, "Kaazing") || greetingLetter(first) != 0 {
+	if headers.IsFromGateway(fields) || greetingLetter(first) != 0 {
 		s.Greets, s.Heartbeat, s.Progress = false, nil, false
 	}
 	if !offersHeartbeat {

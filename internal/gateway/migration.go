@@ -134,7 +134,10 @@ func (m *migration) move(w *session.Worker, c session.Session) {
 
 // end closes c because of the route next, which is nil if its service is removed. A request gets some time to finish.
 func (m *migration) end(w *session.Worker, c session.Session, next *front.Route, why *closeCause) {
-	closeNow := ifOpen(w, c, func() { c.Close(why.code, why.reason) })
+	closeNow := ifOpen(w, c, func() {
+		session.CutStream(c, why.code, why.reason)
+		c.Close(why.code, why.reason)
+	})
 	switch {
 	case why.isAboutAccess():
 		m.withdraw(c, &next.Route, why)

@@ -29,6 +29,7 @@ type tunnelConn struct {
 	webSocket    bool
 	client       bool // this side dialed, and masks its frames
 	writeClosed  bool
+	hadClient    bool // it was a dedicated tunnel, whose client has closed
 	endOfMessage bool // the bytes being passed to the handler end a WebSocket message
 	decoder      wsproto.Decoder
 	control      []byte // payload of an incomplete control frame

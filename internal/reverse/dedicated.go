@@ -81,8 +81,20 @@ func (t *dedicatedTunnel) Data(p []byte) {
 	}
 }
 
-// EOF, Drained and Closed implement [session.Handler].
-func (t *dedicatedTunnel) EOF()             { t.client.ReceiveEnd() }
+// EOF implements [session.Handler]. A WebSocket ends in order only with a Close frame.
+func (t *dedicatedTunnel) EOF() {
+	if t.conn.webSocket && t.conn.HasEOF() {
+		t.client.ReceiveReset()
+		return
+	}
+	t.client.ReceiveEnd()
+}
+
+// LingerTime implements [engine.Lingerer]: a peer that writes to a client that has gone is reset. The delay lets it
+// answer our Close frame.
+func (c *tunnelConn) LingerTime() (time.Duration, bool) { return 500 * time.Millisecond, c.hadClient }
+
+// Drained and Closed implement [session.Handler].
 func (t *dedicatedTunnel) Drained()         { t.client.Writable() }
 func (t *dedicatedTunnel) Closed(err error) { t.client.Fail(cmp.Or(err, io.ErrUnexpectedEOF)) }
 
@@ -129,6 +141,7 @@ func (t *dedicatedTunnel) Release(reset bool) {
 	if reset {
 		t.conn.discard()
 	} else {
+		t.conn.hadClient = true
 		t.conn.shutdown()
 	}
 }

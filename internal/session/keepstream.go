@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/reload/columns"
 )
@@ -18,7 +19,9 @@ type KeptStream struct {
 	Part      []byte // of which this is not a whole one yet
 	Throttle  *KeptThrottle
 	Closing   *streamClosing
-	In, Out   Volume // of a backend that is closing
+	In, Out   Volume        // of a backend
+	Done      Workload      // see [Output.Done]
+	SinceSent time.Duration // since bytes were last sent to it
 }
 
 // opening is open for the transport that was kept.
@@ -55,8 +58,9 @@ func (s *Stream) Keep(p Passage) (any, bool) {
 	if s.closing != nil {
 		k.Closing = new(*s.closing)
 	}
-	if s.closing != nil && !s.IsListed() {
+	if !s.IsListed() {
 		k.In, k.Out = s.In, s.Out.Volume()
+		k.Done, k.SinceSent = s.Out.Done(s.Worker(), BackendSide), since(s.Worker(), s.sentAt)
 	}
 	if s.message != nil {
 		k.Datagrams, k.Message = true, s.message.Keep()
@@ -89,9 +93,10 @@ func (k *KeptStream) ContinueDialed(w *Worker, _ *Dialing, _ DialInfo, recv Rece
 	p.Continue(k.Transport, k.opening(func(t Transport) Handler {
 		s := k.open(t, recv)
 		s.Entry, far = w.BackendEntry(), s
+		s.In, s.sentAt = k.In, w.Ticks()-TicksOf(k.SinceSent)
+		s.Out.Restore(w, BackendSide, k.Out, k.Done)
 		if k.Closing != nil {
-			s.State, s.In = StateClosing, k.In
-			s.Out.Restore(w, BackendSide, k.Out, Workload{})
+			s.State = StateClosing
 		}
 		return s
 	}))

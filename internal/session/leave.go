@@ -71,7 +71,7 @@ func SendAway(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 
 func (w *Worker) closeSome(q *quota, code wsproto.Code, spared Filter) {
 	w.Walk(func(c Session) bool {
-		if canLeave(c) && !spared.has(c) {
+		if canLeave(c) && !checkTransfer(c) && !spared.has(c) {
 			q.spend(func() bool { return closeForDrain(c, code) })
 		}
 		return !q.isSpent()
@@ -104,14 +104,20 @@ func (w *Worker) IsRecentRequest(c Session, age time.Duration) bool {
 	return IsRequest(c) && c.entry().Age()+Tick < age
 }
 
-// closeForDrain closes c, and reports false if that is under way already. A byte stream cannot end in order in the middle of a
-// transfer, so that comes first.
+// closeForDrain closes c, and reports false if that is under way already.
 func closeForDrain(c Session, code wsproto.Code) bool {
-	if c.Kind() == KindBytes && c.Served() != nil && c.HasBacklog() {
-		return false
-	}
 	c.entry().Ends(ByDrain)
-	return c.Drain(code)
+	return CutStream(c, code, "") || c.Drain(code)
+}
+
+// Revoke closes c because its client may not use the service any more: its login has expired, a reload has withdrawn its
+// access, or an operator has kicked it. Unlike after Close, nothing more of the client reaches a backend, not even what
+// it has sent before.
+func Revoke(c Session, why End, code wsproto.Code, reason string) {
+	c.entry().Ends(why)
+	c.entry().Note(Ending{Reason: reason})
+	CutStream(c, code, reason)
+	c.Revoke(code, reason)
 }
 
 // KickReason is the reason in the Close frame of Kill. By it the next gateway tells that 1000 from an answer.
@@ -143,9 +149,9 @@ func CloseThose(workers []*Worker, code wsproto.Code, which func(*Worker, Sessio
 // CloseNow closes c at the deadline of a drain, even in the middle of a request or of a transfer on a byte stream.
 func CloseNow(c Session, code wsproto.Code) {
 	switch e := c.entry(); {
-	case c.Kind() == KindBytes && !e.IsReported() && (e.isPaused() || e.State == StateOpen && c.HasBacklog()):
+	case c.Kind() == KindBytes && e.State == StateOpen && c.HasBacklog():
 		Revoke(c, ByDrain, code, "")
-	case e.State == StateOpen:
+	case e.State == StateOpen, checkTransfer(c):
 		closeForDrain(c, code)
 	}
 }
@@ -213,7 +219,7 @@ func (w *Worker) sendBack(c Session) bool {
 	e := c.entry()
 	word, moves := w.movers[e]
 	if !moves {
-		return closeForDrain(c, wsproto.CodeServiceRestart)
+		return !checkTransfer(c) && closeForDrain(c, wsproto.CodeServiceRestart)
 	}
 	return word != asked && w.ask(e)
 }

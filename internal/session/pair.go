@@ -31,6 +31,8 @@ type Pair interface {
 	// DropHeld drops what it holds for a backend, and gives up the wait for one. The client is closed next.
 	DropHeld()
 
+	// ByteStream returns nil if the pair carries messages.
+	ByteStream() ByteStream
 	// Destination returns the stream that gets the next bytes of from, or nil if Frame has to see them.
 	Destination(from *Stream) *Stream
 	// ForwardsUnread reports whether the payload of the next frame of from goes to websocket.Forward and nowhere else. The frame
@@ -46,11 +48,44 @@ type Pair interface {
 	IsQueued() bool
 }
 
+// A ByteStream is the part of a [Pair] whose client speaks TCP, to this gateway or to one in front of it.
+type ByteStream interface {
+	// CheckTransfer reports whether the stream has a backlog, or is in the middle of a transfer.
+	CheckTransfer() bool
+	// Cut ends both directions: with a FIN if the stream is idle, and otherwise with a reset. A side that is a WebSocket
+	// gets the code. Cut reports false if the stream is ending already.
+	Cut(code wsproto.Code, reason string) bool
+	// CountBytes adds n bytes to the traffic by which those two methods decide.
+	CountBytes(n int)
+	// NoteHop records that the backend is a gateway whose own backend speaks TCP.
+	NoteHop()
+}
+
 // DropHeld calls the method of that name if recv is a [Pair].
 func DropHeld(recv Receiver) {
 	if pair := recv.Pair(); pair != nil {
 		pair.DropHeld()
 	}
+}
+
+// ByteStreamOf returns the byte stream of which c is a side, or nil.
+func ByteStreamOf(c Session) ByteStream {
+	if pair, ok := c.Served().(Pair); ok {
+		return pair.ByteStream()
+	}
+	return nil
+}
+
+// checkTransfer calls [ByteStream].CheckTransfer if c carries a byte stream.
+func checkTransfer(c Session) bool {
+	stream := ByteStreamOf(c)
+	return stream != nil && stream.CheckTransfer()
+}
+
+// CutStream calls [ByteStream].Cut if c carries a byte stream.
+func CutStream(c Session, code wsproto.Code, reason string) bool {
+	stream := ByteStreamOf(c)
+	return stream != nil && stream.Cut(code, reason)
 }
 
 // SetHolding notes whether p holds messages for a backend although its client has left. A stop waits for such pairs.

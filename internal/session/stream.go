@@ -20,8 +20,8 @@ type Stream struct {
 	message *Assembler     // of one that is to be a datagram; nil for tcp
 	closing *streamClosing // nil until CloseWrite
 
-	resumedAt uint32 // the tick at which the latest pause ended; 0 for none
-	wasBehind bool   // a drain or a close has seen bytes wait for the peer
+	sentAt uint32 // the tick at which bytes were last sent to the peer, or seen on their way to it
+	linger lingerState
 }
 
 // MaxDatagram is what fits into a datagram over IPv4, in bytes. More is cut.
@@ -76,25 +76,12 @@ func (s *Stream) Detach(wsproto.Code) bool                     { return false }
 func (s *Stream) Follows() bool                                { return false }
 func (s *Stream) Link() Channel                                { return nil }
 
-// HasBacklog counts a congested transfer in either direction, since a FIN would cut it short.
+// HasBacklog also counts the peer's own bytes, if they wait for its rate limit.
 func (s *Stream) HasBacklog() bool {
-	switch pair := s.recv.Pair(); {
-	case pair == nil:
-	case pair.Destination(s) != nil:
-		return isCongested(pair.Destination(s)) || isCongested(s)
-	case s.Side() == ClientSide && s.State == StateOpen && s.t.HasEOF() && s.In.Bytes > 0: // our FIN would pass for the backend's answer
+	if throttle, ok := s.t.(*Throttle); ok && throttle.waiting && !s.IsDatagrams() {
 		return true
 	}
-	return isCongested(s)
-}
-
-func isCongested(s *Stream) bool { return noteBacklog(s) || s.Over() || isHeldBack(s) }
-
-// noteBacklog reports whether bytes wait for the peer to make room, and remembers that.
-func noteBacklog(s *Stream) bool {
-	isBehind := IsBehind(s.t)
-	s.wasBehind = s.wasBehind || isBehind
-	return isBehind
+	return IsBehind(s.t) || s.Over()
 }
 
 func (s *Stream) Kind() Kind {
@@ -112,7 +99,7 @@ func (s *Stream) Data(p []byte) {
 	f := &s.Worker().Frame
 	*f = wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: int64(len(p)), Data: p}
 	s.Received(f)
-	if s.closing == nil || s.readWhileClosing() {
+	if s.closing == nil || s.closing.noteRead(s) {
 		s.recv.Frame(s, f)
 	}
 }
@@ -143,6 +130,9 @@ func (s *Stream) Closed(err error) {
 	if !s.IsReported() {
 		s.cause = err
 		s.Fails(err)
+		if hasLostOutput(s) {
+			s.Loses()
+		}
 	}
 	s.finish(code)
 	s.Worker().Remove(s)
@@ -174,6 +164,7 @@ func (s *Stream) SendFrame(f *wsproto.Frame) {
 		}
 	case len(f.Data) > 0:
 		s.Sent(f)
+		s.sentAt = s.Worker().Ticks()
 		s.Worker().WritePayload(s.t, f.Data)
 	}
 }
@@ -181,6 +172,7 @@ func (s *Stream) SendFrame(f *wsproto.Frame) {
 // SendShared implements [Channel].
 func (s *Stream) SendShared(m *Shared) {
 	s.SentShared(m)
+	s.sentAt = s.Worker().Ticks()
 	for _, msg := range m.Messages {
 		s.t.Write(msg.Payload)
 	}
@@ -206,9 +198,6 @@ func (s *Stream) Pause() {
 
 // Resume implements [Channel].
 func (s *Stream) Resume() {
-	if s.isPaused() {
-		s.resumedAt = max(s.Worker().Ticks(), 1)
-	}
 	s.Resumes()
 	s.t.Resume()
 }

@@ -5,13 +5,20 @@ import (
 	"os"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
 // This file translates the end of a session for a byte stream. Our FIN stands for a Close frame, and a reset for a failure.
 // The peer's answer is its own FIN, or else its host's acknowledgement of all that it was sent. Behind a tunnel it is
 // the inner gateway's receipt.
+
+const (
+	// replyTime is how long the replies of a backend are read after its last message, once its client has closed. A reply to
+	// a closed connection would provoke a reset, which destroys the messages that the backend has yet to read.
+	replyTime = 45 * time.Second
+	// shutdownReplyTime is how much of replyTime a shutdown waits for.
+	shutdownReplyTime = 15 * time.Second
+)
 
 // A streamClosing is the state of a [Stream] after CloseWrite. It is its own snapshot.
 type streamClosing struct {
@@ -56,7 +63,7 @@ func (s *Stream) beginClosing() bool {
 	s.Ends(ByServer)
 	s.SaveClientAddr()
 	s.State, s.closing = StateClosing, &streamClosing{HasAll: hasAll, interval: Tick, readAt: s.Worker().Ticks(), wasPaused: s.isPaused()}
-	s.closing.clock.Start(s.Worker(), s.closingPeer())
+	s.closing.clock.Start(s.Worker(), s.closing.peer(s))
 	s.t.SetTimeout(Tick)
 	return true
 }
@@ -70,7 +77,7 @@ func (s *Stream) Close(code wsproto.Code, _ string) {
 		s.t.CloseWithReset()
 	case isBackend && s.Out.Volume().Bytes == 0: // one that only sends may never close, and has nothing to lose by a reset
 		s.t.CloseFast()
-	case isBackend && s.mayBeWorking() && (s.closing != nil || s.State == StateOpen && s.beginClosing()):
+	case isBackend && mayBeWorking(s) && (s.closing != nil || s.State == StateOpen && s.beginClosing()):
 		s.closing.Discards = true
 		s.Resume()
 		return
@@ -81,9 +88,21 @@ func (s *Stream) Close(code wsproto.Code, _ string) {
 	s.t.Close()
 }
 
-func (s *Stream) mayBeWorking() bool {
-	return !s.t.HasEOF() && (s.Out.Workload(s.Worker(), BackendSide).Total() > 0 || s.t.Sending())
+// mayBeWorking reports whether a backend may have messages left to read.
+func mayBeWorking(s *Stream) bool {
+	hasWork := s.wasSentWithin(replyTime) || s.Out.Workload(s.Worker(), BackendSide).Total() > 0
+	return hasWork && !s.t.HasEOF()
 }
+
+// wasSentWithin reports whether bytes were on their way to the peer in the last d.
+func (s *Stream) wasSentWithin(d time.Duration) bool {
+	if s.Out.IsEmpty() {
+		return false
+	}
+	return since(s.Worker(), s.sentAt) < d || s.t.Sending()
+}
+
+func since(w *Worker, tick uint32) time.Duration { return DurationOf(w.Ticks() - tick) }
 
 // Confirm implements [Channel].
 func (s *Stream) Confirm(string) {
@@ -108,27 +127,15 @@ func (s *Stream) Revoke(code wsproto.Code, reason string) {
 	}
 }
 
-// Drain implements [Session].
+// Drain implements [Session]. A stream that has a backend ends by [ByteStream].Cut instead.
 func (s *Stream) Drain(code wsproto.Code) bool {
-	if s.IsDatagrams() || s.recv.Pair() == nil {
-		s.Close(code, "")
-		return true
-	}
-	return s.AwaitsAnswer() || s.CloseWrite(code, "")
+	s.Close(code, "")
+	return true
 }
 
-// IsUnconfirmed implements [Dialed]. A backend that has fallen silent counts only if it has replied to some of its messages, and
-// not to all, or was seen to be slow and may still be reading. Any other may be one that never replies and never closes.
+// IsUnconfirmed implements [Dialed].
 func (s *Stream) IsUnconfirmed() bool {
-	if s.closing == nil || s.IsReported() {
-		return false
-	}
-	sent, clock := s.Out.Volume(), &s.closing.clock
-	hasSkipped := s.In.Messages > 1 && s.In.Messages < sent.Messages // the first may be a greeting
-	mayBeReading := s.wasBehind && s.Out.Workload(s.Worker(), BackendSide).Reading > time.Second
-	owesReplies := s.In.Bytes < sent.Bytes && (hasSkipped || mayBeReading)
-	isReplying := DurationOf(s.Worker().Ticks()-s.closing.readAt) < earlyAnswerTime && s.In.Messages-clock.first.Messages <= s.closingPeer().mostReplies()
-	return owesReplies || isReplying
+	return s.closing != nil && !s.IsReported() && s.wasSentWithin(shutdownReplyTime)
 }
 
 // IsLingering reports whether the peer has ignored our FIN, although its host has everything: silently for the close timeout,
@@ -138,8 +145,8 @@ func (s *Stream) IsLingering() bool {
 	if c == nil || !c.HasAll {
 		return false
 	}
-	held := DurationOf(w.Ticks() - c.clock.held)
-	return min(held, DurationOf(w.Ticks()-c.readAt)) >= w.CloseTimeout || held >= MaxReadTime
+	held := since(w, c.clock.held)
+	return min(held, since(w, c.readAt)) >= w.CloseTimeout || held >= MaxReadTime
 }
 
 // EOF implements [Handler]. The end of one direction is the end of both, unless a pair forwards it.
@@ -169,18 +176,16 @@ func (s *Stream) end(code wsproto.Code, cause error) {
 	s.t.Close()
 }
 
-// readWhileClosing reports whether a read is delivered.
-func (s *Stream) readWhileClosing() bool {
-	c := s.closing
+// noteRead records a read from s, and reports whether it is delivered.
+func (c *streamClosing) noteRead(s *Stream) bool {
 	c.readAt = s.Worker().Ticks()
-	if c.Discards && c.clock.bytesSinceStart(s.closingPeer()) > MaxDiscarded {
+	if c.Discards && c.clock.bytesSinceStart(c.peer(s)) > MaxDiscarded {
 		s.t.Close() // which discards at a limited rate
 	}
 	return !c.Discards
 }
 
-func (s *Stream) closingPeer() *ClosingPeer {
-	c := s.closing
+func (c *streamClosing) peer(s *Stream) *ClosingPeer {
 	return &ClosingPeer{
 		Side: s.Side(), Channel: s, Pair: s.recv.Pair(), Transport: s.t, Sent: &s.Out, Received: s.In, IsPaused: c.wasPaused, IsIgnored: c.Discards,
 		AwaitsReceipt: awaitsReceipt(s),
@@ -192,31 +197,27 @@ func (s *Stream) Timeout() {
 	switch pair := s.recv.Pair(); {
 	case s.IsReported():
 	case s.closing != nil:
-		s.checkClosing()
+		s.closing.check(s)
 	case pair != nil:
 		pair.Timeout(s)
 	}
 }
 
-// checkClosing polls for the peer's answer, since no event reports an acknowledgement.
-func (s *Stream) checkClosing() {
-	c := s.closing
+// check polls for the peer's answer, since no event reports an acknowledgement.
+func (c *streamClosing) check(s *Stream) {
 	c.HasAll = !s.IsUndelivered() // first: asking for a lost receipt fails the transport, which then has nothing pending
-	peer := s.closingPeer()
+	peer := c.peer(s)
 	switch {
 	case !c.HasAll:
-		noteBacklog(s)
+		s.sentAt = s.Worker().Ticks()
 	case s.t.HasEOF():
 		s.end(wsproto.CodeNormal, io.EOF)
 		return
-	case peer.Side == ClientSide && !s.isUploading(peer):
-		s.end(wsproto.CodeNormal, nil)
-		return
-	case peer.Side == BackendSide && peer.IsAwaited():
+	case peer.IsAwaited():
 		peer.Pair.AnswerFor(s)
 	}
-	switch peer = s.closingPeer(); {
-	case !c.clock.Look(s.Worker(), peer):
+	switch peer = c.peer(s); {
+	case !c.clock.Look(s.Worker(), peer), c.hasReplyTime(s, peer):
 		c.wasPaused, c.interval = s.isPaused(), min(max(2*c.interval, Tick), earlyAnswerTime)
 		s.t.SetTimeout(c.interval)
 	case peer.Side == ClientSide:
@@ -227,49 +228,13 @@ func (s *Stream) checkClosing() {
 	}
 }
 
-// isUploading reports whether a client has more to send. One that only trickles counts for half a second.
-func (s *Stream) isUploading(peer *ClosingPeer) bool {
-	clock := &s.closing.clock
-	isEarly := DurationOf(s.Worker().Ticks()-clock.began) < earlyAnswerTime
-	read := s.In.Bytes - clock.last.Bytes
-	return peer.isPaused() || isHeldBack(s) || read >= MinBacklogRead || read > 0 && isEarly
-}
-
-// A peer that we have stopped reading from keeps the rest of its transfer in its own kernel, where we cannot see it. Its
-// silence after the pause is therefore no sign that it has finished, until it has had the time to start again.
-
-const (
-	// restartTime covers a round trip and a first retransmission.
-	restartTime = 500 * time.Millisecond
-	// minHeldBack is the number of bytes from which a transfer can fill a receive window.
-	minHeldBack = 16 << 10
-)
-
-// isHeldBack reports whether the peer of a byte stream may have bytes that wait for us to read them.
-func isHeldBack(s *Stream) bool {
-	throttle, _ := s.t.(*Throttle)
-	switch {
-	case s.isPaused():
-		return true
-	case s.IsDatagrams():
-		return false
-	case throttle != nil && (throttle.waiting || isRestarting(s, throttle.resumedAt)):
-		return true
-	}
-	return isRestarting(s, s.resumedAt) || transport.UnreadBytes(s.t) >= MinBacklogRead
-}
-
-// isRestarting reports whether the peer may have yet to notice the end of a pause at that tick, which is 0 for none.
-func isRestarting(s *Stream, resumedAt uint32) bool {
-	if resumedAt == 0 || s.In.Bytes < minHeldBack || s.t.HasEOF() {
+// hasReplyTime reports whether a backend is within its replyTime, which starts anew with each reply that reaches the client.
+func (c *streamClosing) hasReplyTime(s *Stream, peer *ClosingPeer) bool {
+	if peer.Side == ClientSide || !peer.IsAwaited() {
 		return false
 	}
-	since := DurationOf(s.Worker().Ticks() - resumedAt)
-	if since >= MaxReadTime {
-		return false
+	if peer.IsIgnored {
+		return s.wasSentWithin(replyTime)
 	}
-	// A full receive buffer drops segments. The sender doubles its timeout with each attempt (RFC 6298 §5.5), so the next
-	// may be as far ahead as the first is behind.
-	backoff := max(transport.SilenceAfterDrops(s.t)-since, 0)
-	return since < restartTime+backoff
+	return peer.IsPaused || since(s.Worker(), c.readAt) < replyTime || s.wasSentWithin(replyTime)
 }

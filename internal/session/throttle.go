@@ -37,8 +37,6 @@ type Throttle struct {
 	paused  bool   // by the handler
 	eof     bool   // follows held
 	closed  bool   // by the handler, which gets no more bytes
-
-	resumedAt uint32 // the tick at which waiting last ended; 0 for none
 }
 
 // A MessageReader is a handler that decodes a WebSocket, and so knows where messages begin.
@@ -214,7 +212,7 @@ func (t *Throttle) Wake() {
 		t.stop = t.wakeIn(wait)
 		return
 	}
-	t.held, t.waiting, t.resumedAt = nil, false, max(t.w.Ticks(), 1)
+	t.held, t.waiting = nil, false
 	if !t.paused {
 		t.Transport.Resume()
 	}
@@ -290,6 +288,14 @@ func (t *Throttle) CloseWrite() bool { return t.Transport.CloseWrite() }
 func (t *Throttle) Discarded(n int) bool {
 	h, ok := t.Handler.(interface{ Discarded(int) bool })
 	return !ok || h.Discarded(n)
+}
+
+// LingerTime implements engine.Lingerer for a handler that does.
+func (t *Throttle) LingerTime() (time.Duration, bool) {
+	if h, ok := t.Handler.(interface{ LingerTime() (time.Duration, bool) }); ok {
+		return h.LingerTime()
+	}
+	return 0, false
 }
 
 // HasEOF reports whether the handler has been told that the client sends no more.

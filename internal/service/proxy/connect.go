@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/emulation/wseclient"
@@ -41,6 +42,7 @@ func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream
 
 // init prepares the lease and the handover for a new client.
 func (p *pair) init(client netip.AddrPort, req *session.Request) {
+	detectStream(p, req)
 	agent, _ := http1.Find(req.Fields, "User-Agent")
 	p.isGateway = string(agent) == http1.Agent
 	r := p.s.requestOf(client.Addr(), req)
@@ -172,7 +174,8 @@ func (p *pair) abandonDial() {
 }
 
 func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Dialed {
-	if d.Emulated || !p.deflate && p.handshake == nil && p.handover == nil && p.s.o.Request == nil {
+	isPlain := !p.deflate && p.handshake == nil && p.handover == nil && p.s.o.Request == nil && p.end.byteStream() == nil
+	if d.Emulated || isPlain {
 		return wseclient.Dial(p.w, to, d, p.protocol, p)
 	}
 	h := &wsproto.Handshake{Deflate: p.deflate && (p.handover == nil || p.s.o.BackendCompression)}
@@ -185,6 +188,9 @@ func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Di
 	request.applyTo(h, d, p.s.o.Request)
 	if p.handover != nil {
 		p.handover.addToken(h)
+	}
+	if p.end.byteStream() != nil {
+		h.Headers = append(slices.Clip(h.Headers), streamField)
 	}
 	if p.protocol != "" {
 		h.Protocols = []string{p.protocol}

@@ -10,7 +10,8 @@
 // anywhere else, and no goroutine belongs to a pair.
 //
 // A Close frame travels behind the messages, and is answered only when the
-// other end has answered it; see close.go. When one side ends in another way,
+// other end has answered it; see teardown.go, and bytestream.go for TCP clients.
+// When one side ends in another way,
 // the other is sent what is queued for it and closed. A
 // client whose back end was not reached or was lost is told so, see [Outage].
 package proxy

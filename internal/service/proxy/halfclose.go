@@ -28,6 +28,20 @@ func (p *pair) passesFINs(far session.Channel) bool {
 	return isBytes(p.near) && isBytes(far) && !streamOf(p.near).AwaitsAnswer()
 }
 
+// forwardClientFIN reports whether the backend may go on sending.
+func (s *byteStream) forwardClientFIN() bool {
+	p, far := s.p, streamOf(s.p.far)
+	if far.HasEOF() {
+		return false
+	}
+	if p.isConnected() && !far.HalfClose() {
+		return false
+	}
+	p.end.up.state = ending
+	p.watchHalfClosedClient()
+	return true
+}
+
 // forwardBackendFIN reports whether the client may go on sending.
 func (p *pair) forwardBackendFIN() bool {
 	if !p.passesFINs(p.far) {
@@ -75,6 +89,7 @@ func (p *pair) Timeout(far *session.Stream) {
 		p.checkReset(near, far)
 	case p.hasClientClosed() && near.WasReset():
 		near.Abort()
+		far.Cut(true)
 	case !far.HasEOF():
 		p.watchHalfClosedClient()
 	case p.sawData || p.nearPaused || near.Connection().Sending():
@@ -85,7 +100,10 @@ func (p *pair) Timeout(far *session.Stream) {
 	}
 }
 
-// isHalfClosed reports whether the client near was told that the backend far, which has failed since, sends no more.
-func isHalfClosed(near session.Channel, far session.Dialed) bool {
-	return isBytes(near) && isBytes(far) && far.Connection().HasEOF() && !errors.Is(far.Cause(), io.EOF)
+// isHalfClosed reports whether the end of the backend far follows a half-close, and so is no loss of a backend.
+func isHalfClosed(p *pair, far session.Dialed) bool {
+	if errors.Is(far.Cause(), io.EOF) {
+		return p.hasClientClosed()
+	}
+	return isBytes(p.near) && isBytes(far) && far.Connection().HasEOF()
 }

@@ -107,6 +107,9 @@ func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 	if p.handover != nil {
 		p.handover.onAccepted(r)
 	}
+	if s := p.end.byteStream(); s != nil {
+		s.onAccepted(r)
+	}
 	if !p.awaitsResponse() {
 		if protocol != "" && protocol != p.protocol {
 			p.state = stateRedialing

@@ -39,6 +39,7 @@ type KeptPair struct {
 	Key      uint64            // by which the policy hash knows the client: its pin, or else its key
 	Session  uint64            // its key, if it has a pin
 	Trip     *HandoverSnapshot // nil without a handover
+	Stream   *StreamSnapshot   // nil unless the client speaks TCP
 
 	RelayedTo netip.AddrPort // the backend's address, if Far goes through another member
 }
@@ -69,6 +70,7 @@ func (p *pair) Keep(pass session.Passage) (any, bool) {
 
 func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	k = KeptPair{Protocol: p.protocol, Vendor: p.vendor, Gateway: p.isGateway, NearHeld: p.nearPaused, FarHeld: p.farPaused, Dialing: p.state != stateIdle, Closing: p.isCutOff() && (p.near != nil || p.end.up.state == failed), Asked: p.hasClientClosed(), Deflate: p.deflate}
+	k.Stream = p.end.byteStream().snapshot()
 	r := p.lease.Request()
 	k.Key = r.Key
 	if r.Pin != 0 {
@@ -112,6 +114,9 @@ func (s *Service) Continue(ch session.Channel, kept any, pass session.Passage) s
 	}
 	p := s.restorePair(ch.Worker(), k)
 	p.near = ch
+	if k.Stream == nil && isBytes(ch) { // releases up to 1.7.0 have not measured its traffic
+		newByteStream(p).traffic.markTransfer(p.w.Ticks())
+	}
 	if !p.updateHead(ch) {
 		ch.Close(wsproto.CodePolicyViolation, "")
 		return nil
@@ -150,6 +155,9 @@ func (s *Service) restorePair(w *session.Worker, k *KeptPair) *pair {
 		p.teardown().up = direction{ending, closeFrame{k.Left.Code, k.Left.Reason}}
 	case k.Asked:
 		p.teardown().up.state = ending
+	}
+	if k.Stream != nil {
+		k.Stream.restore(p)
 	}
 	if k.HasHead {
 		p.head = &k.Head

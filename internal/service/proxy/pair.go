@@ -27,7 +27,7 @@ type pair struct {
 	handover   *handover  // nil without kz:handover
 	lease      upstream.Lease
 	began      time.Duration // when the dial began, or was done, by [clock]
-	end        *teardown     // nil while both directions are open
+	end        *teardown     // nil while both directions are open, except for a byte stream
 	state      backendState
 	sends      uint8 // of the handshake that have failed, up to 2; see mayResend
 	vendor     bool  // near is KAAZING Gateway's client
@@ -115,6 +115,9 @@ func (p *pair) adopt(r *spare) {
 // Frame implements [session.Receiver] for both sides.
 func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
 	p.sawData = true
+	if s := p.end.byteStream(); s != nil {
+		s.CountBytes(len(f.Data))
+	}
 	if ch == p.near {
 		p.fromClient(f)
 		return

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"io"
-	"syscall"
 
 	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
@@ -21,7 +20,8 @@ import (
 // A side only translates that into its protocol; see [session.Channel]. A [session.CloseClock] limits the wait for an answer.
 type teardown struct {
 	p        *pair
-	up, down direction // from the client, and from the backend
+	up, down direction   // from the client, and from the backend
+	stream   *byteStream // nil unless the client speaks TCP
 	// isAbandoned says that the client has left without being told of a success, so nothing was promised to it.
 	isAbandoned bool
 }
@@ -102,11 +102,17 @@ func (p *pair) StillClosing(slow session.Channel) {
 func (p *pair) AnswerFor(slow session.Channel) {
 	switch t := p.teardown(); {
 	case slow != p.near:
-		t.confirmClient()
+		if t.stream.passesHalfClose() {
+			p.StillClosing(slow)
+		} else {
+			t.confirmClient()
+		}
 		// A backend that is still working looks like one that never stops sending. So it keeps its connection, but not its slot.
 		if far := streamOf(slow); far != nil && far.IsLingering() {
 			p.lease.Idle()
 		}
+	case t.stream.CheckTransfer():
+		p.StillClosing(slow)
 	case t.down.frame.code == wsproto.CodeGoingAway && p.sawData: // a gateway that drains takes all that is still being sent
 		p.sawData = false
 		p.StillClosing(slow)
@@ -141,14 +147,15 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 	}
 	switch {
 	case p.passesFINs(p.far):
-		if far := streamOf(p.far); far.HasEOF() || p.isConnected() && !far.HalfClose() {
-			return false
-		}
-		t.up.state = ending
-		p.watchHalfClosedClient()
-		return true
+		return t.stream.forwardClientFIN()
 	case p.vendor, !p.isConnected() && p.early == nil:
 		return false
+	case t.stream.isInnerEnd():
+		if frame != (closeFrame{code: wsproto.CodeNormal}) {
+			t.stream.endBoth(frame)
+			return true
+		}
+		p.StillClosing(p.far)
 	case p.isConnected() && !owesAnswer(p.far):
 		if isBytes(p.near) { // an outer gateway may await a receipt
 			p.near.Confirm("")
@@ -205,12 +212,10 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	}
 	t.down, p.sawData = direction{ending, closeFrame{p.closeCode(code), string(reason)}}, false
 	session.BackendEnded(p.near, nil)
-	isFault := outcomes.IsServerFault(uint16(code)) && (t.down.frame != backendLostFrame || websocket.HasReportedFailure(p.far))
-	if isFault && isBytes(p.near) { // it has no other way to learn of that
-		p.near.Close(wsproto.CodeAbnormal, "")
-		return true
+	if isBytes(p.near) {
+		return t.stream.forwardBackendClose(t.down.frame)
 	}
-	if isFault {
+	if reportsFailure(p.far, t.down.frame) {
 		t.reportFailure(t.down.frame)
 	}
 	p.near.CloseWrite(t.down.frame.code, t.down.frame.reason)
@@ -221,7 +226,7 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 // connected is still delivered (protocol.md §8.5): the dial goes on, and the backend is closed afterwards.
 func (t *teardown) onClientClosed(near session.Channel, frame closeFrame) {
 	p := t.p
-	if hasBrokenOff(near) && frame.code == wsproto.CodeAbnormal || isBytes(near) && t.up.state == failed && near.IsIncomplete() {
+	if t.stream != nil && t.stream.passClientFailure(near, frame) {
 		frame = resetFrame
 	}
 	isForced := session.IsDrained(near) && t.up.state == open || t.up.state == failed && p.farPaused && frame.reason != session.KickReason
@@ -272,31 +277,42 @@ func (t *teardown) answerBackend(near session.Channel, answer closeFrame) {
 func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 	p, cause := t.p, far.Cause()
 	isAnswer := p.hasClientClosed() && !p.passesFINs(far)
-	if isAnswer && (frame.confirms(t.up.frame.code, far) || p.confirmsAll(frame, cause)) {
+	if isAnswer && t.isConfirmedBy(far, frame) {
 		t.confirmClient()
 		return
 	}
-	isFault := hasBrokenOff(far) || !isBytes(far) && hasFailed(far, frame)
-	if isFault && isBytes(p.near) {
-		p.near.Connection().CloseWithReset()
-	}
+	end := frame
 	switch {
 	case isAnswer && cause != nil:
 		session.Loses(p.near)
-		p.closeClient(wsproto.CodeAbnormal, "")
+		frame = closeFrame{code: wsproto.CodeAbnormal}
 	case isAnswer:
-		p.closeClient(p.closeCode(frame.code), frame.reason)
-	case cause == nil || p.hasClientClosed() && errors.Is(cause, io.EOF) || isHalfClosed(p.near, far):
+		frame.code = p.closeCode(frame.code)
+	case cause == nil || isHalfClosed(p, far):
 		session.BackendEnded(p.near, nil)
-		p.closeClient(p.closeCode(frame.code), frame.reason)
+		frame.code = p.closeCode(frame.code)
 	default:
 		p.countLoss(cause, true)
 		frame = p.s.endingFor(cause, true, p.vendor)
-		if isFault {
+		if t.stream == nil && hasFailed(far, end) {
 			t.reportFailure(frame)
 		}
-		p.closeClient(frame.code, frame.reason)
 	}
+	if t.stream != nil && t.stream.hasBackendFailed(far, end) {
+		t.stream.passBackendFailure(far)
+	}
+	p.closeClient(frame.code, frame.reason)
+}
+
+// isConfirmedBy reports whether frame, the end of far, answers the client's close.
+func (t *teardown) isConfirmedBy(far session.Dialed, frame closeFrame) bool {
+	switch {
+	case t.p.confirmsAll(frame, far.Cause()):
+		return true
+	case t.stream != nil && !t.stream.awaitsReceipt():
+		return !t.stream.hasBackendFailed(far, frame)
+	}
+	return frame.confirms(t.up.frame.code, far)
 }
 
 // reportFailure tells a gateway in front of this one that frame, which is about to follow, stands for no FIN.
@@ -333,20 +349,14 @@ func (f closeFrame) confirms(sent wsproto.Code, ch session.Channel) bool {
 	return (f.code == sent || f.code == wsproto.CodeNormal || f.code == wsproto.CodeNoStatus) && f.reason != session.KickReason
 }
 
-// hasFailed reports whether a WebSocket backend that has ended with frame has reported an error, or is lost. One that has just
+// hasFailed reports whether a backend that has ended with frame has reported an error, or is lost. A WebSocket that has just
 // closed its connection counts if it has left messages unconfirmed.
 func hasFailed(far session.Dialed, frame closeFrame) bool {
-	if errors.Is(far.Cause(), io.ErrUnexpectedEOF) {
+	switch {
+	case isBytes(far):
+		return streamOf(far).Failure() == session.BrokenOff
+	case errors.Is(far.Cause(), io.ErrUnexpectedEOF):
 		return !frame.confirms(0, far)
 	}
 	return far.Cause() != nil || outcomes.IsServerFault(uint16(frame.code))
-}
-
-// hasBrokenOff reports whether ch has ended in a way that a FIN would make look complete.
-func hasBrokenOff(ch session.Channel) bool {
-	if !isBytes(ch) {
-		return false
-	}
-	s := streamOf(ch)
-	return s.Cause() != nil && !s.HasEOF() && !errors.Is(s.Cause(), io.EOF) && !errors.Is(s.Cause(), syscall.EPIPE)
 }

@@ -245,6 +245,9 @@ func (s *Conn) readWhileClosing(n int) bool {
 		s.t.Pause() // nothing may follow a Close frame
 		return false
 	}
+	if c.IsGateway && !c.Discards && session.ByteStreamOf(s) != nil { // the replies to a half-closed TCP client
+		c.clock.Reported()
+	}
 	if c.Discards && !s.t.Sending() && !s.Discarded(n) {
 		s.lose(nil)
 		s.t.CloseFast()
@@ -314,8 +317,17 @@ func (s *Conn) EOF() {
 	if s.State == session.StateClosing {
 		s.closing().hasAll = !s.t.Sending() && !s.mayHaveBacklog() && !s.IsReceiving() && !s.closing().IsGateway
 	}
+	if s.dials() {
+		s.extra.dialed.hasBareEOF = !s.IsReceiving()
+	}
 	s.lose(io.ErrUnexpectedEOF)
 	s.t.Close()
+}
+
+// HasClosedBetweenMessages reports whether a backend has sent a FIN behind a whole message, in place of a Close frame.
+func HasClosedBetweenMessages(backend session.Channel) bool {
+	s := Of(backend)
+	return s != nil && s.dials() && s.extra.dialed.hasBareEOF
 }
 
 // mayHaveBacklog reports whether the peer could need more than the close timeout for the messages before our Close frame.

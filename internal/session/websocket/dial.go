@@ -29,6 +29,7 @@ type dialed struct {
 	isRedirected   bool
 
 	hasReportedFailure bool // see signOfFailure
+	hasBareEOF         bool // see HasClosedBetweenMessages
 }
 
 // dialedLimits leave the size of a message to the other side of a proxy.

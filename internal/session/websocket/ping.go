@@ -73,6 +73,16 @@ func HasReportedFailure(backend session.Channel) bool {
 	return s != nil && s.dials() && s.extra.dialed.hasReportedFailure
 }
 
+// signOfStream is the payload of a Pong that tells a gateway with a TCP client that the backend speaks TCP too.
+const signOfStream = ownPingPrefix + " stream"
+
+// ReportStream sends that Pong to a new client.
+func ReportStream(client session.Channel) {
+	if s := asConn(client); s != nil {
+		s.sendPong([]byte(signOfStream))
+	}
+}
+
 // forwardsPings reports whether s takes part in forwarding. KAAZING's extensions have pings of their own.
 func (s *Conn) forwardsPings() bool {
 	r := s.Route()
@@ -158,6 +168,12 @@ func (s *Conn) forgetPendingPings(p pendingPings) {
 func (s *Conn) onPong(payload []byte) (isAnswer bool) {
 	if s.dials() && string(payload) == signOfFailure {
 		s.extra.dialed.hasReportedFailure = true
+		return false
+	}
+	if s.dials() && string(payload) == signOfStream {
+		if stream := session.ByteStreamOf(s); stream != nil {
+			stream.NoteHop()
+		}
 		return false
 	}
 	if hops := hopCount(payload); hops != nil {

@@ -65,6 +65,7 @@ func (Idle) AnswerFor(session.Channel)                               {}
 func (Idle) Timeout(*session.Stream)                                 {}
 func (Idle) DropHeld()                                               {}
 func (Idle) Destination(*session.Stream) *session.Stream             { return nil }
+func (Idle) ByteStream() session.ByteStream                          { return nil }
 func (Idle) ForwardsUnread(session.Channel) bool                     { return false }
 func (Idle) HandshakeAccepted(*http1.Response, string)               {}
 func (Idle) HandshakeRejected(*http1.Response, []byte, bool) bool    { return false }

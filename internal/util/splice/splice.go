@@ -90,6 +90,9 @@ func (e *End) Timeout() {
 // ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.
 func (e *End) ReadsToEnd() {}
 
+// LingerTime has a peer reset that goes on writing after the other side has gone, unless its protocol shows the end.
+func (e *End) LingerTime() (time.Duration, bool) { return 0, !e.Framed }
+
 // Closed ends the other side too. An error before the end of the stream is passed on as a reset, so that a truncated stream
 // never looks complete.
 func (e *End) Closed(err error) {
@@ -103,9 +106,10 @@ func (e *End) Closed(err error) {
 	}
 }
 
-// ClosedAfterData is [End.Closed], but delivers what is queued before it passes on a reset.
+// ClosedAfterData is [End.Closed], but delivers what is queued before it passes on a reset. A write that fails behind
+// the half-close resets the writer too.
 func (e *End) ClosedAfterData(err error) {
-	if to := e.peer.Conn; to != nil && err != nil && !e.SawEOF {
+	if to := e.peer.Conn; to != nil && err != nil {
 		to.CloseWithReset()
 		err = nil
 	}

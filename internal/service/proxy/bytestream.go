@@ -1,0 +1,201 @@
+package proxy
+
+import (
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A byteStream is the state of a pair whose client speaks TCP, to this gateway or to one in front of it. Such a stream
+// has no message boundaries, so the gateway cannot know what its peers are doing. It follows three rules instead:
+//
+//  1. What a peer did is passed on in order: its bytes, then its FIN or its reset.
+//  2. Once a write has failed, the writer is reset; see [session.PassFailure].
+//  3. A drain ends both directions together, and never lets a cut look complete; see [byteStream.Cut].
+type byteStream struct {
+	p       *pair
+	traffic trafficMeter
+	// isBackendGateway says that the backend has named itself a gateway in its WebSocket handshake.
+	isBackendGateway bool
+	// isBackendHop says that the backend is a gateway whose own backend speaks TCP.
+	isBackendHop bool
+}
+
+// newByteStream marks p as carrying a byte stream.
+func newByteStream(p *pair) *byteStream {
+	t := p.teardown()
+	t.stream = &byteStream{p: p}
+	return t.stream
+}
+
+// byteStream returns nil unless the pair carries a byte stream. t may be nil.
+func (t *teardown) byteStream() *byteStream {
+	if t == nil {
+		return nil
+	}
+	return t.stream
+}
+
+// ByteStream implements [session.Pair].
+func (p *pair) ByteStream() session.ByteStream {
+	if s := p.end.byteStream(); s != nil {
+		return s
+	}
+	return nil
+}
+
+// CountBytes implements [session.ByteStream].
+func (s *byteStream) CountBytes(n int) { s.traffic.add(s.p.w.Ticks(), n) }
+
+func (s *byteStream) isOpen() bool { return s.p.near != nil && !s.p.isCutOff() }
+
+// awaitsReceipt reports whether the client is the tunnel of an outer gateway, whose own client has closed a WebSocket.
+func (s *byteStream) awaitsReceipt() bool {
+	return isBytes(s.p.near) && streamOf(s.p.near).AwaitsAnswer()
+}
+
+// passClientFailure resets the backend if the client near, which has ended with frame, has failed. It reports whether that is so.
+func (s *byteStream) passClientFailure(near session.Channel, frame closeFrame) bool {
+	p := s.p
+	hasAbandonedClose := !isBytes(near) && p.end.up.state == ending
+	if p.end.up.state == delivered || (frame.code != wsproto.CodeAbnormal && !hasAbandonedClose) {
+		return false
+	}
+	switch {
+	case !s.hasBackend():
+	case !isBytes(p.far):
+		s.resetWebSocket(p.far)
+	case isBytes(near):
+		session.PassFailure(streamOf(near), streamOf(p.far))
+	}
+	return true
+}
+
+// hasBackendFailed reports whether far, which has ended with frame, has failed. Some WebSocket servers, such as
+// websocketd, close their connection without a Close frame. A gateway does that only after a failure.
+func (s *byteStream) hasBackendFailed(far session.Dialed, frame closeFrame) bool {
+	switch {
+	case isBytes(far):
+		return streamOf(far).Failure() != session.NoFailure
+	case websocket.HasClosedBetweenMessages(far):
+		return s.isGateway(far) || websocket.HasReportedFailure(far)
+	case frame.isCut() && s.isGateway(far):
+		return true
+	}
+	return far.Cause() != nil || reportsFailure(far, frame)
+}
+
+// passBackendFailure resets the client of a backend that has failed.
+func (s *byteStream) passBackendFailure(far session.Dialed) {
+	switch near := s.p.near; {
+	case !s.isOpen():
+	case isBytes(near) && isBytes(far):
+		session.PassFailure(streamOf(far), streamOf(near))
+	case isBytes(far) && streamOf(far).Failure() == session.WriteRefused: // the Close frame passes its FIN on
+		session.Loses(near)
+	default:
+		websocket.ReportFailure(near)
+		near.Close(wsproto.CodeAbnormal, "")
+	}
+}
+
+// CheckTransfer implements [session.ByteStream]. It records a backlog as a transfer, so that the peers get the time to go
+// on when it has cleared. s may be nil.
+func (s *byteStream) CheckTransfer() bool {
+	if s == nil || !s.isOpen() {
+		return false
+	}
+	now := s.p.w.Ticks()
+	if s.hasBacklog() {
+		s.traffic.markTransfer(now)
+	}
+	return s.traffic.isTransfer(now)
+}
+
+// hasBacklog reports whether bytes wait at the gateway, or the client's close waits for its answer.
+func (s *byteStream) hasBacklog() bool {
+	p := s.p
+	switch {
+	case p.early != nil, p.near.HasBacklog():
+		return true
+	case !s.hasBackend():
+		return false
+	case p.hasClientClosed() && !p.passesFINs(p.far):
+		return true
+	}
+	return p.far.HasBacklog()
+}
+
+func (s *byteStream) hasBackend() bool { return s.p.far != nil && s.p.isConnected() }
+
+// Cut implements [session.ByteStream].
+func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
+	if !s.isOpen() {
+		return false
+	}
+	p, frame := s.p, closeFrame{code, reason}
+	if s.CheckTransfer() {
+		session.Loses(p.near)
+		frame = resetFrame
+	}
+	// The rest of an upload must not complete a request whose client is told of a failure. A client that has closed may
+	// never learn of one, so its bytes are delivered.
+	if s.hasBackend() && p.far.HasBacklog() && !p.hasClientClosed() {
+		p.far.Abort()
+	}
+	s.endBoth(frame)
+	return true
+}
+
+// endBoth closes both sides behind what is queued for them: in order if the stream is idle, and otherwise with a reset.
+func (s *byteStream) endBoth(frame closeFrame) {
+	p := s.p
+	isIdle := s.traffic.isIdle(p.w.Ticks())
+	near := p.near
+	p.DropHeld()
+	if s.hasBackend() {
+		s.endSide(p.far, frame, isIdle)
+	}
+	s.endSide(near, frame, isIdle)
+}
+
+func (s *byteStream) endSide(side session.Channel, frame closeFrame, isIdle bool) {
+	switch {
+	case isBytes(side):
+		streamOf(side).Cut(!isIdle)
+	case frame == resetFrame:
+		s.resetWebSocket(side)
+	case s.isGateway(side) && !frame.isCut():
+		side.Close(wsproto.CodeGoingAway, frame.reason)
+	default:
+		side.Close(frame.code, frame.reason)
+	}
+}
+
+// A StreamSnapshot is the snapshot of a [byteStream]. The times of its meter start anew.
+type StreamSnapshot struct {
+	IsActive, IsTransfer           bool
+	IsBackendGateway, IsBackendHop bool
+}
+
+func (s *byteStream) snapshot() *StreamSnapshot {
+	if s == nil {
+		return nil
+	}
+	now := s.p.w.Ticks()
+	return &StreamSnapshot{
+		IsActive: !s.traffic.isIdle(now), IsTransfer: s.traffic.isTransfer(now),
+		IsBackendGateway: s.isBackendGateway, IsBackendHop: s.isBackendHop,
+	}
+}
+
+func (k *StreamSnapshot) restore(p *pair) {
+	s := newByteStream(p)
+	s.isBackendGateway, s.isBackendHop = k.IsBackendGateway, k.IsBackendHop
+	switch {
+	case k.IsTransfer:
+		s.traffic.markTransfer(p.w.Ticks())
+	case k.IsActive:
+		s.traffic.add(p.w.Ticks(), 0)
+	}
+}

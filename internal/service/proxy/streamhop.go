@@ -1,0 +1,104 @@
+package proxy
+
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/outcomes"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// This file translates the ends of a byte stream that crosses a WebSocket. That WebSocket is a hop if it leads from one
+// gateway to another, and has TCP at both ends:
+//
+//	client ──TCP──▶ outer gateway ──WebSocket──▶ inner gateway ──TCP──▶ backend
+//
+// The outer gateway announces its TCP client with streamField, and the inner one its TCP backend with
+// [websocket.ReportStream]. A Close frame then stands for a FIN, a lost connection for a reset, and 1001 for a cut.
+
+const streamHeader = "Kz-Stream"
+
+var streamField = http1.Field{Name: []byte(streamHeader), Value: []byte("Y")}
+
+// detectStream marks the pair of a new client that speaks TCP, or is a gateway that has such a client.
+func detectStream(p *pair, req *session.Request) {
+	if isBytes(p.near) {
+		newByteStream(p)
+		return
+	}
+	if _, ok := http1.Find(req.Fields, streamHeader); !ok {
+		return
+	}
+	if newByteStream(p).isInnerEnd() {
+		websocket.ReportStream(p.near)
+	}
+}
+
+// onAccepted follows the handshake of a WebSocket backend.
+func (s *byteStream) onAccepted(r *http1.Response) {
+	s.isBackendGateway, s.isBackendHop = headers.IsFromGateway(r.Headers()), false
+}
+
+// NoteHop implements [session.ByteStream].
+func (s *byteStream) NoteHop() { s.isBackendGateway, s.isBackendHop = true, true }
+
+// isInnerEnd reports whether the client is a hop. s may be nil.
+func (s *byteStream) isInnerEnd() bool {
+	if s == nil || s.p.near == nil || isBytes(s.p.near) {
+		return false
+	}
+	return !slices.ContainsFunc(s.p.s.o.Targets, func(t Target) bool { return t.WebSocket != nil })
+}
+
+// isOuterEnd reports whether the backend is a hop. s may be nil.
+func (s *byteStream) isOuterEnd() bool {
+	return s != nil && isBytes(s.p.near) && s.isBackendHop
+}
+
+// passesHalfClose reports whether the backend's replies go on crossing a hop after the client's FIN. s may be nil.
+func (s *byteStream) passesHalfClose() bool { return s.isInnerEnd() || s.isOuterEnd() }
+
+// isGateway reports whether side, which is a WebSocket, leads to another gateway.
+func (s *byteStream) isGateway(side session.Channel) bool {
+	return side == s.p.near || s.isBackendGateway
+}
+
+// isCut reports whether a gateway that closes with f has cut the stream, rather than passed on a peer's FIN.
+func (f closeFrame) isCut() bool {
+	return f.code == wsproto.CodeGoingAway || f.code == wsproto.CodePolicyViolation || f.reason == session.KickReason
+}
+
+// resetWebSocket ends side without a Close frame. If it has been sent one already, only a reset can show the failure.
+func (s *byteStream) resetWebSocket(side session.Channel) {
+	if side.IsClosing() && s.isBackendHop {
+		side.Connection().CloseWithReset()
+	}
+	side.Close(resetFrame.code, resetFrame.reason)
+}
+
+// forwardBackendClose passes the Close frame of a WebSocket backend on to a TCP client. It reports false if the backend
+// is to be answered at once.
+func (s *byteStream) forwardBackendClose(frame closeFrame) bool {
+	switch p := s.p; {
+	case frame.isCut() && s.isGateway(p.far):
+		s.endBoth(frame)
+	case reportsFailure(p.far, frame):
+		p.near.Close(wsproto.CodeAbnormal, "")
+	case s.isOuterEnd(): // the inner gateway has no backend for further bytes
+		return false
+	default:
+		p.near.CloseWrite(frame.code, frame.reason)
+	}
+	return true
+}
+
+// reportsFailure reports whether the Close frame of the backend far stands for a failure.
+func reportsFailure(far session.Channel, frame closeFrame) bool {
+	if frame == backendLostFrame {
+		return websocket.HasReportedFailure(far)
+	}
+	return outcomes.IsServerFault(uint16(frame.code))
+}

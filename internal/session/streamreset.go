@@ -1,0 +1,105 @@
+package session
+
+import (
+	"errors"
+	"io"
+	"syscall"
+	"time"
+
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// This file has the ends of a byte stream that await no answer: failures, cuts, and the reset of a writer whose reader has gone.
+
+const (
+	// lingerTime is how long a writer whose reader has gone may go on before it is reset, if it was sent bytes within
+	// responseAge. Many clients read an early response only when they have finished their upload.
+	lingerTime  = 2 * time.Second
+	responseAge = time.Second
+)
+
+// A lingerState says whether the reset of a [Stream] waits for lingerTime.
+type lingerState uint8
+
+const (
+	lingerUndecided lingerState = iota // none of the peer's bytes have been discarded
+	lingerOn
+	lingerOff
+)
+
+// A StreamFailure says how the connection of a [Stream] has failed.
+type StreamFailure uint8
+
+// The failures.
+const (
+	NoFailure StreamFailure = iota
+	// WriteRefused means that the peer has ended its direction with a FIN, and a later write to it has failed.
+	WriteRefused
+	// BrokenOff means that the peer's direction has ended without a FIN, as by a reset or a timeout.
+	BrokenOff
+)
+
+// Failure says how the connection has failed, from [Receiver].Closed on.
+func (s *Stream) Failure() StreamFailure {
+	switch {
+	case s.cause == nil, errors.Is(s.cause, io.EOF):
+		return NoFailure
+	case s.t.HasEOF(), errors.Is(s.cause, syscall.EPIPE):
+		return WriteRefused
+	}
+	return BrokenOff
+}
+
+// hasLostOutput reports whether the connection of s has failed with bytes that its peer has not received.
+func hasLostOutput(s *Stream) bool {
+	if s.Failure() == BrokenOff {
+		return s.t.Over()
+	}
+	return s.Failure() == WriteRefused
+}
+
+// PassFailure resets the other side of a stream that has failed. The reset follows the bytes of the failed side, and its
+// FIN if it has sent one.
+func PassFailure(failed, other *Stream) {
+	if failed.Failure() == WriteRefused {
+		other.HalfClose()
+	}
+	if hasLostOutput(failed) {
+		other.Discarded(0)
+	}
+	other.Close(wsproto.CodeAbnormal, "")
+}
+
+// Cut closes the connection behind what is queued, with a reset or a FIN, and awaits nothing from the peer.
+func (s *Stream) Cut(reset bool) {
+	s.Ends(ByServer)
+	s.SaveClientAddr()
+	s.State, s.closing, s.linger = StateClosing, nil, lingerOff
+	if reset {
+		s.t.CloseWithReset()
+	}
+	s.t.CloseFast()
+}
+
+// Discarded implements engine.Discarder. It notes that bytes of the peer have reached nobody.
+func (s *Stream) Discarded(int) bool {
+	if s.Side() == ClientSide {
+		s.Loses()
+	}
+	switch {
+	case s.linger != lingerUndecided:
+	case s.wasSentWithin(responseAge):
+		s.linger = lingerOn
+	default:
+		s.linger = lingerOff
+	}
+	return true
+}
+
+// LingerTime implements engine.Lingerer. A backend whose replies are discarded on purpose is not reset for them.
+func (s *Stream) LingerTime() (d time.Duration, ok bool) {
+	if s.linger == lingerOn {
+		d = lingerTime
+	}
+	return d, s.closing == nil || !s.closing.Discards
+}
