@@ -76,12 +76,33 @@ func parseCondition(c string) (dimension string, values []string, negated bool) 
 type Outcome struct {
 	Findings []Finding
 	Timeline []string
+
+	// Excused and Counted have the names that Excuse and Count have recorded, each once.
+	Excused, Counted []string
 }
 
 // Add appends the outcome of another world, such as a control, under a heading.
 func (o *Outcome) Add(heading string, other Outcome) {
 	o.Findings = append(o.Findings, other.Findings...)
 	o.Timeline = append(append(o.Timeline, "-- "+heading), other.Timeline...)
+	o.Excused = appendMissing(o.Excused, other.Excused...)
+	o.Counted = appendMissing(o.Counted, other.Counted...)
+}
+
+// Excuse records that a named exception has applied: without it, an oracle would have had a finding.
+// The summary of a search says in how many scenarios each exception has applied.
+func (o *Outcome) Excuse(name string) { o.Excused = appendMissing(o.Excused, name) }
+
+// Count records any other fact for which the summary of a search gives the number of scenarios.
+func (o *Outcome) Count(name string) { o.Counted = appendMissing(o.Counted, name) }
+
+func appendMissing(list []string, names ...string) []string {
+	for _, name := range names {
+		if !slices.Contains(list, name) {
+			list = append(list, name)
+		}
+	}
+	return list
 }
 
 // Failf adds a finding.

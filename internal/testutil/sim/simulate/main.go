@@ -172,6 +172,8 @@ func (sim *simulation) runOne(ctx context.Context) (failed bool, err error) {
 	}
 	sim.console.printf("%s", f.FormatAll(s))
 	sim.console.printLines("  ", res.Timeline)
+	sim.console.printLines("exception: ", res.Excused)
+	sim.console.printLines("counted: ", res.Counted)
 	for _, finding := range res.Findings {
 		sim.console.printf("%s %s: %s", sim.verdict(s, finding.Symptom), finding.Symptom, finding.Detail)
 	}

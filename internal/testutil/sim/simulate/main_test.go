@@ -39,6 +39,16 @@ func toyFamilies() []scenario.Family {
 			for i := range 100 {
 				o.Timeline = append(o.Timeline, fmt.Sprint("step ", i))
 			}
+			var part scenario.Outcome
+			if s.Is("size", "3", "4") {
+				o.Excuse("large")
+				part.Excuse("large")
+			}
+			if s.Is("size", "4") {
+				part.Excuse("largest")
+				part.Count("four")
+			}
+			o.Add("part", part)
 			if !s.Is("path", "direct") && s.Is("event", "stop") {
 				o.Failf("lost", "%s bytes are lost", s.Get("size"))
 			}
@@ -91,13 +101,16 @@ func TestCommand(t *testing.T) {
 		want        []string // regular expressions
 	}{
 		{"failure is shrunk", "", []string{"-family=toy", "-pairs"}, exitFindings,
-			[]string{`FAIL lost: 1 bytes are lost`, `make simulate SCENARIO='toy \d+ path=relay event=stop'`, `40 lines omitted`, `pairs 32 of 32`}},
+			[]string{`FAIL lost: 1 bytes are lost`, `make simulate SCENARIO='toy \d+ path=relay event=stop'`, `41 lines omitted`, `pairs 32 of 32`}},
 		{"shrinking avoids known faults", relay, []string{"-family=toy", "-count=32"}, exitFindings,
 			[]string{`SCENARIO='toy \d+ path=tunnel event=stop'`, `4  a-1`, `triples 32 of 32`}},
 		{"no shrinking", "", []string{"-family=toy", "-pairs", "-shrink=0"}, exitFindings, []string{`not shrunk`}},
 		{"known faults pass", both + "a-2 | toy | late | | Late.", []string{"-family=toy", "-count=32", "-workers=3", "-stale"}, exitClean,
 			[]string{`8  a-1`, `0  a-2`, `never matched: line 2: a-2`, `ok: 32 scenarios`}},
 		{"known faults are shown", both, []string{"-family=toy", "-pairs", "-show-known"}, exitClean, []string{`known\(a-1\) lost: 1 bytes`}},
+		{"exceptions are counted", both, []string{"-family=toy", "-count=32"}, exitClean,
+			[]string{`exceptions: in 16 of 32 scenarios \(50.0%\)\n +16  large\n +8  largest\n +other counts:\n +8  four\n`}},
+		{"exceptions of one scenario", "", []string{"-scenario=toy 7 size=4"}, exitClean, []string{`exception: largest\ncounted: four`}},
 		{"list", "", []string{"-family=toy", "-count=32", "-list"}, exitFindings,
 			[]string{`(FAIL lost \| toy \d+ path=\w+ event=stop size=\d \| .*\n){8}`, `all match: path!=direct event=stop\n`}},
 		{"filter selects the family", "", []string{"-only=event!=stop", "-duration=50ms"}, exitClean, []string{`toy: \d+ scenarios`}},

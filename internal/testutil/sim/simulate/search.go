@@ -75,7 +75,7 @@ func (s *search) runJobs(ctx context.Context) (err error) {
 		case j := <-done:
 			running--
 			if err = cmp.Or(err, j.err); j.err == nil {
-				j.source.record(j.scenario, j.elapsed, j.result.CPU)
+				j.source.record(j.scenario, j.result.Outcome, j.elapsed, j.result.CPU)
 				s.tally.add(j.source.Family, j.scenario, j.result.Outcome)
 				s.checkUntil(j)
 			}
@@ -150,6 +150,7 @@ func (s *search) printSource(src *source) {
 	if src.finished > 0 {
 		s.console.printf("  CPU time: %v per scenario, at most %v (%s)",
 			round(src.cpu/time.Duration(src.finished)), round(src.slowestCPU), src.Format(src.slowest))
+		s.printCounts(src)
 	}
 	for _, pair := range src.generator.UncoveredPairs(maxUncoveredPairs) {
 		s.console.printf("  not covered: %s", pair)

@@ -20,6 +20,7 @@ type source struct {
 	elapsed, cpu      time.Duration // sums over the finished scenarios
 	slowest           scenario.Scenario
 	slowestCPU        time.Duration
+	excused, counted  nameCounts
 }
 
 // selectFamilies returns the families that -family names.
@@ -80,8 +81,10 @@ func (src *source) next() scenario.Scenario {
 	return src.generator.Next()
 }
 
-func (src *source) record(s scenario.Scenario, elapsed, cpu time.Duration) {
+func (src *source) record(s scenario.Scenario, o scenario.Outcome, elapsed, cpu time.Duration) {
 	src.finished++
+	src.excused.add(o.Excused)
+	src.counted.add(o.Counted)
 	src.elapsed += elapsed
 	src.cpu += cpu
 	if cpu >= src.slowestCPU {
