@@ -51,6 +51,7 @@ type account struct {
 
 	closedAt  time.Duration // if it closed before it was told of an end
 	faultAt   time.Duration
+	leftAt    time.Duration // when it closed its socket without waiting for an answer
 	restartAt time.Duration // while it waits for the connection that follows a handover
 	verdict   verdict
 	toldAt    time.Duration

@@ -22,18 +22,19 @@ var dimensions = []scenario.Dimension{
 	{Name: "target", Values: []string{"front", "back"}},
 
 	// What the client and the backend send, and how fast they read.
-	{Name: "up", Values: []string{"none", "few", "many", "large", "pings", "ticker"}},
-	{Name: "down", Values: []string{"none", "few", "many", "large", "pings", "ticker"}},
+	{Name: "up", Values: []string{"none", "few", "many", "large", "pings", "ticker", "steady"}},
+	{Name: "down", Values: []string{"none", "few", "many", "large", "pings", "ticker", "steady"}},
 	{Name: "replies", Values: []string{"off", "on"}}, // by the backend, to each message
 	{Name: "client-pace", Values: paces},
 	{Name: "backend-pace", Values: paces},
 
 	// Which end closes after its last message, and how the other end behaves. A failure comes in the middle of its input,
-	// except that an end has "vanished" before the traffic.
+	// except that an end has "vanished" before the traffic. An end that "writes-on" only writes, and the closer leaves
+	// without waiting for its answer.
 	{Name: "closer", Values: []string{"client", "backend"}},
 	{Name: "closes", Values: []string{"at-once", "later"}},
 	{Name: "other", Values: []string{"answers", "other-code", "mute", "fails"}},
-	{Name: "failure", Values: []string{"none", "error-code", "only-writes", "half-closes", "resets", "vanishes", "vanished"}},
+	{Name: "failure", Values: []string{"none", "error-code", "only-writes", "half-closes", "resets", "vanishes", "vanished", "writes-on"}},
 
 	// In a retry, the client has just given up another connection in the middle of an upload.
 	{Name: "attempt", Values: []string{"first", "retry"}},
@@ -66,6 +67,9 @@ var exclusions = []scenario.Exclusion{
 	{When: "closer=backend client!=websocket failure=error-code", Reason: "the carrier has no close codes, or its library answers by itself"},
 	{When: "closer=backend client=resumable,emulated,events other=mute", Reason: "the library answers by itself"},
 	{When: "closer=backend client=resumable,emulated,events failure=only-writes,half-closes", Reason: "the library reads by itself, and never half-closes"},
+	{When: "failure=writes-on client=resumable,emulated", Reason: "the library reads by itself, and waits for the answer to its close"},
+	{When: "failure=writes-on client=events closer=backend", Reason: "the client of an event stream sends nothing"},
+	{When: "failure=writes-on client=request", Reason: "a backend that never reads does not respond"},
 }
 
 func run(s scenario.Scenario) scenario.Outcome {
@@ -76,7 +80,9 @@ func run(s scenario.Scenario) scenario.Outcome {
 	subject, proxied := play(plan, true)
 	outcome.Add("through the gateway", proxied)
 	if control.isComplete && subject.isComplete {
-		judge(&outcome, &comparison{plan, control, subject})
+		c := &comparison{plan, control, subject}
+		judge(&outcome, c)
+		c.checkWriters(&outcome)
 	}
 	return outcome
 }

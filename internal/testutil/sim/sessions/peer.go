@@ -74,7 +74,7 @@ func (p *peer) run(l link) {
 	}
 	switch {
 	case p.manner == "only-writes":
-	case !p.hasFault():
+	case p.manner == "leaves", !p.hasFault():
 		p.readWhile(func() bool { return true })
 	case p.readWhile(func() bool { return p.handled < p.faultAfter }):
 		time.Sleep(p.faultDelay)
@@ -84,7 +84,8 @@ func (p *peer) run(l link) {
 
 // speak sends what the script has, and then closes if this end is the closer.
 func (p *peer) speak() {
-	for range p.sizes {
+	for i := 0; i < len(p.sizes) && !p.isEnding; i++ {
+		time.Sleep(p.interval)
 		p.send()
 	}
 	for i := 0; i < p.pings && !p.isEnding; i++ {
@@ -99,9 +100,22 @@ func (p *peer) speak() {
 		return
 	}
 	time.Sleep(p.closeDelay)
-	if !p.isEnding {
-		p.close(p.code)
+	if p.isEnding {
+		return
 	}
+	p.close(p.code)
+	if p.manner == "leaves" {
+		p.leave()
+	}
+}
+
+// leave closes the socket, as a process does that exits.
+func (p *peer) leave() {
+	p.stage.Notef("leaves after %d bytes", p.handled)
+	p.leftAt = p.stage.now() + 1
+	p.faultAt = p.leftAt
+	p.tell(broken)
+	p.wire.closeAll()
 }
 
 // send writes the next message unless the session is ending, and reports false if the write fails.

@@ -19,6 +19,11 @@ const (
 	// maxReadSeconds limits what is sent to a slow reader, since each simulated second costs real time.
 	maxReadSeconds = 70
 	crawlRate      = 1000 // bytes per second
+
+	// A steady sender writes 200 kB/s, unless its reader is slower.
+	steadyBytes    = 20_000
+	steadyInterval = 100 * time.Millisecond
+	steadyTime     = 5 * time.Second // which outlasts the beginning of every event
 )
 
 // A plan is a scenario with all that its seed decides. The control and the subject play the same plan.
@@ -30,11 +35,12 @@ type plan struct {
 
 // A script is what one end does.
 type script struct {
-	name   string
-	stream []byte // its messages are consecutive parts of this
-	sizes  []int  // of the messages that it sends at once
-	pings  int    // follow those messages
-	ticks  int    // small messages at intervals; negative for no end
+	name     string
+	stream   []byte        // its messages are consecutive parts of this
+	sizes    []int         // of the messages that it sends first
+	interval time.Duration // between those messages
+	pings    int           // follow those messages
+	ticks    int           // small messages at intervals; negative for no end
 
 	pace          pace
 	replies       bool // to each message, before it reads on
@@ -44,7 +50,7 @@ type script struct {
 	isCloser   bool
 	closeDelay time.Duration
 	code       verdict
-	manner     string        // the value of "other" or of "failure"; "answers" for the closer
+	manner     string        // the value of "other" or of "failure"; "answers" or "leaves" for the closer
 	faultAfter int           // bytes that it handles before a fault
 	faultDelay time.Duration // from then until the fault
 }
@@ -61,8 +67,8 @@ func newPlan(s scenario.Scenario) *plan {
 	r := rand.New(rand.NewPCG(s.Seed, 0))
 	p := &plan{Scenario: s, eventDelay: scenario.Between(r, 10*time.Millisecond, 3*time.Second)}
 	p.client, p.backend = newScript(r, s, "client"), newScript(r, s, "backend")
-	p.client.planTraffic(r, s.Get("up"), p.backend.pace)
-	p.backend.planTraffic(r, s.Get("down"), p.client.pace)
+	p.client.planTraffic(r, s, s.Get("up"), p.backend.pace)
+	p.backend.planTraffic(r, s, s.Get("down"), p.client.pace)
 	p.backend.replies = s.Is("replies", "on")
 	p.client.stream, p.backend.stream = upStream(), downStream()
 	p.client.planReading(r, &p.backend)
@@ -80,19 +86,14 @@ func newPlan(s scenario.Scenario) *plan {
 // The gateway forms the messages of a TCP client itself, and replays none that has waited for long.
 func (p *plan) planRestart(r *rand.Rand) {
 	p.backend.restartsAfter = 0
-	mayBlock := p.backend.replies && p.Is("down", "large", "pings")
+	mayBlock := p.backend.replies && p.Is("down", "large", "pings", "steady")
 	if p.Is("up", "few", "many") && !p.Is("client", "tcp") && !mayBlock {
 		p.backend.restartsAfter = r.IntN(3)
 	}
 }
 
 func newScript(r *rand.Rand, s scenario.Scenario, name string) script {
-	sc := script{name: name, isCloser: s.Is("closer", name), manner: s.Get("other"), code: normal, restartsAfter: -1}
-	if sc.isCloser {
-		sc.manner = "answers"
-	} else if s.Is("other", "fails") {
-		sc.manner = s.Get("failure")
-	}
+	sc := script{name: name, isCloser: s.Is("closer", name), manner: mannerOf(s, name), code: normal, restartsAfter: -1}
 	if s.Is("closes", "later") {
 		sc.closeDelay = laterDelay
 	}
@@ -101,6 +102,23 @@ func newScript(r *rand.Rand, s scenario.Scenario, name string) script {
 	}
 	sc.pace = newPace(r, s.Get(name+"-pace"))
 	return sc
+}
+
+// mannerOf returns how the named end behaves at the end of its session.
+func mannerOf(s scenario.Scenario, name string) string {
+	isCloser := s.Is("closer", name)
+	switch {
+	case isCloser && s.Is("failure", "writes-on"):
+		return "leaves"
+	case isCloser:
+		return "answers"
+	case s.Is("failure", "writes-on"):
+		return "only-writes"
+	case s.Is("other", "fails"):
+		return s.Get("failure")
+	default:
+		return s.Get("other")
+	}
 }
 
 func newPace(r *rand.Rand, name string) pace {
@@ -120,7 +138,7 @@ func newPace(r *rand.Rand, name string) pace {
 	}
 }
 
-func (sc *script) planTraffic(r *rand.Rand, traffic string, reader pace) {
+func (sc *script) planTraffic(r *rand.Rand, s scenario.Scenario, traffic string, reader pace) {
 	limit := cmp.Or(reader.bytesPerSecond*maxReadSeconds, maxStreamBytes)
 	add := func(count, least, most int) {
 		for range count {
@@ -138,6 +156,10 @@ func (sc *script) planTraffic(r *rand.Rand, traffic string, reader pace) {
 	case "pings":
 		add(10, 50_000, 50_000)
 		sc.pings = 300
+	case "steady":
+		limit = cmp.Or(reader.bytesPerSecond*maxReadSeconds, maxSteadyBytes)
+		add(int(steadyDuration(r, s)/steadyInterval), steadyBytes, steadyBytes)
+		sc.interval = steadyInterval
 	case "ticker":
 		if sc.ticks = -1; sc.isCloser {
 			sc.ticks = 20
@@ -146,6 +168,14 @@ func (sc *script) planTraffic(r *rand.Rand, traffic string, reader pace) {
 	if sc.manner == "only-writes" {
 		sc.ticks = -1
 	}
+}
+
+// steadyDuration returns how long a steady transfer lasts. Half of those in a drain outlast its deadline.
+func steadyDuration(r *rand.Rand, s scenario.Scenario) time.Duration {
+	if !s.Is("event", "drain") {
+		return steadyTime
+	}
+	return []time.Duration{steadyTime, steadyTime + drainDeadline}[r.IntN(2)]
 }
 
 func (sc *script) planReading(r *rand.Rand, sender *script) {

@@ -7,8 +7,11 @@ import (
 	"sync"
 )
 
-// maxStreamBytes is the most that a script sends at once. A stream has as much again for ticks and replies.
-const maxStreamBytes = 1 << 20
+const (
+	maxStreamBytes = 1 << 20 // the most that a script sends at once
+	maxSteadyBytes = 3 << 20 // the most that it sends at a steady pace
+	streamBytes    = 4 << 20 // leaves room for ticks and replies
+)
 
 // Each sender has a stream of its own, so a byte that is repeated, skipped or from another session differs from the expected one.
 var (
@@ -21,7 +24,7 @@ var (
 // markedStream returns printable text in which the marker alternates with its offset. Callers must not modify it.
 func markedStream(marker string) func() []byte {
 	return sync.OnceValue(func() (b []byte) {
-		for len(b) < 2*maxStreamBytes {
+		for len(b) < streamBytes {
 			b = fmt.Appendf(b, "%s:%07d;", marker, len(b))
 		}
 		return b
