@@ -30,6 +30,8 @@ type Pair interface {
 	Timeout(s *Stream)
 	// DropHeld drops what it holds for a backend, and gives up the wait for one. The client is closed next.
 	DropHeld()
+	// OutlastsBackend reports whether the client is handed over when its backend connection is lost.
+	OutlastsBackend() bool
 
 	// ByteStream returns nil if the pair carries messages.
 	ByteStream() ByteStream
@@ -68,9 +70,15 @@ func DropHeld(recv Receiver) {
 	}
 }
 
+// PairOf returns the pair of which c is a side, or nil.
+func PairOf(c Session) Pair {
+	pair, _ := c.Served().(Pair)
+	return pair
+}
+
 // ByteStreamOf returns the byte stream of which c is a side, or nil.
 func ByteStreamOf(c Session) ByteStream {
-	if pair, ok := c.Served().(Pair); ok {
+	if pair := PairOf(c); pair != nil {
 		return pair.ByteStream()
 	}
 	return nil

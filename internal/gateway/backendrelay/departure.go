@@ -98,6 +98,7 @@ func (all *Services) leavePeers(ctx context.Context, others []cluster.Other, car
 
 // needsClose reports false for a request, which may still finish, and for a client that is handed over when its relay ends.
 func needsClose(c session.Session) bool {
-	h, ok := c.Served().(interface{ OutlastsBackend() bool })
-	return !session.IsRequest(c) && (!ok || !h.OutlastsBackend())
+	pair := session.PairOf(c)
+	isHandedOver := pair != nil && pair.OutlastsBackend()
+	return !session.IsRequest(c) && !isHandedOver
 }

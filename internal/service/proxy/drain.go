@@ -28,5 +28,5 @@ func (s *Service) closeDrained(w *session.Worker) {
 // Lease implements [upstream.Leaseholder].
 func (p *pair) Lease() *upstream.Lease { return &p.lease }
 
-// OutlastsBackend reports whether the client is handed over when its backend connection is lost.
+// OutlastsBackend implements [session.Pair].
 func (p *pair) OutlastsBackend() bool { return p.handover != nil && p.s.o.Handover == mode.OnAnyEnd }

@@ -87,26 +87,19 @@ func (r *rig) lookFor(d time.Duration, c *looptest.Conn) {
 func TestTCPBackendKeepsItsConnectionWhileItWorks(t *testing.T) {
 	r := newRig(t, Options{})
 	c, far := r.joined()
-	for range 20 {
-		c.text("request")
-	}
+	c.text("request")
 	c.ends(wsproto.CodeNormal)
-	far.Says("reply")
-	far.Says("reply")
-	r.lookFor(8*time.Second, far)
-	if !far.SaidAll || far.Closed || !session.AwaitsBackend(far.Handler) {
-		t.Fatalf("after a pause: FIN %v, closed %v, awaited by a stop %v", far.SaidAll, far.Closed, session.AwaitsBackend(far.Handler))
-	}
-	for range 20 {
-		far.Says("reply")
-	}
-	r.lookFor(time.Second, far)
-	if session.AwaitsBackend(far.Handler) {
-		t.Error("a stop waits for a backend that has replied to everything")
-	}
-	r.lookFor(time.Minute, far)
-	if !far.Closed {
-		t.Error("a backend that never closes keeps its connection")
+	var now time.Duration
+	for _, step := range []struct {
+		at                  time.Duration
+		isAwaited, isClosed bool
+	}{{14 * time.Second, true, false}, {16 * time.Second, false, false}, {44 * time.Second, false, false}, {46 * time.Second, false, true}} {
+		r.lookFor(step.at-now, far)
+		now = step.at
+		isAwaited := session.AwaitsBackend(far.Handler)
+		if !far.SaidAll || far.Closed != step.isClosed || isAwaited != step.isAwaited {
+			t.Errorf("after %v: FIN %v, closed %v, awaited by a shutdown %v", now, far.SaidAll, far.Closed, isAwaited)
+		}
 	}
 }
 
@@ -188,35 +181,6 @@ func TestPingsThatWaitedBehindAPauseAreNoFlood(t *testing.T) {
 	}
 }
 
-func TestDrainLetsASenderRestartAfterAPause(t *testing.T) {
-	for _, direction := range []string{"upload", "download"} {
-		t.Run(direction, func(t *testing.T) {
-			r := newRig(t, Options{})
-			near, far := r.acceptTCP(""), r.last(1)
-			far.Connect()
-			sender, receiver := near, far
-			if direction == "download" {
-				sender, receiver = far, near
-			}
-			isClosedAfter := func(d time.Duration) bool {
-				r.l.Time = r.l.Time.Add(d)
-				r.w.CloseSome(1, wsproto.CodeGoingAway)
-				r.l.Settle()
-				return near.SaidAll || near.Closed
-			}
-			receiver.Full = true
-			sender.Says(strings.Repeat("x", 64<<10))
-			receiver.Drain()
-			if isClosedAfter(200 * time.Millisecond) {
-				t.Fatal("the client is closed before the sender could go on")
-			}
-			if !isClosedAfter(400 * time.Millisecond) {
-				t.Error("the drain waits for a sender that has finished")
-			}
-		})
-	}
-}
-
 func TestBackendWhoseCloseCrossesADrainIsToldOfTheDrain(t *testing.T) {
 	r, _, near, far := connectedSender(t)
 	r.w.CloseSome(1, wsproto.CodeGoingAway)
@@ -226,40 +190,6 @@ func TestBackendWhoseCloseCrossesADrainIsToldOfTheDrain(t *testing.T) {
 	far.send(wsproto.OpClose, ownClose)
 	near.send(wsproto.OpClose, normalClose) // as an answer without a code is passed on
 	far.want("close:" + goingAwayClose)
-}
-
-func TestConfirmedTCPBackendGetsTimeForEachPossibleRequest(t *testing.T) {
-	for bytes, want := range map[int]time.Duration{3: 6 * time.Second, 160: 15 * time.Second, 2000: 35 * time.Second} {
-		r := newRig(t, Options{})
-		c, far := r.joined()
-		c.text(strings.Repeat("x", bytes))
-		c.ends(wsproto.CodeNormal)
-		if r.lookFor(want-time.Second, far); far.Closed {
-			t.Errorf("%d bytes: the backend was cut before %v", bytes, want)
-		}
-		if r.lookFor(2*time.Second, far); !far.Closed {
-			t.Errorf("%d bytes: the backend keeps its connection after %v", bytes, want)
-		}
-	}
-}
-
-func TestStopWaitsForATCPBackendInALongMessage(t *testing.T) {
-	for name, isSlow := range map[string]bool{"a slow reader": true, "a fast one that never closes": false} {
-		t.Run(name, func(t *testing.T) {
-			r := newRig(t, Options{})
-			c, far := r.joined()
-			c.text(strings.Repeat("x", 100_000))
-			if isSlow {
-				far.Queued = 1000
-			}
-			c.ends(wsproto.CodeNormal)
-			r.lookFor(time.Second, far)
-			far.Queued = 0
-			if r.lookFor(time.Second, far); session.AwaitsBackend(far.Handler) != isSlow {
-				t.Errorf("a stop waits: %v", !isSlow)
-			}
-		})
-	}
 }
 
 func TestFailureOfABackendPassesASecondGateway(t *testing.T) {

@@ -66,6 +66,7 @@ func (Idle) Timeout(*session.Stream)                                 {}
 func (Idle) DropHeld()                                               {}
 func (Idle) Destination(*session.Stream) *session.Stream             { return nil }
 func (Idle) ByteStream() session.ByteStream                          { return nil }
+func (Idle) OutlastsBackend() bool                                   { return false }
 func (Idle) ForwardsUnread(session.Channel) bool                     { return false }
 func (Idle) HandshakeAccepted(*http1.Response, string)               {}
 func (Idle) HandshakeRejected(*http1.Response, []byte, bool) bool    { return false }

@@ -1,0 +1,218 @@
+package proxy
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
+	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+const streamPong = "kzfast stream"
+
+// endOf describes what the peer of c sees of its end.
+func endOf(c *looptest.Conn) string {
+	switch {
+	case c.Aborted:
+		return "abort"
+	case c.Resets && c.SaidAll:
+		return "FIN, reset"
+	case c.Resets:
+		return "reset"
+	case c.Closed, c.SaidAll:
+		return "FIN"
+	}
+	return "open"
+}
+
+func wantEnd(t *testing.T, name string, c *looptest.Conn, want string) {
+	t.Helper()
+	if got := endOf(c); got != want {
+		t.Errorf("the %s sees %q, want %q", name, got, want)
+	}
+}
+
+func connectedStream(t *testing.T) (r *rig, near, far *looptest.Conn) {
+	r = newRig(t, Options{})
+	near, far = r.acceptTCP(""), r.last(1)
+	far.Connect()
+	return r, near, far
+}
+
+// drainAfter lets d pass, and then has the schedule of a drain reach one client.
+func (r *rig) drainAfter(d time.Duration) {
+	r.l.Advance(d)
+	r.w.CloseSome(1, wsproto.CodeGoingAway)
+	r.l.Settle()
+}
+
+func TestDrainEndsAStreamByItsTraffic(t *testing.T) {
+	for name, tt := range map[string]struct {
+		bytes   int
+		silence time.Duration
+		want    string
+	}{
+		"unused":             {0, 0, "FIN"},
+		"idle":               {transferBytes, idleTime, "FIN"},
+		"chatty":             {100, 0, "reset"},
+		"almost idle":        {100, idleTime - time.Second, "reset"},
+		"a transfer":         {transferBytes, time.Second, "open"},
+		"a stalled transfer": {transferBytes, transferPause, "reset"},
+	} {
+		for _, direction := range []string{"up", "down"} {
+			t.Run(name+"/"+direction, func(t *testing.T) {
+				r, near, far := connectedStream(t)
+				if tt.bytes > 0 {
+					map[string]*looptest.Conn{"up": near, "down": far}[direction].Says(strings.Repeat("x", tt.bytes))
+				}
+				near.Drain()
+				far.Drain()
+				r.drainAfter(tt.silence)
+				wantEnd(t, "client", near, tt.want)
+				wantEnd(t, "backend", far, tt.want)
+				if session.AwaitsBackend(far.Handler) {
+					t.Error("a shutdown waits for the backend")
+				}
+			})
+		}
+	}
+}
+
+func TestDrainWaitsForABacklogAndItsReply(t *testing.T) {
+	r, near, far := connectedStream(t)
+	near.Says("request")
+	far.Queued = 1
+	r.drainAfter(time.Minute)
+	far.Queued = 0
+	r.drainAfter(time.Second)
+	wantEnd(t, "client", near, "open")
+	r.drainAfter(transferPause)
+	wantEnd(t, "client", near, "reset")
+}
+
+func TestCutUploadIsNotCompleted(t *testing.T) {
+	for name, cut := range map[string]func(session.Session){
+		"a deadline": func(c session.Session) { session.CloseNow(c, wsproto.CodeGoingAway) },
+		"a kick":     func(c session.Session) { c.Worker().Kill(c, wsproto.CodeNormal) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, near, far := connectedStream(t)
+			far.Full = true
+			near.Says("an upload")
+			client := near.Handler.(*session.Stream)
+			cut(client)
+			wantEnd(t, "client", near, "reset")
+			wantEnd(t, "backend", far, "abort")
+			if !client.IsIncomplete() {
+				t.Error("the access log shows no loss")
+			}
+		})
+	}
+}
+
+func TestFailedWriteResetsTheWriter(t *testing.T) {
+	for _, name := range []string{"client", "backend"} {
+		for responseAge, wantLinger := range map[time.Duration]time.Duration{0: 2 * time.Second, time.Minute: 0} {
+			t.Run(name+"/"+responseAge.String(), func(t *testing.T) {
+				r, writer, reader := connectedStream(t)
+				client := writer.Handler.(*session.Stream)
+				if name == "backend" {
+					writer, reader = reader, writer
+				}
+				reader.Says("413")
+				r.l.Advance(responseAge)
+				writer.Says("a line")
+				reader.Handler.Closed(syscall.EPIPE)
+				wantEnd(t, name, writer, "FIN, reset")
+				if linger, _ := writer.Handler.(*session.Stream).LingerTime(); linger != wantLinger {
+					t.Errorf("the reset waits for %v, want %v", linger, wantLinger)
+				}
+				if !client.IsIncomplete() {
+					t.Error("the access log shows no loss")
+				}
+			})
+		}
+	}
+}
+
+func TestEOFOfAWebSocketBackend(t *testing.T) {
+	for name, tt := range map[string]struct {
+		before func(far frameWire)
+		want   string
+	}{
+		"between messages":  {func(frameWire) {}, "FIN"},
+		"inside a frame":    {func(far frameWire) { far.Says("\x82\x05ab") }, "reset"},
+		"between fragments": {func(far frameWire) { far.Says("\x02\x02ab") }, "reset"},
+		"from a gateway":    {func(far frameWire) { far.send(wsproto.OpPong, streamPong) }, "reset"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newWebSocketRig(t)
+			near, far := r.acceptTCP("request"), frameWire{r.last(1), t, false}
+			far.acceptHandshake()
+			far.send(wsproto.OpText, "reply")
+			tt.before(far)
+			far.Handler.EOF()
+			wantEnd(t, "client", near, tt.want)
+		})
+	}
+}
+
+// innerEnd returns the two sides of a gateway whose client is another gateway with a TCP client.
+func innerEnd(t *testing.T) (r *rig, near frameWire, far *looptest.Conn) {
+	r = newRig(t, Options{})
+	near = frameWire{new(looptest.Conn), t, true}
+	request := session.Request{Fields: []http1.Field{streamField}}
+	websocket.Accept(r.w, near.Conn, &session.Route{Service: r.s}, &session.Upgrade{Request: request})
+	near.want("pong:" + streamPong)
+	far = r.last(1)
+	far.Connect()
+	near.send(wsproto.OpBinary, "request")
+	return r, near, far
+}
+
+func TestInnerGatewayPassesTheEndOfAStreamOn(t *testing.T) {
+	for name, tt := range map[string]struct {
+		end  func(near frameWire)
+		want string
+	}{
+		"a FIN":   {func(near frameWire) { near.send(wsproto.OpClose, normalClose) }, "FIN"},
+		"a drain": {func(near frameWire) { near.send(wsproto.OpClose, goingAwayClose) }, "reset"},
+		"a reset": {func(near frameWire) { near.Handler.EOF() }, "reset"},
+		"a reset behind a FIN": {func(near frameWire) {
+			near.send(wsproto.OpClose, normalClose)
+			near.Handler.Closed(syscall.ECONNRESET)
+		}, "FIN, reset"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, near, far := innerEnd(t)
+			tt.end(near)
+			wantEnd(t, "backend", far, tt.want)
+		})
+	}
+}
+
+func TestInnerGatewayForwardsRepliesBehindAHalfClose(t *testing.T) {
+	r, near, far := innerEnd(t)
+	near.send(wsproto.OpClose, normalClose)
+	r.lookFor(20*time.Second, far)
+	near.take() // signs of life
+	far.Says("reply")
+	far.Handler.EOF()
+	near.want(":reply", "close:"+normalClose)
+}
+
+func TestTrafficSurvivesAnUpgrade(t *testing.T) {
+	for _, before := range []StreamSnapshot{{}, {IsActive: true, IsBackendGateway: true}, {IsActive: true, IsTransfer: true, IsBackendHop: true}} {
+		r := newRig(t, Options{})
+		kept := looptest.Carried(t, &KeptPair{Stream: &before}).(*KeptPair)
+		after := r.s.restorePair(r.w, kept).end.byteStream().snapshot()
+		if after == nil || *after != before {
+			t.Errorf("%+v has become %+v", before, after)
+		}
+	}
+}
