@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	maxSessionInterfaces = 25
+	maxSessionInterfaces = 26
 	maxSessionAssertions = 40
 )
 

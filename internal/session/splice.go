@@ -21,6 +21,7 @@ func (s *Stream) Splice(fd int) int {
 		message := Shape{int64(moved), moved, wsproto.OpBinary}
 		s.CountIn(message, 1)
 		to.CountOut(message, 1)
+		noteBulk(s, moved)
 		to.sentAt = s.Worker().Ticks()
 		r.ByteStream().CountBytes(moved)
 	}

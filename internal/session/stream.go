@@ -21,6 +21,7 @@ type Stream struct {
 	closing *streamClosing // nil until CloseWrite
 
 	sentAt uint32 // the tick at which bytes were last sent to the peer, or seen on their way to it
+	bulkAt uint32 // the tick of the latest read of MinBacklogRead bytes or more; 0 for none
 	linger lingerState
 }
 
@@ -99,6 +100,7 @@ func (s *Stream) Data(p []byte) {
 	f := &s.Worker().Frame
 	*f = wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: int64(len(p)), Data: p}
 	s.Received(f)
+	noteBulk(s, len(p))
 	if s.closing == nil || s.closing.noteRead(s) {
 		s.recv.Frame(s, f)
 	}

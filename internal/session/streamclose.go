@@ -74,7 +74,7 @@ func (s *Stream) Close(code wsproto.Code, _ string) {
 	isBackend := s.Side() == BackendSide
 	switch {
 	case code == wsproto.CodeAbnormal && !s.IsDatagrams():
-		s.t.CloseWithReset()
+		reset(s)
 	case isBackend && s.Out.Volume().Bytes == 0: // one that only sends may never close, and has nothing to lose by a reset
 		s.t.CloseFast()
 	case isBackend && mayBeWorking(s) && (s.closing != nil || s.State == StateOpen && s.beginClosing()):

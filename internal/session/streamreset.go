@@ -70,12 +70,28 @@ func PassFailure(failed, other *Stream) {
 	other.Close(wsproto.CodeAbnormal, "")
 }
 
+// noteBulk records a read of n bytes.
+func noteBulk(s *Stream, n int) {
+	if n >= MinBacklogRead {
+		s.bulkAt = max(s.Worker().Ticks(), 1)
+	}
+}
+
+// reset ends the connection of s with a reset. A backend that closes with unread input sends its reset right behind its
+// response, before any write of ours can fail. So a client's latest bulk of bytes counts as discarded.
+func reset(s *Stream) {
+	if s.Side() == ClientSide && s.bulkAt != 0 && since(s.Worker(), s.bulkAt) < responseAge {
+		s.Discarded(0)
+	}
+	s.t.CloseWithReset()
+}
+
 // Cut closes the connection behind what is queued, with a reset or a FIN, and awaits nothing from the peer.
-func (s *Stream) Cut(reset bool) {
+func (s *Stream) Cut(withReset bool) {
 	s.Ends(ByServer)
 	s.SaveClientAddr()
 	s.State, s.closing, s.linger = StateClosing, nil, lingerOff
-	if reset {
+	if withReset {
 		s.t.CloseWithReset()
 	}
 	s.t.CloseFast()

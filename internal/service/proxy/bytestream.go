@@ -151,18 +151,26 @@ func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 func (s *byteStream) endBoth(frame closeFrame) {
 	p := s.p
 	isIdle := s.traffic.isIdle(p.w.Ticks())
-	near := p.near
 	p.DropHeld()
+	sides := []session.Channel{p.near}
 	if s.hasBackend() {
-		s.endSide(p.far, frame, isIdle)
+		sides = append(sides, p.far)
 	}
-	s.endSide(near, frame, isIdle)
+	// A WebSocket can end during its Close, and would then close the other side in order. So TCP goes first.
+	for _, side := range sides {
+		if isBytes(side) {
+			streamOf(side).Cut(!isIdle)
+		}
+	}
+	for _, side := range sides {
+		if !isBytes(side) {
+			s.endWebSocket(side, frame)
+		}
+	}
 }
 
-func (s *byteStream) endSide(side session.Channel, frame closeFrame, isIdle bool) {
+func (s *byteStream) endWebSocket(side session.Channel, frame closeFrame) {
 	switch {
-	case isBytes(side):
-		streamOf(side).Cut(!isIdle)
 	case frame == resetFrame:
 		s.resetWebSocket(side)
 	case s.isGateway(side) && !frame.isCut():

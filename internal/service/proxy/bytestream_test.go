@@ -162,6 +162,28 @@ func TestEOFOfAWebSocketBackend(t *testing.T) {
 	}
 }
 
+func TestDrainOfTheInnerGatewayResetsAnActiveClient(t *testing.T) {
+	r := newWebSocketRig(t)
+	near, far := r.acceptTCP("request"), frameWire{r.last(1), t, false}
+	far.acceptHandshake()
+	far.send(wsproto.OpPong, streamPong)
+	far.send(wsproto.OpClose, goingAwayClose)
+	wantEnd(t, "client", near, "reset")
+}
+
+func TestResetBehindAnEarlyResponseLingers(t *testing.T) {
+	for bytes, want := range map[int]time.Duration{100: 0, 16 << 10: 2 * time.Second} {
+		_, near, far := connectedStream(t)
+		near.Says(strings.Repeat("x", bytes))
+		far.Says("413")
+		far.Handler.Closed(syscall.ECONNRESET)
+		wantEnd(t, "client", near, "reset")
+		if linger, _ := near.Handler.(*session.Stream).LingerTime(); linger != want {
+			t.Errorf("after %d bytes, the reset waits for %v, want %v", bytes, linger, want)
+		}
+	}
+}
+
 // innerEnd returns the two sides of a gateway whose client is another gateway with a TCP client.
 func innerEnd(t *testing.T) (r *rig, near frameWire, far *looptest.Conn) {
 	r = newRig(t, Options{})

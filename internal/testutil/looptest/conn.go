@@ -49,7 +49,7 @@ func (c *Conn) Resume()                    { c.Paused = false }
 func (c *Conn) Close()                     { c.Closed = true }
 func (c *Conn) CloseWrite() bool           { c.SaidAll = true; return true }
 func (c *Conn) CloseFast()                 { c.Closed = true }
-func (c *Conn) CloseWithReset()            { c.Resets = true }
+func (c *Conn) CloseWithReset()            { c.Resets = c.Resets || !c.Closed }
 func (c *Conn) Abort()                     { c.Aborted = true }
 func (c *Conn) SetTimeout(time.Duration)   {}
 func (c *Conn) SetHandler(h Handler)       { c.Handler = h }
