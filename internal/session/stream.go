@@ -21,7 +21,7 @@ type Stream struct {
 	closing *streamClosing // nil until CloseWrite
 
 	sentAt uint32 // the tick at which bytes were last sent to the peer, or seen on their way to it
-	bulkAt uint32 // the tick of the latest read of MinBacklogRead bytes or more; 0 for none
+	bulkAt uint32 // the tick of the latest read of MinBacklogRead bytes or more
 	linger lingerState
 }
 

@@ -73,14 +73,15 @@ func PassFailure(failed, other *Stream) {
 // noteBulk records a read of n bytes.
 func noteBulk(s *Stream, n int) {
 	if n >= MinBacklogRead {
-		s.bulkAt = max(s.Worker().Ticks(), 1)
+		s.bulkAt = s.Worker().Ticks()
 	}
 }
 
 // reset ends the connection of s with a reset. A backend that closes with unread input sends its reset right behind its
 // response, before any write of ours can fail. So a client's latest bulk of bytes counts as discarded.
 func reset(s *Stream) {
-	if s.Side() == ClientSide && s.bulkAt != 0 && since(s.Worker(), s.bulkAt) < responseAge {
+	hasRecentBulk := s.In.Bytes >= MinBacklogRead && since(s.Worker(), s.bulkAt) < responseAge
+	if s.Side() == ClientSide && hasRecentBulk {
 		s.Discarded(0)
 	}
 	s.t.CloseWithReset()
