@@ -12,6 +12,7 @@ import (
 type verdict int
 
 const (
+	violation verdict = -1 // the input breaks the rules of its carrier
 	untold    verdict = 0
 	normal    verdict = 1000
 	goingAway verdict = 1001
@@ -52,7 +53,7 @@ type account struct {
 	closedAt  time.Duration // if it closed before it was told of an end
 	faultAt   time.Duration
 	leftAt    time.Duration // when it closed its socket without waiting for an answer
-	restartAt time.Duration // while it waits for the connection that follows a handover
+	restartAt time.Duration // while it waits for its first connection, or the one that follows a handover
 	verdict   verdict
 	toldAt    time.Duration
 }

@@ -7,10 +7,8 @@ import (
 	"bytes"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"net"
-	"net/http"
 )
 
 // A byteStream is a link over TCP or TLS. It closes by a half-close.
@@ -59,50 +57,9 @@ func closeWrite(conn net.Conn) error {
 	return conn.(interface{ CloseWrite() error }).CloseWrite()
 }
 
-// An exchange is a link over HTTP/1.1: a chunked request body in one direction, and a chunked response in the other.
-type exchange struct {
-	byteStream
-	head string // of the response, until it has been sent
-}
-
-func (e *exchange) write(message []byte) error {
-	chunk := fmt.Appendf(nil, "%s%x\r\n%s\r\n", e.head, len(message), message)
-	e.head = ""
-	return e.byteStream.write(chunk)
-}
-
-func (e *exchange) close(verdict) error { return e.write(nil) }
-
-// A responseBody reads the head of a response on its first use. Any status but 200 is an error.
-type responseBody struct {
-	in   *bufio.Reader
-	body io.Reader
-}
-
-func (r *responseBody) open() error {
-	response, err := http.ReadResponse(r.in, nil) //nolint:bodyclose // the link closes the connection
-	if err != nil {
-		return fmt.Errorf("response: %s", err.Error()) // an EOF here is no orderly end
-	}
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("response: %s", response.Status)
-	}
-	r.body = response.Body
-	return nil
-}
-
-func (r *responseBody) Read(p []byte) (int, error) {
-	if r.body == nil {
-		if err := r.open(); err != nil {
-			return 0, err
-		}
-	}
-	return r.body.Read(p)
-}
-
 // An eventStream is the link of a client that reads server-sent events. It closes by leaving.
 type eventStream struct {
-	conn    net.Conn
+	conn    io.Closer // the connection, or a stream of HTTP/2
 	lines   *bufio.Reader
 	hasLeft bool
 }

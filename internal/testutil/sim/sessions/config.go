@@ -56,6 +56,9 @@ func (d *deployment) config(host string) string {
 			b.WriteString(s.String())
 		}
 	}
+	if d.Is("http", "2") && host == front {
+		b.WriteString(d.neighborService(d.routes[0]).String())
+	}
 	b.WriteString(elements("security", d.security(), "kz:gateway", d.gatewayOptions()))
 	return b.String() + "</gateway-config>\n"
 }
@@ -156,6 +159,10 @@ func (d *deployment) newService(host string, r route, accepted, next string) ser
 	if d.Is("path", "handover") {
 		s.properties = append(s.properties, "kz:handover", "resume", "kz:handover.memory", "4M")
 	}
+	forwardsHandshake := s.kind == "proxy" && r.backend == "websocket" && accepted != "tcp" && accepted != "events"
+	if forwardsHandshake && d.delaysBackend() {
+		s.connectOptions = []string{"kz:connect.request", "own"} // or the client would wait for the backend
+	}
 	return s
 }
 
@@ -163,6 +170,9 @@ func (d *deployment) newService(host string, r route, accepted, next string) ser
 func (d *deployment) faceClient(s service, r route) service {
 	if r.client == "resumable" {
 		s.properties = append(s.properties, "kz:client.grace", "5 s")
+	}
+	if d.Is("compression", "gateway", "both") && r.name == subjectService {
+		s.acceptOptions = append(s.acceptOptions, "kz:ws.compression", "enabled")
 	}
 	s.needsLogin = d.Is("event", "revocation") && r.name == subjectService
 	return s

@@ -38,6 +38,22 @@ var dimensions = []scenario.Dimension{
 
 	// In a retry, the client has just given up another connection in the middle of an upload.
 	{Name: "attempt", Values: []string{"first", "retry"}},
+
+	// The traffic begins when the backend is connected, or right after the client's handshake. The last two values also delay the backend.
+	{Name: "begins", Values: []string{"connected", "at-once", "lost-syn", "slow-handshake"}},
+
+	// How the WebSockets send. With the slow values, the first message stops halfway until the event has begun.
+	{Name: "frames", Values: []string{"whole", "fragments", "slow-frame", "slow-fragments"}},
+	// Who agrees to the client's offer of permessage-deflate, and whether the messages get smaller by it.
+	{Name: "compression", Values: []string{"off", "backend", "gateway", "both"}},
+	{Name: "payload", Values: []string{"text", "random", "mixed"}},
+	{Name: "heartbeats", Values: []string{"off", "on"}},
+
+	// A long response outlasts kz:response.timeout. An early one begins during the upload, and the last two also end during it.
+	{Name: "response", Values: []string{"prompt", "long", "early", "ends-early", "rejects"}},
+	{Name: "framing", Values: []string{"chunked", "length", "until-close"}},
+	// Over HTTP/2, the client has a second stream on the same connection.
+	{Name: "http", Values: []string{"1.1", "2"}},
 }
 
 var exclusions = []scenario.Exclusion{
@@ -70,6 +86,19 @@ var exclusions = []scenario.Exclusion{
 	{When: "failure=writes-on client=resumable,emulated", Reason: "the library reads by itself, and waits for the answer to its close"},
 	{When: "failure=writes-on client=events closer=backend", Reason: "the client of an event stream sends nothing"},
 	{When: "failure=writes-on client=request", Reason: "a backend that never reads does not respond"},
+	{When: "begins!=connected failure=vanished", Reason: "there is no time to vanish between the handshake and the traffic"},
+	{When: "frames!=whole client!=websocket backend!=websocket", Reason: "the carriers have no frames, or a library forms them"},
+	{When: "compression!=off client!=websocket,resumable", Reason: "the client offers no compression"},
+	{When: "compression=backend,both backend!=websocket", Reason: "the carrier has no compression"},
+	{When: "compression=gateway,both path=http.proxy client=websocket", Reason: "http.proxy forwards the bytes of such a client"},
+	{When: "compression=off payload!=text", Reason: "only compression tells payloads apart"},
+	{When: "heartbeats=on client!=websocket", Reason: "the carrier has no heartbeats, or its library pings"},
+	{When: "response!=prompt client!=request", Reason: "only a request has a response"},
+	{When: "response=rejects other!=answers", Reason: "a backend that rejects a request leaves at once"},
+	{When: "response=rejects down!=none,few", Reason: "the reset that follows a rejection would cut a long one at the backend"},
+	{When: "framing!=chunked client!=request", Reason: "only a request has a response"},
+	{When: "http=2 client!=request,events", Reason: "the client speaks only HTTP/1.1"},
+	{When: "http=2 response=ends-early", Reason: "Go's client gives up its upload when the response ends"},
 }
 
 func run(s scenario.Scenario) scenario.Outcome {
@@ -83,6 +112,7 @@ func run(s scenario.Scenario) scenario.Outcome {
 		c := &comparison{plan, control, subject}
 		judge(&outcome, c)
 		c.checkWriters(&outcome)
+		c.checkEffects(&outcome)
 	}
 	return outcome
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/gobwas/ws"
+	"github.com/gobwas/ws/wsflate"
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
@@ -45,6 +46,7 @@ func (e entrance) dial(w *wire) (link, error) {
 	case "resumable":
 		c, err := client.Dial(ctx, e.uri().String(), client.Options{
 			DialContext: w.dial, TLS: e.tls, Header: http.Header{"Authorization": {credentials}}, CloseTimeout: time.Hour,
+			Compress: w.dialect.deflates,
 		})
 		return resumable{c}, err
 	case "emulated":
@@ -60,32 +62,53 @@ func (e entrance) dial(w *wire) (link, error) {
 	if e.tls != nil {
 		config := e.tls.Clone()
 		config.ServerName = e.uri().Hostname()
+		if w.dialect.isHTTP2 {
+			config.NextProtos = []string{"h2"}
+		}
 		secure := tls.Client(patientSocket{conn.(*socket)}, config)
 		if conn, err = secure, secure.HandshakeContext(ctx); err != nil {
 			return nil, err
 		}
 	}
-	return e.shakeHands(conn)
+	if w.dialect.isHTTP2 {
+		return e.openHTTP2(conn, w)
+	}
+	return e.shakeHands(conn, w.dialect)
 }
 
-func (e entrance) shakeHands(conn net.Conn) (link, error) {
-	const request = "%s / HTTP/1.1\r\nHost: %s\r\nAuthorization: %s\r\n%s\r\n\r\n"
+func (e entrance) shakeHands(conn net.Conn, d dialect) (link, error) {
+	const request = "%s / HTTP/1.1\r\nHost: %s\r\nAuthorization: %s\r\n%s\r\n"
 	switch e.carrier {
 	case "tcp":
 		return newByteStream(conn), nil
 	case "request":
-		_, err := fmt.Fprintf(conn, request, http.MethodPost, e.address, credentials, "Transfer-Encoding: chunked")
-		return &exchange{byteStream: byteStream{conn: conn, in: &responseBody{in: bufio.NewReader(conn)}}}, err
+		_, err := fmt.Fprintf(conn, request, http.MethodPost, e.address, credentials, d.framingHeader())
+		return &exchange{byteStream: byteStream{conn: conn, in: newResponseBody(conn, d.status)}, framing: d.framing}, err
 	case "events":
-		if _, err := fmt.Fprintf(conn, request, http.MethodGet, e.address, credentials, "Accept: text/event-stream"); err != nil {
+		if _, err := fmt.Fprintf(conn, request, http.MethodGet, e.address, credentials, "Accept: text/event-stream\r\n"); err != nil {
 			return nil, err
 		}
-		body := &responseBody{in: bufio.NewReader(conn)}
+		body := newResponseBody(conn, 0)
 		return &eventStream{conn: conn, lines: bufio.NewReader(body)}, body.open()
 	default:
-		in, _, err := ws.Dialer{Header: ws.HandshakeHeaderHTTP{"Authorization": {credentials}}}.Upgrade(conn, e.uri())
-		return newWebSocket(conn, in, true), err
+		return e.openWebSocket(conn, d)
 	}
+}
+
+func (e entrance) openWebSocket(conn net.Conn, d dialect) (link, error) {
+	dialer := ws.Dialer{Header: ws.HandshakeHeaderHTTP{"Authorization": {credentials}}}
+	if d.deflates {
+		dialer.Extensions = append(dialer.Extensions, wsflate.Parameters{}.Option())
+	}
+	target := e.uri()
+	if d.hasHeartbeats {
+		target.RawQuery = heartbeatQuery
+	}
+	in, handshake, err := dialer.Upgrade(conn, target)
+	w := newWebSocket(conn, in, true)
+	w.dialect = d
+	w.dialect.deflates = len(handshake.Extensions) > 0
+	return w, err
 }
 
 // A server accepts the sessions of a backend.
@@ -155,16 +178,26 @@ func (s *server) shakeHands(conn net.Conn) (link, error) {
 			_, err = io.WriteString(conn, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
 			return nil, errors.Join(errProbe, err)
 		}
-		const head = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n"
-		return &exchange{byteStream{conn: conn, in: r.Body}, head}, nil
+		return &exchange{byteStream{conn: conn, in: r.Body}, s.wire.dialect.framing, s.wire.dialect.responseHead()}, nil
 	default:
-		_, err := ws.Upgrade(conn)
-		w := newWebSocket(conn, nil, false)
-		if s.sendsText {
-			w.opcode = ws.OpText
-		}
-		return w, err
+		return s.acceptWebSocket(conn)
 	}
+}
+
+func (s *server) acceptWebSocket(conn net.Conn) (link, error) {
+	w := newWebSocket(conn, nil, false)
+	w.dialect = s.wire.dialect
+	if s.sendsText {
+		w.opcode = ws.OpText
+	}
+	deflate := wsflate.Extension{Parameters: wsflate.DefaultParameters}
+	var upgrader ws.Upgrader
+	if w.dialect.deflates {
+		upgrader.Negotiate = deflate.Negotiate
+	}
+	_, err := upgrader.Upgrade(conn)
+	_, w.dialect.deflates = deflate.Accepted()
+	return w, err
 }
 
 // scheme returns the URI scheme of a carrier.

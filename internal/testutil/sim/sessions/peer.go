@@ -37,6 +37,7 @@ type peer struct {
 	reopen func() link
 
 	turn       chan struct{} // holds a token while a message or a Close is written
+	hasSpoken  chan struct{} // is closed when the traffic of the script has been sent
 	messages   int           // handled
 	messageEnd int           // the offset at which the sender's current message ends
 	isEnding   bool          // no further message may be sent
@@ -59,6 +60,7 @@ func (s *stage) noteActivity() { s.activeAt = max(s.activeAt, s.now()) }
 
 func (p *peer) run(l link) {
 	p.link, p.turn, p.messageEnd = l, make(chan struct{}, 1), p.sender.size(0)
+	p.hasSpoken = make(chan struct{})
 	if p.manner == "vanished" {
 		time.Sleep(-p.stage.now() - 100*time.Millisecond)
 		p.commitFault()
@@ -69,11 +71,14 @@ func (p *peer) run(l link) {
 	if p.restartsAfter >= 0 && !p.restart() {
 		return
 	}
-	if !p.respondsAtEnd {
+	if !p.respondsAtEnd() {
 		go p.speak()
 	}
+	if w, ok := l.(*webSocket); ok && w.dialect.hasHeartbeats {
+		go p.sendHeartbeats(w)
+	}
 	switch {
-	case p.manner == "only-writes":
+	case p.manner == "only-writes", p.response == "rejects":
 	case p.manner == "leaves", !p.hasFault():
 		p.readWhile(func() bool { return true })
 	case p.readWhile(func() bool { return p.handled < p.faultAfter }):
@@ -82,7 +87,7 @@ func (p *peer) run(l link) {
 	}
 }
 
-// speak sends what the script has, and then closes if this end is the closer.
+// speak sends what the script has, and then closes if this end is the closer, or ends its response early.
 func (p *peer) speak() {
 	for i := 0; i < len(p.sizes) && !p.isEnding; i++ {
 		time.Sleep(p.interval)
@@ -96,10 +101,13 @@ func (p *peer) speak() {
 		time.Sleep(tickInterval)
 		p.send()
 	}
-	if !p.isCloser {
+	close(p.hasSpoken)
+	switch {
+	case p.isCloser:
+		time.Sleep(p.closeDelay)
+	case p.response != "ends-early" && p.response != "rejects":
 		return
 	}
-	time.Sleep(p.closeDelay)
 	if p.isEnding {
 		return
 	}

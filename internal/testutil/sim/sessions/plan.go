@@ -42,10 +42,12 @@ type script struct {
 	pings    int           // follow those messages
 	ticks    int           // small messages at intervals; negative for no end
 
+	dialect dialect
+
 	pace          pace
-	replies       bool // to each message, before it reads on
-	respondsAtEnd bool // it sends only after the end of its input, as an HTTP server does
-	restartsAfter int  // messages; negative for never
+	replies       bool   // to each message, before it reads on
+	response      string // the value of that dimension for an HTTP backend, and otherwise empty
+	restartsAfter int    // messages; negative for never
 
 	isCloser   bool
 	closeDelay time.Duration
@@ -70,14 +72,15 @@ func newPlan(s scenario.Scenario) *plan {
 	p.client.planTraffic(r, s, s.Get("up"), p.backend.pace)
 	p.backend.planTraffic(r, s, s.Get("down"), p.client.pace)
 	p.backend.replies = s.Is("replies", "on")
-	p.client.stream, p.backend.stream = upStream(), downStream()
+	p.client.stream, p.backend.stream = streamsOf(s.Get("payload"))
 	p.client.planReading(r, &p.backend)
 	p.backend.planReading(r, &p.client)
-	if p.backend.respondsAtEnd = s.Is("backend", "http"); p.backend.respondsAtEnd && p.backend.ticks < 0 {
-		p.backend.ticks = 20
-	}
 	if s.Is("path", "handover") {
 		p.planRestart(r)
+	}
+	p.planDialects(r)
+	if s.Is("backend", "http") {
+		p.planExchange()
 	}
 	return p
 }
@@ -112,6 +115,8 @@ func mannerOf(s scenario.Scenario, name string) string {
 		return "leaves"
 	case isCloser:
 		return "answers"
+	case s.Is("response", "rejects"):
+		return "leaves"
 	case s.Is("failure", "writes-on"):
 		return "only-writes"
 	case s.Is("other", "fails"):
@@ -179,10 +184,7 @@ func steadyDuration(r *rand.Rand, s scenario.Scenario) time.Duration {
 }
 
 func (sc *script) planReading(r *rand.Rand, sender *script) {
-	total := 0
-	for _, size := range sender.sizes {
-		total += size
-	}
+	total := sender.firstBytes()
 	share := func() int { return r.IntN(total/2 + 1) }
 	sc.faultAfter, sc.faultDelay = share(), scenario.Between(r, 100*time.Millisecond, 2*time.Second)
 	if sc.pace.pause > 0 {
@@ -193,6 +195,14 @@ func (sc *script) planReading(r *rand.Rand, sender *script) {
 // hasFault reports whether the end stops working before it has read everything.
 func (sc *script) hasFault() bool {
 	return sc.manner != "answers" && sc.manner != "other-code" && sc.manner != "mute"
+}
+
+// firstBytes returns the length of the messages that come before any ticks.
+func (sc *script) firstBytes() (total int) {
+	for _, size := range sc.sizes {
+		total += size
+	}
+	return total
 }
 
 // size returns the length of message i.

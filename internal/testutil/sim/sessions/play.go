@@ -21,6 +21,8 @@ const (
 	horizon = 10 * time.Minute
 	// leadTime passes between the client's handshake and the traffic.
 	leadTime = time.Second
+	// backendDelay is how long a late backend is out of reach, or leaves a handshake waiting. A lost SYN is repeated after a second.
+	backendDelay = 900 * time.Millisecond
 )
 
 // A performance is one run of a plan: the control, or the subject.
@@ -63,6 +65,7 @@ func (f *performance) run() (err error) {
 	if err != nil {
 		return err
 	}
+	backend.wire.dialect = f.backend.dialect
 	if f.deployment != nil {
 		if err := f.deploy(r, backend); err != nil {
 			return err
@@ -84,6 +87,11 @@ func (f *performance) deploy(r route, backend *server) error {
 	echo, err := f.startServer(beside)
 	if err != nil {
 		return err
+	}
+	if f.Is("http", "2") {
+		if err := f.startNeighborBackend(); err != nil {
+			return err
+		}
 	}
 	f.deployment.routes = []route{r, beside}
 	if err := f.deployment.start(); err != nil {
@@ -114,8 +122,8 @@ func (f *performance) startServer(r route) (s *server, err error) {
 	return s, err
 }
 
-// dial opens a client's session: at the gateway, or in the control at the backend and with its carrier.
-func (f *performance) dial(r route, w *wire) (l link, err error) {
+// entrance returns where a client connects: at the gateway, or in the control at the backend and with its carrier.
+func (f *performance) entrance(r route) entrance {
 	carrier, host := r.client, front
 	switch {
 	case f.deployment == nil && r.backend != "http":
@@ -125,7 +133,12 @@ func (f *performance) dial(r route, w *wire) (l link, err error) {
 	case f.Is("path", "relay"):
 		host = public
 	}
-	e := entrance{carrier, address(f.stage.World, host, r.port), f.clientTLS}
+	return entrance{carrier, address(f.stage.World, host, r.port), f.clientTLS}
+}
+
+// dial opens a client's session.
+func (f *performance) dial(r route, w *wire) (l link, err error) {
+	e := f.entrance(r)
 	w.process.Do(func() { l, err = e.dial(w) })
 	return l, err
 }
@@ -133,11 +146,19 @@ func (f *performance) dial(r route, w *wire) (l link, err error) {
 func (f *performance) startPeers(r route, s *server) error {
 	client := &peer{script: &f.client, account: &f.stage.client, stage: f.stage, sender: &f.backend, wire: f.newWire("client")}
 	backend := &peer{script: &f.backend, account: &f.stage.backend, stage: f.stage, sender: &f.client, wire: s.wire}
+	client.wire.dialect = f.client.dialect
+	if f.deployment == nil {
+		client.wire.dialect = f.client.dialect.direct()
+	}
+	f.delayBackend(s.wire)
 	l, err := f.dial(r, client.wire)
 	if err != nil {
 		return err
 	}
-	f.stage.start = time.Now().Add(leadTime)
+	f.stage.start = time.Now()
+	if f.Is("begins", "connected") {
+		f.stage.start = f.stage.start.Add(leadTime)
+	}
 	f.stage.keepsBoundaries = r.backend == "websocket" && r.client != "tcp"
 	if f.deployment != nil {
 		backend.reopen = func() link { return <-s.links }
@@ -145,8 +166,30 @@ func (f *performance) startPeers(r route, s *server) error {
 		go f.act()
 	}
 	client.wire.process.Go(func() { client.run(l) })
-	backend.wire.process.Go(func() { backend.run(<-s.links) })
+	backend.wire.process.Go(func() {
+		backend.restartAt = 1
+		first := <-s.links
+		backend.restartAt = 0
+		backend.run(first)
+	})
+	if client.wire.http2 != nil {
+		client.wire.process.Go(func() { f.readNeighbor(f.entrance(r), client.wire) })
+	}
 	return nil
+}
+
+// delaysBackend reports whether the backend is connected about a second after the client.
+func (p *plan) delaysBackend() bool { return p.Is("begins", "lost-syn", "slow-handshake") }
+
+// delayBackend holds up the next connection to the backend.
+func (f *performance) delayBackend(w *wire) {
+	switch f.Get("begins") {
+	case "lost-syn":
+		w.host.Unplug()
+		time.AfterFunc(backendDelay, w.host.Plug)
+	case "slow-handshake":
+		w.acceptsAt = time.Now().Add(backendDelay)
+	}
 }
 
 func (f *performance) act() {

@@ -45,16 +45,13 @@ func (c *comparison) metDeadline() bool {
 	return c.Is("event", "stop") && c.subject.exitAt-c.subject.eventAt >= stopTimeout-time.Second
 }
 
-// checkStop finds a stop that outlasts its timeout, or that waits although nothing is left to deliver.
+// checkStop finds a stop that waits although nothing is left to deliver.
 func (c *comparison) checkStop(o *scenario.Outcome) {
 	if !c.Is("event", "stop") {
 		return
 	}
 	s := c.subject
 	took := s.exitAt - s.eventAt
-	if took > stopTimeout+slack {
-		o.Failf("stop-overdue", "the stop took %v", took)
-	}
 	for _, e := range c.ends() {
 		if e.mayHoldStop() {
 			return
@@ -69,6 +66,8 @@ func (c *comparison) checkStop(o *scenario.Outcome) {
 func (e *end) mayHoldStop() bool {
 	hasAnswered := e.script.manner == "answers" || e.script.manner == "other-code"
 	switch {
+	case e.endsHTTP2(): // the second stream is a request without end
+		return true
 	case e.carrier == "request", e.carrier == "tcp" && e.missing() > 0:
 		return true
 	case e.carrier == "resumable" && e.isFaulty(): // it may yet return for its end

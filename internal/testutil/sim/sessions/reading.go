@@ -21,6 +21,10 @@ func (p *peer) readWhile(condition func() bool) bool {
 		p.pauseOnce()
 		limit := min(readBytes, p.messageEnd-p.handled)
 		in, v := p.link.read(limit)
+		if v == violation {
+			p.stage.Failf("corrupt", "the %s received an invalid frame after %d bytes", p.name, p.handled)
+			v = broken
+		}
 		if v == untold && !p.handle(in) {
 			v = broken
 		}
@@ -81,11 +85,15 @@ func (p *peer) noteHandling() {
 // end takes the verdict, and answers it in the script's manner.
 func (p *peer) end(v verdict) {
 	p.tell(v)
-	if p.respondsAtEnd && v != broken {
-		p.speak()
+	isExchange := p.response != "" || p.sender.response == "ends-early"
+	if isExchange && v != broken {
+		p.finishExchange()
 	}
 	p.isEnding = true
 	switch {
+	case v == broken && p.wire.http2 != nil: // the second stream goes on
+		p.link.finish()
+		return
 	case v == broken:
 		p.wire.closeAll()
 		return

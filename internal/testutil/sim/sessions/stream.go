@@ -4,6 +4,8 @@ package sessions
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"sync"
 )
 
@@ -18,6 +20,7 @@ var (
 	upStream        = markedStream("client")
 	downStream      = markedStream("backend")
 	bystanderStream = markedStream("BYSTAND")
+	neighborStream  = markedStream("NEIGHBOR")
 	quitterStream   = markedStream("QUITTER")
 )
 
@@ -29,6 +32,41 @@ func markedStream(marker string) func() []byte {
 		}
 		return b
 	})
+}
+
+// These streams are for compression. A mixed one alternates between text and random bytes.
+var (
+	randomUp   = noisyStream(upStream, noiseBytes)
+	randomDown = noisyStream(downStream, noiseBytes)
+	mixedUp    = noisyStream(upStream, 2*noiseBytes)
+	mixedDown  = noisyStream(downStream, 2*noiseBytes)
+)
+
+// noiseBytes is the length of a run of random bytes. It is twice what a gateway compresses at once.
+const noiseBytes = 128 << 10
+
+// noisyStream returns a copy of a stream in which each period ends with a run of random bytes.
+func noisyStream(text func() []byte, period int) func() []byte {
+	return sync.OnceValue(func() []byte {
+		b := slices.Clone(text())
+		random := rand.NewChaCha8([32]byte(b))
+		for end := period; end <= len(b); end += period {
+			_, _ = random.Read(b[end-noiseBytes : end]) // which never fails
+		}
+		return b
+	})
+}
+
+// streamsOf returns the streams of the client and the backend for a value of "payload".
+func streamsOf(payload string) (up, down []byte) {
+	switch payload {
+	case "random":
+		return randomUp(), randomDown()
+	case "mixed":
+		return mixedUp(), mixedDown()
+	default:
+		return upStream(), downStream()
+	}
 }
 
 // mismatch describes how got differs from the stream at an offset, and returns "" if it does not.

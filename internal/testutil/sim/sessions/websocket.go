@@ -4,8 +4,10 @@ package sessions
 
 import (
 	"bufio"
+	"bytes"
 	"io"
 	"net"
+	"time"
 
 	"github.com/gobwas/ws"
 )
@@ -17,6 +19,7 @@ type webSocket struct {
 	isClient bool
 	opcode   ws.OpCode // of its messages
 	onPong   func()
+	dialect  dialect // as negotiated
 
 	header    ws.Header // of the data frame that is being read
 	offset    int       // within that frame
@@ -25,6 +28,13 @@ type webSocket struct {
 	pong      []byte        // the payload of the latest unanswered ping
 	owesPong  bool
 	hasClosed bool
+
+	first       ws.Header // of the message that is being read
+	isInMessage bool      // a further fragment must follow
+	inflater    io.ReadCloser
+	inflated    bytes.Buffer // what is left of a compressed message
+	heardAt     time.Time    // when the latest message ended
+	isGreeted   bool         // the gateway has confirmed that it knows heartbeats
 }
 
 func newWebSocket(conn net.Conn, in *bufio.Reader, isClient bool) *webSocket {
@@ -34,14 +44,17 @@ func newWebSocket(conn net.Conn, in *bufio.Reader, isClient bool) *webSocket {
 	return &webSocket{conn: conn, in: in, isClient: isClient, opcode: ws.OpBinary, onPong: func() {}, turn: make(chan struct{}, 1)}
 }
 
-func (w *webSocket) read(limit int) (piece, verdict) {
+// readFrame returns the next bytes of a data frame.
+func (w *webSocket) readFrame(limit int) (piece, verdict) {
 	for w.offset == int(w.header.Length) {
 		h, err := ws.ReadHeader(w.in)
 		if err != nil {
 			return piece{}, broken
 		}
 		if h.OpCode.IsData() {
-			w.header, w.offset = h, 0
+			if !w.beginFrame(h) {
+				return piece{}, violation
+			}
 			break
 		}
 		if v := w.readControl(h); v != untold {
@@ -60,6 +73,21 @@ func (w *webSocket) read(limit int) (piece, verdict) {
 	return piece{data[:n], w.header.Fin && w.offset == int(w.header.Length)}, untold
 }
 
+// beginFrame reports whether a data frame may come next (RFC 6455 §5.4, RFC 7692 §6.1).
+func (w *webSocket) beginFrame(h ws.Header) bool {
+	isFirst := h.OpCode != ws.OpContinuation
+	if isFirst == w.isInMessage {
+		return false
+	}
+	if isFirst {
+		w.first = h
+	}
+	w.header, w.offset = h, 0
+	w.isInMessage = !h.Fin
+	mayBeDeflated := isFirst && w.dialect.deflates
+	return mayBeDeflated || !h.Rsv1()
+}
+
 func (w *webSocket) readControl(h ws.Header) verdict {
 	payload := make([]byte, min(h.Length, ws.MaxControlFramePayloadSize))
 	if _, err := io.ReadFull(w.in, payload); err != nil {
@@ -70,7 +98,9 @@ func (w *webSocket) readControl(h ws.Header) verdict {
 	}
 	switch {
 	case h.OpCode == ws.OpPong:
-		w.onPong()
+		if string(payload) != fragmentPing {
+			w.onPong()
+		}
 	case h.OpCode == ws.OpPing:
 		if w.pong = payload; !w.owesPong {
 			w.owesPong = true
@@ -93,8 +123,6 @@ func (w *webSocket) answerPing() {
 	_ = w.writeFrame(ws.OpPong, w.pong) // the reader notices a lost connection
 }
 
-func (w *webSocket) write(message []byte) error { return w.writeFrame(w.opcode, message) }
-
 func (w *webSocket) ping() error { return w.writeFrame(ws.OpPing, []byte("ping")) }
 
 func (w *webSocket) close(code verdict) error { return w.closeWithReason(code, "") }
@@ -110,19 +138,31 @@ func (w *webSocket) closeWithReason(code verdict, reason string) error {
 }
 
 func (w *webSocket) writeFrame(op ws.OpCode, payload []byte) error {
+	return w.send(ws.NewFrame(op, true, payload), 0)
+}
+
+// send writes a frame, and stalls after a share of its bytes unless that is 0.
+func (w *webSocket) send(f ws.Frame, stallsAt float64) error {
 	w.turn <- struct{}{}
 	defer func() { <-w.turn }()
 	if w.hasClosed {
 		return net.ErrClosed
 	}
-	w.hasClosed = op == ws.OpClose
-	f := ws.NewFrame(op, true, payload)
+	w.hasClosed = f.Header.OpCode == ws.OpClose
 	if w.isClient {
 		f.Header.Masked, f.Header.Mask = true, ws.NewMask()
 	}
 	frame := ws.MustCompileFrame(f)
 	if w.isClient {
-		ws.Cipher(frame[len(frame)-len(payload):], f.Header.Mask, 0)
+		ws.Cipher(frame[len(frame)-len(f.Payload):], f.Header.Mask, 0)
+	}
+	if stallsAt > 0 {
+		n := int(stallsAt*float64(len(frame))) + 1
+		if _, err := w.conn.Write(frame[:n]); err != nil {
+			return err
+		}
+		time.Sleep(stallTime)
+		frame = frame[n:]
 	}
 	_, err := w.conn.Write(frame)
 	return err

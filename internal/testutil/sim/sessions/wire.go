@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
 	"syscall"
 	"time"
 
@@ -17,6 +18,8 @@ import (
 type wire struct {
 	host           *world.Host
 	process        *kernel.Process
+	dialect        dialect
+	http2          *http.ClientConn // of a client that speaks HTTP/2
 	sockets        []*socket
 	bytesPerSecond int       // 0 is no limit
 	acceptsAt      time.Time // a backend leaves handshakes waiting until then
