@@ -94,8 +94,15 @@ func (s *Conn) HasBacklog() bool              { return session.IsBehind(s.t) || 
 func (s *Conn) IsWaiting() bool               { return s.recv.IsWaiting() }
 func (s *Conn) Evict()                        { s.Close(wsproto.CodeServiceRestart, "") }
 func (s *Conn) Detach(wsproto.Code) bool      { return false }
-func (s *Conn) Drain(code wsproto.Code) bool  { return !s.AwaitsAnswer() && s.CloseWrite(code, "") }
 func (s *Conn) Link() session.Channel         { return s }
+
+func (s *Conn) Drain(code wsproto.Code) bool {
+	if s.AwaitsAnswer() {
+		return false
+	}
+	s.holdClose()
+	return s.CloseWrite(code, "")
+}
 
 func (s *Conn) Describe(a *session.About) {
 	a.Heard, a.Fenced = s.Worker().Loop.Now().Add(-s.silence.lasts(s.Worker())), s.Discards()

@@ -10,9 +10,10 @@ import (
 // fragments leaves in parts, each compressed by itself: what has left is not
 // needed for the next. So no more than a part is held, and nothing between messages.
 type deflating struct {
-	off   bool            // see Options.Plain
-	begun bool            // the message under way is compressed, as far as it has left
-	part  *buffers.Buffer // beginning of its next part; nil for none
+	off     bool            // see Options.Plain
+	begun   bool            // the message under way is compressed, as far as it has left
+	inFrame bool            // the service has sent a part of a frame of that message, and not its end
+	part    *buffers.Buffer // beginning of its next part; nil for none
 }
 
 const (
@@ -30,6 +31,19 @@ func (d *deflating) send(s *Conn, f *wsproto.Frame) {
 		s.writeFrame(f)
 		return
 	}
+	holdsClose := d.inFrame && s.out.inFrame
+	if holdsClose {
+		s.out.inFrame = false // each part is a frame of its own
+	}
+	d.add(s, f)
+	d.inFrame = d.begun && !f.End()
+	if holdsClose {
+		s.holdClose()
+	}
+}
+
+// add appends f to the next part, and sends that if it is full or ends a frame.
+func (d *deflating) add(s *Conn, f *wsproto.Frame) {
 	p := f.Data
 	if d.part != nil || !f.End() && len(p) < maxPart {
 		d.part = buffers.Append(d.part, p)
@@ -59,6 +73,18 @@ func (d *deflating) leave(s *Conn, f *wsproto.Frame, p []byte) {
 		op = wsproto.OpContinuation
 	}
 	s.writeFrame(&wsproto.Frame{Op: op, Fin: f.Last(), RSV1: first, Len: int64(len(out.B)), Data: out.B})
+}
+
+// isDeflatingFrame reports whether a frame of the service is under way although the connection is between two frames.
+func (s *Conn) isDeflatingFrame() bool {
+	return s.extra != nil && s.extra.deflate != nil && s.extra.deflate.out.inFrame
+}
+
+// holdClose makes our Close frame wait for the end of such a frame, as it does for one that is not compressed.
+func (s *Conn) holdClose() {
+	if s.State == session.StateOpen && s.isDeflatingFrame() {
+		s.out.inFrame = true
+	}
 }
 
 func (d *deflating) release() {

@@ -44,7 +44,7 @@ func (h *heartbeat) Frame(ch session.Channel, f *wsproto.Frame) {
 		h.Receiver.Frame(ch, f)
 		return
 	}
-	if !h.ws.out.inMessage && !ch.Over() {
+	if h.ws.maySignal() && !ch.Over() {
 		ch.SendFrame(f)
 	}
 }

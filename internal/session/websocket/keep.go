@@ -54,6 +54,7 @@ type KeptDeflate struct {
 	Message []byte
 	Begun   bool // see deflating
 	Part    []byte
+	InFrame bool // absent up to release 1.7.0
 }
 
 // A KeptExtension is an [extension] in the same way; nil without one.
@@ -87,6 +88,7 @@ func (s *Conn) Keep(p session.Passage) (any, bool) {
 		}
 		if x.deflate != nil {
 			k.Deflate = x.deflate.keep()
+			k.InFrame = k.InFrame && !k.Deflate.InFrame // an earlier release does not know holdClose
 		}
 		if x.ext != nil {
 			k.Extension = x.ext.keep(w)
@@ -139,7 +141,7 @@ func (k *KeptExtension) open(w *session.Worker) *extension {
 }
 
 func (c *compression) keep() *KeptDeflate {
-	k := &KeptDeflate{Op: c.op, Begun: c.out.begun}
+	k := &KeptDeflate{Op: c.op, Begun: c.out.begun, InFrame: c.out.inFrame}
 	if c.out.part != nil {
 		k.Part = slices.Clone(c.out.part.B)
 	}
@@ -176,10 +178,14 @@ func (k *KeptWebSocket) restoreClient(s *Conn) {
 			c.message = buffers.Clone(k.Deflate.Message)
 		}
 		c.out.begun = k.Deflate.Begun
+		c.out.inFrame = k.Deflate.InFrame || k.Deflate.Part != nil
 		if k.Deflate.Part != nil {
 			c.out.part = buffers.Clone(k.Deflate.Part)
 		}
 		s.more().deflate = c
+		if k.Closing != nil && k.Closing.Own.Code != 0 {
+			s.holdClose()
+		}
 	}
 	if k.Extension != nil {
 		s.more().ext = k.Extension.open(w)

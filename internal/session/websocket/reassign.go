@@ -52,5 +52,8 @@ func EvictNow(c session.Session) {
 // IsInFrame reports whether c is a WebSocket to which only a part of a frame has been sent.
 func IsInFrame(c session.Session) bool {
 	s := asConn(c)
-	return s != nil && s.out.inFrame
+	if s == nil {
+		return false
+	}
+	return s.out.inFrame || s.isDeflatingFrame()
 }

@@ -221,9 +221,14 @@ func (s *Conn) SendFrames(p []byte) {
 	}
 }
 
+// maySignal reports whether a message of the gateway's own can be sent: s is open, and between two messages of its service.
+func (s *Conn) maySignal() bool {
+	return s.State == session.StateOpen && !s.out.inMessage && !s.isDeflatingFrame()
+}
+
 // SendSignal implements [session.Session].
 func (s *Conn) SendSignal(text []byte) bool {
-	if s.State != session.StateOpen || s.out.inMessage || s.out.inFrame {
+	if !s.maySignal() {
 		return false
 	}
 	w := s.Worker()
