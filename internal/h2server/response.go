@@ -170,6 +170,7 @@ func (s *Stream) sendFrames(p []byte, most int) (sent int) {
 		}
 		c.wrote(out)
 		sent, c.lastWriter = sent+n, s.id
+		s.confirmingProbe = c.probesSent + 1
 		s.sendWindow -= int64(n)
 		c.window -= int64(n)
 		c.strain = max(c.strain-2, 0) // for the windows that the client will open again

@@ -42,6 +42,8 @@ type Stream struct {
 	// sendDeadline is when the send timeout expires. It is zero while nothing is queued.
 	sendDeadline time.Time
 	probe        sendProbe
+	// confirmingProbe is the number of the first ping behind the latest DATA frame, or 0 if that frame is known to have arrived.
+	confirmingProbe uint32
 	// closeErr is the error that the handler's Closed gets.
 	closeErr error
 
@@ -190,9 +192,6 @@ func (s *Stream) SetTimeout(d time.Duration) {
 		s.c.wake(s.timeoutAt)
 	}
 }
-
-// Sending reports whether the client has yet to receive bytes that were written.
-func (s *Stream) Sending() bool { return !s.hasEnded() && (s.out.len() > 0 || s.isInSocket()) }
 
 // Backlog implements [session.Transport]. Only the connection shows what the client has received.
 func (s *Stream) Backlog() (mark int64, isBehind bool) {
