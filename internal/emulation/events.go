@@ -45,7 +45,6 @@ func (s *EventStream) Kind() session.Kind            { return session.KindEvents
 func (s *EventStream) Connection() session.Transport { return s.t }
 func (s *EventStream) Describe(*session.About)       {}
 func (s *EventStream) HasBacklog() bool              { return s.t != nil && (session.IsBehind(s.t) || s.Over()) }
-func (s *EventStream) Evict()                        { s.Close(wsproto.CodeServiceRestart, "") }
 func (s *EventStream) Confirm(string)                { s.Close(wsproto.CodeNormal, "") }
 func (s *EventStream) Follows() bool                 { return true }
 

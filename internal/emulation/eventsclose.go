@@ -42,7 +42,19 @@ func (s *EventStream) checkClosing() {
 }
 
 // Close implements [session.Channel]. The client comes back after the time that it is told.
-func (s *EventStream) Close(code wsproto.Code, _ string) {
+func (s *EventStream) Close(code wsproto.Code, _ string) { s.end(code, wsproto.CodeNormal) }
+
+// Evict implements [session.Session]. If events may not have arrived, the service is told 1001, since 1000 could confirm them.
+func (s *EventStream) Evict() {
+	serviceCode := wsproto.CodeNormal
+	if s.t != nil && !s.Out.IsEmpty() && s.t.Sending() {
+		serviceCode = wsproto.CodeGoingAway
+	}
+	s.end(wsproto.CodeServiceRestart, serviceCode)
+}
+
+// end ends the response. code decides when the client returns, and the service is told serviceCode.
+func (s *EventStream) end(code, serviceCode wsproto.Code) {
 	if s.State == session.StateEnded {
 		return
 	}
@@ -58,7 +70,7 @@ func (s *EventStream) Close(code wsproto.Code, _ string) {
 			t.CloseFast()
 		}
 	}
-	s.w.Loop.Post(func() { s.remove(wsproto.CodeNormal, wsproto.CodeNormal) })
+	s.w.Loop.Post(func() { s.remove(wsproto.CodeNormal, serviceCode) })
 }
 
 // Abort implements [session.Channel]. The service is told later, as by a connection.
