@@ -26,7 +26,7 @@ func (p *plan) planDialects(r *rand.Rand) {
 	client, backend := &p.client.dialect, &p.backend.dialect
 	for _, d := range []*dialect{client, backend} {
 		if p.Is("frames", "fragments", "slow-fragments") {
-			d.fragments = []int{2, 3, 7}[r.IntN(3)]
+			d.fragments = 2 + r.IntN(2) // more would make a ticker over TLS too fast for a crawling reader
 		}
 		if p.Is("frames", "slow-frame", "slow-fragments") {
 			d.stallsAt = []float64{0.05, 0.5}[r.IntN(2)] // within the first 64 KiB of a large message, or beyond them

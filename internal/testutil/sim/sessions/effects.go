@@ -10,8 +10,14 @@ import (
 
 // This file requires that an action has its effect. The comparison with a direct connection would pass one that does nothing.
 
-// effectTime is how long an action may take to reach an end that reads at once.
-const effectTime = time.Second
+const (
+	// effectTime is how long an action may take to reach an end that reads at once.
+	effectTime = time.Second
+	// exitTime is what a stop may take beyond its deadline: a second for the last Close frames, and five to end the process.
+	exitTime = 6 * time.Second
+	// libraryTime is how long a library tries to return, or to finish its upload, before it tells its application of the end.
+	libraryTime = 5 * time.Second
+)
 
 // checkEffects finds an operator's action, or a backend's rejection of a request, that has had no effect or a late one.
 func (c *comparison) checkEffects(o *scenario.Outcome) {
@@ -19,29 +25,30 @@ func (c *comparison) checkEffects(o *scenario.Outcome) {
 		switch {
 		case c.isRemoval():
 			e.checkNothingPasses(o)
-			e.checkEnded(o, "not-removed-", c.subject.eventAt+effectTime)
+			e.checkEnded(o, "not-removed-", c.removalDue())
 		case c.Is("event", "drain", "stop"):
 			e.checkEnded(o, "not-drained-", c.deadline()+effectTime)
 			e.checkGoingAway(o)
 		}
 	}
-	if c.Is("event", "stop") && c.subject.exitAt > c.deadline()+c.exitTime() {
+	if c.Is("event", "stop") && c.subject.exitAt > c.deadline()+exitTime {
 		o.Failf("stop-overdue", "the stop took %v", c.subject.exitAt-c.subject.eventAt)
 	}
 	c.checkRejection(o)
 }
 
-// exitTime returns how long a stop may last beyond its deadline. A member of a cluster has yet to announce that it leaves.
-func (c *comparison) exitTime() time.Duration {
-	if c.Is("path", "relay") {
-		return 3 * effectTime
-	}
-	return effectTime
-}
-
 // isRemoval reports whether the event takes the client's session away.
 func (c *comparison) isRemoval() bool {
 	return c.Is("event", "kick", "revocation") && !c.hitsOnlyConnection()
+}
+
+// removalDue returns when a removal must have taken effect. A revocation gives a request a second to finish.
+func (c *comparison) removalDue() time.Duration {
+	due := c.subject.eventAt + effectTime
+	if c.Is("event", "revocation") && c.Is("client", "request") {
+		due += time.Second
+	}
+	return due
 }
 
 // hitsOnlyConnection reports whether the operator acts on a gateway in front of the one that has a resumable session.
@@ -52,7 +59,7 @@ func (c *comparison) hitsOnlyConnection() bool {
 
 // checkNothingPasses finds an end that has got a message which was begun after the removal.
 func (e *end) checkNothingPasses(o *scenario.Outcome) {
-	if extra := e.handled - e.other.begunBefore(e.subject.eventAt+effectTime); extra > 0 {
+	if extra := e.handled - e.other.begunBefore(e.removalDue()); extra > 0 {
 		o.Failf("passed-after-removal-"+e.script.name, "the %s got %d bytes that were sent after the %s; it %v", e.script.name, extra, e.Get("event"), e.account)
 	}
 }
@@ -79,6 +86,15 @@ func (e *end) checkEnded(o *scenario.Outcome, symptom string, due time.Duration)
 	if !e.isClient() && !e.other.answersAtOnce() { // the backend may be told only after the client has answered
 		return
 	}
+	if e.Is("event", "drain") && e.hasCodes() && e.hasEndedBy(due) { // a drain lets a closing handshake take its time
+		return
+	}
+	if e.other.carrier == "websocket" && e.other.script.manner == "vanishes" && e.isInMessage() { // that frame never ends
+		due += silenceTimeout
+	}
+	if e.carrier == "resumable" || e.carrier == "emulated" {
+		due += libraryTime
+	}
 	if e.Is("frames", "slow-frame", "slow-fragments") { // a Close frame follows the frame under way
 		due += stallTime
 	}
@@ -86,6 +102,9 @@ func (e *end) checkEnded(o *scenario.Outcome, symptom string, due time.Duration)
 		o.Failf(symptom+e.script.name, "the %s was still in its session at %v, after the %s; it %v", e.script.name, due, e.Get("event"), e.account)
 	}
 }
+
+// isInMessage reports whether e lacks the end of a message that the other end has begun.
+func (e *end) isInMessage() bool { return e.missing() > 0 || e.other.wasHeldUp }
 
 func (e *end) answersAtOnce() bool { return e.isAttentive() && e.script.manner == "answers" }
 

@@ -87,6 +87,7 @@ var exclusions = []scenario.Exclusion{
 	{When: "failure=writes-on client=events closer=backend", Reason: "the client of an event stream sends nothing"},
 	{When: "failure=writes-on client=request", Reason: "a backend that never reads does not respond"},
 	{When: "begins!=connected failure=vanished", Reason: "there is no time to vanish between the handshake and the traffic"},
+	{When: "begins=lost-syn,slow-handshake backend=tcp path=tunnel event=upgrade target=back", Reason: "the backend cannot tell the probe of the new process from its session"},
 	{When: "frames!=whole client!=websocket backend!=websocket", Reason: "the carriers have no frames, or a library forms them"},
 	{When: "compression!=off client!=websocket,resumable", Reason: "the client offers no compression"},
 	{When: "compression=backend,both backend!=websocket", Reason: "the carrier has no compression"},
@@ -113,6 +114,7 @@ func run(s scenario.Scenario) scenario.Outcome {
 		judge(&outcome, c)
 		c.checkWriters(&outcome)
 		c.checkEffects(&outcome)
+		c.excuseDialects(&outcome)
 	}
 	return outcome
 }

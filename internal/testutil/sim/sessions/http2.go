@@ -49,7 +49,7 @@ func (e entrance) openHTTP2(conn net.Conn, w *wire) (l link, err error) {
 	}
 	s := startStream(w.http2, r, w.dialect.status)
 	s.upload, s.unsent = upload, r.ContentLength
-	return s, nil
+	return s, s.endIfSent()
 }
 
 func (e entrance) newRequest(method, path string) *http.Request {
@@ -89,7 +89,12 @@ func (s *http2Stream) write(message []byte) error {
 		return err
 	}
 	s.unsent -= int64(len(message))
-	if s.unsent == 0 { // Go's client holds the last bytes back until the body ends
+	return s.endIfSent()
+}
+
+// endIfSent ends a body that has reached its declared length. Go's client holds the last bytes back until then.
+func (s *http2Stream) endIfSent() error {
+	if s.unsent == 0 {
 		return s.upload.Close()
 	}
 	return nil

@@ -21,8 +21,6 @@ const (
 	horizon = 10 * time.Minute
 	// leadTime passes between the client's handshake and the traffic.
 	leadTime = time.Second
-	// backendDelay is how long a late backend is out of reach, or leaves a handshake waiting. A lost SYN is repeated after a second.
-	backendDelay = 900 * time.Millisecond
 )
 
 // A performance is one run of a plan: the control, or the subject.
@@ -168,7 +166,7 @@ func (f *performance) startPeers(r route, s *server) error {
 	client.wire.process.Go(func() { client.run(l) })
 	backend.wire.process.Go(func() {
 		backend.restartAt = 1
-		first := <-s.links
+		first := f.awaitSession(s)
 		backend.restartAt = 0
 		backend.run(first)
 	})
@@ -176,20 +174,6 @@ func (f *performance) startPeers(r route, s *server) error {
 		client.wire.process.Go(func() { f.readNeighbor(f.entrance(r), client.wire) })
 	}
 	return nil
-}
-
-// delaysBackend reports whether the backend is connected about a second after the client.
-func (p *plan) delaysBackend() bool { return p.Is("begins", "lost-syn", "slow-handshake") }
-
-// delayBackend holds up the next connection to the backend.
-func (f *performance) delayBackend(w *wire) {
-	switch f.Get("begins") {
-	case "lost-syn":
-		w.host.Unplug()
-		time.AfterFunc(backendDelay, w.host.Plug)
-	case "slow-handshake":
-		w.acceptsAt = time.Now().Add(backendDelay)
-	}
 }
 
 func (f *performance) act() {
