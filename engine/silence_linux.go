@@ -13,20 +13,44 @@ func sysAckState(fd int) ackState {
 	if !sysTCPInfo(fd, &info) {
 		return ackState{}
 	}
+	return ackStateOf(&info)
+}
+
+func ackStateOf(info *unix.TCPInfo) ackState {
 	heard := min(info.Last_ack_recv, info.Last_data_recv)
-	return ackState{
-		established: awaitsPeer(&info),
+	state := ackState{
+		established: awaitsPeer(info),
 		zeroWindow:  info.Unacked == 0 && info.Notsent_bytes > 0 && info.Snd_wnd < info.Snd_mss,
 		hasUnsent:   info.Notsent_bytes > 0,
 		inFlight:    info.Unacked > 0,
-		// A receiver that is short of memory drops data, but answers each retransmission. That of a bare FIN leaves
-		// Last_data_sent unchanged, but is no older than the retransmission timeout.
-		overdue: info.Probes > 1 || info.Retransmits > 0 && heard >= min(info.Last_data_sent, info.Rto/1000)+uint32(tick.Milliseconds()),
-		age:     time.Duration(heard) * time.Millisecond,
-		resent:  time.Duration(uint32(min(info.Retransmits, 1))*info.Last_data_sent) * time.Millisecond,
+		overdue:     info.Probes > 1,
+		age:         time.Duration(heard) * time.Millisecond,
 
 		pureAcks: info.Segs_in - info.Data_segs_in, acked: info.Bytes_acked, received: info.Bytes_received,
 	}
+	if isResending(info) {
+		state.resent = time.Duration(info.Last_data_sent) * time.Millisecond
+		// A receiver that is short of memory drops data, but answers each retransmission. That of a bare FIN leaves
+		// Last_data_sent unchanged, but is no older than the longest gap.
+		isUnanswered := state.age >= min(state.resent, longestResendGap(info))+tick
+		state.overdue = state.overdue || isUnanswered
+	}
+	return state
+}
+
+// isResending reports whether the kernel retransmits because of loss. Retransmissions into a closed window are probes of
+// a peer that does not read. Linux backs them off without counting them, and keeps the count of an earlier loss. The
+// window alone cannot tell, since Linux before 5.4 reports none.
+func isResending(info *unix.TCPInfo) bool {
+	probesWindow := info.Snd_wnd == 0 && info.Backoff > info.Retransmits
+	return info.Retransmits > 0 && !probesWindow
+}
+
+// longestResendGap is the longest time until the next retransmission. Linux's timer wheel rounds a timeout up by as much
+// as 8/63 of its length.
+func longestResendGap(info *unix.TCPInfo) time.Duration {
+	timeout := time.Duration(info.Rto) * time.Microsecond
+	return timeout + timeout/7
 }
 
 // awaitsPeer reports whether a connected peer may still send, or has something to acknowledge. Otherwise it may have
