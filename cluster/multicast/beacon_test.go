@@ -78,6 +78,19 @@ func TestMembersOnLoopback(t *testing.T) {
 	await(t, h1, "127.0.0.5:5943")
 }
 
+func TestGroupsShareAPort(t *testing.T) {
+	own := testGroup(t)
+	other := netip.AddrPortFrom(own.Addr().Next(), own.Port())
+	here := start(t, options(own, "127.0.0.4:5942", 1))
+	there := start(t, options(other, "127.0.0.5:5943", 2))
+	start(t, options(other, "127.0.0.6:5944", 3))
+	await(t, there, "127.0.0.6:5944")
+	start(t, options(own, "127.0.0.7:5945", 4))
+	if all := await(t, here, "127.0.0.7:5945"); len(all) != 1 {
+		t.Errorf("heard %v, want nobody of another group", all)
+	}
+}
+
 func TestClustersShareAGroup(t *testing.T) {
 	g := testGroup(t)
 	alpha := start(t, options(g, "127.0.0.4:5942", 1))

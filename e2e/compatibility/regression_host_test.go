@@ -121,6 +121,10 @@ func (h *feedHost) open(host int, dial func() (net.Conn, error)) (c net.Conn) {
 
 func (h *feedHost) recreateEth0() {
 	h.IP(0, "link", "del", "eth0")
+	h.createEth0()
+}
+
+func (h *feedHost) createEth0() {
 	h.IP(0, "link", "add", "eth0", "type", "veth", "peer", "name", "port0", "netns", h.Prefix+"switch")
 	if err := harness.IP("-n", h.Prefix+"switch", "link", "set", "port0", "master", "br0", "up"); err != nil {
 		h.T.Fatal(err)

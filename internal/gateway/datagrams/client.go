@@ -2,15 +2,13 @@ package datagrams
 
 import (
 	"net/netip"
-	"strconv"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/checked"
+	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
 // A Client is one client address of a udp accept as a [session.Transport]. What
@@ -29,8 +27,13 @@ type Client struct {
 	paused  bool
 	ended   bool
 
-	queued atomic.Int64 // cost of the datagrams that are posted to the loop, or held
+	queued atomic.Int64               // cost of the datagrams that are posted to the loop, or held
+	local  atomic.Pointer[netip.Addr] // see [udp.Flow.Local]; the reading goroutine may learn it later
 }
+
+func (c *Client) setLocal(a netip.Addr) { c.local.Store(&a) }
+
+func (c *Client) flow() udp.Flow { return udp.Flow{Remote: c.addr, Local: *c.local.Load()} }
 
 func (c *Client) open() {
 	c.last = c.w.Loop.RunTime()
@@ -92,29 +95,16 @@ func (c *Client) Send(b []byte) {
 	}
 	c.last = c.w.Loop.RunTime()
 	for datagram := range session.SplitDatagrams(b) {
-		_ = c.d.raw.Write(func(fd uintptr) bool {
-			if unix.Sendto(int(fd), datagram, unix.MSG_DONTWAIT, sockaddr(c.addr)) == nil {
-				c.d.Counts.bytesOut.Add(uint64(len(datagram)))
-			} else {
-				c.d.Counts.dropped.Add(1)
-			}
-			return true
-		})
+		if err := c.d.Conn.Send(datagram, c.flow()); err == nil {
+			c.d.Counts.bytesOut.Add(uint64(len(datagram)))
+		} else {
+			c.d.Counts.dropped.Add(1)
+		}
 	}
 }
 
 // Lend implements [session.Transport].
 func (c *Client) Lend(b []byte) { c.Send(b) }
-
-func sockaddr(a netip.AddrPort) unix.Sockaddr {
-	if ip := a.Addr(); ip.Is4() {
-		return &unix.SockaddrInet4{Port: int(a.Port()), Addr: ip.As4()}
-	}
-	sa := &unix.SockaddrInet6{Port: int(a.Port()), Addr: a.Addr().As16()}
-	zone, _ := strconv.Atoi(a.Addr().Zone()) // as package udp gives it
-	sa.ZoneId = uint32(zone)
-	return sa
-}
 
 // Pause implements [session.Transport].
 func (c *Client) Pause() { c.paused = true }

@@ -2,7 +2,6 @@ package datagrams
 
 import (
 	"math/rand/v2"
-	"net/netip"
 	"slices"
 	"strconv"
 	"testing"
@@ -34,7 +33,7 @@ func (p *pausing) Data(b []byte) {
 // restore moves a client to a new socket and loop, as an upgrade does. Tasks posted to the old loop never run.
 func (p *pausing) restore(k *KeptClient) *looptest.Loop[session.Transport] {
 	loop := &looptest.Loop[session.Transport]{Time: time.Unix(1e9, 0)}
-	d := &Socket{Options: Options{Idle: time.Minute, Counts: new(Counts)}, clients: make(map[netip.AddrPort]*Client)}
+	d := &Socket{Options: Options{Idle: time.Minute, Counts: new(Counts)}}
 	d.Resume(k, &session.Worker{Loop: loop}, func(t session.Transport) session.Handler {
 		p.client = t.(*Client)
 		return p

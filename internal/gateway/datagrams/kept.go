@@ -11,9 +11,10 @@ import (
 // A KeptSocket is that of a udp accept on its way into the new process. The kernel
 // keeps what arrives meanwhile.
 type KeptSocket struct {
-	Addr      netip.AddrPort
-	Interface string
-	FD        int
+	Addr       netip.AddrPort
+	Interface  string
+	FD         int
+	Membership udp.KeptMembership
 
 	Draining, Full, Accepted, BytesIn, BytesOut, Dropped uint64
 }
@@ -22,6 +23,7 @@ type KeptSocket struct {
 type KeptClient struct {
 	Accept netip.AddrPort
 	Client netip.AddrPort
+	Local  netip.Addr // that the client sends to; zero if unknown
 	Silent time.Duration
 	Paused bool
 	Held   []keptDatagram
@@ -33,7 +35,7 @@ type keptDatagram struct{ Data []byte }
 func (d *Socket) Keep() (s KeptSocket, ok bool) {
 	c := d.Counts
 	s = KeptSocket{
-		d.Accept, d.Interface, d.Conn.FD(),
+		d.Accept, d.Interface, d.Conn.FD(), d.Conn.Keep(),
 		c.Draining.Load(), c.Full.Load(), c.accepted.Load(), c.bytesIn.Load(), c.bytesOut.Load(), c.dropped.Load(),
 	}
 	return s, s.FD >= 0
@@ -45,6 +47,7 @@ func Inherit(o Options, s *KeptSocket) (*Socket, error) {
 	if err != nil {
 		return nil, err
 	}
+	conn.Restore(s.Membership, o.Accept.Addr(), o.Interface)
 	c := o.Counts
 	c.Draining.Add(s.Draining)
 	c.Full.Add(s.Full)
@@ -52,12 +55,12 @@ func Inherit(o Options, s *KeptSocket) (*Socket, error) {
 	c.bytesIn.Add(s.BytesIn)
 	c.bytesOut.Add(s.BytesOut)
 	c.dropped.Add(s.Dropped)
-	return newSocket(o, conn)
+	return &Socket{Options: o, Conn: conn}, nil
 }
 
 // Keep describes the client.
 func (c *Client) Keep() *KeptClient {
-	k := &KeptClient{Accept: c.d.Accept, Client: c.addr, Silent: c.w.Loop.RunTime().Sub(c.last), Paused: c.paused}
+	k := &KeptClient{Accept: c.d.Accept, Client: c.addr, Local: c.flow().Local, Silent: c.w.Loop.RunTime().Sub(c.last), Paused: c.paused}
 	for _, data := range c.held {
 		k.Held = append(k.Held, keptDatagram{data})
 	}
@@ -67,6 +70,7 @@ func (c *Client) Keep() *KeptClient {
 // Resume goes on with a client on the loop of w.
 func (d *Socket) Resume(k *KeptClient, w *session.Worker, open func(session.Transport) session.Handler) {
 	c := &Client{d: d, addr: k.Client, w: w, last: w.Loop.RunTime().Add(-k.Silent), paused: k.Paused}
+	c.setLocal(k.Local)
 	for _, h := range k.Held {
 		c.hold(h.Data)
 	}

@@ -24,14 +24,14 @@ type busySocket struct {
 func newBusySocket() *busySocket {
 	s := new(busySocket)
 	o := Options{Idle: time.Minute, Counts: new(Counts), Log: slog.New(slog.NewTextHandler(&s.log, nil))}
-	s.Socket = &Socket{Options: o, clients: make(map[netip.AddrPort]*Client)}
+	s.Socket = &Socket{Options: o}
 	return s
 }
 
 func (s *busySocket) newClient(isPaused bool) (*Client, *heard) {
-	addr, h := netip.AddrPortFrom(netip.IPv6Loopback(), uint16(len(s.clients))), new(heard)
+	addr, h := netip.AddrPortFrom(netip.IPv6Loopback(), uint16(s.clients.count)), new(heard)
 	s.Resume(&KeptClient{Client: addr, Paused: isPaused}, &session.Worker{Loop: &s.loop}, func(session.Transport) session.Handler { return h })
-	return s.clients[addr], h
+	return s.clients.byRemote[addr][0], h
 }
 
 func TestBurstsOutlastABusyLoopAndAPause(t *testing.T) {
@@ -41,7 +41,7 @@ func TestBurstsOutlastABusyLoopAndAPause(t *testing.T) {
 		var sent []string
 		for i := range 20 * 90 {
 			sent = append(sent, fmt.Sprintf("%1400d", i))
-			s.received([]byte(sent[i]), c.addr)
+			s.received([]byte(sent[i]), c.flow())
 		}
 		s.loop.Settle()
 		c.Resume()
@@ -57,7 +57,7 @@ func TestDatagramsBeyondTheQueuesAreCounted(t *testing.T) {
 	for range clients {
 		c, _ := s.newClient(true)
 		for range each {
-			s.received(data, c.addr)
+			s.received(data, c.flow())
 		}
 		if s.loop.Settle(); c.size == 0 || c.size > maxClientQueue {
 			t.Errorf("%d bytes are held for a client", c.size)
@@ -67,8 +67,8 @@ func TestDatagramsBeyondTheQueuesAreCounted(t *testing.T) {
 	if dropped := int(s.Counts.dropped.Load()); held+dropped != clients*each || held*len(data) > maxSocketQueue+clients*minClientQueue {
 		t.Errorf("%d are held, and %d dropped", held, dropped)
 	}
-	for _, c := range s.clients {
-		c.Close()
+	for _, list := range s.clients.byRemote {
+		list[0].Close()
 	}
 	if s.queued.Load() != 0 || strings.Count(s.log.String(), "datagrams dropped") != 1 {
 		t.Errorf("%d bytes are left; the log has:\n%s", s.queued.Load(), s.log.String())

@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/metrics"
@@ -40,10 +39,9 @@ type Options struct {
 type Socket struct {
 	Options
 	Conn *udp.Socket
-	raw  syscall.RawConn
 
 	mu      sync.Mutex // guards the three below; a leaf of the lock order
-	clients map[netip.AddrPort]*Client
+	clients clientTable
 	leaving bool // the socket is closed with the last conversation
 	left    bool // it has been
 
@@ -54,24 +52,11 @@ type Socket struct {
 
 // Listen opens the socket of a udp accept.
 func Listen(o Options) (*Socket, error) {
-	conn, err := udp.Listen(o.Accept, o.Interface)
+	conn, err := udp.Open(o.Accept, o.Interface)
 	if err != nil {
 		return nil, err
 	}
-	s, err := udp.NewSocket(conn)
-	if err != nil {
-		return nil, err
-	}
-	return newSocket(o, s)
-}
-
-func newSocket(o Options, conn *udp.Socket) (*Socket, error) {
-	raw, err := conn.SyscallConn()
-	if err != nil {
-		conn.Close()
-		return nil, err
-	}
-	return &Socket{Options: o, Conn: conn, raw: raw, clients: make(map[netip.AddrPort]*Client)}, nil
+	return &Socket{Options: o, Conn: conn}, nil
 }
 
 // Reconfigure gives the socket the route and the idle timeout of the next generation. The loops are parked meanwhile,
@@ -102,7 +87,7 @@ func (d *Socket) Read() {
 }
 
 // received gives a datagram to the loop of its client.
-func (d *Socket) received(data []byte, from netip.AddrPort) {
+func (d *Socket) received(data []byte, from udp.Flow) {
 	d.Counts.bytesIn.Add(uint64(len(data)))
 	p := d.client(from)
 	if p == nil {
@@ -122,14 +107,14 @@ func (d *Socket) received(data []byte, from netip.AddrPort) {
 
 // client finds the conversation of a client address, or begins one; nil when
 // there is no room or the service takes nobody.
-func (d *Socket) client(from netip.AddrPort) *Client {
+func (d *Socket) client(from udp.Flow) *Client {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if p := d.clients[from]; p != nil {
+	if p := d.clients.match(from); p != nil {
 		return p
 	}
 	switch {
-	case len(d.clients) >= maxClients:
+	case d.clients.count >= maxClients:
 		d.Counts.Full.Add(1)
 		return nil
 	case d.Route.Unbound.Load(), d.Route.Draining.Load():
@@ -137,8 +122,9 @@ func (d *Socket) client(from netip.AddrPort) *Client {
 		return nil
 	}
 	d.next = (d.next + 1) % len(d.Workers)
-	p := &Client{d: d, addr: from, w: d.Workers[d.next].Worker}
-	d.clients[from] = p
+	p := &Client{d: d, addr: from.Remote, w: d.Workers[d.next].Worker}
+	p.setLocal(from.Local)
+	d.clients.add(p)
 	d.Counts.accepted.Add(1)
 	d.Counts.open.Add(1)
 	p.w.Loop.Post(p.open)
@@ -149,18 +135,16 @@ func (d *Socket) client(from netip.AddrPort) *Client {
 func (d *Socket) add(p *Client) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.clients[p.addr] = p
+	d.clients.add(p)
 	d.Counts.open.Add(1)
 }
 
 func (d *Socket) forget(p *Client) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.clients[p.addr] == p {
-		delete(d.clients, p.addr)
-		d.Counts.open.Add(-1)
-		d.closeEmpty()
-	}
+	d.clients.remove(p)
+	d.Counts.open.Add(-1)
+	d.closeEmpty()
 }
 
 // Leave closes the socket when no conversation needs it any more. New ones are
@@ -182,7 +166,7 @@ func (d *Socket) Stay() bool {
 
 // closeEmpty is called with mu held.
 func (d *Socket) closeEmpty() {
-	if d.leaving && len(d.clients) == 0 && !d.left {
+	if d.leaving && d.clients.count == 0 && !d.left {
 		d.left = true
 		d.Conn.Close()
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/udp"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -49,6 +50,7 @@ type KeptConnection struct {
 type KeptSocket struct {
 	BackEnd, Interface string
 	FD                 int
+	Membership         udp.KeptMembership
 }
 
 // A KeptAssembly is a message of which something is missing.

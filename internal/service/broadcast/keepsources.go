@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"net/netip"
 	"slices"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -67,7 +68,7 @@ func (l *listener) hold() (goOn func()) {
 
 func (l *listener) keep(k *KeptService, _ session.Passage) {
 	if l.socket != nil {
-		k.Sockets = append(k.Sockets, KeptSocket{l.uri, l.s.o.Interface, l.socket.FD()})
+		k.Sockets = append(k.Sockets, KeptSocket{l.uri, l.s.o.Interface, l.socket.FD(), l.socket.Keep()})
 	}
 }
 
@@ -76,8 +77,19 @@ func (l *listener) resume(k *KeptService, _ session.Passage) {
 	if i < 0 {
 		return
 	}
-	l.socket, _ = udp.Inherit(k.Sockets[i].FD) // or it is opened anew
+	kept := k.Sockets[i]
 	k.Sockets = slices.Delete(k.Sockets, i, i+1)
+	socket, err := udp.Inherit(kept.FD)
+	if err != nil {
+		return // it is opened anew
+	}
+	var group netip.Addr
+	if addrs := l.addrs(); len(addrs) > 0 {
+		group = addrs[0].Addr()
+	}
+	socket.Restore(kept.Membership, group, l.s.o.Interface)
+	socket.AllowSubstitute() // as any other reload does
+	l.socket = socket
 }
 
 func (s *KeptSocket) close() {

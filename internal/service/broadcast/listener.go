@@ -90,7 +90,7 @@ func (l *listener) listen(ctx context.Context) error {
 	}
 }
 
-func (l *listener) publish(data []byte, _ netip.AddrPort) {
+func (l *listener) publish(data []byte, _ udp.Flow) {
 	if l.s.heard() {
 		p := new(parcel)
 		p.Add(wsproto.OpBinary, data)
@@ -110,15 +110,13 @@ func (l *listener) open() (*udp.Socket, error) {
 	if len(addrs) == 0 {
 		return nil, outage.ErrUnknownName
 	}
-	c, err := udp.Listen(addrs[0], l.s.o.Interface)
+	socket, err := udp.Open(addrs[0], l.s.o.Interface)
 	if err != nil {
 		return nil, err
 	}
-	if l.socket, err = udp.NewSocket(c); err == nil {
-		l.down.Connected(0)
-		_ = l.socket.Rejoin(new(udp.Host), addrs[0].Addr(), l.s.o.Interface) // notes the interface that Listen has joined on
-	}
-	return l.socket, err
+	l.socket = socket
+	l.down.Connected(0)
+	return socket, nil
 }
 
 func (l *listener) close() {

@@ -13,6 +13,8 @@ func Duplicate(s *Socket) (*Socket, error) {
 	if err != nil {
 		return nil, err
 	}
-	second.joinedOn, second.awaited, second.isDuplicate = s.joinedOn, s.awaited, true
+	second.joinedOn, second.awaited = s.joinedOn, s.awaited
+	second.scope.Store(s.scope.Load())
+	second.AllowSubstitute()
 	return second, nil
 }

@@ -93,6 +93,16 @@ var feedScenarios = map[string]func(*feed){
 		f.create("eth0", "")
 		f.wantOn("eth0")
 	},
+	"gone during an upgrade, without a substitute": func(f *feed) {
+		f.ip("link del eth0")
+		f.route("vpn0")
+		kept := f.socket.Keep()
+		f.socket = f.keep(inherit(f.socket.UDPConn))
+		f.socket.Restore(kept, f.group, f.name)
+		f.wantOn("")
+		f.create("eth0", "")
+		f.wantOn("eth0")
+	},
 	"inherited after the route has changed": func(f *feed) {
 		f.route("vpn0")
 		f.socket.joinedOn = net.Interface{}

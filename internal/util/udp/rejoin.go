@@ -12,7 +12,7 @@ import (
 // Rejoin renews the socket's membership of group if it has ended with its interface. It leaves a membership that stands
 // alone, so that no datagram is lost, and does nothing for a unicast address. Without the name of an interface, the socket
 // stays with the one on which it has joined, wherever the routes lead later. While that is gone, the first call after [Duplicate]
-// lets the routes choose a substitute. Calls must not overlap.
+// or [Socket.AllowSubstitute] lets the routes choose a substitute. Calls must not overlap.
 func (s *Socket) Rejoin(host *Host, group netip.Addr, name string) error {
 	group = group.Unmap()
 	if !group.IsMulticast() {
@@ -23,11 +23,18 @@ func (s *Socket) Rejoin(host *Host, group netip.Addr, name string) error {
 	if !isJoined && !errors.Is(err, errNoInterface) {
 		return fmt.Errorf("group %s: %w", group, err)
 	}
+	err = s.renew(host, group, name, isJoined)
+	s.setScope(group, name, s.joinedOn.Index)
+	return err
+}
+
+// renew moves the membership to the interface on which it belongs.
+func (s *Socket) renew(host *Host, group netip.Addr, name string, isJoined bool) error {
 	if !isJoined {
 		s.leave(group)
 	}
-	maySubstitute := s.isDuplicate && name == ""
-	s.isDuplicate = false
+	maySubstitute := s.maySubstitute && name == ""
+	s.maySubstitute = false
 	name = cmp.Or(name, s.awaited, s.joinedOn.Name)
 	if name == "" {
 		return s.joinByRoute(group)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -17,10 +18,34 @@ type Socket struct {
 	*net.UDPConn
 	raw     syscall.RawConn
 	dealing sync.Mutex // held while a datagram is dealt with, and by Hold
+	control []byte     // for the control messages of that datagram
+	scope   atomic.Pointer[groupScope]
 
-	joinedOn    net.Interface // as of the latest Rejoin; only the name while that interface is gone
-	awaited     string        // the interface for which joinedOn is a substitute; "" for none
-	isDuplicate bool          // Rejoin has not been called since Duplicate
+	joinedOn      net.Interface // as of the latest Rejoin; only the name while that interface is gone
+	awaited       string        // the interface for which joinedOn is a substitute; "" for none
+	maySubstitute bool          // Rejoin has not been called since AllowSubstitute
+}
+
+// controlBytes holds the packet information of both IPv4 and IPv6.
+const controlBytes = 128
+
+// Open opens a socket at addr, as [Listen] does for the interface with that name. If addr is a group, the socket receives
+// no other group.
+func Open(addr netip.AddrPort, name string) (*Socket, error) {
+	if addr.Addr().IsMulticast() && name != "" {
+		splitGroups.Store(groupKey(addr.Addr(), addr.Port()), true) // before the first datagram can reach another socket
+	}
+	c, err := Listen(addr, name)
+	if err != nil {
+		return nil, err
+	}
+	s, err := NewSocket(c)
+	if err != nil {
+		return nil, err
+	}
+	s.setScope(addr.Addr(), name, unknownIndex)
+	_ = s.Rejoin(new(Host), addr.Addr(), name) // notes the interface that Listen has joined on
+	return s, nil
 }
 
 // NewSocket makes a Socket of c.
@@ -30,8 +55,14 @@ func NewSocket(c *net.UDPConn) (*Socket, error) {
 		c.Close()
 		return nil, err
 	}
-	return &Socket{UDPConn: c, raw: raw}, nil
+	s := &Socket{UDPConn: c, raw: raw, control: make([]byte, controlBytes)}
+	if s.boundTo().Addr().IsUnspecified() { // as the socket of a group is too
+		s.requestPacketInfo()
+	}
+	return s, nil
 }
+
+func (s *Socket) boundTo() netip.AddrPort { return s.LocalAddr().(*net.UDPAddr).AddrPort() }
 
 // Inherit makes a Socket of a descriptor that the old process has left.
 func Inherit(fd int) (*Socket, error) {
@@ -56,8 +87,8 @@ func (s *Socket) FD() (fd int) {
 	return fd
 }
 
-// Receive waits for a datagram, reads it into buf and has fn deal with it.
-func (s *Socket) Receive(buf []byte, fn func(data []byte, from netip.AddrPort)) error {
+// Receive waits for a datagram, reads it into buf and has fn deal with it, unless it is meant for another feed.
+func (s *Socket) Receive(buf []byte, fn func(data []byte, f Flow)) error {
 	for {
 		var held bool
 		var fault error
@@ -66,15 +97,18 @@ func (s *Socket) Receive(buf []byte, fn func(data []byte, from netip.AddrPort)) 
 				return true
 			}
 			defer s.dealing.Unlock()
-			n, from, err := unix.Recvfrom(int(fd), buf, unix.MSG_DONTWAIT)
+			n, controlLen, _, from, err := unix.Recvmsg(int(fd), buf, s.control, unix.MSG_DONTWAIT)
 			for err == unix.EINTR {
-				n, from, err = unix.Recvfrom(int(fd), buf, unix.MSG_DONTWAIT)
+				n, controlLen, _, from, err = unix.Recvmsg(int(fd), buf, s.control, unix.MSG_DONTWAIT)
 			}
 			if err == unix.EAGAIN {
 				return false
 			}
-			if fault = err; err == nil {
-				fn(buf[:n], addrPort(from))
+			if fault = err; err != nil {
+				return true
+			}
+			if p := parsePacketInfo(s.control[:controlLen]); s.scope.Load().admits(p) {
+				fn(buf[:n], Flow{Remote: addrPort(from), Local: p.local})
 			}
 			return true
 		})
