@@ -40,6 +40,8 @@ type Socket struct {
 	Options
 	Conn *udp.Socket
 
+	closing sync.Mutex // held until a close is complete, so that the port is free when Stay fails; taken before mu
+
 	mu      sync.Mutex // guards the three below; a leaf of the lock order
 	clients clientTable
 	leaving bool // the socket is closed with the last conversation
@@ -117,7 +119,7 @@ func (d *Socket) client(from udp.Flow) *Client {
 	case d.clients.count >= maxClients:
 		d.Counts.Full.Add(1)
 		return nil
-	case d.Route.Unbound.Load(), d.Route.Draining.Load():
+	case d.left, d.Route.Unbound.Load(), d.Route.Draining.Load():
 		d.Counts.Draining.Add(1)
 		return nil
 	}
@@ -141,8 +143,8 @@ func (d *Socket) add(p *Client) {
 
 func (d *Socket) forget(p *Client) {
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	d.clients.remove(p)
+	d.mu.Unlock()
 	d.Counts.open.Add(-1)
 	d.closeEmpty()
 }
@@ -151,23 +153,30 @@ func (d *Socket) forget(p *Client) {
 // not begun meanwhile: the route is unbound.
 func (d *Socket) Leave() {
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	d.leaving = true
+	d.mu.Unlock()
 	d.closeEmpty()
 }
 
 // Stay undoes leave; false means that it is too late.
 func (d *Socket) Stay() bool {
+	d.closing.Lock()
+	defer d.closing.Unlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.leaving = false
 	return !d.left
 }
 
-// closeEmpty is called with mu held.
+// closeEmpty closes a socket that is leaving and has no clients. Close waits for the reader, which may need mu.
 func (d *Socket) closeEmpty() {
-	if d.leaving && d.clients.count == 0 && !d.left {
-		d.left = true
+	d.closing.Lock()
+	defer d.closing.Unlock()
+	d.mu.Lock()
+	isDue := d.leaving && d.clients.count == 0 && !d.left
+	d.left = d.left || isDue
+	d.mu.Unlock()
+	if isDue {
 		d.Conn.Close()
 	}
 }
