@@ -97,8 +97,8 @@ func (n proxies) client(peer netip.AddrPort, header func(name string) []string) 
 	if strings.Trim(strings.Join(common, ""), emptyElements) == "" {
 		common = common[:0]
 	}
-	a, inCommon := n.follow(peer, common, readCommon)
-	b, inStandard := n.follow(peer, standard, readStandard)
+	a, _, inCommon := n.follow(peer, common, readCommon)
+	b, _, inStandard := n.follow(peer, standard, readStandard)
 	switch {
 	case strings.Join(standard, "") == "", common != nil && (inStandard == omitted || inStandard == withheld):
 		return a, inCommon == named
@@ -117,17 +117,17 @@ type entryReader func(list []byte) (rest []byte, addr netip.AddrPort, f finding)
 const maxHops = 256
 
 // follow goes back from proxy to proxy as long as they are ours. Each has added at the
-// end of the list where its request came from. It stops at an entry without an address.
-func (n proxies) follow(from netip.AddrPort, lines []string, read entryReader) (netip.AddrPort, finding) {
+// end of the list where its request came from. It stops at an entry without an address. hops counts the entries that it has read.
+func (n proxies) follow(from netip.AddrPort, lines []string, read entryReader) (_ netip.AddrPort, hops int, _ finding) {
 	list := []byte(strings.Join(lines, ","))
-	for hops := 0; hops < maxHops && len(list) > 0 && n.trust(from.Addr()); hops++ {
+	for ; hops < maxHops && len(list) > 0 && n.trust(from.Addr()); hops++ {
 		rest, before, f := read(list)
 		if f != named {
-			return from, f
+			return from, hops + 1, f
 		}
 		from, list = before, rest
 	}
-	return from, named
+	return from, hops, named
 }
 
 // emptyElements is the cutset that trims the empty elements off a list (RFC 9110 §5.6.1.2).
@@ -171,4 +171,52 @@ func parseNode(s string) (netip.AddrPort, bool) {
 		node = netip.AddrPortFrom(a, 0)
 	}
 	return netip.AddrPortFrom(node.Addr().Unmap().WithZone(""), node.Port()), err == nil
+}
+
+// A proxyChain is the trusted proxies that a request has passed.
+type proxyChain struct {
+	trusted proxies
+	last    netip.AddrPort // the peer of the connection
+	request *http1.Request
+}
+
+// length returns the number of proxies, by the header that names the client. It is at least 1.
+func (c proxyChain) length() int {
+	name, read := headers.ForwardedFor, readCommon
+	if c.request.Count(name) == 0 {
+		name, read = headers.Forwarded, readStandard
+	}
+	_, hops, _ := c.trusted.follow(c.last, login.ValuesOf(c.request)(name), read)
+	return max(hops, 1)
+}
+
+// clientEntry returns the entry of a forwarding header that describes the client's own request, or nil.
+//
+// All lines of the header form one list (RFC 9110 §5.3), to which each proxy appends. Behind n proxies, the nth entry
+// from the end therefore counts, and the client has written any before it. If the list is shorter, some proxies have
+// passed it on or replaced it, and its first entry counts.
+func (c proxyChain) clientEntry(fields []http1.Field, name string) []byte {
+	entry, hasMore := entryFromEnd(fields, name, 1)
+	if hasMore { // Most lists have one entry, and need no look at the addresses.
+		entry, _ = entryFromEnd(fields, name, c.length())
+	}
+	return entry
+}
+
+// entryFromEnd returns the nth entry from the end of a header, or else its first, and whether others precede that.
+// It skips empty elements.
+func entryFromEnd(fields []http1.Field, name string, n int) (entry []byte, hasMore bool) {
+	for _, f := range slices.Backward(fields) {
+		if !http1.EqualFold(f.Name, name) {
+			continue
+		}
+		for list := bytes.TrimRight(f.Value, emptyElements); len(list) > 0; n-- {
+			if n == 0 {
+				return entry, true
+			}
+			list, entry = headers.CutLastElement(list)
+			list = bytes.TrimRight(list, emptyElements)
+		}
+	}
+	return entry, false
 }

@@ -56,39 +56,27 @@ func (p *port) publicOf(t session.Transport, route *front.Route, r *http1.Reques
 	if !vouched && !p.proxies.trust(sender.RemoteAddr().Addr()) {
 		return nil, nil
 	}
+	chain := proxyChain{p.proxies, sender.RemoteAddr(), r}
 	fields := r.Headers()
+	host = chain.clientEntry(fields, headers.ForwardedHost)
 	if !vouched {
 		var ignored []byte
 		if fields, ignored = route.Hosts.Filter(fields, nil); ignored != nil {
 			p.logIgnoredHost(sender, route, ignored)
+			if !route.Hosts.Accepts(host) {
+				host = chain.clientEntry(fields, headers.ForwardedHost)
+			}
 		}
 	}
-	host, _ = http1.Find(fields, headers.ForwardedHost)
-	scheme, _ = r.Header(headers.ForwardedProto)
+	scheme = chain.clientEntry(fields, headers.ForwardedProto)
 	if r.Count(headers.ForwardedFor) == 0 { // else the proxy may have passed Forwarded on as its client wrote it
-		element := p.proxies.clientElement(fields)
+		element := chain.clientEntry(fields, headers.Forwarded)
 		host, scheme = orParam(host, element, "host"), orParam(scheme, element, "proto")
 	}
 	if !http1.IsAuthority(host) {
 		host = nil
 	}
 	return host, scheme
-}
-
-// clientElement returns the element of Forwarded that the first of the proxies has written, or nil.
-func (n proxies) clientElement(fields []http1.Field) (element []byte) {
-	hops := 0
-	for _, f := range slices.Backward(fields) {
-		for list := f.Value; http1.EqualFold(f.Name, headers.Forwarded) && len(list) > 0; {
-			_, element = headers.CutLastElement(bytes.TrimRight(list, ", \t"))
-			rest, from, found := readStandard(list)
-			if hops++; hops == maxHops || found != named || !n.trust(from.Addr()) {
-				return element
-			}
-			list = rest
-		}
-	}
-	return element
 }
 
 // orParam returns value, or without one a parameter of an element of Forwarded.
