@@ -139,9 +139,10 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 		return noRequest
 	}
 	checker, reproducible := &b.pool.health, stats.Shows // a probe would meet the last error too
+	isOwnLimit := stats.Error == outage.ErrNoneFree.Error()
 	switch {
 	case h.window.Fails() && reproducible, // one failure may be transient, and the next client may be hours away
-		stats.ErrorAt.After(h.lastUsed), // it has closed connections, and no client has tried it since
+		stats.ErrorAt.After(h.lastUsed) && !isOwnLimit, // it has closed connections, and no client has tried it since
 		checker.probesWhenIdle() && now.Sub(h.lastUsed) >= idleInterval:
 		return checkHealth
 	case b.HTTP && h.window.Late(): // the server may be slow, or the requests long polls

@@ -303,6 +303,7 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 	}
 	// Only a health endpoint is bound to respond. Any other resource may be a long poll.
 	reachable := err == nil || errors.Is(err, ErrNoResponse) && !h.pool().o.ActiveChecks
+	reachable = reachable || h.pool().toleratesProbe(e, err)
 
 	h.mu.Lock()
 	s := &e.probe

@@ -18,6 +18,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/tasks"
@@ -37,6 +38,7 @@ const dropTime = 300 * time.Millisecond
 //   - of a TCP backend, that the connection stays open for a moment.
 func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.ProbeFunc {
 	healthPath := c.Upstream().Probe
+	hasHandover := c.HTTPProxy != nil && c.HTTPProxy.Handover != mode.NoHandover
 	var preamble []byte
 	if c.ConnectOptions.ProxyProtocol {
 		preamble = ownHead()
@@ -76,6 +78,11 @@ func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.
 		})
 		if dropped && (u.Scheme == "ws" || u.Scheme == "wss") { // some WebSocket servers drop all but a handshake
 			return run(ctx, addr, expectOpen)
+		}
+		if dropped && hasHandover {
+			if silentErr := run(ctx, addr, expectOpen); silentErr == nil {
+				return upstream.DroppedProbe{Err: err}
+			}
 		}
 		return err
 	}
