@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/filecaps"
 	"github.com/kzfast/kzfast/internal/util/missing"
 )
@@ -45,11 +46,13 @@ func (g *Gateway) restoreConnections() {
 			g.log.Warn("sockets are registered anew", "err", err)
 		}
 	}
+	g.services.eachPool((*upstream.Pool).HoldQueue)
 	// A request may be for a conversation of another loop.
 	thaw, ok := g.listeners.Engine.Freeze(
 		each(adopt), each(func(l *engine.Loop, r *restoredLoop) { g.restoreConversations(l, r, routes) }), each(g.restoreRequests),
 		(*engine.Loop).CatchUp, // registers sockets, for which clients wait as well
 	)
+	g.services.eachPool((*upstream.Pool).ReleaseQueue)
 	if !ok {
 		return
 	}

@@ -284,6 +284,7 @@ func (g *generator) visit(visitor any) *front.KeptVisit {
 func (g *generator) proxiedRequest(connected bool) *httpproxy.KeptRequest {
 	k := random[httpproxy.KeptRequest](g.sample)
 	k.BackEnd, k.Redirect = g.backEndAt("http"), g.backEndAt("http")+k.Redirect
+	k.QueuedAt = g.began.Add(-k.Queued)
 	if connected {
 		k.Addr, k.Unsent = g.backEnd, nil
 		g.stream(&k.Stream, netip.AddrPort{})
@@ -338,6 +339,7 @@ func (g *generator) fitPair(k *proxy.KeptPair, scheme string, far any) {
 	}
 	if k.Trip != nil {
 		g.fitReplay(k.Trip)
+		k.Trip.QueuedAt = time.Time{}
 		if k.Trip.Travels = false; k.Trip.NoToken {
 			k.Trip.Token = nil
 		}
@@ -357,6 +359,7 @@ func (g *generator) travellingPair() *proxy.KeptPair {
 	k := g.pair("ws", &websocket.KeptWebSocket{Transport: -1})
 	k.Trip, k.BackEnd, k.RelayedTo = random[proxy.HandoverSnapshot](g.sample), "", netip.AddrPort{}
 	k.Trip.Travels, k.Trip.Moved, k.Trip.NoToken = true, true, false
+	k.Trip.QueuedAt = g.began.Add(-k.Trip.Since)
 	g.fitReplay(k.Trip)
 	g.change(&k.Dialing)
 	return k

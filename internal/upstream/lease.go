@@ -118,6 +118,9 @@ func (l *Lease) Acquire() error {
 	if l.retry.hasAttempted() && !l.followReload() {
 		return ErrBusy
 	}
+	if l.pool.queue.isHeld.Load() {
+		return ErrBusy
+	}
 	if l.pool.o.Rate > 0 { // no event tells the queue that the rate limit allows another lease, and waiters come first
 		l.pool.queue.dispatch()
 	}

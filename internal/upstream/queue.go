@@ -29,6 +29,7 @@ type waitQueue struct {
 	state  *State
 	length atomic.Int64
 	framed atomic.Int64 // of these, with Request.Framed
+	isHeld atomic.Bool  // see Pool.HoldQueue
 
 	hasPaced     atomic.Bool
 	rejectsPaced atomic.Bool              // see Pool.RejectPaced
@@ -259,6 +260,10 @@ func (q *waitQueue) cursor(n *lane, s serving) cursor {
 
 // serveAndUnlock ends the wait of those among s that get an endpoint or a final error, and of all whose deadline has passed.
 func (q *waitQueue) serveAndUnlock(s serving) {
+	if q.isHeld.Load() {
+		q.mu.Unlock()
+		return
+	}
 	var served []*waiter
 	var cursors [numLanes]cursor
 	for i := range cursors {

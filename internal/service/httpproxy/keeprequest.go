@@ -28,6 +28,8 @@ type KeptRequest struct {
 	Unsent  []byte         // without a connection
 	Queued  time.Duration  // since it first waited for a free backend; 0 if it has not
 
+	QueuedAt time.Time // the same by upstream.KeepWaitStart; zero up to 1.7.0
+
 	Key, Pin   uint64 // see upstream.Request
 	NewSession bool
 
@@ -78,6 +80,7 @@ func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 	}
 	if !a.queued.IsZero() {
 		k.Queued = max(runclock.Since(a.queued), 1)
+		k.QueuedAt = upstream.KeepWaitStart(a.queued)
 	}
 	if c.redirect != nil {
 		k.Redirect, k.Redirects = c.redirect.to.String(), c.redirect.count
@@ -121,6 +124,9 @@ func (k *KeptRequest) Continue(v httpsite.Visit, at httpsite.Site, p session.Pas
 			c.lease.ExpectHandshake(v.RemoteAddr().Addr())
 		}
 		if c.buffer == nil || !c.buffer.Collecting {
+			if c.req.queued.IsZero() { // it had a slot, and so is ahead of those that wait
+				c.req.queued = runclock.Now().Add(-k.Asked.Age)
+			}
 			c.w.Loop.Post(c.restart) // when all loops have restored their leases, which count against the limits
 		}
 	} else if !c.reconnect(k, p) {
@@ -151,7 +157,9 @@ func (k *KeptRequest) restore(s *site, v httpsite.Visit) (*connection, error) {
 		body: k.Body.Body(), responding: k.Responding, keepAlive: k.KeepAlive, dechunk: k.Dechunk, duplex: k.Duplex, responseDone: k.Trails,
 		throttled: k.Responding && v.Over(),
 	}
-	if k.Queued > 0 {
+	if !k.QueuedAt.IsZero() {
+		c.req.queued = upstream.RestoreWaitStart(k.QueuedAt)
+	} else if k.Queued > 0 {
 		c.req.queued = runclock.Now().Add(-k.Queued)
 	}
 	if len(k.Held) > 0 {

@@ -6,6 +6,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/replay"
 	"github.com/kzfast/kzfast/internal/session/websocket"
+	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // A HandoverSnapshot is a [handover] across a reload. Its field names are part of the saved state.
@@ -18,6 +19,8 @@ type HandoverSnapshot struct {
 	Hops    uint8
 	Answer  bool          // handover.midMessage
 	Since   time.Duration // how long ago it began to wait, or got its backend
+
+	QueuedAt time.Time // when it began to wait, by upstream.KeepWaitStart; zero with a backend, and up to 1.7.0
 
 	Sent, From   uint64 // see replay.Snapshot: Count and First
 	Records      []byte
@@ -36,6 +39,8 @@ func (f *handover) snapshot(p *pair) *HandoverSnapshot {
 	}
 	if p.isConnected() {
 		k.Since = clock() - f.connectedAt
+	} else {
+		k.QueuedAt = upstream.KeepWaitStart(epoch.Add(f.waitingSince))
 	}
 	if f.request != nil {
 		k.Request = f.request.snapshot()
@@ -45,6 +50,9 @@ func (f *handover) snapshot(p *pair) *HandoverSnapshot {
 
 func (k *HandoverSnapshot) restore(s *Service) *handover {
 	since := clock() - k.Since
+	if !k.QueuedAt.IsZero() {
+		since = upstream.RestoreWaitStart(k.QueuedAt).Sub(epoch)
+	}
 	held := replay.Snapshot{First: k.From, Count: k.Sent, Records: k.Records, InMessage: k.Open, Truncated: k.Partly}
 	f := &handover{
 		token: k.Token, moved: k.Moved, hops: k.Hops, midMessage: k.Answer, waitingSince: since, connectedAt: since,
