@@ -19,7 +19,7 @@ type CrossSite struct {
 
 var originBlock = blockOf("cross-site-constraint",
 	row("allow-origin", Name, "", "Origins, separated by commas: `*`, `http(s)://host[:port]`, where the host may be a [wildcard](hosts.md#origins), or an app's origin such as `capacitor://localhost` or `null`").times(1, 1),
-	row("allow-methods", CSV, "GET,POST", "Allowed methods, or `*` for all").breaking("O-12", "").each(methodFault),
+	row("allow-methods", CSV, "GET,POST", "Allowed methods, or `*` for all").withKeywords(corsMethods...).breaking("O-12", "").each(methodFault),
 	row("allow-headers", CSV, "", "Allowed request headers, in addition to the built-in list, or `*` for all (2 KiB of names in one request)"),
 	row("maximum-age", Integer, "", "Seconds for which browsers may cache the preflight response"),
 ).fills(CrossSite{})

@@ -214,10 +214,9 @@ func parseCacheControl(s string) ([]CacheDirective, bool) {
 		}
 		d := CacheDirective{Name: name, HasValue: hasValue}
 		if hasValue {
-			value = strings.TrimSpace(value)
+			value = strings.ToLower(strings.TrimSpace(value))
 			value, d.Modified = strings.CutPrefix(value, "m+")
 			number, unit := cutNumber(strings.TrimSpace(value))
-			unit = strings.ToLower(unit)
 			u, ok := intervalUnits[unit]
 			if !ok {
 				u, ok = longUnits[unit]

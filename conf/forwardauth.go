@@ -30,7 +30,7 @@ const (
 var forwardAuthServices = needing(forwardAuthURL, "add that, or remove it", func(s *Service) bool { return s.ForwardAuth.IsOn() })
 
 var forwardAuthRows = []Entry{
-	row("kz:forward.auth", Name, "off", "URL of the server that admits or refuses each request by [forward authentication](forward-auth.md), such as `http://127.0.0.1:4180/`. `off` exempts a service from `service-defaults`").perHost(),
+	row("kz:forward.auth", Name, "off", "URL of the server that admits or refuses each request by [forward authentication](forward-auth.md), such as `http://127.0.0.1:4180/`. `off` exempts a service from `service-defaults`").withKeywords("off").perHost(),
 	row("kz:forward.auth.headers", CSV, "none", "Headers that go from its 2xx response to the backend, such as `Remote-User,Remote-Groups`. Clients cannot spoof them").each(headerNamesFault),
 	row("kz:forward.auth.user", CSV, "Remote-User,X-Auth-Request-User,X-Authentik-Username,X-Forwarded-User", "Headers of its 2xx response, of which the first that is present names the user").each(headerNamesFault).on(forwardAuthServices),
 	row("kz:forward.auth.timeout", Interval, "30 s", "Timeout for connecting to it, and for its response. The client then gets 503").zeroIsDefault().on(forwardAuthServices),
@@ -59,6 +59,7 @@ func (l *loader) resolveForwardAuth(n *node, s *Service) {
 	o, f := l.acceptSettings(n), &s.ForwardAuth
 	names, _ := parseCSV(o.text(forwardAuthHeaders))
 	for _, name := range names {
+		l.warnOfKeywordAsName(o.nodes[forwardAuthHeaders], name, none)
 		if name != none && l.checkHeaderName(n, o.nodes[forwardAuthHeaders], name, nil) {
 			f.Headers = append(f.Headers, name)
 		}

@@ -13,6 +13,7 @@ var retiredBlocks = []string{"management", "session", "network"}
 // in order, often enough, of the right type. Children that pass get their row.
 func (l *loader) checkBlock(n *node, b *block) {
 	l.strayText(n)
+	l.dropUnset(n, b)
 	first := make(map[string]*node)
 	counts := make(map[string]int)
 	highest, highTag := 0, ""
@@ -60,6 +61,7 @@ func (l *loader) checkService(n *node) {
 	if t == nil {
 		return
 	}
+	n.one("type").text = t.name // it may be written in any case
 	counts := make(map[string]int)
 	for _, c := range n.children {
 		counts[c.tag()]++

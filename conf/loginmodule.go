@@ -34,7 +34,7 @@ var modulesBlock = blockOf("login-modules",
 )
 
 var moduleBlock = blockOf("login-module",
-	row("type", Name, "", "`file`, `ldap` or `kz:http` for passwords; `jwt` or `kz:http` for tokens; `kz:certificate` for client certificates. `keystore` and `jndi` are refused if a service uses them").times(1, 1),
+	row("type", Name, "", "`file`, `ldap` or `kz:http` for passwords; `jwt` or `kz:http` for tokens; `kz:certificate` for client certificates. `keystore` and `jndi` are refused if a service uses them").withKeywords(moduleTypes...).times(1, 1),
 	oneOf("success", "", "JAAS control flag: how the result affects the chain",
 		means("required", auth.Required), means("requisite", auth.Requisite), means("sufficient", auth.Sufficient), means("optional", auth.Optional)).times(1, 1).breaking("T-9", ""),
 	holder("options", nil, "Settings of the module"),
@@ -145,7 +145,7 @@ func (l *loader) resolveServer(n *node, m *LoginModule, server string, schemes .
 // optionsBlock has the options of a login-module, by its type.
 func optionsBlock(module *node) *block {
 	t, _ := module.value("type")
-	return cmp.Or(moduleOptionBlocks[t], otherOptions)
+	return cmp.Or(moduleOptionBlocks[strings.ToLower(t)], otherOptions)
 }
 
 // moduleOptions fills in the options of a module with their defaults.

@@ -31,14 +31,14 @@ type Operators struct {
 // operatorRows are those of [Operators] in kz:gateway.
 var operatorRows = []Entry{
 	row("kz:admin.socket", Path, "", "Unix socket for `kzfast` commands. The gateway's user and root can open it, as administrators").unset("derived from the configuration's path, in `/run/kzfast`, `$XDG_RUNTIME_DIR/kzfast` or the temporary directory").perHost().needs(NewProcess),
-	row("kz:admin.listen", BindValue, "", "Listen address of the Command Center and the API. Always requires a login, and uses TLS except on loopback").unset("none").needs(NewProcess),
-	row("kz:admin.hosts", CSV, "", "Further host names for that address. `localhost`, IP addresses and the hosts of accepts always work"),
+	row("kz:admin.listen", BindValue, "", "Listen address of the Command Center and the API. Always requires a login, and uses TLS except on loopback").unsetIfEmpty().unset("none").needs(NewProcess),
+	row("kz:admin.hosts", CSV, "", "Further host names for that address. `localhost`, IP addresses and the hosts of accepts always work").unsetIfEmpty(),
 	row("kz:admin.realm", Name, "", "Realm that authenticates operators").unset("the realm of the `management.snmp` or `management.jmx` service"),
 	row("kz:admin.role", Name, "", "Role that grants full access").unset("the management service's roles, else `ADMINISTRATOR`"),
 	row("kz:viewer.role", Name, "", "Role that grants read-only access, or `*` for all users of the realm").unset("none"),
 	row("kz:admin.token-file", Path, "", "Bearer tokens, one `NAME ROLE TOKEN` per line. ROLE is `viewer` or `administrator`, and TOKEN has at least 32 characters. Must be readable only by the gateway's user. Changes apply immediately"),
 	row("kz:admin.pprof", Switch, "disabled", "Serve Go profiles to administrators at `/debug/pprof/`"),
-	row("kz:probe.listen", BindValue, "", "Listen address for `/health` (liveness) and `/ready` (readiness), without authentication").unset("none").needs(NewProcess),
+	row("kz:probe.listen", BindValue, "", "Listen address for `/health` (liveness) and `/ready` (readiness), without authentication").unsetIfEmpty().unset("none").needs(NewProcess),
 	row("kz:probe.metrics", Switch, "disabled", "Also serve `/metrics` at `kz:probe.listen`, without authentication").needs(NewProcess),
 }
 

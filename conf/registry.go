@@ -37,6 +37,8 @@ type Entry struct {
 	exception    exception                             // a second default
 	newDefaults  []newDefault                          // of later versions of the defaults
 	zeroDefaults bool                                  // a written 0 selects the default
+	emptyIsUnset bool                                  // see unsetIfEmpty
+	keywords     []string                              // see withKeywords
 	also         string                                // another spelling, which gets a row of its own
 }
 

@@ -61,6 +61,7 @@ func (l *loader) errorPages(n *node) (pages []ErrorPage) {
 		}
 		var content *Content
 		if file != none {
+			l.warnOfKeywordAsName(c, file, none)
 			content = l.readContent(n, c, file)
 		}
 		if len(statuses) == 0 {

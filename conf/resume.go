@@ -24,7 +24,7 @@ var resumeRows = []Entry{
 	row("kz:client.grace", Interval, "0", "How long a [resumable](../resumable-streams.md) event stream or WebSocket waits for a client that has lost its connection, such as `30 s`. 0 turns resumption off").on(webSocketAccepts.or(httpProxies)),
 	row("kz:client.window", Size, "256k", "Bytes that are kept for a resumable client in each direction, from `4k` to `4M`").zeroIsDefault().on(resumingClients),
 	row("kz:client.silence", Interval, "0", "Silence of a resumable WebSocket's client after which its [grace period begins](client-libraries.md#slow-links), although the connection seems open. With 0 it begins when the kernel gives up, after about 100 s").on(resumingClients).since(Defaults15, "4 s", always),
-	row("kz:client.credentials", Name, "auto", "[What a client must repeat](event-streams.md#credentials) to resume its session: `any`, `auto`, `none`, or a list of `cookie:NAME`, `header:NAME` and `query:NAME`").reading(credentialList).on(resumingClients).since(Defaults15, "any", always),
+	row("kz:client.credentials", Name, "auto", "[What a client must repeat](event-streams.md#credentials) to resume its session: `any`, `auto`, `none`, or a list of `cookie:NAME`, `header:NAME` and `query:NAME`").withKeywords("any", "auto", none).reading(credentialList).on(resumingClients).since(Defaults15, "any", always),
 }
 
 var eventIDsRow = oneOf("kz:client.event.ids", "all", "[Which readers](event-streams.md#who-gets-event-ids) of an event stream get IDs to resume it by. `accept`: those that send `Accept: text/event-stream`. `all` breaks some SDKs, such as Gemini's",
@@ -41,7 +41,7 @@ func parseCredentials(text string) (any, bool) {
 	items := strings.Fields(strings.ReplaceAll(text, ",", " "))
 	for _, item := range items {
 		place, name, _ := strings.Cut(item, ":")
-		list := lists[place]
+		list := lists[strings.ToLower(place)]
 		if list == nil || !httpguts.ValidHeaderFieldName(name) {
 			return c, false
 		}

@@ -13,7 +13,7 @@ var (
 		row("socks.transport", URIValue, "", "Tunnel endpoint for a `socks://` transport: a `ws`, `wss`, `tcp` or `ssl` URI").unset("host and port of the socks URI, with TLS for `socks+ssl`").perHost().needs(NewProcessForTunnels),
 		oneOf("socks.mode", "forward", "Must be `reverse` for a `socks://` transport: the inner gateway connects, and the outer gateway listens. Forward SOCKS is not supported", means("forward", false), means("reverse", true)),
 		row("socks.ssl.ciphers", CSV, "", "Cipher suites of a TLS tunnel endpoint that does not share its port with accepts").unset("`ssl.ciphers`, if there is no other TLS layer").breaking("O-4", "").each(cipherFault).or("socks.tls.ciphers"),
-		row("socks.ssl.protocols", CSV, "", "TLS versions of such an endpoint").unset("`ssl.protocols`, if there is no other TLS layer").or("socks.tls.protocols"),
+		row("socks.ssl.protocols", CSV, "", "TLS versions of such an endpoint").withKeywords(tlsVersions...).unset("`ssl.protocols`, if there is no other TLS layer").or("socks.tls.protocols"),
 	}
 
 	// innerRows belong in accept-options.

@@ -208,9 +208,9 @@ func (e *Entry) schemaValues() string {
 				names = append(names, t.name)
 			}
 		}
-		return restriction("token", facets("enumeration", names...))
+		return e.schemaKeywords(names...)
 	case e == moduleBlock.row("type"):
-		return restriction("token", facets("enumeration", moduleTypes...))
+		return e.schemaKeywords(moduleTypes...)
 	case e.syntax != nil:
 	case e.Type == Switch:
 		return e.schemaKeywords("enabled", "disabled")

@@ -131,6 +131,9 @@ func (e *Entry) description() string {
 	if e.zeroDefaults {
 		sentences = append(sentences, "0 selects the default")
 	}
+	if e.emptyIsUnset {
+		sentences = append(sentences, "Empty means unset")
+	}
 	if e.Reload != 0 {
 		sentences = append(sentences, "†") // explained in the introduction
 	}

@@ -87,7 +87,7 @@ func tolerated(name, note, instead string) *serviceType {
 // typeOf is the type of a service; nil when it is not known.
 func (l *loader) typeOf(n *node) *serviceType {
 	name, _ := n.value("type")
-	return l.types[name]
+	return l.types[strings.ToLower(name)]
 }
 
 // knownTypes lists what is served.

@@ -20,7 +20,7 @@ func (e *Entry) canonicalWord(text string) string {
 		words = []string{"enabled", "disabled"}
 	case Enum:
 	default:
-		return text
+		return e.spellKeywords(text)
 	}
 	low := strings.ToLower(text)
 	for _, w := range words {

@@ -1,6 +1,9 @@
 package conf
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // translate is phase C: what older namespaces meant, as rules on the tree. It
 // never changes the file (§2.3).
@@ -15,7 +18,7 @@ func (l *loader) translate() {
 
 func (l *loader) translateService(i int, s *node) {
 	if t := s.one("type"); t != nil {
-		if name, ok := RenamedTypes[collapse(rawText(t))]; ok {
+		if name, ok := RenamedTypes[strings.ToLower(collapse(rawText(t)))]; ok {
 			l.warnf(t.pos, "KZ-9", "type %q is called %q since 4.0; rename it", collapse(rawText(t)), name)
 			t.pieces = []piece{{text: name, pos: t.pos}}
 		}

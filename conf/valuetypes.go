@@ -156,5 +156,7 @@ func (l *loader) checkValue(c *node, e *Entry) {
 		l.errorf(c.pos, rule, "%s%s", l.inService(c), fault)
 	} else if e.Type == Interval {
 		l.checkUnit(c, e)
+	} else if e.syntax == nameOrNone {
+		l.warnOfKeywordAsName(c, c.text, none)
 	}
 }

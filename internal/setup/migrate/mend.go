@@ -68,7 +68,7 @@ func (e *element) path() (list []*element) {
 
 // switchOff makes a comment of a service. When its type is gone, that is all there is to say.
 func (d *draft) switchOff(k Kind, e *edits, s *element, what, remedy string) {
-	if w, instead, gone := counterpart(s.value("type")); gone {
+	if w, instead, gone := counterpart(typeOf(s)); gone {
 		k, what, remedy = Gone, w, instead
 	}
 	e.disable(s, "disabled by kzfast migrate: "+what)

@@ -179,10 +179,10 @@ func (f *File) judge(d conf.Diagnostic, doc *element) {
 	case d.Rule == "KZ-4":
 		s := doc.at(offset(f.New, d.Pos)).path()[1]
 		kind := Gone
-		if s.value("type") == "update.check" {
+		if typeOf(s) == "update.check" {
 			kind = Advice
 		}
-		if k, instead, gone := counterpart(s.value("type")); gone {
+		if k, instead, gone := counterpart(typeOf(s)); gone {
 			f.add(kind, d.Pos, "service "+s.value("name")+" is not started: "+k, instead)
 		}
 	case d.Rule == "KZ-5":

@@ -177,7 +177,7 @@ func withPort(scheme, authority string) string {
 func (d *draft) dialBackEnd(e *edits, s *element) {
 	p := s.one("properties")
 	accept, kind := p.one("accept"), s.one("type")
-	if kind == nil || kind.text != "broadcast" || accept == nil || !strings.HasPrefix(accept.text, "udp:") {
+	if kind == nil || typeOf(s) != "broadcast" || accept == nil || !strings.HasPrefix(accept.text, "udp:") {
 		return
 	}
 	before := kind

@@ -19,7 +19,7 @@ func (d *draft) translate(file string) {
 		}
 		setNamespace(doc, e, conf.NS201606.URI())
 		for i, s := range doc.all("service") {
-			kind := s.value("type")
+			kind := typeOf(s)
 			if cfg != nil && i < len(cfg.Services) {
 				kind = cfg.Services[i].Type // with its parameters expanded, and as it is called today
 			}
@@ -43,6 +43,9 @@ func (d *draft) translate(file string) {
 	})
 }
 
+// typeOf returns the type of a service, which may be written in any case.
+func typeOf(s *element) string { return strings.ToLower(s.value("type")) }
+
 // setNamespace gives all elements of the document's namespace another one.
 func setNamespace(doc *element, e *edits, uri string) {
 	for _, x := range doc.everything() {
@@ -60,7 +63,7 @@ func (d *draft) rename2012(e *edits, s *element, kind string) string {
 	if t == nil {
 		return kind
 	}
-	if name, ok := conf.RenamedTypes[t.text]; ok {
+	if name, ok := conf.RenamedTypes[typeOf(s)]; ok {
 		d.say(Same, t, fmt.Sprintf("type %s is called %s", t.text, name), "")
 		e.replace(span{t.body, t.tail}, name)
 		kind = name
