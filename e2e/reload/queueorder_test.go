@@ -3,6 +3,7 @@
 package reload
 
 import (
+	"io"
 	"testing"
 
 	"github.com/gobwas/ws"
@@ -51,5 +52,31 @@ func TestQueueKeepsItsOrderIfAnUpgradeChangesTheBackend(t *testing.T) {
 				client.expectHead("HTTP/1.1 404")
 			}
 		})
+	}
+}
+
+func TestQueuedStreamsKeepTheirOrderInAnUpgrade(t *testing.T) {
+	t.Parallel()
+	const clients = 8
+	r := harness.NewRig(t, 1)
+	s := &scriptedSite{t: t, backEnd: listenTCP(t, r.Network+".240")}
+	s.Member = r.Run(0, harness.Svc("app", "proxy", "tcp", "", harness.Elements("connect", "tcp://"+s.backEnd.Addr().String()),
+		harness.Props("kz:connect.maximum", "1", "kz:handover.wait", "600")))
+	client := s.dial(0)
+	client.send("GET /first HTTP/1.1\r\n\r\n")
+	server := s.accept("GET first HTTP/1.1")
+	queued := make([]*wire, clients)
+	for i := range queued {
+		queued[i] = s.dial(0)
+		queued[i].send("GET /" + harness.Itoa(i) + " HTTP/1.1\r\n\r\n")
+		s.WantSum(float64(i+1), float64(i+1), "gateway_upstream_waiting")
+	}
+	upgrade(s.Member)
+
+	for i, next := range queued {
+		_ = client.Close()
+		_, _ = io.Copy(io.Discard, server)
+		_ = server.Close()
+		client, server = next, s.accept("GET "+harness.Itoa(i)+" HTTP/1.1")
 	}
 }

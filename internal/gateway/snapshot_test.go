@@ -84,6 +84,7 @@ var notRestored = map[string]string{
 	"gateway.keptCounts.Handshakes":    "run down with time, see package clientlimit",
 
 	"accept.KeptRequest.Admission": "needs a whole handshake, see TestQueuedHandshakesKeepTheirPlaceInAnUpgrade in e2e",
+	"proxy.KeptPair.WaitUntil":     "needs a queue, see TestQueuedStreamsKeepTheirOrderInAnUpgrade in e2e",
 	"upstream.Snapshot.Stats":      "needs a name with several addresses, see TestUpgradeKeepsTheHealthOfReplicas in package upstream",
 	"gateway.keptSteering.Orders":  "is JSON, see TestUpgradeKeepsOrders in package backenddrain",
 	"upstream.Snapshot.Tested":     "needs active checks, see TestUpgradeKeepsTheResultsOfActiveChecks in package upstream",

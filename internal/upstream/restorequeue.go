@@ -30,3 +30,18 @@ func RestoreWaitStart(kept time.Time) time.Time {
 	now := time.Now()
 	return runclock.FromReal(now).Add(kept.Sub(now))
 }
+
+// KeepDeadline returns the end of the lease's wait for a snapshot, or zero if it has not waited.
+func (l *Lease) KeepDeadline() time.Time {
+	if l.retry == nil || l.retry.deadline.IsZero() {
+		return time.Time{}
+	}
+	return KeepWaitStart(l.retry.deadline)
+}
+
+// RestoreDeadline gives the lease that deadline again, and with it its place in the queue.
+func (l *Lease) RestoreDeadline(kept time.Time) {
+	if !kept.IsZero() {
+		l.retryState().deadline = RestoreWaitStart(kept)
+	}
+}

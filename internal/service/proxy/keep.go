@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/reload/columns"
@@ -42,6 +43,7 @@ type KeptPair struct {
 	Stream   *StreamSnapshot   // nil unless the client speaks TCP
 
 	RelayedTo netip.AddrPort // the backend's address, if Far goes through another member
+	WaitUntil time.Time      // see upstream.Lease.KeepDeadline; a handover has its own
 }
 
 // A KeptRequest is the snapshot of a [clientRequest].
@@ -90,6 +92,8 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	}
 	if p.handover != nil && (session.Reads(pass, websocket.DeflateSnapshot) || !websocket.Deflates(p.far)) {
 		k.Trip = p.handover.snapshot(p)
+	} else {
+		k.WaitUntil = p.lease.KeepDeadline()
 	}
 	if k.Closing && p.end.up.state != delivered || !p.isConnected() { // after a confirmation, the backend may still be working
 		if p.handover != nil && p.handover.moved && !k.Closing {
@@ -185,6 +189,7 @@ func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 		return false
 	case travels, k.Far == nil && !k.Closing && (k.Early != nil || k.Dialing || k.Asked):
 		k.Far, p.state = nil, stateQueued
+		p.lease.RestoreDeadline(k.WaitUntil)
 		p.w.Loop.Post(p.redial) // when all loops have restored their leases, which count against the limits
 		return true
 	case k.Far == nil:
