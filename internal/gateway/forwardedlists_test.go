@@ -34,6 +34,8 @@ func TestForwardingHeadersAreLists(t *testing.T) {
 		{"http://app.test", []string{twoProxies, "X-Forwarded-Proto: https, http, https"}},
 		{"http://app.test", []string{oneProxy, "X-Forwarded-Proto: https, http"}},
 		{"https://app.test", []string{oneProxy, "X-Forwarded-Proto: http, https"}},
+		{"https://app.test", []string{oneProxy, "X-Forwarded-Proto: https", "X-Forwarded-Proto: http"}},
+		{"http://app.test:1", []string{oneProxy, "X-Forwarded-Host: app.test:1", "X-Forwarded-Host: app.test:2"}},
 		{"https://app.test:2", []string{twoProxies, "X-Forwarded-Proto: https", "X-Forwarded-Host: app.test:1, app.test:2, app.test:3"}},
 		{"https://app.test:2", []string{twoProxies, "X-Forwarded-Proto: https", "X-Forwarded-Host: app.test:1, app.test:2, other.test"}},
 		{"https://app.test:2", []string{oneProxy, "X-Forwarded-Proto: https", "X-Forwarded-Host: app.test:1, app.test:2"}},
@@ -60,7 +62,12 @@ func TestForwardingHeadersAreLists(t *testing.T) {
 				for _, c := range cases {
 					lines := with(upgrade, "Origin: "+c.want) // a page of the site itself
 					for _, line := range c.lines {
-						lines = append(lines, linesOf(line)...)
+						written := linesOf(line)
+						isSingleLine := strings.HasPrefix(line, "X-Forwarded-Proto") || strings.HasPrefix(line, "X-Forwarded-Host")
+						if isSingleLine && len(written) > 1 {
+							written = []string{line}
+						}
+						lines = append(lines, written...)
 					}
 					if r := get(t, at, "/app/", "app.test", lines...); r.StatusCode != http.StatusSwitchingProtocols {
 						t.Errorf("%q as %s: %s", c.lines, form, r.Status)

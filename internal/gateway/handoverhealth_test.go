@@ -55,23 +55,19 @@ func TestHandoverFindsARestartedBackendThatDropsProbes(t *testing.T) {
 	echoes(t, established, "again")
 }
 
-func TestNewWebSocketWithHandoverTriesAnUnhealthyBackend(t *testing.T) {
+// A backend that fails its health check may be warming up after a restart.
+func TestNewWebSocketWithHandoverWaitsForAnActiveCheck(t *testing.T) {
 	t.Parallel()
-	for properties, want := range map[string]int{
-		"": http.StatusSwitchingProtocols,
-		"<kz:connect.unhealthy>refuse</kz:connect.unhealthy><kz:handover.wait>100 ms</kz:handover.wait>": http.StatusServiceUnavailable,
-	} {
-		back := localAddr(t)
-		serve(t, back, &judge{answer: func(r *http.Request, _ http.Header) (int, string) {
-			if r.URL.Path == "/health" {
-				return http.StatusInternalServerError, ""
-			}
-			return http.StatusSwitchingProtocols, ""
-		}})
-		at, pool := startHandoverSite(t, back, "<kz:connect.probe>/health</kz:connect.probe>"+properties)
-		eventually(t, "the backend to be down", func() bool { return !pool.Healthy() })
-		if r := get(t, at, "/chat", at, upgrade...); r.StatusCode != want {
-			t.Errorf("with %q: %s, want %d", properties, r.Status, want)
+	back := localAddr(t)
+	serve(t, back, &judge{answer: func(r *http.Request, _ http.Header) (int, string) {
+		if r.URL.Path == "/health" {
+			return http.StatusInternalServerError, ""
 		}
+		return http.StatusSwitchingProtocols, ""
+	}})
+	at, pool := startHandoverSite(t, back, "<kz:connect.probe>/health</kz:connect.probe><kz:handover.wait>100 ms</kz:handover.wait>")
+	eventually(t, "the backend to be down", func() bool { return !pool.Healthy() })
+	if r := get(t, at, "/chat", at, upgrade...); r.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("%s, want 503", r.Status)
 	}
 }

@@ -19,15 +19,3 @@ func (p *Pool) toleratesProbe(e *Endpoint, err error) bool {
 	takesClients := func(other *Endpoint) bool { return other.InRotation() && !other.Drained() }
 	return isDropped && !e.hasOther(p.Endpoints(), takesClients)
 }
-
-// waitsForRecovery reports whether l waits for e, which is down, instead of trying it as a last resort. A new client has
-// no session to lose, so it makes one attempt at a server that fails its active check but accepts connections.
-func (l *Lease) waitsForRecovery(e *Endpoint) bool {
-	if !l.healthyOnly {
-		return false
-	}
-	isNew := l.isHandshake() && !l.retry.isHandover && !l.retry.hasAttempted()
-	failure := e.failure.Load()
-	isRunning := failure != nil && failure.hasConnected()
-	return !isNew || !isRunning || l.pool.refuses(e)
-}

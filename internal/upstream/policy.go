@@ -95,13 +95,13 @@ func (c *choice) consider(i int) {
 	}
 	switch {
 	case !c.from.offers(i, l, c.policy), e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
-	case isDown && l.waitsForRecovery(e), l.avoidsSilent(e):
+	case isDown && l.healthyOnly, l.avoidsSilent(e):
 		c.mayBeFreed = c.mayBeFreed || l.healthyOnly
 	case !l.healthyOnly && (l.retry.hasFailed(e) || l.retry.wouldRepeat(e)), isDown && p.refuses(e):
 	case c.policy != Hash && (e.isAtLimit(l) || !l.awaitsWindow(c.policy) && e.isWindowFull(l) || c.policy != InOrder && e.holdsBack(l)):
 		c.someFull = c.someFull || !isDown
 		c.primaryFull = c.primaryFull || !isDown && e.Backend.weight > 0
-		c.mayBeFreed = c.mayBeFreed || l.healthyOnly || l.waitsForLastResort()
+		c.mayBeFreed = c.mayBeFreed || l.waitsForLastResort()
 	default:
 		c.best.keepBetter(rank(e, isDown, l, c.policy), i)
 	}
@@ -117,7 +117,7 @@ func (c *choice) result() (best candidate, shouldWait bool) {
 		}
 		return candidate{}, true
 	case c.policy == Hash && best.endpoint.isAtLimit(&c.lease): // a sticky client waits for its own endpoint
-		return candidate{}, best.tier < pinnedDown || c.lease.healthyOnly || c.lease.waitsForLastResort()
+		return candidate{}, best.tier < pinnedDown || c.lease.waitsForLastResort()
 	case best.endpoint.holdsBack(&c.lease): // a slow endpoint keeps its sticky clients, and is no reason to use a standby
 		if c.policy == Hash {
 			c.lease.retry.heldBy = best.endpoint

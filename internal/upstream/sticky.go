@@ -42,7 +42,7 @@ type Request struct {
 	Key        uint64 // a hash of what identifies the client, the same on every member
 	Pin        uint64 // the endpoint that has the client's session; 0 if unknown
 	NewSession bool   // the client has no session yet, and gets the endpoint with the fewest leases
-	// HealthyOnly has the client wait for an endpoint to recover rather than try one that is down; see Lease.waitsForRecovery.
+	// HealthyOnly has the client wait for an endpoint to recover rather than try one that is down.
 	HealthyOnly bool
 	// Framed says that a proxy serves the client, and no http.proxy. In a pool with a [View], it belongs to that.
 	Framed bool

@@ -203,6 +203,16 @@ func (c proxyChain) clientEntry(fields []http1.Field, name string) []byte {
 	return entry
 }
 
+// entryInFirstLine is clientEntry for a header of which only the first line counts. A proxy may add a line for its own
+// hop behind that of a TLS terminator which is not listed as trusted.
+func (c proxyChain) entryInFirstLine(fields []http1.Field, name string) []byte {
+	i := slices.IndexFunc(fields, func(f http1.Field) bool { return http1.EqualFold(f.Name, name) })
+	if i < 0 {
+		return nil
+	}
+	return c.clientEntry(fields[i:i+1], name)
+}
+
 // entryFromEnd returns the nth entry from the end of a header, or else its first, and whether others precede that.
 // It skips empty elements.
 func entryFromEnd(fields []http1.Field, name string, n int) (entry []byte, hasMore bool) {
