@@ -41,7 +41,8 @@ type endpointState struct {
 	failure  atomic.Pointer[checkFailure] // nil unless it fails its active check
 
 	reachability
-	pacer pacing.Pacer // see pacing.go
+	pacer   pacing.Pacer // see pacing.go
+	waiters atomic.Int64 // the paced clients in the queue for which the policy has chosen it
 
 	requestErrors, handshakeErrors errorStreak
 

@@ -50,6 +50,7 @@ type retryState struct {
 	wasLost       bool
 
 	bound      *Endpoint     // see Lease.Bind
+	chosen     *Endpoint     // see Lease.keptEndpoint; nil while the lease has a slot
 	pacedSince time.Time     // zero unless the lease is paced; see pacing.go
 	place      *pacing.Pacer // in whose window it has reserved a place for its next dial
 	placedAt   time.Time
@@ -139,6 +140,9 @@ func (l *Lease) takeSlot() error {
 	if l.retry != nil && l.retry.bound != nil {
 		return l.takeBoundSlot()
 	}
+	if e := l.keptEndpoint(); e != nil {
+		return l.takeKeptSlot(e)
+	}
 	p, policy := l.pool, l.policy()
 	for {
 		awaitedLookup := p.awaitsLookup.Load()
@@ -161,9 +165,17 @@ func (l *Lease) takeSlot() error {
 		case c.endpoint.Drained():
 			c.endpoint.pinnedRequests.Add(1)
 		}
-		c.endpoint.rerank()
-		l.endpoint, l.hasSlot, l.lastResort = c.endpoint, true, c.endpoint.down.Load()
+		l.holdSlot(c.endpoint)
 		return nil
+	}
+}
+
+// holdSlot records the slot that l has reserved at e.
+func (l *Lease) holdSlot(e *Endpoint) {
+	e.rerank()
+	l.endpoint, l.hasSlot, l.lastResort = e, true, e.down.Load()
+	if l.retry != nil {
+		l.retry.chosen = nil
 	}
 }
 

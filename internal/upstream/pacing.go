@@ -16,7 +16,8 @@ import (
 // Each endpoint has a [pacing.Pacer], whose window limits the connections that the backend has not acknowledged. A lease
 // knows nothing of that until it has to dial, since a request may find an idle connection. Once it has found a window
 // full, or its connection was dropped, it is paced: an endpoint with a full window is then full for it, as one at its
-// maximum is. So it takes another endpoint with room unless it prefers its own, and otherwise waits in the pool's queue.
+// maximum is. It waits in the pool's queue for the endpoint that the policy has chosen. Room in another window is no reason
+// to go there, because an endpoint that fails every client at once always has room.
 
 // isPaced reports whether the windows of the endpoints limit l.
 func (l *Lease) isPaced() bool { return l.retry != nil && !l.retry.pacedSince.IsZero() }
@@ -27,6 +28,42 @@ func (l *Lease) beginPacing(since time.Time) {
 		l.retryState().pacedSince = since
 		l.pool.queue.hasPaced.Store(true)
 	}
+	if policy := l.policy(); policy == RoundRobin || policy == LeastConnections { // the others repeat their choice by themselves
+		l.retry.chosen = l.endpoint
+	}
+}
+
+// keptEndpoint returns the endpoint that the policy has chosen for a paced lease, or nil if the policy is to choose again.
+// The choice holds for as long as a dial without pacing would, provided that the endpoint can take the client.
+func (l *Lease) keptEndpoint() *Endpoint {
+	if l.retry == nil || l.retry.chosen == nil {
+		return nil
+	}
+	if l.policy() == Hash || l.hasWaitedConnectTimeout() { // a reload may have changed the policy
+		return nil
+	}
+	e := l.pool.listedEndpoint(l.retry.chosen.Backend.URI, l.retry.chosen.Addr)
+	if e == nil || !e.InRotation() || e.Drained() || e.pacer.IsStalled() {
+		return nil
+	}
+	if l.isAtMaximum(slots(e.leases.Load())) || e.holdsBack(l) {
+		return nil
+	}
+	return e
+}
+
+// takeKeptSlot is takeSlot at the result of keptEndpoint. The client has had its turn, and does not count as another.
+func (l *Lease) takeKeptSlot(e *Endpoint) error {
+	if e.isFull(l) || !e.reserve(l) {
+		l.retry.awaits = &e.pacer
+		return ErrBusy
+	}
+	l.holdSlot(e)
+	return nil
+}
+
+func (l *Lease) hasWaitedConnectTimeout() bool {
+	return time.Since(l.retry.pacedSince) >= l.pool.connectTimeout
 }
 
 // hasWindow reports whether connections to e are paced. A member paces those that it relays. The full queue of a Unix
@@ -44,7 +81,7 @@ func (e *Endpoint) isWindowFull(l *Lease) bool {
 // sticky client does. With InOrder, the next endpoint may be a standby, which gets only the clients that have waited for
 // as long as it takes a connection to fail.
 func (l *Lease) awaitsWindow(policy Policy) bool {
-	return l.isPaced() && (policy == Hash || policy == InOrder && time.Since(l.retry.pacedSince) < l.pool.connectTimeout)
+	return l.isPaced() && (policy == Hash || policy == InOrder && !l.hasWaitedConnectTimeout())
 }
 
 // reservePlace takes a place in the window of e if l is paced, and reports false if there is none.
@@ -145,12 +182,19 @@ func (l *Lease) IsQueued(age time.Duration) bool {
 // Observe returns the ticket for a dial to addr that has no lease there, as after a redirect. If addr is an endpoint of the
 // backend uri, the dial's TLS handshake has as much time as those of its clients.
 func (p *Pool) Observe(uri string, addr netip.AddrPort) pacing.Ticket {
-	if b := p.backendAt(uri); b != nil {
-		if e := p.current().listedAt(b, addr); e != nil && e.hasWindow() {
-			return e.pacer.Observe()
-		}
+	if e := p.listedEndpoint(uri, addr); e != nil && e.hasWindow() {
+		return e.pacer.Observe()
 	}
 	return pacing.Ticket{}
+}
+
+// listedEndpoint returns the endpoint of the backend uri at addr, or nil if the configuration or the DNS does not list it.
+func (p *Pool) listedEndpoint(uri string, addr netip.AddrPort) *Endpoint {
+	b := p.backendAt(uri)
+	if b == nil {
+		return nil
+	}
+	return p.current().listedAt(b, addr)
 }
 
 // Pacing returns what is known about the listen queue of e.

@@ -162,6 +162,9 @@ func rank(e *Endpoint, isDown bool, l *Lease, policy Policy) candidate {
 	case RoundRobin, LeastConnections:
 		c.weight *= e.slowStartFactor()
 		c.score, c.tieBreak = e.scores(policy, c.weight)
+		if policy == LeastConnections { // without pacing, its waiters would hold leases
+			c.score += float64(e.waiters.Load()) / c.weight
+		}
 		if policy == LeastConnections && e.streakOf(l).sitsOut(l.pool) {
 			c.score += failingPenalty
 		}

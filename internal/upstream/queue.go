@@ -63,6 +63,7 @@ type waiter struct {
 	element *list.Element // nil once it has left the queue
 	notify  func()        // called once, on any goroutine, unless the waiter is canceled first
 
+	chosen     *Endpoint // among whose waiters it counts; may be nil
 	notBefore  time.Time // see recovery
 	isPromised bool      // see Lease.PromiseSlot
 }
@@ -145,6 +146,7 @@ func (l *Lease) newWaiter(deadline time.Time) *waiter {
 	w := &waiter{lease: *l, since: cmp.Or(r.pacedSince, time.Now())}
 	w.lease.retry = &retryState{skipped: SetOf(r.skipped.list), received: slices.Clone(r.received), relayFailures: r.relayFailures, err: r.err, deadline: r.deadline}
 	w.lease.retry.pacedSince, w.lease.retry.bound, w.lease.retry.requestState = r.pacedSince, r.bound, r.requestState
+	w.chosen, w.lease.retry.chosen = r.chosen, r.chosen
 	return w
 }
 
@@ -156,6 +158,9 @@ func (p *Pool) Waiting() int { return int(p.queue.length.Load()) }
 
 func (q *waitQueue) count(w *waiter, delta int64) {
 	q.length.Add(delta)
+	if w.chosen != nil {
+		w.chosen.waiters.Add(delta)
+	}
 	if w.lease.framed {
 		q.framed.Add(delta)
 	}
@@ -173,13 +178,13 @@ func (q *waitQueue) enqueue(w *waiter) {
 	if q.length.Load() == 1 {
 		defer q.state.health.wake() // probes are more frequent while clients wait
 	}
-	// A slot may have been freed since Acquire, while the queue was empty. Only sticky clients, and those of
-	// another kind, can overtake others.
+	// A slot may have been freed since Acquire, while the queue was empty. A client can overtake only those that
+	// wait for one endpoint, and those of another kind.
 	if w.lease.isPaced() { // the window of an endpoint tells when those before it can go on
 		q.serveAndUnlock(serving{first: w, isAlone: true})
 		return
 	}
-	if w.element.Prev() == nil || q.state.active.Load().o.Policy == Hash || w.lane.isMixed() {
+	if ahead := waiterAt(w.element.Prev()); ahead == nil || ahead.chosen != nil || q.state.active.Load().o.Policy == Hash || w.lane.isMixed() {
 		q.serveAndUnlock(serving{first: w})
 		return
 	}
@@ -344,7 +349,7 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	if !p.IsActive() || p.isRelayEngaged() && p.relays.since.Load() != nil && (p.o.Policy == Hash || p.hasView()) { // the others may wait for other endpoints
 		return true
 	}
-	if p.o.Policy != Hash && len(blocked.lease.retry.skipped.list) == 0 && blocked.lease.retry.bound == nil {
+	if p.o.Policy != Hash && len(blocked.lease.retry.skipped.list) == 0 && blocked.lease.retry.bound == nil && blocked.lease.retry.awaits == nil {
 		return false
 	}
 	lastResort := blocked.lease.waitsForLastResort() && !p.Healthy()

@@ -92,6 +92,14 @@ func (p *Pacer) ProgressAt() time.Time {
 	return p.progressAt
 }
 
+// IsStalled reports whether the server has dropped every connection for about as long as the kernel takes to repeat one. A
+// server that is only busy takes some.
+func (p *Pacer) IsStalled() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.stalledSince.IsZero() && time.Since(p.stalledSince) >= scoutTime
+}
+
 // IsFull reports whether a new connection has to wait. If so, [Queue.OnRoom] follows.
 func (p *Pacer) IsFull() bool {
 	p.mu.Lock()

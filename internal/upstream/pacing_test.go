@@ -1,0 +1,76 @@
+package upstream
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/util/pacing"
+)
+
+// droppedLease returns the lease of a client whose connection the first backend has dropped.
+func (r *rig) droppedLease(t *testing.T) *Lease {
+	t.Helper()
+	r.SetConnectTimeout(5 * time.Second)
+	l := r.NewLease(Request{})
+	if err := l.Acquire(); err != nil {
+		t.Fatal(err)
+	}
+	l.releaseIfDropped(&pacing.DroppedError{Dialed: time.Now()})
+	return &l
+}
+
+// fillWindow has e drop a connection, and then takes the only place in its window.
+func fillWindow(e *Endpoint) {
+	w := e.pacer.Begin(time.Time{}, time.Time{}).Watch(0)
+	_ = w.Rejected()
+	e.pacer.Begin(time.Time{}, time.Time{})
+}
+
+func TestPacedClientKeepsItsEndpoint(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Endpoint)
+		want   int
+	}{
+		"while it is busy":          {func(*Endpoint) { time.Sleep(4 * time.Second) }, 0},
+		"until the connect timeout": {func(*Endpoint) { time.Sleep(5 * time.Second) }, 1},
+		"until it is down":          {func(e *Endpoint) { e.setDown(true) }, 1},
+		"until it is full":          {func(e *Endpoint) { e.addLeases(1) }, 1},
+		"until it is stalled": {func(e *Endpoint) {
+			fillWindow(e)
+			time.Sleep(time.Second)
+		}, 1},
+	} {
+		for _, policy := range []Policy{RoundRobin, LeastConnections} {
+			synctest.Test(t, func(t *testing.T) {
+				l := newRig(t, 2, Options{Policy: policy, Maximum: 1}).droppedLease(t)
+				c.change(l.Endpoint())
+				if err := l.Acquire(); err != nil || l.Backend().Index != c.want {
+					t.Errorf("%s, policy %d: got backend %d, %v; want %d", name, policy, l.Backend().Index, err, c.want)
+				}
+			})
+		}
+	}
+}
+
+func TestPacedWaiterCountsAsLoadAndBlocksNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, lp := newRig(t, 2, Options{Policy: LeastConnections}), new(loop)
+		paced := r.droppedLease(t)
+		fillWindow(paced.Endpoint())
+		paced.Wait(time.Time{}, lp.Post, func(error) { t.Error("the paced client has left the queue") })
+		for range 3 {
+			got, l := -1, r.NewLease(Request{})
+			l.Wait(time.Time{}, lp.Post, func(error) { got = l.Backend().Index })
+			lp.Settle()
+			l.Release()
+			if got != 1 {
+				t.Errorf("a client behind the waiter gets backend %d, want 1", got)
+			}
+		}
+		paced.Release()
+		if got := r.comes(0); got != 0 {
+			t.Errorf("after the waiter has left, a client gets backend %d, want 0", got)
+		}
+	})
+}
