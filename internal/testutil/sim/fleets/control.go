@@ -17,7 +17,7 @@ const (
 // checkEvenness requires that the fullest member of a healthy fleet is no fuller than in the control.
 func (j *judgment) checkEvenness() {
 	if j.Is("incident", "deploy") {
-		return // the clients of the next backend go to the others while a repaired member waits for its trial
+		j.except("uneven", "deploy") // the clients of the next backend go to the others while a repaired member waits for its trial
 	}
 	got, mean := j.excessLoad()
 	want, _ := j.control.excessLoad()

@@ -44,6 +44,8 @@ type fleet struct {
 	loads      [][]int       // the sessions of each member, in each second of the final period
 	isLooping  bool          // members relay clients in a circle
 	isComplete bool          // the plan was played to its end
+
+	hasRejectedTrial bool // see checkNotAvoided
 }
 
 // A member is one gateway of a fleet, across its restarts.

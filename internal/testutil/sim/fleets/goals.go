@@ -103,7 +103,9 @@ func (j *judgment) checkRelease() {
 			case !isLate(a) || !a.isAvoidableFailure():
 			case first == nil:
 				first = a
-			case !j.outrunsTheNews(first, a):
+			case j.outrunsTheNews(first, a):
+				j.out.Excuse("retry-outruns-the-news")
+			default:
 				return true
 			}
 		}
@@ -130,14 +132,14 @@ func (j *judgment) checkAffinity() {
 		return
 	}
 	if !j.Is("rebalance", "off") {
-		return // the operator has put even load above affinity (reference/draining.md)
+		j.except("lost-affinity", "rebalancing") // the operator has put even load above affinity (reference/draining.md)
 	}
 	if j.Is("backend", "shared") && j.Is("illness", "backend-refuses", "backend-silent") {
-		return // the ill member may reach the backend through another one, which the backend then takes for the client's member
+		j.except("lost-affinity", "relayed-backend") // the ill member may reach the backend through another one, which the backend then takes for the client's member
 	}
-	returning := only(j.clients, func(c *client) bool {
-		home := c.attempts[0].home
-		return home != nil && !j.hasLostItsAddress(home)
+	returning := only(j.clients, func(c *client) bool { return c.attempts[0].home != nil })
+	returning = j.withoutExcused("member-without-address", returning, (*client).hasChangedMember, func(c *client) bool {
+		return j.hasLostItsAddress(c.attempts[0].home)
 	})
 	j.limit("lost-affinity", "returning users that have not failed get another member", 0, returning, (*client).hasChangedMember)
 }
@@ -157,10 +159,10 @@ func (c *client) hasChangedMember() bool {
 // checkAttraction requires that a member whose illness the rule misses gains little from being empty.
 func (j *judgment) checkAttraction() {
 	if j.Is("traffic", "bursty") {
-		return // a burst is over before the bound on load can act
+		j.except("attracted", "burst") // a burst is over before the bound on load can act
 	}
 	if j.hasOnePlace() {
-		return // the one address may lead to the ill member
+		j.except("attracted", "one-client-address") // the one address may lead to the ill member
 	}
 	visitors := j.visitorsSince(j.settledAt)
 	share, n := maxTurns/float64(j.size), float64(len(visitors))

@@ -27,14 +27,20 @@ type judgment struct {
 	*fleet
 	control *fleet // nil unless the fleet is healthy
 	out     scenario.Outcome
+
+	exceptions map[string]string // by the symptom that each excuses
 }
 
 func judge(subject, control *fleet) scenario.Outcome {
-	j := &judgment{fleet: subject, control: control}
+	j := &judgment{fleet: subject, control: control, exceptions: map[string]string{}}
+	if subject.hasRejectedTrial {
+		j.out.Excuse("rejection-looks-like-failed-trial")
+	}
 	j.out.Timeline = summary(subject, control)
 	j.checkAffinity()
 	j.checkBystanders()
 	if j.isMissed() {
+		j.out.Count("illness-that-the-rule-misses")
 		j.checkAttraction()
 		return j.out
 	}
@@ -64,9 +70,11 @@ func (j *judgment) bystanders() []*client {
 // checkStranded requires that residents come back, and that clients of the final period get in before they lose patience.
 func (j *judgment) checkStranded() {
 	group := only(j.wantedClients(), func(c *client) bool {
-		return (c.role == resident || c.arrival > j.settledAt) && !j.mayBeHeld(c)
+		return c.role == resident || c.arrival > j.settledAt
 	})
-	j.limit("stranded", "clients never get in or never come back", 0, group, func(c *client) bool { return c.isStranded })
+	isStranded := func(c *client) bool { return c.isStranded }
+	group = j.withoutExcused("held-by-cookie", group, isStranded, j.mayBeHeld)
+	j.limit("stranded", "clients never get in or never come back", 0, group, isStranded)
 }
 
 // mayBeHeld reports whether c has left while a cookie could still bind it to the ill member: before it could finish a second
@@ -92,7 +100,7 @@ func (j *judgment) checkRelays() {
 	}
 	// A balancer counts the retries of rejected visitors as load, which hasRoom cannot. They can also get a member avoided.
 	if j.Is("visits", "rejected") {
-		return
+		j.except("needless-relays", "rejected-visitors-count-as-load")
 	}
 	welcome := only(j.visitorsSince(j.settledAt), func(c *client) bool { return c.attempts[0].hadRoom })
 	allowed := slack + int(relayedShare*float64(len(welcome)))
@@ -124,17 +132,28 @@ func (j *judgment) checkShare() {
 		return
 	}
 	if j.hasOnePlace() {
-		return // the one address may lead to another member
+		j.except("shunned", "one-client-address") // the one address may lead to another member
 	}
 	residents := count(j.clients, func(c *client) bool { return c.role == resident && c.lastServer == j.last() })
 	if residents > residentsPerMember/2 && !j.Is("policy", "round-robin", "weighted", "local") {
-		return // its load may be the reason why visitors go elsewhere
+		j.except("shunned", "loaded-by-residents") // its load may be the reason why visitors go elsewhere
 	}
 	late := j.visitorsSince(j.settledAt)
 	served := count(late, func(c *client) bool { return c.firstServer == j.last() })
 	reached := count(late, func(c *client) bool { return c.attempts[0].entry == j.last() })
 	needed := max(int(servedShare*float64(reached))-slack, 0)
 	j.report("shunned", served < needed, "the last member serves %d late visitors, and DNS has led %d there (at least %d)", served, reached, needed)
+}
+
+// except has a named exception excuse a symptom. The oracle still runs, so that the exception counts only where it is needed.
+func (j *judgment) except(symptom, name string) { j.exceptions[symptom] = name }
+
+// withoutExcused returns the clients of a group to which a named exception does not apply. It counts if one of the others suffers.
+func (j *judgment) withoutExcused(name string, group []*client, suffers, applies func(*client) bool) []*client {
+	if count(only(group, applies), suffers) > 0 {
+		j.out.Excuse(name)
+	}
+	return only(group, func(c *client) bool { return !applies(c) })
 }
 
 // limit reports a symptom if more clients of a group suffer from it than allowed.
@@ -150,7 +169,10 @@ func (j *judgment) limit(symptom, text string, allowed int, group []*client, suf
 // report writes a measure into the timeline, and makes it a finding if it is out of bounds.
 func (j *judgment) report(symptom string, isViolated bool, format string, args ...any) {
 	verdict := "ok"
-	if isViolated {
+	switch exception := j.exceptions[symptom]; {
+	case isViolated && exception != "":
+		j.out.Excuse(exception)
+	case isViolated:
 		verdict = "FAIL"
 		j.out.Failf(symptom, format, args...)
 	}

@@ -84,10 +84,11 @@ func (f *fleet) firstServiceOf(m *member, since time.Duration) (first time.Durat
 }
 
 func (f *fleet) checkNotAvoided(symptom string, m *member) {
-	if m.rejectedAt > m.repairedAt {
-		return // no member can tell a client that the application rejects from a failed trial
-	}
-	if why := f.whyAvoided(m); why != "" {
+	switch why := f.whyAvoided(m); {
+	case why == "":
+	case m.rejectedAt > m.repairedAt:
+		f.hasRejectedTrial = true // no member can tell a client that the application rejects from a failed trial
+	default:
 		f.w.Failf(symptom, "%v after the repair, %s", (f.now() - m.repairedAt).Round(time.Second), why)
 	}
 }
