@@ -31,6 +31,11 @@ type backend struct {
 	process *kernel.Process
 	freeAt  []time.Time // when each worker has done all that is queued for it
 	isIll   bool
+
+	lastTurn int // see noteTurn
+
+	isDraining bool      // from the command to drain it until the response to the command that ends that
+	drainedAt  time.Time // when the gateway has confirmed the drain; zero from the command that ends it
 }
 
 func (r *trial) startBackend(index int) *backend {
@@ -85,6 +90,9 @@ func (b *backend) refuses(m marker) bool {
 	r := &b.results[m.id]
 	isAffected := b.suffers("fails-fast", r.attemptAt)
 	r.wasRefused, r.wasSpared = isAffected && b.isIll, isAffected && !b.isIll
+	if r.wasRefused {
+		b.noteTurn()
+	}
 	return r.wasRefused
 }
 
@@ -110,12 +118,15 @@ func (b *backend) isSerial() bool { return b.Is("workers", "serial") && !b.isOve
 
 // work waits for a worker, and for the time that the worker needs.
 func (b *backend) work(m marker) {
-	if b.complement != nil {
-		b.complement.hold()
+	if m.id >= len(b.plan.clients) {
+		b.hold(m.client)
 	}
 	if b.isOver {
 		return
 	}
+	b.noteTurn()
+	b.checkSticky(m)
+	b.checkNotDrained(m)
 	b.results[m.id].noteReceived(m.attempt)
 	b.results[m.id].isDiverted = b.relievesPrimary()
 	start, worker := time.Now(), 0
@@ -133,6 +144,7 @@ func (b *backend) work(m marker) {
 	}
 	b.busyUntil = max(b.busyUntil, start.Add(latency).Sub(b.began))
 	time.Sleep(time.Until(start.Add(latency)))
+	b.results[m.id].isAnsweredByFirst = b.index == 0
 }
 
 // relievesPrimary reports whether b is a standby for which there is no need at present: the primary works, and has no limit

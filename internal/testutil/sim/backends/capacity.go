@@ -4,40 +4,67 @@ package backends
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 )
 
-// A complement is as many clients as the limits allow. The backends hold them all, so that each needs a slot of its own.
+// numQueued is the number of clients that checkQueue sends beyond the maximum.
+const numQueued = 4
+
+// A heldClient has reached a backend, which responds only once it is released. Until then it needs a slot of its own.
+type heldClient struct {
+	*client
+	backend  *backend
+	released chan struct{}
+}
+
+func (b *backend) hold(c *client) {
+	h := &heldClient{client: c, backend: b, released: make(chan struct{})}
+	b.checkChoice()
+	b.noteTurn()
+	b.held = append(b.held, h)
+	<-h.released
+}
+
+// load returns the number of clients that b holds.
+func (b *backend) load() (n int) {
+	for _, h := range b.held {
+		if h.backend == b {
+			n++
+		}
+	}
+	return n
+}
+
+// A complement is as many clients as the limits allow. They come one by one, from one address.
 type complement struct {
-	held    int
-	release chan struct{}
+	*trial
+	random   *rand.Rand
+	size     int
+	interval time.Duration
+	running  sync.WaitGroup
 }
 
-func (c *complement) hold() {
-	c.held++
-	<-c.release
-}
-
-// checkCapacity checks that the traffic has left no slot taken: each client of a full complement reaches a backend before
-// the next one arrives.
-func (r *trial) checkCapacity() {
-	size, interval := r.complementSize()
-	r.complement = &complement{release: make(chan struct{})}
-	random := rand.New(rand.NewPCG(r.Seed, 1))
-	var all sync.WaitGroup
-	for range size {
-		c := r.newClient(random, len(r.clients))
-		c.redirect = false // a second request would count against the rate
-		r.clients, r.results = append(r.clients, c), append(r.results, result{})
-		r.startClient(&all, c)
-		time.Sleep(interval)
+// checkPool checks the limits and the policy after the traffic, when all backends are idle and have long been healthy.
+func (r *trial) checkPool() {
+	c := &complement{trial: r, random: rand.New(rand.NewPCG(r.Seed, 1))}
+	c.size, c.interval = r.complementSize()
+	for range c.size {
+		c.send(r.chooseProtocol(c.random))
 	}
-	if r.complement.held < size {
-		r.w.Failf("capacity-lost", "after the traffic, only %d of %d new clients reach the idle backends at once", r.complement.held, size)
+	switch {
+	case len(r.held) < c.size:
+		r.w.Failf("capacity-lost", "after the traffic, only %d of %d new clients reach the idle backends at once", len(r.held), c.size)
+	case r.Is("limit", "maximum"):
+		c.checkQueue()
+	case r.Is("replicas", "least-connections"):
+		c.refill(r.backends[1])
 	}
-	close(r.complement.release)
-	all.Wait()
+	for len(r.held) > 0 {
+		c.release(r.held[0])
+	}
+	c.running.Wait()
 	for _, res := range r.results[len(r.plan.clients):] {
 		if res.err != nil {
 			r.w.Failf("capacity-lost", "after the traffic, a new client fails at idle backends: %v", res.err)
@@ -46,15 +73,64 @@ func (r *trial) checkCapacity() {
 	}
 }
 
+// send starts a client, and gives it the time to reach a backend.
+func (c *complement) send(p protocol) *client {
+	next := c.newClient(c.random, len(c.clients))
+	next.protocol, next.host, next.pause = p, 0, 0
+	next.redirect = false // a second request would count against the rate
+	c.clients, c.results = append(c.clients, next), append(c.results, result{})
+	c.startClient(&c.running, next)
+	time.Sleep(c.interval)
+	return next
+}
+
+// release lets a backend respond, and gives the client the time to leave.
+func (c *complement) release(h *heldClient) {
+	c.held = slices.DeleteFunc(c.held, func(other *heldClient) bool { return other == h })
+	close(h.released)
+	time.Sleep(promptDelay)
+}
+
+// checkQueue checks that clients beyond the maximum get the slots that become free, "in order of arrival" (backend-selection.md).
+func (c *complement) checkQueue() {
+	kind := c.chooseProtocol(c.random) // different kinds take turns
+	queued := make([]*client, numQueued)
+	for i := range queued {
+		queued[i] = c.send(kind)
+	}
+	for _, want := range queued {
+		c.release(c.held[0])
+		if got := c.held[len(c.held)-1]; got.client != want {
+			c.w.Failf("queue-order", "a slot has become free for client %d, but the latest to reach a backend is client %d", want.id, got.id)
+			return
+		}
+	}
+}
+
+// refill replaces the clients of b. Only with uneven loads can checkChoice tell least-connections from round-robin.
+func (c *complement) refill(b *backend) {
+	for _, h := range slices.Clone(c.held) {
+		if h.backend == b {
+			c.release(h)
+		}
+	}
+	for range c.size - len(c.held) {
+		c.send(c.chooseProtocol(c.random))
+	}
+}
+
 // complementSize returns the number of clients, and an interval that the rate limit and a short listen queue allow.
 func (p *plan) complementSize() (int, time.Duration) {
-	const interval = 20 * time.Millisecond
+	const interval = promptDelay
 	replicas := p.activeReplicas()
-	if p.Is("replicas", "hash") { // all may want the same one
+	if p.Is("replicas", "hash") { // all want the same one
 		replicas = 1
 	}
 	switch p.Get("limit") {
 	case "maximum":
+		if p.Is("replicas", "in-order") { // the standbys take those for which the primary has no slot
+			replicas = p.replicas()
+		}
 		return replicas * p.maximum(), interval
 	case "handshakes":
 		return replicas * p.handshakes(), interval

@@ -28,6 +28,11 @@ type result struct {
 	// Its latest request has met a backend that fails fast, or has been delayed until after the recovery.
 	wasRefused, wasSpared bool
 
+	isAnsweredByFirst  bool // the backend that has the illness has begun a response
+	beganBeforeIllness bool // its latest attempt did
+	mayBeCutByDrain    bool // it has failed during a drain with a deadline, which began after its attempt
+	wasDrainedOut      bool // the gateway has turned it away while all backends were drained
+
 	attemptAt        time.Time // when its latest attempt began
 	attempts, prompt int       // in all, and those that a backend has read at once
 }
@@ -68,12 +73,17 @@ func (r *trial) runClient(c *client) {
 		}
 		conn := &clientConn{marker: marker{c, attempt}, trial: r}
 		r.results[c.id].attemptAt, r.results[c.id].attempts = time.Now(), attempt+1
+		r.results[c.id].beganBeforeIllness = time.Since(r.began) < r.illnessAt
 		err := conn.run()
 		if r.results[c.id].err = err; err == nil {
 			r.results[c.id].wait = conn.servedAt.Sub(arrived)
 			return
 		}
 		r.results[c.id].wait = time.Since(arrived)
+		r.results[c.id].mayBeCutByDrain = r.Is("event", "drain") && r.backends[0].isDrainedAfter(r.results[c.id].attemptAt)
+		if r.isAllDrained() && !r.results[c.id].hasTimedOut() {
+			r.results[c.id].wasDrainedOut = true
+		}
 	}
 	if c.quirk == noQuirk {
 		r.noteFailure(c)

@@ -7,6 +7,9 @@ import "time"
 // Beside its control, a run may have spareFailures and a mean wait of spareWait more, on top of its tolerance.
 const spareFailures, spareWait = 2, 50 * time.Millisecond
 
+// maxSheddingGain is the most by which a control may shorten its mean wait by shedding load: the connect timeout of a proxy.
+const maxSheddingGain = 5 * time.Second
+
 // A score sums up the clients without a quirk.
 type score struct {
 	clients, failed int
@@ -29,7 +32,10 @@ func (s *score) meanWait() time.Duration {
 }
 
 // A tolerance is by how much a run may be worse than its control: in percent of its clients, and of their mean wait.
-type tolerance struct{ failures, wait int }
+type tolerance struct {
+	failures, wait int
+	extraWait      time.Duration // see exception
+}
 
 // tolerance is wider for backends with workers, where the order of a queue decides who is served.
 func (p *plan) tolerance() tolerance {
@@ -43,12 +49,29 @@ func (p *plan) tolerance() tolerance {
 type comparison struct {
 	with, without score
 	allowed       tolerance
+
+	// These clients are left out, although only the control has served them.
+	drainedOut, tooSoon int
 }
 
 func (c *comparison) add(subject, control results) {
 	for i, a := range subject {
 		b := control[i]
-		if a.hasBrokenOff() || b.hasBrokenOff() || a.cameTooSoon(b) || b.cameTooSoon(a) {
+		if a.hasBrokenOff() || b.hasBrokenOff() {
+			continue
+		}
+		isWorse := a.err != nil && b.err == nil
+		if a.cameTooSoon(b) || b.cameTooSoon(a) {
+			if isWorse {
+				c.tooSoon++
+			}
+			continue
+		}
+		// api.md: "A drained backend gets no new clients", which those in the gateway's queue still are.
+		if a.wasDrainedOut || b.wasDrainedOut {
+			if isWorse {
+				c.drainedOut++
+			}
 			continue
 		}
 		c.with.add(a)
@@ -64,13 +87,23 @@ func (c *comparison) failsMore() bool {
 	return c.with.failed > c.without.failed+c.with.clients*c.allowed.failures/100+spareFailures
 }
 
-// waitsLonger does not count waits against a control that has shortened its queues by failing more clients, or by
+func (c *comparison) waitsLonger() bool {
+	if c.hasLighterControl() {
+		return c.excessWait() > maxSheddingGain
+	}
+	return c.excessWait() > 0
+}
+
+// excessWait returns by how much the mean wait is beyond the tolerance.
+func (c *comparison) excessWait() time.Duration {
+	usual := c.without.meanWait()
+	allowed := usual + usual*time.Duration(c.allowed.wait)/100 + spareWait + c.allowed.extraWait
+	return c.with.meanWait() - allowed
+}
+
+// hasLighterControl reports whether the control has shortened its queues by failing more clients, or by
 // diverting more to standbys. With in-order, a client gets "the first healthy backend" (load-balancing.md), and its timeout
 // "is extended for as long as the backend is responding to connections that were opened earlier" (backend-connections.md).
-func (c *comparison) waitsLonger() bool {
-	if c.without.failed > c.with.failed || c.without.diverted > c.with.diverted+spareFailures {
-		return false
-	}
-	usual := c.without.meanWait()
-	return c.with.meanWait() > usual+usual*time.Duration(c.allowed.wait)/100+spareWait
+func (c *comparison) hasLighterControl() bool {
+	return c.without.failed > c.with.failed || c.without.diverted > c.with.diverted+spareFailures
 }

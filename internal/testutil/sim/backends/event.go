@@ -4,6 +4,7 @@ package backends
 
 import (
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -48,9 +49,25 @@ func (r *trial) drainAll() {
 func (r *trial) drain(index int, request map[string]any, duration time.Duration) {
 	uri := r.connectURI(index)
 	request["backEnd"], request["force"] = uri, true
+	b := r.backends[index]
+	b.isDraining = true
+	defer func() { b.isDraining = false }()
 	r.checkAccepted(r.gateway.Admin(http.MethodPost, "/api/v1/backends/drain", request, nil))
+	b.drainedAt = time.Now()
 	time.Sleep(duration)
+	b.drainedAt = time.Time{}
 	r.checkAccepted(r.gateway.Admin(http.MethodPost, "/api/v1/backends/undrain", map[string]any{"backEnd": uri}, nil))
+}
+
+// isDrainedAfter reports whether b is being drained, and was not yet at the given time.
+func (b *backend) isDrainedAfter(t time.Time) bool {
+	isConfirmed := !b.drainedAt.IsZero()
+	return b.isDraining && (!isConfirmed || b.drainedAt.After(t))
+}
+
+// isAllDrained reports whether the gateway may have no backend in rotation.
+func (r *trial) isAllDrained() bool {
+	return !slices.ContainsFunc(r.backends, func(b *backend) bool { return !b.isDraining })
 }
 
 func (r *trial) checkAccepted(err error) {

@@ -43,7 +43,7 @@ var Family = scenario.Family{
 func run(s scenario.Scenario) (o scenario.Outcome) {
 	p := newPlan(s)
 	subject := playInto(&o, p, automatic)
-	for _, check := range []func(*scenario.Outcome, *plan, results){checkServed, checkRecovery, checkNeverWorse} {
+	for _, check := range []func(*scenario.Outcome, *plan, results){checkServed, checkFailover, checkRecovery, checkNeverWorse} {
 		if len(o.Findings) == 0 {
 			check(&o, p, subject)
 		}

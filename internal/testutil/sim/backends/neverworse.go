@@ -13,43 +13,14 @@ import (
 // promptDelay is the most that the gateway and the network take for a request that is not held back.
 const promptDelay = 20 * time.Millisecond
 
-// mayBeWorse lists where the manual allows pacing to cost clients.
-var mayBeWorse = []scenario.Exclusion{
-	{
-		When:   "behavior=all-retry workers=parallel latency=drifting",
-		Reason: `backend-connections.md: "a slowdown in which most clients fail and retry" looks like an overload`,
-	},
-	{
-		When:   "illness=fails-fast replicas=round-robin,least-connections,in-order",
-		Reason: `backend-connections.md: "A waiting client takes any other address that has room"; backend-selection.md: one that fails fast "stays in rotation"`,
-	},
-	{
-		When:   "illness=freezes limit=rate",
-		Reason: `load-balancing.md: the rate limits "new connections per second", also of those that the control's kernel repeats all at once`,
-	},
-	{
-		When:   "illness=freezes listen-queue=short replicas=in-order",
-		Reason: `backend-connections.md: with in-order, a waiting client takes a standby "only after waiting for the connect timeout"`,
-	},
-	{
-		When: "illness=freezes listen-queue=short replicas=round-robin workers=pooled traffic=surge behavior=all-retry " +
-			"client=get,post,mixed,tcp limit=none,handshakes",
-		Reason: `backend-connections.md: "The clients of a frozen address go to the others, and can overload those too"`,
-	},
-	{When: "event=drain-all", Reason: drainReason},
-	{When: "event=drain replicas=one", Reason: drainReason},
-}
-
-const drainReason = `api.md: "A drained backend gets no new clients", which those in the gateway's queue still are`
-
 // checkNeverWorse compares a run with its control. Chance decides who is served in an overload, and who meets an illness. So
 // a run that seems worse is a finding only if further seeds keep the totals beyond the tolerance, and show by themselves a
 // difference that is more than chance.
 func checkNeverWorse(o *scenario.Outcome, p *plan, subject results) {
-	if matchesAny(mayBeWorse, p.Scenario) || !subject.needControl() {
+	if !subject.needControl() {
 		return
 	}
-	total := comparison{allowed: p.tolerance()}
+	total := comparison{allowed: p.tolerance().widenedBy(p.exceptions())}
 	total.add(subject, playInto(o, p, passive))
 	var failures, waits differences
 	for s := p.Scenario; len(o.Findings) == 0 && len(failures) < maxSeeds && (total.failsMore() || total.waitsLonger()); {
@@ -70,6 +41,7 @@ func checkNeverWorse(o *scenario.Outcome, p *plan, subject results) {
 			o.Failf("longer-wait", "with %d seeds, clients wait %v on average, and %v without automatic behavior", seeds, with.meanWait(), without.meanWait())
 		}
 	}
+	recordExceptions(o, p, total)
 }
 
 // needControl reports whether doing nothing could be better: the gateway may have held a client back, or failed it.
@@ -84,8 +56,4 @@ func playInto(o *scenario.Outcome, p *plan, m mode) results {
 	rs, outcome := play(p, m)
 	o.Add(fmt.Sprintf("seed %d, %s", p.Seed, m), outcome)
 	return rs
-}
-
-func matchesAny(list []scenario.Exclusion, s scenario.Scenario) bool {
-	return slices.ContainsFunc(list, func(e scenario.Exclusion) bool { return e.When.Matches(s.Values) })
 }

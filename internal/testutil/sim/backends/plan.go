@@ -53,6 +53,7 @@ const (
 // A client is the script of one user.
 type client struct {
 	id        int
+	host      int // the index of its address
 	arrival   time.Duration
 	protocol  protocol
 	quirk     quirk
@@ -135,7 +136,7 @@ func (p *plan) arrivals(r *rand.Rand) (times []time.Duration) {
 // newClient returns a patient client.
 func (p *plan) newClient(r *rand.Rand, id int) *client {
 	c := &client{
-		id: id, protocol: p.chooseProtocol(r), timeout: patientTimeout, attempts: 1,
+		id: id, host: id % numHosts, protocol: p.chooseProtocol(r), timeout: patientTimeout, attempts: 1,
 		pause:        scenario.Between(r, 0, 300*time.Millisecond),
 		resumable:    p.Is("session", "grace") && r.IntN(4) > 0,
 		chunked:      r.IntN(3) == 0,

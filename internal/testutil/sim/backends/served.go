@@ -14,17 +14,67 @@ const recoveredTime = 15 * time.Second
 // checkServed checks that no client of healthy backends gets an error, and that every patient one is served. Without
 // pacing, a surge at a short listen queue fails this.
 func checkServed(o *scenario.Outcome, p *plan, rs results) {
-	if !p.Is("illness", "none", "redirects") || p.Is("event", "drain", "drain-all") {
+	if !p.Is("illness", "none", "redirects") {
 		return
 	}
-	mayOverloadOne := p.Is("replicas", "hash") && p.Is("traffic", "surge")
 	for id, r := range rs {
-		mayTimeOut := !p.clients[id].isPatient() || mayOverloadOne
-		if r.err != nil && !r.hasBrokenOff() && !(r.hasTimedOut() && mayTimeOut) {
+		if rs.isUnserved(o, p, id) {
 			o.Failf("unserved", "client %d fails at healthy backends after %v: %v", id, r.wait, r.err)
 			return
 		}
 	}
+}
+
+// checkFailover checks that the other backends serve the clients of one that has died (load-balancing.md, "Retries").
+func checkFailover(o *scenario.Outcome, p *plan, rs results) {
+	if !p.Is("illness", "restarts") || p.replicas() == 1 {
+		return
+	}
+	o.Count("failover-required")
+	for id, r := range rs {
+		c := p.clients[id]
+		isSentOnce := c.protocol == post || c.protocol == tcp
+		cannotMove := isSentOnce || r.isAnsweredByFirst
+		if r.beganBeforeIllness && cannotMove {
+			continue
+		}
+		if rs.isUnserved(o, p, id) {
+			o.Failf("no-failover", "client %d fails after %v although two backends are healthy: %v", id, r.wait, r.err)
+			return
+		}
+	}
+}
+
+// isUnserved reports whether a client has failed although neither it nor the operator has asked for that.
+func (rs results) isUnserved(o *scenario.Outcome, p *plan, id int) bool {
+	switch r := rs[id]; {
+	case r.err == nil, r.hasBrokenOff(), r.wasDrainedOut:
+		return false
+	case !r.hasTimedOut():
+		return !r.mayBeCutByDrain
+	case !p.clients[id].isPatient():
+		return false
+	case rs.isStickyOverload(p):
+		o.Excuse("sticky-overload")
+		return false
+	}
+	return true
+}
+
+// isStickyOverload reports whether hash may have given one backend more of a surge than it can serve in time. That may cost
+// a tenth of the clients.
+func (rs results) isStickyOverload(p *plan) bool {
+	isLimited := p.workers() > 0 || !p.Is("limit", "none")
+	if !isLimited || !p.Is("replicas", "hash") || !p.Is("traffic", "surge") {
+		return false
+	}
+	timedOut := 0
+	for id, r := range rs {
+		if r.hasTimedOut() && p.clients[id].isPatient() {
+			timedOut++
+		}
+	}
+	return timedOut <= len(rs)/10
 }
 
 // mayStayOverloaded reports whether retries can keep the backends overloaded after the cause has gone.

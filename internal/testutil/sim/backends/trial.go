@@ -40,14 +40,17 @@ type trial struct {
 	backends    []*backend
 	hosts       []*kernel.Process
 
-	began      time.Time
-	clients    []*client // those of the plan, and then those of checkCapacity
-	results    results
-	delivered  map[marker]bool
-	busyUntil  time.Duration // when the backends have done all their work
-	failures   int
-	isOver     bool        // the plan has been played, and the backends are healthy and parallel
-	complement *complement // nil before checkCapacity
+	began     time.Time
+	clients   []*client // those of the plan, and then those of checkPool
+	results   results
+	delivered map[marker]bool
+	busyUntil time.Duration // when the backends have done all their work
+	failures  int
+	isOver    bool             // the plan has been played, and the backends are healthy and parallel
+	held      []*heldClient    // see checkPool
+	homes     map[int]*backend // by client host; see checkSticky
+	turns     int              // see noteTurn
+	excuses   scenario.Outcome // only its exceptions are used
 }
 
 // play returns the result of each client of the plan.
@@ -60,15 +63,17 @@ func play(p *plan, m mode) (results, scenario.Outcome) {
 		}
 		r.sleepUntil(r.busyUntil)
 		time.Sleep(settleTime)
-		r.checkCapacity()
+		r.checkPool()
 		time.Sleep(time.Second)
 		r.gateway.AwaitIdle(retransmitTime)
 	})
+	outcome.Excused = r.excuses.Excused
 	return r.results[:len(p.clients)], outcome
 }
 
 func (r *trial) start(w *world.World) {
 	r.w = w
+	r.homes = map[int]*backend{}
 	w.SetDelay(delay)
 	for i := range r.replicas() {
 		r.backends = append(r.backends, r.startBackend(i))
@@ -107,7 +112,7 @@ func (r *trial) sleepUntil(at time.Duration) { time.Sleep(time.Until(r.began.Add
 
 func (r *trial) startClient(all *sync.WaitGroup, c *client) {
 	all.Add(1)
-	r.hosts[c.id%numHosts].Go(func() {
+	r.hosts[c.host].Go(func() {
 		defer all.Done()
 		r.runClient(c)
 	})

@@ -1,0 +1,96 @@
+//go:build linux
+
+package backends
+
+// checkChoice checks that b is the right backend for the next client of a complement (load-balancing.md, "Policies").
+// That includes using the first backend again after its illness or its drain.
+func (b *backend) checkChoice() {
+	if b.isAtMaximum() {
+		b.w.Failf("over-maximum", "%s gets a client although it has %d", backendName(b.index), b.load())
+	}
+	for _, other := range b.backends {
+		switch {
+		case !other.isPreferredTo(b):
+		case other.maySitOut():
+			b.excuses.Excuse("sits-out-after-errors")
+		case other.mayOweTurns():
+			b.excuses.Excuse("slow-start-in-sparse-traffic")
+		default:
+			b.w.Failf("wrong-backend", "%s gives a client to %s, which has %d, and not to %s, which has %d",
+				b.Get("replicas"), backendName(b.index), b.load(), backendName(other.index), other.load())
+		}
+	}
+}
+
+func (b *backend) isAtMaximum() bool { return b.Is("limit", "maximum") && b.load() >= b.maximum() }
+
+// isPreferredTo reports whether the policy has to choose b rather than other.
+func (b *backend) isPreferredTo(other *backend) bool {
+	switch b.Get("replicas") {
+	case "in-order":
+		return b.position() < other.position() && !b.isAtMaximum()
+	case "least-connections":
+		return b.load() < other.load()
+	case "round-robin": // the complement may begin in the middle of a round
+		return b.load()+1 < other.load() && b.missedRounds() > 0
+	case "hash": // all clients have the same address
+		return b.load() > other.load()
+	}
+	return false
+}
+
+// maySitOut follows backend-selection.md: after errors, a backend "sits out one round of the pool between its clients".
+func (b *backend) maySitOut() bool {
+	const maxRounds = 16
+	hasFailed := b.index == 0 && b.Is("illness", "fails-fast")
+	return hasFailed && b.Is("replicas", "least-connections") && b.missedRounds() <= maxRounds
+}
+
+// mayOweTurns reports whether b may have had its latest client in a slow start. That counts as up to 20 turns, however long
+// the others take to catch up.
+func (b *backend) mayOweTurns() bool {
+	const maxRounds = 20
+	wasIll := !b.Is("illness", "none", "redirects", "closes-idle")
+	hasReturned := b.index == 0 && (wasIll || b.Is("event", "drain"))
+	if !hasReturned && !b.Is("event", "drain-all") {
+		return false
+	}
+	return b.Is("replicas", "round-robin") && b.missedRounds() <= maxRounds
+}
+
+// noteTurn records that b has got a client.
+func (b *backend) noteTurn() {
+	b.turns++
+	b.lastTurn = b.turns
+}
+
+// missedRounds returns how many rounds of the pool have passed since the latest client of b.
+func (b *backend) missedRounds() int { return (b.turns - b.lastTurn) / b.replicas() }
+
+// position returns the place of b in the final configuration; see trial.config.
+func (b *backend) position() int {
+	if b.index > 0 && b.Is("event", "reload") {
+		return b.replicas() - b.index
+	}
+	return b.index
+}
+
+// checkSticky checks that hash gives all clients of one address the same backend, as long as all backends are in rotation.
+func (b *backend) checkSticky(m marker) {
+	if !b.Is("replicas", "hash") || !b.Is("illness", "none", "redirects") || b.Is("event", "drain", "drain-all") {
+		return
+	}
+	if home := b.homes[m.host]; home != nil && home != b {
+		b.w.Failf("lost-affinity", "%v reaches %s, but its address was at %s", m, backendName(b.index), backendName(home.index))
+	}
+	b.homes[m.host] = b
+}
+
+// checkNotDrained follows api.md: "A drained backend gets no new clients".
+func (b *backend) checkNotDrained(m marker) {
+	r := b.results[m.id]
+	isLatest := m.attempt == r.attempts-1
+	if !b.drainedAt.IsZero() && isLatest && r.attemptAt.After(b.drainedAt) {
+		b.w.Failf("drain-ignored", "%v has come after the drain of %s, and reaches it", m, backendName(b.index))
+	}
+}

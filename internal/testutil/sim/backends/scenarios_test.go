@@ -1,0 +1,30 @@
+//go:build linux
+
+package backends
+
+import (
+	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
+	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
+)
+
+// passes plays a scenario, which must have no finding.
+func passes(t *testing.T, text string) {
+	t.Helper()
+	kernel.Need(t)
+	_, s, err := scenario.Parse([]scenario.Family{Family}, text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, finding := range run(s).Findings {
+		t.Errorf("%s: %+v", text, finding)
+	}
+}
+
+func TestPacingSendsNoMoreClientsToABackendThatFailsFast(t *testing.T) {
+	for _, policy := range []string{"round-robin", "least-connections"} {
+		passes(t, "backends 641303155 client=post traffic=surge workers=serial latency=random listen-queue=short "+
+			"illness=fails-fast resend=status option=buffer replicas="+policy)
+	}
+}
