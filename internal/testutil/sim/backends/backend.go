@@ -34,7 +34,7 @@ type backend struct {
 
 	lastTurn int // see noteTurn
 
-	isDraining bool      // from the command to drain it until the response to the command that ends that
+	isDraining bool      // from the command to drain it until just after the command that ends that
 	drainedAt  time.Time // when the gateway has confirmed the drain; zero from the command that ends it
 }
 

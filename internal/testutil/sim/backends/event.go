@@ -51,11 +51,12 @@ func (r *trial) drain(index int, request map[string]any, duration time.Duration)
 	request["backEnd"], request["force"] = uri, true
 	b := r.backends[index]
 	b.isDraining = true
-	defer func() { b.isDraining = false }()
 	r.checkAccepted(r.gateway.Admin(http.MethodPost, "/api/v1/backends/drain", request, nil))
 	b.drainedAt = time.Now()
 	time.Sleep(duration)
 	b.drainedAt = time.Time{}
+	// The command acts at once, but its response waits for a probe, and may come during the next drain.
+	time.AfterFunc(2*promptDelay, func() { b.isDraining = false })
 	r.checkAccepted(r.gateway.Admin(http.MethodPost, "/api/v1/backends/undrain", map[string]any{"backEnd": uri}, nil))
 }
 
