@@ -99,6 +99,16 @@ func (p *pair) countResponse(status int) {
 // handshakeRetry is the pause before a client with a handover tries the endpoints again that have failed its handshake.
 const handshakeRetry = time.Second
 
+// retriesOwnEndpoint reports whether a sticky client whose handshake was lost dials its endpoint once more, as a request of
+// the site does. If the backend has died, it refuses that connection, and the client moves.
+func (p *pair) retriesOwnEndpoint(err error) bool {
+	_, hasResponse := errors.AsType[*wsproto.DisagreedError](err)
+	if hasResponse || errors.Is(err, os.ErrDeadlineExceeded) {
+		return false
+	}
+	return p.lease.IsSticky() && p.handover == nil && p.sends == 1 && len(p.s.upstreams.Endpoints()) > 1
+}
+
 // onFailedHandshake tries another endpoint, as the site would. With a handover the backends may be restarting, so the
 // client keeps trying until its wait is over.
 func (p *pair) onFailedHandshake(err error) {
@@ -108,6 +118,10 @@ func (p *pair) onFailedHandshake(err error) {
 		p.lease.Endpoint().Dropped()
 	}
 	p.logAttempt(err)
+	if p.retriesOwnEndpoint(err) {
+		p.dial()
+		return
+	}
 	p.lease.Skip(err)
 	if !p.mayResend() {
 		p.attempt().Continue(err)

@@ -28,3 +28,7 @@ func TestPacingSendsNoMoreClientsToABackendThatFailsFast(t *testing.T) {
 			"illness=fails-fast resend=status option=buffer replicas="+policy)
 	}
 }
+
+func TestStickyResumableHandshakeMovesWhenItsBackendDies(t *testing.T) {
+	passes(t, "backends 932238068 client=forwarded-websocket traffic=steady replicas=hash illness=restarts session=grace")
+}
