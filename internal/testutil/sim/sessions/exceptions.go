@@ -3,7 +3,10 @@
 package sessions
 
 import (
+	"reflect"
+	"runtime"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -27,8 +30,12 @@ const (
 )
 
 var exceptions = []exception{
+	{delivery, "| Any other | Are reset |", []string{lost, cut}, (*end).isCutOpenly},
+	{delivery, "A stream that waits for a slow reply looks idle", []string{lost}, (*end).isCutWhileIdle},
+	{protocol, "| An EOF between two messages | A FIN", []string{masked}, (*end).hasBareEOF},
+	{delivery, "A TCP backend has 15 s from its last message to close", []string{lost, cut}, (*end).hasOutlastedStop},
 	{delivery, "An end that has sent no message has nothing to confirm", []string{lost, masked, wrongCode}, (*end).hasNothingToConfirm},
-	{delivery, "What that end sends later is discarded", []string{cut}, func(e *end) bool { return e.other.hasNothingToConfirm() }},
+	{delivery, "What that end sends later is discarded", []string{cut}, (*end).isDiscardedByPromptAnswer},
 	{delivery, "Any other closing end sees 1006 if the other is lost or [times out]", []string{lost, cut}, (*end).hasTimedOut},
 	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{lost}, (*end).isOvertakenByDrain},
 	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{masked}, (*end).isToldOfDrain},
@@ -42,26 +49,24 @@ var exceptions = []exception{
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedInHandover},
 	{delivery, "a client with a frame under way in both directions can get 1006", []string{cut}, (*end).isRevokedInBothFrames},
 	{delivery, "The backend can get 1006 if the client is slow to answer", []string{cut}, (*end).hasSlowRevokedClient},
-	{protocol, "The login expired, access was revoked", []string{cut}, func(e *end) bool { return e.wasRevoked() && e.verdict == revoked }},
+	{protocol, "The login expired, access was revoked", []string{cut}, (*end).isToldOfRevocation},
 	{delivery, "It has answered when its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByFIN},
 	{delivery, "It has answered when its host has acknowledged everything", []string{falseSuccess, masked}, (*end).isAnsweredByHost},
 	{delivery, "Behind another proxy over TCP, that is the proxy's host", []string{falseSuccess, masked}, (*end).isAnsweredByProxyHost},
-	{delivery, "What a TCP end sends afterwards is discarded", []string{lost}, (*end).lacksOnlyLateBytes},
+	{delivery, "A backend's later replies are read and discarded", []string{lost}, (*end).lacksOnlyLateBytes},
 	{delivery, "The 1000 of a kick confirms nothing", []string{falseSuccess}, (*end).isToldOfKick},
 	{delivery, "nor does the 1000 for a removed client without close codes", []string{falseSuccess, masked}, (*end).hasCrossedRemoval},
-	{delivery, "They are answered at once", []string{lost, masked}, func(e *end) bool { return e.carrier == "emulated" && e.closedAt != 0 }},
+	{delivery, "They are answered at once", []string{lost, masked}, (*end).isAnsweredAtOnce},
 	{delivery, "They are answered at once", []string{cut}, (*end).isAnsweredBehindDownload},
 	{delivery, "They also answer before their application has read everything", []string{falseSuccess, masked}, (*end).isAnsweredByLibrary},
 	{delivery, "wait for the answer for [a limited time]", []string{cut}, (*end).hasLibraryTimedOut},
-	{delivery, "a TCP backend shows that only by its replies", []string{lost, cut}, (*end).isSilentTCPBackendInStop},
-	{limits, "A TCP backend has the same time for its FIN", []string{lost, cut}, (*end).isStalledTCPBackend},
 	{protocol, "`proxy` with a WebSocket on either side, or with `kz:handover` | Ends both directions", []string{lost, masked}, (*end).hasHalfClosedOnWebSocket},
-	{protocol, "or if it is the TCP backend of a WebSocket client", []string{masked}, func(e *end) bool { return e.carrier == "tcp" && !e.isClient() && e.other.carrier != "tcp" }},
+	{protocol, "or if it is the TCP backend of a WebSocket client", []string{masked}, (*end).isBackendOfFailedWebSocket},
 	{limits, "Send timeout: a client or backend reads nothing while data is waiting", []string{late}, (*end).waitsForSendTimeout},
 	{limits, "Silence of a TCP client after its backend's half-close", []string{masked}, (*end).hasSilentTCPClient},
-	{protocol, "KAAZING Gateway's client libraries get 1000 instead", []string{masked}, func(e *end) bool { return e.carrier == "emulated" }},
-	{limits, "Emulated WebSocket without a request", []string{late}, func(e *end) bool { return e.other.carrier == "emulated" && e.other.isFaulty() }},
-	{"../clients.md", "A browser's `EventSource` reconnects by itself", []string{masked}, func(e *end) bool { return e.carrier == "events" }},
+	{protocol, "KAAZING Gateway's client libraries get 1000 instead", []string{masked}, (*end).isEmulated},
+	{limits, "Emulated WebSocket without a request", []string{late}, (*end).hasLostEmulatedClient},
+	{"../clients.md", "A browser's `EventSource` reconnects by itself", []string{masked}, (*end).isEventStream},
 	{"draining.md", "An HTTP request or proxied stream | is aborted at the deadline", []string{lost, cut}, (*end).isRequestAborted},
 	{protocol, "Keep your messages for the next session", []string{lost}, (*end).lacksOutbox},
 	{"../resumable-streams.md", "at most one window per round trip", []string{late}, (*end).waitsForAcknowledgements},
@@ -70,8 +75,20 @@ var exceptions = []exception{
 	{delivery, "whose client is absent, or a backend that [hands over](handover.md) | The backend is answered at once", []string{falseSuccess, masked, late}, (*end).hasAbsentClient},
 }
 
-func (e *end) isExcepted(rule string) bool {
-	return slices.ContainsFunc(exceptions, func(x exception) bool { return slices.Contains(x.rules, rule) && x.applies(e) })
+// name returns the name of the method that decides whether x applies.
+func (x *exception) name() string {
+	qualified := runtime.FuncForPC(reflect.ValueOf(x.applies).Pointer()).Name()
+	return qualified[strings.LastIndex(qualified, ".")+1:]
+}
+
+// exceptionFor returns the first exception that suspends a rule for e, or nil.
+func (e *end) exceptionFor(rule string) *exception {
+	for i, x := range exceptions {
+		if slices.Contains(x.rules, rule) && x.applies(e) {
+			return &exceptions[i]
+		}
+	}
+	return nil
 }
 
 func (e *end) hasNothingToConfirm() bool {
@@ -118,7 +135,7 @@ func (e *end) isTooSlow() bool {
 
 // isOvertakenByDrain reports whether the client lacks only what came too late for the gateway's Close frame.
 func (e *end) isOvertakenByDrain() bool {
-	if !e.isClient() || !e.wasDrained() {
+	if !e.isClient() || !e.wasDrained() || e.carrier == "tcp" {
 		return false
 	}
 	return e.handled >= e.other.sentBefore(e.subject.eventAt-transitTime) || e.toldAt > (e.subject.eventAt+e.deadline())/2
@@ -278,19 +295,42 @@ func (e *end) isAnsweredByLibrary() bool {
 		(e.other.missing() <= 2*peerBufferBytes || e.other.script.pace.pause > 0) // it goes on receiving during a pause
 }
 
-// isStalledTCPBackend reports whether e has been silent for longer than any extra time, with bytes that its host had acknowledged.
-func (e *end) isStalledTCPBackend() bool {
-	return !e.isClient() && e.carrier == "tcp" && e.script.pace.pause > maxExtraTime && e.missing() <= 2*peerBufferBytes
-}
-
 // hasLibraryTimedOut reports whether our library has given up on the answer of a backend that went on to handle everything.
 func (e *end) hasLibraryTimedOut() bool {
 	return e.carrier == "resumable" && e.closedAt != 0 && e.toldAt-e.closedAt >= maxExtraTime && e.other.missing() == 0
 }
 
-// isSilentTCPBackendInStop reports whether e gave no sign of work during a stop, with bytes that its host had acknowledged.
-func (e *end) isSilentTCPBackendInStop() bool {
-	isPaced := e.script.pace.bytesPerSecond > 0 // it reads, and so replies, only every half second
-	looksIdle := e.script.pace.pause > 0 || isPaced && (e.script.replies || e.sent() >= e.other.sent())
-	return !e.isClient() && e.carrier == "tcp" && e.Is("event", "stop") && looksIdle && e.missing() <= 2*peerBufferBytes
+// isDiscardedByPromptAnswer reports whether e has sent to an end that had nothing to confirm, and was answered without waiting for e.
+func (e *end) isDiscardedByPromptAnswer() bool {
+	return e.other.hasNothingToConfirm()
+}
+
+// isToldOfRevocation reports whether e has got the code of its lost access.
+func (e *end) isToldOfRevocation() bool {
+	return e.wasRevoked() && e.verdict == revoked
+}
+
+// isAnsweredAtOnce reports whether e is KAAZING's library, and has closed.
+func (e *end) isAnsweredAtOnce() bool {
+	return e.carrier == "emulated" && e.closedAt != 0
+}
+
+// isBackendOfFailedWebSocket reports whether e is a TCP backend that has got a FIN for its client's failure.
+func (e *end) isBackendOfFailedWebSocket() bool {
+	return e.carrier == "tcp" && !e.isClient() && e.other.carrier != "tcp"
+}
+
+// isEmulated reports whether e is KAAZING's library.
+func (e *end) isEmulated() bool {
+	return e.carrier == "emulated"
+}
+
+// hasLostEmulatedClient reports whether the client of e has stopped sending requests.
+func (e *end) hasLostEmulatedClient() bool {
+	return e.other.carrier == "emulated" && e.other.isFaulty()
+}
+
+// isEventStream reports whether e reads server-sent events.
+func (e *end) isEventStream() bool {
+	return e.carrier == "events"
 }

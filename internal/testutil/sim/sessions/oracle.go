@@ -65,13 +65,34 @@ var rules = []rule{
 func judge(o *scenario.Outcome, c *comparison) {
 	for _, e := range c.ends() {
 		for _, r := range rules {
-			if detail := r.check(e); detail != "" && !e.isExcepted(r.name) {
-				o.Failf(e.symptom(r.name), "the %s %s; it %v; directly, it %v", e.script.name, detail, e.account, e.direct)
-			}
+			e.apply(o, r)
 		}
 		e.checkPromises(o)
+		if e.hasSilentLoss() {
+			o.Count("bytes lost with a success at both ends, and no operator's action")
+		}
 	}
 	c.checkStop(o)
+	c.checkStream(o)
+}
+
+// apply records a difference as a finding, or as the use of an exception.
+func (e *end) apply(o *scenario.Outcome, r rule) {
+	detail := r.check(e)
+	if detail == "" {
+		return
+	}
+	if x := e.exceptionFor(r.name); x != nil {
+		o.Excuse(x.name())
+		e.dump(o, x.name(), r.name) //DEBUG
+		return
+	}
+	o.Failf(e.symptom(r.name), "the %s %s; it %v; directly, it %v", e.script.name, detail, e.account, e.direct)
+}
+
+// hasSilentLoss reports whether e lacks bytes that a direct connection delivers, and nobody has learned of that.
+func (e *end) hasSilentLoss() bool {
+	return e.checkDelivery() != "" && e.verdict.isSuccess() && e.other.verdict.isSuccess() && !e.wasInterrupted()
 }
 
 func (e *end) symptom(rule string) string {

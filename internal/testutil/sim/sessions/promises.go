@@ -72,8 +72,6 @@ func (e *end) mayHoldStop() bool {
 		return true
 	case e.carrier == "resumable" && e.isFaulty(): // it may yet return for its end
 		return true
-	case e.isClient() && e.carrier == "tcp" && e.script.ticks < 0: // it prolongs the lingering close (reference/limits.md)
-		return true
 	case hasAnswered:
 		return e.script.pace != pace{}
 	default:
