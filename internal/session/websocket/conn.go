@@ -100,7 +100,7 @@ func (s *Conn) Drain(code wsproto.Code) bool {
 	if s.AwaitsAnswer() {
 		return false
 	}
-	s.holdClose()
+	holdClose(s)
 	return s.CloseWrite(code, "")
 }
 

@@ -38,7 +38,7 @@ func (d *deflating) send(s *Conn, f *wsproto.Frame) {
 	d.add(s, f)
 	d.inFrame = d.begun && !f.End()
 	if holdsClose {
-		s.holdClose()
+		holdClose(s)
 	}
 }
 
@@ -76,13 +76,13 @@ func (d *deflating) leave(s *Conn, f *wsproto.Frame, p []byte) {
 }
 
 // isDeflatingFrame reports whether a frame of the service is under way although the connection is between two frames.
-func (s *Conn) isDeflatingFrame() bool {
+func isDeflatingFrame(s *Conn) bool {
 	return s.extra != nil && s.extra.deflate != nil && s.extra.deflate.out.inFrame
 }
 
 // holdClose makes our Close frame wait for the end of such a frame, as it does for one that is not compressed.
-func (s *Conn) holdClose() {
-	if s.State == session.StateOpen && s.isDeflatingFrame() {
+func holdClose(s *Conn) {
+	if s.State == session.StateOpen && isDeflatingFrame(s) {
 		s.out.inFrame = true
 	}
 }

@@ -44,7 +44,7 @@ func (h *heartbeat) Frame(ch session.Channel, f *wsproto.Frame) {
 		h.Receiver.Frame(ch, f)
 		return
 	}
-	if h.ws.maySignal() && !ch.Over() {
+	if maySignal(h.ws) && !ch.Over() {
 		ch.SendFrame(f)
 	}
 }

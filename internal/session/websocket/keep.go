@@ -184,7 +184,7 @@ func (k *KeptWebSocket) restoreClient(s *Conn) {
 		}
 		s.more().deflate = c
 		if k.Closing != nil && k.Closing.Own.Code != 0 {
-			s.holdClose()
+			holdClose(s)
 		}
 	}
 	if k.Extension != nil {

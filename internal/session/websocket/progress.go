@@ -104,7 +104,7 @@ func (s *Conn) report(next int64) bool {
 	switch {
 	case h == nil && link == nil:
 		return false
-	case !s.maySignal():
+	case !maySignal(s):
 	case h != nil:
 		h.ReportProgress(next)
 	default:

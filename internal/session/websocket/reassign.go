@@ -55,5 +55,5 @@ func IsInFrame(c session.Session) bool {
 	if s == nil {
 		return false
 	}
-	return s.out.inFrame || s.isDeflatingFrame()
+	return s.out.inFrame || isDeflatingFrame(s)
 }

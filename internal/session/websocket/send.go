@@ -222,13 +222,13 @@ func (s *Conn) SendFrames(p []byte) {
 }
 
 // maySignal reports whether a message of the gateway's own can be sent: s is open, and between two messages of its service.
-func (s *Conn) maySignal() bool {
-	return s.State == session.StateOpen && !s.out.inMessage && !s.isDeflatingFrame()
+func maySignal(s *Conn) bool {
+	return s.State == session.StateOpen && !s.out.inMessage && !isDeflatingFrame(s)
 }
 
 // SendSignal implements [session.Session].
 func (s *Conn) SendSignal(text []byte) bool {
-	if !s.maySignal() {
+	if !maySignal(s) {
 		return false
 	}
 	w := s.Worker()
