@@ -135,6 +135,11 @@ func (g *generator) webSocket(receiver any) *websocket.KeptWebSocket {
 	if k.Deflate != nil && !k.Deflate.Open {
 		k.Deflate.Message = nil
 	}
+	if k.Deflate != nil && k.Deflate.InFrame { // the parts of such a frame leave as whole frames
+		k.InFrame = false
+	} else if k.Deflate != nil {
+		k.Deflate.Part = nil
+	}
 	if k.Extension != nil {
 		k.Extension.Out.Held %= 4
 	}
