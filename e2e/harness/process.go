@@ -44,6 +44,12 @@ var forker = sync.OnceValue(func() chan<- func() {
 // output is appended to dir/name.log. A fault that a checked build reports there fails the test.
 func Start(t *testing.T, dir, name string, env []string, argv ...string) *Process {
 	t.Helper()
+	return StartWith(t, dir, name, func(cmd *exec.Cmd) { cmd.Env = append(cmd.Env, env...) }, argv...)
+}
+
+// StartWith is [Start] for a command that prepare changes first, for example to give it pipes or another user.
+func StartWith(t *testing.T, dir, name string, prepare func(*exec.Cmd), argv ...string) *Process {
+	t.Helper()
 	p := &Process{T: t, Name: name, File: filepath.Join(dir, name+".log"), Done: make(chan struct{})}
 	out, err := os.OpenFile(p.File, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -52,8 +58,9 @@ func Start(t *testing.T, dir, name string, env []string, argv ...string) *Proces
 	defer out.Close()
 	p.Cmd = exec.Command(argv[0], argv[1:]...)
 	p.Cmd.Dir, p.Cmd.Stdout, p.Cmd.Stderr = dir, out, out
-	p.Cmd.Env = append(os.Environ(), env...)
+	p.Cmd.Env = os.Environ()
 	p.Cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
+	prepare(p.Cmd)
 	started := make(chan error)
 	forker() <- func() { started <- p.Cmd.Start() }
 	if err := <-started; err != nil {

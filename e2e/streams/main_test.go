@@ -1,0 +1,103 @@
+//go:build linux
+
+// Package streams checks how TCP streams end, as real programs see it. Each story runs directly, through HAProxy, through
+// the latest release and through the working tree, and must end no worse in the working tree than on the other routes.
+package streams
+
+import (
+	"context"
+	"flag"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+var (
+	sample = flag.Bool("sample", false, "run only the stories of the gate")
+	width  = flag.Int("width", 24, "the `number` of runs at a time")
+)
+
+func TestMain(m *testing.M) { harness.Main(m.Run) }
+
+// debianPackages names the package of each program, apart from those of PostgreSQL.
+var debianPackages = map[string]string{
+	"curl":          "curl",
+	"haproxy":       "haproxy",
+	"logger":        "bsdutils",
+	"mosquitto":     "mosquitto",
+	"mosquitto_pub": "mosquitto-clients",
+	"mosquitto_sub": "mosquitto-clients",
+	"nc.openbsd":    "netcat-openbsd",
+	"redis-cli":     "redis-tools",
+	"redis-server":  "redis-server",
+	"scp":           "openssh-client",
+	"ssh":           "openssh-client",
+	"ssh-keygen":    "openssh-client",
+	"sshd":          "openssh-server",
+	"websocketd":    "websocketd",
+}
+
+// A suite has what all runs share.
+type suite struct {
+	paths     map[string]string // of the programs, by name
+	postgres  *postgres
+	tunnelKey string
+	slots     chan struct{} // has an element for each run in progress
+	stalls    atomic.Int64
+}
+
+func newSuite(t *testing.T) *suite {
+	s := &suite{paths: findPrograms(t), slots: make(chan struct{}, *width)}
+
+	// The builds come first, so that no story competes with the compiler.
+	harness.Latest.Program(t)
+	harness.Release170.Program(t)
+	harness.Kzfast(t)
+
+	s.tunnelKey = harness.ClusterKey(t)
+	s.postgres = startPostgres(t, s.paths)
+	go s.countStalls(t.Context())
+	return s
+}
+
+// findPrograms returns the path of each program, or skips the test with the packages that are missing.
+func findPrograms(t *testing.T) map[string]string {
+	paths := make(map[string]string)
+	var missing []string
+	for name, pkg := range debianPackages {
+		path, err := harness.Find(name, pkg)
+		if err != nil {
+			missing = append(missing, pkg)
+		}
+		paths[name] = path
+	}
+	for _, name := range []string{"initdb", "postgres", "psql"} {
+		versions, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name)
+		if len(versions) == 0 {
+			missing = append(missing, "postgresql")
+			continue
+		}
+		paths[name] = slices.Max(versions)
+	}
+	if len(missing) > 0 {
+		slices.Sort(missing)
+		t.Skipf("programs are not installed: apt install %s", strings.Join(slices.Compact(missing), " "))
+	}
+	return paths
+}
+
+// countStalls counts the times when the machine is too busy to keep the pace of a chatty peer.
+func (s *suite) countStalls(ctx context.Context) {
+	for ctx.Err() == nil {
+		began := time.Now()
+		time.Sleep(transferInterval)
+		if time.Since(began) > chatInterval {
+			s.stalls.Add(1)
+		}
+	}
+}

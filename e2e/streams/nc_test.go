@@ -1,0 +1,80 @@
+//go:build linux
+
+package streams
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
+)
+
+var (
+	ncUpload    = program{name: "nc-upload", play: playRawUpload}
+	ncHalfClose = program{name: "nc-half-close", play: playHalfClose}
+	logger      = program{name: "logger", play: playLogger}
+)
+
+// playRawUpload is judged by the server, which takes a FIN for the end of the data. nc exits with 0 even after a reset.
+func playRawUpload(r *run) {
+	r.serve(func(c net.Conn) { r.flow.receive(c) })
+	r.startClient("nc.openbsd", "-N", r.host, r.port)
+	go r.flow.send(r.client.stdin)
+	r.causeEventInFlow()
+	err := r.awaitReceiver()
+	r.outcome.verdict = verdictOf(err == nil, r.flow.isWhole())
+	r.outcome.details = fmt.Sprintf("the server reads %v, then %v", r.flow, cmp.Or(errors.Unwrap(err), io.EOF))
+}
+
+// playHalfClose has a server that replies a second after the client's FIN.
+func playHalfClose(r *run) {
+	r.serve(func(c net.Conn) {
+		r.flow.receive(c)
+		time.Sleep(time.Second)
+		io.WriteString(c, "stored\n")
+	})
+	r.startClient("nc.openbsd", "-N", r.host, r.port)
+	go r.flow.send(r.client.stdin)
+	r.causeEventInFlow()
+	r.awaitReceiver()
+	// The exception for a half-close covers only the reply.
+	if r.via == workingTree && !r.flow.isWhole() {
+		r.t.Errorf(integrity.Marker+"the server has %v", r.flow)
+	}
+	reply := r.client.output()
+	r.conclude(r.flow.isWhole() && reply == "stored", "%v, reply %q", r.flow, reply)
+}
+
+// maxLateWrites is where a story stops counting the writes that reach nobody.
+const maxLateWrites = 25
+
+// playLogger counts the lines that miss a restarted syslog server. logger never reads, and reconnects when a write fails.
+func playLogger(r *run) {
+	host, port := r.serverHostPort()
+	listen := []string{"-dkl", host, port}
+	if r.connect == unixSocket {
+		listen = []string{"-dklU", r.serverAddr}
+	}
+	server := r.startServer("nc.openbsd", listen...)
+	r.startClient("logger", "--tcp", "--server", r.host, "--port", r.port)
+	fmt.Fprintln(r.client.stdin, "before the event")
+	server.WaitFor("before the event", 0, harness.Patience)
+	r.causeEvent()
+
+	const prefix = "after the event: "
+	r.outcome.lateWrites = maxLateWrites
+	for n := range maxLateWrites {
+		fmt.Fprintf(r.client.stdin, "%s%d\n", prefix, n)
+		time.Sleep(chatInterval)
+		if _, firstStored, ok := strings.Cut(server.Text(0), prefix); ok {
+			fmt.Sscan(firstStored, &r.outcome.lateWrites)
+			return
+		}
+	}
+}

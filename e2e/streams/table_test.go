@@ -1,0 +1,68 @@
+//go:build linux
+
+package streams
+
+import (
+	"time"
+)
+
+var stories = []story{
+	// The faults of 1.7.0.
+	{program: logger, traffic: chatty, event: serverRestarted, faultOf170: acceptsWrites, inGate: true},
+	{program: psqlExport, traffic: chatty, event: clientKilled, faultOf170: acceptsWrites},
+	{program: curlDownload, traffic: senderPaced, event: sigterm, faultOf170: hidesCut, inGate: true},
+	{program: curlDownload, traffic: senderPaced, event: drainDeadline, faultOf170: hidesCut, inGate: true},
+	{program: scpUpload, traffic: senderPaced, event: sigterm, faultOf170: doesNotComplete},
+	{program: psqlImport, traffic: senderPaced, event: sigterm, faultOf170: hidesCompletion, inGate: true},
+	{program: psqlSleep, traffic: waiting, event: sigterm, exception: slowStream, faultOf170: cutsAndWaits, inGate: true},
+	{program: curlToWebsocketd, traffic: waiting, event: ordinaryEnd, connect: webSocket, mustComplete: true, faultOf170: doesNotComplete, inGate: true},
+	{program: ncToWebsocketd, traffic: receiverPaced, event: ordinaryEnd, connect: webSocket, mustComplete: true, faultOf170: doesNotComplete},
+	{program: fiveMessages(8 * time.Second), traffic: waiting, event: sigterm, accept: webSocket, faultOf170: hidesCut},
+	{program: fiveMessages(33 * time.Second), traffic: waiting, event: ordinaryEnd, accept: webSocket, faultOf170: hidesCut},
+
+	// Ordinary ends.
+	{program: curlDownload, traffic: receiverPaced, event: ordinaryEnd},
+	{program: curlDownload, traffic: receiverPaced, event: ordinaryEnd, accept: tlsSocket, connect: unixSocket},
+	{program: curlRefused, traffic: senderPaced, event: ordinaryEnd, mustComplete: true, inGate: true},
+	{program: curlRefused, traffic: receiverPaced, event: ordinaryEnd, mustComplete: true},
+	{program: curlRefused, traffic: receiverPaced, event: ordinaryEnd, accept: tlsSocket, mustComplete: true},
+	{program: ncHalfClose, traffic: senderPaced, event: ordinaryEnd, exception: halfClose, inGate: true},
+	{program: ncHalfClose, traffic: receiverPaced, event: ordinaryEnd, connect: unixSocket, exception: halfClose},
+	{program: ncUpload, traffic: receiverPaced, event: ordinaryEnd},
+	{program: sshEcho, traffic: chatty, event: ordinaryEnd},
+	{program: redisPush, traffic: chatty, event: ordinaryEnd},
+
+	// A peer dies.
+	{program: curlDownload, traffic: senderPaced, event: serverKilled, inGate: true},
+	{program: curlDownload, traffic: receiverPaced, event: serverKilled, accept: tlsSocket},
+	{program: logger, traffic: chatty, event: serverRestarted, connect: unixSocket},
+	{program: psqlImport, traffic: senderPaced, event: clientKilled},
+	{program: redisPop, traffic: waiting, event: serverKilled},
+	{program: mqttReturn, traffic: waiting, event: serverRestarted, mustComplete: true},
+
+	// Shutdowns.
+	{program: curlDownload, traffic: receiverPaced, event: sigterm},
+	{program: curlDownload, traffic: senderPaced, event: sigterm, accept: tlsSocket, connect: unixSocket},
+	{program: curlDownload, traffic: chatty, event: sigterm, exception: slowStream},
+	{program: curlDownload, traffic: idle, event: sigterm, exception: slowReply},
+	{program: curlDownload, traffic: senderPaced, event: sigtermDeadline, accept: tlsSocket},
+	{program: curlDownload, traffic: receiverPaced, event: sigtermDeadline},
+	{program: ncUpload, traffic: receiverPaced, event: sigterm},
+	{program: ncUpload, traffic: senderPaced, event: sigtermDeadline},
+	{program: psqlImport, traffic: chatty, event: sigterm, exception: slowStream},
+	{program: psqlPool, traffic: idle, event: sigterm, inGate: true},
+	{program: mqttSubscriber, traffic: chatty, event: sigterm, inGate: true},
+
+	// Drains.
+	{program: sshEcho, traffic: senderPaced, event: drain},
+	{program: ncUpload, traffic: chatty, event: drain, exception: slowStream},
+	{program: psqlImport, traffic: senderPaced, event: drainDeadline},
+
+	// Reloads and upgrades.
+	{program: redisPush, traffic: chatty, event: reload},
+	{program: psqlImport, traffic: senderPaced, event: reload},
+	{program: sshEcho, traffic: idle, event: upgrade},
+	{program: curlDownload, traffic: receiverPaced, event: upgrade, accept: tlsSocket},
+	{program: sshEcho, traffic: senderPaced, event: upgradeOfLatest, inGate: true},
+	{program: redisPop, traffic: waiting, event: upgradeOfLatest},
+}
