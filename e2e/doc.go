@@ -3,7 +3,7 @@
 // partitioned, starved and restarted, and the clients that people use.
 //
 // Each subject has a package of tests: browser, clients, cluster, compatibility, congestion, docs, endings, httpproxy,
-// operations, proxy, reload, resume, reverse, security, soak, storm and transparency. Package smoke has one test of each
+// operations, proxy, reload, resume, reverse, security, soak, storm, streams and transparency. Package smoke has one test of each
 // main job, and is the only one that make test runs. What they share is in harness and below it.
 // All tests run in this directory, so their paths are relative to it. To run one:
 //
@@ -28,7 +28,7 @@
 //	f.Members[0].Program = harness.Latest.Program(t)
 //
 // A test that needs a program of others, beyond Go, git and Node, is named TestWith and that
-// program, and make foreign runs it. make slow runs all others. One that needs another release
+// program, and make foreign runs it. make slow runs all others, apart from package streams. One that needs another release
 // or takes half a minute goes on the list slow in .ci/test, which the full run has beside other tests that wait.
 //
 // KZFAST_BIN names the binary to test; without it the one of this tree is

@@ -83,6 +83,7 @@ func TestGateSelectsStagesByChangedPaths(t *testing.T) {
 		"uncommitted":            {change: "echo more >>README.md" + commit + " && rm engine/loop.go", stages: fixed + " kqueue"},
 		"untracked":              {change: "echo more >>README.md && mkdir wsproto release && touch {wsproto,release}/a", stages: fixed + " autobahn dist packages"},
 		"formats":                {change: "mkdir -p internal/reload/formats && touch internal/reload/formats/a.go", stages: common + " releases"},
+		"byte streams":           {change: "mkdir -p internal/{session,service/proxy} && touch internal/{session,service/proxy}/a.go", stages: fixed + " streams"},
 		"document with a lane":   {change: "mkdir docs && touch docs/install.md", stages: documents + " dist packages"},
 		"main has moved on": {
 			change: "(cd ../origin && echo more >>engine/loop.go" + commit + ") && git fetch -q && echo more >>README.md" + commit,
@@ -111,8 +112,8 @@ func TestGateSelectsStagesByChangedPaths(t *testing.T) {
 func TestGateRunsTheTestsThatAChangeTouches(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
-	p.run(`mkdir -p e2e/{a,compatibility} && cd e2e
-		printf 'func TestOne(t *testing.T) {}\nfunc TestMain(m *testing.M) {}\n' | tee a/one_test.go >compatibility/one_test.go
+	p.run(`mkdir -p e2e/{a,compatibility,streams} && cd e2e
+		printf 'func TestOne(t *testing.T) {}\nfunc TestMain(m *testing.M) {}\n' | tee {a,streams}/one_test.go >compatibility/one_test.go
 		echo 'func TestPage(t *testing.T) { read("../docs/page.md") }' >a/page_test.go
 		echo 'func helper() {}' >a/helper_test.go`)
 	for path, want := range map[string]string{
@@ -121,6 +122,7 @@ func TestGateRunsTheTestsThatAChangeTouches(t *testing.T) {
 		"e2e/a/helper_test.go":          "./a TestOne\n./a TestPage\n",
 		"e2e/a/deleted_test.go":         "",
 		"e2e/compatibility/one_test.go": "",
+		"e2e/streams/one_test.go":       "",
 		"docs/other.md":                 "",
 		"engine/loop.go":                "",
 	} {
