@@ -28,8 +28,8 @@ func (r *run) startCurl(args ...string) {
 }
 
 func playDownload(r *run) {
-	r.serve(func(c net.Conn) {
-		if _, err := http.ReadRequest(bufio.NewReader(c)); err != nil {
+	r.serve(func(c net.Conn, in *bufio.Reader) {
+		if _, err := http.ReadRequest(in); err != nil {
 			return
 		}
 		io.WriteString(c, headWithoutLength)
@@ -44,8 +44,8 @@ func playDownload(r *run) {
 // playRefusedUpload has a server that answers an endless upload with 413, and closes without reading the rest.
 func playRefusedUpload(r *run) {
 	const maxBodyBytes = 200_000
-	r.serve(func(c net.Conn) {
-		io.CopyN(io.Discard, c, maxBodyBytes)
+	r.serve(func(c net.Conn, in *bufio.Reader) {
+		io.CopyN(io.Discard, in, maxBodyBytes)
 		io.WriteString(c, "HTTP/1.1 413 Content Too Large\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
 	})
 	r.startCurl("--upload-file", "-", "--header", "Expect:", "--write-out", "%{http_code}")

@@ -50,7 +50,12 @@ func (r *run) services() []string {
 	switch r.layout.link {
 	case webSocketLink:
 		link := uri(webSocket, r.rig.Members[1].Addr())
-		return []string{service(accept, link), service(link, connect)}
+		var options string
+		if r.accept == webSocket {
+			// The inner gateway does not serve the host that the client has asked for.
+			options = harness.Elements("kz:connect.host", "back-end")
+		}
+		return []string{service(accept, link, "connect-options", options), service(link, connect)}
 	case reverseLink:
 		const name = "tcp://inner.test:80" // It is never resolved.
 		options := harness.Elements("kz:reverse", uri(webSocket, r.rig.BrokerAddr(203))+"tunnel", "kz:reverse.key", r.suite.tunnelKey)

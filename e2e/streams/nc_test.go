@@ -3,6 +3,7 @@
 package streams
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
@@ -23,7 +24,7 @@ var (
 
 // playRawUpload is judged by the server, which takes a FIN for the end of the data. nc exits with 0 even after a reset.
 func playRawUpload(r *run) {
-	r.serve(func(c net.Conn) { r.flow.receive(c) })
+	r.serve(func(c net.Conn, in *bufio.Reader) { r.flow.receive(in) })
 	r.startClient("nc.openbsd", "-N", r.host, r.port)
 	go r.flow.send(r.client.stdin)
 	r.causeEventInFlow()
@@ -34,8 +35,8 @@ func playRawUpload(r *run) {
 
 // playHalfClose has a server that replies a second after the client's FIN.
 func playHalfClose(r *run) {
-	r.serve(func(c net.Conn) {
-		r.flow.receive(c)
+	r.serve(func(c net.Conn, in *bufio.Reader) {
+		r.flow.receive(in)
 		time.Sleep(time.Second)
 		io.WriteString(c, "stored\n")
 	})

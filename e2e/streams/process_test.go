@@ -3,6 +3,7 @@
 package streams
 
 import (
+	"bufio"
 	"context"
 	"io"
 	"net"
@@ -118,23 +119,36 @@ func (r *run) isServerListening() bool {
 	return true
 }
 
-// serve is startServer for a server within the test, which handles one connection. Killing it resets that connection.
-func (r *run) serve(handle func(net.Conn)) {
+// serve is startServer for a server within the test. Killing it resets its connections.
+func (r *run) serve(handle handler) {
 	l, err := net.Listen(r.serverNetwork(), r.serverAddr)
 	must(r.t, err)
 	r.t.Cleanup(func() { l.Close() })
 	life, kill := context.WithCancel(r.t.Context())
 	r.killServer = kill
 	go func() {
-		c, err := l.Accept()
-		if err != nil {
-			return
+		for {
+			c, err := l.Accept()
+			if err != nil {
+				return
+			}
+			context.AfterFunc(life, func() { reset(c) })
+			go serveUnlessProbe(c, handle)
 		}
-		defer c.Close()
-		context.AfterFunc(life, func() { reset(c) })
-		handle(c)
 	}()
 	r.startProxies()
+}
+
+// A handler serves the connection c, and reads it through in.
+type handler func(c net.Conn, in *bufio.Reader)
+
+// serveUnlessProbe ignores a connection without data, with which an inner gateway checks its backend.
+func serveUnlessProbe(c net.Conn, handle handler) {
+	defer c.Close()
+	in := bufio.NewReader(c)
+	if _, err := in.Peek(1); err == nil {
+		handle(c, in)
+	}
 }
 
 func reset(c net.Conn) {

@@ -19,27 +19,30 @@ var (
 
 // startWebsocketd serves a program that reads a line, prints head and the flow, and exits. websocketd then closes the
 // connection without a Close frame.
-func (r *run) startWebsocketd(head string) {
-	const lines = 20_000
+func (r *run) startWebsocketd(head string, lines int64) *process {
 	r.flow.sent.Store(lines)
 	r.flow.hasSentAll.Store(true)
 	answer := r.writeFile("answer", string(appendLines([]byte(head), 0, lines)))
 	host, port := r.serverHostPort()
-	r.startServer("websocketd", "--address", host, "--port", port, "--binary", "sh", "-c", `read -r request && cat "$0"`, answer)
+	return r.startServer("websocketd", "--address", host, "--port", port, "--binary", "sh", "-c", `read -r request && cat "$0"`, answer)
 }
 
 func playCurlToWebsocketd(r *run) {
-	r.startWebsocketd(headWithoutLength)
+	r.startWebsocketd(headWithoutLength, 20_000)
 	r.startCurl()
 	go r.flow.receive(r.client.stdout)
 	r.concludeFlow()
 }
 
+// playNcToWebsocketd reads nc's output late. The answer is more than a pipe holds, so its rest is still in nc's socket
+// when the connection ends, and nc drops it after a reset.
 func playNcToWebsocketd(r *run) {
-	r.startWebsocketd("")
+	server := r.startWebsocketd("", 1000)
 	r.startClient("nc.openbsd", r.host, r.port)
 	fmt.Fprintln(r.client.stdin, "request")
 	r.client.stdin.Close()
+	server.WaitFor("DISCONNECT", 0, harness.Patience)
+	time.Sleep(2 * time.Second)
 	go r.flow.receive(r.client.stdout)
 	r.concludeFlow()
 }
@@ -53,12 +56,12 @@ func fiveMessages(pause time.Duration) program {
 func playFiveMessages(r *run, pause time.Duration) {
 	const count, ownCode = 5, 4000
 	handled := make(chan int, 1)
-	r.serve(func(c net.Conn) { handled <- acknowledgeLines(c, pause) })
+	r.serve(func(c net.Conn, in *bufio.Reader) { handled <- acknowledgeLines(c, in, pause) })
 	client, err := harness.Open(harness.Plain, r.entrance(), uri(webSocket, r.entrance()))
 	must(r.t, err)
 	defer client.Close()
-	for n := range int64(count) {
-		must(r.t, client.Send(harness.OpBinary, appendLines(nil, n, 1)))
+	for range count {
+		must(r.t, client.Send(harness.OpBinary, []byte("job\n")))
 	}
 	must(r.t, client.Send(harness.OpClose, []byte{ownCode >> 8, ownCode & 0xff}))
 	code := harness.CloseCode(client)
@@ -71,9 +74,9 @@ func playFiveMessages(r *run, pause time.Duration) {
 }
 
 // acknowledgeLines replies to each line until a reply fails, and returns the number of replies. It pauses before the first.
-func acknowledgeLines(c net.Conn, pause time.Duration) int {
+func acknowledgeLines(c net.Conn, in io.Reader, pause time.Duration) int {
 	count := 0
-	for lines := bufio.NewScanner(c); lines.Scan(); count++ {
+	for lines := bufio.NewScanner(in); lines.Scan(); count++ {
 		time.Sleep(pause)
 		pause = chatInterval
 		if _, err := io.WriteString(c, "done\n"); err != nil {
