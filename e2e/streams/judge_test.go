@@ -54,7 +54,7 @@ func (o outcome) String() string {
 	add(o.lateWrites > 0, "%d late writes", o.lateWrites)
 	add(o.isMarked, "marked incomplete")
 	add(o.shutdown > 0, "shutdown in %.1f s", o.shutdown.Seconds())
-	add(o.afterCut > timingSlack, "%.1f s after the client", o.afterCut.Seconds())
+	add(o.afterCut > exitTime, "%.1f s after the client", o.afterCut.Seconds())
 	add(o.hasStalled, "machine stalled")
 	return strings.Join(parts, ", ")
 }
@@ -102,8 +102,12 @@ const (
 // isDishonest reports whether a peer was misinformed, which a busy machine does not excuse.
 func (f fault) isDishonest() bool { return f == hidesCut || f == hidesCompletion }
 
-// timingSlack is the difference up to which two durations count as equal.
-const timingSlack = time.Second
+const (
+	// timingSlack is the difference up to which two shutdowns count as equally long.
+	timingSlack = time.Second
+	// exitTime is how long a gateway may take to exit after a cut. At its deadline it gives its closes another second.
+	exitTime = 2 * time.Second
+)
 
 func judge(s story, l layout, got outcome, others controls) []fault {
 	return slices.Concat(judgeVerdict(s, l, got, others), judgeLateWrites(l, got, others), judgeShutdown(s, got, others))
@@ -148,7 +152,7 @@ func judgeShutdown(s story, got outcome, others controls) []fault {
 	if s.program.isEndless && got.shutdown > others.release.shutdown+timingSlack {
 		faults = append(faults, stopsSlowly)
 	}
-	if got.verdict != completed && got.afterCut > timingSlack {
+	if got.verdict != completed && got.afterCut > exitTime {
 		faults = append(faults, cutsAndWaits)
 	}
 	return faults
