@@ -123,6 +123,11 @@ func (r *run) reloadGateway(m *harness.Member) {
 		harness.Output(r.t, exec.Command("cp", "--remove-destination", r.kzfast(), m.Program))
 	}
 	m.Reload()
+	running, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", m.Cmd.Process.Pid))
+	must(r.t, err)
+	if strings.HasSuffix(running, "(deleted)") {
+		r.t.Fatalf("%s still runs its old program", m.Name)
+	}
 }
 
 // observeGateways adds the duration of a shutdown and the access logs to the outcome.
