@@ -128,6 +128,9 @@ func (w *Worker) Kill(c Session, code wsproto.Code) {
 	Revoke(c, ByOperator, code, KickReason)
 }
 
+// IsKicked reports whether an operator has begun the end of c.
+func IsKicked(c Session) bool { return c.entry().end == ByOperator }
+
 // IsDrained reports whether a drain or a stop has begun the end of c.
 func IsDrained(c Session) bool { return c.entry().end == ByDrain }
 

@@ -213,6 +213,7 @@ func (c *streamClosing) check(s *Stream) {
 	case s.t.HasEOF():
 		s.end(wsproto.CodeNormal, io.EOF)
 		return
+	case peer.IsPaused && c.clock.bytesSinceStart(peer) <= MaxDiscarded: // what it has sent before still waits for the other side
 	case peer.IsAwaited():
 		peer.Pair.AnswerFor(s)
 	}

@@ -54,8 +54,12 @@ func (s *byteStream) awaitsReceipt() bool {
 	return isBytes(s.p.near) && streamOf(s.p.near).AwaitsAnswer()
 }
 
-// passClientFailure resets the backend if the client near, which has ended with frame, has failed. It reports whether that is so.
+// passClientFailure resets the backend if the client near, which has ended with frame, has failed. It reports whether that
+// is so. s may be nil.
 func (s *byteStream) passClientFailure(near session.Channel, frame closeFrame) bool {
+	if s == nil {
+		return false
+	}
 	p := s.p
 	hasAbandonedClose := !isBytes(near) && p.end.up.state == ending
 	if p.end.up.state == delivered || (frame.code != wsproto.CodeAbnormal && !hasAbandonedClose) {
@@ -92,7 +96,6 @@ func (s *byteStream) passBackendFailure(far session.Dialed) {
 	case isBytes(near) && isBytes(far):
 		session.PassFailure(streamOf(far), streamOf(near))
 	case isBytes(far) && streamOf(far).Failure() == session.WriteRefused: // the Close frame passes its FIN on
-		session.Loses(near)
 	default:
 		websocket.ReportFailure(near)
 		near.Close(wsproto.CodeAbnormal, "")

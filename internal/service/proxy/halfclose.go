@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -45,7 +46,7 @@ func (s *byteStream) forwardClientFIN() bool {
 // forwardBackendFIN reports whether the client may go on sending.
 func (p *pair) forwardBackendFIN() bool {
 	if !p.passesFINs(p.far) {
-		return p.holdBackendFIN()
+		return p.holdBackendFIN() || p.end.closeForBackendFIN()
 	}
 	near := streamOf(p.near)
 	if p.awaitsReset() { // only the client's socket is still needed
@@ -79,6 +80,22 @@ func (p *pair) holdBackendFIN() bool {
 	return isBehind
 }
 
+// closeForBackendFIN passes the FIN of a TCP backend on as a Close frame, and reports whether it has. The backend may have
+// closed only its own direction, so it still gets the messages that the client sends before its answer.
+func (t *teardown) closeForBackendFIN() bool {
+	p := t.p
+	isPlain := p.hasControlFrames() && p.handover == nil && t.stream == nil
+	if !isPlain || !p.isConnected() || p.hasClientClosed() {
+		return false
+	}
+	p.recordEnd(wsproto.CodeNormal, io.EOF)
+	p.countLoss(io.EOF, true)
+	p.lease.Idle()
+	t.down = direction{ending, p.s.endingFor(io.EOF, true, false)}
+	p.near.CloseWrite(t.down.frame.code, t.down.frame.reason)
+	return true
+}
+
 // Timeout implements [session.Pair].
 func (p *pair) Timeout(far *session.Stream) {
 	switch near := streamOf(p.near); {
@@ -105,5 +122,12 @@ func isHalfClosed(p *pair, far session.Dialed) bool {
 	if errors.Is(far.Cause(), io.EOF) {
 		return p.hasClientClosed()
 	}
-	return isBytes(p.near) && isBytes(far) && far.Connection().HasEOF()
+	wasPassedOn := isBytes(p.near) || p.end.down.state != open
+	return wasPassedOn && isBytes(far) && far.Connection().HasEOF()
+}
+
+// isCutInMessage reports whether a WebSocket client has ended inside a message, which a FIN would pass to its TCP backend as complete.
+func isCutInMessage(near, far session.Channel) bool {
+	ws := websocket.Of(near)
+	return isBytes(far) && ws != nil && ws.IsReceiving()
 }

@@ -156,7 +156,7 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 			return true
 		}
 		p.StillClosing(p.far)
-	case p.isConnected() && !owesAnswer(p.far):
+	case p.isConnected() && !owesAnswer(p.far, p.near):
 		if isBytes(p.near) { // an outer gateway may await a receipt
 			p.near.Confirm("")
 		}
@@ -169,13 +169,13 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 	return true
 }
 
-// owesAnswer reports whether a backend has more to tell than that it is there.
-func owesAnswer(far session.Channel) bool {
+// owesAnswer reports whether a backend has more to tell than that it is there. Its bytes may wait behind a backlog of near.
+func owesAnswer(far, near session.Channel) bool {
 	switch far.Kind() {
 	case session.KindDatagrams:
 		return false
 	case session.KindBytes:
-		return streamOf(far).IsUndelivered()
+		return streamOf(far).IsUndelivered() || near.HasBacklog()
 	case session.KindEmulated:
 		return !session.WasSentNothing(far)
 	}
@@ -226,12 +226,15 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 // connected is still delivered (protocol.md §8.5): the dial goes on, and the backend is closed afterwards.
 func (t *teardown) onClientClosed(near session.Channel, frame closeFrame) {
 	p := t.p
-	if t.stream != nil && t.stream.passClientFailure(near, frame) {
+	if t.stream.passClientFailure(near, frame) || isCutInMessage(near, p.far) {
 		frame = resetFrame
 	}
 	isForced := session.IsDrained(near) && t.up.state == open || t.up.state == failed && p.farPaused && frame.reason != session.KickReason
 	if frame.code == wsproto.CodeNormal && isForced && t.down.state == open {
 		frame.code = wsproto.CodeGoingAway // 1000 could pass for the answer to a Close frame that is on its way
+	}
+	if frame == (closeFrame{code: wsproto.CodeNormal}) && session.IsKicked(near) && near.IsIncomplete() {
+		frame.reason = session.KickReason // which the client has left out of its answer, and which the next gateway needs
 	}
 	if t.up.state <= ending {
 		t.isAbandoned = t.up.state == ending && !isBytes(near) || frame.code == wsproto.CodeAbnormal // a FIN is a success
@@ -280,6 +283,9 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 	if isAnswer && t.isConfirmedBy(far, frame) {
 		t.confirmClient()
 		return
+	}
+	if isBytes(far) && far.IsIncomplete() {
+		session.Loses(p.near)
 	}
 	end := frame
 	switch {

@@ -39,6 +39,8 @@ func (s *Conn) onSignOfLife() {
 	if s.hasBegunClosing() {
 		s.extra.closing.IsGateway = true
 		s.extra.closing.clock.Reported()
+	} else if _, isAnswer := s.loop().pinged[&s.Entry]; !isAnswer && !s.dials() { // its FIN may be read only after our Close frame
+		s.more().isGateway = true
 	}
 }
 
@@ -46,7 +48,7 @@ func (s *Conn) onSignOfLife() {
 func (s *Conn) closing() *Closing {
 	x := s.more()
 	if x.closing == nil {
-		x.closing = new(Closing)
+		x.closing = &Closing{IsGateway: x.isGateway}
 	}
 	return x.closing
 }

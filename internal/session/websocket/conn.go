@@ -31,6 +31,7 @@ type extra struct {
 	ping    bool            // a Ping is owed
 	marks   bool            // the client is told its places; see Places
 
+	isGateway    bool     // the client has sent a sign of life; see Closing.IsGateway
 	reportsPause bool     // the timer of reportPause is set
 	closing      *Closing // nil until a Close frame is sent or received
 	reading      session.ReadProgress
