@@ -95,6 +95,8 @@ func (d *deployment) services(host string, r route) []service {
 		return d.relayServices(host, r)
 	case "tunnel":
 		return []service{d.tunnelService(host, r)}
+	case "hop":
+		return []service{d.hopService(host, r)}
 	case "tiers":
 		return []service{d.tierService(host, r)}
 	default:
@@ -143,6 +145,15 @@ func (d *deployment) tierService(host string, r route) service {
 	default:
 		return d.newService(anyHost, r, r.backend, r.backendHost)
 	}
+}
+
+// hopService speaks WebSocket between two gateways.
+func (d *deployment) hopService(host string, r route) service {
+	if host == back {
+		return d.newService(anyHost, r, "websocket", r.backendHost)
+	}
+	r.backend = "websocket"
+	return d.newService(host, r, r.client, back)
 }
 
 // newService returns a service that accepts a carrier, and connects to the next host with the carrier of the route's backend.

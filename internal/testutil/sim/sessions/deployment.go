@@ -35,7 +35,7 @@ type deployment struct {
 }
 
 func (d *deployment) hosts() []string {
-	if d.Is("path", "relay", "tunnel", "tiers") {
+	if d.Is("path", "relay", "tunnel", "tiers", "hop") {
 		return []string{front, back}
 	}
 	return []string{front}

@@ -2,46 +2,12 @@
 
 package sessions
 
-import (
-	"slices"
-	"time"
+import "time"
 
-	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
-)
+// This file has the exceptions that only early traffic, fragments, early responses and HTTP/2 need.
 
 // maxGatheredBytes is the size of the largest frame that a gateway forwards only when it is whole.
 const maxGatheredBytes = 64 << 10
-
-// A dialectException is a difference from a direct connection that only early traffic, fragments, early responses or HTTP/2 have.
-type dialectException struct {
-	name    string
-	rules   []string // that it suspends
-	applies func(e *end) bool
-}
-
-var dialectExceptions = []dialectException{
-	{"message-on-its-way", []string{lost}, (*end).lacksStalledMessage},
-	{"removed-between-fragments", []string{cut}, (*end).isRemovedBetweenFragments},
-	{"left-before-first-event", []string{masked}, (*end).hasLostClientInFirstMessage},
-	{"head-in-long-record", []string{lost, cut}, (*end).hasMissedDownstreamHead},
-	{"complete-response", []string{masked}, (*end).hasCompleteResponse},
-	{"upgrade-ends-http2", []string{lost, cut, late}, (*end).isEndedByUpgrade},
-}
-
-// excuseDialects removes the findings that these exceptions cover.
-func (c *comparison) excuseDialects(o *scenario.Outcome) {
-	for _, e := range c.ends() {
-		for _, x := range dialectExceptions {
-			isCovered := func(f scenario.Finding) bool {
-				return slices.ContainsFunc(x.rules, func(rule string) bool { return f.Symptom == e.symptom(rule) })
-			}
-			if slices.ContainsFunc(o.Findings, isCovered) && x.applies(e) {
-				o.Findings = slices.DeleteFunc(o.Findings, isCovered)
-				o.Excuse(x.name)
-			}
-		}
-	}
-}
 
 // wasStalledAtEvent reports whether e had yet to send the rest of its first message when the operator acted.
 func (e *end) wasStalledAtEvent() bool {

@@ -34,7 +34,8 @@ var exceptions = []exception{
 	{delivery, "A stream that waits for a slow reply looks idle", []string{lost}, (*end).isCutWhileIdle},
 	{protocol, "| An EOF between two messages | A FIN", []string{masked}, (*end).hasBareEOF},
 	{delivery, "A TCP backend has 15 s from its last message to close", []string{lost, cut}, (*end).hasOutlastedStop},
-	{delivery, "An end that has sent no message has nothing to confirm", []string{lost, masked, wrongCode}, (*end).hasNothingToConfirm},
+	{delivery, "An end that has sent no message has nothing to confirm", []string{masked, wrongCode}, (*end).hasNothingToConfirm},
+	{delivery, "What that end sends later is discarded", []string{lost}, (*end).lacksMessagesBehindPromptAnswer},
 	{delivery, "What that end sends later is discarded", []string{cut}, (*end).isDiscardedByPromptAnswer},
 	{delivery, "Any other closing end sees 1006 if the other is lost or [times out]", []string{lost, cut}, (*end).hasTimedOut},
 	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{lost}, (*end).isOvertakenByDrain},
@@ -56,11 +57,11 @@ var exceptions = []exception{
 	{delivery, "A backend's later replies are read and discarded", []string{lost}, (*end).lacksOnlyLateBytes},
 	{delivery, "The 1000 of a kick confirms nothing", []string{falseSuccess}, (*end).isToldOfKick},
 	{delivery, "nor does the 1000 for a removed client without close codes", []string{falseSuccess, masked}, (*end).hasCrossedRemoval},
-	{delivery, "They are answered at once", []string{lost, masked}, (*end).isAnsweredAtOnce},
+	{delivery, "They are answered at once", []string{lost, masked}, (*end).hasStoppedReading},
 	{delivery, "They are answered at once", []string{cut}, (*end).isAnsweredBehindDownload},
 	{delivery, "They also answer before their application has read everything", []string{falseSuccess, masked}, (*end).isAnsweredByLibrary},
 	{delivery, "wait for the answer for [a limited time]", []string{cut}, (*end).hasLibraryTimedOut},
-	{protocol, "`proxy` with a WebSocket on either side, or with `kz:handover` | Ends both directions", []string{lost, masked}, (*end).hasHalfClosedOnWebSocket},
+	{protocol, "`proxy` with a WebSocket on either side, or with `kz:handover` | Ends both directions", []string{lost}, (*end).hasHalfClosedOnWebSocket},
 	{protocol, "or if it is the TCP backend of a WebSocket client", []string{masked}, (*end).isBackendOfFailedWebSocket},
 	{limits, "Send timeout: a client or backend reads nothing while data is waiting", []string{late}, (*end).waitsForSendTimeout},
 	{limits, "Silence of a TCP client after its backend's half-close", []string{masked}, (*end).hasSilentTCPClient},
@@ -73,6 +74,12 @@ var exceptions = []exception{
 	{"../resumable-streams.md", "If a client never returns, its backend learns of that only when the grace period ends", []string{lost, cut}, (*end).hasNoWayBack},
 	{limits, "Response headers, or a backend that stops reading a request body", []string{lost, cut}, (*end).hasResponseTimedOut},
 	{delivery, "whose client is absent, or a backend that [hands over](handover.md) | The backend is answered at once", []string{falseSuccess, masked, late}, (*end).hasAbsentClient},
+	{delivery, "that includes those still on their way to the gateway", []string{lost}, (*end).lacksStalledMessage},
+	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRemovedBetweenFragments},
+	{delivery, "An end that cannot answer: TCP, an event stream", []string{masked}, (*end).hasLostClientInFirstMessage},
+	{delivery, "KAAZING's libraries and emulated WebSockets", []string{lost, cut}, (*end).hasMissedDownstreamHead},
+	{protocol, "delivers a backend's early response", []string{masked}, (*end).hasCompleteResponse},
+	{"reloads.md", "Open requests get time to finish, and are then reset", []string{lost, cut, late}, (*end).isEndedByUpgrade},
 }
 
 // name returns the name of the method that decides whether x applies.
@@ -170,36 +177,6 @@ func (e *end) hasClosedOnTCP() bool {
 	return e.carrier != "tcp" && (e.other.carrier == "tcp" || e.other.carrier == "events") && e.closedAt != 0
 }
 
-// lacksOnlyLateBytes reports whether e has all that a TCP end has sent before the end of the session, unless that is a backend.
-func (e *end) lacksOnlyLateBytes() bool {
-	switch {
-	case e.isClient():
-		return e.other.carrier == "tcp" && e.hasClosedOnTCP()
-	case e.other.carrier != "tcp" && (e.carrier != "tcp" || !e.Is("target", "back")): // the inner gateway's client is TCP then
-		return false
-	case e.other.carrier == "emulated" && e.other.script.pace.bytesPerSecond > 0 && e.wasDrained() && e.handled == 0:
-		return true // the library has not begun its upload, since it was still reading the responses that open its session
-	case e.other.script.ticks == 0: // an upload is delivered
-		return false
-	case e.wasDrained() && e.handled >= e.other.sentBefore(e.subject.eventAt):
-		return true
-	}
-	return e.hasClosedOnTCP() && e.handled >= e.other.sentBefore(e.closedAt)
-}
-
-func (e *end) isAnsweredByHost() bool {
-	return e.hasClosedOnTCP() && e.other.script.manner != "vanished" && e.other.missing() <= 2*peerBufferBytes
-}
-
-// isAnsweredByProxyHost reports whether the hop between two tiers is TCP, which it is only for a TCP backend.
-func (e *end) isAnsweredByProxyHost() bool {
-	return e.isClient() && e.hasClosedOnTCP() && e.Is("path", "tiers")
-}
-
-func (e *end) hasHalfClosedOnWebSocket() bool {
-	return e.carrier == "tcp" && e.other.carrier != "tcp" && e.closedAt != 0 || e.carrier == "events" && e.closedAt != 0
-}
-
 func (e *end) hasSilentTCPClient() bool {
 	return !e.isClient() && e.carrier == "tcp" && e.other.carrier == "tcp" && e.closedAt != 0 && e.toldAt-e.closedAt >= halfClosedTimeout
 }
@@ -239,10 +216,6 @@ func (e *end) isRequestAborted() bool {
 	return e.Is("client", "request") && e.wasDrained() && e.verdict == broken && e.toldAt > e.deadline()-time.Second
 }
 
-func (e *end) hasAbsentClient() bool {
-	return e.other.carrier == "resumable" && (e.other.isFaulty() || e.other.hasNoWayBack())
-}
-
 // hasNoWayBack reports whether a resumable session has ended in a failure because the only gateway in front of its own has gone,
 // or has kicked a client that is too slow to return in time. A backend that has closed, or speaks TCP, is not told of that.
 func (e *end) hasNoWayBack() bool {
@@ -250,12 +223,6 @@ func (e *end) hasNoWayBack() bool {
 	hasFailed := e.verdict.isFailure() || (e.carrier == "tcp" || e.closedAt != 0) && !e.isClient() && e.other.verdict.isFailure()
 	isBehindFront := e.Is("path", "tiers") || e.Is("path", "relay") && e.wasDrained() && e.subject.client.toldAt >= e.deadline()
 	return e.Is("client", "resumable") && isBehindFront && e.Is("target", "front") && isCutOff && hasFailed
-}
-
-// lacksOutbox reports whether a resumable client was told of the end while its library still held messages.
-func (e *end) lacksOutbox() bool {
-	isConfirmed := e.other.isConfirmed() && !e.other.hasCrossedInnerDrain()
-	return e.other.carrier == "resumable" && !isConfirmed && (e.other.closedAt == 0 || e.wasDrained()) && !e.other.verdict.isFailure() && e.restartAt == 0
 }
 
 // hasCrossedInnerDrain reports whether e's 1000 may be no answer, but the FIN of a draining gateway behind a TCP hop.
@@ -289,12 +256,6 @@ func (e *end) waitsForSendTimeout() bool {
 	return (o.script.manner == "half-closes" || isStuck) && (e.other.missing() > 2*peerBufferBytes || e.other.carrier == "tcp" && e.other.missing() > 0)
 }
 
-// isAnsweredByLibrary reports whether KAAZING's library had received all that the application has not handled.
-func (e *end) isAnsweredByLibrary() bool {
-	return e.other.carrier == "emulated" && e.closedAt != 0 && e.other.script.manner != "vanished" &&
-		(e.other.missing() <= 2*peerBufferBytes || e.other.script.pace.pause > 0) // it goes on receiving during a pause
-}
-
 // hasLibraryTimedOut reports whether our library has given up on the answer of a backend that went on to handle everything.
 func (e *end) hasLibraryTimedOut() bool {
 	return e.carrier == "resumable" && e.closedAt != 0 && e.toldAt-e.closedAt >= maxExtraTime && e.other.missing() == 0
@@ -308,16 +269,6 @@ func (e *end) isDiscardedByPromptAnswer() bool {
 // isToldOfRevocation reports whether e has got the code of its lost access.
 func (e *end) isToldOfRevocation() bool {
 	return e.wasRevoked() && e.verdict == revoked
-}
-
-// isAnsweredAtOnce reports whether e is KAAZING's library, and has closed.
-func (e *end) isAnsweredAtOnce() bool {
-	return e.carrier == "emulated" && e.closedAt != 0
-}
-
-// isBackendOfFailedWebSocket reports whether e is a TCP backend that has got a FIN for its client's failure.
-func (e *end) isBackendOfFailedWebSocket() bool {
-	return e.carrier == "tcp" && !e.isClient() && e.other.carrier != "tcp"
 }
 
 // isEmulated reports whether e is KAAZING's library.

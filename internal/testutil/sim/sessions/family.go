@@ -14,7 +14,7 @@ var dimensions = []scenario.Dimension{
 	{Name: "client", Values: []string{"websocket", "tcp", "resumable", "emulated", "events", "request"}},
 	{Name: "backend", Values: []string{"websocket", "tcp", "http"}},
 	{Name: "tls", Values: []string{"off", "on"}},
-	{Name: "path", Values: []string{"proxy", "http.proxy", "relay", "tunnel", "tiers", "handover"}},
+	{Name: "path", Values: []string{"proxy", "http.proxy", "relay", "tunnel", "tiers", "handover", "hop"}},
 	{Name: "option", Values: []string{"none", "local-pings", "small-buffers", "two-loops", "gradual"}},
 
 	// What the operator does during the first seconds of the traffic, and to which of two gateways.
@@ -66,6 +66,8 @@ var exclusions = []scenario.Exclusion{
 	{When: "path=http.proxy client=tcp,emulated,events", Reason: "http.proxy does not translate between carriers"},
 	{When: "path=http.proxy backend=tcp", Reason: "http.proxy does not translate between carriers"},
 	{When: "path=relay client=tcp,emulated,events,request", Reason: "a balancer relays only native WebSockets"},
+	{When: "path=hop client!=tcp", Reason: "a hop is a WebSocket between two gateways with TCP ends"},
+	{When: "path=hop backend!=tcp", Reason: "a hop is a WebSocket between two gateways with TCP ends"},
 	{When: "path=handover backend!=websocket", Reason: "the protocol of a handover needs Close frames"},
 	{When: "path=proxy,http.proxy,handover target=back", Reason: "the path has one gateway"},
 	{When: "event=none,revocation target=back", Reason: "the event has no target"},
@@ -114,7 +116,6 @@ func run(s scenario.Scenario) scenario.Outcome {
 		judge(&outcome, c)
 		c.checkWriters(&outcome)
 		c.checkEffects(&outcome)
-		c.excuseDialects(&outcome)
 	}
 	return outcome
 }

@@ -68,9 +68,7 @@ func judge(o *scenario.Outcome, c *comparison) {
 			e.apply(o, r)
 		}
 		e.checkPromises(o)
-		if e.hasSilentLoss() {
-			o.Count("bytes lost with a success at both ends, and no operator's action")
-		}
+		e.countSilentLoss(o)
 	}
 	c.checkStop(o)
 	c.checkStream(o)
@@ -84,15 +82,9 @@ func (e *end) apply(o *scenario.Outcome, r rule) {
 	}
 	if x := e.exceptionFor(r.name); x != nil {
 		o.Excuse(x.name())
-		e.dump(o, x.name(), r.name) //DEBUG
 		return
 	}
 	o.Failf(e.symptom(r.name), "the %s %s; it %v; directly, it %v", e.script.name, detail, e.account, e.direct)
-}
-
-// hasSilentLoss reports whether e lacks bytes that a direct connection delivers, and nobody has learned of that.
-func (e *end) hasSilentLoss() bool {
-	return e.checkDelivery() != "" && e.verdict.isSuccess() && e.other.verdict.isSuccess() && !e.wasInterrupted()
 }
 
 func (e *end) symptom(rule string) string {

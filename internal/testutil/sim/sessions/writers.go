@@ -31,12 +31,28 @@ func (c *comparison) checkWriters(o *scenario.Outcome) {
 		took := e.toldAt - e.other.leftAt
 		limit := direct + e.writeErrorDelay()
 		switch {
+		case e.verdict != untold && took <= limit:
+		case e.hasReplyTime(took):
+			o.Excuse("hasReplyTime")
 		case e.verdict == untold:
 			o.Failf(symptom, "no write of the %s failed after its reader had left; directly, one did after %v", e.script.name, direct)
-		case took > limit:
+		default:
 			o.Failf(symptom, "the %s wrote for %v after its reader had left, limit %v; directly, for %v", e.script.name, took, limit, direct)
 		}
 	}
+}
+
+// hasReplyTime reports whether e is a backend whose writes have counted as replies to the last messages of a WebSocket, or have
+// waited for an event stream to return (reference/limits.md). The time for replies outlasts the peers' patience.
+func (e *end) hasReplyTime(took time.Duration) bool {
+	const replyTime, returnTime = 75 * time.Second, 15 * time.Second
+	switch {
+	case e.isClient(), e.other.carrier == "tcp":
+		return false
+	case e.other.carrier == "events":
+		return e.verdict != untold && took <= returnTime
+	}
+	return e.other.sent() > 0 && took <= replyTime
 }
 
 // isOwedWriteError reports whether e is a TCP writer whose reader has left in both runs. A gateway first delivers what it holds
@@ -44,7 +60,7 @@ func (c *comparison) checkWriters(o *scenario.Outcome) {
 func (e *end) isOwedWriteError() bool {
 	hasReaderLeft := e.other.leftAt != 0 && e.other.direct.leftAt != 0
 	hasRoom := e.other.sent() <= peerBufferBytes/2
-	return e.carrier == "tcp" && hasReaderLeft && hasRoom && e.direct.verdict != untold
+	return e.carrier == "tcp" && hasReaderLeft && hasRoom && e.direct.verdict != untold && e.restartAt == 0
 }
 
 // writeErrorDelay returns how much later than on a direct connection a write of e may fail.
