@@ -50,12 +50,20 @@ func (c *Conn) resetOnceReceived(l *Loop) {
 	}
 }
 
-// awaitsAck reports whether a reset would destroy bytes that are on their way. A Unix socket delivers them at once.
+// awaitsAck reports whether the reset has to wait for bytes that are on their way.
 func (c *Conn) awaitsAck() bool {
-	if c.unacked() == 0 {
+	_, isStream := c.lingerTime()
+	switch {
+	case c.unacked() == 0:
 		return false
+	case c.isCarried():
+		return true
+	case isUnix(int(c.fd)): // its peer has them already
+		return false
+	case isStream && c.flags&flagNoLinger != 0: // a stream that is cut does not wait for a peer that may have vanished
+		return sysUnsent(int(c.fd)) > 0
 	}
-	return c.isCarried() || !isUnix(int(c.fd))
+	return true
 }
 
 // ReceiveReset resets the conn once it has read the bytes that are held, unless its EOF has come first.

@@ -30,14 +30,17 @@ func (b *bridge) cutBoth() {
 // reportFailure sends the sign of life, or in the middle of a frame a reset behind the queued data. A peer needs neither if
 // it has left, has sent no message, or has been sent a Close frame.
 func (b *bridge) reportFailure(to session.Side) {
-	end, at, received, hasOurClose := &b.client, &b.frames.cursor, &b.sentToServer, b.frames.state == passCloseSent
+	end, at, hasOurClose := &b.client, &b.frames.cursor, b.frames.state == passCloseSent
+	hasSentMessage := !b.sentToServer.IsEmpty()
 	if to == session.BackendSide {
-		end, at, received, hasOurClose = &b.server, b.clientFrames, &b.sentToClient, b.frames.isCutOff
+		end, at, hasOurClose = &b.server, b.clientFrames, b.frames.isCutOff
+		// The cursor also counts the messages that were dropped behind our Close frame.
+		hasSentMessage = !b.sentToClient.IsEmpty() || b.frames.cursor.Messages() > 0
 	}
 	switch {
 	case b.frames.state == passOpaque || at == nil:
 	case to == session.ClientSide && !b.hasClientClosed(): // a Close frame that we have not read meets a reset
-	case end.Conn == nil || end.SawEOF || received.IsEmpty() || hasOurClose || at.SawClose():
+	case end.Conn == nil || end.SawEOF || !hasSentMessage || hasOurClose || at.SawClose():
 	case at.AtBoundary():
 		end.Conn.Send(websocket.AppendSignOfLife(b.entry.Worker(), nil, to))
 	default:

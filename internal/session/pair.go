@@ -61,6 +61,8 @@ type ByteStream interface {
 	CountBytes(n int)
 	// NoteHop records that the backend is a gateway whose own backend speaks TCP.
 	NoteHop()
+	// IsHop reports whether NoteHop has been called for the present backend.
+	IsHop() bool
 }
 
 // DropHeld calls the method of that name if recv is a [Pair].

@@ -70,12 +70,14 @@ func (s *Stream) Rehome(recv Receiver, _ *Dialing, _ DialInfo) { s.recv = recv }
 func (s *Stream) WasReached() bool                             { return false }
 func (s *Stream) Connection() Transport                        { return s.t }
 func (s *Stream) Served() any                                  { return s.recv.Pair() }
-func (s *Stream) Describe(*About)                              {}
 func (s *Stream) IsWaiting() bool                              { return s.recv.IsWaiting() }
 func (s *Stream) SendSignal([]byte) bool                       { return false }
 func (s *Stream) Detach(wsproto.Code) bool                     { return false }
 func (s *Stream) Follows() bool                                { return false }
 func (s *Stream) Link() Channel                                { return nil }
+
+// Describe implements [Session]. The bytes of a client still reach its backend after CloseWrite.
+func (s *Stream) Describe(a *About) { a.Fenced = a.Fenced && s.closing == nil }
 
 // HasBacklog also counts the peer's own bytes, if they wait for its rate limit.
 func (s *Stream) HasBacklog() bool {

@@ -171,6 +171,23 @@ func TestDrainOfTheInnerGatewayResetsAnActiveClient(t *testing.T) {
 	wantEnd(t, "client", near, "reset")
 }
 
+func TestHalfCloseAtOnceWaitsForTheInnerGateway(t *testing.T) {
+	r := newWebSocketRig(t)
+	near, far := r.acceptTCP(""), frameWire{r.last(1), t, false}
+	near.Handler.EOF()
+	far.acceptHandshake()
+	far.send(wsproto.OpPong, streamPong)
+	far.want("close:" + normalClose)
+	r.lookFor(2*time.Minute, far.Conn)
+	wantEnd(t, "client", near, "open")
+	far.send(wsproto.OpBinary, "reply")
+	far.send(wsproto.OpClose, normalClose)
+	wantEnd(t, "client", near, "FIN")
+	if near.Text() != "reply" {
+		t.Errorf("the client got %q", near.Text())
+	}
+}
+
 func TestResetBehindAnEarlyResponseLingers(t *testing.T) {
 	for bytes, want := range map[int]time.Duration{100: 0, 16 << 10: 2 * time.Second} {
 		_, near, far := connectedStream(t)

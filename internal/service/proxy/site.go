@@ -101,7 +101,7 @@ const handshakeRetry = time.Second
 
 // retriesOwnEndpoint reports whether a sticky client whose handshake was lost dials its endpoint once more, as a request of
 // the site does. If the backend has died, it refuses that connection, and the client moves.
-func (p *pair) retriesOwnEndpoint(err error) bool {
+func retriesOwnEndpoint(p *pair, err error) bool {
 	_, hasResponse := errors.AsType[*wsproto.DisagreedError](err)
 	if hasResponse || errors.Is(err, os.ErrDeadlineExceeded) {
 		return false
@@ -118,7 +118,7 @@ func (p *pair) onFailedHandshake(err error) {
 		p.lease.Endpoint().Dropped()
 	}
 	p.logAttempt(err)
-	if p.retriesOwnEndpoint(err) {
+	if retriesOwnEndpoint(p, err) {
 		p.dial()
 		return
 	}

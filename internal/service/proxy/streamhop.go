@@ -45,6 +45,9 @@ func (s *byteStream) onAccepted(r *http1.Response) {
 // NoteHop implements [session.ByteStream].
 func (s *byteStream) NoteHop() { s.isBackendGateway, s.isBackendHop = true, true }
 
+// IsHop implements [session.ByteStream].
+func (s *byteStream) IsHop() bool { return s.isBackendHop }
+
 // isInnerEnd reports whether the client is a hop. s may be nil.
 func (s *byteStream) isInnerEnd() bool {
 	if s == nil || s.p.near == nil || isBytes(s.p.near) {

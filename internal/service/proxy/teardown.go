@@ -148,14 +148,13 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 	switch {
 	case p.passesFINs(p.far):
 		return t.stream.forwardClientFIN()
-	case p.vendor, !p.isConnected() && p.early == nil:
+	case p.vendor, !t.needsBackendForClose():
 		return false
 	case t.stream.isInnerEnd():
 		if frame != (closeFrame{code: wsproto.CodeNormal}) {
 			t.stream.endBoth(frame)
 			return true
 		}
-		p.StillClosing(p.far)
 	case p.isConnected() && !owesAnswer(p.far, p.near):
 		if isBytes(p.near) { // an outer gateway may await a receipt
 			p.near.Confirm("")
@@ -167,6 +166,13 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 		t.closeBackend()
 	}
 	return true
+}
+
+// needsBackendForClose reports whether the client's close has to reach a backend. A TCP client that has only sent a FIN may
+// still expect a reply, so its dial goes on.
+func (t *teardown) needsBackendForClose() bool {
+	isDialingStream := t.stream != nil && t.p.far != nil
+	return t.p.isConnected() || t.p.early != nil || isDialingStream
 }
 
 // owesAnswer reports whether a backend has more to tell than that it is there. Its bytes may wait behind a backlog of near.

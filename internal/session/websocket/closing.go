@@ -226,6 +226,10 @@ func (s *Conn) checkClosing() {
 	if c.Own.Code == 0 {
 		return
 	}
+	// The inner gateway of a half-closed TCP stream has its own timeouts, and may not have reached our Close frame yet.
+	if stream := session.ByteStreamOf(s); stream != nil && stream.IsHop() && !c.Discards {
+		c.clock.Reported()
+	}
 	if !c.clock.Look(s.Worker(), s.closingPeer()) {
 		s.t.SetTimeout(c.clock.Interval())
 		return
@@ -246,9 +250,6 @@ func (s *Conn) readWhileClosing(n int) bool {
 	if c.clock.Heard(s.Worker()); c.Peer.Code != 0 {
 		s.t.Pause() // nothing may follow a Close frame
 		return false
-	}
-	if c.IsGateway && !c.Discards && session.ByteStreamOf(s) != nil { // the replies to a half-closed TCP client
-		c.clock.Reported()
 	}
 	if c.Discards && !s.t.Sending() && !s.Discarded(n) {
 		s.lose(nil)

@@ -71,3 +71,10 @@ func (e *end) isEndedByUpgrade() bool {
 	isToldOpenly := client.verdict == broken || e.Is("client", "events")
 	return hadItsTime && isToldOpenly
 }
+
+// waitsForWindowUpdates reports whether an upload over HTTP/2 has lasted as long as its slow client needed for an early
+// response. The client finds the gateway's window updates only between the frames of that response.
+func (e *end) waitsForWindowUpdates() bool {
+	isDuplex := !e.isClient() && e.Is("http", "2") && e.Is("response", "early")
+	return isDuplex && e.other.script.pace != pace{} && e.verdict != untold && e.handledAt <= e.other.handledAt+slack
+}

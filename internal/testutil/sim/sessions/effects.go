@@ -92,6 +92,12 @@ func (e *end) checkEnded(o *scenario.Outcome, symptom string, due time.Duration)
 	if e.other.carrier == "websocket" && e.other.script.manner == "vanishes" && e.isInMessage() { // that frame never ends
 		due += silenceTimeout
 	}
+	if e.Is("event", "stop") && e.hasEndedBy(due) { // a closing handshake lasts until the exit
+		due = max(due, e.subject.exitAt+transitTime)
+	}
+	if e.carrier == "tcp" && e.Is("path", "hop", "tiers", "tunnel") { // the other gateway sees only a failed write
+		due += writerLinger
+	}
 	if e.carrier == "resumable" || e.carrier == "emulated" {
 		due += libraryTime
 	}

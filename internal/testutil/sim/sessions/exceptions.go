@@ -79,6 +79,7 @@ var exceptions = []exception{
 	{delivery, "An end that cannot answer: TCP, an event stream", []string{masked}, (*end).hasLostClientInFirstMessage},
 	{delivery, "KAAZING's libraries and emulated WebSockets", []string{lost, cut}, (*end).hasMissedDownstreamHead},
 	{protocol, "delivers a backend's early response", []string{masked}, (*end).hasCompleteResponse},
+	{delivery, "Congestion only delays", []string{late}, (*end).waitsForWindowUpdates},
 	{"reloads.md", "Open requests get time to finish, and are then reset", []string{lost, cut, late}, (*end).isEndedByUpgrade},
 }
 
@@ -152,9 +153,10 @@ func (e *end) isToldOfDrain() bool {
 	return e.wasDrained() && (e.verdict == goingAway || !e.hasCodes() || !e.other.hasCodes())
 }
 
-// isResetInDrain reports whether a TCP backend has learned that its later bytes were discarded.
+// isResetInDrain reports whether a backend has learned by a failure that its later bytes were discarded.
 func (e *end) isResetInDrain() bool {
-	return !e.isClient() && e.carrier == "tcp" && e.wasDrained() && e.other.missing() > 0
+	hasNoCode := e.carrier == "tcp" || e.other.isAnsweredBehindDownload()
+	return !e.isClient() && hasNoCode && e.wasDrained() && e.other.missing() > 0
 }
 
 func (e *end) isCutAtDeadline() bool {
@@ -221,7 +223,9 @@ func (e *end) isRequestAborted() bool {
 func (e *end) hasNoWayBack() bool {
 	isCutOff := e.Is("event", "stop", "drain") || e.Is("event", "kick") && !e.Is("client-pace", "fast")
 	hasFailed := e.verdict.isFailure() || (e.carrier == "tcp" || e.closedAt != 0) && !e.isClient() && e.other.verdict.isFailure()
-	isBehindFront := e.Is("path", "tiers") || e.Is("path", "relay") && e.wasDrained() && e.subject.client.toldAt >= e.deadline()
+	hasMissedClose := e.subject.client.toldAt >= e.deadline() || e.client.pace != pace{}
+	hasLostRelay := e.Is("path", "relay") && e.wasDrained() && hasMissedClose
+	isBehindFront := e.Is("path", "tiers") || hasLostRelay
 	return e.Is("client", "resumable") && isBehindFront && e.Is("target", "front") && isCutOff && hasFailed
 }
 

@@ -45,6 +45,18 @@ func TestRareScenarios(t *testing.T) {
 			"replicas=hash workers=serial latency=bimodal listen-queue=long illness=redirects resend=redirects option=tls session=grace",
 		"an upgrade keeps a client that still reads after its backend has confirmed its close": "sessions 890852029 client=tcp tls=on " +
 			"path=tiers option=gradual event=upgrade up=none down=many client-pace=crawls backend-pace=pauses other=other-code",
+		"a kick reaches a TCP client that finishes its upload": "sessions 82152760 client=tcp backend=websocket path=tunnel option=local-pings " +
+			"event=kick up=steady down=many backend-pace=slow closer=backend other=fails failure=vanishes attempt=retry begins=lost-syn " +
+			"frames=fragments",
+		"a relay confirms no message that it has dropped behind its Close frame": "sessions 135363228 path=relay option=local-pings event=stop " +
+			"up=pings down=few replies=on client-pace=crawls backend-pace=slow closer=backend other=fails failure=vanished attempt=retry " +
+			"frames=slow-frame",
+		"the answer to a kick confirms nothing at a second gateway": "sessions 225364352 path=tunnel option=two-loops event=kick up=pings " +
+			"down=steady replies=on client-pace=crawls backend-pace=slow closer=backend other=fails failure=error-code attempt=retry " +
+			"begins=at-once compression=both heartbeats=on",
+		"a sign of life counts although it precedes the Close frame": "sessions 428613292 path=tunnel option=gradual event=reload up=pings " +
+			"down=ticker replies=on client-pace=stalls backend-pace=slow closer=backend closes=later other=fails failure=resets attempt=retry " +
+			"begins=at-once frames=fragments compression=gateway payload=random heartbeats=on",
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, s, err := scenario.Parse([]scenario.Family{sessions.Family, backends.Family, fleets.Family}, text)
