@@ -88,7 +88,7 @@ golden: ## rewrite the golden files of the configuration and migration tests, wh
 	$(GO) test ./conf ./internal/setup/migrate -update
 	$(GO) test ./internal/admin/metrics -run TestDocument -update
 	$(GO) test ./internal/build -run TestReleaseIsNamed -update
-	$(GO) -C e2e test -run 'TestRecipePages|TestWithChromiumCommandCenter$$|TestWithChromiumGuide$$' -p 1 ./browser ./docs -args -update
+	tests=$$(.ci/marked golden) && $(GO) -C e2e test -run "$$tests" -p 1 ./browser ./docs -args -update
 
 bin/sphinx: docs/site/requirements.txt
 	rm -rf $@ && python3 -m venv $@ && $@/bin/pip install --quiet --disable-pip-version-check -r $<

@@ -48,6 +48,7 @@ func wantSchemaVerdicts(t *testing.T, documents map[string]bool) {
 	}
 }
 
+//ci:must-run
 func TestSchemaAcceptsTheManualAndTheExamples(t *testing.T) {
 	complete := regexp.MustCompile(`(?ms)^<gateway-config\b.*?^</gateway-config>`)
 	documents := make(map[string]bool)
@@ -80,6 +81,8 @@ func TestSchemaAcceptsTheManualAndTheExamples(t *testing.T) {
 }
 
 // Each row of the grammar is tried in its place: with its values, with a parameter, with a wrong keyword, and misspelled.
+//
+//ci:must-run
 func TestSchemaFollowsTheGrammar(t *testing.T) {
 	documents, seen := make(map[string]bool), make(map[*block]bool)
 	takesText := make(map[string]bool) // in some block, with which the schema may merge the row
@@ -134,6 +137,7 @@ func validValue(e *Entry) string {
 	return "${a}"
 }
 
+//ci:must-run
 func TestSchemaAgreesWithTheLoader(t *testing.T) {
 	const xsi = `xmlns:kz="` + KZNamespace + `" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" kz:defaults="1.5" `
 	documents := make(map[string]bool)
@@ -160,6 +164,7 @@ func TestSchemaAgreesWithTheLoader(t *testing.T) {
 	wantSchemaVerdicts(t, documents)
 }
 
+//ci:must-run
 func TestSchemaDescribesOptionsInPlainText(t *testing.T) {
 	text := Schema()[kzSchemaFile]
 	for _, want := range []string{"Load balancing policy. in-order uses", "Default: in-order", `<xs:enumeration value="round-robin"/>`} {

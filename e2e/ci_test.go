@@ -13,7 +13,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// A run in CI fails when a test of .ci/must-run was skipped, and for no other.
+// A run in CI fails when a test that must run was skipped, and for no other.
 func TestMustRun(t *testing.T) {
 	t.Parallel()
 	for list, want := range map[string]string{

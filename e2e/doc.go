@@ -29,7 +29,7 @@
 //
 // A test that needs a program of others, beyond Go, git and Node, is named TestWith and that
 // program, and make foreign runs it. make slow runs all others, apart from package streams. One that needs another release
-// or takes half a minute goes on the list slow in .ci/test, which the full run has beside other tests that wait.
+// or takes half a minute gets the marker "//ci:slow", and the full run has it beside other tests that wait.
 //
 // KZFAST_BIN names the binary to test; without it the one of this tree is
 // built once, into bin/built, with the tag checked. A test that measures memory or speed calls

@@ -14,6 +14,8 @@ import (
 
 // TestGoInstall installs the newest commit as 'go install github.com/kzfast/kzfast/cmd/kzfast@latest' does,
 // from a module proxy in a folder. The program knows which release and commit it is.
+//
+//ci:must-run // the program knows what it was built from
 func TestGoInstall(t *testing.T) {
 	const module = "github.com/kzfast/kzfast"
 	commit := strings.TrimSpace(run(t, "git", "-C", "..", "rev-parse", "--short=12", "HEAD"))

@@ -18,6 +18,8 @@ import (
 
 // The cost of a start and a reload is linear in the number of services, and services and users do not multiply it. The
 // test compares CPU times with one another, so that neither the machine's speed nor its load decides the result.
+//
+//ci:sequential
 func TestCrowdOfServices(t *testing.T) {
 	testkit.Slow(t)
 	const services, users = 800, 10000

@@ -37,6 +37,8 @@ func (a *serviceAddress) leadTo(m *madeUp) {
 }
 
 // TestWithChromiumCommandCenter has two operators look at a cluster and steer it, in a browser.
+//
+//ci:golden
 func TestWithChromiumCommandCenter(t *testing.T) {
 	t.Parallel()
 	ctx := chrome.NewBrowser(t)

@@ -131,6 +131,8 @@ func (d *demoRun) leavesNothing(t *testing.T, pids map[string]int) {
 }
 
 // TestDemo plays the demo as people do, one after the other: all have the same ports.
+//
+//ci:must-run // the demo beside another one
 func TestDemo(t *testing.T) {
 	t.Parallel()
 	oneDemo(t)

@@ -70,6 +70,8 @@ func TestDrainMovesClientsInOrder(t *testing.T) {
 
 // TestDrainMovesOurClients drains a member by command, then stops another one: clients of this
 // project are asked to move, and none of them is without a connection or an answer.
+//
+//ci:slow
 func TestDrainMovesOurClients(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, harness.NodeModules)

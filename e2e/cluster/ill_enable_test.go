@@ -11,6 +11,8 @@ import (
 )
 
 // No client comes after the verdict, so no trial can end it. Each member takes the command once, each time for a new verdict.
+//
+//ci:slow
 func TestEnableEndsAVerdictAtEveryMember(t *testing.T) {
 	t.Parallel()
 	// A verdict also ends after 50 s without a failure.

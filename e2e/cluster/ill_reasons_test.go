@@ -29,6 +29,8 @@ var (
 )
 
 // Each explanation is followed by a real client, which has to fare as the command has said.
+//
+//ci:slow
 func TestBalancerExplainsAnIllMember(t *testing.T) {
 	t.Parallel()
 	const stayTime = 30 * time.Second

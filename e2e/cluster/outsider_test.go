@@ -16,6 +16,8 @@ import (
 type misbehavior func(c *illness.Cluster, turn int) error
 
 // An outsider can get a quiet, healthy member avoided. That is harmless, because clients with affinity still go there.
+//
+//ci:slow
 func TestOutsiderCostsNobodyItsAffinity(t *testing.T) {
 	t.Parallel()
 	var running sync.WaitGroup // the cases mostly wait, so they run at once

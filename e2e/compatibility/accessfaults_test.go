@@ -60,6 +60,9 @@ var accessFaultsOf150 = []accessFault{
 var escapedDelimiter = regexp.MustCompile(`;[^/]*%(3F|23|00)`)
 
 // The generated test is worth only as much as it finds, so its random cases must find the faults of release 1.5.0.
+//
+//ci:not-latest
+//ci:must-run // the generated test finds requests that get round an access rule
 func TestAccessModelFindsTheFaultsOfRelease150(t *testing.T) {
 	harness.ChecksTool(t, "internal/testutil/accessmodel", "e2e/harness/accessmodel.go", "e2e/compatibility/accessfaults_test.go")
 	t.Parallel()
@@ -90,6 +93,8 @@ func TestAccessModelFindsTheFaultsOfRelease150(t *testing.T) {
 }
 
 // The model must also notice a gateway that refuses too much, as release 1.6.0 does.
+//
+//ci:not-latest
 func TestAccessModelFindsTheRefusalsOfRelease160(t *testing.T) {
 	harness.ChecksTool(t, "internal/testutil/accessmodel", "e2e/harness/accessmodel.go", "e2e/compatibility/accessfaults_test.go")
 	t.Parallel()

@@ -25,6 +25,8 @@ import (
 
 // The real logrotate runs the manual's file under load. The user nobody stands in for the package's user kzfast: it has
 // the unit's umask, and owns the folder of the log.
+//
+//ci:must-run // the access log loses no line when it is rotated
 func TestWithLogrotate(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"root", "nobody"} {

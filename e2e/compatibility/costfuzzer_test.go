@@ -15,6 +15,9 @@ import (
 
 // Release 1.4.0 compared every reference to a host field with :authority, however many there were. FuzzCostHTTP2 knows
 // nothing of that fault, and must find it with its random seeds alone.
+//
+//ci:not-latest
+//ci:must-run // the fuzz targets find an expensive input
 func TestCostFuzzerFindsTheRepeatedHostOfRelease140(t *testing.T) {
 	const kit, target = "internal/testutil/cost", "internal/h2server/cost_fuzz_test.go"
 	harness.ChecksTool(t, kit, target, "e2e/compatibility/costfuzzer_test.go")

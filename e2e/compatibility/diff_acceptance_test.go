@@ -37,6 +37,8 @@ var changesIn140 = []struct {
 }
 
 // Pointed at 1.3.0 and 1.4.0, the comparison reports what changed between them.
+//
+//ci:not-latest
 func TestReleasesComparisonFindsChangesIn140(t *testing.T) {
 	harness.ChecksTool(t, "e2e/compatibility/diff_*", "e2e/harness/webapp", "e2e/apps", "e2e/node")
 	before, after := version{harness.Release130}, version{harness.Release140}

@@ -78,6 +78,8 @@ var changedDefaults = []harness.Change{
 }
 
 // The comparison fails when a default is changed.
+//
+//ci:not-latest
 func TestReleasesLaterDefaultsAreCaught(t *testing.T) {
 	buildThenParallel(t, withBreakingChanges)
 	for subject, wanted := range map[string][]string{

@@ -27,6 +27,8 @@ type mixedCluster struct {
 }
 
 // Each release takes the place of the ill member once. The cluster is healthy first, and again at the end.
+//
+//ci:not-latest
 func TestReleasesBesideAnIllMember(t *testing.T) {
 	t.Parallel()
 	v160, v170, tree := harness.Release160.Program(t), harness.Release170.Program(t), ""

@@ -15,6 +15,9 @@ import (
 
 // Release 1.5.0 gave each token of its HTTP/2 pacer to the oldest request, which was about to expire. One freeze of the
 // backend thus ended all successes on a connection.
+//
+//ci:not-latest
+//ci:must-run // the recovery test finds an overload that does not end
 func TestRecoveryTestFindsTheStuckConnectionOfRelease150(t *testing.T) {
 	const driver, test = "internal/testutil/recovery", "internal/h2server/recovery_test.go"
 	harness.ChecksTool(t, driver, test, "e2e/compatibility/recovery_test.go")

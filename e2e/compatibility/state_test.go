@@ -76,6 +76,8 @@ var moreState = []harness.Change{
 }
 
 // The next release leaves more, and has a file open that this one knows nothing of.
+//
+//ci:not-latest
 func TestReleasesLaterStateHasMore(t *testing.T) {
 	buildThenParallel(t, withMoreFields)
 	now, later := harness.Kzfast(t), withMoreFields.program
@@ -104,6 +106,8 @@ var retypedState = []harness.Change{
 }
 
 // A new release that cannot go on with what it was handed changes nothing.
+//
+//ci:not-latest
 func TestReleasesLaterStateHasAnotherType(t *testing.T) {
 	buildThenParallel(t, withBreakingChanges)
 	now, later := harness.Kzfast(t), withBreakingChanges.program
@@ -112,6 +116,8 @@ func TestReleasesLaterStateHasAnotherType(t *testing.T) {
 }
 
 // One that writes another format reads this one; the way back is refused.
+//
+//ci:not-latest
 func TestReleasesLaterStateFormat(t *testing.T) {
 	next := withFormat("99.3.0", "State", 6)
 	buildThenParallel(t, next)

@@ -22,6 +22,8 @@ const (
 )
 
 // Package ws, at its defaults, gets through a gateway what it gets over a direct connection. Each case fails on release 1.5.0.
+//
+//ci:slow
 func TestCongestionRows(t *testing.T) {
 	harness.Need(t, harness.NodeModules)
 	t.Parallel()

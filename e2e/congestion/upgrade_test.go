@@ -11,6 +11,8 @@ import (
 )
 
 // The end that has closed first gets its answer, although another release takes over while it waits.
+//
+//ci:slow
 func TestCloseIsAnsweredAcrossReleases(t *testing.T) {
 	t.Parallel()
 	old, current := harness.Release150.Program(t), harness.Kzfast(t)

@@ -29,6 +29,8 @@ var shownFile = regexp.MustCompile("(?ms)^\\[`([^`]+)`\\]\\([^)]+\\)\n\n```[a-z]
 
 // TestRecipePages keeps the text in the pages equal to the files that
 // TestWithBrokers runs.
+//
+//ci:golden
 func TestRecipePages(t *testing.T) {
 	t.Parallel()
 	pages, err := filepath.Glob(harness.Recipes + "*.md")

@@ -28,6 +28,7 @@ func TestEveryExampleHasACommand(t *testing.T) {
 	}
 }
 
+//ci:must-run
 func TestMulticastExample(t *testing.T) {
 	t.Parallel()
 	lab, dir, kzfast := harness.NewLabAt(t, 2, "10.0.0", 2), harness.TestFolder(t), harness.Kzfast(t)

@@ -18,6 +18,8 @@ import (
 // TestWithChromiumGuide takes the last steps of the guide, as a reader does: he opens the Command Center
 // of a cluster with a key, sees the members, has one fail and come back, watches the traffic,
 // and closes a client's session.
+//
+//ci:golden
 func TestWithChromiumGuide(t *testing.T) {
 	t.Parallel()
 	ctx := chrome.NewBrowser(t)

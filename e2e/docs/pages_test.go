@@ -34,6 +34,12 @@ var unread = []string{
 //	<!-- run: COMMAND -->        what a reader does without being told, such as waiting
 //	<!-- test: TestName -->      before a block: that test reads and runs it; before text: and all that follow
 //	<!-- not run: WHY -->        before a block that no test can run
+//
+//ci:must-run /README.md // a newcomer's first commands
+//ci:must-run /docs/install.md
+//ci:must-run /docs/quickstart.md
+//ci:must-run /conf/examples/README.md
+//ci:must-run /docs/recipes/redis.md // it has a program that most machines do not have
 func TestPages(t *testing.T) {
 	t.Parallel()
 	list, err := exec.Command(harness.Installed(t, "git", "git"), "-C", "..", "ls-files", "--cached", "--others", "--exclude-standard").Output()
@@ -91,6 +97,8 @@ func TestPages(t *testing.T) {
 
 // A step that misses a program ends at once, also when that is started behind the others and nobody sees
 // what the shell says of it.
+//
+//ci:must-run // what is missing is skipped, and said
 func TestStepWithoutProgram(t *testing.T) {
 	t.Parallel()
 	s := openMachine(t)

@@ -27,6 +27,8 @@ func TestWorkingPeersAreNotCut(t *testing.T) {
 }
 
 // Each case outlasts a limit of 30 s.
+//
+//ci:slow
 func TestWorkingPeersAreNotCutAtLength(t *testing.T) {
 	cases{
 		"TCP backend":                   func(t *testing.T) { tcpBackendWorks(t, 300, steadily) },

@@ -42,6 +42,7 @@ func runCase(t *testing.T, name string, run func()) {
 	run()
 }
 
+//ci:must-run // grpc-go and another implementation make every kind of call through the gateway
 func TestInteroperability(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ front, back string }{{"https", "grpc"}, {"http", "grpc"}, {"https", "grpcs"}} {
@@ -79,6 +80,7 @@ func (r *rig) wantSite(scheme string, m *harness.Member) {
 	}
 }
 
+//ci:must-run
 func TestWithGRPCForPython(t *testing.T) {
 	t.Parallel()
 	packages, err := harness.GRPCPackage()

@@ -28,6 +28,7 @@ var clockHarms = []harm{
 	{"reboot-in-the-past", rebootInThePast, nil},
 }
 
+//ci:slow
 func TestHostsClocks(t *testing.T) {
 	t.Parallel()
 	if runtime.GOARCH != "amd64" {

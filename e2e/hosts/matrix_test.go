@@ -76,6 +76,8 @@ func runCells(t *testing.T, cells []position, test func(*testing.T, position)) {
 	running.Wait()
 }
 
+//ci:slow
+//ci:must-run // the cluster forms and heals on hosts whose names and networks are not simple
 func TestHosts(t *testing.T) {
 	t.Parallel()
 	tree := only(harness.Kzfast(t))
@@ -86,6 +88,9 @@ func TestHosts(t *testing.T) {
 }
 
 // A cluster in the middle of an upgrade passes every cell that 1.5.0 passes alone, whichever member is harmed.
+//
+//ci:slow
+//ci:must-run
 func TestHostsMixedWithRelease150(t *testing.T) {
 	t.Parallel()
 	old, tree := harness.Release150.Program(t), harness.Kzfast(t)
@@ -117,6 +122,8 @@ var faultsOf150 = map[string]string{
 	"ipv6-multicast.multicast.gw1":    "diagnosis",
 }
 
+//ci:slow
+//ci:must-run
 func TestHostsFindsTheFaultsOfRelease150(t *testing.T) {
 	harness.ChecksTool(t, "e2e/hosts")
 	t.Parallel()

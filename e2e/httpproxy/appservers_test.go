@@ -27,6 +27,7 @@ func becomes(t *testing.T, ctx context.Context, title string) {
 	}, "the page's title does not become %q", title)
 }
 
+//ci:must-run // servers as people run them, behind what 'kzfast new' writes
 func TestWithSocketIO(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, harness.AppModules)
@@ -42,6 +43,7 @@ func TestWithSocketIO(t *testing.T) {
 	a.Client("websocket by websocket: "+strings.Trim(address, "ws:/")+" http 127.0.0.1 test 7\nrefused: wrong token\n", backend.AppFile(t, "socketio.mjs"), address, "websocket")
 }
 
+//ci:must-run
 func TestWithSignalR(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, harness.AppModules)
@@ -54,6 +56,7 @@ func TestWithSignalR(t *testing.T) {
 	}
 }
 
+//ci:must-run
 func TestWithJupyter(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, harness.AppModules)
@@ -74,6 +77,8 @@ func TestWithJupyter(t *testing.T) {
 }
 
 // TestWithVite changes a module while its page is open.
+//
+//ci:must-run
 func TestWithVite(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, harness.NodeModules)
@@ -107,6 +112,8 @@ func TestWithVite(t *testing.T) {
 }
 
 // TestWithDjango logs in by the site's form, for which Django compares Origin, Referer and Host.
+//
+//ci:must-run
 func TestWithDjango(t *testing.T) {
 	t.Parallel()
 	packages, err := harness.AppPackages()
@@ -126,6 +133,8 @@ func TestWithDjango(t *testing.T) {
 
 // TestWithExpress sends a form whose page has no referrer, which gives it the Origin null, and is known by a cookie
 // that the site sets only when it takes the way to be secure.
+//
+//ci:must-run
 func TestWithExpress(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, harness.AppModules)

@@ -20,6 +20,8 @@ const oneNginx = "daemon off; master_process off; pid %[1]s.pid; error_log stder
 
 // TestWebServerIsKilled kills one of three web servers under load and starts it again: no request that may be repeated
 // fails, whether it was under way or comes later, and the server gets its share again.
+//
+//ci:must-run // a web server that fails costs none of the requests that may be repeated
 func TestWebServerIsKilled(t *testing.T) {
 	t.Parallel()
 	path := harness.Installed(t, "nginx", "nginx")

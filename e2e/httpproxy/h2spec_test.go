@@ -27,6 +27,8 @@ var lenient = map[string]string{
 }
 
 // TestWithH2spec has h2spec ask for a page in all the ways that it knows, right and wrong.
+//
+//ci:must-run // browsers speak HTTP/2 with every port that has pages
 func TestWithH2spec(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, h2spec)

@@ -77,6 +77,8 @@ func (s *replicaSet) operate(args ...string) {
 	}
 }
 
+//ci:slow
+//ci:must-run // a rolling deploy under sticky clients
 func TestTwelveReplicasAreReplaced(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

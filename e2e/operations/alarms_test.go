@@ -12,6 +12,8 @@ import (
 
 // The back ends of a service go one after the other. Operators read it wherever they look, and no more when
 // they are back.
+//
+//ci:must-run // what fails around a member is told
 func TestBackEndAlarms(t *testing.T) {
 	t.Parallel()
 	r := harness.NewRig(t, 1)
@@ -56,6 +58,8 @@ func TestBackEndAlarms(t *testing.T) {
 }
 
 // A member whose process is stopped is paused, as 'kzfast healthcheck' says there, and not dead.
+//
+//ci:must-run
 func TestPausedMemberAlarm(t *testing.T) {
 	t.Parallel()
 	f := harness.NewFleet(t, harness.FleetSpec{Cluster: []harness.Setting{{Name: "kz:key-file", Text: harness.ClusterKey(t)}}})

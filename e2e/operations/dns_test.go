@@ -152,6 +152,7 @@ func moveServer(s *harness.Server, ip string) {
 	s.Start()
 }
 
+//ci:slow
 func TestEveryUserOfNamesStartsDespiteDNS(t *testing.T) {
 	t.Parallel()
 	for name, modes := range map[string][]harness.DNSMode{
@@ -169,6 +170,7 @@ func TestEveryUserOfNamesStartsDespiteDNS(t *testing.T) {
 	}
 }
 
+//ci:slow
 func TestEveryUserOfNamesOutlastsDNS(t *testing.T) {
 	t.Parallel()
 	for name, mode := range map[string]harness.DNSMode{

@@ -88,6 +88,8 @@ func wantRoom(t *testing.T, m *harness.Member, dial harness.Dialer) {
 }
 
 // A member in a control group gets three times the clients that fit.
+//
+//ci:slow
 func TestMemberLivesAtItsMemoryLimit(t *testing.T) { // not parallel: its clients would starve the other tests' servers
 	harness.UsePlainBuild(t)
 	for name, secure := range map[string]bool{"plain": false, "TLS": true} {

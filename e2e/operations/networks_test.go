@@ -97,6 +97,8 @@ const twoNetworks = `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gat
 
 // Hosts have a network of their own, to which their default route leads, beside the one that they share. Members
 // who know each other by name are found in the latter: at once when the names are known, else as soon as they are.
+//
+//ci:slow
 func TestMembersOnTwoNetworks(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ accept, shared string }{

@@ -47,6 +47,8 @@ var adders = map[string]adder{
 
 // TestWithRestartedServers restarts one of two servers after the other while clients send numbers: no client is
 // closed, and every number is added once and in order.
+//
+//ci:must-run // the servers of docs/zero-downtime.md, each in its language
 func TestWithRestartedServers(t *testing.T) {
 	t.Parallel()
 	for name, serve := range adders {

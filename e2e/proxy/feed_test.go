@@ -12,6 +12,9 @@ import (
 )
 
 // TestFeedWithoutGaps: members are killed, drained and reloaded, and their clients miss nothing and hear nothing twice.
+//
+//ci:slow
+//ci:must-run // subscribers miss nothing when members are killed
 func TestFeedWithoutGaps(t *testing.T) {
 	t.Parallel()
 	t.Run("killed", func(t *testing.T) {

@@ -54,6 +54,8 @@ func mosquittoServer(t *testing.T) (*harness.Process, string) {
 
 // TestWithFrameworksThatRestart ends a server that gives no token while another one is up. Whether the service has a
 // handover or not, clients see the same end and return by themselves.
+//
+//ci:must-run // the clients of frameworks return as before, whatever handover is set
 func TestWithFrameworksThatRestart(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, harness.AppModules)

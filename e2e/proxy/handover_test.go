@@ -12,6 +12,8 @@ import (
 
 // TestBackEndHandsOver restarts the back ends of a proxy under its clients: none is closed, each message is taken once
 // and in order, and the next back end goes on counting where the last one has stopped.
+//
+//ci:must-run // clients stay when the back end of their proxy is restarted
 func TestBackEndHandsOver(t *testing.T) {
 	t.Parallel()
 	const clients, pace = 200, 200 * time.Millisecond

@@ -12,6 +12,8 @@ import (
 
 // A client's connection was reset, and the member has reloaded since. Whatever operators, their
 // programs and probes ask, it answers, goes on, and still knows the fault.
+//
+//ci:must-run // an operator's question ends no member
 func TestLastFaultAfterReload(t *testing.T) { harness.BothWays(t, testLastFaultAfterReload) }
 
 func testLastFaultAfterReload(t *testing.T) {

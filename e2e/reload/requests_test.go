@@ -338,6 +338,8 @@ func TestCompleteResponseIsDeliveredAfterReload(t *testing.T) {
 }
 
 // Release 1.1.0 cannot read requests in flight: it repeats the idempotent ones, and the others are reset.
+//
+//ci:slow
 func TestDowngradeRepeatsOnlyIdempotentRequests(t *testing.T) {
 	t.Parallel()
 	old, s := harness.Release110.Program(t), newSlowSite(t)

@@ -14,6 +14,8 @@ import (
 
 // An upgrade to a release that loses other members, or clients, fails: it says what is missing, and the
 // program before comes back.
+//
+//ci:slow
 func TestUpgradeThatLoses(t *testing.T) {
 	t.Parallel()
 	next := harness.LaterRelease(t, "2.0.0",

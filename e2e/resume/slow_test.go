@@ -185,6 +185,8 @@ func (s *slowSite) events(name, last string) string {
 }
 
 // All clients run at once, with their default timers, because each takes up to 20 s.
+//
+//ci:must-run // a slow client is not a dead one
 func TestWithOurClientsOnSlowLinks(t *testing.T) {
 	t.Parallel()
 	s := newSlowSite(t, "", "kz:client.grace", "5 s", "kz:client.silence", "4 s")
@@ -213,6 +215,8 @@ func TestWithOurClientsOnSlowLinks(t *testing.T) {
 }
 
 // Release 1.4.0 reports no progress, but clients that see their own bytes need no reports, and a silent link is replaced.
+//
+//ci:must-run
 func TestWithOurClientsOnSlowLinksToRelease140(t *testing.T) {
 	t.Parallel()
 	s := newSlowSite(t, harness.Release140.Program(t), "kz:client.grace", "10 minutes")

@@ -135,6 +135,7 @@ func (s *tiers) killAndStopEdges() {
 	}
 }
 
+//ci:slow
 func TestTwoTiersSurviveEveryEdge(t *testing.T) {
 	t.Parallel()
 	inBothShapes(t, func(t *testing.T, s *tiers) {
@@ -160,6 +161,7 @@ func (s *tiers) gatherAtOneEdge(kinds ...goClient) *harness.Member {
 	return s.edges.Members[0]
 }
 
+//ci:slow
 func TestTwoTiersDrainAnEdgeEarlyAfterUpgrades(t *testing.T) {
 	t.Parallel()
 	inBothShapes(t, func(t *testing.T, s *tiers) {
@@ -180,6 +182,7 @@ func TestTwoTiersDrainAnEdgeEarlyAfterUpgrades(t *testing.T) {
 	})
 }
 
+//ci:slow
 func TestTwoTiersLetStreamsFinishThatCannotReturn(t *testing.T) {
 	t.Parallel()
 	stop := func(s *tiers, edge *harness.Member) {

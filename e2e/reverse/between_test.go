@@ -86,6 +86,8 @@ BasicAuth joe secret
 `
 
 // The same with tinyproxy, and TLS through it.
+//
+//ci:must-run // inner gateways get out through a proxy of others
 func TestWithTinyproxy(t *testing.T) {
 	t.Parallel()
 	program := harness.Installed(t, "tinyproxy", "tinyproxy-bin")
@@ -171,6 +173,7 @@ listen tunnels
 	%[3]s
 `
 
+//ci:must-run
 func TestWithHAProxyBeforeMeetingPlaces(t *testing.T) {
 	t.Parallel()
 	program := harness.Installed(t, "haproxy", "haproxy")

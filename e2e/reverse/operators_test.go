@@ -28,6 +28,7 @@ func watchedDMZ(t *testing.T, inner int) (*perimeter.DMZ, perimeter.Crossing) {
 	return d, perimeter.ByKzReverse("ws://" + d.MeetAddr(d.Members[0]) + "/meet")
 }
 
+//ci:slow
 func TestOperatorsSeeTunnels(t *testing.T) {
 	t.Parallel()
 	d, by := watchedDMZ(t, 1)

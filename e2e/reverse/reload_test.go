@@ -13,6 +13,8 @@ import (
 
 // Both ends are reloaded and upgraded under load. No connection ends and no byte is lost, also when the number of event
 // loops changes.
+//
+//ci:slow
 func TestReverseReload(t *testing.T) { harness.BothWays(t, testReverseReload) }
 
 func testReverseReload(t *testing.T) {

@@ -66,6 +66,8 @@ func TestACME(t *testing.T) {
 // TestACMERenewal renews a certificate that lasts half a minute: new clients get the new
 // one, a client that is there stays. The authority, which wants a customer's account, is told once whose it is, and which
 // certificate a new one replaces. When it is gone, the log says so.
+//
+//ci:slow
 func TestACMERenewal(t *testing.T) {
 	t.Parallel()
 	const host = "gw.example.com"

@@ -15,6 +15,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
+//ci:slow
 func TestACMEClusterOrdersEachNameOnce(t *testing.T) {
 	t.Parallel()
 	c := harness.NewACMECluster(t, 0, acmeHosts...)
@@ -57,6 +58,8 @@ func TestACMEClusterOrdersEachNameOnce(t *testing.T) {
 }
 
 // One member cannot write. It never orders, and serves what the others do, also after a reload.
+//
+//ci:slow
 func TestACMEClusterAddsANameByReload(t *testing.T) {
 	t.Parallel()
 	c := harness.NewACMECluster(t, 0, acmeHosts...)
@@ -87,6 +90,8 @@ func TestACMEClusterAddsANameByReload(t *testing.T) {
 }
 
 // The CA account that made the first order is lost with its disk, so another one renews.
+//
+//ci:slow
 func TestACMEClusterRenews(t *testing.T) {
 	t.Parallel()
 	host := acmeHosts[0]

@@ -11,6 +11,8 @@ import (
 )
 
 // DNS fails for longer than a new member would otherwise wait before it is ready, alone.
+//
+//ci:slow
 func TestACMEClusterWaitsForDNS(t *testing.T) {
 	t.Parallel()
 	const seed = "members.example.test"

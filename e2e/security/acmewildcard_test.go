@@ -18,6 +18,8 @@ import (
 )
 
 // The CA cannot reach the members at all. The name and its wildcard have their TXT values at one FQDN.
+//
+//ci:slow
 func TestACMEClusterSharesAWildcardCertificate(t *testing.T) {
 	t.Parallel()
 	const domain = "app.example.com"

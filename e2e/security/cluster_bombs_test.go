@@ -22,6 +22,8 @@ const bombCost = 100 << 20
 // TestBombsOfStrangers sends what would cost a member most: few bytes that
 // unpack to many, that announce many, and long streams. The member stays small
 // and stays a member, with a key and without.
+//
+//ci:slow
 func TestBombsOfStrangers(t *testing.T) {
 	t.Parallel()
 	harness.UsePlainBuild(t)

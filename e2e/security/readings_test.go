@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/accessmodel"
 )
 
+//ci:must-run // the access test reads paths and hosts as the real servers do
 func TestWithTomcatReadings(t *testing.T) {
 	t.Parallel()
 	classpath, err := harness.SpringAdder() // Spring Boot embeds Tomcat
@@ -32,6 +33,7 @@ func TestWithTomcatReadings(t *testing.T) {
 	})
 }
 
+//ci:must-run
 func TestWithDjangoReadings(t *testing.T) {
 	t.Parallel()
 	packages, err := harness.AppPackages()

@@ -13,6 +13,9 @@ import (
 )
 
 // A run fails for each fault that is planted in it, and for nothing else.
+//
+//ci:slow
+//ci:must-run
 func TestChaosFindsPlantedFaults(t *testing.T) {
 	t.Parallel()
 	dropByte := func(p []byte) ([]byte, error) { return p[1:], nil }
@@ -73,6 +76,9 @@ func TestChaosFindsPlantedFaults(t *testing.T) {
 }
 
 // A run fails if a reload leaves a guest its access, or takes that of a bystander.
+//
+//ci:slow
+//ci:must-run
 func TestChaosFindsPlantedWithdrawals(t *testing.T) {
 	t.Parallel()
 	ignored, tooWide := ruleAddress, ruleOrigin

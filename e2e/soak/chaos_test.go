@@ -190,6 +190,8 @@ func playChaosSeed(t *testing.T, seed uint64) *chaosRun {
 }
 
 // Overlapping operations lose no byte, end only the connections that the manual names, and leak nothing.
+//
+//ci:must-run // overlapping operations lose no byte, and end only the connections that they may
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	var tally chaosTally

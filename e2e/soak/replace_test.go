@@ -145,6 +145,9 @@ func worstFigures(all []availability.Figure) (worst []availability.Figure) {
 }
 
 // TestReplace is a sample of the drill. It judges counts, but no times, because other tests run beside it.
+//
+//ci:slow
+//ci:must-run // clients outlast the replacement of members, in every shape of cluster
 func TestReplace(t *testing.T) {
 	availability.Prioritize(t)
 	var running sync.WaitGroup

@@ -30,6 +30,8 @@ func (u unfenced) Frame(_ session.Channel, f *wsproto.Frame) {
 }
 
 // The faults of the drill double a message if a displaced connection is not fenced.
+//
+//ci:slow
 func TestRoamFindsMissingFence(t *testing.T) {
 	t.Parallel()
 	w := &roamCrowd{roamCluster: newRoamCluster(t, roamSpec{members: 2, program: harness.LaterRelease(t, "99.8.0", missingFence...)})}

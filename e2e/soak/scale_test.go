@@ -79,6 +79,8 @@ func deepenLoopback(t *testing.T) {
 }
 
 // TestScaleWorks is make scale in a few seconds.
+//
+//ci:slow
 func TestScaleWorks(t *testing.T) {
 	t.Parallel()
 	harness.UsePlainBuild(t)

@@ -12,6 +12,8 @@ const smallStorm = 300
 
 // After a member is killed, a backend that logs in one client at a time gets each of its clients once. No attempt
 // fails, and the clients of the survivors notice nothing.
+//
+//ci:must-run // a failover storm overwhelms no backend
 func TestStormSparesTheBackend(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]cell{

@@ -10,6 +10,8 @@ import (
 
 // The pool needs 8 s for the clients, which give up sooner. Left alone, they would retry faster than it logs them in.
 // The bounds are counts, which leave room for a stalled machine.
+//
+//ci:must-run // a storm ends although its clients give up and retry
 func TestStormOnPoolEnds(t *testing.T) {
 	t.Parallel()
 	const clients = 200

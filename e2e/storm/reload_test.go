@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
+//ci:must-run // a reload, an upgrade or a rollback loses no client that waits for one
 func TestStormAcrossReload(t *testing.T) {
 	stormAcross(t, 5, func(s *site) {
 		m := s.survivors[0]
@@ -26,6 +27,7 @@ func TestStormAcrossReload(t *testing.T) {
 	})
 }
 
+//ci:must-run // a reload, an upgrade or a rollback loses no client that waits for one
 func TestStormAcrossUpgrade(t *testing.T) {
 	stormAcross(t, 5, func(s *site) {
 		s.survivors[0].ReplaceProgram()
@@ -35,6 +37,9 @@ func TestStormAcrossUpgrade(t *testing.T) {
 
 // Release 1.4.0 paces nothing, and its timeouts would fail clients on a busy machine. So the backend has a longer
 // listen queue, and is fast after the rollback. In the drill's cells "rollback" it stays slow.
+//
+//ci:slow
+//ci:must-run // a reload, an upgrade or a rollback loses no client that waits for one
 func TestStormAcrossRollback(t *testing.T) {
 	harness.Release140.Program(t)
 	stormAcross(t, 128, func(s *site) {

@@ -13,6 +13,7 @@ import (
 // maxAttempts limits the runs on one route, where timing can explain an unexpected outcome.
 const maxAttempts = 3
 
+//ci:must-run // real programs see a TCP stream end no worse than behind HAProxy
 func TestStreams(t *testing.T) {
 	suite := newSuite(t)
 	var all sync.WaitGroup

@@ -9,11 +9,15 @@ import (
 )
 
 // Static files, a REST API, streams and a WebSocket, compared in every header and byte. It needs only Go.
+//
+//ci:must-run // no option breaks an application
 func TestTransparency(t *testing.T) {
 	t.Parallel()
 	checkTransparency(t, webapp.HTTP(t))
 }
 
+//ci:slow
+//ci:must-run
 func TestTransparencyFailsOnRelease130(t *testing.T) {
 	t.Parallel()
 	checkFindsFaults(t, webapp.HTTP(t),
@@ -27,6 +31,7 @@ func TestTransparencyFailsOnRelease130(t *testing.T) {
 	)
 }
 
+//ci:must-run
 func TestWithSDKsTransparency(t *testing.T) {
 	t.Parallel()
 	app := webapp.SDKs(t)

@@ -50,6 +50,9 @@ var everyRuntime = []grid{
 
 // Whatever completes on a slow path without an option or our library completes with it, with the same result, and in at most
 // 1.2 times the time.
+//
+//ci:paths
+//ci:must-run
 func TestTransparencyOnPaths(t *testing.T) {
 	t.Parallel()
 	tree := func(t *testing.T) product {
@@ -79,6 +82,9 @@ func TestTransparencyOnPaths(t *testing.T) {
 }
 
 // The comparison finds the faults of release 1.4.0, with its own kzfast.js and its newest defaults. The Go client is this tree's.
+//
+//ci:paths
+//ci:must-run
 func TestTransparencyOnPathsFailsOnRelease140(t *testing.T) {
 	harness.ChecksTool(t, "e2e/transparency", "e2e/harness/webapp", "e2e/apps", "e2e/node")
 	t.Parallel()

@@ -147,6 +147,7 @@ func TestHandshakesHaveABurstAndARate(t *testing.T) {
 	}
 }
 
+//ci:sequential
 func TestMillionAddressesNeitherGrowNorFlushTheTable(t *testing.T) {
 	tables, now := NewTables(), time.Now()
 	l, flooder := tables.Limits(Rules{Handshakes: Rate{1.0 / 60, 5}}), addr("192.0.2.1")

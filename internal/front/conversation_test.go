@@ -36,6 +36,8 @@ func TestConversation(t *testing.T) {
 
 // TestConversationEverySplit cuts each of the client's steps in two, at every
 // position. Of a long step only the positions near its ends are tried.
+//
+//ci:sequential
 func TestConversationEverySplit(t *testing.T) {
 	testkit.Slow(t)
 	const ends = 300

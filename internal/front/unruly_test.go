@@ -157,6 +157,8 @@ func (c *wire) data(p []byte) {
 
 // TestUnrulyService: whatever service and clients do to each other, each conversation ends
 // once, and nothing is left of it.
+//
+//ci:sequential
 func TestUnrulyService(t *testing.T) {
 	testkit.Slow(t)
 	seeds := uint64(100)

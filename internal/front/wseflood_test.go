@@ -17,6 +17,8 @@ func (c *wseClient) endless() *tape {
 }
 
 // TestWSEFlood: a client that says nothing, and much of it, loses its session.
+//
+//ci:sequential
 func TestWSEFlood(t *testing.T) {
 	const ping, pong = "\x89\x00", "\x8a\x00"
 	for _, tt := range []struct {

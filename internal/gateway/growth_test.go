@@ -56,6 +56,7 @@ func allocationsByJob(t *testing.T, services string) map[string]uint64 {
 	return cost
 }
 
+//ci:sequential
 func TestAllocationsAtTenTimesTheSize(t *testing.T) { // not parallel: it counts for the whole process
 	testkit.Slow(t)
 	const small = 60
@@ -91,6 +92,7 @@ func TestAllocationsAtTenTimesTheSize(t *testing.T) { // not parallel: it counts
 	}
 }
 
+//ci:sequential
 func TestReloadWithTheMostServices(t *testing.T) { // not parallel: it needs the CPUs
 	testkit.Slow(t)
 	at, backend := localAddr(t), localAddr(t)

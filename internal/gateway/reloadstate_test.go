@@ -129,6 +129,8 @@ func TestDiscardedGenerationLeavesTheProcessAsItWas(t *testing.T) {
 }
 
 // It runs alone, as it measures the heap.
+//
+//ci:sequential
 func TestStateOfRemovedServicesAndBackendsIsFreed(t *testing.T) {
 	testkit.Slow(t)
 	at, backend := localAddr(t), newChatServer(t, "one")

@@ -100,6 +100,8 @@ func (c *trio) serve(what string, want [3]int, wantTunnels int) {
 
 // Each client that another member serves costs the cluster double. So a member serves those that come
 // to it, in whatever number and with whomever's cookie.
+//
+//ci:must-run // no tunnels at the public address
 func TestClientsStayWhereTheyArrive(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()

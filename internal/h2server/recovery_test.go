@@ -13,6 +13,8 @@ import (
 
 // All calls share one connection, as those of a gRPC client or of a load balancer do. e2e/compatibility also runs this file
 // in release 1.5.0.
+//
+//ci:sequential
 func TestRecoveryOfAConnection(t *testing.T) {
 	testkit.Slow(t)
 	const ms = time.Millisecond

@@ -20,6 +20,8 @@ type byteCounter struct {
 func (c byteCounter) Data(p []byte) { c.sizes <- len(p) }
 
 // Pools drop what they hold under the race detector.
+//
+//ci:sequential
 func TestMessageAllocatesNothing(t *testing.T) {
 	testkit.Slow(t)
 	o := newTestOuter(t, "outer", 1)

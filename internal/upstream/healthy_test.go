@@ -148,6 +148,8 @@ func (s *healthyScenario) client(t *testing.T, p *Pool, i int, began time.Time) 
 }
 
 // Pacing is never worse than doing nothing. Without it, no client waits, so a run in which none has waited needs no control.
+//
+//ci:sequential
 func TestPacingFailsNoClientOfAHealthyBackend(t *testing.T) {
 	testkit.Slow(t)
 	for seed := *healthySeed; seed < *healthySeed+*healthyCases; seed++ {

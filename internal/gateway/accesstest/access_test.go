@@ -23,6 +23,7 @@ var (
 
 func TestAccess(t *testing.T) { testCases(t, 0, 25, 60) }
 
+//ci:sequential
 func TestAccessAtLength(t *testing.T) {
 	testkit.Slow(t)
 	testCases(t, *seed, *cases, 120)

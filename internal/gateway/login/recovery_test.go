@@ -25,6 +25,7 @@ func (s simulatedServer) Login(ctx context.Context, _ *auth.Credentials) ([]stri
 	}
 }
 
+//ci:sequential
 func TestRecoveryOfLogins(t *testing.T) {
 	testkit.Slow(t)
 	const ms = time.Millisecond

@@ -44,6 +44,7 @@ func (c backendCase) viaHTTPProxy(scheme, request string) func(*rig) recovery.At
 	}
 }
 
+//ci:sequential
 func TestRecoveryOfWebSocketHandshakes(t *testing.T) {
 	testkit.Slow(t)
 	surge, freeze := pooled, pooled
@@ -62,6 +63,7 @@ func TestRecoveryOfWebSocketHandshakes(t *testing.T) {
 	}
 }
 
+//ci:sequential
 func TestRecoveryOfRequests(t *testing.T) {
 	testkit.Slow(t)
 	for _, c := range []backendCase{

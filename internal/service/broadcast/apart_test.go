@@ -16,6 +16,8 @@ import (
 
 // A client of a feed that tells each member something else misses nothing and hears nothing twice, or is told of a gap.
 // Where an expression covers what differs, there is none.
+//
+//ci:sequential
 func TestFeedsThatDifferByMember(t *testing.T) {
 	testkit.Slow(t)
 	for _, c := range []struct {

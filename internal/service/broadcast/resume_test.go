@@ -72,6 +72,8 @@ func (c *traveller) hears(t *testing.T, most int, misses bool) {
 }
 
 // A client that goes from member to member hears everything once and in order, whoever of them is behind.
+//
+//ci:sequential
 func TestTravellersMissNothing(t *testing.T) {
 	testkit.Slow(t)
 	for seed := range uint64(60) {

@@ -119,6 +119,7 @@ func TestWhichAcceptsBypassARule(t *testing.T) {
 	}
 }
 
+//ci:sequential
 func TestSearchIsLinear(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()

@@ -20,6 +20,8 @@ func balancerService() string {
 }
 
 // A healthy cluster raises no alarm, neither for everyday mishaps nor for a rolling reload.
+//
+//ci:must-run // a healthy cluster raises no alarm
 func TestWellIsQuiet(t *testing.T) {
 	simulate(t, func(r *rig) {
 		backend := r.serveTCPEcho("backend")
