@@ -25,6 +25,8 @@ var (
 )
 
 // The control: the ledger asks for nothing that a direct connection does not give.
+//
+//ci:slow // in the gate, the simulation covers this
 func TestDirectConnectionsPassTheLedger(t *testing.T) {
 	var list []*script
 	for number := range 6 * batchSize {
@@ -38,6 +40,7 @@ func TestDirectConnectionsPassTheLedger(t *testing.T) {
 	r.run(t, list)
 }
 
+//ci:slow // in the gate, the simulation covers this
 func TestScripts(t *testing.T) {
 	harness.Kzfast(t)
 	list := selectScripts(*scripts, func(s *script) bool {

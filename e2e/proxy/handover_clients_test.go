@@ -88,6 +88,8 @@ func TestHandoverWithinAMessage(t *testing.T) {
 }
 
 // Messages of several megabytes are sent again if kz:handover.memory has room for them.
+//
+//ci:slow // in the gate, the simulation covers this
 func TestHandoverOfLargeMessages(t *testing.T) {
 	t.Parallel()
 	text := func(letter string) string { return strings.Repeat(letter, 3<<20) }
@@ -144,6 +146,8 @@ func TestHandoverOfLargeMessages(t *testing.T) {
 }
 
 // The next back end gets what the client has compressed, although it does not know how the last one was spoken to.
+//
+//ci:slow // in the gate, the simulation covers this
 func TestHandoverOfCompressedMessages(t *testing.T) {
 	t.Parallel()
 	compressed := func(text string) []byte {

@@ -325,6 +325,7 @@ func TestQueuedRequestsKeepTheirOrderInAnUpgrade(t *testing.T) {
 	}
 }
 
+//ci:slow // in the gate, the simulation covers this
 func TestDialStartsAgainAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	s := newScriptedSite(t, "", "")
