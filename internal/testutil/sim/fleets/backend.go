@@ -126,7 +126,7 @@ func (b *backend) serveWebSocket(rw bufferedConn, conn net.Conn, m *member) {
 			return
 		}
 		if strings.HasPrefix(string(message), rejectedPrefix) {
-			m.rejectedAt = b.f.now()
+			b.f.recordRejection(m)
 			break
 		}
 		if m.isIll && b.f.Is("illness", "monitored") && string(message) != monitorName {

@@ -61,6 +61,9 @@ type member struct {
 
 	repairedAt time.Duration // 0 if it never was
 	rejectedAt time.Duration // when its backend last closed a client that the application does not want
+
+	// rejectedTrials holds the times of the rejections between its repair and the first client that it has served since.
+	rejectedTrials []time.Duration
 }
 
 func (m *member) domain() string { return m.name + ".gw.test" }

@@ -45,3 +45,27 @@ func TestSmallFleetRepeats(t *testing.T) {
 		}
 	}
 }
+
+func TestRejectedTrialExcusesOnlyTheWaitForTheNext(t *testing.T) {
+	for name, c := range map[string]struct {
+		rejectedTrials []time.Duration
+		isExcused      bool
+	}{
+		"no rejection":             {},
+		"just before the visitors": {[]time.Duration{60 * time.Second}, true},
+		"long before them":         {[]time.Duration{50 * time.Second}, false},
+		"after them":               {[]time.Duration{101 * time.Second}, false},
+	} {
+		repaired := &member{rejectedTrials: c.rejectedTrials}
+		p := newPlan(parse(t, "fleets 1 members=2 illness=backend-refuses course=long visits=rejected"))
+		j := &judgment{fleet: &fleet{plan: p, members: []*member{{}, repaired}}, exceptions: map[string]string{}}
+		for range 20 {
+			j.clients = append(j.clients, &client{role: visitor, arrival: 100 * time.Second, attempts: []*attempt{{entry: repaired}}})
+		}
+		j.checkShare()
+		isExcused, hasFailed := len(j.out.Excused) > 0, len(j.out.Findings) > 0
+		if isExcused != c.isExcused || hasFailed == c.isExcused {
+			t.Errorf("%s: exceptions %v, findings %v", name, j.out.Excused, j.out.Findings)
+		}
+	}
+}

@@ -139,10 +139,20 @@ func (j *judgment) checkShare() {
 		j.except("shunned", "loaded-by-residents") // its load may be the reason why visitors go elsewhere
 	}
 	late := j.visitorsSince(j.settledAt)
-	served := count(late, func(c *client) bool { return c.firstServer == j.last() })
-	reached := count(late, func(c *client) bool { return c.attempts[0].entry == j.last() })
-	needed := max(int(servedShare*float64(reached))-slack, 0)
+	unaffected := only(late, func(c *client) bool { return !j.last().followsRejectedTrial(c) })
+	served, reached, needed := j.shareOfLast(late)
+	if _, _, stillNeeded := j.shareOfLast(unaffected); served >= stillNeeded {
+		j.except("shunned", "avoided-after-rejected-trial")
+	}
 	j.report("shunned", served < needed, "the last member serves %d late visitors, and DNS has led %d there (at least %d)", served, reached, needed)
+}
+
+// shareOfLast returns how many of the visitors the last member has served, how many DNS has led there, and how many it must serve.
+func (j *judgment) shareOfLast(visitors []*client) (served, reached, needed int) {
+	served = count(visitors, func(c *client) bool { return c.firstServer == j.last() })
+	reached = count(visitors, func(c *client) bool { return c.attempts[0].entry == j.last() })
+	needed = max(int(servedShare*float64(reached))-slack, 0)
+	return served, reached, needed
 }
 
 // except has a named exception excuse a symptom. The oracle still runs, so that the exception counts only where it is needed.

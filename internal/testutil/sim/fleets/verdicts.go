@@ -93,6 +93,27 @@ func (f *fleet) checkNotAvoided(symptom string, m *member) {
 	}
 }
 
+// recordRejection records that the backend of m closes a client that the application does not want.
+func (f *fleet) recordRejection(m *member) {
+	m.rejectedAt = f.now()
+	wasAvoided := f.verdictAt > 0 || f.hasRejectedTrial
+	if !wasAvoided || m.repairedAt == 0 {
+		return
+	}
+	if _, hasServed := f.firstServiceOf(m, m.repairedAt); !hasServed {
+		m.rejectedTrials = append(m.rejectedTrials, m.rejectedAt)
+		f.w.Notef("the application rejects a client of %s, which has served nobody since its repair", m.name)
+	}
+}
+
+// followsRejectedTrial reports whether c has arrived while a rejected trial could keep m avoided. The application rejects
+// with 1011, as a broken backend does, so the verdict lasts until the next trial is due and its success is known.
+func (m *member) followsRejectedTrial(c *client) bool {
+	return slices.ContainsFunc(m.rejectedTrials, func(at time.Duration) bool {
+		return at < c.arrival && c.arrival < at+maxTrialWait+successTime+newsTime
+	})
+}
+
 // whyAvoided names a member that avoids m, with its reason. It is empty if none does.
 func (f *fleet) whyAvoided(m *member) string {
 	for _, viewer := range f.members {
