@@ -8,30 +8,36 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// This file has all that a verdict does to a pick. It takes an avoided target out of its group, and lets three kinds of
-// clients reach it all the same: those with affinity, trials, and those that have tried every other target.
+// This file applies the results of passive health checking (verdicts.go) to a pick. An unhealthy target is avoided,
+// which means that it gets no new clients. Three kinds of clients still reach it: those whose affinity cookie names
+// it, trial clients that test whether it has recovered, and those that have failed to connect to the healthy targets.
 
-// recordFor returns the record whose verdict decides whether t is avoided. A near client is served or relayed, so it does
-// not matter whether redirects arrive.
-func (t *Target) recordFor(near bool) *record {
+// recordFor returns the health record that decides whether t is avoided. near is true if this member serves or relays
+// the client instead of redirecting it. Such a client need not reach t by itself, so lost redirects do not count
+// against t.
+func (t *Target) recordFor(near bool) *healthRecord {
 	if near || t.sessions.verdict.Load().IsAvoided {
 		return t.sessions
 	}
 	return t.arrived
 }
 
+// verdict returns the current health state of t, from the record that [Target.recordFor] selects. It takes no lock.
 func (t *Target) verdict(near bool) *outcomes.Verdict { return t.recordFor(near).verdict.Load() }
 
-// placeAvoiding is [Directory.place] for a group that has avoided targets.
+// placeAvoiding chooses a target in a group where some targets are avoided as unhealthy. It returns a healthy one,
+// unless the client is a recovery trial, has failed to connect to the healthy ones, or is already assigned to this
+// member.
 func (d *Directory) placeAvoiding(g *group, q *Query, near bool) *Target {
-	// A client that never gets in at a healthy member may be one that reaches only an avoided member, as through a VPN.
+	// A client that keeps coming back from a healthy member may be able to reach only an avoided one, as through a VPN.
 	keepsReturning := slices.ContainsFunc(g.targets, func(t *Target) bool { return q.Cookie.returned(&t.ids) > maxReturns })
-	isHere := q.Counted
-	if isHere || keepsReturning {
+	isAssignedHere := q.Counted
+	if isAssignedHere || keepsReturning {
 		return d.place(g.all, q, near)
 	}
-	if t := d.trial(g, q, near); t != nil {
-		return t
+	trial := d.claimTrial(g, q, near)
+	if trial != nil {
+		return trial
 	}
 	t := d.place(g, q, near)
 	if d.hasMissed(g, q, t) {
@@ -40,15 +46,17 @@ func (d *Directory) placeAvoiding(g *group, q *Query, near bool) *Target {
 	return t
 }
 
-// trial returns the avoided target for which the client is a trial, or nil. A trial is a client that would go there without
-// the verdict too, so no verdict ever sends a member more clients than it would get anyway.
-func (d *Directory) trial(g *group, q *Query, near bool) *Target {
+// claimTrial returns an avoided target whose recovery this client is to test, as in a half-open circuit breaker, or
+// nil. It uses only a client that the policy would send there anyway, so an unhealthy member never gets more clients
+// than it would if it were healthy.
+func (d *Directory) claimTrial(g *group, q *Query, near bool) *Target {
 	now := monotonic.Nanos(d.o.now())
 	awaitsTrial := func(t *Target) bool {
 		r := t.recordFor(near)
-		showsNothing := q.MayNotArrive && r == t.arrived
-		isReleased := q.Cookie.Outcome(t) == Hit // or its cookie would have led it there
-		return r.verdict.Load().IsTrialDue && r.nextTrial.Load() <= now && !showsNothing && !isReleased
+		isInconclusive := q.MayNotArrive && r == t.arrived
+		// If the affinity cookie names t, this pick has already decided against following it. A trial must not undo that.
+		isLeavingTarget := q.Cookie.Outcome(t) == Hit
+		return r.verdict.Load().IsTrialDue && r.nextTrial.Load() <= now && !isInconclusive && !isLeavingTarget
 	}
 	if q.IsMoving || !slices.ContainsFunc(g.avoided, awaitsTrial) {
 		return nil
@@ -57,15 +65,23 @@ func (d *Directory) trial(g *group, q *Query, near bool) *Target {
 	if !awaitsTrial(t) {
 		return nil
 	}
-	if q.Preview == 0 && t.recordFor(near).nextTrial.Swap(now+int64(outcomes.TrialTime)) > now { // another loop was faster
+	if q.Preview > 0 {
+		return t
+	}
+	dueAt := t.recordFor(near).nextTrial.Swap(now + int64(outcomes.TrialTime))
+	if dueAt > now {
+		// Another event loop has claimed this trial first.
 		return nil
 	}
 	return t
 }
 
-// isReleased reports whether the client's cookie no longer leads to t: the verdict has lasted, and the client has been sent
-// there meanwhile. A page makes many requests at once, so a plain request also needs a failure that is as late as that.
-func (q *Query) isReleased(t *Target, v *outcomes.Verdict) bool {
+// isAffinityReleased reports whether to ignore the client's affinity cookie for the unhealthy target t. That is the
+// case once t has been avoided for longer than a deploy takes, and the client has been sent there during that time.
+//
+// A web page makes many requests at once, so a plain HTTP client is released only if t was still failing backSoon
+// seconds after the timestamp in its cookie.
+func (q *Query) isAffinityReleased(t *Target, v *outcomes.Verdict) bool {
 	date := q.Cookie.date(&t.ids)
 	if !v.ReleasesAffinity || date.Before(v.Since) {
 		return false
@@ -73,14 +89,17 @@ func (q *Query) isReleased(t *Target, v *outcomes.Verdict) bool {
 	return !q.IsPlain || !date.Add(backSoon*time.Second).After(v.LastFailure)
 }
 
-// NeedsDate reports whether c names the member of the avoided target t, but does not show that its client has been sent
-// there since the verdict. Any response to that client should then renew the cookie, a refusal too.
+// NeedsDate reports whether the affinity cookie c needs a new timestamp: it names the avoided target t, and dates from
+// before t became unhealthy. Any response should then renew the cookie, even an error response. The new timestamp
+// shows later picks that the client has tried t and may be sent elsewhere.
 func (c *Cookie) NeedsDate(t *Target) bool {
 	v := t.verdict(false)
 	return v.IsAvoided && c.Outcome(t) == Hit && c.date(&t.ids).Before(v.Since)
 }
 
-// isBounded reports whether load must not prefer t for this client. Rebalancing has limits of its own for its moves.
-func (q *Query) isBounded(t *Target) bool {
+// isOverShare reports whether t has had far more than its share of new clients, and still has fewer connections than
+// average. It may be dropping them, so its low load must not attract this client. Clients that move from another
+// member are exempt, because rebalancing has its own limits.
+func (q *Query) isOverShare(t *Target) bool {
 	return !q.IsMoving && t.sessions.verdict.Load().HasHadItsTurns
 }

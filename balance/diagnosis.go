@@ -8,19 +8,28 @@ import (
 	"github.com/kzfast/kzfast/internal/outcomes"
 )
 
-// A Diagnosis tells operators how the recent clients of a member, or of one target, have fared.
+// A Diagnosis describes the health of a member or of one target for operators, based on its recent clients.
 type Diagnosis struct {
-	Member    string
-	Illness   Standing // [Failing] or [Unreached] during a verdict, and otherwise [Active]
-	IsAvoided bool     // the verdict keeps new clients away
-	Streak    int      // the clients in a row that have failed, during a verdict
-	Service   string   // whose clients have failed, if a member is Failing
+	// Member is the ID of the cluster member.
+	Member string
+	// Illness is [Failing] if a service fails its clients, [Unreached] if redirected clients do not arrive, and [Active]
+	// if the member is healthy.
+	Illness Standing
+	// IsAvoided is true if balancers keep new clients away. An unhealthy member is not avoided if half of the members
+	// already are, or if balancers are configured only to observe.
+	IsAvoided bool
+	// Streak is the number of consecutive clients that have failed. It is 0 while the member is healthy.
+	Streak int
+	// Service names the failing service. It is set only in the diagnosis of a whole member that is [Failing].
+	Service string
 
-	total outcomes.Estimate // only its weights
+	// total holds the counts of successes and failures from which the success rate is computed.
+	total outcomes.Estimate
 }
 
-// Success returns the share of successful clients, rounded down to a thousandth. It is 0 during a verdict, because a few
-// trials would not outweigh the earlier successes. It is nil without clients, and for a release that reports none.
+// Success returns the fraction of recent clients that have succeeded, rounded down to three decimals, or nil if none
+// have been reported. It is 0 while the member is unhealthy: such a member gets so few clients that its earlier
+// successes would still dominate the rate.
 func (x *Diagnosis) Success() *float64 {
 	share, ok := x.total.Share()
 	switch {
@@ -29,11 +38,13 @@ func (x *Diagnosis) Success() *float64 {
 	case !ok:
 		return nil
 	}
-	share = math.Floor(1000*share) / 1000
+	const perMille = 1000
+	share = math.Floor(perMille*share) / perMille
 	return &share
 }
 
-// Symptom says why the member or target is ill, and is empty if it is not.
+// Symptom returns a phrase for logs and alarms that says why the member or target is unhealthy, or "" if it is
+// healthy.
 func (x *Diagnosis) Symptom() string {
 	switch {
 	case x.Illness == Active:
@@ -46,7 +57,8 @@ func (x *Diagnosis) Symptom() string {
 	return fmt.Sprintf("the last %d clients of its service %s have failed", x.Streak, x.Service)
 }
 
-// diagnose returns the diagnosis of t. Held lock: Directory.mu.
+// diagnose describes the health of t. A failing service takes precedence over redirects that do not arrive. The caller
+// must hold Directory.mu.
 func (t *Target) diagnose() Diagnosis {
 	x := Diagnosis{Member: t.Member, total: t.sessions.estimate}
 	sessions, arrived := &t.sessions.assessment, &t.arrived.assessment
@@ -60,7 +72,7 @@ func (t *Target) diagnose() Diagnosis {
 	return x
 }
 
-// Diagnoses returns a diagnosis of each member that has targets, in the order of their ids.
+// Diagnoses describes the health of each member that advertises targets, sorted by member ID.
 func (d *Directory) Diagnoses() (list []Diagnosis) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -72,7 +84,8 @@ func (d *Directory) Diagnoses() (list []Diagnosis) {
 	return list
 }
 
-// diagnose adds up the services of m, and names the first that fails. Held lock: Directory.mu.
+// diagnose describes the health of m, which must have a target. The result names the first failing service, if any,
+// and has the success rate of all services together. The caller must hold Directory.mu.
 func (m *member) diagnose() Diagnosis {
 	worst := m.targets[0].diagnose()
 	if i := slices.IndexFunc(m.targets, func(t *Target) bool { return t.sessions.assessment.IsIll }); i >= 0 {
@@ -83,9 +96,11 @@ func (m *member) diagnose() Diagnosis {
 	return worst
 }
 
-// total adds up the weights and attempts of m's services. Held lock: Directory.mu.
+// total adds up the successes, failures and connection attempts of all of m's services. The caller must hold
+// Directory.mu.
 func (m *member) total() (sum outcomes.Estimate) {
-	counted := make(map[string]bool) // a service may have several targets
+	// A service may have several targets, but must be counted only once.
+	counted := make(map[string]bool)
 	for _, t := range m.targets {
 		if e := &t.sessions.estimate; !counted[t.service] {
 			counted[t.service] = true
@@ -97,7 +112,8 @@ func (m *member) total() (sum outcomes.Estimate) {
 	return sum
 }
 
-// Avoids reports whether a verdict keeps clients from a member.
+// Avoids reports whether this balancer keeps new clients away from any of the member's targets because it is
+// unhealthy.
 func (d *Directory) Avoids(member string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

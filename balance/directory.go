@@ -49,7 +49,7 @@ type Directory struct {
 
 	ownLoad atomic.Pointer[load] // nil until this member has been mentioned
 
-	losses losses
+	losses lostMembers
 
 	mu          sync.Mutex
 	members     map[string]*member
@@ -61,7 +61,7 @@ type Directory struct {
 	shared      int // references held more than once
 	warned      map[reference]bool
 	sharedNames map[sharedName]bool // pairs of members said to share a name
-	entries     entries
+	entries     entryCounts
 	reported    lastReports
 }
 
@@ -71,17 +71,17 @@ type reference struct{ balancer, uri string }
 // A member is the writer's record of one member. name is what affinity calls
 // it, see rename.
 type member struct {
-	id, name string
-	self     bool
-	advert   *Advert // nil while only health is known
-	suspect  bool
-	linkDown bool
-	doors    doorFaults
-	load     *load
-	arrived  *record               // of the clients that are redirected there
-	records  map[recordKey]*record // of the clients of its services
-	meter    meter                 // see countEntries
-	targets  []*Target             // sorted by balancer, class, URI
+	id, name   string
+	self       bool
+	advert     *Advert // nil while only health is known
+	suspect    bool
+	linkDown   bool
+	doors      doorFaults
+	load       *load
+	arrived    *healthRecord               // of the clients that are redirected there
+	records    map[recordKey]*healthRecord // of the clients of its services
+	lastTotals clientTotals                // see updateEntryRole
+	targets    []*Target                   // sorted by balancer, class, URI
 }
 
 // New returns an empty directory.
@@ -226,7 +226,7 @@ func (d *Directory) Configure(even bool, affinities map[string]*Affinity) {
 func (d *Directory) member(id string) *member {
 	m := d.members[id]
 	if m == nil {
-		m = &member{id: id, name: id, self: id == d.o.SelfID, load: newLoad(id), arrived: newRecord()}
+		m = &member{id: id, name: id, self: id == d.o.SelfID, load: newLoad(id), arrived: newHealthRecord()}
 		d.members[id] = m
 		d.order = slices.Sorted(maps.Keys(d.members))
 		if m.self {

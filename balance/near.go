@@ -30,7 +30,7 @@ func (d *Directory) near(g *group, q *Query) *Target {
 		return d.drawOther(g, q, here)
 	}
 	if !d.keeps(g, q, here) {
-		if t := d.drawOther(g, q, here); !q.isBounded(t) {
+		if t := d.drawOther(g, q, here); !q.isOverShare(t) {
 			return t
 		}
 	}
@@ -169,7 +169,7 @@ func (g *group) surplus() int {
 // than here's, which serves the client if there is none.
 func (d *Directory) drawOther(g *group, q *Query, here *Target) *Target {
 	for range drawTries {
-		if t := d.once(g, q, LeastConnections); t.Member != here.Member && !d.hasMissed(g, q, t) && !q.isBounded(t) {
+		if t := d.once(g, q, LeastConnections); t.Member != here.Member && !d.hasMissed(g, q, t) && !q.isOverShare(t) {
 			return t
 		}
 	}

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// PickOwn is [Directory.PickNear] for a client that cannot be relayed, even if this member advertises [Full]. It returns
-// this member's target, or false if there is none or the client's affinity names another member.
+// PickOwn chooses a target on this member, for a client that can be neither redirected nor relayed. It reports false
+// if there is none, or if the client's affinity names another member. Unlike [Directory.PickNear], it succeeds while
+// this member advertises [Full], because this very client may have taken the last free slot.
 func (d *Directory) PickOwn(q *Query) (t *Target, ok bool) {
 	table := d.table.Load()
 	p := table.pools[q.Balancer]
@@ -14,13 +15,16 @@ func (d *Directory) PickOwn(q *Query) (t *Target, ok bool) {
 		return nil, false
 	}
 	if g := table.group(q, true); g != nil {
-		if bound := cmp.Or(d.byCookie(g, q, true), d.byAddress(g, q)); bound != nil && !bound.Local {
+		sticky := cmp.Or(d.byCookie(g, q, true), d.byAddress(g, q))
+		if sticky != nil && !sticky.Local {
 			return nil, false
 		}
 	}
 	for _, r := range p.own {
 		t := r.target
-		if t.exact && r.standing <= MemberFull && t.class == q.Class && t.Secure == q.Secure && !slices.Contains(q.Avoid, t.Member) {
+		isEligible := t.exact && r.standing <= MemberFull
+		matchesProtocol := t.class == q.Class && t.Secure == q.Secure
+		if isEligible && matchesProtocol && !slices.Contains(q.Avoid, t.Member) {
 			if !q.Counted && q.Preview == 0 {
 				t.load.drawn.Add(1)
 			}

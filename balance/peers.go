@@ -2,18 +2,25 @@ package balance
 
 import "slices"
 
-// A Peer is a member to which a balancer may send the clients of this one.
+// minPeerFailures is the number of consecutive failed clients from which rebalancing treats a service as failing.
+const minPeerFailures = 2
+
+// A Peer describes the load and health of a member that takes part in rebalancing.
 type Peer struct {
+	// Member is the ID of the cluster member.
 	Member string
-	Conns  int // as it has last reported
-	// IsUnproven is set if it has connected no client to a backend yet, or its last client has failed. Its Conns may then
-	// be clients that wait in vain.
+	// Conns is the number of client connections that the member last reported.
+	Conns int
+	// IsUnproven is true if none of the member's services is known to work: each has had no client yet, or has failed its
+	// latest one. Conns may then count clients that wait for a backend in vain.
 	IsUnproven bool
-	// IsFailing is set if several clients in a row have failed, which may be too few for a verdict.
+	// IsFailing is true if each of the member's services has failed at least two clients in a row. This warns rebalancing
+	// before there are enough failures to declare the member unhealthy.
 	IsFailing bool
 }
 
-// Peers returns the members that [Directory.Surplus] compares, this one included.
+// Peers returns the members among which clients can be rebalanced: the active members that serve a balancer URI
+// together with this one, and this one itself.
 func (d *Directory) Peers() []Peer {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -32,15 +39,17 @@ func (d *Directory) Peers() []Peer {
 					peers = append(peers, Peer{Member: t.Member, Conns: int(t.load.conns.Load()), IsUnproven: true, IsFailing: true})
 				}
 				peers[at].IsUnproven = peers[at].IsUnproven && t.isUnproven()
-				peers[at].IsFailing = peers[at].IsFailing && t.sessions.estimate.Streak > 1
+				peers[at].IsFailing = peers[at].IsFailing && t.sessions.estimate.Streak >= minPeerFailures
 			}
 		}
 	}
 	return peers
 }
 
-// isUnproven is false for a target that reports no outcomes. Held lock: Directory.mu.
+// isUnproven reports whether t's service has had no client yet, or has failed its latest one. It is false if the
+// member sends no health reports for the service, since proof would never come. The caller must hold Directory.mu.
 func (t *Target) isUnproven() bool {
 	e := &t.sessions.estimate
-	return t.sessions.isReported.Load() && (e.Attempts == 0 || e.Streak > 0)
+	lacksSuccess := e.Attempts == 0 || e.Streak > 0
+	return t.sessions.isReported.Load() && lacksSuccess
 }

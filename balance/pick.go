@@ -161,7 +161,7 @@ func (d *Directory) whyNotByCookie(g *group, q *Query, t *Target, near bool) str
 		return "following it would need a relay; set <kz:balancer.affinity> to cookie to allow that"
 	case g.standing != Active:
 		return g.standing.Reason()
-	case q.isReleased(t, v):
+	case q.isAffinityReleased(t, v):
 		return "the client has already been sent there while it is ill"
 	case q.isBack(t):
 		return "the client has just come back from there"
@@ -240,7 +240,7 @@ func (d *Directory) once(g *group, q *Query, p Policy) *Target {
 
 // lighter returns a unless b has less load, and load may prefer it.
 func (d *Directory) lighter(g *group, q *Query, a, b *Target) *Target {
-	if stale := d.staleBefore(); g.loadOf(b, stale) < g.loadOf(a, stale) && !q.isBounded(b) {
+	if stale := d.staleBefore(); g.loadOf(b, stale) < g.loadOf(a, stale) && !q.isOverShare(b) {
 		return b
 	}
 	return a

@@ -46,7 +46,7 @@ func (g *group) bound(q *Query, stale int64) uint64 {
 // prefer, whose emptiness would make the others seem busy.
 func (g *group) total(q *Query, stale int64) (sum, members uint64) {
 	for i, t := range g.targets {
-		if (i == 0 || g.targets[i-1].Member != t.Member) && !q.isBounded(t) {
+		if (i == 0 || g.targets[i-1].Member != t.Member) && !q.isOverShare(t) {
 			sum += g.loadOf(t, stale)
 			members++
 		}

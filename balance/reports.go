@@ -11,14 +11,16 @@ import (
 	"github.com/kzfast/kzfast/internal/outcomes"
 )
 
-// A member reports the outcomes of its own services. Redirects that have not arrived are reported by the balancers that have
-// sent them, and a member's reports of arrivals are the successes. Every member hears all reports.
+// Once a second, each member sends all others a health report. It says how many clients of its services have succeeded
+// and failed, and how many clients that it redirected have not arrived at their target. Redirects that do arrive are
+// reported by the receiving member (arrivals.go). Every member thus has the same data from which to judge health.
 
-// serviceKey stands for a service in reports.
+// serviceKey returns the hash that identifies a service in health reports, which have no room for names.
 func serviceKey(name string) uint32 { return crc32.ChecksumIEEE([]byte(name)) }
 
-// AppendOutcomes appends this member's report, of at most limit bytes, and hears it like those of the others. services are
-// the estimates of its own, by name. Call it once in each [outcomes.Tick].
+// AppendOutcomes appends this member's health report, of at most limit bytes, to dst. services holds the success and
+// failure statistics of the local services, by name. The report is also applied to d, so that this member judges
+// itself as the others do. Call it once in each [outcomes.Tick].
 func (d *Directory) AppendOutcomes(dst []byte, services map[string]outcomes.Estimate, limit int) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -26,18 +28,19 @@ func (d *Directory) AppendOutcomes(dst []byte, services map[string]outcomes.Esti
 	r := outcomes.Report{Blocked: d.doorHints()}
 	for _, id := range d.order {
 		l := d.members[id].load
-		if b := l.redirects.settle(&l.arrivals, now); b.Failures > 0 {
-			r.Misses = append(r.Misses, outcomes.Keyed[outcomes.Batch]{Key: uint32(l.tag), Value: b})
+		lost := l.redirects.advance(&l.arrivals, now)
+		if lost.Failures > 0 {
+			r.Misses = append(r.Misses, outcomes.Keyed[outcomes.Batch]{Key: uint32(l.tag), Value: lost})
 		}
 	}
 	names := d.reported.order(services)
-	entered := d.entered()
+	served := d.servedLocally()
 	for _, name := range names {
 		e := services[name]
-		e.Entered = entered[name]
+		e.Entered = served[name]
 		r.Estimates = append(r.Estimates, outcomes.Keyed[outcomes.Estimate]{Key: serviceKey(name), Value: e})
 	}
-	d.hear(d.o.SelfID, r)
+	d.applyReport(d.o.SelfID, r)
 	dst, n := outcomes.AppendReport(dst, r, limit, now)
 	for _, name := range names[:n] {
 		d.reported[name] = lastReport{now, services[name].Streak}
@@ -45,8 +48,9 @@ func (d *Directory) AppendOutcomes(dst []byte, services map[string]outcomes.Esti
 	return dst
 }
 
-// entered returns how many clients this member's balancers have served themselves, by service. Held lock: mu.
-func (d *Directory) entered() map[string]uint16 {
+// servedLocally returns, by service, how many clients this member's balancers have served here instead of redirecting
+// or relaying them. The counts wrap around. The caller must hold Directory.mu.
+func (d *Directory) servedLocally() map[string]uint16 {
 	counts := make(map[string]uint16)
 	if self := d.members[d.o.SelfID]; self != nil {
 		for _, t := range self.targets {
@@ -56,16 +60,20 @@ func (d *Directory) entered() map[string]uint16 {
 	return counts
 }
 
-// lastReports holds what this member has last reported of each of its services. A report has room for only a few.
+// lastReports remembers when each local service was last included in a health report. A report has room for only a few
+// services, so they take turns.
 type lastReports map[string]lastReport
 
+// A lastReport holds the time at which a service was last reported, and its number of consecutive failures at that
+// time.
 type lastReport struct {
 	at     time.Time
 	streak int
 }
 
-// order returns the names of services for the next report: first those whose streak has changed, and among equals those that
-// have waited longest. It forgets the services that are gone.
+// order sorts the names of services by their priority for the next health report. Those whose number of consecutive
+// failures has changed come first, and ties go to the one that has waited longest. It also deletes services that no
+// longer exist from l.
 func (l lastReports) order(services map[string]outcomes.Estimate) []string {
 	maps.DeleteFunc(l, func(name string, _ lastReport) bool {
 		_, exists := services[name]
@@ -77,21 +85,24 @@ func (l lastReports) order(services map[string]outcomes.Estimate) []string {
 	})
 }
 
-// HearOutcomes takes another member's report. That of a release which reports none is empty.
+// HearOutcomes applies a health report that another member has encoded with [Directory.AppendOutcomes]. The report is
+// empty if that member runs a release before 1.7.0.
 func (d *Directory) HearOutcomes(member string, report []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if m := d.members[member]; m != nil && len(report) == 0 { // it may have been rolled back
+	if m := d.members[member]; m != nil && len(report) == 0 {
+		// The member may have been rolled back to an older release, which would never update these statistics.
 		for _, r := range m.records {
 			r.estimate = outcomes.Estimate{}
 			r.isReported.Store(false)
 		}
 	}
-	d.hear(member, outcomes.ParseReport(report, d.o.now()))
+	d.applyReport(member, outcomes.ParseReport(report, d.o.now()))
 }
 
-// hear takes the report of any member. Held lock: mu.
-func (d *Directory) hear(member string, r outcomes.Report) {
+// applyReport stores the statistics of a decoded health report. It ignores reports of unknown members. The caller must
+// hold Directory.mu.
+func (d *Directory) applyReport(member string, r outcomes.Report) {
 	from := d.members[member]
 	if from == nil {
 		return
@@ -107,7 +118,7 @@ func (d *Directory) hear(member string, r outcomes.Report) {
 	}
 	for _, b := range r.Misses {
 		for _, m := range d.members {
-			// Misses are reported late, and count only if nobody has arrived since.
+			// Lost redirects are reported seconds later, so they count only if no client has reached the member since.
 			if e := &m.arrived.estimate; uint32(m.load.tag) == b.Key && b.Value.At.After(e.LastSuccess) {
 				e.Add(b.Value)
 			}
@@ -115,14 +126,19 @@ func (d *Directory) hear(member string, r outcomes.Report) {
 	}
 }
 
-// redirects are the clients that this balancer has lately redirected to one member.
-type redirects struct {
-	count   atomic.Int64                          // in the present tick
-	pending [outcomes.ArrivalTicks]outcomes.Batch // the newest first; guarded by Directory.mu
+// A redirectWindow counts the clients that this balancer has redirected to one member in each of the last few seconds,
+// while the member has yet to report whether any arrived.
+type redirectWindow struct {
+	// count is the number of redirects in the current [outcomes.Tick].
+	count atomic.Int64
+	// pending holds the redirects of the preceding ticks, newest first. It is guarded by Directory.mu.
+	pending [outcomes.ArrivalTicks]outcomes.Batch
 }
 
-// settle returns the redirects of an earlier tick if their member has since reported that nobody has arrived. Held lock: mu.
-func (r *redirects) settle(a *arrivals, now time.Time) outcomes.Batch {
+// advance moves the window forward by one tick. It returns the redirects that drop out of the window as failures if
+// the member's arrival reports, a, show that no client has arrived since. Otherwise it returns an empty batch. The
+// caller must hold Directory.mu.
+func (r *redirectWindow) advance(a *arrivals, now time.Time) outcomes.Batch {
 	b := r.pending[len(r.pending)-1]
 	copy(r.pending[1:], r.pending[:])
 	r.pending[0] = outcomes.Batch{At: now.Add(-outcomes.Tick), Failures: int(r.count.Swap(0))}

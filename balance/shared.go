@@ -6,33 +6,43 @@ import (
 	"slices"
 )
 
-// Members may advertise the same target: on purpose behind a load balancer, or because one was cloned from the other. Such a
-// URI gets the share of one target.
+// Several members may advertise the same target URI, either on purpose behind a load balancer, or because one machine
+// was cloned from another. Such a URI counts as one target, so that it gets no more clients than any other.
 
-// A sharer is one member's offer of a target.
-type sharer struct {
-	target         *Target
-	near, standing Standing
+// A sharedOffer is the target of one of several members that advertise the same URI.
+type sharedOffer struct {
+	target *Target
+	// near says whether the target is available to clients that this member serves or relays.
+	near Standing
+	// standing says whether the target is available to redirected clients.
+	standing Standing
 }
 
-// isBetter prefers, among equals, to serve a client here, and then the member that clients reach by the URI.
-func (s sharer) isBetter(other sharer) bool {
+// isBetter reports whether s is a better choice than other for a client that is served here or relayed. The offer that
+// is more available to such clients wins. Ties go to the local member, which saves a relay, and then to the member
+// that is more available to redirected clients.
+func (s sharedOffer) isBetter(other sharedOffer) bool {
 	return cmp.Or(
-		cmp.Compare(s.near, other.near), cmp.Compare(truth(other.target.Local), truth(s.target.Local)), cmp.Compare(s.standing, other.standing),
+		cmp.Compare(s.near, other.near),
+		cmp.Compare(truth(other.target.Local), truth(s.target.Local)),
+		cmp.Compare(s.standing, other.standing),
 	) < 0
 }
 
-// nearSharers returns the offer that stands for each shared target in the groups for near clients. Held lock: mu.
-func (d *Directory) nearSharers() map[reference]sharer {
+// bestSharedOffers chooses, for each URI that several members advertise, the member that gets the clients which are
+// served here or relayed. The caller must hold Directory.mu.
+func (d *Directory) bestSharedOffers() map[reference]sharedOffer {
 	if d.shared == 0 {
 		return nil
 	}
-	best := make(map[reference]sharer)
+	best := make(map[reference]sharedOffer)
 	for _, id := range d.order {
 		m := d.members[id]
 		for _, t := range m.targets {
-			ref, s := reference{t.balancer, t.URI}, sharer{t, m.nearStanding(t), m.standing(t)}
-			if other, ok := best[ref]; d.refs[ref] > 1 && (!ok || s.isBetter(other)) {
+			ref, s := reference{t.balancer, t.URI}, sharedOffer{t, m.nearStanding(t), m.standing(t)}
+			other, ok := best[ref]
+			isBest := !ok || s.isBetter(other)
+			if d.isShared(t) && isBest {
 				best[ref] = s
 			}
 		}
@@ -40,15 +50,19 @@ func (d *Directory) nearSharers() map[reference]sharer {
 	return best
 }
 
-// A SharedTarget is a target that several members offer.
+// A SharedTarget is a target URI that several members advertise.
 type SharedTarget struct {
+	// URI is the shared accept URI, and Host is its host name or address.
 	URI, Host string
-	Members   []string // sorted
-	// IsException says that another member has a URI of its own for the same balancer, and shares none.
+	// Members holds the sorted IDs of the members that advertise the URI.
+	Members []string
+	// IsException is true if some other member behind the same balancer shares none of its URIs. That suggests a cloned
+	// machine, because behind a load balancer all members would have the same URI.
 	IsException bool
 }
 
-// SharedTargets lists the shared targets of the members that are up and linked, sorted by URI.
+// SharedTargets returns the targets that several members advertise, sorted by URI. It considers only members that are
+// up and connected to this one.
 func (d *Directory) SharedTargets() (list []SharedTarget) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -59,7 +73,9 @@ func (d *Directory) SharedTargets() (list []SharedTarget) {
 	for _, id := range d.order {
 		m := d.members[id]
 		for _, t := range m.targets {
-			if s := byURI[t.URI]; m.isServing() && !t.disabled && d.isShared(t) && !slices.Contains(s.Members, id) {
+			s := byURI[t.URI]
+			takesClients := m.isServing() && !t.disabled
+			if takesClients && d.isShared(t) && !slices.Contains(s.Members, id) {
 				byURI[t.URI] = SharedTarget{t.URI, t.Host, append(s.Members, id), s.IsException || d.hasUnshared(t.balancer)}
 			}
 		}
@@ -72,9 +88,11 @@ func (d *Directory) SharedTargets() (list []SharedTarget) {
 	return list
 }
 
+// isShared reports whether t's URI is advertised more than once for its balancer. The caller must hold Directory.mu.
 func (d *Directory) isShared(t *Target) bool { return d.refs[reference{t.balancer, t.URI}] > 1 }
 
-// hasUnshared reports whether a member has targets for a balancer URI, and shares none of them. Held lock: mu.
+// hasUnshared reports whether some member has targets for the balancer URI, and shares none of them with another
+// member. The caller must hold Directory.mu.
 func (d *Directory) hasUnshared(balancer string) bool {
 	for _, m := range d.members {
 		if slices.ContainsFunc(m.targets, func(t *Target) bool { return t.balancer == balancer }) &&

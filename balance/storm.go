@@ -8,20 +8,23 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// stormTime is how long after the loss of a member its clients are expected back.
+// stormTime is how long the clients of a lost member are expected to keep reconnecting to the remaining members.
 const stormTime = 20 * time.Second
 
-// losses are the members that were lost less than stormTime ago and have not returned.
-type losses struct {
-	until map[string]time.Time // by member; guarded by Directory.mu
-	last  atomic.Int64         // the latest of these in monotonic nanoseconds; 0 for none
+// lostMembers tracks the members that have recently died, left or become unreachable, and have not returned.
+type lostMembers struct {
+	// until maps the ID of each lost member to the end of its clients' reconnect storm. It is guarded by Directory.mu.
+	until map[string]time.Time
+	// last is the time at which the last storm ends, in monotonic nanoseconds, or 0. Event loops read it without a lock.
+	last atomic.Int64
 }
 
-// IsStorm reports whether the clients of a lost member are reconnecting: another member died, left or lost its
-// link within the last 20 s, and has not returned. It takes no lock.
+// IsStorm reports whether the clients of a lost member are probably reconnecting all at once: another member died,
+// left or became unreachable within the last 20 s, and has not returned. It takes no lock.
 func (d *Directory) IsStorm(now time.Time) bool { return monotonic.Nanos(now) < d.losses.last.Load() }
 
-// recordLoss begins a storm if m may have had clients. Held lock: mu.
+// recordLoss records that m is gone, so that a reconnect storm is expected. It ignores the local member, and members
+// without targets, which had no balanced clients. The caller must hold Directory.mu.
 func (d *Directory) recordLoss(m *member) {
 	if m.self || len(m.targets) == 0 {
 		return
@@ -34,13 +37,16 @@ func (d *Directory) recordLoss(m *member) {
 	d.losses.update(now)
 }
 
-// recordReturn ends the storm of a member, so that it gets its share of clients again. Held lock: mu.
+// recordReturn records that a lost member is back. That ends its reconnect storm, so that it gets its share of clients
+// again. The caller must hold Directory.mu.
 func (d *Directory) recordReturn(id string) {
 	delete(d.losses.until, id)
 	d.losses.update(d.o.now())
 }
 
-func (l *losses) update(now time.Time) {
+// update forgets the storms that are over, and publishes the time at which the last remaining one ends. The caller
+// must hold Directory.mu.
+func (l *lostMembers) update(now time.Time) {
 	maps.DeleteFunc(l.until, func(_ string, until time.Time) bool { return until.Before(now) })
 	var last int64
 	for _, until := range l.until {

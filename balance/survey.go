@@ -85,7 +85,7 @@ func (d *Directory) Why(q *Query, x *Prospect, near bool, chosen *Target) string
 		return ""
 	case d.hasMissed(g, q, x.Target):
 		return "a client with this address was sent there and has not arrived"
-	case q.isBounded(x.Target) && d.goesByLoad(q, near):
+	case q.isOverShare(x.Target) && d.goesByLoad(q, near):
 		return "load does not prefer its member, which has lately had far more than its turn of the new clients"
 	}
 	return ""

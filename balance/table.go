@@ -130,7 +130,7 @@ func (d *Directory) swap() {
 	if d.shared > 0 {
 		seen = make(map[reference]Standing)
 	}
-	sharers := d.nearSharers()
+	sharers := d.bestSharedOffers()
 	for _, id := range d.order {
 		m := d.members[id]
 		for _, tg := range m.targets {

@@ -52,9 +52,9 @@ type Target struct {
 	sent     *Sent
 
 	service    string
-	serviceKey uint32  // stands for the service in reports
-	sessions   *record // of the service's clients
-	arrived    *record // of the clients that are redirected to the member
+	serviceKey uint32        // stands for the service in reports
+	sessions   *healthRecord // of the service's clients
+	arrived    *healthRecord // of the clients that are redirected to the member
 }
 
 // Authority is the host and port of the URI, as a Host header names them.
@@ -76,7 +76,7 @@ type load struct {
 	drawn     atomic.Uint64 // clients this balancer ever sent to the member
 	before    atomic.Uint64 // of those, how many before the sample
 	arrivals  arrivals
-	redirects redirects
+	redirects redirectWindow
 	entry     atomic.Uint32 // of this member: an entryRole
 	tag       uint16        // stands for the member in ways
 }

@@ -8,33 +8,44 @@ import (
 	"github.com/kzfast/kzfast/internal/outcomes"
 )
 
-// Two things can go wrong for a client at a member that lives: it does not arrive there, or its service fails it. Each has
-// a record, and [outcomes.Assess] applies the same rule to both. avoidance.go has the effect of its verdicts on a pick.
+// This file implements passive health checking, also known as outlier detection. A running member can fail clients in
+// two ways: redirected clients do not reach it, or one of its services fails them. Each has its own health record.
+// From a record, [outcomes.Assess] derives a verdict, which says whether the member is unhealthy and whether new
+// clients avoid it. avoidance.go applies the verdicts to picks.
 
-// A record is the evidence on one service of a member, or on the arrivals at a member, with its assessment.
-type record struct {
-	// Guarded by Directory.mu.
-	estimate   outcomes.Estimate
+// A healthRecord holds the statistics and the health state of one service of a member, or of the redirects to a
+// member.
+type healthRecord struct {
+	// estimate holds the reported successes and failures. It is guarded by Directory.mu.
+	estimate outcomes.Estimate
+	// assessment is the result of the latest health evaluation, with the history that the next one needs. It is guarded by
+	// Directory.mu.
 	assessment outcomes.Assessment
 
-	verdict    atomic.Pointer[outcomes.Verdict] // that of the assessment, for picks; never nil
-	nextTrial  atomic.Int64                     // monotonic nanoseconds before which this balancer sends no trial
-	isReported atomic.Bool                      // by the member, which a release before 1.7.0 does not do
+	// verdict is a copy of assessment.Verdict that picks can read without a lock. It is never nil.
+	verdict atomic.Pointer[outcomes.Verdict]
+	// nextTrial is the earliest time, in monotonic nanoseconds, at which this balancer may send another client to test
+	// whether the member has recovered.
+	nextTrial atomic.Int64
+	// isReported is true if the member sends health reports for the service. Releases before 1.7.0 send none.
+	isReported atomic.Bool
 }
 
-// A recordKey names the record of a service behind a balancer URI.
+// A recordKey identifies one of a member's health records by balancer URI and service name.
 type recordKey struct{ balancer, service string }
 
-func newRecord() *record {
-	r := new(record)
+// newHealthRecord returns a record that starts out healthy.
+func newHealthRecord() *healthRecord {
+	r := new(healthRecord)
 	r.verdict.Store(new(outcomes.Verdict))
 	return r
 }
 
-// renewRecords gives each service in m's advert a record. A service that is withdrawn keeps its record during a streak, whose
-// failures would otherwise count again on its return. Held lock: mu.
+// renewRecords gives each service that m advertises a health record, and drops the records of withdrawn services. A
+// withdrawn service whose latest clients have failed keeps its record, or those failures would count as new when it
+// returns. The caller must hold Directory.mu.
 func (m *member) renewRecords() {
-	records := make(map[recordKey]*record)
+	records := make(map[recordKey]*healthRecord)
 	for key, r := range m.records {
 		if r.estimate.Streak > 0 {
 			records[key] = r
@@ -44,20 +55,21 @@ func (m *member) renewRecords() {
 		key := recordKey{e.Balance, e.Service}
 		records[key] = m.records[key]
 		if records[key] == nil {
-			records[key] = newRecord()
+			records[key] = newHealthRecord()
 		}
 	}
 	m.records = records
 }
 
-// A comparison holds the records that are assessed together, each with its evidence.
+// A comparison holds health records that are evaluated together, because a member counts as unhealthy only while
+// another one succeeds. evidence[i] is the input to [outcomes.Assess] for records[i].
 type comparison struct {
-	records  []*record
+	records  []*healthRecord
 	evidence []outcomes.Evidence
 }
 
-// add returns the evidence of r, and adds r first if it is not listed yet.
-func (c *comparison) add(r *record) *outcomes.Evidence {
+// add adds r to c unless it is already there. It returns r's element of c.evidence, for the caller to fill in.
+func (c *comparison) add(r *healthRecord) *outcomes.Evidence {
 	i := slices.Index(c.records, r)
 	if i < 0 {
 		i = len(c.records)
@@ -67,8 +79,9 @@ func (c *comparison) add(r *record) *outcomes.Evidence {
 	return &c.evidence[i]
 }
 
-// Assess renews all verdicts, and reports whether one has changed for operators or other members. Call it once in each
-// [outcomes.Tick].
+// Assess evaluates the health of all members from their latest reports, and updates the table from which targets are
+// picked. It reports whether there is a change that alarms or this member's advert may have to show. Call it once in
+// each [outcomes.Tick].
 func (d *Directory) Assess() (changed bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -76,20 +89,24 @@ func (d *Directory) Assess() (changed bool) {
 	for _, c := range d.comparisons() {
 		changed = c.assess(!d.OnlyObserves.Load(), now) || changed
 	}
-	d.countEntries()
+	d.updateEntryRole()
 	if changed {
 		d.swap()
 	}
 	return changed
 }
 
-// comparisons returns one comparison for the services behind each balancer URI, and one for the arrivals under the key "".
-// Held lock: mu.
+// redirectsKey is the map key for the health records of redirects. It is empty so that no balancer URI can equal it.
+const redirectsKey = ""
+
+// comparisons groups the health records for evaluation. The services behind each balancer URI form one group, under
+// that URI. The records of redirects form another, under redirectsKey. The caller must hold Directory.mu.
 func (d *Directory) comparisons() map[string]*comparison {
-	all := map[string]*comparison{"": {}}
+	all := map[string]*comparison{redirectsKey: {}}
 	for _, id := range d.order {
 		m := d.members[id]
-		all[""].add(m.arrived).IsServing = m.isServing() && len(m.targets) > 0
+		redirects := all[redirectsKey].add(m.arrived)
+		redirects.IsServing = m.isServing() && len(m.targets) > 0
 		for _, t := range m.targets {
 			if all[t.balancer] == nil {
 				all[t.balancer] = new(comparison)
@@ -106,7 +123,9 @@ func (d *Directory) comparisons() map[string]*comparison {
 	return all
 }
 
-// assess publishes the new verdicts of c, and reports whether one has changed as [Directory.Assess] means it. Held lock: mu.
+// assess evaluates the records in c and publishes their new health states to picks. If enforces is false, unhealthy
+// members are marked but not avoided. It reports whether any record has begun or ceased to be unhealthy, avoided, or
+// advertised as disabled. The caller must hold Directory.mu.
 func (c *comparison) assess(enforces bool, now time.Time) (changed bool) {
 	for i, a := range outcomes.Assess(c.evidence, enforces, now) {
 		r := c.records[i]
@@ -121,11 +140,13 @@ func (c *comparison) assess(enforces bool, now time.Time) (changed bool) {
 	return changed
 }
 
-// isShownAsDisabled reports whether earlier releases are to take a target for disabled. They then drop the affinity of its
-// clients, and send no trials.
+// isShownAsDisabled reports whether a target in health state v is advertised as disabled to members of release 1.7.0
+// and earlier. They ignore affinity to a disabled target and send it no clients at all. So it is disabled only once
+// its sticky clients may go elsewhere, and not while a client is needed to test its recovery.
 func isShownAsDisabled(v outcomes.Verdict) bool { return v.ReleasesAffinity && !v.IsTrialDue }
 
-// MarkAvoided sets Entry.IsAvoided in this member's advert, and returns the number of such entries.
+// MarkAvoided sets [Entry.IsAvoided] on the unhealthy services in this member's advert to which members of older
+// releases should send no clients. It returns the number of marked entries.
 func (d *Directory) MarkAvoided(own *Advert) (n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -136,7 +157,9 @@ func (d *Directory) MarkAvoided(own *Advert) (n int) {
 	for i := range own.Entries {
 		e := &own.Entries[i]
 		r := self.records[recordKey{e.Balance, e.Service}]
-		e.IsAvoided = isShownAsDisabled(self.arrived.assessment.Verdict) || (r != nil && isShownAsDisabled(r.assessment.Verdict))
+		isUnreached := isShownAsDisabled(self.arrived.assessment.Verdict)
+		isFailing := r != nil && isShownAsDisabled(r.assessment.Verdict)
+		e.IsAvoided = isUnreached || isFailing
 		if e.IsAvoided {
 			n++
 		}
