@@ -89,10 +89,10 @@ func (q *Query) isAffinityReleased(t *Target, v *outcomes.Verdict) bool {
 	return !q.IsPlain || !date.Add(backSoon*time.Second).After(v.LastFailure)
 }
 
-// NeedsDate reports whether the affinity cookie c needs a new timestamp: it names the avoided target t, and dates from
+// NeedsNewTimestamp reports whether the affinity cookie c needs a new timestamp: it names the avoided target t, and dates from
 // before t became unhealthy. Any response should then renew the cookie, even an error response. The new timestamp
 // shows later picks that the client has tried t and may be sent elsewhere.
-func (c *Cookie) NeedsDate(t *Target) bool {
+func (c *Cookie) NeedsNewTimestamp(t *Target) bool {
 	v := t.verdict(false)
 	return v.IsAvoided && c.Outcome(t) == Hit && c.date(&t.ids).Before(v.Since)
 }

@@ -74,7 +74,7 @@ func TestOnlyItsOwnFailureReleasesAClient(t *testing.T) {
 	f := newStickyFleet(t, illnesses["fails at once"])
 	f.keepFailing(10)
 	failed := f.cookie()
-	if !f.old.NeedsDate(f.target()) || failed.NeedsDate(f.target()) {
+	if !f.old.NeedsNewTimestamp(f.target()) || failed.NeedsNewTimestamp(f.target()) {
 		t.Error("just the cookie from before the verdict needs a new date")
 	}
 	f.check("a new client", Query{}, false, "is avoided")

@@ -27,10 +27,10 @@ type Diagnosis struct {
 	total outcomes.Estimate
 }
 
-// Success returns the fraction of recent clients that have succeeded, rounded down to three decimals, or nil if none
+// SuccessRate returns the fraction of recent clients that have succeeded, rounded down to three decimals, or nil if none
 // have been reported. It is 0 while the member is unhealthy: such a member gets so few clients that its earlier
 // successes would still dominate the rate.
-func (x *Diagnosis) Success() *float64 {
+func (x *Diagnosis) SuccessRate() *float64 {
 	share, ok := x.total.Share()
 	switch {
 	case x.Illness != Active:

@@ -40,7 +40,7 @@ func TestDiagnosesOfMembersAndTargets(t *testing.T) {
 		_, targets := viewer.Survey()
 		i := slices.IndexFunc(targets[echo], func(p Prospect) bool { return p.Member == subject.id })
 		for _, a := range []Diagnosis{viewer.Diagnoses()[2], targets[echo][i].Outcomes} {
-			if got := describeShare(a.Success()); got != c.share || a.Illness != c.avoided || (a.Streak > 0) != (c.avoided != Active) {
+			if got := describeShare(a.SuccessRate()); got != c.share || a.Illness != c.avoided || (a.Streak > 0) != (c.avoided != Active) {
 				t.Errorf("%s: share %s of %+v, want %s and standing %d", name, got, a, c.share, c.avoided)
 			}
 		}
@@ -53,8 +53,8 @@ func TestMemberAddsUpItsServices(t *testing.T) {
 		{Balance: echo, Service: "a", Targets: []string{"ws://h:1/a", "ws://h:2/a"}},
 		{Balance: echo, Service: "b", Targets: []string{"ws://h:1/b"}},
 	}})
-	d.AppendOutcomes(nil, map[string]outcomes.Estimate{"a": {Successes: 20}, "b": {Failures: 10}}, 100)
-	if got := describeShare(d.Diagnoses()[0].Success()); got != "0.666" {
+	d.AppendHealthReport(nil, map[string]outcomes.Estimate{"a": {Successes: 20}, "b": {Failures: 10}}, 100)
+	if got := describeShare(d.Diagnoses()[0].SuccessRate()); got != "0.666" {
 		t.Errorf("the share is %s, want 0.666", got)
 	}
 }

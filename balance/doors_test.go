@@ -24,7 +24,7 @@ func TestDoorFaultIsOneHintForOtherMembers(t *testing.T) {
 	reporter, hearer := cluster(Options{SelfID: memberID(0)}, 3), cluster(Options{SelfID: memberID(2)}, 3)
 	reporter.SetDoorFaults(memberID(1), []DoorFault{{Door: secondDoor}})
 	for range 3 {
-		hearer.HearOutcomes(memberID(0), reporter.AppendOutcomes(nil, nil, 100))
+		hearer.ApplyHealthReport(memberID(0), reporter.AppendHealthReport(nil, nil, 100))
 	}
 	if c := hearer.Contacts(); c[0].Hints != 0 || c[1].Hints != 1 {
 		t.Errorf("contacts: %+v", c)
@@ -42,14 +42,14 @@ func TestSharedTargetIsServedHere(t *testing.T) {
 		if n := near(t, d, &Query{Balancer: echo, Policy: RoundRobin}, 10); n[self] != 10 {
 			t.Errorf("at %s: %v", self, n)
 		}
-		if _, ok := d.PickOwn(&Query{Balancer: echo}); !ok {
+		if _, ok := d.PickLocal(&Query{Balancer: echo}); !ok {
 			t.Errorf("%s has no target of its own", self)
 		}
-		if s := d.SharedTargets(); len(s) != 1 || len(s[0].Members) != 2 || s[0].IsException {
+		if s := d.SharedTargets(); len(s) != 1 || len(s[0].Members) != 2 || s[0].IsLikelyClone {
 			t.Errorf("shared by all: %+v", s)
 		}
 		d.Set("c", offer("c"))
-		if s := d.SharedTargets(); len(s) != 1 || !s[0].IsException {
+		if s := d.SharedTargets(); len(s) != 1 || !s[0].IsLikelyClone {
 			t.Errorf("shared by some: %+v", s)
 		}
 	}

@@ -94,7 +94,7 @@ func (f *fleet) report(m *fleetMember) {
 	advert.Conns = m.conns
 	m.Set(m.id, advert)
 	if m.HearArrivals(m.id, arrivals); !m.isSilent {
-		report = m.AppendOutcomes(nil, map[string]outcomes.Estimate{advert.Entries[0].Service: m.recorder.Settle(f.now())}, 60)
+		report = m.AppendHealthReport(nil, map[string]outcomes.Estimate{advert.Entries[0].Service: m.recorder.Settle(f.now())}, 60)
 		m.Assess()
 	}
 	f.after(time.Duration(f.rand.IntN(3))*step, func() {
@@ -102,7 +102,7 @@ func (f *fleet) report(m *fleetMember) {
 			if o != m {
 				o.Set(m.id, advert)
 				o.HearArrivals(m.id, arrivals)
-				o.HearOutcomes(m.id, report)
+				o.ApplyHealthReport(m.id, report)
 			}
 		}
 	})

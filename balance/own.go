@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// PickOwn chooses a target on this member, for a client that can be neither redirected nor relayed. It reports false
+// PickLocal chooses a target on this member, for a client that can be neither redirected nor relayed. It reports false
 // if there is none, or if the client's affinity names another member. Unlike [Directory.PickNear], it succeeds while
 // this member advertises [Full], because this very client may have taken the last free slot.
-func (d *Directory) PickOwn(q *Query) (t *Target, ok bool) {
+func (d *Directory) PickLocal(q *Query) (t *Target, ok bool) {
 	table := d.table.Load()
 	p := table.pools[q.Balancer]
 	if p == nil {

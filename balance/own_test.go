@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestPickOwnIgnoresOnlyThatTheMemberIsFull(t *testing.T) {
+func TestPickLocalIgnoresOnlyThatTheMemberIsFull(t *testing.T) {
 	self := memberID(0)
 	for _, tt := range []struct {
 		name  string
@@ -26,7 +26,7 @@ func TestPickOwnIgnoresOnlyThatTheMemberIsFull(t *testing.T) {
 		advert := offer(self)
 		advert.State = tt.state
 		d.Set(self, advert)
-		if target, ok := d.PickOwn(&tt.query); ok != tt.want || ok && !target.Local {
+		if target, ok := d.PickLocal(&tt.query); ok != tt.want || ok && !target.Local {
 			t.Errorf("%s: got %+v, %v; want %v", tt.name, target, ok, tt.want)
 		}
 	}

@@ -18,10 +18,10 @@ import (
 // serviceKey returns the hash that identifies a service in health reports, which have no room for names.
 func serviceKey(name string) uint32 { return crc32.ChecksumIEEE([]byte(name)) }
 
-// AppendOutcomes appends this member's health report, of at most limit bytes, to dst. services holds the success and
+// AppendHealthReport appends this member's health report, of at most limit bytes, to dst. services holds the success and
 // failure statistics of the local services, by name. The report is also applied to d, so that this member judges
 // itself as the others do. Call it once in each [outcomes.Tick].
-func (d *Directory) AppendOutcomes(dst []byte, services map[string]outcomes.Estimate, limit int) []byte {
+func (d *Directory) AppendHealthReport(dst []byte, services map[string]outcomes.Estimate, limit int) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := d.o.now()
@@ -85,9 +85,9 @@ func (l lastReports) order(services map[string]outcomes.Estimate) []string {
 	})
 }
 
-// HearOutcomes applies a health report that another member has encoded with [Directory.AppendOutcomes]. The report is
+// ApplyHealthReport applies a health report that another member has encoded with [Directory.AppendHealthReport]. The report is
 // empty if that member runs a release before 1.7.0.
-func (d *Directory) HearOutcomes(member string, report []byte) {
+func (d *Directory) ApplyHealthReport(member string, report []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if m := d.members[member]; m != nil && len(report) == 0 {

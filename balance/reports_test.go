@@ -20,8 +20,8 @@ func TestRecoveryIsReportedOutOfTurn(t *testing.T) {
 	heard := make(map[uint32]bool)
 	exchange := func(echo outcomes.Estimate) (streak int) {
 		now, services["echo"] = now.Add(outcomes.Tick), echo
-		report := ill.AppendOutcomes(nil, services, 240)
-		other.HearOutcomes(memberID(0), report)
+		report := ill.AppendHealthReport(nil, services, 240)
+		other.ApplyHealthReport(memberID(0), report)
 		for _, e := range outcomes.ParseReport(report, now).Estimates {
 			heard[e.Key] = true
 		}

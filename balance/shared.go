@@ -56,9 +56,9 @@ type SharedTarget struct {
 	URI, Host string
 	// Members holds the sorted IDs of the members that advertise the URI.
 	Members []string
-	// IsException is true if some other member behind the same balancer shares none of its URIs. That suggests a cloned
+	// IsLikelyClone is true if some other member behind the same balancer shares none of its URIs. That suggests a cloned
 	// machine, because behind a load balancer all members would have the same URI.
-	IsException bool
+	IsLikelyClone bool
 }
 
 // SharedTargets returns the targets that several members advertise, sorted by URI. It considers only members that are
@@ -76,7 +76,7 @@ func (d *Directory) SharedTargets() (list []SharedTarget) {
 			s := byURI[t.URI]
 			takesClients := m.isServing() && !t.disabled
 			if takesClients && d.isShared(t) && !slices.Contains(s.Members, id) {
-				byURI[t.URI] = SharedTarget{t.URI, t.Host, append(s.Members, id), s.IsException || d.hasUnshared(t.balancer)}
+				byURI[t.URI] = SharedTarget{t.URI, t.Host, append(s.Members, id), s.IsLikelyClone || d.hasUnshared(t.balancer)}
 			}
 		}
 	}

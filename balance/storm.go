@@ -19,9 +19,11 @@ type lostMembers struct {
 	last atomic.Int64
 }
 
-// IsStorm reports whether the clients of a lost member are probably reconnecting all at once: another member died,
+// IsReconnectStorm reports whether the clients of a lost member are probably reconnecting all at once: another member died,
 // left or became unreachable within the last 20 s, and has not returned. It takes no lock.
-func (d *Directory) IsStorm(now time.Time) bool { return monotonic.Nanos(now) < d.losses.last.Load() }
+func (d *Directory) IsReconnectStorm(now time.Time) bool {
+	return monotonic.Nanos(now) < d.losses.last.Load()
+}
 
 // recordLoss records that m is gone, so that a reconnect storm is expected. It ignores the local member, and members
 // without targets, which had no balanced clients. The caller must hold Directory.mu.

@@ -23,10 +23,10 @@ func TestStormFollowsTheLossOfAMember(t *testing.T) {
 	} {
 		d := cluster(Options{SelfID: memberID(0), now: func() time.Time { return vectorNow }}, 3)
 		tt.events(d)
-		if got := d.IsStorm(vectorNow.Add(stormTime - time.Second)); got != tt.storm {
+		if got := d.IsReconnectStorm(vectorNow.Add(stormTime - time.Second)); got != tt.storm {
 			t.Errorf("%s: storm is %v, want %v", tt.name, got, tt.storm)
 		}
-		if d.IsStorm(vectorNow.Add(stormTime)) {
+		if d.IsReconnectStorm(vectorNow.Add(stormTime)) {
 			t.Errorf("%s: the storm does not end", tt.name)
 		}
 	}

@@ -179,7 +179,7 @@ func TestRollbackToAnEarlierReleaseEndsTheVerdict(t *testing.T) {
 	if f.run(10*time.Second, 20); f.avoided() != "" {
 		t.Error("the member is still avoided, although it keeps its clients and cannot report that")
 	}
-	if share := f.members[0].Diagnoses()[2].Success(); share != nil {
+	if share := f.members[0].Diagnoses()[2].SuccessRate(); share != nil {
 		t.Errorf("its share of successes is %v, want none", *share)
 	}
 }

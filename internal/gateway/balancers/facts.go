@@ -16,7 +16,7 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	wishes := front.RedirectWishesOf(r)
 	f := facts{
 		query: balance.Query{Balancer: b.uri, Secure: secure, Class: b.class, Policy: b.policy, Affinity: b.affinity, Avoid: sq.Avoid},
-		kind:  sq.Client, follows: wishes.Follows, relayed: front.IsRelayed(r), mode: b.mode, policy: b.policy, storm: b.all.Table.IsStorm(now),
+		kind:  sq.Client, follows: wishes.Follows, relayed: front.IsRelayed(r), mode: b.mode, policy: b.policy, storm: b.all.Table.IsReconnectStorm(now),
 		innerLogin: b.Route.Guard != nil && r.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol),
 	}
 	isSite := b.class == balance.HTTP
@@ -61,7 +61,7 @@ func found(t *balance.Target, _ bool) *balance.Target { return t }
 func (c clientTable) pickNear(q balance.Query) *balance.Target {
 	return found(c.all.Table.PickNear(&q))
 }
-func (c clientTable) pickOwn(q balance.Query) *balance.Target { return found(c.all.Table.PickOwn(&q)) }
+func (c clientTable) pickOwn(q balance.Query) *balance.Target { return found(c.all.Table.PickLocal(&q)) }
 func (c clientTable) pick(q balance.Query) *balance.Target    { return found(c.all.Table.Pick(&q)) }
 
 func (c clientTable) visitor() balance.Visitor {

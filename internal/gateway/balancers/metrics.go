@@ -62,7 +62,7 @@ func (l *Balancers) Measure(e metrics.Emitter) {
 
 func (l *Balancers) measureOutcomes(e metrics.Emitter) {
 	for _, a := range l.Table.Diagnoses() {
-		if share := a.Success(); share != nil {
+		if share := a.SuccessRate(); share != nil {
 			e.Value(metrics.BalancerMemberSuccess, *share, a.Member)
 		}
 		e.Value(metrics.BalancerMemberAvoided, report.Number(a.IsAvoided && a.Illness == balance.Failing), a.Member, "failing")

@@ -115,7 +115,7 @@ func (b *balancer) remember(q *balance.Query, t *balance.Target, client front.Cl
 	switch {
 	case isRedirect && client != front.ClientHTTP && client != front.ClientEvents:
 		date = b.cookies.Sent(&q.Cookie, t, now)
-	case q.Cookie.NeedsDate(t):
+	case q.Cookie.NeedsNewTimestamp(t):
 		a.AlwaysSetsCookie = true
 	case isRedirect && !q.MayNotArrive: // an event stream, whose arrival is awaited
 	case !b.cookies.Due(&q.Cookie, t, now):

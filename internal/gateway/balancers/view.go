@@ -75,7 +75,7 @@ func (l *Balancers) unstarted(uri string) string {
 func target(p *balance.Prospect) api.Target {
 	t := api.Target{
 		URI: p.URI, Member: p.Member, State: standings[p.Standing], Secure: p.Secure, Sessions: p.Conns,
-		Reason: p.Reason(), Success: p.Outcomes.Success(),
+		Reason: p.Reason(), Success: p.Outcomes.SuccessRate(),
 	}
 	if t.Reason == "" {
 		t.Reason = p.Outcomes.Symptom() // of an ill member that is not avoided

@@ -49,7 +49,7 @@ func (m doorAlarms) fault(id string, f balance.DoorFault) api.Alarm {
 func (m doorAlarms) clones() (list []api.Trouble) {
 	for _, s := range m.Table.SharedTargets() {
 		isListed := slices.ContainsFunc(list, func(t api.Trouble) bool { return t.About == s.Host })
-		if isListed || !s.IsException && !m.leadsToOne(s) {
+		if isListed || !s.IsLikelyClone && !m.leadsToOne(s) {
 			continue // a load balancer may distribute its clients
 		}
 		names := make([]string, len(s.Members))

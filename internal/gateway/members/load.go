@@ -66,7 +66,7 @@ func (m *Members) tellLoad(l Load) {
 			b = m.Arrivals.Append(b)
 			m.Table.HearArrivals(m.ID, b[size:])
 			b = m.appendShare(b)
-			m.Joined.Load(m.Table.AppendOutcomes(b, l.settle(), cluster.MaxLoad-len(b)))
+			m.Joined.Load(m.Table.AppendHealthReport(b, l.settle(), cluster.MaxLoad-len(b)))
 			if m.Table.Assess() {
 				m.Own.republishVerdicts()
 			}
@@ -98,7 +98,7 @@ func (m *Members) onLoad(id string, b []byte) {
 	o.advert, o.share = &sample, share
 	m.Table.Set(id, &sample)
 	m.Table.HearArrivals(id, b[size:])
-	m.Table.HearOutcomes(id, report)
+	m.Table.ApplyHealthReport(id, report)
 }
 
 // A Room tells whether the member can take another client.

@@ -50,7 +50,7 @@ func (s *State) ShowOutcomes(list []api.Member) {
 		if i < 0 {
 			continue
 		}
-		list[i].Success, list[i].Avoided = x.Success(), ""
+		list[i].Success, list[i].Avoided = x.SuccessRate(), ""
 		if x.IsAvoided {
 			list[i].Avoided = x.Symptom()
 		}
