@@ -20,42 +20,50 @@ const (
 	shutdownReplyTime = 15 * time.Second
 )
 
-// A streamClosing is the state of a [Stream] after CloseWrite. It is its own snapshot.
+// A streamClosing is the state of a [Stream] after CloseWrite. A snapshot stores its exported fields.
 type streamClosing struct {
-	Discards  bool // the peer's bytes reach nobody
-	HasAll    bool // its host has acknowledged everything
+	Discards  bool // The other side has gone, so the peer's bytes are read and discarded.
+	HasAll    bool // The peer's host has acknowledged all that was sent to it.
 	clock     CloseClock
-	interval  time.Duration // until the next look
-	readAt    uint32        // the tick of the latest read, or of the start
-	wasPaused bool          // since the last look
+	interval  time.Duration // The time until the next check.
+	readAt    uint32        // The tick of the latest read, or else of CloseWrite.
+	wasPaused bool          // Reading was paused at some time since the last check.
 }
 
 // HalfClose sends a FIN behind what is queued, and awaits no answer. It reports false if the transport cannot.
 func (s *Stream) HalfClose() bool { return !s.IsDatagrams() && s.t.CloseWrite() }
 
-// IsUndelivered reports whether bytes have yet to reach the host of the final end, as far as the transport can tell.
+// IsUndelivered reports whether bytes have yet to reach the peer's host, or through a tunnel the host of the backend behind it.
 func (s *Stream) IsUndelivered() bool { return awaitsReceipt(s) || s.t.Sending() }
 
 func awaitsReceipt(s *Stream) bool { return s.Out.Volume().Bytes > 0 && s.t.Receipts().IsPending() }
 
-// AwaitsAnswer reports whether the peer is an outer gateway whose FIN stands for a Close frame.
+// AwaitsAnswer reports whether the peer is the outer gateway of a tunnel, and waits for a delivery receipt before it
+// answers the Close frame of its own client.
 func (s *Stream) AwaitsAnswer() bool { return s.t.HasEOF() && s.t.Receipts().IsRequested() }
 
 // CloseWrite implements [Channel].
 func (s *Stream) CloseWrite(code wsproto.Code, _ string) bool {
-	switch {
-	case s.State != StateOpen:
+	if s.State != StateOpen {
 		return false
-	case code == wsproto.CodeAbnormal || !s.beginClosing():
+	}
+	if code != wsproto.CodeAbnormal {
+		s.beginClosing()
+	}
+	if s.closing == nil {
 		s.Close(code, "")
 	}
 	return true
 }
 
-func (s *Stream) beginClosing() bool {
+// beginClosing sends our FIN and sets s.closing, unless the stream is not open or cannot half-close.
+func (s *Stream) beginClosing() {
+	if s.State != StateOpen {
+		return
+	}
 	hasAll := !s.IsUndelivered()
 	if !s.HalfClose() {
-		return false
+		return
 	}
 	if !hasAll && s.Side() == BackendSide {
 		s.t.Receipts().Request()
@@ -65,7 +73,6 @@ func (s *Stream) beginClosing() bool {
 	s.State, s.closing = StateClosing, &streamClosing{HasAll: hasAll, interval: Tick, readAt: s.Worker().Ticks(), wasPaused: s.isPaused()}
 	s.closing.clock.Start(s.Worker(), s.closing.peer(s))
 	s.t.SetTimeout(Tick)
-	return true
 }
 
 // Close implements [Channel]. With 1006 the stream ends in a reset, behind what is queued. A backend that may still be
@@ -75,12 +82,15 @@ func (s *Stream) Close(code wsproto.Code, _ string) {
 	switch {
 	case code == wsproto.CodeAbnormal && !s.IsDatagrams():
 		reset(s)
-	case isBackend && s.Out.Volume().Bytes == 0: // one that only sends may never close, and has nothing to lose by a reset
+	case isBackend && s.Out.Volume().Bytes == 0: // It may never close, and has no unread bytes that a reset could destroy.
 		s.t.CloseFast()
-	case isBackend && mayBeWorking(s) && (s.closing != nil || s.State == StateOpen && s.beginClosing()):
-		s.closing.Discards = true
-		s.Resume()
-		return
+	case isBackend && mayBeWorking(s):
+		s.beginClosing()
+		if s.closing != nil {
+			s.closing.Discards = true
+			s.Resume()
+			return
+		}
 	}
 	s.Ends(ByServer)
 	s.SaveClientAddr()
@@ -152,13 +162,13 @@ func (s *Stream) IsLingering() bool {
 // EOF implements [Handler]. The end of one direction is the end of both, unless a pair forwards it.
 func (s *Stream) EOF() {
 	s.Ends(ByClient)
-	if s.AwaitsAnswer() { // also if we have closed first, as in a drain
+	if s.AwaitsAnswer() { // A request for a receipt takes the place of a close that we have begun.
 		s.closing = nil
 		s.t.SetTimeout(0)
 	}
 	switch pair := s.recv.Pair(); {
 	case s.IsReported():
-	case s.closing != nil && s.IsUndelivered(): // it may yet fail to receive the rest
+	case s.closing != nil && s.IsUndelivered(): // The peer may still fail to receive the rest, so check decides.
 		return
 	case s.closing == nil && pair != nil && pair.ForwardClose(s, wsproto.CodeNormal, nil):
 		return
@@ -205,7 +215,7 @@ func (s *Stream) Timeout() {
 
 // check polls for the peer's answer, since no event reports an acknowledgement.
 func (c *streamClosing) check(s *Stream) {
-	c.HasAll = !s.IsUndelivered() // first: asking for a lost receipt fails the transport, which then has nothing pending
+	c.HasAll = !s.IsUndelivered() // This comes first, because it fails a tunnel's stream that has ended without a receipt.
 	peer := c.peer(s)
 	switch {
 	case !c.HasAll:
@@ -213,12 +223,14 @@ func (c *streamClosing) check(s *Stream) {
 	case s.t.HasEOF():
 		s.end(wsproto.CodeNormal, io.EOF)
 		return
-	case peer.IsPaused && c.clock.bytesSinceStart(peer) <= MaxDiscarded: // what it has sent before still waits for the other side
+	case peer.IsPaused && c.clock.bytesSinceStart(peer) <= MaxDiscarded: // The peer's own backlog is delivered first.
 	case peer.IsAwaited():
 		peer.Pair.AnswerFor(s)
 	}
-	switch peer = c.peer(s); {
-	case !c.clock.Look(s.Worker(), peer), c.hasReplyTime(s, peer):
+	peer = c.peer(s)
+	hasExpired := c.clock.Look(s.Worker(), peer)
+	switch {
+	case !hasExpired, c.hasReplyTime(s, peer):
 		c.wasPaused, c.interval = s.isPaused(), min(max(2*c.interval, Tick), earlyAnswerTime)
 		s.t.SetTimeout(c.interval)
 	case peer.Side == ClientSide:

@@ -62,7 +62,8 @@ func (s *byteStream) passClientFailure(near session.Channel, frame closeFrame) b
 	}
 	p := s.p
 	hasAbandonedClose := !isBytes(near) && p.end.up.state == ending
-	if p.end.up.state == delivered || (frame.code != wsproto.CodeAbnormal && !hasAbandonedClose) {
+	isLost := frame.code == wsproto.CodeAbnormal || hasAbandonedClose
+	if !isLost || p.end.up.state == delivered {
 		return false
 	}
 	switch {

@@ -24,12 +24,12 @@ func streamOf(ch session.Channel) *session.Stream {
 	return s
 }
 
-// passesFINs reports whether the client and its backend far end their directions in that way.
+// passesFINs reports whether both the client and its backend far speak TCP, so that a FIN is passed on as a half-close.
 func (p *pair) passesFINs(far session.Channel) bool {
 	return isBytes(p.near) && isBytes(far) && !streamOf(p.near).AwaitsAnswer()
 }
 
-// forwardClientFIN reports whether the backend may go on sending.
+// forwardClientFIN passes the client's FIN on, and reports whether the backend may go on sending.
 func (s *byteStream) forwardClientFIN() bool {
 	p, far := s.p, streamOf(s.p.far)
 	if far.HasEOF() {
@@ -43,17 +43,20 @@ func (s *byteStream) forwardClientFIN() bool {
 	return true
 }
 
-// forwardBackendFIN reports whether the client may go on sending.
+// forwardBackendFIN passes a TCP backend's FIN on, and reports whether the client may go on sending.
 func (p *pair) forwardBackendFIN() bool {
 	if !p.passesFINs(p.far) {
 		return p.holdBackendFIN() || p.end.closeForBackendFIN()
 	}
 	near := streamOf(p.near)
-	if p.awaitsReset() { // only the client's socket is still needed
+	if p.awaitsReset() { // The backend's slot is free; the pair stays only to see whether the client resets.
 		p.lease.Idle()
 		return near.HalfClose()
 	}
-	if !p.isConnected() || p.hasClientClosed() || !near.HalfClose() {
+	if !p.isConnected() || p.hasClientClosed() {
+		return false
+	}
+	if !near.HalfClose() {
 		return false
 	}
 	p.countLoss(io.EOF, true)
@@ -73,7 +76,10 @@ func (p *pair) watchHalfClosedClient() {
 // holdBackendFIN keeps a WebSocket client open while its upload waits for the backend. Its own Close frame may be behind that, so
 // it would take the backend's 1000 for a confirmation.
 func (p *pair) holdBackendFIN() bool {
-	isBehind := p.hasControlFrames() && (p.nearPaused || session.IsBehind(p.far.Connection()))
+	if !p.hasControlFrames() {
+		return false
+	}
+	isBehind := p.nearPaused || session.IsBehind(p.far.Connection())
 	if isBehind {
 		streamOf(p.far).SetTimeout(session.Tick)
 	}

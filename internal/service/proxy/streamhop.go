@@ -5,7 +5,6 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
@@ -32,12 +31,13 @@ func detectStream(p *pair, req *session.Request) {
 	if _, ok := http1.Find(req.Fields, streamHeader); !ok {
 		return
 	}
-	if newByteStream(p).isInnerEnd() {
+	s := newByteStream(p)
+	if s.isInnerEnd() {
 		websocket.ReportStream(p.near)
 	}
 }
 
-// onAccepted follows the handshake of a WebSocket backend.
+// onAccepted records whether the 101 response of a WebSocket backend comes from a gateway.
 func (s *byteStream) onAccepted(r *http1.Response) {
 	s.isBackendGateway, s.isBackendHop = headers.IsFromGateway(r.Headers()), false
 }
@@ -48,7 +48,7 @@ func (s *byteStream) NoteHop() { s.isBackendGateway, s.isBackendHop = true, true
 // IsHop implements [session.ByteStream].
 func (s *byteStream) IsHop() bool { return s.isBackendHop }
 
-// isInnerEnd reports whether the client is a hop. s may be nil.
+// isInnerEnd reports whether this is the inner gateway: its client is the WebSocket, and its backend speaks TCP. s may be nil.
 func (s *byteStream) isInnerEnd() bool {
 	if s == nil || s.p.near == nil || isBytes(s.p.near) {
 		return false
@@ -56,7 +56,7 @@ func (s *byteStream) isInnerEnd() bool {
 	return !slices.ContainsFunc(s.p.s.o.Targets, func(t Target) bool { return t.WebSocket != nil })
 }
 
-// isOuterEnd reports whether the backend is a hop. s may be nil.
+// isOuterEnd reports whether this is the outer gateway: its client speaks TCP, and its backend is the inner one. s may be nil.
 func (s *byteStream) isOuterEnd() bool {
 	return s != nil && isBytes(s.p.near) && s.isBackendHop
 }
@@ -67,11 +67,6 @@ func (s *byteStream) passesHalfClose() bool { return s.isInnerEnd() || s.isOuter
 // isGateway reports whether side, which is a WebSocket, leads to another gateway.
 func (s *byteStream) isGateway(side session.Channel) bool {
 	return side == s.p.near || s.isBackendGateway
-}
-
-// isCut reports whether a gateway that closes with f has cut the stream, rather than passed on a peer's FIN.
-func (f closeFrame) isCut() bool {
-	return f.code == wsproto.CodeGoingAway || f.code == wsproto.CodePolicyViolation || f.reason == session.KickReason
 }
 
 // resetWebSocket ends side without a Close frame. If it has been sent one already, only a reset can show the failure.
@@ -96,12 +91,4 @@ func (s *byteStream) forwardBackendClose(frame closeFrame) bool {
 		p.near.CloseWrite(frame.code, frame.reason)
 	}
 	return true
-}
-
-// reportsFailure reports whether the Close frame of the backend far stands for a failure.
-func reportsFailure(far session.Channel, frame closeFrame) bool {
-	if frame == backendLostFrame {
-		return websocket.HasReportedFailure(far)
-	}
-	return outcomes.IsServerFault(uint16(frame.code))
 }

@@ -2,10 +2,7 @@ package proxy
 
 import (
 	"cmp"
-	"errors"
-	"io"
 
-	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
@@ -20,7 +17,7 @@ import (
 // A side only translates that into its protocol; see [session.Channel]. A [session.CloseClock] limits the wait for an answer.
 type teardown struct {
 	p        *pair
-	up, down direction   // from the client, and from the backend
+	up, down direction   // up leads from the client to the backend, and down leads back.
 	stream   *byteStream // nil unless the client speaks TCP
 	// isAbandoned says that the client has left without being told of a success, so nothing was promised to it.
 	isAbandoned bool
@@ -29,7 +26,7 @@ type teardown struct {
 // A direction is one of the two streams of messages.
 type direction struct {
 	state directionState
-	frame closeFrame // with which its sender has ended it; zero for a FIN
+	frame closeFrame // The Close frame with which the sender has ended the direction. It is zero for a FIN.
 }
 
 type directionState uint8
@@ -41,16 +38,7 @@ const (
 	failed
 )
 
-// A closeFrame is the code and the reason of an end, also for carriers without such frames.
-type closeFrame struct {
-	code   wsproto.Code
-	reason string
-}
-
-// resetFrame stands for a TCP client that has broken off.
-var resetFrame = closeFrame{wsproto.CodeAbnormal, "reset"}
-
-// teardown returns that of p, which most pairs do not have yet.
+// teardown returns the teardown of p, and allocates it on first use, so that an open WebSocket does not pay for it.
 func (p *pair) teardown() *teardown {
 	if p.end == nil {
 		p.end = &teardown{p: p}
@@ -63,7 +51,7 @@ func (p *pair) hasClientClosed() bool {
 	return p.end != nil && p.end.up.state == ending && p.near != nil
 }
 
-// isCutOff reports whether the client has been answered or told to end, so that nothing more of it passes.
+// isCutOff reports whether the client has been sent its final close, after which its messages are no longer forwarded.
 func (p *pair) isCutOff() bool { return p.end != nil && p.end.up.state >= delivered }
 
 // ForwardClose implements [session.Pair], as the following methods do.
@@ -77,7 +65,8 @@ func (p *pair) ForwardClose(from session.Channel, code wsproto.Code, reason []by
 	return p.teardown().forwardBackendClose(code, reason)
 }
 
-// IsAwaited is also true of a backend whose client has been answered in advance.
+// IsAwaited reports whether the other side depends on the answer of slow. That stays true for a backend after the gateway
+// has confirmed the client's close in its place, because the client now relies on the delivery.
 func (p *pair) IsAwaited(slow session.Channel) bool {
 	switch t := p.end; {
 	case t == nil:
@@ -85,7 +74,8 @@ func (p *pair) IsAwaited(slow session.Channel) bool {
 	case slow == p.near:
 		return t.down.state == ending
 	default:
-		return t.up.state == delivered || t.up.state == ending && !t.isAbandoned
+		isWaiting := t.up.state == ending && !t.isAbandoned
+		return isWaiting || t.up.state == delivered
 	}
 }
 
@@ -113,7 +103,7 @@ func (p *pair) AnswerFor(slow session.Channel) {
 		}
 	case t.stream.CheckTransfer():
 		p.StillClosing(slow)
-	case t.down.frame.code == wsproto.CodeGoingAway && p.sawData: // a gateway that drains takes all that is still being sent
+	case t.down.frame.code == wsproto.CodeGoingAway && p.sawData: // A draining gateway accepts what the client is still sending.
 		p.sawData = false
 		p.StillClosing(slow)
 	default:
@@ -138,7 +128,8 @@ func (p *pair) DropHeld() {
 	}
 }
 
-// forwardClientClose reports false if the client is to be answered at once. KAAZING's clients always are.
+// forwardClientClose passes the client's Close frame or FIN on to the backend. It reports false if the client is to be
+// answered at once, without waiting for the backend. KAAZING's clients always are.
 func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 	p, frame := t.p, closeFrame{t.p.codeForBackend(code), string(reason)}
 	if isBytes(p.near) {
@@ -151,12 +142,12 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 	case p.vendor, !t.needsBackendForClose():
 		return false
 	case t.stream.isInnerEnd():
-		if frame != (closeFrame{code: wsproto.CodeNormal}) {
+		if frame != normalFrame { // The outer gateway has cut the stream.
 			t.stream.endBoth(frame)
 			return true
 		}
 	case p.isConnected() && !owesAnswer(p.far, p.near):
-		if isBytes(p.near) { // an outer gateway may await a receipt
+		if isBytes(p.near) { // The outer gateway of a tunnel may be waiting for a delivery receipt.
 			p.near.Confirm("")
 		}
 		return false
@@ -175,7 +166,8 @@ func (t *teardown) needsBackendForClose() bool {
 	return t.p.isConnected() || t.p.early != nil || isDialingStream
 }
 
-// owesAnswer reports whether a backend has more to tell than that it is there. Its bytes may wait behind a backlog of near.
+// owesAnswer reports whether the close of the client near has to wait for the backend far. A TCP backend has no Close
+// frame, so it is waited for only while bytes are undelivered in either direction.
 func owesAnswer(far, near session.Channel) bool {
 	switch far.Kind() {
 	case session.KindDatagrams:
@@ -191,7 +183,7 @@ func owesAnswer(far, near session.Channel) bool {
 // closeBackend passes the end of the client's direction to a connected backend.
 func (t *teardown) closeBackend() {
 	p, frame := t.p, t.up.frame
-	if isBytes(p.far) && frame != resetFrame { // a WebSocket's failure is no reset
+	if isBytes(p.far) && frame != resetFrame { // A TCP backend gets a FIN even if its WebSocket client was lost.
 		frame.code = wsproto.CodeNormal
 	}
 	switch code := cmp.Or(frame.code, wsproto.CodeNormal); {
@@ -206,14 +198,17 @@ func (t *teardown) closeBackend() {
 	}
 }
 
-// forwardBackendClose reports false if the backend is to be answered at once.
+// forwardBackendClose passes the backend's Close frame or FIN on to the client. It reports false if the backend is to be
+// answered at once, without waiting for the client.
 func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	p := t.p
 	if !p.far.Kind().HasControlFrames() {
 		return isBytes(p.far) && !p.isCutOff() && p.forwardBackendFIN()
 	}
 	p.recordEnd(code, nil)
-	if p.hasClientClosed() || !p.isConnected() || p.near.Kind() == session.KindDatagrams || !p.isCutOff() && p.mayHandOver(code, reason) {
+	canAnswer := !p.hasClientClosed() && p.isConnected() && p.near.Kind() != session.KindDatagrams
+	isHandover := !p.isCutOff() && p.mayHandOver(code, reason)
+	if !canAnswer || isHandover {
 		return false
 	}
 	t.down, p.sawData = direction{ending, closeFrame{p.closeCode(code), string(reason)}}, false
@@ -235,24 +230,20 @@ func (t *teardown) onClientClosed(near session.Channel, frame closeFrame) {
 	if t.stream.passClientFailure(near, frame) || isCutInMessage(near, p.far) {
 		frame = resetFrame
 	}
-	isForced := session.IsDrained(near) && t.up.state == open || t.up.state == failed && p.farPaused && frame.reason != session.KickReason
-	if frame.code == wsproto.CodeNormal && isForced && t.down.state == open {
-		frame.code = wsproto.CodeGoingAway // 1000 could pass for the answer to a Close frame that is on its way
-	}
-	if frame == (closeFrame{code: wsproto.CodeNormal}) && session.IsKicked(near) && near.IsIncomplete() {
-		frame.reason = session.KickReason // which the client has left out of its answer, and which the next gateway needs
-	}
+	frame = t.markForced(near, frame)
 	if t.up.state <= ending {
-		t.isAbandoned = t.up.state == ending && !isBytes(near) || frame.code == wsproto.CodeAbnormal // a FIN is a success
+		hasLeftUnanswered := t.up.state == ending && !isBytes(near) // A TCP client expects no answer to its FIN.
+		t.isAbandoned = hasLeftUnanswered || frame.code == wsproto.CodeAbnormal
 		t.up.state = ending
 	}
 	t.up.frame = frame
+	hasQueuedMessages := p.state == stateQueued && p.early != nil
 	switch {
-	case p.far == nil && (p.state != stateQueued || p.early == nil):
+	case p.far == nil && !hasQueuedMessages:
 		p.release()
 	case !p.isConnected() && p.early == nil:
 		p.abandonDial()
-	case !p.isConnected(): // the next backend gets it
+	case !p.isConnected(): // The held messages go to the backend once it is connected.
 		p.s.remember(p)
 	case t.down.state == ending:
 		p.s.remember(p)
@@ -316,24 +307,6 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 	p.closeClient(frame.code, frame.reason)
 }
 
-// isConfirmedBy reports whether frame, the end of far, answers the client's close.
-func (t *teardown) isConfirmedBy(far session.Dialed, frame closeFrame) bool {
-	switch {
-	case t.p.confirmsAll(frame, far.Cause()):
-		return true
-	case t.stream != nil && !t.stream.awaitsReceipt():
-		return !t.stream.hasBackendFailed(far, frame)
-	}
-	return frame.confirms(t.up.frame.code, far)
-}
-
-// reportFailure tells a gateway in front of this one that frame, which is about to follow, stands for no FIN.
-func (t *teardown) reportFailure(frame closeFrame) {
-	if p := t.p; p.isGateway && frame == backendLostFrame {
-		websocket.ReportFailure(p.near)
-	}
-}
-
 func (t *teardown) confirmClient() {
 	if p := t.p; p.hasClientClosed() {
 		t.up.state = delivered
@@ -342,33 +315,11 @@ func (t *teardown) confirmClient() {
 	}
 }
 
-// closeClient tells the client of an end that confirms nothing, and drops what no backend has taken.
+// closeClient closes the client with code, without confirming its messages, and drops those that wait for a backend.
 func (p *pair) closeClient(code wsproto.Code, reason string) {
 	p.DropHeld()
-	if near := p.near; near != nil { // which Close may end at once
+	if near := p.near; near != nil { // Close may end the client at once, which clears p.near.
 		near.Resume()
 		near.Close(code, reason)
 	}
-}
-
-// confirms reports whether f, the end of ch, answers a close with the code sent. Libraries echo the code, or send 1000 or
-// none. Some just close the connection.
-func (f closeFrame) confirms(sent wsproto.Code, ch session.Channel) bool {
-	if f.code == wsproto.CodeAbnormal {
-		ws := websocket.Of(ch)
-		return session.WasSentNothing(ch) || ws != nil && ws.HasReceivedAll()
-	}
-	return (f.code == sent || f.code == wsproto.CodeNormal || f.code == wsproto.CodeNoStatus) && f.reason != session.KickReason
-}
-
-// hasFailed reports whether a backend that has ended with frame has reported an error, or is lost. A WebSocket that has just
-// closed its connection counts if it has left messages unconfirmed.
-func hasFailed(far session.Dialed, frame closeFrame) bool {
-	switch {
-	case isBytes(far):
-		return streamOf(far).Failure() == session.BrokenOff
-	case errors.Is(far.Cause(), io.ErrUnexpectedEOF):
-		return !frame.confirms(0, far)
-	}
-	return far.Cause() != nil || outcomes.IsServerFault(uint16(frame.code))
 }

@@ -120,7 +120,8 @@ func (e *end) hasTimedOut() bool {
 	}
 	hasFailed := func(x *end) bool {
 		isToldByFIN := !x.isClient() && x.carrier == "tcp" && x.other.verdict == goingAway // a WebSocket's failure is no reset
-		return (x.verdict.isFailure() || isToldByFIN) && x.toldAt-began >= closeTimeout-time.Second
+		isToldOfDrain := !x.isClient() && x.verdict == goingAway && x.sent() == 0          // it had nothing to confirm
+		return (x.verdict.isFailure() || isToldByFIN || isToldOfDrain) && x.toldAt-began >= closeTimeout-time.Second
 	}
 	return hasFailed(e) || hasFailed(e.other)
 }

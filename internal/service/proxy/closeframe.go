@@ -1,0 +1,98 @@
+package proxy
+
+import (
+	"errors"
+	"io"
+
+	"github.com/kzfast/kzfast/internal/outcomes"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// This file says what the end of one side means to the other: a confirmation that its messages have arrived, or a failure.
+
+// A closeFrame is the close code and reason with which a side has ended. Protocols without Close frames, such as TCP, use
+// the nearest code.
+type closeFrame struct {
+	code   wsproto.Code
+	reason string
+}
+
+var (
+	// normalFrame is an orderly close without a reason.
+	normalFrame = closeFrame{code: wsproto.CodeNormal}
+	// resetFrame stands for an end that a TCP backend has to see as a reset.
+	resetFrame = closeFrame{wsproto.CodeAbnormal, "reset"}
+)
+
+// confirms reports whether f, the end of ch, answers a close with the code sent. Libraries echo the code, or send 1000 or
+// none. Some just close the connection.
+func (f closeFrame) confirms(sent wsproto.Code, ch session.Channel) bool {
+	if f.code == wsproto.CodeAbnormal {
+		ws := websocket.Of(ch)
+		hasReceivedAll := ws != nil && ws.HasReceivedAll()
+		return hasReceivedAll || session.WasSentNothing(ch)
+	}
+	isEcho := f.code == sent || f.code == wsproto.CodeNormal || f.code == wsproto.CodeNoStatus
+	return isEcho && f.reason != session.KickReason
+}
+
+// isCut reports whether a gateway that closes with f has cut the stream, rather than passed on a peer's FIN.
+func (f closeFrame) isCut() bool {
+	return f.code == wsproto.CodeGoingAway || f.code == wsproto.CodePolicyViolation || f.reason == session.KickReason
+}
+
+// isConfirmedBy reports whether frame, the end of far, answers the client's close.
+func (t *teardown) isConfirmedBy(far session.Dialed, frame closeFrame) bool {
+	switch {
+	case t.p.confirmsAll(frame, far.Cause()):
+		return true
+	case t.stream != nil && !t.stream.awaitsReceipt():
+		return !t.stream.hasBackendFailed(far, frame)
+	}
+	return frame.confirms(t.up.frame.code, far)
+}
+
+// hasFailed reports whether a backend that has ended with frame has reported an error, or is lost. A WebSocket that has just
+// closed its connection counts if it has left messages unconfirmed.
+func hasFailed(far session.Dialed, frame closeFrame) bool {
+	switch {
+	case isBytes(far):
+		return streamOf(far).Failure() == session.BrokenOff
+	case errors.Is(far.Cause(), io.ErrUnexpectedEOF):
+		return !frame.confirms(0, far)
+	}
+	return far.Cause() != nil || outcomes.IsServerFault(uint16(frame.code))
+}
+
+// reportsFailure reports whether the Close frame of the backend far stands for a failure.
+func reportsFailure(far session.Channel, frame closeFrame) bool {
+	if frame == backendLostFrame {
+		return websocket.HasReportedFailure(far)
+	}
+	return outcomes.IsServerFault(uint16(frame.code))
+}
+
+// reportFailure tells a gateway in front of this one that the Close frame which follows stands for a failure.
+// The same frame also reports a TCP backend's FIN.
+func (t *teardown) reportFailure(frame closeFrame) {
+	if p := t.p; p.isGateway && frame == backendLostFrame {
+		websocket.ReportFailure(p.near)
+	}
+}
+
+// markForced returns the frame that the backend gets when the client near has ended with frame. If the gateway has made
+// the client close, a plain 1000 could pass for the answer to a Close frame of the backend that is still on its way.
+func (t *teardown) markForced(near session.Channel, frame closeFrame) closeFrame {
+	isDrained := session.IsDrained(near) && t.up.state == open
+	isRemovedInBacklog := t.up.state == failed && t.p.farPaused && frame.reason != session.KickReason
+	isForced := isDrained || isRemovedInBacklog
+	switch {
+	case frame.code == wsproto.CodeNormal && isForced && t.down.state == open:
+		frame.code = wsproto.CodeGoingAway
+	case frame == normalFrame && session.IsKicked(near) && near.IsIncomplete():
+		frame.reason = session.KickReason // The client has left it out of its answer, but the next gateway needs it.
+	}
+	return frame
+}
