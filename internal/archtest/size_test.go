@@ -21,7 +21,7 @@ const (
 var ceilings = map[string]int{
 	"internal/emulation/wseclient.Conn fields":        26,
 	"internal/emulation/wseclient.Conn methods":       58,
-	"internal/front files":                            81,
+	"internal/front files":                            67,
 	"internal/front.KeptVisit fields":                 26,
 	"internal/front.Route fields":                     48,
 	"internal/front.Worker methods":                   52,

@@ -114,3 +114,13 @@ func (w *Worker) writeRecord(s *Served) {
 	buffers.Put(s.text)
 	w.records.Put(s, s.mark)
 }
+
+// logAccess writes the request's line of the access log.
+func (v *visit) logAccess() {
+	s := v.x.record
+	if s == nil {
+		return
+	}
+	s.User, s.Route, s.Status, s.Bytes, s.Duration = v.user, v.route, v.status, int(v.Out.Volume().Bytes), time.Since(v.x.since)
+	v.x.endRecord()
+}

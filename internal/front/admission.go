@@ -95,14 +95,6 @@ func (w *Worker) apply(req *request, set ruleSet) verdict {
 	return admitted
 }
 
-// makeRoom has an absent session give way at the member's connection limit, once for each request.
-func (w *Worker) makeRoom(req *request) {
-	if !req.admission.madeRoom && !req.route.Admin {
-		req.admission.madeRoom = true
-		w.resumable.Registry().MakeRoom()
-	}
-}
-
 // admit is [Worker.admit] for a request on an HTTP connection. Unless it reports true, the response is ready or the
 // request waits: then says which.
 func (x *exchange) admit(req *request) (then outcome, ok bool) {

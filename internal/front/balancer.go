@@ -244,3 +244,12 @@ func RedirectWishesOf(r *http1.Request) (w RedirectWishes) {
 	w.IsOptional = w.IsOptional && !always
 	return w
 }
+
+func (w *Worker) askBalancer(route *Route) *Answer {
+	if w.dry != nil {
+		w.dry.Balance(route, &w.query, &w.answer)
+	} else {
+		route.Balancer.Balance(&w.query, &w.answer)
+	}
+	return &w.answer
+}

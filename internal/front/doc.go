@@ -8,7 +8,7 @@
 // Read the files in this order:
 //
 //   - exchange.go: one connection, which parses request heads and has a named state while a request waits.
-//   - request.go, target.go and dispatch.go: the request, what it asks for, and the carrier that speaks its protocol. Package
+//   - request.go and dispatch.go: the request, what it asks for, and the carrier that speaks its protocol. Package
 //     resolve decides on the target, and nothing here changes it.
 //   - admission.go, rules.go, owners.go and refusalresponse.go: the rules that every carrier applies by one call of admit.
 //   - answer.go: the responses that the gateway generates itself, and the outcome that every step returns.
@@ -23,7 +23,7 @@
 // exchange, and it is parsed, resolved and admitted again afterwards. So every step may run twice for one request.
 //
 // A carrier is the code for one protocol that clients speak. Three more are for KAAZING's clients and for browsers:
-// inner*.go has the extended handshake inside a WebSocket, and wse*.go and events*.go the requests of emulated WebSockets
+// inner*.go has the extended handshake inside a WebSocket, and wse*.go and eventsource.go the requests of emulated WebSockets
 // and event streams. Those sessions belong to package emulation. Each lives on the loop that its ID names, and a
 // connection that arrives elsewhere moves there ([Worker.MoveTo]). HTTP/2 arrives here as one HTTP/1.1 connection for each
 // stream, and TCP and UDP clients pass only the admission ([Worker.AdmitStream]).

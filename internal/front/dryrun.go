@@ -1,7 +1,6 @@
 package front
 
 import (
-	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/httpsite"
@@ -65,46 +64,4 @@ func (w *Worker) endsDryRun(route *Route, req *session.Request) bool {
 		w.dry.Open(route, req)
 	}
 	return w.dry != nil
-}
-
-// limitsOf returns the per-client limits of route, or nil. A dry run uses up none of them.
-func (w *Worker) limitsOf(route *Route) *clientlimit.Limits {
-	if w.dry != nil {
-		return route.Options.Clients.ReadOnly()
-	}
-	return route.Options.Clients
-}
-
-func (w *Worker) askGuard(req *request, authorization []byte, later func(Login)) (l Login, now bool) {
-	if w.dry != nil {
-		return w.dry.Login(req.route, req.Client, authorization)
-	}
-	return req.route.Guard.Check(req.Client, authorization, later)
-}
-
-func (w *Worker) askAuthServer(route *Route, s *subrequest) httpsite.Visitor {
-	if w.dry == nil {
-		return s.auth.Send(s)
-	}
-	if status, fields := w.dry.AuthServer(route, s); status != 0 {
-		s.Respond(status, nil, fields, false)
-		s.End()
-	}
-	return httpsite.NoVisitor{}
-}
-
-func (w *Worker) askBalancer(route *Route) *Answer {
-	if w.dry != nil {
-		w.dry.Balance(route, &w.query, &w.answer)
-	} else {
-		route.Balancer.Balance(&w.query, &w.answer)
-	}
-	return &w.answer
-}
-
-func (w *Worker) visitSite(route *Route, v *visit) httpsite.Visitor {
-	if w.dry != nil {
-		return w.dry.Visit(route, v)
-	}
-	return route.Site.Visit(v)
 }

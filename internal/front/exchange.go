@@ -369,3 +369,29 @@ func (x *exchange) delay(p []byte) outcome {
 	x.t.SetTimeout(delayPoll)
 	return ended
 }
+
+// parseHead parses the request head at the front of p into the worker's request; see [http1.Request.ParseFrom].
+func parseHead(x *exchange, p []byte) (n int, err error) {
+	w := x.w
+	limits := x.port.head(&w.options.Head)
+	if s := streamOf(x); s != nil && w.req.ParseLines(p, s.LinesOf(p), limits) {
+		return len(p), nil
+	}
+	return w.req.ParseFrom(p, &x.progress, limits)
+}
+
+// nextRequest continues the connection after a visit. It drops the first answered bytes of held, which are the request if
+// that was kept for a retry, and serves pipelined requests.
+func (x *exchange) nextRequest(answered int) {
+	if x.held != nil {
+		x.hold(x.heldBytes()[answered:])
+	}
+	if x.t.Over() {
+		x.block()
+		return
+	}
+	if x.held != nil {
+		x.t.SetTimeout(x.idleTimeout())
+	}
+	x.resume()
+}

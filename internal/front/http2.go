@@ -21,16 +21,6 @@ func streamOf(x *exchange) HTTP2Stream {
 	return x.port.StreamOf(x.t)
 }
 
-// parseHead parses the request head at the front of p into the worker's request; see [http1.Request.ParseFrom].
-func parseHead(x *exchange, p []byte) (n int, err error) {
-	w := x.w
-	limits := x.port.head(&w.options.Head)
-	if s := streamOf(x); s != nil && w.req.ParseLines(p, s.LinesOf(p), limits) {
-		return len(p), nil
-	}
-	return w.req.ParseFrom(p, &x.progress, limits)
-}
-
 // switchToHTTP2 hands the connection to the port's HTTP/2 server if p, its first bytes, begin the client preface. This is
 // HTTP/2 with prior knowledge (RFC 9113 §3.3). No HTTP/1.1 parser accepts the preface, so only a request that has failed to
 // parse comes here, and other connections pay nothing.
@@ -45,3 +35,6 @@ func (x *exchange) switchToHTTP2(p []byte) bool {
 	x.recycle() // last, because p may point into a buffer of x
 	return true
 }
+
+// ResetStream passes the reset of a gRPC backend on to an HTTP/2 client. The visit still has to be cut.
+func (v *visit) ResetStream(code uint32) bool { return v.x.t.ResetStream(code) }

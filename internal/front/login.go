@@ -108,3 +108,10 @@ func (req *request) endBy(t time.Time) {
 		req.Expires = t
 	}
 }
+
+func (w *Worker) askGuard(req *request, authorization []byte, later func(Login)) (l Login, now bool) {
+	if w.dry != nil {
+		return w.dry.Login(req.route, req.Client, authorization)
+	}
+	return req.route.Guard.Check(req.Client, authorization, later)
+}

@@ -21,12 +21,6 @@ const (
 // MemberTag returns the value of [MemberHeader] for the member with that instance.
 func MemberTag(instance uint64) string { return strconv.FormatUint(instance&(1<<32-1), 16) }
 
-// IsRelayed reports whether r says that another member relays it. Any client can say so.
-func IsRelayed(r *http1.Request) bool {
-	_, ok := r.Header(RelayedClient)
-	return ok
-}
-
 func isProbe(r *http1.Request) bool {
 	return string(r.Method) == http.MethodOptions && r.Count(ProbeHeader) > 0
 }

@@ -285,3 +285,9 @@ func (y *relay) drop() {
 	y.answer = nil
 	y.sent, y.cookie, y.tried, y.source, y.route, y.charged, y.requestID = nil, nil, nil, nil, nil, nil, ""
 }
+
+// IsRelayed reports whether r says that another member relays it. Any client can say so.
+func IsRelayed(r *http1.Request) bool {
+	_, ok := r.Header(RelayedClient)
+	return ok
+}

@@ -1,12 +1,17 @@
 package front
 
 import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
@@ -161,4 +166,101 @@ func (req *request) contentType() []byte {
 		return req.target.Params.RequestType
 	}
 	return req.header("Content-Type")
+}
+
+// A target is what a request asks for. Package resolve makes it, and nothing here changes it.
+type target = resolve.Target[*Route]
+
+// setTarget is how a request gets its method, host, path, route and owners. An admission has to follow.
+func (req *request) setTarget(t *target) {
+	req.target, req.route, req.owners = t, t.Route, t.Owners
+	t.Describe(&req.Request)
+}
+
+// IsSecure implements [resolve.Client], as the following four methods do.
+func (req *request) IsSecure() bool { return req.port.Secure }
+
+func (req *request) Proxied(route *Route) (host, scheme []byte) {
+	if req.port.Public == nil {
+		return nil, nil
+	}
+	return req.port.Public(req.Client, route, req.Head)
+}
+
+func (req *request) IsTrusted() bool { return req.Client.Peer().Trusted }
+func (req *request) IsRelayed() bool { return req.Client.Peer().NamedBy == transport.Member }
+
+func (req *request) WantsSession() bool {
+	intent := resume.ParseHandshake(req.Head).Intent
+	return intent == resume.BeginSocket || intent.IsReturn()
+}
+
+// maxPooledTarget is the most memory, in bytes, that a pooled visit keeps for the target of its next request.
+const maxPooledTarget = 256
+
+// TargetOf returns what the client of c has asked the router for. The target is empty if that was the accept URI itself.
+func TargetOf(c session.Session) (session.Target, resolve.Kind) {
+	target, kind := session.TargetOf(c), resolve.KindWebSocket
+	switch c := c.(type) {
+	case *resume.Stream:
+		target, kind = c.Target(), resolve.KindHTTP
+	case *emulation.EventStream:
+		kind = resolve.KindHTTP
+	case *visit:
+		if len(c.target) > 0 { // else the old process has begun it
+			target = session.Target(c.target)
+		}
+		if !c.upgrade {
+			kind = resolve.KindHTTP
+		}
+	}
+	return target, kind
+}
+
+// TakeTarget is for [resume.ClientVisit].
+func (v *visit) TakeTarget() session.Target {
+	t := session.Target(v.target)
+	v.target = nil
+	return t
+}
+
+// maxRequestID bounds an ID that a proxy in front has assigned, in bytes.
+const maxRequestID = 128
+
+// assignRequestID makes the request's ID the only value of its header in r, so that everything that forwards headers
+// forwards the ID. A request that is parsed again, after a wait or for a retry, keeps its ID.
+func (x *exchange) assignRequestID(r *http1.Request) {
+	w, name := x.w, x.w.options.RequestIDHeader
+	if x.requestID == "" && x.t.Peer().Trusted {
+		x.requestID = receivedRequestID(r, name)
+	}
+	if x.requestID == "" {
+		x.requestID = newRequestID()
+	}
+	if r.HasToken("Connection", name) { // which would make it a hop-by-hop header
+		r.DeleteToken("Connection", name)
+	}
+	w.requestIDField = append(append(w.requestIDField[:0], name...), x.requestID...)
+	field := slices.Clip(w.requestIDField)
+	r.ReplaceHeaders(func(f http1.Field) bool { return headers.Alike(f.Name, name) }, http1.Field{Name: field[:len(name):len(name)], Value: field[len(name):]})
+}
+
+// receivedRequestID returns "" unless r has exactly one ID, of visible ASCII characters.
+func receivedRequestID(r *http1.Request, name string) string {
+	id, _ := r.Header(name)
+	if r.Count(name) != 1 || len(id) > maxRequestID || slices.ContainsFunc(id, func(c byte) bool { return c <= ' ' || c > '~' }) {
+		return ""
+	}
+	return string(id)
+}
+
+// newRequestID returns 128 random bits in hexadecimal. The runtime has a ChaCha8 generator for each thread, seeded by the
+// operating system, so loops share nothing, and members and restarts need no coordination.
+func newRequestID() string {
+	var text [32]byte
+	random := [...]uint64{rand.Uint64(), rand.Uint64()}
+	for i := range text {
+		text[i] = "0123456789abcdef"[random[i/16]>>(i%16*4)&15]
+	}
+	return string(text[:])
 }

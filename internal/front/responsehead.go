@@ -1,6 +1,7 @@
 package front
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -103,4 +104,16 @@ func (v *visit) countResponse(status int) {
 	v.x.admission.releaseSubrequests() // which only a retry would need
 	v.Tally.CountStatus(status)
 	v.Tally.Answers.Observe(time.Since(v.x.since))
+}
+
+// overrideFields adds the gateway's own header fields, such as those of CORS, to a backend's, and drops the backend's of the
+// same names.
+func overrideFields(fields, own []http1.Field) []http1.Field {
+	if len(own) == 0 {
+		return fields
+	}
+	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {
+		return slices.ContainsFunc(own, func(o http1.Field) bool { return http1.EqualFold(f.Name, o.Name) })
+	})
+	return append(fields, own...)
 }

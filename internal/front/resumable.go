@@ -7,9 +7,6 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/sse"
 	"github.com/kzfast/kzfast/internal/resume"
-	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
-	"github.com/kzfast/kzfast/wsproto"
 )
 
 // This file has the beginning of the sessions of package resume, and return.go the requests that continue them.
@@ -87,27 +84,6 @@ func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field
 	v.RespondUnsized(status, reason, fields)
 	v.terms.Apply(v.visitor)
 	return true
-}
-
-// restoreStream continues a resumable stream of the old process on r.
-func (w *Worker) restoreStream(k *resume.StreamSnapshot, about *session.Kept, r *Route, p Passage) {
-	s := w.resumable.RestoreStream(k, about, &r.Route, r.Site, r.Resumption, p, func(link httpsite.Visitor) (restored resume.ClientVisit) {
-		kept, ok := k.Visit.(*KeptVisit)
-		if !ok {
-			return nil
-		}
-		p.Continue(kept.Request.Stream, func(t session.Transport) session.Handler {
-			v := kept.restore(w, t, p.Port(kept.Request.Stream, t), r)
-			v.Entry, v.user, v.visitor, restored = w.Unlisted(&r.Route), about.User, link, v
-			v.limitSilence()
-			v.wakeIn(0)
-			return v.x
-		})
-		return restored
-	})
-	if _, ends := r.Service.(interface{ CloseCause() (wsproto.Code, string) }); ends {
-		s.Close(wsproto.CodeServiceRestart, "")
-	}
 }
 
 // Resumable returns the loop's table of resumable sessions.

@@ -336,3 +336,19 @@ func checkConnections(w *Worker, req *request) verdict {
 	}
 	return admitted
 }
+
+// limitsOf returns the per-client limits of route, or nil. A dry run uses up none of them.
+func (w *Worker) limitsOf(route *Route) *clientlimit.Limits {
+	if w.dry != nil {
+		return route.Options.Clients.ReadOnly()
+	}
+	return route.Options.Clients
+}
+
+// makeRoom has an absent session give way at the member's connection limit, once for each request.
+func (w *Worker) makeRoom(req *request) {
+	if !req.admission.madeRoom && !req.route.Admin {
+		req.admission.madeRoom = true
+		w.resumable.Registry().MakeRoom()
+	}
+}

@@ -1,8 +1,6 @@
 package front
 
 import (
-	"slices"
-
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
@@ -145,14 +143,9 @@ func (x *exchange) beginVisit(req *request) *visit {
 	return v
 }
 
-// overrideFields adds the gateway's own header fields, such as those of CORS, to a backend's, and drops the backend's of the
-// same names.
-func overrideFields(fields, own []http1.Field) []http1.Field {
-	if len(own) == 0 {
-		return fields
+func (w *Worker) visitSite(route *Route, v *visit) httpsite.Visitor {
+	if w.dry != nil {
+		return w.dry.Visit(route, v)
 	}
-	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {
-		return slices.ContainsFunc(own, func(o http1.Field) bool { return http1.EqualFold(f.Name, o.Name) })
-	})
-	return append(fields, own...)
+	return route.Site.Visit(v)
 }

@@ -214,3 +214,14 @@ func (s *subrequest) RemoteAddr() netip.AddrPort    { return s.x.remoteAddr() }
 func (s *subrequest) LocalAddr() netip.AddrPort     { return s.x.localAddr() }
 func (s *subrequest) IsRetry() bool                 { return s.retries > 0 }
 func (s *subrequest) SetVisitor(v httpsite.Visitor) { s.visitor = v }
+
+func (w *Worker) askAuthServer(route *Route, s *subrequest) httpsite.Visitor {
+	if w.dry == nil {
+		return s.auth.Send(s)
+	}
+	if status, fields := w.dry.AuthServer(route, s); status != 0 {
+		s.Respond(status, nil, fields, false)
+		s.End()
+	}
+	return httpsite.NoVisitor{}
+}

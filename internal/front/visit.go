@@ -306,29 +306,3 @@ func (v *visit) Retry() bool {
 }
 
 func (v *visit) IsRetry() bool { return v.x.admission.retries > 0 }
-
-// logAccess writes the request's line of the access log.
-func (v *visit) logAccess() {
-	s := v.x.record
-	if s == nil {
-		return
-	}
-	s.User, s.Route, s.Status, s.Bytes, s.Duration = v.user, v.route, v.status, int(v.Out.Volume().Bytes), time.Since(v.x.since)
-	v.x.endRecord()
-}
-
-// nextRequest continues the connection after a visit. It drops the first answered bytes of held, which are the request if
-// that was kept for a retry, and serves pipelined requests.
-func (x *exchange) nextRequest(answered int) {
-	if x.held != nil {
-		x.hold(x.heldBytes()[answered:])
-	}
-	if x.t.Over() {
-		x.block()
-		return
-	}
-	if x.held != nil {
-		x.t.SetTimeout(x.idleTimeout())
-	}
-	x.resume()
-}
