@@ -11,26 +11,26 @@ import (
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
-// A Served is a request that has got the head of its answer. The worker reuses it, and the memory of its slices.
+// A Served is the access log record of one request. The worker reuses the record and the memory of its slices.
 type Served struct {
 	Method, Path, Agent []byte
 	Host, Referrer      []byte
 	Backend             session.BackendUse
-	User                string // who has logged in with the request; "" for nobody
-	RequestID           string // "" for none
+	User                string // User is the authenticated user, or "" if there is none.
+	RequestID           string // RequestID is empty if request IDs are turned off.
 	Client              netip.AddrPort
-	Route               *Route // nil when none was found
+	Route               *Route // Route is nil if no route matched.
 	Status              int
-	Bytes               int // of content that left with the head
+	Bytes               int // Bytes is the size of the response body that was sent.
 	Duration            time.Duration
-	Ending              session.Ending // of an upgraded connection or an incomplete response; else zero
+	Ending              session.Ending // Ending says why an upgraded connection or an incomplete response ended. It is zero otherwise.
 
-	text *buffers.Buffer // holds the slices
+	text *buffers.Buffer // The byte slices above point into this buffer.
 	mark reuse.Mark
 }
 
-// beginRecord copies what the access log says of the request at hand. The client's address is read now, because the
-// kernel forgets it at a reset.
+// beginRecord starts the access log record of the current request, and copies the arguments into it. It reads the
+// client's address now, because the kernel forgets the address when the connection is reset.
 func (x *exchange) beginRecord(method, path, agent, host, referrer []byte) {
 	s := x.w.takeRecord()
 	s.text = buffers.Get(len(method) + len(path) + len(agent) + len(host) + len(referrer))
@@ -39,13 +39,14 @@ func (x *exchange) beginRecord(method, path, agent, host, referrer []byte) {
 	x.record = s
 }
 
-// LogMalformed writes the line for a request that is refused before it is understood. head is what has arrived of it.
+// LogMalformed writes the access log line for a request that could not be parsed. head is the part of the request head
+// that has arrived.
 func (w *Worker) LogMalformed(head []byte, client netip.AddrPort, status, size int) {
 	if w.options.Served == nil {
 		return
 	}
 	r := &w.req
-	_, _ = r.Parse(head, w.options.Head) // for all that precedes the fault
+	_, _ = r.Parse(head, w.options.Head) // Parsing fails, but fills in the fields that precede the error.
 	s := w.takeRecord()
 	s.Method, s.Client, s.Status, s.Bytes, s.Referrer = r.Method, client, status, size, session.Referrer(r.Headers())
 	s.Host, _ = http1.Find(r.Headers(), "Host")
@@ -59,8 +60,8 @@ func (w *Worker) LogMalformed(head []byte, client netip.AddrPort, status, size i
 	w.writeRecord(s)
 }
 
-// logMalformed is LogMalformed for the worker's response. Such a head cannot be trusted to name a client, so a proxy is
-// logged as itself.
+// logMalformed logs an unparsable request with the status of the worker's current response. The forwarding headers of
+// such a request cannot be trusted, so the TCP peer is logged as the client.
 func (x *exchange) logMalformed(head []byte) {
 	if x.w.options.Served == nil || x.record != nil {
 		return
@@ -68,17 +69,18 @@ func (x *exchange) logMalformed(head []byte) {
 	x.w.LogMalformed(head, x.t.RemoteAddr(), x.w.res.Status, len(x.w.res.Body))
 }
 
-// logBackend adds u to the line of the current request.
+// logBackend adds the backend details in u to the access log record of the current request, if it has one.
 func (x *exchange) logBackend(u session.BackendUse) {
 	if x != nil && x.record != nil {
 		x.record.Backend.Add(u)
 	}
 }
 
-// LogBackend is for [session.Worker.LogBackend].
+// LogBackend adds the backend details in u to the request's access log record. [session.Worker.LogBackend] calls it.
 func (v *visit) LogBackend(u session.BackendUse) { v.x.logBackend(u) }
 
-// Describe implements [session.Session]. The next process logs an upgraded connection as a session.
+// Describe implements [session.Session]. It adds the access log fields of an upgraded connection, so that the new
+// process can log the connection after a binary upgrade.
 func (v *visit) Describe(a *session.About) {
 	if v.Tunnels() && v.x != nil && v.x.record != nil {
 		a.Access = v.x.record.access()
@@ -89,6 +91,7 @@ func (s *Served) access() session.Access {
 	return session.Access{Host: string(s.Host), Referrer: string(s.Referrer), Backend: s.Backend, RequestID: s.RequestID}
 }
 
+// own copies p into the record's buffer and returns the copy.
 func (s *Served) own(p []byte) []byte {
 	s.text.B = append(s.text.B, p...)
 	return s.text.B[len(s.text.B)-len(p):]
@@ -100,7 +103,8 @@ func (w *Worker) takeRecord() *Served {
 	return s
 }
 
-// endRecord passes the record to the access log. A request from the old process has a record even if this one has no log.
+// endRecord passes the record to the access log. A request that was restored after a binary upgrade may have a record
+// even if this process has no access log.
 func (x *exchange) endRecord() {
 	s := x.record
 	x.record = nil

@@ -9,51 +9,55 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// Every request passes [Worker.admit] before a service, a balancer or a backend sees it, whatever carries it. rules.go
-// has the rules, and refusalresponse.go the response to a client that breaks one.
+// Admission is the series of checks (network, rate, origin, login and so on) that every request passes in
+// [Worker.admit] before a service, a balancer or a backend sees it. The checks are in rules.go, and the error
+// responses in refusalresponse.go.
 
 // A ruleSet has a bit for each rule.
 type ruleSet uint32
 
 const allRules = ruleSet(1<<numRules - 1)
 
-// A verdict is the result of a rule, and of the admission.
+// A verdict is the result of one admission rule, or of all of them together.
 type verdict uint8
 
 const (
 	admitted  verdict = iota
-	refused           // request.refusal says why
-	pending           // a login server is being asked; the request's waiter is told, and has to ask again
-	preflight         // a browser only asks what a page may do, and the origin policy has the answer
+	refused           // The request is rejected, and request.refusal says why.
+	pending           // A login server is being asked. The request is checked again when it has responded.
+	preflight         // The request is a CORS preflight, which the gateway answers itself.
 )
 
-// An admission is what a request has been granted so far. A request that waits passes [Worker.admit] again, and must not
-// pay or log in twice.
+// An admission records the checks that a request has already passed. A request that had to wait goes through
+// [Worker.admit] again, and must not be charged to a rate limit or be authenticated twice.
 type admission struct {
-	leftToOwner *ForwardAuth // see admitReturn
+	leftToOwner *ForwardAuth // This check is skipped, because the member that holds the session will make it. See admitReturn.
 
-	charged           []string // the services whose handshake rate it has met
+	charged           []string // The request has already been counted against the handshake rate limits of these services.
 	logins            []routeLogin
-	subrequests       *subrequest       // to authentication servers, oldest first
-	waitedAt          *Route            // the last route whose guard or backend has kept the request waiting
-	ownerRefused      bool              // it is a return, and the host of its owner has refused the connection
-	returnFailed      bool              // it has been counted as a return, and goes on as an ordinary request
-	streamLost        bool              // it is a return, and the owner has no connection for its stream
-	displacedListener bool              // see displaceListener
-	madeRoom          bool              // see makeRoom
-	mayHalfClose      bool              // in stateAwaitingLogin, a FIN does not mean that its client has left
-	retries           uint8             // counts how often a site has had it served again
-	asked             time.Duration     // is when a backend was first asked for its handshake, from epoch, also by the process before; 0 for never
-	claim             clientlimit.Claim // its place among its client's connections, until a conversation holds that
+	subrequests       *subrequest // This is the list of requests to authentication servers, oldest first.
+	waitedAt          *Route      // This is the last route at which the request waited for a login or a backend.
+	ownerRefused      bool        // The member that holds the session to be resumed has refused the relay's connection.
+	returnFailed      bool        // Resuming has failed, and the failure has been counted in the metrics.
+	streamLost        bool        // The member that holds the stream to be resumed has no client connection for it.
+	displacedListener bool        // displaceListener has already run for this request.
+	madeRoom          bool        // makeRoom has already run for this request.
+	mayHalfClose      bool        // A FIN in stateAwaitingLogin may be a half-close, after which the client still wants its response.
+	retries           uint8       // This counts how often the site has retried the request.
+	// This is when the handshake was first sent to a backend, relative to epoch, or 0 if it has not been. It survives a
+	// binary upgrade.
+	backendAskedAt time.Duration
+	// The claim is the request's slot in the per-client connection limits, until a session takes it over.
+	claim clientlimit.Claim
 }
 
-// A routeLogin is what the guard of a route has said.
+// A routeLogin is the result of authenticating a request at one route.
 type routeLogin struct {
 	route *Route
 	Login
 }
 
-// end forgets the request.
+// end releases what the request holds, and resets a for the next request.
 func (a *admission) end() {
 	a.claim.Release()
 	a.releaseSubrequests()
@@ -63,11 +67,12 @@ func (a *admission) end() {
 
 // A loginWaiter holds a request while a login server is asked.
 type loginWaiter interface {
-	// onLogin returns the function that takes the answer of route's guard. That is safe for any goroutine.
+	// onLogin returns the callback that receives the result from route's guard. Any goroutine may call the callback.
 	onLogin(route *Route) func(Login)
 }
 
-// admit applies the rules of req.route to req, adds the login, and tells the operator of a refusal.
+// admit checks req against all rules of req.route. It stores the authenticated user in req, and reports a refusal to
+// Options.Refused.
 func (w *Worker) admit(req *request) verdict {
 	req.Principal, req.Roles, req.Expires, req.Ticket = "", nil, time.Time{}, nil
 	req.Accept, req.grants = req.route.Path, nil
@@ -95,8 +100,8 @@ func (w *Worker) apply(req *request, set ruleSet) verdict {
 	return admitted
 }
 
-// admit is [Worker.admit] for a request on an HTTP connection. Unless it reports true, the response is ready or the
-// request waits: then says which.
+// admit runs [Worker.admit] for a request on an HTTP connection, and reports whether the request may proceed. If not,
+// the outcome says whether a response is ready to be sent or the request is waiting for a login.
 func (x *exchange) admit(req *request) (then outcome, ok bool) {
 	v := x.w.admit(req)
 	if x.record != nil && req.Principal != "" {
@@ -112,7 +117,7 @@ func (x *exchange) admit(req *request) (then outcome, ok bool) {
 		return answered, true
 	case pending:
 		x.state, x.admission.mayHalfClose = stateAwaitingLogin, req.purpose == forResponse
-		x.t.SetTimeout(x.admission.loginPatience())
+		x.t.SetTimeout(x.admission.loginWaitLimit())
 		return waits, false
 	case preflight:
 		req.allowReaderHeaders()
@@ -121,7 +126,8 @@ func (x *exchange) admit(req *request) (then outcome, ok bool) {
 	return x.respondToRefusal(req), false
 }
 
-// onLogin implements [loginWaiter]: the request is served as if it had just come, unless the connection has ended.
+// onLogin implements [loginWaiter]. The callback stores the result and serves the request again from the start, unless
+// the connection has ended.
 func (x *exchange) onLogin(route *Route) func(Login) {
 	w, gen := x.w, x.gen
 	return func(l Login) {
@@ -134,20 +140,22 @@ func (x *exchange) onLogin(route *Route) func(Login) {
 	}
 }
 
-// AdmitStream is the admission of a client that sends no request: a TCP connection or a UDP peer. The request and the
-// claim are for [session.Worker.AcceptStream], and valid until the next call. The request is nil after a refusal.
+// AdmitStream applies the admission rules to a client that sends no HTTP request: a TCP connection or a UDP peer. Pass
+// the returned request and claim to [session.Worker.AcceptStream]; they are valid until the next call. If the client
+// is refused, the request is nil and the Reason says why.
 func (w *Worker) AdmitStream(t session.Transport, route *Route) (*session.Request, *clientlimit.Claim, Reason) {
 	s := &w.stream
 	s.admission.end()
 	s.delivery = delivery{route: route}
 	s.request = request{Request: session.Request{Client: t}, delivery: &s.delivery, form: formStream, admission: &s.admission}
-	if s.request.setSessionPurpose(); w.admit(&s.request) != admitted {
+	s.request.setSessionPurpose()
+	if w.admit(&s.request) != admitted {
 		return nil, nil, s.request.refusal.Reason
 	}
 	return &s.request.Request, &s.admission.claim, 0
 }
 
-// streamScratch is the memory of [Worker.AdmitStream].
+// streamScratch is the memory that [Worker.AdmitStream] reuses, so that it does not allocate.
 type streamScratch struct {
 	request   request
 	delivery  delivery
@@ -156,23 +164,23 @@ type streamScratch struct {
 
 func (req *request) isHandshake() bool { return req.form == formHandshake || req.form == formOuter }
 
-// refuse completes f, and makes it the refusal of req.
+// refuse adds the route, client and user to f, stores it in req, and returns the verdict refused.
 func (req *request) refuse(f Refusal) verdict {
 	if f.Reason != NothingBound {
 		f.Route = req.route
 	}
 	f.Client, f.User, f.Unanswered = req.Client, req.Principal, req.form == formStream
-	if req.form == formInner { // which has no head of its own
+	if req.form == formInner { // A request inside a WebSocket takes its host from the outer handshake.
 		f.Host = req.inner.outer.authority
 	}
 	req.refusal = f
 	return refused
 }
 
-// reject refuses a handshake with the response that err stands for.
+// reject refuses the request with the status and reason phrase of err.
 func (req *request) reject(why Reason, err *http1.StatusError) verdict {
 	f := Refusal{Reason: why, response: err}
-	if err.Err != nil { // else the reason says it all
+	if err.Err != nil { // Without a cause, err would add nothing to the logged reason.
 		f.Err = err
 	}
 	if err.Status == http.StatusUpgradeRequired {
@@ -181,7 +189,7 @@ func (req *request) reject(why Reason, err *http1.StatusError) verdict {
 	return req.refuse(f)
 }
 
-// refuseQuietly is for an ordinary error response, of which the operator is not told.
+// refuseQuietly refuses the request with an ordinary error response, without reporting it to Options.Refused.
 func (req *request) refuseQuietly(err *http1.StatusError) verdict {
 	return req.refuse(Refusal{Reason: BadRequest, response: err, quiet: true})
 }

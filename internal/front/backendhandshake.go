@@ -16,16 +16,18 @@ import (
 // brought here again. The result is nil while it waits and after a refusal; the outcome says which.
 func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.HandshakeResponse, then outcome) {
 	route, known := req.route, true
-	if route.Forwards || route.Handshake != nil && bytes.IndexByte(offered, ',') >= 0 {
+	backendMayChoose := route.Handshake != nil && !route.Forwards && bytes.IndexByte(offered, ',') >= 0
+	if route.Forwards || backendMayChoose {
 		req.Protocols, known = route.Subprotocols.offer(offered)
 	}
-	if a = &x.w.agreed; !route.Forwards && len(req.Protocols) < 2 { // the backend has no choice
+	a = &x.w.agreed
+	if !route.Forwards && len(req.Protocols) < 2 { // There is nothing for the backend to choose.
 		a.Protocol, known = route.Subprotocols.choose(offered)
 	} else if known && x.w.dry == nil {
 		a, then = x.backendResponse(req)
 	}
 	switch {
-	case !known && req.form != formEvents: // which has no subprotocols
+	case !known && req.form != formEvents: // Event streams have no subprotocols.
 		x.refused(NoSubprotocol, route, req, nil)
 		x.w.res.Refuse(errSubprotocol)
 		return nil, answered
@@ -38,8 +40,8 @@ func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.H
 	return a, then
 }
 
-// backendResponse returns the backend's response if that has come and begins a conversation. Otherwise it asks the backend, or
-// passes its refusal on.
+// backendResponse returns the backend's 101 response if it has arrived. Otherwise it returns nil, and either starts
+// the handshake with the backend or passes the backend's error response on to the client.
 func (x *exchange) backendResponse(req *request) (a *session.HandshakeResponse, then outcome) {
 	h, route := x.handshake, req.route
 	if h == nil || h.route != route {
@@ -48,7 +50,8 @@ func (x *exchange) backendResponse(req *request) (a *session.HandshakeResponse, 
 	}
 	x.handshake = nil
 	x.logBackend(h.response.Backend)
-	if a = h.response; a.Status == 101 {
+	a = h.response
+	if a.Status == 101 {
 		a.Fields = route.Response.Filter(a.Fields)
 		return a, answered
 	}
@@ -67,18 +70,19 @@ func (x *exchange) backendResponse(req *request) (a *session.HandshakeResponse, 
 	return nil, answered
 }
 
-// A backendHandshake is a request for a conversation that waits for its backend's response. Until that comes it is listed like a
-// request at a site, so that reloads, drains and operators reach it.
+// A backendHandshake is a client's handshake that is waiting for the backend's response. Meanwhile it is in the
+// worker's list of sessions, so that reloads, drains and operators can close it.
 type backendHandshake struct {
 	session.Entry
 	delivery
 	x        *exchange
 	expiry   accessDeadline
-	response *session.HandshakeResponse // is nil until the backend has responded
-	cancel   func()                     // tells the service that the client does not get the conversation
+	response *session.HandshakeResponse // The response is nil until the backend has sent it.
+	cancel   func()                     // cancel tells the service to abandon the backend connection.
 }
 
-// startBackendHandshake passes the request on. The backend has all the time that the service gives it.
+// startBackendHandshake forwards the handshake to the backend. It stops the client's timer, because the service's own
+// timeout bounds the wait.
 func (x *exchange) startBackendHandshake(req *request) {
 	x.cancelBackendHandshake()
 	w, route := x.w, req.route
@@ -86,10 +90,10 @@ func (x *exchange) startBackendHandshake(req *request) {
 	h.own()
 	x.handshake, x.state, x.admission.waitedAt = h, stateAwaitingBackend, route
 	x.t.SetTimeout(0)
-	if x.admission.asked == 0 {
-		x.admission.asked = time.Since(epoch)
+	if x.admission.backendAskedAt == 0 {
+		x.admission.backendAskedAt = time.Since(epoch)
 	}
-	req.Asked = epoch.Add(x.admission.asked)
+	req.Asked = epoch.Add(x.admission.backendAskedAt)
 	w.Add(h, &route.Route, session.Requests)
 	w.Identify(h, &req.Request)
 	h.expiry = accessDeadline{at: req.accessDeadline().at, code: wsproto.CodePolicyViolation}
@@ -103,7 +107,8 @@ func (x *exchange) startBackendHandshake(req *request) {
 	})
 }
 
-// cancelBackendHandshake ends what the backend has begun for a client that does not get it.
+// cancelBackendHandshake abandons the pending backend handshake, if there is one, because its client has left or been
+// refused.
 func (x *exchange) cancelBackendHandshake() {
 	if h := x.handshake; h != nil {
 		x.handshake = nil
@@ -125,7 +130,8 @@ func (h *backendHandshake) Close(code wsproto.Code, _ string) {
 	}
 }
 
-// IsDrainedHandshake reports whether c waits for a backend's response, after which a drain would refuse it.
+// IsDrainedHandshake reports whether c is a handshake that waits for its backend on a draining route. It would be
+// refused even if the backend accepted it.
 func IsDrainedHandshake(_ *session.Worker, c session.Session) bool {
 	h, ok := c.(*backendHandshake)
 	return ok && h.route.Draining.Load()
@@ -139,7 +145,8 @@ func (h *backendHandshake) RemoteAddr() netip.AddrPort {
 	return h.x.t.RemoteAddr()
 }
 
-// Kind implements [session.Session], as the following methods do. The request stays with the service that has asked.
+// Kind implements [session.Session], as the following methods do. A reload does not move a pending handshake to
+// another service, so Reassign does nothing.
 func (h *backendHandshake) Kind() session.Kind                           { return session.KindHandshake }
 func (h *backendHandshake) Connection() session.Transport                { return h.x.t }
 func (h *backendHandshake) Served() any                                  { return nil }
@@ -157,11 +164,12 @@ func (h *backendHandshake) Drain(code wsproto.Code) bool {
 	return true
 }
 
-// Keep implements [session.Session]: the new process serves the request from its beginning.
+// Keep implements [session.Session]. After a binary upgrade, the new process serves the request again from the start.
 func (h *backendHandshake) Keep(p session.Passage) (any, bool) { return keepUnanswered(h.x, p) }
 
-// cookiesOf adds the cookies that a back end gives to those of an answer which is no 101.
-func cookiesOf(a *session.HandshakeResponse, to [][]byte) [][]byte {
+// appendCookies appends the Set-Cookie values of the backend's response to to. It is for event streams and emulated
+// WebSockets, whose clients do not get the backend's 101.
+func appendCookies(a *session.HandshakeResponse, to [][]byte) [][]byte {
 	for _, f := range a.Fields {
 		if http1.EqualFold(f.Name, "Set-Cookie") {
 			to = append(to, f.Value)

@@ -12,67 +12,69 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// A Balancer answers for a balancer URI.
+// A Balancer chooses the cluster member that serves a client which has connected to a balancer URI.
 type Balancer interface {
-	// Balance fills a from q. It takes no lock and keeps nothing of either.
+	// Balance writes its decision about q into a. It must not take a lock, or retain q or a.
 	Balance(q *Query, a *Answer)
 }
 
-// A Query is what a balancer is asked.
+// A Query describes the request for which a [Balancer] has to choose a member.
 type Query struct {
 	Request   *http1.Request
 	Client    ClientKind
 	Secure    bool
-	Path      []byte   // decoded, and without a method in front
-	Suffix    []byte   // path behind the balancer's own, from "/;e/" on
-	Subpath   []byte   // for the member's accept path, as sent and with a slash in front; empty for none
-	Transport Client   // when the client's address is needed
-	Avoid     []string // members that were tried for this request and did not let it in
-	Admitted  bool     // the request was to be served here, and has waited for its login or its backend
+	Path      []byte   // Path is the decoded request path, without a method prefix such as /;post.
+	Suffix    []byte   // Suffix is the end of an emulated WebSocket's path, from "/;e/" on.
+	Subpath   []byte   // Subpath is appended to the member's accept path. It is still escaped, and is empty or starts with a slash.
+	Transport Client   // Transport provides the client's address on demand.
+	Avoid     []string // Avoid lists the members that have already failed or refused this request.
+	// Admitted is set if the balancer chose this member before, and the request has since waited for its login or backend.
+	Admitted bool
 }
 
-// A ClientKind is how a client takes a redirect (protocol.md §4.3).
+// A ClientKind says how a client can be redirected. The letters are the client classes of protocol.md §4.3.
 type ClientKind uint8
 
 const (
-	ClientPlain     ClientKind = iota // P: 302 on the upgrade
-	ClientDirective                   // L and X with .kl=Y: in-band
-	ClientInner                       // X without .kl=Y: 302 inside
-	ClientEmulated                    // E: 302 on a WSE create
-	ClientHTTP                        // S and H: 302
-	ClientEvents                      // S, an EventSource: none
+	ClientPlain     ClientKind = iota // A plain WebSocket client (P) gets a 302 to its handshake.
+	ClientDirective                   // A client that sends .kl=Y (L, X) gets a redirect message inside the WebSocket.
+	ClientInner                       // An extended handshake without .kl=Y (X) gets a 302 inside the WebSocket.
+	ClientEmulated                    // An emulated WebSocket (E) gets a 302 to its create request.
+	ClientHTTP                        // Other HTTP clients (S, H) get an ordinary redirect.
+	ClientEvents                      // An EventSource (S) is served or relayed instead of redirected.
 )
 
 // An Action is what is done with a balanced request.
 type Action uint8
 
 const (
-	ActionNone     Action = iota // no member is available
-	ActionRedirect               // send the client to Location
-	ActionServe                  // serve here, by Local
-	ActionRelay                  // tunnel to Member
+	ActionNone     Action = iota // No member is available.
+	ActionRedirect               // Redirect the client to Answer.Location.
+	ActionServe                  // Serve the client on this member, at the route Answer.Local.
+	ActionRelay                  // Proxy the connection to Answer.Member.
 )
 
 // An Answer is a balancer's decision. The slices are scratch: Balance appends
 // to them after truncating, and they are valid until the next Balance with
 // the same Answer.
 type Answer struct {
-	Action     Action
-	Location   []byte // Location value or R-URI; serve: where the client would have been redirected, or empty
-	SetCookie  []byte // Set-Cookie value; empty for none
-	Local      *Route
-	Member     string         // relay: what Query.Avoid calls the member
-	Dial       netip.AddrPort // relay: where the member listens
-	DialPath   session.Path   // relay: nil when the member's accept URI is plain
-	Authority  string         // relay: Host of the member's accept URI
-	Method     string         // relay: "" is GET
-	Lines      []byte         // relay: further header lines
-	Path       string         // relay: path of the member's accept URI, with Query.Subpath
-	Client     string         // relay: value of [RelayedClient] for the member
-	Patient    bool           // relay: the member may take its time
-	NoneStatus int            // status of a refusal: 503, 404 or 400
+	Action Action
+	// Location is the redirect URI. With ActionServe it is where the client would have been redirected, or empty.
+	Location   []byte
+	SetCookie  []byte         // SetCookie is the value of a Set-Cookie header for the client, or empty.
+	Local      *Route         // Local is the route that serves the client with ActionServe.
+	Member     string         // Member names the member to relay to, as in Query.Avoid.
+	Dial       netip.AddrPort // Dial is the address that the relay connects to.
+	DialPath   session.Path   // DialPath adds layers such as TLS to the relay's connection. It is nil for plain TCP.
+	Authority  string         // Authority is the Host header of the relayed request.
+	Method     string         // Method is the method of the relayed request. Empty means GET.
+	Lines      []byte         // Lines are extra header lines for the relayed request.
+	Path       string         // Path is the path of the relayed request, including Query.Subpath.
+	Client     string         // Client is the value of the [RelayedClient] header.
+	Patient    bool           // Patient turns off the relay's timeout for the member's response.
+	NoneStatus int            // NoneStatus is the response status with ActionNone: 503, 404 or 400.
 
-	AlwaysSetsCookie bool // serve and relay: the client gets SetCookie even if its backend refuses it
+	AlwaysSetsCookie bool // AlwaysSetsCookie sends SetCookie to a served or relayed client even if its backend refuses it.
 }
 
 // balance answers an admitted upgrade request at a balancer URI (protocol.md §4.3). No session comes into being unless
@@ -84,7 +86,7 @@ func (x *exchange) balance(req *request) outcome {
 	} else if req.form == formOuter {
 		kind = ClientInner
 	}
-	a := x.ask(req, kind, nil)
+	a := x.queryBalancer(req, kind, nil)
 	switch {
 	case a.Action == ActionServe:
 		return x.serveHere(req, a)
@@ -93,13 +95,13 @@ func (x *exchange) balance(req *request) outcome {
 	case req.form == formOuter:
 		return x.extend(req, a)
 	case kind == ClientDirective:
-		return x.directive(req, a)
+		return x.redirectInBand(req, a)
 	}
 	return x.redirect(nameInUpgrade, a)
 }
 
-// serveHere starts the session on this member, as if the client had come to
-// the service's own accept: that one's rules hold.
+// serveHere starts the session on this member, as if the client had connected to the service's own accept URI. The
+// request therefore has to pass that route's admission rules too.
 func (x *exchange) serveHere(req *request, a *Answer) outcome {
 	if !req.serveAt(a) {
 		return x.serve(req)
@@ -108,7 +110,8 @@ func (x *exchange) serveHere(req *request, a *Answer) outcome {
 	if a.Local.NoExtended {
 		req.form = formHandshake
 	}
-	if a.Local.Resumption != nil && req.form == formHandshake { // the balancer passes on a return whose owner is gone
+	if a.Local.Resumption != nil && req.form == formHandshake {
+		// A request to resume gets here if the member that held its session is gone.
 		req.resume = resume.ParseHandshake(req.Head)
 		if then, ok := x.serveReturn(req); ok {
 			return then
@@ -121,27 +124,29 @@ func (x *exchange) serveHere(req *request, a *Answer) outcome {
 		return x.extend(req, a)
 	}
 	came := session.Balanced
-	if session.Mover(req.Head) != "" || req.Head.HasToken(redirectHeader, "followed") { // to the address it came to
+	if session.Mover(req.Head) != "" || req.Head.HasToken(redirectHeader, "followed") {
+		// Such a client reconnects to the balancer URI when it loses its connection.
 		came = session.Returns
 	}
 	return x.accept(req, came, a.Location)
 }
 
-// balancePlain answers a plain HTTP request at a balancer URI, in the way it
-// came. suffix is what of its path may be sent on.
+// balancePlain redirects a plain HTTP request at a balancer URI. suffix is appended to the path of the redirect.
 func (x *exchange) balancePlain(req *request, kind ClientKind, suffix []byte) outcome {
 	if then, ok := x.admit(req); !ok {
 		return then
 	}
-	a := x.ask(req, kind, suffix)
+	a := x.queryBalancer(req, kind, suffix)
 	then := x.redirect(nameInHTTP, a)
-	if a.Action == ActionRedirect && req.route.Subpaths != nil && !req.isGetOrHead() { // after a 302, clients send GET
+	if a.Action == ActionRedirect && req.route.Subpaths != nil && !req.isGetOrHead() {
+		// After a 302, clients would change the method to GET.
 		x.w.res.Status = http.StatusTemporaryRedirect
 	}
 	return then
 }
 
-// serveAt gives a request at a balancer the target of the local route of a. It reports false if that is malformed.
+// serveAt points the request at the local route that the balancer has chosen. It reports false if the resulting target
+// is malformed.
 func (req *request) serveAt(a *Answer) bool {
 	req.target.ServeAt(a.Local)
 	req.setTarget(req.target)
@@ -149,17 +154,18 @@ func (req *request) serveAt(a *Answer) bool {
 	return req.target.Fault == nil
 }
 
-// The header's name as KAAZING Gateway writes it (protocol.md §4.4).
+// KAAZING Gateway spells the Location header differently for handshakes and for plain HTTP (protocol.md §4.4).
 var (
 	nameInUpgrade = []byte("location")
 	nameInHTTP    = []byte("Location")
 )
 
-// nameOfMember is the header of a 101 that names the member to a client that was spared its redirect.
+// nameOfMember is the header of a 101 that tells a client this member's own URI, when the balancer has served the
+// client instead of redirecting it.
 var nameOfMember = []byte("Kz-Location")
 
-// redirect redirects a client by the header of that name, or tells it that no member is
-// available.
+// redirect prepares a 302 to a.Location, or an error response if no member is available. name is the spelling of the
+// Location header.
 func (x *exchange) redirect(name []byte, a *Answer) outcome {
 	r := &x.w.res
 	switch {
@@ -174,7 +180,8 @@ func (x *exchange) redirect(name []byte, a *Answer) outcome {
 	return x.unavailable()
 }
 
-func (x *exchange) ask(req *request, kind ClientKind, suffix []byte) *Answer {
+// queryBalancer returns the balancer's decision about req, which is valid until the worker's next query.
+func (x *exchange) queryBalancer(req *request, kind ClientKind, suffix []byte) *Answer {
 	w, waitedAt := x.w, x.admission.waitedAt
 	w.query = Query{
 		Request: req.Head, Client: kind, Secure: x.port.Secure, Suffix: suffix, Path: req.target.Path, Subpath: req.target.Subpath(), Transport: x.t, Avoid: x.tried,
@@ -183,9 +190,9 @@ func (x *exchange) ask(req *request, kind ClientKind, suffix []byte) *Answer {
 	return w.askBalancer(req.route)
 }
 
-// directive lets the handshake succeed and sends the client on inside the
-// WebSocket (protocol.md §3.2); without a member the URI is empty.
-func (x *exchange) directive(req *request, a *Answer) outcome {
+// redirectInBand completes the handshake, sends a redirect message inside the WebSocket, and closes it (protocol.md §3.2).
+// The URI in the message is empty if no member is available.
+func (x *exchange) redirectInBand(req *request, a *Answer) outcome {
 	w, route, r := x.w, req.route, req.Head
 	offered := headers.Offered(r)
 	protocol, _ := route.Subprotocols.choose(offered)
@@ -199,29 +206,30 @@ func (x *exchange) directive(req *request, a *Answer) outcome {
 	w.Out = answer.Append(w.Out[:0], r)
 	w.Out = wsx.AppendRedirect(w.Out, a.Location)
 	w.Out = wsproto.AppendClose(w.Out, wsproto.CodeNormal, nil)
-	x.t.Write(w.Out) // leaves with the FIN
+	x.t.Write(w.Out) // Write only queues the bytes, so that they are sent together with the FIN.
 	x.served(&w.res.delivery, 101, 0, false)
 	x.end()
 	return ended
 }
 
-// redirectHeader is how a client without the vendor's library says that it follows
+// redirectHeader is how a client without KAAZING's library says that it follows
 // redirects and comes back to the balancer when it loses its connection
 // ("follow"), and that it came by one ("followed").
 const redirectHeader = "Kz-Redirect"
 
-// RedirectWishes are what a client has declared about redirects.
+// RedirectWishes holds what a client has declared about redirects in its Kz-Redirect header or its query.
 type RedirectWishes struct {
-	// Follows is set if it may be redirected.
+	// Follows is set if the client follows redirects.
 	Follows bool
-	// IsOptional is set if it also accepts a 101 in place of its redirect. It has to say so, because scripts send "follow" only
-	// to read the Location. Those written for release 1.2.0 add "always".
+	// IsOptional is set if the client also accepts a 101 in place of a redirect. It has to opt in, because scripts send
+	// "follow" only to read the Location. Scripts written for release 1.2.0 add "always", which clears IsOptional.
 	IsOptional bool
-	// IsMoving is set if it keeps its old connection meanwhile, and would try again.
+	// IsMoving is set if the client is migrating from a connection that is still open, and will retry if this attempt
+	// fails.
 	IsMoving bool
 }
 
-// RedirectWishesOf reads the wishes of the client of r.
+// RedirectWishesOf parses the Kz-Redirect header and the .kback query parameter of r.
 func RedirectWishesOf(r *http1.Request) (w RedirectWishes) {
 	always := false
 	r.Each(redirectHeader, func(list []byte) bool {
@@ -239,12 +247,13 @@ func RedirectWishesOf(r *http1.Request) (w RedirectWishes) {
 		}
 		return true
 	})
-	back, _ := r.QueryParam(".kback") // a page in a browser sends no header
+	back, _ := r.QueryParam(".kback") // Browsers cannot add headers to a handshake, so they use the query.
 	w.IsMoving = w.IsMoving || string(back) == "M"
 	w.IsOptional = w.IsOptional && !always
 	return w
 }
 
+// askBalancer passes w.query to the route's balancer, or to the [DryRun] if there is one.
 func (w *Worker) askBalancer(route *Route) *Answer {
 	if w.dry != nil {
 		w.dry.Balance(route, &w.query, &w.answer)

@@ -10,25 +10,27 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A bridge splices a client to a server whose bytes are not decoded: a back end behind an upgrade, or another member.
-// To the splice it adds the byte counts of the conversation, closing a WebSocket with a code, and [Signals].
+// A bridge copies bytes between a client and a server without decoding messages. The server is a backend after a
+// proxied upgrade, or another member. On top of package splice, a bridge counts traffic, can close a WebSocket with a
+// close code, and exchanges [Signals] with the client.
 type bridge struct {
 	client, server splice.End
-	frames         passthrough // to the client
+	frames         passthrough // This tracks the frames that go from the server to the client.
 	conn           session.Transport
 	entry          *session.Entry
 
-	clientFrames *wsproto.Cursor // tracks the frames of the client; nil if their boundaries are unknown
-	liveness     *liveness       // nil without ws.inactivity.timeout
-	inner        innerSession    // also of a visit that is not upgraded
+	clientFrames *wsproto.Cursor // This tracks the client's frames. It is nil if their boundaries are unknown.
+	liveness     *liveness       // This is nil unless ws.inactivity.timeout is set.
+	inner        innerSession    // A visit uses this field even if its request is not upgraded.
 
-	sentToClient, sentToServer session.Output // of a WebSocket
+	sentToClient, sentToServer session.Output // These count the WebSocket traffic in each direction.
 }
 
 // halfCloseLinger is how long a bridge or a response may be silent after one side has half-closed.
 const halfCloseLinger = 5 * time.Second
 
-// join starts the splice; either transport may be nil if it has ended. framed says that the protocol shows truncation.
+// join starts copying between the transports. Either may be nil if it has already closed. framed says that the
+// protocol lets a peer detect truncated data.
 func (b *bridge) join(e *session.Entry, client, server session.Transport, framed bool) {
 	b.conn, b.entry = client, e
 	b.client = splice.End{Framed: framed, Linger: halfCloseLinger}
@@ -93,8 +95,8 @@ func volumeOf(p []byte, messages uint32) session.Volume {
 	return session.Volume{Bytes: uint64(len(p)), Messages: uint64(messages)}
 }
 
-// sideEnded notes that the connection of one side has ended, with err or in order. Of a WebSocket, the Close frames
-// tell more: fromClient has noted the client's if that came first.
+// sideEnded records that one side's connection has ended; err is nil for an orderly close. For a WebSocket, the side
+// that sent the first Close frame is recorded as the cause, and a FIN without a Close frame is an error.
 func (b *bridge) sideEnded(side session.Party, err error) {
 	b.forwardEnd(side, err)
 	switch {
@@ -126,8 +128,9 @@ func (b *bridge) startCloseClock() {
 	b.conn.SetTimeout(b.frames.clock.Interval())
 }
 
-// cutOffClient drops all that the client of a WebSocket sends from now on. The server gets our Close frame in place of
-// the client's, or in the middle of a frame the end of the stream. So does a server that would take our 1000 for an answer.
+// cutOffClient discards everything that a WebSocket client sends from now on, and sends the server a Close frame in
+// the client's name. The server gets a FIN instead if a frame is half forwarded, or if it would mistake code 1000 for
+// the client's confirmation that all messages have arrived.
 func (b *bridge) cutOffClient(code wsproto.Code, reason string) {
 	server, open := b.server.Conn.(session.Transport)
 	if b.frames.state == passOpaque || b.frames.isCutOff || !open {
@@ -138,7 +141,7 @@ func (b *bridge) cutOffClient(code wsproto.Code, reason string) {
 		b.reportFailure(session.BackendSide)
 	}
 	b.frames.isCutOff = true
-	b.conn.Resume() // its Close frame comes behind what is dropped
+	b.conn.Resume() // Keep reading, because the client's Close frame follows the discarded data.
 	switch at := b.clientFrames; {
 	case at == nil || !at.AtBoundary() || wouldConfirm:
 		server.CloseWrite()
@@ -162,7 +165,8 @@ func (b *bridge) clientTimeout() {
 	b.cutBoth()
 }
 
-// closingPeer describes the side whose Close frame is awaited. What the server sends behind ours is dropped.
+// closingPeer describes the side whose Close frame is awaited, so that the close timeout can tell a slow peer from a
+// dead one.
 func (b *bridge) closingPeer() *session.ClosingPeer {
 	server, isOpen := b.server.Conn.(session.Transport)
 	if b.hasClientClosed() && b.frames.state == passCloseSent {
@@ -194,15 +198,16 @@ func (c bridgedClient) Close() { c.CloseFast() }
 
 func (c bridgedClient) CloseWrite() bool { return c.Transport.CloseWrite() }
 
-// A bridgedServer is the handler of a backend's connection behind an upgrade. It also tells the balancers whether the
-// backend keeps its WebSockets; see package outcomes.
+// A bridgedServer handles the events of a backend connection after an upgrade. It also records how the backend ends
+// its WebSockets, which balancers use as a health signal; see package outcomes.
 type bridgedServer struct {
 	*splice.End
 	v *visit
 }
 
 func (s bridgedServer) Data(p []byte) {
-	if s.v.fromServer(p); s.v.frames.cursor.SawClose() {
+	s.v.fromServer(p)
+	if s.v.frames.cursor.SawClose() {
 		s.recordEnd(s.v.frames.cursor.CloseCode())
 	}
 }
@@ -223,7 +228,8 @@ func (s bridgedServer) noteEnd(err error) {
 	s.v.Ends(session.ByServer)
 }
 
-// recordStart follows a 101. Only the end of a WebSocket shows whether its backend has failed.
+// recordStart records that the backend has accepted an upgrade. The end is tracked only for a WebSocket, because other
+// protocols have no close code that shows a failure.
 func (s bridgedServer) recordStart() {
 	v := s.v
 	if v.visitor == nil {
@@ -234,7 +240,8 @@ func (s bridgedServer) recordStart() {
 	}
 }
 
-// recordEnd follows the backend's Close frame or the end of its connection. Neither counts as a response to the client or to us.
+// recordEnd records the code with which the backend has ended a WebSocket. The end is not held against the backend if
+// the client or the gateway began to close first.
 func (s bridgedServer) recordEnd(code wsproto.Code) {
 	v := s.v
 	if v.frames.ticket == 0 || code == 0 {
@@ -250,22 +257,23 @@ func (s bridgedServer) recordEnd(code wsproto.Code) {
 // of the timeout is pinged, and one that stays silent for the other half is closed. Its Pong reaches the backend, which
 // has to ignore it (RFC 6455 §5.5.3).
 type liveness struct {
-	heard  bool // since the last look
-	silent int  // looks in a row at which the client had not been heard
+	heard  bool // The client has sent data since the last check.
+	silent int  // This counts the consecutive checks at which the client was silent.
 	stop   func()
 
 	reading session.ReadProgress
 }
 
-// looksPerTimeout is how often a client is looked at within the timeout. More would be more exact, and cost more.
-const looksPerTimeout = 4
+// checksPerTimeout is how often a client is checked within the inactivity timeout. More checks would be more exact, but
+// cost more timers.
+const checksPerTimeout = 4
 
-// watchSilence starts the timer, or follows a reload that has changed the timeout.
+// watchSilence starts the inactivity timer, or restarts it after a reload, which may have changed the timeout.
 func (b *bridge) watchSilence() {
 	b.stopWatching()
 	if b.frames.state == passOpen && b.entry.Tally.Carrier != session.Relays && b.entry.Route().Options.Inactivity > 0 {
 		b.liveness = new(liveness)
-		b.lookLater()
+		b.scheduleLivenessCheck()
 	}
 }
 
@@ -276,37 +284,40 @@ func (b *bridge) stopWatching() {
 	}
 }
 
-func (b *bridge) lookLater() {
-	b.liveness.stop = b.entry.Worker().Loop.After(b.entry.Route().Options.Inactivity/looksPerTimeout, b.look)
+func (b *bridge) scheduleLivenessCheck() {
+	b.liveness.stop = b.entry.Worker().Loop.After(b.entry.Route().Options.Inactivity/checksPerTimeout, b.checkLiveness)
 }
 
-func (b *bridge) look() {
+func (b *bridge) checkLiveness() {
 	l := b.liveness
 	if b.frames.state != passOpen || b.client.Conn == nil || b.server.Conn == nil {
 		return
 	}
-	// A client is excused while we do not read from it, and while the Ping cannot reach it. The send timeout bounds the latter.
-	if l.silent++; l.heard || l.reading.Look(b.entry.Worker(), b.conn) || b.server.Conn.Over() || b.conn.Over() || b.frames.pingOwed {
+	// Silence does not count while we are not reading from the client, or while a Ping cannot reach it. The send timeout
+	// bounds the latter.
+	l.silent++
+	if l.heard || l.reading.Look(b.entry.Worker(), b.conn) || b.server.Conn.Over() || b.conn.Over() || b.frames.pingOwed {
 		l.heard, l.silent = false, 0
 	}
 	switch l.silent {
-	case looksPerTimeout / 2:
+	case checksPerTimeout / 2:
 		b.frames.ping(b.conn)
-	case looksPerTimeout:
+	case checksPerTimeout:
 		b.entry.Ends(session.ByIdling)
 		b.cutBoth()
 		return
 	}
-	b.lookLater()
+	b.scheduleLivenessCheck()
 }
 
-// throttle puts the traffic limits of the route on an upgrade through a site; h handles the client's connection. A relay
-// has none: the member that serves the client applies them. k is the throttle of the old process, or nil.
+// throttle applies the route's traffic limits to a proxied upgrade, and returns the handler to use instead of h for
+// the client's connection. Relays are not limited here, because the serving member does that. k is the throttle's
+// snapshot after a binary upgrade, or nil.
 func (b *bridge) throttle(h session.Handler, f session.Framing, k *session.KeptThrottle) session.Handler {
 	if b.client.Conn == nil || b.entry.Tally.Carrier == session.Relays {
 		return h
 	}
-	t, ok := k.Restore(b.entry, b.conn, h, f).(*session.Throttle) // not every transport is comparable
+	t, ok := k.Restore(b.entry, b.conn, h, f).(*session.Throttle) // Check the type, because comparing transports can panic.
 	if ok {
 		b.conn, b.client.Conn = t, bridgedClient{transport.Filter{Transport: t}, &b.frames}
 	}
@@ -332,9 +343,10 @@ func IsServedWebSocket(c session.Session) bool {
 	return c.Kind().HasControlFrames()
 }
 
-// CanRebalance reports whether c is such a WebSocket, and a close would end no session at a gateway behind this one and
-// overtake no backlog.
+// CanRebalance reports whether c is a WebSocket that this member serves and may close in order to shed load. It must
+// have no queued output, and must not carry a resumable session of a gateway behind this one.
 func CanRebalance(c session.Session) bool {
 	b := bridgeOf(c)
-	return IsServedWebSocket(c) && !c.HasBacklog() && (b == nil || !b.inner.canResume())
+	hasInnerSession := b != nil && b.inner.canResume()
+	return IsServedWebSocket(c) && !c.HasBacklog() && !hasInnerSession
 }

@@ -14,7 +14,7 @@ import (
 const (
 	// maskedHeader is the size of the header of a client's short frame.
 	maskedHeader = 6
-	// deflateOverhead is more than compression adds to a heartbeat.
+	// deflateOverhead is an upper bound on the bytes that compression adds to a heartbeat.
 	deflateOverhead = 16
 )
 
@@ -44,7 +44,8 @@ func (b *bridge) filterHeartbeats(p []byte) {
 	b.filterFrames(p)
 }
 
-// filterFrames is filterHeartbeats when no bytes are held.
+// filterFrames forwards the frames in p and echoes the heartbeats among them. It buffers an incomplete frame that may
+// be a heartbeat in Signals.Held, which must be empty on entry.
 func (b *bridge) filterFrames(p []byte) {
 	s, cursor := b.frames.signals, *b.clientFrames
 	for n := 0; n < len(p); {
@@ -58,7 +59,7 @@ func (b *bridge) filterFrames(p []byte) {
 		case size > 0 && s.isHeartbeat(p[n:n+size]):
 			b.toServer(p[:n])
 			p, n = p[n+size:], 0
-			if len(s.Owed) == 0 && !b.conn.Over() { // else the client has a sign of life coming
+			if len(s.Owed) == 0 && !b.conn.Over() { // Otherwise data is already queued, which shows the client that we are alive.
 				b.sendText(s.Heartbeat)
 			}
 		default:
@@ -79,14 +80,15 @@ func (s *Signals) candidateSize(p []byte) int {
 		return 2
 	}
 	length := int(p[1] ^ maskBit)
-	if length == len(s.Heartbeat) || isDeflated && length <= len(s.Heartbeat)+deflateOverhead {
+	mayInflateToHeartbeat := isDeflated && length <= len(s.Heartbeat)+deflateOverhead
+	if length == len(s.Heartbeat) || mayInflateToHeartbeat {
 		return maskedHeader + length
 	}
 	return 0
 }
 
 func (s *Signals) isHeartbeat(frame []byte) bool {
-	var scratch [125]byte
+	var scratch [maxShortPayload]byte
 	payload := scratch[:len(frame)-maskedHeader]
 	for i := range payload {
 		payload[i] = frame[maskedHeader+i] ^ frame[2+i%4]
@@ -94,19 +96,20 @@ func (s *Signals) isHeartbeat(frame []byte) bool {
 	if frame[0]&deflatedBit == 0 {
 		return bytes.Equal(payload, s.Heartbeat)
 	}
-	const room = 1 << 10 // for ordinary messages too, because the error for a longer one allocates
+	const room = 1 << 10 // Ordinary messages fit too, which avoids allocating an error for each of them.
 	buffer := buffers.Get(room)
 	defer buffers.Put(buffer)
 	text, err := wsproto.Inflate(buffer.B[:0], payload, room)
 	return err == nil && bytes.Equal(text, s.Heartbeat)
 }
 
-// HeartbeatSnapshot is the first version of the snapshot whose readers echo heartbeats on a bridge. An earlier release
-// would forward them to the backend.
+// HeartbeatSnapshot is the snapshot version of the first release that echoes client heartbeats on proxied WebSockets.
+// An earlier release cannot take such a connection over, because it would forward the heartbeats to the backend.
 const HeartbeatSnapshot = 4
 
 const (
-	// retireTime covers retireRounds, and the 11 s for which a client may read the connection that it has moved from.
+	// retireTime bounds [RetireHeartbeats]. It allows for moving the clients in retireRounds batches, plus the 11 s for
+	// which a client may keep reading its old connection.
 	retireTime     = 15 * time.Second
 	retireInterval = 200 * time.Millisecond
 	retireRounds   = 15
@@ -132,7 +135,8 @@ func RetireHeartbeats(ctx context.Context, workers []*Worker) (clients int, undo
 			break
 		}
 		clients = max(clients, left)
-		_, _ = session.SendBack(ctx, loops, max(clients/retireRounds, minRetireBatch), hasHeartbeat) // the next count fails too
+		// After an error, the next count fails too and ends the loop.
+		_, _ = session.SendBack(ctx, loops, max(clients/retireRounds, minRetireBatch), hasHeartbeat)
 	}
 	return clients, func() {
 		for _, w := range workers {

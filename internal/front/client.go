@@ -12,14 +12,15 @@ import (
 // A connection from a proxy or another member carries the requests of many clients, and each head names its own. Until a
 // head is parsed, its client is the peer of the connection.
 
-// forgetClient drops the client that the previous head has named.
+// forgetClient restores the peer's own address, if the previous request named a forwarded client.
 func (x *exchange) forgetClient() {
 	if sender, isForwarded := transport.SenderOf(x.t); isForwarded {
 		x.t, x.client = sender, netip.AddrPort{}
 	}
 }
 
-// findClient gives the connection the address of the client of r, and closes the companion of any other client.
+// findClient sets the connection's client address from the forwarding headers of r. If the client has changed, it
+// closes the previous client's companion, so that a backend login is never shared.
 func (x *exchange) findClient(r *http1.Request) {
 	if x.port.Forwarded != nil {
 		x.t, x.client = x.port.Forwarded(x.t, r), netip.AddrPort{}

@@ -7,14 +7,16 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// The responses of a loop take turns at its encoder, and the loop serves its other connections in between. Backpressure would
-// not see to that: the client of a body that compresses well is never slow.
+// All responses on an event loop share one encoder and take turns at it, so that compression cannot starve the other
+// connections. Backpressure alone would not prevent that, because a body that compresses well never fills the client's
+// socket.
 
 const (
 	// compressionBudget is the number of bytes after which a loop compresses no more in this turn: about 1 ms. With a
 	// single response in each turn, the extra polls and unbatched sends add a tenth to the CPU time.
 	compressionBudget = 2 * compression.PieceBytes
-	// cheapWrite is the size in bytes of the longest write that never waits. It costs no more than the rest of a request.
+	// cheapWrite is the largest write, in bytes, that is compressed even when the budget is spent. It costs no more than
+	// the rest of a request.
 	cheapWrite = 2 << 10
 )
 
@@ -25,12 +27,13 @@ type compressor struct {
 	fields       []http1.Field
 	head         http1.Response
 
-	spent     int // bytes that were compressed since the last turn of the queue
+	spent     int // This counts the bytes compressed since the queue last ran.
 	queue     []queuedVisit
-	scheduled bool // the next turn is posted
+	scheduled bool // A call of compressQueued has been posted to the loop.
 }
 
-// A queuedVisit is obsolete once the visit has another encoding.
+// A queuedVisit is a response that waits for the encoder. Visits are reused, so the entry is stale if the visit's
+// encoding is no longer owner.
 type queuedVisit struct {
 	*visit
 	owner *encoding
@@ -38,9 +41,10 @@ type queuedVisit struct {
 
 func (c *compressor) isBusy() bool { return c.spent >= compressionBudget }
 
-// chargeCompression accounts for n compressed bytes.
+// chargeCompression counts n input bytes against the budget, and schedules the next turn if the budget is spent.
 func (w *Worker) chargeCompression(n int) {
-	if w.compressor.spent += n; w.compressor.isBusy() {
+	w.compressor.spent += n
+	if w.compressor.isBusy() {
 		w.scheduleCompression()
 	}
 }
@@ -52,11 +56,11 @@ func (w *Worker) scheduleCompression() {
 	}
 }
 
-// compressQueued is one turn of the queue.
+// compressQueued renews the budget, and serves waiting responses until it is spent.
 func (w *Worker) compressQueued() {
 	c := &w.compressor
 	c.spent, c.scheduled = 0, false
-	if len(c.queue) > 1 { // now, so that a panic in one response does not strand the others
+	if len(c.queue) > 1 { // Schedule first, so that a panic in one response does not strand the others.
 		w.scheduleCompression()
 	}
 	for len(c.queue) > 0 && !c.isBusy() {
@@ -68,7 +72,7 @@ func (w *Worker) compressQueued() {
 	}
 }
 
-// yieldIfBusy makes v Over until its turn, if the loop has spent its budget.
+// yieldIfBusy queues v if the loop has spent its compression budget. The site sees backpressure until it is v's turn.
 func (v *visit) yieldIfBusy() {
 	if v.encoding != nil && v.w.compressor.isBusy() {
 		v.yield()
@@ -96,8 +100,8 @@ func (v *visit) takeTurn() {
 	}
 }
 
-// postponeWrite keeps p for the turn of v, and reports false if p is to be compressed now. A snapshot has no backlog, so
-// none begins during an upgrade.
+// postponeWrite buffers p until it is v's turn at the encoder. It reports false if p should be compressed now. No
+// backlog is started during a binary upgrade, because a snapshot cannot hold one.
 func (v *visit) postponeWrite(p []byte) bool {
 	switch e := v.encoding; {
 	case e.backlog != nil:
@@ -131,8 +135,9 @@ func (v *visit) compressBacklog() {
 	rest := e.backlog.B[e.taken:]
 	n := min(len(rest), compression.PieceBytes)
 	e.taken += n
-	if v.compress(rest[:n]); v.encoding == nil {
-		v.Write(rest[n:]) // of the trailers
+	v.compress(rest[:n])
+	if v.encoding == nil {
+		v.Write(rest[n:]) // The body has ended, so the remaining bytes are trailers.
 	} else if n < len(rest) {
 		return
 	}
@@ -146,12 +151,16 @@ func (v *visit) flushBacklog() {
 	}
 }
 
-// mustStream reports whether a site should not put a long body into Reply now, where it could not wait for its turn.
+// mustStream reports whether the encoder is busy, so that a site should stream a long body. A body in Reply is
+// compressed at once, and cannot wait for its turn.
 func (v *visit) mustStream() bool {
 	return v.status == 0 && v.offer.Coding != compression.Identity && v.w.compressor.isBusy()
 }
 
 // IsYielding implements [httpsite.Visit].
 func (v *visit) IsYielding() bool {
-	return v.encoding != nil && v.encoding.yielding && !v.x.t.Over() && (v.pacer == nil || v.pacer.tokens > 0)
+	if v.encoding == nil || !v.encoding.yielding || v.x.t.Over() {
+		return false
+	}
+	return v.pacer == nil || v.pacer.tokens > 0
 }

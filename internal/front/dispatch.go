@@ -10,8 +10,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// serve gives a request to the carrier that speaks its form: upgrade for a WebSocket handshake, serveSite for a site, and
-// collect for the rest. Every carrier calls [exchange.admit] before a service sees anything.
+// serve dispatches a request by its target: to upgrade for a WebSocket handshake, to serveSite for a site, and to
+// bufferAndDispatch for the rest. Each of them calls [exchange.admit] before a service sees anything.
 func (x *exchange) serve(req *request) outcome {
 	if req.target.IsHandshake {
 		x.notePending(req.Head)
@@ -30,9 +30,9 @@ func (x *exchange) serve(req *request) outcome {
 		x.refused(BadRequest, nil, req, t.Fault)
 		return x.refuse(t.Fault)
 	case resolve.PlaceServer:
-		return x.alive()
+		return x.serveServerOptions()
 	case resolve.PlaceProof:
-		return x.prove(t.Path)
+		return x.serveACMEChallenge(t.Path)
 	case resolve.PlaceWaitProbe:
 		return x.serveWaitProbe(req)
 	case resolve.PlaceSlash:
@@ -45,9 +45,9 @@ func (x *exchange) serve(req *request) outcome {
 		req.carrier = session.Emulations
 	case resolve.PlaceEvents:
 		req.carrier = session.EventStream
-		req.identify()
+		req.detectEventSource()
 	case resolve.PlaceBalancer:
-		req.identify()
+		req.detectEventSource()
 	}
 	switch {
 	case req.target.Unproven:
@@ -56,30 +56,29 @@ func (x *exchange) serve(req *request) outcome {
 	case req.target.Place == resolve.PlaceHandshake:
 		return x.upgrade(req)
 	}
-	return x.collect(req)
+	return x.bufferAndDispatch(req)
 }
 
-// prove answers a certificate authority (RFC 8555 §8.3). No service has a say in it.
-func (x *exchange) prove(path []byte) outcome {
+// serveACMEChallenge responds to an ACME HTTP-01 challenge (RFC 8555 §8.3). No service's rules apply to it.
+func (x *exchange) serveACMEChallenge(path []byte) outcome {
 	r := &x.w.res
 	r.Status, r.Body, r.by = 200, x.port.Routes.Load().Proof(path), byNobody
 	r.Add([]byte("Content-Type"), []byte("application/octet-stream"))
 	return answered
 }
 
-// alive answers "OPTIONS *", which asks whether there is an HTTP server
-// (RFC 9110 §9.3.7). Members ask each other so.
-func (x *exchange) alive() outcome {
+// serveServerOptions responds to "OPTIONS *" (RFC 9110 §9.3.7), which members use to check each other's health.
+func (x *exchange) serveServerOptions() outcome {
 	r := &x.w.res
 	r.Status, r.by, r.close = 204, byNobody, true
 	return answered
 }
 
-// collect reads the body of a plain request that is for no site, unless that is served as it arrives, and dispatches the
-// request.
-func (x *exchange) collect(req *request) outcome {
+// bufferAndDispatch buffers the body of a request that is neither a handshake nor for a site, and then dispatches the request.
+// Uploads of emulated WebSockets are streamed instead.
+func (x *exchange) bufferAndDispatch(req *request) outcome {
 	isUpload := req.target.Place == resolve.PlaceEmulation && req.target.Emulated.Kind == wse.Upstream
-	if to, ok := x.elsewhere(req); ok {
+	if to, ok := x.otherLoopOf(req); ok {
 		return x.moveTo(to, req.raw)
 	}
 	switch {
@@ -98,7 +97,8 @@ func (x *exchange) collect(req *request) outcome {
 	if content == nil {
 		return then
 	}
-	if req.body = content; req.via == httpxe.Enveloped {
+	req.body = content
+	if req.via == httpxe.Enveloped {
 		if err := req.unwrapEnvelope(&x.w.envelope); err != nil {
 			x.refused(BadRequest, req.route, req, err)
 			return x.refuse(err)
@@ -110,13 +110,13 @@ func (x *exchange) collect(req *request) outcome {
 	return x.dispatch(req)
 }
 
-// dispatch answers a plain request whose body is there.
+// dispatch serves a plain HTTP request whose body has been buffered.
 func (x *exchange) dispatch(req *request) outcome {
 	if req.target.Place == resolve.PlacePolicy {
-		return x.policy(req)
+		return x.serveAccessPolicy(req)
 	}
 	if req.isNewClient() {
-		x.w.arrived(x.t, req.Head)
+		x.w.reportArrival(x.t, req.Head)
 	}
 	switch req.target.Place {
 	case resolve.PlaceCookies:
@@ -135,13 +135,17 @@ func (req *request) isNewClient() bool {
 	if req.route.Balancer != nil || req.balanced {
 		return false
 	}
-	return req.target.Place == resolve.PlaceEvents && !req.target.Events.Session || req.target.Place == resolve.PlaceEmulation && req.target.Emulated.Kind == wse.Create
+	if req.target.Place == resolve.PlaceEvents {
+		return !req.target.Events.Session
+	}
+	return req.target.Place == resolve.PlaceEmulation && req.target.Emulated.Kind == wse.Create
 }
 
-// elsewhere reports whether the request is for a session of another loop.
-func (x *exchange) elsewhere(req *request) (loop int, ok bool) {
+// otherLoopOf reports whether the request is for a session of another loop.
+func (x *exchange) otherLoopOf(req *request) (loop int, ok bool) {
+	isDataURL := req.target.Emulated.Kind == wse.Upstream || req.target.Emulated.Kind == wse.Downstream
 	switch {
-	case req.target.Place == resolve.PlaceEmulation && (req.target.Emulated.Kind == wse.Upstream || req.target.Emulated.Kind == wse.Downstream):
+	case req.target.Place == resolve.PlaceEmulation && isDataURL:
 		loop = x.w.Emulation.LoopOf(&req.target.Emulated.ID)
 	case req.target.Place == resolve.PlaceEvents && req.target.Events.Session:
 		loop = x.w.Emulation.LoopOf(&req.target.Events.ID)
@@ -151,8 +155,7 @@ func (x *exchange) elsewhere(req *request) (loop int, ok bool) {
 	return loop, loop != x.w.Index && x.w.MoveTo != nil && req.route.Balancer == nil
 }
 
-// moveTo goes on with the connection, whose unserved bytes are p, on another
-// loop.
+// moveTo hands the connection and its unserved input p over to another event loop.
 func (x *exchange) moveTo(loop int, p []byte) outcome {
 	x.w.MoveTo(x.t, x.port, loop, p)
 	x.recycle()
@@ -161,7 +164,8 @@ func (x *exchange) moveTo(loop int, p []byte) outcome {
 
 // addSlash redirects a request for /app to the accept /app/.
 func (x *exchange) addSlash(req *request) outcome {
-	to := "./" + url.PathEscape(path.Base(req.target.Nearby.Path)) + "/" // whatever a proxy in front of us has cut off
+	// A relative URL works even if a proxy in front has stripped a path prefix.
+	to := "./" + url.PathEscape(path.Base(req.target.Nearby.Path)) + "/"
 	if len(req.Query) > 0 {
 		to += "?" + string(req.Query)
 	}
@@ -174,8 +178,8 @@ func (x *exchange) addSlash(req *request) outcome {
 	return then
 }
 
-// notUpgraded answers a plain request for the address of a WebSocket service, as a person makes it
-// to see whether the gateway is there (RFC 9110 §15.5.22).
+// notUpgraded responds with 426 and a hint to a plain HTTP request for a WebSocket service (RFC 9110 §15.5.22). People
+// send such requests to see whether the gateway is up.
 func (x *exchange) notUpgraded(req *request) outcome {
 	route, authority := req.target.Nearby, req.target.Authority
 	x.refused(NotUpgraded, route, req, nil)
@@ -191,7 +195,7 @@ func (x *exchange) notUpgraded(req *request) outcome {
 	r.Add([]byte("Connection"), []byte("Upgrade, close"))
 	r.Add([]byte("Content-Type"), []byte("text/plain"))
 	r.Add([]byte("Upgrade"), []byte("websocket"))
-	r.Add([]byte("X-Content-Type-Options"), []byte("nosniff")) // the host is as the client wrote it
+	r.Add([]byte("X-Content-Type-Options"), []byte("nosniff")) // The body echoes the client's Host header.
 	r.Body = []byte("This is a WebSocket endpoint. Try it with a WebSocket client:\n\n  kzfast client " + address + "\n")
 	return answered
 }

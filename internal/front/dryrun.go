@@ -6,14 +6,15 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// A DryRun stands in for everything outside a worker that a request would change or wait for. The worker parses, resolves
-// and admits the request with its usual code, and stops where a service would take over.
+// A DryRun traces a request through a worker without side effects, for "kzfast explain". The worker parses, routes and
+// admits the request with its usual code, but calls these methods instead of login servers, balancers and services.
 type DryRun interface {
 	// Checked reports the result of a rule. f is nil unless the rule refuses.
 	Checked(rule string, route *Route, f *Refusal)
-	// Login replaces [Guard.Check]. After false, the request waits forever.
+	// Login replaces [Guard.Check]. If it reports false, the request goes no further.
 	Login(route *Route, client Client, authorization []byte) (l Login, now bool)
-	// AuthServer returns the response of the route's [ForwardAuth] server to v. After the status 0, the request waits forever.
+	// AuthServer returns the response of the route's [ForwardAuth] server to v. If the status is 0, the request goes no
+	// further.
 	AuthServer(route *Route, v httpsite.Requester) (status int, fields []http1.Field)
 	// Balance replaces [Balancer.Balance].
 	Balance(route *Route, q *Query, a *Answer)
@@ -38,7 +39,7 @@ func (w *Worker) LastRequest() (*target, *session.Request) {
 	return w.request.target, &w.request.Request
 }
 
-// The rules that wait for a login, as a [DryRun] gets their names.
+// These are the names under which [DryRun.Checked] reports the two authentication rules.
 const (
 	RuleLogin       = "login"
 	RuleForwardAuth = "forward-auth"
@@ -58,7 +59,8 @@ func (w *Worker) reportRule(r rule, req *request, v verdict) {
 	}
 }
 
-// endsDryRun reports whether this is a dry run, which ends where req would get a session.
+// endsDryRun reports whether this is a dry run, and if so tells the [DryRun] that req would get a session. The caller
+// must then stop.
 func (w *Worker) endsDryRun(route *Route, req *session.Request) bool {
 	if w.dry != nil {
 		w.dry.Open(route, req)

@@ -13,14 +13,15 @@ import (
 )
 
 // An EventSource is how pages read event streams (HTML standard, §9.2). Two things set it apart
-// from the vendor's client:
+// from KAAZING's client:
 //
 //   - It gives up for good after any answer but a stream. So what is only refused for now is
 //     answered by a stream that ends at once, after which it comes back.
 //   - After a loss some browsers return to where a redirect has led, not to the balancer. So it
 //     is not redirected.
 
-// NamesPlace reports whether the client of r comes back to its place in a feed.
+// NamesPlace reports whether r carries a last event ID, with which a reconnecting client asks to continue a feed where
+// it left off.
 func NamesPlace(r *http1.Request) bool {
 	id, _ := r.Header("Last-Event-ID")
 	return len(lastEventID(r, id)) > 0
@@ -42,9 +43,10 @@ func lastEventID(r *http1.Request, header []byte) []byte {
 // readerHeaders are the request headers with which libraries built on fetch read an event stream.
 var readerHeaders = [...]string{"last-event-id", "cache-control", "kz-position", "kz-session"}
 
-// allowReaderHeaders adds those that the preflight req asks for to its response.
+// allowReaderHeaders allows, in the response to a CORS preflight, those of readerHeaders that the preflight asks for.
 func (req *request) allowReaderHeaders() {
-	if req.target.Place != resolve.PlaceEvents && req.target.Place != resolve.PlaceBalancer && req.route.Resumption == nil || len(req.cors) == 0 {
+	mayServeEvents := req.target.Place == resolve.PlaceEvents || req.target.Place == resolve.PlaceBalancer || req.route.Resumption != nil
+	if !mayServeEvents || len(req.cors) == 0 {
 		return
 	}
 	for _, name := range readerHeaders {
@@ -54,8 +56,9 @@ func (req *request) allowReaderHeaders() {
 	}
 }
 
-// IsEventSource reports whether r comes from one, or from a library that is like it. The vendor's
-// client does not name the type, or has reserved parameters in its query (protocol.md §0).
+// IsEventSource reports whether r comes from a browser's EventSource, or from a library that behaves like one.
+// KAAZING's client does not count: it either omits text/event-stream from Accept, or has reserved query parameters
+// (protocol.md §0).
 func IsEventSource(r *http1.Request) bool {
 	if string(r.Method) != "GET" || r.HasBody() || !acceptsEvents(r) {
 		return false
@@ -65,7 +68,8 @@ func IsEventSource(r *http1.Request) bool {
 	return !wrapped && count("?.k")+count("&.k") == count("?.kpos")+count("&.kpos")
 }
 
-// acceptsEvents reports whether r accepts an event stream. Most of the long lists that browsers send have no hyphen.
+// acceptsEvents reports whether the Accept header lists text/event-stream. Looking for a hyphen first avoids parsing
+// most of the long lists that browsers send.
 func acceptsEvents(r *http1.Request) (found bool) {
 	r.Each("Accept", func(list []byte) bool {
 		found = bytes.IndexByte(list, '-') >= 0 && http1.ListHas(list, "text/event-stream")
@@ -74,9 +78,10 @@ func acceptsEvents(r *http1.Request) (found bool) {
 	return found
 }
 
-// identify notes whether req comes from an EventSource, and whether another member passes it on.
-func (req *request) identify() {
-	if req.source = IsEventSource(req.Head); req.source {
+// detectEventSource notes whether req comes from an EventSource, and whether another member passes it on.
+func (req *request) detectEventSource() {
+	req.source = IsEventSource(req.Head)
+	if req.source {
 		req.relayed = IsRelayed(req.Head)
 	}
 }
@@ -87,7 +92,7 @@ func (x *exchange) balanceEvents(req *request) outcome {
 	if then, ok := x.admit(req); !ok {
 		return then
 	}
-	switch a := x.ask(req, ClientEvents, nil); a.Action {
+	switch a := x.queryBalancer(req, ClientEvents, nil); a.Action {
 	case ActionServe:
 		return x.eventsHere(req, a)
 	case ActionRelay:
@@ -97,39 +102,41 @@ func (x *exchange) balanceEvents(req *request) outcome {
 	}
 }
 
-// eventsHere begins the stream on this member, as if the client had come to the service's own
-// accept: that one's rules hold.
+// eventsHere starts the event stream on this member, as if the client had connected to the service's own accept URI.
+// That route's admission rules apply too.
 func (x *exchange) eventsHere(req *request, a *Answer) outcome {
 	if !a.Local.Events {
 		return x.nothing()
 	}
-	if req.carrier, req.balanced = session.EventStream, true; !req.serveAt(a) {
+	req.carrier, req.balanced = session.EventStream, true
+	if !req.serveAt(a) {
 		return x.serve(req)
 	}
 	return x.dispatch(req)
 }
 
-// notToBeKept is the Cache-Control of streams for an EventSource: what lies between must neither
-// record one that has no end, nor compress it, which holds messages back.
-var notToBeKept = []byte("no-store, no-transform")
+// eventsCacheControl is the Cache-Control value of streams for an EventSource. Proxies must not cache an endless response,
+// nor compress it, which would delay events.
+var eventsCacheControl = []byte("no-store, no-transform")
 
-// Temporary reports whether the request that got this status may find another answer in a moment.
+// Temporary reports whether an HTTP status means a transient failure, so that a retry may succeed.
 func Temporary(status int) bool {
 	return status == 429 || status == 502 || status == 503 || status == 504
 }
 
-// ComeBack makes r the answer after which an EventSource asks again: a stream that ends at once.
-// The connection is to end with it.
+// ComeBack replaces r with an empty event stream, which makes an EventSource reconnect; an error status would make it
+// give up. The caller must close the connection after sending r.
 func ComeBack(r *http1.Reply) {
 	layout, http10 := r.Layout, r.HTTP10
 	r.Reset()
 	r.Layout, r.HTTP10 = layout, http10
-	sse.Head(r, &wse.Params{CacheControl: notToBeKept})
+	sse.Head(r, &wse.Params{CacheControl: eventsCacheControl})
 	r.Body, r.Length = sse.AppendRetry(nil, emulation.RetryTime()), http1.LengthLast
 }
 
-// RefusalOf is what an EventSource gets in place of the 503 for a connection that there is no room for, nil for others. Every page may read it:
-// it is the same for all.
+// RefusalOf returns the response for an EventSource that is refused at the connection limit: an empty stream that
+// makes it reconnect. It returns nil if the request is from another kind of client, which gets a 503. The response
+// allows any origin, because it reveals nothing.
 func RefusalOf(request []byte) []byte {
 	if !bytes.Contains(request, []byte("text/event-stream")) {
 		return nil
@@ -157,7 +164,7 @@ func (x *exchange) events(req *request) outcome {
 		if known != nil {
 			req.owners = x.w.ownersOf(known)
 		}
-		if known != nil || len(req.Since) == 0 { // else it begins anew, at that place
+		if known != nil || len(req.Since) == 0 { // Otherwise a new session starts at the client's last event ID.
 			req.purpose = forResumption
 		}
 	}
@@ -170,7 +177,7 @@ func (x *exchange) events(req *request) outcome {
 	case known == nil:
 		return x.fail(404, "")
 	}
-	return x.follow(known, req, nil)
+	return x.attachEventStream(known, req, nil)
 }
 
 // openEvents begins the stream of an admitted client.
@@ -180,14 +187,14 @@ func (x *exchange) openEvents(req *request) outcome {
 		return then
 	}
 	w := x.w
-	w.res.Cookies = cookiesOf(agreed, w.res.Cookies)
+	w.res.Cookies = appendCookies(agreed, w.res.Cookies)
 	s := w.Emulation.NewEventStream(&req.route.Route, x.t.RemoteAddr(), req.source)
 	s.Hold(&x.admission.claim)
 	w.text = w.text[:0]
 	if req.source {
 		w.text = sse.AppendRetry(w.text, emulation.RetryTime())
 	}
-	if req.balanced || req.relayed { // it has to come back to the balancer
+	if req.balanced || req.relayed { // The client gets no session URL, because it has to reconnect through the balancer.
 		s.Arrival = session.Balanced
 		s.Tally.Balanced++
 	} else {
@@ -195,18 +202,18 @@ func (x *exchange) openEvents(req *request) outcome {
 		w.url = sse.AppendSessionURL(w.url, nil, &s.ID)
 		w.text = sse.AppendLocation(w.text, w.url)
 	}
-	x.follow(s, req, w.text)
+	x.attachEventStream(s, req, w.text)
 	s.Open(&req.Request)
 	return ended
 }
 
-// follow begins a response of the stream, with first before what is queued.
-// The connection carries nothing else from now on.
-func (x *exchange) follow(s *emulation.EventStream, req *request, first []byte) outcome {
+// attachEventStream sends the response head and hands the connection over to the event stream s. The bytes in first are sent
+// ahead of any queued events.
+func (x *exchange) attachEventStream(s *emulation.EventStream, req *request, first []byte) outcome {
 	w := x.w
 	p := new(req.streamParams())
 	if req.source && p.CacheControl == nil {
-		p.CacheControl = notToBeKept
+		p.CacheControl = eventsCacheControl
 	}
 	sse.Head(&w.res.Reply, p)
 	w.res.Fields = req.route.Response.Apply(w.res.Fields, headers.Login{})

@@ -21,64 +21,66 @@ type exchange struct {
 	port  *Port
 	state exchangeState
 
-	halfClosed   bool // the client sends no more, and may wait for its response
-	lastEmulated bool // the last response belonged to an emulated WebSocket
-	bodyUnread   bool // the body of the current request has not been read to the end; see [exchange.answer]
+	halfClosed   bool // The client has sent a FIN, but may still be waiting for its response.
+	lastEmulated bool // The last response belonged to an emulated WebSocket.
+	bodyUnread   bool // The current request's body has not been read to the end. See [exchange.answer].
 
-	gen    uint32         // differs for each connection that this exchange is used for
-	client netip.AddrPort // see [exchange.remoteAddr]
-	local  netip.AddrPort // see [exchange.localAddr]
+	gen    uint32         // gen is incremented on reuse, so that a late callback can tell that its connection is gone.
+	client netip.AddrPort // This caches the result of [exchange.remoteAddr].
+	local  netip.AddrPort // This caches the result of [exchange.localAddr].
 
-	held      *buffers.Buffer // ends with the bytes that are not served yet; nil when there are none. See held.go
-	heldStart int32           // is where they begin
-	progress  http1.Progress  // of the incomplete head among them
-	keep      time.Duration   // is the http.keepalive.timeout of the last route; 0 is that of the port
+	held      *buffers.Buffer // held buffers input that has not been served yet, or is nil. See held.go.
+	heldStart int32           // This is the offset in held of the first unserved byte.
+	progress  http1.Progress  // This is how far an incomplete request head has been parsed.
+	keep      time.Duration   // keep is the last route's http.keepalive.timeout. If it is 0, the port's timeout applies.
 
-	respondedAt time.Duration // when a site last finished a response, from epoch; 0 for never. See [reuseGrace]
+	respondedAt time.Duration // This is when a site last finished a response, relative to epoch, or 0. See [reuseGrace].
 
-	lastSession *emulation.WebSocket // is the emulated WebSocket of the last request; nil for none. See [exchange.timeOutIdle]
+	lastSession *emulation.WebSocket // This is the emulated WebSocket of the last request, or nil. See [exchange.timeOutIdle].
 
-	companion *companion // ends with the connection, or when that carries another client; nil for none
+	companion *companion // The companion, if any, is closed when the connection ends or carries another client's request.
 
 	// In stateReady, at most one of these owns the current request. It then gets the events of the connection.
-	visit *visit    // is a request at a site
-	up    *upload   // is a request that brings messages of an emulated WebSocket
-	poll  *longPoll // is a request that waits for messages of one
+	visit *visit    // A site is serving the request.
+	up    *upload   // The request uploads messages of an emulated WebSocket.
+	poll  *longPoll // The request waits for messages of an emulated WebSocket.
 
-	// The current request.
-	since     time.Time  // is when its head was complete
-	record    *Served    // is its line of the access log; nil without a log
-	requestID string     // is empty without Options.RequestIDHeader
-	next      int32      // is where the next request begins in the bytes at hand
-	mark      reuse.Mark // of the exchange; here it takes no space
+	// The remaining fields, except mark, describe the current request.
+	since     time.Time  // since is when the request head was complete.
+	record    *Served    // The record is nil if there is no access log.
+	requestID string     // The ID is empty unless Options.RequestIDHeader is set.
+	next      int32      // next is the offset of the next request in the input being served.
+	mark      reuse.Mark // The free list needs the mark. It is placed here to avoid padding.
 	admission admission
-	handshake *backendHandshake // asks its backend; nil for most
-	pending   *pendingHandshake // nil unless it is a handshake whose sender wants signs of life
-	wait      *await            // tracks its body in stateReadingBody
-	tried     []string          // are the members to which it was relayed in vain
+	handshake *backendHandshake // This is nil unless the handshake was forwarded to a backend.
+	pending   *pendingHandshake // This is nil unless the sender of a handshake wants keepalives while it waits.
+	wait      *await            // wait tracks the request body in stateReadingBody.
+	tried     []string          // tried lists the members to which relaying the request has failed.
 }
 
-// An exchangeState is what an exchange waits for. In the states that wait with a request, that stands at the front of
-// held, and is parsed again when the wait is over.
+// An exchangeState says what an exchange is waiting for. A waiting request stays at the front of exchange.held, and is
+// parsed again when the wait is over.
 type exchangeState uint8
 
 const (
-	stateReady           exchangeState = iota // for the next request, or for the owner of the current one
-	stateNew                                  // for the first request
-	stateReadingBody                          // for the rest of a body that is collected
-	stateAwaitingLogin                        // for a login server
-	stateAwaitingBackend                      // for the backend's response to a handshake
-	stateDelayed                              // for its timer: a binary upgrade is under way, or the client is over its rate
-	stateBlocked                              // for the client to read the responses so far
-	stateDone                                 // for the end of the connection
+	stateReady           exchangeState = iota // It waits for the next request, or for the handler of the current one.
+	stateNew                                  // It waits for the first request.
+	stateReadingBody                          // It waits for the rest of a body that is being buffered.
+	stateAwaitingLogin                        // It waits for a login server.
+	stateAwaitingBackend                      // It waits for the backend's response to a handshake.
+	stateDelayed                              // It waits for a timer, during a binary upgrade or while the client is rate limited.
+	stateBlocked                              // It waits for the client to read the responses sent so far.
+	stateDone                                 // It waits for the connection to close.
 )
 
-// setState is for changes that may end stateNew, in which the worker counts the connection, or that end the exchange.
+// setState changes the state and keeps the worker's count of new connections right. Use it for any change that may
+// leave stateNew or enters stateDone.
 func (x *exchange) setState(s exchangeState) {
 	if x.state == stateNew {
 		x.w.silent.Add(-1)
 	}
-	if x.state = s; s == stateDone {
+	x.state = s
+	if s == stateDone {
 		x.endPending()
 	}
 }
@@ -99,7 +101,7 @@ func (w *Worker) takeExchange() *exchange {
 	return x
 }
 
-// maxIdleExchanges bounds what a worker keeps for reuse.
+// maxIdleExchanges bounds a worker's free lists of exchanges, visits, subrequests and log records.
 const maxIdleExchanges = 1024
 
 // recycle frees the exchange for reuse. The transport has another handler, or has ended.
@@ -126,10 +128,10 @@ func (x *exchange) Data(p []byte) {
 		x.visit.data(p)
 		return
 	case x.up != nil:
-		x.uploading(p)
+		x.continueUpload(p)
 		return
 	case x.poll != nil, x.state > stateReadingBody:
-		x.parking(p)
+		x.parkMore(p)
 		return
 	}
 	if x.held != nil {
@@ -166,14 +168,14 @@ func (x *exchange) serveRequests(p []byte) {
 			x.logMalformed(p)
 			x.answer()
 			return
-		case n == 0 && x.state != stateNew && string(p) == "\r\n": // belongs to the content before, for old clients
+		case n == 0 && x.state != stateNew && string(p) == "\r\n": // Old clients send an extra CRLF after a request body.
 			p, x.progress = nil, http1.Progress{}
 			continue
 		case n == 0 && x.halfClosed:
 			x.end()
 			return
 		case n == 0:
-			if isNewHead { // its timeout starts with its first byte
+			if isNewHead { // The timeout for a request head starts with its first byte.
 				x.t.SetTimeout(w.options.HeadTimeout)
 			}
 			x.hold(p)
@@ -213,7 +215,8 @@ func (x *exchange) serveRequests(p []byte) {
 	x.awaitRequest()
 }
 
-// awaitRequest follows the last request at hand.
+// awaitRequest starts the keep-alive timeout once all received requests have been served. It closes the connection
+// instead if the client has half-closed.
 func (x *exchange) awaitRequest() {
 	if x.halfClosed {
 		x.end()
@@ -231,7 +234,7 @@ func (x *exchange) remoteAddr() netip.AddrPort {
 	return x.client
 }
 
-// localAddr is remoteAddr for the address that the client has connected to.
+// localAddr returns the address that the client has connected to, and caches it to save system calls.
 func (x *exchange) localAddr() netip.AddrPort {
 	if !x.local.IsValid() {
 		x.local = x.t.LocalAddr()
@@ -244,7 +247,7 @@ func (x *exchange) idleTimeout() time.Duration {
 	return cmp.Or(x.keep, x.port.Idle, x.w.options.IdleTimeout)
 }
 
-// end closes the connection after what is queued.
+// end closes the connection once the queued output has been sent.
 func (x *exchange) end() {
 	x.setState(stateDone)
 	x.releaseHeld()
@@ -264,7 +267,7 @@ func (x *exchange) EOF() {
 	}
 }
 
-// abandon ends the sessions whose request is cut short.
+// abandon cancels whatever is serving the current request, because the connection is ending.
 func (x *exchange) abandon() {
 	if x.handshake != nil {
 		x.unanswered(x.handshake.route)
@@ -283,8 +286,7 @@ func (x *exchange) abandon() {
 	}
 }
 
-// Drained implements [session.Handler]: the client has read its answers and may have
-// more of them.
+// Drained implements [session.Handler]. The client has read the queued output, so writing can continue.
 func (x *exchange) Drained() {
 	if x.visit != nil {
 		x.visit.drained()
@@ -313,8 +315,8 @@ func (x *exchange) resume() {
 	x.serveHeld()
 }
 
-// Timeout implements [session.Handler]: no request came, or it took too long, or the
-// session whose poll waits here has something to do.
+// Timeout implements [session.Handler]. The handler of the current request gets the event, if there is one. Otherwise
+// a delay is over, the connection has been idle too long, or the request is too slow.
 func (x *exchange) Timeout() {
 	switch {
 	case x.visit != nil:
@@ -325,7 +327,7 @@ func (x *exchange) Timeout() {
 		return
 	case x.up != nil && x.up.IsThrottled():
 		if x.up.Wake() {
-			x.uploading(nil)
+			x.continueUpload(nil)
 		}
 		return
 	case x.state == stateDelayed:
@@ -361,7 +363,8 @@ func (x *exchange) Closed(err error) {
 // delayPoll is how often a delayed request is tried again.
 const delayPoll = 100 * time.Millisecond
 
-// delay has the request at the front of p wait for the new process or for its client's rate limit, and be served anew.
+// delay buffers the request at the front of p, and serves it again after delayPoll. It is used during a binary upgrade
+// and while the client is over its rate limit.
 func (x *exchange) delay(p []byte) outcome {
 	x.keepBytes(p)
 	x.state = stateDelayed

@@ -11,15 +11,17 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// A ForwardAuth has an authentication server judge each request of a route. It is immutable.
+// A ForwardAuth configures an external server that authorizes each request of a route, like nginx's auth_request. It
+// is immutable.
 type ForwardAuth struct {
-	// ID is equal for all rules that ask the same question, also across reloads. A request asks it only once.
+	// ID is the same for all equivalent configurations, also across reloads. A request that meets several of them causes
+	// only one subrequest.
 	ID       string
-	Target   []byte        // of the subrequest, with the query of the server's URL
-	Headers  []string      // go from a 2xx response to the backend, in place of the client's
-	Users    []string      // the first of these headers that a 2xx response has names the user
-	Identity []string      // Headers and Users; the server does not get the client's own
-	Timeout  time.Duration // bounds a subrequest, if the proxy has not given up before
+	Target   []byte        // Target is the path and query of the subrequest.
+	Headers  []string      // Headers are copied from a 2xx response to the backend's request, replacing the client's.
+	Users    []string      // Users lists the response headers that may name the user. The first one present wins.
+	Identity []string      // Identity is Headers plus Users. The client's own values are not sent to the server.
+	Timeout  time.Duration // Timeout is the longest wait for the server's response.
 	// Send gives a subrequest to the proxy for the server. It returns nil if that fails at once.
 	Send func(httpsite.Requester) httpsite.Visitor
 }
@@ -43,14 +45,16 @@ func checkForwardAuth(_ *Worker, req *request) verdict {
 	switch {
 	case auth == nil, auth == req.admission.leftToOwner:
 		return admitted
-	case req.form == formInner && req.inner.outer.authID == auth.ID: // the outer request had the cookies
+	case req.form == formInner && req.inner.outer.authID == auth.ID:
+		// The outer handshake, which had the cookies, has already been authorized.
 		req.Principal = req.inner.outer.user
 		return admitted
 	case req.Head == nil:
 		return req.refuse(Refusal{Reason: LoginPutOff, Denial: authOutdated, Status: http.StatusServiceUnavailable})
 	}
 	s := req.waiter.(*exchange).subrequestTo(auth, subject{req.target.IsOfSession, string(req.target.OtherHost(req.route))})
-	if s.state == subrequestUnsent || s.state == subrequestFailed && s.auth != auth { // a reload has stopped the old pool
+	failedInReload := s.state == subrequestFailed && s.auth != auth
+	if s.state == subrequestUnsent || failedInReload { // A reload closes the old connection pool, so try the new one.
 		s.send(auth, req)
 	}
 	switch {
@@ -78,8 +82,8 @@ func (req *request) describeTo(x *exchange) headers.AuthRequest {
 	return r
 }
 
-// refusal is that of a request which the server has not admitted. Sending a client to its login is nothing that the
-// operator has to know of.
+// refusal returns the Refusal for a request that the authentication server has rejected. Redirects and 401s are the
+// normal start of a login, so they are not reported to the operator.
 func (s *subrequest) refusal() Refusal {
 	f := Refusal{Reason: LoginRefused, Status: s.status, Denial: authRefused, subrequest: s}
 	switch {
@@ -98,16 +102,19 @@ func (x *exchange) passRefusal(s *subrequest) outcome {
 	res := &x.w.res
 	res.Status, res.Body = s.status, s.body
 	res.Fields = slices.DeleteFunc(append(res.Fields, s.fields...), func(f http1.Field) bool {
-		return http1.IsOneOf(f.Name, "Content-Length", "Trailer", "Connection", "Date", "Server") || s.isTruncated && http1.HasPrefix(f.Name, "Content-")
+		describesDroppedBody := s.isTruncated && http1.HasPrefix(f.Name, "Content-")
+		return http1.IsOneOf(f.Name, "Content-Length", "Trailer", "Connection", "Date", "Server") || describesDroppedBody
 	})
 	res.Fields, res.cors = overrideFields(res.Fields, res.cors), nil
-	if res.upgrade && s.status/100 == 3 { // our clients would take their credentials along, as to a member
+	if res.upgrade && s.status/100 == 3 {
+		// Mark the redirect, or kzfast's clients would take it for a balancer's and send their credentials along.
 		res.Add([]byte(redirectHeader), []byte("login"))
 	}
 	return answered
 }
 
-// applySubrequests replaces the listed headers among the fields of an admitted request by those of its authentication servers.
+// applySubrequests returns fields with the headers in ForwardAuth.Headers replaced by the values from the
+// authentication servers' responses.
 func (x *exchange) applySubrequests(req *request, fields []http1.Field) []http1.Field {
 	mayBeRelayed := req.route.Balancer != nil
 	if req.purpose == forReturn {
@@ -116,8 +123,9 @@ func (x *exchange) applySubrequests(req *request, fields []http1.Field) []http1.
 	}
 	for s := x.admission.subrequests; s != nil; s = s.next {
 		for _, name := range s.auth.Headers {
-			// The next member asks the server again, with the client's own credentials.
-			if s.admits() && !s.isSession && (!mayBeRelayed || !headers.IsCredential(name)) {
+			// After a relay, the next member asks the server again, and needs the client's own credentials for that.
+			isNeededByMember := mayBeRelayed && headers.IsCredential(name)
+			if s.admits() && !s.isSession && !isNeededByMember {
 				fields = headers.Replace(fields, name, s.fields)
 			}
 		}
@@ -125,8 +133,8 @@ func (x *exchange) applySubrequests(req *request, fields []http1.Field) []http1.
 	return fields
 }
 
-// A renewal has the Set-Cookie lines with which authentication servers have admitted a request. It is immutable, and nil
-// has none.
+// A renewal holds the Set-Cookie headers from the 2xx responses of authentication servers, which are passed on to the
+// client. It is immutable, and a nil renewal is empty.
 type renewal struct{ lines []http1.Field }
 
 func newRenewal(lines []http1.Field) *renewal {
@@ -159,8 +167,8 @@ func (d *delivery) withRenewed(fields []http1.Field) []http1.Field {
 	return append(slices.Clip(fields), d.renewed.lines...)
 }
 
-// loginPatience bounds the wait of a request in stateAwaitingLogin.
-func (a *admission) loginPatience() time.Duration {
+// loginWaitLimit bounds the wait of a request in stateAwaitingLogin.
+func (a *admission) loginWaitLimit() time.Duration {
 	for s := a.subrequests; s != nil; s = s.next {
 		if s.state == subrequestWaiting {
 			return s.auth.Timeout

@@ -16,7 +16,8 @@ func (x *exchange) heldBytes() []byte {
 	return x.held.B[x.heldStart:]
 }
 
-// hold makes p all that is held. If p is the end of the bytes being served, it moves only once it is the smaller part of them.
+// hold makes p the only buffered input. If p is already the tail of the buffer, it is not copied until it is at most
+// half of the buffer.
 func (x *exchange) hold(p []byte) {
 	if len(p) == 0 {
 		x.releaseHeld()
@@ -37,15 +38,16 @@ func endsWith(b *buffers.Buffer, p []byte) bool {
 	return b != nil && len(b.B) >= len(p) && &b.B[len(b.B)-len(p)] == &p[0]
 }
 
-// keepBytes is hold that always moves p to the front of held.B.
+// keepBytes makes p the only buffered input, and always copies it to the front of held.B.
 func (x *exchange) keepBytes(p []byte) {
 	x.held, x.heldStart = buffers.Set(x.held, p), 0
 }
 
-// park holds p, the bytes to be served after the pending response; parking appends to them. Every response resumes reading,
-// so park has to stop it again while enough requests wait.
+// park buffers p, the input to serve after the pending response, and pauses reading if too much is buffered. Every
+// response resumes reading, so the limit has to be checked each time.
 func (x *exchange) park(p []byte) {
-	if x.hold(p); x.hasFullPipeline() {
+	x.hold(p)
+	if x.hasFullPipeline() {
 		x.t.Pause()
 	}
 }
@@ -61,7 +63,7 @@ func (x *exchange) hasFullPipeline() bool {
 // serveHeld serves the requests in held. The worker has the buffer meanwhile, and hold may take it back.
 func (x *exchange) serveHeld() {
 	w, p := x.w, x.heldBytes()
-	outer := w.serving // a response may end while its request is being served
+	outer := w.serving // Calls can nest, because a response may end while its request is being served.
 	w.serving = x.takeHeld()
 	x.serveRequests(p)
 	w.Reuse.Release(w.serving)
@@ -81,11 +83,11 @@ func (x *exchange) releaseHeld() {
 	}
 }
 
-// maxParked bounds in bytes what is read behind a request whose answer is to come.
+// maxParked is the number of bytes of pipelined input at which reading pauses.
 const maxParked = 64 << 10
 
-// parking keeps what has arrived behind a request whose answer is to come.
-func (x *exchange) parking(p []byte) {
+// parkMore buffers more pipelined input while a response is pending.
+func (x *exchange) parkMore(p []byte) {
 	x.held = buffers.Append(x.held, p)
 	if len(x.held.B) >= maxParked {
 		x.t.Pause()

@@ -7,13 +7,14 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 )
 
-// An HTTP2Stream has heads as fields, so that they need not be parsed from text. Its methods are those of h2server.Stream.
+// An HTTP2Stream exchanges request and response headers as parsed fields, which saves converting them to and from
+// HTTP/1.1 text. h2server.Stream implements it.
 type HTTP2Stream interface {
 	LinesOf(head []byte) []http1.Line
 	WriteHead(status int, fields []http1.Field) bool
 }
 
-// streamOf returns the stream of x, or nil if its heads have to pass as text.
+// streamOf returns the HTTP/2 stream that x runs on, or nil if headers have to be read and written as text.
 func streamOf(x *exchange) HTTP2Stream {
 	if x.port == nil || x.port.StreamOf == nil {
 		return nil
@@ -32,9 +33,9 @@ func (x *exchange) switchToHTTP2(p []byte) bool {
 	h := x.port.OpenHTTP2(x.t)
 	x.t.SetHandler(h)
 	h.Data(p)
-	x.recycle() // last, because p may point into a buffer of x
+	x.recycle() // This comes last, because p may point into a buffer of x.
 	return true
 }
 
-// ResetStream passes the reset of a gRPC backend on to an HTTP/2 client. The visit still has to be cut.
+// ResetStream forwards a gRPC backend's RST_STREAM code to an HTTP/2 client. The caller still has to call Cut.
 func (v *visit) ResetStream(code uint32) bool { return v.x.t.ResetStream(code) }

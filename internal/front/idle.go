@@ -6,11 +6,11 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// reuseGrace is how long a drain leaves a connection open after a response that has promised keep-alive. A busy client's
-// next request would cross an earlier close. Its response announces the close instead.
+// reuseGrace is how long a drain leaves a connection open after a response that has promised keep-alive. Closing
+// sooner would race with a busy client's next request. The response to that request announces the close instead.
 const reuseGrace = 500 * time.Millisecond
 
-// epoch lets a connection keep a time as a Duration, in a third of the memory.
+// epoch is the base for times that are stored as a Duration, which takes a third of the memory of a time.Time.
 var epoch = time.Now()
 
 // A ConnState is what an HTTP/1 connection is doing, as far as a graceful shutdown is concerned.
@@ -18,10 +18,10 @@ type ConnState uint8
 
 // The states of a connection.
 const (
-	ConnOther  ConnState = iota // not an HTTP/1 connection, an operator's, or closing
-	ConnNew                     // its first request has not begun
-	ConnActive                  // a request is in flight, or likely to follow: see [reuseGrace]
-	ConnIdle                    // between two requests
+	ConnOther  ConnState = iota // The connection is not HTTP/1, serves the admin interface, or is closing.
+	ConnNew                     // The first request has not begun.
+	ConnActive                  // A request is in flight, or is likely to follow. See [reuseGrace].
+	ConnIdle                    // The connection is between two requests.
 )
 
 // CloseIfIdle closes the connection whose handler is h if it is between two requests. It returns the state that the
@@ -32,7 +32,9 @@ const (
 func CloseIfIdle(h session.Handler) ConnState {
 	x, ok := h.(*exchange)
 	switch {
-	case !ok || x.state == stateDone || x.visit != nil && x.visit.route.Admin:
+	case !ok, x.state == stateDone:
+		return ConnOther
+	case x.visit != nil && x.visit.route.Admin:
 		return ConnOther
 	case x.held != nil || x.visit != nil || x.up != nil || x.poll != nil:
 		return ConnActive

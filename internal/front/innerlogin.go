@@ -9,15 +9,16 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// An innerRequest is what the admission needs of a request inside a WebSocket.
+// An innerRequest holds what the admission rules need to know about KAAZING's extended handshake, a second HTTP
+// request that is sent inside the WebSocket.
 type innerRequest struct {
 	ws            *websocket.Conn
 	outer         *outerRequest
-	authorization []byte // its own, or else that of the outer request
+	authorization []byte // These are the inner request's credentials, or the outer request's if it has none.
 }
 
-// admit has an inner request pass the admission, and sends a refusal. After a challenge the client may try again, which
-// it may maxChallenges times; any other refusal ends the WebSocket.
+// admit applies the admission rules to an inner request, and sends the error response if it is refused. After a 401
+// the client may try again, up to maxChallenges times. Any other refusal closes the WebSocket.
 func (i *inner) admit(r *wsx.Request) (*session.Request, verdict) {
 	if !i.followReloads() {
 		i.refuse(&http1.StatusError{Status: http.StatusServiceUnavailable})
@@ -27,7 +28,8 @@ func (i *inner) admit(r *wsx.Request) (*session.Request, verdict) {
 	if i.outer.request != nil {
 		req.Request = *i.outer.request
 	}
-	if req.Client, req.Origin, req.Vendor = i.t, i.outer.page, true; r.Authorization == nil {
+	req.Client, req.Origin, req.Vendor = i.t, i.outer.page, true
+	if r.Authorization == nil {
 		req.inner.authorization = i.outer.authorization
 	}
 	req.setSessionPurpose()
@@ -58,7 +60,9 @@ func (i *inner) followReloads() bool {
 	if next == nil || next.Site != nil || next.Events || (next.Balancer == nil) != (i.route.Balancer == nil) {
 		return false
 	}
-	if (next.Forwards || next.Hashes) && i.outer.request == nil || len(i.w.OwnersAt(i.ws, &next.Route)) > 0 { // they need the outer request
+	needsOuterRequest := next.Forwards || next.Hashes
+	lacksOuterRequest := needsOuterRequest && i.outer.request == nil
+	if lacksOuterRequest || len(i.w.OwnersAt(i.ws, &next.Route)) > 0 { // Owners would have to check the outer request too.
 		return false
 	}
 	i.route, i.outer.owners, i.outer.grants = next, nil, nil
@@ -70,7 +74,8 @@ func (i *inner) challenge(text string) {
 	wsx.Challenge(&resp, []byte(text))
 	resp.Fields = append(resp.Fields, i.outer.cors...)
 	i.respond(&resp)
-	if i.challenges++; i.challenges == maxChallenges {
+	i.challenges++
+	if i.challenges == maxChallenges {
 		i.fail(errChallenges)
 		return
 	}

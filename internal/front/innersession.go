@@ -9,15 +9,15 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// An innerSession is what a proxied connection has shown of a resumable session at a gateway behind this one. A drain
-// need not wait for a client that continues such a session through another member. The numbers are part of snapshots.
+// An innerSession says whether a proxied connection carries a resumable session of another gateway behind this one. A
+// drain need not wait for such a client, which can resume through another member. The values are stored in snapshots.
 type innerSession uint8
 
 const (
 	noInnerSession  innerSession = iota
-	innerConfirmed               // the response has confirmed a session that the client has asked for
-	innerAwaitsID                // the client is an EventSource that has no event ID yet
-	innerHasEventID              // its latest ID is a gateway's
+	innerConfirmed               // The backend's response has confirmed a resumable session.
+	innerAwaitsID                // The client is an EventSource that has not received an event ID yet.
+	innerHasEventID              // The client's latest event ID was issued by a gateway.
 )
 
 // innerSessionOfSource returns the state for the request of an EventSource. Other readers of event streams get IDs too,
@@ -29,7 +29,7 @@ func innerSessionOfSource(head *http1.Request) innerSession {
 	return innerAwaitsID
 }
 
-// noteResponse reads the head of the backend's response.
+// noteResponse updates the state from the status and headers of the backend's response.
 func (s *innerSession) noteResponse(status int, fields []http1.Field) {
 	if _, confirmed := http1.Find(fields, resume.Header); confirmed {
 		*s = innerConfirmed
@@ -40,7 +40,8 @@ func (s *innerSession) noteResponse(status int, fields []http1.Field) {
 
 func (s *innerSession) watchesIDs() bool { return *s >= innerAwaitsID }
 
-// noteEvents looks for IDs in a piece of the body. It overlooks one that spans two pieces.
+// noteEvents updates the state from the event IDs in p, a part of the response body. It misses an ID that spans two
+// parts.
 func (s *innerSession) noteEvents(p []byte) {
 	for s.watchesIDs() {
 		_, rest, _ := bytes.Cut(p, []byte("\nid:"))
@@ -59,7 +60,8 @@ func (s *innerSession) noteEvents(p []byte) {
 
 func (s *innerSession) canResume() bool { return *s == innerConfirmed || *s == innerHasEventID }
 
-// Detach implements [session.Session] for a WebSocket. Until the client has sent something, a Close frame would end its session.
+// Detach implements [session.Session]. It closes a WebSocket whose client can resume through another member. It leaves
+// alone a client that has sent nothing yet, because a Close frame would end that client's session.
 func (b *bridge) Detach(code wsproto.Code) bool {
 	if !b.inner.canResume() || b.entry.In.Bytes == 0 {
 		return false
@@ -68,7 +70,8 @@ func (b *bridge) Detach(code wsproto.Code) bool {
 	return b.closeWebSocket(code, "")
 }
 
-// Detach implements [session.Session]. A response is cut behind what is queued for the client.
+// Detach implements [session.Session]. If the client can resume through another member, the response is cut off after
+// the queued output.
 func (v *visit) Detach(code wsproto.Code) bool {
 	if v.Tunnels() {
 		return v.bridge.Detach(code)

@@ -10,12 +10,12 @@ import (
 	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
-// A Passage brings the streams of one loop into the new process, and knows where
-// their clients came in.
+// A Passage hands the connections of one event loop to the new process during a binary upgrade. It extends
+// [session.Passage] with the port of each connection.
 type Passage interface {
 	session.Passage
-	// Port is where the client of t, the stream of that number, came in; nil if nothing
-	// listens there any more.
+	// Port returns the port that accepted t, the connection with that number in the snapshot. It returns nil if the new
+	// process does not listen there.
 	Port(number int, t session.Transport) *Port
 }
 
@@ -28,7 +28,7 @@ func (w *Worker) RouteOf(c session.Session) *session.Route {
 	return r
 }
 
-// GoOn continues a conversation of the old process on r.
+// GoOn restores a session from its snapshot after a binary upgrade, and attaches it to the route r.
 func (w *Worker) GoOn(about *session.Kept, r *Route, p Passage) {
 	switch what := about.What.(type) {
 	case *websocket.KeptWebSocket:
@@ -56,37 +56,41 @@ func (w *Worker) GoOn(about *session.Kept, r *Route, p Passage) {
 	}
 }
 
-// Unanswered returns the connection that h has between two requests, or with one that can be
-// served from its beginning, and what has been read of it. The new process opens
-// the connection anew and reads that first.
+// Unanswered returns the connection that h handles and its buffered input, if the connection is idle or its request
+// can safely be served again from the start. After a binary upgrade, the new process treats it as a new connection and
+// replays the input.
 func Unanswered(h session.Handler) (t session.Transport, read []byte, ok bool) {
 	switch h := h.(type) {
 	case *exchange:
-		if h.state == stateDone || h.up != nil || h.poll != nil || h.visit != nil && (h.visit.retryLen == 0 || h.visit.status != 0) {
+		isRetryable := h.visit != nil && h.visit.retryLen != 0 && h.visit.status == 0
+		isCommitted := h.visit != nil && !isRetryable
+		if h.state == stateDone || h.up != nil || h.poll != nil || isCommitted {
 			return nil, nil, false
 		}
 		return h.t, slices.Clone(h.heldBytes()), true
 	case *relayEnd:
-		if y := h.r; h == &y.near && y.asks() {
+		if y := h.r; h == &y.near && y.awaitsMember() {
 			return h.t, slices.Clone(y.sent), true
 		}
 	}
 	return nil, nil, false
 }
 
-// A KeptAdmission is what a request that the new process serves from its beginning must not lose.
+// A KeptAdmission is the snapshot of the admission state of a request that is replayed after a binary upgrade.
 type KeptAdmission struct {
-	Charged   []string  // the services whose handshake rate it has met
-	Asked     time.Time // when it began to wait for a backend; zero if it has not
+	Charged   []string  // Charged lists the services whose handshake rate limit has already counted the request.
+	Asked     time.Time // Asked is when the request began to wait for a backend, or zero.
 	RequestID string
 }
 
-// KeepAdmission describes the request for which [Unanswered] has reported true.
+// KeepAdmission returns the snapshot of the admission state of h, for which [Unanswered] must have reported true.
 func KeepAdmission(h session.Handler) (k KeptAdmission) {
 	switch h := h.(type) {
 	case *exchange:
-		if k.Charged, k.RequestID = slices.Clone(h.admission.charged), h.requestID; h.admission.asked != 0 {
-			k.Asked = time.Now().Add(h.admission.asked - time.Since(epoch)) // the wall clock may have been set since epoch
+		k.Charged, k.RequestID = slices.Clone(h.admission.charged), h.requestID
+		if h.admission.backendAskedAt != 0 {
+			// Start from now, because the wall clock may have been set since epoch.
+			k.Asked = time.Now().Add(h.admission.backendAskedAt - time.Since(epoch))
 		}
 	case *relayEnd:
 		k.Charged, k.RequestID = h.r.charged, h.r.requestID
@@ -94,17 +98,18 @@ func KeepAdmission(h session.Handler) (k KeptAdmission) {
 	return k
 }
 
-// Restore gives k to the first request of h, which [Worker.Open] has just returned.
+// Restore applies the snapshot to the first request of h, which [Worker.Open] has just returned.
 func (k *KeptAdmission) Restore(h session.Handler) {
 	if x, ok := h.(*exchange); ok {
 		x.admission.charged = k.Charged
-		if x.requestID = k.RequestID; !k.Asked.IsZero() {
-			x.admission.asked = time.Since(epoch) - time.Since(k.Asked)
+		x.requestID = k.RequestID
+		if !k.Asked.IsZero() {
+			x.admission.backendAskedAt = time.Since(epoch) - time.Since(k.Asked)
 		}
 	}
 }
 
-// IsClosing reports whether h handles a connection whose conversation has announced its end, as by a Close frame.
+// IsClosing reports whether h handles a connection whose session has announced its end, as by a Close frame.
 func IsClosing(h session.Handler) bool {
 	switch h := h.(type) {
 	case *exchange:
@@ -117,8 +122,8 @@ func IsClosing(h session.Handler) bool {
 	return false
 }
 
-// keepUnanswered is Keep for a conversation that has no state but its request, on the connection that h handles. The new
-// process can serve that only from its beginning.
+// keepUnanswered implements Keep for a session that has no state but its request. It hands over only the connection of
+// h, and the new process replays the request.
 func keepUnanswered(h session.Handler, p session.Passage) (any, bool) {
 	t, _, ok := Unanswered(h)
 	if ok {

@@ -13,24 +13,24 @@ import (
 
 func init() { columns.Register("relay", new(KeptRelay)) }
 
-// A KeptRelay is a [relay] on its way into the new process.
+// A KeptRelay is the snapshot of a [relay] or a proxied upgrade, for a binary upgrade.
 type KeptRelay struct {
-	Near, Far int // numbers of the streams; -1 for one that has ended
+	Near, Far int // These are the numbers of the client's and the server's connection, or -1 if it has closed.
 	Client    netip.AddrPort
 	Member    string
-	Refused   bool          // the client is not listened to
-	Life      time.Duration // until the login of its client expires; 0 for never
+	Refused   bool          // Refused is set if the client's input is discarded, as after an error response.
+	Life      time.Duration // Life is the time until the client's login expires, or 0 if it never does.
 
-	EndCode         wsproto.Code // at the end of Life; 0 is 1000
+	EndCode         wsproto.Code // EndCode is the close code to send when the login expires. 0 means 1000.
 	EndReason       string
-	Frames          []byte // see passthrough.snapshot
-	ClientFrames    []byte // see [wsproto.Cursor.Append]; nil if unknown
-	CutOff          bool   // the client's bytes are dropped
-	Unframed        bool   // the protocol does not show truncation
-	NearEOF, FarEOF bool   // that side has half-closed
-	BackEnd         string // URI, of an upgrade through a site
-	HashKey         uint64 // by which Backend was chosen; 0 if unknown
-	Pin             uint64 // see session.Placement, as for the next
+	Frames          []byte // Frames is the position in the server's frames, from passthrough.snapshot.
+	ClientFrames    []byte // ClientFrames is the position in the client's frames, or nil if it is unknown.
+	CutOff          bool   // CutOff is set if the client's access has been revoked.
+	Unframed        bool   // Unframed is set if the protocol does not let a peer detect truncated data.
+	NearEOF, FarEOF bool   // These are set if the client or the server, respectively, has half-closed.
+	BackEnd         string // BackEnd is the backend's URI for a proxied upgrade, and empty for a relay to a member.
+	HashKey         uint64 // HashKey is the hash by which the backend was chosen, or 0 if it is unknown.
+	Pin             uint64 // Pin and RelayedTo are the fields of [session.Placement] with the same names.
 	RelayedTo       netip.AddrPort
 	Throttle        *session.KeptThrottle
 	Signals         *Signals
@@ -39,7 +39,7 @@ type KeptRelay struct {
 	ToClient, ToServer KeptOutput
 }
 
-// A KeptOutput is a [session.Output] of a bridge.
+// A KeptOutput is the snapshot of the traffic counters for one direction of a bridge; see [session.Output].
 type KeptOutput struct {
 	Sent session.Volume
 	Done session.Workload
@@ -49,15 +49,18 @@ func keepOutput(w *session.Worker, o *session.Output, to session.Side) KeptOutpu
 	return KeptOutput{o.Volume(), o.Done(w, to)}
 }
 
-// restore sets o. A snapshot of release 1.6.0 or earlier has only the conversation's count, which then takes its place.
+// restore sets o from k. Snapshots of release 1.6.0 and earlier lack k.Sent, so counted, the session's own total, is
+// used instead.
 func (k KeptOutput) restore(w *session.Worker, o *session.Output, to session.Side, counted session.Volume) {
 	o.Restore(w, to, cmp.Or(k.Sent, counted), k.Done)
 }
 
-// Busy is for [session.Kept].Busy: no service of another type can take over bytes that were never decoded.
+// Busy always reports true, because a service of another type cannot take over a stream that was never decoded. See
+// [session.Kept].Busy.
 func (k *KeptRelay) Busy() bool { return true }
 
-// Evict implements [session.Session]. Only a WebSocket can be told that it is cut; anything else is reset.
+// Evict implements [session.Session]. A WebSocket gets close code 1012. Other protocols cannot signal the
+// interruption, so their connection is reset.
 func (y *relay) Evict() {
 	if y.open && y.frames.state == passOpaque && y.near.t != nil {
 		y.Ends(session.ByServer)
@@ -66,19 +69,20 @@ func (y *relay) Evict() {
 	y.Close(wsproto.CodeServiceRestart, "")
 }
 
-// Keep implements [session.Session]. A relay that still asks a member is none yet: its client's
-// request is [Unanswered].
+// Keep implements [session.Session]. If the member has not responded yet, only the client's request is handed over;
+// see [Unanswered].
 func (y *relay) Keep(p session.Passage) (any, bool) {
-	if y.asks() {
+	if y.awaitsMember() {
 		return keepUnanswered(&y.near, p)
 	}
-	if !y.open { // it has ended without a response, and its connections are closing
+	if !y.open { // The relay has ended without a response, and its connections are closing.
 		return nil, true
 	}
-	return y.keep(&KeptRelay{Client: y.remote, Member: y.member, Refused: y.deaf}, &y.expiry, p)
+	return y.keep(&KeptRelay{Client: y.remote, Member: y.member, Refused: y.discardsInput}, &y.expiry, p)
 }
 
-// keep adds the state of b and the end of the login to k.
+// keep adds the state of b and the login's expiry to the snapshot k. It reports false if the connection cannot be
+// handed over.
 func (b *bridge) keep(k *KeptRelay, expiry *accessDeadline, p session.Passage) (_ any, ok bool) {
 	if b.hasHeartbeat() && !session.Reads(p, HeartbeatSnapshot) {
 		return nil, false
@@ -88,7 +92,8 @@ func (b *bridge) keep(k *KeptRelay, expiry *accessDeadline, p session.Passage) (
 		k.Life, k.EndCode, k.EndReason = max(time.Until(expiry.at), 1), expiry.code, expiry.reason
 	}
 	k.Frames, k.Unframed, k.NearEOF, k.FarEOF = b.frames.snapshot(), !b.client.Framed, b.client.SawEOF, b.server.SawEOF
-	if k.CutOff = b.frames.isCutOff; b.clientFrames != nil {
+	k.CutOff = b.frames.isCutOff
+	if b.clientFrames != nil {
 		k.ClientFrames = b.clientFrames.Append(nil)
 	}
 	k.ToClient = keepOutput(b.entry.Worker(), &b.sentToClient, session.ClientSide)
@@ -104,9 +109,10 @@ func (b *bridge) keep(k *KeptRelay, expiry *accessDeadline, p session.Passage) (
 	return k, ok
 }
 
+// goOn restores the relay in the new process, on the route r.
 func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	y := w.newRelay()
-	y.remote, y.member, y.open, y.deaf = k.Client, k.Member, true, k.Refused
+	y.remote, y.member, y.open, y.discardsInput = k.Client, k.Member, true, k.Refused
 	upgrade := &upgradeRelay{relay: y}
 	if k.BackEnd == "" {
 		w.Continue(y, about, &r.Route)
@@ -133,7 +139,8 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	if _, known := y.clientFrames.Restore(k.ClientFrames); !known {
 		y.clientFrames = nil
 	}
-	if y.frames.signals = k.Signals; k.Signals != nil {
+	y.frames.signals = k.Signals
+	if k.Signals != nil {
 		w.SetMover(y, k.Signals.Mover)
 	}
 	y.inner = k.Inner
@@ -169,11 +176,11 @@ func (k *KeptRelay) lostEnd(y *relay) *relayEnd {
 	return nil
 }
 
-// An upgradeRelay is an upgrade through a site after a reload: a relay that still counts as a connection to its back end,
-// so that draining the back end closes it and waits for it.
+// An upgradeRelay is a proxied upgrade that was restored after a binary upgrade. It is a relay that still counts as a
+// connection to its backend, so that draining the backend closes it and waits for it.
 type upgradeRelay struct {
 	*relay
-	claim session.Claim // nil if no site counts it
+	claim session.Claim // The claim counts the backend connection. It is nil if no site tracks that backend.
 }
 
 // Served implements [session.Session].
@@ -181,7 +188,7 @@ func (u *upgradeRelay) Served() any { return u.claim }
 
 // Keep implements [session.Session].
 func (u *upgradeRelay) Keep(p session.Passage) (any, bool) {
-	k := &KeptRelay{Client: u.remote, Member: u.member, Refused: u.deaf}
+	k := &KeptRelay{Client: u.remote, Member: u.member, Refused: u.discardsInput}
 	if u.claim != nil {
 		k.setPlacement(u.claim.Placement())
 	}
@@ -192,7 +199,7 @@ func (k *KeptRelay) setPlacement(p session.Placement) {
 	k.BackEnd, k.HashKey, k.Pin, k.RelayedTo = p.Backend, p.HashKey, p.Pin, p.RelayedTo
 }
 
-// restoreClaim has the site of p count the connection to the backend.
+// restoreClaim registers the restored backend connection with the site of the new process.
 func (u *upgradeRelay) restoreClaim(k *KeptRelay, p Passage) {
 	site, ok := p.(session.ClaimHolder)
 	if !ok || k.BackEnd == "" || u.far.t == nil {
@@ -202,7 +209,7 @@ func (u *upgradeRelay) restoreClaim(k *KeptRelay, p Passage) {
 	u.far.t.SetHandler(claimedEnd{&u.far, u})
 }
 
-// A claimedEnd is the far end of an upgradeRelay.
+// A claimedEnd handles the backend connection of an upgradeRelay, and releases the claim when that connection closes.
 type claimedEnd struct {
 	*relayEnd
 	upgrade *upgradeRelay

@@ -14,8 +14,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// describe describes the request that x has, whose answer d delivers.
-func (x *exchange) describe(d *delivery, p session.Passage) (k session.KeptRequest, ok bool) {
+// snapshotRequest returns the snapshot of the current request and of d, its response settings. It reports false if the
+// connection cannot be handed over.
+func (x *exchange) snapshotRequest(d *delivery, p session.Passage) (k session.KeptRequest, ok bool) {
 	k = session.KeptRequest{
 		Via: uint8(d.via), Legacy: d.legacy, Upgrade: d.upgrade, Close: d.close, Head: d.isHead, Carrier: d.carrier, CORS: linesOf(d.cors),
 		Renewed: linesOf(d.renewed.cookies()), Took: time.Since(x.since),
@@ -25,7 +26,7 @@ func (x *exchange) describe(d *delivery, p session.Passage) (k session.KeptReque
 		k.Recorded, k.Method, k.Path, k.Agent, k.User = true, string(r.Method), string(r.Path), string(r.Agent), r.User
 		k.Access = r.access()
 	}
-	k.Access.RequestID = x.requestID // a retry needs it even without a log
+	k.Access.RequestID = x.requestID // A retry needs the ID even if there is no access log.
 	k.Stream, ok = p.Keep(x.t)
 	return k, ok
 }
@@ -61,7 +62,7 @@ func (w *Worker) restorePending(k *session.KeptRequest, r *Route, p Passage, beg
 	})
 }
 
-// restoreExchange returns the exchange that has the request on t.
+// restoreExchange returns an exchange on t whose current request is restored from k.
 func (w *Worker) restoreExchange(k *session.KeptRequest, t session.Transport, port *Port) *exchange {
 	x := w.takeExchange()
 	x.t, x.w, x.port, x.since = t, w, port, time.Now().Add(-k.Took)
@@ -109,7 +110,7 @@ func (w *Worker) restoreStream(k *resume.StreamSnapshot, about *session.Kept, r 
 		p.Continue(kept.Request.Stream, func(t session.Transport) session.Handler {
 			v := kept.restore(w, t, p.Port(kept.Request.Stream, t), r)
 			v.Entry, v.user, v.visitor, restored = w.Unlisted(&r.Route), about.User, link, v
-			v.limitSilence()
+			v.restartHalfCloseTimer()
 			v.wakeIn(0)
 			return v.x
 		})

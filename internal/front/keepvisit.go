@@ -19,32 +19,32 @@ func init() { columns.Register("visit", new(KeptVisit)) }
 // timeout for the request body is the timer of the connection, which the engine restores.
 type KeptVisit struct {
 	Request session.KeptRequest
-	Body    http1.KeptBody // of the request
-	Size    int64          // of that body so far
-	Status  int            // of the response; 0 before its head
-	Head    int            // length of the request at the front of Request.Held, if it may be retried
+	Body    http1.KeptBody // Body is the state of the parser of the request body.
+	Size    int64          // Size is the number of request body bytes received so far.
+	Status  int            // Status is the response status, or 0 if the head has not been sent.
+	Head    int            // Head is the length of the request at the front of Request.Held, if it may be retried.
 	Retries uint8
 
 	HTTP10, HalfClosed, Paused, Duplex, Unframed bool
-	Chunked, CountsBytes                         bool // for a resumable stream, since version 3
-	EventSource, Relayed, Varies                 bool // see delivery
+	Chunked, CountsBytes                         bool // Snapshot version 3 added these for resumable streams.
+	EventSource, Relayed, Varies                 bool // These are the fields source, relayed and varies of [delivery].
 
-	Life      time.Duration // until the login expires; 0 for never
-	EndCode   wsproto.Code  // for a WebSocket, at the end of Life
+	Life      time.Duration // Life is the time until the login expires, or 0 if it never does.
+	EndCode   wsproto.Code  // EndCode is the close code that a WebSocket gets when the login expires.
 	EndReason string
-	Expiring  bool // the response ends with the login
+	Expiring  bool // Expiring is set if the response is cut off when the login expires.
 
 	Offer    compression.Offer
-	Encoding *KeptEncoding // nil unless the body is being compressed
+	Encoding *KeptEncoding // Encoding is nil unless the response body is being compressed.
 
-	Signals *Signals // that a handshake has asked for
+	Signals *Signals // Signals are the control messages that a WebSocket handshake has asked for.
 	Inner   innerSession
 	Terms   resume.Terms
 
-	Visitor any // a httpsite.KeptVisitor
+	Visitor any // Visitor is the site's own snapshot, a [httpsite.KeptVisitor].
 }
 
-// Busy is for [session.Kept].Busy: a service of another type cannot complete the request.
+// Busy always reports true, because a service of another type cannot complete the request. See [session.Kept].Busy.
 func (k *KeptVisit) Busy() bool { return true }
 
 // Files returns the descriptors, other than connections, that the new process needs for the request.
@@ -55,8 +55,8 @@ func (k *KeptVisit) Files() []int {
 	return nil
 }
 
-// Keep implements [session.Session]. A tunnel goes on as a relay does. A request whose visitor has no snapshot begins
-// anew if it can; see [Unanswered].
+// Keep implements [session.Session]. An upgraded connection is saved as a [KeptRelay]. If the site cannot save its
+// state, the request is replayed where that is safe; see [Unanswered].
 func (v *visit) Keep(p session.Passage) (any, bool) {
 	end := &v.expiry
 	if v.Tunnels() {
@@ -68,7 +68,9 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 	}
 	v.flushEncoding()
 	visitor, ok := v.visitor.(httpsite.Keeper)
-	if !ok || !session.Reads(p, 2) || v.encoding != nil && !session.Reads(p, 3) {
+	const visitSnapshot, encodingSnapshot = 2, 3 // These snapshot versions added KeptVisit and KeptEncoding.
+	wouldLoseEncoding := v.encoding != nil && !session.Reads(p, encodingSnapshot)
+	if !ok || !session.Reads(p, visitSnapshot) || wouldLoseEncoding {
 		return keepUnanswered(v.x, p)
 	}
 	k := &KeptVisit{
@@ -81,12 +83,14 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 	if !end.at.IsZero() {
 		k.Life, k.EndCode, k.EndReason, k.Expiring = max(time.Until(end.at), 1), end.code, end.reason, end.firm
 	}
-	if k.Request, ok = v.x.describe(&v.delivery, p); ok {
+	k.Request, ok = v.x.snapshotRequest(&v.delivery, p)
+	if ok {
 		k.Visitor, ok = visitor.Keep(p)
 	}
 	return k, ok
 }
 
+// goOn restores the request in the new process, on the route r.
 func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	var v *visit
 	var visitor httpsite.Visitor
@@ -101,7 +105,7 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 		}
 		if visitor != nil {
 			v.visitor = visitor
-			v.limitSilence()
+			v.restartHalfCloseTimer()
 			v.watchLogin()
 			v.restorePending()
 		}
@@ -111,18 +115,19 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	switch {
 	case v == nil:
 		closeFiles(k.Files())
-	case v.x == nil: // the connection has ended already
+	case v.x == nil: // The connection has already ended.
 	case ends:
 		v.Revoke(closing.CloseCause())
 	case visitor == nil:
 		r.Lost.Add(1)
 		v.Close(wsproto.CodeServiceRestart, "")
-	case v.status != 0: // the site may have been waiting for the old process's pacer
+	case v.status != 0: // The site may have been waiting for a rate limit timer of the old process.
 		v.wakeIn(0)
 	}
 }
 
-// restore returns the visit of k on t, unlisted and without a visitor. port is nil if nothing listens any more where t came in.
+// restore rebuilds the visit on t. The caller has to add it to the worker's list and set its visitor. port is nil if
+// the listener that accepted t is gone.
 func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, r *Route) *visit {
 	v := w.takeVisit()
 	x := w.restoreExchange(&k.Request, t, port)
@@ -140,7 +145,7 @@ func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, r *Route
 	k.Encoding.restore(v)
 	x.visit, x.admission.retries, x.halfClosed, x.bodyUnread = v, k.Retries, k.HalfClosed, !v.bodyDone
 	v.startPacing()
-	if port == nil { // there are no routes for a retry or another request
+	if port == nil { // Without a port there are no routes for a retry or another request.
 		x.port, x.admission.retries, v.close = new(Port), maxRetries, true
 	}
 	if r.Options.Tune != nil {

@@ -10,36 +10,36 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A Guard decides who may open a conversation.
+// A Guard authenticates and authorizes the clients of a route.
 type Guard interface {
-	// Check judges the value of an Authorization header, nil for none, that the client
-	// of t sends. A guard that has to ask a login server reports false and calls later
-	// once, from any goroutine; it keeps nothing of authorization.
+	// Check verifies the Authorization value that the client on t has sent, which is nil if there is none. If it has to
+	// ask a login server, it reports false and calls later exactly once, from any goroutine. It must not retain
+	// authorization.
 	Check(t session.Transport, authorization []byte, later func(Login)) (l Login, now bool)
-	// Native reports whether a client without the vendor's library can
+	// Native reports whether a client without KAAZING's library can
 	// answer the challenge.
 	Native() bool
 }
 
-// A Login is what a guard says about credentials.
+// A Login is the result of a [Guard]'s check of credentials.
 type Login struct {
-	Principal string    // the user's name
-	Roles     []string  // his roles
-	Status    int       // 0 admits; else that of the answer: 401, 403, 429 or 503
-	Challenge string    // the WWW-Authenticate value of a 401
-	Native    string    // the same for a browser, where that differs
-	Expires   time.Time // when the conversation has to end; zero for never
-	Ticket    any       // what the guard knows of it, for [session.Request]
-	Denial    *Denial   // why the client is refused; nil if it is admitted
+	Principal string    // Principal is the user's name.
+	Roles     []string  // Roles are the user's roles.
+	Status    int       // Status is 0 on success, and otherwise the response status: 401, 403, 429 or 503.
+	Challenge string    // Challenge is the WWW-Authenticate value of a 401.
+	Native    string    // Native replaces Challenge for clients without KAAZING's library, if it is not empty.
+	Expires   time.Time // Expires is when the session has to end, or zero if there is no limit.
+	Ticket    any       // Ticket is the guard's own data about the login, which is passed on in [session.Request].
+	Denial    *Denial   // Denial says why the client is refused. It is nil on success.
 }
 
 // A Denial tells operators why a guard refused a client.
 type Denial struct {
 	Reason, Remedy string
-	User           string // "" if not known. It may be any text that the client sent.
+	User           string // User is empty if it is unknown. It is untrusted text from the client.
 }
 
-// Reason is why l admits nobody.
+// Reason classifies a failed login as temporary (429, 503) or as a rejection of the credentials.
 func (l *Login) Reason() Reason {
 	if l.Status > 403 {
 		return LoginPutOff
@@ -50,14 +50,14 @@ func (l *Login) Reason() Reason {
 // loginTimeout bounds the wait for a guard. Guards have shorter limits of their own.
 const loginTimeout = 30 * time.Second
 
-// A Finder is a [Guard] that knows where in a request credentials may stand.
-// Others are given the Authorization header.
+// A Finder is a [Guard] that extracts the credentials from a request itself. Other guards are given the Authorization
+// header.
 type Finder interface {
-	// Find gives what Check is to be asked, nil for nothing. It may alias r.
+	// Find returns the credentials to pass to Check, or nil if r has none. The result may alias r.
 	Find(r *http1.Request) []byte
 }
 
-// credentials are what a request brings for the route's guard.
+// credentials returns the credentials in q for the route's guard, or nil.
 func (r *Route) credentials(q *http1.Request) []byte {
 	if f, ok := r.Guard.(Finder); ok {
 		return f.Find(q)
@@ -66,13 +66,14 @@ func (r *Route) credentials(q *http1.Request) []byte {
 	return v
 }
 
-// credentials are what the request brings for the guard of its route; nil for nothing.
+// credentials returns the request's credentials for the guard of its route, or nil.
 func (req *request) credentials() []byte {
 	if req.Head == nil {
 		return req.inner.authorization
 	}
 	if i := slices.IndexFunc(req.enveloped, isAuthorization); i >= 0 {
-		if slices.ContainsFunc(req.enveloped[i+1:], isAuthorization) { // the backend might believe the other one
+		if slices.ContainsFunc(req.enveloped[i+1:], isAuthorization) {
+			// With two headers, the backend might use the one that was not checked.
 			return nil
 		}
 		return req.enveloped[i].Value
@@ -82,8 +83,8 @@ func (req *request) credentials() []byte {
 
 func isAuthorization(f http1.Field) bool { return http1.EqualFold(f.Name, "Authorization") }
 
-// challengeOf returns the challenge of a refused login, and whether the client can answer it. The vendor's library
-// answers any, a browser only its own kinds, and a stream none.
+// challengeOf returns the WWW-Authenticate value for a refused login, and whether the client can answer it. KAAZING's
+// library handles every scheme, a browser only the standard ones, and a TCP or UDP client none.
 func (req *request) challengeOf(l *Login) (challenge string, answerable bool) {
 	switch {
 	case l.Status != http.StatusUnauthorized, req.form == formStream, req.isHandshake() && !req.route.Guard.Native():
@@ -94,7 +95,8 @@ func (req *request) challengeOf(l *Login) (challenge string, answerable bool) {
 	return l.Challenge, true
 }
 
-// logIn adds a login to those of the request. The latest names the user, and the earliest end holds.
+// logIn merges a successful login into the request. With several logins, the last one names the user and the earliest
+// expiry applies.
 func (req *request) logIn(l *Login) {
 	if l.Principal != "" || req.Principal == "" {
 		req.Principal, req.Roles, req.Ticket = l.Principal, l.Roles, l.Ticket
@@ -104,11 +106,15 @@ func (req *request) logIn(l *Login) {
 
 // endBy has the request's access end at t at the latest. The zero time is never.
 func (req *request) endBy(t time.Time) {
-	if !t.IsZero() && (req.Expires.IsZero() || t.Before(req.Expires)) {
+	if t.IsZero() {
+		return
+	}
+	if req.Expires.IsZero() || t.Before(req.Expires) {
 		req.Expires = t
 	}
 }
 
+// askGuard has the route's guard check the credentials, or the [DryRun] if there is one.
 func (w *Worker) askGuard(req *request, authorization []byte, later func(Login)) (l Login, now bool) {
 	if w.dry != nil {
 		return w.dry.Login(req.route, req.Client, authorization)

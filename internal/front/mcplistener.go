@@ -9,19 +9,20 @@ import (
 	"github.com/kzfast/kzfast/internal/resume"
 )
 
-// A new GET stream of an MCP session displaces the one whose client is absent, at whichever member that waits.
+// A Model Context Protocol (MCP) session has one GET stream for server messages, its listener. When a client opens a
+// new one, an old one that waits to be resumed has to be closed first, on whichever member holds it.
 
-// DisplacedListeners is the header of a request at the cluster port that ends such streams. It lists values of
-// [resume.MCPSession] in hexadecimal, separated by blanks. The response is 204 if a stream has ended, and otherwise 410,
-// as from the releases that do not know the header.
+// DisplacedListeners is the header with which a member asks another, at the cluster port, to close the disconnected
+// GET streams of MCP sessions. It lists [resume.MCPSession] values in hexadecimal, separated by spaces. The response
+// is 204 if a stream was closed. Otherwise it is 410, which releases that do not know the header send too.
 const DisplacedListeners = "Kz-Displace"
 
 // listenerCloseTime is how long a backend gets to notice the end of a displaced stream before it sees the new one. The
 // two use different connections, and the backend confirms nothing.
 const listenerCloseTime = 250 * time.Millisecond
 
-// displaceListener makes room for an admitted request that opens the GET stream of an MCP session. It reports whether
-// the request has to wait, which it does as for a login.
+// displaceListener closes the disconnected GET stream of an MCP session if req opens a new one. It reports whether the
+// request has to wait for that, in stateAwaitingLogin.
 func (x *exchange) displaceListener(req *request) (mustWait bool) {
 	m := resume.MCPSessionOf(req.Head, req.resume.Intent, req.route.Resumption)
 	if m == 0 || x.admission.displacedListener {
@@ -34,7 +35,7 @@ func (x *exchange) displaceListener(req *request) (mustWait bool) {
 			x.resume()
 		}
 	}
-	mayHaveEnded := x.admission.returnFailed // see [resume.Stream.Refused]
+	mayHaveEnded := x.admission.returnFailed // A failed attempt to resume may have closed the stream. See [resume.Stream.Refused].
 	onAsked := func(hasEnded bool) {
 		if hasEnded || mayHaveEnded {
 			w.Loop.Post(func() { w.Loop.After(listenerCloseTime, resumeRequest) })
@@ -56,7 +57,7 @@ func (x *exchange) displaceListener(req *request) (mustWait bool) {
 	return true
 }
 
-// serveDisplacedListeners responds to another member's request with that header.
+// serveDisplacedListeners closes the streams that another member lists in the [DisplacedListeners] header.
 func (x *exchange) serveDisplacedListeners(list []byte) outcome {
 	hasEnded := false
 	for text := range bytes.FieldsSeq(list) {

@@ -8,7 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// The name of one member may lead to another, so that relays arrive at the wrong member. Probes find that out.
+// A member's host name may resolve to another member, so that relays arrive at the wrong one. Members detect this by
+// probing each other with these headers.
 
 const (
 	// ProbeHeader marks an OPTIONS request as a member's probe of a client port. No service sees it.
@@ -18,7 +19,8 @@ const (
 	MemberHeader = "Kz-Member"
 )
 
-// MemberTag returns the value of [MemberHeader] for the member with that instance.
+// MemberTag returns the value of [MemberHeader] that identifies a member: the low 32 bits of its instance ID, in
+// hexadecimal.
 func MemberTag(instance uint64) string { return strconv.FormatUint(instance&(1<<32-1), 16) }
 
 func isProbe(r *http1.Request) bool {
@@ -26,10 +28,14 @@ func isProbe(r *http1.Request) bool {
 }
 
 func (x *exchange) answerProbe(req *request) outcome {
-	if instance := x.w.resumable.Registry().Owner; instance != 0 && (string(req.Head.Path) == "*" || !x.hasService(req)) {
+	instance := x.w.resumable.Registry().Owner
+	if instance == 0 {
+		return x.serveServerOptions()
+	}
+	if string(req.Head.Path) == "*" || !x.hasService(req) {
 		x.w.res.Add([]byte(MemberHeader), []byte(MemberTag(instance)))
 	}
-	return x.alive()
+	return x.serveServerOptions()
 }
 
 // hasService reports whether a service other than a balancer accepts the host and path of req, in any protocol.

@@ -14,13 +14,14 @@ func (req *request) isForeign() bool {
 	return req.route.Origins.Foreign(&origin.Request{Origin: req.target.Origin, Host: req.target.Authority, Secure: req.port.Secure})
 }
 
-// isOwnPage gathers the evidence for [origin.Request.IsOwnPage].
+// isOwnPage reports whether the request comes from a web page of the service's own origin; see
+// [origin.Request.IsOwnPage].
 func (req *request) isOwnPage(listed bool) bool {
 	head := req.Head
 	site, _ := head.Header("Sec-Fetch-Site")
 	e := origin.Evidence{
 		Listed: listed, SameOrigin: string(site) == "same-origin",
-		// No page can add headers to a handshake.
+		// A web page cannot add headers to a WebSocket handshake.
 		CrossOrigin: http1.IsOneOf(site, "same-site", "cross-site") && !req.isHandshake(),
 		Read:        req.form == formSite && req.purpose != forSession && req.isGetOrHead(),
 	}
@@ -31,8 +32,9 @@ func (req *request) isOwnPage(listed bool) bool {
 	return r.IsOwnPage(e)
 }
 
-// toPage makes the head of an answer say no more to the page that it is for than it may know.
-func (d *delivery) toPage(status int, reason []byte, fields []http1.Field) (int, []byte, []http1.Field) {
+// applyCORS restricts the CORS headers of a backend's response to what the route's origin policy allows, and adds "Vary:
+// Origin" where it is needed.
+func (d *delivery) applyCORS(status int, reason []byte, fields []http1.Field) (int, []byte, []http1.Field) {
 	now, fields := origin.Narrow(status, fields, d.cors)
 	if now != status {
 		reason = []byte(http1.ReasonPhrase(now))
@@ -43,20 +45,23 @@ func (d *delivery) toPage(status int, reason []byte, fields []http1.Field) (int,
 	return now, reason, fields
 }
 
-// policy serves the file that lets plug-in clients in. It lists only the routes that the client's network may use.
-func (x *exchange) policy(req *request) outcome {
+// serveAccessPolicy serves clientaccesspolicy.xml, the cross-domain policy for browser plug-ins. It lists only the routes that
+// the client's network may use.
+func (x *exchange) serveAccessPolicy(req *request) outcome {
 	w := x.w
 	p := x.port.Routes.Load().Policy(req.target.Authority)
 	isDenied := func(r *Route) bool {
 		req.route = r
 		return w.apply(req, 1<<ruleCertificate|1<<ruleNetwork) != admitted
 	}
-	if req.form, req.purpose = formPlain, forMessages; slices.ContainsFunc(p.Routes, isDenied) {
-		if p = resolve.NewAccessPolicy(slices.DeleteFunc(slices.Clone(p.Routes), isDenied)); len(p.Routes) == 0 {
+	req.form, req.purpose = formPlain, forMessages
+	if slices.ContainsFunc(p.Routes, isDenied) {
+		p = resolve.NewAccessPolicy(slices.DeleteFunc(slices.Clone(p.Routes), isDenied))
+		if len(p.Routes) == 0 {
 			w.tell(req.refusal, req)
 			return x.respondToRefusal(req)
 		}
-		p.MaxAge = -1 // other clients get another file
+		p.MaxAge = -1 // The file must not be cached, because other clients get a different one.
 	}
 	req.route = nil
 	r := &w.res.Reply

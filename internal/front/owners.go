@@ -11,14 +11,17 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// The owners of a target are the other routes to which a backend may take it to belong. Each of them has to admit the request.
+// A backend may normalize a URL differently than the gateway does, and take /ADMIN for /admin. The other routes that a
+// URL could match in this way are its owners. The request has to pass their rules too, or it could bypass them.
 
-// ownRules are about the service that gets the request, and no owner has a say in them. checkConnections counts for all at once.
+// ownRules are checked only at the route that serves the request, and not at its owners. checkConnections is among
+// them because it counts for all these routes in one call.
 const ownRules = ruleSet(1<<ruleCertificate | 1<<rulePath | 1<<ruleAvailable | 1<<ruleOwners | 1<<ruleProtocol | 1<<ruleDrain | 1<<ruleMemory | 1<<ruleConnections)
 
-// checkOwners applies all other rules of each owner. The login at the request's own route follows, and names the user.
+// checkOwners checks the request against each other route that its URL could match, with all rules but ownRules. The
+// login at the request's own route comes later, and decides on the user's name.
 func checkOwners(w *Worker, req *request) verdict {
-	if req.form == formInner { // the outer request has passed them
+	if req.form == formInner { // The outer handshake has already passed these checks.
 		req.logIn(&req.inner.outer.login)
 		return admitted
 	}
@@ -36,7 +39,8 @@ func checkOwners(w *Worker, req *request) verdict {
 		req.grants = append(req.grants, headers.Owner{
 			Rules: owner.Request, Login: headers.LoginOf(req.Principal, req.Roles), SharesBackend: owner.Ownership.SharesBackend(own.Ownership),
 		})
-		if req.Owners = append(req.Owners, &owner.Route); owner.SessionTimeout > 0 {
+		req.Owners = append(req.Owners, &owner.Route)
+		if owner.SessionTimeout > 0 {
 			req.endBy(time.Now().Add(owner.SessionTimeout))
 		}
 		if req.Principal == "" {
@@ -47,10 +51,10 @@ func checkOwners(w *Worker, req *request) verdict {
 	return admitted
 }
 
-// ownersOf returns the owners of an open conversation, in the present configuration.
-func (w *Worker) ownersOf(c session.Session) []*Route { return w.current(session.OwnersOf(c)) }
+// ownersOf returns the other routes whose rules apply to the open session c, as of the current configuration.
+func (w *Worker) ownersOf(c session.Session) []*Route { return w.currentRoutes(session.OwnersOf(c)) }
 
-func (w *Worker) current(routes []*session.Route) (owners []*Route) {
+func (w *Worker) currentRoutes(routes []*session.Route) (owners []*Route) {
 	for _, o := range routes {
 		if r := w.options.Current(o); r != nil {
 			owners = append(owners, r)
@@ -72,8 +76,8 @@ func maxBodyOf(own *Route, owners []*Route) int64 {
 
 var errTwoUsers = http1.NewStatusError(http.StatusBadRequest, errors.New("the path may belong to several accepts, which know the client as different users"))
 
-// prepareHeaders gives an admitted request the headers in which login servers and owners describe its client. At a site,
-// [exchange.startVisit] applies those of the owners. It reports false if they contradict each other.
+// prepareHeaders adds the identity headers from authentication servers and owner routes to an admitted request. For a
+// site, [exchange.startVisit] adds those of the owners later. It reports false if the routes disagree about the user.
 func (x *exchange) prepareHeaders(req *request) (ok bool) {
 	isEnveloped := req.via == httpxe.Enveloped && req.route.Forwards && req.purpose == forSession
 	if x.admission.subrequests == nil && len(req.grants) == 0 && !isEnveloped {
@@ -88,13 +92,15 @@ func (x *exchange) prepareHeaders(req *request) (ok bool) {
 	if hasOwners && req.route.Site == nil {
 		fields = x.applyOwners(req, fields)
 	}
-	if req.Fields = fields; !isEnveloped {
+	req.Fields = fields
+	if !isEnveloped {
 		req.Head.SetHeaders(fields)
 	}
 	return !hasOwners || !req.route.Request.NameTwoUsers(req.grants, req.Principal)
 }
 
-// applyOwners returns fields, which it may overwrite, after the rules of the request's owners.
+// applyOwners applies the request header rules of the owner routes to fields, which it may overwrite, and returns the
+// result.
 func (x *exchange) applyOwners(req *request, fields []http1.Field) []http1.Field {
 	client := headers.Client{Addr: x.remoteAddr().Addr(), Local: x.localAddr().Addr(), Host: req.Host, Secure: req.Secure, Received: fields}
 	return req.route.Request.ApplyOwners(req.grants, &client)

@@ -7,10 +7,11 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// OwnResponses is what the configuration changes in the responses that the gateway generates. It is immutable.
+// OwnResponses holds the configured headers and error pages for responses that the gateway generates itself. It is
+// immutable.
 type OwnResponses struct {
-	Headers    *headers.Edit     // nil for none
-	ErrorPages map[int]ErrorPage // by status
+	Headers    *headers.Edit     // Headers is nil if no headers are configured.
+	ErrorPages map[int]ErrorPage // ErrorPages is keyed by HTTP status.
 }
 
 // An ErrorPage replaces the built-in page of a status.
@@ -18,8 +19,8 @@ type ErrorPage struct{ ContentType, Body []byte }
 
 var nameContentType = []byte("Content-Type")
 
-// customize applies the configured error page and headers to the worker's response. They are those of its route, or without
-// one those of all services.
+// customize applies the configured error page and headers to the worker's response. The route's settings take
+// precedence over the gateway's.
 func (w *Worker) customize() {
 	r, own := &w.res, w.options.Responses
 	switch {
@@ -41,8 +42,8 @@ func (w *Worker) customize() {
 	}
 }
 
-// addMissing adds the headers that fields lack, for the response that resumes a stream, whose own headers must stay. o may
-// be nil.
+// addMissing appends the configured headers that fields does not have yet. It is used for resumed streams, whose
+// original headers must not change. o may be nil.
 func (o *OwnResponses) addMissing(fields []http1.Field) []http1.Field {
 	if o == nil {
 		return fields

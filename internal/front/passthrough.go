@@ -11,23 +11,24 @@ import (
 // code of its own. The client's Close frame then reaches the server like any other frame, and tells it the same code.
 type passthrough struct {
 	cursor     wsproto.Cursor
-	closeFrame []byte   // to be sent at the next frame boundary
-	signals    *Signals // nil unless the client is one of ours
+	closeFrame []byte   // This Close frame is sent at the next frame boundary.
+	signals    *Signals // This is nil unless the client uses one of kzfast's libraries.
 	state      passState
-	clock      *session.CloseClock // nil until it is closing
-	isCutOff   bool                // access has ended: the client's bytes are dropped
-	pingOwed   bool                // a Ping is sent at the next frame boundary
-	ticket     outcomes.Ticket     // while a backend's frames can still fail the client's start
+	clock      *session.CloseClock // The clock times the closing handshake, and is nil before it.
+	isCutOff   bool                // The client's access has been revoked, so its input is discarded.
+	pingOwed   bool                // A Ping has to be sent at the next frame boundary.
+	// The ticket is for reporting how the backend ends the WebSocket. It is 0 if there is nothing to report.
+	ticket outcomes.Ticket
 }
 
 // A passState is how far a passthrough is with closing. The numbers are part of its snapshot.
 type passState uint8
 
 const (
-	passOpaque    passState = iota // not a WebSocket, or the frame boundaries are unknown
-	passOpen                       // frames are forwarded
-	passClosing                    // the current frame is forwarded, then closeFrame
-	passCloseSent                  // the client has a Close frame; the server's frames are dropped
+	passOpaque    passState = iota // The stream is not a WebSocket, or its frame boundaries are unknown.
+	passOpen                       // Frames are being forwarded.
+	passClosing                    // The rest of the current frame is forwarded, followed by closeFrame.
+	passCloseSent                  // The client has been sent a Close frame, and the server's frames are discarded.
 )
 
 // forward sends the server's bytes p to the client t.
@@ -51,20 +52,23 @@ func (f *passthrough) forward(t session.Transport, p []byte) {
 	case passClosing:
 		n := f.cursor.SkipFrame(p)
 		t.Write(p[:n])
-		f.clock.Paused() // the client cannot answer yet
-		if f.sendClose(t); n < len(p) {
+		f.clock.Paused() // The client cannot reply before it has the Close frame.
+		f.sendClose(t)
+		if n < len(p) {
 			f.forward(t, p[n:])
 		}
 	case passCloseSent:
-		if f.cursor.Skip(p); f.cursor.SawClose() { // the server has replied to the client's Close frame
+		f.cursor.Skip(p)
+		if f.cursor.SawClose() { // The server has replied to the client's Close frame.
 			t.CloseWrite()
 		}
 	}
 }
 
-// ping sends a Ping frame, or owes it until the frame under way has ended.
+// ping sends a Ping frame, or defers it until the frame that is being forwarded has ended.
 func (f *passthrough) ping(t session.Transport) {
-	if f.pingOwed = !f.cursor.AtBoundary(); !f.pingOwed && !f.cursor.SawClose() {
+	f.pingOwed = !f.cursor.AtBoundary()
+	if !f.pingOwed && !f.cursor.SawClose() {
 		t.Write(wsproto.AppendFrame(nil, wsproto.OpPing, nil))
 	}
 }
@@ -102,7 +106,8 @@ func (f *passthrough) snapshot() []byte {
 // restore reads a snapshot. Without one, as after an upgrade from release 1.1.0, the bytes are opaque.
 func (f *passthrough) restore(snapshot []byte) {
 	if rest, ok := f.cursor.Restore(snapshot); ok && len(rest) > 0 && passState(rest[0]) <= passCloseSent {
-		if f.state, f.closeFrame = passState(rest[0]), rest[1:]; f.closing() {
+		f.state, f.closeFrame = passState(rest[0]), rest[1:]
+		if f.closing() {
 			f.clock = new(session.CloseClock)
 		}
 	}

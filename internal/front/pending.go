@@ -10,14 +10,14 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A handshake that waits for a queue, a backend or a login server looks like one at a frozen member. So the gateway shows
-// that it is alive: to a relaying member with 102 responses, and to a client on a second connection (see [waitProbe]),
-// because browsers hide interim responses and some proxies take them for final ones.
+// To a client, a handshake that waits for a backend or a login server looks the same as one at a frozen member. So the
+// gateway sends keepalives meanwhile. A relaying member gets 102 responses. A client gets them on a second connection
+// (see [waitProbe]), because browsers hide interim responses and some proxies take them for final ones.
 
 const (
-	// waitHeader has the token of a handshake, and confirms it in the response to a probe.
+	// waitHeader carries the token by which a client identifies its pending handshake. The response to a probe echoes it.
 	waitHeader = "Kz-Wait"
-	// waitInterval is the time between two signs of life. Clients and relays allow three times as long.
+	// waitInterval is the time between two keepalives. Clients and relays time out after three times as long.
 	waitInterval = time.Second
 )
 
@@ -30,18 +30,19 @@ type PendingHandshakes struct {
 	byToken map[string]*pendingHandshake
 }
 
-// A pendingHandshake is an unanswered handshake whose sender wants signs of life.
+// A pendingHandshake is an unanswered handshake whose sender wants keepalives while it waits.
 type pendingHandshake struct {
-	// From a client.
+	// These fields are set if the handshake comes directly from a client.
 	index *PendingHandshakes
 	token string
-	probe *waitProbe // the latest; guarded by index.mu
+	probe *waitProbe // This is the client's latest probe. It is guarded by index.mu.
 
-	// From a relay.
+	// stopTimer is set if the handshake comes from a relay. It stops the 102 responses.
 	stopTimer func()
 }
 
-// notePending is called for each WebSocket handshake, and again after each of its waits.
+// notePending starts the keepalives for a WebSocket handshake, if its sender wants them. Further calls for the same
+// handshake do nothing.
 func (x *exchange) notePending(head *http1.Request) {
 	if x.pending != nil {
 		return
@@ -54,7 +55,7 @@ func (x *exchange) notePending(head *http1.Request) {
 	}
 }
 
-// restorePending is notePending for a request that a binary upgrade has brought.
+// restorePending restarts the keepalives for an unanswered handshake after a binary upgrade.
 func (v *visit) restorePending() {
 	if v.status != 0 || v.retryLen == 0 || v.x == nil {
 		return
@@ -65,7 +66,7 @@ func (v *visit) restorePending() {
 	}
 }
 
-// endPending is called when the response begins, or the connection ends.
+// endPending stops the keepalives of a handshake, because its response begins or the connection ends.
 func (x *exchange) endPending() {
 	x.pending.end()
 	x.pending = nil
@@ -77,7 +78,8 @@ func isStraightFromRelay(head *http1.Request) bool {
 	return IsRelayed(head) && head.Minor > 0 && head.HasToken("Connection", "close")
 }
 
-// waitToken returns the token of a handshake, or nil. Browsers send it in .kh, which older gateways keep from the backend too.
+// waitToken returns the token that identifies a handshake to wait probes, or nil. Browsers send it in the query
+// parameter .kh, because older gateways also strip that parameter before the backend sees it.
 func waitToken(head *http1.Request) []byte {
 	token, ok := head.Header(waitHeader)
 	if !ok && len(head.RawQuery) > 0 {
@@ -94,7 +96,7 @@ func (h *pendingHandshake) reportTo(relay session.Transport, loop session.Loop) 
 	})
 }
 
-// end stops the signs of life. h may be nil.
+// end stops the keepalives. h may be nil.
 func (h *pendingHandshake) end() {
 	switch {
 	case h == nil:
@@ -124,7 +126,8 @@ func (p *PendingHandshakes) remove(h *pendingHandshake) {
 	}
 }
 
-// attach makes probe the only one of its handshake, and reports whether that is pending.
+// attach registers probe with the handshake that has its token, replacing any earlier probe. It reports whether there
+// is such a handshake.
 func (p *PendingHandshakes) attach(probe *waitProbe) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -142,9 +145,9 @@ func (p *PendingHandshakes) isAttached(probe *waitProbe) bool {
 	return h != nil && h.probe == probe
 }
 
-// A waitProbe is a response that streams a sign of life each second while this member holds the handshake with its token.
-// It belongs to no service and passes no admission: it reveals nothing to a client without the token, and each handshake,
-// which does pass admission, keeps only one probe open. A binary upgrade closes it, and the client sends another.
+// A waitProbe is a streaming response, on a client's second connection, that sends a keepalive each second while the
+// client's handshake is pending. It skips the admission rules: it reveals nothing without the handshake's token, and
+// each handshake has at most one probe. A binary upgrade closes it, and the client sends another.
 type waitProbe struct {
 	t     session.Transport
 	index *PendingHandshakes
@@ -159,7 +162,8 @@ var (
 
 const waitStreamHead = "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nX-Accel-Buffering: no\r\nConnection: close\r\n"
 
-// serveWaitProbe responds 204 if the handshake is not here: it may be under way, or at another member behind the same load balancer.
+// serveWaitProbe starts a [waitProbe]. It responds with 204 if no handshake has the token, which may still be in
+// transit or at another member behind the same load balancer.
 func (x *exchange) serveWaitProbe(req *request) outcome {
 	w, token := x.w, req.target.WaitToken()
 	r := &w.res

@@ -4,9 +4,9 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// Reconfigure gives w the options of a new generation. The loops are parked meanwhile.
+// Reconfigure applies the options of a reloaded configuration to w. All event loops must be paused during the call.
 func (w *Worker) Reconfigure(o *Options) {
-	o.fill()
+	o.setDefaults()
 	o.strays = w.options.strays
 	w.options, w.name, w.AnswerTimeout = o, []byte(o.Server), o.HeadTimeout
 	w.Emulation.DetachTimeout, w.Emulation.Logger = o.DetachTimeout, o.Logger
@@ -30,8 +30,8 @@ func (p *Port) Current(t session.Transport) *Port {
 	return p.Successor(t)
 }
 
-// followReloads moves the connection to the current port before a request is served, and closes it if there is none. A
-// request whose backend has answered already stays with the service that has asked.
+// followReloads moves the connection to the port of the current configuration, or closes it if there is none. A
+// handshake that has already been forwarded to a backend stays with its old service.
 func (x *exchange) followReloads() (open bool) {
 	if x.handshake != nil {
 		return true
@@ -45,13 +45,14 @@ func (x *exchange) followReloads() (open bool) {
 	return true
 }
 
-// Reassign implements [session.Session]. The old site finishes a request, but an upgraded connection needs nothing of the old
-// generation any more.
+// Reassign implements [session.Session]. After a reload, an upgraded connection moves to the new configuration, while
+// an ordinary request finishes at the old site.
 func (v *visit) Reassign(r *session.Route, site session.ClaimHolder) {
 	if !v.Tunnels() {
 		return
 	}
-	v.throttle(upgradedClient{v.x}, session.Unframed, nil) // where its messages begin is known only to a throttle that it has had from the start
+	// A throttle that is added in mid-stream cannot find the message boundaries.
+	v.throttle(upgradedClient{v.x}, session.Unframed, nil)
 	v.watchSilence()
 	if claim := v.claim(); claim != nil && site != nil {
 		site.MigrateClaim(claim)

@@ -34,23 +34,25 @@ func (x *exchange) respondToRefusal(req *request) outcome {
 	case NetworkDenied:
 		return x.forbid()
 	case OriginRefused:
-		if res.close = res.close || !req.isHandshake(); req.form == formSite {
-			return x.deny(http.StatusForbidden) // with the CORS lines that let the page see why
+		res.close = res.close || !req.isHandshake()
+		if req.form == formSite {
+			return x.deny(http.StatusForbidden) // The CORS headers stay, so that the page can read the status.
 		}
 		return x.forbid()
 	case LoginRefused, LoginPutOff:
 		return x.challenge(f)
 	case AtClientLimit:
-		return x.tooMany(f.retryAfter)
+		return x.refuseTooManyRequests(f.retryAfter)
 	case NoRoom:
-		if req.form == formSite { // others need the connection more
+		if req.form == formSite { // Close the connection, to free it for other clients.
 			res.close, res.upgrade = true, true
 		}
 	}
 	return x.unavailable()
 }
 
-// challenge responds to a client without a good login.
+// challenge responds to a failed login: with 401 if the client can answer a challenge, with 429 or 503 if the failure
+// is temporary, and otherwise with 403.
 func (x *exchange) challenge(f *Refusal) outcome {
 	switch {
 	case f.answerable:
@@ -63,21 +65,22 @@ func (x *exchange) challenge(f *Refusal) outcome {
 	return x.forbid()
 }
 
-// tooMany responds with 429. wait is how long the client has to wait at least, if that is known.
-func (x *exchange) tooMany(wait time.Duration) outcome {
+// refuseTooManyRequests responds with 429. wait is how long the client has to wait at least, if that is known.
+func (x *exchange) refuseTooManyRequests(wait time.Duration) outcome {
 	res := &x.w.res
 	wait = max(wait+time.Second-1, time.Second).Truncate(time.Second)
-	if res.source && !res.relayed { // an EventSource gives up at 429
+	if res.source && !res.relayed { // An EventSource would never reconnect after a 429.
 		ComeBack(&res.Reply)
-		res.Body, res.close = sse.AppendRetry(nil, wait.Milliseconds()+rand.Int64N(1000)), true
+		const maxJitterMillis = 1000 // The jitter keeps refused clients from reconnecting all at once.
+		res.Body, res.close = sse.AppendRetry(nil, wait.Milliseconds()+rand.Int64N(maxJitterMillis)), true
 		return answered
 	}
 	res.Add([]byte("Retry-After"), strconv.AppendInt(nil, int64(wait/time.Second), 10))
 	return x.deny(http.StatusTooManyRequests)
 }
 
-// dismiss responds to a request that has been admitted and has waited for a backend in vain, and closes the connection.
-// code is what a WebSocket would be told: 1008 is 403, and any other has the client try again.
+// dismiss rejects an admitted request that is still waiting for its backend, and closes the connection. The close code
+// 1008 becomes status 403, and any other becomes 503.
 func (x *exchange) dismiss(d delivery, code wsproto.Code) {
 	d.close, d.upgrade = true, true
 	x.w.res.begin(d)
@@ -89,13 +92,13 @@ func (x *exchange) dismiss(d delivery, code wsproto.Code) {
 	x.answer()
 }
 
-// forbid answers a page that may not use the service.
+// forbid responds with 403, without CORS headers.
 func (x *exchange) forbid() outcome {
 	x.w.res.cors = nil
 	return x.deny(403)
 }
 
-// preflight answers a browser that asks on behalf of a foreign page.
+// preflight responds to a CORS preflight that the origin policy has allowed.
 func (x *exchange) preflight() outcome {
 	x.w.res.Status, x.w.res.by = 200, byNobody
 	return answered

@@ -14,47 +14,48 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A relay tunnels a client that cannot follow a redirect to the member that
-// the balancer chose. Both ends live on one loop; the WebSocket or event stream inside is not
-// looked at once the member has agreed to it. A member that cannot be reached or
-// has no room is not the end: the balancer chooses another.
+// A relay proxies a client that cannot follow a redirect to the member that the balancer has chosen. Both connections
+// are on one event loop, and messages are not decoded. If the member is unreachable or full, the balancer chooses
+// another.
 //
 //	client ◀─── near ── relay ── far ───▶ member
 type relay struct {
 	session.Entry
-	w         *Worker
-	remote    netip.AddrPort // the client's address
-	port      *Port          // where the client came
-	member    string         // that is asked or has agreed
-	near      relayEnd
-	far       relayEnd
-	tried     []string        // members asked for this client, the present one last
-	charged   []string        // for the admission of the next try
-	requestID string          // for the next try as well
-	answer    *buffers.Buffer // the member's response head until it is whole
-	cookie    []byte          // Set-Cookie lines for the response
-	renewed   int32           // is the length of the first of them, which a refusal gets too, such as those of an authentication server
-	sent      []byte          // by the client so far: its request and what came early
-	early     int             // where in sent the request ends
-	source    *delivery       // of a request for an event stream; nil for a WebSocket, and once open
-	isReturn  bool            // member is the owner of a resumable session, and no other can be asked
-	isTimed   bool            // memberSilence applies
-	wasHeld   bool            // the member has extended it, so another gets a chance if its backend fails
-	open      bool            // the member's answer is on its way to the client
-	deaf      bool            // the client has nothing to say: it was refused, or reads events
-	bridge                    // once open
-	route     *Route          // of the request, in case no member takes the client; nil once one has responded
-	expiry    accessDeadline  // of an upgrade through a site that a reload has turned into a relay
+	w                *Worker
+	remote           netip.AddrPort // remote is the client's address.
+	port             *Port          // This port has accepted the client.
+	member           string         // This is the member at the far end.
+	near             relayEnd
+	far              relayEnd
+	tried            []string        // tried lists the members tried for this client, the current one last.
+	charged          []string        // This is admission.charged, saved so that a retry is not rate limited again.
+	requestID        string          // The request keeps this ID in a retry.
+	responseHead     *buffers.Buffer // This buffers the member's response head until it is complete.
+	cookie           []byte          // These Set-Cookie lines are added to the member's response.
+	refusalCookieLen int32           // This is the length of the prefix of cookie that is added to an error response too.
+	sent             []byte          // sent is the client's input so far: its request and any early data.
+	headLen          int             // This is the length of the request at the front of sent.
+	// source has the response settings of an HTTP stream. It is nil for a WebSocket, and once the relay is open.
+	source        *delivery
+	isReturn      bool // The client resumes a session that member holds, so no other member can be tried.
+	isTimed       bool // The member has to respond within memberResponseTimeout.
+	sawInterim    bool // The member has sent an interim response. If its backend then fails, another member is tried.
+	open          bool // The member's response has been forwarded to the client.
+	discardsInput bool // The client's input is dropped, because it was refused or only reads a stream.
+	bridge             // The bridge copies the bytes once the relay is open.
+	// The route is needed for the 503 if no member accepts the client. It is nil once one has responded.
+	route  *Route
+	expiry accessDeadline // This is the login's expiry, for a proxied upgrade that was restored as a relay.
 
-	reading *session.ReadProgress // nil unless the client may have a backlog
-	pending *pendingHandshake     // of the client, until the member responds
+	reading *session.ReadProgress // This is nil unless the client may have unread output.
+	pending *pendingHandshake     // This provides the client's keepalives until the member responds.
 }
 
-// A relayEnd is one of the two streams; it receives that stream's events.
+// A relayEnd handles the events of one of the two connections of a relay.
 type relayEnd struct {
 	r           *relay
-	t           session.Transport // nil once closed
-	*splice.End                   // of the bridge, which has no connections before the relay is open
+	t           session.Transport // t is nil once the connection has closed.
+	*splice.End                   // This end of the bridge has no connection until the relay is open.
 }
 
 func (w *Worker) newRelay() *relay {
@@ -64,8 +65,8 @@ func (w *Worker) newRelay() *relay {
 	return y
 }
 
-// Data implements [session.Handler]. What the client sends before the member has agreed is held, and the client is not
-// read from again.
+// Data implements [session.Handler]. If the client sends data before the member has responded, the data is buffered
+// and reading pauses.
 func (e *relayEnd) Data(p []byte) {
 	switch y := e.r; {
 	case e == &y.far && y.open:
@@ -73,7 +74,7 @@ func (e *relayEnd) Data(p []byte) {
 		y.watchBacklog(len(p))
 	case e == &y.far:
 		y.readResponse(p)
-	case y.deaf:
+	case y.discardsInput:
 	case y.open:
 		y.fromClient(p)
 	default:
@@ -82,10 +83,11 @@ func (e *relayEnd) Data(p []byte) {
 	}
 }
 
-// EOF implements [session.Handler]. Only a relay that carries both directions has a use for half a connection.
+// EOF implements [session.Handler]. A half-close is forwarded only if the relay carries data in both directions.
+// Otherwise the connection is closed.
 func (e *relayEnd) EOF() {
 	e.noteEnd(nil)
-	if y := e.r; y.open && !y.deaf {
+	if y := e.r; y.open && !y.discardsInput {
 		y.Ends(e.cause())
 		e.End.EOF()
 		return
@@ -93,7 +95,8 @@ func (e *relayEnd) EOF() {
 	e.t.Close()
 }
 
-// noteEnd is [bridge.sideEnded] for a relay that may not be open yet, and then has another member to try.
+// noteEnd records that this side's connection has ended. It does nothing before the relay is open, because another
+// member may still be tried.
 func (e *relayEnd) noteEnd(err error) {
 	switch y := e.r; {
 	case !y.open:
@@ -104,7 +107,7 @@ func (e *relayEnd) noteEnd(err error) {
 	}
 }
 
-// cause is why the conversation ends if this end does so first.
+// cause returns the reason to record for the session if this side closes first.
 func (e *relayEnd) cause() session.End {
 	if e == &e.r.near {
 		return session.ByClient
@@ -115,7 +118,7 @@ func (e *relayEnd) cause() session.End {
 // Timeout implements [session.Handler].
 func (e *relayEnd) Timeout() {
 	switch y := e.r; {
-	case !y.open: // the member did not respond in time
+	case !y.open: // The member did not respond in time.
 		e.t.Abort()
 	case e == &y.near:
 		y.clientTimeout()
@@ -128,7 +131,7 @@ func (e *relayEnd) Timeout() {
 // response gets 503. An upgrade to another protocol is reset, as in [visit.Close]. Any other client sees its connection end.
 func (y *relay) Close(code wsproto.Code, reason string) {
 	y.Ends(session.ByServer)
-	if y.asks() {
+	if y.awaitsMember() {
 		y.giveUp()
 	}
 	if y.closeWebSocket(code, reason) {
@@ -153,16 +156,16 @@ func (y *relay) Connection() session.Transport { return y.near.t }
 func (y *relay) Served() any                   { return nil }
 func (y *relay) Describe(*session.About)       {}
 func (y *relay) HasBacklog() bool              { return session.IsBehind(y.near.t) }
-func (y *relay) IsWaiting() bool               { return y.asks() }
+func (y *relay) IsWaiting() bool               { return y.awaitsMember() }
 
 func (y *relay) Drain(code wsproto.Code) bool {
 	y.Close(code, "")
 	return true
 }
 
-// VerifyTunnels finds out for each tunnel to a member whether its far end still
-// answers. When a member dies in silence its clients learn of it so, although
-// they are connected to this one; a false alarm costs them nothing.
+// VerifyTunnels checks that the connections relayed to a member that seems to be dead are still alive. Their clients
+// are connected to this member, and would not notice a silent failure otherwise. Live connections are not harmed, and
+// unanswered handshakes are retried.
 func (w *Worker) VerifyTunnels(member string) {
 	w.Walk(func(c session.Session) bool {
 		y, ok := c.(*relay)
@@ -180,7 +183,7 @@ func (w *Worker) VerifyTunnels(member string) {
 	}, nil)
 }
 
-// remove forgets the tunnel when neither end is left.
+// remove takes the relay off the worker's list once both connections have closed.
 func (y *relay) remove() {
 	if y.near.t == nil && y.far.t == nil {
 		y.expiry.disarm()
@@ -199,14 +202,16 @@ func (e *relayEnd) Closed(err error) {
 		y.Ends(session.ByClient)
 	}
 	defer y.remove()
-	if e == &y.far && (y.retries() || y.isReturn && y.asks() && errors.Is(err, syscall.ECONNREFUSED)) {
-		y.again()
+	mayTryAnother := e == &y.far && y.mayRetry()
+	isOwnerGone := e == &y.far && y.isReturn && y.awaitsMember() && errors.Is(err, syscall.ECONNREFUSED)
+	if mayTryAnother || isOwnerGone {
+		y.retry()
 		return
 	}
 	if e == &y.far && y.near.t != nil && !y.open {
 		y.giveUp()
 	}
-	y.drop()
+	y.releaseHandshake()
 	y.Ends(session.ByServer)
 	switch {
 	case y.open:
@@ -220,12 +225,14 @@ func (e *relayEnd) Closed(err error) {
 // sends Pongs in the client's name while the client works through a backlog.
 
 const (
-	// backlogStep is the number of bytes after which a relay looks for a backlog. Fewer fit into any client's kernel.
+	// backlogStep is how many bytes a relay forwards between checks for unread output. Less than this fits into any
+	// client's socket buffer.
 	backlogStep     = 32 << 10
 	backlogInterval = 500 * time.Millisecond
 )
 
-// watchBacklog is called after n bytes have been forwarded to the client.
+// watchBacklog starts tracking the client's reading whenever another backlogStep bytes have been forwarded. n is the
+// size of the latest write.
 func (y *relay) watchBacklog(n int) {
 	if y.reading != nil || y.Out.Volume().Bytes%backlogStep >= uint64(n) || y.frames.state != passOpen || y.near.t == nil {
 		return

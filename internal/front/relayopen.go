@@ -15,13 +15,13 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// maxTries bounds the members that are asked for one client.
+// maxTries is the number of members to which one request is relayed at most.
 const maxTries = 3
 
-// relay opens a tunnel to the member of a and sends it the client's request,
-// re-rendered for the member's authority and path.
+// relay connects to the member that the balancer has chosen, and sends it the client's request with the member's host
+// and path.
 func (x *exchange) relay(req *request, a *Answer) outcome {
-	req.purpose = forSession // which a redirect does not
+	req.purpose = forSession // Unlike a redirect, a relay holds a connection, so the rules for sessions apply.
 	if then, ok := x.admit(req); !ok {
 		return then
 	}
@@ -31,26 +31,30 @@ func (x *exchange) relay(req *request, a *Answer) outcome {
 	return x.startRelay(req, a)
 }
 
-// startRelay is relay for a request that has been admitted.
+// startRelay dials the member for a request that has been admitted, and hands the client's connection over to a new
+// relay.
 func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	w, route, r := x.w, req.route, req.Head
 	y := w.newRelay()
-	y.remote, y.port, y.member, y.answer = x.t.RemoteAddr(), x.port, a.Member, buffers.Get(0)
+	y.remote, y.port, y.member, y.responseHead = x.t.RemoteAddr(), x.port, a.Member, buffers.Get(0)
 	for _, f := range req.renewed.cookies() {
 		y.cookie = http1.AppendField(y.cookie, "Set-Cookie", f.Value)
 	}
-	if y.renewed = int32(len(y.cookie)); len(a.SetCookie) > 0 {
+	y.refusalCookieLen = int32(len(y.cookie))
+	if len(a.SetCookie) > 0 {
 		y.cookie = http1.AppendField(y.cookie, "Set-Cookie", a.SetCookie)
 	}
 	if a.AlwaysSetsCookie {
-		y.renewed = int32(len(y.cookie))
+		y.refusalCookieLen = int32(len(y.cookie))
 	}
 	y.charged, y.requestID, y.route = slices.Clone(x.admission.charged), x.requestID, route
-	if mover := session.Mover(r); mover != "" { // the member greets, and echoes heartbeats
+	if mover := session.Mover(r); mover != "" { // Greetings and heartbeats are left to the other member.
 		y.frames.signals = &Signals{Mover: mover}
 	}
-	y.tried, y.sent, y.early = append(slices.Clip(x.tried), a.Member), bytes.Clone(req.raw), req.headLen
-	if y.isReturn = req.purpose&(forReturn|forAck) != 0; w.res.source || y.isReturn && !req.upgrade {
+	y.tried, y.sent, y.headLen = append(slices.Clip(x.tried), a.Member), bytes.Clone(req.raw), req.headLen
+	y.isReturn = req.purpose&(forReturn|forAck) != 0
+	resumesStream := y.isReturn && !req.upgrade
+	if w.res.source || resumesStream {
 		d := w.res.delivery
 		d.own()
 		y.source = &d
@@ -58,11 +62,11 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	w.Out = append(appendRelayed(w.Out[:0], r, a), a.Lines...)
 	w.Out = append(append(append(w.Out, RelayedClient+": "...), a.Client...), "\r\n"...)
 	host, secure := req.target.PublicAsSent(route)
-	if y.isReturn { // which only a login server hears of
+	if y.isReturn { // A request to resume reaches only a login server, which gets the normalized host.
 		host, _ = req.target.Public(route)
 	}
 	w.Out = headers.InRelay.AppendLines(w.Out, &headers.Client{Addr: y.remote.Addr(), Host: host, Secure: secure})
-	// If the member refuses, it says so to the client and closes.
+	// "Connection: close" makes the member close after an error response, and say so to the client.
 	w.Out = append(w.Out, "Connection: close\r\n\r\n"...)
 	request := bytes.Clone(w.Out)
 	y.near.t, y.pending, x.pending = x.t, x.pending, nil
@@ -71,11 +75,12 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	w.Add(y, &route.Route, session.Relays)
 	y.Hold(&x.admission.claim)
 	w.Identify(y, &req.Request)
-	patience := memberSilence
-	if y.isTimed = !a.Patient; a.Patient {
+	patience := memberResponseTimeout
+	y.isTimed = !a.Patient
+	if a.Patient {
 		patience = 0
 	}
-	w.Loop.Dial(session.DialInfo{Addr: a.Dial, Path: a.DialPath, Timeout: memberTimeout}, func(t session.Transport) session.Handler {
+	w.Loop.Dial(session.DialInfo{Addr: a.Dial, Path: a.DialPath, Timeout: memberDialTimeout}, func(t session.Transport) session.Handler {
 		y.far.t = t
 		t.Write(request)
 		t.SetTimeout(patience)
@@ -89,16 +94,16 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 // sees the address and the certificate of the relay.
 const RelayedClient = headers.RelayedClient
 
-// memberTimeout bounds connecting to another member, after which the next is
+// memberDialTimeout bounds connecting to another member, after which the next is
 // tried.
-const memberTimeout = time.Second
+const memberDialTimeout = time.Second
 
-// memberSilence bounds the wait for a member's response, connecting included, unless a backend of its own decides on that.
+// memberResponseTimeout bounds the wait for a member's response, including the time to connect, unless Answer.Patient is set.
 // Each interim response restarts it.
-const memberSilence = 3 * waitInterval
+const memberResponseTimeout = 3 * waitInterval
 
-// appendRelayed renders the client's request for the member, up to its last lines.
-// The member may trust us to name the client: what the client says of that is left out.
+// appendRelayed appends the request line and headers for the member, without the final blank line. It drops the
+// client's own forwarding headers, because the member trusts the relay to set them.
 func appendRelayed(dst []byte, r *http1.Request, a *Answer) []byte {
 	dst = append(append(dst, cmp.Or(a.Method, "GET")...), ' ')
 	dst = append(dst, a.Path...)
@@ -118,33 +123,37 @@ func appendRelayed(dst []byte, r *http1.Request, a *Answer) []byte {
 	return dst
 }
 
-// readResponse waits for the member's response head.
+// readResponse buffers the member's response head. When it is complete, it forwards the response or tries another
+// member.
 func (y *relay) readResponse(p []byte) {
-	y.answer = buffers.Append(y.answer, p)
-	end := headEnd(y.answer.B)
-	for end >= 0 && interim(statusOf(y.answer.B[:end])) {
-		y.answer.B = append(y.answer.B[:0], y.answer.B[end+2:]...)
-		end = headEnd(y.answer.B)
+	y.responseHead = buffers.Append(y.responseHead, p)
+	end := headEnd(y.responseHead.B)
+	for end >= 0 && isInterim(statusOf(y.responseHead.B[:end])) {
+		y.responseHead.B = append(y.responseHead.B[:0], y.responseHead.B[end+2:]...)
+		end = headEnd(y.responseHead.B)
 		if y.isTimed {
-			y.wasHeld = true
-			y.far.t.SetTimeout(memberSilence)
+			y.sawInterim = true
+			y.far.t.SetTimeout(memberResponseTimeout)
 		}
 	}
 	switch {
-	case end < 0 && len(y.answer.B) > maxRelayedHead:
+	case end < 0 && len(y.responseHead.B) > maxRelayedHead:
 		y.far.t.Abort()
 		return
 	case end < 0:
 		return
 	}
-	status, agrees := statusOf(y.answer.B[:end]), 101
+	status, agrees := statusOf(y.responseHead.B[:end]), 101
 	if y.source != nil {
 		agrees = 200
 	}
+	hasBackendFailed := status == 502 || status == 504
+	hasFailedAfterWait := y.sawInterim && hasBackendFailed
+	isUnavailable := status == 503 || hasFailedAfterWait
 	switch {
-	case (status == 503 || y.wasHeld && (status == 502 || status == 504)) && y.retries(), status == 410 && y.isReturn && y.asks():
+	case isUnavailable && y.mayRetry(), status == 410 && y.isReturn && y.awaitsMember():
 		far := y.far.t
-		y.again()
+		y.retry()
 		far.Abort()
 	case status == agrees:
 		y.begin(end)
@@ -153,102 +162,106 @@ func (y *relay) readResponse(p []byte) {
 		y.giveUp()
 		far.Abort()
 	default:
-		y.refused(end)
+		y.forwardRefusal(end)
 	}
 }
 
-// begin gives the client the member's answer with our cookie in it, and the member
-// what the client has sent since its request. Behind one for events that would be another
-// request, which the member must not be asked past our rules.
+// begin forwards the member's successful response, with our cookies added, and then the client's early data. Data
+// after a request for an event stream is dropped: it would be a pipelined request that has not passed our admission
+// rules.
 func (y *relay) begin(end int) {
 	y.splice(y.source != nil)
 	y.far.t.SetTimeout(0)
-	y.near.t.Write(y.answer.B[:end])
+	y.near.t.Write(y.responseHead.B[:end])
 	if len(y.cookie) > 0 {
 		y.near.t.Write(y.cookie)
 	}
-	y.near.t.Write(y.answer.B[end : end+2])
+	y.near.t.Write(y.responseHead.B[end : end+2])
 	if y.source == nil {
 		y.frames.state, y.clientFrames = passOpen, new(wsproto.Cursor)
 		y.offerMove()
 	}
-	if rest := y.answer.B[end+2:]; len(rest) > 0 {
+	if rest := y.responseHead.B[end+2:]; len(rest) > 0 {
 		y.fromServer(rest)
 	}
-	if early := y.sent[y.early:]; len(early) > 0 && !y.deaf {
+	if early := y.sent[y.headLen:]; len(early) > 0 && !y.discardsInput {
 		y.fromClient(early)
 	}
 	y.near.t.Resume()
-	y.drop()
+	y.releaseHandshake()
 }
 
-// offerMove lets a drain of this member move the client, if the response of the other member allows that.
+// offerMove registers the client as one that a drain of this member can ask to reconnect elsewhere, if the member's
+// response allows control messages.
 func (y *relay) offerMove() {
 	if y.frames.signals == nil {
 		return
 	}
 	var r http1.Response
-	if _, err := r.ParseLoose(y.answer.B); err != nil || !allowsSignals(r.Headers()) {
+	if _, err := r.ParseLoose(y.responseHead.B); err != nil || !allowsSignals(r.Headers()) {
 		y.frames.signals = nil
 	}
 	y.greet(y)
 }
 
-// splice opens the relay. deaf says that the client's bytes are dropped.
-func (y *relay) splice(deaf bool) {
-	if y.open, y.deaf = true, deaf; deaf {
+// splice opens the relay. If discardsInput is set, the client's input is dropped.
+func (y *relay) splice(discardsInput bool) {
+	y.open, y.discardsInput = true, discardsInput
+	if discardsInput {
 		y.frames.signals = nil
 	}
 	y.join(&y.Entry, y.near.t, y.far.t, true)
 }
 
-// refused passes the member's refusal on, for which it has its time. The client
-// must not ask the member for anything past our rules.
-func (y *relay) refused(end int) {
+// forwardRefusal forwards the member's error response. Further input from the client is discarded, so that no pipelined
+// request can bypass our admission rules.
+func (y *relay) forwardRefusal(end int) {
 	y.splice(true)
 	y.far.t.SetTimeout(y.w.options.HeadTimeout)
-	y.near.t.Write(y.answer.B[:end])
-	y.near.t.Write(y.cookie[:y.renewed])
-	y.near.t.Write(y.answer.B[end:])
+	y.near.t.Write(y.responseHead.B[:end])
+	y.near.t.Write(y.cookie[:y.refusalCookieLen])
+	y.near.t.Write(y.responseHead.B[end:])
 	y.near.t.Resume()
-	y.drop()
+	y.releaseHandshake()
 }
 
-// asks reports whether the client waits for a member's answer.
-func (y *relay) asks() bool { return !y.open && y.State == session.StateOpen && y.near.t != nil }
-
-// retries reports whether another member may be asked for the client.
-func (y *relay) retries() bool {
-	return y.asks() && !y.isReturn && len(y.tried) < maxTries
+// awaitsMember reports whether the client waits for a member's answer.
+func (y *relay) awaitsMember() bool {
+	return !y.open && y.State == session.StateOpen && y.near.t != nil
 }
 
-// again gives the client's connection back to an exchange, which serves the
+// mayRetry reports whether another member may be asked for the client.
+func (y *relay) mayRetry() bool {
+	return y.awaitsMember() && !y.isReturn && len(y.tried) < maxTries
+}
+
+// retry gives the client's connection back to an exchange, which serves the
 // request as if it had just come, with the members that were tried left out.
-func (y *relay) again() {
-	x := y.back()
+func (y *relay) retry() {
+	x := y.returnToExchange()
 	x.tried, x.admission.charged, x.admission.ownerRefused = y.tried, y.charged, y.isReturn && y.far.t == nil
 	x.requestID = y.requestID
-	x.admission.streamLost = y.isReturn && resume.SaysLost(y.answer.B)
+	x.admission.streamLost = y.isReturn && resume.SaysLost(y.responseHead.B)
 	x.t.Resume()
 	x.Data(y.sent)
-	y.drop()
+	y.releaseHandshake()
 }
 
-// giveUp tells the client that no member takes it for now.
+// giveUp responds with 503, because no member has accepted the client.
 func (y *relay) giveUp() {
 	d := delivery{route: y.route, carrier: session.WebSockets, upgrade: true, close: true}
 	if y.source != nil {
 		d = *y.source
 	}
-	x := y.back()
+	x := y.returnToExchange()
 	y.w.res.begin(d)
 	y.w.res.by = byNobody
 	x.unavailable()
 	x.answer()
 }
 
-// back is an exchange that has the client's connection again.
-func (y *relay) back() *exchange {
+// returnToExchange hands the client's connection over to a new exchange, and returns the exchange.
+func (y *relay) returnToExchange() *exchange {
 	y.ReleaseLimits()
 	x := y.w.takeExchange()
 	x.t, x.w, x.port, x.state = y.near.t, y.w, y.port, stateReady
@@ -264,8 +277,8 @@ func statusOf(head []byte) int {
 	return n
 }
 
-// interim reports whether another response follows one of that status (RFC 9110 §15.2).
-func interim(status int) bool { return status >= 100 && status < 200 && status != 101 }
+// isInterim reports whether another response follows one of that status (RFC 9110 §15.2).
+func isInterim(status int) bool { return status >= 100 && status < 200 && status != 101 }
 
 const maxRelayedHead = 16 << 10
 
@@ -277,12 +290,12 @@ func headEnd(b []byte) int {
 	return -1
 }
 
-// drop releases what was kept until the member's answer.
-func (y *relay) drop() {
+// releaseHandshake frees the state that was needed only until the member responded.
+func (y *relay) releaseHandshake() {
 	y.pending.end()
 	y.pending = nil
-	y.w.Reuse.Release(y.answer)
-	y.answer = nil
+	y.w.Reuse.Release(y.responseHead)
+	y.responseHead = nil
 	y.sent, y.cookie, y.tried, y.source, y.route, y.charged, y.requestID = nil, nil, nil, nil, nil, nil, ""
 }
 

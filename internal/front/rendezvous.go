@@ -11,8 +11,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Meeting takes over the connections that inner gateways open to a rendezvous endpoint. They do not count as clients: a
-// member that is draining or full still accepts them, because its existing clients depend on them.
+// A Meeting accepts the reverse tunnels that gateways behind a firewall open to a rendezvous endpoint. These
+// connections do not count as clients: a member that is draining or full still accepts them, because its existing
+// clients depend on them.
 type Meeting interface {
 	// Meet returns the handler for t, which has already been upgraded if the route is a WebSocket route. nil closes t.
 	Meet(t session.Transport) session.Handler
@@ -28,14 +29,14 @@ func isCrossOrigin(r *http1.Request) bool {
 	return ok && !strings.EqualFold(hostOf(string(origin)), hostOf("//"+string(r.Authority)))
 }
 
-// meet completes the handshake at a rendezvous endpoint.
-func (x *exchange) meet(req *request) outcome {
+// acceptTunnel completes the handshake at a rendezvous endpoint.
+func (x *exchange) acceptTunnel(req *request) outcome {
 	if x.w.endsDryRun(req.route, &req.Request) {
 		return ended
 	}
 	route, r, early := req.route, req.Head, req.early()
 	w, protocol := x.w, route.Meeting.Subprotocol()
-	a := wsproto.Answer{Protocol: first(headers.Offered(r), func(name string) bool { return name == protocol }), Server: w.server(route), Date: w.Date()}
+	a := wsproto.Answer{Protocol: firstSubprotocol(headers.Offered(r), func(name string) bool { return name == protocol }), Server: w.server(route), Date: w.Date()}
 	w.Out = a.Append(w.Out[:0], r)
 	x.served(&w.res.delivery, 101, 0, true)
 	x.t.Write(w.Out)
@@ -48,7 +49,7 @@ func (x *exchange) meet(req *request) outcome {
 	if len(early) > 0 {
 		h.Data(early)
 	}
-	x.recycle() // last, because early may point into a buffer of x
+	x.recycle() // This comes last, because early may point into a buffer of x.
 	return ended
 }
 

@@ -15,59 +15,59 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// A request is the [session.Request] at hand, with what only the server needs to know of it: its target, how it travels, and
-// how far it has come.
+// A request is the [session.Request] being served, plus the state that only this package needs: its target, its
+// protocol, and its progress through admission.
 //
 // A worker has one request, whose slices point into the bytes that were read. A request that has to wait is parsed
 // again when it goes on.
 type request struct {
 	session.Request
-	*delivery // how the response travels, and the route
+	*delivery // The delivery holds the route and the settings for the response.
 
-	target *target  // nil for an inner handshake or a stream
-	owners []*Route // see owners.go
+	target *target  // The target is nil for an inner handshake and for TCP and UDP clients.
+	owners []*Route // These other routes could match the URL, so their rules apply too. See owners.go.
 
-	// For the admission.
+	// The admission rules use these fields.
 	form      form
 	purpose   purpose
-	port      *Port       // nil for an inner handshake or a stream
-	admission *admission  // is kept while the request waits
-	waiter    loginWaiter // nil if the request cannot wait
+	port      *Port       // The port is nil for an inner handshake and for TCP and UDP clients.
+	admission *admission  // This state survives while the request waits.
+	waiter    loginWaiter // The waiter is nil if the request cannot wait for a login server.
 	inner     innerRequest
-	refusal   Refusal         // says why, if the verdict is refused
-	grants    []headers.Owner // of the owners that have admitted it
-	atOwner   bool            // route is one of the owners, whose rules are being applied
+	refusal   Refusal         // The refusal is set when a rule refuses the request.
+	grants    []headers.Owner // grants has the login and header rules of each owner route that has admitted the request.
+	atOwner   bool            // The field route is temporarily set to an owner route, whose rules are being checked.
 
-	// Of a request on an HTTP connection.
-	raw      []byte // has the head, and all that has been read behind it
+	// These fields are set only for a request on an HTTP connection.
+	raw      []byte // raw is the request head and all input that follows it.
 	headLen  int
-	body     []byte // is nil unless collect has read the body; sites stream it
-	balanced bool   // a balancer of this member has chosen route, which the request does not name
-	cookie   []byte // that balancer's Set-Cookie value for the client that gets in
+	body     []byte // The body is nil unless it was buffered. Sites stream it instead.
+	balanced bool   // The route was chosen by a local balancer, and not by the request's URL.
+	cookie   []byte // This is the balancer's Set-Cookie value for a successful response.
 
-	alwaysSetsCookie bool // a client that its backend refuses gets cookie too
+	alwaysSetsCookie bool // The cookie is sent even if the backend refuses the client.
 
-	// Of resumable sessions.
+	// These fields are for resumable sessions.
 	resume          resume.Request
-	addsLastEventID bool // see allowLastEventID
+	addsLastEventID bool // The preflight response has to allow Last-Event-ID. See allowLastEventID.
 
-	// Of KAAZING's emulations.
-	wish      wse.CreateResult
-	enveloped []http1.Field // the header of the request in the envelope
+	// These fields are for KAAZING's WebSocket emulation over HTTP.
+	createParams wse.CreateResult
+	enveloped    []http1.Field // These are the headers of a request that was wrapped in the body of another.
 }
 
 // A form is the protocol in which a request is made. It decides on the order and the wording of refusals.
 type form uint8
 
 const (
-	formHandshake form = iota // the WebSocket handshake of RFC 6455
-	formOuter                 // the same, followed by KAAZING's extended handshake
-	formInner                 // the request inside that WebSocket
-	formEmulated              // a request of an emulated WebSocket
-	formEvents                // a request for an event stream
-	formSite                  // any HTTP request at a site, including upgrades
-	formPlain                 // other plain HTTP: at a balancer, or for the cookie helper
-	formStream                // a TCP connection or a UDP peer, which sends no request
+	formHandshake form = iota // The request is a WebSocket handshake of RFC 6455.
+	formOuter                 // It is a WebSocket handshake that KAAZING's extended handshake will follow.
+	formInner                 // It is KAAZING's extended handshake, sent inside the WebSocket.
+	formEmulated              // It belongs to an emulated WebSocket.
+	formEvents                // It asks for an event stream.
+	formSite                  // It is any HTTP request at a site, including an upgrade.
+	formPlain                 // It is other plain HTTP, at a balancer or for the cookie helper.
+	formStream                // It stands for a TCP connection or a UDP peer, which sends no request.
 	numForms
 )
 
@@ -75,14 +75,14 @@ const (
 type purpose uint8
 
 const (
-	forSession    purpose = 1 << iota // a WebSocket, an event stream, an upgrade, a relay or a raw stream
-	forResponse                       // for one response
-	forBalancer                       // for a member
-	forTunnel                         // from an inner gateway
-	forResumption                     // takes up an event stream of a session service after its connection was lost
-	forReturn                         // takes up a session of package resume
-	forAck                            // acknowledges a part of such a session; it proves the secret in place of a login
-	forMessages                       // carries messages of a session whose ID it knows, or uses the cookie helper
+	forSession    purpose = 1 << iota // The request opens a WebSocket, event stream, upgrade, relay or raw stream.
+	forResponse                       // It asks for a single HTTP response.
+	forBalancer                       // It asks a balancer to choose a member.
+	forTunnel                         // It opens a reverse tunnel from another gateway.
+	forResumption                     // It reconnects to an event stream of package emulation.
+	forReturn                         // It resumes a session of package resume.
+	forAck                            // It acknowledges data of a resumable session, whose secret replaces a login.
+	forMessages                       // It carries messages of an existing session, or uses the cookie helper.
 
 	anyPurpose = forSession | forResponse | forBalancer | forTunnel | forResumption | forReturn | forAck | forMessages
 )
@@ -92,7 +92,7 @@ func (x *exchange) begin(head *http1.Request, raw []byte, headLen int) *request 
 	w := x.w
 	w.res.begin(delivery{close: head.Close, isHead: string(head.Method) == "HEAD"})
 	req, t := &w.request, &w.target
-	*req = request{} // in place: a literal with fields would be built on the stack and then copied
+	*req = request{} // Fill it in place: a literal with fields would be built on the stack and then copied.
 	req.Client, req.Head, req.Query, req.Fields = x.t, head, head.RawQuery, head.Headers()
 	req.delivery, req.port, req.admission, req.waiter = &w.res.delivery, x.port, &x.admission, x
 	req.raw, req.headLen, req.ID = raw, headLen, x.requestID
@@ -106,14 +106,14 @@ func (x *exchange) begin(head *http1.Request, raw []byte, headLen int) *request 
 	return req
 }
 
-// early returns what the client has sent behind the head.
+// early returns the input that follows the request head.
 func (req *request) early() []byte { return req.raw[req.headLen:] }
 
 func (req *request) isGetOrHead() bool {
 	return string(req.Method) == "GET" || string(req.Method) == "HEAD"
 }
 
-// setSessionPurpose sets the purpose of a request that asks its route for a conversation.
+// setSessionPurpose sets the purpose of a request that asks its route for a session.
 func (req *request) setSessionPurpose() {
 	switch {
 	case req.route.Balancer != nil:
@@ -125,14 +125,16 @@ func (req *request) setSessionPurpose() {
 	}
 }
 
-// envelopedFields returns the header of the request in the envelope, with the lines that it inherits from outside.
+// envelopedFields returns the headers of a request that is wrapped in the body of another, plus those that it inherits
+// from the outer request.
 func (req *request) envelopedFields() []http1.Field {
 	return httpxe.Merge(req.enveloped, req.Head.Headers())
 }
 
 // unwrapEnvelope takes the inner request out of the envelope in body.
 func (req *request) unwrapEnvelope(e *httpxe.Envelope) (err error) {
-	if req.body, err = req.target.Unwrap(e, req.body); err == nil {
+	req.body, err = req.target.Unwrap(e, req.body)
+	if err == nil {
 		req.enveloped = e.Headers()
 		req.setTarget(req.target)
 	}
@@ -153,14 +155,14 @@ func (req *request) header(name string) []byte {
 	return v
 }
 
-// streamParams returns how the client wants a long response, with what its browser needs without asking.
+// streamParams returns the client's parameters for a streaming response, adjusted for the quirks of its browser.
 func (req *request) streamParams() wse.Params {
 	p := req.target.Params
 	p.ForBrowser(req.header("User-Agent"))
 	return p
 }
 
-// contentType is that of the content: a client may name it in the query.
+// contentType returns the media type of the request body. A query parameter may override the Content-Type header.
 func (req *request) contentType() []byte {
 	if req.via != httpxe.Enveloped && req.target.Params.RequestType != nil {
 		return req.target.Params.RequestType
@@ -171,7 +173,8 @@ func (req *request) contentType() []byte {
 // A target is what a request asks for. Package resolve makes it, and nothing here changes it.
 type target = resolve.Target[*Route]
 
-// setTarget is how a request gets its method, host, path, route and owners. An admission has to follow.
+// setTarget sets the request's method, host, path, route and owners from t. The caller must run the admission rules
+// afterwards.
 func (req *request) setTarget(t *target) {
 	req.target, req.route, req.owners = t, t.Route, t.Owners
 	t.Describe(&req.Request)
@@ -198,7 +201,8 @@ func (req *request) WantsSession() bool {
 // maxPooledTarget is the most memory, in bytes, that a pooled visit keeps for the target of its next request.
 const maxPooledTarget = 256
 
-// TargetOf returns what the client of c has asked the router for. The target is empty if that was the accept URI itself.
+// TargetOf returns the host and path that the client of c has requested, and the kind of route lookup, so that a
+// reload can route the session again. The target is empty if the client requested exactly the accept URI.
 func TargetOf(c session.Session) (session.Target, resolve.Kind) {
 	target, kind := session.TargetOf(c), resolve.KindWebSocket
 	switch c := c.(type) {
@@ -207,7 +211,7 @@ func TargetOf(c session.Session) (session.Target, resolve.Kind) {
 	case *emulation.EventStream:
 		kind = resolve.KindHTTP
 	case *visit:
-		if len(c.target) > 0 { // else the old process has begun it
+		if len(c.target) > 0 { // It is empty for a request that was restored after a binary upgrade.
 			target = session.Target(c.target)
 		}
 		if !c.upgrade {
@@ -217,7 +221,7 @@ func TargetOf(c session.Session) (session.Target, resolve.Kind) {
 	return target, kind
 }
 
-// TakeTarget is for [resume.ClientVisit].
+// TakeTarget implements [resume.ClientVisit]. It returns the request's host and path, and removes them from the visit.
 func (v *visit) TakeTarget() session.Target {
 	t := session.Target(v.target)
 	v.target = nil
@@ -237,7 +241,7 @@ func (x *exchange) assignRequestID(r *http1.Request) {
 	if x.requestID == "" {
 		x.requestID = newRequestID()
 	}
-	if r.HasToken("Connection", name) { // which would make it a hop-by-hop header
+	if r.HasToken("Connection", name) { // Otherwise the ID would be dropped as a hop-by-hop header.
 		r.DeleteToken("Connection", name)
 	}
 	w.requestIDField = append(append(w.requestIDField[:0], name...), x.requestID...)

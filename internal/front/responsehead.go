@@ -12,21 +12,24 @@ import (
 type framing uint8
 
 const (
-	framedBySite framing = iota // by the length or the chunks that the site has announced
-	framedByUs                  // by chunks that Write makes
-	unframed                    // by the end of the connection
-	bodiless                    // there is none, whatever the site writes
+	framedBySite framing = iota // The site has set a Content-Length, or writes chunks itself.
+	framedByUs                  // Write adds the chunked encoding.
+	unframed                    // The body ends when the connection closes.
+	bodiless                    // The response has no body, and writes are discarded.
 )
 
+// Inform implements [httpsite.Visit]. It sends a 1xx response, except to HTTP/1.0 clients, which do not understand
+// them.
 func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
 	if v.http10 {
 		return
 	}
 	v.w.Out = appendHead(v.w.Out[:0], status, reason, fields)
 	v.x.t.Send(append(v.w.Out, '\r', '\n'))
-	v.limitSilence()
+	v.restartHalfCloseTimer()
 }
 
+// Respond implements [httpsite.Visit]. It sends the head of a backend's response.
 func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnframed bool) {
 	if v.addsLastEventID {
 		fields = append(fields, allowsLastEventID)
@@ -41,13 +44,15 @@ func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnfra
 
 // RespondUnsized is Respond for a body that comes without framing, and whose length is not known.
 func (v *visit) RespondUnsized(status int, reason []byte, fields []http1.Field) {
-	if fields = v.beginBody(status, v.route.Responses.addMissing(fields)); v.encoding == nil && !v.http10 {
+	fields = v.beginBody(status, v.route.Responses.addMissing(fields))
+	if v.encoding == nil && !v.http10 {
 		fields, v.framing = append(fields, chunkedEncoding), framedByUs
 	}
 	v.writeHead(status, reason, fields, v.framing != framedByUs)
 }
 
-// beginBody applies the rules for the body that a site's fields announce, and returns the fields for the client.
+// beginBody sets up the login expiry and the compression of a response body, and returns the headers to send to the
+// client.
 func (v *visit) beginBody(status int, fields []http1.Field) []http1.Field {
 	_, sized := http1.Find(fields, "Content-Length")
 	v.limitStream(sized)
@@ -58,9 +63,10 @@ func (v *visit) beginBody(status int, fields []http1.Field) []http1.Field {
 }
 
 func (v *visit) writeHead(status int, reason []byte, fields []http1.Field, isUnframed bool) {
-	v.close = isUnframed || v.isLast() || v.x.bodyUnread && !v.duplex
+	abandonsBody := v.x.bodyUnread && !v.duplex
+	v.close = isUnframed || v.isLast() || abandonsBody
 	v.setUnframed(isUnframed)
-	status, reason, fields = v.toPage(status, reason, fields)
+	status, reason, fields = v.applyCORS(status, reason, fields)
 	v.countResponse(status)
 	fields = v.withRenewed(fields)
 	if s := streamOf(v.x); s == nil || v.encoding != nil || !s.WriteHead(status, fields) {
@@ -68,7 +74,7 @@ func (v *visit) writeHead(status int, reason []byte, fields []http1.Field, isUnf
 		v.w.Out = append(v.w.Out, '\r', '\n')
 		v.sendHead(v.w.Out)
 	}
-	v.limitSilence()
+	v.restartHalfCloseTimer()
 }
 
 // connectionLine returns the header line that tells an HTTP/1 client whether its connection lasts, or "".
@@ -86,7 +92,7 @@ func connectionLine(v *visit, isUnframed bool) string {
 	return ""
 }
 
-// appendHead appends a head without its last line.
+// appendHead appends a status line and headers, without the final blank line.
 func appendHead(dst []byte, status int, reason []byte, fields []http1.Field) []byte {
 	dst = strconv.AppendInt(append(dst, "HTTP/1.1 "...), int64(status), 10)
 	dst = append(append(append(dst, ' '), reason...), '\r', '\n')
@@ -101,7 +107,7 @@ func appendHead(dst []byte, status int, reason []byte, fields []http1.Field) []b
 func (v *visit) countResponse(status int) {
 	v.status = status
 	v.x.endPending()
-	v.x.admission.releaseSubrequests() // which only a retry would need
+	v.x.admission.releaseSubrequests() // Only a retry would need them, and it is too late for one.
 	v.Tally.CountStatus(status)
 	v.Tally.Answers.Observe(time.Since(v.x.since))
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/kzfast/kzfast/internal/resume"
 )
 
-// This file has the beginning of the sessions of package resume, and return.go the requests that continue them.
+// This file starts resumable sessions (see package resume). The requests that resume them are handled in return.go.
 
-// knowsReturns reports whether requests at route are searched for the ID of a session. Those of a service without
-// kz:client.grace are, for as long as sessions from before a reload are left.
-func (w *Worker) knowsReturns(route *Route) bool {
+// mayResumeAt reports whether requests at route have to be checked for the ID of a session to resume. Even without
+// kz:client.grace they have to, as long as resumable sessions from before a reload may be left.
+func (w *Worker) mayResumeAt(route *Route) bool {
 	return route.Resumption != nil || route.Balancer != nil || w.resumable.Len() > 0
 }
 
@@ -22,12 +22,13 @@ func (req *request) beginsSocket() bool {
 	return req.resume.Intent == resume.BeginSocket && req.route.Resumption != nil && req.form == formHandshake
 }
 
-// resumeField confirms in a 101 that the gateway knows what the client has asked for.
+// resumeField returns the header with which a 101 confirms a resumable session.
 func (req *request) resumeField() http1.Field {
 	return http1.Field{Name: []byte(resume.Header), Value: req.resume.Word}
 }
 
-// hideResumption removes from a request what only we understand, before a backend gets it.
+// hideResumption removes the gateway's resumption headers and parameters from a request before it is forwarded to a
+// backend.
 func (req *request) hideResumption() {
 	head := req.Head
 	switch req.resume.Intent {
@@ -46,8 +47,8 @@ func (req *request) hideResumption() {
 	req.Query, req.Fields = head.RawQuery, head.Headers()
 }
 
-// allowLastEventID takes Last-Event-ID out of a preflight that the backend answers, and allows it in the response. The
-// backend has sent no IDs, so it need not know the header that ours make a page send.
+// allowLastEventID removes Last-Event-ID from a CORS preflight that goes to the backend, and allows it in the
+// response. Pages send that header because the gateway adds event IDs, so the backend cannot be expected to allow it.
 func (req *request) allowLastEventID() {
 	const name, token = "Access-Control-Request-Headers", "last-event-id"
 	if string(req.Method) == "OPTIONS" && req.Head.HasToken(name, token) {
@@ -58,7 +59,8 @@ func (req *request) allowLastEventID() {
 
 var allowsLastEventID = http1.Field{Name: []byte("Access-Control-Allow-Headers"), Value: []byte("last-event-id")}
 
-// respondResumable makes the response a [resume.Stream] if it can be one. v is then only the first request of that.
+// respondResumable turns the response into a [resume.Stream] if it qualifies, and reports whether it did. The stream
+// can then outlive v.
 func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field) bool {
 	if v.terms.FollowsRedirect {
 		resume.HideRedirect(status, fields)

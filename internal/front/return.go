@@ -15,11 +15,12 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A return is a request that continues a resumable session. It passes the admission of the route that it names, and then
-// that of the session's route, on the session's loop or, through returnrelay.go, at the member that owns it.
+// A return is a request with which a client resumes its session after losing the connection. It has to pass the
+// admission rules of the route in its URL, and then those of the session's route. It is served on the session's event
+// loop, or relayed to the member that holds the session (see returnrelay.go).
 
-// serveReturn serves a request whose form and route are known, if it is a return. It reports false for any other, and for
-// the return of an event stream that is lost: that is served as an ordinary request.
+// serveReturn serves a request that resumes a session. It reports false if the caller should serve the request as an
+// ordinary one, because it resumes nothing or its event stream no longer exists.
 func (x *exchange) serveReturn(req *request) (then outcome, ok bool) {
 	w, r := x.w, &req.resume
 	if !r.Intent.IsReturn() {
@@ -30,7 +31,8 @@ func (x *exchange) serveReturn(req *request) (then outcome, ok bool) {
 	switch {
 	case isLocal && loop != w.Index && w.MoveTo != nil:
 		return x.moveTo(loop, req.raw), true
-	case !isLocal && req.route.Resumption == nil && w.findOwner(r.ID) != OwnerOnline: // it may be meant for a gateway behind us
+	case !isLocal && req.route.Resumption == nil && w.findOwner(r.ID) != OwnerOnline:
+		// The session may belong to a gateway behind this one.
 		*r = resume.Request{}
 		return answered, false
 	}
@@ -40,9 +42,9 @@ func (x *exchange) serveReturn(req *request) (then outcome, ok bool) {
 		return then, true
 	}
 	if r.Intent == resume.ResumeBytes && string(req.Method) == http.MethodOptions {
-		return x.allowReturn(req), true
+		return x.serveReturnPreflight(req), true
 	}
-	if w.dry != nil { // which knows no sessions
+	if w.dry != nil { // A dry run has no sessions to resume.
 		return ended, true
 	}
 	var result resume.Result
@@ -67,8 +69,9 @@ func returnPurpose(r *resume.Request) purpose {
 	return forReturn
 }
 
-// continueSession gives a return to its session on this loop. aliases are those of the route that the client has named.
-// The result is Resumed also if the admission of the session's route has made the response, or is waiting.
+// continueSession attaches a resuming client to its session on this loop. aliases identify the service in the
+// request's URL, which must be the session's. The result is also Resumed if admission has refused or delayed the
+// request, because the caller then has nothing left to do.
 func (x *exchange) continueSession(req *request, aliases []Alias) (outcome, resume.Result) {
 	s := x.w.resumable.Find(req.resume.ID)
 	if s == nil {
@@ -83,10 +86,11 @@ func (x *exchange) continueSession(req *request, aliases []Alias) (outcome, resu
 	}
 	begun, _ := TargetOf(s)
 	t, owners := &x.w.continued, session.OwnersOf(s)
-	if _, isListed := x.w.About(s); !isListed { // it has ended, and keeps its last bytes for a return
+	if _, isListed := x.w.About(s); !isListed { // The session has ended, but keeps its last bytes for the client to fetch.
 		owners = x.w.OwnersAt(s, &route.Route)
 	}
-	if t.Continue(req.target, route, x.w.current(owners), begun); route != req.route || t.IsOfSession || len(t.Owners) > 0 {
+	t.Continue(req.target, route, x.w.currentRoutes(owners), begun)
+	if route != req.route || t.IsOfSession || len(t.Owners) > 0 {
 		req.setTarget(t)
 		if then, ok := x.admit(req); !ok {
 			return then, resume.Resumed
@@ -96,7 +100,7 @@ func (x *exchange) continueSession(req *request, aliases []Alias) (outcome, resu
 		return answered, x.acknowledge(req)
 	}
 	if x.w.resumable.IsReplay(&req.resume) {
-		req.letPageRead()
+		req.allowAnyOrigin()
 		return x.unavailable(), resume.Resumed
 	}
 	result := resume.Authorize(s, &req.resume, req.Head, req.Principal)
@@ -118,18 +122,20 @@ func (x *exchange) acknowledge(req *request) resume.Result {
 	if t := x.w.resumable; !t.AuthorizeAck(&req.resume, req.Head) || !t.Acknowledge(&req.resume) {
 		return resume.Denied
 	}
-	req.letPageRead()
+	req.allowAnyOrigin()
 	x.w.res.Status = http.StatusNoContent
 	return resume.Resumed
 }
 
-// continueSocket completes the handshake. The client proves the secret inside the WebSocket.
+// continueSocket completes the handshake of a client that resumes a WebSocket. The client then proves inside the
+// WebSocket that it knows the session's secret.
 func (x *exchange) continueSocket(req *request, s *resume.Socket) outcome {
 	w, u := x.w, session.Upgrade{Mover: session.Mover(req.Head), Progress: websocket.WantsProgress(req.Head)}
 	a := x.returnAnswer(req, s.Protocol())
 	if req.route.Compression || s.IsDeflated() {
 		var extension string
-		if extension, u.LinkDeflate = wsproto.AcceptDeflate(req.Head); u.LinkDeflate {
+		extension, u.LinkDeflate = wsproto.AcceptDeflate(req.Head)
+		if u.LinkDeflate {
 			a.Extensions = []string{extension}
 		}
 	}
@@ -144,7 +150,7 @@ func (x *exchange) continueSocket(req *request, s *resume.Socket) outcome {
 	return ended
 }
 
-// returnAnswer is the 101 for a return to a session with that subprotocol.
+// returnAnswer returns the 101 response for a client that resumes a session with the given subprotocol.
 func (x *exchange) returnAnswer(req *request, protocol string) wsproto.Answer {
 	route := req.route
 	return wsproto.Answer{
@@ -156,42 +162,44 @@ func (x *exchange) returnAnswer(req *request, protocol string) wsproto.Answer {
 func (x *exchange) continueStream(req *request, s *resume.Stream) outcome {
 	if req.resume.Intent == resume.Cancel {
 		s.Cancel()
-		req.letPageRead()
+		req.allowAnyOrigin()
 		x.w.res.Status = http.StatusNoContent
 		return answered
 	}
 	v := x.beginVisit(req)
-	if v.duplex = true; req.Head.Expect100 { // the connection can be reused once the body has been read
+	v.duplex = true
+	if req.Head.Expect100 { // Ask for the body, because the connection can be reused only after it has been read.
 		v.Inform(http.StatusContinue, []byte("Continue"), nil)
 	}
 	return x.runVisit(v, req, s.Return(v, &req.resume))
 }
 
-// failReturn counts and answers a return that cannot continue its session. It reports false if the request is to be served
-// as an ordinary one.
+// failReturn counts a failed attempt to resume, and responds to it. It reports false if the request should be served
+// as an ordinary one instead.
 func (x *exchange) failReturn(req *request, why resume.Result) (then outcome, ok bool) {
 	if o := req.route.Resumption; o != nil && !x.admission.returnFailed && req.resume.Intent != resume.Acknowledge {
 		o.Stats.Returns[why].Add(1)
 	}
 	x.admission.returnFailed = true
-	if req.resume.Intent == resume.Acknowledge && why != resume.OwnerSilent && !x.w.chargeRate(req) {
+	if req.resume.Intent == resume.Acknowledge && why != resume.OwnerSilent && !x.w.chargeInvalidAck(req) {
 		return x.respondToRefusal(req), true
 	}
 	switch {
 	case why == resume.OwnerSilent:
-		req.letPageRead()
+		req.allowAnyOrigin()
 		return x.unavailable(), true
-	case req.resume.ForCall && string(req.Method) == http.MethodGet: // MCP's status for "no stream here", after which clients give up quietly
-		req.letPageRead()
+	case req.resume.ForCall && string(req.Method) == http.MethodGet:
+		// In MCP, 405 means "no stream here", after which clients give up quietly.
+		req.allowAnyOrigin()
 		then = x.fail(http.StatusMethodNotAllowed, "")
 		x.w.res.Add([]byte("Allow"), []byte(http.MethodPost))
 		return then, true
 	case req.resume.Intent == resume.ResumeEvents:
 		return answered, false
 	case req.resume.Intent == resume.ResumeSocket:
-		return x.sayLost(req), true
+		return x.sendSessionLost(req), true
 	}
-	req.letPageRead()
+	req.allowAnyOrigin()
 	then = x.fail(http.StatusGone, "")
 	if x.admission.streamLost {
 		x.w.res.Fields = append(x.w.res.Fields, resume.LostFields...)
@@ -199,9 +207,9 @@ func (x *exchange) failReturn(req *request, why resume.Result) (then outcome, ok
 	return then, true
 }
 
-// chargeRate limits invalid acknowledgements to kz:client.handshake.rate, and reports whether the client is within that.
+// chargeInvalidAck limits invalid acknowledgements to kz:client.handshake.rate, and reports whether the client is within that.
 // Valid ones are exempt, because a stream stalls without them.
-func (w *Worker) chargeRate(req *request) bool {
+func (w *Worker) chargeInvalidAck(req *request) bool {
 	limits := req.route.Options.Clients
 	if limits == nil {
 		return true
@@ -211,15 +219,17 @@ func (w *Worker) chargeRate(req *request) bool {
 		return true
 	}
 	req.refuse(Refusal{Reason: AtClientLimit, Option: clientlimit.HandshakeRate, retryAfter: wait})
-	req.letPageRead()
+	req.allowAnyOrigin()
 	w.tell(req.refusal, req)
 	return false
 }
 
-// sayLost tells a WebSocket client inside the WebSocket that its session is lost, because a page sees no status.
-func (x *exchange) sayLost(req *request) outcome {
+// sendSessionLost accepts the handshake only to send a message that the session is lost, because browsers hide the status of a
+// failed handshake.
+func (x *exchange) sendSessionLost(req *request) outcome {
 	w := x.w
-	first, _, _ := bytes.Cut(headers.Offered(req.Head), []byte{','}) // a browser insists on one of those that it has offered
+	// Browsers fail a handshake that selects none of their subprotocols.
+	first, _, _ := bytes.Cut(headers.Offered(req.Head), []byte{','})
 	a := x.returnAnswer(req, "")
 	if a.Protocol == "" {
 		a.Protocol = string(bytes.TrimSpace(first))
@@ -231,20 +241,22 @@ func (x *exchange) sayLost(req *request) outcome {
 	return ended
 }
 
-// allowReturn answers the preflight of a return for a backend that has the say on origins. The return does not reach that
-// backend, and its response has the CORS lines of the first one.
-func (x *exchange) allowReturn(req *request) outcome {
-	req.letPageRead()
+// serveReturnPreflight answers the CORS preflight of a request to resume, in place of the backend. Allowing any origin is safe:
+// the request never reaches the backend, and its response repeats the CORS headers of the original one.
+func (x *exchange) serveReturnPreflight(req *request) outcome {
+	req.allowAnyOrigin()
 	if asked, ok := req.Head.Header("Access-Control-Request-Headers"); ok {
 		x.w.res.Add([]byte("Access-Control-Allow-Headers"), asked)
 	}
-	x.w.res.Add([]byte("Access-Control-Max-Age"), []byte("600")) // acknowledgements repeat the URL
+	// Acknowledgements use the same URL, so caching saves their preflights.
+	x.w.res.Add([]byte("Access-Control-Max-Age"), []byte("600"))
 	x.w.res.Status = http.StatusNoContent
 	return answered
 }
 
-// letPageRead lets any page that has been admitted read a response of ours to its return, which has no content.
-func (req *request) letPageRead() {
+// allowAnyOrigin adds CORS headers for the request's origin if there are none yet. Use it only for responses that carry
+// no session data.
+func (req *request) allowAnyOrigin() {
 	if page, ok := req.Head.Header("Origin"); ok && len(req.cors) == 0 {
 		req.cors = []http1.Field{
 			{Name: []byte("Access-Control-Allow-Origin"), Value: page},

@@ -12,12 +12,13 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A return for a session of another member is relayed to that member's cluster port, which is reachable whatever its
-// accepts are. The owner responds with 410 if it cannot continue the session, and the request then goes on here.
+// A request to resume another member's session is relayed to that member's cluster port, which is reachable even if
+// its accept URIs are not. That member responds with 410 if it cannot resume the session, and this member then handles
+// the failure.
 
 // Owners finds the members that own resumable sessions. It is safe for any goroutine.
 type Owners interface {
-	// Find reports what is known of the member with that instance.
+	// Find returns the state of the member with the given instance ID.
 	Find(instance uint64) OwnerState
 	// Reach fills in the fields of a for a relay of req to that member. It reports false if the member is not online.
 	Reach(instance uint64, req *session.Request, a *Answer) bool
@@ -26,14 +27,14 @@ type Owners interface {
 	DisplaceListener(s resume.MCPSession, done func(hasEnded bool)) bool
 }
 
-// An OwnerState is what a member knows of the owner of a session.
+// An OwnerState says whether the member that holds a resumable session is alive, as far as this member knows.
 type OwnerState uint8
 
-// The states.
+// These are the values of [OwnerState].
 const (
-	OwnerGone    OwnerState = iota // it has died, left or restarted, or has never been a member
-	OwnerUnknown                   // this member has only just started, and may not have heard of it yet
-	OwnerOnline                    // or silent for only a few seconds
+	OwnerGone    OwnerState = iota // The session's member has died, left or restarted, or never existed.
+	OwnerUnknown                   // This member has only just started, and may not have heard of the other yet.
+	OwnerOnline                    // The session's member is alive, or has been silent for only a few seconds.
 )
 
 func (w *Worker) findOwner(id resume.ID) OwnerState {
@@ -46,24 +47,25 @@ func (w *Worker) findOwner(id resume.ID) OwnerState {
 	return w.options.Owners.Find(id.Owner)
 }
 
-// An Alias is the hash of a name of a service: its own, or one of its accept and balancer URIs. Two routes belong to the same
-// service if they share one, also on two members whose files differ. Members exchange aliases, so the hash is a format.
+// An Alias identifies a service across members. It is the hash of the service's name, or of one of its accept or
+// balancer URIs. Two routes belong to the same service if they share an alias, even if the members' configurations
+// differ. Members exchange aliases, so the hash function must not change.
 type Alias uint64
 
-// AliasOf returns the alias for a name.
+// AliasOf returns the [Alias] for a service's name or URI.
 func AliasOf(name string) Alias {
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(name)) // it never fails
+	_, _ = h.Write([]byte(name)) // Writing to a hash never fails.
 	return Alias(h.Sum64())
 }
 
-// relayedReturn is the header that says where a relayed return has arrived: "http" or "https", and the aliases of the route in
-// hexadecimal, all separated by blanks.
+// relayedReturn is the header that tells a session's member where the resuming client has connected. It holds "http"
+// or "https" and the route's aliases in hexadecimal, separated by spaces.
 const relayedReturn = "Kz-Return"
 
-// admitReturn is admit for a return. One that is about to be relayed leaves the forward authentication of its service to the
-// owner, because a server that rotates its cookie admits a request only once. If the owner does not have the session, the
-// request is admitted again here, in full.
+// admitReturn applies the admission rules to a request that resumes a session. If the request will be relayed, forward
+// authentication is left to the session's member, because a server that rotates its cookie accepts a request only
+// once. If that member does not have the session, the request is checked here again, in full.
 func (x *exchange) admitReturn(req *request, isLocal bool) (then outcome, ok bool) {
 	a, id := &x.admission, req.resume.ID
 	isUntried := !isLocal && !a.ownerRefused && len(x.tried) == 0 && id.Owner != x.w.resumable.Registry().Owner
@@ -75,13 +77,14 @@ func (x *exchange) admitReturn(req *request, isLocal bool) (then outcome, ok boo
 	return then, ok
 }
 
-// relayReturn passes an admitted return on to the owner of its session.
+// relayReturn relays an admitted request to the member that holds the session which it resumes.
 func (x *exchange) relayReturn(req *request) (outcome, resume.Result) {
 	w, id := x.w, req.resume.ID
 	if x.admission.ownerRefused {
 		return answered, resume.OwnerGone
 	}
-	if len(x.tried) > 0 || id.Owner == w.resumable.Registry().Owner { // the owner has said 410, or it is this member
+	if len(x.tried) > 0 || id.Owner == w.resumable.Registry().Owner {
+		// The session's member has responded with 410, or is this member.
 		return answered, resume.Unknown
 	}
 	a := &Answer{Method: string(req.Method), Authority: string(req.target.Authority), Path: string(req.target.RawPath)}
@@ -102,22 +105,25 @@ func (x *exchange) relayReturn(req *request) (outcome, resume.Result) {
 	if o := req.route.Resumption; o != nil && req.purpose != forAck {
 		o.Stats.Returns[resume.Relayed].Add(1)
 	}
-	req.letPageRead() // if the relay has to give up
+	req.allowAnyOrigin() // The page must be able to read the 503 if the relay fails.
 	return x.startRelay(req, a), resume.Relayed
 }
 
-// serveRelayedReturn serves a request that has come to the cluster port, where nothing else is served.
+// serveRelayedReturn serves a request at the cluster port, where other members relay the clients that resume this
+// member's sessions.
 func (x *exchange) serveRelayedReturn(req *request) outcome {
 	w, head := x.w, req.Head
 	req.close, req.private = true, true
-	if list, ok := head.Header(DisplacedListeners); ok && head.Count(relayedReturn) == 0 { // else a client has sent it
+	if list, ok := head.Header(DisplacedListeners); ok && head.Count(relayedReturn) == 0 {
+		// In a relayed request the header comes from a client, and is ignored.
 		return x.serveDisplacedListeners(list)
 	}
-	if req.upgrade = head.IsUpgrade(); req.upgrade {
+	req.upgrade = head.IsUpgrade()
+	if req.upgrade {
 		req.form, req.carrier, req.resume = formHandshake, session.WebSockets, resume.ParseHandshake(head)
 	} else {
 		req.form, req.resume = formSite, resume.ParseRequest(head)
-		req.identify()
+		req.detectEventSource()
 	}
 	req.purpose = returnPurpose(&req.resume)
 	loop, isLocal := w.resumable.Registry().Locate(req.resume.ID)
@@ -140,13 +146,15 @@ func (x *exchange) serveRelayedReturn(req *request) outcome {
 	if result == resume.Resumed {
 		return then
 	}
-	if then = x.deny(http.StatusGone); w.resumable.IsLost(&req.resume) {
+	then = x.deny(http.StatusGone)
+	if w.resumable.IsLost(&req.resume) {
 		w.res.Fields = append(w.res.Fields, resume.LostFields...)
 	}
 	return then
 }
 
-// relayedOrigin is [Port].Public for a relayed return. The relaying member has replaced the client's own headers.
+// relayedOrigin implements [Port].Public for the cluster port. The forwarding headers can be trusted, because the
+// relaying member has replaced the client's own.
 func relayedOrigin(_ session.Transport, _ *Route, r *http1.Request) (host, scheme []byte) {
 	host, _ = r.Header(headers.ForwardedHost)
 	scheme, _ = r.Header(headers.ForwardedProto)

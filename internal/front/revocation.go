@@ -7,24 +7,25 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file has the ways in which a request or an upgraded connection loses its access after the admission.
+// This file ends requests and upgraded connections whose login expires, or whose access a reload revokes.
 
 // An accessDeadline closes a request or a relay when its client's access ends.
 type accessDeadline struct {
-	at     time.Time // zero for never
+	at     time.Time // at is the deadline, or zero if there is none.
 	code   wsproto.Code
 	reason string
-	stop   func() // stops the timer; nil without one
-	firm   bool   // the timer ends a response too, and not only the wait for a backend
+	stop   func() // stop cancels the timer. It is nil if none was started.
+	firm   bool   // The timer also cuts off a response in progress, and not only an unsent request.
 }
 
-// arm starts the timer for c, which gets at least grace from now. It replaces the timer of watchLogin, but not a firm one.
+// arm starts a timer that closes c at the deadline, but no sooner than grace from now. It replaces a timer from
+// watchLogin, and does nothing if it has been called before.
 func (l *accessDeadline) arm(c session.Session, e *session.Entry, grace time.Duration) {
 	if l.at.IsZero() || l.firm {
 		return
 	}
 	if earliest := time.Now().Add(grace); l.at.Before(earliest) {
-		l.at = earliest // for the snapshot, so that an upgrade does not renew the grace
+		l.at = earliest // Snapshots store this time, so a binary upgrade does not renew the grace period.
 	}
 	l.disarm()
 	l.firm, l.stop = true, e.Worker().Loop.AfterRealTime(min(time.Until(l.at), session.LongestLogin), func() { session.Revoke(c, session.ByLogin, l.code, l.reason) })
@@ -36,7 +37,7 @@ func (l *accessDeadline) disarm() {
 	}
 }
 
-// accessDeadline returns the end of the login of an admitted request.
+// accessDeadline returns when the login of an admitted request expires, with the close code to use then.
 func (req *request) accessDeadline() accessDeadline {
 	life := session.LoginLife(req.route.SessionTimeout, req.Expires)
 	if life == 0 {
@@ -49,8 +50,8 @@ func (req *request) accessDeadline() accessDeadline {
 // isUnsent reports whether more of the request could reach a backend: it waits for one, or its body goes on.
 func (v *visit) isUnsent() bool { return !v.bodyDone || v.IsWaiting() }
 
-// watchLogin ends a request that is unsent when its login expires. A Content-Length is no reason to spare an upload, since
-// the client chooses it.
+// watchLogin starts a timer that ends the request if its login expires before all of it has reached the backend. An
+// upload with a Content-Length is not exempt, because the client chooses that length.
 func (v *visit) watchLogin() {
 	l := &v.expiry
 	if l.at.IsZero() || l.stop != nil || !v.isUnsent() {
@@ -67,14 +68,17 @@ func (v *visit) watchLogin() {
 	})
 }
 
-// loginGrace is the least time that a response or an upload gets from its head on. A page of unknown length whose request came just
-// before the login expired is not a stream.
+// loginGrace is the minimum time that a response or an upload gets before an expired login cuts it off. It lets an
+// ordinary page of unknown length finish if it was requested just before the expiry.
 const loginGrace = time.Second
 
-// limitStream has a response without a Content-Length end with the client's login. One with a length may finish, also if
-// a reload withdraws its origin.
+// limitStream arranges for a response without a Content-Length to end when the login expires. A response with a length
+// may finish, even if a reload disallows its origin.
 func (v *visit) limitStream(sized bool) {
-	if !v.IsListed() || v.expiry.at.IsZero() && session.OriginOf(v) == "" {
+	if !v.IsListed() {
+		return
+	}
+	if v.expiry.at.IsZero() && session.OriginOf(v) == "" {
 		return
 	}
 	if sized {
@@ -84,8 +88,8 @@ func (v *visit) limitStream(sized bool) {
 	}
 }
 
-// Withdraw is [session.Revoke] for a client that a reload does not admit any more. A request that is under way gets grace
-// to finish, also across an upgrade, unless more of it could reach the backend.
+// Withdraw closes a session that the reloaded configuration no longer allows, like [session.Revoke]. An HTTP request
+// that the backend has received completely gets the grace period to finish, even across a binary upgrade.
 func Withdraw(c session.Session, why session.End, code wsproto.Code, reason string, grace time.Duration) {
 	v, ok := c.(*visit)
 	if !ok || v.wantsUpgrade || v.Tunnels() || v.isUnsent() {
@@ -101,7 +105,8 @@ func Withdraw(c session.Session, why session.End, code wsproto.Code, reason stri
 
 // Revoke implements [session.Session]. A request that no backend has acted on gets a response.
 func (v *visit) Revoke(code wsproto.Code, reason string) {
-	if v.status != 0 || !v.wantsUpgrade && !v.IsWaiting() {
+	hasReachedBackend := v.status == 0 && !v.wantsUpgrade && !v.IsWaiting()
+	if v.status != 0 || hasReachedBackend {
 		v.cutOffClient(code, reason)
 		v.Close(code, reason)
 		return

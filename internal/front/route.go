@@ -18,24 +18,28 @@ import (
 // A Port is one listening address and the routes behind it. Its fields are
 // set before the first connection; Routes may be replaced at any time.
 type Port struct {
-	FromMembers bool // it is the cluster port, which has no routes and serves only relayed returns
-	Secure      bool // the clients' side is TLS, here or in front of us
+	// FromMembers marks the cluster port, which has no routes and serves only requests that other members relay to resume
+	// sessions.
+	FromMembers bool
+	Secure      bool // Secure is set if clients use TLS, whether it ends here or at a proxy in front.
 	Routes      atomic.Pointer[Routes]
 	// Head bounds request heads; the zero value is [Options.Head].
 	Head http1.Limits
 	// Idle bounds the wait for the first byte of a connection; 0 is
 	// [Options.IdleTimeout].
 	Idle time.Duration
-	// Forwarded gives the connection of a request the address of the client that a
-	// proxy in front of us, or another member, names in r. nil: every peer is the client itself.
+	// Forwarded wraps t so that it reports the client address which a trusted proxy or another member names in r. If
+	// Forwarded is nil, the peer is always the client.
 	Forwarded func(t session.Transport, r *http1.Request) session.Transport
-	// Public returns the host and the scheme that the client of r has asked for, as far as a proxy or member in front of us
-	// is believed in that for route. Each is nil otherwise. nil: no peer is believed.
+	// Public returns the client's original host and scheme from the forwarding headers of r. Each result is nil unless
+	// route trusts the peer to name it. If Public is nil, no peer is trusted.
 	Public func(t session.Transport, route *Route, r *http1.Request) (host, scheme []byte)
-	Faults *Faults // nil counts none
-	// OpenHTTP2 returns the handler of a connection that begins with the HTTP/2 preface. nil: the port has no cleartext HTTP/2.
+	Faults *Faults // Faults counts malformed requests. It may be nil.
+	// OpenHTTP2 returns the handler for a connection that begins with the HTTP/2 preface. It is nil if the port has no
+	// cleartext HTTP/2.
 	OpenHTTP2 func(t session.Transport) session.Handler
-	// StreamOf returns t if that is an HTTP/2 stream without a wrapper, and otherwise nil. nil: all heads pass as text.
+	// StreamOf returns t if t is an unwrapped HTTP/2 stream, and otherwise nil. If StreamOf is nil, all headers are read
+	// and written as HTTP/1.1 text.
 	StreamOf func(t session.Transport) HTTP2Stream
 
 	// Retired says that a reload has replaced the port. Successor then finds the one that serves t: see [Port.Current].
@@ -43,7 +47,7 @@ type Port struct {
 	Successor func(t session.Transport) *Port
 }
 
-// head is Head, or what holds for all.
+// head returns the port's limits on request heads, or the gateway's limits, all, if the port sets none.
 func (p *Port) head(all *http1.Limits) http1.Limits {
 	if p.Head == (http1.Limits{}) {
 		return *all
@@ -51,71 +55,80 @@ func (p *Port) head(all *http1.Limits) http1.Limits {
 	return p.Head
 }
 
-// Routes is what can be reached through one port.
+// Routes is the routing table of one port.
 type Routes = resolve.Routes[*Route]
 
 // A Route is one accept URI of a service, like a location of nginx. It is immutable but for the counters and flags of
 // [session.Route]. One of Service, Balancer, Meeting and Site serves its clients.
 type Route struct {
 	session.Route
-	Direct    string                // Accept as others are told, where that is a wildcard address; empty: Accept
-	Balancer  Balancer              // instead of Service
-	Meeting   Meeting               // instead of Service: inner gateways come here
-	Site      httpsite.Site         // instead of all these: answers plain HTTP requests
-	Admin     bool                  // Site is the Command Center, whose requests are no sessions
-	Passes    bool                  // Site is http.proxy: its backend gets odd requests, and may get CORS preflights
-	TakesOdd  bool                  // Site redirects with the path or ignores it, and gets odd requests too
-	Redirects bool                  // it is an http.redirect, whose responses say "Vary: Origin" even if it admits every origin
-	Events    bool                  // Service gets event streams
-	Handshake session.HandshakeFunc // nil unless a handshake can wait for its backend's response
-	Forwards  bool                  // kz:connect.request: every handshake goes to Handshake, also for a path below the route's
-	Hashes    bool                  // Service chooses a back end by a part of the request
-	Sibling   string                // the same service over TLS as an https URL; empty for none
-	Guard     Guard                 // nil admits everybody
+	Direct   string        // Direct is the URI to advertise if Accept has a wildcard address. If it is empty, Accept is advertised.
+	Balancer Balancer      // Balancer is set if the route is a balancer URI.
+	Meeting  Meeting       // Meeting is set if the route accepts reverse tunnels.
+	Site     httpsite.Site // Site is set if the route serves plain HTTP requests.
+	Admin    bool          // Admin marks the Command Center, whose requests are not listed as sessions.
+	// Passes marks an http.proxy. Its backend may get CORS preflights and unusual methods and paths (see
+	// [http1.Request].Odd).
+	Passes   bool
+	TakesOdd bool // TakesOdd allows unusual methods and paths at a site that only redirects or ignores the path.
+	// Redirects marks an http.redirect, whose responses say "Vary: Origin" even if it allows every origin.
+	Redirects bool
+	Events    bool                  // Events is set if clients reach Service by server-sent events.
+	Handshake session.HandshakeFunc // Handshake forwards a client's handshake to the backend. It is nil if the service cannot do that.
+	// Forwards (kz:connect.request) sends every handshake to Handshake, including those for paths below the route's.
+	Forwards bool
+	Hashes   bool   // Hashes is set if Service chooses a backend by hashing a part of the request.
+	Sibling  string // Sibling is the https URL of the same service, or empty if it has none.
+	Guard    Guard  // Guard authenticates clients. It is nil if the route has no realm.
 	// ForwardAuth is nil unless an authentication server judges each request.
 	ForwardAuth *ForwardAuth
-	// These are for [resolve.Traits], which explains them.
+	// These fields are copied to [resolve.Traits], where they are documented.
 	ForwardsDots, NoConventions bool
 	Subpaths                    func(rest []byte) bool
 	Mount                       string
 	ServesRoot                  func(method []byte) bool
 	Ownership                   *resolve.Ownership
-	// Refuses is the status with which Site answers every request, if that is an error; else 0.
+	// Refuses is the error status of a Site that rejects every request. It is 0 for other routes.
 	Refuses int
-	// SessionTimeout is how long a login lasts at most; 0 for ever. Service applies it to its sessions.
+	// SessionTimeout is the maximum lifetime of a login, or 0 for no limit. Service applies it to its sessions.
 	SessionTimeout time.Duration
-	Origins        *origin.Policy // which pages may use it; never nil
-	Hosts          headers.Hosts  // that count as a forwarded host
-	HasWildcard    bool           // Accept has a wildcard host, so a reload needs the host that each client has asked for
+	Origins        *origin.Policy // Origins says which web origins may use the route. It is never nil.
+	Hosts          headers.Hosts  // Hosts are the names that the route accepts as a forwarded host.
+	HasWildcard    bool           // Accept has a wildcard host, so a reload needs the host that each client has requested.
 
-	// Resumption is nil without kz:client.grace. With OnlyResumable, other WebSockets go to the site of the same path.
+	// Resumption configures resumable sessions, and is nil without kz:client.grace. If OnlyResumable is set, WebSockets
+	// that do not ask for resumption go to the site with the same path.
 	Resumption    *resume.Options
 	OnlyResumable bool
 	Aliases       []Alias
 
-	KeepAlive          time.Duration // http.keepalive.timeout
-	MaxBody            int64         // kz:request.body.max in bytes; 0 for none
-	Rate               int64         // tcp.maximum.outbound.rate in bytes per second; 0 for none
-	Subprotocols       Subprotocols
-	Request            headers.Rules // which Site or Service applies; here for the requests of other routes, see owners.go
-	Response           *headers.Edit // of the responses that begin a conversation, and of a back end's refusals; nil for none
-	SiteResponse       *headers.Edit // of the responses that Site generates; nil for none
-	Responses          *OwnResponses // nil for those of [Options]
-	Compression        bool          // permessage-deflate is negotiated
-	BackendCompression bool          // the same, but only if the backend agrees to it; needs Forwards
-	Compresses         bool          // kz:compression: so are gzip and zstd, for the responses of Site
-	GRPC               bool          // Site forwards gRPC calls, whose requests may be silent for any time
-	Strict             bool          // emulated WebSockets to the letter of their specification
-	NoPlain            bool          // clients may not speak RFC 6455 alone,
-	NoExtended         bool          // nor with the vendor's handshake inside,
-	NoEmulated         bool          // nor by HTTP requests
-	NoCookieAPI        bool          // there is no cookie helper
-	NoServer           bool          // answers carry no Server header
+	KeepAlive    time.Duration // KeepAlive is the option http.keepalive.timeout.
+	MaxBody      int64         // MaxBody is kz:request.body.max in bytes, or 0 for no limit.
+	Rate         int64         // Rate is tcp.maximum.outbound.rate in bytes per second, or 0 for no limit.
+	Subprotocols Subprotocols
+	// Request has the rules for request headers. Site or Service applies them to the route's own requests, and this
+	// package to other routes' requests whose URL could match this route. See owners.go.
+	Request headers.Rules
+	// Response edits the headers of handshake responses, including a backend's refusals. It may be nil.
+	Response     *headers.Edit
+	SiteResponse *headers.Edit // SiteResponse edits the headers of responses that Site generates. It may be nil.
+	Responses    *OwnResponses // Responses overrides [Options].Responses if it is not nil.
+	Compression  bool          // Compression enables permessage-deflate.
+	// BackendCompression enables permessage-deflate only if the backend agrees to it. It requires Forwards.
+	BackendCompression bool
+	Compresses         bool // Compresses (kz:compression) enables gzip and zstd for the responses of Site.
+	GRPC               bool // GRPC is set if Site forwards gRPC calls, whose request bodies have no idle timeout.
+	Strict             bool // Strict holds emulated WebSockets to the letter of their specification.
+	NoPlain            bool // NoPlain refuses plain RFC 6455 WebSockets.
+	NoExtended         bool // NoExtended turns off KAAZING's extended handshake.
+	NoEmulated         bool // NoEmulated turns off WebSocket emulation over HTTP requests.
+	NoCookieAPI        bool // NoCookieAPI turns off the cookie helper below /;api/.
+	NoServer           bool // NoServer omits the Server header from responses.
 }
 
 // Traits implements [resolve.Route].
 func (r *Route) Traits() resolve.Traits {
-	app, _ := r.Site.(interface{ HasFallback() bool }) // its own routes may have an escaped slash
+	app, _ := r.Site.(interface{ HasFallback() bool }) // The client-side routes of a single-page app may contain escaped slashes.
 	return resolve.Traits{
 		Path: r.Path, Origins: r.Origins, Ownership: r.Ownership, Subpaths: r.Subpaths, ServesRoot: r.ServesRoot, Mount: r.Mount,
 		IsSite: r.Site != nil, IsBalancer: r.Balancer != nil, IsEvents: r.Events, IsWebSocket: strings.HasPrefix(r.Accept, "ws"),
@@ -125,12 +138,13 @@ func (r *Route) Traits() resolve.Traits {
 	}
 }
 
-// extensions are the vendor's that r can grant.
+// extensions returns the KAAZING WebSocket extensions that r supports.
 func (r *Route) extensions() wsx.Extensions {
 	return wsx.Extensions{PingPong: true, Idle: r.Options.Inactivity}
 }
 
-// handshakeFields returns the header lines of a 101, from those of a back end, which it may overwrite, and our own.
+// handshakeFields returns the headers of a 101: the backend's, edited by the route's rules, plus the gateway's own. It
+// may overwrite fromBackend.
 func (r *Route) handshakeFields(fromBackend, own []http1.Field) []http1.Field {
 	fields := r.Response.Apply(fromBackend, headers.Login{})
 	if len(fields) == 0 {
@@ -144,8 +158,7 @@ func (r *Route) secure() bool {
 	return strings.HasPrefix(r.Accept, "wss:") || strings.HasPrefix(r.Accept, "https:") || strings.HasPrefix(r.Accept, "sse+ssl:")
 }
 
-// appendBase appends the external URL of the route that req is for, as the
-// client spells its authority, which is that of the accept URI.
+// appendBase appends the external http or https URL of the request's route, with the host that the client has used.
 func appendBase(dst []byte, req *request) []byte {
 	if req.route.secure() {
 		dst = append(dst, "https://"...)

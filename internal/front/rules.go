@@ -12,26 +12,27 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A rule of the admission is a constant, a row in the table, and a check, all in this file or in one named after the rule.
+// To add an admission rule, add a constant, a line in init, and a check function, either here or in a file named after
+// the rule.
 
 // A rule is one check of the admission. The rules apply in the order of their constants, but see checkedFirst.
 type rule uint8
 
 const (
 	ruleCertificate rule = iota
-	ruleNetwork          // before the login, so that a denied or flooding client costs no password check
+	ruleNetwork          // This precedes the login, so that a denied or flooding client costs no password check.
 	ruleRate
 	rulePath
 	ruleAvailable
 	ruleOwners
 	ruleOrigin
-	ruleBody // after the origin, so that the page can read the refusal
+	ruleBody // This follows the origin check, so that the 413 has CORS headers.
 	ruleForwardAuth
 	ruleLogin
 	ruleProtocol
 	ruleDrain
 	ruleMemory
-	ruleConnections // last, because it takes a slot
+	ruleConnections // This comes last, because it reserves a connection slot.
 	numRules
 )
 
@@ -52,20 +53,21 @@ func init() {
 	set(rulePath, checkPath, anyPurpose)
 	set(ruleAvailable, checkAvailable, newClients)
 	set(ruleOwners, checkOwners, anyPurpose)
-	set(ruleOrigin, checkOrigin, anyPurpose&^forTunnel) // checkProtocol keeps pages from opening a tunnel
+	set(ruleOrigin, checkOrigin, anyPurpose&^forTunnel) // For reverse tunnels, checkProtocol rejects web pages.
 	set(ruleBody, checkBody, forSession|forResponse)
 	set(ruleForwardAuth, checkForwardAuth, newClients|forResumption|forReturn)
 	set(ruleLogin, checkLogin, newClients|forResumption|forReturn)
 	set(ruleProtocol, checkProtocol, forSession|forBalancer|forTunnel|forReturn)
-	// A balancer sends clients on while its member drains or is full, and existing clients depend on tunnels. A drain lets
-	// requests pass, because a load balancer in front of us may send some more.
+	// Balancers keep redirecting while their member is draining or full, and reverse tunnels are accepted because existing
+	// clients depend on them. A drain also serves plain requests, because a load balancer in front may still send some.
 	set(ruleDrain, checkDrain, forSession)
 	set(ruleMemory, checkMemory, forSession|forResponse)
 	set(ruleConnections, checkConnections, newClients)
 }
 
-// checkedFirst lists the rules that a form checks ahead of their turn, since clients know its refusals in this order
-// (protocol.md §1.7). Plain HTTP begins with the origin, so that the page can read the other refusals.
+// checkedFirst lists, for each protocol, the rules that run ahead of the default order, because existing clients
+// expect errors in this order (protocol.md §1.7). Plain HTTP checks the origin early, so that the other errors have
+// CORS headers.
 var checkedFirst = [numForms][]rule{
 	formEmulated: {ruleCertificate, ruleOwners, ruleOrigin, ruleAvailable},
 	formEvents:   {ruleCertificate, ruleOwners, ruleOrigin, rulePath, ruleNetwork, ruleRate, ruleForwardAuth, ruleLogin},
@@ -74,7 +76,7 @@ var checkedFirst = [numForms][]rule{
 	formStream:   {ruleAvailable, ruleDrain, ruleMemory, ruleLogin},
 }
 
-// ruleOrder has all rules in the order of each form.
+// ruleOrder lists all rules for each form, in the order in which they are checked.
 var ruleOrder = func() (orders [numForms][numRules]rule) {
 	for f, first := range checkedFirst {
 		order := slices.Clone(first)
@@ -88,7 +90,8 @@ var ruleOrder = func() (orders [numForms][numRules]rule) {
 	return orders
 }()
 
-// checkCertificate refuses a client whose certificate has lost its authority since the TLS handshake.
+// checkCertificate refuses a client whose certificate authority has been removed from the truststore since the TLS
+// handshake.
 func checkCertificate(w *Worker, req *request) verdict {
 	if trusts := w.options.Trusts; trusts != nil && !trusts(req.Client) {
 		return req.refuse(Refusal{Reason: NoTLS, Status: http.StatusForbidden, Err: errUntrusted})
@@ -108,7 +111,8 @@ func checkNetwork(_ *Worker, req *request) verdict {
 	return admitted
 }
 
-// checkRate applies kz:client.handshake.rate, once for each request. The outer handshake has paid for the inner one.
+// checkRate applies kz:client.handshake.rate, once for each request. An extended handshake is counted only at its
+// outer request.
 func checkRate(w *Worker, req *request) verdict {
 	limits, charged := req.route.Options.Clients, req.admission.charged
 	if limits == nil || !limits.Handshakes.IsSet() || req.form == formInner || slices.Contains(charged, limits.Service) {
@@ -133,20 +137,21 @@ func checkPath(_ *Worker, req *request) verdict {
 		return req.refuseQuietly(&http1.StatusError{Status: http.StatusForbidden})
 	case t.WrongPath:
 		return req.reject(PathBeyond, errPath)
-	case req.form == formEvents && (req.isHead || string(req.Method) != "GET" && string(req.Method) != "POST"):
+	case req.form != formEvents:
+	case req.isHead, string(req.Method) != "GET" && string(req.Method) != "POST":
 		return req.refuseQuietly(&http1.StatusError{Status: http.StatusMethodNotAllowed})
 	}
 	return admitted
 }
 
-// checkAvailable refuses the clients of a service that is withdrawn for now. A client that would never ask again is told to
-// come back; for others the service is not there.
+// checkAvailable refuses the clients of a service that is temporarily withdrawn. WebSocket clients and EventSources
+// are told to try again, and other HTTP clients get a 404.
 func checkAvailable(w *Worker, req *request) verdict {
 	switch {
 	case !req.route.Unbound.Load():
 		return admitted
 	case req.source:
-		if v := checkOrigin(w, req); v != admitted { // its page has to read the response
+		if v := checkOrigin(w, req); v != admitted { // The EventSource needs CORS headers to read the response.
 			return v
 		}
 	case req.form == formSite, req.form == formPlain:
@@ -157,31 +162,34 @@ func checkAvailable(w *Worker, req *request) verdict {
 	return req.refuse(Refusal{Reason: Withdrawn})
 }
 
-// checkOrigin asks the route's policy about the page that the request comes from, and notes the CORS lines of the
-// response (protocol.md §1.8).
+// checkOrigin checks the request's origin against the route's policy, and stores the CORS headers for the response
+// (protocol.md §1.8).
 func checkOrigin(w *Worker, req *request) verdict {
 	switch req.form {
-	case formStream: // which has no page
+	case formStream: // TCP and UDP clients have no origin.
 		return admitted
 	case formInner:
 		return checkOuterOrigin(req)
 	}
 	head, route, t := req.Head, req.route, req.target
-	req.varies = req.varies || (!route.Origins.Open || route.Redirects) && req.form == formSite // no cache keeps other responses
+	if req.form == formSite { // No cache stores the responses to other forms.
+		req.varies = req.varies || !route.Origins.Open || route.Redirects
+	}
 	if t.Origin == nil && t.XOrigin == nil && t.OriginParam == nil {
-		return admitted // most requests: spare them the search for other headers
+		return admitted // Most requests have no origin, and skip the header lookups below.
 	}
 	askedMethod, asksMethod := head.Header("Access-Control-Request-Method")
 	askedHeaders, asksHeaders := head.Header("Access-Control-Request-Headers")
+	hasPreflightHeaders := asksMethod || asksHeaders
 	d := origin.Decide(route.Origins, &origin.Request{
 		Method: t.Method, Host: t.Authority, Secure: req.port.Secure, Origin: t.Origin, XOrigin: t.XOrigin, Param: t.OriginParam,
 		AskedMethod: askedMethod, AskedHeaders: askedHeaders,
-		ControlRequest: (asksMethod || asksHeaders) && !req.isHandshake(),
-		AlwaysCORS:     req.target.Params.AlwaysCORS || req.source, // a browser may have been redirected from a balancer's host
+		ControlRequest: hasPreflightHeaders && !req.isHandshake(),
+		AlwaysCORS:     req.target.Params.AlwaysCORS || req.source, // A browser may have been redirected here from a balancer's host.
 	})
 	if d.Verdict == origin.Refuse && req.isOwnPage(d.IsListed()) {
 		d.Verdict = origin.Allow
-		if req.form == formSite && !d.IsListed() { // no reload can withdraw it
+		if req.form == formSite && !d.IsListed() { // No reload can disallow the site's own origin, so it need not be remembered.
 			d.Page = nil
 		}
 	}
@@ -191,15 +199,17 @@ func checkOrigin(w *Worker, req *request) verdict {
 	case d.RefusesMethod():
 		return req.refuse(Refusal{Reason: OriginRefused, Origin: d.Page, Method: req.Method})
 	case d.Verdict == origin.Refuse:
-		return req.refuse(Refusal{Reason: OriginRefused, Origin: d.Page}) // which may have come as X-Origin
+		return req.refuse(Refusal{Reason: OriginRefused, Origin: d.Page}) // The origin may have come from X-Origin.
 	case d.Verdict != origin.Preflight:
-	case !route.Passes || route.NeedsLogin() || len(req.cors) == 0: // else the backend has a say too, see [origin.Narrow]
+	case !route.Passes || route.NeedsLogin() || len(req.cors) == 0:
+		// Otherwise the preflight goes to the backend, and [origin.Narrow] restricts its response.
 		return preflight
 	}
 	return admitted
 }
 
-// checkOuterOrigin checks the page of an extended handshake again, since a reload may have changed the policy.
+// checkOuterOrigin checks the origin of an extended handshake again, because a reload may have changed the policy
+// since the outer request.
 func checkOuterOrigin(req *request) verdict {
 	outer := req.inner.outer
 	if outer.page == nil || outer.authority == nil || outer.isOwnPage {
@@ -226,10 +236,14 @@ func checkBody(_ *Worker, req *request) verdict {
 
 func exceeds(size, limit int64) bool { return limit > 0 && size > limit }
 
-// checkLogin has the route's guard judge the credentials. Those of an extended handshake come inside.
+// checkLogin has the route's guard check the credentials. For an extended handshake the check is left to the inner
+// request, which carries them.
 func checkLogin(w *Worker, req *request) verdict {
 	route, a := req.route, req.admission
-	if route.Guard == nil || req.form == formOuter && !req.atOwner {
+	if route.Guard == nil {
+		return admitted
+	}
+	if req.form == formOuter && !req.atOwner {
 		return admitted
 	}
 	credentials := req.credentials()
@@ -249,7 +263,7 @@ func checkLogin(w *Worker, req *request) verdict {
 	l := &a.logins[i].Login
 	if l.Status != 0 {
 		challenge, answerable := req.challengeOf(l)
-		// The first challenge that the client can answer is no refusal that the operator has to know of.
+		// A 401 to a request without credentials is the normal start of a login, so it is not reported.
 		return req.refuse(Refusal{
 			Reason: l.Reason(), Status: l.Status, Denial: l.Denial, challenge: challenge, answerable: answerable, quiet: answerable && credentials == nil,
 		})
@@ -284,18 +298,23 @@ func checkDrain(_ *Worker, req *request) verdict {
 	return admitted
 }
 
-// checkMemory refuses new clients at a member that is full, by its memory or by kz:maximum.connections. Operators have to
-// get in all the more.
+// checkMemory refuses new clients if the member has reached its memory limit or kz:maximum.connections. The admin
+// interface is exempt, because operators need it most at such a time.
 func checkMemory(w *Worker, req *request) verdict {
 	outlivesConnection := req.form == formEmulated || req.form == formEvents
-	if !req.route.Admin && w.full() || outlivesConnection && !w.Emulation.MakeRoom(req.Client.RemoteAddr()) {
+	isFull := !req.route.Admin && w.full()
+	if !isFull && outlivesConnection {
+		isFull = !w.Emulation.MakeRoom(req.Client.RemoteAddr())
+	}
+	if isFull {
 		return req.refuse(Refusal{Reason: NoRoom})
 	}
 	return admitted
 }
 
-// checkConnections counts the request as a connection of its client and its user. A balancer holds no connection, except
-// for an extended handshake. Absent sessions give way to it, also at the member's limit.
+// checkConnections reserves a slot in the connection limits of the client's address and user. A request at a balancer
+// needs none, unless it is an extended handshake. At a limit, a resumable session whose client is disconnected is
+// evicted to make room.
 func checkConnections(w *Worker, req *request) verdict {
 	if req.purpose == forBalancer && req.form != formOuter {
 		return admitted
@@ -305,10 +324,10 @@ func checkConnections(w *Worker, req *request) verdict {
 		return admitted
 	}
 	if req.form == formInner {
-		req.inner.ws.ReleaseLimits() // of the outer handshake, which had no user
+		req.inner.ws.ReleaseLimits() // Give up the outer handshake's slot, which was reserved without a user.
 	}
 	claim, client := &req.admission.claim, req.Client.RemoteAddr().Addr()
-	kept := claim.Take() // a request that has waited keeps its place
+	kept := claim.Take() // A request that has waited keeps the slot that it already has.
 	defer kept.Release()
 	displaced := false
 	for i := range 1 + len(req.owners) {
@@ -323,7 +342,8 @@ func checkConnections(w *Worker, req *request) verdict {
 		}
 		place, exceeded := limits.Reserve(client, req.Principal)
 		if exceeded != clientlimit.None {
-			if displaced = w.resumable.Registry().Displace(limits.FullKeys(client, req.Principal)...); !displaced {
+			displaced = w.resumable.Registry().Displace(limits.FullKeys(client, req.Principal)...)
+			if !displaced {
 				req.route = route
 				return req.refuse(Refusal{Reason: AtClientLimit, Option: exceeded})
 			}
@@ -345,7 +365,8 @@ func (w *Worker) limitsOf(route *Route) *clientlimit.Limits {
 	return route.Options.Clients
 }
 
-// makeRoom has an absent session give way at the member's connection limit, once for each request.
+// makeRoom evicts a resumable session whose client is disconnected, if the gateway is at its connection limit. It does
+// so at most once for each request.
 func (w *Worker) makeRoom(req *request) {
 	if !req.admission.madeRoom && !req.route.Admin {
 		req.admission.madeRoom = true

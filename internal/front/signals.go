@@ -15,25 +15,27 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// Signals is what a bridge needs to exchange control messages with kzfast's own clients: the greeting, heartbeats and the
-// request to move. They pass between the server's messages, which stay undecoded. It is also its own snapshot, so the
-// names of its fields are a format.
+// Signals is the state of the control messages that a bridge exchanges with kzfast's client libraries: the greeting
+// (which says that no redirect follows), heartbeats, and the request to move to another member. They are inserted
+// between the server's messages. Snapshots store this type, so its field names must not change.
 type Signals struct {
-	Greets    bool   // the client waits for the directive to stay
-	Heartbeat []byte // the message that the bridge echoes; nil for none
-	Mover     string // the word of a client that can move, until it is asked to
-	Deflate   bool   // the client may compress its heartbeats
-	Progress  bool   // the client gets progress reports
+	Greets    bool   // Greets is set if the client waits for a message that says it is not being redirected.
+	Heartbeat []byte // Heartbeat is the client's heartbeat message, which the bridge echoes, or nil.
+	// Mover is the token with which the client can be asked to move to another member. It is cleared once it has been
+	// used.
+	Mover    string
+	Deflate  bool // Deflate is set if the client may compress its heartbeats.
+	Progress bool // Progress is set if the client wants progress reports for large messages.
 
-	AwaitsFirst bool   // the bridge has greeted, and the server has sent nothing yet
-	InMessage   bool   // the server's latest data frame does not end its message
-	Owed        []byte // frames for the client that wait for the end of that message
-	Held        []byte // the beginning of a client's frame that may be a heartbeat
+	AwaitsFirst bool   // AwaitsFirst is set from the bridge's greeting until the server's first bytes.
+	InMessage   bool   // InMessage is set while the server is in the middle of a fragmented message.
+	Owed        []byte // Owed holds frames for the client that wait for the end of the server's current message.
+	Held        []byte // Held is the start of an incomplete client frame that may be a heartbeat.
 
-	lastRead uint32 // the tick of the client's latest bytes
+	lastRead uint32 // This is the loop's tick count when the client last sent data.
 }
 
-// signalsOf returns what a handshake asks for, or nil if it is not from one of our clients.
+// signalsOf returns the control messages that a handshake asks for, or nil if it asks for none.
 func signalsOf(head *http1.Request) *Signals {
 	directed, _ := head.QueryParam(".kl")
 	greets, heartbeat, mover := string(directed) == "Y", websocket.Heartbeat(head), session.Mover(head)
@@ -66,8 +68,9 @@ func isOnlyDeflate(extensions []byte) bool {
 	return string(bytes.TrimSpace(name)) == "permessage-deflate" && bytes.IndexByte(extensions, ',') < 0
 }
 
-// negotiate returns the signals that remain after the server's 101, or nil, and may edit the fields of that. first are the
-// bytes behind it. A server that is a gateway itself keeps the greeting, the heartbeat and progress reports.
+// negotiate returns the signals that the bridge handles, given the headers of the server's 101, or nil if it handles
+// none. It may edit the headers. first is the data that followed the 101. A server that is itself a gateway handles
+// the greeting, heartbeats and progress reports.
 func (s *Signals) negotiate(fields []http1.Field, first []byte, offersHeartbeat bool) *Signals {
 	if s == nil || !allowsSignals(fields) {
 		return nil
@@ -86,30 +89,40 @@ func (s *Signals) negotiate(fields []http1.Field, first []byte, offersHeartbeat 
 	return s
 }
 
-// greetingLetter returns the letter of the gateway's greeting or redirect with which p begins, or 0.
+// greetingLetter returns the type of the gateway control message at the start of p: 'N' for no redirect, 'R' for a
+// redirect or 'H' for a heartbeat. It returns 0 for other data.
 func greetingLetter(p []byte) byte {
-	if len(p) < 4 || p[0] != finalText && p[0] != finalBinary || p[1] > 126 {
+	if len(p) < 4 || p[1] > length16 {
+		return 0
+	}
+	if p[0] != finalText && p[0] != finalBinary {
 		return 0
 	}
 	payload := p[2:]
-	if p[1] == 126 {
+	if p[1] == length16 {
 		payload = p[4:]
 	}
 	rest, isMarked := bytes.CutPrefix(payload, []byte("\uf0ff"))
-	if isMarked && len(rest) > 0 && (rest[0] == 'N' && p[1] == 4 || rest[0] == 'R' || rest[0] == 'H') {
+	if !isMarked || len(rest) == 0 {
+		return 0
+	}
+	isGreeting := rest[0] == 'N' && p[1] == 4
+	if isGreeting || rest[0] == 'R' || rest[0] == 'H' {
 		return rest[0]
 	}
 	return 0
 }
 
-// greet sends what the client expects behind the 101, and registers it for moves. c is the conversation of b.
+// greet sends the control messages that the client expects after the 101, and registers the client as one that can be
+// asked to move. c is the session that embeds b.
 func (b *bridge) greet(c session.Session) {
 	s, w := b.frames.signals, b.entry.Worker()
 	if s == nil {
 		return
 	}
 	w.SetMover(c, s.Mover)
-	if s.AwaitsFirst = s.Greets; s.Greets {
+	s.AwaitsFirst = s.Greets
+	if s.Greets {
 		w.Out = wsx.AppendContinue(w.Out[:0])
 		b.conn.Write(w.Out)
 	}
@@ -118,8 +131,8 @@ func (b *bridge) greet(c session.Session) {
 	}
 }
 
-// dropLateGreeting returns the server's first bytes without a second directive, which the client would give to its
-// application. That comes from a gateway whose 101 has arrived by itself and has not named it.
+// dropLateGreeting removes a second greeting from the server's first bytes, because the client would pass it to its
+// application. It comes from a server that is a gateway, but could not be recognized as one by its 101.
 func (b *bridge) dropLateGreeting(p []byte) []byte {
 	b.frames.signals.AwaitsFirst = false
 	switch greetingLetter(p) {
@@ -131,7 +144,7 @@ func (b *bridge) dropLateGreeting(p []byte) []byte {
 	return p
 }
 
-// SendSignal implements [session.Session], for the request to move.
+// SendSignal implements [session.Session]. It sends the message that asks the client to move to another member.
 func (b *bridge) SendSignal(text []byte) bool {
 	if b.frames.signals == nil || !b.sendText(text) {
 		return false
@@ -153,7 +166,7 @@ func (b *bridge) sendFrame(op wsproto.Opcode, payload []byte) bool {
 	return true
 }
 
-// sendOwed sends the frames of the bridge that may go at this point of the server's stream.
+// sendOwed sends the bridge's deferred frames, if the server's stream is at a point where they can be inserted.
 func (f *passthrough) sendOwed(t session.Transport) {
 	if f.pingOwed {
 		f.ping(t)
@@ -164,7 +177,8 @@ func (f *passthrough) sendOwed(t session.Transport) {
 	}
 }
 
-// forwardMessages is forward for an open connection with signals. It tracks where messages end, too.
+// forwardMessages forwards the server's bytes to a client that uses [Signals]. It tracks message boundaries, and
+// inserts pending control messages at them.
 func (f *passthrough) forwardMessages(t session.Transport, p []byte) {
 	s := f.signals
 	for n := 0; n < len(p); {
@@ -178,7 +192,8 @@ func (f *passthrough) forwardMessages(t session.Transport, p []byte) {
 			}
 			s.InMessage = p[n]&finBit == 0
 		}
-		if n += f.cursor.SkipFrame(p[n:]); len(s.Owed) > 0 || f.pingOwed {
+		n += f.cursor.SkipFrame(p[n:])
+		if len(s.Owed) > 0 || f.pingOwed {
 			t.Write(p[:n])
 			p, n = p[n:], 0
 			f.sendOwed(t)
@@ -189,7 +204,7 @@ func (f *passthrough) forwardMessages(t session.Transport, p []byte) {
 	}
 }
 
-// The first two bytes of a frame (RFC 6455 §5.2).
+// These are the bits and values of the first two bytes of a frame (RFC 6455 §5.2).
 const (
 	finBit      = 0x80
 	deflatedBit = 0x40
@@ -197,9 +212,12 @@ const (
 	finalText   = finBit | byte(wsproto.OpText)
 	finalBinary = finBit | byte(wsproto.OpBinary)
 	maskBit     = 0x80
+
+	maxShortPayload = 125 // This is the longest payload whose length fits into the second byte.
+	length16        = 126 // This value of the second byte announces a 16-bit length.
 )
 
-// snapshot returns a copy that shares nothing that changes, or nil for nil.
+// snapshot returns a copy of s that shares no mutable memory with it, or nil if s is nil.
 func (s *Signals) snapshot() *Signals {
 	if s == nil {
 		return nil
@@ -209,13 +227,16 @@ func (s *Signals) snapshot() *Signals {
 	return &k
 }
 
-// This file has the progress reports of a bridge; see [websocket.WantsProgress].
+// The following functions tell a client that a large message is making progress, so that it does not take a slow
+// connection for a dead one. See [websocket.WantsProgress].
 
-// reportUpload is called before n bytes of the client are forwarded.
+// reportUpload sends the client a progress report if one is due. It is called before n bytes from the client are
+// forwarded.
 func (b *bridge) reportUpload(n int) {
 	s, now := b.frames.signals, b.entry.Worker().Ticks()
 	isDue := websocket.IsUploadReportDue(s.lastRead, now, n, b.clientFrames != nil && !b.clientFrames.AtBoundary())
-	switch s.lastRead = now; {
+	s.lastRead = now
+	switch {
 	case !isDue || len(s.Owed) > 0 || b.conn.Over():
 	case s.Heartbeat != nil:
 		b.sendText(s.Heartbeat)
@@ -224,13 +245,14 @@ func (b *bridge) reportUpload(n int) {
 	}
 }
 
-// announcement returns the frame that goes ahead of the server's message with which p begins, or nil.
+// announcement returns a frame that tells the client the size of the server's message at the start of p, or nil if the
+// message needs no announcement.
 func (s *Signals) announcement(p []byte) []byte {
-	length := int64(websocket.UnknownSize) // if the read ends inside the header
+	length := int64(websocket.UnknownSize) // The size stays unknown if p ends inside the frame header.
 	switch {
-	case len(p) >= 2 && p[1] < 126:
+	case len(p) >= 2 && p[1] <= maxShortPayload:
 		length = int64(p[1])
-	case len(p) >= 4 && p[1] == 126:
+	case len(p) >= 4 && p[1] == length16:
 		length = int64(byteorder.BigEndian.Uint16(p[2:]))
 	case len(p) >= 10:
 		length = int64(byteorder.BigEndian.Uint64(p[2:]) & math.MaxInt64)

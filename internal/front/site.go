@@ -12,23 +12,26 @@ func (x *exchange) serveSite(req *request) outcome {
 	if holds := x.w.options.Holding; x.w.holding.Load() && holds != nil && holds(x.t) {
 		return x.delay(req.raw)
 	}
-	if req.target.IsHandshake && x.w.knowsReturns(req.route) { // a reload may have left its session without a service of its own
+	if req.target.IsHandshake && x.w.mayResumeAt(req.route) {
+		// A resumable WebSocket may still exist after a reload has left only the site at this path.
 		req.form, req.carrier, req.resume = formHandshake, session.WebSockets, resume.ParseHandshake(req.Head)
 		if then, ok := x.serveReturn(req); ok {
 			return then
 		}
 	}
-	if req.route.Balanced && req.Head.IsUpgrade() { // plain requests would crowd the awaited clients out of the report
-		x.w.arrived(x.t, req.Head)
+	if req.route.Balanced && req.Head.IsUpgrade() {
+		// Only upgrades are reported, because plain requests would crowd out the clients that balancers have redirected here.
+		x.w.reportArrival(x.t, req.Head)
 	}
 	req.form, req.purpose = formSite, forResponse
 	if req.Head.IsUpgrade() {
 		req.purpose = forSession
 	}
-	if req.carrier = session.Requests; !req.route.Admin {
-		req.identify()
+	req.carrier = session.Requests
+	if !req.route.Admin {
+		req.detectEventSource()
 	}
-	if req.purpose == forResponse && x.w.knowsReturns(req.route) && req.route.Passes {
+	if req.purpose == forResponse && x.w.mayResumeAt(req.route) && req.route.Passes {
 		req.resume = resume.ParseRequest(req.Head)
 		if then, ok := x.serveReturn(req); ok {
 			return then
@@ -51,7 +54,7 @@ func (x *exchange) serveSite(req *request) outcome {
 func (x *exchange) startVisit(req *request) outcome {
 	v := x.beginVisit(req)
 	v.terms.Read(req.Head, req.resume.Intent, req.Principal, req.route.Resumption)
-	if len(req.grants) > 0 { // only now, since a return repeats the credentials that its client has sent
+	if len(req.grants) > 0 { // The headers are edited only now, because v.terms needs the credentials as the client has sent them.
 		req.Fields = x.applyOwners(req, req.Head.Headers())
 		req.Head.SetHeaders(req.Fields)
 	}
@@ -81,7 +84,8 @@ func (x *exchange) runVisit(v *visit, req *request, visitor httpsite.Visitor) ou
 	return ended
 }
 
-// forwardEarly gives the visitor what has come of the request body, and keeps what follows it.
+// forwardEarly passes the part of the body that arrived with the request head to the site, and buffers any pipelined
+// input.
 func (v *visit) forwardEarly(req *request) {
 	v.own()
 	x, raw, headLen, canRetry := v.x, req.raw, req.headLen, req.CanRetry()
@@ -122,14 +126,15 @@ func (x *exchange) beginVisit(req *request) *visit {
 		v.Entry = w.Unlisted(&route.Route)
 		return v
 	}
-	if route.Admin || req.purpose == forReturn { // operators who look on do not hold up a drain, and a stream is listed itself
+	if route.Admin || req.purpose == forReturn {
+		// Admin requests must not hold up a drain, and a resumed stream is already listed as a session.
 		v.Entry = w.Unlisted(&route.Route)
 	} else {
 		w.Add(v, &route.Route, session.Requests)
 		w.SetUser(v, req.Principal)
 		w.SetOwners(v, req.Owners)
 	}
-	if req.Origin != nil && v.IsListed() && req.isForeign() { // a reload may withdraw it
+	if req.Origin != nil && v.IsListed() && req.isForeign() { // Remember the origin, because a reload may disallow it.
 		w.ComesFrom(v, req.Origin)
 	}
 	if route.Compresses {
@@ -143,6 +148,7 @@ func (x *exchange) beginVisit(req *request) *visit {
 	return v
 }
 
+// visitSite passes the request to the route's site, or to the [DryRun] if there is one.
 func (w *Worker) visitSite(route *Route, v *visit) httpsite.Visitor {
 	if w.dry != nil {
 		return w.dry.Visit(route, v)

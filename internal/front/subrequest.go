@@ -16,36 +16,37 @@ import (
 type subrequest struct {
 	x    *exchange
 	auth *ForwardAuth
-	next *subrequest // of the same request, to another server
+	next *subrequest // next links the subrequests of one request.
 	subject
 
 	state     subrequestState
 	retries   uint8
 	mark      reuse.Mark
-	visitor   httpsite.Visitor   // nil unless the site has something under way
-	companion httpsite.Companion // a connection that has carried this client's Kerberos or NTLM login
+	visitor   httpsite.Visitor   // The visitor is nil unless the subrequest is in flight.
+	companion httpsite.Companion // This is a connection that has carried the client's Kerberos or NTLM login.
 
-	// The response.
+	// These fields hold the authentication server's response.
 	status      int
-	fields      []http1.Field // all of a refusal; of a 2xx, only those for the backend
-	text        []byte        // holds fields
-	body        []byte        // of a refusal
-	isTruncated bool          // the body was too large, and has been dropped
+	fields      []http1.Field // These are all headers of a refusal, or only those for the backend after a 2xx.
+	text        []byte        // The names and values in fields point into text.
+	body        []byte        // The body is stored only for a refusal.
+	isTruncated bool          // The body was too large, and has been dropped.
 	user        string
-	cookies     []http1.Field // of a 2xx; they outlive the subrequest
+	cookies     []http1.Field // These Set-Cookie headers of a 2xx are copies, which outlive the subrequest.
 }
 
-// A subject tells the subrequests of one request to the same server apart. The zero value is the request as it was sent.
+// A subject says which URL a subrequest asks about, because one request may need several checks at the same server.
+// The zero value means the URL as the client has sent it.
 type subject struct {
-	isSession bool   // the session that the request continues
-	otherHost string // see [resolve.Target.OtherHost]
+	isSession bool   // The subrequest checks the resumed session, not the request itself.
+	otherHost string // This host is checked instead of the request's. See [resolve.Target.OtherHost].
 }
 
 type subrequestState uint8
 
 const (
-	subrequestUnsent  subrequestState = iota // is sent when the request next meets the rule
-	subrequestSending                        // the site is being called
+	subrequestUnsent  subrequestState = iota // The next call of checkForwardAuth sends it.
+	subrequestSending                        // The call that sends it has not returned yet.
 	subrequestWaiting
 	subrequestAnswered
 	subrequestFailed
@@ -79,10 +80,11 @@ func (x *exchange) subrequestTo(auth *ForwardAuth, about subject) *subrequest {
 	return s
 }
 
-// send passes a GET that describes req to the site.
+// send sends the authentication server a GET request that describes req.
 func (s *subrequest) send(auth *ForwardAuth, req *request) {
 	p, about := &s.x.w.asking, req.describeTo(s.x)
-	if about.Identity = auth.Identity; s.otherHost != "" {
+	about.Identity = auth.Identity
+	if s.otherHost != "" {
 		about.Host = []byte(s.otherHost)
 	}
 	var fields []http1.Field
@@ -108,10 +110,12 @@ func (s *subrequest) send(auth *ForwardAuth, req *request) {
 
 var methodGet = []byte("GET")
 
-// finish ends the site's part, and serves the request again if it waits. The caller must not touch s afterwards.
+// finish sets the subrequest's state, and resumes the client's request if it is waiting. The caller must not use s
+// afterwards, because it may have been recycled.
 func (s *subrequest) finish(state subrequestState) {
 	waits := s.state == subrequestWaiting && s.x.state == stateAwaitingLogin
-	if s.state, s.visitor = state, nil; waits {
+	s.state, s.visitor = state, nil
+	if waits {
 		s.x.resume()
 	}
 }
@@ -165,7 +169,7 @@ func (s *subrequest) Respond(status int, _ []byte, fields []http1.Field, _ bool)
 	for i := 0; i < len(s.auth.Users) && len(user) == 0; i++ {
 		user, _ = http1.Find(fields, s.auth.Users[i])
 	}
-	if s.user != string(user) { // a burst of requests comes from one user, and then allocates nothing
+	if s.user != string(user) { // Consecutive requests often come from the same user, which saves the allocation.
 		s.user = string(user)
 	}
 }
@@ -215,6 +219,7 @@ func (s *subrequest) LocalAddr() netip.AddrPort     { return s.x.localAddr() }
 func (s *subrequest) IsRetry() bool                 { return s.retries > 0 }
 func (s *subrequest) SetVisitor(v httpsite.Visitor) { s.visitor = v }
 
+// askAuthServer sends s to the authentication server. In a dry run, the [DryRun] supplies the response.
 func (w *Worker) askAuthServer(route *Route, s *subrequest) httpsite.Visitor {
 	if w.dry == nil {
 		return s.auth.Send(s)

@@ -16,7 +16,7 @@ import (
 func (x *exchange) upgrade(req *request) outcome {
 	route, head := req.route, req.Head
 	req.form, req.carrier = formHandshake, session.WebSockets
-	if x.w.knowsReturns(route) && route.Meeting == nil {
+	if x.w.mayResumeAt(route) && route.Meeting == nil {
 		req.resume = resume.ParseHandshake(head)
 		if then, ok := x.serveReturn(req); ok {
 			return then
@@ -27,14 +27,14 @@ func (x *exchange) upgrade(req *request) outcome {
 		req.form = formOuter
 	}
 	if req.purpose == forSession {
-		x.w.arrived(x.t, head)
+		x.w.reportArrival(x.t, head)
 	}
 	if then, ok := x.admit(req); !ok {
 		return then
 	}
 	switch {
 	case req.purpose == forTunnel:
-		return x.meet(req)
+		return x.acceptTunnel(req)
 	case req.purpose == forBalancer:
 		return x.balance(req)
 	case req.form == formOuter:
@@ -48,12 +48,13 @@ var (
 	errSubprotocol = &http1.StatusError{Status: 404, Reason: "WebSocket SubProtocol Not Found"}
 )
 
-// arrival is how the client of r has come to a service.
+// arrival returns whether the client of r has come directly, through a relay, or by a redirect from a balancer to
+// which it would reconnect.
 func arrival(r *http1.Request) session.Arrival {
 	if r.HasToken(redirectHeader, "followed") {
 		return session.Returns
 	}
-	if v, _ := r.QueryParam(".kback"); string(v) == "Y" { // a page in a browser sends no header
+	if v, _ := r.QueryParam(".kback"); string(v) == "Y" { // Browsers cannot add headers to a handshake, so they use the query.
 		return session.Returns
 	}
 	if IsRelayed(r) {
@@ -62,17 +63,19 @@ func arrival(r *http1.Request) session.Arrival {
 	return session.Direct
 }
 
-// accept completes the handshake of an admitted client and starts the session. location names this member to a client
-// that a balancer has spared its redirect.
+// accept completes the handshake of an admitted client and starts the session. location is this member's own URI if a
+// balancer serves the client instead of redirecting it, and is otherwise empty.
 func (x *exchange) accept(req *request, came session.Arrival, location []byte) outcome {
 	w, route, head := x.w, req.route, req.Head
 	granted := wsx.Negotiate(head, route.extensions())
 	isResumable := req.beginsSocket() && !granted.PingPong && granted.Idle == 0
 	extension, deflate := "", false
-	if (route.Compression || route.BackendCompression) && !granted.PingPong { // whose text messages travel as they are
+	offersDeflate := route.Compression || route.BackendCompression
+	if offersDeflate && !granted.PingPong { // KAAZING's ping-pong extension needs uncompressed text messages.
 		extension, deflate = wsproto.AcceptDeflate(head)
 	}
-	req.Deflate = deflate && (!isResumable || route.BackendCompression)
+	serviceMayDeflate := !isResumable || route.BackendCompression
+	req.Deflate = deflate && serviceMayDeflate
 	offered := headers.Offered(head)
 	agreed, then := x.negotiateProtocol(req, offered)
 	if agreed == nil {
@@ -104,10 +107,10 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 		w.Out = wsproto.AppendFrame(w.Out, wsproto.OpText, beat)
 	}
 	x.served(req.delivery, 101, 0, true)
-	x.t.Write(w.Out) // sent at the end of the turn, when the service knows the client, which so misses no message
+	x.t.Write(w.Out) // The 101 is only queued, so the service knows the client before it is sent, and the client misses no message.
 
 	req.Since = session.Position(head)
-	u := &w.upgrade // in place: a literal would be built on the stack and then copied
+	u := &w.upgrade // Fill it in place: a literal would be built on the stack and then copied.
 	u.Request, u.Heartbeat, u.Mover, u.Extensions, u.Arrival = req.Request, beat, session.Mover(head), granted, came
 	u.Progress, u.LinkDeflate = websocket.WantsProgress(head), isResumable && deflate
 	early := req.early()
@@ -127,6 +130,6 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 	if len(early) > 0 {
 		handler.Data(early)
 	}
-	x.recycle() // early may stand in a buffer of x
+	x.recycle() // This comes last, because early may point into a buffer of x.
 	return ended
 }

@@ -14,8 +14,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A visit is a request at a site, from its admission to the end of its response, or of the upgraded connection. It is the
-// site's view of the exchange, and is listed as a conversation meanwhile. The worker reuses it.
+// A visit is one HTTP request at a site, from its admission to the end of its response or of the upgraded connection.
+// It is to a site what the ResponseWriter and the request body are to a net/http handler. It is listed as a session
+// while it lasts, and the worker reuses it.
 type visit struct {
 	session.Entry
 	delivery
@@ -25,34 +26,34 @@ type visit struct {
 	call    callState
 	mark    reuse.Mark
 
-	// The request.
-	request         *session.Request // is nil once Site.Visit has returned
+	// These fields describe the request.
+	request         *session.Request // The request is nil once Site.Visit has returned.
 	user            string
-	target          []byte // is its [session.Target]
+	target          []byte // This is the request's host and path, encoded as a [session.Target].
 	expiry          accessDeadline
-	body            http1.Body // tracks what has yet to come of the body
-	bodySize        int64      // counts the bytes of the body so far, without its framing
-	maxBody         int64      // bounds bodySize; 0 for no limit
-	bodyDoneAt      time.Time  // is when a body that came after the head was complete
-	retryLen        int        // is the length of the request at the front of exchange.held if it may be retried, else 0
-	bodyDone        bool       // the site has the last of the body
-	paused          bool       // the site takes no more of the body for now
-	http10          bool       // the client speaks HTTP/1.0
-	countsBytes     bool       // the client resumes a stream by byte offset
-	addsLastEventID bool       // see request.allowLastEventID
-	hasEarlyBytes   bool       // the request came with more bytes, which exchange.held does not have yet
+	body            http1.Body // body tracks how much of the request body is still to come.
+	bodySize        int64      // This counts the body bytes received so far, without chunk framing.
+	maxBody         int64      // This is the limit on bodySize, or 0 for no limit.
+	bodyDoneAt      time.Time  // This is when the body was complete, if it arrived later than the head.
+	retryLen        int        // This is the length of the request at the front of exchange.held, or 0 if it cannot be retried.
+	bodyDone        bool       // The site has received the whole request body.
+	paused          bool       // The site has paused the reading of the request body.
+	http10          bool       // The client speaks HTTP/1.0.
+	countsBytes     bool       // The client resumes a stream by byte offset, and not by event ID.
+	addsLastEventID bool       // The preflight response has to allow Last-Event-ID. See request.allowLastEventID.
+	hasEarlyBytes   bool       // More input came with the request head, and is not in exchange.held yet.
 	wantsUpgrade    bool
 	terms           resume.Terms
 
-	// The response.
-	status   int // is 0 until the head has left
+	// These fields describe the response.
+	status   int // The status is 0 until the response head has been written.
 	framing  framing
 	offer    compression.Offer
-	encoding *encoding // is nil unless the body is being compressed
-	duplex   bool      // see Duplex
-	pacer    *pacer    // is nil unless the route has a rate
-	stopWake func()    // stops the timer of wakeIn; nil without
-	bridge             // carries the bytes behind a 101
+	encoding *encoding // The encoding is nil unless the body is being compressed.
+	duplex   bool      // The site keeps reading the request body while it responds.
+	pacer    *pacer    // The pacer is nil unless the route limits the outbound rate.
+	stopWake func()    // stopWake cancels the timer of wakeIn. It is nil if none is running.
+	bridge             // The bridge copies the bytes after a 101.
 }
 
 var _ httpsite.Visit = (*visit)(nil)
@@ -63,7 +64,8 @@ func (w *Worker) takeVisit() *visit {
 	return v
 }
 
-// recycle takes the visit off the worker's lists and frees it for a later callback of the loop.
+// recycle takes the visit off the worker's lists and frees it. It is not reused before the loop's current callback has
+// returned.
 func (v *visit) recycle(why session.End) {
 	if v.x != nil {
 		v.x.respondedAt = v.w.Loop.Now().Sub(epoch)
@@ -73,7 +75,7 @@ func (v *visit) recycle(why session.End) {
 	v.Ends(why)
 	v.stopWaking()
 	v.stopWatching()
-	if !v.IsListed() { // an operator's request, or one for a resumable stream
+	if !v.IsListed() { // Admin requests and those of resumable streams are not listed.
 		v.ReleaseLimits()
 	} else {
 		w.Answered(v)
@@ -86,7 +88,8 @@ func (v *visit) reset() {
 	if cap(v.target) > maxPooledTarget {
 		v.target = nil
 	}
-	w, target, entry := v.w, v.target[:0], v.Entry // by the entry, those who listed it see that it is over
+	// The entry stays, so that code which still holds the visit can see that it has ended.
+	w, target, entry := v.w, v.target[:0], v.Entry
 	credentials := v.terms.Credentials[:0]
 	*v = visit{}
 	v.w, v.target, v.Entry, v.terms.Credentials = w, target, entry, credentials
@@ -122,7 +125,7 @@ func (v *visit) Request() *session.Request { return v.request }
 
 func (v *visit) Worker() *session.Worker { return v.w.Worker }
 
-// RemoteAddr is also for [session.Session].
+// RemoteAddr returns the client's address, or the zero value once the visit has been reset.
 func (v *visit) RemoteAddr() netip.AddrPort {
 	if v.x == nil {
 		return netip.AddrPort{}
@@ -141,6 +144,7 @@ func (v *visit) Reply() *http1.Reply {
 	return &v.w.res.Reply
 }
 
+// Answer implements [httpsite.Visit]. It sends the response that the site has put into Reply, and ends the visit.
 func (v *visit) Answer() {
 	if v.deferEnd(callAnswered) {
 		return
@@ -157,8 +161,8 @@ func (v *visit) Answer() {
 func (v *visit) finishWithReply() {
 	r := &v.w.res
 	v.editReply()
-	r.close = v.isLast() || v.http10 // an HTTP/1.0 client gets no keep-alive header here
-	r.upgrade = r.close              // adds Connection: close
+	r.close = v.isLast() || v.http10 // This response has no keep-alive header, which HTTP/1.0 would need.
+	r.upgrade = r.close              // This makes render add "Connection: close".
 	r.HTTP10 = v.http10
 	if v.offer.Enabled {
 		v.compressReply()
@@ -185,11 +189,14 @@ func (v *visit) isDraining() bool { return v.Route().Leaving.Load() || v.Route()
 func (v *visit) mustClose() bool {
 	x := v.x
 	pipelined := v.hasEarlyBytes || len(x.heldBytes()) > v.retryLen
-	return v.close || x.halfClosed && !pipelined
+	isLastBeforeFIN := x.halfClosed && !pipelined
+	return v.close || isLastBeforeFIN
 }
 
 func (v *visit) Duplex() { v.duplex = true }
 
+// Switch implements [httpsite.Visit]. It sends the backend's 101 and starts copying bytes in both directions. first is
+// the data that the backend has sent after its 101.
 func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte) {
 	v.countResponse(101)
 	v.inner.noteResponse(101, fields)
@@ -220,7 +227,8 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 	if p := x.heldBytes(); p != nil {
 		early := x.takeHeld()
 		x.t.Resume()
-		if p = p[v.retryLen:]; len(p) > 0 { // the client has been quick
+		p = p[v.retryLen:]
+		if len(p) > 0 { // The client has sent data without waiting for the 101.
 			client.Data(p)
 		}
 		v.w.Reuse.Release(early)
@@ -236,7 +244,7 @@ type upgradedClient struct{ *exchange }
 // ReadsToEnd has the transport deliver all that the client has sent, even if writing to it fails.
 func (upgradedClient) ReadsToEnd() {}
 
-// IsClosing is for the function [IsClosing].
+// IsClosing reports whether the WebSocket's closing handshake has begun.
 func (c upgradedClient) IsClosing() bool { return IsClosing(c.exchange) }
 
 func (v *visit) CloseWrite() {
@@ -260,6 +268,7 @@ func (v *visit) Resume() {
 	v.restartBodyTimer()
 }
 
+// End implements [httpsite.Visit]. It completes the response, and goes on to the connection's next request.
 func (v *visit) End() {
 	if v.deferEnd(callEnded) || v.postponeEnd() {
 		return
@@ -268,7 +277,7 @@ func (v *visit) End() {
 	v.finishBody()
 	v.setUnframed(false)
 	x.settled(v.route)
-	if v.isDraining() { // headers from before the drain have promised keep-alive
+	if v.isDraining() { // The headers may have promised keep-alive before the drain began.
 		x.keep = reuseGrace
 	}
 	v.logAccess()
@@ -283,7 +292,8 @@ func (v *visit) End() {
 
 func (v *visit) SetVisitor(other httpsite.Visitor) { v.visitor = other }
 
-// maxRetries allows for a backend that closes an idle connection, and then the next one as it shuts down.
+// maxRetries is how often a request is retried. Two retries allow for a backend that closes an idle connection, and
+// then the next one as it shuts down.
 const maxRetries = 2
 
 // mayRetry reports whether the exchange has kept the request, and is free to serve it again.
@@ -291,7 +301,8 @@ func (v *visit) mayRetry() bool {
 	return v.retryLen > 0 && v.call == callNone && v.x.admission.retries < maxRetries
 }
 
-// Retry is for a request that nobody has answered, and that may be sent twice.
+// Retry serves the request again from the start. It reports false if the response has begun, the request cannot safely
+// be repeated, or the retries are used up.
 func (v *visit) Retry() bool {
 	x := v.x
 	if !v.mayRetry() || v.status != 0 {

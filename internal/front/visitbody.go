@@ -37,13 +37,15 @@ func (v *visit) Stream(length int64) {
 		v.framing = framedByUs
 	}
 	keepsHTTP10 := length >= 0 && r.Layout == http1.LayoutSorted
-	v.close = v.isLast() || v.http10 && !keepsHTTP10 || v.x.bodyUnread && !v.duplex
+	endsHTTP10 := v.http10 && !keepsHTTP10
+	abandonsBody := v.x.bodyUnread && !v.duplex
+	v.close = v.isLast() || endsHTTP10 || abandonsBody
 	v.addFraming(length)
 	v.countResponse(r.Status)
 	w.Out = w.Out[:0]
 	w.render()
 	v.x.t.Write(w.Out)
-	v.limitSilence()
+	v.restartHalfCloseTimer()
 }
 
 // addFraming adds the fields that tell the client where a streamed body and the connection end.
@@ -68,7 +70,8 @@ func (v *visit) addFraming(length int64) {
 	}
 }
 
-// addOwnFieldsLast puts the gateway's fields behind the site's, where [visit.Respond] has them.
+// addOwnFieldsLast appends the gateway's CORS and Connection headers after the site's, in the same order as
+// [visit.Respond].
 func (v *visit) addOwnFieldsLast() {
 	r := &v.w.res
 	r.Last = append(r.Last, r.cors...)
@@ -137,10 +140,11 @@ func (v *visit) SpliceFrom(fd, n int) int {
 
 // isVerbatim reports whether the client gets the body as the site writes it, so that it may bypass Write.
 func (v *visit) isVerbatim() bool {
-	return v.encoding == nil && (v.framing == framedBySite || v.framing == unframed)
+	needsNoFraming := v.framing == framedBySite || v.framing == unframed
+	return v.encoding == nil && needsNoFraming
 }
 
-// wrote accounts for n bytes of the body.
+// wrote updates the traffic counters, the rate limit and the timers after n bytes of the response body were written.
 func (v *visit) wrote(n int) {
 	v.Tunnelled(0, n)
 	if v.pacer != nil {
@@ -148,12 +152,16 @@ func (v *visit) wrote(n int) {
 			v.wakeIn(wait)
 		}
 	}
-	if v.inner != noInnerSession && (v.x.t.Over() || v.pacer != nil && v.pacer.tokens <= 0) { // a slow client may lack more than the gateway behind has kept
-		v.inner = noInnerSession
+	if v.inner != noInnerSession {
+		// A slow client may fall further behind than the gateway behind this one can replay.
+		isRateLimited := v.pacer != nil && v.pacer.tokens <= 0
+		if v.x.t.Over() || isRateLimited {
+			v.inner = noInnerSession
+		}
 	}
-	v.limitSilence()
+	v.restartHalfCloseTimer()
 	if !v.paused {
-		v.restartBodyTimer() // in full duplex, the client may be waiting for these bytes
+		v.restartBodyTimer() // In full duplex, the client may be waiting for these bytes before it sends more.
 	}
 }
 
@@ -175,23 +183,25 @@ func (v *visit) Room() int {
 	return room
 }
 
-// A pacer holds a response to tcp.maximum.outbound.rate. The kernel does the same for a socket, but only on Linux, and
-// not for a stream of HTTP/2.
+// A pacer is a token bucket that limits a response to tcp.maximum.outbound.rate. The kernel can pace a socket too, but
+// only on Linux, and not a single HTTP/2 stream.
 type pacer struct {
-	rate   int64 // bytes per second
-	tokens int   // bytes that may be written; negative after a write of more
+	rate   int64 // The rate is in bytes per second.
+	tokens int   // This many bytes may be written. It is negative after a larger write.
 	filled time.Time
 }
 
 func (v *visit) startPacing() {
 	if v.route.Rate > 0 {
-		v.pacer = &pacer{rate: v.route.Rate, tokens: int(max(v.route.Rate/20, 1)), filled: time.Now()}
+		const initialBurstDivisor = 20 // A response starts with the tokens for a twentieth of a second.
+		v.pacer = &pacer{rate: v.route.Rate, tokens: int(max(v.route.Rate/initialBurstDivisor, 1)), filled: time.Now()}
 	}
 }
 
 // spend takes the tokens for n bytes, and returns how long it takes until there are some again.
 func (p *pacer) spend(n int) time.Duration {
-	if p.tokens -= n; p.tokens > 0 {
+	p.tokens -= n
+	if p.tokens > 0 {
 		return 0
 	}
 	return max(time.Duration(float64(1-p.tokens)/float64(p.rate)*float64(time.Second)), 1)
@@ -209,7 +219,8 @@ func (p *pacer) fill() {
 func (v *visit) wakeIn(d time.Duration) {
 	v.stopWaking()
 	v.stopWake = v.w.Loop.After(d, func() {
-		if v.stopWake = nil; v.pacer != nil {
+		v.stopWake = nil
+		if v.pacer != nil {
 			v.pacer.fill()
 		}
 		if !v.Over() {

@@ -13,13 +13,13 @@ type callState uint8
 
 const (
 	callNone     callState = iota
-	callActive             // the site is being called
-	callEnded              // and has called End
-	callAnswered           // or Answer
-	callCut                // or Cut
+	callActive             // The site is being called, and has not ended the visit.
+	callEnded              // The site has called End during the call.
+	callAnswered           // The site has called Answer during the call.
+	callCut                // The site has called Cut during the call.
 )
 
-// beginCall precedes a call of the site.
+// beginCall marks the start of a call into the site, during which the end of the visit is deferred.
 func (v *visit) beginCall() {
 	v.call, v.w.calling = callActive, v.x.t
 }
@@ -32,7 +32,8 @@ func (v *visit) deferEnd(end callState) bool {
 	return v.call != callNone
 }
 
-// endCall follows the call, once the exchange is done with the visit. That may have ended for another reason.
+// endCall carries out the End, Answer or Cut that was deferred since beginCall, if any. Call it when the exchange no
+// longer needs the visit.
 func (v *visit) endCall() {
 	end := v.call
 	v.call, v.w.calling = callNone, nil
@@ -54,13 +55,13 @@ func (w *Worker) abortInterruptedCall() {
 	}
 }
 
-// proxy returns the visitor if it passes bodies on unchanged, and otherwise nil.
+// proxy returns the site's handler of this request if it is a [httpsite.Proxy], and otherwise nil.
 func (v *visit) proxy() httpsite.Proxy {
 	p, _ := v.visitor.(httpsite.Proxy)
 	return p
 }
 
-// claim returns the visitor if it counts an upgraded connection with its backend, and otherwise nil.
+// claim returns the site's handler of this request if it is a [session.Claim] on a backend, and otherwise nil.
 func (v *visit) claim() session.Claim {
 	c, _ := v.visitor.(session.Claim)
 	return c

@@ -19,19 +19,23 @@ import (
 type encoding struct {
 	stream  compression.Stream
 	history compression.History
-	source  http1.Body   // the framing of what the site writes
-	head    *pendingHead // nil once the coding is certain
+	source  http1.Body   // source parses the framing of the bytes that the site writes.
+	head    *pendingHead // The head is nil once it is decided whether to compress.
 
-	yielding bool            // the visit is in the compressor's queue
-	backlog  *buffers.Buffer // what the site has written meanwhile; nil for nothing
-	taken    int             // bytes of the backlog that have been compressed
-	ended    bool            // the site has called End behind the backlog
+	yielding bool            // The visit is waiting in the compressor's queue.
+	backlog  *buffers.Buffer // The backlog holds writes that wait to be compressed, or is nil.
+	taken    int             // This many bytes of the backlog have been compressed.
+	ended    bool            // The site has called End, which takes effect after the backlog.
 }
 
-// negotiateCompression prepares for a compressed response.
+// negotiateCompression reads which encodings the client accepts. If a Range might refer to compressed bytes and no
+// retry is possible, it asks the site for the whole body instead.
 func (v *visit) negotiateCompression(req *request) {
 	v.offer = compression.Negotiate(req.Head.Headers(), v.http10)
-	if v.offer.AmbiguousRange && (v.IsRetry() || !req.CanRetry()) {
+	if !v.offer.AmbiguousRange {
+		return
+	}
+	if v.IsRetry() || !req.CanRetry() {
 		v.offer.AskForWhole(req.Head.Headers())
 	}
 }
@@ -45,7 +49,7 @@ func (v *visit) RejectsRange(status int, fields []http1.Field) bool {
 // RetryWhole serves the request again, without its range.
 func (v *visit) RetryWhole() {
 	x := v.x
-	if !v.mayRetry() { // an upgrade has removed the port
+	if !v.mayRetry() { // This happens if a binary upgrade has removed the port.
 		v.Cut()
 		return
 	}
@@ -86,7 +90,8 @@ func (v *visit) compressReply() {
 	}
 }
 
-// compressStream is compressReply for a body of length bytes that follows by Write. It returns the length to announce.
+// compressStream decides whether to compress a body of length bytes that the site will stream. It returns the
+// Content-Length to send, or -1 for none.
 func (v *visit) compressStream(length int64) int64 {
 	coding := v.chooseForReply(length)
 	if coding == compression.Identity {
@@ -98,16 +103,18 @@ func (v *visit) compressStream(length int64) int64 {
 }
 
 func (v *visit) chooseForReply(length int64) (coding compression.Coding) {
-	if r := &v.w.res; r.via == httpxe.Plain { // else the response is wrapped in another
+	if r := &v.w.res; r.via == httpxe.Plain { // A response that is wrapped in the body of another is not compressed.
 		r.Fields, coding = v.offer.Respond(r.Status, r.Fields, length)
-		if _, encoded := http1.Find(r.Fields, "Content-Encoding"); encoded { // the route may have replaced the site's Vary
+		if _, encoded := http1.Find(r.Fields, "Content-Encoding"); encoded {
+			// The route's header rules may have replaced the site's Vary.
 			r.Fields = compression.AddVary(r.Fields)
 		}
 	}
 	return coding
 }
 
-// compressResponse is compressStream for the head of a backend. It returns the fields for the client.
+// compressResponse decides from a backend's response head whether to compress the body. It returns the headers to send
+// to the client.
 func (v *visit) compressResponse(status int, fields []http1.Field) []http1.Field {
 	_, chunked := http1.Find(fields, "Transfer-Encoding")
 	length := declaredLength(fields)
@@ -150,7 +157,7 @@ func (v *visit) beginEncoding(coding compression.Coding, source *http1.Response)
 	}
 }
 
-// writeCompressed is Write for a body with an encoding.
+// writeCompressed compresses and sends p, now or when it is v's turn at the encoder.
 func (v *visit) writeCompressed(p []byte) {
 	if !v.postponeWrite(p) {
 		v.compress(p)
@@ -165,7 +172,7 @@ func (v *visit) compress(p []byte) {
 	switch {
 	case e.source.Done():
 		v.endEncoding(c.out, lastChunk)
-	case e.source.Trailing(): // the trailers and the blank line pass as they are
+	case e.source.Trailing(): // The trailers and the final blank line are forwarded unchanged.
 		v.endEncoding(c.out, lastChunk[:3])
 		v.Write(p)
 	case len(c.out) > 0:
@@ -181,11 +188,11 @@ func (v *visit) compress(p []byte) {
 func (e *encoding) unframe(dst, p []byte) (content, rest []byte) {
 	for len(p) > 0 && !e.source.Done() && !e.source.Trailing() {
 		step := p
-		if e.source.Left == 0 { // this may be the last chunk, behind which Next would take the trailers too
+		if e.source.Left == 0 { // Go byte by byte between chunks, or Next would consume the trailers after the last one.
 			step = p[:1]
 		}
 		data, n, err := e.source.Next(step)
-		if err != nil { // the site has checked the framing
+		if err != nil { // This cannot happen, because the site has validated the framing.
 			panic(err)
 		}
 		dst, p = append(dst, data...), p[n:]
@@ -204,11 +211,12 @@ func (v *visit) endEncoding(last, tail []byte) {
 	v.wrote(len(c.out))
 }
 
-// flushEncoding sends what waits, out of turn.
+// flushEncoding sends the pending head and the backlog now, without waiting for v's turn at the encoder.
 func (v *visit) flushEncoding() {
 	v.releaseHead(compression.Beginning{})
 	if e := v.encoding; e != nil && !e.ended {
-		if v.flushBacklog(); v.encoding == nil { // so the visit has lost its place in the queue
+		v.flushBacklog()
+		if v.encoding == nil { // The body has ended, so the compressor's queue will not wake the site.
 			v.wakeIn(0)
 		}
 	}
@@ -227,7 +235,7 @@ func (v *visit) finishBody() {
 	}
 }
 
-// A KeptEncoding is the snapshot of an encoding.
+// A KeptEncoding is the snapshot of a response body's compression state, for a binary upgrade.
 type KeptEncoding struct {
 	Stream compression.Stream
 	Source http1.KeptBody
@@ -249,10 +257,10 @@ func (k *KeptEncoding) restore(v *visit) {
 // Whether a body without a Content-Length is compressed depends on how it begins: see [compression.Beginning]. So its head waits
 // for the first write, but only within this turn of the loop: a client may need the head before the backend has more to say.
 
-// A pendingHead is the head of such a response.
+// A pendingHead is a response head that is held back until the first bytes of the body show whether to compress it.
 type pendingHead struct {
-	text    []byte // as it is sent without compression
-	chunked bool   // the site writes chunks
+	text    []byte // This is the head to send if the body stays uncompressed.
+	chunked bool   // The site writes the body in chunked encoding.
 }
 
 // sendHead sends a response head, or holds it back until its coding is known.
@@ -297,7 +305,8 @@ func (v *visit) releaseHead(b compression.Beginning) {
 			return
 		}
 	}
-	if v.encoding = nil; head.chunked {
+	v.encoding = nil
+	if head.chunked {
 		v.framing = framedBySite
 	}
 	v.x.t.Write(head.text)

@@ -21,7 +21,7 @@ func (v *visit) data(p []byte) {
 		v.bodyDoneAt = time.Now()
 	}
 	if x.visit == v && len(rest) > 0 {
-		x.parking(rest)
+		x.parkMore(rest)
 	}
 	v.endCall()
 }
@@ -48,7 +48,7 @@ func (v *visit) forwardBody(p []byte) (rest []byte) {
 	x.bodyUnread = !v.bodyDone
 	v.Tunnelled(n, 0)
 	x.t.SetTimeout(v.bodyTimeout())
-	v.limitSilence()
+	v.restartHalfCloseTimer()
 	v.visitor.Content(p[:n], v.bodyDone)
 	return p[n:]
 }
@@ -75,7 +75,7 @@ func (x *exchange) Splice(fd int) int {
 	return moved
 }
 
-// resetPoll is how soon a request that is not being read gives up its place in a queue after a reset.
+// resetPoll is how often a paused client is checked for a TCP reset while its request is queued for a backend.
 const resetPoll = 200 * time.Millisecond
 
 // bodyTimeout bounds the wait for more of the request body. A paused client cannot send any, but is checked for a reset
@@ -107,7 +107,7 @@ func (v *visit) CheckReset() bool { return v.paused && v.x.t.CheckReset() }
 func (v *visit) failBody(err error) {
 	x, d := v.x, v.delivery
 	x.port.Faults.count(err)
-	if !errors.Is(err, io.ErrUnexpectedEOF) { // else the client has left
+	if !errors.Is(err, io.ErrUnexpectedEOF) { // An unexpected EOF only means that the client has left.
 		x.refused(BadRequest, v.route, nil, err)
 		v.EndedBy(session.Gateway, err)
 	}
@@ -117,17 +117,18 @@ func (v *visit) failBody(err error) {
 	}
 	x.abandonVisitUnlogged(session.ByFault)
 	x.w.res.begin(d)
-	if errors.Is(err, ErrBodyTooLarge) { // with the CORS lines, as from the admission
+	if errors.Is(err, ErrBodyTooLarge) { // Keep the CORS headers, as the 413 from checkBody does.
 		x.w.res.Refuse(ErrBodyTooLarge)
 	} else {
 		x.refuse(err)
 	}
-	x.w.res.close, x.w.res.upgrade = true, true // and says that it ends
+	x.w.res.close, x.w.res.upgrade = true, true // Setting both adds "Connection: close".
 	x.answer()
 }
 
-// halfCloseWindow is how long after the end of its request a client may end its direction and still wait for the answer
-// (RFC 9112 §9.6). One that does so later has gone: the two look alike.
+// halfCloseWindow is how soon after the end of a request a FIN counts as a half-close, whose client still wants the
+// response (RFC 9112 §9.6). A later FIN is taken to mean that the client has left, since the two look the same on the
+// wire.
 const halfCloseWindow = 250 * time.Millisecond
 
 // eof handles the client's FIN.
@@ -138,52 +139,52 @@ func (v *visit) eof() {
 		v.sideEnded(session.Client, nil)
 		v.Ends(session.ByClient)
 		v.client.EOF()
-	case v.bodyDone && (v.outlastsHalfClose() || min(time.Since(x.since), time.Since(v.bodyDoneAt)) < halfCloseWindow):
+	case !v.bodyDone:
+		v.failBody(io.ErrUnexpectedEOF)
+	case v.outlastsHalfClose() || min(time.Since(x.since), time.Since(v.bodyDoneAt)) < halfCloseWindow:
 		x.halfClosed = true
 		v.beginCall()
 		v.onHalfClose()
 		v.endCall()
-	case !v.bodyDone:
-		v.failBody(io.ErrUnexpectedEOF)
 	default:
 		v.cancel(session.ByClient)
 	}
 }
 
-// onHalfClose follows the end of the client's direction behind a complete request.
+// onHalfClose handles a half-close that follows a complete request.
 func (v *visit) onHalfClose() {
 	if v.outlastsHalfClose() && v.call == callActive {
 		v.visitor.HalfClosed()
 	}
-	v.limitSilence()
+	v.restartHalfCloseTimer()
 }
 
 func (v *visit) outlastsHalfClose() bool { return v.visitor != nil && v.visitor.OutlastsHalfClose() }
 
-// isHalfClosed reports whether the client has ended its direction behind a complete request.
+// isHalfClosed reports whether the client has half-closed after a complete request.
 func (v *visit) isHalfClosed() bool { return v.x.halfClosed && v.bodyDone }
 
-// limitSilence restarts the time in which the response to a half-closed client must make progress. The client may have
+// restartHalfCloseTimer restarts the time in which the response to a half-closed client must make progress. The client may have
 // closed its socket altogether, which only a write would show.
-func (v *visit) limitSilence() {
+func (v *visit) restartHalfCloseTimer() {
 	if v.isHalfClosed() && !v.outlastsHalfClose() {
 		v.x.t.SetTimeout(halfCloseLinger)
 	}
 }
 
-// drained says that the client has read what was queued for it.
+// drained lets the site or the bridge write again, because the client has read the queued output.
 func (v *visit) drained() {
 	if v.Tunnels() {
 		v.client.Drained()
 		return
 	}
-	v.limitSilence()
+	v.restartHalfCloseTimer()
 	if !v.Over() {
 		v.visitor.Drained()
 	}
 }
 
-// endUpgrade passes the end of an upgraded connection on to the back end, whose connection outlives the visit.
+// endUpgrade passes the end of an upgraded connection on to the backend, whose connection outlives the visit.
 func (v *visit) endUpgrade(err error) {
 	if server, ok := v.server.Conn.(session.Transport); ok {
 		server.SetHandler(session.Ignore{})
@@ -200,7 +201,8 @@ func (x *exchange) abandonVisit(why session.End) {
 	x.dropVisit(why)
 }
 
-// abandonVisitUnlogged is abandonVisit for a request that the exchange responds to itself, and logs then.
+// abandonVisitUnlogged ends the visit without writing the access log. The caller sends an error response, which is
+// logged instead.
 func (x *exchange) abandonVisitUnlogged(why session.End) {
 	x.visit.recordInterruption(why)
 	x.dropVisit(why)

@@ -18,7 +18,7 @@ func (v *visit) Cut() {
 	v.flushEncoding()
 	x, reset := v.x, v.framing == unframed
 	x.visit = nil
-	v.EndedBy(session.Gateway, nil) // unless the site has named its backend
+	v.EndedBy(session.Gateway, nil) // This has no effect if the site has already recorded the backend as the cause.
 	v.logInterruption(session.ByFault)
 	v.recycle(session.ByFault)
 	x.abort(reset)
@@ -27,13 +27,14 @@ func (v *visit) Cut() {
 // recordInterruption lists the visit among the closed sessions. Complete responses are not listed: they would crowd out
 // all else.
 func (v *visit) recordInterruption(why session.End) session.Ending {
-	if v.Ends(why); !v.IsListed() {
+	v.Ends(why)
+	if !v.IsListed() {
 		return session.Ending{}
 	}
 	return v.w.RecordEnd(v, 0).Ending
 }
 
-// logInterruption also writes the line of the access log.
+// logInterruption records an incomplete response among the closed sessions and in the access log.
 func (v *visit) logInterruption(why session.End) {
 	if ending := v.recordInterruption(why); v.x.record != nil {
 		v.x.record.Ending = ending
@@ -41,7 +42,7 @@ func (v *visit) logInterruption(why session.End) {
 	v.logAccess()
 }
 
-// cancel is Cut for a visit whose site has yet to be told.
+// cancel tells the site that the request is abandoned, and ends the client's connection with the response incomplete.
 func (v *visit) cancel(why session.End) {
 	x, reset := v.x, v.framing == unframed
 	x.abandonVisit(why)
@@ -74,14 +75,15 @@ func (v *visit) timeout() {
 	case !v.isHalfClosed():
 		v.x.refused(Late, nil, nil, nil)
 		v.cancel(session.ByIdling)
-	case v.Over(): // the site waits for the client, which the send timeout bounds
-		v.limitSilence()
+	case v.Over(): // The client is slow to read, and the send timeout bounds that wait.
+		v.restartHalfCloseTimer()
 	default:
 		v.cancel(session.ByClient)
 	}
 }
 
-// abort ends a connection whose response is incomplete, by a reset or behind what is queued.
+// abort ends a connection whose response is incomplete. It resets the connection if reset is set, and otherwise closes
+// it after the queued output.
 func (x *exchange) abort(reset bool) {
 	if !reset {
 		x.end()
@@ -101,7 +103,8 @@ func (v *visit) setUnframed(is bool) {
 	if reset := v.w.options.ResetOnExit; reset != nil {
 		reset(v.x.t, is)
 	}
-	if v.framing = framedBySite; is {
+	v.framing = framedBySite
+	if is {
 		v.framing = unframed
 	}
 }

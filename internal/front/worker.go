@@ -14,12 +14,12 @@ import (
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
-// Options of a gateway that concern every connection. Shared by all workers; what is
-// exported is immutable.
+// Options holds the settings that apply to all connections of a gateway. All workers share it, and its exported fields
+// must not change.
 type Options struct {
-	// Server is the Server header of answers; empty leaves it out.
+	// Server is the value of the Server response header. If it is empty, the header is omitted.
 	Server string
-	// Responses applies where no route has its own; nil changes nothing.
+	// Responses has the error pages and headers for routes that have none of their own. It may be nil.
 	Responses *OwnResponses
 	// Head bounds request heads.
 	Head http1.Limits
@@ -33,19 +33,20 @@ type Options struct {
 	IdleTimeout time.Duration
 	// DetachTimeout bounds the life of an emulated WebSocket without a downstream.
 	DetachTimeout time.Duration
-	// Full reports that there is no room for another conversation. It is called
+	// Full reports that there is no room for another session. It is called
 	// on every loop; nil means that there always is.
 	Full func() bool
 	// Trusts reports false for a client whose certificate does not verify any more. It is called on every loop; nil trusts
 	// all.
 	Trusts func(Client) bool
-	// Current returns a route, or the one that has replaced it if it is retired, or nil. It is called on every loop.
+	// Current maps a route to its counterpart in the current configuration, or to nil if a reload has removed it. All
+	// event loops call it.
 	Current func(*session.Route) *Route
-	// Resumable is the same for all generations; it may be nil if no route is resumable.
+	// Resumable is the registry of resumable sessions, which survives reloads. It may be nil if no route is resumable.
 	Resumable *resume.Registry
-	// Pending is the same for all generations too.
+	// Pending is the index of unanswered handshakes, which survives reloads.
 	Pending *PendingHandshakes
-	// Owners is nil without a cluster.
+	// Owners finds the members that hold resumable sessions. It is nil without a cluster.
 	Owners Owners
 
 	// Holding reports whether [Worker.Hold] applies to the requests of a connection. It is
@@ -54,14 +55,13 @@ type Options struct {
 	// ResetOnExit sets whether the kernel resets the connection, instead of closing it in order, when the process ends.
 	// nil does nothing.
 	ResetOnExit func(t session.Transport, reset bool)
-	// Refused is told of every client that is turned away, on its loop; nil for
-	// nobody.
+	// Refused, if not nil, is called for each refused client, on the client's event loop.
 	Refused func(*Refusal)
-	// Served is told of every answered request, on its loop; nil for nobody. It keeps
-	// nothing.
+	// Served, if not nil, is called with the access log record of each request, on the request's event loop. It must not
+	// retain the record.
 	Served func(*Served)
-	// Arrived is told of every client that comes to a service's own address, whether it gets in or
-	// not, on its loop; nil for nobody. isRelayed says that it has come through another member.
+	// Arrived, if not nil, is called for each client that connects to a service's own accept URI, whether it is admitted
+	// or not. It runs on the client's event loop. isRelayed says that the client has come through another member.
 	Arrived func(c Client, isRelayed bool)
 	// Logger receives the few log lines of workers; nil is slog.Default().
 	Logger *slog.Logger
@@ -69,7 +69,7 @@ type Options struct {
 	strays *emulation.Strays
 }
 
-func (o *Options) fill() {
+func (o *Options) setDefaults() {
 	if o.strays == nil {
 		o.strays = new(emulation.Strays)
 	}
@@ -84,43 +84,41 @@ func (o *Options) fill() {
 	}
 }
 
-// A Worker serves the requests of one loop. Beside what its conversations share, it
-// has scratch memory that is borrowed for the length of one call. It belongs to its
-// loop.
+// A Worker serves the HTTP connections of one event loop. It holds their free lists and scratch memory, and must be
+// used only on that loop unless a method says otherwise.
 type Worker struct {
 	*session.Worker
-	Emulation *emulation.Table // has the sessions that outlive their HTTP connections
-	// MoveTo continues a connection on the loop of that index: a worker
-	// there opens it at p, and a copy of prefix is the first it reads. nil:
-	// there is no other loop.
+	Emulation *emulation.Table // Emulation holds the emulated WebSockets and event streams, which outlive their HTTP connections.
+	// MoveTo hands a connection over to the event loop with the given index. That loop's worker opens it at p, and reads a
+	// copy of prefix first. MoveTo is nil if there is only one loop.
 	MoveTo func(t session.Transport, p *Port, loop int, prefix []byte)
 
 	options *Options
-	dry     DryRun // nil for a worker that serves
+	dry     DryRun // dry is nil except in a dry run.
 
-	name []byte // Options.Server
+	name []byte // name is Options.Server as bytes.
 	scratch
 	stream streamScratch
 
 	exchanges   reuse.List[exchange]
 	visits      reuse.List[visit]
-	records     reuse.List[Served] // for the access log
+	records     reuse.List[Served] // These are the access log records.
 	uploads     reuse.List[upload]
 	subrequests reuse.List[subrequest]
 
 	compressor compressor
-	chunkSize  [20]byte // the line in front of a chunk, which would escape from the stack
+	chunkSize  [20]byte // This is scratch for a chunk's size line. A local array would escape to the heap.
 
 	date     [dateLen]byte
 	dateUnix int64
 
 	resumable *resume.Table
-	phases    map[*Route]*phase // of inner handshakes
+	phases    map[*Route]*phase // These placeholder routes hold WebSockets during KAAZING's extended handshake.
 
 	redirects    redirectRate
-	silent       atomic.Int32 // see Silent
-	holding      atomic.Bool  // see Hold
-	noHeartbeats atomic.Bool  // see RetireHeartbeats
+	silent       atomic.Int32 // This counts the connections that have not sent a request yet.
+	holding      atomic.Bool  // New requests at sites are delayed for a binary upgrade. See Hold.
+	noHeartbeats atomic.Bool  // Bridges offer no heartbeats, ahead of a rollback. See RetireHeartbeats.
 }
 
 // scratch is the memory of a worker that is borrowed for the length of one call.
@@ -130,23 +128,23 @@ type scratch struct {
 	answer  Answer
 	cors    []http1.Field
 	upgrade session.Upgrade
-	agreed  session.HandshakeResponse // of nobody, where no back end is asked
+	agreed  session.HandshakeResponse // This stands in for the backend's response if no backend is asked.
 
-	serving           *buffers.Buffer // see exchange.serveHeld
+	serving           *buffers.Buffer // This is the input buffer that exchange.serveHeld is working through.
 	request           request
-	target, continued target // of request; see [exchange.continueSession] for the second
+	target, continued target // These are the targets of the request and of the session that it resumes.
 	envelope          httpxe.Envelope
 	res               response
 	url               []byte
 	text              []byte
 
-	requestIDField []byte // the name and the value that req points to
+	requestIDField []byte // This holds the name and value of the request ID header in req.
 	asking         subrequestScratch
 
-	calling session.Transport // the client whose site is being called; nil for none
+	calling session.Transport // This is the client whose site is being called, or nil. It is reset if the site panics.
 }
 
-// resetScratch forgets what an interrupted call has left half done.
+// resetScratch clears the scratch memory after a panic, which may have left it inconsistent.
 func (w *Worker) resetScratch() {
 	w.abortInterruptedCall()
 	w.scratch = scratch{}
@@ -158,12 +156,13 @@ func (w *Worker) resetScratch() {
 // goroutine.
 func (w *Worker) Silent() int { return int(w.silent.Load()) }
 
-// Hold sets whether new requests for pages wait for the new process. It is safe for any goroutine.
+// Hold sets whether new requests at sites are delayed, so that the new process serves them after a binary upgrade. It
+// is safe for any goroutine.
 func (w *Worker) Hold(hold bool) { w.holding.Store(hold) }
 
-// NewWorker makes the worker of loop number index.
+// NewWorker returns the worker for l, the event loop with the given index.
 func NewWorker(l session.Loop, index int, o *Options) *Worker {
-	o.fill()
+	o.setDefaults()
 	w := &Worker{Worker: session.NewWorker(l, index, o.HeadTimeout), options: o, phases: make(map[*Route]*phase)}
 	w.Emulation = emulation.NewTable(w.Worker, o.strays)
 	w.Emulation.DetachTimeout, w.Emulation.BodyTimeout, w.Emulation.Logger = o.DetachTimeout, contentTimeout, o.Logger
@@ -178,11 +177,11 @@ func NewWorker(l session.Loop, index int, o *Options) *Worker {
 	return w
 }
 
-// full reports that the gateway has no room for another conversation.
+// full reports that the gateway has no room for another session.
 func (w *Worker) full() bool { return w.options.Full != nil && w.options.Full() }
 
-// arrived reports a client that has come to a service's own address.
-func (w *Worker) arrived(c Client, r *http1.Request) {
+// reportArrival reports a client that has come to a service's own address.
+func (w *Worker) reportArrival(c Client, r *http1.Request) {
 	if w.options.Arrived != nil {
 		w.options.Arrived(c, IsRelayed(r))
 	}

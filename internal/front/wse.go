@@ -14,12 +14,13 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// emulation answers a request below <accept>/;e/.
+// emulation serves a request of KAAZING's WebSocket emulation (WSE), whose paths are below <accept>/;e/.
 func (x *exchange) emulation(req *request) outcome {
-	if req.form, req.purpose = formEmulated, forMessages; req.target.Emulated.Kind == wse.Create {
+	req.form, req.purpose = formEmulated, forMessages
+	if req.target.Emulated.Kind == wse.Create {
 		req.setSessionPurpose()
 	}
-	x.w.joinEmulated(req)
+	x.w.inheritSessionOwners(req)
 	if then, ok := x.admit(req); !ok {
 		return then
 	}
@@ -38,8 +39,8 @@ func (x *exchange) emulation(req *request) outcome {
 	return x.fail(404, "")
 }
 
-// emulationBalanced answers it at a balancer: only creates and the cookie
-// pre-flight are sent on, because a session lives on one member.
+// emulationBalanced serves a WebSocket emulation request at a balancer. Only create requests and the cookie preflight
+// are redirected, because all others belong to a session on one member.
 func (x *exchange) emulationBalanced(req *request) outcome {
 	w := x.w
 	switch req.target.Emulated.Kind {
@@ -50,13 +51,13 @@ func (x *exchange) emulationBalanced(req *request) outcome {
 	default:
 		return x.fail(404, "")
 	}
-	return x.redirect(nameInHTTP, x.ask(req, ClientEmulated, w.url))
+	return x.redirect(nameInHTTP, x.queryBalancer(req, ClientEmulated, w.url))
 }
 
 // checkCreate reads what a create request asks for (protocol.md §6.3).
 func (req *request) checkCreate() (refusal *http1.StatusError) {
 	var err error
-	req.wish, err = wse.CheckCreate(&wse.CreateRequest{
+	req.createParams, err = wse.CheckCreate(&wse.CreateRequest{
 		Method: req.Method, Version: req.header("X-WebSocket-Version"), AcceptCommands: req.header("X-Accept-Commands"),
 		SequenceNo: req.header("X-Sequence-No"), Params: &req.target.Params, Strict: req.route.Strict,
 	})
@@ -77,18 +78,18 @@ func (x *exchange) create(req *request) outcome {
 	var granted wsx.Extensions
 	granted.Grant(wsx.Extensions{Idle: route.Options.Inactivity}, req.header("X-WebSocket-Extensions"))
 
-	s := x.w.Emulation.NewWebSocket(&route.Route, req.Client.RemoteAddr(), req.target.Emulated.Encoding, &req.wish)
+	s := x.w.Emulation.NewWebSocket(&route.Route, req.Client.RemoteAddr(), req.target.Emulated.Encoding, &req.createParams)
 	x.lastSession = s
 	s.Hold(&x.admission.claim)
-	x.created(s, req, route.Subprotocols.selected(req.Protocol, offered), granted)
+	x.respondCreated(s, req, route.Subprotocols.selected(req.Protocol, offered), granted)
 	x.w.res.Fields = route.Response.Apply(x.w.res.Fields, headers.Login{})
-	x.w.res.Cookies = cookiesOf(agreed, x.w.res.Cookies)
+	x.w.res.Cookies = appendCookies(agreed, x.w.res.Cookies)
 	s.Open(&req.Request, granted.Idle > 0)
 	return answered
 }
 
-// created sends the answer with the session's URLs.
-func (x *exchange) created(s *emulation.WebSocket, req *request, protocol string, granted wsx.Extensions) {
+// respondCreated prepares the 201 response that tells the client the upstream and downstream URLs of its session.
+func (x *exchange) respondCreated(s *emulation.WebSocket, req *request, protocol string, granted wsx.Extensions) {
 	w := x.w
 	w.url = appendBase(w.url[:0], req)
 	w.text = wse.AppendCreateBody(w.text[:0], w.url, req.target.Emulated.Encoding, &s.ID, req.Head.RawQuery)
@@ -107,13 +108,13 @@ func (x *exchange) refuseWSE(err error) outcome {
 	return answered
 }
 
-// sessionOf returns the session of a data URL, or nil.
+// sessionOf returns the emulated WebSocket that an upstream or downstream request names, or nil.
 func (w *Worker) sessionOf(req *request) *emulation.WebSocket {
 	return w.Emulation.WebSocket(&req.target.Emulated, &req.route.Route)
 }
 
-// joinEmulated gives the request for a data URL the owners of its session.
-func (w *Worker) joinEmulated(req *request) {
+// inheritSessionOwners subjects an upstream or downstream request to the same owner routes as its session (see owners.go).
+func (w *Worker) inheritSessionOwners(req *request) {
 	if s := w.sessionOf(req); s != nil {
 		req.owners = w.ownersOf(s)
 	}
@@ -134,10 +135,10 @@ func (r *pendingRequest) Conn() session.Transport { return r.x.t }
 
 // Keep implements [emulation.Pending].
 func (r *pendingRequest) Keep(p session.Passage) (session.KeptRequest, bool) {
-	return r.x.describe(&r.delivery, p)
+	return r.x.snapshotRequest(&r.delivery, p)
 }
 
-// downstream answers the request for a downstream (protocol.md §6.5).
+// downstream serves the request on which the client of an emulated WebSocket receives messages (protocol.md §6.5).
 func (x *exchange) downstream(req *request) outcome {
 	s := x.w.sessionOf(req)
 	if s == nil {
@@ -149,7 +150,7 @@ func (x *exchange) downstream(req *request) outcome {
 	}
 	x.lastSession = s
 	if req.target.Params.Proxy && !req.target.Params.SameScheme && req.route.Sibling != "" {
-		return x.toSibling(req)
+		return x.redirectToTLS(req)
 	}
 	s.Supersede(req.target.Params.Heartbeat)
 	if polls {
@@ -158,9 +159,9 @@ func (x *exchange) downstream(req *request) outcome {
 	return x.stream(s, req)
 }
 
-// toSibling sends a client behind a buffering proxy to our TLS address. The
-// request has used its number up.
-func (x *exchange) toSibling(req *request) outcome {
+// redirectToTLS redirects a client behind a buffering proxy to the service's TLS address, where the proxy cannot buffer
+// the stream. The request's sequence number stays consumed.
+func (x *exchange) redirectToTLS(req *request) outcome {
 	w := x.w
 	w.url = append(w.url[:0], req.route.Sibling...)
 	w.url = wse.AppendDataPath(bytes.TrimSuffix(w.url, []byte{'/'}), wse.Downstream, req.target.Emulated.Encoding, &req.target.Emulated.ID)
@@ -171,7 +172,7 @@ func (x *exchange) toSibling(req *request) outcome {
 	return answered
 }
 
-// stream begins a response that lasts. The connection carries nothing else from now on.
+// stream starts a streaming downstream response, and hands the connection over to the session s.
 func (x *exchange) stream(s *emulation.WebSocket, req *request) outcome {
 	w, p := x.w, req.streamParams()
 	if req.via != httpxe.Plain {
@@ -184,13 +185,14 @@ func (x *exchange) stream(s *emulation.WebSocket, req *request) outcome {
 	return ended
 }
 
-// release logs a response of n bytes so far, whose connection a session has taken over.
+// release logs the response, of which n bytes have been sent, and recycles the exchange, because a session has taken
+// over the connection.
 func (x *exchange) release(req *request, n int, beginsSession bool) {
 	x.served(req.delivery, x.w.res.Status, n, beginsSession)
 	x.recycle()
 }
 
-// A longPoll is a downstream request that waits for its session to have something to say.
+// A longPoll is a downstream request that waits until its emulated WebSocket has a message for the client.
 type longPoll struct {
 	emulation.Poll
 	pendingRequest
@@ -207,7 +209,8 @@ func (x *exchange) longPoll(s *emulation.WebSocket, req *request) outcome {
 	return waits
 }
 
-// Resume implements [emulation.Pending]. The worker may be about to answer another request, whose response is kept.
+// Resume implements [emulation.Pending] by responding to the poll. It saves and restores the worker's response, which
+// another request may be using.
 func (p *longPoll) Resume() {
 	x, w := p.x, p.x.w
 	x.poll = nil
@@ -221,7 +224,7 @@ func (p *longPoll) Resume() {
 	}
 }
 
-// unpark goes on with the connection of an answered poll.
+// unpark resumes reading after a long poll has been answered, and serves any pipelined requests.
 func (x *exchange) unpark() {
 	x.t.SetTimeout(x.idleTimeout())
 	if x.held == nil {

@@ -13,11 +13,11 @@ import (
 type upload struct {
 	emulation.Upload
 	pendingRequest
-	owned bool // delivery owns its bytes
+	owned bool // The delivery has been copied, and no longer points into the read buffer.
 	mark  reuse.Mark
 }
 
-// maxIdleUploads bounds what a worker keeps for reuse.
+// maxIdleUploads bounds a worker's free list of uploads.
 const maxIdleUploads = 64
 
 func (u *upload) reset() {
@@ -25,10 +25,10 @@ func (u *upload) reset() {
 	u.pendingRequest, u.owned = pendingRequest{}, false
 }
 
-// upstream begins an upstream request.
+// upstream starts serving a request with which the client of an emulated WebSocket sends messages.
 func (x *exchange) upstream(req *request) outcome {
 	req.form, req.purpose = formEmulated, forMessages
-	x.w.joinEmulated(req)
+	x.w.inheritSessionOwners(req)
 	if then, ok := x.admit(req); !ok {
 		return then
 	}
@@ -47,7 +47,7 @@ func (x *exchange) upstream(req *request) outcome {
 	return x.receive(req.raw, req.headLen)
 }
 
-// enveloped serves an upstream request that came in an envelope.
+// enveloped serves an upstream request that was wrapped in the body of another request.
 func (x *exchange) enveloped(req *request) outcome {
 	if err := x.beginUpload(req, http1.Body{Left: int64(len(req.body))}); err != nil {
 		return x.refuseWSE(err)
@@ -58,7 +58,8 @@ func (x *exchange) enveloped(req *request) outcome {
 	return then
 }
 
-// isBeyondLimit reports whether req, an upstream request in an envelope, has to wait.
+// isBeyondLimit reports whether a wrapped upstream request has to be delayed, because its session is over its rate
+// limit.
 func (w *Worker) isBeyondLimit(req *request) bool {
 	s := w.sessionOf(req)
 	return s != nil && s.DelaysEnvelope()
@@ -81,7 +82,7 @@ func (x *exchange) beginUpload(req *request, b http1.Body) error {
 	return nil
 }
 
-// receive serves the content that begins at p[at:].
+// receive passes the body bytes in p[at:] to the upload, and prepares the response if the body ends or is invalid.
 func (x *exchange) receive(p []byte, at int) outcome {
 	u := x.up
 	n, isComplete, err := u.Receive(p[at:])
@@ -109,7 +110,7 @@ func (x *exchange) receive(p []byte, at int) outcome {
 	return waits
 }
 
-// endUpload lets go of the upload.
+// endUpload closes the current upload and frees it for reuse.
 func (x *exchange) endUpload() {
 	u := x.up
 	x.up = nil
@@ -117,8 +118,8 @@ func (x *exchange) endUpload() {
 	x.w.uploads.Put(u, u.mark)
 }
 
-// uploading handles what arrives while an upload is under way.
-func (x *exchange) uploading(p []byte) {
+// continueUpload handles what arrives while an upload is under way.
+func (x *exchange) continueUpload(p []byte) {
 	if x.held != nil {
 		p = buffers.Append(x.held, p).B
 	}
@@ -131,7 +132,7 @@ func (x *exchange) uploading(p []byte) {
 	}
 }
 
-// own makes the answer independent of the bytes the request stands in.
+// own copies the response settings out of the read buffer, so that they stay valid while the upload waits.
 func (u *upload) own() {
 	if !u.owned {
 		u.delivery.own()
@@ -147,7 +148,7 @@ func (u *upload) Resume() {
 	}
 	x.w.Loop.Post(func() {
 		if x.gen == gen && x.up != nil && x.held != nil {
-			x.uploading(nil)
+			x.continueUpload(nil)
 		}
 	})
 }

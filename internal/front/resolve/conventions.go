@@ -12,20 +12,21 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// A convention of KAAZING's clients applies if the service that it leads to has not turned conventions off.
+// KAAZING's clients work around browser limits by conventions, such as naming the method in the path or the origin in
+// X-Origin. This file decodes them, unless the service has turned kz:kaazing.conventions off.
 
 var methods = map[string][]byte{
 	"GET": []byte("GET"), "POST": []byte("POST"), "PUT": []byte("PUT"),
 	"DELETE": []byte("DELETE"), "OPTIONS": []byte("OPTIONS"), "HEAD": []byte("HEAD"),
 }
 
-// opaqueOrigin is what a browser says of a page that it cannot name.
+// opaqueOrigin is the Origin that a browser sends for a page without one, such as a sandboxed frame.
 var opaqueOrigin = []byte("null")
 
 func (t *Target[R]) hasMethodInPath() bool { return len(t.Path) < len(t.head.Path) }
 
-// locateWithoutMethod locates a path such as /;post/echo by what follows its method (protocol.md §1.8). It reports false if
-// the path has none, or has to be taken literally.
+// locateWithoutMethod routes a path such as /;post/echo by the part after its method prefix (protocol.md §1.8). It
+// reports false if the path has no such prefix, or has to be taken literally.
 func (t *Target[R]) locateWithoutMethod() bool {
 	name, path, found := origin.ParseMethodPath(t.head.Path)
 	if !found {
@@ -37,7 +38,8 @@ func (t *Target[R]) locateWithoutMethod() bool {
 	switch {
 	case t.traits.NoConventions, t.Place == PlaceNone && !t.hasConventions(t.head.Path):
 		return false
-	case t.Place == PlaceSite && (!isUnescaped || !t.siteTakesMethod(methods[name])):
+	case t.Place != PlaceSite:
+	case !isUnescaped || !t.siteTakesMethod(methods[name]):
 		return false
 	}
 	xOrigin, _ := t.head.Header("X-Origin")
@@ -46,15 +48,18 @@ func (t *Target[R]) locateWithoutMethod() bool {
 	return true
 }
 
-// siteTakesMethod reports whether a convention may give a request at a site that method. It may not for a foreign page at a
-// site whose backend has answered the preflight, since that has allowed only the method on the wire.
+// siteTakesMethod reports whether a request at a site may override its method with method. A cross-origin page may not
+// if the backend answers CORS preflights, because the backend has approved only the method on the wire.
 func (t *Target[R]) siteTakesMethod(method []byte) bool {
 	page := origin.Request{Origin: t.originFor(method), Host: t.Authority, Secure: t.client.IsSecure()}
-	return !t.traits.IsAdmin && (!t.traits.Origins.Open || !t.traits.Origins.Foreign(&page))
+	if t.traits.IsAdmin {
+		return false
+	}
+	return !t.traits.Origins.Open || !t.traits.Origins.Foreign(&page)
 }
 
-// originFor returns the Origin that a browser would have sent with method. It sends none with a read of the page's own host,
-// and after DNS rebinding that page is a foreign one.
+// originFor returns the Origin that a browser would have sent if it had really used method. Browsers send none with a
+// same-origin GET, so a page could otherwise use DNS rebinding and a method override to write without an origin check.
 func (t *Target[R]) originFor(method []byte) []byte {
 	if t.Origin == nil && t.turnsReadIntoWrite(method) && t.traits.Origins.MayBeRebound(t.Authority, t.client.IsSecure()) {
 		return append([]byte("http://"), t.Authority...)
@@ -78,14 +83,14 @@ func (t *Target[R]) setMethod(method []byte) {
 	}
 }
 
-// applyConventions reads what the query, the headers and the end of the path say about a request that has found its place.
+// applyConventions decodes KAAZING's overrides in the query, the headers and the path suffix, once the route is known.
 func (t *Target[R]) applyConventions() {
 	if t.Place == PlaceEvents {
 		t.readEventsPath()
 	}
 	switch {
 	case t.traits.NoConventions:
-		t.heedBridge()
+		t.applyBridgeOrigin()
 	case t.Place == PlaceSite && !t.traits.IsAdmin:
 		t.applyAtSite()
 	case t.Place != PlaceSite && t.Place != PlaceHandshake && t.Place != PlaceProof && t.Place != PlaceServer:
@@ -93,16 +98,16 @@ func (t *Target[R]) applyConventions() {
 	}
 }
 
-// heedBridge keeps X-Origin in force at a service without conventions, if the gateway has bridge pages. These make requests for
-// any site, which would otherwise pass for the service's own.
-func (t *Target[R]) heedBridge() {
+// applyBridgeOrigin honors X-Origin even at a service without conventions, if the gateway serves KAAZING's cross-origin
+// bridge pages. These make requests on behalf of any site, which would otherwise look like same-origin requests.
+func (t *Target[R]) applyBridgeOrigin() {
 	if t.traits.Origins.Bridged && !bytes.Equal(t.Origin, opaqueOrigin) {
 		t.XOrigin, _ = t.head.Header("X-Origin")
 	}
 }
 
 func (t *Target[R]) applyAtSite() {
-	_ = t.Params.Parse(t.head.RawQuery) // none of a page's own parameters is wrong
+	_ = t.Params.Parse(t.head.RawQuery) // The query belongs to the application, so an invalid value is no error.
 	t.OriginParam = t.Params.Origin
 	xOrigin, has := t.head.Header("X-Origin")
 	if !has {
@@ -113,13 +118,14 @@ func (t *Target[R]) applyAtSite() {
 		method = methods[t.Params.Method]
 	}
 	if !t.siteTakesMethod(method) {
-		if !bytes.Equal(t.Origin, opaqueOrigin) { // an owner may take the page for its own
+		if !bytes.Equal(t.Origin, opaqueOrigin) { // Another route that checks the request might otherwise take it for same-origin.
 			t.XOrigin = xOrigin
 		}
 		return
 	}
-	if t.XOrigin = xOrigin; !bytes.Equal(method, t.head.Method) && origin.IsPrivileged(xOrigin) {
-		t.XOrigin = opaqueOrigin // the Java client, whose scheme that is, uses no site
+	t.XOrigin = xOrigin
+	if !bytes.Equal(method, t.head.Method) && origin.IsPrivileged(xOrigin) {
+		t.XOrigin = opaqueOrigin // Only the Java client has a privileged origin, and it never uses a site.
 	}
 	t.Origin = t.originFor(method)
 	t.setMethod(method)
@@ -137,7 +143,7 @@ func (t *Target[R]) applyToEmulation() {
 		t.Emulated = wse.ParsePath(t.Path)
 		t.Resource = t.Path[:max(bytes.Index(t.Path, []byte("/;e/")), len(t.traits.Path))]
 	}
-	_ = t.Params.Parse(t.Emulated.Params) // a bad sequence number in the path counts as none
+	_ = t.Params.Parse(t.Emulated.Params) // An invalid sequence number in the path is treated as missing.
 	_ = t.Params.Parse(t.Events.Params)
 	if t.Params.Method != "" {
 		t.setMethod(methods[t.Params.Method])
@@ -149,8 +155,9 @@ func (t *Target[R]) applyToEmulation() {
 	t.distrustEmbedded()
 }
 
-// distrustEmbedded marks a request that any page may have made for an image or a frame, with the user's cookies and without an
-// Origin. Its backend would get a handshake, and believe the origin in that.
+// distrustEmbedded marks the origin as unverified if any page could have made the request through an image or a frame.
+// Such a request has the user's cookies but no Origin header, and the backend would trust the origin in the forwarded
+// handshake.
 func (t *Target[R]) distrustEmbedded() {
 	head := t.head
 	if !t.traits.Forwards || t.Origin != nil || t.XOrigin != nil || !isRead(head.Method) || head.Count("X-WebSocket-Version") > 0 {
@@ -168,6 +175,7 @@ func (t *Target[R]) distrustEmbedded() {
 func (t *Target[R]) readEventsPath() {
 	events, ok := sse.ParsePath(t.Path)
 	t.Events, t.Resource = events, t.Path[:max(len(events.Service), len(t.traits.Path))]
-	t.WrongPath = !ok || !bytes.Equal(bytes.TrimSuffix(events.Service, slash), bytes.TrimSuffix([]byte(t.traits.Path), slash)) ||
-		t.traits.NoConventions && bytes.ContainsAny(t.Path[len(t.Resource):], "&?")
+	isService := ok && bytes.Equal(bytes.TrimSuffix(events.Service, slash), bytes.TrimSuffix([]byte(t.traits.Path), slash))
+	hasForbiddenParams := t.traits.NoConventions && bytes.ContainsAny(t.Path[len(t.Resource):], "&?")
+	t.WrongPath = !isService || hasForbiddenParams
 }

@@ -7,24 +7,25 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A HostRole says how a backend hears of a host.
+// A HostRole says in which part of a forwarded request the backend sees a host name.
 type HostRole uint8
 
-// The roles.
+// These are the values of [HostRole].
 const (
-	HostMentioned HostRole = iota // in a forwarding header or in the path
-	HostSent                      // as its Host header: the request's own, or the one that a trusted proxy has named
-	HostRelayed                   // the same, and a member has signed that it relays the request from a balancer
+	HostMentioned HostRole = iota // The host appears only in a forwarding header or in the path.
+	HostSent                      // The host is in the Host header, and comes from the request or a trusted proxy.
+	HostRelayed                   // The host is in the Host header, and comes from a member's signed relay.
 )
 
-// A hostList has the forwarded hosts that a backend hears of, each behind the prefix of its role. Snapshots contain it.
+// A hostList encodes the forwarded hosts that a backend will see, each preceded by the prefix of its role. Snapshots
+// store this format.
 type hostList []byte
 
-// hostPrefixes are by role. A release that knows only the first two reads the third as the second.
+// hostPrefixes maps each role to its prefix in a hostList. Older releases read the prefix of HostRelayed as HostSent.
 var hostPrefixes = [...]string{HostMentioned: " ", HostSent: " !", HostRelayed: "  !"}
 
 const (
-	// maxForwardedHosts bounds the hosts in the forwarding headers of one request, each of which takes a search.
+	// maxForwardedHosts bounds the hosts in the forwarding headers of one request, because each costs a route lookup.
 	maxForwardedHosts = 16
 	// MaxHostName is the length of the longest name that an accept can have, in bytes.
 	MaxHostName = 255
@@ -39,16 +40,19 @@ func (l hostList) all(yield func(host []byte, role HostRole) bool) {
 		}
 		l = l[len(hostPrefixes[role]):]
 		host, _, _ := bytes.Cut(l, []byte{' '})
-		if l = l[len(host):]; len(host) > 0 && !yield(host, role) {
+		l = l[len(host):]
+		if len(host) > 0 && !yield(host, role) {
 			return
 		}
 	}
 }
 
-// listOtherHosts sets otherHosts. It reports false if the request names too many.
+// listOtherHosts collects the forwarded hosts that the backend will see in t.otherHosts. It reports false if there are
+// too many.
 func (t *Target[R]) listOtherHosts() (ok bool) {
 	r := &t.traits
-	if t.otherHosts = t.otherHosts[:0]; !t.routes.HasSeveralHosts || r.Ownership == nil || len(r.Backends) == 0 {
+	t.otherHosts = t.otherHosts[:0]
+	if !t.routes.HasSeveralHosts || r.Ownership == nil || len(r.Backends) == 0 {
 		return true
 	}
 	switch public, _ := t.client.Proxied(t.Route); {
@@ -63,7 +67,8 @@ func (t *Target[R]) listOtherHosts() (ok bool) {
 	}
 	count := 0
 	for host := range r.PassedHosts.In(t.head.Headers(), t.client.IsTrusted()) {
-		if count++; count > maxForwardedHosts {
+		count++
+		if count > maxForwardedHosts {
 			return false
 		}
 		t.listHost(host, HostMentioned)
@@ -71,8 +76,8 @@ func (t *Target[R]) listOtherHosts() (ok bool) {
 	return true
 }
 
-// listHost adds a host to otherHosts, unless it is listed already or stands for the request's own. An empty one would let a
-// client forge the prefix of the next.
+// listHost adds a host to otherHosts, unless it is a duplicate or the request's own host. It skips an empty host,
+// which would let a client forge the role prefix of the next entry.
 func (t *Target[R]) listHost(sent []byte, role HostRole) {
 	list := append(t.otherHosts, hostPrefixes[role]...)
 	start := len(list)
@@ -112,7 +117,8 @@ func appendHost(dst, text []byte) []byte {
 	return http1.AppendAuthority(dst, text)
 }
 
-// isConfined reports whether the dot segments in the path stay within the route, at each host that its backend hears of.
+// isConfined reports whether the dot segments in the path stay within the route, for every host name that the backend
+// will see.
 func (t *Target[R]) isConfined() bool {
 	ok := t.listOtherHosts() && t.routes.Confines(t.Route, t.Authority, t.Path)
 	for host := range t.otherHosts.all {
@@ -121,8 +127,9 @@ func (t *Target[R]) isConfined() bool {
 	return ok
 }
 
-// OtherHost returns the host that a login server of route has to judge, if that is not the result of [Target.Public]: a
-// forwarded host that has made route an owner, or the host at which a session has begun. It is nil for nearly all requests.
+// OtherHost returns the host that route's authentication server has to check instead of the request's own. That is
+// either a forwarded host through which the request matches route, or the host at which a resumed session began. It is
+// nil for nearly all requests.
 func (t *Target[R]) OtherHost(route R) []byte {
 	if route == t.Route || len(t.otherHosts) == 0 || t.isOwnerAt(nil, route) {
 		return t.sessionHost

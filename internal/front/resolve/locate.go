@@ -9,8 +9,8 @@ import (
 
 const policyPath = "/clientaccesspolicy.xml"
 
-// WaitToken returns the token of the handshake that a wait probe asks about, or nil for any other request. It takes both the
-// path and the query, so an application without KAAZING's conventions keeps that path.
+// WaitToken returns the token of a wait probe, a request that asks whether a handshake is still pending. It returns
+// nil for other requests. Both the path and the query have to match, so that applications can still use the path.
 func (t *Target[R]) WaitToken() []byte {
 	token, ok := bytes.CutPrefix(t.head.RawQuery, []byte(".kwait="))
 	if !ok || !session.IsWord(token) || !bytes.HasSuffix(t.head.Path, []byte("/;a/wait")) ||
@@ -32,7 +32,7 @@ func (t *Target[R]) locate() {
 		t.Place = PlaceServer
 	case t.routes.Proof != nil && t.routes.Proof(t.Path) != nil:
 		t.Place = PlaceProof
-	case t.locateMarked():
+	case t.locateReserved():
 	case !t.route(t.Path, KindHTTP):
 	case t.traits.IsBalancer:
 		t.Place = PlaceBalancer
@@ -45,7 +45,7 @@ func (t *Target[R]) locate() {
 	}
 }
 
-// route sets Route to that of path, and reports whether there is one.
+// route looks up path, stores the matching route in t, and reports whether there is one.
 func (t *Target[R]) route(path []byte, kind Kind) (found bool) {
 	var none R
 	route, _ := t.routes.Route(t.Authority, path, kind)
@@ -55,7 +55,8 @@ func (t *Target[R]) route(path []byte, kind Kind) (found bool) {
 	return route != none
 }
 
-// locateHandshake reports false if the request has to be routed as plain HTTP.
+// locateHandshake looks up the route of a WebSocket handshake. It reports false if the request has to be routed as
+// plain HTTP.
 func (t *Target[R]) locateHandshake() bool {
 	var none R
 	found := t.route(t.Path, KindWebSocket)
@@ -63,7 +64,7 @@ func (t *Target[R]) locateHandshake() bool {
 		found = t.route(t.Path, KindPlainWebSocket)
 	}
 	switch r := &t.traits; {
-	case !found || r.IsEvents && !r.IsSite:
+	case !found, r.IsEvents && !r.IsSite:
 		t.Route, t.traits = none, Traits{}
 	case r.IsSite:
 		t.Place = PlaceSite
@@ -73,8 +74,8 @@ func (t *Target[R]) locateHandshake() bool {
 	return found
 }
 
-// locateMarked finds the resources that KAAZING's conventions reserve, and reports false for any other path (protocol.md §0).
-func (t *Target[R]) locateMarked() bool {
+// locateReserved finds the resources that KAAZING's conventions reserve, and reports false for any other path (protocol.md §0).
+func (t *Target[R]) locateReserved() bool {
 	var none R
 	i := bytes.Index(t.Path, []byte("/;"))
 	service, name := t.Path[:i+1], t.Path[min(i+2, len(t.Path)):]
@@ -88,28 +89,30 @@ func (t *Target[R]) locateMarked() bool {
 	case i < 0:
 		return false
 	case bytes.HasPrefix(name, []byte("e/")):
-		route, r := t.exactly(service, KindWebSocket)
-		if route == none || !r.IsWebSocket && !r.IsBalancer || r.NoEmulated || r.NoConventions {
+		route, r := t.servingRoute(service, KindWebSocket)
+		takesWebSockets := r.IsWebSocket || r.IsBalancer
+		if route == none || !takesWebSockets || r.NoEmulated || r.NoConventions {
 			return false
 		}
 		t.Place, t.Route, t.traits = PlaceEmulation, route, r
 	case bytes.HasPrefix(name, []byte("api/")):
-		route, r := t.exactly(service, KindWebSocket)
+		route, r := t.servingRoute(service, KindWebSocket)
 		if route == none {
-			route, r = t.exactly(service, KindHTTP)
+			route, r = t.servingRoute(service, KindHTTP)
 		}
 		if route == none || r.IsWithdrawn || r.NoConventions {
 			return false
 		}
 		t.Place, t.Route, t.traits = PlaceCookies, route, r
-	default: // revalidation, which no service offers
+	default: // KAAZING reserves these paths for revalidating a login, which no service offers.
 		isReserved := bytes.HasPrefix(name, []byte("a/")) || bytes.HasPrefix(name, []byte("ae/")) || bytes.HasPrefix(name, []byte("ar/"))
 		return isReserved && t.hasConventions(t.Path)
 	}
 	return true
 }
 
-// hasConventions reports false if a service that has turned them off would get a plain request for path.
+// hasConventions reports whether KAAZING's conventions apply to path. They do unless its HTTP route has turned them
+// off.
 func (t *Target[R]) hasConventions(path []byte) bool {
 	var none R
 	route, _ := t.routes.Route(t.Authority, path, KindHTTP)
@@ -121,8 +124,9 @@ func asksForBridge(query []byte) bool {
 	return bytes.HasPrefix(query, []byte(".kr=")) || bytes.Contains(query, []byte("&.kr="))
 }
 
-// exactly returns the route that would serve a handshake for path. It may be withdrawn, since its sessions go on.
-func (t *Target[R]) exactly(path []byte, kind Kind) (R, Traits) {
+// servingRoute returns the route that would serve a handshake for path. It includes withdrawn routes, because their
+// existing sessions continue.
+func (t *Target[R]) servingRoute(path []byte, kind Kind) (R, Traits) {
 	var none R
 	if route, rest := t.routes.Route(t.Authority, path, kind); route != none {
 		if r := route.Traits(); r.servesBelow(rest) {
@@ -132,20 +136,22 @@ func (t *Target[R]) exactly(path []byte, kind Kind) (R, Traits) {
 	return none, Traits{}
 }
 
-// locateNearby reports whether the request has narrowly missed what it was meant for, and then sets Place and Nearby.
+// locateNearby detects near misses, such as a missing trailing slash or plain HTTP at a WebSocket service, and sets
+// Place and Nearby for them. It reports true if no route will serve the request.
 func (t *Target[R]) locateNearby() bool {
 	var none R
 	switch {
 	case t.Place == PlaceHandshake, t.Place == PlaceProof, t.Place == PlaceServer:
 		return false
-	case t.Place == PlaceNone && len(t.Authority) == 0 && string(t.Method) == http.MethodOptions: // a load balancer's health check
+	case t.Place == PlaceNone && len(t.Authority) == 0 && string(t.Method) == http.MethodOptions:
+		// This is a load balancer's health check.
 		t.Place = PlaceServer
 	case t.isMissingSlash():
 		t.Place = PlaceSlash
 	case t.Place != PlaceNone:
 		return false
 	default:
-		if route, r := t.exactly(t.Path, KindWebSocket); route != none && r.IsWebSocket && !r.IsWithdrawn {
+		if route, r := t.servingRoute(t.Path, KindWebSocket); route != none && r.IsWebSocket && !r.IsWithdrawn {
 			t.Place, t.Nearby = PlaceNotUpgraded, route
 		}
 	}
@@ -164,20 +170,27 @@ func (t *Target[R]) isMissingSlash() bool {
 	if route == none || len(rest) > 0 {
 		return false
 	}
-	if other := route.Traits(); other.IsWithdrawn || t.Route != none && !t.isMeantFor(&other) {
+	other := route.Traits()
+	if other.IsWithdrawn {
+		return false
+	}
+	if t.Route != none && !t.isMeantFor(&other) {
 		return false
 	}
 	t.Nearby = route
 	return true
 }
 
-// isMeantFor reports whether the request should leave its route for one whose path has one more slash than its own. It stays
-// if both lead to the same URL, if its client would follow no redirect, or if the other route cannot serve it.
+// isMeantFor reports whether the request should be redirected to other, whose path is the request's plus a slash. It
+// should not if both routes lead to the same backend URL, if the client follows no redirects, or if other cannot serve
+// it.
 func (t *Target[R]) isMeantFor(other *Traits) bool {
+	// To http.proxy, an upgrade to h2c is an ordinary request.
+	isOrdinaryUpgrade := t.IsHandshake && other.Passes && t.head.HasToken("Upgrade", "h2c")
 	switch own, head := &t.traits, t.head; {
 	case len(own.Path) >= len(t.Path), own.Mount != "" && own.Mount == other.Mount:
 		return false
-	case t.IsHandshake && head.Minor > 0 && (!other.Passes || !head.HasToken("Upgrade", "h2c")): // an ordinary request to http.proxy
+	case t.IsHandshake && head.Minor > 0 && !isOrdinaryUpgrade:
 		return false
 	case string(t.Method) == http.MethodOptions && head.Count("Access-Control-Request-Method") > 0:
 		return false

@@ -14,15 +14,16 @@ import (
 // Backends disagree about which hosts and paths are the same: to some, /ADMIN/x and /admin;v=1/x are /admin/x, and
 // admin.example.com:1 is admin.example.com. The owners of a target are the routes that it belongs to in any such reading.
 
-// Ownership is what decides whether a route owns a target that another route serves. It is immutable.
+// Ownership holds the properties that decide whether a route's rules also apply to another route's request, because a
+// backend could read the URL as belonging to this route. It is immutable.
 type Ownership struct {
-	// Service is the same for all routes that have the same rules.
+	// Service identifies the route's service. Routes with the same value have the same rules.
 	Service string
 	// Restricts says that the route has a login, or rules for networks, origins or sizes, or refuses all requests. Such a route
 	// owns its paths whichever backend serves them, since two addresses may lead to one server. Any other route owns them only
 	// at its own backends.
 	Restricts bool
-	// Backends are the addresses to which it forwards requests, sorted.
+	// Backends are the sorted addresses to which the route forwards requests.
 	Backends []string
 	// IsForAnyHost says that the host of the accept URI is 0.0.0.0 or [::].
 	IsForAnyHost bool
@@ -32,7 +33,7 @@ type Ownership struct {
 	PassedHosts headers.PassedHosts
 }
 
-// SharesBackend reports whether both lead to one address. Either may be nil.
+// SharesBackend reports whether the two routes have a backend address in common. Either may be nil.
 func (o *Ownership) SharesBackend(other *Ownership) bool {
 	if o == nil || other == nil {
 		return false
@@ -47,12 +48,13 @@ func (o *Ownership) SharesBackend(other *Ownership) bool {
 	})
 }
 
-// MaxOwners bounds the owners of one request, each of which may ask a login server.
+// MaxOwners bounds the other routes whose rules apply to one request, because each may ask a login server.
 const MaxOwners = 16
 
 var errAmbiguous = http1.NewStatusError(http.StatusBadRequest, errors.New("the host or the path can be read in too many ways"))
 
-// findOwners sets Owners, if the route passes the path on.
+// findOwners sets Owners to the other routes that the URL could match. It does so only for routes that pass the path
+// on.
 func (t *Target[R]) findOwners() {
 	r := &t.traits
 	switch {
@@ -60,7 +62,9 @@ func (t *Target[R]) findOwners() {
 		t.kind = KindHTTP
 	case t.Place == PlaceSite, t.Place == PlaceHandshake && len(t.Subpath()) > 0:
 		t.kind = KindWebSocket
-	case r.Forwards && (t.Place == PlaceHandshake || t.Place == PlaceEmulation || t.Place == PlaceEvents):
+	case !r.Forwards:
+		return
+	case t.Place == PlaceHandshake, t.Place == PlaceEmulation, t.Place == PlaceEvents:
 		t.kind = KindWebSocket
 	default:
 		return
@@ -80,18 +84,19 @@ func (t *Target[R]) location() location {
 	return location{t.Authority, t.otherHosts, t.Resource, t.kind, t.Below, lacksHost || len(t.Authority) == 0}
 }
 
-// A location is all that decides on the owners of a request.
+// A location holds the parts of a request's URL that determine its owner routes.
 type location struct {
 	authority  []byte
 	otherHosts hostList
 	path       []byte
 	kind       Kind
-	below      []byte // see [Target]; a reload does not know it
-	lacksHost  bool   // so the backend chooses its default site
+	below      []byte // This is Target.Below. It is unknown when a reload routes a session again.
+	lacksHost  bool   // The request has no host, so the backend will choose its default site.
 }
 
-// appendOwners appends the owners of a request that the route with the traits own serves. found is the route of the location
-// as it is written, and may be none.
+// appendOwners appends the other routes that a backend could match the location to. own describes the route that
+// serves the request. found is the route that matches the location literally, or the zero value. It reports false if
+// there are too many.
 func (r *Routes[R]) appendOwners(dst []R, own *Traits, found R, at *location) (_ []R, ok bool) {
 	var none R
 	if found == none {
@@ -104,7 +109,8 @@ func (r *Routes[R]) appendOwners(dst []R, own *Traits, found R, at *location) (_
 		return dst, ok
 	}
 	s := ownerSet[R]{routes: r, own: own.Ownership, found: found, kinds: []Kind{at.kind}, list: dst, ok: ok}
-	if (own.IsSite || own.IsEvents) && at.kind == KindWebSocket { // client or backend may take it for an ordinary request
+	servesHTTP := own.IsSite || own.IsEvents
+	if servesHTTP && at.kind == KindWebSocket { // The client or the backend may treat the handshake as an ordinary request.
 		s.kinds = []Kind{KindWebSocket, KindHTTP}
 		s.list, ok = r.AppendOwners(s.list, found, at.authority, at.path, KindHTTP)
 		s.ok = s.ok && ok
@@ -116,10 +122,11 @@ func (r *Routes[R]) appendOwners(dst []R, own *Traits, found R, at *location) (_
 		s.addAt(appendHost(nil, hostInPath), shortPath, HostMentioned)
 	}
 	accept := found.Traits().Path
-	if bytes.IndexByte(at.below, '%') >= 0 { // to a backend that does not decode, /admin/%68elp is no exception to /admin
+	if bytes.IndexByte(at.below, '%') >= 0 {
+		// A backend that does not decode paths takes /admin/%68elp for a page of /admin, and not for /admin/help.
 		paths = append(paths, append([]byte(accept), at.below...))
 	}
-	if hasDoubleSlash { // nor is /admin//help to one that does not merge slashes
+	if hasDoubleSlash { // A backend that does not merge slashes takes /admin//help for a page of /admin.
 		paths = append(paths, appendDecoded([]byte(accept), at.below))
 	}
 	for i, path := range paths {
@@ -144,14 +151,17 @@ func appendDecoded(dst, raw []byte) []byte {
 	return dst
 }
 
-// anyHost is no accept's name.
+// anyHost stands in for a missing host in a lookup. No accept URI has this name.
 var anyHost = []byte("*")
 
-// cutHost splits a path such as //example.com/x as URL parsers do. The path is that of an accept and what the client has sent
-// behind it. rest is nil unless it begins with two slashes.
+// cutHost splits a path such as //example.com/x into a host and a path, as URL parsers do. The path is accept followed
+// by below. Both results are nil unless it begins with two slashes.
 func cutHost(accept string, below []byte) (host, rest []byte) {
 	const slashes = `/\`
-	if accept != "/" || len(below) == 0 || below[0] != '/' && below[0] != '\\' {
+	if accept != "/" || len(below) == 0 {
+		return nil, nil
+	}
+	if below[0] != '/' && below[0] != '\\' {
 		return nil, nil
 	}
 	host = bytes.TrimLeft(below, slashes)
@@ -164,11 +174,11 @@ func cutHost(accept string, below []byte) (host, rest []byte) {
 // An ownerSet has one route of each service that owns a request, except the service that serves it.
 type ownerSet[R Route] struct {
 	routes *Routes[R]
-	own    *Ownership // may be nil
+	own    *Ownership // own describes the route that serves the request. It may be nil.
 	found  R
 	kinds  []Kind
 	list   []R
-	ok     bool // they are not too many
+	ok     bool // ok becomes false when there are too many owners.
 }
 
 // addAt adds the owners at another host or path.
@@ -181,13 +191,19 @@ func (s *ownerSet[R]) addAt(host, path []byte, role HostRole) {
 	}
 }
 
-// keep filters list[start:]. A host that is merely mentioned has owners only at the same backend, because applications pass
-// forwarding headers on when they call each other.
+// keep removes duplicates and routes whose rules do not apply from list[start:]. A host that appears only in a
+// forwarding header counts only for routes with the same backend, because applications pass such headers on when they
+// call each other.
 func (s *ownerSet[R]) keep(start int, role HostRole) {
 	kept := s.list[:start]
 	for _, route := range s.list[start:] {
 		o := route.Traits().Ownership
-		if o == nil || s.own != nil && o.Service == s.own.Service || !o.SharesBackend(s.own) && (role == HostMentioned || !o.Restricts) {
+		isOwnService := o != nil && s.own != nil && o.Service == s.own.Service
+		if o == nil || isOwnService {
+			continue
+		}
+		ownsAtAnyBackend := o.Restricts && role != HostMentioned
+		if !ownsAtAnyBackend && !o.SharesBackend(s.own) {
 			continue
 		}
 		switch i := slices.IndexFunc(kept, func(other R) bool { return other.Traits().Service == o.Service }); {
@@ -200,18 +216,20 @@ func (s *ownerSet[R]) keep(start int, role HostRole) {
 	s.list, s.ok = kept, s.ok && len(kept) <= MaxOwners
 }
 
-// Again resolves the target of an open conversation by the routes of a new configuration. It returns the route that a new
-// request would find, which may be none, and the owners of the target if own goes on serving it. own may be none.
+// Again routes the target of an open session again after a reload. It returns the route that a new request would
+// match, and the other routes whose rules apply if own keeps serving the session. Both found and own may be the zero
+// value.
 func (r *Routes[R]) Again(target session.Target, kind Kind, own R) (found R, owners []R) {
 	at := locationOf(target, kind)
 	found, _ = r.Route(at.authority, at.path, kind)
 	var none R
 	var traits Traits
 	if own != none {
-		if traits = own.Traits(); !traits.IsSite && !traits.Forwards && traits.Subpaths == nil {
+		traits = own.Traits()
+		if !traits.IsSite && !traits.Forwards && traits.Subpaths == nil {
 			return found, nil
 		}
-		if traits.IsEvents { // its backend has got a handshake
+		if traits.IsEvents { // The backend of an event stream has received a WebSocket handshake.
 			at.kind = KindWebSocket
 		}
 	}
@@ -219,7 +237,7 @@ func (r *Routes[R]) Again(target session.Target, kind Kind, own R) (found R, own
 	return found, owners
 }
 
-// locationOf is the reverse of [Target.Append].
+// locationOf decodes a target that [Target.Append] has encoded.
 func locationOf(target session.Target, kind Kind) location {
 	hosts, path := target.Split()
 	authority, _, _ := bytes.Cut(hosts, []byte{' '})

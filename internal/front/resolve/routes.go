@@ -11,29 +11,30 @@ type Route interface {
 	Traits() Traits
 }
 
-// Traits are the properties of a route that decide which requests are its own.
+// Traits are the properties of a route that determine which requests it matches.
 type Traits struct {
-	Path    string // of the accept URI
+	Path    string // Path is the path of the accept URI.
 	Origins *origin.Policy
 
-	IsSite      bool // it answers plain HTTP requests
+	IsSite      bool // The route serves plain HTTP requests.
 	IsBalancer  bool
-	IsEvents    bool // it serves event streams
-	IsWebSocket bool // the accept URI is ws or wss
-	IsAdmin     bool // it is the Command Center
-	IsWithdrawn bool // it is not offered for now
+	IsEvents    bool // The route serves event streams.
+	IsWebSocket bool // The accept URI is ws or wss.
+	IsAdmin     bool // The route is the Command Center, the admin interface.
+	IsWithdrawn bool // The route takes no new clients for now.
 
-	Passes        bool // it is an http.proxy
-	Forwards      bool // it forwards handshakes, with the path below its own
-	ForwardsDots  bool // it forwards the dot segments that [Routes].Confines allows
-	TakesOdd      bool // it serves the requests that have [http1.Request].Odd
-	TakesOddReads bool // the same for GET and HEAD only
-	OnlyResumable bool // other WebSockets belong to the site with the same path
-	HasWildcard   bool // in its host
-	NoEmulated    bool // it has no emulated WebSockets
-	NoConventions bool // kz:kaazing.conventions is off
+	Passes        bool // The route is an http.proxy.
+	Forwards      bool // The route forwards handshakes to its backend, including those for paths below its own.
+	ForwardsDots  bool // The route forwards the dot segments that [Routes].Confines allows.
+	TakesOdd      bool // The route accepts unknown methods and escaped slashes. See [http1.Request].Odd.
+	TakesOddReads bool // This is like TakesOdd, but only for GET and HEAD.
+	OnlyResumable bool // WebSockets that are not resumable go to the site with the same path.
+	HasWildcard   bool // The host of the accept URI has a wildcard.
+	NoEmulated    bool // WebSocket emulation is turned off.
+	NoConventions bool // The option kz:kaazing.conventions is off.
 
-	// Subpaths reports whether a balancer passes a decoded path below its own on to the member; nil for none.
+	// Subpaths reports whether a balancer passes rest, a decoded path below its own, on to the member. If it is nil, no
+	// path is passed on.
 	Subpaths func(rest []byte) bool
 	// ServesRoot reports whether a request with that method for Path itself would be served; nil stands for true.
 	ServesRoot func(method []byte) bool
@@ -43,18 +44,21 @@ type Traits struct {
 	*Ownership
 }
 
-// servesBelow reports whether a handshake may have rest behind the route's path.
+// servesBelow reports whether the route accepts a handshake whose path is the route's own followed by rest.
 func (r *Traits) servesBelow(rest []byte) bool {
-	return len(rest) == 0 || string(rest) == "/" || r.Forwards || r.Subpaths != nil && r.Subpaths(rest)
+	if len(rest) == 0 || string(rest) == "/" || r.Forwards {
+		return true
+	}
+	return r.Subpaths != nil && r.Subpaths(rest)
 }
 
 // A Kind is the protocol for which a route is looked up.
 type Kind uint8
 
-// The kinds.
+// These are the values of [Kind].
 const (
-	KindHTTP      Kind = iota // plain HTTP
-	KindWebSocket             // an upgrade request of RFC 6455
+	KindHTTP      Kind = iota // The request is plain HTTP.
+	KindWebSocket             // The request is a WebSocket handshake.
 	// KindPlainWebSocket is KindWebSocket for a client that asks for no resumable session. It is only used for lookups, and
 	// finds no route with [Traits].OnlyResumable.
 	KindPlainWebSocket
@@ -64,25 +68,26 @@ const (
 type Router[R Route] interface {
 	// Route returns the route of the path as it is written, and what follows the route's own path.
 	Route(authority, path []byte, kind Kind) (r R, rest []byte)
-	// AppendOwners appends the routes to which the authority and the path belong in other readings. It reports false if
-	// these are too many to check. found is the route of the request, whose path may have been longer and whose kind another.
+	// AppendOwners appends the routes that the authority and path would match if they were normalized differently, for
+	// example by ignoring case. It reports false if there are too many to check. found is the route that the request has
+	// matched, possibly with a longer path or another kind.
 	AppendOwners(dst []R, found R, authority, path []byte, kind Kind) (_ []R, ok bool)
 }
 
-// Routes is what can be reached through one port. It is immutable.
+// Routes is the routing table of one port. It is immutable.
 type Routes[R Route] struct {
 	Router[R]
-	Bridge R // serves the bridge pages of KAAZING's JavaScript client, if there are any
+	Bridge R // Bridge serves the cross-origin bridge pages of KAAZING's JavaScript client, if there are any.
 	// Policies are the access policy files by authority; "" is for those without their own.
 	Policies map[string]AccessPolicy[R]
-	// Proof returns what a certificate authority that asks for path is to be told, and nil for all other paths. It is
-	// called on every loop, and may be nil.
+	// Proof returns the response to the ACME HTTP-01 challenge at path, or nil for any other path. All event loops call
+	// it. It may be nil.
 	Proof func(path []byte) []byte
 	// Confines reports whether a decoded path with dot segments stays within route, however its backend reads it. It is needed
 	// if a route has ForwardsDots.
 	Confines func(route R, authority, path []byte) bool
-	// AppendOwnersAt is [Router.AppendOwners] for another host or path than those by which own was found. It includes the route
-	// of the path as it is written. It is needed if a route has an [Ownership].
+	// AppendOwnersAt is like [Router.AppendOwners], but for an alternative host or path, such as a forwarded host. The
+	// result includes the route that matches literally. It must be set if any route has an [Ownership].
 	AppendOwnersAt func(dst []R, own R, host, path []byte, kind Kind, role HostRole) (_ []R, ok bool)
 	// UnusedLengths has bit n%64 set if no route's path ends in a slash and has n bytes. It saves most requests a lookup.
 	UnusedLengths uint64
@@ -93,8 +98,8 @@ type Routes[R Route] struct {
 // An AccessPolicy is the file /clientaccesspolicy.xml of one authority.
 type AccessPolicy[R Route] struct {
 	Body   []byte
-	MaxAge int64 // seconds; negative for none
-	Routes []R   // that it lists
+	MaxAge int64 // MaxAge is the cache lifetime in seconds. If it is negative, no Cache-Control is sent.
+	Routes []R   // Routes are the routes that the file lists.
 }
 
 // NewAccessPolicy returns the file that lists the allowed origins of routes.
@@ -108,8 +113,8 @@ func NewAccessPolicy[R Route](routes []R) AccessPolicy[R] {
 	return AccessPolicy[R]{body, maxAge, routes}
 }
 
-// Policy returns the file of an authority, or else that of the longest wildcard, or of any host. Its Body is empty if there
-// is none.
+// Policy returns the access policy file for an authority. It falls back to the longest matching wildcard, and then to
+// the default. The Body is empty if there is no file.
 func (r *Routes[R]) Policy(authority []byte) AccessPolicy[R] {
 	if p, ok := r.Policies[string(authority)]; ok {
 		return p

@@ -14,8 +14,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// A Target is what a request asks for. Only the methods of this package write it, and each of them comes before an admission.
-// Its slices point into the request's head.
+// A Target is the result of routing a request: its effective method, host and path, and the route that serves it. Only
+// this package modifies it, and the admission rules have to run after every change. Its slices point into the
+// request's head.
 //
 //	POST /;get/live/room%31/;e/cbm&x HTTP/1.1     with the accept /live
 //
@@ -26,30 +27,31 @@ import (
 //	Below          /room%31
 type Target[R Route] struct {
 	Place  Place
-	Route  R   // the zero value if nothing is bound
-	Owners []R // other routes whose rules hold as well; empty for nearly all requests
-	Nearby R   // what the client has probably meant, for PlaceSlash and PlaceNotUpgraded
+	Route  R   // Route is the zero value if no route matches.
+	Owners []R // Owners are the other routes that a backend could match the URL to, whose rules apply too. There are rarely any.
+	Nearby R   // Nearby is the route that the client probably meant, for PlaceSlash and PlaceNotUpgraded.
 
-	Method    []byte // that the client means, even if it had to send another one
-	Authority []byte // see [http1.Request]
-	Path      []byte // decoded, and without a method in front
-	Resource  []byte // Path without the name of a transport or session; the owners are those of this path
-	RawPath   []byte // Resource as the client has spelled it
-	Below     []byte // what of RawPath follows the route's path
+	Method    []byte // Method is the effective method, after any override in the path or the query.
+	Authority []byte // Authority is the request's host and port, as in [http1.Request].
+	Path      []byte // Path is the decoded path, without a method prefix.
+	Resource  []byte // Resource is Path without a transport or session suffix. Owners are looked up by it.
+	RawPath   []byte // RawPath is Resource with the client's original escaping.
+	Below     []byte // Below is the part of RawPath that follows the route's path.
 
-	IsHandshake bool // the request has the headers of one, even if Place is another
-	// WrongPath says that Route covers the path, but does not serve it.
+	IsHandshake bool // IsHandshake is set if the request has upgrade headers, whatever its Place is.
+	// WrongPath is set if the path lies below Route's path, but Route does not serve it.
 	WrongPath bool
-	// Unproven says that the client has no right to the method in front of its path (protocol.md §1.8).
+	// Unproven is set if the path has a method prefix, but the request lacks the origin headers that permit one
+	// (protocol.md §1.8).
 	Unproven bool
-	// IsOfSession says that [Target.Continue] has replaced the host or the path that the request has named.
+	// IsOfSession is set if [Target.Continue] has replaced the request's host or path with that of the resumed session.
 	IsOfSession bool
-	Fault       *http1.StatusError // of PlaceMalformed
+	Fault       *http1.StatusError // Fault is the error to respond with if Place is PlaceMalformed.
 
-	// The page that the request comes from, for [origin.Request]. Each is nil if the request does not say.
+	// These are the origins named by the Origin header, the X-Origin header and the query. Each is nil if it is absent.
 	Origin, XOrigin, OriginParam []byte
 
-	// Of KAAZING's emulations.
+	// These fields are parsed from requests of KAAZING's emulation protocols.
 	Via      httpxe.Via
 	Params   wse.Params
 	Emulated wse.Path
@@ -58,37 +60,37 @@ type Target[R Route] struct {
 	head            *http1.Request
 	client          Client[R]
 	routes          *Routes[R]
-	traits          Traits // of Route
-	kind            Kind   // by which Owners were found
-	isOriginClaimed bool   // see [session.Request]
-	found           R      // is Route, or the balancer that has chosen that
+	traits          Traits // This caches Route.Traits().
+	kind            Kind   // Owners were looked up with this kind.
+	isOriginClaimed bool   // No browser has vouched for the origin. See distrustEmbedded.
+	found           R      // found is the route that the URL matched: Route, or the balancer that has chosen Route.
 	otherHosts      hostList
-	sessionHost     []byte // at which the session has begun, if the request names another host of the same route
+	sessionHost     []byte // This is the host at which a resumed session began, if the request names another host of the same route.
 	scratch         []byte
 }
 
-// A Place is the kind of thing that a request has found.
+// A Place is the kind of endpoint that a request has been routed to.
 type Place uint8
 
-// The places.
+// These are the values of [Place].
 const (
-	PlaceNone        Place = iota // nothing is bound
-	PlaceSite                     // a route that answers HTTP requests, including upgrades
-	PlaceHandshake                // a WebSocket service, balancer or tunnel endpoint
-	PlaceBalancer                 // a balancer, by plain HTTP
-	PlaceEmulation                // below <accept>/;e/
-	PlaceCookies                  // below <accept>/;api/
-	PlaceEvents                   // an event stream
-	PlacePolicy                   // the access policy file
-	PlaceProof                    // what a certificate authority asks for
-	PlaceServer                   // the server itself, as by OPTIONS *
-	PlaceSlash                    // /app for the accept /app/
-	PlaceNotUpgraded              // plain HTTP for a WebSocket service
-	PlaceWaitProbe                // asks whether a handshake is still pending; see [Target.WaitToken]
-	PlaceMalformed                // see Fault
+	PlaceNone        Place = iota // No route matches.
+	PlaceSite                     // The route serves HTTP requests, including upgrades.
+	PlaceHandshake                // The request is a handshake at a WebSocket service, balancer or tunnel endpoint.
+	PlaceBalancer                 // The request is plain HTTP at a balancer.
+	PlaceEmulation                // The request is for WebSocket emulation, below <accept>/;e/.
+	PlaceCookies                  // The request is for the cookie helper, below <accept>/;api/.
+	PlaceEvents                   // The request is for an event stream.
+	PlacePolicy                   // The request is for /clientaccesspolicy.xml.
+	PlaceProof                    // The request is an ACME HTTP-01 challenge.
+	PlaceServer                   // The request is for the server itself, as with OPTIONS *.
+	PlaceSlash                    // The path lacks a trailing slash, such as /app for the route /app/.
+	PlaceNotUpgraded              // The request is plain HTTP at a WebSocket service.
+	PlaceWaitProbe                // The request asks whether a handshake is still pending. See [Target.WaitToken].
+	PlaceMalformed                // The request is invalid, and Target.Fault says why.
 )
 
-// Resolve makes t the target of a request.
+// Resolve routes the request head, and overwrites t with the result.
 func (t *Target[R]) Resolve(head *http1.Request, routes *Routes[R], client Client[R]) {
 	t.begin(head, routes, client)
 	if t.WaitToken() != nil {
@@ -99,7 +101,8 @@ func (t *Target[R]) Resolve(head *http1.Request, routes *Routes[R], client Clien
 		t.Path = head.Path
 		t.locate()
 	}
-	if t.Fault = t.fault(); t.Fault == nil && !t.locateNearby() {
+	t.Fault = t.fault()
+	if t.Fault == nil && !t.locateNearby() {
 		t.applyConventions()
 	}
 	if t.Fault != nil {
@@ -107,7 +110,7 @@ func (t *Target[R]) Resolve(head *http1.Request, routes *Routes[R], client Clien
 		return
 	}
 	t.found = t.Route
-	t.spell()
+	t.setRawPath()
 	t.findOwners()
 }
 
@@ -119,7 +122,7 @@ func (t *Target[R]) ResolveRelayed(head *http1.Request, client Client[R]) {
 
 func (t *Target[R]) begin(head *http1.Request, routes *Routes[R], client Client[R]) {
 	owners, hosts, scratch := t.Owners[:0], t.otherHosts[:0], t.scratch
-	*t = Target[R]{} // in place: a literal with fields would be built on the stack and then copied
+	*t = Target[R]{} // Fill it in place: a literal with fields would be built on the stack and then copied.
 	t.head, t.routes, t.client, t.Owners, t.otherHosts, t.scratch = head, routes, client, owners, hosts, scratch
 	t.Method, t.Authority, t.Path = head.Method, head.Authority, head.Path
 	t.Origin, _ = head.Header("Origin")
@@ -129,17 +132,26 @@ func (t *Target[R]) begin(head *http1.Request, routes *Routes[R], client Client[
 
 var errDotSegment = http1.NewStatusError(http.StatusBadRequest, http1.ErrDotSegment)
 
-// fault returns why the request is unfit for its place, or nil.
+// fault returns an error if the request has dot segments, or an unusual method or path, that its route does not
+// accept.
 func (t *Target[R]) fault() *http1.StatusError {
 	head, r := t.head, &t.traits
+	if head.HasDots {
+		mayForwardDots := t.Place == PlaceSite && r.ForwardsDots && !t.hasMethodInPath()
+		if !mayForwardDots || !t.isConfined() {
+			return errDotSegment
+		}
+	}
 	switch {
-	case head.HasDots && (t.Place != PlaceSite || !r.ForwardsDots || t.hasMethodInPath() || !t.isConfined()):
-		return errDotSegment
 	case head.Odd == nil:
 		return nil
-	case t.Place == PlaceSite && (r.Passes || r.TakesOdd || r.TakesOddReads && isRead(head.Method) || t.isMissingSlash()):
-		return nil
-	case t.Place == PlaceHandshake && (r.Forwards || r.Subpaths != nil && r.Subpaths(t.Path[len(r.Path):])):
+	case t.Place == PlaceSite:
+		isAllowedRead := r.TakesOddReads && isRead(head.Method)
+		if r.Passes || r.TakesOdd || isAllowedRead || t.isMissingSlash() {
+			return nil
+		}
+	case t.Place != PlaceHandshake:
+	case r.Forwards, r.Subpaths != nil && r.Subpaths(t.Path[len(r.Path):]):
 		return nil
 	}
 	return head.Odd
@@ -149,8 +161,8 @@ func isRead(method []byte) bool {
 	return string(method) == http.MethodGet || string(method) == http.MethodHead
 }
 
-// spell finds Resource in the path as it was sent.
-func (t *Target[R]) spell() {
+// setRawPath sets RawPath and Below, by finding Resource in the escaped path that the client has sent.
+func (t *Target[R]) setRawPath() {
 	if t.Resource == nil {
 		t.Resource = t.Path
 	}
@@ -161,7 +173,9 @@ func (t *Target[R]) spell() {
 	if len(t.Resource) < len(t.Path) {
 		raw = raw[:len(raw)-len(http1.Below(raw, t.Resource))]
 	}
-	if t.RawPath = raw; len(t.head.RawPath) == len(t.head.Path) && len(raw) >= len(t.traits.Path) { // it has no escapes
+	t.RawPath = raw
+	if len(t.head.RawPath) == len(t.head.Path) && len(raw) >= len(t.traits.Path) {
+		// The path has no escapes, so offsets are the same in both forms.
 		t.Below = raw[len(t.traits.Path):]
 	} else {
 		t.Below = http1.Below(raw, t.traits.Path)
@@ -170,8 +184,8 @@ func (t *Target[R]) spell() {
 
 var errEnvelope = http1.NewStatusError(http.StatusBadRequest, errors.New("envelope without a whole request head"))
 
-// Unwrap completes a target whose Via is Enveloped, once its body has arrived. It parses the inner request into e, and returns
-// the inner body.
+// Unwrap parses the request that is wrapped in body into e, takes over its method, and returns its body. It is for a
+// target whose Via is Enveloped.
 func (t *Target[R]) Unwrap(e *httpxe.Envelope, body []byte) ([]byte, error) {
 	n, err := e.Parse(body, t.head.Target, t.head.Minor)
 	if err != nil {
@@ -184,8 +198,8 @@ func (t *Target[R]) Unwrap(e *httpxe.Envelope, body []byte) ([]byte, error) {
 	return body[n:], nil
 }
 
-// Subpath returns what a balancer passes on of the path below its own: as sent, and with a slash in front. It is empty for
-// nothing.
+// Subpath returns the part of the path below a balancer's own that is passed on to the member. The result is still
+// escaped, and is empty or starts with a slash.
 func (t *Target[R]) Subpath() []byte {
 	switch r := &t.traits; {
 	case r.Subpaths == nil || len(t.Below) == 0 || !r.Subpaths(t.Resource[len(r.Path):]):
@@ -206,7 +220,8 @@ func (t *Target[R]) ServeAt(local R) {
 		t.RawPath = []byte(escape(r.Path))
 	}
 	if t.Place == PlaceBalancer {
-		if t.Place = PlaceEvents; len(subpath) == 0 { // the backend gets no suffix such as &x=1
+		t.Place = PlaceEvents
+		if len(subpath) == 0 { // The backend gets no suffix such as &x=1.
 			t.Resource = t.Path[:len(t.traits.Path)]
 		}
 	}
@@ -215,8 +230,9 @@ func (t *Target[R]) ServeAt(local R) {
 	t.findOwners()
 }
 
-// Continue makes t the target of a request that continues a conversation. It has the conversation's route, owners and path,
-// whichever URL the request has named. begun is what [Target.Append] has returned for that conversation, or empty.
+// Continue sets t to the target of a request that resumes a session. It copies named, the request's own target, but
+// takes the route, owners and path from the session, so that the session's rules are checked. begun is the session's
+// target from [Target.Append], or empty.
 func (t *Target[R]) Continue(named *Target[R], route R, owners []R, begun session.Target) {
 	*t = *named
 	t.Route, t.traits, t.Owners, t.WrongPath = route, route.Traits(), owners, false
@@ -229,7 +245,8 @@ func (t *Target[R]) Continue(named *Target[R], route R, owners []R, begun sessio
 		t.sessionHost, t.IsOfSession = at.authority, true
 	}
 	isSame := bytes.Equal(bytes.TrimSuffix(at.path, slash), bytes.TrimSuffix(named.Resource, slash))
-	if none := *new(R); named.found != none && named.found.Traits().IsBalancer { // whose path may be another than that of its services
+	if none := *new(R); named.found != none && named.found.Traits().IsBalancer {
+		// A balancer's path may differ from its services' paths, so compare only what follows them.
 		isSame = isSame || string(bytes.Trim(named.Below, "/")) == strings.Trim(strings.TrimPrefix(string(at.path), t.traits.Path), "/")
 	}
 	if !isSame {
@@ -241,13 +258,13 @@ var slash = []byte{'/'}
 
 func escape(path string) string { return (&url.URL{Path: path}).EscapedPath() }
 
-// Public returns the host that the client has asked for, and whether it has used TLS. A trusted proxy or another member may
-// name both, as far as route believes it.
+// Public returns the host that the client has requested, and whether it has used TLS. Both come from the forwarding
+// headers if route trusts the proxy or member that has sent them.
 func (t *Target[R]) Public(route R) (host []byte, secure bool) { return t.public(route, t.Authority) }
 
-// PublicAsSent is Public for a backend, which gets the Host header unchanged.
+// PublicAsSent is like [Target.Public], but does not normalize the Host header, because backends get it unchanged.
 func (t *Target[R]) PublicAsSent(route R) (host []byte, secure bool) {
-	if sent, _ := t.head.Header("Host"); len(sent) > 0 { // an absolute target may come with an empty one
+	if sent, _ := t.head.Header("Host"); len(sent) > 0 { // A request with an absolute URL may have an empty Host header.
 		return t.public(route, sent)
 	}
 	return t.Public(route)
@@ -267,22 +284,29 @@ func (t *Target[R]) public(route R, own []byte) (host []byte, secure bool) {
 // IsSecureScheme reports whether the scheme that a proxy names means TLS. Traefik says wss for a handshake.
 func IsSecureScheme(scheme []byte) bool { return http1.IsOneOf(scheme, "https", "wss") }
 
-// Describe gives r the target, for the service.
+// Describe copies the method, host and path into r, which is the service's view of the request.
 func (t *Target[R]) Describe(r *session.Request) {
 	route := &t.traits
 	r.Method, r.Path, r.Below, r.IsOriginClaimed = t.Method, t.RawPath, t.Below, t.isOriginClaimed
-	if r.Host, r.Secure = t.Authority, t.client.IsSecure(); route.Passes || route.Forwards {
+	r.Host, r.Secure = t.Authority, t.client.IsSecure()
+	if route.Passes || route.Forwards {
 		r.Host, r.Secure = t.PublicAsSent(t.Route)
 	}
-	// A site's visit keeps its own without allocating, and most sessions need none.
-	if t.Place != PlaceSite && (route.HasWildcard || route.Forwards && len(t.Below) > 0 || len(t.Owners) > 0) {
+	// r.Target costs an allocation, so it is set only if a reload will need it. Requests at sites store their own copy.
+	if t.Place == PlaceSite {
+		return
+	}
+	forwardsSubpath := route.Forwards && len(t.Below) > 0
+	if route.HasWildcard || forwardsSubpath || len(t.Owners) > 0 {
 		r.Target = session.Target(t.Append(nil))
 	}
 }
 
-// Append appends the [session.Target] by which a reload resolves the request again.
+// Append encodes the host and path as a [session.Target] and appends it to dst. A reload uses it to route the session
+// again.
 func (t *Target[R]) Append(dst []byte) []byte {
-	if dst = append(dst, t.Authority...); len(t.Owners) > 0 {
+	dst = append(dst, t.Authority...)
+	if len(t.Owners) > 0 {
 		dst = append(dst, t.otherHosts...)
 	}
 	return append(dst, t.Resource...)
