@@ -11,8 +11,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
-// A Served is the access log record of one request. The worker reuses the record and the memory of its slices.
-type Served struct {
+// An AccessRecord is the access log record of one request. The worker reuses the record and the memory of its slices.
+type AccessRecord struct {
 	Method, Path, Agent []byte
 	Host, Referrer      []byte
 	Backend             session.BackendUse
@@ -87,17 +87,17 @@ func (v *visit) Describe(a *session.About) {
 	}
 }
 
-func (s *Served) access() session.Access {
+func (s *AccessRecord) access() session.Access {
 	return session.Access{Host: string(s.Host), Referrer: string(s.Referrer), Backend: s.Backend, RequestID: s.RequestID}
 }
 
 // own copies p into the record's buffer and returns the copy.
-func (s *Served) own(p []byte) []byte {
+func (s *AccessRecord) own(p []byte) []byte {
 	s.text.B = append(s.text.B, p...)
 	return s.text.B[len(s.text.B)-len(p):]
 }
 
-func (w *Worker) takeRecord() *Served {
+func (w *Worker) takeRecord() *AccessRecord {
 	s, mark := w.records.Get()
 	s.mark = mark
 	return s
@@ -111,7 +111,7 @@ func (x *exchange) endRecord() {
 	x.w.writeRecord(s)
 }
 
-func (w *Worker) writeRecord(s *Served) {
+func (w *Worker) writeRecord(s *AccessRecord) {
 	if w.options.Served != nil {
 		w.options.Served(s)
 	}

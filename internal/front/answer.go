@@ -114,8 +114,8 @@ func (x *exchange) answer() bool {
 	if x.bodyUnread && !r.close {
 		r.close, r.upgrade = true, true // and says so
 	}
-	if r.source && !r.relayed && Temporary(r.Status) {
-		ComeBack(&r.Reply)
+	if r.source && !r.relayed && IsTemporaryStatus(r.Status) {
+		SetReconnectResponse(&r.Reply)
 		r.close, r.edited = true, false
 	}
 	unneeded := r.upgrade && !r.close && (r.Status == 302 && w.storms() || w.full())

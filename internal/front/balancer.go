@@ -60,19 +60,19 @@ const (
 type Answer struct {
 	Action Action
 	// Location is the redirect URI. With ActionServe it is where the client would have been redirected, or empty.
-	Location   []byte
-	SetCookie  []byte         // SetCookie is the value of a Set-Cookie header for the client, or empty.
-	Local      *Route         // Local is the route that serves the client with ActionServe.
-	Member     string         // Member names the member to relay to, as in Query.Avoid.
-	Dial       netip.AddrPort // Dial is the address that the relay connects to.
-	DialPath   session.Path   // DialPath adds layers such as TLS to the relay's connection. It is nil for plain TCP.
-	Authority  string         // Authority is the Host header of the relayed request.
-	Method     string         // Method is the method of the relayed request. Empty means GET.
-	Lines      []byte         // Lines are extra header lines for the relayed request.
-	Path       string         // Path is the path of the relayed request, including Query.Subpath.
-	Client     string         // Client is the value of the [RelayedClient] header.
-	Patient    bool           // Patient turns off the relay's timeout for the member's response.
-	NoneStatus int            // NoneStatus is the response status with ActionNone: 503, 404 or 400.
+	Location          []byte
+	SetCookie         []byte         // SetCookie is the value of a Set-Cookie header for the client, or empty.
+	Local             *Route         // Local is the route that serves the client with ActionServe.
+	Member            string         // Member names the member to relay to, as in Query.Avoid.
+	Dial              netip.AddrPort // Dial is the address that the relay connects to.
+	DialPath          session.Path   // DialPath adds layers such as TLS to the relay's connection. It is nil for plain TCP.
+	Authority         string         // Authority is the Host header of the relayed request.
+	Method            string         // Method is the method of the relayed request. Empty means GET.
+	Lines             []byte         // Lines are extra header lines for the relayed request.
+	Path              string         // Path is the path of the relayed request, including Query.Subpath.
+	Client            string         // Client is the value of the [RelayedClient] header.
+	NoResponseTimeout bool           // NoResponseTimeout turns off the relay's timeout for the member's response.
+	NoneStatus        int            // NoneStatus is the response status with ActionNone: 503, 404 or 400.
 
 	AlwaysSetsCookie bool // AlwaysSetsCookie sends SetCookie to a served or relayed client even if its backend refuses it.
 }
@@ -217,8 +217,8 @@ func (x *exchange) redirectInBand(req *request, a *Answer) outcome {
 // ("follow"), and that it came by one ("followed").
 const redirectHeader = "Kz-Redirect"
 
-// RedirectWishes holds what a client has declared about redirects in its Kz-Redirect header or its query.
-type RedirectWishes struct {
+// RedirectPreferences holds what a client has declared about redirects in its Kz-Redirect header or its query.
+type RedirectPreferences struct {
 	// Follows is set if the client follows redirects.
 	Follows bool
 	// IsOptional is set if the client also accepts a 101 in place of a redirect. It has to opt in, because scripts send
@@ -229,8 +229,8 @@ type RedirectWishes struct {
 	IsMoving bool
 }
 
-// RedirectWishesOf parses the Kz-Redirect header and the .kback query parameter of r.
-func RedirectWishesOf(r *http1.Request) (w RedirectWishes) {
+// ParseRedirectPreferences parses the Kz-Redirect header and the .kback query parameter of r.
+func ParseRedirectPreferences(r *http1.Request) (w RedirectPreferences) {
 	always := false
 	r.Each(redirectHeader, func(list []byte) bool {
 		for token := range http1.Items(list, ',') {

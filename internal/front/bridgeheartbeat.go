@@ -103,9 +103,9 @@ func (s *Signals) isHeartbeat(frame []byte) bool {
 	return err == nil && bytes.Equal(text, s.Heartbeat)
 }
 
-// HeartbeatSnapshot is the snapshot version of the first release that echoes client heartbeats on proxied WebSockets.
+// HeartbeatSnapshotVersion is the snapshot version of the first release that echoes client heartbeats on proxied WebSockets.
 // An earlier release cannot take such a connection over, because it would forward the heartbeats to the backend.
-const HeartbeatSnapshot = 4
+const HeartbeatSnapshotVersion = 4
 
 const (
 	// retireTime bounds [RetireHeartbeats]. It allows for moving the clients in retireRounds batches, plus the 11 s for
@@ -116,7 +116,7 @@ const (
 	minRetireBatch = 100
 )
 
-// RetireHeartbeats prepares a rollback to a release before [HeartbeatSnapshot]. Bridges offer no heartbeat until undo is
+// RetireHeartbeats prepares a rollback to a release before [HeartbeatSnapshotVersion]. Bridges offer no heartbeat until undo is
 // called, and the clients that have one move to a new connection. It returns their number, once they have left or
 // retireTime is over.
 func RetireHeartbeats(ctx context.Context, workers []*Worker) (clients int, undo func()) {

@@ -31,11 +31,11 @@ func (x *exchange) serve(req *request) outcome {
 		return x.refuse(t.Fault)
 	case resolve.PlaceServer:
 		return x.serveServerOptions()
-	case resolve.PlaceProof:
+	case resolve.PlaceACMEChallenge:
 		return x.serveACMEChallenge(t.Path)
 	case resolve.PlaceWaitProbe:
 		return x.serveWaitProbe(req)
-	case resolve.PlaceSlash:
+	case resolve.PlaceMissingSlash:
 		return x.addSlash(req)
 	case resolve.PlaceNotUpgraded:
 		return x.notUpgraded(req)

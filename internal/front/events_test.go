@@ -182,7 +182,7 @@ func TestEventsPoll(t *testing.T) {
 func TestEventsSibling(t *testing.T) {
 	w, _ := newTestWorker()
 	route, _ := eventsRoute()
-	route.Sibling = "https://localhost:8443/sse"
+	route.SecureURL = "https://localhost:8443/sse"
 	c := httpRequest(w, route, "GET /sse?.ki=p HTTP/1.1\r\n"+host+"\r\n")
 	_, last, _ := strings.Cut(c.text(), "location:https://localhost:8443/sse;s/")
 	if len(last) != 32+len("\nreconnect\n\n") || !c.closed {

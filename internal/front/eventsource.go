@@ -20,9 +20,9 @@ import (
 //   - After a loss some browsers return to where a redirect has led, not to the balancer. So it
 //     is not redirected.
 
-// NamesPlace reports whether r carries a last event ID, with which a reconnecting client asks to continue a feed where
+// HasLastEventID reports whether r carries a last event ID, with which a reconnecting client asks to continue a feed where
 // it left off.
-func NamesPlace(r *http1.Request) bool {
+func HasLastEventID(r *http1.Request) bool {
 	id, _ := r.Header("Last-Event-ID")
 	return len(lastEventID(r, id)) > 0
 }
@@ -119,14 +119,14 @@ func (x *exchange) eventsHere(req *request, a *Answer) outcome {
 // nor compress it, which would delay events.
 var eventsCacheControl = []byte("no-store, no-transform")
 
-// Temporary reports whether an HTTP status means a transient failure, so that a retry may succeed.
-func Temporary(status int) bool {
+// IsTemporaryStatus reports whether an HTTP status means a transient failure, so that a retry may succeed.
+func IsTemporaryStatus(status int) bool {
 	return status == 429 || status == 502 || status == 503 || status == 504
 }
 
-// ComeBack replaces r with an empty event stream, which makes an EventSource reconnect; an error status would make it
+// SetReconnectResponse replaces r with an empty event stream, which makes an EventSource reconnect; an error status would make it
 // give up. The caller must close the connection after sending r.
-func ComeBack(r *http1.Reply) {
+func SetReconnectResponse(r *http1.Reply) {
 	layout, http10 := r.Layout, r.HTTP10
 	r.Reset()
 	r.Layout, r.HTTP10 = layout, http10
@@ -134,10 +134,10 @@ func ComeBack(r *http1.Reply) {
 	r.Body, r.Length = sse.AppendRetry(nil, emulation.RetryTime()), http1.LengthLast
 }
 
-// RefusalOf returns the response for an EventSource that is refused at the connection limit: an empty stream that
+// EventSourceRefusal returns the response for an EventSource that is refused at the connection limit: an empty stream that
 // makes it reconnect. It returns nil if the request is from another kind of client, which gets a 503. The response
 // allows any origin, because it reveals nothing.
-func RefusalOf(request []byte) []byte {
+func EventSourceRefusal(request []byte) []byte {
 	if !bytes.Contains(request, []byte("text/event-stream")) {
 		return nil
 	}
@@ -146,7 +146,7 @@ func RefusalOf(request []byte) []byte {
 		return nil
 	}
 	var a http1.Reply
-	ComeBack(&a)
+	SetReconnectResponse(&a)
 	if page, ok := r.Header("Origin"); ok {
 		a.Add([]byte("Access-Control-Allow-Credentials"), []byte("true"))
 		a.Add([]byte("Access-Control-Allow-Origin"), page)
@@ -220,6 +220,6 @@ func (x *exchange) attachEventStream(s *emulation.EventStream, req *request, fir
 	w.res.Cookies = append(w.res.Cookies, req.cookie)
 	w.Out = w.Out[:0]
 	w.render()
-	s.Stream(x.t, p, first, req.route.Sibling, func(n int) { x.release(req, n, first != nil) })
+	s.Stream(x.t, p, first, req.route.SecureURL, func(n int) { x.release(req, n, first != nil) })
 	return ended
 }

@@ -46,11 +46,11 @@ type exchange struct {
 	poll  *longPoll // The request waits for messages of an emulated WebSocket.
 
 	// The remaining fields, except mark, describe the current request.
-	since     time.Time  // since is when the request head was complete.
-	record    *Served    // The record is nil if there is no access log.
-	requestID string     // The ID is empty unless Options.RequestIDHeader is set.
-	next      int32      // next is the offset of the next request in the input being served.
-	mark      reuse.Mark // The free list needs the mark. It is placed here to avoid padding.
+	since     time.Time     // since is when the request head was complete.
+	record    *AccessRecord // The record is nil if there is no access log.
+	requestID string        // The ID is empty unless Options.RequestIDHeader is set.
+	next      int32         // next is the offset of the next request in the input being served.
+	mark      reuse.Mark    // The free list needs the mark. It is placed here to avoid padding.
 	admission admission
 	handshake *backendHandshake // This is nil unless the handshake was forwarded to a backend.
 	pending   *pendingHandshake // This is nil unless the sender of a handshake wants keepalives while it waits.

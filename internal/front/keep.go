@@ -28,8 +28,8 @@ func (w *Worker) RouteOf(c session.Session) *session.Route {
 	return r
 }
 
-// GoOn restores a session from its snapshot after a binary upgrade, and attaches it to the route r.
-func (w *Worker) GoOn(about *session.Kept, r *Route, p Passage) {
+// RestoreSession restores a session from its snapshot after a binary upgrade, and attaches it to the route r.
+func (w *Worker) RestoreSession(about *session.Kept, r *Route, p Passage) {
 	switch what := about.What.(type) {
 	case *websocket.KeptWebSocket:
 		if i, ok := what.Receiver.(*KeptInner); ok {

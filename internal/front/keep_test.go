@@ -74,7 +74,7 @@ func renew(t *testing.T, w *Worker, l *stillLoop, route *Route, conns ...*tape) 
 	next.Emulation.Loops, next.MoveTo = w.Emulation.Loops, w.MoveTo
 	next.SetUptime(w.Uptime())
 	for i := range list {
-		next.GoOn(&list[i], route, f)
+		next.RestoreSession(&list[i], route, f)
 	}
 	for _, c := range conns {
 		if at, read, ok := Unanswered(c.handler); ok {

@@ -84,7 +84,7 @@ func (y *relay) Keep(p session.Passage) (any, bool) {
 // keep adds the state of b and the login's expiry to the snapshot k. It reports false if the connection cannot be
 // handed over.
 func (b *bridge) keep(k *KeptRelay, expiry *accessDeadline, p session.Passage) (_ any, ok bool) {
-	if b.hasHeartbeat() && !session.Reads(p, HeartbeatSnapshot) {
+	if b.hasHeartbeat() && !session.Reads(p, HeartbeatSnapshotVersion) {
 		return nil, false
 	}
 	k.Signals, k.Inner = b.frames.signals.snapshot(), b.inner

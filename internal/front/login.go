@@ -50,16 +50,16 @@ func (l *Login) Reason() Reason {
 // loginTimeout bounds the wait for a guard. Guards have shorter limits of their own.
 const loginTimeout = 30 * time.Second
 
-// A Finder is a [Guard] that extracts the credentials from a request itself. Other guards are given the Authorization
+// A CredentialFinder is a [Guard] that extracts the credentials from a request itself. Other guards are given the Authorization
 // header.
-type Finder interface {
+type CredentialFinder interface {
 	// Find returns the credentials to pass to Check, or nil if r has none. The result may alias r.
 	Find(r *http1.Request) []byte
 }
 
 // credentials returns the credentials in q for the route's guard, or nil.
 func (r *Route) credentials(q *http1.Request) []byte {
-	if f, ok := r.Guard.(Finder); ok {
+	if f, ok := r.Guard.(CredentialFinder); ok {
 		return f.Find(q)
 	}
 	v, _ := q.Header("Authorization")

@@ -12,10 +12,10 @@ import (
 // A Model Context Protocol (MCP) session has one GET stream for server messages, its listener. When a client opens a
 // new one, an old one that waits to be resumed has to be closed first, on whichever member holds it.
 
-// DisplacedListeners is the header with which a member asks another, at the cluster port, to close the disconnected
+// DisplaceHeader is the header with which a member asks another, at the cluster port, to close the disconnected
 // GET streams of MCP sessions. It lists [resume.MCPSession] values in hexadecimal, separated by spaces. The response
 // is 204 if a stream was closed. Otherwise it is 410, which releases that do not know the header send too.
-const DisplacedListeners = "Kz-Displace"
+const DisplaceHeader = "Kz-Displace"
 
 // listenerCloseTime is how long a backend gets to notice the end of a displaced stream before it sees the new one. The
 // two use different connections, and the backend confirms nothing.
@@ -57,7 +57,7 @@ func (x *exchange) displaceListener(req *request) (mustWait bool) {
 	return true
 }
 
-// serveDisplacedListeners closes the streams that another member lists in the [DisplacedListeners] header.
+// serveDisplacedListeners closes the streams that another member lists in the [DisplaceHeader] header.
 func (x *exchange) serveDisplacedListeners(list []byte) outcome {
 	hasEnded := false
 	for text := range bytes.FieldsSeq(list) {

@@ -30,8 +30,8 @@ func checkOwners(w *Worker, req *request) verdict {
 	for _, owner := range req.owners {
 		before := Login{Principal: req.Principal, Roles: req.Roles, Ticket: req.Ticket}
 		req.route, req.atOwner, req.Principal, req.Roles = owner, true, "", nil
-		if owner.Refuses != 0 {
-			return req.refuseQuietly(&http1.StatusError{Status: owner.Refuses})
+		if owner.RefusalStatus != 0 {
+			return req.refuseQuietly(&http1.StatusError{Status: owner.RefusalStatus})
 		}
 		if v := w.apply(req, allRules&^ownRules); v != admitted {
 			return v

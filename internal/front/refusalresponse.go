@@ -70,7 +70,7 @@ func (x *exchange) refuseTooManyRequests(wait time.Duration) outcome {
 	res := &x.w.res
 	wait = max(wait+time.Second-1, time.Second).Truncate(time.Second)
 	if res.source && !res.relayed { // An EventSource would never reconnect after a 429.
-		ComeBack(&res.Reply)
+		SetReconnectResponse(&res.Reply)
 		const maxJitterMillis = 1000 // The jitter keeps refused clients from reconnecting all at once.
 		res.Body, res.close = sse.AppendRetry(nil, wait.Milliseconds()+rand.Int64N(maxJitterMillis)), true
 		return answered

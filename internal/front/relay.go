@@ -163,10 +163,10 @@ func (y *relay) Drain(code wsproto.Code) bool {
 	return true
 }
 
-// VerifyTunnels checks that the connections relayed to a member that seems to be dead are still alive. Their clients
+// VerifyRelays checks that the connections relayed to a member that seems to be dead are still alive. Their clients
 // are connected to this member, and would not notice a silent failure otherwise. Live connections are not harmed, and
 // unanswered handshakes are retried.
-func (w *Worker) VerifyTunnels(member string) {
+func (w *Worker) VerifyRelays(member string) {
 	w.Walk(func(c session.Session) bool {
 		y, ok := c.(*relay)
 		if !ok || y.member != member || y.far.t == nil {

@@ -179,7 +179,7 @@ func TestRelayAsksTheOnlyMemberAgainAfterAFalseAlarm(t *testing.T) {
 	route.Balancer = memberList{members: []string{"a"}}
 	c := connect(w, route)
 	c.data([]byte(upgradeHead))
-	w.VerifyTunnels("a")
+	w.VerifyRelays("a")
 	if !l.dials[0].aborted {
 		t.Fatal("the client keeps waiting for a silent member")
 	}

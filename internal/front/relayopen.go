@@ -76,8 +76,8 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	y.Hold(&x.admission.claim)
 	w.Identify(y, &req.Request)
 	patience := memberResponseTimeout
-	y.isTimed = !a.Patient
-	if a.Patient {
+	y.isTimed = !a.NoResponseTimeout
+	if a.NoResponseTimeout {
 		patience = 0
 	}
 	w.Loop.Dial(session.DialInfo{Addr: a.Dial, Path: a.DialPath, Timeout: memberDialTimeout}, func(t session.Transport) session.Handler {
@@ -98,7 +98,7 @@ const RelayedClient = headers.RelayedClient
 // tried.
 const memberDialTimeout = time.Second
 
-// memberResponseTimeout bounds the wait for a member's response, including the time to connect, unless Answer.Patient is set.
+// memberResponseTimeout bounds the wait for a member's response, including the time to connect, unless Answer.NoResponseTimeout is set.
 // Each interim response restarts it.
 const memberResponseTimeout = 3 * waitInterval
 
@@ -157,7 +157,7 @@ func (y *relay) readResponse(p []byte) {
 		far.Abort()
 	case status == agrees:
 		y.begin(end)
-	case y.source != nil && Temporary(status):
+	case y.source != nil && IsTemporaryStatus(status):
 		far := y.far.t
 		y.giveUp()
 		far.Abort()

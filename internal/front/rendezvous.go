@@ -11,10 +11,10 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Meeting accepts the reverse tunnels that gateways behind a firewall open to a rendezvous endpoint. These
+// A TunnelAcceptor accepts the reverse tunnels that gateways behind a firewall open to a rendezvous endpoint. These
 // connections do not count as clients: a member that is draining or full still accepts them, because its existing
 // clients depend on them.
-type Meeting interface {
+type TunnelAcceptor interface {
 	// Meet returns the handler for t, which has already been upgraded if the route is a WebSocket route. nil closes t.
 	Meet(t session.Transport) session.Handler
 	// Subprotocol returns the subprotocol to select when the peer offers it.

@@ -16,8 +16,8 @@ import (
 // its accept URIs are not. That member responds with 410 if it cannot resume the session, and this member then handles
 // the failure.
 
-// Owners finds the members that own resumable sessions. It is safe for any goroutine.
-type Owners interface {
+// SessionOwners finds the members that own resumable sessions. It is safe for any goroutine.
+type SessionOwners interface {
 	// Find returns the state of the member with the given instance ID.
 	Find(instance uint64) OwnerState
 	// Reach fills in the fields of a for a relay of req to that member. It reports false if the member is not online.
@@ -114,7 +114,7 @@ func (x *exchange) relayReturn(req *request) (outcome, resume.Result) {
 func (x *exchange) serveRelayedReturn(req *request) outcome {
 	w, head := x.w, req.Head
 	req.close, req.private = true, true
-	if list, ok := head.Header(DisplacedListeners); ok && head.Count(relayedReturn) == 0 {
+	if list, ok := head.Header(DisplaceHeader); ok && head.Count(relayedReturn) == 0 {
 		// In a relayed request the header comes from a client, and is ignored.
 		return x.serveDisplacedListeners(list)
 	}

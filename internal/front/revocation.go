@@ -88,9 +88,9 @@ func (v *visit) limitStream(sized bool) {
 	}
 }
 
-// Withdraw closes a session that the reloaded configuration no longer allows, like [session.Revoke]. An HTTP request
+// RevokeWithGrace closes a session that the reloaded configuration no longer allows, like [session.Revoke]. An HTTP request
 // that the backend has received completely gets the grace period to finish, even across a binary upgrade.
-func Withdraw(c session.Session, why session.End, code wsproto.Code, reason string, grace time.Duration) {
+func RevokeWithGrace(c session.Session, why session.End, code wsproto.Code, reason string, grace time.Duration) {
 	v, ok := c.(*visit)
 	if !ok || v.wantsUpgrade || v.Tunnels() || v.isUnsent() {
 		session.Revoke(c, why, code, reason)

@@ -62,24 +62,24 @@ type Routes = resolve.Routes[*Route]
 // [session.Route]. One of Service, Balancer, Meeting and Site serves its clients.
 type Route struct {
 	session.Route
-	Direct   string        // Direct is the URI to advertise if Accept has a wildcard address. If it is empty, Accept is advertised.
-	Balancer Balancer      // Balancer is set if the route is a balancer URI.
-	Meeting  Meeting       // Meeting is set if the route accepts reverse tunnels.
-	Site     httpsite.Site // Site is set if the route serves plain HTTP requests.
-	Admin    bool          // Admin marks the Command Center, whose requests are not listed as sessions.
-	// Passes marks an http.proxy. Its backend may get CORS preflights and unusual methods and paths (see
+	Direct   string         // Direct is the URI to advertise if Accept has a wildcard address. If it is empty, Accept is advertised.
+	Balancer Balancer       // Balancer is set if the route is a balancer URI.
+	Meeting  TunnelAcceptor // Meeting is set if the route accepts reverse tunnels.
+	Site     httpsite.Site  // Site is set if the route serves plain HTTP requests.
+	Admin    bool           // Admin marks the Command Center, whose requests are not listed as sessions.
+	// IsHTTPProxy marks an http.proxy. Its backend may get CORS preflights and unusual methods and paths (see
 	// [http1.Request].Odd).
-	Passes   bool
-	TakesOdd bool // TakesOdd allows unusual methods and paths at a site that only redirects or ignores the path.
+	IsHTTPProxy bool
+	TakesOdd    bool // TakesOdd allows unusual methods and paths at a site that only redirects or ignores the path.
 	// Redirects marks an http.redirect, whose responses say "Vary: Origin" even if it allows every origin.
 	Redirects bool
 	Events    bool                  // Events is set if clients reach Service by server-sent events.
 	Handshake session.HandshakeFunc // Handshake forwards a client's handshake to the backend. It is nil if the service cannot do that.
 	// Forwards (kz:connect.request) sends every handshake to Handshake, including those for paths below the route's.
-	Forwards bool
-	Hashes   bool   // Hashes is set if Service chooses a backend by hashing a part of the request.
-	Sibling  string // Sibling is the https URL of the same service, or empty if it has none.
-	Guard    Guard  // Guard authenticates clients. It is nil if the route has no realm.
+	Forwards  bool
+	Hashes    bool   // Hashes is set if Service chooses a backend by hashing a part of the request.
+	SecureURL string // SecureURL is the https URL of the same service, or empty if it has none.
+	Guard     Guard  // Guard authenticates clients. It is nil if the route has no realm.
 	// ForwardAuth is nil unless an authentication server judges each request.
 	ForwardAuth *ForwardAuth
 	// These fields are copied to [resolve.Traits], where they are documented.
@@ -88,8 +88,8 @@ type Route struct {
 	Mount                       string
 	ServesRoot                  func(method []byte) bool
 	Ownership                   *resolve.Ownership
-	// Refuses is the error status of a Site that rejects every request. It is 0 for other routes.
-	Refuses int
+	// RefusalStatus is the error status of a Site that rejects every request. It is 0 for other routes.
+	RefusalStatus int
 	// SessionTimeout is the maximum lifetime of a login, or 0 for no limit. Service applies it to its sessions.
 	SessionTimeout time.Duration
 	Origins        *origin.Policy // Origins says which web origins may use the route. It is never nil.
@@ -132,7 +132,7 @@ func (r *Route) Traits() resolve.Traits {
 	return resolve.Traits{
 		Path: r.Path, Origins: r.Origins, Ownership: r.Ownership, Subpaths: r.Subpaths, ServesRoot: r.ServesRoot, Mount: r.Mount,
 		IsSite: r.Site != nil, IsBalancer: r.Balancer != nil, IsEvents: r.Events, IsWebSocket: strings.HasPrefix(r.Accept, "ws"),
-		IsAdmin: r.Admin, IsWithdrawn: r.Unbound.Load(), Passes: r.Passes, Forwards: r.Forwards, ForwardsDots: r.ForwardsDots,
+		IsAdmin: r.Admin, IsWithdrawn: r.Unbound.Load(), IsHTTPProxy: r.IsHTTPProxy, Forwards: r.Forwards, ForwardsDots: r.ForwardsDots,
 		TakesOdd: r.TakesOdd, TakesOddReads: app != nil && app.HasFallback(), OnlyResumable: r.OnlyResumable,
 		HasWildcard: r.HasWildcard, NoEmulated: r.NoEmulated, NoConventions: r.NoConventions,
 	}

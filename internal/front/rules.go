@@ -201,7 +201,7 @@ func checkOrigin(w *Worker, req *request) verdict {
 	case d.Verdict == origin.Refuse:
 		return req.refuse(Refusal{Reason: OriginRefused, Origin: d.Page}) // The origin may have come from X-Origin.
 	case d.Verdict != origin.Preflight:
-	case !route.Passes || route.NeedsLogin() || len(req.cors) == 0:
+	case !route.IsHTTPProxy || route.NeedsLogin() || len(req.cors) == 0:
 		// Otherwise the preflight goes to the backend, and [origin.Narrow] restricts its response.
 		return preflight
 	}

@@ -31,7 +31,7 @@ func (x *exchange) serveSite(req *request) outcome {
 	if !req.route.Admin {
 		req.detectEventSource()
 	}
-	if req.purpose == forResponse && x.w.mayResumeAt(req.route) && req.route.Passes {
+	if req.purpose == forResponse && x.w.mayResumeAt(req.route) && req.route.IsHTTPProxy {
 		req.resume = resume.ParseRequest(req.Head)
 		if then, ok := x.serveReturn(req); ok {
 			return then
@@ -117,7 +117,7 @@ func (x *exchange) beginVisit(req *request) *visit {
 	if v.wantsUpgrade {
 		v.frames.signals = signalsOf(head)
 	}
-	if req.source && route.Passes && route.Resumption == nil {
+	if req.source && route.IsHTTPProxy && route.Resumption == nil {
 		v.inner = innerSessionOfSource(head)
 	}
 	v.hasEarlyBytes = len(req.early()) > 0

@@ -55,7 +55,7 @@ func (askingGuard) Native() bool { return true }
 
 func pageRoute(s httpsite.Site, g Guard) *Route {
 	return &Route{
-		Route: session.Route{Accept: "http://localhost:8001/", Path: "/"}, Passes: true, Site: s, Guard: g,
+		Route: session.Route{Accept: "http://localhost:8001/", Path: "/"}, IsHTTPProxy: true, Site: s, Guard: g,
 		Origins: &origin.Policy{Accept: "http://localhost:8001", Open: true},
 	}
 }

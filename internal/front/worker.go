@@ -47,7 +47,7 @@ type Options struct {
 	// Pending is the index of unanswered handshakes, which survives reloads.
 	Pending *PendingHandshakes
 	// Owners finds the members that hold resumable sessions. It is nil without a cluster.
-	Owners Owners
+	Owners SessionOwners
 
 	// Holding reports whether [Worker.Hold] applies to the requests of a connection. It is
 	// called on every loop; nil means that it applies to none.
@@ -59,7 +59,7 @@ type Options struct {
 	Refused func(*Refusal)
 	// Served, if not nil, is called with the access log record of each request, on the request's event loop. It must not
 	// retain the record.
-	Served func(*Served)
+	Served func(*AccessRecord)
 	// Arrived, if not nil, is called for each client that connects to a service's own accept URI, whether it is admitted
 	// or not. It runs on the client's event loop. isRelayed says that the client has come through another member.
 	Arrived func(c Client, isRelayed bool)
@@ -102,7 +102,7 @@ type Worker struct {
 
 	exchanges   reuse.List[exchange]
 	visits      reuse.List[visit]
-	records     reuse.List[Served] // These are the access log records.
+	records     reuse.List[AccessRecord] // These are the access log records.
 	uploads     reuse.List[upload]
 	subrequests reuse.List[subrequest]
 
@@ -169,7 +169,7 @@ func NewWorker(l session.Loop, index int, o *Options) *Worker {
 	w.name, w.resumable = []byte(o.Server), o.Resumable.NewTable(w.Worker)
 	w.exchanges = reuse.NewList(w.Reuse, maxIdleExchanges, (*exchange).reset)
 	w.visits = reuse.NewList(w.Reuse, maxIdleExchanges, (*visit).reset)
-	w.records = reuse.NewList(w.Reuse, maxIdleExchanges, func(s *Served) { *s = Served{} })
+	w.records = reuse.NewList(w.Reuse, maxIdleExchanges, func(s *AccessRecord) { *s = AccessRecord{} })
 	w.uploads = reuse.NewList(w.Reuse, maxIdleUploads, (*upload).reset)
 	w.subrequests = reuse.NewList(w.Reuse, maxIdleExchanges, (*subrequest).reset)
 	w.Reuse.OnPanic(w.resetScratch)

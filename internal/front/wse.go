@@ -149,7 +149,7 @@ func (x *exchange) downstream(req *request) outcome {
 		return x.refuseWSE(err)
 	}
 	x.lastSession = s
-	if req.target.Params.Proxy && !req.target.Params.SameScheme && req.route.Sibling != "" {
+	if req.target.Params.Proxy && !req.target.Params.SameScheme && req.route.SecureURL != "" {
 		return x.redirectToTLS(req)
 	}
 	s.Supersede(req.target.Params.Heartbeat)
@@ -163,7 +163,7 @@ func (x *exchange) downstream(req *request) outcome {
 // the stream. The request's sequence number stays consumed.
 func (x *exchange) redirectToTLS(req *request) outcome {
 	w := x.w
-	w.url = append(w.url[:0], req.route.Sibling...)
+	w.url = append(w.url[:0], req.route.SecureURL...)
 	w.url = wse.AppendDataPath(bytes.TrimSuffix(w.url, []byte{'/'}), wse.Downstream, req.target.Emulated.Encoding, &req.target.Emulated.ID)
 	w.url = wse.AppendQuery(w.url, req.Head.RawQuery)
 	r := &w.res.Reply

@@ -56,7 +56,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 			},
 		},
 		Direct: g.members.Direct(a.URI).String(),
-		Events: s.ws != nil && balance.ClassOf(a.URI.Scheme) == balance.SSE, Sibling: g.services.accepts.Sibling(c, a),
+		Events: s.ws != nil && balance.ClassOf(a.URI.Scheme) == balance.SSE, SecureURL: g.services.accepts.Sibling(c, a),
 		Handshake:    s.handshake,
 		ForwardAuth:  s.forwardAuth,
 		Forwards:     s.handshake != nil && c.ConnectOptions.ClientRequest,
@@ -79,7 +79,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	r.Request, r.NoConventions = requestRules(c), o.NoConventions
 	r.Options.Reserves = reservedHeaders(c, &r.Request)
 	if c.FixedResponse != nil && c.FixedResponse.Status >= http.StatusBadRequest {
-		r.Refuses = c.FixedResponse.Status
+		r.RefusalStatus = c.FixedResponse.Status
 	}
 	r.HasWildcard = a.URI.IsWildcard()
 	r.BackendCompression = r.Forwards && o.Compression == mode.BackendCompression
@@ -116,8 +116,8 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		if site, err = s.site(a); err != nil {
 			return nil, err
 		}
-		r.Site, r.Passes, r.Admin = site, c.HTTPProxy != nil, s.isCenter
-		r.ForwardsDots = r.Passes && c.HTTPProxy.ForwardsDots
+		r.Site, r.IsHTTPProxy, r.Admin = site, c.HTTPProxy != nil, s.isCenter
+		r.ForwardsDots = r.IsHTTPProxy && c.HTTPProxy.ForwardsDots
 	}
 	r.Ownership = accept.OwnershipOf(r, c, a, s.routes)
 	g.services.accepts.SetResponses(r, c)

@@ -188,12 +188,12 @@ func TestEventSourceAtFullMember(t *testing.T) {
 // Where there is not even a connection left for it, an EventSource is told to come back as well.
 func TestEventSourceWithoutAConnection(t *testing.T) {
 	source := "GET /news HTTP/1.1\r\nHost: h\r\n" + accepts + "\r\nOrigin: http://page\r\n\r\n"
-	if got := string(front.RefusalOf([]byte(source))); !strings.HasPrefix(got, "HTTP/1.1 200 OK\r\nAccess-Control-Allow-Credentials: true\r\nAccess-Control-Allow-Origin: http://page\r\n") ||
+	if got := string(front.EventSourceRefusal([]byte(source))); !strings.HasPrefix(got, "HTTP/1.1 200 OK\r\nAccess-Control-Allow-Credentials: true\r\nAccess-Control-Allow-Origin: http://page\r\n") ||
 		!strings.Contains(got, "\r\nContent-Type: text/event-stream\r\n") || !strings.Contains(got, "\r\n\r\nretry:") {
 		t.Errorf("got %q", got)
 	}
 	for _, other := range []string{"", source[:len(source)-1], strings.Replace(source, "/news", "/news?.kb=512", 1), "GET / HTTP/1.1\r\nHost: h\r\n\r\n"} {
-		if got := front.RefusalOf([]byte(other)); got != nil {
+		if got := front.EventSourceRefusal([]byte(other)); got != nil {
 			t.Errorf("%q gets %q", other, got)
 		}
 	}

@@ -334,7 +334,7 @@ func (g *Gateway) remedy(network string, addr netip.AddrPort, err error) string 
 // verifyRelays has all loops find out whether clients still reach a member.
 func (g *Gateway) verifyRelays(member string) {
 	for _, w := range g.listeners.Workers {
-		w.Loop.Post(func() { w.VerifyTunnels(member) })
+		w.Loop.Post(func() { w.VerifyRelays(member) })
 	}
 }
 

@@ -172,7 +172,7 @@ func (m *migration) withdraw(c session.Session, r *session.Route, why *closeCaus
 		client := m.reassess().AddressOf(c)
 		r.Options.Limited(client, r.Options.Clients.Denies(client.Addr()), session.Disconnected)
 	}
-	front.Withdraw(c, end, why.code, why.reason, withdrawnGrace)
+	front.RevokeWithGrace(c, end, why.code, why.reason, withdrawnGrace)
 }
 
 // reviewRestored ends the conversations of w that an upgrade has brought and that their connection or their target

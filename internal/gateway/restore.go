@@ -156,12 +156,12 @@ func (g *Gateway) restoreConversation(w *front.Worker, k *session.Kept, routes [
 	if _, relay := k.What.(*front.KeptRelay); relay {
 		if s := g.services.byConf[g.traffic.ServiceOf[&route.Route]]; s != nil {
 			if site, ok := s.run.(session.ClaimHolder); ok {
-				w.GoOn(k, route, claimPassage{p, site})
+				w.RestoreSession(k, route, claimPassage{p, site})
 				return
 			}
 		}
 	}
-	w.GoOn(k, route, p)
+	w.RestoreSession(k, route, p)
 }
 
 // claimPassage is the passage of an upgrade through http.proxy, which counts it with its backend.

@@ -90,7 +90,7 @@ func (u *upgrader) rollBack() {
 
 // retireHeartbeats moves the clients whose heartbeats an earlier release would forward to the backend of an http.proxy.
 func (u *upgrader) retireHeartbeats(ctx context.Context) error {
-	if u.version >= front.HeartbeatSnapshot {
+	if u.version >= front.HeartbeatSnapshotVersion {
 		return nil
 	}
 	clients, undo := front.RetireHeartbeats(ctx, u.listeners.Workers)

@@ -93,7 +93,7 @@ func (t *Target[R]) applyConventions() {
 		t.applyBridgeOrigin()
 	case t.Place == PlaceSite && !t.traits.IsAdmin:
 		t.applyAtSite()
-	case t.Place != PlaceSite && t.Place != PlaceHandshake && t.Place != PlaceProof && t.Place != PlaceServer:
+	case t.Place != PlaceSite && t.Place != PlaceHandshake && t.Place != PlaceACMEChallenge && t.Place != PlaceServer:
 		t.applyToEmulation()
 	}
 }

@@ -31,7 +31,7 @@ func (t *Target[R]) locate() {
 	case string(t.Path) == "*":
 		t.Place = PlaceServer
 	case t.routes.Proof != nil && t.routes.Proof(t.Path) != nil:
-		t.Place = PlaceProof
+		t.Place = PlaceACMEChallenge
 	case t.locateReserved():
 	case !t.route(t.Path, KindHTTP):
 	case t.traits.IsBalancer:
@@ -141,13 +141,13 @@ func (t *Target[R]) servingRoute(path []byte, kind Kind) (R, Traits) {
 func (t *Target[R]) locateNearby() bool {
 	var none R
 	switch {
-	case t.Place == PlaceHandshake, t.Place == PlaceProof, t.Place == PlaceServer:
+	case t.Place == PlaceHandshake, t.Place == PlaceACMEChallenge, t.Place == PlaceServer:
 		return false
 	case t.Place == PlaceNone && len(t.Authority) == 0 && string(t.Method) == http.MethodOptions:
 		// This is a load balancer's health check.
 		t.Place = PlaceServer
 	case t.isMissingSlash():
-		t.Place = PlaceSlash
+		t.Place = PlaceMissingSlash
 	case t.Place != PlaceNone:
 		return false
 	default:
@@ -186,7 +186,7 @@ func (t *Target[R]) isMissingSlash() bool {
 // it.
 func (t *Target[R]) isMeantFor(other *Traits) bool {
 	// To http.proxy, an upgrade to h2c is an ordinary request.
-	isOrdinaryUpgrade := t.IsHandshake && other.Passes && t.head.HasToken("Upgrade", "h2c")
+	isOrdinaryUpgrade := t.IsHandshake && other.IsHTTPProxy && t.head.HasToken("Upgrade", "h2c")
 	switch own, head := &t.traits, t.head; {
 	case len(own.Path) >= len(t.Path), own.Mount != "" && own.Mount == other.Mount:
 		return false

@@ -216,10 +216,10 @@ func (s *ownerSet[R]) keep(start int, role HostRole) {
 	s.list, s.ok = kept, s.ok && len(kept) <= MaxOwners
 }
 
-// Again routes the target of an open session again after a reload. It returns the route that a new request would
+// Reroute routes the target of an open session again after a reload. It returns the route that a new request would
 // match, and the other routes whose rules apply if own keeps serving the session. Both found and own may be the zero
 // value.
-func (r *Routes[R]) Again(target session.Target, kind Kind, own R) (found R, owners []R) {
+func (r *Routes[R]) Reroute(target session.Target, kind Kind, own R) (found R, owners []R) {
 	at := locationOf(target, kind)
 	found, _ = r.Route(at.authority, at.path, kind)
 	var none R

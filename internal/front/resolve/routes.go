@@ -23,7 +23,7 @@ type Traits struct {
 	IsAdmin     bool // The route is the Command Center, the admin interface.
 	IsWithdrawn bool // The route takes no new clients for now.
 
-	Passes        bool // The route is an http.proxy.
+	IsHTTPProxy   bool // The route is an http.proxy.
 	Forwards      bool // The route forwards handshakes to its backend, including those for paths below its own.
 	ForwardsDots  bool // The route forwards the dot segments that [Routes].Confines allows.
 	TakesOdd      bool // The route accepts unknown methods and escaped slashes. See [http1.Request].Odd.

@@ -29,7 +29,7 @@ type Target[R Route] struct {
 	Place  Place
 	Route  R   // Route is the zero value if no route matches.
 	Owners []R // Owners are the other routes that a backend could match the URL to, whose rules apply too. There are rarely any.
-	Nearby R   // Nearby is the route that the client probably meant, for PlaceSlash and PlaceNotUpgraded.
+	Nearby R   // Nearby is the route that the client probably meant, for PlaceMissingSlash and PlaceNotUpgraded.
 
 	Method    []byte // Method is the effective method, after any override in the path or the query.
 	Authority []byte // Authority is the request's host and port, as in [http1.Request].
@@ -74,20 +74,20 @@ type Place uint8
 
 // These are the values of [Place].
 const (
-	PlaceNone        Place = iota // No route matches.
-	PlaceSite                     // The route serves HTTP requests, including upgrades.
-	PlaceHandshake                // The request is a handshake at a WebSocket service, balancer or tunnel endpoint.
-	PlaceBalancer                 // The request is plain HTTP at a balancer.
-	PlaceEmulation                // The request is for WebSocket emulation, below <accept>/;e/.
-	PlaceCookies                  // The request is for the cookie helper, below <accept>/;api/.
-	PlaceEvents                   // The request is for an event stream.
-	PlacePolicy                   // The request is for /clientaccesspolicy.xml.
-	PlaceProof                    // The request is an ACME HTTP-01 challenge.
-	PlaceServer                   // The request is for the server itself, as with OPTIONS *.
-	PlaceSlash                    // The path lacks a trailing slash, such as /app for the route /app/.
-	PlaceNotUpgraded              // The request is plain HTTP at a WebSocket service.
-	PlaceWaitProbe                // The request asks whether a handshake is still pending. See [Target.WaitToken].
-	PlaceMalformed                // The request is invalid, and Target.Fault says why.
+	PlaceNone          Place = iota // No route matches.
+	PlaceSite                       // The route serves HTTP requests, including upgrades.
+	PlaceHandshake                  // The request is a handshake at a WebSocket service, balancer or tunnel endpoint.
+	PlaceBalancer                   // The request is plain HTTP at a balancer.
+	PlaceEmulation                  // The request is for WebSocket emulation, below <accept>/;e/.
+	PlaceCookies                    // The request is for the cookie helper, below <accept>/;api/.
+	PlaceEvents                     // The request is for an event stream.
+	PlacePolicy                     // The request is for /clientaccesspolicy.xml.
+	PlaceACMEChallenge              // The request is an ACME HTTP-01 challenge.
+	PlaceServer                     // The request is for the server itself, as with OPTIONS *.
+	PlaceMissingSlash               // The path lacks a trailing slash, such as /app for the route /app/.
+	PlaceNotUpgraded                // The request is plain HTTP at a WebSocket service.
+	PlaceWaitProbe                  // The request asks whether a handshake is still pending. See [Target.WaitToken].
+	PlaceMalformed                  // The request is invalid, and Target.Fault says why.
 )
 
 // Resolve routes the request head, and overwrites t with the result.
@@ -147,7 +147,7 @@ func (t *Target[R]) fault() *http1.StatusError {
 		return nil
 	case t.Place == PlaceSite:
 		isAllowedRead := r.TakesOddReads && isRead(head.Method)
-		if r.Passes || r.TakesOdd || isAllowedRead || t.isMissingSlash() {
+		if r.IsHTTPProxy || r.TakesOdd || isAllowedRead || t.isMissingSlash() {
 			return nil
 		}
 	case t.Place != PlaceHandshake:
@@ -289,7 +289,7 @@ func (t *Target[R]) Describe(r *session.Request) {
 	route := &t.traits
 	r.Method, r.Path, r.Below, r.IsOriginClaimed = t.Method, t.RawPath, t.Below, t.isOriginClaimed
 	r.Host, r.Secure = t.Authority, t.client.IsSecure()
-	if route.Passes || route.Forwards {
+	if route.IsHTTPProxy || route.Forwards {
 		r.Host, r.Secure = t.PublicAsSent(t.Route)
 	}
 	// r.Target costs an allocation, so it is set only if a reload will need it. Requests at sites store their own copy.

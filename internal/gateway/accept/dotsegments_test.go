@@ -18,7 +18,7 @@ func dotPort() *port {
 	p := &port{routes: newRoutes(), paths: make(acceptPaths)}
 	for host, paths := range map[string][]string{"h": {"/", "/admin/", "/a/", "/a/b/admin", "/bucket/"}, "other": {"/bucket/x/"}} {
 		for _, path := range paths {
-			route := &front.Route{Passes: true}
+			route := &front.Route{IsHTTPProxy: true}
 			route.Path = path
 			p.paths.add(path)
 			p.routes.add(conf.URI{Scheme: "http", Host: host, Port: 80, Path: path}, binding{path, resolve.KindHTTP, route}, false)

@@ -33,7 +33,7 @@ func TestPathLookupAgreesWithAScan(t *testing.T) {
 		var bindings []binding
 		var claimants []claimant
 		for range 1 + rng.IntN(60) {
-			route := &front.Route{Passes: oneOf(rng, false, true), Origins: &origin.Policy{Constraints: make([]origin.Constraint, rng.IntN(2))}}
+			route := &front.Route{IsHTTPProxy: oneOf(rng, false, true), Origins: &origin.Policy{Constraints: make([]origin.Constraint, rng.IntN(2))}}
 			b := binding{randomPath(rng, 3), oneOf(rng, resolve.KindHTTP, resolve.KindWebSocket), route}
 			route.Path, route.Ownership = b.path, &resolve.Ownership{Restricts: len(route.Origins.Constraints) > 0}
 			route.Ownership.Service, route.Ownership.Backends = fmt.Sprint(len(bindings)), oneOf(rng, nil, []string{"backend"})

@@ -98,7 +98,7 @@ func (ls *Listeners) listenOptions(k *socket) engine.ListenOptions {
 	o := k.options()
 	o.Open, o.Kind = ls.behindProxies(k), k.kind()
 	if k.raw == nil && k.shaker == nil {
-		o.Refusal, o.RefusalOf = []byte(refusal), front.RefusalOf
+		o.Refusal, o.RefusalOf = []byte(refusal), front.EventSourceRefusal
 	}
 	return o
 }

@@ -29,7 +29,7 @@ func OwnershipOf(r *front.Route, c *conf.Service, a *conf.Accept, earlier []*fro
 	} else {
 		o.Backends = backendsOf(c)
 	}
-	o.Restricts = r.NeedsLogin() || limits != nil || len(site.CrossSite) > 0 || r.MaxBody > 0 || r.Refuses != 0
+	o.Restricts = r.NeedsLogin() || limits != nil || len(site.CrossSite) > 0 || r.MaxBody > 0 || r.RefusalStatus != 0
 	switch p := site.HTTPProxy; {
 	case p == nil, c.Site != nil && p.SeparatesWebSockets(): // a proxy replaces both headers
 	case p.UseForwarded != mode.Inject && len(c.AcceptOptions.TrustedProxies) == 0:

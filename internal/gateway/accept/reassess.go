@@ -26,7 +26,7 @@ func (ls Reassessment) RoutesOf(c session.Session, own *front.Route) (found *fro
 	if p == nil {
 		return nil, nil
 	}
-	return p.Routes.Load().Again(target, kind, own)
+	return p.Routes.Load().Reroute(target, kind, own)
 }
 
 // OwnerFinder returns [session.Worker].FindOwners. routeOf completes a route.

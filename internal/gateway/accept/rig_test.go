@@ -69,7 +69,7 @@ func newEmptyRig(t testing.TB) *rig {
 		Resumable: &resume.Registry{Budget: plenty{}},
 		Current:   r.routeOf,
 		Refused:   func(f *front.Refusal) { r.refusal = *f },
-		Served: func(s *front.Served) {
+		Served: func(s *front.AccessRecord) {
 			log.Request(s)
 			if r.statuses = append(r.statuses, s.Status); r.onServed != nil {
 				r.onServed()
@@ -116,7 +116,7 @@ func (r *rig) addProxy(path string, route *front.Route, o httpproxy.Options) {
 	o.Resources = func() httpproxy.Resources { return resources }
 	h := httpproxy.New(o)
 	r.t.Cleanup(h.Stop)
-	route.Passes, route.Site = true, h.At(&url.URL{Scheme: "http", Host: "h", Path: path}, nil)
+	route.IsHTTPProxy, route.Site = true, h.At(&url.URL{Scheme: "http", Host: "h", Path: path}, nil)
 	r.add(path, resolve.KindHTTP, route)
 }
 

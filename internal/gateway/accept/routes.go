@@ -188,7 +188,7 @@ func (h *host) longest(path []byte, kind resolve.Kind) (route *front.Route, rest
 // covers reports whether b takes a request. For an http.proxy only a slash ends a segment: its backend would take /graphql;x for
 // a path beside the connect URI's. That holds too for the WebSockets that its resumable route leaves to it.
 func (b *binding) covers(path []byte, kind resolve.Kind) bool {
-	passes := b.route.Passes
+	passes := b.route.IsHTTPProxy
 	if kind == resolve.KindPlainWebSocket {
 		kind, passes = resolve.KindWebSocket, passes || b.route.OnlyResumable
 	}

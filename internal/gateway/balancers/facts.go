@@ -13,7 +13,7 @@ import (
 // facts gathers the input of [decide].
 func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	r, secure := sq.Request, b.secure.Or(sq.Secure)
-	wishes := front.RedirectWishesOf(r)
+	wishes := front.ParseRedirectPreferences(r)
 	f := facts{
 		query: balance.Query{Balancer: b.uri, Secure: secure, Class: b.class, Policy: b.policy, Affinity: b.affinity, Avoid: sq.Avoid},
 		kind:  sq.Client, follows: wishes.Follows, relayed: front.IsRelayed(r), mode: b.mode, policy: b.policy, storm: b.all.Table.IsReconnectStorm(now),
@@ -32,7 +32,7 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 		f.overLimit = f.full && b.all.OverLimit()
 	}
 	f.surplus = f.canRetry && b.all.Table.DefersMove(&f.query)
-	if b.all.known != 0 && front.NamesPlace(r) {
+	if b.all.known != 0 && front.HasLastEventID(r) {
 		f.newcomers = b.all.Newcomers(b.all.known)
 	}
 	if b.cookies != nil {
@@ -61,8 +61,10 @@ func found(t *balance.Target, _ bool) *balance.Target { return t }
 func (c clientTable) pickNear(q balance.Query) *balance.Target {
 	return found(c.all.Table.PickNear(&q))
 }
-func (c clientTable) pickOwn(q balance.Query) *balance.Target { return found(c.all.Table.PickLocal(&q)) }
-func (c clientTable) pick(q balance.Query) *balance.Target    { return found(c.all.Table.Pick(&q)) }
+func (c clientTable) pickOwn(q balance.Query) *balance.Target {
+	return found(c.all.Table.PickLocal(&q))
+}
+func (c clientTable) pick(q balance.Query) *balance.Target { return found(c.all.Table.Pick(&q)) }
 
 func (c clientTable) visitor() balance.Visitor {
 	return balance.VisitorAt(c.client.RemoteAddr().Addr())

@@ -45,7 +45,7 @@ func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
 func (b *balancer) answer(d decision, sq *front.Query, a *front.Answer, now time.Time) {
 	a.Location, a.SetCookie, a.Action, a.NoneStatus = a.Location[:0], a.SetCookie[:0], d.action, b.none
 	a.AlwaysSetsCookie = false
-	a.Patient = b.class == balance.HTTP // a back end may say nothing before it has news
+	a.NoResponseTimeout = b.class == balance.HTTP // a back end may say nothing before it has news
 	t := d.target
 	if d.action == front.ActionRedirect || d.reason == reasonOptional {
 		ua, _ := sq.Request.Header("User-Agent")

@@ -72,7 +72,7 @@ func (r *run) Visit(route *front.Route, v httpsite.Visit) httpsite.Visitor {
 		r.conclude(api.OutcomeServe, "it asks for a page of kz:bridge.directory")
 	case route.Admin:
 		r.conclude(api.OutcomeServe, "the Command Center responds, and has its own login")
-	case route.Passes:
+	case route.IsHTTPProxy:
 		to, head := route.Site.(httpProxy).Preview(v)
 		if head == nil {
 			return nil

@@ -113,7 +113,7 @@ func (g *guard) Check(t session.Transport, authorization []byte, later func(fron
 // Native implements [front.Guard].
 func (g *guard) Native() bool { return !g.realm.Scheme.Application() }
 
-// Find implements [front.Finder].
+// Find implements [front.CredentialFinder].
 func (g *guard) Find(r *http1.Request) []byte {
 	n := r.Count("Authorization")
 	if value, _ := r.Header("Authorization"); n == 1 && len(value) > 0 { // a token of kilobytes is not copied
@@ -200,4 +200,4 @@ func params(query, name string) (list []string) {
 	return list
 }
 
-var _ front.Finder = (*guard)(nil)
+var _ front.CredentialFinder = (*guard)(nil)

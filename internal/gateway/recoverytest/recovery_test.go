@@ -40,7 +40,7 @@ type backendCase struct {
 
 func (c backendCase) viaHTTPProxy(scheme, request string) func(*rig) recovery.Attempt {
 	return func(r *rig) recovery.Attempt {
-		return r.clients(&front.Route{Passes: true, Site: r.httpProxy(scheme, httpproxy.Options{Upstream: c.options})}, request)
+		return r.clients(&front.Route{IsHTTPProxy: true, Site: r.httpProxy(scheme, httpproxy.Options{Upstream: c.options})}, request)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 type AccessLog struct{ Log *logs.AccessLog }
 
 // Served is what loops tell of requests, nil without a log.
-func (l AccessLog) Served() func(*front.Served) {
+func (l AccessLog) Served() func(*front.AccessRecord) {
 	if l.Log == nil {
 		return nil
 	}
@@ -31,7 +31,7 @@ func (l AccessLog) Ended() func(session.About, session.End, wsproto.Code) {
 }
 
 // Request writes the record of a request.
-func (l AccessLog) Request(s *front.Served) {
+func (l AccessLog) Request(s *front.AccessRecord) {
 	service := ""
 	if s.Route != nil {
 		service = s.Route.Name

@@ -30,11 +30,11 @@ ts=` + ts + ` msg=session id=7 transport=ws service="my shop" client=192.0.2.1:5
 		synctest.Test(t, func(t *testing.T) {
 			var got strings.Builder
 			l := AccessLog{logs.NewAccessLog(&got, json)}
-			l.Request(&front.Served{
+			l.Request(&front.AccessRecord{
 				Method: []byte("GET"), Path: []byte("/chat/;e/db/secret"), Agent: []byte("curl/8 (é)"), User: `joe "x"`,
 				Client: netip.MustParseAddrPort("[fe80::1%eth0]:5000"), Route: route, Status: 200, Bytes: 2048, Duration: 42500,
 			})
-			l.Request(&front.Served{Method: []byte("POST"), Path: []byte("/a=b"), Agent: []byte(long + "é and more")})
+			l.Request(&front.AccessRecord{Method: []byte("POST"), Path: []byte("/a=b"), Agent: []byte(long + "é and more")})
 			a := session.About{ID: 7, Route: &route.Route, Carrier: session.WebSockets, Client: netip.MustParseAddrPort("192.0.2.1:5000"), User: "joe", Age: 1250300 * time.Microsecond}
 			a.In.Bytes, a.Out.Bytes, a.In.Messages, a.Out.Messages = 1, 2, 3, 4
 			l.Ended()(a, session.ByIdling, 1000)

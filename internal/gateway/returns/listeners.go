@@ -32,7 +32,7 @@ type question struct {
 	done    func(hasEnded bool)
 }
 
-// DisplaceListener implements [front.Owners].
+// DisplaceListener implements [front.SessionOwners].
 func (o *Owners) DisplaceListener(s resume.MCPSession, done func(hasEnded bool)) bool {
 	m := o.membership.Load()
 	if m == nil || len(m.cluster.Members()) < 2 {
@@ -99,7 +99,7 @@ func (m *membership) ask(ctx context.Context, member cluster.Member, sessions st
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	if _, err := fmt.Fprintf(conn, "DELETE / HTTP/1.1\r\nHost: member\r\n%s: %s\r\n\r\n", front.DisplacedListeners, sessions); err != nil {
+	if _, err := fmt.Fprintf(conn, "DELETE / HTTP/1.1\r\nHost: member\r\n%s: %s\r\n\r\n", front.DisplaceHeader, sessions); err != nil {
 		return 0, err
 	}
 	res, err := http.ReadResponse(bufio.NewReader(conn), nil)

@@ -21,7 +21,7 @@ const joinTime = 5 * time.Second
 // they time out and their clients try again. If its process is gone, its host refuses them, which ends the session at once.
 const silenceTolerance = 10 * time.Second
 
-// Owners implements [front.Owners]. Until Start it knows no member.
+// Owners implements [front.SessionOwners]. Until Start it knows no member.
 type Owners struct{ membership atomic.Pointer[membership] }
 
 type membership struct {
@@ -46,7 +46,7 @@ func (o *Owners) Start(c *cluster.Cluster, l *engine.Loop, vouchers login.Vouche
 	o.membership.Store(m)
 }
 
-// Find implements [front.Owners].
+// Find implements [front.SessionOwners].
 func (o *Owners) Find(instance uint64) front.OwnerState {
 	m := o.membership.Load()
 	if m == nil {
@@ -61,7 +61,7 @@ func (o *Owners) Find(instance uint64) front.OwnerState {
 	return front.OwnerGone
 }
 
-// Reach implements [front.Owners].
+// Reach implements [front.SessionOwners].
 func (o *Owners) Reach(instance uint64, req *session.Request, a *front.Answer) bool {
 	m := o.membership.Load()
 	owner, ok := m.cluster.FindInstance(instance, silenceTolerance)

@@ -67,7 +67,7 @@ func (o *outer) run(t *Tunnels, e *engine.Engine, self reverse.Gateway) {
 }
 
 // MeetingOf returns the handler for the connections of a rendezvous service, or nil for any other service.
-func (t *Tunnels) MeetingOf(s *conf.Service) front.Meeting {
+func (t *Tunnels) MeetingOf(s *conf.Service) front.TunnelAcceptor {
 	for _, o := range t.outers {
 		if o.conf.Service == s {
 			return o
@@ -76,10 +76,10 @@ func (t *Tunnels) MeetingOf(s *conf.Service) front.Meeting {
 	return nil
 }
 
-// Subprotocol implements [front.Meeting].
+// Subprotocol implements [front.TunnelAcceptor].
 func (o *outer) Subprotocol() string { return reverse.Subprotocol }
 
-// Meet implements [front.Meeting].
+// Meet implements [front.TunnelAcceptor].
 func (o *outer) Meet(t session.Transport) session.Handler {
 	socket, ok := accept.SocketOf(t).(reverse.Socket)
 	if !ok {

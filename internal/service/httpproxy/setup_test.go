@@ -132,7 +132,7 @@ func serveAs(t testing.TB, back string, o Options, u *user) (*rig, string) {
 	h := New(o)
 	accept := parse(t, "http://gateway.test:8110/a/")
 	route := &front.Route{
-		Route: session.Route{Accept: accept.String(), Path: "/a/"}, Passes: true, Site: h.At(accept, nil),
+		Route: session.Route{Accept: accept.String(), Path: "/a/"}, IsHTTPProxy: true, Site: h.At(accept, nil),
 		Origins: &origin.Policy{Open: true}, Guard: u,
 	}
 	port := new(front.Port)
