@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
-// The names by which kz:client.credentials auto decides. docs/reference/event-streams.md lists them.
+// The names by which kz:client.credentials auto decides. docs/reference/event-streams.md refers to these lists.
 var (
 	loginHeaders = []string{"Authorization", "X-Api-Key", "Api-Key", "X-Goog-Api-Key", "X-Auth-Token", "Mcp-Session-Id"}
 
@@ -33,6 +33,7 @@ const (
 	loginCookie
 )
 
+// classOf judges a cookie by its name, in any case. A volatile name wins over a login word, and that over a preference.
 func classOf(cookie []byte) cookieClass {
 	var buf [maxNameLen]byte
 	name := appendLower(buf[:0], cookie)

@@ -23,7 +23,7 @@ import (
 //   - It goes on without it, and leaves it to r.missing, which raises an alarm and retries.
 //   - It fails, and the old program gets the snapshot back. That one needs nothing new, so it never takes this way.
 //
-// docs/reference/reloads.md lists the steps, and TestReleasesStartSteps makes each of them fail.
+// docs/reference/reloads.md has the rule, and TestReleasesStartSteps makes each step fail.
 func (r *reloader) resume(ctx context.Context, before *takeover.Received) error {
 	r.manager.tell(daemon.SdNotifyReloading, "reloading") // again, for a reload that was asked for when nobody listened
 	r.profiles.reopen(r.missing)

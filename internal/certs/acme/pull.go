@@ -26,6 +26,7 @@ func (m *Manager) IsFetching() bool {
 }
 
 // follow pulls from each member whose revision changes, until ctx ends.
+// A member that finds no other waits for [discovery], counted from when it was last known to be cut off.
 func (r *replica) follow(ctx context.Context) {
 	began, finish := time.Now(), sync.OnceFunc(func() { close(r.fetched) })
 	defer finish()

@@ -131,6 +131,7 @@ func (s schedule) wait() time.Duration { return time.Until(s.Next) }
 // retry returns how long this member waits after its attempt has failed. failed counts its earlier attempts that the
 // schedule did not account for, such as those that never reached the CA. left is the remaining lifetime of the certificate,
 // and not positive without a valid one.
+// The wait after such attempts doubles, but stays short while the certificate is missing or about to expire.
 func (s schedule) retry(failed int, left time.Duration) time.Duration {
 	share := max(left/10, 0)
 	switch {

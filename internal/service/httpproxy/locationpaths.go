@@ -57,6 +57,7 @@ func (s *site) cameThroughProxy(client session.Transport, r *http1.Request) bool
 }
 
 // isBackendPath reports whether the path of an ambiguous Location is the backend's. namesPublicHost tells the two kinds apart.
+// A redirect that only adds or removes the trailing slash of the request always has the backend's path.
 func (rw *rewriter) isBackendPath(path string, namesPublicHost bool, a *accept, hints LocationHints) bool {
 	below, isBelow := strings.CutPrefix(path, rw.base)
 	switch {
