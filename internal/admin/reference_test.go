@@ -19,7 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-var update = flag.Bool("update", false, "write the answers into docs/reference/api.md")
+var update = flag.Bool("update", false, "write the answers into docs/reference/api.md and testdata/responses.txt")
 
 var noon = time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 
@@ -65,6 +65,31 @@ func TestReference(t *testing.T) {
 			}
 		default:
 			t.Errorf("the examples are not what members answer; see what has changed with: go test ./internal/admin -run Reference -update; git diff docs/reference/api.md")
+		}
+	})
+}
+
+// The reference describes many responses in words. This test holds their exact form, on which scripts depend.
+func TestReferenceResponses(t *testing.T) {
+	const file = "testdata/responses.txt"
+	want, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(noon))
+		g := newRig(t, 2, furnish)
+		time.Sleep(2500 * time.Millisecond)
+		got := example.ReplaceAllFunc(want, func(block []byte) []byte {
+			request := string(example.FindSubmatch(block)[1])
+			return []byte("```http\n" + request + "\n\n" + g.show(request) + "```")
+		})
+		if *update {
+			if err := os.WriteFile(file, got, 0o644); err != nil {
+				t.Fatal(err)
+			}
+		} else if !bytes.Equal(got, want) {
+			t.Error("the responses have changed; see how with: go test ./internal/admin -run Reference -update; git diff")
 		}
 	})
 }
