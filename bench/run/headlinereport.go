@@ -115,7 +115,10 @@ func (r *Report) tableLine(c contest, l headlineLine) []string {
 }
 
 // WriteHeadline writes the table, without the columns that are empty, and the conditions of the run.
-func (r *Report) WriteHeadline(w io.Writer) {
+func (r *Report) WriteHeadline(w io.Writer) { r.writeHeadline(w) }
+
+// writeHeadline is WriteHeadline without the omitted columns.
+func (r *Report) writeHeadline(w io.Writer, omitted ...string) {
 	head := []string{"CPU time, unless named", "row", "**kzfast**"}
 	for _, server := range peerColumns {
 		head = append(head, serverTitles[server])
@@ -127,7 +130,8 @@ func (r *Report) WriteHeadline(w io.Writer) {
 		}
 	}
 	for column := len(lines[0]) - 1; column > 0; column-- {
-		if !slices.ContainsFunc(lines[1:], func(cells []string) bool { return cells[column] != "" }) {
+		isEmpty := !slices.ContainsFunc(lines[1:], func(cells []string) bool { return cells[column] != "" })
+		if isEmpty || slices.Contains(omitted, lines[0][column]) {
 			for i := range lines {
 				lines[i] = slices.Delete(lines[i], column, column+1)
 			}
@@ -220,10 +224,10 @@ func (r *Report) capacities() []string {
 	return []string{"Capacity in RSA clients a second: " + strings.Join(parts, ", ") + "."}
 }
 
-// WriteHeadlineMarkdown replaces the headline table in the file at path, or appends it.
-func (r *Report) WriteHeadlineMarkdown(path string) error {
+// WriteHeadlineMarkdown replaces the headline table in the file at path, or appends it. It leaves out the omitted columns.
+func (r *Report) WriteHeadlineMarkdown(path string, omitted ...string) error {
 	var s strings.Builder
-	r.WriteHeadline(&s)
+	r.writeHeadline(&s, omitted...)
 	return headlineMarks.write(path, s.String()+r.provenance())
 }
 

@@ -44,7 +44,7 @@ func (b *Bench) Describe(ctx context.Context) Machine {
 	m.Busy = file("/proc/loadavg")
 	m.GCC = b.output(ctx, "gcc", "--version")
 	m.Commit = b.output(ctx, "git", "rev-parse", "--short=12", "HEAD")
-	if b.output(ctx, "git", "status", "--porcelain", "--untracked-files=no", "--", ":!"+ratiosPage, ":!"+goalsPage, ":!"+readmePage, ":!"+chartFile, ":!"+publishedFile) != "" { // an earlier run has written them
+	if b.output(ctx, "git", "status", "--porcelain", "--untracked-files=no", "--", ":!"+ratiosPage, ":!"+detailsPage, ":!"+readmePage, ":!"+chartFile, ":!"+publishedFile) != "" { // an earlier run has written them
 		m.Commit += uncommitted
 	}
 	for _, p := range peers {

@@ -10,10 +10,10 @@ import (
 
 // The pages that a run writes, relative to the repository.
 const (
-	ratiosPage = "BENCHMARKS.md"
-	goalsPage  = "docs/dev/benchmarks.md"
-	readmePage = "README.md"
-	chartFile  = "docs/benchmarks.svg"
+	ratiosPage  = "BENCHMARKS.md"
+	detailsPage = "docs/dev/benchmarks.md"
+	readmePage  = "README.md"
+	chartFile   = "docs/benchmarks.svg"
 )
 
 // Publish writes the results into the Markdown file at path, unless the machine was busy. The BENCHMARKS.md of the repository at
@@ -36,7 +36,7 @@ func (r *Report) Publish(root, path string) error {
 	}
 	return errors.Join(
 		updatePublished(root, func(p *publication) { p.Rows, p.Provenance = r.ratioRows(), r.provenance() }),
-		r.WriteHeadlineMarkdown(filepath.Join(root, goalsPage)))
+		r.WriteHeadlineMarkdown(filepath.Join(root, detailsPage), "goal", "result"))
 }
 
 // ErrUncommitted refuses figures that nobody could repeat.

@@ -14,14 +14,14 @@ import (
 func published(t *testing.T, r *Report) (map[string]string, error) {
 	t.Helper()
 	root := t.TempDir()
-	err := errors.Join(os.MkdirAll(filepath.Join(root, filepath.Dir(goalsPage)), 0o755), os.Mkdir(filepath.Join(root, "bench"), 0o755),
+	err := errors.Join(os.MkdirAll(filepath.Join(root, filepath.Dir(detailsPage)), 0o755), os.Mkdir(filepath.Join(root, "bench"), 0o755),
 		writeJSON(filepath.Join(root, publishedFile), publication{Failover: sampleFailover()}))
 	if err != nil {
 		t.Fatal(err)
 	}
 	err = r.Publish(root, filepath.Join(root, ratiosPage))
 	pages := map[string]string{}
-	for _, page := range []string{ratiosPage, goalsPage, readmePage, chartFile} {
+	for _, page := range []string{ratiosPage, detailsPage, readmePage, chartFile} {
 		if text := file(filepath.Join(root, page)); text != "" {
 			pages[page] = strings.Join(strings.Fields(text), " ")
 		}
@@ -53,7 +53,7 @@ func TestOneRunWritesThreePages(t *testing.T) {
 	if err := xml.Unmarshal([]byte(pages[chartFile]), new(struct{})); err != nil {
 		t.Errorf("the chart: %v", err)
 	}
-	wantAll(t, pages[goalsPage], "| 0.65× | 1.30× | ≤ 0.8× the better peer | **missed** | 1 |", "| FAILED | ≤ 0.9× the better peer | FAILED |")
+	wantAll(t, pages[detailsPage], "| 0.65× | 1.30× | 1 |", "| FAILED |")
 	if strings.Contains(pages[ratiosPage], "≤") {
 		t.Errorf("goals on the users' page: %s", pages[ratiosPage])
 	}
