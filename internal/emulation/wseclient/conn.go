@@ -10,7 +10,6 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -55,12 +54,9 @@ type Conn struct {
 	stopTimer func() // of the close timeout; nil before the end
 }
 
-// Dial connects and opens a WebSocket as d says, offering protocol unless it is empty.
+// Dial connects and opens an emulated WebSocket as d says, offering protocol unless it is empty.
 // recv gets the conversation's events.
 func Dial(w *session.Worker, to session.DialInfo, d *session.Dialing, protocol string, recv session.Receiver) session.Dialed {
-	if !d.Emulated {
-		return websocket.Dial(w, to, d, protocol, recv)
-	}
 	e := &Conn{Entry: w.BackendEntry(), recv: recv, protocol: protocol}
 	e.create(to, d)
 	return e

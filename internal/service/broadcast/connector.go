@@ -13,6 +13,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/emulation/wseclient"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
@@ -105,10 +106,13 @@ func (c *connector) MayRetry(error) bool          { return !c.stopped.Load() }
 
 func (c *connector) Dial() {
 	c.began = time.Now()
-	if b := c.backEnd(); b.WebSocket != nil {
-		c.ch = wseclient.Dial(c.worker(), c.lease.DialInfo(b.Path), b.WebSocket, "", c)
-	} else {
+	switch b := c.backEnd(); {
+	case b.WebSocket == nil:
 		c.ch = session.DialStream(c.worker(), c.lease.DialInfo(b.Path), c)
+	case b.WebSocket.Emulated:
+		c.ch = wseclient.Dial(c.worker(), c.lease.DialInfo(b.Path), b.WebSocket, "", c)
+	default:
+		c.ch = websocket.Dial(c.worker(), c.lease.DialInfo(b.Path), b.WebSocket, "", c)
 	}
 }
 

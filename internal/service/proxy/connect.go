@@ -174,9 +174,12 @@ func (p *pair) abandonDial() {
 }
 
 func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Dialed {
-	isPlain := !p.deflate && p.handshake == nil && p.handover == nil && p.s.o.Request == nil && p.end.byteStream() == nil
-	if d.Emulated || isPlain {
+	if d.Emulated {
 		return wseclient.Dial(p.w, to, d, p.protocol, p)
+	}
+	isPlain := !p.deflate && p.handshake == nil && p.handover == nil && p.s.o.Request == nil && p.end.byteStream() == nil
+	if isPlain {
+		return websocket.Dial(p.w, to, d, p.protocol, p)
 	}
 	h := &wsproto.Handshake{Deflate: p.deflate && (p.handover == nil || p.s.o.BackendCompression)}
 	var request *clientRequest
