@@ -2,7 +2,9 @@ package session
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -158,4 +160,77 @@ func (w *Worker) RecordEnd(c Session, code wsproto.Code) About {
 		w.endings.add(&closed)
 	}
 	return a
+}
+
+// A Cutoff is a conversation that the gateway ends because of a limit or a timeout.
+type Cutoff struct {
+	Route   *Route
+	Carrier Carrier
+	Dialed  bool           // it is the connection to a backend
+	Client  netip.AddrPort // zero for a backend, and when the socket is already closed
+	Why     End            // ByIdling, ByLimit, BySlowness or ByLogin
+	Cause   error          // nil when Why says it all
+}
+
+// Causes for [Exceeds].
+var (
+	// ErrTooManyWaiting ends an emulated WebSocket or event stream to make room for another one.
+	ErrTooManyWaiting = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too many waiting sessions")}
+	// ErrTooMuchEarly ends a client of a proxy that has no backend connection yet.
+	ErrTooMuchEarly = &wsproto.CloseError{Code: wsproto.CodeTooBig, Err: errors.New("too much early data")}
+)
+
+// Exceeds says that ch is closed next because of the limit that cause names.
+func Exceeds(ch Channel, cause error) { ch.entry().Fails(cause) }
+
+// defaultQueue is the engine's limit for the bytes queued on one connection.
+const defaultQueue = 16 << 20
+
+// fitQueue lets far, a connection to a backend, queue the largest message of a client of r. Most
+// messages are streamed, but compressed and emulated ones are written whole.
+func fitQueue(far Channel, r *Route) {
+	limit := int(min(2*min(r.Options.Limits.MaxMessage, 1<<30), 1<<31-1))
+	if t := far.Connection(); t != nil && limit > defaultQueue {
+		t.SetLimit(limit)
+	}
+}
+
+// WaitedForFirstReply returns the age of a conversation whose client has sent about one login, has got nothing, and has
+// left. It returns 0 for any other.
+func WaitedForFirstReply(client any) time.Duration {
+	const closeFrameBytes, maxLoginBytes = 8, 8 << 10 // an upgraded connection counts its Close frames too
+	e := entryOf(client)
+	if e == nil {
+		return 0
+	}
+	hasSent := e.In.Messages > 0 || e.In.Bytes > closeFrameBytes
+	hasReply := !e.Out.IsEmpty() || e.Out.Volume().Bytes > closeFrameBytes
+	if !hasSent || hasReply || e.In.Bytes > maxLoginBytes || e.end != notEnded && e.end != ByClient && e.end != ByFault {
+		return 0
+	}
+	return e.Age()
+}
+
+// LongestLogin is what a loop's timer can hold with certainty; tokens may name any year.
+const LongestLogin = 365 * 24 * time.Hour
+
+// LoginLife returns how long a conversation may last: until its login expires, but not longer than timeout, which is the
+// session-timeout of its realm. Zero values stand for no limit.
+func LoginLife(timeout time.Duration, expires time.Time) time.Duration {
+	if expires.IsZero() {
+		return timeout
+	}
+	left := min(max(time.Until(expires), 1), LongestLogin)
+	if timeout > 0 {
+		return min(left, timeout)
+	}
+	return left
+}
+
+// LoginEnd returns what a WebSocket is told at the end of that life: its session-timeout is over, or its login has expired earlier.
+func LoginEnd(life, timeout time.Duration) (code wsproto.Code, reason string) {
+	if life != timeout {
+		return wsproto.CodePolicyViolation, "login expired"
+	}
+	return wsproto.CodeNormal, ""
 }

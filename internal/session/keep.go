@@ -2,6 +2,7 @@ package session
 
 import (
 	"errors"
+	"net/netip"
 	"time"
 
 	"github.com/kzfast/kzfast/wsproto"
@@ -220,4 +221,76 @@ func ReserveIDs(last uint32) {
 	for issued := ids.Load(); issued < last && !ids.CompareAndSwap(issued, last); {
 		issued = ids.Load()
 	}
+}
+
+// Evict begins to close c, which an upgrade cannot carry over, unless it is closing already.
+func Evict(c Session) {
+	if c.entry().State == StateOpen {
+		c.Evict()
+	}
+}
+
+// Evict implements [Session]. A byte stream has no way to say why it ends, and an orderly end would pass for that of its data.
+func (s *Stream) Evict() {
+	s.Abort()
+	s.finish(wsproto.CodeAbnormal)
+}
+
+// IsClosing reports whether the end of the conversation has begun.
+func (e *Entry) IsClosing() bool { return e.State != StateOpen }
+
+// A KeptRequest is a request of which something has been served, on its way into
+// the new process.
+type KeptRequest struct {
+	Stream int
+	Held   []byte // read and not served
+
+	Via                          uint8
+	Legacy, Upgrade, Close, Head bool
+	Carrier                      Carrier
+	CORS                         []byte
+	Renewed                      []byte // cookies of an authentication server, since version 5
+
+	Took                      time.Duration // so far
+	Recorded                  bool          // for the access log, with what follows
+	Method, Path, Agent, User string
+	Access                    Access
+}
+
+// StillServesAt is [StillServes] for a connection to a back end whose client has gone. It is
+// counted with the service and accept URI where it began.
+func StillServesAt(far Channel, service, accept string) {
+	e := far.entry()
+	by := dialedBy(far)
+	for k, t := range e.Worker().tallies {
+		if k.dialed && k.by == by && t.Route != nil && t.Route.Name == service && t.Route.Accept == accept {
+			e.Tally = t
+			t.Opened++
+			e.began = e.Worker().moment()
+			return
+		}
+	}
+}
+
+// A Claim is the visitor of an upgraded connection, by which its site counts a connection to a back end until Left.
+type Claim interface {
+	Left()
+	// Placement describes that connection for a snapshot.
+	Placement() Placement
+}
+
+// A Placement says which backend a [Claim] counts for, and why.
+type Placement struct {
+	Backend   string         // its URI
+	HashKey   uint64         // by which it was chosen, or 0
+	Pin       uint64         // of the client's session, or 0
+	RelayedTo netip.AddrPort // its address, if the connection goes through another member
+}
+
+// A ClaimHolder is a service that counts upgraded connections with their backends, whichever service has made them.
+type ClaimHolder interface {
+	// RestoreClaim counts a connection of the previous process, whose remote address is peer.
+	RestoreClaim(p Placement, peer netip.AddrPort) Claim
+	// MigrateClaim takes over a claim after a reload.
+	MigrateClaim(Claim)
 }

@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -225,4 +226,45 @@ func (w *Worker) sendBack(c Session) bool {
 		return !checkTransfer(c) && closeForDrain(c, wsproto.CodeServiceRestart)
 	}
 	return word != asked && w.ask(e)
+}
+
+// SendBackNewest is [SendBack] for the n newest clients, except resumable sessions. A client that has come straight back
+// is thus the next to go, and no other is disturbed in its place.
+func SendBackNewest(ctx context.Context, workers []*Worker, n int, which func(Session) bool) error {
+	last := LastID()
+	rank := func(c Session) uint32 { return (last - c.entry().id) & (1<<31 - 1) } // IDs wrap around
+	byLoop := make([][]uint32, len(workers))
+	err := WalkAll(ctx, workers, func(w *Worker, c Session) bool {
+		if canLeave(c) && c.Kind() != KindResumable && which(c) {
+			i := slices.Index(workers, w)
+			byLoop[i] = append(byLoop[i], rank(c))
+		}
+		return true
+	})
+	if err != nil {
+		return err
+	}
+	newest := slices.Concat(byLoop...)
+	slices.Sort(newest)
+	newest = newest[:min(n, len(newest))]
+	_, err = SendBack(ctx, workers, n, func(c Session) bool {
+		_, found := slices.BinarySearch(newest, rank(c))
+		return found
+	})
+	return err
+}
+
+// minDetachAge keeps a client whose load balancer sends it back to a draining member from reconnecting all the time.
+const minDetachAge = time.Second
+
+// DetachSome disconnects up to n clients of the workers that lose nothing by it. Safe for any goroutine; it does not wait.
+func DetachSome(workers []*Worker, n int, code wsproto.Code) {
+	share(workers, n, func(w *Worker, q *quota) {
+		w.Walk(func(c Session) bool {
+			if c.entry().State == StateOpen && c.entry().Age() >= minDetachAge {
+				q.spend(func() bool { return c.Detach(code) })
+			}
+			return !q.isSpent()
+		}, nil)
+	})
 }

@@ -1,10 +1,13 @@
 package session
 
 import (
+	"cmp"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/util/striped"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -106,4 +109,139 @@ func (w *Worker) Arrives(c Session, u *Upgrade) {
 	}
 	w.SetMover(c, u.Mover)
 	w.SetOwners(c, u.Owners) // before the connection gets its throttle
+}
+
+// A reload builds new routes beside the old ones. It activates the new ones, retires the old ones, and then moves their
+// conversations one at a time: see transfer.go.
+
+// A RouteState is what the routes of one accept URI share across reloads. Each loop's [Counts] are kept under it. The
+// routes point to it, and it only to the latest, so a request that outlives many reloads keeps no generation in memory
+// but its own.
+type RouteState struct {
+	latest   atomic.Pointer[Route]
+	sessions striped.Counter[int64]
+}
+
+// state returns nil if r is nil.
+func (r *Route) state() *RouteState {
+	switch {
+	case r == nil:
+		return nil
+	case r.State != nil:
+		return r.State
+	}
+	return &r.ownState
+}
+
+// Sessions returns the number of open conversations, those of the routes that r has replaced included. It is safe for any
+// goroutine.
+func (r *Route) Sessions() int { return int(r.state().sessions.Load()) }
+
+// Activate makes r the latest route of its [RouteState].
+func (r *Route) Activate() { r.state().latest.Store(r) }
+
+// Latest returns the route that has replaced r, or r if none has. r may be nil.
+func (r *Route) Latest() *Route {
+	if r == nil {
+		return nil
+	}
+	return cmp.Or(r.state().latest.Load(), r)
+}
+
+// Retire marks r as replaced or removed. rules are those under which its clients were admitted, and must not be nil.
+func (r *Route) Retire(rules any) { r.retiredRules.Store(rules) }
+
+// Retired reports whether a reload has replaced or removed r, and returns what [Route.Retire] was given. r may be nil.
+func (r *Route) Retired() (rules any, retired bool) {
+	if r == nil {
+		return nil, false
+	}
+	rules = r.retiredRules.Load()
+	return rules, rules != nil
+}
+
+func (r *Route) isRetired() bool {
+	_, retired := r.Retired()
+	return retired
+}
+
+// DropRetiredRoutes lets go of the routes that a reload has retired, and of the counts of the accept URIs that it has removed.
+func DropRetiredRoutes(w *Worker) {
+	for key, t := range w.tallies {
+		if latest := t.Route.Latest(); latest.isRetired() {
+			delete(w.tallies, key)
+		} else if latest != t.Route {
+			w.tallies[key] = w.newTally(latest, key, t.Counts)
+		}
+	}
+}
+
+// DropTally forgets the counts of a route that operators never see.
+func DropTally(w *Worker, r *Route, by Carrier) {
+	delete(w.tallies, tallyKey{state: r.state(), by: by})
+}
+
+// A Target is the authority and the decoded path of a client's request, such as "example.com/chat/room1". A reload routes
+// it again. Most conversations are with the accept URI itself, and have the empty Target, which takes no memory.
+// Forwarded hosts that have owners follow the authority, each behind a blank.
+type Target string
+
+// Split returns the authority and the path.
+func (t Target) Split() (authority, path []byte) {
+	b, i := []byte(t), max(strings.IndexByte(string(t), '/'), 0)
+	return b[:i], b[i:]
+}
+
+// TargetOf returns the target that c was opened with.
+func TargetOf(c Session) Target {
+	e := c.entry()
+	return e.Worker().targets[e]
+}
+
+// SetTarget notes the target of c, unless c is not listed.
+func (w *Worker) SetTarget(c Session, t Target) {
+	if e := c.entry(); t != "" && e.index >= 0 {
+		w.targets[e] = t
+	}
+}
+
+// The owners of a conversation are the other routes to which its backend may take its host and path to belong; package
+// front/resolve finds them. They have admitted the client, and their logins and limits hold for as long as it stays.
+
+// SetOwners notes the owners of c, unless c is not listed.
+func (w *Worker) SetOwners(c Session, owners []*Route) {
+	if e := c.entry(); len(owners) > 0 && e.index >= 0 {
+		w.setOwners(e, owners)
+	}
+}
+
+func (w *Worker) setOwners(e *Entry, owners []*Route) {
+	if len(owners) > 0 {
+		w.limits.owners[e] = owners
+	} else {
+		delete(w.limits.owners, e)
+	}
+}
+
+// OwnersOf returns the owners of a conversation, a [Channel] or a httpsite.Visit. The caller must not modify them.
+func OwnersOf(conversation any) []*Route {
+	if e := entryOf(conversation); e != nil {
+		return e.Worker().limits.owners[e]
+	}
+	return nil
+}
+
+// OwnersAt returns the owners that c would have at r, a route of the present configuration.
+func (w *Worker) OwnersAt(c Session, r *Route) []*Route {
+	if w.FindOwners == nil {
+		return nil
+	}
+	return w.FindOwners(c, r)
+}
+
+// followOwners replaces the owners of c after a reload or an upgrade has given it another route.
+func (w *Worker) followOwners(c Session) {
+	if e := c.entry(); e.index >= 0 {
+		w.setOwners(e, w.OwnersAt(c, e.Route()))
+	}
 }

@@ -257,3 +257,29 @@ func (p *pair) IsQueued() bool { return p.lease.IsQueued(clock() - p.began) }
 
 // PromiseSlot is [upstream.Lease.PromiseSlot], for the session of an absent client.
 func (p *pair) PromiseSlot() bool { return p.lease.PromiseSlot() }
+
+// countSend counts the handshake on ch, which has closed, if it has failed after the backend accepted the connection.
+// One that a full listen queue has dropped has reached no application.
+func (p *pair) countSend(ch session.Dialed) {
+	if p.state == stateDialing && ch.WasReached() && !upstream.IsDropped(causeOf(ch)) {
+		p.sends = min(p.sends+1, 2)
+	}
+}
+
+// mayResend reports whether the handshake may go to a backend again. A connected client that is being handed over
+// keeps trying, because giving up would end its session.
+func (p *pair) mayResend() bool {
+	return p.handover != nil && p.handover.moved || p.s.upstreams.MayResend(p.sends > 1)
+}
+
+// logAttempt tells the access log of the dial that has just ended. err is nil unless it has failed.
+func (p *pair) logAttempt(err error) { p.logBackend(p.lease.LogEntry(clock()-p.began, err)) }
+
+// logBackend adds u to the client's line of the access log. It keeps u while the client waits for its handshake.
+func (p *pair) logBackend(u session.BackendUse) {
+	if p.awaitsResponse() {
+		p.handshake.backend.Add(u)
+	} else {
+		p.w.LogBackend(p.near, u)
+	}
+}

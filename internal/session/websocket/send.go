@@ -1,6 +1,7 @@
 package websocket
 
 import (
+	"encoding/binary"
 	"strconv"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -247,4 +248,29 @@ func appendMarked(dst []byte, p *session.Positions, burst []byte) []byte {
 		dst = wsproto.AppendFrame(dst, wsproto.OpText, text)
 	}
 	return wsproto.AppendFrame(append(dst, burst...), wsproto.OpText, []byte("\uf0ffP"+p.Token+p.Last()))
+}
+
+// keepingMask returns the limits for the next frame. They leave it masked if nobody reads it.
+func (s *Conn) keepingMask(limits *wsproto.Limits) *wsproto.Limits {
+	if r := s.recv.Pair(); r == nil || s.extra != nil || s.heartbeat() != nil || !r.ForwardsUnread(s) {
+		return limits
+	}
+	kept := &s.loop().maskKept
+	*kept = *limits
+	kept.KeepMask = true
+	return kept
+}
+
+// unmask takes off the mask that the decoder has left on f.
+func unmask(f *wsproto.Frame) {
+	if f.Mask != [4]byte{} {
+		wsproto.Mask(f.Data, f.Mask, f.Off)
+		f.Mask = [4]byte{}
+	}
+}
+
+// xor returns the mask that has the effect of both.
+func xor(a, b [4]byte) (both [4]byte) {
+	binary.LittleEndian.PutUint32(both[:], binary.LittleEndian.Uint32(a[:])^binary.LittleEndian.Uint32(b[:]))
+	return both
 }
