@@ -32,7 +32,6 @@ var ceilings = map[string]int{
 	"internal/front.visit methods":                    119,
 	"internal/front/resolve.Target fields":            32,
 	"internal/service/proxy.pair methods":             102,
-	"internal/session files":                          52,
 	"internal/session.Request fields":                 26,
 	"internal/session.Stream methods":                 55,
 	"internal/session.Worker fields":                  31,
