@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// Access is what only the access log needs to know about a conversation. It is part of snapshots.
+// Access is what only the access log needs to know about a session. It is part of snapshots.
 type Access struct {
 	Host, Referrer string
 	Backend        BackendUse
@@ -18,10 +18,10 @@ type Access struct {
 
 // A BackendUse sums up the attempts to reach a backend for one request or session.
 type BackendUse struct {
-	Addr   netip.AddrPort // of the latest attempt; zero if there was none
-	Time   time.Duration  // that it took to connect, to respond or to fail; 0 if unknown
+	Addr   netip.AddrPort // Addr is the address of the latest attempt, or zero if there was none.
+	Time   time.Duration  // Time is how long that attempt took to connect, respond or fail, or 0 if unknown.
 	Errors int
-	Error  string // one word for the latest
+	Error  string // Error names the latest failure in one word.
 }
 
 // Add merges a later event into u. One without an address leaves the address and the time as they are.
@@ -40,7 +40,7 @@ func (w *Worker) LogBackend(client any, u BackendUse) {
 		return
 	}
 	switch c := client.(type) {
-	case interface{ LogBackend(BackendUse) }: // a request, which writes its own line
+	case interface{ LogBackend(BackendUse) }: // An HTTP request writes its own log line.
 		c.LogBackend(u)
 	case Session:
 		a := w.accesses[c.entry()]
@@ -49,9 +49,10 @@ func (w *Worker) LogBackend(client any, u BackendUse) {
 	}
 }
 
-// logRequest notes the host, the referrer and the ID of the request that has opened c. Sessions share equal strings.
+// logRequest records the host, the referrer and the ID of the request that has opened c. Sessions share equal strings.
 func (w *Worker) logRequest(c Session, req *Request) {
-	if _, isInner := w.accesses[c.entry()]; w.Ended == nil || isInner { // an inner handshake has no header of its own
+	if _, isInner := w.accesses[c.entry()]; w.Ended == nil || isInner {
+		// A handshake nested in a WebSocket keeps the log fields of the outer request.
 		return
 	}
 	host, _ := http1.Find(req.Fields, "Host")
@@ -65,10 +66,10 @@ func (w *Worker) setAccess(e *Entry, a Access) {
 	}
 }
 
-// accessOf returns nil if nothing is noted for c.
+// accessOf returns the access log fields of c, or nil if none were recorded.
 func (w *Worker) accessOf(c Session) *Access {
 	if c.Kind() == KindBridge {
-		if own := w.about(c).Access; own != (Access{}) { // an upgraded request has its own record
+		if own := w.about(c).Access; own != (Access{}) { // An upgraded request has its own record.
 			return new(own)
 		}
 	}

@@ -10,14 +10,14 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A Dialed is a channel to a back end.
+// A Dialed is a [Channel] that the gateway has opened to a backend.
 type Dialed interface {
 	Channel
 	// Cause says why the channel has ended, from [Receiver].Closed on: nil when
 	// a Close frame said so or we ended it, [io.EOF] for the orderly end of a raw
 	// stream, else what went wrong.
 	Cause() error
-	// WasReached reports whether the backend has accepted the connection of a handshake, whatever became of that.
+	// WasReached reports whether the backend accepted the connection, even if the handshake then failed.
 	WasReached() bool
 	// IsUnconfirmed reports whether the backend is closing, and may still be working on its messages.
 	IsUnconfirmed() bool
@@ -26,24 +26,22 @@ type Dialed interface {
 	Rehome(recv Receiver, d *Dialing, to DialInfo)
 }
 
-// Dialing is how to open WebSockets to one back end. It is shared, and
-// its options are immutable.
+// Dialing holds the options for opening WebSockets to one backend. All loops share it, so the options must not change.
 type Dialing struct {
-	Host       string // authority for the Host header
-	Target     string // path and query
+	Host       string // Host is the value of the Host header.
+	Target     string // Target is the path and query of the handshake request.
 	Inactivity time.Duration
-	Emulated   bool // by HTTP requests
+	Emulated   bool // Emulated selects a WebSocket that is emulated over HTTP requests.
 	// A ConnectTimeout replaces the default timeouts. ResponseTimeout then bounds the handshake; 0 is unlimited.
 	ConnectTimeout, ResponseTimeout time.Duration
-	// Redirected finds where to go on when the back end names another location instead of shaking
-	// hands. It calls then on the loop of w, with nil for nowhere. nil: no redirect is followed.
+	// Redirected resolves the location to which a backend has redirected a handshake. It calls then on the loop of w with
+	// the next server to dial, or with a nil d if the location is unusable. If Redirected is nil, no redirect is followed.
 	Redirected func(w *Worker, location string, then func(to DialInfo, d *Dialing))
 
 	FailedOffers failedOffers
 }
 
-// Location gives the location that an answer to a handshake leads to, "" when it leads nowhere or
-// redirects are not followed.
+// Location returns the target of the redirect r. It returns "" if r is no redirect, or if redirects are not followed.
 func (d *Dialing) Location(r *http1.Response) string {
 	if d.Redirected == nil || r.Status < 300 || r.Status > 399 {
 		return ""
@@ -54,11 +52,13 @@ func (d *Dialing) Location(r *http1.Response) string {
 
 var ErrRedirected = errors.New("redirected to where no WebSocket can be opened")
 
-// BackendEntry is the entry of a connection to a back end, which is on no list.
+// BackendEntry returns the [Entry] for a new backend connection. Unlike a client, it is not on the worker's list of
+// sessions.
 func (w *Worker) BackendEntry() Entry { return Entry{Tally: w.tally(nil, Requests, true), index: -1} }
 
-// ContinueDialed goes on with a connection to a back end that kept describes, for recv; nil when
-// it is not there. d is how WebSockets to that back end are opened now, nil if they are not. to needs no address.
+// ContinueDialed restores a backend connection from the snapshot kept, and delivers its events to recv. It returns nil
+// if the connection was not inherited. d has the backend's current WebSocket options, and may be nil. to needs no
+// address.
 func ContinueDialed(w *Worker, kept any, d *Dialing, to DialInfo, recv Receiver, p Passage) Dialed {
 	k, ok := kept.(interface {
 		ContinueDialed(*Worker, *Dialing, DialInfo, Receiver, Passage) Dialed
@@ -73,7 +73,7 @@ func ContinueDialed(w *Worker, kept any, d *Dialing, to DialInfo, recv Receiver,
 // dialed again without the offer. If that succeeds, the offer was at fault, and the next clients are spared it.
 
 const (
-	// offerPause is how long a path gets no offer after it has failed one.
+	// offerPause is how long compression is not offered at a path that has rejected the offer.
 	offerPause = time.Minute
 	// maxFailedOffers is the number of paths that are remembered for a backend.
 	maxFailedOffers = 16
@@ -84,7 +84,7 @@ const (
 type failedOffers [maxFailedOffers]atomic.Pointer[failedOffer]
 
 type failedOffer struct {
-	path  uint64 // its hash
+	path  uint64 // path is the hash of the request path.
 	until time.Time
 }
 

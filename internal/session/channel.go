@@ -17,27 +17,29 @@ type Channel interface {
 	// Over reports whether the bytes queued for the client have passed the
 	// high-water mark; Receiver.Drained tells the end of it.
 	Over() bool
-	// SetHighWater moves the mark of Over, in bytes; 0 is the engine's.
+	// SetHighWater sets the number of queued bytes above which Over reports true. Zero selects the engine's default.
 	SetHighWater(n int)
 	// Pause stops delivery from the client, Resume continues it. What was
 	// read already may still be delivered, at most one read buffer.
 	Pause()
 	Resume()
-	// CloseWrite ends our direction behind what is queued, in the way of the carrier. The peer's messages are delivered until
-	// it answers, and Receiver.Closed has its answer. It reports false if our direction is ending already.
+	// CloseWrite ends the sending direction after the queued data, such as with a Close frame or a FIN. The peer's
+	// messages are still delivered until it closes too, which Receiver.Closed reports. CloseWrite returns false if the
+	// direction is already closing.
 	CloseWrite(code wsproto.Code, reason string) bool
-	// Confirm tells a peer whose close a [Pair] has forwarded that all its messages were delivered, and closes. reason is its own.
+	// Confirm completes a close that the peer began and a [Pair] forwarded. This tells the peer that all its messages were
+	// delivered. reason is the close reason that the peer sent.
 	Confirm(reason string)
-	// Abort cuts the session, and drops what is queued.
+	// Abort closes the session at once, and drops the queued data.
 	Abort()
-	// Follows reports whether the client has opted in to [Positions].
+	// Follows reports whether the client has asked to be told its position in a feed; see [Positions].
 	Follows() bool
 	// Link returns the WebSocket that carries the session's pings at the moment, or nil.
 	Link() Channel
 }
 
-// A Receiver is a service's side of one conversation, or one value for all
-// conversations of a service that keeps no state.
+// A Receiver is a service's side of one session, or one value for all
+// sessions of a service that keeps no state.
 type Receiver interface {
 	// Frame delivers a message, fragment or chunk. f and f.Data are valid
 	// until Frame returns, and the receiver may overwrite f.Data. A frame that
@@ -54,12 +56,12 @@ type Receiver interface {
 	Connected(ch Channel)
 	// Pair returns the receiver as a [Pair] if it joins a client to a backend, and nil otherwise.
 	Pair() Pair
-	// IsWaiting and Keep are those of [Session].
+	// IsWaiting and Keep answer the [Session] methods of the same names for the service's part of the session.
 	IsWaiting() bool
 	Keep(p Passage) (kept any, ok bool)
 }
 
-// Terminal is embedded by a [Receiver] that is itself the final end of its messages.
+// Terminal provides the default methods of a [Receiver] that consumes messages itself, and does not proxy them.
 type Terminal struct{}
 
 // Connected implements [Receiver], as the following methods do.
@@ -68,9 +70,8 @@ func (Terminal) Pair() Pair               { return nil }
 func (Terminal) IsWaiting() bool          { return false }
 func (Terminal) Keep(Passage) (any, bool) { return nil, false }
 
-// A Service accepts the conversations of one or more accept URIs.
+// A Service accepts the sessions of one or more accept URIs.
 type Service interface {
-	// Open begins a conversation. The service may send at once. A nil
-	// Receiver refuses: the channel was closed by the service.
+	// Open starts serving a new session, and may send on ch at once. To refuse the client, it closes ch and returns nil.
 	Open(ch Channel, o *Request) Receiver
 }

@@ -6,17 +6,17 @@ import (
 	"github.com/kzfast/kzfast/internal/clientlimit"
 )
 
-// clientLimits is what a worker knows of the conversations whose route limits its clients.
+// clientLimits holds a worker's state for the sessions that are subject to per-client limits.
 type clientLimits struct {
 	claims map[*Entry]clientlimit.Claim
-	meters map[*Entry]*clientlimit.Meter // see [Entry.Meter]
-	owners map[*Entry][]*Route           // see owners.go
+	meters map[*Entry]*clientlimit.Meter // meters holds the token buckets that [Entry.Meter] returns.
+	owners map[*Entry][]*Route           // owners holds the other routes whose limits apply; see [Worker.SetOwners].
 }
 
 // An Effect is what a limit has done to a client.
 type Effect uint8
 
-// The effects.
+// A limit either pauses reading from a client, or disconnects it.
 const (
 	Paused Effect = iota
 	Disconnected
@@ -25,14 +25,15 @@ const (
 // A LimitFunc is told that a limit has taken effect. It is safe for any goroutine.
 type LimitFunc func(client netip.AddrPort, option clientlimit.Option, effect Effect)
 
-// Hold takes over a claim, and releases it when the conversation is over.
+// Hold takes ownership of c, the session's share of its client's connection limits, and releases it when the session
+// ends.
 func (e *Entry) Hold(c *clientlimit.Claim) {
 	if !c.IsZero() {
 		e.Worker().limits.claims[e] = c.Take()
 	}
 }
 
-// ReleaseLimits takes the conversation out of the counts of its client.
+// ReleaseLimits stops counting the session against the limits of its client.
 func (e *Entry) ReleaseLimits() {
 	if l := &e.Worker().limits; len(l.claims)+len(l.meters) > 0 {
 		c := l.claims[e]
@@ -42,7 +43,7 @@ func (e *Entry) ReleaseLimits() {
 	}
 }
 
-// CountAsClosing lets the client connect again while the conversation waits for the answer to its Close frame.
+// CountAsClosing lets the client connect again while the session waits for the answer to its Close frame.
 func (e *Entry) CountAsClosing() {
 	if c, ok := e.Worker().limits.claims[e]; ok {
 		c.MarkClosing()
@@ -50,7 +51,7 @@ func (e *Entry) CountAsClosing() {
 	}
 }
 
-// Recount counts an established conversation under the limits of its present route, as after a reload. It stays open even
+// Recount counts an established session under the limits of its present route, as after a reload. It stays open even
 // if it exceeds them.
 func Recount(c Session) {
 	e := c.entry()
@@ -73,7 +74,7 @@ func Recount(c Session) {
 	e.Hold(&claim)
 }
 
-// Meter returns the token buckets of a conversation that has no connection of its own to put a [Throttle] on. It returns
+// Meter returns the token buckets of a session that has no connection of its own to put a [Throttle] on. It returns
 // nil if nothing limits traffic.
 func (e *Entry) Meter() *clientlimit.Meter {
 	limits, _ := e.traffic()
@@ -90,8 +91,8 @@ func (e *Entry) Meter() *clientlimit.Meter {
 	return m
 }
 
-// traffic returns the strictest limits on what the client sends among those of its route and its owners, and a route that has
-// some. Both are nil without limits.
+// traffic returns the strictest rate limits among the session's route and its owner routes, and the first of those
+// routes that has a limit. Both results are nil if there is no limit.
 func (e *Entry) traffic() (limits *clientlimit.Traffic, by *Route) {
 	add := func(r *Route) {
 		switch l := r.Options.Clients; {

@@ -2,13 +2,15 @@ package session
 
 import "time"
 
-// This file has the one rule for how long a peer may take to answer a close. Sessions leave that to a [CloseClock].
+// This file decides how long a peer may take to answer a close. Every kind of session uses a [CloseClock] for that.
 //
-// A close waits only for something that is undelivered. A peer has the close timeout, plus the [Workload] that it may have
-// left of what it was sent. That time starts anew while its host is still receiving, while we do not read from it, during
-// a long message of its own, and with each reply. Whatever else it sends gains it nothing, unless it is a client whose upload
-// is being delivered. A peer that was sent no message has nothing to confirm, so neither the other end nor a shutdown
-// waits for its timeout.
+// A peer gets the close timeout, plus the estimated time to process what it was sent (its [Workload]). That time
+// restarts while its host is still receiving data, while the gateway does not read from it, while it sends one long
+// message, and with each reply. Other input earns no time, unless the peer is a client whose upload is being
+// delivered.
+//
+// A peer that was sent no message has no delivery to confirm, so neither the other end nor a shutdown waits for its
+// timeout.
 
 const (
 	// MaxReadTime is how long a peer may take beyond the close timeout if it is silent, or if nobody waits for its answer.
@@ -20,27 +22,28 @@ const (
 	MaxUnderWay = 16 << 20
 
 	looksPerCloseTimeout = 5
-	// earlyAnswerTime is how long an end with nothing to confirm waits for the answer of the other.
+	// earlyAnswerTime is the longest interval between checks of a closing peer that was sent no message. Such a peer has
+	// no delivery to confirm, so the gateway soon answers the close in its place.
 	earlyAnswerTime = 500 * time.Millisecond
 )
 
 // A ClosingPeer describes, at one moment, a peer whose Close frame is awaited.
 type ClosingPeer struct {
 	Side      Side
-	Channel   Channel   // nil if no service decodes its messages
-	Pair      Pair      // nil if no other end can wait for its answer
-	Transport Transport // nil if it has no connection of its own
+	Channel   Channel   // Channel is nil if no service decodes the peer's messages.
+	Pair      Pair      // Pair is nil if the peer is not one side of a proxied session.
+	Transport Transport // Transport is nil if the peer has no connection of its own.
 	Sent      *Output
 	Received  Volume
 
-	IsPaused      bool // we do not read from it
-	IsIgnored     bool // its messages reach nobody
-	IsInMessage   bool // it has sent a part of a message
-	IsInFrame     bool // our Close frame waits for the rest of a frame to it
-	AwaitsReceipt bool // its bytes have not reached the host behind a tunnel
+	IsPaused      bool // The gateway has stopped reading from the peer.
+	IsIgnored     bool // The peer's messages are being discarded.
+	IsInMessage   bool // The peer is in the middle of sending a message.
+	IsInFrame     bool // Our Close frame is waiting for the end of an outgoing data frame.
+	AwaitsReceipt bool // Bytes sent through a tunnel have not reached the peer's host yet.
 }
 
-// awaiter returns the service if its other end waits for the peer's answer, and nil otherwise.
+// awaiter returns the peer's [Pair] if the other side of it waits for the peer's Close frame, and nil otherwise.
 func (p *ClosingPeer) awaiter() Pair {
 	if p.Pair != nil && p.Pair.IsAwaited(p.Channel) {
 		return p.Pair
@@ -51,7 +54,8 @@ func (p *ClosingPeer) awaiter() Pair {
 // IsAwaited reports whether the other end waits for the peer's answer.
 func (p *ClosingPeer) IsAwaited() bool { return p.awaiter() != nil }
 
-// mostReplies returns the number of messages that the peer was sent. A byte stream may have had many in one write.
+// mostReplies returns how many replies the peer can owe: one for each message that it was sent. For a byte stream this
+// is estimated from the bytes, because one write may hold many requests.
 func (p *ClosingPeer) mostReplies() uint64 {
 	const minRequestBytes = 16
 	sent := p.Sent.Volume()
@@ -68,26 +72,26 @@ func (p *ClosingPeer) isPaused() bool {
 	return p.IsPaused || throttle != nil && throttle.waiting
 }
 
-// A CloseClock limits the wait for a peer's Close frame. Its owner calls Look after each [CloseClock.Interval].
-// The zero value starts at the first look. Times are in ticks.
+// A CloseClock limits the wait for a peer's Close frame. Its owner calls Look after each [CloseClock.Interval]. The
+// zero value starts at the first such check. Times are those of [Worker.Ticks].
 type CloseClock struct {
 	began    uint32
-	held     uint32 // until when the time was not the peer's
-	advanced uint32 // that, or when it was last seen working
+	held     uint32 // held is when the peer was last delayed through no fault of its own; see isHeld.
+	advanced uint32 // advanced is when the peer was last delayed or last made progress.
 	heard    uint32
 
-	workload     Workload // at the start
-	first, last  Volume   // what the peer had sent at the start, and at the last look
+	workload     Workload // workload is what the peer had left to process when the clock started.
+	first, last  Volume   // These count what the peer had sent at the start and at the last check.
 	interval     time.Duration
 	side         Side
 	isSet        bool
 	wasAwaited   bool
-	wasPaused    bool // at the last look, or since
-	wasReceiving bool // at the last look
-	hasReported  bool // since the last look
+	wasPaused    bool // Reading from the peer was paused at or since the last check.
+	wasReceiving bool // Data was still in flight to the peer at the last check.
+	hasReported  bool // Reported has been called since the last check.
 }
 
-// Start sets the clock to zero.
+// Start begins the wait for the Close frame of p, or restarts it.
 func (c *CloseClock) Start(w *Worker, p *ClosingPeer) {
 	now := w.Ticks()
 	*c = CloseClock{
@@ -99,10 +103,11 @@ func (c *CloseClock) Start(w *Worker, p *ClosingPeer) {
 	}
 }
 
-// Interval returns the time from Start or Look to the next look.
+// Interval returns how long to wait before the next call of Look.
 func (c *CloseClock) Interval() time.Duration { return c.interval }
 
-// WorkloadAtStart starts a clock that an upgrade has brought.
+// WorkloadAtStart returns what the peer had left to process when the clock started. It starts the clock if necessary,
+// as after a binary upgrade.
 func (c *CloseClock) WorkloadAtStart(w *Worker, p *ClosingPeer) Workload {
 	if !c.isSet {
 		c.Start(w, p)
@@ -110,16 +115,18 @@ func (c *CloseClock) WorkloadAtStart(w *Worker, p *ClosingPeer) Workload {
 	return c.workload
 }
 
-// Heard notes input that [ClosingPeer].Received may not show, such as a control frame.
+// Heard records input that [ClosingPeer].Received may not show, such as a control frame.
 func (c *CloseClock) Heard(w *Worker) { c.heard = w.Ticks() }
 
-// Paused notes a pause that may be over by the next look.
+// Paused records that reading from the peer was paused, since the pause may be over by the next check.
 func (c *CloseClock) Paused() { c.wasPaused = true }
 
-// Reported notes a sign of life from a gateway, which has a clock of its own for the peer behind it.
+// Reported records that the peer, another gateway, is still waiting for its own peer. That counts as progress, because
+// the other gateway enforces a timeout itself.
 func (c *CloseClock) Reported() { c.hasReported = true }
 
-// Look reports whether the peer's time is up. Until then it keeps the end that waits for the peer's answer informed.
+// Look checks the peer's progress, and reports whether its time is up. If not, and the other side of a proxied session
+// is waiting, Look tells that side to keep waiting, or answers it for a peer that has nothing to confirm.
 func (c *CloseClock) Look(w *Worker, p *ClosingPeer) (hasExpired bool) {
 	if !c.isSet || c.side != p.Side {
 		c.Start(w, p)
@@ -139,7 +146,7 @@ func (c *CloseClock) Look(w *Worker, p *ClosingPeer) (hasExpired bool) {
 	return false
 }
 
-// note records what has happened since the last look.
+// note records the peer's activity since the last check.
 func (c *CloseClock) note(now uint32, p *ClosingPeer) {
 	if c.isHeld(now, p) {
 		c.held, c.advanced = now, now
@@ -153,12 +160,12 @@ func (c *CloseClock) note(now uint32, p *ClosingPeer) {
 	c.last, c.hasReported = p.Received, false
 }
 
-// isHeld reports whether the time since the last look was not the peer's: its host had yet to receive something, which the
-// send timeout bounds, or we did not read from it.
+// isHeld reports whether the peer was delayed through no fault of its own since the last check: data was still in
+// flight to it, which the send timeout bounds, or the gateway did not read from it.
 func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
 	wasPaused, wasReceiving := c.wasPaused, c.wasReceiving
 	c.wasPaused, c.wasReceiving = p.isPaused(), p.AwaitsReceipt || p.Transport != nil && !p.Sent.IsEmpty() && p.Transport.Sending()
-	if c.wasReceiving { // it is behind, however long ago the bytes were sent
+	if c.wasReceiving { // The peer still has to read these bytes, however long ago they were sent.
 		c.workload.Reading = max(c.workload.Reading, min(p.Side.WorkloadOf(p.Sent.Volume()).Reading, MaxReadTime))
 	}
 	pausesCount := DurationOf(now-c.began) < MaxHeldTime && c.bytesSinceStart(p) <= MaxUnderWay
@@ -170,9 +177,9 @@ func (c *CloseClock) bytesSinceStart(p *ClosingPeer) uint64 {
 	return p.Received.Bytes - min(c.first.Bytes, p.Received.Bytes)
 }
 
-// isWorking reports whether the peer's answer is getting nearer. It is if the peer has sent more of one long message, or a
-// reply: any message, until it has sent as many since the start as it was ever sent. What it sent earlier may have been
-// anything.
+// isWorking reports whether the peer has made progress towards its Close frame, by sending more of one long message or
+// a reply. Any message since the start of the clock counts as a reply, up to the number of messages that the peer was
+// ever sent.
 func (c *CloseClock) isWorking(p *ClosingPeer) bool {
 	switch {
 	case c.hasReported:
@@ -185,7 +192,8 @@ func (c *CloseClock) isWorking(p *ClosingPeer) bool {
 
 func (c *CloseClock) hasExpired(w *Worker, p *ClosingPeer, isAwaited bool) bool {
 	now := w.Ticks()
-	beyondTimeout := func(since uint32) time.Duration { return DurationOf(now-since) - w.CloseTimeout + Tick } // the clock is coarse
+	// Adding a Tick allows for the coarse clock.
+	beyondTimeout := func(since uint32) time.Duration { return DurationOf(now-since) - w.CloseTimeout + Tick }
 	isSilent := beyondTimeout(c.heard) >= 0
 	switch {
 	case beyondTimeout(c.advanced) >= c.extraTime(p, isAwaited, isSilent):
@@ -201,22 +209,24 @@ func (c *CloseClock) extraTime(p *ClosingPeer, isAwaited, isSilent bool) time.Du
 	switch {
 	case p.IsInFrame:
 		return MaxReadTime
-	case isAwaited && p.Side == BackendSide && p.isBytes(): // its client has been confirmed, so nobody would learn of a cut
+	case isAwaited && p.Side == BackendSide && p.isBytes():
+		// The client's close has been confirmed already, so nobody would learn of lost data.
 		return max(c.workload.Total(), min(p.Side.WorkloadOf(Volume{Messages: p.mostReplies()}).Handling, MaxReadTime))
 	case isAwaited:
-	case !isSilent && !p.IsIgnored: // its answer may be behind an upload
+	case !isSilent && !p.IsIgnored: // The peer's Close frame may be queued behind an upload.
 		return c.workload.Total() + byteTime(c.bytesSinceStart(p))
 	case !isSilent:
-	case c.wasAwaited: // the other end has given up, and a direct connection would be closed
+	case c.wasAwaited: // The other end has given up, and a direct connection would be closed.
 		return 0
-	case p.Side == ClientSide: // it needs no connection to handle what it has read
+	case p.Side == ClientSide: // A client can process what it has read after the connection has closed.
 		return c.workload.Reading
 	}
 	return c.workload.Total()
 }
 
-// MaxDiscarded is the number of bytes that a peer may send once nobody wants them: what was under way.
+// MaxDiscarded is the number of bytes that a peer may still send after its session has closed. It allows for data in
+// flight.
 const MaxDiscarded = 4 << 20
 
-// MinBacklogRead is the size of a read from which more small messages are likely to wait behind it.
+// MinBacklogRead is the smallest read, in bytes, which suggests that more small messages are queued behind it.
 const MinBacklogRead = 1 << 10

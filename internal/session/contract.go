@@ -17,7 +17,7 @@ type Session interface {
 	Connection() Transport
 	// Served returns the service's state for the session: its [Pair], its httpsite.Visitor, or nil.
 	Served() any
-	// Describe adds what only this kind knows to a.
+	// Describe fills in the fields of a that depend on the kind of session.
 	Describe(a *About)
 	// HasBacklog reports whether undelivered bytes wait at the gateway, which a close would overtake or cut off.
 	HasBacklog() bool
@@ -27,8 +27,8 @@ type Session interface {
 	// Reassign moves the session to r, a route of the next configuration. site is the service of r if that counts upgraded
 	// connections with its backends, or nil.
 	Reassign(r *Route, site ClaimHolder)
-	// Keep describes the session for an upgrade, and changes nothing. It reports false if the session cannot go on.
-	// kept is nil or a pointer to a type that columns.Register knows.
+	// Keep returns a snapshot of the session for a binary upgrade, without changing the session. It reports false if the
+	// new process cannot take the session over. kept is nil or a pointer to a type registered with columns.Register.
 	Keep(p Passage) (kept any, ok bool)
 	// Evict closes an open session that an upgrade cannot carry over.
 	Evict()
@@ -43,7 +43,7 @@ type Session interface {
 	// Drain ends the session for a drain or a stop. What the client has sent still reaches the service. It reports false if
 	// the session is closing already.
 	Drain(code wsproto.Code) bool
-	// Close ends the session behind what is queued, and tells the peer the code if there is a way to.
+	// Close ends the session after the queued data, and sends the code if the protocol has close codes.
 	Close(code wsproto.Code, reason string)
 
 	// IsClosing reports whether the end of the session has begun. [Entry] implements this and the following methods.
@@ -60,17 +60,17 @@ type Session interface {
 // A Kind says what a session carries.
 type Kind uint8
 
-// The kinds.
+// These are the kinds of session.
 const (
 	KindWebSocket Kind = iota + 1
-	KindResumable      // a WebSocket that outlives its connections
-	KindEmulated       // a WebSocket over HTTP requests
-	KindEvents         // an event stream
-	KindBytes          // a TCP connection
-	KindDatagrams      // those of one address
-	KindBridge         // an upgraded or relayed connection, whose messages no service decodes
-	KindRequest        // an HTTP request
-	KindHandshake      // a request for an upgrade that has no response yet
+	KindResumable      // This is a WebSocket session that survives the reconnects of its client.
+	KindEmulated       // This is a WebSocket that is emulated over HTTP requests.
+	KindEvents         // This is a stream of server-sent events.
+	KindBytes          // This is a raw TCP connection.
+	KindDatagrams      // This is the UDP traffic of one remote address.
+	KindBridge         // This is an upgraded or relayed connection whose messages no service decodes.
+	KindRequest        // This is a plain HTTP request.
+	KindHandshake      // This is an upgrade request that has no response yet.
 )
 
 // HasControlFrames reports whether sessions of the kind have pings and close codes.

@@ -14,7 +14,7 @@ import (
 type datagramStream struct {
 	transport.Filter
 	Handler
-	partial []byte // an incomplete datagram
+	partial []byte // partial buffers a datagram until its rest arrives.
 }
 
 // AsDatagrams wraps open so that it receives a datagram transport instead of the underlying stream.
@@ -94,8 +94,7 @@ func (d *datagramStream) Write(p []byte) {
 func (d *datagramStream) Send(p []byte) { d.Write(p) }
 func (d *datagramStream) Lend(p []byte) { d.Write(p) }
 
-// Unqueued is what the transports of datagrams have in common: nothing waits to be sent, and
-// nothing is a stream.
+// Unqueued provides the [Transport] methods for a datagram transport, which has no send queue.
 type Unqueued struct{ transport.Defaults }
 
 // Pending and Over implement [Transport].

@@ -11,25 +11,25 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Party is who can end a conversation.
+// A Party identifies who has ended a session.
 type Party uint8
 
-// The parties. Zero means that nobody has been named yet.
+// These are the parties. The zero value means that the party is not known yet.
 const (
 	Gateway Party = iota + 1
 	Client
-	Backend // for a relay, the other member
+	Backend // For a relayed session, the backend is the other cluster member.
 )
 
-// An Ending says who has ended a conversation, and why. Unlike an [End], it is not counted, so it can be more exact.
+// An Ending records who has ended a session, and why. It has more detail than an [End], which only selects a counter.
 type Ending struct {
 	By     Party
 	Why    End
-	Code   wsproto.Code // of the first Close frame, or 1006; it means nothing for carriers without such frames
-	Reason string       // of that frame. It may be any text of a peer.
-	Err    error        // nil for an orderly end
+	Code   wsproto.Code // Code is that of the first Close frame, or 1006. It is meaningless for protocols without such frames.
+	Reason string       // Reason is the text of that Close frame, which the peer may have chosen.
+	Err    error        // Err is nil after an orderly close.
 
-	Incomplete bool // messages that the gateway had accepted were discarded, or may not have arrived
+	Incomplete bool // Messages that the gateway had accepted were discarded, or may not have arrived.
 }
 
 // An UnreachedError is the Err of an [Ending] whose client got no connection to a backend.
@@ -39,20 +39,20 @@ func (e *UnreachedError) Error() string { return fmt.Sprint(e.Err) }
 
 func (e *UnreachedError) Unwrap() error { return e.Err }
 
-// A Closed is a conversation that has ended. Its Route is nil, or it would keep an old configuration in memory.
+// A Closed is a session that has ended. Its Route is nil, or it would keep an old configuration in memory.
 type Closed struct {
 	About
 	Service string
 	At      time.Time
 }
 
-// maxClosed is how many ends a worker remembers.
+// maxClosed is the number of closed sessions that a worker remembers.
 const maxClosed = 500
 
-// endings are what a worker knows about the ends of conversations. An [Entry] has no room for that.
+// endings records how the sessions of a worker end. It is kept apart from [Entry], so that open sessions stay small.
 type endings struct {
-	pending map[*Entry]Ending // of conversations that are closing
-	recent  []Closed          // a ring, once it has maxClosed
+	pending map[*Entry]Ending // pending has what is known so far about the sessions that are closing.
+	recent  []Closed          // recent is a ring buffer of up to maxClosed sessions.
 	oldest  int
 }
 
@@ -65,13 +65,13 @@ func (l *endings) add(c *Closed) {
 	l.oldest = (l.oldest + 1) % maxClosed
 }
 
-// RecentlyClosed returns a copy of the latest conversations that have ended, oldest first.
+// RecentlyClosed returns a copy of the latest sessions that have ended, oldest first.
 func (w *Worker) RecentlyClosed() []Closed {
 	l := &w.endings
 	return slices.Concat(l.recent[l.oldest:], l.recent[:l.oldest])
 }
 
-// Note adds what is not known yet to the ending of a listed conversation.
+// Note merges n into the record of how the session ends. Values that were recorded earlier take precedence.
 func (e *Entry) Note(n Ending) {
 	if e.index < 0 || e.IsReported() {
 		return
@@ -85,7 +85,7 @@ func (e *Entry) Note(n Ending) {
 	l.pending[e] = known
 }
 
-// Loses notes, once, that the conversation ends with messages that were not delivered.
+// Loses notes, once, that the session ends with messages that were not delivered.
 func (e *Entry) Loses() {
 	if e.Tally.Route != nil && e.index != linked && e.marks == 0 {
 		e.marks |= incomplete
@@ -93,20 +93,21 @@ func (e *Entry) Loses() {
 	}
 }
 
-// IsIncomplete reports whether Loses has been called.
+// IsIncomplete reports whether messages of the session may have been lost; see [Entry.Loses].
 func (e *Entry) IsIncomplete() bool { return e.marks&incomplete != 0 }
 
-// Loses is [Entry.Loses] for a service, whose client may be nil.
+// Loses records that ch ends with undelivered messages. It does nothing if ch is nil.
 func Loses(ch Channel) {
 	if ch != nil {
 		ch.entry().Loses()
 	}
 }
 
-// EndedBy names who ends the conversation, unless it is ending already. err is nil for an orderly end. It does not count the end,
+// EndedBy names who ends the session, unless it is ending already. err is nil for an orderly end. It does not count the end,
 // so [Entry.Ends] still has to follow.
 func (e *Entry) EndedBy(who Party, err error) {
-	if err != nil && e.Tally.Carrier != Requests && e.Worker().endBy(err) == BySlowness { // of either side
+	if err != nil && e.Tally.Carrier != Requests && e.Worker().endBy(err) == BySlowness {
+		// Whichever side was too slow, the messages queued for it are lost.
 		e.Loses()
 	}
 	if e.SaveClientAddr(); e.end != notEnded {
@@ -114,14 +115,15 @@ func (e *Entry) EndedBy(who Party, err error) {
 	}
 	n := Ending{By: who, Err: err}
 	if who == Client && err != nil {
-		if n.Why = e.Worker().endBy(err); n.Why != ByFault { // a limit of ours has failed the connection
+		if n.Why = e.Worker().endBy(err); n.Why != ByFault { // The error comes from a limit or timeout of the gateway.
 			n.By = Gateway
 		}
 	}
 	e.Note(n)
 }
 
-// BackendEnded is [Entry.EndedBy] for a service, whose client is a [Channel] or a httpsite.Visit, or nil.
+// BackendEnded records that the backend has ended the session of client, which is a [Channel], a httpsite.Visit or
+// nil.
 func BackendEnded(client any, err error) {
 	if c, ok := client.(interface{ EndedBy(Party, error) }); ok {
 		c.EndedBy(Backend, err)
@@ -154,7 +156,7 @@ func (w *Worker) RecordEnd(c Session, code wsproto.Code) About {
 	default:
 		n.By = Gateway
 	}
-	if a.Route.Name != "" { // else its handshake inside a WebSocket has not ended
+	if a.Route.Name != "" { // The route has no name until a handshake nested in a WebSocket has finished.
 		closed := Closed{About: a, Service: a.Route.Name, At: w.Loop.Now()}
 		closed.Route = nil
 		w.endings.add(&closed)
@@ -162,25 +164,25 @@ func (w *Worker) RecordEnd(c Session, code wsproto.Code) About {
 	return a
 }
 
-// A Cutoff is a conversation that the gateway ends because of a limit or a timeout.
+// A Cutoff is a session that the gateway ends because of a limit or a timeout.
 type Cutoff struct {
 	Route   *Route
 	Carrier Carrier
-	Dialed  bool           // it is the connection to a backend
-	Client  netip.AddrPort // zero for a backend, and when the socket is already closed
-	Why     End            // ByIdling, ByLimit, BySlowness or ByLogin
-	Cause   error          // nil when Why says it all
+	Dialed  bool           // Dialed is set if the connection leads to a backend.
+	Client  netip.AddrPort // Client is zero for a backend, and if the socket is already closed.
+	Why     End            // Why is ByIdling, ByLimit, BySlowness or ByLogin.
+	Cause   error          // Cause adds detail to Why, and may be nil.
 }
 
-// Causes for [Exceeds].
+// These errors name the limit in a call of [Exceeds].
 var (
 	// ErrTooManyWaiting ends an emulated WebSocket or event stream to make room for another one.
 	ErrTooManyWaiting = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too many waiting sessions")}
-	// ErrTooMuchEarly ends a client of a proxy that has no backend connection yet.
+	// ErrTooMuchEarly ends a proxied client that has sent more than can be buffered until its backend is connected.
 	ErrTooMuchEarly = &wsproto.CloseError{Code: wsproto.CodeTooBig, Err: errors.New("too much early data")}
 )
 
-// Exceeds says that ch is closed next because of the limit that cause names.
+// Exceeds records that ch is about to be closed for exceeding the limit that cause names.
 func Exceeds(ch Channel, cause error) { ch.entry().Fails(cause) }
 
 // defaultQueue is the engine's limit for the bytes queued on one connection.
@@ -195,10 +197,10 @@ func fitQueue(far Channel, r *Route) {
 	}
 }
 
-// WaitedForFirstReply returns the age of a conversation whose client has sent about one login, has got nothing, and has
-// left. It returns 0 for any other.
+// WaitedForFirstReply returns how long a client waited in vain before it left: it sent a little data, such as a login,
+// and received no reply. The result is 0 for any other client.
 func WaitedForFirstReply(client any) time.Duration {
-	const closeFrameBytes, maxLoginBytes = 8, 8 << 10 // an upgraded connection counts its Close frames too
+	const closeFrameBytes, maxLoginBytes = 8, 8 << 10 // An upgraded connection counts its Close frames too.
 	e := entryOf(client)
 	if e == nil {
 		return 0
@@ -211,10 +213,10 @@ func WaitedForFirstReply(client any) time.Duration {
 	return e.Age()
 }
 
-// LongestLogin is what a loop's timer can hold with certainty; tokens may name any year.
+// LongestLogin caps the lifetime of a login, because a token may expire later than a loop's timer can represent.
 const LongestLogin = 365 * 24 * time.Hour
 
-// LoginLife returns how long a conversation may last: until its login expires, but not longer than timeout, which is the
+// LoginLife returns how long a session may last: until its login expires, but not longer than timeout, which is the
 // session-timeout of its realm. Zero values stand for no limit.
 func LoginLife(timeout time.Duration, expires time.Time) time.Duration {
 	if expires.IsZero() {
@@ -227,7 +229,8 @@ func LoginLife(timeout time.Duration, expires time.Time) time.Duration {
 	return left
 }
 
-// LoginEnd returns what a WebSocket is told at the end of that life: its session-timeout is over, or its login has expired earlier.
+// LoginEnd returns the close code and reason for a session that has reached life, a result of [LoginLife]. They tell
+// the client whether the session timeout has passed, or its login has expired before that.
 func LoginEnd(life, timeout time.Duration) (code wsproto.Code, reason string) {
 	if life != timeout {
 		return wsproto.CodePolicyViolation, "login expired"

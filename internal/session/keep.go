@@ -8,50 +8,50 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Kept is a conversation on its way into the new process. Types
-// with this in their name may get more fields; none changes its meaning.
+// A Kept is the snapshot of a session, which a binary upgrade passes to the new process. All types named Kept... are
+// snapshots. Other releases read them, so they may gain fields, but no field may change its meaning.
 type Kept struct {
-	Route        int // number of its route
+	Route        int // Route is the number of the session's route in the snapshot.
 	Carrier      Carrier
 	ID           uint32
 	Age          time.Duration
 	In, Out      Volume
-	Done         Workload // see [Output.Done]
+	Done         Workload // Done estimates how much of Out the client has processed; see [Output.Done].
 	State        State
 	Arrival      Arrival
 	User         string
-	Origin       string // of the page that the client runs in; "" for none, or [OtherOrigin]
+	Origin       string // Origin is the client's web origin, "" if it has none, or [OtherOrigin].
 	Target       Target
-	Access       *Access // nil without an access log
-	Paused       bool    // nothing is read from the client, because somebody cannot follow
-	IsIncomplete bool    // see [Entry.Loses]
-	What         any     // what it is itself: a pointer to a type that columns.Register knows
+	Access       *Access // Access is nil if there is no access log.
+	Paused       bool    // Reading from the client is paused for backpressure.
+	IsIncomplete bool    // Messages of the session may have been lost.
+	What         any     // What is the protocol's own snapshot, as [Session].Keep returns it.
 }
 
-// A Passage takes the streams of one loop into the new process.
+// A Passage carries the connections of one loop from the old process to the new one during a binary upgrade.
 type Passage interface {
-	// Keep gives t a number. It reports false when t cannot go on.
+	// Keep adds t to the snapshot, and returns the number that identifies it there. It reports false if t cannot be passed
+	// on.
 	Keep(t Transport) (number int, ok bool)
-	// Continue opens the stream of that number as [Loop].Dial does. open is not called when
-	// it is not there.
+	// Continue restores the connection with that number, and calls open to get its handler. It does not call open if the
+	// connection was not inherited.
 	Continue(number int, open func(Transport) Handler)
 }
 
-// Reads reports whether the program that p leads to reads that version of the snapshot.
+// Reads reports whether the new process of a binary upgrade can read the given version of the snapshot format.
 func Reads(p Passage, version byte) bool {
 	next, canTell := p.(interface{ Reads(version byte) bool })
 	return !canTell || next.Reads(version)
 }
 
-// A Continuer is a [Service] whose conversations can go on in the new process.
+// A Continuer is a [Service] that can restore its sessions after a binary upgrade.
 type Continuer interface {
-	// Continue is Open for a conversation that the old process has begun. kept is what its
-	// receiver has kept. If that was one of another type of service, nobody is in the middle
-	// of a message, and the service begins as with a new client.
+	// Continue takes the place of Open for a session that the old process began. kept is the snapshot of its receiver. If
+	// that comes from another type of service, the session is between messages, and the service treats it as a new client.
 	Continue(ch Channel, kept any, p Passage) Receiver
 }
 
-// Keep describes c. It returns nil when c is over, and reports false when c cannot go on.
+// Keep returns the snapshot of c, or nil if c has ended. It reports false if the new process cannot take c over.
 func (w *Worker) Keep(c Session, p Passage) (k *Kept, ok bool) {
 	e := c.entry()
 	if e.IsReported() || e.State == StateEnded {
@@ -64,14 +64,14 @@ func (w *Worker) Keep(c Session, p Passage) (k *Kept, ok bool) {
 	return k, ok
 }
 
-// Busy reports whether a service of another type cannot go on with the conversation, because
-// somebody is in the middle of a message or waits for the service to go on.
+// Busy reports whether the session is paused or in the middle of a message, so that only a service of the same type
+// can take it over.
 func (k *Kept) Busy() bool {
 	b, ok := k.What.(interface{ Busy() bool })
 	return k.Paused || ok && b.Busy()
 }
 
-// Continue lists c, as Add does, with what k knows of it.
+// Continue adds c to the worker as a session of r, and restores its ID, counters and login from the snapshot k.
 func (w *Worker) Continue(c Session, k *Kept, r *Route) {
 	w.Add(c, r, k.Carrier)
 	e := c.entry()
@@ -96,7 +96,8 @@ func (w *Worker) Continue(c Session, k *Kept, r *Route) {
 	Recount(c)
 }
 
-// Resume has the service of r go on with a conversation, and counts it as lost if that cannot.
+// Resume gives a restored session to the service of r. If the service cannot take it over, the session is closed and
+// counted as lost.
 func (r *Route) Resume(ch Channel, kept any, p Passage) Receiver {
 	s, ok := r.Service.(Continuer)
 	if !ok {
@@ -108,28 +109,30 @@ func (r *Route) Resume(ch Channel, kept any, p Passage) Receiver {
 	return Discard{}
 }
 
-// StillServes is Serves for a connection that the old process has made.
+// StillServes counts the restored backend connection far under the route of its client near, as [Serves] does for a
+// new one.
 func StillServes(far, near Channel) {
 	Serves(far, near)
 	backend, client := far.entry(), near.entry()
-	backend.began = client.began // it may be a little younger
-	if backend.Out.IsEmpty() {   // its snapshot may lack the counts, and it may have yet to read all that its client has sent
+	backend.began = client.began // The client's age is a close enough estimate of the connection's.
+	if backend.Out.IsEmpty() {
+		// The snapshot may lack the counters, so assume that the backend has yet to read all that the client has sent.
 		backend.In = client.Out.Volume()
 		backend.Out.Restore(backend.Worker(), BackendSide, client.In, Workload{})
 	}
 }
 
-// A KeptTally is a [Tally] in the same way.
+// A KeptTally is the snapshot of a [Tally].
 type KeptTally struct {
-	Route   int // -1: none
+	Route   int // Route is the number of the route in the snapshot, or -1 for none.
 	Carrier Carrier
 	Dialed  bool
-	Counts  Counts // without its last fault, which is
-	Fault   string // "" for none
+	Counts  Counts // Counts omits the last error, which is in Fault and FaultAt.
+	Fault   string // Fault is the text of the last error, or "" if there was none.
 	FaultAt time.Time
 }
 
-// KeepTallies describes all tallies; number gives the number of a route.
+// KeepTallies returns a snapshot of the worker's counters. number maps a route to its number in the snapshot.
 func (w *Worker) KeepTallies(number func(*Route) int) []KeptTally {
 	list := make([]KeptTally, 0, len(w.tallies))
 	for _, t := range w.tallies {
@@ -147,7 +150,7 @@ func (w *Worker) KeepTallies(number func(*Route) int) []KeptTally {
 	return list
 }
 
-// A tallyName names the tallies in which the conversations of one tally of the old process may go on.
+// A tallyName identifies a tally by names that stay the same across a binary upgrade.
 type tallyName struct {
 	service, accept string
 	by              Carrier
@@ -162,19 +165,19 @@ func (t *Tally) name() tallyName {
 	return l
 }
 
-// ContinueTallies adds the counts of the old process to those of w, and calls resume, which continues its conversations.
-// route gives the route of a number. Conversations that were open and are not continued count as closed by the server,
+// ContinueTallies adds the counts of the old process to those of w, and calls resume, which continues its sessions.
+// route gives the route of a number. Sessions that were open and are not continued count as closed by the server,
 // so the gauges show only what is there.
 func (w *Worker) ContinueTallies(list []KeptTally, route func(number int) *Route, resume func()) {
 	missing := make(map[tallyName]int64)
 	heirs := make(map[tallyName]*Tally)
 	for _, k := range list {
-		k.Counts.LastFault, k.Counts.LastFaultAt = nil, time.Time{} // releases before this one kept the time alone
+		k.Counts.LastFault, k.Counts.LastFaultAt = nil, time.Time{} // Earlier releases saved the time without the error.
 		if k.Fault != "" {
 			k.Counts.LastFault, k.Counts.LastFaultAt = errors.New(k.Fault), k.FaultAt
 		}
 		t, open := w.tally(route(k.Route), k.Carrier, k.Dialed), k.Counts.Open()
-		k.Counts.Opened -= open // each counts itself again as it is continued
+		k.Counts.Opened -= open // Each open session is counted again when it is restored.
 		t.Counts.Add(&k.Counts)
 		missing[t.name()] += int64(open)
 		heirs[t.name()] = t
@@ -194,7 +197,7 @@ func (w *Worker) ContinueTallies(list []KeptTally, route func(number int) *Route
 	}
 }
 
-// Discontinue takes c off the list after its continuation has failed halfway.
+// Discontinue removes a session whose restoration has failed halfway, and counts it as ended by a fault.
 func (w *Worker) Discontinue(c Session) {
 	if e := c.entry(); !e.IsReported() {
 		e.Ends(ByFault)
@@ -203,16 +206,16 @@ func (w *Worker) Discontinue(c Session) {
 	w.Remove(c)
 }
 
-// Uptime is for how long w has been there, old processes included.
+// Uptime returns how long the worker has run, including the time before any binary upgrades.
 func (w *Worker) Uptime() time.Duration { return w.clock.read(w.Loop).uptime }
 
-// SetUptime sets it back, before anything is continued.
+// SetUptime restores the uptime of the old process. It must be called before any session is restored.
 func (w *Worker) SetUptime(d time.Duration) {
 	w.clock.began = w.Loop.Now().Add(-max(d, w.Uptime()))
 	w.clock.isSet = false
 }
 
-// LastID is that of the latest conversation.
+// LastID returns the session ID that was issued most recently.
 func LastID() uint32 { return ids.Load() }
 
 // ReserveIDs skips the IDs up to last, which the old process has issued. It never rewinds the counter, because all
@@ -230,35 +233,35 @@ func Evict(c Session) {
 	}
 }
 
-// Evict implements [Session]. A byte stream has no way to say why it ends, and an orderly end would pass for that of its data.
+// Evict implements [Session]. It resets the connection, because the peer would take a FIN for the regular end of the
+// data.
 func (s *Stream) Evict() {
 	s.Abort()
 	s.finish(wsproto.CodeAbnormal)
 }
 
-// IsClosing reports whether the end of the conversation has begun.
+// IsClosing reports whether the end of the session has begun.
 func (e *Entry) IsClosing() bool { return e.State != StateOpen }
 
-// A KeptRequest is a request of which something has been served, on its way into
-// the new process.
+// A KeptRequest is the snapshot of an HTTP request that has been served in part.
 type KeptRequest struct {
 	Stream int
-	Held   []byte // read and not served
+	Held   []byte // Held has the bytes that were read but not processed yet.
 
 	Via                          uint8
 	Legacy, Upgrade, Close, Head bool
 	Carrier                      Carrier
 	CORS                         []byte
-	Renewed                      []byte // cookies of an authentication server, since version 5
+	Renewed                      []byte // Renewed has the cookies from an authentication server, since snapshot version 5.
 
-	Took                      time.Duration // so far
-	Recorded                  bool          // for the access log, with what follows
+	Took                      time.Duration // Took is how long the request has lasted so far.
+	Recorded                  bool          // The request goes into the access log, with the following fields.
 	Method, Path, Agent, User string
 	Access                    Access
 }
 
-// StillServesAt is [StillServes] for a connection to a back end whose client has gone. It is
-// counted with the service and accept URI where it began.
+// StillServesAt counts a restored backend connection whose client has left, under the service and accept URI that the
+// client used.
 func StillServesAt(far Channel, service, accept string) {
 	e := far.entry()
 	by := dialedBy(far)
@@ -272,19 +275,19 @@ func StillServesAt(far Channel, service, accept string) {
 	}
 }
 
-// A Claim is the visitor of an upgraded connection, by which its site counts a connection to a back end until Left.
+// A Claim counts an upgraded HTTP connection towards the load of its backend, until Left is called.
 type Claim interface {
 	Left()
-	// Placement describes that connection for a snapshot.
+	// Placement returns which backend the connection uses, for a snapshot.
 	Placement() Placement
 }
 
 // A Placement says which backend a [Claim] counts for, and why.
 type Placement struct {
-	Backend   string         // its URI
-	HashKey   uint64         // by which it was chosen, or 0
-	Pin       uint64         // of the client's session, or 0
-	RelayedTo netip.AddrPort // its address, if the connection goes through another member
+	Backend   string         // Backend is the URI of the backend.
+	HashKey   uint64         // HashKey is the key by which the backend was chosen, or 0.
+	Pin       uint64         // Pin ties the client's sticky session to the backend, or is 0.
+	RelayedTo netip.AddrPort // RelayedTo is the backend's address if the connection goes through another member.
 }
 
 // A ClaimHolder is a service that counts upgraded connections with their backends, whichever service has made them.

@@ -9,22 +9,22 @@ import (
 
 func init() { columns.Register("stream", new(KeptStream)) }
 
-// A KeptStream is a [Stream] on its way into the new process.
+// A KeptStream is the snapshot of a [Stream].
 type KeptStream struct {
 	Transport int
-	Receiver  any // as that of a KeptWebSocket
+	Receiver  any // Receiver is the snapshot of the service's state. Only clients have one.
 	Datagrams bool
-	Message   any    // part of a datagram
-	Framed    bool   // they come over a stream,
-	Part      []byte // of which this is not a whole one yet
+	Message   any    // Message is the snapshot of an outgoing datagram that is not complete.
+	Framed    bool   // The datagrams travel over a byte stream, with length prefixes.
+	Part      []byte // Part is an incomplete datagram that was read from such a stream.
 	Throttle  *KeptThrottle
 	Closing   *streamClosing
-	In, Out   Volume        // of a backend
-	Done      Workload      // see [Output.Done]
-	SinceSent time.Duration // since bytes were last sent to it
+	In, Out   Volume        // In and Out count the traffic of a backend. That of a client is in [Kept].
+	Done      Workload      // Done estimates how much of Out the backend has processed.
+	SinceSent time.Duration // SinceSent is the time since the last write to the backend.
 }
 
-// opening is open for the transport that was kept.
+// opening wraps open so that it restores the datagram framing, if the stream had any.
 func (k *KeptStream) opening(open func(Transport) Handler) func(Transport) Handler {
 	if !k.Framed {
 		return open
@@ -44,7 +44,7 @@ func (k *KeptStream) open(t Transport, recv Receiver) *Stream {
 	return s
 }
 
-// Busy is for [Kept].Busy. Only datagrams have messages.
+// Busy reports whether a datagram is incomplete; see [Kept.Busy].
 func (k *KeptStream) Busy() bool { return k.Message != nil }
 
 // Keep implements [Session].
@@ -76,7 +76,7 @@ func (s *Stream) Keep(p Passage) (any, bool) {
 	return k, ok
 }
 
-// Continue goes on with a client's stream as a conversation of r.
+// Continue restores a client's stream as a session of r.
 func (k *KeptStream) Continue(w *Worker, about *Kept, r *Route, p Passage) {
 	p.Continue(k.Transport, k.opening(func(t Transport) Handler {
 		s := k.open(t, Discard{})
@@ -88,7 +88,7 @@ func (k *KeptStream) Continue(w *Worker, about *Kept, r *Route, p Passage) {
 	}))
 }
 
-// ContinueDialed goes on with a connection to a back end; nil when that is not there.
+// ContinueDialed restores a backend connection. It returns nil if the connection was not inherited.
 func (k *KeptStream) ContinueDialed(w *Worker, _ *Dialing, _ DialInfo, recv Receiver, p Passage) (far Dialed) {
 	p.Continue(k.Transport, k.opening(func(t Transport) Handler {
 		s := k.open(t, recv)

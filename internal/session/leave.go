@@ -11,7 +11,7 @@ import (
 )
 
 // A quota is the number of clients that are to leave. All loops draw on it, so it is used up however many loops there
-// are and however the clients are spread over them. Safe for any goroutine.
+// are and however the clients are spread over them. It is safe for any goroutine.
 type quota struct{ left atomic.Int64 }
 
 func newQuota(n int) *quota {
@@ -45,15 +45,16 @@ func share(workers []*Worker, n int, job func(*Worker, *quota)) {
 // canLeave reports whether c is open and no HTTP request, which is left to finish.
 func canLeave(c Session) bool { return c.entry().State == StateOpen && !IsRequest(c) }
 
-// CloseSome closes up to n open conversations of the loop, in slices. HTTP requests in flight are left to finish.
+// CloseSome closes up to n open sessions, spread over several turns of the loop. HTTP requests in flight are left to
+// finish.
 func (w *Worker) CloseSome(n int, code wsproto.Code) { w.closeSome(newQuota(n), code, nil) }
 
-// A Filter selects conversations. nil selects none.
+// A Filter selects sessions. nil selects none.
 type Filter func(Session) bool
 
 func (f Filter) has(c Session) bool { return f != nil && f(c) }
 
-// CloseSome is [Worker.CloseSome] for n conversations of all workers together, except the spared ones. Safe for any
+// CloseSome is [Worker.CloseSome] for n sessions of all workers together, except the spared ones. It is safe for any
 // goroutine; it does not wait.
 func CloseSome(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 	share(workers, n, func(w *Worker, q *quota) { w.closeSome(q, code, spared) })
@@ -79,7 +80,7 @@ func (w *Worker) closeSome(q *quota, code wsproto.Code, spared Filter) {
 	}, nil)
 }
 
-// HasOnlyRequests reports whether all conversations of the workers are HTTP requests. It must not be called on a loop.
+// HasOnlyRequests reports whether all sessions of the workers are HTTP requests. It must not be called on a loop.
 func HasOnlyRequests(ctx context.Context, workers []*Worker) bool {
 	return holdsForAll(ctx, workers, IsRequest)
 }
@@ -105,7 +106,7 @@ func (w *Worker) IsRecentRequest(c Session, age time.Duration) bool {
 	return IsRequest(c) && c.entry().Age()+Tick < age
 }
 
-// closeForDrain closes c, and reports false if that is under way already.
+// closeForDrain closes c, and reports false if that is in progress already.
 func closeForDrain(c Session, code wsproto.Code) bool {
 	c.entry().Ends(ByDrain)
 	return CutStream(c, code, "") || c.Drain(code)
@@ -121,7 +122,8 @@ func Revoke(c Session, why End, code wsproto.Code, reason string) {
 	c.Revoke(code, reason)
 }
 
-// KickReason is the reason in the Close frame of Kill. By it the next gateway tells that 1000 from an answer.
+// KickReason is the close reason that [Worker.Kill] sends. It lets another gateway distinguish a kick from the normal
+// answer to its own Close frame, since both can have the code 1000.
 const KickReason = "closed by an operator"
 
 // Kill closes c for an operator.
@@ -135,7 +137,7 @@ func IsKicked(c Session) bool { return c.entry().end == ByOperator }
 // IsDrained reports whether a drain or a stop has begun the end of c.
 func IsDrained(c Session) bool { return c.entry().end == ByDrain }
 
-// CloseThose closes the open conversations for which which reports true, HTTP requests included. Safe for any goroutine;
+// CloseThose closes the open sessions that which selects, HTTP requests included. It is safe for any goroutine;
 // it does not wait.
 func CloseThose(workers []*Worker, code wsproto.Code, which func(*Worker, Session) bool) {
 	for _, w := range workers {
@@ -160,10 +162,10 @@ func CloseNow(c Session, code wsproto.Code) {
 	}
 }
 
-// Release sends clients back to the balancer, so that they find a member with less to do: up to limit of them, and no
-// more than make up surplus with those that were asked to move before and are still connected. Only clients that a
-// balancer let in and that go back there by themselves are sent, and no resumable session. Each is added to sent.
-// Safe for any goroutine; it does not wait.
+// Release sends clients back to the balancer, so that they find a less loaded member. It sends at most limit clients,
+// and at most surplus minus those that are already leaving. It picks only clients that came from a balancer and
+// reconnect through it by themselves, and no resumable session. It adds their number to sent. Release is safe for any
+// goroutine, and does not wait.
 func Release(workers []*Worker, surplus, limit int, sent *atomic.Int64) {
 	if surplus <= 0 || limit <= 0 {
 		return
@@ -179,7 +181,7 @@ func Release(workers []*Worker, surplus, limit int, sent *atomic.Int64) {
 	}
 }
 
-// release begins at a random conversation, so that it is not always the latest arrivals that go.
+// release begins at a random session, so that it is not always the latest arrivals that go.
 func (w *Worker) release(q *quota, sent *atomic.Int64) {
 	visit := func(c Session) bool {
 		if e := c.entry(); e.Arrival == Returns && e.State == StateOpen && c.Kind() != KindResumable && q.spend(func() bool { return w.sendBack(c) }) {
@@ -192,8 +194,8 @@ func (w *Worker) release(q *quota, sent *atomic.Int64) {
 	w.walk(cursor, visit, func() { w.Walk(visit, nil) })
 }
 
-// SendBack has up to n clients for which which reports true connect again, and returns their number. Requests end by
-// themselves, but for tunnels. It must not be called on a loop.
+// SendBack makes up to n clients that which selects reconnect, and returns their number. HTTP requests that have not
+// been upgraded are left to finish. It must not be called on a loop.
 func SendBack(ctx context.Context, workers []*Worker, n int, which func(Session) bool) (sent int, err error) {
 	q := newQuota(n)
 	err = WalkAll(ctx, workers, func(w *Worker, c Session) bool {
@@ -232,7 +234,7 @@ func (w *Worker) sendBack(c Session) bool {
 // is thus the next to go, and no other is disturbed in its place.
 func SendBackNewest(ctx context.Context, workers []*Worker, n int, which func(Session) bool) error {
 	last := LastID()
-	rank := func(c Session) uint32 { return (last - c.entry().id) & (1<<31 - 1) } // IDs wrap around
+	rank := func(c Session) uint32 { return (last - c.entry().id) & (1<<31 - 1) } // IDs wrap around.
 	byLoop := make([][]uint32, len(workers))
 	err := WalkAll(ctx, workers, func(w *Worker, c Session) bool {
 		if canLeave(c) && c.Kind() != KindResumable && which(c) {
@@ -257,7 +259,8 @@ func SendBackNewest(ctx context.Context, workers []*Worker, n int, which func(Se
 // minDetachAge keeps a client whose load balancer sends it back to a draining member from reconnecting all the time.
 const minDetachAge = time.Second
 
-// DetachSome disconnects up to n clients of the workers that lose nothing by it. Safe for any goroutine; it does not wait.
+// DetachSome disconnects up to n clients that can resume their sessions at a gateway behind this one. It is safe for
+// any goroutine, and does not wait.
 func DetachSome(workers []*Worker, n int, code wsproto.Code) {
 	share(workers, n, func(w *Worker, q *quota) {
 		w.Walk(func(c Session) bool {

@@ -2,12 +2,12 @@ package session
 
 import "slices"
 
-// A list holds the conversations of one loop in pages: a single array that grows by copying would leave more garbage
+// A list holds the sessions of one loop in pages: a single array that grows by copying would leave more garbage
 // than all entries take.
 type list struct {
 	pages   []*[pageSize]Session
 	n       int
-	cursors []*Cursor // those that are open
+	cursors []*Cursor // cursors are the iterations in progress, which remove has to adjust.
 }
 
 // pageSize leaves room for the allocator's header in 8 KiB. With 512 entries, a page would take 9,472 bytes.
@@ -28,7 +28,8 @@ func (l *list) add(c Session) {
 	l.n++
 }
 
-// remove takes e off the list. The gap moves up past each cursor to the end, so that no conversation crosses a cursor.
+// remove takes e off the list. It fills the gap in steps, one for each cursor, so that no iteration skips or repeats a
+// session.
 func (l *list) remove(e *Entry, o *origins) {
 	gap := int(e.index)
 	fillFrom := func(i int) {
@@ -74,32 +75,32 @@ func moveKey[V any](m map[*Entry]V, from, to *Entry) {
 	}
 }
 
-// IsListed reports whether lists, drains and reloads see the conversation.
+// IsListed reports whether the session is on its worker's list, where drains, reloads and the admin API find it.
 func (e *Entry) IsListed() bool { return e.index >= 0 }
 
-// linked is the index in the [Entry] of a link.
+// linked is the Entry.index that marks a link; see [Worker.LinkEntry].
 const linked = -2
 
-// LinkEntry returns the entry of a link at r: a connection that carries another session for a while. Its traffic is counted,
-// but it is not listed.
+// LinkEntry returns the [Entry] for a link, which is the current connection of a resumable session. Its traffic is
+// counted under r, but it is not listed as a session of its own.
 func (w *Worker) LinkEntry(r *Route) Entry {
 	return Entry{Tally: w.Tally(r, WebSockets), index: linked}
 }
 
-// IsLink reports whether e is such an entry.
+// IsLink reports whether e belongs to the current connection of a resumable session; see [Worker.LinkEntry].
 func (e *Entry) IsLink() bool { return e.index == linked }
 
-// SetLinkOwners gives a link the owners of the session that it carries.
+// SetLinkOwners applies the owner routes of a resumable session to its current connection; see [Worker.SetOwners].
 func (e *Entry) SetLinkOwners(owners []*Route) { e.Worker().setOwners(e, owners) }
 
-// Release notes the end of a connection that no list has, and whose service needs no word of it.
+// Release marks an unlisted connection as ended, without notifying its service.
 func (e *Entry) Release() {
 	e.marks |= told
 	e.Resumes()
 	e.Worker().setOwners(e, nil)
 }
 
-// Restart begins c anew at r, with the same line in the access log.
+// Restart registers c as a new session of r, and preserves its fields for the access log.
 func (w *Worker) Restart(c Session, r *Route) {
 	access := w.accessOf(c)
 	w.Remove(c)

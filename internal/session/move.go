@@ -4,15 +4,14 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A client that can move opens its next connection before it gives up the one it has. It
-// says so by a random word in its handshake, the header "Kz-Move: WORD" or ".kmove=WORD" in
-// the query, and is asked to move by the text message U+F0FF "M" WORD. Nobody else is sent
-// such a message. The client closes the old connection when the new one stands.
+// A client moves by opening a new connection before it closes the old one. It announces this ability with a random
+// token in its handshake, in the header "Kz-Move: TOKEN" or the query parameter ".kmove=TOKEN". The gateway asks it to
+// move with the text message U+F0FF "M" TOKEN, which no other client is sent.
 
-// moveHeader is for clients that can send one; a page in a browser cannot.
+// moveHeader carries the move token. Browsers cannot set headers on a WebSocket, and use the query instead.
 const moveHeader = "Kz-Move"
 
-// Mover is the word of a client that can move, "" for all others.
+// Mover returns the token by which a handshake announces that the client can move to a new connection, or "".
 func Mover(r *http1.Request) string {
 	word, _ := r.Header(moveHeader)
 	if word == nil {
@@ -24,10 +23,10 @@ func Mover(r *http1.Request) string {
 	return string(word)
 }
 
-// asked stands in Worker.movers for the word of a client that has been asked to move.
+// asked replaces a client's token in Worker.movers once the client has been asked to move.
 const asked = ""
 
-// MoveSome asks up to n clients of the workers to move. Safe for any goroutine; it does not wait.
+// MoveSome asks up to n clients of the workers to move. It is safe for any goroutine, and does not wait.
 func MoveSome(workers []*Worker, n int) { MoveThose(workers, n, anySession) }
 
 func anySession(Session) bool { return true }
@@ -37,7 +36,7 @@ func MoveUnlessResumable(workers []*Worker, n int) {
 	MoveThose(workers, n, func(c Session) bool { return c.Kind() != KindResumable })
 }
 
-// MoveThose is [MoveSome] for the clients for which which reports true.
+// MoveThose is [MoveSome] for the clients that which selects.
 func MoveThose(workers []*Worker, n int, which func(Session) bool) {
 	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, which, nil) })
 }
@@ -63,7 +62,8 @@ func (w *Worker) ask(e *Entry) bool {
 	return true
 }
 
-// SetMover notes the word of a client that can move, unless that is empty. The client may be asked again.
+// SetMover records the move token of c, unless it is empty. A client that was asked to move before can then be asked
+// again.
 func (w *Worker) SetMover(c Session, word string) {
 	if word == "" {
 		return
@@ -74,13 +74,13 @@ func (w *Worker) SetMover(c Session, word string) {
 	w.movers[c.entry()] = word
 }
 
-// MoverOf returns the word of a client that can move and has not been asked to.
+// MoverOf returns the move token of c, or "" if the client cannot move or has already been asked to.
 func (w *Worker) MoverOf(c Session) string { return w.movers[c.entry()] }
 
-// MaxWord is the longest word of a client, in bytes.
+// MaxWord is the maximum length of a token that a client chooses, in bytes.
 const MaxWord = 32
 
-// IsWord reports whether word is one that a client may choose for itself.
+// IsWord reports whether word is valid as a token that a client chooses: 1 to MaxWord digits and lowercase letters.
 func IsWord(word []byte) bool {
 	for _, c := range word {
 		if (c < '0' || c > '9') && (c < 'a' || c > 'z') {

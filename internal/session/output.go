@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A peer's kernel hides how far its application has read. It is assumed to be no slower than this.
+// The gateway cannot see how far a peer's application has read, so it assumes that the slowest peer works at these
+// rates.
 const (
 	slowestBytesPerSecond    = 4 << 10
 	clientMessagesPerSecond  = 10
@@ -18,7 +19,7 @@ const (
 // A Side says which kind of peer is at the other end of a connection.
 type Side uint8
 
-// The sides.
+// A connection leads either to a client or to a backend.
 const (
 	ClientSide Side = iota
 	BackendSide
@@ -58,8 +59,8 @@ func cappedWorkload(seconds uint64) time.Duration {
 	return time.Duration(min(seconds, maxWorkloadSeconds)) * time.Second
 }
 
-// An Output counts what a peer has been sent, and estimates how much of that it has yet to work through.
-// It is no larger than a [Volume], because an idle WebSocket has no byte to spare.
+// An Output counts what a peer has been sent, and estimates how much of that it has yet to process. It is packed into
+// the size of a [Volume] to keep idle WebSockets small.
 type Output struct{ bytes, messages meter }
 
 // Volume returns all that has been sent.
@@ -77,7 +78,7 @@ func (o *Output) Add(w *Worker, to Side, v Volume) {
 	}
 }
 
-// prolong adds the whole seconds of work that v, which has just been counted, has completed.
+// prolong extends the estimate of the peer's remaining work by v, which has just been counted, in whole seconds.
 func (o *Output) prolong(w *Worker, to Side, v Volume) {
 	has := o.Volume()
 	reading, handling := to.seconds(has)
@@ -97,8 +98,8 @@ func (o *Output) Workload(w *Worker, to Side) Workload {
 	return Workload{cappedWorkload(o.bytes.left(now, reading)), cappedWorkload(o.messages.left(now, handling))}
 }
 
-// Done returns the part of the whole workload that has passed. A snapshot has it beside the volume, so in one that lacks it,
-// the peer has everything left to do.
+// Done estimates how much of its workload the peer has finished. Snapshots store this rather than the remainder, so
+// that an older snapshot without the field errs towards a longer wait.
 func (o *Output) Done(w *Worker, to Side) Workload {
 	return to.WorkloadOf(o.Volume()).minus(o.Workload(w, to))
 }
@@ -125,12 +126,12 @@ func (m meter) count() uint64 { return uint64(m >> meterSecondBits) }
 
 func (m *meter) add(n uint64) { *m += meter(n << meterSecondBits) }
 
-// left returns the seconds that remain, of a count that takes all seconds.
+// left returns the seconds of work that remain at now, but no more than all, the time that the whole count takes.
 func (m meter) left(now uint16, all uint64) uint64 {
 	if seconds := uint64(uint16(m) - now); seconds <= maxWorkloadSeconds {
 		return min(seconds, all)
 	}
-	return 0 // it has passed
+	return 0 // The estimated finish lies in the past.
 }
 
 func (m *meter) setLeft(now uint16, seconds uint64) {
@@ -151,7 +152,7 @@ func (b busyUntil) left(now uint32) time.Duration {
 	if d := DurationOf(uint32(b) - now); d <= MaxReadTime {
 		return d
 	}
-	return 0 // it has passed
+	return 0 // The estimated finish lies in the past.
 }
 
 func (b *busyUntil) add(now uint32, d time.Duration) {
@@ -161,12 +162,13 @@ func (b *busyUntil) add(now uint32, d time.Duration) {
 // A ReadProgress tells whether a peer is working through a backlog, behind which our Ping may wait. Acknowledgements
 // without a backlog prove nothing, since the kernel sends them for a hung application too.
 type ReadProgress struct {
-	mark   uint32    // twice that of its backlog at the last look, plus 1 if it had one
-	unread busyUntil // what it has received of a backlog, and may still have in its own buffers
+	mark   uint32    // mark packs the last results of Transport.Backlog: the position, and in bit 0 whether there was a backlog.
+	unread busyUntil // unread estimates when the peer will have read the bytes that its kernel has received.
 }
 
-// Look reports whether the peer at t had a backlog at the last look, and has received some of it since. Its kernel takes
-// data in large, rare steps, so each step goes on counting for as long as it may take to read, up to maxReadTime.
+// Look reports whether the peer at t had a backlog at the last call, and has received some of it since. A kernel
+// accepts data in large, rare steps, so each step counts as progress for as long as it may take to read, up to
+// [MaxReadTime].
 func (r *ReadProgress) Look(w *Worker, t Transport) bool {
 	last, now := *r, w.Ticks()
 	mark, isBehind := t.Backlog()
@@ -181,5 +183,5 @@ func (r *ReadProgress) Look(w *Worker, t Transport) bool {
 	return true
 }
 
-// IsBehind reports whether the peer had a backlog at the last look.
+// IsBehind reports whether the peer had a backlog at the last call of Look.
 func (r *ReadProgress) IsBehind() bool { return r.mark&1 != 0 }

@@ -5,14 +5,15 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Forwarder passes on what is no message: pings, and the end of a direction.
+// A Forwarder passes pings, pongs and closes from one side of a proxied session to the other.
 type Forwarder interface {
-	// ForwardClose reports whether it has passed on the end of from's direction, behind its messages. It may then go on
-	// sending to from, and has to close it in the end.
+	// ForwardClose passes the close of from to the other side, after its messages, and reports whether it did. If so, the
+	// forwarder may keep sending to from, and must close it eventually.
 	ForwardClose(from Channel, code wsproto.Code, reason []byte) bool
 	// PingPeer returns the session that gets the pings and pongs of from, or nil if there is none now.
 	PingPeer(from Channel) Channel
-	// Forwarded follows a control frame or spliced bytes of from, which Frame does not see. The other side may be Over now.
+	// Forwarded is called after a control frame or spliced bytes of from have bypassed Frame, so that backpressure can be
+	// applied.
 	Forwarded(from Channel)
 }
 
@@ -20,22 +21,25 @@ type Forwarder interface {
 type Pair interface {
 	Forwarder
 
-	// IsAwaited reports whether the other end waits for the answer of slow.
+	// IsAwaited reports whether the other side is waiting for slow to answer a close.
 	IsAwaited(slow Channel) bool
-	// StillClosing shows that end, which may be a gateway with a [CloseClock] of its own, that slow still has time.
+	// StillClosing tells the other side that slow is still within its time to answer a close. That side may be a gateway,
+	// whose [CloseClock] would otherwise expire.
 	StillClosing(slow Channel)
-	// AnswerFor answers that end in the place of slow, which has been sent nothing, or whose host has acknowledged everything.
+	// AnswerFor answers the other side's close on behalf of slow, which was sent nothing or whose host has acknowledged
+	// everything.
 	AnswerFor(slow Channel)
-	// Timeout follows [Stream.SetTimeout].
+	// Timeout is called when the timer of [Stream.SetTimeout] fires.
 	Timeout(s *Stream)
-	// DropHeld drops what it holds for a backend, and gives up the wait for one. The client is closed next.
+	// DropHeld discards the messages that are buffered for a backend, and stops waiting for one. The caller then closes
+	// the client.
 	DropHeld()
 	// OutlastsBackend reports whether the client is handed over when its backend connection is lost.
 	OutlastsBackend() bool
 
-	// ByteStream returns nil if the pair carries messages.
+	// ByteStream returns the pair's state for a TCP client, or nil if the pair carries messages.
 	ByteStream() ByteStream
-	// Destination returns the stream that gets the next bytes of from, or nil if Frame has to see them.
+	// Destination returns the stream to which the next bytes of from can be spliced, or nil if they must go through Frame.
 	Destination(from *Stream) *Stream
 	// ForwardsUnread reports whether the payload of the next frame of from goes to websocket.Forward and nowhere else. The frame
 	// may then keep the client's mask, which Forward exchanges for ours in one pass over the payload instead of two.
@@ -43,8 +47,8 @@ type Pair interface {
 
 	// HandshakeAccepted gets the backend's 101, before Connected. The arguments are valid only during the call.
 	HandshakeAccepted(r *http1.Response, protocol string)
-	// HandshakeRejected gets any other response, with the body so far. Unless the body has ended, it reports whether
-	// it waits for more. Closed follows.
+	// HandshakeRejected is called with a response other than 101, and the body so far. Unless ended is set, it reports
+	// whether it wants more of the body. Closed is called afterwards.
 	HandshakeRejected(r *http1.Response, body []byte, ended bool) (waits bool)
 	// IsQueued reports whether the handshake awaits its turn at a busy backend. The default timeout does not end that wait.
 	IsQueued() bool
@@ -57,7 +61,7 @@ type ByteStream interface {
 	// Cut ends both directions: with a FIN if the stream is idle, and otherwise with a reset. A side that is a WebSocket
 	// gets the code. Cut reports false if the stream is ending already.
 	Cut(code wsproto.Code, reason string) bool
-	// CountBytes adds n bytes to the traffic by which those two methods decide.
+	// CountBytes records n bytes of traffic, from which CheckTransfer and Cut tell whether the stream is idle.
 	CountBytes(n int)
 	// NoteHop records that the backend is a gateway whose own backend speaks TCP.
 	NoteHop()
@@ -98,7 +102,7 @@ func CutStream(c Session, code wsproto.Code, reason string) bool {
 	return stream != nil && stream.Cut(code, reason)
 }
 
-// SetHolding notes whether p holds messages for a backend although its client has left. A stop waits for such pairs.
+// SetHolding records whether p holds messages for a backend although its client has left. A stop waits for such pairs.
 func (w *Worker) SetHolding(p Pair, isHolding bool) {
 	if isHolding {
 		w.holding[p] = struct{}{}
@@ -107,11 +111,12 @@ func (w *Worker) SetHolding(p Pair, isHolding bool) {
 	}
 }
 
-// Holding returns the number of such pairs.
+// Holding returns the number of pairs that still buffer messages for a backend after their client has left.
 func (w *Worker) Holding() int { return len(w.holding) }
 
-// AwaitsBackend reports whether h handles a closing backend that has yet to confirm messages. The link of a resumable client
-// counts too: it acknowledges messages while it reads them, and the reset that this provokes after an exit would lose the rest.
+// AwaitsBackend reports whether h handles a closing backend that has yet to confirm the delivery of messages. The
+// connection of a resumable client counts too: if the process exited, the client's next acknowledgement would provoke
+// a reset, which discards the messages that it has not read.
 func AwaitsBackend(h Handler) bool {
 	peer, ok := h.(Dialed)
 	return ok && (peer.entry().Side() == BackendSide || peer.entry().IsLink()) && peer.IsUnconfirmed()

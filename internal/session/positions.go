@@ -11,11 +11,11 @@ import (
 // position it received, or empty. Its first message is then a marker, U+F0FF "P" TOKEN ID, and another follows each burst.
 // U+F0FF "G" TOKEN MILLISECONDS reports a gap. Other clients receive no markers. Event streams use the ids as event ids.
 type Positions struct {
-	First uint64   // sequence number of the burst's first message
-	At    int64    // arrival time, in Unix ms
-	IDs   []string // one for each message, or the current position for an empty burst; may be NoPosition
-	Token string   // identifies this service's markers
-	Gap   bool     // messages are missing before the burst, for the duration Away
+	First uint64   // First is the sequence number of the burst's first message.
+	At    int64    // At is when the burst arrived, in Unix milliseconds.
+	IDs   []string // IDs has the position of each message, or the current position for an empty burst. An ID may be NoPosition.
+	Token string   // Token distinguishes this service's markers from ordinary messages.
+	Gap   bool     // Messages are missing before the burst, for the duration Away.
 	Away  time.Duration
 }
 

@@ -17,40 +17,40 @@ type Request struct {
 	// Client is the connection on which the request came. Its RemoteAddr is the client's own, also behind a trusted
 	// proxy or another member.
 	Client Transport
-	// Head is the request as it was parsed. It is nil for a TCP or UDP client and for an inner handshake, and then only
-	// those of the following fields are set that the carrier has.
+	// Head is the parsed HTTP request. It is nil for a TCP or UDP client and for a handshake nested in a WebSocket. In
+	// those cases, only the fields below that the protocol provides are set.
 	Head *http1.Request
 
-	Method []byte        // that the client means, even if it had to send another one
-	Host   []byte        // that the client has asked for, as it wrote it; empty for some clients of HTTP/1.0
-	Secure bool          // the client speaks TLS, with us or with a proxy in front of us
-	Path   []byte        // as sent, without the query and without a method in front
-	Accept string        // the path of the accept URI
-	Below  []byte        // what of Path lies below the accept URI
-	Query  []byte        // as sent
-	Fields []http1.Field // the header
-	Origin []byte        // of the page that the client runs in; nil for none
-	ID     string        // for logs and backends; empty unless requests get IDs
+	Method []byte        // Method is the effective method, after any method override.
+	Host   []byte        // Host is the host as the client wrote it. It may be empty in HTTP/1.0.
+	Secure bool          // The client speaks TLS, with us or with a proxy in front of us.
+	Path   []byte        // Path is the path as sent, without the query or a method override prefix.
+	Accept string        // Accept is the path of the accept URI that has matched.
+	Below  []byte        // Below is the rest of Path after the path of the accept URI.
+	Query  []byte        // Query is the raw query string.
+	Fields []http1.Field // Fields are the request's header fields.
+	Origin []byte        // Origin is the web origin of the client's page, or nil.
+	ID     string        // ID identifies the request in logs and to backends. It is empty if IDs are off.
 
 	// IsOriginClaimed says that Origin is from the URL of a GET, into which any page can write it. No backend is told of it.
 	IsOriginClaimed bool
 
-	// The login, which is empty where nobody has to log in.
+	// These fields describe the authenticated user. They are empty if the route requires no login.
 	Principal string
 	Roles     []string
-	Expires   time.Time // zero for never
-	Ticket    any       // what the route's guard knows of it
+	Expires   time.Time // Expires is when the login expires, or zero if it never does.
+	Ticket    any       // Ticket is the authenticator's own record of the login.
 
-	// Of a request for a conversation.
-	Protocols []string  // the subprotocols that a backend may choose from, in the client's order
-	Protocol  string    // the one that was agreed on; empty for none
-	Deflate   bool      // the client and we may compress messages; see websocket.PassDeflated
-	Since     []byte    // a returning client's place in a feed; nil for one that does not follow places, see [Places]
-	Owners    []*Route  // see owners.go; nil for nearly all
-	Target    Target    // empty for the accept URI itself
-	Asked     time.Time // when its wait for a [HandshakeFunc] began, which may be before an upgrade of the process; zero for now
-	Begun     any       // what a [HandshakeFunc] has given with the answer that begins the conversation
-	Vendor    bool      // the client came by the extended handshake, and expects the close codes of KAAZING Gateway
+	// The remaining fields are set only for a request that opens a session.
+	Protocols []string  // Protocols are the subprotocols that a backend may choose from, in the client's order.
+	Protocol  string    // Protocol is the negotiated subprotocol, or "".
+	Deflate   bool      // The client has negotiated permessage-deflate.
+	Since     []byte    // Since is the client's last position in a feed, or nil if it has not asked for [Positions].
+	Owners    []*Route  // Owners are the other routes whose logins and limits apply. It is usually nil.
+	Target    Target    // Target is the requested host and path, or empty for the accept URI itself.
+	Asked     time.Time // Asked is when the client began to wait for a [HandshakeFunc], possibly in the previous process. Zero means now.
+	Begun     any       // Begun is the service's state from [HandshakeResponse].Begun, or nil.
+	Vendor    bool      // The client came by the extended handshake, and expects the close codes of KAAZING Gateway.
 }
 
 // CloneTarget returns a request with copies of what a backend may be told of r: its host, path, query, header and ID.
@@ -68,21 +68,21 @@ func (r *Request) CanRetry() bool { return r.Head.CanRetry(r.Method) }
 
 // An Upgrade is what a handshake with a client agreed on.
 type Upgrade struct {
-	Request                   // for the service
-	Heartbeat  []byte         // by which the client asks whether we live; nil for none.
-	Progress   bool           // the client gets progress reports
-	Mover      string         // the word of a client that can move; see [Mover]
-	Extensions wsx.Extensions // of the vendor
+	Request                   // Request is passed to Service.Open.
+	Heartbeat  []byte         // Heartbeat is the text message that the client uses as a ping, or nil.
+	Progress   bool           // The client gets progress reports.
+	Mover      string         // Mover is the token of a client that can move to a new connection; see [Mover].
+	Extensions wsx.Extensions // Extensions are the negotiated extensions of KAAZING Gateway.
 	Arrival    Arrival
 
-	LinkDeflate bool // the link of a resumable session may compress. Request.Deflate then says that its backend does
+	LinkDeflate bool // LinkDeflate enables compression on the connection of a resumable client. Request.Deflate then refers to its backend.
 }
 
 // A HandshakeFunc forwards the handshake r of a client to a backend. respond is called later, on the loop of w, unless
 // cancel is called first because the client has left or has been rejected.
 type HandshakeFunc func(w *Worker, r *Request, respond func(*HandshakeResponse)) (cancel func())
 
-// Proto is what X-Forwarded-Proto says of a client that speaks TLS, or does not.
+// Proto returns the value of X-Forwarded-Proto for a client with or without TLS.
 func Proto(secure bool) string {
 	if secure {
 		return "https"
@@ -92,14 +92,14 @@ func Proto(secure bool) string {
 
 // A HandshakeResponse is a backend's response to the handshake of a client.
 type HandshakeResponse struct {
-	Status   int           // 101 begins the conversation
-	Reason   string        // of the status
-	Fields   []http1.Field // header fields for the client
+	Status   int           // Status is the HTTP status code. 101 starts the session.
+	Reason   string        // Reason is the reason phrase of the status line.
+	Fields   []http1.Field // Fields are the header fields to send to the client.
 	Body     []byte
-	Protocol string     // that the backend has chosen
-	Deflate  bool       // the backend has agreed to permessage-deflate
-	Begun    any        // for [Request].Begun
-	Backend  BackendUse // for the access log
+	Protocol string     // Protocol is the subprotocol that the backend has chosen.
+	Deflate  bool       // The backend has agreed to permessage-deflate.
+	Begun    any        // Begun is the service's state, which Service.Open gets back in [Request].Begun.
+	Backend  BackendUse // Backend describes the connection attempts for the access log.
 
-	FromBackend bool // a status other than 101 is the backend's own, which no error page replaces
+	FromBackend bool // The rejection is the backend's own, so no error page replaces it.
 }

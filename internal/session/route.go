@@ -11,50 +11,48 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Route is one bound accept URI as far as its conversations are concerned. All but
-// its counters is immutable.
+// A Route ties one accept URI to its service and the options of its sessions. Only its atomic fields change.
 type Route struct {
-	Accept   string // canonical accept URI, as the cluster knows it
-	Name     string // service name
-	Path     string // path of the accept URI
+	Accept   string // Accept is the canonical accept URI, as the cluster knows it.
+	Name     string // Name is the name of the service.
+	Path     string // Path is the path of the accept URI.
 	Service  Service
 	Options  Options
-	State    *RouteState // nil for a route that shares none
-	Balanced bool        // balancers send clients to it
+	State    *RouteState // State survives reloads. If it is nil, the route uses a private one.
+	Balanced bool        // Balancers redirect clients to this route.
 
-	_         [64]byte     // every message reads the cache lines above, and the next ones are written
-	Lost      atomic.Int64 // conversations of the old process that could not go on; safe for any goroutine
-	Denied    atomic.Int64 // conversations that a reload closes for their network; safe for any goroutine
-	Untrusted atomic.Int64 // the same for their certificate
-	Leaving   atomic.Bool  // a drain has begun: responses end keep-alive; safe for any goroutine
-	Draining  atomic.Bool  // no new conversations: 503; safe for any goroutine
-	Unbound   atomic.Bool  // its back end is gone: 503 to an upgrade, else as if it were not there; safe for any goroutine
+	_         [64]byte     // The padding prevents false sharing between the read-only fields above and the atomics below.
+	Lost      atomic.Int64 // Lost counts the sessions that could not be restored after a binary upgrade.
+	Denied    atomic.Int64 // Denied counts the sessions that a reload closed because their network lost access.
+	Untrusted atomic.Int64 // Untrusted counts the sessions that a reload closed because of their certificate.
+	Leaving   atomic.Bool  // Leaving is set once a drain has begun. Responses then disable keep-alive.
+	Draining  atomic.Bool  // Draining is set while new sessions are rejected with 503.
+	Unbound   atomic.Bool  // Unbound is set while the backend is gone. Upgrades get 503, and other requests ignore the route.
 
-	ownState     RouteState   // in place of a State that is nil
-	retiredRules atomic.Value // see Retire
+	ownState     RouteState   // ownState is used if State is nil.
+	retiredRules atomic.Value // retiredRules holds the argument of [Route.Retire].
 }
 
-// Options are the accept options of a route that concern its conversations.
+// Options are the accept options of a route that concern its sessions.
 type Options struct {
-	Limits         wsproto.Limits // message size, UTF-8 check
-	Inactivity     time.Duration  // ws.inactivity.timeout; 0 is off
-	Plain          bool           // nothing is compressed, also for clients who agreed on it before a reload
-	ForwardControl bool           // pings, pongs and empty Close frames pass between a client and its backend
-	PendingLimit   int            // bytes queued for one client; 0 is the engine's
-	HeldLimit      int            // the same for an emulated client between two requests; 0 is unlimited
-	// Tune sets options of the socket of each conversation; nil for none. What
-	// it cannot set stays as it is.
+	Limits         wsproto.Limits // Limits bounds the message size, and controls UTF-8 validation.
+	Inactivity     time.Duration  // Inactivity is the option ws.inactivity.timeout. Zero disables it.
+	Plain          bool           // Plain turns off outgoing compression, even for clients that negotiated it before a reload.
+	ForwardControl bool           // Pings, pongs and empty Close frames pass between a client and its backend.
+	PendingLimit   int            // PendingLimit bounds the bytes queued for one client. Zero selects the engine's default.
+	HeldLimit      int            // HeldLimit bounds the bytes buffered for an emulated client between requests, unless it is 0.
+	// Tune, if not nil, sets the socket options of each session. Its errors are ignored.
 	Tune func(fd int) error
 
-	// Reserves reports whether the route takes no request header of that name from a client; nil for none.
+	// Reserves, if not nil, reports whether a request header is reserved, so that a client's value is not accepted.
 	Reserves func(name []byte) bool
 
-	Clients *clientlimit.Limits // nil for none
-	Limited LimitFunc           // set with Clients
+	Clients *clientlimit.Limits // Clients has the per-client limits, or is nil.
+	Limited LimitFunc           // Limited is called when one of those limits takes effect. Clients requires it.
 }
 
-// Open has the service begin a conversation. What a service that refuses it is told
-// goes nowhere.
+// Open starts a session at the route's service, and returns its receiver. That is [Discard] if the service refuses the
+// client.
 func (r *Route) Open(ch Channel, o *Request) Receiver {
 	ch.Worker().Identify(ch, o)
 	if recv := r.Service.Open(ch, o); recv != nil {
@@ -63,8 +61,7 @@ func (r *Route) Open(ch Channel, o *Request) Receiver {
 	return Discard{}
 }
 
-// Tune gives the connection of a conversation the limits of its route. A
-// transport that is not a socket has none to be tuned.
+// Tune applies the route's queue limit to t, and its socket options if t is a socket.
 func (r *Route) Tune(t Transport) {
 	t.SetLimit(r.Options.PendingLimit)
 	if r.Options.Tune != nil {
@@ -72,17 +69,17 @@ func (r *Route) Tune(t Transport) {
 	}
 }
 
-// Discard is the receiver of a conversation that its service refused, or has yet to open.
+// Discard is the receiver of a session that its service refused, or has yet to open.
 type Discard struct{ Terminal }
 
-// Keep implements [Receiver]: the conversation is about to end.
+// Keep implements [Receiver]: the session is about to end.
 func (Discard) Keep(Passage) (any, bool) { return nil, true }
 
 func (Discard) Frame(Channel, *wsproto.Frame)        {}
 func (Discard) Drained(Channel)                      {}
 func (Discard) Closed(Channel, wsproto.Code, []byte) {}
 
-// Identify notes the user, the origin and the target of c, for which req has asked.
+// Identify records the user, origin and target of c from req, the request that has opened it.
 func (w *Worker) Identify(c Session, req *Request) {
 	w.ComesFrom(c, req.Origin)
 	w.SetTarget(c, req.Target)
@@ -91,7 +88,7 @@ func (w *Worker) Identify(c Session, req *Request) {
 	w.logRequest(c, req)
 }
 
-// SetUser notes who has logged in to c, which is listed.
+// SetUser records who has logged in to c, which is listed.
 func (w *Worker) SetUser(c Session, user string) {
 	if user != "" {
 		w.users[c.entry()] = user
@@ -101,28 +98,28 @@ func (w *Worker) SetUser(c Session, user string) {
 // UserOf returns who has logged in to c, or "".
 func (w *Worker) UserOf(c Session) string { return w.users[c.entry()] }
 
-// Arrives notes how the client of c has come, and whether it can move.
+// Arrives records whether a balancer has sent the client of c, and whether that client can move to a new connection.
 func (w *Worker) Arrives(c Session, u *Upgrade) {
 	e := c.entry()
 	if e.Arrival = u.Arrival; u.Arrival != Direct {
 		e.Tally.Balanced++
 	}
 	w.SetMover(c, u.Mover)
-	w.SetOwners(c, u.Owners) // before the connection gets its throttle
+	w.SetOwners(c, u.Owners) // The throttle, which is created next, needs the limits of these routes.
 }
 
 // A reload builds new routes beside the old ones. It activates the new ones, retires the old ones, and then moves their
-// conversations one at a time: see transfer.go.
+// sessions one at a time: see transfer.go.
 
-// A RouteState is what the routes of one accept URI share across reloads. Each loop's [Counts] are kept under it. The
-// routes point to it, and it only to the latest, so a request that outlives many reloads keeps no generation in memory
-// but its own.
+// A RouteState is shared by the successive routes of one accept URI across reloads, and keys each loop's [Counts]. It
+// points only to the latest route, so a request that outlives many reloads does not keep the configurations in between
+// in memory.
 type RouteState struct {
 	latest   atomic.Pointer[Route]
 	sessions striped.Counter[int64]
 }
 
-// state returns nil if r is nil.
+// state returns the route's shared or private [RouteState], or nil if r is nil.
 func (r *Route) state() *RouteState {
 	switch {
 	case r == nil:
@@ -133,7 +130,7 @@ func (r *Route) state() *RouteState {
 	return &r.ownState
 }
 
-// Sessions returns the number of open conversations, those of the routes that r has replaced included. It is safe for any
+// Sessions returns the number of open sessions, those of the routes that r has replaced included. It is safe for any
 // goroutine.
 func (r *Route) Sessions() int { return int(r.state().sessions.Load()) }
 
@@ -165,7 +162,7 @@ func (r *Route) isRetired() bool {
 	return retired
 }
 
-// DropRetiredRoutes lets go of the routes that a reload has retired, and of the counts of the accept URIs that it has removed.
+// DropRetiredRoutes releases the routes that a reload has retired, and of the counts of the accept URIs that it has removed.
 func DropRetiredRoutes(w *Worker) {
 	for key, t := range w.tallies {
 		if latest := t.Route.Latest(); latest.isRetired() {
@@ -181,9 +178,9 @@ func DropTally(w *Worker, r *Route, by Carrier) {
 	delete(w.tallies, tallyKey{state: r.state(), by: by})
 }
 
-// A Target is the authority and the decoded path of a client's request, such as "example.com/chat/room1". A reload routes
-// it again. Most conversations are with the accept URI itself, and have the empty Target, which takes no memory.
-// Forwarded hosts that have owners follow the authority, each behind a blank.
+// A Target is the authority and the decoded path of a client's request, such as "example.com/chat/room1". It is stored
+// so that a reload can route the session again. To save memory it is empty for the accept URI itself. Forwarded hosts
+// that match other routes follow the authority, separated by spaces.
 type Target string
 
 // Split returns the authority and the path.
@@ -198,17 +195,18 @@ func TargetOf(c Session) Target {
 	return e.Worker().targets[e]
 }
 
-// SetTarget notes the target of c, unless c is not listed.
+// SetTarget records the target of c, unless c is not listed.
 func (w *Worker) SetTarget(c Session, t Target) {
 	if e := c.entry(); t != "" && e.index >= 0 {
 		w.targets[e] = t
 	}
 }
 
-// The owners of a conversation are the other routes to which its backend may take its host and path to belong; package
-// front/resolve finds them. They have admitted the client, and their logins and limits hold for as long as it stays.
+// A backend may interpret the host and path of a request differently from the gateway, so that they fall under other
+// routes. Those routes are the session's owners, and package front/resolve finds them. The client must pass their
+// logins and limits too, for as long as it stays.
 
-// SetOwners notes the owners of c, unless c is not listed.
+// SetOwners records the other routes whose logins and limits apply to c. It does nothing if c is not listed.
 func (w *Worker) SetOwners(c Session, owners []*Route) {
 	if e := c.entry(); len(owners) > 0 && e.index >= 0 {
 		w.setOwners(e, owners)
@@ -223,7 +221,8 @@ func (w *Worker) setOwners(e *Entry, owners []*Route) {
 	}
 }
 
-// OwnersOf returns the owners of a conversation, a [Channel] or a httpsite.Visit. The caller must not modify them.
+// OwnersOf returns the other routes whose logins and limits apply to a [Channel] or a httpsite.Visit. The caller must
+// not modify them.
 func OwnersOf(conversation any) []*Route {
 	if e := entryOf(conversation); e != nil {
 		return e.Worker().limits.owners[e]

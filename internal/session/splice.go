@@ -6,7 +6,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// Splice implements engine.Splicer. What is moved at once counts as one message, as a read does.
+// Splice implements engine.Splicer. Each splice counts as one message in the statistics, as each read does.
 func (s *Stream) Splice(fd int) int {
 	r := s.recv.Pair()
 	if r == nil || s.IsReported() || s.message != nil {
@@ -16,7 +16,7 @@ func (s *Stream) Splice(fd int) int {
 	if to == nil || to.message != nil || to.closing != nil || s.closing != nil {
 		return 0
 	}
-	moved := Unthrottled(to.t).SpliceFrom(fd, math.MaxInt) // a throttle limits only what its client sends
+	moved := Unthrottled(to.t).SpliceFrom(fd, math.MaxInt) // A throttle limits only what its client sends.
 	if moved > 0 {
 		message := Shape{int64(moved), moved, wsproto.OpBinary}
 		s.CountIn(message, 1)

@@ -24,41 +24,41 @@ type Throttle struct {
 	transport.Filter
 	Handler
 	w       *Worker
-	route   *Route        // whose limits apply; nil for none
-	ws      MessageReader // nil for other handlers
+	route   *Route        // route is the route whose limits apply, or nil.
+	ws      MessageReader // ws is the handler if that decodes WebSocket frames, and nil otherwise.
 	framing Framing
-	cursor  wsproto.Cursor // with Frames
+	cursor  wsproto.Cursor // cursor tracks the frame boundaries if the handler does not.
 	meter   clientlimit.Meter
 
-	held    []byte // at most one read
-	unread  int    // bytes at the end of what is being passed that the WebSocket has left for later
-	stop    func() // of the timer; nil without
-	waiting bool   // the connection is paused for the limit
-	paused  bool   // by the handler
-	eof     bool   // follows held
-	closed  bool   // by the handler, which gets no more bytes
+	held    []byte // held buffers the input that has to wait, which is at most one read.
+	unread  int    // unread counts the trailing bytes that the handler has given back with Postpone.
+	stop    func() // stop cancels the wake-up timer. It is nil if none is set.
+	waiting bool   // The connection is paused for the limit.
+	paused  bool   // The handler has paused the connection.
+	eof     bool   // An EOF has arrived, and is delivered after the held bytes.
+	closed  bool   // The connection has been closed, so the handler gets no more bytes.
 }
 
 // A MessageReader is a handler that decodes a WebSocket, and so knows where messages begin.
 type MessageReader interface {
 	// Cursor returns its position in the stream of frames.
 	Cursor() wsproto.Cursor
-	// IsInflating reports whether it is still busy with a message that has passed. It calls [Throttle.Wake] at the end.
+	// IsInflating reports whether the handler is still decompressing a message. It calls [Throttle.Wake] when it is done.
 	IsInflating() bool
 	// Discards reports whether it drops all messages.
 	Discards() bool
-	// NoteHeard counts as a sign of life of the client.
+	// NoteHeard restarts the client's inactivity timeout.
 	NoteHeard()
 }
 
 // A Framing says what a [Throttle] counts as a message.
 type Framing uint8
 
-// The framings. The numbers are part of snapshots.
+// The values of these constants are stored in snapshots, and must not change.
 const (
-	Unframed Framing = iota // nothing
-	Frames                  // the messages of a WebSocket
-	reads                   // each read, which is a datagram and cannot be cut
+	Unframed Framing = iota // There are no messages, so only bytes are limited.
+	Frames                  // Each WebSocket message counts.
+	reads                   // Each read counts. It is a datagram, and cannot be split.
 )
 
 // Throttled returns the transport that h is to use in place of t, for the client of e. That is t itself if the route does
@@ -91,7 +91,8 @@ func (t *Throttle) follow(e *Entry) {
 	}
 }
 
-// A finishingThrottle is the throttle of a handler that wants all that its peer has sent.
+// A finishingThrottle wraps a handler that must receive all input even after a write has failed, and tells the
+// transport so.
 type finishingThrottle struct{ *Throttle }
 
 func (finishingThrottle) ReadsToEnd() {}
@@ -101,7 +102,7 @@ func (t finishingThrottle) HasBacklog() bool { return t.hasBacklog() }
 
 func (t *Throttle) hasBacklog() bool { return len(t.held) > 0 || t.isInflating() }
 
-// isInflating reports whether the WebSocket is still busy with a message that has passed.
+// isInflating reports whether the handler is still decompressing a message.
 func (t *Throttle) isInflating() bool { return t.ws != nil && t.ws.IsInflating() }
 
 func (t *Throttle) handler() Handler {
@@ -126,7 +127,7 @@ func (t *Throttle) Data(p []byte) {
 		t.Transport.Pause()
 		return
 	}
-	if len(p) == 0 && t.framing == reads { // a datagram
+	if len(p) == 0 && t.framing == reads { // An empty datagram is a message too.
 		t.meter.Charge(1, 0)
 		t.Handler.Data(p)
 	}
@@ -185,7 +186,7 @@ func (t *Throttle) pass(p []byte) (rest []byte) {
 	if n > 0 {
 		t.Handler.Data(p[:n])
 	}
-	if t.unread > 0 { // it begins at a frame, and is charged when it passes
+	if t.unread > 0 { // Refund the postponed bytes, which start at a frame. They are charged when they are delivered.
 		_, count = new(wsproto.Cursor).SkipMessages(p[n-t.unread:n], count)
 		t.meter.Charge(-count, -t.unread)
 		n, t.unread = n-t.unread, 0
@@ -193,10 +194,12 @@ func (t *Throttle) pass(p []byte) (rest []byte) {
 	return p[n:]
 }
 
-// isLifted reports whether the WebSocket only looks for its client's Close frame, and drops all messages.
+// isLifted reports whether the limits are off because the WebSocket discards all messages, and only awaits a Close
+// frame.
 func (t *Throttle) isLifted() bool { return t.ws != nil && t.ws.Discards() }
 
-// Wake passes on what has become due, and reads again once nothing is held. It may be called at any time.
+// Wake delivers as much held input as the limits now allow, and resumes reading once none is left. It may be called at
+// any time.
 func (t *Throttle) Wake() {
 	t.disarm()
 	if !t.waiting || t.paused || t.isInflating() || t.route != nil && t.CheckReset() {
@@ -225,7 +228,8 @@ func (t *Throttle) Wake() {
 // resetPoll is how long a throttled client's reset may go unnoticed.
 const resetPoll = time.Second
 
-// wakeIn arranges for wake to be called; for a wait of 0, in the loop's next turn. An inflation calls it at its end.
+// wakeIn schedules Wake after wait, or for the loop's next turn if wait is 0. It does nothing while the handler
+// decompresses a message, because the handler then calls Wake itself.
 func (t *Throttle) wakeIn(wait time.Duration) (stop func()) {
 	if t.isInflating() {
 		return nil
@@ -290,7 +294,7 @@ func (t *Throttle) Discarded(n int) bool {
 	return !ok || h.Discarded(n)
 }
 
-// LingerTime implements engine.Lingerer for a handler that does.
+// LingerTime implements engine.Lingerer by asking the handler, if that has the method.
 func (t *Throttle) LingerTime() (time.Duration, bool) {
 	if h, ok := t.Handler.(interface{ LingerTime() (time.Duration, bool) }); ok {
 		return h.LingerTime()
@@ -321,7 +325,7 @@ func (t *Throttle) Resume() {
 // SetHandler implements [Transport].
 func (t *Throttle) SetHandler(h Handler) { t.Handler = h }
 
-// IsClosing is [Entry.IsClosing] of the handler.
+// IsClosing reports whether the handler's session has begun to close.
 func (t *Throttle) IsClosing() bool {
 	h, ok := t.Handler.(interface{ IsClosing() bool })
 	return ok && h.IsClosing()
@@ -359,11 +363,11 @@ type KeptThrottle struct {
 	Held                 []byte
 	Waiting, Paused, EOF bool
 	Framing              Framing
-	Cursor               []byte // see [wsproto.Cursor.Append]
+	Cursor               []byte // Cursor is the position among the frames, encoded by [wsproto.Cursor.Append].
 }
 
-// KeepThrottle describes t, and returns nil if that is no throttle or has nothing to keep. It reports false if t holds
-// bytes that the next process would not know of.
+// KeepThrottle returns the snapshot of t, or nil if t is no throttle or has no state to save. It reports false if t
+// holds input and the new process is too old to restore it.
 func KeepThrottle(t Transport, p Passage) (k *KeptThrottle, ok bool) {
 	th, ok := t.(*Throttle)
 	if !ok {
@@ -380,7 +384,8 @@ func KeepThrottle(t Transport, p Passage) (k *KeptThrottle, ok bool) {
 	return k, !th.waiting || Reads(p, 2)
 }
 
-// Restore is [Entry.Throttled] in the new process. k may be nil, and f is for that case.
+// Restore rebuilds the throttle around t after a binary upgrade. If k is nil, it calls [Entry.Throttled] with the
+// framing f.
 func (k *KeptThrottle) Restore(e *Entry, t Transport, h Handler, f Framing) Transport {
 	if k == nil {
 		return e.Throttled(t, h, f)

@@ -2,14 +2,14 @@ package session
 
 import "github.com/kzfast/kzfast/wsproto"
 
-// An Adopter is a [Service] that takes over the conversations of its predecessor in the same process as they are.
+// An Adopter is a [Service] that can take over the live sessions of its predecessor after a reload.
 type Adopter interface {
 	// Adopt returns the receiver that continues the work of old, which may be old itself. It returns nil and changes
 	// nothing if old belongs to another kind of service.
 	Adopt(ch Channel, old Receiver) Receiver
 }
 
-// Transfer gives the conversation of ch to s, and returns its new receiver. A service of another kind begins as it does
+// Transfer gives the session of ch to s, and returns its new receiver. A service of another kind begins as it does
 // after an upgrade, and the old one sees the client leave.
 func Transfer(s Service, ch Channel, old Receiver) Receiver {
 	if a, ok := s.(Adopter); ok {
@@ -39,7 +39,7 @@ func Reassign(c Session, r *Route, site ClaimHolder) bool {
 	return true
 }
 
-// relist makes c a session of r as far as lists and counts go.
+// relist moves the worker's records and counters for c to the route r.
 func relist(c Session, r *Route) {
 	e := c.entry()
 	w := e.Worker()
@@ -56,7 +56,7 @@ func relist(c Session, r *Route) {
 	}
 }
 
-// recount moves an open conversation to the tally of r.
+// recount moves an open session to the tally of r.
 func (e *Entry) recount(r *Route) {
 	t := e.Tally
 	t.Opened--
@@ -85,7 +85,8 @@ func OriginOf(c Session) string {
 	return e.Worker().origins.name(e.index)
 }
 
-// Inspection is the [Passage] for a look at a conversation that stays in this process.
+// Inspection is a [Passage] that passes nothing on. It serves to take a snapshot of a session that stays in this
+// process.
 type Inspection struct{}
 
 // Keep implements [Passage].

@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
-// Ignore is the [Handler] of a stream whose events matter to nobody any more.
+// Ignore is a [Handler] that discards all events.
 type Ignore struct{}
 
 func (Ignore) Data([]byte)  {}
@@ -34,13 +34,15 @@ type Loop interface {
 	Post(fn func()) bool
 	// Now is the time of the current turn, coarse (about 100 ms).
 	Now() time.Time
-	// RunTime is Now by the clock of timeouts, which stands still while the process is paused. It may be compared only with itself.
+	// RunTime returns the time of the clock that drives timeouts, which stops while the process is suspended. Its results
+	// may only be compared with each other.
 	RunTime() time.Time
 	// Tick changes whenever Now and RunTime do.
 	Tick() uint32
-	// After runs fn on the loop after d by that clock; stop cancels it.
+	// After runs fn on the loop once RunTime has advanced by d. Calling stop cancels it.
 	After(d time.Duration, fn func()) (stop func())
-	// AfterRealTime is After for a time that goes on during a pause, such as the life of a credential.
+	// AfterRealTime is like After, but includes time in which the process is suspended, as the expiry of a credential
+	// must.
 	AfterRealTime(d time.Duration, fn func()) (stop func())
 	// Dial connects without blocking. open is called before Dial
 	// returns, with a stream that queues writes until it is connected; the

@@ -6,11 +6,12 @@ import (
 	"slices"
 )
 
-// PerTurn is the number of conversations that a long job handles in one turn of a loop. If each takes a write to a
+// PerTurn is the number of sessions that a long job handles in one turn of a loop. If each takes a write to a
 // socket, the turn lasts about 4 ms.
 const PerTurn = 256
 
-// Budget is [PerTurn], unless l has a Budget of its own: the engine's loops lift the limit before a snapshot.
+// Budget returns how many sessions a long job may handle in this turn of l. That is normally [PerTurn], but the
+// engine's loops lift the limit before a snapshot.
 func Budget(l Loop) int {
 	if own, ok := l.(interface{ Budget() int }); ok {
 		return own.Budget()
@@ -18,11 +19,11 @@ func Budget(l Loop) int {
 	return PerTurn
 }
 
-// A Cursor iterates over the conversations that a worker had when the cursor was opened, across any number of turns. It
+// A Cursor iterates over the sessions that a worker had when the cursor was opened, across any number of turns. It
 // returns each exactly once, unless that has ended before, and none that was added later. It belongs to the worker's loop.
 type Cursor struct {
 	list *list
-	left int // the conversations below this index are still to come
+	left int // The sessions below this index are still to come.
 }
 
 // Cursor opens a cursor. It must be read to its end or closed: each open cursor makes Remove a little slower.
@@ -33,7 +34,7 @@ func (w *Worker) Cursor() *Cursor {
 	return c
 }
 
-// Next returns the next conversation. At the end it closes the cursor and returns nil.
+// Next returns the next session. At the end it closes the cursor and returns nil.
 func (c *Cursor) Next() Session {
 	if c.left == 0 {
 		c.Close()
@@ -43,11 +44,11 @@ func (c *Cursor) Next() Session {
 	return *c.list.at(c.left)
 }
 
-// Left is the number of conversations that are still to come.
+// Left is the number of sessions that are still to come.
 func (c *Cursor) Left() int { return c.left }
 
-// SkipTo skips conversations until no more than left are to come. A new cursor that skips to the Left of a closed one
-// returns all that that one had left and that are still there, and perhaps some others.
+// SkipTo skips sessions until at most left remain. Given the last Left of an earlier cursor, it resumes that
+// iteration: no remaining session is missed, but some others may be returned too.
 func (c *Cursor) SkipTo(left int) { c.left = max(min(c.left, left), 0) }
 
 // Close ends the iteration. It may be called more than once.
@@ -56,7 +57,7 @@ func (c *Cursor) Close() {
 	c.list.cursors = slices.DeleteFunc(c.list.cursors, func(other *Cursor) bool { return other == c })
 }
 
-// All yields each conversation of the loop in this turn, the latest first. Conversations may end meanwhile. A loop that
+// All yields each session of the loop in this turn, the latest first. Sessions may end meanwhile. A loop that
 // serves clients uses [Worker.Walk] instead.
 func (w *Worker) All() iter.Seq[Session] {
 	return func(yield func(Session) bool) {
@@ -70,9 +71,9 @@ func (w *Worker) All() iter.Seq[Session] {
 	}
 }
 
-// Walk calls visit for the conversations of a new [Cursor] until visit returns false: for [PerTurn] of them at once, and
-// for as many in each later turn. Then it calls done, which may be nil. visit may add and remove conversations. If it
-// panics, the walk continues with the next conversation.
+// Walk calls visit for the sessions of a new [Cursor] until visit returns false: for [PerTurn] of them at once, and
+// for as many in each later turn. Then it calls done, which may be nil. visit may add and remove sessions. If it
+// panics, the walk continues with the next session.
 func (w *Worker) Walk(visit func(Session) bool, done func()) { w.walk(w.Cursor(), visit, done) }
 
 func (w *Worker) walk(cursor *Cursor, visit func(Session) bool, done func()) {

@@ -4,7 +4,8 @@ package session
 
 import "syscall"
 
-// WasReset reports, once, whether the peer has reset the connection. Behind its FIN, no read shows that.
+// WasReset reports whether the peer has reset the connection, which a read does not show after a FIN. It clears the
+// socket's error, so it returns true only once.
 func (s *Stream) WasReset() bool {
 	var errno int
 	_ = s.t.Control(func(fd int) (err error) {

@@ -12,65 +12,65 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Worker is what the conversations of one loop share: scratch memory that is
+// A Worker is what the sessions of one loop share: scratch memory that is
 // borrowed for the length of one call, the coarse clock, and the list of them all. It
 // belongs to its loop.
 type Worker struct {
 	Loop  Loop
-	Index int    // of the loop
-	Out   []byte // scratch for what is written next
+	Index int    // Index is the number of the loop.
+	Out   []byte // Out is scratch space for encoding the next write.
 	Rand  *rand.Rand
-	Reuse *reuse.Guard // of the loop
+	Reuse *reuse.Guard // Reuse guards the memory that the loop reuses between calls.
 
-	// EndBy tells why a conversation ended whose transport has failed; nil is [ByFault].
+	// EndBy classifies the error of a failed transport. If it is nil, such errors count as [ByFault].
 	EndBy func(error) End
-	// Ended is told of every conversation with a client that is over; nil for nobody.
+	// Ended, if not nil, is called when a client's session has ended.
 	Ended func(a About, why End, code wsproto.Code)
-	// CutOff is told of every conversation that a limit or timeout ends; nil for nobody.
+	// CutOff, if not nil, is called when a limit or a timeout ends a session.
 	CutOff func(Cutoff)
 
-	// Stale is told of a conversation that begins on a retired route, before its service is; nil for nobody.
+	// Stale, if not nil, is called when a session starts on a route that a reload has retired, before the service sees it.
 	Stale func(Session)
-	// FindOwners returns the owners that the target of a conversation has at a route of the present configuration. It is nil
+	// FindOwners returns the owners that the target of a session has at a route of the present configuration. It is nil
 	// if no target can have any.
 	FindOwners func(Session, *Route) []*Route
-	// AnswerTimeout is for a backend's part of a WebSocket handshake.
+	// AnswerTimeout is how long a backend may take to respond to a WebSocket handshake.
 	AnswerTimeout time.Duration
 
 	clock         workerClock
 	conversations list
 	origins       origins
 
-	// Handshakes have the delays of those that began a conversation.
+	// Handshakes records the latency of recent successful handshakes.
 	Handshakes latency.Recent
 	tallies    map[tallyKey]*Tally
-	// What few conversations have.
-	users   map[*Entry]string    // who has logged in
-	targets map[*Entry]Target    // what was asked for below the accept URI
-	paused  map[*Entry]time.Time // since when the peer is not read from
-	full    map[*Entry]Transport // of peers that have much to read
-	movers  map[*Entry]string    // the words of clients that can move; [asked] when they are about to
-	holding map[Pair]struct{}    // see SetHolding
-	// leaving is how many of the movers have been asked.
+	// These maps hold state that few sessions have, which keeps each Entry small.
+	users   map[*Entry]string    // users has the names of the authenticated users.
+	targets map[*Entry]Target    // targets has the requested host and path, where they differ from the accept URI.
+	paused  map[*Entry]time.Time // paused has the time at which reading from a peer was paused.
+	full    map[*Entry]Transport // full has the connections whose send queue is above the high-water mark.
+	movers  map[*Entry]string    // movers has the move token of each client that can move, or [asked].
+	holding map[Pair]struct{}    // holding has the pairs that buffer messages of a client that has left.
+	// leaving counts the clients that have been asked to move and are still connected.
 	leaving int
-	// clients are the addresses for Ended and RecordEnd, which the kernel forgets with a closed connection.
+	// clients saves the remote addresses for Ended and RecordEnd, because a closed socket no longer reports its own.
 	clients  map[*Entry]netip.AddrPort
-	accesses map[*Entry]Access // for Ended
+	accesses map[*Entry]Access // accesses has the access log fields that Ended gets.
 	limits   clientLimits
 	endings  endings
 
-	CloseTimeout time.Duration // for the peer's Close frame
+	CloseTimeout time.Duration // CloseTimeout is the basic wait for a peer's Close frame; see [CloseClock].
 
-	Frame        wsproto.Frame // scratch for the frame that is being delivered
-	HasMoreInput bool          // the read that is being handled has bytes behind that frame
-	WebSockets   any           // what package websocket keeps for each loop
+	Frame        wsproto.Frame // Frame is scratch space for the frame that is being delivered.
+	HasMoreInput bool          // The current read has more bytes after Frame.
+	WebSockets   any           // WebSockets holds the per-loop state of package websocket.
 }
 
-// DialTimeout is for each address of a back end.
+// DialTimeout is the default time limit for connecting to one address of a backend.
 const DialTimeout = 5 * time.Second
 
-// NewWorker makes the worker of loop number index. Back ends have answerTimeout
-// for their part of a WebSocket handshake.
+// NewWorker returns the worker for l, the loop with that index. Backends get answerTimeout to respond to a WebSocket
+// handshake.
 func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 	w := &Worker{
 		Loop: l, Index: index, Reuse: reuse.Of(l), clock: workerClock{began: l.Now()},
@@ -92,7 +92,7 @@ func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 	return w
 }
 
-// resetScratch forgets what an interrupted call has borrowed or collected.
+// resetScratch clears the scratch memory after a panic.
 func (w *Worker) resetScratch() {
 	w.Out, w.Frame, w.HasMoreInput = nil, wsproto.Frame{}, false
 }
@@ -101,11 +101,12 @@ func (w *Worker) resetScratch() {
 // 16 months. It leaves out pauses of the process, and does not follow the wall clock when that is set.
 func (w *Worker) Ticks() uint32 { return w.clock.read(w.Loop).ticks }
 
-// A workerClock has the times since a worker began. Each message needs them, so they are converted once a tick.
+// A workerClock caches the time since a worker started. Every message needs it, so it is computed only once per tick
+// of the loop.
 type workerClock struct {
 	began  time.Time
 	isSet  bool
-	tick   uint32 // of the loop, for which the times hold
+	tick   uint32 // tick is the Loop.Tick at which the cached values were computed.
 	ticks  uint32
 	uptime time.Duration
 }
@@ -125,7 +126,7 @@ func DurationOf(ticks uint32) time.Duration { return time.Duration(ticks) * 10 *
 // TicksOf is the number of ticks that d lasts.
 func TicksOf(d time.Duration) uint32 { return uint32(d / (10 * time.Millisecond)) }
 
-// Add lists c, as a conversation of r that is carried by by.
+// Add registers c as a new session of r, gives it an ID, and counts it under the protocol by.
 func (w *Worker) Add(c Session, r *Route, by Carrier) {
 	e := c.entry()
 	e.Tally, e.id, e.began = w.Tally(r, by), NewID(), w.moment()
@@ -140,8 +141,8 @@ func (w *Worker) Add(c Session, r *Route, by Carrier) {
 	}
 }
 
-// Remove takes c off the list. It does nothing when c is not on it, as no connection to
-// a back end is.
+// Remove takes c off the worker's list, and drops its state. It may be called for an unlisted session, such as a
+// backend connection.
 func (w *Worker) Remove(c Session) {
 	e := c.entry()
 	e.NoteDrained()
@@ -165,7 +166,7 @@ func (w *Worker) Remove(c Session) {
 	}
 }
 
-// Count is the number of conversations of the loop.
+// Count is the number of sessions of the loop.
 func (w *Worker) Count() int { return w.conversations.n }
 
 // Unlisted returns the entry of a request at r that is counted, but is no session: no list, drain or reload sees it.
@@ -174,8 +175,8 @@ func (w *Worker) Unlisted(r *Route) Entry { return Entry{Tally: w.Tally(r, Reque
 // Tick is the resolution of the loop's clock.
 const Tick = 100 * time.Millisecond
 
-// LargePayload is the payload size from which moving costs more than a second
-// system call's share of the work.
+// LargePayload is the size in bytes from which copying a payload costs more than writing it with a system call of its
+// own.
 const LargePayload = 8 << 10
 
 // WritePayload writes p, which is not copied if it is large and no other frame of the current read can share its system call.
@@ -187,7 +188,7 @@ func (w *Worker) WritePayload(t Transport, p []byte) {
 	}
 }
 
-// Mask is that of a new frame.
+// Mask returns a random masking key for an outgoing WebSocket frame.
 func (w *Worker) Mask() (m [4]byte) {
 	binary.LittleEndian.PutUint32(m[:], w.Rand.Uint32())
 	return m

@@ -16,8 +16,8 @@ import (
 // Forwarding says how much of a client's request goes into the handshake with a WebSocket backend. The zero value
 // forwards nothing.
 type Forwarding struct {
-	Client     bool // forwards the client's request
-	PublicHost bool // and the host in it, where the backend expects to read its own
+	Client     bool // Client forwards the path, query and headers of the client's request.
+	PublicHost bool // PublicHost also forwards the client's Host header, instead of naming the backend.
 	// NoConventions passes on the query parameters and X-Origin of KAAZING's clients, which the gateway has then ignored.
 	NoConventions bool
 	// Hidden reports whether a cookie is withheld from backends; nil hides none.
@@ -28,13 +28,13 @@ type Forwarding struct {
 
 // A clientRequest is the part of a client's request that is forwarded to backends.
 type clientRequest struct {
-	host         string // "" for the backend's own
+	host         string // host is the Host header to send, or "" for the backend's own name.
 	below, query string
-	fields       []http1.Field  // nil for a request of our own
-	login        *headers.Login // nil unless the backend is told of one
-	addr         netip.Addr     // of the client; zero in the snapshot of an earlier release
-	accept       string         // the path of its accept URI
-	id           *http1.Field   // nil unless the request has an ID
+	fields       []http1.Field  // fields is nil if the client's request is not forwarded.
+	login        *headers.Login // login is nil unless the backend is told who has logged in.
+	addr         netip.Addr     // addr is the client's address. It is zero after an upgrade from a release that did not save it.
+	accept       string         // accept is the path of the accept URI that the client has used.
+	id           *http1.Field   // id is the header with the request ID, or nil.
 }
 
 // clientRequestOf returns what handshakes with backends need of a client, or nil.
@@ -67,7 +67,8 @@ func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q 
 		login := headers.LoginOf(r.Principal, r.Roles)
 		q.login = &login
 	}
-	if edit.NeedsSource() && !edit.Keeps(headers.Source{Addr: q.addr, Received: r.Fields}) { // q.fields no longer show a relay
+	if edit.NeedsSource() && !edit.Keeps(headers.Source{Addr: q.addr, Received: r.Fields}) {
+		// This is decided on the original header, because q.fields no longer show whether a proxy has relayed the request.
 		q.fields = slices.DeleteFunc(q.fields, func(f http1.Field) bool { return edit.IsSource(f.Name) })
 	}
 	return q
@@ -105,7 +106,7 @@ func (f *Forwarding) fieldsOf(r *session.Request) (fields []http1.Field) {
 			add(string(field.Name), bytes.Clone(field.Value))
 		}
 	}
-	if !hasOrigin && len(r.Origin) > 0 && !r.IsOriginClaimed { // of a page that cannot say so in a header
+	if !hasOrigin && len(r.Origin) > 0 && !r.IsOriginClaimed { // The client has named its origin by other means than the Origin header.
 		add("Origin", bytes.Clone(r.Origin))
 	}
 	return headers.InHandshake.AppendFields(fields, &headers.Client{
@@ -139,11 +140,11 @@ func (f *Forwarding) stripGatewayParams(query []byte) string {
 	return strings.Join(kept, "&")
 }
 
-// ownParams are those of kzfast's own clients, which work without KAAZING's conventions too. A balancer of release 1.7.0
-// adds .kmoving.
+// ownParams are the query parameters of kzfast's own clients, which are stripped even with NoConventions. A balancer
+// of release 1.7.0 adds .kmoving.
 var ownParams = []string{".kl", ".kh", ".kmove", ".kmoving", ".kback", ".kpos", ".kresume"}
 
-// ownFields are the header fields of a request of our own.
+// ownFields are the header fields of a handshake that does not forward the client's request.
 var ownFields = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
 
 // applyTo writes q, which may be nil, into the handshake h with d. The edit is applied to each handshake, not to the stored request: after a
@@ -153,7 +154,7 @@ func (q *clientRequest) applyTo(h *wsproto.Handshake, d *session.Dialing, edit *
 	if q != nil && q.fields != nil {
 		h.Host, h.Target, h.Headers = cmp.Or(q.host, d.Host), q.target(d.Target), q.fields
 	}
-	if q != nil && q.id != nil { // the request in an envelope may have brought another
+	if q != nil && q.id != nil { // Replace any request ID that an emulated client has sent in its enveloped request.
 		others := slices.DeleteFunc(slices.Clone(h.Headers), func(f http1.Field) bool { return headers.Alike(f.Name, q.id.Name) })
 		h.Headers = append(others, *q.id)
 	}
@@ -172,7 +173,7 @@ func (q *clientRequest) applyTo(h *wsproto.Handshake, d *session.Dialing, edit *
 	h.Headers = append(edit.Apply(slices.Clone(h.Headers), login), source...)
 }
 
-// target is the path and query of a connect URI with those of the client behind them.
+// target appends the client's path and query to those of the connect URI.
 func (q *clientRequest) target(connect string) string {
 	path, query, _ := strings.Cut(connect, "?")
 	path = cmp.Or(path, "/")

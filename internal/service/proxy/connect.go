@@ -21,16 +21,17 @@ import (
 type backendState uint8
 
 const (
-	stateIdle      backendState = iota // no backend is needed yet, or none was found
-	stateQueued                        // in the wait queue of the pool
-	stateDialing                       // connecting, or in the handshake
-	stateRedialing                     // the backend chose another subprotocol than the client was told, and is asked again
+	stateIdle      backendState = iota // No backend is needed yet, or none was found.
+	stateQueued                        // The client waits in the queue of the backend pool.
+	stateDialing                       // The connection or its handshake is in progress.
+	stateRedialing                     // The backend chose another subprotocol than the client was told, and is asked again.
 	stateConnected
 )
 
 func (p *pair) isConnected() bool { return p.state == stateConnected }
 
-// requestOf describes a client to the pool. Only a site sets cookies, so elsewhere a client without a session is known by its address.
+// requestOf returns what the pool needs to choose a backend for a client. Only an http.proxy sets sticky cookies, so
+// elsewhere a client without one is hashed by its address.
 func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream.Request) {
 	if s.o.Upstream.Policy == upstream.Hash {
 		r = s.o.Upstream.Sticky.RequestOf(client, req)
@@ -201,7 +202,7 @@ func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Di
 	return websocket.DialHandshake(p.w, to, d, h, p)
 }
 
-// onDialError goes on from an endpoint that was not connected, or has rejected the handshake.
+// onDialError handles a failure to connect or a rejected handshake, usually by trying another endpoint.
 func (p *pair) onDialError(err error) {
 	var rejected *wsproto.DisagreedError
 	switch {
@@ -215,7 +216,7 @@ func (p *pair) onDialError(err error) {
 	case p.forwardsRequest():
 		p.countResponse(rejected.Status)
 		p.attempt().Fail(upstream.ClientRejected, err)
-	default: // the request is our own, so the operator has to know
+	default: // The backend has rejected a request that the client had no part in, so the operator has to know.
 		p.lease.Endpoint().Refused(err)
 		p.attempt().Fail(upstream.ClientRejected, err)
 	}
@@ -255,11 +256,11 @@ func (p *pair) isServerFault(status int) bool {
 // IsQueued implements [session.Pair].
 func (p *pair) IsQueued() bool { return p.lease.IsQueued(clock() - p.began) }
 
-// PromiseSlot is [upstream.Lease.PromiseSlot], for the session of an absent client.
+// PromiseSlot calls [upstream.Lease.PromiseSlot] for a resumable session whose client is disconnected.
 func (p *pair) PromiseSlot() bool { return p.lease.PromiseSlot() }
 
-// countSend counts the handshake on ch, which has closed, if it has failed after the backend accepted the connection.
-// One that a full listen queue has dropped has reached no application.
+// countSend counts a failed handshake on ch if the backend's application may have seen it. A connection that was
+// dropped by a full listen queue does not count.
 func (p *pair) countSend(ch session.Dialed) {
 	if p.state == stateDialing && ch.WasReached() && !upstream.IsDropped(causeOf(ch)) {
 		p.sends = min(p.sends+1, 2)

@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// isFailure reports whether an end for that cause means that something is wrong,
-// whatever the client is told.
+// isFailure reports whether a backend connection that has ended with cause counts as a failure. By default an orderly
+// EOF does not.
 func (s *Service) isFailure(cause error) bool {
 	return s.o.Outage == mode.AnyEnd || !errors.Is(cause, io.EOF)
 }
@@ -48,7 +48,7 @@ func (p *pair) onBackendLost(cause error, connected bool) {
 	p.closeClient(frame.code, frame.reason)
 }
 
-// countLoss counts such an end against the backend, if it is a failure.
+// countLoss records that the backend was lost or not reached, and counts that against it if it is a failure.
 func (p *pair) countLoss(cause error, connected bool) {
 	if connected {
 		session.BackendEnded(p.near, cause)
@@ -61,7 +61,7 @@ func (p *pair) countLoss(cause error, connected bool) {
 		case !connected:
 			p.countUnserved(cause)
 		case errors.Is(cause, io.EOF) && !p.sawData && clock()-p.began < time.Second:
-			p.lease.Endpoint().Lost(io.ErrUnexpectedEOF, 1) // nobody connects for that
+			p.lease.Endpoint().Lost(io.ErrUnexpectedEOF, 1) // Closing at once without any data is no orderly end.
 		default:
 			p.lease.Endpoint().Lost(cause, 1)
 		}
@@ -72,29 +72,30 @@ func (p *pair) countLoss(cause error, connected bool) {
 // causeOf is why a dialed channel has ended.
 func causeOf(ch session.Dialed) error { return cmp.Or(ch.Cause(), io.ErrUnexpectedEOF) }
 
-// A balanced service tells the balancers whether its clients get going; see package outcomes.
+// A balanced service tells the balancers whether its sessions start successfully; see package outcomes.
 
-// recordStart follows the connection of a new client's backend.
+// recordStart records that a new client has been connected to its first backend.
 func (p *pair) recordStart() {
 	if p.handover == nil || !p.handover.moved {
 		p.ticket = p.s.o.Outcomes.Start()
 	}
 }
 
-// recordEnd follows the backend's Close frame, or the end of its connection for cause.
+// recordEnd records that the backend has ended the session, with the close code or the error cause.
 func (p *pair) recordEnd(code wsproto.Code, cause error) {
 	ticket := p.ticket
 	if p.ticket = 0; ticket == 0 || p.near == nil || p.hasClientClosed() || p.isCutOff() {
 		return
 	}
-	hasReplied := errors.Is(cause, io.EOF) && p.sawData && code != wsproto.CodeAbnormal // a TCP backend has ended in order
+	// A TCP backend has closed normally after an exchange of data.
+	hasReplied := errors.Is(cause, io.EOF) && p.sawData && code != wsproto.CodeAbnormal
 	if cause != nil && !hasReplied {
 		code = wsproto.CodeAbnormal
 	}
 	p.s.o.Outcomes.End(ticket, uint16(code), clock()-p.began)
 }
 
-// recordDeparture follows a client that has left. After a wait, it has probably given up on its backend.
+// recordDeparture counts a client as refused if it leaves after waiting for a backend, since it has probably given up.
 func (p *pair) recordDeparture() {
 	if (p.state == stateQueued || p.state == stateDialing) && !p.isCutOff() && (p.hasWaited || clock()-p.began >= outcomes.Tick) {
 		p.s.o.Outcomes.Refuse()

@@ -25,23 +25,23 @@ const (
 
 // A handover is the state that a client carries from one backend to the next. Times are those of [clock].
 type handover struct {
-	request *clientRequest // the handshake for every backend; nil for one of our own
-	token   []byte         // for the next backend; nil if none was given
+	request *clientRequest // request is repeated to each backend. It is nil if nothing of the client's is forwarded.
+	token   []byte         // token is the resume token for the next backend, or nil.
 	replayBuffer
 	waitingSince time.Duration
 	connectedAt  time.Duration
 	hops         uint8
-	moved        bool // it has left a backend
-	midMessage   bool // a message from the backend is under way
-	unauthorized bool // the next backend has rejected its credentials
+	moved        bool // The client has left at least one backend.
+	midMessage   bool // A message from the backend is in progress.
+	unauthorized bool // The next backend has rejected the client's credentials.
 }
 
 // A closeInfo is what the end of a backend connection says about a handover.
 type closeInfo struct {
-	graceful  bool // the backend has closed with 1012 or 1001
+	graceful  bool // The backend has closed with 1012 or 1001.
 	hasCount  bool
-	processed uint64 // messages, if hasCount
-	token     []byte // nil keeps the previous one
+	processed uint64 // processed is the number of messages that the backend has processed, if hasCount is set.
+	token     []byte // token is the new resume token, or nil to keep the previous one.
 }
 
 // parseCloseInfo reads the reason of a Close frame, which is "#12 token" after 12 processed messages.
@@ -60,7 +60,7 @@ func parseCloseInfo(code wsproto.Code, reason []byte, cause error) closeInfo {
 	return info
 }
 
-// covers reports whether the mode calls for a handover after such an end.
+// covers reports whether the mode h calls for a handover after a backend has ended with code and cause.
 func covers(h mode.Handover, code wsproto.Code, info *closeInfo, hasToken bool, cause error) bool {
 	switch {
 	case code == wsproto.CodeServiceRestart && info.graceful:
@@ -135,7 +135,7 @@ func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 		p.lease.Release()
 		p.lease = s.upstreams.NewLease(p.lease.Request())
 		p.setClientPaused(replay != nil && len(replay.B) > s.o.MaxPending)
-		p.attempt().Wait() // even if an endpoint is free: the queue paces the clients that all come at once
+		p.attempt().Wait() // Queue even if an endpoint is free, to pace the many clients that arrive at once.
 		return true
 	}
 	buffers.Put(replay)
@@ -157,7 +157,7 @@ func isHeaderValue(token []byte) bool {
 	return !slices.ContainsFunc(token, func(c byte) bool { return c < ' ' && c != '\t' || c == 0x7f })
 }
 
-// onConnected notes that the client has a backend.
+// onConnected records that the client has a backend.
 func (f *handover) onConnected(s *Service) {
 	f.connectedAt = clock()
 	if f.moved {
@@ -179,12 +179,13 @@ func (f *handover) onAccepted(r *http1.Response) {
 	}
 }
 
-// onRejected notes whether a client that has had a backend must log in again.
+// onRejected records whether a client that has had a backend must log in again.
 func (f *handover) onRejected(r *http1.Response) {
 	f.unauthorized = f.moved && (r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden)
 }
 
-// isShutdownStatus reports whether a server that is shutting down may reject a handshake with status. Node's send 426.
+// isShutdownStatus reports whether a server that is shutting down may reject a handshake with status. Node.js servers
+// send 426.
 func isShutdownStatus(status int) bool {
 	return status == http.StatusUpgradeRequired || status >= http.StatusInternalServerError
 }

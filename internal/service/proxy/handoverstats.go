@@ -15,9 +15,9 @@ type HandoverResult uint8
 
 const (
 	moved         HandoverResult = iota
-	timedOut                     // no backend was available in time
-	notReplayable                // a message was half sent, or the replay buffer lacks some
-	tooManyHops                  // see maxHops
+	timedOut                     // No backend was available in time.
+	notReplayable                // A message was half sent, or the replay buffer lacks some.
+	tooManyHops                  // Too many backends in a row have dropped the client; see maxHops.
 	numResults
 )
 
@@ -32,25 +32,25 @@ var logKeys = [numResults]string{timedOut: "no_back_end", notReplayable: "half_d
 // HandoverStats counts the handovers of a service, and logs them in batches. It is safe for any goroutine.
 type HandoverStats struct {
 	results  [numResults]atomic.Uint64
-	replayed atomic.Uint64 // messages
+	replayed atomic.Uint64 // replayed counts the messages that were sent again.
 	gaps     latency.Histogram
-	lastLoop atomic.Int64 // the last tooManyHops, in Unix nanoseconds
+	lastLoop atomic.Int64 // lastLoop is the time of the last tooManyHops result, in Unix nanoseconds.
 
-	mu    sync.Mutex // guards what follows
+	mu    sync.Mutex // mu guards the following fields.
 	log   *slog.Logger
 	batch handoverBatch
-	timer *time.Timer // logs the batch
+	timer *time.Timer // timer logs the batch when it fires.
 }
 
 // A handoverBatch is what has happened since the last log lines.
 type handoverBatch struct {
-	begun      map[*upstream.BackendState]int // by the backend that has ended
+	begun      map[*upstream.BackendState]int // begun counts the handovers away from each backend.
 	results    [numResults]int
-	replayed   uint64 // is carried over until a client has moved or was closed
+	replayed   uint64 // replayed counts the resent messages. It is carried over until a batch has a result to log.
 	longestGap time.Duration
 }
 
-// batchTime is how long a log line waits for more of the same.
+// batchTime is how long handovers are collected before they are logged together.
 const batchTime = time.Second
 
 func (s *HandoverStats) setLogger(log *slog.Logger) {
@@ -131,8 +131,8 @@ func (s *HandoverStats) stop() {
 // HandoverTotals are the counters of [HandoverStats].
 type HandoverTotals struct {
 	Results  [numResults]uint64
-	Replayed uint64    // messages
-	LastLoop time.Time // when a client was last closed because one backend after another had dropped it; zero if never
+	Replayed uint64    // Replayed counts the messages that were sent again.
+	LastLoop time.Time // LastLoop is when a client was last closed because one backend after another had dropped it, or zero.
 }
 
 // Totals returns the counters.

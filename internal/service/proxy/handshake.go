@@ -17,17 +17,17 @@ import (
 
 // A handshake is the state of a client's handshake with a backend, until one has accepted it.
 type handshake struct {
-	*clientRequest                                  // nil if the handshake has nothing of the client's
-	protocols      []string                         // offered to the backend; nil once the client has been told one
-	client         netip.AddrPort                   // who waits for the response
-	respond        func(*session.HandshakeResponse) // waits for the response; nil when the client has one already
-	since          time.Duration                    // by clock, when that wait began
-	response       *session.HandshakeResponse       // nil until it has arrived
-	backend        session.BackendUse               // for the access log
+	*clientRequest                                  // The clientRequest is nil if nothing of the client's is forwarded.
+	protocols      []string                         // protocols are the subprotocols to offer. It is nil once the client has been told one.
+	client         netip.AddrPort                   // client is the address of the waiting client.
+	respond        func(*session.HandshakeResponse) // respond answers the client. It is nil once that has been done.
+	since          time.Duration                    // since is when the client began to wait, by [clock].
+	response       *session.HandshakeResponse       // response is the response for the client, or nil until there is one.
+	backend        session.BackendUse               // backend collects the connection attempts for the access log.
 
-	rewrite func(*upstream.Lease, *http1.Response) []http1.Field // see Site.ResponseRewriter; nil without
+	rewrite func(*upstream.Lease, *http1.Response) []http1.Field // rewrite is the result of Site.ResponseRewriter, or nil.
 
-	forwards bool // the backend gets the client's request, and the client its response
+	forwards bool // The backend gets the client's request, and the client its response.
 }
 
 // CanForwardHandshake reports whether every backend has a WebSocket handshake, whose response [Service.ForwardHandshake] can wait for.
@@ -66,7 +66,7 @@ func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respon
 	return p.cancelHandshake
 }
 
-// subprotocolTimeout is how long a client waits for a subprotocol where the backend decides on nothing else.
+// subprotocolTimeout is how long a client's handshake waits for a backend that only has to choose the subprotocol.
 const subprotocolTimeout = time.Second
 
 // acceptFirstProtocol accepts a client that waits only for a subprotocol, with the first that it offers.
@@ -77,7 +77,7 @@ func (p *pair) acceptFirstProtocol() {
 	request := p.handshake.clientRequest
 	p.handshake.response = &session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: p.handshake.protocols[0], Begun: p}
 	if p.respond() && request != nil {
-		p.handshake = &handshake{clientRequest: request} // another backend may have to be asked
+		p.handshake = &handshake{clientRequest: request} // Keep the request, in case another backend has to be dialed.
 	}
 }
 
@@ -120,7 +120,7 @@ func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 	if p.handshake.forwards {
 		a.Fields = p.responseFields(r)
 	} else if protocol == "" {
-		a.Protocol = p.handshake.protocols[0] // browsers leave when they are told of none
+		a.Protocol = p.handshake.protocols[0] // Browsers fail the connection if none of their subprotocols is chosen.
 	}
 	p.handshake.response = a
 }
@@ -166,7 +166,7 @@ func (p *pair) responseFields(r *http1.Response) (fields []http1.Field) {
 	listed := http1.ConnectionOptions(r.Headers())
 	received, sticky := r.Headers(), p.s.o.Upstream.Sticky
 	if rewrite := p.handshake.rewrite; rewrite != nil {
-		received, sticky = rewrite(&p.lease, r), upstream.Sticky{} // the site has pinned the session
+		received, sticky = rewrite(&p.lease, r), upstream.Sticky{} // The site's rewriter has already handled the sticky cookie.
 	}
 	for _, f := range received {
 		switch {
@@ -180,7 +180,7 @@ func (p *pair) responseFields(r *http1.Response) (fields []http1.Field) {
 	return fields
 }
 
-// respond gives the client the backend's response. It reports whether the conversation begins.
+// respond gives the client the backend's response. It reports whether the session begins.
 func (p *pair) respond() (begins bool) {
 	respond := p.handshake.respond
 	p.handshake.respond = nil
@@ -245,7 +245,7 @@ func (p *pair) begin(ch session.Channel, o *session.Request) {
 	p.near, p.vendor, p.protocol, p.deflate, p.handshake = ch, o.Vendor, o.Protocol, o.Deflate, nil
 	ch.SetHighWater(p.s.o.MaxPending)
 	switch {
-	case p.state == stateQueued: // it goes on to wait
+	case p.state == stateQueued: // The client keeps waiting for a backend.
 	case p.far == nil:
 		p.onBackendLost(p.lease.Err(), p.isConnected())
 	case p.isConnected():

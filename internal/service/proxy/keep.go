@@ -20,45 +20,45 @@ func init() { columns.Register("proxy", new(KeptPair)) }
 
 // A KeptPair is the snapshot of a [pair]. If its backend is not connected yet, the new process dials again.
 type KeptPair struct {
-	Far      any    // nil before it was connected
-	BackEnd  string // its URI
+	Far      any    // Far is the snapshot of the backend connection, or nil if there is none.
+	BackEnd  string // BackEnd is the URI of the backend.
 	Early    []byte
 	Protocol string
 	Head     []byte
 	HasHead  bool
 	Vendor   bool
-	Gateway  bool // the client is one
+	Gateway  bool // The client is another gateway.
 	NearHeld bool
 	FarHeld  bool
-	Dialing  bool                  // it was queued, dialing or connected
-	Closing  bool                  // the client was told to end
-	Asked    bool                  // the client has half-closed
-	Deflate  bool                  // the client compresses
-	Close    *websocket.CloseFrame // of a client that waits for the answer
+	Dialing  bool                  // The pair was queued, dialing or connected.
+	Closing  bool                  // The gateway has begun to close the client.
+	Asked    bool                  // The client has half-closed.
+	Deflate  bool                  // The client has negotiated compression.
+	Close    *websocket.CloseFrame // Close is the client's Close frame, if that awaits its answer.
 	Left     *KeptLeaver
-	Request  *KeptRequest      // that the backend has yet to agree to; nil for one of our own
-	Key      uint64            // by which the policy hash knows the client: its pin, or else its key
-	Session  uint64            // its key, if it has a pin
-	Trip     *HandoverSnapshot // nil without a handover
-	Stream   *StreamSnapshot   // nil unless the client speaks TCP
+	Request  *KeptRequest      // Request is the forwarded request that the backend has yet to accept, or nil.
+	Key      uint64            // Key is the client's sticky pin if it has one, and otherwise its hash key.
+	Session  uint64            // Session is the client's hash key if Key holds a pin.
+	Trip     *HandoverSnapshot // Trip is the state for handovers, or nil if they are off.
+	Stream   *StreamSnapshot   // Stream is nil unless the client speaks TCP.
 
-	RelayedTo netip.AddrPort // the backend's address, if Far goes through another member
-	WaitUntil time.Time      // see upstream.Lease.KeepDeadline; a handover has its own
+	RelayedTo netip.AddrPort // RelayedTo is the backend's address if Far goes through another member.
+	WaitUntil time.Time      // WaitUntil is the deadline of the wait for a backend. It is unused if Trip is set.
 }
 
 // A KeptRequest is the snapshot of a [clientRequest].
 type KeptRequest struct {
 	Host, Below, Query string
 	Fields             []http1.Field
-	User, Roles        string // a headers.Login, if the backend is told
+	User, Roles        string // User and Roles are set if the backend is told who has logged in.
 	Addr               netip.Addr
 	Accept             string
-	ID                 *http1.Field // the request's ID, if it has one
+	ID                 *http1.Field // ID is the header with the request ID, or nil.
 }
 
 // A KeptLeaver is the snapshot of a client that has left before its messages have reached the backend.
 type KeptLeaver struct {
-	Service, Accept string // where it came in; empty before the backend was connected
+	Service, Accept string // These name the client's route. They are empty if no backend was connected yet.
 	HasBye          bool
 	Code            wsproto.Code
 	Reason          string
@@ -95,13 +95,14 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	} else {
 		k.WaitUntil = p.lease.KeepDeadline()
 	}
-	if k.Closing && p.end.up.state != delivered || !p.isConnected() { // after a confirmation, the backend may still be working
+	if k.Closing && p.end.up.state != delivered || !p.isConnected() {
+		// There is no connection to save. That of a confirmed close is saved below, since its backend may still be working.
 		if p.handover != nil && p.handover.moved && !k.Closing {
 			k.Far = noConnection
 		}
 		return k, true
 	}
-	if p.far == nil { // it has ended, and the client is still reading
+	if p.far == nil { // The backend has ended, and the client is still reading.
 		return k, k.Closing
 	}
 	k.BackEnd, k.RelayedTo = p.lease.URI(), p.lease.RelayedTo()
@@ -112,13 +113,13 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 // Continue implements [session.Continuer].
 func (s *Service) Continue(ch session.Channel, kept any, pass session.Passage) session.Receiver {
 	k, ok := kept.(*KeptPair)
-	if !ok { // its service had no backend
+	if !ok { // The session comes from another type of service, so it starts like a new client.
 		user, _ := session.LoginOf(ch)
 		return s.Open(ch, &session.Request{Principal: user})
 	}
 	p := s.restorePair(ch.Worker(), k)
 	p.near = ch
-	if k.Stream == nil && isBytes(ch) { // releases up to 1.7.0 have not measured its traffic
+	if k.Stream == nil && isBytes(ch) { // Releases up to 1.7.0 did not measure a stream's traffic, so assume that a transfer is in progress.
 		newByteStream(p).traffic.markTransfer(p.w.Ticks())
 	}
 	if !p.updateHead(ch) {
@@ -136,7 +137,7 @@ func (s *Service) Continue(ch session.Channel, kept any, pass session.Passage) s
 	return p
 }
 
-// unpause reads again from a side that was held up, if the other has room by the limits of now.
+// unpause resumes reading from a paused side if the other side's queue is below the current limit.
 func (p *pair) unpause() {
 	if p.far != nil && p.isConnected() && !p.far.Over() {
 		p.Drained(p.far)
@@ -169,7 +170,8 @@ func (s *Service) restorePair(w *session.Worker, k *KeptPair) *pair {
 	if q := k.Request; q != nil {
 		p.handshake = &handshake{clientRequest: q.clientRequest()}
 	}
-	if s.o.Handover != mode.NoHandover && k.Trip != nil { // a release without handovers has not counted what was sent
+	if s.o.Handover != mode.NoHandover && k.Trip != nil {
+		// Without Trip the number of messages sent is unknown, so the client cannot be handed over.
 		p.handover = k.Trip.restore(s)
 		if p.handover.Len() > 0 {
 			p.listForSweep()
@@ -185,12 +187,12 @@ func (s *Service) restorePair(w *session.Worker, k *KeptPair) *pair {
 // restoreBackend takes over the connection to the backend, or dials again.
 func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 	switch travels := k.Trip != nil && k.Trip.Travels && !k.Closing; {
-	case travels && p.handover == nil: // the configuration does not want it any more
+	case travels && p.handover == nil: // The client is between two backends, but the new configuration has turned handovers off.
 		return false
 	case travels, k.Far == nil && !k.Closing && (k.Early != nil || k.Dialing || k.Asked):
 		k.Far, p.state = nil, stateQueued
 		p.lease.RestoreDeadline(k.WaitUntil)
-		p.w.Loop.Post(p.redial) // when all loops have restored their leases, which count against the limits
+		p.w.Loop.Post(p.redial) // Dial only after all loops have restored their leases, which count against the limits.
 		return true
 	case k.Far == nil:
 		return true

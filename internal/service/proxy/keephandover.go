@@ -9,26 +9,28 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// A HandoverSnapshot is a [handover] across a reload. Its field names are part of the saved state.
+// A HandoverSnapshot saves a [handover] for a binary upgrade. Its field names are part of the snapshot format.
 type HandoverSnapshot struct {
-	Request *KeptRequest // nil for a handshake of our own
+	Request *KeptRequest // Request is nil if nothing of the client's request is forwarded.
 	Token   []byte
 	NoToken bool
-	Travels bool // the client is between two backends
+	Travels bool // The client is between two backends.
 	Moved   bool
 	Hops    uint8
-	Answer  bool          // handover.midMessage
-	Since   time.Duration // how long ago it began to wait, or got its backend
+	Answer  bool          // A message from the backend has been forwarded in part.
+	Since   time.Duration // Since is how long the client has been waiting, or else connected.
 
-	QueuedAt time.Time // when it began to wait, by upstream.KeepWaitStart; zero with a backend, and up to 1.7.0
+	// QueuedAt is when the wait began, from upstream.KeepWaitStart. It is zero for a connected client, and in releases up
+	// to 1.7.0.
+	QueuedAt time.Time
 
-	Sent, From   uint64 // see replay.Snapshot: Count and First
+	Sent, From   uint64 // These are Count and First of a [replay.Snapshot].
 	Records      []byte
-	Open, Partly bool // InMessage and Truncated
+	Open, Partly bool // These are InMessage and Truncated of a [replay.Snapshot].
 }
 
-// noConnection stands for the backend of a client that is between two. A release without handover would dial without
-// the token; this makes it close the client with 1012 instead.
+// noConnection is saved as the backend connection of a client that is between two backends. A release without
+// handovers fails to restore it, and so closes the client with 1012 instead of dialing without the resume token.
 var noConnection = &websocket.KeptWebSocket{Transport: -1}
 
 func (f *handover) snapshot(p *pair) *HandoverSnapshot {
@@ -83,11 +85,11 @@ func (q *KeptRequest) clientRequest() *clientRequest {
 	return r
 }
 
-// A HandoverStatsSnapshot is [HandoverStats] across a reload. Its field names are part of the saved state.
+// A HandoverStatsSnapshot saves [HandoverStats] for a binary upgrade. Its field names are part of the snapshot format.
 type HandoverStatsSnapshot struct {
-	Moved, TimedOut, TooMuch, InCircles uint64 // by HandoverResult
-	Again                               uint64 // replayed messages
-	Gaps                                []byte // from delay.Histogram.Keep
+	Moved, TimedOut, TooMuch, InCircles uint64 // These count the handovers with each [HandoverResult].
+	Again                               uint64 // Again counts the replayed messages.
+	Gaps                                []byte // Gaps is the encoded histogram of the time without a backend.
 }
 
 func (s *HandoverStats) snapshot() *HandoverStatsSnapshot {

@@ -12,25 +12,24 @@ import (
 
 func init() { columns.Register("proxies", new(KeptLoop)) }
 
-// A KeptLoop is what the service has on a loop besides its clients, on its way into
-// the new process.
+// A KeptLoop is the snapshot of the service's state on one loop, apart from its connected clients.
 type KeptLoop struct {
-	Leaving  []KeptPair // whose clients are gone
+	Leaving  []KeptPair // Leaving has the pairs that still deliver data of a client that has left.
 	Prepared []KeptSpare
-	BackEnds []outage.KeptBackEnd   // with the first loop
-	Gone     bool                   // none can be reached, there too
-	Places   *upstream.Snapshot     // there too
-	Moves    *HandoverStatsSnapshot // there too
+	BackEnds []outage.KeptBackEnd   // BackEnds has the failure statistics. It is set only in the first loop's snapshot.
+	Gone     bool                   // Gone says that no backend is reachable. It is set only in the first loop's snapshot.
+	Places   *upstream.Snapshot     // Places has the health of the backends. It is set only in the first loop's snapshot.
+	Moves    *HandoverStatsSnapshot // Moves has the handover statistics. It is set only in the first loop's snapshot.
 }
 
-// A KeptSpare is a prepared connection.
+// A KeptSpare is the snapshot of a backend connection that was opened in advance, and has no client yet.
 type KeptSpare struct {
-	BackEnd  string // its URI
+	BackEnd  string // BackEnd is the URI of the backend.
 	Far      any
 	Greeting []byte
 }
 
-// KeepLoop is for an upgrade.
+// KeepLoop returns a *[KeptLoop], the snapshot of the service's state on the loop of w, for a binary upgrade.
 func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 	q, k := &s.pools[w.Index], new(KeptLoop)
 	for p := range q.leaving {
@@ -64,7 +63,7 @@ func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 	return k
 }
 
-// ContinueLoop is for an upgrade.
+// ContinueLoop restores a snapshot from KeepLoop. It reports false if kept comes from another type of service.
 func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage) bool {
 	k, ok := kept.(*KeptLoop)
 	if !ok {
@@ -98,7 +97,7 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage
 	return true
 }
 
-// leaves delivers what a client has said that is gone.
+// leaves restores a pair whose client has left, so that its remaining messages reach the backend.
 func (s *Service) leaves(w *session.Worker, k *KeptPair, pass session.Passage) {
 	p := s.restorePair(w, k)
 	if !p.updateHead(nil) {
@@ -113,7 +112,7 @@ func (s *Service) leaves(w *session.Worker, k *KeptPair, pass session.Passage) {
 	}
 }
 
-// remember lists a pair whose client is gone, for as long as its back end has to get something.
+// remember tracks a pair whose client has left, until its remaining data has reached the backend.
 func (s *Service) remember(p *pair) {
 	q := &s.pools[p.w.Index]
 	if q.leaving == nil {

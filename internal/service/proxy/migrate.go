@@ -11,10 +11,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A pair changes its service in two ways after a reload. The gateway migrates each conversation. A client that waits for
-// a backend may be served before that, or be no conversation yet: it follows its lease to the service that has served it.
+// After a reload, a pair reaches the new service in one of two ways. Normally the gateway calls Adopt for its session.
+// But a queued client may get a backend before that, or still be in its handshake. It then moves to the service that
+// has granted its lease.
 
-// IsWaiting implements [session.Receiver]. A connection attempt ends where it has begun.
+// IsWaiting implements [session.Receiver]. A pair stays with its old service until its dial has finished.
 func (p *pair) IsWaiting() bool { return p.state == stateDialing || p.state == stateRedialing }
 
 // Adopt implements [session.Adopter].
@@ -56,7 +57,7 @@ func (p *pair) moveTo(s *Service) bool {
 		if f.listed && changesState {
 			p.listForSweep()
 		}
-	case f.moved && !p.isConnected(): // no backend would get its resume token
+	case f.moved && !p.isConnected(): // Handovers are now off, so no backend would get this client's resume token.
 		p.reject(wsproto.CodeServiceRestart, http.StatusServiceUnavailable)
 		return false
 	default:
@@ -88,8 +89,8 @@ func (p *pair) reject(code wsproto.Code, status int) {
 	p.closeClient(code, "")
 }
 
-// updateHead adds or drops the head after a reload that has toggled [Options.Head], and reports false if that refuses
-// the client. ch is nil for a client that is still in its handshake, or has left.
+// updateHead adds or drops the connection preamble after a reload has toggled [Options.Head]. It reports false if Head
+// refuses the client. ch is nil for a client that is still in its handshake, or has left.
 func (p *pair) updateHead(ch session.Channel) bool {
 	switch {
 	case p.s.o.Head == nil:
@@ -118,7 +119,7 @@ func (p *pair) dialingTo(uri string) (d *session.Dialing, to session.DialInfo) {
 		return nil, to
 	}
 	t := &p.s.o.Targets[i]
-	if t.WebSocket != nil && t.WebSocket.Emulated { // any other has the one connection that it needs
+	if t.WebSocket != nil && t.WebSocket.Emulated { // Only an emulated WebSocket opens further connections.
 		to = p.forClient(t, session.DialInfo{Path: t.Path})
 	}
 	return t.WebSocket, to

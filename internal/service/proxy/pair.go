@@ -18,29 +18,29 @@ import (
 type pair struct {
 	s          *Service
 	w          *session.Worker
-	near       session.Channel // the client; nil once it ended
-	far        session.Dialed  // the backend; nil before and after
-	early      *buffers.Buffer // what the client sent before far was connected
+	near       session.Channel // near is the client's channel, or nil once it has ended.
+	far        session.Dialed  // far is the backend's channel, or nil while there is none.
+	early      *buffers.Buffer // early buffers what the client sends before the backend is connected.
 	protocol   string
-	head       *[]byte    // see [Options.Head]; nil without, as most are
-	handshake  *handshake // for a client whose request is passed on, until the backend has accepted it; else nil
-	handover   *handover  // nil without kz:handover
+	head       *[]byte    // head is the connection preamble from [Options.Head], or nil.
+	handshake  *handshake // handshake holds a forwarded request until a backend accepts it. Otherwise it is nil.
+	handover   *handover  // handover is nil unless kz:handover is on.
 	lease      upstream.Lease
-	began      time.Duration // when the dial began, or was done, by [clock]
-	end        *teardown     // nil while both directions are open, except for a byte stream
+	began      time.Duration // began is when the dial started or, once connected, when it finished, by [clock].
+	end        *teardown     // end is nil while both directions are open, except for a byte stream.
 	state      backendState
-	sends      uint8 // of the handshake that have failed, up to 2; see mayResend
-	vendor     bool  // near is KAAZING Gateway's client
-	isGateway  bool  // near is another gateway, by its User-Agent
-	sawData    bool  // either side has sent data
-	nearPaused bool  // near is paused
-	farPaused  bool  // far is paused
-	deflate    bool  // near compresses, so the backend is offered that too
-	hasWaited  bool  // near has been in the queue, and has had no reply since
-	hasGivenUp bool  // it has probably left while it waited
+	sends      uint8 // sends counts the handshakes that reached a backend and failed, up to 2; see mayResend.
+	vendor     bool  // The client uses a library of KAAZING Gateway.
+	isGateway  bool  // The client is another gateway, according to its User-Agent.
+	sawData    bool  // Either side has sent data.
+	nearPaused bool  // Reading from the client is paused.
+	farPaused  bool  // Reading from the backend is paused.
+	deflate    bool  // The client has negotiated compression, so the backend is offered it too.
+	hasWaited  bool  // The client has been queued, and has had no reply since.
+	hasGivenUp bool  // The client has probably left while it was queued.
 
-	ticket  outcomes.Ticket // while the backend can still fail the client's start
-	earlyAt uint32          // when early last grew, or the first reply came, by [clockMillis]
+	ticket  outcomes.Ticket // ticket is used to report whether the session has started successfully.
+	earlyAt uint32          // earlyAt is when early last grew, or when the first reply came, by [clockMillis].
 }
 
 // Pair implements [session.Receiver].
@@ -125,7 +125,7 @@ func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
 	if p.hasWaited && p.isConnected() {
 		p.noteReply()
 	}
-	if p.near == nil || !p.isConnected() { // an aborted backend still delivers the rest of its read
+	if p.near == nil || !p.isConnected() { // An aborted backend still delivers the rest of its read.
 		return
 	}
 	if p.handover != nil {
@@ -136,7 +136,7 @@ func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
 }
 
 func (p *pair) pauseFarIfOver() {
-	if !p.farPaused && p.near != nil && p.near.Over() { // the end of a frame may have completed the closing handshake
+	if !p.farPaused && p.near != nil && p.near.Over() { // The end of a frame may have completed the closing handshake.
 		p.farPaused = true
 		p.far.Pause()
 	}
@@ -182,7 +182,7 @@ func (p *pair) bufferEarly(f *wsproto.Frame) {
 	}
 	most := maxEarly + p.s.o.MaxMessage
 	if p.handover != nil {
-		most += max(2*p.s.o.Memory, p.s.o.MaxPending) // the replay, or what is read before the pause
+		most += max(2*p.s.o.Memory, p.s.o.MaxPending) // Leave room for the replayed messages, or for what is read before the client is paused.
 	}
 	if len(p.early.B)+len(f.Data) > most {
 		session.Exceeds(p.near, session.ErrTooMuchEarly)
@@ -195,7 +195,7 @@ func (p *pair) bufferEarly(f *wsproto.Frame) {
 		p.near.Pause()
 	}
 	if p.far == nil && p.state != stateQueued {
-		if p.handover != nil { // a deferred client has not been waiting until now
+		if p.handover != nil { // With a deferred dial, the wait starts at the client's first message.
 			p.handover.waitingSince = clock()
 		}
 		p.dial()
@@ -251,7 +251,8 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	p.teardown().onClientClosed(ch, frame)
 }
 
-// backendClosed goes on with another backend if it can, and otherwise ends the client.
+// backendClosed handles the end of the backend connection. It tries another backend if it can, and otherwise closes
+// the client.
 func (p *pair) backendClosed(code wsproto.Code, reason []byte) {
 	far, cause := p.far, p.far.Cause()
 	p.far = nil
@@ -275,7 +276,7 @@ func (p *pair) backendClosed(code wsproto.Code, reason []byte) {
 	}
 }
 
-// release lets go of what is kept for a pair that is over.
+// release frees the lease and the replay buffer of a pair that has ended.
 func (p *pair) release() {
 	p.lease.Release()
 	if p.handover != nil {
@@ -312,7 +313,7 @@ func (p *pair) Forwarded(from session.Channel) {
 	}
 }
 
-// closeCode is the code for one side when the other has ended with code. p.near must still be set.
+// closeCode returns the close code to send to one side after the other has ended with code. p.near must still be set.
 func (p *pair) closeCode(code wsproto.Code) wsproto.Code {
 	if code.Sendable() || code == wsproto.CodeNoStatus && p.s.o.ForwardEmptyClose && p.hasControlFrames() {
 		return code
@@ -320,8 +321,8 @@ func (p *pair) closeCode(code wsproto.Code) wsproto.Code {
 	return wsproto.CodeNormal
 }
 
-// codeForBackend is closeCode for the end of a client. One that has vanished is no normal end: its backend loses the
-// connection without a Close frame too.
+// codeForBackend returns the close code for the backend after the client has ended with code. It preserves 1006, so
+// that the backend of a vanished client also loses its connection without a Close frame.
 func (p *pair) codeForBackend(code wsproto.Code) wsproto.Code {
 	if code == wsproto.CodeAbnormal {
 		return code

@@ -11,19 +11,19 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A pool holds the back-end connections of one loop that have no client: those that were made
+// A pool holds the backend connections of one loop that have no client: those that were made
 // before it came (strategy prepared), and those that go on after it has left.
 type pool struct {
 	ready   []*spare
 	dialing int
-	retry   bool // a refill is scheduled
-	stopped bool // nothing is prepared any more
+	retry   bool // A refill is scheduled.
+	stopped bool // Nothing is prepared any more.
 
-	leaving   map[*pair]struct{} // whose clients are gone; nil without any
-	replaying []*pair            // whose replay buffers are not empty
+	leaving   map[*pair]struct{} // leaving has the pairs whose clients have left. It is allocated on first use.
+	replaying []*pair            // replaying has the pairs whose replay buffers are not empty.
 }
 
-// refillDelay is the pause before a pool tries a back end again that refused.
+// refillDelay is the pause before a pool tries a backend again that refused.
 const refillDelay = time.Second
 
 // postToPools runs job on each loop, if the service prepares connections.
@@ -54,7 +54,7 @@ func (s *Service) take(p *pair) {
 	s.refill(w)
 }
 
-// share is that loop's part of the prepared connections, at least one.
+// share returns how many prepared connections the given loop holds, which is at least one.
 func (s *Service) share(loop int) int {
 	loops := len(s.pools)
 	n := s.o.Prepared / loops
@@ -115,13 +115,13 @@ func (s *Service) addSpare(r *spare) {
 	s.prepared.Add(1)
 }
 
-// A spare waits with one prepared connection for its client.
+// A spare is a backend connection that was opened in advance, and waits for a client.
 type spare struct {
 	session.Terminal
 	s        *Service
 	w        *session.Worker
 	ch       *session.Stream
-	greeting []byte // what the back end sent before the client came
+	greeting []byte // greeting buffers what the backend sends before a client arrives.
 	up       bool
 	unserved bool
 	lease    upstream.Lease
@@ -134,7 +134,7 @@ func (r *spare) attempt() upstream.Attempt {
 
 // OnAcquired implements [upstream.Caller], as the following methods do.
 func (r *spare) OnAcquired(err error) bool {
-	if err == nil && r.lease.Endpoint().IsRelayed() { // clients dial for themselves meanwhile
+	if err == nil && r.lease.Endpoint().IsRelayed() { // No connection is prepared through another member. Clients dial on demand instead.
 		r.OnUnserved(nil)
 		return false
 	}
@@ -171,7 +171,7 @@ func (r *spare) Connected(ch session.Channel) {
 	r.s.active.Load().addSpare(r)
 }
 
-// Frame implements [session.Receiver]. When a back end sends first, reading
+// Frame implements [session.Receiver]. When a backend sends first, reading
 // stops until the client is there: this is at most one read.
 func (r *spare) Frame(ch session.Channel, f *wsproto.Frame) {
 	r.greeting = append(r.greeting, f.Data...)
@@ -203,7 +203,7 @@ func (r *spare) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	}
 }
 
-// CloseIdle replaces the prepared connections to backends that are drained. Safe for any goroutine.
+// CloseIdle replaces the prepared connections to backends that are drained. It is safe for any goroutine.
 func (s *Service) CloseIdle() { s.postToPools(s.closeDrained) }
 
 func (s *Service) closeDrained(w *session.Worker) {

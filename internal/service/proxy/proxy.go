@@ -23,60 +23,60 @@ type Target struct {
 	// Addrs gives the addresses of the backend now. It is called on event
 	// loops and must not block; nil means that the name is not known (yet).
 	Addrs func() []netip.AddrPort
-	URI   string // as the configuration has it, for the log
-	// WebSocket is how to speak to the backend; nil is a raw stream.
+	URI   string // URI is the connect URI as configured, for the log.
+	// WebSocket has the options for a WebSocket backend. It is nil for a raw stream.
 	WebSocket *session.Dialing
 	Path      session.Path
-	// Reversed says that the way there is a tunnel, which tells the other end who the client is.
+	// Reversed says that the backend is reached through a reverse tunnel, which passes on the client's address.
 	Reversed bool
-	// Dial connects for an owner that blocks, such as an HTTP request.
+	// Dial opens a blocking connection, for callers outside the event loops such as an HTTP handler.
 	Dial  func(ctx context.Context, to session.DialInfo) (net.Conn, error)
 	Probe upstream.ProbeFunc
-	// HTTP is the URL that a backend which speaks HTTP is asked for; nil for others. Only HTTP
-	// requests reach it. At most Redirects of its redirects are followed for each; Elsewhere
-	// connects to where they lead, over TLS when secure.
+	// HTTP is the URL of an HTTP backend, which serves only HTTP requests, and is nil for other backends. Each request
+	// follows at most Redirects redirects. Elsewhere dials the other hosts to which they lead, with TLS if secure is set.
 	HTTP      *url.URL
 	Redirects int
 	Elsewhere func(ctx context.Context, address string, secure bool) (net.Conn, error)
 }
 
-// Options of a proxy service.
+// Options configures a proxy service.
 type Options struct {
-	Targets []Target // at least one
-	State   *State   // of the service; nil is a new one for one event loop
-	// Workers are the workers of all loops; for Prepared.
+	Targets []Target // Targets must have at least one backend.
+	State   *State   // State survives reloads. If it is nil, New creates one for a single event loop.
+	// Workers returns the workers of all loops. Only the strategy Prepared needs it.
 	Workers func() []*session.Worker
 	// MaxPending is the number of bytes queued for one side above which the
 	// other is not read from.
 	MaxPending int
 	// MaxMessage is the size in bytes of the largest message that clients may send.
 	MaxMessage int
-	// Head gives the bytes with which the connection for a client begins, before TLS, such as
-	// its address; nil from it refuses the client. It does not go with Prepared.
+	// Head, if set, returns a preamble such as a PROXY protocol header, which is sent to the backend before TLS. A nil
+	// result refuses the client. Head cannot be combined with the strategy Prepared.
 	Head func(client netip.AddrPort, o *session.Request) []byte
-	// RequestHead is Head for the HTTP request with that context.
+	// RequestHead is like Head, but returns the preamble for the HTTP request with the given context.
 	RequestHead func(context.Context) []byte
-	// Forwarding is for backends that speak WebSocket.
+	// Forwarding selects what a WebSocket backend gets of the client's request.
 	Forwarding Forwarding
-	// Request changes the headers of each handshake with such a backend; nil changes none.
+	// Request, if not nil, edits the headers of each handshake with a WebSocket backend.
 	Request  *headers.Edit
 	Strategy mode.Strategy
-	Prepared int // connections held ready, of all loops together; for Prepared
+	Prepared int // Prepared is the number of connections that the strategy Prepared holds ready, over all loops.
 	Outage   mode.Outage
-	Handover mode.Handover // for backends that speak WebSocket
-	Memory   int           // bytes of its latest messages that are kept for each client, for a handover
-	Wait     time.Duration // how long a client waits for a backend that takes nobody now
-	Logger   *slog.Logger  // nil discards
+	Handover mode.Handover // Handover says when a client moves on to another WebSocket backend.
+	Memory   int           // Memory is how many bytes of each client's latest messages are kept for replay after a handover.
+	Wait     time.Duration // Wait is how long a client waits for a backend to become available.
+	Logger   *slog.Logger  // Logger may be nil, which discards the log.
 
-	Failures *upstream.Failures // nil counts nothing
-	Outcomes *outcomes.Recorder // of a balanced service; nil records nothing
+	Failures *upstream.Failures // Failures, if not nil, counts the error responses that backend failures cause.
+	Outcomes *outcomes.Recorder // Outcomes, if not nil, records for the balancers whether sessions start successfully.
 	// ForwardEmptyClose passes a Close frame without a code on as it is, instead of 1000.
 	ForwardEmptyClose bool
 	// BackendCompression offers a client's permessage-deflate to backends even with a handover.
 	BackendCompression bool
 	// Upstream says how a client's backend is chosen.
 	Upstream upstream.Options
-	// Site, if set, has the pool, whose backends are the Targets. Its limits and header rules apply too, unless Separate is set.
+	// Site, if set, is the http.proxy whose backend pool the service shares. The pool's backends must be the Targets. The
+	// site's limits and header rules apply too, unless Separate is set.
 	Site     Site
 	Separate bool
 }
@@ -87,7 +87,7 @@ type Service struct {
 	o         Options
 	upstreams *upstream.Pool
 
-	hasHandshakes bool // see CanForwardHandshake
+	hasHandshakes bool // Every backend is a native WebSocket server; see CanForwardHandshake.
 }
 
 // New makes a proxy service. The first one of a [State] is active at once; a later one awaits [Service.Activate].
@@ -106,7 +106,7 @@ func New(o Options) *Service {
 	return s
 }
 
-// Start begins to look after the backends, and fills the pools of prepared connections.
+// Start starts the health checks, and fills the pools of prepared connections.
 func (s *Service) Start() {
 	s.postToPools(s.refill)
 	if s.ownsPool() {
@@ -127,14 +127,14 @@ func (s *Service) Stop() {
 	s.handovers.stop()
 }
 
-// Pool returns the pool of the backends. Safe for any goroutine.
+// Pool returns the pool of the backends. It is safe for any goroutine.
 func (s *Service) Pool() *upstream.Pool { return s.upstreams }
 
-// Handovers returns the statistics of the clients that change their backend. Safe for any goroutine.
+// Handovers returns the statistics of the clients that change their backend. It is safe for any goroutine.
 func (s *Service) Handovers() *HandoverStats { return &s.handovers }
 
 // Waiting is the number of prepared connections that wait for a client, if the service has
-// such. Safe for any goroutine.
+// such. It is safe for any goroutine.
 func (s *Service) Waiting() (n int, prepares bool) {
 	return int(s.prepared.Load()), s.o.Strategy == mode.Prepared
 }
@@ -178,8 +178,8 @@ type State struct {
 	active    atomic.Pointer[Service]
 	upstream  *upstream.State
 	handovers HandoverStats
-	pools     []pool       // by worker index; each touched on its loop only
-	prepared  atomic.Int64 // connections that wait for a client
+	pools     []pool       // pools is indexed by worker. Each pool is used only on its own loop.
+	prepared  atomic.Int64 // prepared counts the connections that wait for a client.
 }
 
 // NewState returns the state of a new service on that many event loops.
@@ -201,7 +201,7 @@ func (s *Service) Activate() {
 	}
 }
 
-// epoch is the zero of clock.
+// epoch is the time from which [clock] counts.
 var epoch = time.Now()
 
 // clock returns a monotonic time that takes a third of the memory of a [time.Time].

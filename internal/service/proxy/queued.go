@@ -11,13 +11,14 @@ import (
 // A TCP client that waits in the queue is read from, so that the queue learns when it gives up; see [upstream.Lease.ClientClosed].
 
 const (
-	// maxQueuedInput is how much of it is held before reading stops.
+	// maxQueuedInput is how many bytes of a queued client are buffered before reading stops.
 	maxQueuedInput = 64 << 10
-	// maxLeaving bounds the clients of a loop that have left their data in the queue, where no limit on connections counts them.
+	// maxLeaving bounds, per loop, the queued clients that have disconnected and left data behind. No connection limit
+	// counts them.
 	maxLeaving = 256
 )
 
-// isQueuedStream reports whether the client is a byte stream that has had to wait for the backend that it still lacks.
+// isQueuedStream reports whether the client is a TCP stream that has been queued and still has no backend.
 func (p *pair) isQueuedStream() bool {
 	return isBytes(p.near) && p.hasWaited && !p.isConnected()
 }
@@ -31,7 +32,7 @@ func (p *pair) readsEarly() bool {
 	return p.isQueuedStream() && len(p.early.B) <= maxQueuedInput && len(p.s.pools[p.w.Index].leaving) < maxLeaving
 }
 
-// beginWait goes on reading a client that was paused for its first dial.
+// beginWait marks the pair as queued. It resumes reading from a paused TCP client, to notice if that gives up.
 func (p *pair) beginWait() {
 	p.state, p.hasWaited = stateQueued, true
 	if p.nearPaused && p.early != nil && p.isQueuedStream() && p.readsEarly() {
@@ -48,9 +49,10 @@ func (p *pair) silence() time.Duration {
 	return time.Duration(clockMillis()-p.earlyAt) * time.Millisecond
 }
 
-// noteClosed tells the queue that the client has closed, unless that has just ended its data, however long the upload took.
+// noteClosed tells the queue that a waiting client has given up. A close right after the client's last data does not
+// count, because it merely marks the end of an upload.
 func (p *pair) noteClosed() {
-	if p.awaitsReset() { // a write has met the reset
+	if p.awaitsReset() { // Writing the reply has run into the client's reset.
 		p.lease.ReplyWasted()
 	}
 	if p.early != nil && p.isQueuedStream() && !p.hasGivenUp && p.silence() >= overload.MaxDelay {
@@ -58,8 +60,8 @@ func (p *pair) noteClosed() {
 	}
 }
 
-// noteReply follows the first data from the backend of a client that has waited. If that client has closed, the reply
-// shows how: it is acknowledged after a half-close, and otherwise reset.
+// noteReply handles the backend's first data for a client that was queued. If the client has sent a FIN, this reply
+// shows what it meant: a half-closed client acknowledges it, and one that has left responds with a reset.
 func (p *pair) noteReply() {
 	far := streamOf(p.far)
 	p.hasWaited, p.hasGivenUp = false, p.hasGivenUp && far != nil
@@ -80,7 +82,8 @@ func (p *pair) awaitsReset() bool {
 // maxResetWait is how long after the reply a reset is looked for.
 const maxResetWait = time.Second
 
-// checkReset runs in each tick while awaitsReset is true.
+// checkReset polls whether the client has reset the connection in response to the reply. It runs in each tick while
+// awaitsReset is true.
 func (p *pair) checkReset(near, far *session.Stream) {
 	switch {
 	case near.WasReset():

@@ -13,23 +13,23 @@ import (
 // A replayBuffer holds the latest messages that were sent to a backend, in case it has not processed them.
 type replayBuffer struct {
 	replay.Buffer
-	stale  uint64 // messages that had been sent at the last sweep
-	listed bool   // in pool.replaying
+	stale  uint64 // stale is the number of messages that had been sent at the last sweep.
+	listed bool   // The pair is in pool.replaying.
 }
 
-// sweepInterval is how long a message is kept at least; at most it is twice that.
+// sweepInterval is the time between sweeps of the replay buffers. A message expires after one to two intervals.
 const sweepInterval = 10 * time.Second
 
 // add records f. The buffer keeps at least the last limit bytes, and at most twice as many.
 func (b *replayBuffer) add(f *wsproto.Frame, limit int) {
-	if len(f.Data) > 2*limit { // copying it would leave the buffer with that capacity
+	if len(f.Data) > 2*limit { // Copying it would leave the buffer with that capacity.
 		b.Skip(f)
 		return
 	}
 	if b.Append(f); b.Len() <= 2*limit {
 		return
 	}
-	if b.Trim(limit); b.Len() > 2*limit { // the message under way alone is too large
+	if b.Trim(limit); b.Len() > 2*limit { // The message in progress alone is too large.
 		b.Truncate()
 	}
 }
@@ -79,7 +79,7 @@ func (p *pair) listForSweep() {
 func (s *State) sweep(w *session.Worker) {
 	q := &s.pools[w.Index]
 	q.replaying = slices.DeleteFunc(q.replaying, func(p *pair) bool {
-		if p.s.State != s || p.handover == nil { // a reload has moved it, or has switched handovers off
+		if p.s.State != s || p.handover == nil { // A reload has moved the pair to another service, or has turned handovers off.
 			return true
 		}
 		p.handover.listed = p.handover.sweep()

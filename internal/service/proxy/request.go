@@ -32,8 +32,8 @@ func (s *Service) Site() httpsite.Site {
 	return httpadapter.New(s, httpadapter.Options{HalfClose: true, Forwards: true, Layout: http1.LayoutDateLast})
 }
 
-// serveDuplex is ServeHTTP for a client that may end its direction behind the request, which closes halfClosed.
-// user is who has logged in, or "".
+// serveDuplex implements ServeHTTP. halfClosed is closed when the client half-closes its connection after the request.
+// user is the authenticated user, or "".
 func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user string, halfClosed <-chan struct{}) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
@@ -55,7 +55,7 @@ func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user strin
 	defer c.Close()
 	defer context.AfterFunc(r.Context(), func() { c.Close() })()
 	control := http.NewResponseController(w)
-	_ = control.EnableFullDuplex() // without it, an early response closes the connection
+	_ = control.EnableFullDuplex() // Without full duplex, an early response closes the connection.
 	if s.o.Targets[lease.Backend().Index].HTTP != nil {
 		response := new(download)
 		response.startWaiting()
@@ -63,14 +63,14 @@ func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user strin
 		s.roundTrip(flushWriter{w, control}, r, body, response, c, lease.Endpoint())
 		return
 	}
-	w.Header()["Content-Type"] = nil // nobody knows it
+	w.Header()["Content-Type"] = nil // The type is unknown, and must not be guessed.
 	abortIf(r.Context(), (&tcpExchange{backend: c}).run(ctx, flushWriter{w, control}, body, halfClosed))
 }
 
 // abortIf ends a response whose body has failed in such a way that the client can tell.
 func abortIf(ctx context.Context, err error) {
 	if err != nil {
-		httpadapter.BackendFailed(ctx, err) // a client that has left is recorded already
+		httpadapter.BackendFailed(ctx, err) // If the client has left, that has already been recorded as the cause.
 		panic(http.ErrAbortHandler)
 	}
 }
@@ -84,7 +84,7 @@ func (s *Service) acquireConn(r *http.Request, user string) (upstream.Lease, net
 	return lease, c, err
 }
 
-// fieldsOf are header fields, of which the choice of a backend reads one.
+// fieldsOf converts h to a list of fields, in which the pool looks up the key for choosing a backend.
 func fieldsOf(h http.Header) (list []http1.Field) {
 	for name, values := range h {
 		for _, v := range values {
@@ -153,7 +153,7 @@ func (s *Service) roundTrip(w flushWriter, r *http.Request, body *upload, respon
 		err = errSwitched
 	}
 	if err != nil {
-		if r.Context().Err() == nil && !body.failed.Load() { // else the client has gone, or is at fault
+		if r.Context().Err() == nil && !body.failed.Load() { // Blame the backend only if the client has neither left nor sent a bad body.
 			e.Refused(err)
 		}
 		s.o.Failures.Count(http.StatusBadGateway, err)
@@ -191,7 +191,7 @@ func (s *Service) client(c net.Conn, e *upstream.Endpoint) *http.Client {
 			if len(via) > t.Redirects {
 				return http.ErrUseLastResponse
 			}
-			q.Header.Del("Referer") // the backend's address must not leak
+			q.Header.Del("Referer") // The backend's address must not leak.
 			return nil
 		},
 	}

@@ -20,11 +20,12 @@ type Site interface {
 	Pool() *upstream.Pool
 	// RequestFields returns the fields of a handshake that the site would forward, and those that it would add.
 	RequestFields(r *session.Request) []http1.Field
-	// ResponseRewriter returns the function that does the same for the response to r.
+	// ResponseRewriter returns a function that applies the site's header rules to the backend's response to r.
 	ResponseRewriter(w *session.Worker, r *session.Request) func(*upstream.Lease, *http1.Response) []http1.Field
 }
 
-// openPool returns a new pool of the targets, or the site's with a view for s.
+// openPool returns a new pool of the targets. If s has a [Site], it registers with that site's pool and returns it
+// instead.
 func (s *Service) openPool() *upstream.Pool {
 	if s.ownsPool() {
 		var backends []*upstream.Backend
@@ -61,7 +62,7 @@ func (s *Service) stats() (list []*upstream.Stats) {
 
 // siteFields copies the fields that the site would send for r, without those that each handshake gets anew.
 func (s *Service) siteFields(r *session.Request) []http1.Field {
-	fields := []http1.Field{} // nil would stand for a request of our own
+	fields := []http1.Field{} // The result must not be nil, which would mean that the request is not forwarded.
 	for _, f := range s.o.Site.RequestFields(r) {
 		if hidden := s.o.Forwarding.Hidden; hidden != nil && http1.EqualFold(f.Name, "Cookie") {
 			if f.Value = http1.WithoutCookies(f.Value, hidden); len(f.Value) == 0 {

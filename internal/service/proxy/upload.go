@@ -13,23 +13,23 @@ import (
 )
 
 const (
-	// promptTime is how soon after its request a client of an HTTP backend may end its direction and still wait for the
-	// response. One that does so later has gone: the two look alike.
+	// promptTime is how soon after its request a client's FIN counts as a half-close. A later FIN is taken to mean that
+	// the client has left, since TCP does not distinguish the two.
 	promptTime = 250 * time.Millisecond
-	// responseIdleTimeout is how long a backend may stay silent after its client has ended its direction, or take for
-	// one piece of the request body after it has ended its own.
+	// responseIdleTimeout is how long a backend may stay silent after the client has half-closed. It also bounds each
+	// write of the request body to a backend that has half-closed.
 	responseIdleTimeout = 90 * time.Second
 	// uploadPause is how long a request body may pause once the backend has ended its direction. The client may be
 	// waiting for the end of the response.
 	uploadPause = time.Second
 )
 
-// An upload is a request body that notes how far it has been read. Safe for any goroutine.
+// An upload is a request body that notes how far it has been read. It is safe for any goroutine.
 type upload struct {
 	io.ReadCloser
-	last    atomic.Pointer[time.Time] // when a Read began or returned
-	reading atomic.Bool               // a Read waits for the client
-	failed  atomic.Bool               // the body was malformed or cut short
+	last    atomic.Pointer[time.Time] // last is when a Read last began or returned.
+	reading atomic.Bool               // A Read waits for the client.
+	failed  atomic.Bool               // The body was malformed or cut short.
 }
 
 func newUpload(body io.ReadCloser) *upload {
@@ -84,8 +84,8 @@ func (u *upload) await(done <-chan struct{}) {
 
 // A download is the response of an HTTP backend, and notes how long that has been silent.
 type download struct {
-	body         io.Reader                 // nil until the header has arrived
-	waitingSince atomic.Pointer[time.Time] // nil while the client is written to
+	body         io.Reader                 // body is nil until the header has arrived.
+	waitingSince atomic.Pointer[time.Time] // waitingSince is when the wait for the backend began. It is nil during a write to the client.
 }
 
 func (d *download) startWaiting() {
@@ -130,13 +130,13 @@ func (d *download) cancelIfIdle(ctx context.Context, cancel func(), halfClosed <
 // end its direction while the other goes on.
 type tcpExchange struct {
 	backend    net.Conn
-	halfClosed atomic.Bool // the client has ended its direction
+	halfClosed atomic.Bool // The client has half-closed its connection.
 }
 
 // run returns when the exchange is over, with an error if the response is incomplete.
 func (x *tcpExchange) run(ctx context.Context, w io.Writer, body *upload, halfClosed <-chan struct{}) error {
 	uploaded := make(chan struct{})
-	go x.send(ctx, body, uploaded, halfClosed) // ends with the request
+	go x.send(ctx, body, uploaded, halfClosed) // The goroutine ends with the request.
 	_, err := io.Copy(w, x)
 	if err == nil {
 		body.await(uploaded)

@@ -11,10 +11,10 @@ import (
 // A Proxy is a [Visitor] that passes bodies on unchanged. Its response body can outlive its request.
 type Proxy interface {
 	Visitor
-	// SpliceContent is [session.Transport].SpliceFrom for the next n bytes of the request body. If it moves any, Content is
-	// called without them.
+	// SpliceContent splices up to n bytes of the request body from the socket fd to the backend. If it moves any, Content
+	// is then called without those bytes.
 	SpliceContent(fd, n int) (moved int)
-	// Divert is called during [Visit].Respond. The body is written to the visit to from now on, without any framing.
+	// Divert sends the response body to another visit, without any framing. It is called during [Visit].Respond.
 	Divert(to Visit)
 }
 

@@ -11,27 +11,26 @@ import (
 // A Site is a service that answers plain HTTP requests on the event loops, such as a proxy or a
 // directory. Each accept URI has one of its own.
 type Site interface {
-	// Visit begins to answer the request of v. A nil Visitor says that v.Reply has the whole
-	// answer.
+	// Visit starts to serve the request v. It returns nil if v.Reply already holds the complete response.
 	Visit(v Visit) Visitor
 }
 
-// A Visitor is what a [Site] has under way for one request. It is told what happens at the
-// client's side.
+// A Visitor is a [Site]'s state for one request in progress. It receives the events of the client's side.
 type Visitor interface {
-	// Content lends the next bytes of the request's content, framed as the client has framed them.
-	// whole says that they are the last; p may be empty then.
+	// Content delivers the next bytes of the request body, in the client's transfer encoding. p is valid only during the
+	// call. whole marks the end of the body, and p may then be empty.
 	Content(p []byte, whole bool)
-	// Drained says that the client has read what made [Visit].Over true.
+	// Drained is called when the client has caught up, so that [Visit].Over is false again.
 	Drained()
-	// Left says that the client has gone, or is made to. Nothing may be done with the visit any more.
+	// Left is called when the client has disconnected or is being disconnected. The visit must not be used afterwards.
 	Left()
 	// Abandoned comes before Left if the visit ends early, and before the access log has its line. visit is nil for a subrequest.
 	Abandoned(visit session.Session)
-	// OutlastsHalfClose reports whether it goes on for as long as it likes after its client has half-closed the connection
-	// behind the request. Any other takes a late FIN, or 5 s without progress after an early one, for a client that has left.
+	// OutlastsHalfClose reports whether the response may go on indefinitely after the client has half-closed its
+	// connection. If not, the client counts as gone when its FIN comes long after the request, or after 5 s without
+	// progress following an early FIN.
 	OutlastsHalfClose() bool
-	// HalfClosed reports that half-close.
+	// HalfClosed is called when the client has half-closed its connection after the request.
 	HalfClosed()
 	// IsWaiting reports whether the request has yet to reach a backend.
 	IsWaiting() bool
@@ -45,19 +44,20 @@ type Visitor interface {
 // must not use the requester. A site may end the request while it is being called, even in Site.Visit. The end then takes
 // effect when that call returns.
 type Requester interface {
-	// Request is valid until Site.Visit returns.
+	// Request returns the client's request, which is valid until Site.Visit returns.
 	Request() *session.Request
 	Worker() *session.Worker
 	RemoteAddr() netip.AddrPort
 	// LocalAddr is where the client has connected; zero if that is not known.
 	LocalAddr() netip.AddrPort
 
-	// Respond sends the head of a backend, which passes as it is. unframed says that the content has neither a length nor
-	// chunks, and ends with the connection. fields have no word on the connection; they may be changed.
+	// Respond forwards the status line and header of a backend's response. unframed means that the body has neither a
+	// length nor chunks, and ends with the connection. fields must not include connection headers, and Respond may modify
+	// them.
 	Respond(status int, reason []byte, fields []http1.Field, unframed bool)
-	// Write sends content, framed as the head has announced.
+	// Write sends bytes of the response body, which must be in the transfer encoding that the header has announced.
 	Write(p []byte)
-	// End says that the answer is complete.
+	// End completes the response.
 	End()
 	// Cut ends a response that is missing or incomplete. A client can tell that from how its connection ends.
 	Cut()
@@ -70,8 +70,8 @@ type Requester interface {
 	// IsRetry reports whether the request is being served again.
 	IsRetry() bool
 
-	// Attach gives the client's connection something to close when it ends, in place of what it had;
-	// Attached is that.
+	// Attach ties c to the client's connection, so that c is closed when that ends. It replaces any earlier companion.
+	// Attached returns the current one.
 	Attach(c Companion)
 	Attached() Companion
 }
@@ -80,12 +80,12 @@ type Requester interface {
 // interim responses and upgrades. Stream may take the place of Respond, and Answer ends the visit as End does.
 type Visit interface {
 	Requester
-	// Reply is an answer to fill in, whose fields live until it has been sent by Answer, or by the
-	// return of Site.Visit.
+	// Reply returns a response for the site to fill in. It is sent by Answer or when Site.Visit returns, and is valid
+	// until then.
 	Reply() *http1.Reply
 	Answer()
 
-	// Inform sends an interim answer, such as 103.
+	// Inform sends an interim response, such as 103.
 	Inform(status int, reason []byte, fields []http1.Field)
 	// Duplex declares, before Respond, that the site will read the request body to its end before it calls End. Otherwise a
 	// response that begins before the body has ended closes the connection.
@@ -96,31 +96,32 @@ type Visit interface {
 	// Switch responds with 101, and splices the client to server, whose first bytes have been read already. The site gives
 	// up server, and hears of the visit only once more, by Left.
 	Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte)
-	// SendFile is [session.Transport].SendFile for bytes that Write would get. It is unsupported for a body that the visit has to
-	// frame or change.
+	// SendFile sends n bytes of the response body from a file, as [session.Transport].SendFile does. It is unsupported if
+	// the visit has to frame or change the body.
 	SendFile(fd int, offset int64, n int) (sent int, err error)
-	// SpliceFrom is [session.Transport].SpliceFrom for such bytes. It moves none of such a body, or of one that has a rate.
+	// SpliceFrom splices up to n bytes of the response body from the socket fd. It moves nothing if the body has to be
+	// framed, changed or rate-limited.
 	SpliceFrom(fd, n int) (moved int)
 	// CloseWrite half-closes the client's connection behind an unframed response. The client may go on sending.
 	CloseWrite()
-	// Over reports that the client is slow to read: Drained follows.
+	// Over reports whether the site should stop writing until Visitor.Drained is called, as when the client reads slowly.
 	Over() bool
 	// IsYielding reports whether it is Over only until the next turn of the loop, and not because its client is slow.
 	IsYielding() bool
 	// Room is the most bytes that should be written now: 0 while Over, and few if the route has a rate or the
 	// HTTP/2 connection is congested.
 	Room() int
-	// Pause and Resume hold back the content of the request.
+	// Pause stops the delivery of the request body, and Resume continues it.
 	Pause()
 	Resume()
 	// CheckReset reports whether a paused client has reset its connection, which nothing else would notice. Left follows.
 	CheckReset() bool
 }
 
-// A Companion belongs to one client's connection and ends with it.
+// A Companion is a resource that belongs to one client connection, and is closed with it.
 type Companion interface{ Close() }
 
-// NoVisitor is the [Visitor] of a request whose site has nothing under way. Others embed it for the events that they ignore.
+// NoVisitor is the [Visitor] of a request whose site has nothing in progress. Others embed it for the events that they ignore.
 type NoVisitor struct{}
 
 // Content implements [Visitor], as the following methods do.

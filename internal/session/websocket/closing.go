@@ -16,30 +16,34 @@ type CloseFrame struct {
 	Reason string
 }
 
-// A Closing is the state of a closing handshake; the package documentation has the diagram. It is its own snapshot.
+// A Closing is the state of a closing handshake; the package documentation has the diagram. Its exported fields are
+// saved in snapshots.
 type Closing struct {
-	Own, Peer CloseFrame // Own is sent at the next frame boundary, and [session.StateClosing] says that it has been
-	Discards  bool       // the peer's messages reach nobody
-	IsGateway bool       // the peer is one, and so closes its connection without an answer only after a failure
+	// Own and Peer are the Close frames of both sides. Own is sent at the next frame boundary, and the state then becomes
+	// [session.StateClosing].
+	Own, Peer CloseFrame
+	Discards  bool // The peer's messages are being discarded.
+	IsGateway bool // The peer is another gateway, which omits its Close frame only after a failure.
 	clock     session.CloseClock
-	discarded int  // bytes
-	tooBig    bool // the peer was failed with 1009
-	hasAll    bool // the peer has closed the connection without a Close frame, but after receiving ours, and had no backlog
+	discarded int  // discarded counts the bytes of input that were thrown away.
+	tooBig    bool // The connection was closed with 1009 because a message was too big.
+	hasAll    bool // The peer sent a FIN instead of a Close frame, but has received everything; see HasReceivedAll.
 }
 
-// ReportProgress sends a sign of life to a peer that awaits our answer.
+// ReportProgress sends a Pong to a peer that waits for our Close frame, so that another gateway keeps waiting.
 func (s *Conn) ReportProgress() {
 	if s.AwaitsAnswer() && !s.t.Over() {
 		s.sendPong([]byte(signOfLife))
 	}
 }
 
-// onSignOfLife handles such a Pong of another gateway.
+// onSignOfLife handles a Pong with the payload signOfLife, by which another gateway reports progress.
 func (s *Conn) onSignOfLife() {
 	if s.hasBegunClosing() {
 		s.extra.closing.IsGateway = true
 		s.extra.closing.clock.Reported()
-	} else if _, isAnswer := s.loop().pinged[&s.Entry]; !isAnswer && !s.dials() { // its FIN may be read only after our Close frame
+	} else if _, isAnswer := s.loop().pinged[&s.Entry]; !isAnswer && !s.dials() {
+		// Remember that the peer is a gateway, because its FIN may be read only after we have sent a Close frame.
 		s.more().isGateway = true
 	}
 }
@@ -75,7 +79,7 @@ func (s *Conn) IsUnconfirmed() bool { return s.State == session.StateClosing && 
 // had a backlog is taken to have crashed instead.
 func (s *Conn) HasReceivedAll() bool { return s.hasBegunClosing() && s.extra.closing.hasAll }
 
-// CloseWrite implements [session.Channel]. The Close frame follows the frame under way.
+// CloseWrite implements [session.Channel]. The Close frame follows the frame in progress.
 func (s *Conn) CloseWrite(code wsproto.Code, reason string) bool {
 	if s.State != session.StateOpen || s.closing().Own.Code != 0 {
 		return false
@@ -88,8 +92,8 @@ func (s *Conn) CloseWrite(code wsproto.Code, reason string) bool {
 	return true
 }
 
-// Close implements [session.Channel]: it is CloseWrite for a service that sends and wants nothing more. A frame under way would
-// never end, so in that case the connection does, which is 1006 for the peer.
+// Close implements [session.Channel]. It is like CloseWrite, but discards further input. If a frame has been sent in
+// part, no Close frame can follow, so Close ends the connection and the peer sees 1006.
 func (s *Conn) Close(code wsproto.Code, reason string) {
 	if s.State == session.StateEnded {
 		return
@@ -101,7 +105,8 @@ func (s *Conn) Close(code wsproto.Code, reason string) {
 		s.t.Abort()
 	case s.State == session.StateOpen && (s.out.inFrame || code == wsproto.CodeAbnormal):
 		s.cut()
-	case s.AwaitsAnswer() && code == wsproto.CodeNormal && s.IsIncomplete(): // the answer would confirm the delivery
+	case s.AwaitsAnswer() && code == wsproto.CodeNormal && s.IsIncomplete():
+		// Messages were lost, but answering with 1000 would confirm their delivery.
 		s.cut()
 	default:
 		s.CloseWrite(code, reason)
@@ -109,13 +114,15 @@ func (s *Conn) Close(code wsproto.Code, reason string) {
 	}
 }
 
-// Revoke implements [session.Session]. A pair goes on to the end of the frame under way, so that the Close frame can follow.
+// Revoke implements [session.Session]. A proxied session first finishes its outgoing frame, so that a Close frame can
+// follow.
 func (s *Conn) Revoke(code wsproto.Code, reason string) {
 	session.DropHeld(s.recv)
-	if s.AwaitsAnswer() && s.In.Messages > 0 { // 1000 would confirm them
+	if s.AwaitsAnswer() && s.In.Messages > 0 { // The client's messages may not have arrived, so its close must not be confirmed with 1000.
 		s.Loses()
 	}
-	hasClosed := s.AwaitsAnswer() && s.closing().Peer.Reason != session.KickReason // a relay passes its own kick on as a Close frame
+	// A Close frame with KickReason comes from a relaying member, not from the client.
+	hasClosed := s.AwaitsAnswer() && s.closing().Peer.Reason != session.KickReason
 	if s.State != session.StateOpen || !s.out.inFrame || s.recv.Pair() == nil || hasClosed {
 		s.Close(code, reason)
 		return
@@ -125,18 +132,18 @@ func (s *Conn) Revoke(code wsproto.Code, reason string) {
 	s.Resume()
 }
 
-// cut closes the connection behind what is queued, without a Close frame. A sign of life keeps a gateway from taking the
-// FIN for the answer to its own Close frame.
+// cut closes the connection after the queued data, without a Close frame. It first sends a signOfLife Pong where
+// needed, so that another gateway does not mistake the FIN for a confirmation of delivery.
 func (s *Conn) cut() {
 	if s.out.inFrame {
 		s.Loses()
-	} else if s.In.Messages > 0 || s.dials() && !s.Out.IsEmpty() { // a backend may yet reply, and close, before it reads our FIN
+	} else if s.In.Messages > 0 || s.dials() && !s.Out.IsEmpty() { // A backend may yet reply, and close, before it reads our FIN.
 		s.sendPong([]byte(signOfLife))
 	}
 	s.sent()
 	s.SaveClientAddr()
 	s.State = session.StateEnded
-	if s.dials() && s.Out.IsEmpty() { // a backend that only sends may never close, and has nothing to lose by a reset
+	if s.dials() && s.Out.IsEmpty() { // A backend that only sends may never close, and has nothing to lose by a reset.
 		s.t.CloseFast()
 		return
 	}
@@ -150,7 +157,8 @@ func (s *Conn) Confirm(string) {
 	}
 }
 
-// cutIfOrphaned ends a peer that awaits an answer, if a service of another type has replaced the one that owed it.
+// cutIfOrphaned disconnects a peer whose Close frame was forwarded by a proxy service that has since been replaced by
+// another type of service. No answer would ever come.
 func (s *Conn) cutIfOrphaned() {
 	if s.forwarder() == nil && s.AwaitsAnswer() && s.closing().Own.Code == 0 {
 		s.Loses()
@@ -158,7 +166,7 @@ func (s *Conn) cutIfOrphaned() {
 	}
 }
 
-// advanceClosing sends our Close frame if that is due, and ends the conversation when both have passed.
+// advanceClosing sends our Close frame if that is due, and ends the session when both have passed.
 func (s *Conn) advanceClosing() {
 	c := s.closing()
 	if s.State == session.StateOpen && c.Own.Code != 0 && !s.out.inFrame {
@@ -184,7 +192,7 @@ func (s *Conn) onClose(payload []byte) {
 	if s.Ends(session.ByClient); len(reason) > 0 && !s.hasBegunClosing() {
 		s.Note(session.Ending{Reason: string(reason)})
 	}
-	if forwarder == nil && !s.hasBegunClosing() && !s.out.inFrame { // the commonest case allocates nothing
+	if forwarder == nil && !s.hasBegunClosing() && !s.out.inFrame { // The commonest case allocates nothing.
 		s.payControl()
 		s.writeClose(code, reason)
 		s.finish(code, reason, nil)
@@ -220,13 +228,15 @@ func (s *Conn) startClock() {
 	s.t.SetTimeout(clock.Interval())
 }
 
-// checkClosing is [Conn.Timeout] during the closing handshake. A peer that waits for our answer owes us nothing.
+// checkClosing handles the timer during the closing handshake. There is no timeout while it is the peer that waits for
+// us.
 func (s *Conn) checkClosing() {
 	c := s.closing()
 	if c.Own.Code == 0 {
 		return
 	}
-	// The inner gateway of a half-closed TCP stream has its own timeouts, and may not have reached our Close frame yet.
+	// A half-closed TCP stream may run through a second gateway, which may not have read up to our Close frame yet. That
+	// gateway has timeouts of its own, so keep waiting.
 	if stream := session.ByteStreamOf(s); stream != nil && stream.IsHop() && !c.Discards {
 		c.clock.Reported()
 	}
@@ -238,7 +248,7 @@ func (s *Conn) checkClosing() {
 		s.Loses()
 	}
 	s.lose(os.ErrDeadlineExceeded)
-	if s.Out.IsEmpty() && s.t.Sending() { // only the Close frame is undelivered
+	if s.Out.IsEmpty() && s.t.Sending() { // Only the Close frame is undelivered.
 		s.t.Abort()
 	}
 	s.t.CloseFast()
@@ -248,7 +258,7 @@ func (s *Conn) checkClosing() {
 func (s *Conn) readWhileClosing(n int) bool {
 	c := s.closing()
 	if c.clock.Heard(s.Worker()); c.Peer.Code != 0 {
-		s.t.Pause() // nothing may follow a Close frame
+		s.t.Pause() // Nothing may follow a Close frame.
 		return false
 	}
 	if c.Discards && !s.t.Sending() && !s.Discarded(n) {
@@ -261,8 +271,9 @@ func (s *Conn) readWhileClosing(n int) bool {
 
 var errDiscarded = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too much input after the end of the WebSocket")}
 
-// Discarded counts such bytes, and reports whether the connection may stay. The transport calls it too. A peer whose
-// message was too big may finish sending it, so that it gets to read the close code.
+// Discarded counts n bytes of input that were dropped after the close, and reports whether the connection may stay
+// open. The transport calls it too. A peer whose message was too big may finish sending it, so that it gets to read
+// the close code.
 func (s *Conn) Discarded(n int) bool {
 	c := s.closing()
 	if c.discarded += n; c.tooBig || c.discarded <= session.MaxDiscarded {
@@ -352,10 +363,10 @@ func (s *Conn) lose(cause error) {
 	s.finish(cmp.Or(peer.Code, wsproto.CodeAbnormal), []byte(peer.Reason), cause)
 }
 
-// finish tells the service, once, that the conversation is over.
+// finish tells the service, once, that the session is over.
 func (s *Conn) finish(code wsproto.Code, reason []byte, cause error) {
 	s.State = session.StateEnded
-	defer s.answerPendingPing() // if the other side goes on, by a handover or a return
+	defer s.answerPendingPing() // The Ping's sender may outlive this connection, through a handover or a resumed session.
 	if s.IsReported() {
 		return
 	}

@@ -9,12 +9,12 @@ import (
 // A compression is permessage-deflate on one session (RFC 7692), without
 // context takeover: between messages it holds nothing.
 type compression struct {
-	limits  wsproto.Limits  // the route's, with RSV1 allowed
-	message *buffers.Buffer // a compressed message that is not complete
-	job     *inflation      // nil until a long one has been complete
+	limits  wsproto.Limits  // limits are the route's limits, with RSV1 allowed.
+	message *buffers.Buffer // message buffers an incoming compressed message until it is complete.
+	job     *inflation      // job decompresses long messages. It is nil until the first one arrives.
 	op      wsproto.Opcode
 	out     deflating
-	passes  bool // the receiver takes compressed messages
+	passes  bool // The receiver accepts compressed messages as they are.
 }
 
 func newCompression(o *session.Options) *compression {
@@ -23,8 +23,9 @@ func newCompression(o *session.Options) *compression {
 	return c
 }
 
-// receive gathers a compressed message and delivers what is in it, whole, or passes the message on as it is.
-// Others pass as they come. It stops inflating at the message limit.
+// receive collects the frames of a compressed message, and delivers it whole: decompressed, unless the receiver
+// accepts it as it is. Uncompressed frames are delivered at once. Decompression stops at the limit on the message
+// size.
 func (c *compression) receive(s *Conn, f *wsproto.Frame) {
 	if c.message == nil && !f.RSV1 {
 		s.recv.Frame(s, f)
@@ -64,10 +65,11 @@ func (c *compression) mayPass(s *Conn) bool {
 	return c.passes && s.heartbeat() == nil
 }
 
-// decode checks a message, and returns its content in a buffer, which the caller gives back even after an error. That is
-// nil for a message that may pass without being inflated.
+// decode validates a compressed message, and returns its content in a pooled buffer, which the caller must release
+// even after an error. The buffer is nil if the message can be forwarded without being decompressed.
 func (c *compression) decode(s *Conn, op wsproto.Opcode, deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
-	if c.mayPass(s) && c.harmless(op, deflated, pause) && c.mayPass(s) { // the receiver may change during a pause
+	if c.mayPass(s) && c.harmless(op, deflated, pause) && c.mayPass(s) {
+		// Check again, because the receiver may have changed while harmless yielded to the loop.
 		return nil, nil
 	}
 	out, err := c.inflate(deflated, pause)
@@ -93,7 +95,7 @@ func (c *compression) deliver(s *Conn, f *wsproto.Frame, op wsproto.Opcode, defl
 
 // inflate returns the content of a message in a buffer, which the caller gives back even after an error.
 func (c *compression) inflate(deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
-	size := 3 * len(deflated) // the usual ratio
+	size := 3 * len(deflated) // Messages typically compress to a third of their size.
 	if limit := c.limits.MaxMessage; limit > 0 {
 		size = int(min(int64(size), limit))
 	}
@@ -108,14 +110,15 @@ func (c *compression) inflate(deflated []byte, pause wsproto.Pause) (*buffers.Bu
 	return out, err
 }
 
-// harmless reports whether a compressed message may pass, as far as that can be told without inflating it.
+// harmless reports whether a compressed message is certain to pass the size and UTF-8 checks, without decompressing it
+// into memory.
 func (c *compression) harmless(op wsproto.Opcode, deflated []byte, pause wsproto.Pause) bool {
 	ascii, ok := wsproto.MeasurePaced(deflated, c.limits.MaxMessage, pause)
 	return ok && (ascii || op != wsproto.OpText || c.limits.NoUTF8)
 }
 
-// PassDeflated has a client's compressed messages delivered as they are if far, a connection to a back end,
-// takes such. Messages that far delivers may go to the client in any case.
+// PassDeflated makes the client near deliver its messages still compressed if the backend far has negotiated
+// compression too. The other direction needs no such switch.
 func PassDeflated(near, far session.Channel) {
 	if n := Of(near); n != nil && !n.IsLink() && n.extra != nil && n.extra.deflate != nil {
 		n.extra.deflate.passes = Deflates(far)

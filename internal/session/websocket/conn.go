@@ -9,35 +9,36 @@ import (
 )
 
 // A Conn is a connection that speaks RFC 6455: that of a client after its
-// upgrade ([Accept]), or ours to a back end ([Dial]). It belongs to its
+// upgrade ([Accept]), or ours to a backend ([Dial]). It belongs to its
 // loop. An idle one holds no buffer.
 type Conn struct {
 	session.Entry
 	t       session.Transport
 	recv    session.Receiver
-	in      *incoming // nil between messages
-	extra   *extra    // nil for most
+	in      *incoming // in is the state of the incoming message. It is nil between messages.
+	extra   *extra    // extra holds optional state, and is nil for most clients.
 	silence silence
-	rate    controlRate // of the peer
+	rate    controlRate // rate limits the peer's control frames.
 	out     outgoing
 }
 
-// An extra is what few WebSockets have. Its zero value is that of all others.
+// An extra holds the state that few WebSockets need, which keeps a Conn small. A nil extra is equivalent to the zero
+// value.
 type extra struct {
-	dialed  *dialed         // we are the client
-	ext     *extension      // agreed on with a client of the vendor
-	deflate *compression    // permessage-deflate
-	pong    *buffers.Buffer // payload of the Pong that is owed; nil when none is
-	ping    bool            // a Ping is owed
-	marks   bool            // the client is told its places; see Places
+	dialed  *dialed         // dialed is set on a connection to a backend.
+	ext     *extension      // ext is set if the client has negotiated extensions of KAAZING Gateway.
+	deflate *compression    // deflate is set if the client has negotiated permessage-deflate.
+	pong    *buffers.Buffer // pong is the payload of a Pong that waits to be sent, or nil.
+	ping    bool            // A Ping waits to be sent.
+	marks   bool            // The client is sent position markers; see [session.Positions].
 
-	isGateway    bool     // the client has sent a sign of life; see Closing.IsGateway
-	reportsPause bool     // the timer of reportPause is set
-	closing      *Closing // nil until a Close frame is sent or received
+	isGateway    bool     // The client's Pong has shown it to be another gateway; see Closing.IsGateway.
+	reportsPause bool     // The timer of reportPause is set.
+	closing      *Closing // closing is nil until a Close frame is sent or received.
 	reading      session.ReadProgress
 }
 
-// Accept begins the conversation of a client whose handshake is complete.
+// Accept begins the session of a client whose handshake is complete.
 func Accept(w *session.Worker, t session.Transport, r *session.Route, u *session.Upgrade) *Conn {
 	s := &Conn{t: t}
 	t.SetHandler(s)
@@ -46,8 +47,8 @@ func Accept(w *session.Worker, t session.Transport, r *session.Route, u *session
 	return s
 }
 
-// Continue makes s, whose client has upgraded once more inside it, a conversation of r.
-// The extensions agreed on outside hold on.
+// Continue makes s a session of r after KAAZING's extended handshake, which is a second upgrade nested in the
+// WebSocket. The extensions of the outer handshake stay in effect.
 func (s *Conn) Continue(r *session.Route, u *session.Upgrade) {
 	w := s.Worker()
 	if x := s.extra; x != nil && x.ext != nil {
@@ -79,7 +80,7 @@ func (s *Conn) begin(u *session.Upgrade) {
 	s.recv = session.Discard{}
 	if u.Heartbeat != nil {
 		h := &heartbeat{Receiver: session.Discard{}, ws: s, text: u.Heartbeat}
-		s.recv = h // announces what the service sends as it opens
+		s.recv = h // This comes first, so that messages sent during Open get their progress reports.
 		h.Receiver = r.Open(s, &u.Request)
 	} else {
 		s.recv = r.Open(s, &u.Request)
@@ -109,7 +110,7 @@ func (s *Conn) Describe(a *session.About) {
 	a.Heard, a.Fenced = s.Worker().Loop.Now().Add(-s.silence.lasts(s.Worker())), s.Discards()
 }
 
-// Of returns the WebSocket that carries the pings of ch, or nil. ch may be nil.
+// Of returns the WebSocket connection that currently underlies ch, or nil if there is none. ch may be nil.
 func Of(ch session.Channel) *Conn {
 	if ch == nil {
 		return nil
@@ -122,7 +123,7 @@ func asConn(c session.Session) *Conn {
 	return s
 }
 
-// more is s.extra, made when it is missing.
+// more returns s.extra, and allocates it on first use.
 func (s *Conn) more() *extra {
 	if s.extra == nil {
 		s.extra = new(extra)
@@ -134,7 +135,7 @@ func (s *Conn) more() *extra {
 // ones are passed on in chunks as they arrive.
 const maxHeld = 64 << 10
 
-const maxControl = 125 // RFC 6455 §5.5
+const maxControl = 125 // This is the largest payload of a control frame (RFC 6455 §5.5).
 
 // Data implements [session.Handler]: the decoder cuts p into frames, unmasked where they lie, and
 // each goes to the service.
@@ -200,7 +201,8 @@ func (s *Conn) limits() *wsproto.Limits {
 
 // frame handles one frame or chunk from the decoder.
 func (s *Conn) frame(f *wsproto.Frame) {
-	if s.extra != nil && s.extra.ext != nil && f.Op != wsproto.OpPong { // which answers no Ping of ours
+	if s.extra != nil && s.extra.ext != nil && f.Op != wsproto.OpPong {
+		// With KAAZING's extensions, a Pong frame is not taken as the answer to our ping.
 		s.silence.heard(s.Worker())
 	}
 	if f.Op.Control() {
@@ -328,11 +330,12 @@ func (s *Conn) Abort() {
 	s.t.Abort()
 }
 
-// tooManyFragments reports whether the message under way is torn to pieces.
+// tooManyFragments reports whether a client has split the current message into excessively many small fragments.
 func (s *Conn) tooManyFragments() bool {
 	n := s.in.dec.Fragments()
 	return n > maxFragments && s.in.dec.Announced() < int64(n)*minFragment && !s.dials()
 }
 
-// HandlerFor returns what has to receive the bytes of the client for h, which is s or has replaced it as the handler of its connection.
+// HandlerFor returns the handler to install on the connection so that h gets its input: the throttle of s if there is
+// one, and otherwise h.
 func (s *Conn) HandlerFor(h session.Handler) session.Handler { return session.HandlerOf(s.t, h) }

@@ -9,21 +9,21 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// Bounds of what costs much and says nothing. A peer that passes one is
-// closed with 1008.
+// These limits protect against frames that cost CPU time but carry little data. A client that exceeds one is closed
+// with 1008.
 const (
-	// MaxControlRate is the number of control frames in a second.
+	// MaxControlRate limits the control frames that a client sends per second.
 	MaxControlRate = 250
-	// maxDelayedControl is how many more may come after congestion, which has held them up.
+	// maxDelayedControl is the number of extra control frames allowed after congestion, when delayed ones arrive all at
+	// once.
 	maxDelayedControl = 2000
-	// maxFragments is the number of fragments of a message, once they are
-	// shorter than minFragment bytes on average.
+	// maxFragments limits the fragments of one message if they average less than minFragment bytes.
 	maxFragments = 1024
 	minFragment  = 64
 )
 
 var (
-	// ErrControlRate is the end of a peer that sends more than [MaxControlRate].
+	// ErrControlRate is the error with which a client that exceeds [MaxControlRate] is closed.
 	ErrControlRate = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too many control frames")}
 	errFragments   = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too many small fragments")}
 )
@@ -47,7 +47,7 @@ func (r *controlRate) within(w *session.Worker) bool {
 	return count+1 < MaxControlRate
 }
 
-// allowDelayed follows congestion in either direction.
+// allowDelayed grants credit for the control frames that have piled up during congestion in either direction.
 func (r *controlRate) allowDelayed() { *r = -maxDelayedControl << secondBits }
 
 // onControl handles a control frame that has arrived whole (RFC 6455 §5.5). The answers to forwarded pings do not count
@@ -103,8 +103,8 @@ func (s *Conn) pong(f *wsproto.Frame) {
 	}
 }
 
-// control sends a control frame. Ours to a back end has a mask of its own: that of a
-// data frame may still be needed.
+// control sends a control frame. Towards a backend it uses a fresh masking key, and leaves the stored key of the data
+// frame alone.
 func (s *Conn) control(op wsproto.Opcode, payload []byte) {
 	w := s.Worker()
 	s.Tally.Out.CountControl(op, 1)
@@ -122,8 +122,8 @@ func (s *Conn) owePong(payload []byte) {
 	x.pong = buffers.Set(x.pong, payload)
 }
 
-// payControl sends the control frames that are owed, unless a frame is under way. A peer
-// that was to be pinged has all the time to answer from now on.
+// payControl sends the deferred Ping and Pong, unless a data frame has been sent in part. The peer's time to answer
+// the Ping starts now.
 func (s *Conn) payControl() {
 	x := s.extra
 	if x == nil || !x.ping && x.pong == nil || s.out.inFrame || s.State != session.StateOpen {
@@ -139,7 +139,7 @@ func (s *Conn) payControl() {
 	x.settle()
 }
 
-// settle forgets what is owed.
+// settle clears the deferred Ping and Pong.
 func (x *extra) settle() {
 	buffers.Put(x.pong)
 	x.ping, x.pong = false, nil

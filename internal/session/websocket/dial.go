@@ -14,36 +14,35 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A dialed is what a WebSocket has of which we are the client (RFC 6455 §4.1, §5.3).
+// A dialed is the state of a WebSocket to a backend, in which the gateway has the client's role (RFC 6455 §4.1, §5.3).
 type dialed struct {
 	*session.Dialing
-	shake *wsproto.Handshake // until the answer was checked
-	to    *session.DialInfo  // the same, if it offers compression, without which it may have to dial again
-	cause error              // see Dialed.Cause
-	mask  [4]byte            // of the data frame that is being sent in chunks
+	shake *wsproto.Handshake // shake is the handshake in progress. It is nil once the backend has accepted it.
+	to    *session.DialInfo  // to is kept during a handshake that offers compression, to redial without the offer.
+	cause error              // cause is why the connection has ended; see [session.Dialed].
+	mask  [4]byte            // mask is the masking key of the data frame that is being sent in chunks.
 	// deflates says that messages may be compressed, without context takeover.
 	deflates bool
-	reached  bool // see WasReached
+	reached  bool // The backend has accepted the connection.
 
-	hasFailedOffer bool // the handshake is repeated without compression
+	hasFailedOffer bool // The handshake is repeated without compression.
 	isRedirected   bool
 
-	hasReportedFailure bool // see signOfFailure
-	hasBareEOF         bool // see HasClosedBetweenMessages
+	hasReportedFailure bool // The backend has sent the signOfFailure Pong.
+	hasBareEOF         bool // The backend has sent a FIN between messages, without a Close frame.
 }
 
-// dialedLimits leave the size of a message to the other side of a proxy.
+// These limits apply to the messages of a backend. They do not bound the size, which is left to the receiving client.
 var (
 	dialedLimits   = wsproto.Limits{Client: true, MaxMessage: -1}
 	deflatedLimits = wsproto.Limits{Client: true, MaxMessage: -1, RSV1: true}
 )
 
-// agent is what we say about ourselves to a back end.
+// agent is the default User-Agent header of a handshake with a backend.
 var agent = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
 
-// Dial connects and shakes hands as d says, offering protocol
-// unless it is empty. recv gets the conversation's
-// events. Any answer but a 101 that fits, and a redirect that d follows, ends it.
+// Dial opens a WebSocket to a backend with the options d, and offers protocol unless it is empty. recv gets the
+// session's events. The session ends unless the response is a valid 101 or a redirect that d follows.
 func Dial(w *session.Worker, to session.DialInfo, d *session.Dialing, protocol string, recv session.Receiver) *Conn {
 	shake := new(wsproto.Handshake)
 	if protocol != "" {
@@ -52,14 +51,14 @@ func Dial(w *session.Worker, to session.DialInfo, d *session.Dialing, protocol s
 	return DialHandshake(w, to, d, shake, recv)
 }
 
-// DialHandshake is [Dial] with a handshake of the caller's, in which a Target, with its Host, and Headers
-// take the place of ours. With Deflate, recv gets compressed messages as they are, and may send such
-// where [Deflates] says so.
+// DialHandshake is like [Dial], but sends the caller's handshake. Its Target (with Host) and its Headers, if set,
+// replace the defaults. If it offers Deflate, recv gets messages still compressed, and may send compressed ones if
+// [Deflates] reports true.
 func DialHandshake(w *session.Worker, to session.DialInfo, d *session.Dialing, shake *wsproto.Handshake, recv session.Receiver) *Conn {
 	if shake.Headers == nil {
 		shake.Headers = agent
 	}
-	all := new(struct { // one allocation, which is smaller than three
+	all := new(struct { // One allocation takes less memory than three.
 		conn   Conn
 		extra  extra
 		dialed dialed
@@ -106,19 +105,20 @@ func newKey(w *session.Worker) string {
 	return wsproto.Key(b)
 }
 
-// dials reports whether we are the client.
+// dials reports whether s is a connection to a backend.
 func (s *Conn) dials() bool { return s.extra != nil && s.extra.dialed != nil }
 
-// shaking reports whether the back end has yet to agree to the handshake.
+// shaking reports whether the backend has yet to agree to the handshake.
 func (s *Conn) shaking() bool { return s.dials() && s.extra.dialed.shake != nil }
 
 // Cause implements [session.Dialed].
 func (s *Conn) Cause() error { return s.extra.dialed.cause }
 
-// A handshake handles a dialled connection until the back end has answered.
+// A handshake handles a dialled connection until the backend has answered.
 type handshake struct{ *Conn }
 
-// Connected is called by the transport.
+// Connected is called by the transport once the connection is established. It starts the response timeout, if timeouts
+// are configured.
 func (h handshake) Connected() {
 	d := h.extra.dialed
 	if d.reached = true; d.ConnectTimeout > 0 {
@@ -200,14 +200,13 @@ func (h handshake) Data(p []byte) {
 	buffers.Put(rest)
 }
 
-// refused gives an answer that opens no WebSocket to the receiver, and reports whether that waits
-// for more of it.
+// refused passes a response other than 101 to the receiver, and reports whether the receiver wants more of its body.
 func (h handshake) refused(r *http1.Response, content []byte, ended bool) bool {
 	c := h.recv.Pair()
 	return c != nil && c.HandshakeRejected(r, content, ended)
 }
 
-// ends gives the receiver what has come of an answer that goes on until the connection ends.
+// ends passes the buffered part of a rejection to the receiver when the connection ends or times out.
 func (h handshake) ends() {
 	if h.heldBytes() == nil || h.IsReported() {
 		return
@@ -243,8 +242,8 @@ func (h handshake) Closed(err error) {
 	h.Conn.Closed(err)
 }
 
-// redirected goes on where the answer leads, if it leads anywhere. Until that is found the old
-// connection stays, unread: its end is that of the conversation.
+// redirected follows r if it is a redirect, and reports whether it does. While the location is being resolved, the old
+// connection stays open but paused, because closing it would end the session.
 func (h handshake) redirected(r *http1.Response) bool {
 	s, d := h.Conn, h.extra.dialed
 	to := d.Location(r)
@@ -269,14 +268,14 @@ func (h handshake) redirected(r *http1.Response) bool {
 	return true
 }
 
-// again dials in place of the present connection.
+// again aborts the current connection, and dials a new one for the same session.
 func (s *Conn) again(to session.DialInfo, d *session.Dialing) {
 	s.t.SetHandler(session.Ignore{})
 	s.t.Abort()
 	s.dial(s.Worker(), to, d)
 }
 
-// leaving handles a connection that redirects us, until the next begins.
+// leaving ignores the input of a connection that has sent a redirect, until the next one is dialed.
 type leaving struct{ *Conn }
 
 func (leaving) Data([]byte) {}

@@ -17,5 +17,5 @@
 // Without a forwarder the peer's Close frame is echoed at once. From due on, a
 // [session.CloseClock] runs. After CloseWrite the peer's messages are still delivered,
 // and after Close they are discarded. A lost connection, a fault of the peer or
-// the clock ends the conversation from any state.
+// the clock ends the session from any state.
 package websocket

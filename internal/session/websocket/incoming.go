@@ -12,10 +12,10 @@ import (
 // only if the read ends inside a message, so idle clients have none.
 type incoming struct {
 	dec  wsproto.Decoder
-	held *buffers.Buffer // a partial frame, or a backend's partial handshake response; nil for none
+	held *buffers.Buffer // held buffers a partial frame or a backend's partial handshake response, or is nil.
 }
 
-// incomingPool serves a loop while its own spare is in use.
+// incomingPool supplies decoder states while a loop's spareIncoming is in use.
 var incomingPool = sync.Pool{New: func() any { return new(incoming) }}
 
 // borrowIncoming sets s.in, which must be nil.

@@ -14,14 +14,15 @@ import (
 // loop's next turn. A read of 64 KiB can hold 64 MiB.
 const maxInflatedPerRead = 1 << 20
 
-// An inflation is a compressed message of more than [wsproto.PaceBytes], of which that many bytes are decoded in each turn
-// of the loop. The client's throttle holds what follows the message. A WebSocket reuses its inflation.
+// An inflation is the job of decompressing one long message. It decodes [wsproto.PaceBytes] in each turn of the loop,
+// so that other sessions are not stalled. Meanwhile the client's throttle holds further input. A WebSocket reuses its
+// inflation.
 type inflation struct {
 	ws      *Conn
 	op      wsproto.Opcode
-	message *buffers.Buffer // nil between messages
+	message *buffers.Buffer // message is the compressed input. It is nil between messages.
 
-	// The results of [compression.decode].
+	// content and err are the results of [compression.decode].
 	content *buffers.Buffer
 	err     error
 }
@@ -30,10 +31,10 @@ type inflation struct {
 // cannot return in the middle of its input, so it runs in a coroutine, which ends when the WebSockets that used it have.
 type inflationQueue struct {
 	waiting  []*inflation
-	turn     func() // loopState.continueInflation
+	turn     func() // turn caches the method value loopState.continueInflation, to save allocations.
 	isPosted bool
 
-	next func() (isPaused, isAlive bool) // nil without a coroutine
+	next func() (isPaused, isAlive bool) // next resumes the coroutine. It is nil if there is none.
 	stop func()
 }
 
@@ -70,7 +71,8 @@ func (l *loopState) scheduleInflation() {
 	}
 }
 
-// continueInflation gives the first inflation its turn.
+// continueInflation decompresses the next part of the first queued message, and delivers the message once it is
+// complete.
 func (l *loopState) continueInflation() {
 	q := &l.inflations
 	if q.isPosted = false; len(q.waiting) == 0 {
@@ -100,7 +102,7 @@ func (q *inflationQueue) step() bool {
 		q.next, q.stop = iter.Pull(q.decodeAll)
 	}
 	isPaused, isAlive := q.next()
-	if !isAlive { // it has panicked in the turn before
+	if !isAlive { // The coroutine has panicked in the previous turn.
 		q.halt()
 	}
 	return isPaused

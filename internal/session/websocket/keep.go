@@ -15,53 +15,53 @@ import (
 
 func init() { columns.Register("websocket", new(KeptWebSocket)) }
 
-// A KeptWebSocket is a [Conn] on its way into the new process.
+// A KeptWebSocket is the snapshot of a [Conn] for a binary upgrade.
 type KeptWebSocket struct {
 	Transport int
 	Decoder   *wsproto.KeptDecoder
-	Held      []byte        // of a frame that has not arrived whole
-	Silent    time.Duration // since the peer's last sign of life
+	Held      []byte        // Held is the payload so far of an incomplete incoming frame.
+	Silent    time.Duration // Silent is the time since the peer was last heard from.
 	Pinged    bool
 	Paused    bool
-	InFrame   bool // see outgoing
+	InFrame   bool // An outgoing frame has been sent in part.
 	InMessage bool
 	PingOwed  bool
 	PongOwed  bool
 	Pong      []byte
 	Heartbeat []byte
-	Progress  bool         // the client gets progress reports
-	Marks     bool         // see Places
-	Mover     string       // the client can move, and has not been asked to
-	Deflate   *KeptDeflate // nil without permessage-deflate
+	Progress  bool         // The client gets progress reports.
+	Marks     bool         // The client is sent position markers; see [session.Positions].
+	Mover     string       // Mover is the move token of a client that has not been asked to move yet.
+	Deflate   *KeptDeflate // Deflate is nil unless the client has negotiated permessage-deflate.
 	Extension *KeptExtension
-	Deflates  bool          // the back end, whose WebSocket this is, takes compressed messages
-	Mask      [4]byte       // of the frame that we, the client, are sending
-	Receiver  any           // of a client's; that of a back end belongs to the client's
-	State     session.State // of that to a back end; that of a client is in its Kept
+	Deflates  bool          // The peer is a backend that has negotiated permessage-deflate.
+	Mask      [4]byte       // Mask is the masking key of the frame that is being sent to a backend.
+	Receiver  any           // Receiver is the snapshot of the service's state. Only clients have one.
+	State     session.State // State is set for a backend or a link. A client's state is in [session.Kept].
 	Throttle  *session.KeptThrottle
 	Closing   *Closing
 
-	// Of a backend; those of a client are in its Kept.
+	// These fields count the traffic of a backend. That of a client is in [session.Kept].
 	In, Out  session.Volume
-	Done     session.Workload // see [session.Output.Done]
-	Workload time.Duration    // what is left; release 1.6.0 has only this
+	Done     session.Workload // Done estimates how much of Out the backend has processed.
+	Workload time.Duration    // Workload is the backend's remaining work. Release 1.6.0 has only this field.
 }
 
-// A KeptDeflate has the compressed messages that are not complete, from the client and to it.
+// A KeptDeflate is the snapshot of the incomplete compressed messages from and to a client.
 type KeptDeflate struct {
 	Open    bool
 	Op      wsproto.Opcode
 	Message []byte
-	Begun   bool // see deflating
+	Begun   bool // The current outgoing message is being compressed.
 	Part    []byte
-	InFrame bool // absent up to release 1.7.0
+	InFrame bool // The service has sent only a part of a frame. Releases up to 1.7.0 lack this field.
 }
 
-// A KeptExtension is an [extension] in the same way; nil without one.
+// A KeptExtension is the snapshot of an [extension].
 type KeptExtension struct {
 	PingPong           bool
 	Idle               time.Duration
-	Quiet              time.Duration // since our last write
+	Quiet              time.Duration // Quiet is the time since the last write to the client.
 	OwedPing, OwedPong bool
 	In                 wsx.KeptReceiver
 	Out                wsx.KeptSender
@@ -88,7 +88,7 @@ func (s *Conn) Keep(p session.Passage) (any, bool) {
 		}
 		if x.deflate != nil {
 			k.Deflate = x.deflate.keep()
-			k.InFrame = k.InFrame && !k.Deflate.InFrame // an earlier release does not know holdClose
+			k.InFrame = k.InFrame && !k.Deflate.InFrame // Undo the effect of holdClose, which an earlier release would misread.
 		}
 		if x.ext != nil {
 			k.Extension = x.ext.keep(w)
@@ -121,7 +121,7 @@ func (s *Conn) Keep(p session.Passage) (any, bool) {
 	return k, ok
 }
 
-// Busy is for [session.Kept].Busy.
+// Busy reports whether a message is incomplete in either direction; see [session.Kept.Busy].
 func (k *KeptWebSocket) Busy() bool {
 	return k.Decoder != nil || k.InFrame || k.InMessage || k.Deflate != nil && (k.Deflate.Open || k.Deflate.Part != nil)
 }
@@ -151,7 +151,7 @@ func (c *compression) keep() *KeptDeflate {
 	return k
 }
 
-// Continue goes on with a client's WebSocket as a conversation of r.
+// Continue restores a client's WebSocket as a session of r.
 func (k *KeptWebSocket) Continue(w *session.Worker, about *session.Kept, r *session.Route, p session.Passage) {
 	p.Continue(k.Transport, func(t session.Transport) session.Handler {
 		s := &Conn{t: t, recv: session.Discard{}}
@@ -167,7 +167,7 @@ func (k *KeptWebSocket) Continue(w *session.Worker, about *session.Kept, r *sess
 	})
 }
 
-// restoreClient gives s what the connection of a client has.
+// restoreClient restores the state of a client's connection, including its compression, extensions and throttle.
 func (k *KeptWebSocket) restoreClient(s *Conn) {
 	w, r := s.Worker(), s.Route()
 	k.restore(s)
@@ -198,7 +198,7 @@ func (k *KeptWebSocket) restoreClient(s *Conn) {
 	}
 }
 
-// ContinueDialed goes on with a WebSocket to a back end; nil when that is not there.
+// ContinueDialed restores a WebSocket to a backend. It returns nil if the connection was not inherited.
 func (k *KeptWebSocket) ContinueDialed(w *session.Worker, d *session.Dialing, _ session.DialInfo, recv session.Receiver, p session.Passage) (far session.Dialed) {
 	if d == nil {
 		d = new(session.Dialing)
@@ -214,12 +214,12 @@ func (k *KeptWebSocket) ContinueDialed(w *session.Worker, d *session.Dialing, _ 
 	return far
 }
 
-// unreadMessages returns as many messages as make up the workload of a backend.
+// unreadMessages converts k.Workload into an equivalent number of messages, for a snapshot that lacks the counters.
 func (k *KeptWebSocket) unreadMessages() session.Volume {
 	return session.Volume{Messages: uint64(math.Ceil(k.Workload.Seconds() * session.BackendMessagesPerSecond))}
 }
 
-// restore gives s what any WebSocket has.
+// restore restores the state that the connections of clients and backends have in common.
 func (k *KeptWebSocket) restore(s *Conn) {
 	s.borrowIncoming(s.loop())
 	s.in.dec.Continue(k.Decoder)
@@ -230,7 +230,7 @@ func (k *KeptWebSocket) restore(s *Conn) {
 	s.silence = silence((s.Worker().Ticks() - session.TicksOf(k.Silent)) << flagBits)
 	if k.Pinged {
 		s.silence |= pinged
-		s.isReading() // for the next look
+		s.isReading() // This records the baseline for the next check of the peer's progress.
 	}
 	if k.Paused {
 		s.silence |= paused
@@ -250,7 +250,7 @@ func (k *KeptWebSocket) restore(s *Conn) {
 	}
 	if k.Closing != nil {
 		s.more().closing = new(*k.Closing)
-	} else if s.State == session.StateClosing { // in the snapshot of release 1.5.1
+	} else if s.State == session.StateClosing { // Snapshots of release 1.5.1 have no Closing field.
 		s.more().closing = &Closing{Own: CloseFrame{Code: wsproto.CodeNormal}, Discards: !s.dials()}
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A link is a [Conn] that carries another conversation for a while: see package resume. Its traffic is counted, but
-// it is not listed, and its end is not the end of a conversation.
+// A link is a [Conn] that is the current connection of a resumable session; see package resume. Its traffic is
+// counted, but it is not listed as a session, and the session outlives it.
 
 // A LinkReceiver gets the events of a link. Its last call is Closed after a Close frame, and otherwise Failed.
 type LinkReceiver interface {
@@ -20,8 +20,9 @@ type LinkReceiver interface {
 	Failed(link session.Channel, err error)
 	// ReportFault may send a last message to a client that has broken a rule, before the Close frame with that code.
 	ReportFault(code wsproto.Code)
-	// SilenceLimits returns the silence after which the client is pinged, 0 for never, and that after which it is gone.
-	// An upgrade calls it while it restores the link, before the receiver knows of it. ws.inactivity.timeout takes precedence.
+	// SilenceLimits returns the idle time after which the client is pinged (0 for never), and the idle time after which it
+	// counts as gone. ws.inactivity.timeout takes precedence. After a binary upgrade it is called before the receiver has
+	// been given the link.
 	SilenceLimits(link *Conn) (ping, limit time.Duration)
 	// ClientGone is called when the client has been silent for the limit.
 	ClientGone()
@@ -30,7 +31,7 @@ type LinkReceiver interface {
 	AbsentAfter() time.Duration
 }
 
-// DiscardLink is the receiver of a link whose events matter to nobody.
+// DiscardLink is a [LinkReceiver] that ignores all events.
 type DiscardLink struct{ session.Discard }
 
 // Failed implements [LinkReceiver], as the following methods do.
@@ -60,7 +61,7 @@ func (s *Conn) forwarder() session.Forwarder {
 	return s.recv.Pair()
 }
 
-// AcceptLink begins a link on t, whose handshake at r is complete.
+// AcceptLink returns a connection for a resumable session on t, whose handshake at r is complete.
 func AcceptLink(w *session.Worker, t session.Transport, r *session.Route, deflate bool, recv LinkReceiver) *Conn {
 	s := &Conn{Entry: w.LinkEntry(r), t: t, recv: recv}
 	t.SetHandler(s)
@@ -90,7 +91,7 @@ func (s *Conn) ReassignLink(carried session.Session) {
 	}
 }
 
-// finishLink is [Conn.finish] for a link.
+// finishLink tells the receiver of a link that the connection has closed or failed.
 func (s *Conn) finishLink(code wsproto.Code, reason []byte, cause error) {
 	s.Release()
 	delete(s.loop().pinged, &s.Entry)

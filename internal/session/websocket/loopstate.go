@@ -8,21 +8,22 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A loopState is what the WebSockets of one loop share. The worker holds it, since an idle WebSocket has no byte to spare.
+// A loopState is the state that the WebSockets of one loop share. It is reached through the worker, which saves a
+// pointer in each Conn.
 type loopState struct {
 	worker *session.Worker
 
 	reply         reply
-	maskKept      wsproto.Limits   // see keepingMask
-	chunks        [2]wsproto.Frame // what an extension makes of a frame
-	spareIncoming *incoming        // nil while a WebSocket has it
+	maskKept      wsproto.Limits   // maskKept is scratch space for the result of keepingMask.
+	chunks        [2]wsproto.Frame // chunks is scratch space for the frames that an extension has unescaped.
+	spareIncoming *incoming        // spareIncoming is a reusable decoder state. It is nil while borrowed.
 	inflations    inflationQueue
 
-	request  []byte         // scratch space for a handshake with a backend
-	response http1.Response // the same for its response
+	request  []byte         // request is scratch space for a handshake request to a backend.
+	response http1.Response // response is scratch space for parsing a backend's handshake response.
 
-	pinged       map[*session.Entry]time.Time // when a Ping was sent that has no answer yet
-	pendingPings map[*Conn]pendingPings       // by the WebSocket that owes the answer
+	pinged       map[*session.Entry]time.Time // pinged has the send time of each unanswered Ping of the gateway's own.
+	pendingPings map[*Conn]pendingPings       // pendingPings is keyed by the WebSocket that has to send the Pong.
 }
 
 func (s *Conn) loop() *loopState { return stateOf(s.Worker()) }

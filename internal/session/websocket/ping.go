@@ -18,12 +18,12 @@ const pongWait = 500 * time.Millisecond
 // pendingPings are the pings that were forwarded to a WebSocket, and that it has not answered.
 type pendingPings struct {
 	from   *Conn
-	latest string // the payload; only that Ping needs an answer (RFC 6455 §5.5.3)
+	latest string // latest is the payload of the last Ping, the only one that needs an answer (RFC 6455 §5.5.3).
 	count  int
-	stop   func() // of the timer of limitPongWait; nil without one
+	stop   func() // stop cancels the timer of limitPongWait. It is nil if none is set.
 
-	isAnswered  bool // by the gateway; the pongs that follow were still asked for
-	isOvertaken bool // a Ping of our own has followed, and the peer may answer only that
+	isAnswered  bool // The gateway has answered for the peer. Late pongs still count as solicited.
+	isOvertaken bool // A Ping of our own has followed, and the peer may answer only that.
 }
 
 // ownPingPrefix and a hop count of one byte are the payload of a gateway's own Ping where pings are forwarded. Each
@@ -49,7 +49,8 @@ func (s *Conn) ownPing() []byte {
 // signOfLife is the payload of a Pong that reports progress. The next gateway does not forward it.
 const signOfLife = ownPingPrefix + "\x00"
 
-// AppendSignOfLife appends such a Pong for one side of a bridge, in the name of the other.
+// AppendSignOfLife appends a Pong frame that reports progress to one side of a bridged connection, on behalf of the
+// other side.
 func AppendSignOfLife(w *session.Worker, dst []byte, to session.Side) []byte {
 	if to == session.ClientSide {
 		return wsproto.AppendFrame(dst, wsproto.OpPong, []byte(signOfLife))
@@ -60,14 +61,14 @@ func AppendSignOfLife(w *session.Worker, dst []byte, to session.Side) []byte {
 // signOfFailure is the payload of a Pong that tells the next gateway that the following Close frame stands for a failure.
 const signOfFailure = ownPingPrefix + " failure"
 
-// ReportFailure sends that Pong to a client that is a gateway.
+// ReportFailure sends a Pong that tells a client, if it is a gateway, that the next Close frame stands for a failure.
 func ReportFailure(client session.Channel) {
 	if s := Of(client); s != nil && !s.IsLink() && s.State == session.StateOpen && !s.out.inFrame {
 		s.sendPong([]byte(signOfFailure))
 	}
 }
 
-// HasReportedFailure reports whether a backend has sent that Pong.
+// HasReportedFailure reports whether the backend is a gateway that has called [ReportFailure].
 func HasReportedFailure(backend session.Channel) bool {
 	s := Of(backend)
 	return s != nil && s.dials() && s.extra.dialed.hasReportedFailure
@@ -76,7 +77,7 @@ func HasReportedFailure(backend session.Channel) bool {
 // signOfStream is the payload of a Pong that tells a gateway with a TCP client that the backend speaks TCP too.
 const signOfStream = ownPingPrefix + " stream"
 
-// ReportStream sends that Pong to a new client.
+// ReportStream sends a Pong that tells a new client, another gateway, that the backend speaks raw TCP.
 func ReportStream(client session.Channel) {
 	if s := asConn(client); s != nil {
 		s.sendPong([]byte(signOfStream))
@@ -109,7 +110,8 @@ func (s *Conn) onPing(f *wsproto.Frame) {
 		s.pong(f)
 		return
 	}
-	// A resumable client pings to watch its link, and a new link would not make a busy backend answer.
+	// A resumable client pings to test its connection. Answer at once, because reconnecting would not help against a busy
+	// backend.
 	if s.IsLink() && !s.t.Over() {
 		s.sendPong(s.ownPing())
 	}
@@ -140,7 +142,7 @@ func (s *Conn) limitPongWait() {
 	}
 }
 
-// answerForLateClient answers the pending Ping of a link. It stays pending, because the client's Pong may be under way.
+// answerForLateClient answers the pending Ping of a link. It stays pending, because the client's Pong may be in progress.
 func (s *Conn) answerForLateClient() {
 	p := s.loop().pendingPings[s]
 	if p.stop != nil {
@@ -188,7 +190,7 @@ func (s *Conn) onPong(payload []byte) (isAnswer bool) {
 	} else if !s.forwardsPings() {
 		s.answered()
 	}
-	to := s.takePendingPing(payload) // also if a reload has turned forwarding off since the Ping
+	to := s.takePendingPing(payload) // A pending Ping gets its Pong even if a reload has turned forwarding off since.
 	if isAnswer = to != nil; !isAnswer {
 		to = s.pingPeer()
 	}
@@ -220,7 +222,7 @@ func (s *Conn) controlForwarded() {
 	}
 }
 
-// sendPong sends a Pong now, or at the end of the frame under way.
+// sendPong sends a Pong now, or at the end of the frame in progress.
 func (s *Conn) sendPong(payload []byte) {
 	if s.out.inFrame {
 		s.owePong(payload)

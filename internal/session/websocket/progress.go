@@ -11,12 +11,12 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// Progress reports show a client the bytes that it cannot see move. Deep buffers hide how far its upload has got, so it gets
-// a sign of life for each second in which more of that arrives. A browser shows no part of a message, so the size of a long
-// one is announced ahead of it.
+// Progress reports keep a client from mistaking a slow transfer for a dead connection. Network buffers hide how far
+// its upload has come, so it gets a report for each second in which more arrives. A browser does not expose partial
+// messages, so the size of a long message is announced before it.
 
 const (
-	// longMessage is the size from which a message is announced. It takes half a heartbeat at 58 kbit/s.
+	// longMessage is the size in bytes from which a message is announced. At 58 kbit/s it takes half a heartbeat interval.
 	longMessage = 16 << 10
 	// UnknownSize is announced for a message whose first frame does not tell its size.
 	UnknownSize = 1 << 20
@@ -37,7 +37,8 @@ func IsUploadReportDue(last, now uint32, n int, isMidway bool) bool {
 	return last/interval != now/interval && (isMidway || n >= session.MinBacklogRead && now-last < interval)
 }
 
-// SizeToAnnounce returns what to announce for a message with such a first frame, or 0 for nothing.
+// SizeToAnnounce returns the size to announce for a message, given the length and FIN bit of its first frame. It
+// returns 0 if the message is too short to need an announcement.
 func SizeToAnnounce(length int64, isFinal bool) int64 {
 	switch {
 	case !isFinal:
@@ -56,7 +57,8 @@ func AppendAnnounced(dst []byte, next int64) []byte {
 	return strconv.AppendInt(append(dst, ' '), next, 10)
 }
 
-// SetProgress turns progress reports on or off. KAAZING's text pings would have to escape them, and do without.
+// SetProgress turns progress reports on or off. They stay off with KAAZING's text pings, under which they would need
+// escaping.
 func (s *Conn) SetProgress(on bool) {
 	if s.silence &^= reports; on && !s.textPings() {
 		s.silence |= reports
@@ -66,7 +68,8 @@ func (s *Conn) SetProgress(on bool) {
 // HasProgress reports whether the client gets progress reports.
 func (s *Conn) HasProgress() bool { return s.silence&reports != 0 }
 
-// reportUpload is called before a read of n bytes is decoded.
+// reportUpload sends a progress report for a read of n bytes, if one is due. It is called before the bytes are
+// decoded.
 func (s *Conn) reportUpload(n int) {
 	w := s.Worker()
 	now := w.Ticks()
@@ -98,7 +101,8 @@ func (s *Conn) sendSignOfLife() {
 	}
 }
 
-// report sends a progress report, unless a message is under way. It returns false if the client has no message for that.
+// report sends a progress report, unless a message is being sent. It returns false if the client uses neither
+// heartbeats nor a resumable session, and so understands no such report.
 func (s *Conn) report(next int64) bool {
 	h, link := s.heartbeat(), s.linkReceiver()
 	switch {
@@ -113,7 +117,7 @@ func (s *Conn) report(next int64) bool {
 	return true
 }
 
-// announceFrame is called before f is sent.
+// announceFrame tells the client the size of a long message before f, its first frame, is sent.
 func (s *Conn) announceFrame(f *wsproto.Frame) {
 	if f.Off == 0 && f.Op != wsproto.OpContinuation {
 		s.announce(SizeToAnnounce(f.Len, f.Fin))

@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// SendFrame implements [session.Channel]. The frame at hand goes back inside the read
-// buffer when it can; its Data then moves with it and stays readable.
+// SendFrame implements [session.Channel]. A frame that is echoed to its sender is encoded in place in the read buffer
+// if possible. f.Data may then move, but stays readable.
 func (s *Conn) SendFrame(f *wsproto.Frame) {
 	if s.HasProgress() {
 		s.announceFrame(f)
@@ -47,7 +47,7 @@ func Forward(to session.Dialed, f *wsproto.Frame) {
 	s.afterFrame()
 }
 
-// afterFrame sends the control frames that have waited for the end of a data frame. s has an extra.
+// afterFrame sends the control frames that have waited for the end of a data frame. s.extra must not be nil.
 func (s *Conn) afterFrame() {
 	if s.payControl(); s.extra.closing != nil {
 		s.advanceClosing()
@@ -118,7 +118,8 @@ func (s *Conn) queueFrame(f *wsproto.Frame) {
 	}
 }
 
-// SendShared implements [session.Channel]. Most subscribers get the frames as they are, and have nothing that goes first.
+// SendShared implements [session.Channel]. In the common case it sends the shared frames without copying or encoding
+// them.
 func (s *Conn) SendShared(m *session.Shared) {
 	switch {
 	case s.State != session.StateOpen:
@@ -147,7 +148,7 @@ func (s *Conn) SendShared(m *session.Shared) {
 	}
 }
 
-// burstFor returns the burst as a client with x gets it.
+// burstFor returns the frames of m, compressed and with position markers as far as x calls for that.
 func burstFor(m *session.Shared, x *extra) []byte {
 	deflates, marks := x.deflate != nil && !x.deflate.out.off, x.marks && m.Positions != nil
 	switch {
@@ -177,8 +178,8 @@ func (s *Conn) write(p []byte) {
 	s.t.Write(p)
 }
 
-// sent keeps the order between the reply and what is written past it, and
-// notes that the client hears from us.
+// sent must be called before each write. It flushes the frames that were echoed in the read buffer, to preserve their
+// order, and records the time for KAAZING's idle timeout.
 func (s *Conn) sent() {
 	if r := &s.loop().reply; r.ws == s {
 		r.flush()
@@ -188,11 +189,11 @@ func (s *Conn) sent() {
 	}
 }
 
-// An outgoing says where the data frames that a WebSocket sends have got to. The
-// zero value is between messages.
+// An outgoing tracks whether a WebSocket is in the middle of sending a frame or a message. The zero value is between
+// messages.
 type outgoing struct {
-	inFrame   bool // the header of a frame is out and its payload is not
-	inMessage bool // the beginning of a message is out and its end is not
+	inFrame   bool // A frame's header has been sent, but not all of its payload.
+	inMessage bool // A message has been begun, but not finished.
 }
 
 // follow takes note that f is sent next, so that nothing comes between the header
@@ -250,7 +251,8 @@ func appendMarked(dst []byte, p *session.Positions, burst []byte) []byte {
 	return wsproto.AppendFrame(append(dst, burst...), wsproto.OpText, []byte("\uf0ffP"+p.Token+p.Last()))
 }
 
-// keepingMask returns the limits for the next frame. They leave it masked if nobody reads it.
+// keepingMask returns the decoder limits for the next frame. If the payload is only forwarded, they leave it masked,
+// which saves a pass over it.
 func (s *Conn) keepingMask(limits *wsproto.Limits) *wsproto.Limits {
 	if r := s.recv.Pair(); r == nil || s.extra != nil || s.heartbeat() != nil || !r.ForwardsUnread(s) {
 		return limits

@@ -9,20 +9,20 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// A silence is how long a peer has said nothing (protocol.md §2.4): it is pinged
-// after half of the inactivity timeout, and given up after the whole. It holds the
-// ticks of the last sign of life, above the flags below.
+// A silence tracks how long a peer has been idle (protocol.md §2.4). The peer is pinged after half of the inactivity
+// timeout, and closed after all of it. The low bits hold flags, and the others the tick at which the peer was last
+// heard from.
 type silence uint32
 
 const (
 	pinged   silence = 1 << iota
-	paused           // the peer is not read from, so its silence means nothing
-	reports          // the peer gets progress reports
+	paused           // Reading is paused, so the peer's idle time does not count.
+	reports          // The peer gets progress reports.
 	flags    = pinged | paused | reports
 	flagBits = 3
 )
 
-// A due is what has to be done about a silence.
+// An idleAction is what to do with a connection when its idle timer fires.
 type due uint8
 
 const (
@@ -33,12 +33,12 @@ const (
 
 func (s *silence) heard(w *session.Worker) { *s = silence(w.Ticks()<<flagBits) | *s&(paused|reports) }
 
-// asked says that the peer is pinged only now.
+// asked records that a Ping is sent now, and gives the peer the whole timeout to answer.
 func (s *silence) asked(w *session.Worker) {
 	*s = silence(w.Ticks()<<flagBits) | *s&(paused|reports) | pinged
 }
 
-// pause and resume say that the peer is not read from, and that it is again.
+// pause suspends the idle time while the gateway does not read from the peer, and resume restarts it.
 func (s *silence) pause() { *s |= paused }
 
 func (s *silence) resume(w *session.Worker) {
@@ -52,7 +52,7 @@ func (s silence) lasts(w *session.Worker) time.Duration {
 	return session.DurationOf((w.Ticks()<<flagBits - uint32(s&^flags)) >> flagBits)
 }
 
-// check says what the silence so far makes due.
+// check returns the action that the idle time calls for under the timeout limit.
 func (s *silence) check(w *session.Worker, limit time.Duration) due {
 	if *s&paused != 0 {
 		s.heard(w)
@@ -67,13 +67,13 @@ func (s *silence) check(w *session.Worker, limit time.Duration) due {
 	return dueNothing
 }
 
-// pingedAfter notes a Ping that was due after a silence of d. If it is late, the peer still has all its time to answer.
+// pingedAfter records a Ping that was due after a silence of d. If it is late, the peer still has all its time to answer.
 func (s *silence) pingedAfter(w *session.Worker, d time.Duration) {
 	s.shortenTo(w, d)
 	*s |= pinged
 }
 
-// allow leaves the peer half of a limit, which may be new to it, to show that it is there.
+// allow leaves the peer at least half of limit to respond, since a reload may have just shortened the timeout.
 func (s *silence) allow(w *session.Worker, limit time.Duration) {
 	if limit > 0 {
 		s.shortenTo(w, limit/2)
@@ -86,16 +86,16 @@ func (s *silence) set(w *session.Worker, d time.Duration) {
 	*s = silence((w.Ticks()-session.TicksOf(d))<<flagBits) | *s&flags
 }
 
-// next is the time until check has something else to say.
+// next returns how long to wait before the next call of check.
 func (s silence) next(w *session.Worker, limit time.Duration) time.Duration {
 	half := limit / 2
 	if s&pinged == 0 {
 		limit = half
 	}
-	return max(min(limit-s.lasts(w), half), time.Millisecond) // a Pong may start the next silence at any time
+	return max(min(limit-s.lasts(w), half), time.Millisecond) // A Pong may restart the idle time at any moment.
 }
 
-// inactivity is the timeout of that name, 0 for none.
+// inactivity returns the connection's inactivity timeout, or 0 if it has none.
 func (s *Conn) inactivity() time.Duration {
 	if s.dials() {
 		return s.extra.dialed.Inactivity
@@ -103,12 +103,11 @@ func (s *Conn) inactivity() time.Duration {
 	return s.Tally.Route.Options.Inactivity
 }
 
-// arm sets the timer for the next thing that silence makes due: the peer's
-// of the inactivity timeout, ours of the idle timeout that the vendor's handshake
-// promised (protocol.md §2.4, §3.7).
+// arm sets the timer for the next check of the peer's inactivity timeout, or for the keepalive that KAAZING's idle
+// timeout extension requires of us, whichever comes first (protocol.md §2.4, §3.7).
 func (s *Conn) arm() {
 	limit := s.inactivity()
-	if s.hasBegunClosing() { // which has the timer
+	if s.hasBegunClosing() { // The closing handshake is using the timer.
 		return
 	}
 	if limit <= 0 {
@@ -122,7 +121,8 @@ func (s *Conn) arm() {
 	s.t.SetTimeout(next)
 }
 
-// AdvanceHeartbeat brings the next heartbeat forward by a pause of the process, during which the client's timeout went on.
+// AdvanceHeartbeat sends the next keepalive earlier by pause, the time for which the process was suspended, because
+// the client's timeout kept running.
 func (s *Conn) AdvanceHeartbeat(pause time.Duration) {
 	w, limit := s.Worker(), s.inactivity()
 	if s.State != session.StateOpen || limit <= 0 {
@@ -165,7 +165,7 @@ func (s *Conn) Timeout() {
 		s.t.Close()
 		return
 	case duePing:
-		if s.isReading(); s.isBehind() { // its progress is measured from here, and it has the whole timeout for that
+		if s.isReading(); s.isBehind() { // A peer with a backlog gets the whole timeout to show progress.
 			s.silence.asked(s.Worker())
 		}
 		s.signal(wsx.Ping)
@@ -176,7 +176,8 @@ func (s *Conn) Timeout() {
 	s.arm()
 }
 
-// isReading is [session.ReadProgress.Look]. A peer without a backlog costs no memory.
+// isReading reports whether the peer has worked on its backlog since the last call. It allocates state only if there
+// is a backlog.
 func (s *Conn) isReading() bool {
 	if s.extra != nil {
 		return s.extra.reading.Look(s.Worker(), s.t)
@@ -207,9 +208,8 @@ func (s *Conn) signal(what wsx.Signal) {
 	}
 }
 
-// keptWaiting reports whether the peer could not be pinged because the frame under
-// way has not ended, and that is not the peer's doing: it reads, and owes no part of
-// a message itself.
+// keptWaiting reports whether our Ping is stuck behind an unfinished outgoing frame through no fault of the peer,
+// which is reading and is not in the middle of a message itself.
 func (s *Conn) keptWaiting() bool {
 	return s.extra != nil && s.extra.ping && !s.t.Over() && s.decoder().Idle()
 }
@@ -222,7 +222,7 @@ func (s *Conn) Silence() time.Duration {
 	return s.silence.lasts(s.Worker())
 }
 
-// armLink sets the timer of a link whose receiver limits its silence.
+// armLink sets the idle timer of a link according to [LinkReceiver].SilenceLimits.
 func (s *Conn) armLink() {
 	limiter := s.linkReceiver()
 	if limiter == nil || s.State != session.StateOpen || s.hasBegunClosing() {
@@ -234,12 +234,12 @@ func (s *Conn) armLink() {
 	}
 	next := ping - s.Silence()
 	if s.silence&pinged != 0 {
-		next = min(ping, limit-s.Silence()) // a Pong starts the next silence
+		next = min(ping, limit-s.Silence()) // A Pong may restart the idle time, so check again within one ping interval.
 	}
 	s.t.SetTimeout(max(next, session.Tick))
 }
 
-// checkLink is [Conn.Timeout] for such a link.
+// checkLink handles the idle timer of a link: it pings the client, or reports that it is gone.
 func (s *Conn) checkLink() {
 	limiter := s.linkReceiver()
 	if limiter == nil {
