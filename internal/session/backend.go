@@ -50,6 +50,7 @@ func (d *Dialing) Location(r *http1.Response) string {
 	return string(location)
 }
 
+// ErrRedirected ends a handshake that a backend has redirected to an unusable location.
 var ErrRedirected = errors.New("redirected to where no WebSocket can be opened")
 
 // BackendEntry returns the [Entry] for a new backend connection. Unlike a client, it is not on the worker's list of
@@ -95,11 +96,13 @@ func hashPath(target string) uint64 {
 	return maphash.String(pathSeed, path)
 }
 
+// Add records that the path of target has rejected the offer of compression.
 func (f *failedOffers) Add(target string, now time.Time) {
 	path := hashPath(target)
 	f[path%maxFailedOffers].Store(&failedOffer{path, now.Add(offerPause)})
 }
 
+// Has reports whether the path of target has recently rejected the offer of compression.
 func (f *failedOffers) Has(target string, now time.Time) bool {
 	path := hashPath(target)
 	failed := f[path%maxFailedOffers].Load()

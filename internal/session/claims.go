@@ -57,7 +57,8 @@ func Recount(c Session) {
 	e := c.entry()
 	w, limits := e.Worker(), e.Route().Options.Clients
 	owners := w.limits.owners[e]
-	if limits == nil && len(owners) == 0 || e.index < 0 || e.IsReported() {
+	isUnlimited := limits == nil && len(owners) == 0
+	if isUnlimited || e.index < 0 || e.IsReported() {
 		e.ReleaseLimits()
 		return
 	}

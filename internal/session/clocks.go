@@ -67,9 +67,18 @@ func (p *ClosingPeer) mostReplies() uint64 {
 
 func (p *ClosingPeer) isBytes() bool { return p.Channel != nil && p.Channel.Kind() == KindBytes }
 
+// isReceiving reports whether messages are still in flight to the peer's host.
+func (p *ClosingPeer) isReceiving() bool {
+	if p.AwaitsReceipt {
+		return true
+	}
+	return p.Transport != nil && !p.Sent.IsEmpty() && p.Transport.Sending()
+}
+
 func (p *ClosingPeer) isPaused() bool {
 	throttle, _ := p.Transport.(*Throttle)
-	return p.IsPaused || throttle != nil && throttle.waiting
+	isThrottled := throttle != nil && throttle.waiting
+	return p.IsPaused || isThrottled
 }
 
 // A CloseClock limits the wait for a peer's Close frame. Its owner calls Look after each [CloseClock.Interval]. The
@@ -164,12 +173,14 @@ func (c *CloseClock) note(now uint32, p *ClosingPeer) {
 // flight to it, which the send timeout bounds, or the gateway did not read from it.
 func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
 	wasPaused, wasReceiving := c.wasPaused, c.wasReceiving
-	c.wasPaused, c.wasReceiving = p.isPaused(), p.AwaitsReceipt || p.Transport != nil && !p.Sent.IsEmpty() && p.Transport.Sending()
+	c.wasPaused, c.wasReceiving = p.isPaused(), p.isReceiving()
 	if c.wasReceiving { // The peer still has to read these bytes, however long ago they were sent.
 		c.workload.Reading = max(c.workload.Reading, min(p.Side.WorkloadOf(p.Sent.Volume()).Reading, MaxReadTime))
 	}
 	pausesCount := DurationOf(now-c.began) < MaxHeldTime && c.bytesSinceStart(p) <= MaxUnderWay
-	return c.wasReceiving || wasReceiving || (c.wasPaused || wasPaused) && pausesCount
+	hasPaused := c.wasPaused || wasPaused
+	isHeldByPause := hasPaused && pausesCount
+	return c.wasReceiving || wasReceiving || isHeldByPause
 }
 
 // bytesSinceStart returns how much the peer has sent. A count that includes a part of a message can shrink.

@@ -110,12 +110,14 @@ func (e *Entry) EndedBy(who Party, err error) {
 		// Whichever side was too slow, the messages queued for it are lost.
 		e.Loses()
 	}
-	if e.SaveClientAddr(); e.end != notEnded {
+	e.SaveClientAddr()
+	if e.end != notEnded {
 		return
 	}
 	n := Ending{By: who, Err: err}
 	if who == Client && err != nil {
-		if n.Why = e.Worker().endBy(err); n.Why != ByFault { // The error comes from a limit or timeout of the gateway.
+		n.Why = e.Worker().endBy(err)
+		if n.Why != ByFault { // The error comes from a limit or timeout of the gateway.
 			n.By = Gateway
 		}
 	}
@@ -143,7 +145,8 @@ func (e *Entry) SaveClientAddr() {
 // RecordEnd adds c to [Worker.RecentlyClosed], and describes it. [Worker.Over] does that for all but requests.
 func (w *Worker) RecordEnd(c Session, code wsproto.Code) About {
 	e, a := c.entry(), w.about(c)
-	if a.Client = w.clients[e]; !a.Client.IsValid() {
+	a.Client = w.clients[e]
+	if !a.Client.IsValid() {
 		a.Client = c.RemoteAddr()
 	}
 	a.Ending = w.endings.pending[e]
@@ -207,7 +210,8 @@ func WaitedForFirstReply(client any) time.Duration {
 	}
 	hasSent := e.In.Messages > 0 || e.In.Bytes > closeFrameBytes
 	hasReply := !e.Out.IsEmpty() || e.Out.Volume().Bytes > closeFrameBytes
-	if !hasSent || hasReply || e.In.Bytes > maxLoginBytes || e.end != notEnded && e.end != ByClient && e.end != ByFault {
+	endedByGateway := e.end != notEnded && e.end != ByClient && e.end != ByFault
+	if !hasSent || hasReply || e.In.Bytes > maxLoginBytes || endedByGateway {
 		return 0
 	}
 	return e.Age()

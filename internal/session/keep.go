@@ -68,7 +68,8 @@ func (w *Worker) Keep(c Session, p Passage) (k *Kept, ok bool) {
 // can take it over.
 func (k *Kept) Busy() bool {
 	b, ok := k.What.(interface{ Busy() bool })
-	return k.Paused || ok && b.Busy()
+	isInMessage := ok && b.Busy()
+	return k.Paused || isInMessage
 }
 
 // Continue adds c to the worker as a session of r, and restores its ID, counters and login from the snapshot k.

@@ -51,7 +51,8 @@ func (k *KeptStream) Busy() bool { return k.Message != nil }
 func (s *Stream) Keep(p Passage) (any, bool) {
 	k, ok := new(KeptStream), true
 	if s.index >= 0 {
-		if k.Receiver, ok = s.recv.Keep(p); !ok {
+		k.Receiver, ok = s.recv.Keep(p)
+		if !ok {
 			return nil, false
 		}
 	}
@@ -65,7 +66,8 @@ func (s *Stream) Keep(p Passage) (any, bool) {
 	if s.message != nil {
 		k.Datagrams, k.Message = true, s.message.Keep()
 	}
-	if k.Throttle, ok = KeepThrottle(s.t, p); !ok {
+	k.Throttle, ok = KeepThrottle(s.t, p)
+	if !ok {
 		return nil, false
 	}
 	t := Unthrottled(s.t)

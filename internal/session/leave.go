@@ -22,11 +22,12 @@ func newQuota(n int) *quota {
 
 // spend calls leave unless the quota is used up, and counts one client if leave returns true. It reports whether it has.
 func (q *quota) spend(leave func() bool) bool {
-	if q.left.Add(-1) < 0 || !leave() {
+	remaining := q.left.Add(-1)
+	hasLeft := remaining >= 0 && leave()
+	if !hasLeft {
 		q.left.Add(1)
-		return false
 	}
-	return true
+	return hasLeft
 }
 
 func (q *quota) isSpent() bool { return q.left.Load() <= 0 }
@@ -174,7 +175,8 @@ func Release(workers []*Worker, surplus, limit int, sent *atomic.Int64) {
 	for _, w := range workers {
 		w.Loop.Post(func() {
 			leaving.Add(int64(w.leaving))
-			if counted.Add(1) == int64(len(workers)) {
+			loopsCounted := counted.Add(1)
+			if loopsCounted == int64(len(workers)) {
 				share(workers, min(surplus-int(leaving.Load()), limit), func(w *Worker, q *quota) { w.release(q, sent) })
 			}
 		})
@@ -184,7 +186,10 @@ func Release(workers []*Worker, surplus, limit int, sent *atomic.Int64) {
 // release begins at a random session, so that it is not always the latest arrivals that go.
 func (w *Worker) release(q *quota, sent *atomic.Int64) {
 	visit := func(c Session) bool {
-		if e := c.entry(); e.Arrival == Returns && e.State == StateOpen && c.Kind() != KindResumable && q.spend(func() bool { return w.sendBack(c) }) {
+		e := c.entry()
+		canReturn := e.Arrival == Returns && e.State == StateOpen && c.Kind() != KindResumable
+		wasSent := canReturn && q.spend(func() bool { return w.sendBack(c) })
+		if wasSent {
 			sent.Add(1)
 		}
 		return !q.isSpent()

@@ -53,7 +53,9 @@ func (w *Worker) moveSome(q *quota, which func(Session) bool, done func()) {
 
 // ask asks the client of e to move. It reports false when that is not possible now.
 func (w *Worker) ask(e *Entry) bool {
-	if c := *w.conversations.at(int(e.index)); !c.SendSignal(append([]byte("\uf0ffM"), w.movers[e]...)) {
+	c := *w.conversations.at(int(e.index))
+	wasSent := c.SendSignal(append([]byte("\uf0ffM"), w.movers[e]...))
+	if !wasSent {
 		return false
 	}
 	w.movers[e] = asked
@@ -83,7 +85,9 @@ const MaxWord = 32
 // IsWord reports whether word is valid as a token that a client chooses: 1 to MaxWord digits and lowercase letters.
 func IsWord(word []byte) bool {
 	for _, c := range word {
-		if (c < '0' || c > '9') && (c < 'a' || c > 'z') {
+		isDigit := '0' <= c && c <= '9'
+		isLower := 'a' <= c && c <= 'z'
+		if !isDigit && !isLower {
 			return false
 		}
 	}

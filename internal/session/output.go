@@ -25,6 +25,7 @@ const (
 	BackendSide
 )
 
+// Side returns whether the peer is a client or a backend.
 func (e *Entry) Side() Side {
 	if e.Tally.Dialed {
 		return BackendSide
@@ -43,6 +44,7 @@ func (s Side) seconds(v Volume) (reading, handling uint64) {
 // A Workload is the time that the slowest peer needs to read bytes, and to handle the messages in them.
 type Workload struct{ Reading, Handling time.Duration }
 
+// Total returns the sum of the reading and handling times.
 func (l Workload) Total() time.Duration { return l.Reading + l.Handling }
 
 func (l Workload) minus(m Workload) Workload {
@@ -172,7 +174,8 @@ type ReadProgress struct {
 func (r *ReadProgress) Look(w *Worker, t Transport) bool {
 	last, now := *r, w.Ticks()
 	mark, isBehind := t.Backlog()
-	if r.mark = uint32(mark) << 1; isBehind {
+	r.mark = uint32(mark) << 1
+	if isBehind {
 		r.mark++
 	}
 	step := (int32(r.mark-last.mark) + 1) / 2

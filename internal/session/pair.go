@@ -119,5 +119,9 @@ func (w *Worker) Holding() int { return len(w.holding) }
 // a reset, which discards the messages that it has not read.
 func AwaitsBackend(h Handler) bool {
 	peer, ok := h.(Dialed)
-	return ok && (peer.entry().Side() == BackendSide || peer.entry().IsLink()) && peer.IsUnconfirmed()
+	if !ok {
+		return false
+	}
+	isBackendOrLink := peer.entry().Side() == BackendSide || peer.entry().IsLink()
+	return isBackendOrLink && peer.IsUnconfirmed()
 }

@@ -27,7 +27,8 @@ func (p *Positions) sizeHint() int {
 	if p == nil {
 		return 0
 	}
-	return 64 + 32*len(p.IDs)
+	const bytesPerBurst, bytesPerID = 64, 32
+	return bytesPerBurst + bytesPerID*len(p.IDs)
 }
 
 // Last returns the position after the burst.

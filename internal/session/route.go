@@ -101,7 +101,8 @@ func (w *Worker) UserOf(c Session) string { return w.users[c.entry()] }
 // Arrives records whether a balancer has sent the client of c, and whether that client can move to a new connection.
 func (w *Worker) Arrives(c Session, u *Upgrade) {
 	e := c.entry()
-	if e.Arrival = u.Arrival; u.Arrival != Direct {
+	e.Arrival = u.Arrival
+	if u.Arrival != Direct {
 		e.Tally.Balanced++
 	}
 	w.SetMover(c, u.Mover)
@@ -223,8 +224,8 @@ func (w *Worker) setOwners(e *Entry, owners []*Route) {
 
 // OwnersOf returns the other routes whose logins and limits apply to a [Channel] or a httpsite.Visit. The caller must
 // not modify them.
-func OwnersOf(conversation any) []*Route {
-	if e := entryOf(conversation); e != nil {
+func OwnersOf(client any) []*Route {
+	if e := entryOf(client); e != nil {
 		return e.Worker().limits.owners[e]
 	}
 	return nil

@@ -133,7 +133,8 @@ func (t *Throttle) Data(p []byte) {
 	}
 	rest := t.pass(p)
 	isDone := len(rest) == 0 && !t.isInflating()
-	if t.waiting || t.closed || isDone && t.framing != reads {
+	isStreamDone := isDone && t.framing != reads
+	if t.waiting || t.closed || isStreamDone {
 		return
 	}
 	wait, option := t.meter.Wait()
@@ -202,7 +203,10 @@ func (t *Throttle) isLifted() bool { return t.ws != nil && t.ws.Discards() }
 // any time.
 func (t *Throttle) Wake() {
 	t.disarm()
-	if !t.waiting || t.paused || t.isInflating() || t.route != nil && t.CheckReset() {
+	if !t.waiting || t.paused || t.isInflating() {
+		return
+	}
+	if t.route != nil && t.CheckReset() {
 		return
 	}
 	rest := t.pass(t.held)
@@ -211,7 +215,8 @@ func (t *Throttle) Wake() {
 	}
 	t.held = rest
 	wait, option := t.meter.Wait()
-	if t.hasBacklog() || t.framing == reads && option != clientlimit.None {
+	nextDatagramWaits := t.framing == reads && option != clientlimit.None
+	if t.hasBacklog() || nextDatagramWaits {
 		t.stop = t.wakeIn(wait)
 		return
 	}
@@ -255,7 +260,8 @@ func (t *Throttle) disarm() {
 
 // EOF implements [Handler].
 func (t *Throttle) EOF() {
-	if t.eof = t.waiting; !t.eof {
+	t.eof = t.waiting
+	if !t.eof {
 		t.Handler.EOF()
 	}
 }

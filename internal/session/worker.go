@@ -136,7 +136,10 @@ func (w *Worker) Add(c Session, r *Route, by Carrier) {
 	if r.isRetired() && w.Stale != nil {
 		w.Stale(c)
 	}
-	if w.Ended != nil && (by != Requests || !IsRequest(c)) {
+	if w.Ended == nil {
+		return
+	}
+	if by != Requests || !IsRequest(c) {
 		w.clients[e] = c.RemoteAddr()
 	}
 }

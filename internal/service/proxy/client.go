@@ -122,7 +122,8 @@ func (f *Forwarding) isGatewayField(name []byte) bool {
 			return true
 		}
 	}
-	return bytes.IndexByte(name, '_') >= 0 || !f.NoConventions && http1.HasPrefix(name, "X-Origin") ||
+	isKaazingOrigin := !f.NoConventions && http1.HasPrefix(name, "X-Origin")
+	return bytes.IndexByte(name, '_') >= 0 || isKaazingOrigin ||
 		http1.IsOneOf(name, "Host", "Content-Type", "Expect", "X-Accept-Commands", "X-Sequence-No", "X-Next-Protocol")
 }
 
@@ -133,7 +134,9 @@ func (f *Forwarding) stripGatewayParams(query []byte) string {
 	}
 	var kept []string
 	for pair := range strings.SplitSeq(string(query), "&") {
-		if name, _, _ := strings.Cut(pair, "="); !strings.HasPrefix(name, ".k") || f.NoConventions && !slices.Contains(ownParams, name) {
+		name, _, _ := strings.Cut(pair, "=")
+		isLeftToBackend := f.NoConventions && !slices.Contains(ownParams, name)
+		if !strings.HasPrefix(name, ".k") || isLeftToBackend {
 			kept = append(kept, pair)
 		}
 	}
@@ -179,7 +182,9 @@ func (q *clientRequest) target(connect string) string {
 	path = cmp.Or(path, "/")
 	switch below := q.below; {
 	case below == "":
-	case below[0] == ';' || below[0] == '&' || below[0] == '%' && !strings.HasSuffix(q.accept, "/") && !strings.HasSuffix(path, "/"):
+	case below[0] == ';', below[0] == '&':
+		path += below
+	case below[0] == '%' && !strings.HasSuffix(q.accept, "/") && !strings.HasSuffix(path, "/"):
 		path += below
 	default:
 		path = strings.TrimSuffix(path, "/") + "/" + strings.TrimPrefix(below, "/")
@@ -187,7 +192,8 @@ func (q *clientRequest) target(connect string) string {
 	if query != "" && q.query != "" {
 		query += "&"
 	}
-	if query += q.query; query != "" {
+	query += q.query
+	if query != "" {
 		path += "?" + query
 	}
 	return path

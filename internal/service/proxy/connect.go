@@ -182,7 +182,8 @@ func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Di
 	if isPlain {
 		return websocket.Dial(p.w, to, d, p.protocol, p)
 	}
-	h := &wsproto.Handshake{Deflate: p.deflate && (p.handover == nil || p.s.o.BackendCompression)}
+	mayCompress := p.handover == nil || p.s.o.BackendCompression
+	h := &wsproto.Handshake{Deflate: p.deflate && mayCompress}
 	var request *clientRequest
 	if p.handshake != nil {
 		request, h.Protocols = p.handshake.clientRequest, p.handshake.protocols
@@ -235,7 +236,8 @@ func (p *pair) countUnserved(err error) {
 
 // needsBackend reports whether the client, or what it has sent, still waits for a backend.
 func (p *pair) needsBackend() bool {
-	return !p.isCutOff() && (p.near != nil || p.early != nil || p.awaitsResponse())
+	isWanted := p.near != nil || p.early != nil || p.awaitsResponse()
+	return !p.isCutOff() && isWanted
 }
 
 // forwardsRequest reports whether the handshake with the backend carries the client's path and headers.
@@ -270,7 +272,8 @@ func (p *pair) countSend(ch session.Dialed) {
 // mayResend reports whether the handshake may go to a backend again. A connected client that is being handed over
 // keeps trying, because giving up would end its session.
 func (p *pair) mayResend() bool {
-	return p.handover != nil && p.handover.moved || p.s.upstreams.MayResend(p.sends > 1)
+	isHandedOver := p.handover != nil && p.handover.moved
+	return isHandedOver || p.s.upstreams.MayResend(p.sends > 1)
 }
 
 // logAttempt tells the access log of the dial that has just ended. err is nil unless it has failed.

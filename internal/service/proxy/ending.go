@@ -48,6 +48,9 @@ func (p *pair) onBackendLost(cause error, connected bool) {
 	p.closeClient(frame.code, frame.reason)
 }
 
+// minEmptyLifetime is how long a connection that has carried no data must last for its EOF to count as orderly.
+const minEmptyLifetime = time.Second
+
 // countLoss records that the backend was lost or not reached, and counts that against it if it is a failure.
 func (p *pair) countLoss(cause error, connected bool) {
 	if connected {
@@ -60,7 +63,7 @@ func (p *pair) countLoss(cause error, connected bool) {
 		switch {
 		case !connected:
 			p.countUnserved(cause)
-		case errors.Is(cause, io.EOF) && !p.sawData && clock()-p.began < time.Second:
+		case errors.Is(cause, io.EOF) && !p.sawData && clock()-p.began < minEmptyLifetime:
 			p.lease.Endpoint().Lost(io.ErrUnexpectedEOF, 1) // Closing at once without any data is no orderly end.
 		default:
 			p.lease.Endpoint().Lost(cause, 1)
@@ -84,7 +87,8 @@ func (p *pair) recordStart() {
 // recordEnd records that the backend has ended the session, with the close code or the error cause.
 func (p *pair) recordEnd(code wsproto.Code, cause error) {
 	ticket := p.ticket
-	if p.ticket = 0; ticket == 0 || p.near == nil || p.hasClientClosed() || p.isCutOff() {
+	p.ticket = 0
+	if ticket == 0 || p.near == nil || p.hasClientClosed() || p.isCutOff() {
 		return
 	}
 	// A TCP backend has closed normally after an exchange of data.
@@ -97,7 +101,11 @@ func (p *pair) recordEnd(code wsproto.Code, cause error) {
 
 // recordDeparture counts a client as refused if it leaves after waiting for a backend, since it has probably given up.
 func (p *pair) recordDeparture() {
-	if (p.state == stateQueued || p.state == stateDialing) && !p.isCutOff() && (p.hasWaited || clock()-p.began >= outcomes.Tick) {
+	awaitsBackend := p.state == stateQueued || p.state == stateDialing
+	if !awaitsBackend || p.isCutOff() {
+		return
+	}
+	if p.hasWaited || clock()-p.began >= outcomes.Tick {
 		p.s.o.Outcomes.Refuse()
 	}
 }

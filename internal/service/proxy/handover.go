@@ -46,7 +46,8 @@ type closeInfo struct {
 
 // parseCloseInfo reads the reason of a Close frame, which is "#12 token" after 12 processed messages.
 func parseCloseInfo(code wsproto.Code, reason []byte, cause error) closeInfo {
-	info := closeInfo{graceful: cause == nil && (code == wsproto.CodeServiceRestart || code == wsproto.CodeGoingAway)}
+	isShutdownCode := code == wsproto.CodeServiceRestart || code == wsproto.CodeGoingAway
+	info := closeInfo{graceful: cause == nil && isShutdownCode}
 	rest, hasPrefix := bytes.CutPrefix(reason, []byte("#"))
 	if !info.graceful || !hasPrefix {
 		return info
@@ -69,7 +70,8 @@ func covers(h mode.Handover, code wsproto.Code, info *closeInfo, hasToken bool, 
 		return false
 	}
 	var protocolError *wsproto.CloseError
-	return info.graceful || cause != nil && !errors.As(cause, &protocolError)
+	isConnectionLost := cause != nil && !errors.As(cause, &protocolError)
+	return info.graceful || isConnectionLost
 }
 
 func (p *pair) mayHandOver(code wsproto.Code, reason []byte) bool {
@@ -89,15 +91,21 @@ func (p *pair) confirmsAll(answer closeFrame, cause error) bool {
 // tryHandover queues the client, whose backend has ended, for the next one. It reports whether the client goes on.
 func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 	f, s := p.handover, p.s
-	if f == nil || p.isCutOff() || p.end != nil && p.end.down.state != open {
+	if f == nil || p.isCutOff() {
+		return false
+	}
+	if p.end != nil && p.end.down.state != open {
 		return false
 	}
 	info := parseCloseInfo(code, reason, cause)
 	// Once the client has left, all that matters is messages that the backend says it has not processed. A Close frame
 	// with the client's own code is its echo (RFC 6455 §5.5.1).
 	hasLeft := p.near == nil || p.hasClientClosed()
-	if hasLeft && (code == p.teardown().up.frame.code || !info.hasCount) {
-		return false
+	if hasLeft {
+		isEcho := code == p.teardown().up.frame.code
+		if isEcho || !info.hasCount {
+			return false
+		}
 	}
 	if !covers(s.o.Handover, code, &info, f.token != nil, cause) {
 		return false
@@ -108,7 +116,8 @@ func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 	}
 	f.hops++
 	// Servers also close an idle client with 1001, so that code alone does not announce a shutdown.
-	if info.graceful && (code == wsproto.CodeServiceRestart || f.hops > 1) {
+	suggestsShutdown := code == wsproto.CodeServiceRestart || f.hops > 1
+	if info.graceful && suggestsShutdown {
 		p.lease.MarkStopping()
 	}
 	if info.token != nil {
@@ -154,7 +163,10 @@ func (p *pair) setClientPaused(paused bool) {
 }
 
 func isHeaderValue(token []byte) bool {
-	return !slices.ContainsFunc(token, func(c byte) bool { return c < ' ' && c != '\t' || c == 0x7f })
+	return !slices.ContainsFunc(token, func(c byte) bool {
+		isControl := c < ' ' || c == 0x7f
+		return isControl && c != '\t'
+	})
 }
 
 // onConnected records that the client has a backend.
@@ -181,7 +193,8 @@ func (f *handover) onAccepted(r *http1.Response) {
 
 // onRejected records whether a client that has had a backend must log in again.
 func (f *handover) onRejected(r *http1.Response) {
-	f.unauthorized = f.moved && (r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden)
+	isDenied := r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden
+	f.unauthorized = f.moved && isDenied
 }
 
 // isShutdownStatus reports whether a server that is shutting down may reject a handshake with status. Node.js servers

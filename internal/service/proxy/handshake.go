@@ -42,7 +42,8 @@ func haveHandshakes(targets []Target) bool {
 func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse)) (cancel func()) {
 	client := r.Client.RemoteAddr()
 	q := &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols, client: client, respond: respond, forwards: s.o.Forwarding.Client}
-	if q.since = clock(); !r.Asked.IsZero() {
+	q.since = clock()
+	if !r.Asked.IsZero() {
 		q.since -= max(time.Since(r.Asked), 0)
 	}
 	if s.followsSite() {
@@ -76,7 +77,8 @@ func (p *pair) acceptFirstProtocol() {
 	}
 	request := p.handshake.clientRequest
 	p.handshake.response = &session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: p.handshake.protocols[0], Begun: p}
-	if p.respond() && request != nil {
+	hasBegun := p.respond()
+	if hasBegun && request != nil {
 		p.handshake = &handshake{clientRequest: request} // Keep the request, in case another backend has to be dialed.
 	}
 }
@@ -133,7 +135,8 @@ func (p *pair) HandshakeRejected(r *http1.Response, body []byte, ended bool) (wa
 	if p.handover != nil {
 		p.handover.onRejected(r)
 	}
-	if !p.awaitsResponse() || !p.handshake.forwards || p.handover != nil && isShutdownStatus(r.Status) {
+	triesNextBackend := p.handover != nil && isShutdownStatus(r.Status)
+	if !p.awaitsResponse() || !p.handshake.forwards || triesNextBackend {
 		return false
 	}
 	decoded, complete := decodeBody(r, body)

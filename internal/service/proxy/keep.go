@@ -71,7 +71,10 @@ func (p *pair) Keep(pass session.Passage) (any, bool) {
 }
 
 func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
-	k = KeptPair{Protocol: p.protocol, Vendor: p.vendor, Gateway: p.isGateway, NearHeld: p.nearPaused, FarHeld: p.farPaused, Dialing: p.state != stateIdle, Closing: p.isCutOff() && (p.near != nil || p.end.up.state == failed), Asked: p.hasClientClosed(), Deflate: p.deflate}
+	k = KeptPair{Protocol: p.protocol, Vendor: p.vendor, Gateway: p.isGateway, NearHeld: p.nearPaused, FarHeld: p.farPaused, Dialing: p.state != stateIdle, Asked: p.hasClientClosed(), Deflate: p.deflate}
+	if p.isCutOff() {
+		k.Closing = p.near != nil || p.end.up.state == failed
+	}
 	k.Stream = p.end.byteStream().snapshot()
 	r := p.lease.Request()
 	k.Key = r.Key
@@ -90,12 +93,17 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	if q := p.handshake; q != nil && q.clientRequest != nil {
 		k.Request = q.snapshot()
 	}
-	if p.handover != nil && (session.Reads(pass, websocket.DeflateSnapshot) || !websocket.Deflates(p.far)) {
+	keepsHandover := p.handover != nil
+	if keepsHandover && websocket.Deflates(p.far) {
+		keepsHandover = session.Reads(pass, websocket.DeflateSnapshot)
+	}
+	if keepsHandover {
 		k.Trip = p.handover.snapshot(p)
 	} else {
 		k.WaitUntil = p.lease.KeepDeadline()
 	}
-	if k.Closing && p.end.up.state != delivered || !p.isConnected() {
+	isAborted := k.Closing && p.end.up.state != delivered
+	if isAborted || !p.isConnected() {
 		// There is no connection to save. That of a confirmed close is saved below, since its backend may still be working.
 		if p.handover != nil && p.handover.moved && !k.Closing {
 			k.Far = noConnection
@@ -186,10 +194,11 @@ func (s *Service) restorePair(w *session.Worker, k *KeptPair) *pair {
 
 // restoreBackend takes over the connection to the backend, or dials again.
 func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
+	wantsBackend := k.Early != nil || k.Dialing || k.Asked
 	switch travels := k.Trip != nil && k.Trip.Travels && !k.Closing; {
 	case travels && p.handover == nil: // The client is between two backends, but the new configuration has turned handovers off.
 		return false
-	case travels, k.Far == nil && !k.Closing && (k.Early != nil || k.Dialing || k.Asked):
+	case travels, k.Far == nil && !k.Closing && wantsBackend:
 		k.Far, p.state = nil, stateQueued
 		p.lease.RestoreDeadline(k.WaitUntil)
 		p.w.Loop.Post(p.redial) // Dial only after all loops have restored their leases, which count against the limits.
@@ -198,7 +207,8 @@ func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 		return true
 	}
 	d, to := p.dialingTo(k.BackEnd)
-	if p.far = session.ContinueDialed(p.w, k.Far, d, to, p, pass); p.far == nil {
+	p.far = session.ContinueDialed(p.w, k.Far, d, to, p, pass)
+	if p.far == nil {
 		return false
 	}
 	p.state = stateConnected

@@ -64,7 +64,8 @@ func (p *pair) Connected(session.Channel) {
 	}
 	p.far.SetHighWater(p.s.o.MaxPending)
 	if p.awaitsResponse() {
-		if !p.respond() {
+		hasBegun := p.respond()
+		if !hasBegun {
 			p.far.Abort()
 		}
 		return
@@ -258,8 +259,9 @@ func (p *pair) backendClosed(code wsproto.Code, reason []byte) {
 	p.far = nil
 	p.countSend(far)
 	p.recordEnd(code, cause)
+	isHandedOver := p.isConnected() && p.tryHandover(code, reason, cause)
 	switch {
-	case p.isConnected() && p.tryHandover(code, reason, cause):
+	case isHandedOver:
 		return
 	case p.isConnected():
 		p.lease.Release()
@@ -315,7 +317,8 @@ func (p *pair) Forwarded(from session.Channel) {
 
 // closeCode returns the close code to send to one side after the other has ended with code. p.near must still be set.
 func (p *pair) closeCode(code wsproto.Code) wsproto.Code {
-	if code.Sendable() || code == wsproto.CodeNoStatus && p.s.o.ForwardEmptyClose && p.hasControlFrames() {
+	staysEmpty := code == wsproto.CodeNoStatus && p.s.o.ForwardEmptyClose && p.hasControlFrames()
+	if code.Sendable() || staysEmpty {
 		return code
 	}
 	return wsproto.CodeNormal

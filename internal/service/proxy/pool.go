@@ -79,7 +79,8 @@ func (s *Service) refill(w *session.Worker) {
 	for len(q.ready)+q.dialing < want {
 		r := &spare{s: s, w: w, lease: s.upstreams.NewLease(upstream.Request{Framed: true})}
 		q.dialing++
-		if r.attempt().Start(); r.unserved {
+		r.attempt().Start()
+		if r.unserved {
 			return
 		}
 	}
@@ -185,7 +186,8 @@ func (r *spare) Drained(session.Channel) {}
 func (r *spare) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	q := &r.s.pools[r.w.Index]
 	if !r.up {
-		if r.attempt().Fail(upstream.Unreachable, causeOf(streamOf(ch))); !r.unserved {
+		r.attempt().Fail(upstream.Unreachable, causeOf(streamOf(ch)))
+		if !r.unserved {
 			return
 		}
 	}

@@ -100,7 +100,8 @@ func New(o Options) *Service {
 		s.State = NewState(1)
 	}
 	s.upstreams = s.openPool()
-	if s.active.CompareAndSwap(nil, s) {
+	isFirst := s.active.CompareAndSwap(nil, s)
+	if isFirst {
 		s.handovers.setLogger(o.Logger)
 	}
 	return s

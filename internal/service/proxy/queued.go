@@ -92,7 +92,8 @@ func (p *pair) checkReset(near, far *session.Stream) {
 		far.SetTimeout(session.Tick)
 		return
 	}
-	if p.hasGivenUp = false; far.HasEOF() {
+	p.hasGivenUp = false
+	if far.HasEOF() {
 		p.closeClient(wsproto.CodeNormal, "")
 	} else {
 		p.watchHalfClosedClient()

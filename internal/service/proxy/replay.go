@@ -26,10 +26,12 @@ func (b *replayBuffer) add(f *wsproto.Frame, limit int) {
 		b.Skip(f)
 		return
 	}
-	if b.Append(f); b.Len() <= 2*limit {
+	b.Append(f)
+	if b.Len() <= 2*limit {
 		return
 	}
-	if b.Trim(limit); b.Len() > 2*limit { // The message in progress alone is too large.
+	b.Trim(limit)
+	if b.Len() > 2*limit { // The message in progress alone is too large.
 		b.Truncate()
 	}
 }

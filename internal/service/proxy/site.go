@@ -65,7 +65,8 @@ func (s *Service) siteFields(r *session.Request) []http1.Field {
 	fields := []http1.Field{} // The result must not be nil, which would mean that the request is not forwarded.
 	for _, f := range s.o.Site.RequestFields(r) {
 		if hidden := s.o.Forwarding.Hidden; hidden != nil && http1.EqualFold(f.Name, "Cookie") {
-			if f.Value = http1.WithoutCookies(f.Value, hidden); len(f.Value) == 0 {
+			f.Value = http1.WithoutCookies(f.Value, hidden)
+			if len(f.Value) == 0 {
 				continue
 			}
 		}

@@ -22,6 +22,8 @@ const (
 	// uploadPause is how long a request body may pause once the backend has ended its direction. The client may be
 	// waiting for the end of the response.
 	uploadPause = time.Second
+	// uploadPollInterval is how often the progress of such an upload is checked.
+	uploadPollInterval = uploadPause / 4
 )
 
 // An upload is a request body that notes how far it has been read. It is safe for any goroutine.
@@ -74,9 +76,11 @@ func (u *upload) await(done <-chan struct{}) {
 		select {
 		case <-done:
 			return
-		case <-time.After(uploadPause / 4):
+		case <-time.After(uploadPollInterval):
 		}
-		if reading, idle := u.reading.Load(), u.idle(); idle > responseIdleTimeout || reading && idle > uploadPause {
+		reading, idle := u.reading.Load(), u.idle()
+		clientHasPaused := reading && idle > uploadPause
+		if idle > responseIdleTimeout || clientHasPaused {
 			return
 		}
 	}

@@ -61,7 +61,10 @@ func (s *Conn) hasBegunClosing() bool { return s.extra != nil && s.extra.closing
 
 // Discards reports whether the peer's messages are dropped, as they are after Close.
 func (s *Conn) Discards() bool {
-	return s.State == session.StateEnded || s.hasBegunClosing() && s.extra.closing.Discards
+	if s.State == session.StateEnded {
+		return true
+	}
+	return s.hasBegunClosing() && s.extra.closing.Discards
 }
 
 // AwaitsAnswer reports whether the peer has sent its Close frame, and ours depends on the service.
@@ -100,10 +103,12 @@ func (s *Conn) Close(code wsproto.Code, reason string) {
 	}
 	s.Ends(session.ByServer)
 	s.Note(session.Ending{Code: code, Reason: reason})
-	switch s.closing().Discards = true; {
+	s.closing().Discards = true
+	omitsCloseFrame := s.out.inFrame || code == wsproto.CodeAbnormal
+	switch {
 	case s.shaking():
 		s.t.Abort()
-	case s.State == session.StateOpen && (s.out.inFrame || code == wsproto.CodeAbnormal):
+	case s.State == session.StateOpen && omitsCloseFrame:
 		s.cut()
 	case s.AwaitsAnswer() && code == wsproto.CodeNormal && s.IsIncomplete():
 		// Messages were lost, but answering with 1000 would confirm their delivery.
@@ -135,9 +140,10 @@ func (s *Conn) Revoke(code wsproto.Code, reason string) {
 // cut closes the connection after the queued data, without a Close frame. It first sends a signOfLife Pong where
 // needed, so that another gateway does not mistake the FIN for a confirmation of delivery.
 func (s *Conn) cut() {
+	backendMayReply := s.dials() && !s.Out.IsEmpty()
 	if s.out.inFrame {
 		s.Loses()
-	} else if s.In.Messages > 0 || s.dials() && !s.Out.IsEmpty() { // A backend may yet reply, and close, before it reads our FIN.
+	} else if s.In.Messages > 0 || backendMayReply { // A backend may yet reply, and close, before it reads our FIN.
 		s.sendPong([]byte(signOfLife))
 	}
 	s.sent()
@@ -189,7 +195,8 @@ func (s *Conn) onClose(payload []byte) {
 		return
 	}
 	forwarder := s.forwarder()
-	if s.Ends(session.ByClient); len(reason) > 0 && !s.hasBegunClosing() {
+	s.Ends(session.ByClient)
+	if len(reason) > 0 && !s.hasBegunClosing() {
 		s.Note(session.Ending{Reason: string(reason)})
 	}
 	if forwarder == nil && !s.hasBegunClosing() && !s.out.inFrame { // The commonest case allocates nothing.
@@ -257,7 +264,8 @@ func (s *Conn) checkClosing() {
 // readWhileClosing is called for each read of n bytes, and reports whether they are to be decoded.
 func (s *Conn) readWhileClosing(n int) bool {
 	c := s.closing()
-	if c.clock.Heard(s.Worker()); c.Peer.Code != 0 {
+	c.clock.Heard(s.Worker())
+	if c.Peer.Code != 0 {
 		s.t.Pause() // Nothing may follow a Close frame.
 		return false
 	}
@@ -276,7 +284,8 @@ var errDiscarded = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: e
 // the close code.
 func (s *Conn) Discarded(n int) bool {
 	c := s.closing()
-	if c.discarded += n; c.tooBig || c.discarded <= session.MaxDiscarded {
+	c.discarded += n
+	if c.tooBig || c.discarded <= session.MaxDiscarded {
 		return true
 	}
 	if w := s.Worker(); w.CutOff != nil && !s.dials() {

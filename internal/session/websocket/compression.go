@@ -95,7 +95,8 @@ func (c *compression) deliver(s *Conn, f *wsproto.Frame, op wsproto.Opcode, defl
 
 // inflate returns the content of a message in a buffer, which the caller gives back even after an error.
 func (c *compression) inflate(deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
-	size := 3 * len(deflated) // Messages typically compress to a third of their size.
+	const typicalRatio = 3
+	size := typicalRatio * len(deflated)
 	if limit := c.limits.MaxMessage; limit > 0 {
 		size = int(min(int64(size), limit))
 	}
@@ -114,7 +115,8 @@ func (c *compression) inflate(deflated []byte, pause wsproto.Pause) (*buffers.Bu
 // into memory.
 func (c *compression) harmless(op wsproto.Opcode, deflated []byte, pause wsproto.Pause) bool {
 	ascii, ok := wsproto.MeasurePaced(deflated, c.limits.MaxMessage, pause)
-	return ok && (ascii || op != wsproto.OpText || c.limits.NoUTF8)
+	passesUTF8Check := ascii || op != wsproto.OpText || c.limits.NoUTF8
+	return ok && passesUTF8Check
 }
 
 // PassDeflated makes the client near deliver its messages still compressed if the backend far has negotiated

@@ -140,8 +140,14 @@ const maxControl = 125 // This is the largest payload of a control frame (RFC 64
 // Data implements [session.Handler]: the decoder cuts p into frames, unmasked where they lie, and
 // each goes to the service.
 func (s *Conn) Data(p []byte) {
-	if s.State == session.StateEnded || s.hasBegunClosing() && !s.readWhileClosing(len(p)) {
+	if s.State == session.StateEnded {
 		return
+	}
+	if s.hasBegunClosing() {
+		wantsInput := s.readWhileClosing(len(p))
+		if !wantsInput {
+			return
+		}
 	}
 	w := s.Worker()
 	if s.HasProgress() {
@@ -176,7 +182,8 @@ func (s *Conn) Data(p []byte) {
 			l.reply.change(&w.Frame)
 		}
 		l.reply.in++
-		if s.frame(&w.Frame); l.reply.inflated >= maxInflatedPerRead {
+		s.frame(&w.Frame)
+		if l.reply.inflated >= maxInflatedPerRead {
 			s.postpone(p[at:])
 			break
 		}
@@ -264,7 +271,8 @@ func (s *Conn) Drained() {
 		s.silence.heard(s.Worker())
 		s.extra.ping = s.out.inFrame
 	}
-	if s.payControl(); s.textPings() && s.extra.ext.owedPong && s.State == session.StateOpen {
+	s.payControl()
+	if s.textPings() && s.extra.ext.owedPong && s.State == session.StateOpen {
 		s.extra.ext.pay(s)
 	}
 	if !s.IsReported() {
@@ -301,7 +309,8 @@ func (s *Conn) Pause() {
 	if s.silence&paused == 0 {
 		s.Pauses()
 	}
-	if s.silence.pause(); s.hasBegunClosing() {
+	s.silence.pause()
+	if s.hasBegunClosing() {
 		s.extra.closing.clock.Paused()
 	}
 	s.reportPause()

@@ -33,13 +33,14 @@ var (
 type controlRate int16
 
 const (
-	secondBits = 4
-	secondMask = 1<<secondBits - 1
+	ticksPerSecond = 100
+	secondBits     = 4
+	secondMask     = 1<<secondBits - 1
 )
 
 // within reports whether one more control frame is within bounds.
 func (r *controlRate) within(w *session.Worker) bool {
-	count, second := *r>>secondBits, controlRate(w.Ticks()/100&secondMask)
+	count, second := *r>>secondBits, controlRate(w.Ticks()/ticksPerSecond&secondMask)
 	if second != *r&secondMask {
 		count = min(count, 0)
 	}
@@ -53,9 +54,15 @@ func (r *controlRate) allowDelayed() { *r = -maxDelayedControl << secondBits }
 // onControl handles a control frame that has arrived whole (RFC 6455 §5.5). The answers to forwarded pings do not count
 // against the rate, because the other side has asked for them.
 func (s *Conn) onControl(f *wsproto.Frame) {
+	if f.Op == wsproto.OpPong {
+		isAnswer := s.onPong(f.Data)
+		if isAnswer {
+			return
+		}
+	}
+	isWithinRate := s.rate.within(s.Worker())
 	switch {
-	case f.Op == wsproto.OpPong && s.onPong(f.Data):
-	case !s.rate.within(s.Worker()) && !s.dials():
+	case !isWithinRate && !s.dials():
 		s.Fail(ErrControlRate)
 	case f.Op == wsproto.OpPing:
 		s.onPing(f)
@@ -126,7 +133,13 @@ func (s *Conn) owePong(payload []byte) {
 // the Ping starts now.
 func (s *Conn) payControl() {
 	x := s.extra
-	if x == nil || !x.ping && x.pong == nil || s.out.inFrame || s.State != session.StateOpen {
+	if x == nil {
+		return
+	}
+	if !x.ping && x.pong == nil {
+		return
+	}
+	if s.out.inFrame || s.State != session.StateOpen {
 		return
 	}
 	if x.ping {

@@ -80,14 +80,16 @@ func (s *Conn) dial(w *session.Worker, to session.DialInfo, d *session.Dialing) 
 	shake.Key, s.extra.dialed.reached = newKey(w), false
 	shake.Deflate = shake.Deflate && !d.FailedOffers.Has(shake.Target, w.Loop.Now())
 	connectTimeout := cmp.Or(d.ConnectTimeout, session.DialTimeout)
-	if to.Timeout = connectTimeout; shake.Deflate {
+	to.Timeout = connectTimeout
+	if shake.Deflate {
 		s.extra.dialed.to = new(to.Again())
 	}
 	w.Loop.Dial(to, func(t session.Transport) session.Handler {
 		s.t = t
 		l := stateOf(w)
 		var err error
-		if l.request, err = shake.Append(l.request[:0]); err != nil {
+		l.request, err = shake.Append(l.request[:0])
+		if err != nil {
 			t.Abort()
 			return s
 		}
@@ -121,7 +123,8 @@ type handshake struct{ *Conn }
 // are configured.
 func (h handshake) Connected() {
 	d := h.extra.dialed
-	if d.reached = true; d.ConnectTimeout > 0 {
+	d.reached = true
+	if d.ConnectTimeout > 0 {
 		h.t.SetTimeout(d.ResponseTimeout)
 	}
 }
@@ -165,7 +168,7 @@ func (h handshake) Data(p []byte) {
 	}
 	var protocol string
 	if err == nil {
-		if r.Status != 101 && h.refused(r, s.in.held.B[n:], false) {
+		if r.Status != http.StatusSwitchingProtocols && h.refused(r, s.in.held.B[n:], false) {
 			return
 		}
 		protocol, err = d.shake.Check(r)
@@ -229,7 +232,8 @@ func (h handshake) CanRepeat() bool { return true }
 // Timeout implements [session.Handler].
 func (h handshake) Timeout() {
 	if q := h.recv.Pair(); q != nil && h.extra.dialed.ConnectTimeout == 0 && h.WasReached() && h.heldBytes() == nil && q.IsQueued() {
-		h.t.SetTimeout(time.Second)
+		const queuePollInterval = time.Second
+		h.t.SetTimeout(queuePollInterval)
 		return
 	}
 	h.ends()

@@ -20,7 +20,8 @@ var incomingPool = sync.Pool{New: func() any { return new(incoming) }}
 
 // borrowIncoming sets s.in, which must be nil.
 func (s *Conn) borrowIncoming(l *loopState) {
-	if s.in, l.spareIncoming = l.spareIncoming, nil; s.in == nil {
+	s.in, l.spareIncoming = l.spareIncoming, nil
+	if s.in == nil {
 		s.in = incomingPool.Get().(*incoming)
 	}
 }

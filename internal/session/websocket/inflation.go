@@ -75,7 +75,8 @@ func (l *loopState) scheduleInflation() {
 // complete.
 func (l *loopState) continueInflation() {
 	q := &l.inflations
-	if q.isPosted = false; len(q.waiting) == 0 {
+	q.isPosted = false
+	if len(q.waiting) == 0 {
 		return
 	}
 	defer l.scheduleInflation()
@@ -153,7 +154,8 @@ func (j inflation) frame() []byte {
 // postpone leaves rest, the end of the current read, to a later turn of the loop. A client without a throttle gets one
 // that has no limits.
 func (s *Conn) postpone(rest []byte) {
-	if s.State == session.StateEnded || len(rest) == 0 && s.pendingInflation() == nil {
+	nothingWaits := len(rest) == 0 && s.pendingInflation() == nil
+	if s.State == session.StateEnded || nothingWaits {
 		return
 	}
 	s.t = s.Postpone(s.t, s, rest)

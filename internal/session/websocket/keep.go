@@ -107,11 +107,13 @@ func (s *Conn) Keep(p session.Passage) (any, bool) {
 		if h := s.heartbeat(); h != nil {
 			k.Heartbeat = h.text
 		}
-		if k.Receiver, ok = s.recv.Keep(p); !ok {
+		k.Receiver, ok = s.recv.Keep(p)
+		if !ok {
 			return nil, false
 		}
 	}
-	if k.Throttle, ok = session.KeepThrottle(s.t, p); !ok {
+	k.Throttle, ok = session.KeepThrottle(s.t, p)
+	if !ok {
 		return nil, false
 	}
 	if job := s.pendingInflation(); job != nil && k.Throttle != nil {
@@ -123,7 +125,9 @@ func (s *Conn) Keep(p session.Passage) (any, bool) {
 
 // Busy reports whether a message is incomplete in either direction; see [session.Kept.Busy].
 func (k *KeptWebSocket) Busy() bool {
-	return k.Decoder != nil || k.InFrame || k.InMessage || k.Deflate != nil && (k.Deflate.Open || k.Deflate.Part != nil)
+	isInflating := k.Deflate != nil && k.Deflate.Open
+	isDeflating := k.Deflate != nil && k.Deflate.Part != nil
+	return k.Decoder != nil || k.InFrame || k.InMessage || isInflating || isDeflating
 }
 
 func (e *extension) keep(w *session.Worker) *KeptExtension {
@@ -235,7 +239,8 @@ func (k *KeptWebSocket) restore(s *Conn) {
 	if k.Paused {
 		s.silence |= paused
 	}
-	if s.SetProgress(k.Progress); k.Paused {
+	s.SetProgress(k.Progress)
+	if k.Paused {
 		s.reportPause()
 	}
 	s.out = outgoing{k.InFrame, k.InMessage}

@@ -75,7 +75,8 @@ func AcceptLink(w *session.Worker, t session.Transport, r *session.Route, deflat
 
 // SetLinkReceiver makes recv receive all further events of a link.
 func (s *Conn) SetLinkReceiver(recv LinkReceiver) {
-	if s.recv = recv; s.inactivity() <= 0 {
+	s.recv = recv
+	if s.inactivity() <= 0 {
 		s.armLink()
 	}
 }

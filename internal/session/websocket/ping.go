@@ -87,7 +87,11 @@ func ReportStream(client session.Channel) {
 // forwardsPings reports whether s takes part in forwarding. KAAZING's extensions have pings of their own.
 func (s *Conn) forwardsPings() bool {
 	r := s.Route()
-	return r != nil && r.Options.ForwardControl && s.State == session.StateOpen && (s.extra == nil || s.extra.ext == nil) && !s.AwaitsAnswer()
+	if r == nil || !r.Options.ForwardControl || s.State != session.StateOpen {
+		return false
+	}
+	hasExtension := s.extra != nil && s.extra.ext != nil
+	return !hasExtension && !s.AwaitsAnswer()
 }
 
 // pingPeer returns the WebSocket that gets the pings and pongs of s, or nil.
@@ -161,7 +165,8 @@ func (p *pendingPings) answer() {
 
 // forgetPendingPings removes p, the pending pings of s.
 func (s *Conn) forgetPendingPings(p pendingPings) {
-	if delete(s.loop().pendingPings, s); p.stop != nil {
+	delete(s.loop().pendingPings, s)
+	if p.stop != nil {
 		p.stop()
 	}
 }
@@ -181,7 +186,8 @@ func (s *Conn) onPong(payload []byte) (isAnswer bool) {
 	if hops := hopCount(payload); hops != nil {
 		if *hops == 0 {
 			s.onSignOfLife()
-			if s.answered(); s.loop().pendingPings[s].isOvertaken {
+			s.answered()
+			if s.loop().pendingPings[s].isOvertaken {
 				s.answerPendingPing()
 			}
 			return false
@@ -191,7 +197,8 @@ func (s *Conn) onPong(payload []byte) (isAnswer bool) {
 		s.answered()
 	}
 	to := s.takePendingPing(payload) // A pending Ping gets its Pong even if a reload has turned forwarding off since.
-	if isAnswer = to != nil; !isAnswer {
+	isAnswer = to != nil
+	if !isAnswer {
 		to = s.pingPeer()
 	}
 	if to != nil && to.State == session.StateOpen {

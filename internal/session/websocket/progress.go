@@ -34,7 +34,11 @@ func WantsProgress(r *http1.Request) bool {
 // before, and isMidway says that this has ended inside a message.
 func IsUploadReportDue(last, now uint32, n int, isMidway bool) bool {
 	interval := session.TicksOf(reportInterval)
-	return last/interval != now/interval && (isMidway || n >= session.MinBacklogRead && now-last < interval)
+	if last/interval == now/interval {
+		return false
+	}
+	suggestsBacklog := n >= session.MinBacklogRead && now-last < interval
+	return isMidway || suggestsBacklog
 }
 
 // SizeToAnnounce returns the size to announce for a message, given the length and FIN bit of its first frame. It
@@ -60,7 +64,8 @@ func AppendAnnounced(dst []byte, next int64) []byte {
 // SetProgress turns progress reports on or off. They stay off with KAAZING's text pings, under which they would need
 // escaping.
 func (s *Conn) SetProgress(on bool) {
-	if s.silence &^= reports; on && !s.textPings() {
+	s.silence &^= reports
+	if on && !s.textPings() {
 		s.silence |= reports
 	}
 }
@@ -85,7 +90,8 @@ func (s *Conn) reportPause() {
 	}
 	s.extra.reportsPause = true
 	s.Worker().Loop.After(reportInterval, func() {
-		if s.extra.reportsPause = false; s.silence&paused != 0 && s.State == session.StateOpen {
+		s.extra.reportsPause = false
+		if s.silence&paused != 0 && s.State == session.StateOpen {
 			s.sendSignOfLife()
 			s.reportPause()
 		}
@@ -136,7 +142,8 @@ func (s *Conn) announceBurst(m *session.Shared, frames []byte) []byte {
 	var cursor wsproto.Cursor
 	sent := 0
 	for at, n := 0, 0; at < len(frames); at += n {
-		if n = cursor.SkipFrame(frames[at:]); n < longMessage {
+		n = cursor.SkipFrame(frames[at:])
+		if n < longMessage {
 			continue
 		}
 		if at > sent {

@@ -49,7 +49,8 @@ func Forward(to session.Dialed, f *wsproto.Frame) {
 
 // afterFrame sends the control frames that have waited for the end of a data frame. s.extra must not be nil.
 func (s *Conn) afterFrame() {
-	if s.payControl(); s.extra.closing != nil {
+	s.payControl()
+	if s.extra.closing != nil {
 		s.advanceClosing()
 	}
 }
@@ -83,7 +84,11 @@ func (s *Conn) sendMasked(f *wsproto.Frame, overwrite bool) {
 }
 
 func (s *Conn) sendFrame(f *wsproto.Frame) {
-	if r := &s.loop().reply; s.follow(f) && (r.ws != s || !r.put(s, f)) {
+	r := &s.loop().reply
+	if !s.follow(f) {
+		return
+	}
+	if r.ws != s || !r.put(s, f) {
 		s.Sent(f)
 		s.queueFrame(f)
 	}

@@ -165,7 +165,8 @@ func (s *Conn) Timeout() {
 		s.t.Close()
 		return
 	case duePing:
-		if s.isReading(); s.isBehind() { // A peer with a backlog gets the whole timeout to show progress.
+		s.isReading()
+		if s.isBehind() { // A peer with a backlog gets the whole timeout to show progress.
 			s.silence.asked(s.Worker())
 		}
 		s.signal(wsx.Ping)
@@ -183,7 +184,8 @@ func (s *Conn) isReading() bool {
 		return s.extra.reading.Look(s.Worker(), s.t)
 	}
 	var first session.ReadProgress
-	if first.Look(s.Worker(), s.t); first.IsBehind() {
+	first.Look(s.Worker(), s.t)
+	if first.IsBehind() {
 		s.more().reading = first
 	}
 	return false
@@ -197,10 +199,12 @@ func (s *Conn) signal(what wsx.Signal) {
 	switch {
 	case s.textPings():
 		s.extra.ext.owe(s, what)
-	case what == wsx.Ping && (s.out.inFrame || s.t.Over()):
-		s.more().ping = true
 	case what == wsx.Ping:
-		s.ping()
+		if s.out.inFrame || s.t.Over() {
+			s.more().ping = true
+		} else {
+			s.ping()
+		}
 	case !s.out.inFrame:
 		s.control(wsproto.OpPong, nil)
 	case s.more().pong == nil:
