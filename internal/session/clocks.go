@@ -17,9 +17,9 @@ const (
 	MaxReadTime = 30 * time.Second
 	// MaxHeldTime is how long pauses and replies may prolong a closing handshake, since a peer can cause both.
 	MaxHeldTime = 10 * time.Minute
-	// MaxUnderWay is the number of bytes that can be ahead of a peer's answer: what the buffers of two kernels hold.
+	// MaxBytesInFlight is the number of bytes that can be ahead of a peer's answer: what the buffers of two kernels hold.
 	// A peer that sends more has not noticed the Close frame, so neither our pauses nor a long message delay its answer.
-	MaxUnderWay = 16 << 20
+	MaxBytesInFlight = 16 << 20
 
 	looksPerCloseTimeout = 5
 	// earlyAnswerTime is the longest interval between checks of a closing peer that was sent no message. Such a peer has
@@ -54,9 +54,9 @@ func (p *ClosingPeer) awaiter() Pair {
 // IsAwaited reports whether the other end waits for the peer's answer.
 func (p *ClosingPeer) IsAwaited() bool { return p.awaiter() != nil }
 
-// mostReplies returns how many replies the peer can owe: one for each message that it was sent. For a byte stream this
+// maxReplies returns how many replies the peer can owe: one for each message that it was sent. For a byte stream this
 // is estimated from the bytes, because one write may hold many requests.
-func (p *ClosingPeer) mostReplies() uint64 {
+func (p *ClosingPeer) maxReplies() uint64 {
 	const minRequestBytes = 16
 	sent := p.Sent.Volume()
 	if p.isBytes() {
@@ -97,7 +97,7 @@ type CloseClock struct {
 	wasAwaited   bool
 	wasPaused    bool // Reading from the peer was paused at or since the last check.
 	wasReceiving bool // Data was still in flight to the peer at the last check.
-	hasReported  bool // Reported has been called since the last check.
+	hasReported  bool // NoteGatewayProgress has been called since the last check.
 }
 
 // Start begins the wait for the Close frame of p, or restarts it.
@@ -130,9 +130,9 @@ func (c *CloseClock) Heard(w *Worker) { c.heard = w.Ticks() }
 // Paused records that reading from the peer was paused, since the pause may be over by the next check.
 func (c *CloseClock) Paused() { c.wasPaused = true }
 
-// Reported records that the peer, another gateway, is still waiting for its own peer. That counts as progress, because
+// NoteGatewayProgress records that the peer, another gateway, is still waiting for its own peer. That counts as progress, because
 // the other gateway enforces a timeout itself.
-func (c *CloseClock) Reported() { c.hasReported = true }
+func (c *CloseClock) NoteGatewayProgress() { c.hasReported = true }
 
 // Look checks the peer's progress, and reports whether its time is up. If not, and the other side of a proxied session
 // is waiting, Look tells that side to keep waiting, or answers it for a peer that has nothing to confirm.
@@ -177,7 +177,7 @@ func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
 	if c.wasReceiving { // The peer still has to read these bytes, however long ago they were sent.
 		c.workload.Reading = max(c.workload.Reading, min(p.Side.WorkloadOf(p.Sent.Volume()).Reading, MaxReadTime))
 	}
-	pausesCount := DurationOf(now-c.began) < MaxHeldTime && c.bytesSinceStart(p) <= MaxUnderWay
+	pausesCount := DurationOf(now-c.began) < MaxHeldTime && c.bytesSinceStart(p) <= MaxBytesInFlight
 	hasPaused := c.wasPaused || wasPaused
 	isHeldByPause := hasPaused && pausesCount
 	return c.wasReceiving || wasReceiving || isHeldByPause
@@ -196,9 +196,9 @@ func (c *CloseClock) isWorking(p *ClosingPeer) bool {
 	case c.hasReported:
 		return true
 	case p.Received.Messages != c.last.Messages:
-		return p.Received.Messages-c.first.Messages <= p.mostReplies()
+		return p.Received.Messages-c.first.Messages <= p.maxReplies()
 	}
-	return p.IsInMessage && p.Received.Bytes != c.last.Bytes && c.bytesSinceStart(p) <= MaxUnderWay
+	return p.IsInMessage && p.Received.Bytes != c.last.Bytes && c.bytesSinceStart(p) <= MaxBytesInFlight
 }
 
 func (c *CloseClock) hasExpired(w *Worker, p *ClosingPeer, isAwaited bool) bool {
@@ -222,7 +222,7 @@ func (c *CloseClock) extraTime(p *ClosingPeer, isAwaited, isSilent bool) time.Du
 		return MaxReadTime
 	case isAwaited && p.Side == BackendSide && p.isBytes():
 		// The client's close has been confirmed already, so nobody would learn of lost data.
-		return max(c.workload.Total(), min(p.Side.WorkloadOf(Volume{Messages: p.mostReplies()}).Handling, MaxReadTime))
+		return max(c.workload.Total(), min(p.Side.WorkloadOf(Volume{Messages: p.maxReplies()}).Handling, MaxReadTime))
 	case isAwaited:
 	case !isSilent && !p.IsIgnored: // The peer's Close frame may be queued behind an upload.
 		return c.workload.Total() + byteTime(c.bytesSinceStart(p))

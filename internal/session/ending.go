@@ -217,8 +217,8 @@ func WaitedForFirstReply(client any) time.Duration {
 	return e.Age()
 }
 
-// LongestLogin caps the lifetime of a login, because a token may expire later than a loop's timer can represent.
-const LongestLogin = 365 * 24 * time.Hour
+// MaxLoginLifetime caps the lifetime of a login, because a token may expire later than a loop's timer can represent.
+const MaxLoginLifetime = 365 * 24 * time.Hour
 
 // LoginLife returns how long a session may last: until its login expires, but not longer than timeout, which is the
 // session-timeout of its realm. Zero values stand for no limit.
@@ -226,7 +226,7 @@ func LoginLife(timeout time.Duration, expires time.Time) time.Duration {
 	if expires.IsZero() {
 		return timeout
 	}
-	left := min(max(time.Until(expires), 1), LongestLogin)
+	left := min(max(time.Until(expires), 1), MaxLoginLifetime)
 	if timeout > 0 {
 		return min(left, timeout)
 	}

@@ -110,9 +110,9 @@ func (r *Route) Resume(ch Channel, kept any, p Passage) Receiver {
 	return Discard{}
 }
 
-// StillServes counts the restored backend connection far under the route of its client near, as [Serves] does for a
+// CountRestoredBackend counts the restored backend connection far under the route of its client near, as [Serves] does for a
 // new one.
-func StillServes(far, near Channel) {
+func CountRestoredBackend(far, near Channel) {
 	Serves(far, near)
 	backend, client := far.entry(), near.entry()
 	backend.began = client.began // The client's age is a close enough estimate of the connection's.
@@ -261,9 +261,9 @@ type KeptRequest struct {
 	Access                    Access
 }
 
-// StillServesAt counts a restored backend connection whose client has left, under the service and accept URI that the
+// CountOrphanedBackend counts a restored backend connection whose client has left, under the service and accept URI that the
 // client used.
-func StillServesAt(far Channel, service, accept string) {
+func CountOrphanedBackend(far Channel, service, accept string) {
 	e := far.entry()
 	by := dialedBy(far)
 	for k, t := range e.Worker().tallies {

@@ -64,9 +64,9 @@ func (w *Worker) ask(e *Entry) bool {
 	return true
 }
 
-// SetMover records the move token of c, unless it is empty. A client that was asked to move before can then be asked
+// SetMoveToken records the move token of c, unless it is empty. A client that was asked to move before can then be asked
 // again.
-func (w *Worker) SetMover(c Session, word string) {
+func (w *Worker) SetMoveToken(c Session, word string) {
 	if word == "" {
 		return
 	}
@@ -76,13 +76,13 @@ func (w *Worker) SetMover(c Session, word string) {
 	w.movers[c.entry()] = word
 }
 
-// MoverOf returns the move token of c, or "" if the client cannot move or has already been asked to.
-func (w *Worker) MoverOf(c Session) string { return w.movers[c.entry()] }
+// MoveTokenOf returns the move token of c, or "" if the client cannot move or has already been asked to.
+func (w *Worker) MoveTokenOf(c Session) string { return w.movers[c.entry()] }
 
-// MaxWord is the maximum length of a token that a client chooses, in bytes.
-const MaxWord = 32
+// MaxTokenLen is the maximum length of a token that a client chooses, in bytes.
+const MaxTokenLen = 32
 
-// IsWord reports whether word is valid as a token that a client chooses: 1 to MaxWord digits and lowercase letters.
+// IsWord reports whether word is valid as a token that a client chooses: 1 to MaxTokenLen digits and lowercase letters.
 func IsWord(word []byte) bool {
 	for _, c := range word {
 		isDigit := '0' <= c && c <= '9'
@@ -91,5 +91,5 @@ func IsWord(word []byte) bool {
 			return false
 		}
 	}
-	return len(word) > 0 && len(word) <= MaxWord
+	return len(word) > 0 && len(word) <= MaxTokenLen
 }

@@ -98,14 +98,14 @@ func (w *Worker) SetUser(c Session, user string) {
 // UserOf returns who has logged in to c, or "".
 func (w *Worker) UserOf(c Session) string { return w.users[c.entry()] }
 
-// Arrives records whether a balancer has sent the client of c, and whether that client can move to a new connection.
-func (w *Worker) Arrives(c Session, u *Upgrade) {
+// RecordArrival records whether a balancer has sent the client of c, and whether that client can move to a new connection.
+func (w *Worker) RecordArrival(c Session, u *Upgrade) {
 	e := c.entry()
 	e.Arrival = u.Arrival
 	if u.Arrival != Direct {
 		e.Tally.Balanced++
 	}
-	w.SetMover(c, u.Mover)
+	w.SetMoveToken(c, u.Mover)
 	w.SetOwners(c, u.Owners) // The throttle, which is created next, needs the limits of these routes.
 }
 

@@ -71,8 +71,8 @@ func (s *Stream) Reassign(r *Route, _ ClaimHolder) {
 	s.recv = Transfer(r.Service, s, s.recv)
 }
 
-// Follow counts far, a connection to a backend, with the route to which its client near has been reassigned.
-func Follow(far, near Channel) {
+// ReassignBackend counts far, a connection to a backend, with the route to which its client near has been reassigned.
+func ReassignBackend(far, near Channel) {
 	if e := far.entry(); e.Route() != nil && !e.IsReported() {
 		e.recount(near.Route())
 		fitQueue(far, e.Route())

@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// isFailure reports whether a backend connection that has ended with cause counts as a failure. By default an orderly
-// EOF does not.
+// isFailure reports whether a backend connection that has ended with cause counts as a failure. An orderly EOF
+// counts only in the mode AnyEnd.
 func (s *Service) isFailure(cause error) bool {
 	return s.o.Outage == mode.AnyEnd || !errors.Is(cause, io.EOF)
 }

@@ -139,7 +139,7 @@ func (s *Service) Continue(ch session.Channel, kept any, pass session.Passage) s
 		return nil
 	}
 	if k.Far != nil {
-		session.StillServes(p.far, ch)
+		session.CountRestoredBackend(p.far, ch)
 	}
 	p.resume(ch)
 	return p

@@ -70,10 +70,10 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage
 		return false
 	}
 	for i := range k.Leaving {
-		s.leaves(w, &k.Leaving[i], pass)
+		s.restoreLeaver(w, &k.Leaving[i], pass)
 	}
 	for i := range k.Prepared {
-		s.spare(w, &k.Prepared[i], pass)
+		s.restoreSpare(w, &k.Prepared[i], pass)
 	}
 	outage.Restore(s.stats(), k.BackEnds)
 	switch {
@@ -97,15 +97,15 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage
 	return true
 }
 
-// leaves restores a pair whose client has left, so that its remaining messages reach the backend.
-func (s *Service) leaves(w *session.Worker, k *KeptPair, pass session.Passage) {
+// restoreLeaver restores a pair whose client has left, so that its remaining messages reach the backend.
+func (s *Service) restoreLeaver(w *session.Worker, k *KeptPair, pass session.Passage) {
 	p := s.restorePair(w, k)
 	if !p.updateHead(nil) {
 		return
 	}
 	s.remember(p)
 	if p.restoreBackend(k, pass) && k.Far != nil && k.Left.Accept != "" {
-		session.StillServesAt(p.far, k.Left.Service, k.Left.Accept)
+		session.CountOrphanedBackend(p.far, k.Left.Service, k.Left.Accept)
 	}
 	if p.far == nil && p.state != stateQueued {
 		s.forget(p)
@@ -127,8 +127,8 @@ func (s *Service) forget(p *pair) {
 	p.w.SetHolding(p, false)
 }
 
-// spare restores a prepared connection.
-func (s *Service) spare(w *session.Worker, k *KeptSpare, pass session.Passage) {
+// restoreSpare restores a prepared connection.
+func (s *Service) restoreSpare(w *session.Worker, k *KeptSpare, pass session.Passage) {
 	r := &spare{w: w, greeting: k.Greeting, up: true, began: time.Now(), lease: s.upstreams.NewLease(upstream.Request{Framed: true})}
 	far := session.ContinueDialed(w, k.Far, nil, session.DialInfo{}, r, pass)
 	if far == nil {

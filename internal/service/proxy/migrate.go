@@ -32,7 +32,7 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 	case p.far != nil:
 		d, to := p.dialingTo(p.lease.URI())
 		p.far.Rehome(p, d, to)
-		session.Follow(p.far, ch)
+		session.ReassignBackend(p.far, ch)
 		p.far.SetHighWater(s.o.MaxPending)
 	case p.state == stateQueued && !p.lease.IsWaiting():
 		p.attempt().Wait()

@@ -41,8 +41,8 @@ func (s *Conn) ReportProgress() {
 func (s *Conn) onSignOfLife() {
 	if s.hasBegunClosing() {
 		s.extra.closing.IsGateway = true
-		s.extra.closing.clock.Reported()
-	} else if _, isAnswer := s.loop().pinged[&s.Entry]; !isAnswer && !s.dials() {
+		s.extra.closing.clock.NoteGatewayProgress()
+	} else if _, isAnswer := s.loop().pinged[&s.Entry]; !isAnswer && !s.isBackend() {
 		// Remember that the peer is a gateway, because its FIN may be read only after we have sent a Close frame.
 		s.more().isGateway = true
 	}
@@ -106,7 +106,7 @@ func (s *Conn) Close(code wsproto.Code, reason string) {
 	s.closing().Discards = true
 	omitsCloseFrame := s.out.inFrame || code == wsproto.CodeAbnormal
 	switch {
-	case s.shaking():
+	case s.isHandshaking():
 		s.t.Abort()
 	case s.State == session.StateOpen && omitsCloseFrame:
 		s.cut()
@@ -140,7 +140,7 @@ func (s *Conn) Revoke(code wsproto.Code, reason string) {
 // cut closes the connection after the queued data, without a Close frame. It first sends a signOfLife Pong where
 // needed, so that another gateway does not mistake the FIN for a confirmation of delivery.
 func (s *Conn) cut() {
-	backendMayReply := s.dials() && !s.Out.IsEmpty()
+	backendMayReply := s.isBackend() && !s.Out.IsEmpty()
 	if s.out.inFrame {
 		s.Loses()
 	} else if s.In.Messages > 0 || backendMayReply { // A backend may yet reply, and close, before it reads our FIN.
@@ -149,7 +149,7 @@ func (s *Conn) cut() {
 	s.sent()
 	s.SaveClientAddr()
 	s.State = session.StateEnded
-	if s.dials() && s.Out.IsEmpty() { // A backend that only sends may never close, and has nothing to lose by a reset.
+	if s.isBackend() && s.Out.IsEmpty() { // A backend that only sends may never close, and has nothing to lose by a reset.
 		s.t.CloseFast()
 		return
 	}
@@ -176,7 +176,7 @@ func (s *Conn) cutIfOrphaned() {
 func (s *Conn) advanceClosing() {
 	c := s.closing()
 	if s.State == session.StateOpen && c.Own.Code != 0 && !s.out.inFrame {
-		s.payControl()
+		s.flushControl()
 		s.writeClose(c.Own.Code, []byte(c.Own.Reason))
 		s.State = session.StateClosing
 		s.startClock()
@@ -200,7 +200,7 @@ func (s *Conn) onClose(payload []byte) {
 		s.Note(session.Ending{Reason: string(reason)})
 	}
 	if forwarder == nil && !s.hasBegunClosing() && !s.out.inFrame { // The commonest case allocates nothing.
-		s.payControl()
+		s.flushControl()
 		s.writeClose(code, reason)
 		s.finish(code, reason, nil)
 		s.t.Close()
@@ -245,7 +245,7 @@ func (s *Conn) checkClosing() {
 	// A half-closed TCP stream may run through a second gateway, which may not have read up to our Close frame yet. That
 	// gateway has timeouts of its own, so keep waiting.
 	if stream := session.ByteStreamOf(s); stream != nil && stream.IsHop() && !c.Discards {
-		c.clock.Reported()
+		c.clock.NoteGatewayProgress()
 	}
 	if !c.clock.Look(s.Worker(), s.closingPeer()) {
 		s.t.SetTimeout(c.clock.Interval())
@@ -288,7 +288,7 @@ func (s *Conn) Discarded(n int) bool {
 	if c.tooBig || c.discarded <= session.MaxDiscarded {
 		return true
 	}
-	if w := s.Worker(); w.CutOff != nil && !s.dials() {
+	if w := s.Worker(); w.CutOff != nil && !s.isBackend() {
 		w.CutOff(session.Cutoff{Route: s.Route(), Carrier: session.WebSockets, Client: s.RemoteAddr(), Why: session.ByLimit, Cause: errDiscarded})
 	}
 	return false
@@ -324,7 +324,7 @@ func (s *Conn) writeClose(code wsproto.Code, reason []byte) {
 	}
 	w := s.Worker()
 	s.Tally.Out.CountControl(wsproto.OpClose, 1)
-	if s.dials() {
+	if s.isBackend() {
 		w.Out = wsproto.AppendMaskedClose(w.Out[:0], code, reason, w.Mask())
 	} else {
 		w.Out = wsproto.AppendClose(w.Out[:0], code, reason)
@@ -340,7 +340,7 @@ func (s *Conn) EOF() {
 	if s.State == session.StateClosing {
 		s.closing().hasAll = !s.t.Sending() && !s.mayHaveBacklog() && !s.IsReceiving() && !s.closing().IsGateway
 	}
-	if s.dials() {
+	if s.isBackend() {
 		s.extra.dialed.hasBareEOF = !s.IsReceiving()
 	}
 	s.lose(io.ErrUnexpectedEOF)
@@ -350,14 +350,14 @@ func (s *Conn) EOF() {
 // HasClosedBetweenMessages reports whether a backend has sent a FIN behind a whole message, in place of a Close frame.
 func HasClosedBetweenMessages(backend session.Channel) bool {
 	s := Of(backend)
-	return s != nil && s.dials() && s.extra.dialed.hasBareEOF
+	return s != nil && s.isBackend() && s.extra.dialed.hasBareEOF
 }
 
 // mayHaveBacklog reports whether the peer could need more than the close timeout for the messages before our Close frame.
 // A client's pace is too uncertain to confirm a delivery by, so all that it was ever sent counts.
 func (s *Conn) mayHaveBacklog() bool {
 	left := session.ClientSide.WorkloadOf(s.Out.Volume())
-	if s.dials() {
+	if s.isBackend() {
 		left = s.closing().clock.WorkloadAtStart(s.Worker(), s.closingPeer())
 	}
 	return left.Total() > s.Worker().CloseTimeout
@@ -388,7 +388,7 @@ func (s *Conn) finish(code wsproto.Code, reason []byte, cause error) {
 	}
 	s.Fails(cause)
 	s.Worker().Over(s, code)
-	if s.dials() {
+	if s.isBackend() {
 		s.extra.dialed.cause = cause
 	}
 	s.recv.Closed(s, code, reason)

@@ -54,7 +54,7 @@ func TestCloseClockCountsOnlyThePeersOwnTime(t *testing.T) {
 		}},
 		"paused in a flood": {want: 16*time.Second + timeout, meanwhile: func(g *leg, _ time.Duration) {
 			g.ch.(*Conn).Close(wsproto.CodeGoingAway, "")
-			g.ch.(*Conn).In.Bytes += session.MaxUnderWay / 16
+			g.ch.(*Conn).In.Bytes += session.MaxBytesInFlight / 16
 			g.ch.Pause()
 		}},
 		"paused for a minute": {want: time.Minute + timeout, meanwhile: func(g *leg, since time.Duration) {

@@ -130,7 +130,7 @@ func PassDeflated(near, far session.Channel) {
 // Deflates reports whether far, a connection to a backend or nil, has agreed to permessage-deflate.
 func Deflates(far session.Channel) bool {
 	s := Of(far)
-	return s != nil && s.dials() && s.extra.dialed.deflates
+	return s != nil && s.isBackend() && s.extra.dialed.deflates
 }
 
 // DeflateSnapshot is the first version of the snapshot whose readers let a backend compress for a client that has a

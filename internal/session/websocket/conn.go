@@ -63,7 +63,7 @@ func (s *Conn) Continue(r *session.Route, u *session.Upgrade) {
 
 func (s *Conn) begin(u *session.Upgrade) {
 	r := s.Route()
-	s.Worker().Arrives(s, u)
+	s.Worker().RecordArrival(s, u)
 	if u.Deflate {
 		s.more().deflate = newCompression(&r.Options)
 	}
@@ -271,7 +271,7 @@ func (s *Conn) Drained() {
 		s.silence.heard(s.Worker())
 		s.extra.ping = s.out.inFrame
 	}
-	s.payControl()
+	s.flushControl()
 	if s.textPings() && s.extra.ext.owedPong && s.State == session.StateOpen {
 		s.extra.ext.pay(s)
 	}
@@ -342,7 +342,7 @@ func (s *Conn) Abort() {
 // tooManyFragments reports whether a client has split the current message into excessively many small fragments.
 func (s *Conn) tooManyFragments() bool {
 	n := s.in.dec.Fragments()
-	return n > maxFragments && s.in.dec.Announced() < int64(n)*minFragment && !s.dials()
+	return n > maxFragments && s.in.dec.Announced() < int64(n)*minFragment && !s.isBackend()
 }
 
 // HandlerFor returns the handler to install on the connection so that h gets its input: the throttle of s if there is

@@ -62,7 +62,7 @@ func (s *Conn) onControl(f *wsproto.Frame) {
 	}
 	isWithinRate := s.rate.within(s.Worker())
 	switch {
-	case !isWithinRate && !s.dials():
+	case !isWithinRate && !s.isBackend():
 		s.Fail(ErrControlRate)
 	case f.Op == wsproto.OpPing:
 		s.onPing(f)
@@ -74,7 +74,7 @@ func (s *Conn) onControl(f *wsproto.Frame) {
 // ping sends a Ping of our own.
 func (s *Conn) ping() {
 	l := s.loop()
-	if !s.dials() {
+	if !s.isBackend() {
 		l.pinged[&s.Entry] = time.Now()
 	}
 	if p, ok := l.pendingPings[s]; ok {
@@ -98,8 +98,8 @@ func (s *Conn) pong(f *wsproto.Frame) {
 	switch {
 	case s.State != session.StateOpen:
 	case s.out.inFrame || s.t.Over():
-		s.owePong(f.Data)
-	case s.dials():
+		s.deferPong(f.Data)
+	case s.isBackend():
 		s.control(wsproto.OpPong, f.Data)
 	default:
 		f.Op = wsproto.OpPong
@@ -115,7 +115,7 @@ func (s *Conn) pong(f *wsproto.Frame) {
 func (s *Conn) control(op wsproto.Opcode, payload []byte) {
 	w := s.Worker()
 	s.Tally.Out.CountControl(op, 1)
-	if s.dials() {
+	if s.isBackend() {
 		w.Out = wsproto.AppendMaskedFrame(w.Out[:0], op, payload, w.Mask())
 	} else {
 		w.Out = wsproto.AppendFrame(w.Out[:0], op, payload)
@@ -123,15 +123,15 @@ func (s *Conn) control(op wsproto.Opcode, payload []byte) {
 	s.write(w.Out)
 }
 
-// owePong keeps a Pong for later, in place of an earlier one.
-func (s *Conn) owePong(payload []byte) {
+// deferPong keeps a Pong for later, in place of an earlier one.
+func (s *Conn) deferPong(payload []byte) {
 	x := s.more()
 	x.pong = buffers.Set(x.pong, payload)
 }
 
-// payControl sends the deferred Ping and Pong, unless a data frame has been sent in part. The peer's time to answer
+// flushControl sends the deferred Ping and Pong, unless a data frame has been sent in part. The peer's time to answer
 // the Ping starts now.
-func (s *Conn) payControl() {
+func (s *Conn) flushControl() {
 	x := s.extra
 	if x == nil {
 		return

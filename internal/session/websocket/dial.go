@@ -107,11 +107,11 @@ func newKey(w *session.Worker) string {
 	return wsproto.Key(b)
 }
 
-// dials reports whether s is a connection to a backend.
-func (s *Conn) dials() bool { return s.extra != nil && s.extra.dialed != nil }
+// isBackend reports whether s is a connection to a backend.
+func (s *Conn) isBackend() bool { return s.extra != nil && s.extra.dialed != nil }
 
-// shaking reports whether the backend has yet to agree to the handshake.
-func (s *Conn) shaking() bool { return s.dials() && s.extra.dialed.shake != nil }
+// isHandshaking reports whether the backend has yet to agree to the handshake.
+func (s *Conn) isHandshaking() bool { return s.isBackend() && s.extra.dialed.shake != nil }
 
 // Cause implements [session.Dialed].
 func (s *Conn) Cause() error { return s.extra.dialed.cause }
@@ -134,7 +134,7 @@ func (s *Conn) WasReached() bool { return s.extra.dialed.reached }
 
 // AwaitsResponse reports whether the backend has accepted the connection, and has yet to respond to the handshake.
 func (s *Conn) AwaitsResponse() bool {
-	return s.State == session.StateOpen && s.shaking() && s.WasReached() && !s.extra.dialed.isRedirected
+	return s.State == session.StateOpen && s.isHandshaking() && s.WasReached() && !s.extra.dialed.isRedirected
 }
 
 // DetachHandshake ends a WebSocket that awaits its response, without telling its receiver. It returns the connection, which

@@ -69,7 +69,7 @@ type KeptExtension struct {
 
 // Keep implements [session.Session].
 func (s *Conn) Keep(p session.Passage) (any, bool) {
-	if s.shaking() {
+	if s.isHandshaking() {
 		return nil, false
 	}
 	w := s.Worker()
@@ -102,8 +102,8 @@ func (s *Conn) Keep(p session.Passage) (any, bool) {
 	var ok bool
 	if s.IsLink() {
 		k.State = s.State
-	} else if !s.dials() {
-		k.Mover = w.MoverOf(s)
+	} else if !s.isBackend() {
+		k.Mover = w.MoveTokenOf(s)
 		if h := s.heartbeat(); h != nil {
 			k.Heartbeat = h.text
 		}
@@ -161,7 +161,7 @@ func (k *KeptWebSocket) Continue(w *session.Worker, about *session.Kept, r *sess
 		s := &Conn{t: t, recv: session.Discard{}}
 		w.Continue(s, about, r)
 		k.restoreClient(s)
-		w.SetMover(s, k.Mover)
+		w.SetMoveToken(s, k.Mover)
 		s.recv = r.Resume(s, k.Receiver, p)
 		if k.Heartbeat != nil {
 			s.recv = &heartbeat{Receiver: s.recv, ws: s, text: k.Heartbeat}
@@ -256,6 +256,6 @@ func (k *KeptWebSocket) restore(s *Conn) {
 	if k.Closing != nil {
 		s.more().closing = new(*k.Closing)
 	} else if s.State == session.StateClosing { // Snapshots of release 1.5.1 have no Closing field.
-		s.more().closing = &Closing{Own: CloseFrame{Code: wsproto.CodeNormal}, Discards: !s.dials()}
+		s.more().closing = &Closing{Own: CloseFrame{Code: wsproto.CodeNormal}, Discards: !s.isBackend()}
 	}
 }

@@ -14,12 +14,12 @@ import (
 
 func TestMoverIsAWordOfTheClient(t *testing.T) {
 	for head, want := range map[string]string{
-		"GET /echo?.kl=Y&.kmove=abc1 HTTP/1.1\r\nHost: a\r\n\r\n":                                     "abc1",
-		"GET /echo HTTP/1.1\r\nHost: a\r\nKz-Move: abc1\r\n\r\n":                                      "abc1",
-		"GET /echo HTTP/1.1\r\nHost: a\r\n\r\n":                                                       "",
-		"GET /echo?.kmove= HTTP/1.1\r\nHost: a\r\n\r\n":                                               "",
-		"GET /echo?.kmove=A HTTP/1.1\r\nHost: a\r\n\r\n":                                              "",
-		"GET /echo?.kmove=" + strings.Repeat("a", session.MaxWord+1) + " HTTP/1.1\r\nHost: a\r\n\r\n": "",
+		"GET /echo?.kl=Y&.kmove=abc1 HTTP/1.1\r\nHost: a\r\n\r\n":                                         "abc1",
+		"GET /echo HTTP/1.1\r\nHost: a\r\nKz-Move: abc1\r\n\r\n":                                          "abc1",
+		"GET /echo HTTP/1.1\r\nHost: a\r\n\r\n":                                                           "",
+		"GET /echo?.kmove= HTTP/1.1\r\nHost: a\r\n\r\n":                                                   "",
+		"GET /echo?.kmove=A HTTP/1.1\r\nHost: a\r\n\r\n":                                                  "",
+		"GET /echo?.kmove=" + strings.Repeat("a", session.MaxTokenLen+1) + " HTTP/1.1\r\nHost: a\r\n\r\n": "",
 	} {
 		var r http1.Request
 		if _, err := r.Parse([]byte(head), http1.Limits{}); err != nil {

@@ -71,7 +71,7 @@ func ReportFailure(client session.Channel) {
 // HasReportedFailure reports whether the backend is a gateway that has called [ReportFailure].
 func HasReportedFailure(backend session.Channel) bool {
 	s := Of(backend)
-	return s != nil && s.dials() && s.extra.dialed.hasReportedFailure
+	return s != nil && s.isBackend() && s.extra.dialed.hasReportedFailure
 }
 
 // signOfStream is the payload of a Pong that tells a gateway with a TCP client that the backend speaks TCP too.
@@ -173,11 +173,11 @@ func (s *Conn) forgetPendingPings(p pendingPings) {
 
 // onPong forwards a Pong unless it answers a Ping of ours. It reports whether the Pong answers a forwarded Ping.
 func (s *Conn) onPong(payload []byte) (isAnswer bool) {
-	if s.dials() && string(payload) == signOfFailure {
+	if s.isBackend() && string(payload) == signOfFailure {
 		s.extra.dialed.hasReportedFailure = true
 		return false
 	}
-	if s.dials() && string(payload) == signOfStream {
+	if s.isBackend() && string(payload) == signOfStream {
 		if stream := session.ByteStreamOf(s); stream != nil {
 			stream.NoteHop()
 		}
@@ -232,7 +232,7 @@ func (s *Conn) controlForwarded() {
 // sendPong sends a Pong now, or at the end of the frame in progress.
 func (s *Conn) sendPong(payload []byte) {
 	if s.out.inFrame {
-		s.owePong(payload)
+		s.deferPong(payload)
 	} else {
 		s.control(wsproto.OpPong, payload)
 	}

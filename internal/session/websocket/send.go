@@ -49,7 +49,7 @@ func Forward(to session.Dialed, f *wsproto.Frame) {
 
 // afterFrame sends the control frames that have waited for the end of a data frame. s.extra must not be nil.
 func (s *Conn) afterFrame() {
-	s.payControl()
+	s.flushControl()
 	if s.extra.closing != nil {
 		s.advanceClosing()
 	}
@@ -131,13 +131,13 @@ func (s *Conn) SendShared(m *session.Shared) {
 	case s.extra == nil && !s.out.inFrame && !s.HasProgress() && !m.Copied && s.loop().reply.ws != s:
 		s.SentShared(m)
 		s.t.Lend(m.Frames)
-	case s.dials() || s.textPings():
+	case s.isBackend() || s.textPings():
 		for i := range m.Messages {
 			p := m.Messages[i].Payload
 			s.SendFrame(&wsproto.Frame{Op: m.Messages[i].Op, Fin: true, Len: int64(len(p)), Data: p})
 		}
 	case s.out.inFrame:
-		s.garbled()
+		s.abortMisframed()
 	default:
 		s.sent()
 		s.SentShared(m)
@@ -148,7 +148,7 @@ func (s *Conn) SendShared(m *session.Shared) {
 		if len(frames) >= longMessage && s.HasProgress() {
 			frames = s.announceBurst(m, frames)
 		}
-		s.payControl()
+		s.flushControl()
 		m.Send(s.t, frames)
 	}
 }
@@ -208,7 +208,7 @@ func (s *Conn) follow(f *wsproto.Frame) bool {
 	o := &s.out
 	switch {
 	case f.Off == 0 && o.inFrame, f.Off > 0 && !o.inFrame && len(f.Data) > 0:
-		s.garbled()
+		s.abortMisframed()
 		return false
 	case f.Off == 0 || o.inFrame:
 		o.inFrame, o.inMessage = !f.End(), !f.Last()
@@ -216,7 +216,7 @@ func (s *Conn) follow(f *wsproto.Frame) bool {
 	return true
 }
 
-func (s *Conn) garbled() {
+func (s *Conn) abortMisframed() {
 	s.State = session.StateEnded
 	s.t.Abort()
 }

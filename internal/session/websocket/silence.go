@@ -23,12 +23,12 @@ const (
 )
 
 // An idleAction is what to do with a connection when its idle timer fires.
-type due uint8
+type idleAction uint8
 
 const (
-	dueNothing due = iota
-	duePing
-	dueEnd
+	idleWait idleAction = iota
+	idlePing
+	idleClose
 )
 
 func (s *silence) heard(w *session.Worker) { *s = silence(w.Ticks()<<flagBits) | *s&(paused|reports) }
@@ -53,18 +53,18 @@ func (s silence) lasts(w *session.Worker) time.Duration {
 }
 
 // check returns the action that the idle time calls for under the timeout limit.
-func (s *silence) check(w *session.Worker, limit time.Duration) due {
+func (s *silence) check(w *session.Worker, limit time.Duration) idleAction {
 	if *s&paused != 0 {
 		s.heard(w)
 	}
 	switch silent := s.lasts(w); {
 	case *s&pinged != 0 && silent >= limit-session.Tick:
-		return dueEnd
+		return idleClose
 	case *s&pinged == 0 && silent >= limit/2-session.Tick:
 		s.pingedAfter(w, limit/2)
-		return duePing
+		return idlePing
 	}
-	return dueNothing
+	return idleWait
 }
 
 // pingedAfter records a Ping that was due after a silence of d. If it is late, the peer still has all its time to answer.
@@ -97,7 +97,7 @@ func (s silence) next(w *session.Worker, limit time.Duration) time.Duration {
 
 // inactivity returns the connection's inactivity timeout, or 0 if it has none.
 func (s *Conn) inactivity() time.Duration {
-	if s.dials() {
+	if s.isBackend() {
 		return s.extra.dialed.Inactivity
 	}
 	return s.Tally.Route.Options.Inactivity
@@ -141,7 +141,7 @@ func (s *Conn) AdvanceHeartbeat(pause time.Duration) {
 func (s *Conn) Timeout() {
 	limit := s.inactivity()
 	switch {
-	case s.State == session.StateEnded || s.shaking():
+	case s.State == session.StateEnded || s.isHandshaking():
 		s.lose(os.ErrDeadlineExceeded)
 		s.t.Abort()
 		return
@@ -153,8 +153,8 @@ func (s *Conn) Timeout() {
 		return
 	}
 	switch s.silence.check(s.Worker(), limit) {
-	case dueEnd:
-		if s.isReading() || s.keptWaiting() {
+	case idleClose:
+		if s.isReading() || s.isPingBlocked() {
 			s.silence.heard(s.Worker())
 			break
 		}
@@ -164,7 +164,7 @@ func (s *Conn) Timeout() {
 		s.lose(os.ErrDeadlineExceeded)
 		s.t.Close()
 		return
-	case duePing:
+	case idlePing:
 		s.isReading()
 		if s.isBehind() { // A peer with a backlog gets the whole timeout to show progress.
 			s.silence.asked(s.Worker())
@@ -208,13 +208,13 @@ func (s *Conn) signal(what wsx.Signal) {
 	case !s.out.inFrame:
 		s.control(wsproto.OpPong, nil)
 	case s.more().pong == nil:
-		s.owePong(nil)
+		s.deferPong(nil)
 	}
 }
 
-// keptWaiting reports whether our Ping is stuck behind an unfinished outgoing frame through no fault of the peer,
+// isPingBlocked reports whether our Ping is stuck behind an unfinished outgoing frame through no fault of the peer,
 // which is reading and is not in the middle of a message itself.
-func (s *Conn) keptWaiting() bool {
+func (s *Conn) isPingBlocked() bool {
 	return s.extra != nil && s.extra.ping && !s.t.Over() && s.decoder().Idle()
 }
 
@@ -254,7 +254,7 @@ func (s *Conn) checkLink() {
 	case s.silence&pinged == 0 && s.Silence() >= ping-session.Tick:
 		s.silence.pingedAfter(s.Worker(), ping)
 		s.signal(wsx.Ping)
-	case s.silence&pinged != 0 && s.Silence() >= limit-session.Tick && !s.keptWaiting():
+	case s.silence&pinged != 0 && s.Silence() >= limit-session.Tick && !s.isPingBlocked():
 		limiter.ClientGone()
 	}
 	s.armLink()
