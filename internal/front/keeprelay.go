@@ -141,7 +141,7 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	}
 	y.frames.signals = k.Signals
 	if k.Signals != nil {
-		w.SetMover(y, k.Signals.Mover)
+		w.SetMoveToken(y, k.Signals.Mover)
 	}
 	y.inner = k.Inner
 	y.watchSilence()

@@ -28,7 +28,7 @@ func (l *accessDeadline) arm(c session.Session, e *session.Entry, grace time.Dur
 		l.at = earliest // Snapshots store this time, so a binary upgrade does not renew the grace period.
 	}
 	l.disarm()
-	l.firm, l.stop = true, e.Worker().Loop.AfterRealTime(min(time.Until(l.at), session.LongestLogin), func() { session.Revoke(c, session.ByLogin, l.code, l.reason) })
+	l.firm, l.stop = true, e.Worker().Loop.AfterRealTime(min(time.Until(l.at), session.MaxLoginLifetime), func() { session.Revoke(c, session.ByLogin, l.code, l.reason) })
 }
 
 func (l *accessDeadline) disarm() {
@@ -57,7 +57,7 @@ func (v *visit) watchLogin() {
 	if l.at.IsZero() || l.stop != nil || !v.isUnsent() {
 		return
 	}
-	life := min(time.Until(l.at), session.LongestLogin)
+	life := min(time.Until(l.at), session.MaxLoginLifetime)
 	if !v.IsWaiting() {
 		life = max(life, loginGrace)
 	}

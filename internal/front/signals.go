@@ -120,7 +120,7 @@ func (b *bridge) greet(c session.Session) {
 	if s == nil {
 		return
 	}
-	w.SetMover(c, s.Mover)
+	w.SetMoveToken(c, s.Mover)
 	s.AwaitsFirst = s.Greets
 	if s.Greets {
 		w.Out = wsx.AppendContinue(w.Out[:0])

@@ -134,7 +134,7 @@ func TestRelayAsksItsClientToMove(t *testing.T) {
 		response := strings.TrimSuffix(upgradeAnswer, "\r\n") + line + "\r\n\r\n"
 		l.dials[0].data([]byte(response))
 		for y := range w.All() {
-			if word := w.MoverOf(y); word != "" {
+			if word := w.MoveTokenOf(y); word != "" {
 				y.SendSignal([]byte("\uf0ffM" + word))
 			}
 		}

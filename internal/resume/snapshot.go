@@ -102,7 +102,7 @@ func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
 		return nil, false
 	}
 	k := &SocketSnapshot{
-		Core: s.snapshot(), Protocol: s.Protocol(), Mover: s.Worker().MoverOf(s),
+		Core: s.snapshot(), Protocol: s.Protocol(), Mover: s.Worker().MoveTokenOf(s),
 		Out: s.out.Snapshot(), Acked: s.acked, Taken: s.taken, Unsent: s.unsent, Owed: s.owed,
 		Attempt: s.attempt, Code: s.code, Flags: uint8(s.flags &^ (ackTimed | drainPosted)), Deflated: s.is(deflated), MoreFlags: uint8(s.flags &^ deflated >> 8),
 	}
@@ -141,7 +141,7 @@ func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session
 	}
 	t.restore(s, &k.Core, current)
 	t.w.Continue(s, about, r)
-	t.w.SetMover(s, k.Mover)
+	t.w.SetMoveToken(s, k.Mover)
 	if k.Link != nil {
 		if s.link = k.Link.ContinueLink(t.w, r, (*socketLink)(s), p); s.link != nil {
 			s.link.ReassignLink(s)

@@ -64,7 +64,7 @@ func (t *Table) AcceptSocket(conn session.Transport, route *session.Route, o *Op
 	s.setClient(conn.RemoteAddr())
 	t.add(s, o)
 	t.w.Add(s, route, session.WebSockets)
-	t.w.Arrives(s, u)
+	t.w.RecordArrival(s, u)
 	link := websocket.AcceptLink(t.w, conn, route, u.LinkDeflate, (*socketLink)(s))
 	s.link = link
 	link.ReassignLink(s)

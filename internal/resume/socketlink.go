@@ -228,7 +228,7 @@ func (s *Socket) attach(c *candidate, count uint64) {
 	s.flags &^= opening
 	s.link.SetLinkReceiver((*socketLink)(s))
 	s.link.ReassignLink(s) // a reload may have come since the handshake
-	s.Worker().SetMover(s, c.mover)
+	s.Worker().SetMoveToken(s, c.mover)
 	noteReturn(s, s.link.RemoteAddr())
 	s.awaitClient()
 	s.sendContinue()
