@@ -9,26 +9,29 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Stream is a raw byte stream as a conversation: each read is delivered as
+// A Stream is the session of a TCP or UDP peer: each read is delivered as
 // one whole binary frame, and of a frame that is sent only the payload goes
-// out. It serves tcp accepts and connects to back ends.
+// out. It serves tcp accepts and connections to backends.
 type Stream struct {
 	Entry
 	t       Transport
 	recv    Receiver
 	cause   error
-	message *Assembler     // of one that is to be a datagram; nil for tcp
-	closing *streamClosing // nil until CloseWrite
+	message *Assembler     // Collects the fragments of the next outgoing datagram. It is nil for TCP.
+	closing *streamClosing // The state of the close. It is nil until CloseWrite.
 
 	sentAt uint32 // the tick at which bytes were last sent to the peer, or seen on their way to it
 	bulkAt uint32 // the tick of the latest read of MinBacklogRead bytes or more
 	linger lingerState
+
+	// wasLastWriteAlert says that the latest write had the size of a TLS close_notify.
+	wasLastWriteAlert bool
 }
 
-// MaxDatagram is what fits into a datagram over IPv4, in bytes. More is cut.
+// MaxDatagram is the largest UDP payload over IPv4, in bytes.
 const MaxDatagram = 65507
 
-// AcceptStream begins the conversation of an admitted client that speaks no protocol of ours: an accepted tcp
+// AcceptStream begins the session of an admitted client that speaks no protocol of ours: an accepted tcp
 // connection, or the datagrams of one address. It takes over claim.
 func (w *Worker) AcceptStream(req *Request, r *Route, by Carrier, claim *clientlimit.Claim) Handler {
 	t := req.Client
@@ -48,8 +51,8 @@ func (w *Worker) AcceptStream(req *Request, r *Route, by Carrier, claim *clientl
 	return HandlerOf(s.t, s)
 }
 
-// DialStream connects and returns the conversation at once. A failure to connect is its end.
-// On a path for datagrams, each message is one.
+// DialStream connects and returns the session at once. If the dial fails, recv gets Closed.
+// For a UDP backend, each message becomes one datagram.
 func DialStream(w *Worker, to DialInfo, recv Receiver) *Stream {
 	s := &Stream{Entry: w.BackendEntry(), recv: recv}
 	if dialinfo.CarriesDatagrams(to.Path) {
@@ -116,7 +119,7 @@ func (s *Stream) Drained() {
 	}
 }
 
-// SetTimeout has the receiver, a [Pair], told once after d.
+// SetTimeout arranges for [Pair].Timeout to be called once, after d.
 func (s *Stream) SetTimeout(d time.Duration) { s.t.SetTimeout(d) }
 
 // HasEOF reports whether the peer has ended its direction.
@@ -168,7 +171,7 @@ func (s *Stream) SendFrame(f *wsproto.Frame) {
 		}
 	case len(f.Data) > 0:
 		s.Sent(f)
-		s.sentAt = s.Worker().Ticks()
+		s.sentAt, s.wasLastWriteAlert = s.Worker().Ticks(), isAlertSize(len(f.Data))
 		s.Worker().WritePayload(s.t, f.Data)
 	}
 }

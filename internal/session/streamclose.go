@@ -18,6 +18,9 @@ const (
 	replyTime = 45 * time.Second
 	// shutdownReplyTime is how much of replyTime a shutdown waits for.
 	shutdownReplyTime = 15 * time.Second
+	// backlogTime is how long the answer to a Close frame waits for the backlog of the TCP side. It is short, because the
+	// backlog of a live feed never ends for a slow client.
+	backlogTime = 2 * time.Second
 )
 
 // A streamClosing is the state of a [Stream] after CloseWrite. A snapshot stores its exported fields.
@@ -223,7 +226,7 @@ func (c *streamClosing) check(s *Stream) {
 	case s.t.HasEOF():
 		s.end(wsproto.CodeNormal, io.EOF)
 		return
-	case peer.IsPaused && c.clock.bytesSinceStart(peer) <= MaxDiscarded: // The peer's own backlog is delivered first.
+	case peer.IsPaused && since(s.Worker(), c.clock.began) < backlogTime: // The peer's own backlog is delivered first.
 	case peer.IsAwaited():
 		peer.Pair.AnswerFor(s)
 	}

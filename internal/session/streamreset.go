@@ -55,7 +55,14 @@ func hasLostOutput(s *Stream) bool {
 	if s.Failure() == BrokenOff {
 		return s.t.Over()
 	}
-	return s.Failure() == WriteRefused
+	return s.Failure() == WriteRefused && !s.wasLastWriteAlert
+}
+
+// isAlertSize reports whether n bytes may be an encrypted TLS alert. If TLS is passed through, one peer's close_notify
+// often finds the other gone, which is no loss for the access log.
+func isAlertSize(n int) bool {
+	const tls13, tls12GCM, tls12ChaCha = 24, 31, 23
+	return n == tls13 || n == tls12GCM || n == tls12ChaCha
 }
 
 // PassFailure resets the other side of a stream that has failed. The reset follows the bytes of the failed side, and its
@@ -99,8 +106,8 @@ func (s *Stream) Cut(withReset bool) {
 }
 
 // Discarded implements engine.Discarder. It notes that bytes of the peer have reached nobody.
-func (s *Stream) Discarded(int) bool {
-	if s.Side() == ClientSide {
+func (s *Stream) Discarded(n int) bool {
+	if s.Side() == ClientSide && !isAlertSize(n) {
 		s.Loses()
 	}
 	switch {

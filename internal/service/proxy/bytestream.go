@@ -90,10 +90,16 @@ func (s *byteStream) hasBackendFailed(far session.Dialed, frame closeFrame) bool
 	return far.Cause() != nil || reportsFailure(far, frame)
 }
 
-// passBackendFailure resets the client of a backend that has failed.
-func (s *byteStream) passBackendFailure(far session.Dialed) {
+// passBackendEnd resets the client if its backend far, which has ended with frame, has failed.
+func (s *byteStream) passBackendEnd(far session.Dialed, frame closeFrame) {
 	switch near := s.p.near; {
 	case !s.isOpen():
+	case !isBytes(near) && near.IsClosing() && s.CheckTransfer():
+		// The outer gateway has the backend's Close frame, and would let its client finish an upload that nobody reads.
+		if t := near.Connection(); t != nil {
+			t.CloseWithReset()
+		}
+	case !s.hasBackendFailed(far, frame):
 	case isBytes(near) && isBytes(far):
 		session.PassFailure(streamOf(far), streamOf(near))
 	case isBytes(far) && streamOf(far).Failure() == session.WriteRefused: // the Close frame passes its FIN on

@@ -140,6 +140,30 @@ func TestFailedWriteResetsTheWriter(t *testing.T) {
 	}
 }
 
+func TestRefusedCloseNotifyIsNoLoss(t *testing.T) {
+	_, near, far := connectedStream(t)
+	client := near.Handler.(*session.Stream)
+	far.Says("\x17\x03\x03\x00\x13" + strings.Repeat("x", 0x13))
+	near.Handler.Closed(syscall.EPIPE)
+	if client.IsIncomplete() {
+		t.Error("the access log shows a loss")
+	}
+}
+
+func TestCloseWaitsBrieflyForTheBacklogOfATCPBackend(t *testing.T) {
+	r := newRig(t, Options{})
+	_, near := acceptSender(t, r, session.Options{})
+	far := r.last(1)
+	far.Connect()
+	near.Full = true
+	far.Says("feed")
+	near.send(wsproto.OpClose, normalClose)
+	r.lookFor(time.Second, far)
+	near.want(":feed")
+	r.lookFor(time.Second, far)
+	near.want("close:" + normalClose)
+}
+
 func TestEOFOfAWebSocketBackend(t *testing.T) {
 	for name, tt := range map[string]struct {
 		before func(far frameWire)

@@ -301,8 +301,8 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 			t.reportFailure(frame)
 		}
 	}
-	if t.stream != nil && t.stream.hasBackendFailed(far, end) {
-		t.stream.passBackendFailure(far)
+	if t.stream != nil {
+		t.stream.passBackendEnd(far, end)
 	}
 	p.closeClient(frame.code, frame.reason)
 }

@@ -65,6 +65,14 @@ func (e *end) lacksOnlyLateBytes() bool {
 	return e.other.carrier == "tcp" && e.hasClosedOnTCP() && e.hasAllSentBefore(e.closedAt)
 }
 
+// hasClosedOnBacklog reports whether a slow client has closed while its TCP backend was congested, and has had its time for
+// the backlog. The gateway cannot know whether that is the rest of a reply, or a feed without end.
+func (e *end) hasClosedOnBacklog() bool {
+	const backlogTime = 2 * time.Second
+	isSlowCloser := e.isClient() && e.other.carrier == "tcp" && e.hasClosedOnTCP() && e.script.pace != pace{}
+	return isSlowCloser && e.toldAt-e.closedAt >= backlogTime && e.handled >= hostBytes && e.missing() <= gatewayBytes
+}
+
 // hasHalfClosedOnWebSocket reports whether a TCP end lacks only what was sent after its FIN, which has become a Close frame.
 // The gateway cannot know that it was only a half-close.
 func (e *end) hasHalfClosedOnWebSocket() bool {
