@@ -120,12 +120,16 @@ func (b *backend) serveWebSocket(rw bufferedConn, conn net.Conn, m *member) {
 	}
 	b.conns[conn] = m
 	defer delete(b.conns, conn)
-	for !m.isIll || !b.f.Is("illness", "backend-fails") {
+	for isFirst := true; !m.isIll || !b.f.Is("illness", "backend-fails"); isFirst = false {
 		message, err := wsutil.ReadClientText(rw)
 		if err != nil {
 			return
 		}
-		if strings.HasPrefix(string(message), rejectedPrefix) {
+		isRejected := strings.HasPrefix(string(message), rejectedPrefix)
+		if isFirst {
+			m.admissions = append(m.admissions, admission{b.f.now(), isRejected})
+		}
+		if isRejected {
 			b.f.recordRejection(m)
 			break
 		}

@@ -45,7 +45,8 @@ type fleet struct {
 	isLooping  bool          // members relay clients in a circle
 	isComplete bool          // the plan was played to its end
 
-	hasRejectedTrial bool // see checkNotAvoided
+	hasRejectedTrial bool            // see checkNotAvoided
+	extendedGrace    []time.Duration // see watchVerdictAge
 }
 
 // A member is one gateway of a fleet, across its restarts.
@@ -59,6 +60,7 @@ type member struct {
 	isDown   bool // its backend answers 503, in an incident
 	sessions int  // that it serves, as their clients see it
 
+	admissions []admission   // of its backend, in order
 	repairedAt time.Duration // 0 if it never was
 	rejectedAt time.Duration // when its backend last closed a client that the application does not want
 

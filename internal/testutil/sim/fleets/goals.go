@@ -105,6 +105,9 @@ func (j *judgment) checkRelease() {
 				first = a
 			case j.outrunsTheNews(first, a):
 				j.out.Excuse("retry-outruns-the-news")
+			case j.isInExtendedGrace(first) || j.isInExtendedGrace(a):
+				j.out.Excuse("rejections-look-like-shared-outage")
+				first = a
 			default:
 				return true
 			}

@@ -83,7 +83,8 @@ func (j *judgment) mayBeHeld(c *client) bool {
 	isBound := j.Is("course", "lasting") && j.showsInClients() && j.hasCookieAffinity()
 	const lateAttempts = 2
 	thirdLast := c.attempts[max(len(c.attempts)-1-lateAttempts, 0)]
-	return isBound && (j.verdictAt == 0 || thirdLast.began < j.verdictAt+affinityGrace)
+	isInGrace := j.verdictAt == 0 || thirdLast.began < j.verdictAt+affinityGrace || j.isInExtendedGrace(thirdLast)
+	return isBound && isInGrace
 }
 
 // checkBystanders requires that an illness leaves alone the residents whose connections it does not touch.
