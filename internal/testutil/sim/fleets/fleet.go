@@ -45,8 +45,9 @@ type fleet struct {
 	isLooping  bool          // members relay clients in a circle
 	isComplete bool          // the plan was played to its end
 
-	hasRejectedTrial bool            // see checkNotAvoided
-	extendedGrace    []time.Duration // see watchVerdictAge
+	hasRejectedTrial bool   // see checkNotAvoided
+	extendedGrace    period // see watchRejections
+	withoutVerdict   period // likewise
 }
 
 // A member is one gateway of a fleet, across its restarts.

@@ -64,6 +64,9 @@ func (j *judgment) checkFailures() {
 	}
 	late := only(j.visitorsSince(since), func(c *client) bool { return !slices.Contains(forgiven, c) })
 	allowed := trials + int(math.Ceil(failedShare*float64(len(late))))
+	if count(late, (*client).hasFailedFirst) > allowed {
+		late = j.withoutExcused(apparentOutage, late, (*client).hasFailedFirst, j.arrivedWithoutVerdict)
+	}
 	text := fmt.Sprintf("late visitors fail their first attempt, or wait over %v", maxWait)
 	j.limit("more-failures", text, allowed, late, (*client).hasFailedFirst)
 }
@@ -105,8 +108,8 @@ func (j *judgment) checkRelease() {
 				first = a
 			case j.outrunsTheNews(first, a):
 				j.out.Excuse("retry-outruns-the-news")
-			case j.isInExtendedGrace(first) || j.isInExtendedGrace(a):
-				j.out.Excuse("rejections-look-like-shared-outage")
+			case j.extendedGrace.includes(first), j.extendedGrace.includes(a):
+				j.out.Excuse(apparentOutage)
 				first = a
 			default:
 				return true

@@ -74,6 +74,7 @@ func (j *judgment) checkStranded() {
 	})
 	isStranded := func(c *client) bool { return c.isStranded }
 	group = j.withoutExcused("held-by-cookie", group, isStranded, j.mayBeHeld)
+	group = j.withoutExcused(apparentOutage, group, isStranded, j.leftWithoutVerdict)
 	j.limit("stranded", "clients never get in or never come back", 0, group, isStranded)
 }
 
@@ -83,7 +84,7 @@ func (j *judgment) mayBeHeld(c *client) bool {
 	isBound := j.Is("course", "lasting") && j.showsInClients() && j.hasCookieAffinity()
 	const lateAttempts = 2
 	thirdLast := c.attempts[max(len(c.attempts)-1-lateAttempts, 0)]
-	isInGrace := j.verdictAt == 0 || thirdLast.began < j.verdictAt+affinityGrace || j.isInExtendedGrace(thirdLast)
+	isInGrace := j.verdictAt == 0 || thirdLast.began < j.verdictAt+affinityGrace || j.extendedGrace.includes(thirdLast)
 	return isBound && isInGrace
 }
 

@@ -9,7 +9,10 @@ import (
 
 // The application rejects unwanted clients with 1011, as a broken backend does. So while the latest client of every healthy
 // member is a rejected one, a gateway cannot tell the fleet from one in a shared outage. The manual says that a verdict does
-// not age then, and that it can end. This file works out from the backends' records how long that delays the release of affinity.
+// not begin or age then, and that it can end. This file finds those seconds in the backends' records.
+
+// apparentOutage names the exception for the clients that fail in those seconds.
+const apparentOutage = "rejections-look-like-shared-outage"
 
 // An admission is a backend's decision about one WebSocket.
 type admission struct {
@@ -72,23 +75,58 @@ func (c *verdictClock) tick(now time.Duration, isAvoided, looksLikeOutage bool) 
 	}
 }
 
-// watchVerdictAge records the seconds in which rejections keep the verdict on the last member younger than affinityGrace.
-func (f *fleet) watchVerdictAge() {
-	if !f.Is("visits", "rejected") || !f.hasIllBackend() || !f.hasCookieAffinity() {
+// watchRejections records the seconds in which an apparent outage keeps the last member from being avoided, and those in
+// which it keeps the verdict younger than affinityGrace. After such an outage, balancers have learningTime for a new verdict.
+func (f *fleet) watchRejections() {
+	if !f.Is("visits", "rejected") || !f.hasIllBackend() || f.Is("who", "all") {
 		return
 	}
 	var clock verdictClock
-	for time.Sleep(time.Second); f.last().isIll && !f.isOver(); time.Sleep(time.Second) {
-		_, isAvoided := f.avoids(f.members[0], f.last())
-		clock.tick(f.now(), isAvoided, f.looksLikeOutage())
-		if clock.age < affinityGrace && f.now() >= f.verdictAt+affinityGrace {
-			f.extendedGrace = append(f.extendedGrace, f.now())
+	var learnsUntil time.Duration
+	for time.Sleep(time.Second); f.last().isIll; time.Sleep(time.Second) {
+		now, looksLikeOutage := f.now(), f.looksLikeOutage()
+		if looksLikeOutage {
+			learnsUntil = now + learningTime
+		}
+		isAvoided := f.isAvoidedByAll(f.last())
+		if !isAvoided && now <= learnsUntil {
+			f.withoutVerdict = append(f.withoutVerdict, now)
+			f.w.Notef("rejections at the healthy members keep %s from being avoided", f.last().name)
+		}
+		if f.verdictAt == 0 || now <= f.verdictAt {
+			continue
+		}
+		clock.tick(now, isAvoided, looksLikeOutage)
+		if clock.age < affinityGrace && now >= f.verdictAt+affinityGrace {
+			f.extendedGrace = append(f.extendedGrace, now)
 			f.w.Notef("rejections at the healthy members have kept the verdict's age at %v", clock.age)
 		}
 	}
 }
 
-// isInExtendedGrace reports whether a began while rejections delayed the release of affinity at some balancer.
-func (f *fleet) isInExtendedGrace(a *attempt) bool {
-	return slices.ContainsFunc(f.extendedGrace, func(at time.Duration) bool { return (a.began - at).Abs() <= newsTime })
+func (f *fleet) isAvoidedByAll(m *member) bool {
+	for _, viewer := range f.members {
+		if _, ok := f.avoids(viewer, m); !ok {
+			return false
+		}
+	}
+	return true
+}
+
+// A period is a set of seconds, each given by the time at which it was sampled.
+type period []time.Duration
+
+// includes reports whether a began in p, give or take the time by which balancers differ.
+func (p period) includes(a *attempt) bool {
+	return slices.ContainsFunc(p, func(at time.Duration) bool { return (a.began - at).Abs() <= newsTime })
+}
+
+// arrivedWithoutVerdict reports whether c made its first attempt while an apparent outage kept the ill member in use.
+func (f *fleet) arrivedWithoutVerdict(c *client) bool {
+	return f.withoutVerdict.includes(c.attempts[0])
+}
+
+// leftWithoutVerdict reports the same of its last two attempts. Its departure may have cut the last one short.
+func (f *fleet) leftWithoutVerdict(c *client) bool {
+	return slices.ContainsFunc(c.attempts[max(len(c.attempts)-2, 0):], f.withoutVerdict.includes)
 }

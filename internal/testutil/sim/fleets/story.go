@@ -17,6 +17,7 @@ func (f *fleet) playStory() {
 	}
 	f.beginIllness()
 	go f.watchVerdict()
+	go f.watchRejections()
 	if f.Is("course", "lasting") {
 		f.awaitLearning()
 		f.playFinalPeriod()

@@ -30,7 +30,6 @@ func (f *fleet) watchVerdict() {
 			f.verdictAt = f.now()
 			f.w.Notef("%s is avoided %v after it fell ill, and %d clients have failed: %s",
 				f.last().name, (f.verdictAt - f.illSince()).Round(time.Second), len(f.victims()), reason)
-			f.watchVerdictAge()
 			return
 		}
 	}
