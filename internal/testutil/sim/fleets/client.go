@@ -98,6 +98,16 @@ func (c *client) endAttempt() {
 
 func (c *client) latest() *attempt { return c.attempts[len(c.attempts)-1] }
 
+// previousVisit returns the visit of the same user before c, or nil.
+func (c *client) previousVisit() *client {
+	for _, other := range slices.Backward(c.f.clients) {
+		if other.user == c.user && other.arrival < c.arrival {
+			return other
+		}
+	}
+	return nil
+}
+
 // onResponse takes a message from the backend.
 func (c *client) onResponse(message string) {
 	name, marker, _ := strings.Cut(message, " ")

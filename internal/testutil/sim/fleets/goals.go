@@ -140,14 +140,27 @@ func (j *judgment) checkAffinity() {
 	if !j.Is("rebalance", "off") {
 		j.except("lost-affinity", "rebalancing") // the operator has put even load above affinity (reference/draining.md)
 	}
-	if j.Is("backend", "shared") && j.Is("illness", "backend-refuses", "backend-silent") {
-		j.except("lost-affinity", "relayed-backend") // the ill member may reach the backend through another one, which the backend then takes for the client's member
-	}
 	returning := only(j.clients, func(c *client) bool { return c.attempts[0].home != nil })
 	returning = j.withoutExcused("member-without-address", returning, (*client).hasChangedMember, func(c *client) bool {
 		return j.hasLostItsAddress(c.attempts[0].home)
 	})
+	returning = j.withoutExcused("relayed-backend", returning, (*client).hasChangedMember, j.mayHaveUsedBackendRelay)
 	j.limit("lost-affinity", "returning users that have not failed get another member", 0, returning, (*client).hasChangedMember)
+}
+
+// mayHaveUsedBackendRelay reports whether c, or its user's previous visit, came while the ill member could reach its backend
+// through another one (reference/backend-relay.md). The response then names that other member, whatever the cookie says.
+func (j *judgment) mayHaveUsedBackendRelay(c *client) bool {
+	if j.Is("defaults", "none") || !j.Is("illness", "backend-refuses", "backend-silent") {
+		return false
+	}
+	const returnTime = 13 * time.Second // 2 s for a probe, 10 s in which the direct path must work, and the next tick
+	isDuringRelay := func(a *attempt) bool { return a.began > onset-maxWait && a.began < j.curedAt+returnTime }
+	previous := c.previousVisit()
+	if previous != nil && isDuringRelay(previous.latest()) {
+		return true
+	}
+	return isDuringRelay(c.attempts[0])
 }
 
 // hasLostItsAddress reports whether the other members have no URL at which they could reach m and no one else.

@@ -75,8 +75,8 @@ func (c *client) String() string {
 		told = append(told, a.String())
 	}
 	story := fmt.Sprintf("%s, with %d attempts: %s", c.name, len(c.attempts), strings.Join(told, ", "))
-	if earlier := only(c.f.clients, func(o *client) bool { return o.user == c.user && o.arrival < c.arrival }); len(earlier) > 0 {
-		story += fmt.Sprintf("; its previous visit ended with an attempt %v", earlier[len(earlier)-1].latest())
+	if previous := c.previousVisit(); previous != nil {
+		story += fmt.Sprintf("; its previous visit ended with an attempt %v", previous.latest())
 	}
 	return story
 }
