@@ -17,10 +17,10 @@ type BadResponse string
 
 func (r BadResponse) Error() string { return string(r) }
 
-// A checkFailure is why an endpoint fails its active check. Only a probe that succeeds ends it: a server may well serve
-// clients while it asks to get none. Routing and all that operators see derive from it. It is immutable.
+// A checkFailure records why an endpoint fails its active health check. Only a successful probe clears it, since a server
+// may keep serving clients while its health URL asks for none. Both routing and status reports read it. It is immutable.
 type checkFailure struct {
-	err   error // of the latest probe
+	err   error // the error of the latest probe
 	since time.Time
 }
 
@@ -70,7 +70,7 @@ func (b *Backend) failedCheck() (failure *checkFailure) {
 		if f == nil {
 			return nil
 		}
-		if failure == nil || !failure.hasConnected() { // on localhost, the other address family refuses
+		if failure == nil || !failure.hasConnected() { // prefer a real response: on localhost, the unused address family always refuses
 			failure = f
 		}
 	}
@@ -96,5 +96,5 @@ func (b *Backend) Untested() bool {
 	return len(endpoints) > 0 && !slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.untested.Load() })
 }
 
-// refuses reports whether e gets no client, even as a last resort.
+// refuses reports whether the pool must not use e even when no other endpoint is left.
 func (p *Pool) refuses(e *Endpoint) bool { return p.o.RefuseUnhealthy && e.failure.Load() != nil }

@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 )
 
-// A back end that listens on one address of its name alone is well, and clients find that one.
+// A backend that listens on one address of its name alone is well, and clients find that one.
 func TestBackEndAtOneOfItsAddresses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		off := netip.MustParseAddrPort("127.0.0.1:80")

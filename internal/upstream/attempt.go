@@ -9,14 +9,16 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A Caller is a service's side of an [Attempt]. Its methods run on the loop of the attempt.
+// A Caller is the set of callbacks through which an [Attempt] drives a service. They run on the attempt's event loop.
 type Caller interface {
-	// OnAcquired gets the result of each [Lease.Acquire] or wait, after which the lease may belong to a later
-	// configuration. It reports false if the caller goes on by itself, for example on an idle connection.
+	// OnAcquired receives the result of each [Lease.Acquire] or wait; a reload may have moved the lease to a newer pool
+	// meanwhile. It returns false to stop the attempt, for example because the caller reuses an idle connection.
 	OnAcquired(err error) bool
-	// BeginWait reports whether the client waits for an endpoint, and until when by package runclock. The zero time never comes.
+	// BeginWait reports whether the client is willing to wait for an endpoint, and its deadline on the clock of package runclock. A
+	// zero deadline means no limit.
 	BeginWait() (deadline time.Time, waits bool)
-	// Dial opens the connection that [Lease.DialInfo] describes. [Lease.Connected] or [Attempt.Fail] follows.
+	// Dial opens the connection that [Lease.DialInfo] describes. The caller reports the result with [Lease.Connected] or
+	// [Attempt.Fail].
 	Dial()
 	// MayRetry is told of a failure, and reports whether another endpoint may be tried.
 	MayRetry(err error) bool
@@ -24,9 +26,9 @@ type Caller interface {
 	OnUnserved(err error)
 }
 
-// An Attempt gets one client a connection to a backend: it takes a lease, waits for one if it must, has the caller dial,
-// and after a failure goes on to the next endpoint. All its state is in the lease, so a service makes one wherever it
-// needs one, and a connection that is established keeps no memory for it.
+// An Attempt connects one client to a backend. It acquires a lease, waits in the queue if necessary, asks the caller to
+// dial, and tries the next endpoint after a failure. All state is in the lease, so an Attempt is a temporary value that
+// need not be stored.
 type Attempt struct {
 	Lease  *Lease
 	Loop   interface{ Post(fn func()) bool }
@@ -36,7 +38,8 @@ type Attempt struct {
 // Start begins with the best endpoint that the lease has not tried.
 func (a Attempt) Start() { a.Continue(a.Lease.Acquire()) }
 
-// StartLate is Start for a lease that may have been made before a reload.
+// StartLate is like Start, but first moves the lease to the current pool, in case the configuration has been reloaded
+// since the lease was made.
 func (a Attempt) StartLate() {
 	if a.Lease.followReload() {
 		a.Start()
@@ -45,14 +48,15 @@ func (a Attempt) StartLate() {
 	}
 }
 
-// Continue goes on with the result of acquiring the lease.
+// Continue passes err, the result of acquiring the lease, to [Caller.OnAcquired], and then calls Proceed unless the caller
+// declines.
 func (a Attempt) Continue(err error) {
 	if a.Caller.OnAcquired(err) {
 		a.Proceed(err)
 	}
 }
 
-// Proceed is Continue for a caller that has seen the result already.
+// Proceed dials, waits or gives up, depending on err, the result of acquiring the lease.
 func (a Attempt) Proceed(err error) {
 	switch {
 	case err == nil && a.Lease.mayDial():
@@ -78,15 +82,16 @@ func (a Attempt) Wait() {
 // A Failure says what a failed dial shows about its endpoint.
 type Failure uint8
 
-// The failures.
+// The kinds of dial failure.
 const (
 	Unreachable     Failure = iota // nothing was sent; see [Lease.Fail]
 	HandshakeFailed                // the request may have arrived; see [Lease.FailHandshake]
 	ClientRejected                 // the endpoint works, but not for this client; see [Lease.Skip]
 )
 
-// Fail records that the dial has ended with err, and goes on to the next endpoint if the caller allows that. A connection
-// that [IsDropped] has not failed: its client waits for its turn, and the caller is not asked. Nor has one that is redialed.
+// Fail records that the dial failed with err, and tries the next endpoint if the caller allows it. Two cases do not count
+// as failures: after a drop by a full listen queue the client waits for its turn, and with Options.Redials the same
+// endpoint is dialed again.
 func (a Attempt) Fail(f Failure, err error) {
 	if l := a.Lease; l.releaseIfDropped(err) {
 		a.Wait()
@@ -112,14 +117,15 @@ func (a Attempt) Fail(f Failure, err error) {
 	if !a.Caller.MayRetry(err) {
 		return
 	}
-	if err = a.Lease.Acquire(); err != nil && isStalled { // with nowhere else to go, the client may as well wait
+	err = a.Lease.Acquire()
+	if err != nil && isStalled { // with nowhere else to go, the client may as well wait
 		a.Lease.retry.err, err = nil, ErrBusy
 	}
 	a.Continue(err)
 }
 
-// DialInfo says how to connect to the leased endpoint. direct is the path to its backend, which a relay replaces. The
-// result is for one dial, which must follow.
+// DialInfo returns the parameters for dialing the leased endpoint. direct is the network path to use unless the endpoint
+// is relayed. The result holds a place in the pacer's window, so the caller must dial exactly once with it.
 func (l *Lease) DialInfo(direct session.Path) session.DialInfo {
 	if r := l.endpoint.relay; r != nil {
 		return session.DialInfo{Addr: r.Via, Path: r.Path}
@@ -159,10 +165,10 @@ func (l *Lease) Connect(ctx context.Context, deadline time.Time, dial DialFunc) 
 	}
 }
 
-// Bind has the attempts of l go to e only, whatever its health and limits, and end with the first failure.
+// Bind restricts l to the endpoint e, regardless of its health and limits. A failed attempt is then not retried.
 func (l *Lease) Bind(e *Endpoint) { l.retryState().bound = e }
 
-// takeBoundSlot is takeSlot after Bind.
+// takeBoundSlot takes a slot at the endpoint that was set by [Lease.Bind].
 func (l *Lease) takeBoundSlot() error {
 	switch e := l.retry.bound; {
 	case l.Err() != nil:

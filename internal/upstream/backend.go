@@ -17,9 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// Stats count the connections and failures of a backend, and log its outages. Connected and Opened raise the gauge of
-// open connections and Ended lowers it; Refused counts a failed dial, Failed the clients that were lost, Probed a probe,
-// and Works a success, which ends an outage.
+// Stats counts the connections and failures of a backend, and logs its outages.
 type Stats = outage.BackEnd
 
 // A ProbeFunc reports whether the server at addr would serve a client. It may block until ctx ends.
@@ -37,14 +35,14 @@ type Backend struct {
 	// Probe is the health check. Without one, endpoints are never marked down, since nothing would mark them up.
 	Probe     ProbeFunc
 	Datagrams bool // it speaks UDP, where a probe that succeeds proves nothing
-	HTTP      bool // clients wait for responses, not only for connections
+	HTTP      bool // it speaks HTTP, so its latency is the time to a response rather than to a connection
 
 	*BackendState     // [New] looks it up by URI, unless it is set
-	Index         int // in the pool; set by [New]
+	Index         int // the position in [Pool.Backends]; set by [New]
 
-	pool    *Pool // nil for a source of a broadcast service that connects to the gateway
+	pool    *Pool // nil for a broadcast source, which dials the gateway and so is in no pool
 	weight  float64
-	viewURI string // see View.URIs; "" without a view
+	viewURI string // the backend's entry in View.URIs; "" if the pool has no View
 }
 
 // A BackendState is the part of a backend that outlasts reloads. It identifies the backend across configurations.

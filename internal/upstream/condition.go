@@ -16,30 +16,30 @@ type Health struct {
 	Condition outage.Condition // "" if all is well
 	Since     time.Time
 	Reason    string
-	Clients   Fate // of a backend that is down
+	Clients   Fate // what happens to clients while the backend is down
 }
 
 // A Fate is what becomes of the clients that are sent to a backend which is down.
 type Fate uint8
 
-// The fates. Only a backend that fails an active check has another than the first.
+// The possible fates. Accepted and Served occur only at a backend that is down because it fails its active check.
 const (
-	Rejected Fate = iota // they cannot connect, or are lost
-	Accepted             // it accepts connections; no client has come lately, or most get errors
-	Served               // it serves them
+	Rejected Fate = iota // clients cannot connect, or their connections break
+	Accepted             // clients can connect, but most get errors, or none has come lately
+	Served               // clients are served normally
 )
 
 // A history is the recent past of a backend or an endpoint.
 type history struct {
 	mu              sync.Mutex    // guards what follows
-	window          outage.Course // the last minute: Look samples the counters, and Judge derives a condition from the samples
+	window          outage.Course // the last minute's samples of the counters, from which the condition is derived
 	lastUsed        time.Time     // when a client or a probe was last seen; zero before the first evaluation
 	excusedUntil    time.Time
 	resolved        bool // its name has had an address
 	unresolvedSince time.Time
 	health          Health
 
-	// Of a backend; see followAddresses.
+	// These fields track changes in a backend's DNS addresses, and are unused for an endpoint. See followAddresses.
 	listed        []*Endpoint
 	lastDeparture time.Time
 	superseded    bool
@@ -68,8 +68,8 @@ func (b *Backend) Excuse(until time.Time) {
 	b.history.excusedUntil = until
 }
 
-// Evaluate updates the [Health] of the backend and of its addresses from their statistics, and requests probes where
-// these leave a doubt. The owner of the pool calls it about once a second.
+// Evaluate updates the [Health] of the backend and of its addresses from their statistics, and requests a probe where
+// those are inconclusive. The owner of the pool calls it about once a second.
 func (b *Backend) Evaluate(now time.Time) {
 	var s share
 	if b.pool != nil {
@@ -92,25 +92,29 @@ func (b *Backend) Evaluate(now time.Time) {
 	}
 }
 
-// confirmFailure stands in for the probes of an address that is not probed until DNS lists it again.
+// confirmFailure records a failed probe without sending one. That keeps the alarm raised for a dead address, which is not
+// probed until DNS lists it again.
 func (h *history) confirmFailure(now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.window.Tried(now, false)
+	h.window.AddProbe(now, false)
 }
 
-// followAddresses decides whether the trouble in a backend's window is that of addresses that it no longer has.
+// followAddresses sets h.superseded if the backend has recently lost an address and all its current ones are healthy. Its
+// recent failures are then attributed to the lost address.
 func (h *history) followAddresses(now time.Time, current []*Endpoint, hasRetired bool) {
 	allWell := len(current) > 0 && !slices.ContainsFunc(current, func(e *Endpoint) bool { return e.Health().Condition != "" })
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if hasRetired || !slices.Equal(h.listed, current) && !SetOf(current).hasAll(h.listed) {
+	hasLostAddress := !slices.Equal(h.listed, current) && !SetOf(current).hasAll(h.listed)
+	if hasRetired || hasLostAddress {
 		h.lastDeparture = now
 	}
 	h.listed, h.superseded = current, allWell && now.Sub(h.lastDeparture) <= trafficWindow
 }
 
-// evaluate updates the history of b or of one of its addresses, and returns the probe that would settle a doubt.
+// evaluate updates the history of b or of one of its addresses. It returns the kind of probe that is needed to confirm the
+// result, if any.
 func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *Stats, failure *checkFailure) probeRequest {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -125,7 +129,7 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 	}
 	isFirst, used := h.lastUsed.IsZero(), h.window.Look(now, totals)
 	if isFirst && !stats.Up && failure == nil { // the previous process saw it fail
-		h.window.Add(outage.Spell{At: now, Failed: 1})
+		h.window.Add(outage.Sample{At: now, Failed: 1})
 	}
 	if isFirst || used {
 		h.lastUsed = now
@@ -138,7 +142,7 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 	if !b.canVerify() {
 		return noRequest
 	}
-	checker, reproducible := &b.pool.health, stats.Shows // a probe would meet the last error too
+	checker, reproducible := &b.pool.health, stats.Reproducible // a probe would meet the last error too
 	isOwnLimit := stats.Error == outage.ErrNoneFree.Error()
 	switch {
 	case h.window.Fails() && reproducible, // one failure may be transient, and the next client may be hours away
@@ -157,7 +161,7 @@ func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health
 		return Health{Condition: outage.Down, Since: h.unresolvedSince, Reason: outage.ErrUnknownName.Error()}
 	}
 	condition, since := h.window.Judge(now, isHTTP)
-	if h.superseded && condition != outage.Down { // that ends with the first success
+	if h.superseded && condition != outage.Down { // Down needs no such reset, since the first success ends it
 		condition, since = "", time.Time{}
 	}
 	health := Health{Condition: condition, Since: since, Reason: lastError}
@@ -170,7 +174,7 @@ func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health
 	return health
 }
 
-// describe returns the health of a backend that fails its active check, whatever its clients find.
+// describe returns the health of a backend that fails its active check. It is down, even if it still serves clients.
 func (h *history) describe(f *checkFailure, isHTTP bool) Health {
 	health := Health{Condition: outage.Down, Since: f.since, Reason: outage.Reason(f.err)}
 	switch last := h.window.Latest(f.since); {
@@ -195,13 +199,20 @@ func (b *Backend) recordProbe(e *Endpoint, err error, why probeRequest, elapsed 
 	record := func(stats *Stats) {
 		stats.Probed(err)
 		// A routine probe does not end an outage that only clients can see, such as a rejected handshake.
-		if err == nil && (why == checkHealth || e.failure.Load() != nil || e.down.Load() && stats.Figures().Shows) {
+		if err != nil {
+			return
+		}
+		isVisibleToProbes := e.down.Load() && stats.Figures().Reproducible
+		if why == checkHealth || e.failure.Load() != nil || isVisibleToProbes {
 			stats.Works()
 		}
 	}
 	record(e.stats)
 	// A backend works if any of its listed addresses does: a server on localhost may listen on [::1] alone.
-	if r := b.pool.current(); err == nil && r.listedAt(b, e.Addr) != nil || err != nil && !e.hasOther(r.of(b).endpoints, (*Endpoint).InRotation) {
+	r := b.pool.current()
+	listedWorks := err == nil && r.listedAt(b, e.Addr) != nil
+	lastHasFailed := err != nil && !e.hasOther(r.of(b).endpoints, (*Endpoint).InRotation)
+	if listedWorks || lastHasFailed {
 		record(b.Stats)
 	}
 }
@@ -209,5 +220,5 @@ func (b *Backend) recordProbe(e *Endpoint, err error, why probeRequest, elapsed 
 func (h *history) noteSlowProbe() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.window.Waited(time.Now())
+	h.window.AddSlowProbe(time.Now())
 }

@@ -12,8 +12,8 @@ import (
 // HasWaited reports whether the client has been in the wait queue, and has no connection yet.
 func (l *Lease) HasWaited() bool { return l.retry != nil && !l.retry.deadline.IsZero() }
 
-// ClientClosed records that a client has closed while its data waits for a connection. It reports whether the client has
-// probably given up, since a half-close follows its request at once.
+// ClientClosed records the FIN of a TCP client whose data is waiting for a backend connection. It reports whether the
+// client has probably given up: a deliberate half-close comes right after the request, and a timeout much later.
 func (l *Lease) ClientClosed() (hasGivenUp bool) {
 	if !l.HasWaited() {
 		return false
@@ -28,7 +28,8 @@ func (l *Lease) ClientClosed() (hasGivenUp bool) {
 	if since.IsZero() || time.Since(since) < overload.MaxDelay {
 		return false
 	}
-	if l.retry.hasClosed = true; w != nil && w.element != nil {
+	l.retry.hasClosed = true
+	if w != nil && w.element != nil {
 		w.lease.retry.hasClosed = true
 	}
 	if l.isPaced() {
@@ -37,11 +38,12 @@ func (l *Lease) ClientClosed() (hasGivenUp bool) {
 	return true
 }
 
-// overdueWaits is how many times its wait the data of a closed client is kept on top, if newer clients have overtaken it.
+// overdueWaits is the extra time that extendWait grants, as a multiple of the waiter's original timeout.
 const overdueWaits = 4
 
-// extendWait moves w, whose deadline has passed, behind all others if its data would be lost only because it was overtaken.
-// It may be a sender that ignores replies. Held lock: mu.
+// extendWait gives an expired waiter more time, at the lowest priority, and reports whether it did. It does so once, for a
+// TCP client that has closed and was overtaken by newer clients. That client may be a fire-and-forget sender, whose data
+// must not be lost. Held lock: mu.
 func (q *waitQueue) extendWait(w *waiter) bool {
 	r := w.lease.retry
 	if !r.hasClosed || r.isOverdue || q.wastedAt.Before(w.since) {

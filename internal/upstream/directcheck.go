@@ -10,25 +10,27 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// A directCheck tests the direct path before the first clients are relayed. When a backend restarts, all members are cut
-// off, and the offer of the one that notices its return first says nothing about the paths of the others. A WebSocket
-// that is relayed then would depend on that member for as long as it is open.
+// A directCheck probes the backends once more before the first client is relayed through another member. After a backend
+// restarts, one member notices first and offers to relay, although the others could now connect directly too. A WebSocket
+// relayed at that moment would needlessly depend on that member for its whole life.
 type directCheck struct {
 	running atomic.Bool
-	failed  atomic.Pointer[time.Time] // when the latest check ended; nil if it has found a path, or predates the offers
+	failed  atomic.Pointer[time.Time] // when the latest check failed; nil if none has since other members began to offer relays
 }
 
-// mayRelay reports whether a pool that is cut off has current evidence of that for l. If not, it starts a check, for which
-// the client has to wait: at most retestTime, if packets are dropped.
+// mayRelay reports whether a direct connection has failed recently enough to justify relaying l. If not, it starts a
+// directCheck, for which the client has to wait up to retestTime.
 func (p *Pool) mayRelay(l *Lease) bool {
 	c := &p.relays.check
-	if failed := c.failed.Load(); l.wasJustRefused() || failed != nil && time.Since(*failed) < routeInterval {
+	failed := c.failed.Load()
+	checkJustFailed := failed != nil && time.Since(*failed) < routeInterval
+	if checkJustFailed || l.wasJustRefused() {
 		return true
 	}
 	h := &p.health
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.ctx == nil || h.ctx.Err() != nil { // nothing probes
+	if h.ctx == nil || h.ctx.Err() != nil { // the health checker is not running
 		return true
 	}
 	if c.running.CompareAndSwap(false, true) {

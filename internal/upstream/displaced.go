@@ -6,23 +6,24 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// The policy Hash places a client once. When a backend returns or is added, or weights change, new clients with the same
-// key may get another endpoint, their home. The earlier ones are then displaced, and a room has two copies.
+// Under the policy Hash, a client's home is the endpoint that its key hashes to. That can change when a backend returns or
+// is added, or when weights change. Clients that connected earlier are then displaced: they are on another server than new
+// clients with the same key, which splits a chat room in two.
 
-// HasHomes reports whether the key of a client alone decides where it belongs. A session that a backend has issued
-// belongs wherever it is.
+// HasHomes reports whether the pool places clients by the hash of their key alone. That is not so for sessions that a
+// backend issues by cookie or header, which stay where they were created.
 func (p *Pool) HasHomes() bool {
 	return p.o.Policy == Hash && p.o.Sticky.Cookie == "" && p.o.Sticky.SessionHeader == ""
 }
 
-// RoutingChanged returns the last time that the pool may have displaced clients.
+// RoutingChanged returns when the mapping from keys to endpoints may last have changed.
 func (p *Pool) RoutingChanged() time.Time { return monotonic.Time(p.routingChanged.Load()) }
 
 func (s *State) noteRoutingChange() { s.routingChanged.Store(monotonic.Now()) }
 
-// HomeOf returns the home of client if that is a displaced [Leaseholder] of the pool, and nil otherwise. A client whose own
-// endpoint is down or drained, but would be its home otherwise, is not displaced. HomeOf must be called on the client's
-// event loop.
+// HomeOf returns the backend that the key of client now hashes to, if the client is a [Leaseholder] connected to a
+// different endpoint of the pool. Otherwise it returns nil. The client's own endpoint stays a candidate even while it is
+// down or drained. HomeOf must be called on the client's event loop.
 func (p *Pool) HomeOf(client any) *Backend {
 	l := leaseOf(client)
 	if l == nil {
@@ -35,7 +36,9 @@ func (p *Pool) HomeOf(client any) *Backend {
 	var home candidate
 	r := p.current()
 	r.searchByHash(l, &home, func(i int) {
-		if e := r.candidates[i]; e.isSameServer(l.endpoint) || !e.down.Load() && !e.untested.Load() && !e.Drained() {
+		e := r.candidates[i]
+		takesClients := !e.down.Load() && !e.untested.Load() && !e.Drained()
+		if takesClients || e.isSameServer(l.endpoint) {
 			home.keepBetter(rank(e, false, l, Hash), i)
 		}
 	})

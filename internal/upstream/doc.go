@@ -19,6 +19,16 @@
 //	next.Activate()
 //	pool.Stop()
 //
+// These terms are used throughout:
+//
+//   - A slot is one unit of an endpoint's connection limit. A lease holds at most one.
+//   - A pin names the endpoint that has a client's sticky session. It travels in a cookie or header.
+//   - A lease is paced once it has met a full listen queue, and held back once it has met a limit on handshakes.
+//   - An endpoint is listed while the latest DNS answer has its address, and retired while it is in use after that.
+//   - A pool is cut off when this member can reach none of its endpoints.
+//
+// The files are:
+//
 //	policy.go      which endpoint a client gets
 //	sticky.go      how a client is recognized, for sticky sessions
 //	limits.go      when an endpoint is full
@@ -26,10 +36,9 @@
 //	queue.go       clients that wait for a free endpoint; lane.go: how requests and WebSockets take turns
 //	pacing.go      how connections are limited to what a listen queue takes
 //	handshakes.go  how handshakes are limited to what a backend answers in time
-//	status.go      what follows from a 5xx response
+//	status.go      what follows from a 5xx response, and when a request is sent again
 //	health.go      which endpoints are probed, and when
 //	activecheck.go the result of an active check, which both routing and operators see
-//	displaced.go   which clients are no longer where their key belongs
 //	redial.go      why one refusal behind a virtual IP is no failure
 //	relookup.go    how a client follows a backend to a new address
 //	omitted.go     sticky sessions on addresses that a DNS answer omits

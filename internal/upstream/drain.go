@@ -8,7 +8,8 @@ import (
 
 // A Drain takes a backend, or one of its addresses, out of rotation. Existing leases are not affected.
 type Drain struct {
-	// PinsEnd is when pinned sessions have to move too; see Options.DrainKeepsSessions. The zero time never comes.
+	// PinsEnd is the deadline after which sticky sessions have to move too; see Options.DrainKeepsSessions. Zero means no
+	// deadline.
 	PinsEnd time.Time
 }
 
@@ -69,7 +70,10 @@ func (b *BackendState) Drained() bool { return b.currentDrains().cover(netip.Add
 // Drained reports whether an operator has taken the endpoint, or its whole backend, out of rotation, or whether it
 // is a relayed endpoint that is no longer needed.
 func (e *Endpoint) Drained() bool {
-	return e.Backend.currentDrains().cover(e.Addr) || e.IsRelayed() && e.relay.retired.Load()
+	if e.IsRelayed() && e.relay.retired.Load() {
+		return true
+	}
+	return e.Backend.currentDrains().cover(e.Addr)
 }
 
 // KeepsSessions reports whether e is drained but still gets the sessions that are pinned to it, and until when. The
@@ -81,7 +85,9 @@ func (e *Endpoint) KeepsSessions() (until time.Time, ok bool) {
 	}
 	drains := e.Backend.currentDrains()
 	until = drains[netip.AddrPort{}].PinsEnd
-	if own := drains[e.Addr].PinsEnd; until.IsZero() || !own.IsZero() && own.Before(until) {
+	own := drains[e.Addr].PinsEnd
+	ownEndsFirst := !own.IsZero() && own.Before(until)
+	if until.IsZero() || ownEndsFirst {
 		until = own
 	}
 	return until, until.IsZero() || time.Now().Before(until)
@@ -117,5 +123,9 @@ func (b *BackendState) MustLeave(client any, addr netip.AddrPort) bool {
 	if l == nil {
 		return false
 	}
-	return l.hasSlot && l.Backend().BackendState == b && (!addr.IsValid() || l.endpoint.Addr == addr) && !l.outlastsDrain(l.endpoint)
+	if !l.hasSlot || l.Backend().BackendState != b {
+		return false
+	}
+	matchesAddr := !addr.IsValid() || l.endpoint.Addr == addr
+	return matchesAddr && !l.outlastsDrain(l.endpoint)
 }

@@ -22,27 +22,27 @@ type Endpoint struct {
 type endpointState struct {
 	id uint64 // a hash of the address, the same on every member
 	*meter
-	relay   *relayState // nil for the direct path
+	relay   *relayState // nil unless the endpoint is reached through another member
 	adopted time.Time   // when Pool.Lookup made it for a client at an address that has left the DNS
 
-	leases    atomic.Int64  // holds slots
-	idle      atomic.Int64  // see ReserveIdle
+	leases    atomic.Int64  // the lease counts, packed as a [slots] value
+	idle      atomic.Int64  // the number of idle keep-alive connections
 	down      atomic.Bool   // it has failed, and has not worked since
-	responds  atomic.Bool   // it is down for what it has said, and no probe has failed since
+	responds  atomic.Bool   // it is reachable, and down only because it has rejected a handshake or announced its shutdown
 	turn      atomic.Uint64 // the lowest is next in round robin; each lease adds the inverse of the weight
 	slowStart atomic.Int64  // when its slow start began, in monotonic nanoseconds; 0 outside of one
 	nextLease atomic.Int64  // when the rate limit allows the next lease, in monotonic nanoseconds
 
-	nextViewLease atomic.Int64 // the same for a View with limits of its own
+	nextViewLease atomic.Int64 // like nextLease, for a View with separate limits
 
 	lastDrained atomic.Int64 // when it was last seen drained while DNS omitted it, in Unix nanoseconds
 
-	untested atomic.Bool                  // it has joined a pool with active checks, and none has ended yet
+	untested atomic.Bool                  // it is new, and awaits the result of its first active check
 	failure  atomic.Pointer[checkFailure] // nil unless it fails its active check
 
 	reachability
-	pacer   pacing.Pacer // see pacing.go
-	waiters atomic.Int64 // the paced clients in the queue for which the policy has chosen it
+	pacer   pacing.Pacer // limits connects and handshakes while the server is overloaded
+	waiters atomic.Int64 // the number of paced clients that are queued for this endpoint
 
 	requestErrors, handshakeErrors errorStreak
 
@@ -86,7 +86,7 @@ func (e *Endpoint) setDown(down bool) {
 	e.rerank()
 }
 
-// ViewLeases returns the share of the pool's [View] in [Endpoint.Leases].
+// ViewLeases returns how many of the endpoint's leases belong to the pool's [View].
 func (e *Endpoint) ViewLeases() int { return slots(e.leases.Load()).framed() }
 
 // ReserveIdle counts an idle connection, and reports false if limit are counted already.

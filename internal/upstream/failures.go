@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// causes are the results of [errorWord].
+// causes lists every value that [errorWord] can return.
 var causes = [...]string{"other", "refused", "unreachable", "dns", "lost", "timeout", "unavailable"}
 
 // Failures counts the responses with 502, 503 and 504 that a service has sent in place of a backend's. It is safe for any

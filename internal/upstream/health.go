@@ -14,11 +14,11 @@ import (
 
 const (
 	probeTimeout      = 10 * time.Second
-	healthyInterval   = 5 * time.Second        // between two probes of an endpoint that is up, at least
-	minBackoff        = time.Second            // between two probes of one that is down; it doubles
-	defaultMaxBackoff = 15 * time.Second       // up to this,
-	monitoredBackoff  = 2 * time.Second        // or this in a pool that is monitored, cut off or refuses clients,
-	waitersBackoff    = 250 * time.Millisecond // or this while clients wait
+	healthyInterval   = 5 * time.Second        // the least time between probes of an endpoint that is up
+	minBackoff        = time.Second            // the initial time between probes of an endpoint that is down; it doubles
+	defaultMaxBackoff = 15 * time.Second       // the default cap on that backoff
+	monitoredBackoff  = 2 * time.Second        // the cap in a pool that is monitored, relays, or refuses clients
+	waitersBackoff    = 250 * time.Millisecond // the cap while clients are waiting
 )
 
 // A healthChecker marks the endpoints of a service down and up, and schedules the probes of the active pool. Its
@@ -41,7 +41,7 @@ func (h *healthChecker) pool() *Pool { return h.state.active.Load() }
 // A probeState is the probe schedule of one endpoint.
 type probeState struct {
 	last, next time.Time
-	failures   int // of probes in a row
+	failures   int // the number of consecutive failed probes
 	upSince    time.Time
 	passed     time.Time // when a probe last succeeded
 	generation int       // raised by markDown, so that a probe which began earlier cannot mark it up
@@ -55,7 +55,7 @@ type probeRequest uint8
 
 const (
 	noRequest    probeRequest = iota
-	checkLatency              // only the time that the probe takes counts
+	checkLatency              // measure how long the probe takes, and ignore its result
 	checkHealth
 )
 
@@ -95,7 +95,7 @@ func (h *healthChecker) markDown(e *Endpoint, delay time.Duration) {
 	e.rerank()
 	now, s := time.Now(), &e.probe
 	h.mu.Lock()
-	if now.Sub(s.upSince) < minBackoff { // probes succeed where clients fail
+	if now.Sub(s.upSince) < minBackoff { // avoid flapping when probes succeed but clients fail
 		delay = minBackoff
 	}
 	s.next, s.failures, s.confirmed = now.Add(min(delay, h.pool().o.MaxBackoff)), 0, false
@@ -133,7 +133,7 @@ func (h *healthChecker) changed() {
 	h.state.queue.dispatch()
 }
 
-// request has the endpoints probed once, as soon as its schedule allows.
+// request schedules one probe of each endpoint, as soon as its backoff allows.
 func (h *healthChecker) request(why probeRequest, endpoints ...*Endpoint) {
 	h.mu.Lock()
 	for _, e := range endpoints {
@@ -143,7 +143,7 @@ func (h *healthChecker) request(why probeRequest, endpoints ...*Endpoint) {
 	h.wake()
 }
 
-// wake has the goroutine go through the schedule, and starts it if necessary.
+// wake makes the checker's goroutine look for due probes, and starts it if necessary.
 func (h *healthChecker) wake() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -176,8 +176,8 @@ func (h *healthChecker) run() {
 	}
 }
 
-// gatherEvents delays the next pass over the schedule of a large pool. The end of each probe asks for one, which would
-// take quadratic time.
+// gatherEvents sleeps briefly in a large pool, to batch wake-ups. Otherwise each finished probe would cause a scan of all
+// endpoints, which takes quadratic time.
 func (h *healthChecker) gatherEvents() {
 	const perEndpoint = 20 * time.Microsecond
 	if n := len(h.pool().resolved.Load().candidates); n >= minIndexed {
@@ -227,8 +227,8 @@ func (h *healthChecker) probesWhenIdle() bool {
 	return h.pool().o.OnAvailability != nil || h.pool().monitored.Load()
 }
 
-// needsProbe reports whether e is on the schedule. The only endpoint of a pool is tested by its clients, unless they
-// wait or may be relayed.
+// needsProbe reports whether e should be probed. If it is a pool's only endpoint, clients try it even while it is down, so
+// it usually needs no probe.
 func (h *healthChecker) needsProbe(e *Endpoint, isOnly bool) bool {
 	switch {
 	case e.Backend.Probe == nil:
@@ -238,7 +238,10 @@ func (h *healthChecker) needsProbe(e *Endpoint, isOnly bool) bool {
 	case e.down.Load():
 		return !isOnly || h.pool().peers != nil || h.probesWhenIdle() || h.pool().Waiting() > 0
 	}
-	return h.pool().monitored.Load() && e.probe.last.IsZero() || h.probesWhenIdle() && h.isUntested(e)
+	if h.pool().monitored.Load() && e.probe.last.IsZero() {
+		return true
+	}
+	return h.probesWhenIdle() && h.isUntested(e)
 }
 
 // startProbes starts the probes that are due, and returns the time until the next. After 0, the goroutine must end.
@@ -262,7 +265,7 @@ func (h *healthChecker) startProbes() (sleep time.Duration) {
 			h.tasks.Go(func() { _ = h.probe(e, before.generation, before.requested) })
 		}
 		if s.inFlight {
-			left = probeTimeout // its end wakes the goroutine
+			left = probeTimeout // a probe that finishes sooner wakes the goroutine
 		}
 		if sleep == 0 || left < sleep {
 			sleep = left
@@ -272,7 +275,8 @@ func (h *healthChecker) startProbes() (sleep time.Duration) {
 	case sleep > 0:
 	case len(h.wakeup) > 0: // something has changed since reportAvailability
 		sleep = resolveInterval
-	case len(endpoints) == 0 && (h.probesWhenIdle() || h.pool().o.ActiveChecks): // a name may resolve later
+	case len(endpoints) > 0:
+	case h.probesWhenIdle(), h.pool().o.ActiveChecks: // a name may resolve later
 		sleep = resolveInterval
 	}
 	h.running = sleep > 0
@@ -301,26 +305,29 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 	if p := h.pool(); err != nil && !inconclusive && p.o.ActiveChecks && p.o.Resolver != nil {
 		p.o.Resolver.Unreachable(e.Addr.Addr()) // another server may have got the address
 	}
-	// Only a health endpoint is bound to respond. Any other resource may be a long poll.
-	reachable := err == nil || errors.Is(err, ErrNoResponse) && !h.pool().o.ActiveChecks
-	reachable = reachable || h.pool().toleratesProbe(e, err)
+	// Only the URL of an active check has to respond in time. Any other URL may be a long poll.
+	mayBeLongPoll := errors.Is(err, ErrNoResponse) && !h.pool().o.ActiveChecks
+	reachable := err == nil || mayBeLongPoll || h.pool().toleratesProbe(e, err)
+	// Latency probes do not back off, or the alarm for a slow backend would expire between them.
+	isLatencyProbe := reachable && why == checkLatency
 
 	h.mu.Lock()
 	s := &e.probe
 	s.inFlight, s.requested, s.last = false, noRequest, time.Now()
 	isCurrent := s.generation == generation // otherwise a client has failed meanwhile, and markDown has set the next probe
 	switch {
-	case err != nil && (!reachable || why != checkLatency): // with a backoff, the proof that it is slow would expire
+	case err != nil && !isLatencyProbe:
 		s.next = s.last.Add(backoff.Exponential(minBackoff, h.maxBackoff(), s.failures))
 		s.failures++
-	case isCurrent && h.pool().isRelayEngaged(): // the hold-down needs evidence
+	case isCurrent && h.pool().isRelayEngaged(): // probe often, to learn whether the direct path is stable again
 		s.failures, s.next = 0, s.last.Add(minBackoff)
 	case isCurrent:
 		s.failures, s.next = 0, s.last.Add(healthyInterval)
 	}
 	if !reachable && !inconclusive {
 		timedOut := isConnectTimeout(err)
-		if e.unanswered.Store(timedOut); timedOut && !h.pool().o.ActiveChecks {
+		e.unanswered.Store(timedOut)
+		if timedOut && !h.pool().o.ActiveChecks {
 			h.pool().suspect(e, began)
 		}
 		s.confirmed = true

@@ -8,10 +8,10 @@ import (
 // minIndexed is the number of endpoints from which an index is faster than a scan.
 const minIndexed = 32
 
-// An index spares the clients of a large pool a look at each endpoint. It never changes which endpoint they get.
+// An index lets a large pool pick an endpoint without scanning them all. It never changes the result.
 type index struct {
-	ids       []uint64         // of the candidates
-	byID      map[uint64][]int // their positions; several backends may have the same address
+	ids       []uint64         // the ID of each entry of resolution.candidates
+	byID      map[uint64][]int // the positions in ids of each ID; several backends may have the same address
 	maxWeight float64
 	ranking   *ranking
 }
@@ -34,8 +34,8 @@ func newIndex(r *resolution, policy Policy) *index {
 
 // searchByHash calls consider for each candidate that may be better for l than best, which consider updates.
 //
-// All members and releases must agree on the result of rendezvous hashing, so it takes one hash for each endpoint. But
-// only the few with a high hash need a logarithm and a look at their state.
+// All members and releases must agree on the result of rendezvous hashing, so every endpoint has to be hashed. But only
+// the few with a high hash can win, and only those are scored.
 func (r *resolution) searchByHash(l *Lease, best *candidate, consider func(i int)) {
 	x := r.index
 	if x == nil {
@@ -72,7 +72,7 @@ func countBelow(ids []uint64, key, floor uint64) int {
 	return len(ids)
 }
 
-// listedAt returns the listed endpoint of b at addr, or nil.
+// listedAt returns the endpoint of b at addr if the latest DNS answer has that address, and otherwise nil.
 func (r *resolution) listedAt(b *Backend, addr netip.AddrPort) *Endpoint {
 	if r.index == nil {
 		return find(r.endpoints, b, addr)
@@ -114,7 +114,8 @@ func SetOf(list []*Endpoint) Set {
 }
 
 func (s *Set) add(e *Endpoint) {
-	if s.list = append(s.list, e); s.states == nil {
+	s.list = append(s.list, e)
+	if s.states == nil {
 		*s = SetOf(s.list)
 	} else {
 		s.states[e.endpointState] = true

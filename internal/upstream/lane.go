@@ -10,14 +10,14 @@ import (
 // that a page does not wait behind a storm of WebSockets. Its methods need the lock of the queue.
 type lane struct {
 	waiters list.List // of *waiter
-	framed  int       // of these, with Request.Framed
+	framed  int       // the number of waiters with Request.Framed
 }
 
 const (
-	requestLane   = iota // and connections without a handshake
-	handshakeLane        // WebSockets
+	requestLane   = iota // HTTP requests and TCP connections
+	handshakeLane        // WebSocket handshakes
 	heldBackLane         // WebSockets that have met a limit on unanswered handshakes, which may not apply to the others
-	handoverLane         // established sessions, which cannot retry, and so must not be overtaken by those that do
+	handoverLane         // established sessions that need a new backend; they cannot retry, so new clients must not overtake them
 	overdueLane          // the data of closed clients, which is served when no other client waits
 	numLanes
 )
@@ -52,14 +52,16 @@ func (n *lane) insert(w *waiter) {
 			front, back = front.Next(), back.Prev()
 		}
 	}
-	if w.lane = n; w.lease.framed {
+	w.lane = n
+	if w.lease.framed {
 		n.framed++
 	}
 }
 
 func (n *lane) remove(w *waiter) {
 	n.waiters.Remove(w.element)
-	if w.element = nil; w.lease.framed {
+	w.element = nil
+	if w.lease.framed {
 		n.framed--
 	}
 }
@@ -75,7 +77,7 @@ func (n *lane) delay() time.Duration {
 	return 0
 }
 
-// isMixed reports whether clients of both the owner of a pool and its view are waiting.
+// isMixed reports whether the lane has waiters both with and without Request.Framed.
 func (n *lane) isMixed() bool { return n.framed > 0 && n.framed < n.waiters.Len() }
 
 func waiterAt(e *list.Element) *waiter {
@@ -91,7 +93,8 @@ type cursor struct {
 	step func(*list.Element) *list.Element
 }
 
-// next returns nil at the end, and at a waiter that a reload has yet to review, so that nobody overtakes it.
+// next returns the next waiter, or nil at the end. It also stops at a waiter that is blocked by [Pool.AwaitReview], so
+// that nobody overtakes it.
 func (c *cursor) next() *waiter {
 	w := waiterAt(c.at)
 	if w == nil || w.lease.awaitsReview() {
@@ -107,7 +110,8 @@ func (q *waitQueue) all() iter.Seq[*waiter] {
 		for i := range q.lanes {
 			for at := q.lanes[i].waiters.Front(); at != nil; {
 				w := waiterAt(at)
-				if at = at.Next(); !yield(w) {
+				at = at.Next()
+				if !yield(w) {
 					return
 				}
 			}

@@ -6,7 +6,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// retestTime is the least time between two retests of a pool, and how long sticky clients allow for their probes.
+// retestTime is the least time between two runs of retestIfAllDown, and how long sticky clients wait for its probes.
 const retestTime = time.Second
 
 // onLastResort records that a client has connected to e although e is down.
@@ -20,8 +20,8 @@ func (p *Pool) onLastResort(e *Endpoint) {
 	}
 }
 
-// retestIfAllDown is for the first sign of life in a pool. The other endpoints may well be back too, so all are probed
-// again. They keep their sticky clients meanwhile, or all would move to the one that responds first.
+// retestIfAllDown probes all endpoints again when one responds after a total outage, since the others may be back too.
+// They keep their sticky clients meanwhile, or all clients would move to the one that responds first.
 func (p *Pool) retestIfAllDown() {
 	now, previous := time.Now(), p.retestUntil.Load()
 	until := monotonic.Nanos(now.Add(retestTime))
@@ -36,8 +36,8 @@ func (p *Pool) retestIfAllDown() {
 	p.health.retest(now)
 }
 
-// retest cuts the backoff short for all endpoints that have failed a probe, and that of the kernel for a probe that is
-// still connecting. The others that are down are due soon.
+// retest schedules an immediate probe of each endpoint that is down and in its backoff. It does not wait for a probe whose
+// connect is hanging, since the kernel may not retransmit that SYN for a long time.
 func (h *healthChecker) retest(now time.Time) {
 	endpoints := h.pool().Endpoints()
 	h.mu.Lock()
@@ -54,10 +54,14 @@ func (h *healthChecker) retest(now time.Time) {
 	h.wake()
 }
 
-// waitsForLastResort reports whether l waits for an endpoint that is down and full. One that fails an active check may
-// be full of clients that it serves. Any other is full of connection attempts that hang. The client must accept
-// endpoints that are down, and does not wait once an attempt of its own has failed. A paced client waits in any case:
-// a window is full only while the backend takes connections.
+// waitsForLastResort reports whether l should wait for an endpoint that is both down and full, rather than fail.
 func (l *Lease) waitsForLastResort() bool {
-	return !l.healthyOnly && (l.isPaced() || l.retry != nil && l.isHeldBack() || l.pool.o.ActiveChecks && l.Err() == nil)
+	if l.healthyOnly {
+		return false
+	}
+	if l.isPaced() || l.isHeldBack() { // the pacer fills up only while the backend takes connections
+		return true
+	}
+	// An endpoint that fails an active check may be full of clients that it serves. Any other is full of dials that hang.
+	return l.pool.o.ActiveChecks && l.Err() == nil
 }

@@ -21,10 +21,11 @@ const ErrDrained = outage.Unavailable("all backends are drained")
 // holds. A lease belongs to one goroutine or event loop, and may be moved unless it is waiting.
 type Lease struct {
 	pool     *Pool
-	endpoint *Endpoint   // the latest that was acquired
+	endpoint *Endpoint   // the endpoint that was acquired last
 	retry    *retryState // nil until an attempt fails or the client waits
 
-	key, pin                        uint64 // see Request, which is flattened to save space
+	// These are the fields of the Request, stored inline to avoid padding.
+	key, pin                        uint64
 	newSession, healthyOnly, framed bool
 
 	hasSlot    bool
@@ -36,47 +37,54 @@ type Lease struct {
 
 // A retryState is what a lease remembers from its first attempt until one succeeds.
 type retryState struct {
-	failed   Set       // may be tried again after a wait
-	skipped  Set       // are not tried again
-	err      error     // of the latest attempt
-	deadline time.Time // of the first wait, which later ones do not extend
-	waiter   *waiter   // while the lease is in the wait queue
+	failed   Set       // endpoints that have failed, and may be tried again after a wait
+	skipped  Set       // endpoints that are never tried again
+	err      error     // the error of the latest attempt
+	deadline time.Time // set by the first wait; later waits do not extend it
+	waiter   *waiter   // non-nil while the lease is in the wait queue
 
-	promisedTo *waiter // see Lease.PromiseSlot
+	promisedTo *waiter // the waiter to which Lease.PromiseSlot has promised this slot
 
-	received      []*Endpoint // may have got the request; see wouldRepeat
+	received      []*Endpoint // endpoints that may have received the request
 	relayFailures int
-	redials       int // this and the following: see takeRedial
-	wasLost       bool
+	redials       int  // the number of refused connections that were dialed again
+	wasLost       bool // a connection that the server closed has been dialed again
 
-	bound      *Endpoint     // see Lease.Bind
-	chosen     *Endpoint     // see Lease.keptEndpoint; nil while the lease has a slot
-	pacedSince time.Time     // zero unless the lease is paced; see pacing.go
-	place      *pacing.Pacer // in whose window it has reserved a place for its next dial
+	bound      *Endpoint     // the only endpoint to use, if set by Lease.Bind
+	chosen     *Endpoint     // the policy's choice, which a paced lease keeps while it waits
+	pacedSince time.Time     // when the lease first met a full listen queue; zero if it has not
+	place      *pacing.Pacer // the pacer at which the next dial has reserved a place, or nil
 	placedAt   time.Time
-	awaits     *pacing.Pacer // the only one whose window it can use, if that is why it waits
-	heldBy     *Endpoint     // the only one that it can use, if that has no place for its handshake
+	awaits     *pacing.Pacer // set while the lease waits for the window of one particular endpoint
+	heldBy     *Endpoint     // set while a sticky client waits at its endpoint's limit on handshakes
 
 	requestState
 }
 
 // A requestState is the part of a [retryState] that lasts until the response.
 type requestState struct {
-	repeats   int  // see pacing.Ticket.Repeats
-	hasClosed bool // see Lease.ClientClosed
-	isOverdue bool // see waitQueue.extendWait
+	repeats   int  // how often the first bytes were dropped and sent again
+	hasClosed bool // the TCP client has sent a FIN after a long wait
+	isOverdue bool // waitQueue.extendWait has extended the deadline
 
-	client       netip.Addr // this and the following: see handshakes.go
+	// These fields serve the limit on unanswered handshakes; see handshakes.go.
+	client       netip.Addr
 	handshake    *pacing.Handshake
 	isHandshake  bool
-	isSubrequest bool // it counts as a handshake
+	isSubrequest bool // the request goes to an authentication server, and is limited like a handshake
 	isHandover   bool
 	heldBackAt   time.Time
 }
 
 func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && r.failed.Has(e) }
 func (r *retryState) hasSkipped(e *Endpoint) bool { return r != nil && r.skipped.Has(e) }
-func (r *retryState) hasAttempted() bool          { return r != nil && (r.err != nil || r.relayFailures > 0) }
+
+func (r *retryState) hasAttempted() bool {
+	if r == nil {
+		return false
+	}
+	return r.err != nil || r.relayFailures > 0
+}
 
 func (l *Lease) retryState() *retryState {
 	if l.retry == nil {
@@ -90,12 +98,12 @@ func (p *Pool) NewLease(r Request) Lease {
 	return Lease{pool: p, key: r.Key, pin: r.Pin, newSession: r.NewSession, healthyOnly: r.HealthyOnly, framed: r.Framed}
 }
 
-// Request returns what the lease was made for.
+// Request returns the [Request] that the lease was created with.
 func (l *Lease) Request() Request {
 	return Request{Key: l.key, Pin: l.pin, NewSession: l.newSession, HealthyOnly: l.healthyOnly, Framed: l.framed}
 }
 
-// AllowDown takes back Request.HealthyOnly, from the next attempt or wait on.
+// AllowDown clears Request.HealthyOnly, so that later attempts may use endpoints that are down.
 func (l *Lease) AllowDown() { l.healthyOnly = false }
 
 // Endpoint returns the endpoint that was acquired last, even after its release, or nil.
@@ -122,7 +130,7 @@ func (l *Lease) Acquire() error {
 	if l.pool.queue.isHeld.Load() {
 		return ErrBusy
 	}
-	if l.pool.o.Rate > 0 { // no event tells the queue that the rate limit allows another lease, and waiters come first
+	if l.pool.o.Rate > 0 { // time may have freed a slot under the rate limit, and waiting clients get it first
 		l.pool.queue.dispatch()
 	}
 	return l.takeSlot()
@@ -135,7 +143,7 @@ func (l *Lease) policy() Policy {
 	return l.pool.o.Policy
 }
 
-// takeSlot is Acquire for a lease that holds nothing, without regard to the wait queue.
+// takeSlot picks an endpoint and reserves a slot there, without regard to the wait queue. The lease must hold nothing.
 func (l *Lease) takeSlot() error {
 	if l.retry != nil && l.retry.bound != nil {
 		return l.takeBoundSlot()
@@ -150,7 +158,7 @@ func (l *Lease) takeSlot() error {
 		switch {
 		case shouldWait, c.endpoint == nil && l.waitsForLookup():
 			return ErrBusy
-		case c.endpoint == nil && awaitedLookup && !p.awaitsLookup.Load(): // the answer has come just now
+		case c.endpoint == nil && awaitedLookup && !p.awaitsLookup.Load(): // a DNS lookup has finished during the pick
 			continue
 		case c.endpoint == nil:
 			l.retryState().err = l.noEndpoint()
@@ -194,7 +202,8 @@ func (l *Lease) noEndpoint() error {
 	return ErrDrained
 }
 
-// AcquireAvoiding is Acquire for a request that e has just lost: it gets e only if there is no other. e may be nil.
+// AcquireAvoiding is like Acquire, but picks e only if there is no other endpoint. It is for resending a request that
+// failed at e, which may be nil.
 func (l *Lease) AcquireAvoiding(e *Endpoint) error {
 	if e != nil {
 		l.retryState().skipped = SetOf([]*Endpoint{e})
@@ -207,7 +216,7 @@ func (l *Lease) AcquireAvoiding(e *Endpoint) error {
 	return l.Acquire()
 }
 
-// AcquireAt is Acquire for a client that is bound to e. It ignores health and limits.
+// AcquireAt releases what the lease holds, and takes a slot at e regardless of its health and limits.
 func (l *Lease) AcquireAt(e *Endpoint) {
 	l.Release()
 	l.takeSlotAt(e)
@@ -251,13 +260,21 @@ func (l *Lease) Reuse(idle *Lease) {
 func (l *Lease) holdConn() {
 	l.cancelPlace()
 	r := l.retry
-	if l.hasConn, l.retry = true, nil; r != nil && (r.repeats > 0 || r.isHandshake || l.rejected) { // the request may yet be sent again
+	l.hasConn, l.retry = true, nil
+	if r != nil && r.isNeededUntilResponse(l.rejected) {
 		skipped := r.skipped
-		if *r, l.retry = (retryState{requestState: r.requestState}), r; l.rejected {
+		*r = retryState{requestState: r.requestState}
+		l.retry = r
+		if l.rejected {
 			r.skipped = skipped
 		}
 	}
 	l.endAttempt(succeeded)
+}
+
+// isNeededUntilResponse reports whether r has to outlive the connect, because the request may yet be sent again.
+func (r *requestState) isNeededUntilResponse(wasRejected bool) bool {
+	return r.repeats > 0 || r.isHandshake || wasRejected
 }
 
 // Fail records that the endpoint could not be connected, marks it down and releases the slot. If the cause is that this
@@ -322,14 +339,14 @@ func (l *Lease) Idle() {
 	l.endpoint.addLeases(-l.slot())
 	l.endHandshake()
 	l.endAttempt(abandoned)
-	if l.pool.o.Maximum > 0 || !l.pool.IsActive() { // nobody else waits for a slot
+	if l.pool.o.Maximum > 0 || !l.pool.IsActive() { // without a maximum, no client waits for a slot
 		l.pool.queue.dispatch()
 	}
 	l.endPromise()
 }
 
-// Detach empties a connected lease of the pool's owner, and returns the function that uncounts its connection. That keeps
-// no configuration in memory, so it suits a connection that a reload does not migrate.
+// Detach resets a connected lease, and returns a function to call when its connection closes. Unlike the lease, that
+// function does not keep the pool in memory after a reload. The lease must not belong to a [View].
 func (l *Lease) Detach() (ended func()) {
 	l.Idle()
 	address, backend := l.endpoint.stats, l.Backend().Stats
@@ -340,8 +357,8 @@ func (l *Lease) Detach() (ended func()) {
 	}
 }
 
-// Release leaves the wait queue, frees the slot and uncounts the connection. It may be called any number of times, and
-// on the zero Lease.
+// Release leaves the wait queue, frees the slot and counts the connection as closed. It may be called any number of times,
+// and on the zero Lease.
 func (l *Lease) Release() {
 	if l.IsWaiting() {
 		l.pool.queue.cancel(l.retry.waiter)
@@ -367,7 +384,7 @@ func (l *Lease) endAttempt(o outcome) {
 // CountUnserved counts a client that is turned away with err, an error of Acquire or Wait, in the outage log.
 func (l *Lease) CountUnserved(err error) {
 	switch {
-	case errors.Is(err, ErrDrained), errors.Is(err, ErrUnhealthy): // the operator wants it so
+	case errors.Is(err, ErrDrained), errors.Is(err, ErrUnhealthy): // the operator has asked for these refusals
 	case l.endpoint != nil:
 		l.endpoint.Failed(err, 1)
 	case errors.Is(err, outage.ErrUnknownName):

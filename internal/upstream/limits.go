@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// A slots counts the leases on an endpoint: all in its low half, and those with Request.Framed again in its high half.
-// One compare-and-swap then enforces either a shared or a separate maximum.
+// A slots packs two counts of an endpoint's leases: the total in the low 32 bits, and those with Request.Framed in the
+// high 32 bits. One compare-and-swap can then enforce either a shared or a separate maximum.
 type slots int64
 
 const framedShift = 32
@@ -55,7 +55,10 @@ func (e *Endpoint) isFull(l *Lease) bool {
 // isAtLimit reports whether the endpoint is at its connection limit or its rate limit for l.
 func (e *Endpoint) isAtLimit(l *Lease) bool {
 	o := &l.pool.o
-	return o.Maximum > 0 && l.isAtMaximum(slots(e.leases.Load())) || o.Rate > 0 && e.rateClock(l).Load() > monotonic.Nanos(time.Now().Add(rateBurst))
+	if o.Maximum > 0 && l.isAtMaximum(slots(e.leases.Load())) {
+		return true
+	}
+	return o.Rate > 0 && e.rateClock(l).Load() > monotonic.Nanos(time.Now().Add(rateBurst))
 }
 
 // IsHeldByLimit reports whether an endpoint that is up is at its connection limit or its rate limit for l.

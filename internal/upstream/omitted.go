@@ -12,7 +12,8 @@ import (
 // an endpoint is retired, but remains a candidate for them until it fails or Options.DNSRetention is over. It is probed
 // meanwhile, so that a server that has stopped is dropped before another one gets its address.
 //
-// A pin proves that a session exists. A hashed key may be a new client's, so it counts only while the answers seem partial.
+// A client that is pinned to an omitted address may always use it, since its session is there. A client whose key only
+// hashes to it may be new, and uses it only while the DNS answers seem to be partial.
 
 // MaxDNSRetention is how long the resolver remembers an omitted address.
 const MaxDNSRetention = 10 * time.Minute
@@ -32,19 +33,21 @@ func (p *Pool) addresses(b *Backend) ([]netip.AddrPort, []resolver.Omitted) {
 	return listed, slices.DeleteFunc(slices.Concat(p.o.Resolver.Omitted(host), before), p.hasForgotten)
 }
 
-// hasForgotten leaves the longest retention to the resolver, which drops an address only on a new answer.
+// hasForgotten reports whether an address has been omitted for longer than Options.DNSRetention. With the maximum
+// retention, the resolver expires addresses itself.
 func (p *Pool) hasForgotten(o resolver.Omitted) bool {
 	d := p.o.DNSRetention
 	return 0 < d && d < MaxDNSRetention && time.Since(o.Since) >= d
 }
 
-// addOmitted adds the endpoints of b that its DNS answer omits. It adds those that it retires to placed.
+// addOmitted adds to r the endpoints of b that the latest DNS answer omits. It marks those that stay in use in placed.
 func (r *resolution) addOmitted(b *Backend, port uint16, omitted []resolver.Omitted, known map[endpointKey]*Endpoint, placed map[endpointKey]bool) {
 	s, seen := &r.byBackend[b.Index], make(map[netip.Addr]bool)
 	hasPins := b.pool.o.Policy == Hash && !b.pool.HasHomes()
 	for _, o := range omitted {
 		addr := netip.AddrPortFrom(o.Addr, port)
-		if o.Removed && !hasPins || placed[b.keyAt(addr)] || seen[o.Addr] {
+		isUnneeded := o.Removed && !hasPins
+		if isUnneeded || placed[b.keyAt(addr)] || seen[o.Addr] {
 			continue
 		}
 		seen[o.Addr] = true
@@ -70,13 +73,16 @@ func (r *resolution) addOmitted(b *Backend, port uint16, omitted []resolver.Omit
 // isListed reports whether the latest DNS answer has the candidate with index i.
 func (r *resolution) isListed(i int) bool { return i < len(r.endpoints) }
 
-// offers reports whether DNS lets l use the candidate with index i.
+// offers reports whether l may use the candidate with index i. One that DNS no longer lists is only for sticky clients.
 func (r *resolution) offers(i int, l *Lease, policy Policy) bool {
 	if r.isListed(i) {
 		return true
 	}
 	e := r.candidates[i]
-	return policy == Hash && !e.hasFailed() && (l.pin == e.id || i < len(r.endpoints)+len(r.omitted))
+	if policy != Hash || e.hasFailed() {
+		return false
+	}
+	return l.pin == e.id || i < len(r.endpoints)+len(r.omitted)
 }
 
 // changesOmitted reports whether an endpoint has been omitted, dropped or listed again since old.

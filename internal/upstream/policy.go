@@ -5,9 +5,9 @@ import "math"
 // A Policy says which of the healthy endpoints a client gets.
 type Policy uint8
 
-// The policies.
+// The load balancing policies.
 const (
-	InOrder          Policy = iota // the first
+	InOrder          Policy = iota // the first in the order of the configuration
 	LeastConnections               // the one with the fewest leases for its weight
 	RoundRobin                     // each in turn, by weight
 	Hash                           // the same one for the same client; see Sticky
@@ -18,7 +18,7 @@ type tier uint8
 
 const (
 	pinned   tier = iota // has the client's session
-	primary              // the usual case
+	primary              // is healthy and has a positive weight
 	backup               // has the weight 0
 	untested             // awaits its first active check
 	backupUntested
@@ -30,7 +30,7 @@ const (
 // A candidate is an endpoint with its rank for one client. The lowest rank wins.
 type candidate struct {
 	endpoint        *Endpoint
-	index           int // in resolution.candidates
+	index           int // the position in resolution.candidates
 	tier            tier
 	score, tieBreak float64
 	weight          float64 // reduced during a slow start
@@ -65,7 +65,7 @@ type choice struct {
 
 	best                  candidate
 	considered            int
-	someFull, primaryFull bool // of the healthy endpoints
+	someFull, primaryFull bool // some healthy endpoint is full; some healthy one that is no backup is full
 	mayBeFreed            bool
 }
 
@@ -78,7 +78,8 @@ func (c *choice) search() {
 		r.index.ranking.search(c, 1)
 	default:
 		for i, e := range r.endpoints {
-			comesLater := c.policy == InOrder || c.policy == RoundRobin && float64(e.turn.Load()) >= c.best.score
+			hasLaterTurn := c.policy == RoundRobin && float64(e.turn.Load()) >= c.best.score
+			comesLater := c.policy == InOrder || hasLaterTurn
 			if c.best.tier != primary || !comesLater {
 				c.consider(i)
 			}
@@ -97,10 +98,14 @@ func (c *choice) consider(i int) {
 	case !c.from.offers(i, l, c.policy), e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
 	case isDown && l.healthyOnly, l.avoidsSilent(e):
 		c.mayBeFreed = c.mayBeFreed || l.healthyOnly
-	case !l.healthyOnly && (l.retry.hasFailed(e) || l.retry.wouldRepeat(e)), isDown && p.refuses(e):
-	case c.policy != Hash && (e.isAtLimit(l) || !l.awaitsWindow(c.policy) && e.isWindowFull(l) || c.policy != InOrder && e.holdsBack(l)):
+	case !l.healthyOnly && l.retry.hasFailed(e), !l.healthyOnly && l.retry.wouldRepeat(e), isDown && p.refuses(e):
+	case c.policy == Hash: // a sticky client waits for its own endpoint, so result checks the limits
+		c.best.keepBetter(rank(e, isDown, l, c.policy), i)
+	case e.isAtLimit(l), !l.awaitsWindow(c.policy) && e.isWindowFull(l), c.policy != InOrder && e.holdsBack(l):
 		c.someFull = c.someFull || !isDown
-		c.primaryFull = c.primaryFull || !isDown && e.Backend.weight > 0
+		if !isDown && e.Backend.weight > 0 {
+			c.primaryFull = true
+		}
 		c.mayBeFreed = c.mayBeFreed || l.waitsForLastResort()
 	default:
 		c.best.keepBetter(rank(e, isDown, l, c.policy), i)
@@ -108,7 +113,8 @@ func (c *choice) consider(i int) {
 }
 
 func (c *choice) result() (best candidate, shouldWait bool) {
-	switch best = c.best; {
+	best = c.best
+	switch {
 	case best.endpoint == nil:
 		return best, c.someFull || c.mayBeFreed
 	case c.lease.awaitsWindow(c.policy) && best.endpoint.isWindowFull(&c.lease):
@@ -131,7 +137,8 @@ func (c *choice) result() (best candidate, shouldWait bool) {
 
 // keepBetter replaces c by the rival with that index, unless c is better.
 func (c *candidate) keepBetter(rival candidate, index int) {
-	if rival.index = index; c.endpoint == nil || rival.isBetter(c) {
+	rival.index = index
+	if c.endpoint == nil || rival.isBetter(c) {
 		*c = rival
 	}
 }
@@ -162,7 +169,7 @@ func rank(e *Endpoint, isDown bool, l *Lease, policy Policy) candidate {
 	case RoundRobin, LeastConnections:
 		c.weight *= e.slowStartFactor()
 		c.score, c.tieBreak = e.scores(policy, c.weight)
-		if policy == LeastConnections { // without pacing, its waiters would hold leases
+		if policy == LeastConnections { // clients that pacing has queued for e count as its connections
 			c.score += float64(e.waiters.Load()) / c.weight
 		}
 		if policy == LeastConnections && e.streakOf(l).sitsOut(l.pool) {
@@ -200,14 +207,14 @@ func mix(id, key uint64) uint64 {
 
 // A Preview says where a client would go now.
 type Preview struct {
-	Backend   int       // by index; the first if there is no endpoint
-	Endpoint  *Endpoint // nil with Err or IsRelayed
-	Err       error     // as from [Lease.Acquire]
-	IsDown    bool      // the endpoint is a last resort
+	Backend   int       // the index of the backend; 0 if there is no endpoint
+	Endpoint  *Endpoint // nil if Err or IsRelayed is set
+	Err       error     // the error that [Lease.Acquire] would return
+	IsDown    bool      // the endpoint is down, but no better one is left
 	IsRelayed bool      // the pool is cut off, and another member would connect the client
 }
 
-// Preview is [Lease.Acquire] without taking a slot or a turn. It ignores pacing.
+// Preview returns what [Lease.Acquire] would pick now, without changing any state. It ignores pacing.
 func (l *Lease) Preview() Preview {
 	for _, b := range l.pool.backends {
 		if b.CanRelayWithout((*Endpoint).Drained) {

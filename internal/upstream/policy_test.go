@@ -72,7 +72,7 @@ func (r *rig) comes(key uint64) int {
 	return -1
 }
 
-// shares counts the back ends that n clients get.
+// shares counts the backends that n clients get.
 func (r *rig) shares(n int) []int {
 	got := make([]int, len(r.off))
 	for i := range n {
@@ -130,7 +130,7 @@ func TestFullBackupDoesNotBlockAFreeBackup(t *testing.T) {
 	}
 }
 
-// A back end that is gone moves its own clients alone, who come back to it.
+// A backend that is gone moves its own clients alone, who come back to it.
 func TestHashStays(t *testing.T) {
 	r := newRig(t, 3, Options{Policy: Hash})
 	var before [300]int
@@ -249,7 +249,7 @@ func TestReturn(t *testing.T) {
 	}
 }
 
-// Each address of a name is a back end of its own, as long as the name has it.
+// Each address of a name is a backend of its own, as long as the name has it.
 func TestNameChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		now := looptest.Addrs("10.0.0.1:80", "10.0.0.2:80")

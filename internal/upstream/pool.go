@@ -15,11 +15,11 @@ import (
 // Options configure a [Pool]. The zero value sends every client to the first healthy endpoint.
 type Options struct {
 	Policy  Policy
-	Sticky  Sticky // for the policy Hash
+	Sticky  Sticky // how the policy Hash recognizes a client
 	Weights []int  // by backend, nil for equal weights; 0 marks a backup
-	Maximum int    // leases on one endpoint; 0 is unlimited
+	Maximum int    // the most leases on one endpoint; 0 is unlimited
 	Rate    int    // new leases a second on one endpoint; 0 is unlimited
-	// Unpaced lets connections go to an endpoint that shows signs of overload; see pacing.go and handshakes.go.
+	// Unpaced turns off the automatic limits on connects and handshakes to an overloaded endpoint.
 	Unpaced bool
 	// Handshakes limits the unanswered WebSocket handshakes at one endpoint; 0 leaves that to the pacer.
 	Handshakes int
@@ -37,17 +37,17 @@ type Options struct {
 	ActiveChecks bool // healthy endpoints are probed too, and must respond
 	// RefuseUnhealthy keeps clients from endpoints that fail their active check even if no other is left.
 	RefuseUnhealthy bool
-	MaxBackoff      time.Duration // between two probes of an endpoint that is down; 0 is 15 s
+	MaxBackoff      time.Duration // the longest time between probes of an endpoint that is down; 0 means 15 s
 	// OnAvailability, if set, is called when the last endpoint has gone down and when the first has come up again. It
 	// is also called at the start if none is up. It runs on the health checker's goroutine.
 	OnAvailability func(up bool)
 
 	Resolver *resolver.Resolver // is told of endpoints that fail; may be nil
-	Hosts    []string           // by backend: the name that Resolver has for it; see omitted.go
+	Hosts    []string           // the host name of each backend, as Resolver knows it
 	// DNSRetention is how long an address that DNS omits is remembered, up to [MaxDNSRetention], which 0 stands for.
 	DNSRetention time.Duration
-	State        *State   // of the service; nil is a new one
-	Accepts      []string // URIs of the service; waiting clients follow a reload to a pool that has all of them
+	State        *State   // the state shared with the service's earlier pools; nil creates a new one
+	Accepts      []string // the service's accept URIs; after a reload, waiting clients move to the new pool only if it has them all
 	Owner        any      // the service that dials the backends; see Lease.Owner
 }
 
@@ -56,21 +56,21 @@ type Options struct {
 type Pool struct {
 	*State
 	o         Options
-	view      View // zero without one
+	view      View // zero unless SetView was called
 	log       *slog.Logger
 	backends  []*Backend
 	byURI     map[string]*Backend // also by the URIs of the view; nil for a single backend
 	created   time.Time
 	peers     Peers       // nil without relays
-	monitored atomic.Bool // see Monitor
+	monitored atomic.Bool // endpoints are probed even while no clients come
 
-	connectTimeout time.Duration // see SetConnectTimeout
-	isReviewing    atomic.Bool   // see AwaitReview
+	connectTimeout time.Duration // how long a client waits for a connect
+	isReviewing    atomic.Bool   // true between AwaitReview and EndReview
 
 	resolved      atomic.Pointer[resolution]
 	resolvedUntil atomic.Int64 // when resolved expires, in nanoseconds since created
 	resolving     sync.Mutex   // held while resolved is replaced, which never waits for DNS
-	awaitsLookup  atomic.Bool  // see lookUpAgain
+	awaitsLookup  atomic.Bool  // a DNS lookup that a failure has triggered is in progress
 }
 
 // New returns a pool that owns the given backends, and logs their outages. The first pool of a [State] is active at once.
@@ -133,10 +133,14 @@ func (p *Pool) backendsNotIn(other *Pool) []*Backend {
 
 // backendAt returns the backend that the pool or its view knows by that URI, or nil.
 func (p *Pool) backendAt(uri string) *Backend {
-	if len(p.backends) == 1 && (p.backends[0].URI == uri || p.hasView() && p.backends[0].viewURI == uri) {
-		return p.backends[0]
+	if len(p.backends) != 1 {
+		return p.byURI[uri]
 	}
-	return p.byURI[uri]
+	switch b := p.backends[0]; {
+	case b.URI == uri, p.hasView() && b.viewURI == uri:
+		return b
+	}
+	return nil
 }
 
 func (p *Pool) indexBackend(uri string, b *Backend) {
@@ -167,7 +171,7 @@ func (p *Pool) Lookup(uri string, addr netip.AddrPort) *Endpoint {
 	return p.adopt(b, addr)
 }
 
-// maxAdopted bounds the retired endpoints to which Lookup adds.
+// maxAdopted is the number of retired endpoints beyond which adopt stops tracking new ones.
 const maxAdopted = 1024
 
 // adopt returns the retired endpoint of b at addr, and adds it if necessary, so that operators see its clients.
@@ -195,7 +199,10 @@ func (p *Pool) adopt(b *Backend, addr netip.AddrPort) *Endpoint {
 func (p *Pool) Healthy() bool {
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
 		b := e.Backend
-		return !e.Drained() && !e.down.Load() && (b.Probe != nil || b.Up())
+		if e.Drained() || e.down.Load() {
+			return false
+		}
+		return b.Probe != nil || b.Up()
 	})
 }
 

@@ -3,8 +3,8 @@ package upstream
 // maxPromiseSearch bounds the waiters that [Lease.PromiseSlot] looks at.
 const maxPromiseSearch = 1024
 
-// PromiseSlot reports whether a waiting client is kept out by the maximum of the lease's endpoint, and has not been
-// promised another slot. If so, the caller must release the lease soon. The promise lasts until then.
+// PromiseSlot looks for a waiting client that needs the slot of l, because the endpoint is at its maximum. If it reports
+// true, the caller must release the lease soon. The waiter is marked until then, so that it evicts only one session.
 func (l *Lease) PromiseSlot() bool {
 	if !l.hasSlot || !l.hasConn || l.pool.Waiting() == 0 {
 		return false
@@ -13,7 +13,8 @@ func (l *Lease) PromiseSlot() bool {
 	defer l.pool.queue.mu.Unlock()
 	n := 0
 	for w := range l.pool.queue.all() {
-		if n++; n > maxPromiseSearch {
+		n++
+		if n > maxPromiseSearch {
 			break
 		}
 		if !w.isPromised && w.lease.needsSlotOf(l) {
@@ -24,8 +25,8 @@ func (l *Lease) PromiseSlot() bool {
 	return false
 }
 
-// endPromise follows the release of the slot. The queue may have given that to another client, and the waiter then needs
-// a new promise.
+// endPromise clears the mark that PromiseSlot has set, once the slot is released. If another client got the slot, the
+// waiter can then be promised a new one.
 func (l *Lease) endPromise() {
 	if l.retry == nil || l.retry.promisedTo == nil {
 		return

@@ -28,53 +28,54 @@ import (
 type waitQueue struct {
 	state  *State
 	length atomic.Int64
-	framed atomic.Int64 // of these, with Request.Framed
-	isHeld atomic.Bool  // see Pool.HoldQueue
+	framed atomic.Int64 // the number of waiters with Request.Framed
+	isHeld atomic.Bool  // no waiter is served, because an upgrade is still restoring the queue
 
 	hasPaced     atomic.Bool
-	rejectsPaced atomic.Bool              // see Pool.RejectPaced
+	rejectsPaced atomic.Bool              // paced clients are rejected instead of queued; see Pool.RejectPaced
 	recovery     atomic.Pointer[recovery] // nil unless clients are deferred; see stall.go
 
 	mu         sync.Mutex // guards what follows
 	lanes      [numLanes]lane
 	turn       int               // the lane that is served next
 	connecting int               // dequeued clients whose attempts have not ended
-	growth     int               // of the window beyond initialWindow
-	patience   overload.Patience // a client that leaves after its turn counts however short its wait was
+	growth     int               // how far the limit on connecting has grown beyond initialWindow
+	patience   overload.Patience // switches to newest-first order while clients give up
 	stall      stall
-	wastedAt   time.Time // see Lease.ReplyWasted
+	wastedAt   time.Time // when a backend last replied to a TCP client that had left
 	timer      *time.Timer
-	due        time.Time // of timer
+	due        time.Time // when timer fires
 }
 
 const (
 	initialWindow = 128
-	// waveInterval is how long the newest are served first after a departure in a storm of handshakes, whose clients
-	// arrive together and so give up together.
+	// waveInterval is how long held-back handshakes are served newest first after a client has given up. It is long, because
+	// the clients of a storm arrive and give up in waves.
 	waveInterval = 15 * time.Second
 )
 
 // A waiter is one client in the queue.
 type waiter struct {
-	lease   Lease // a copy on which the queue acquires; it goes back to the client with err
+	lease   Lease // the queue's copy of the client's lease, which replaces the original when the wait ends
 	err     error
 	since   time.Time
 	lane    *lane
 	element *list.Element // nil once it has left the queue
 	notify  func()        // called once, on any goroutine, unless the waiter is canceled first
 
-	chosen     *Endpoint // among whose waiters it counts; may be nil
-	notBefore  time.Time // see recovery
-	isPromised bool      // see Lease.PromiseSlot
+	chosen     *Endpoint // the endpoint whose count of waiters includes this one, or nil
+	notBefore  time.Time // the waiter is deferred until then; see recovery
+	isPromised bool      // another lease is about to free a slot for it; see Lease.PromiseSlot
 }
 
-// deadline is by package runclock.
+// deadline returns when the wait times out, on the clock of package runclock.
 func (w *waiter) deadline() time.Time { return w.lease.retry.deadline }
 
 // timeFrom returns the time from t, which derives from [time.Now], until the deadline.
 func (w *waiter) timeFrom(t time.Time) time.Duration { return w.deadline().Sub(runclock.FromReal(t)) }
 
-// isDue reports whether a paced client may go on. Past its deadline, one that is dropped each time would never end.
+// isDue reports whether a paced client may dial: it is neither deferred nor past its deadline. Without the second check, a
+// client whose connects are always dropped would retry forever.
 func (w *waiter) isDue(now time.Time) bool {
 	return !now.Before(w.notBefore) && runclock.Until(w.deadline()) > 0
 }
@@ -91,9 +92,11 @@ const (
 // forever is the wait of a client whose timeout is switched off.
 const forever = 100 * 365 * 24 * time.Hour
 
-// Wait joins the wait queue after Acquire has returned [ErrBusy]. Later, done gets what Acquire would have returned, or
-// [outage.ErrNoneFree] or [outage.ErrBackedUp] at the deadline, which is by package runclock; the zero deadline never comes. post must run a
-// function on the lease's event loop, and report false if that has ended. After a Release, done is not called.
+// Wait joins the wait queue after Acquire has returned [ErrBusy]. It later calls done with the result of acquiring, or
+// with [outage.ErrNoneFree] or [outage.ErrBackedUp] at the deadline. After a Release, done is not called.
+//
+// The deadline is on the clock of package runclock, and zero means none. post must run a function on the lease's event loop, and
+// report false if that loop has ended.
 func (l *Lease) Wait(deadline time.Time, post func(func()) bool, done func(error)) {
 	w := l.newWaiter(deadline)
 	deliver := func() {
@@ -178,9 +181,9 @@ func (q *waitQueue) enqueue(w *waiter) {
 	if q.length.Load() == 1 {
 		defer q.state.health.wake() // probes are more frequent while clients wait
 	}
-	// A slot may have been freed since Acquire, while the queue was empty. A client can overtake only those that
-	// wait for one endpoint, and those of another kind.
-	if w.lease.isPaced() { // the window of an endpoint tells when those before it can go on
+	// Try to serve w at once, since a slot may have been freed since Acquire. That is pointless behind other waiters, unless
+	// they wait for a particular endpoint or under different limits.
+	if w.lease.isPaced() { // try only w: OnRoom serves the other paced clients
 		q.serveAndUnlock(serving{first: w, isAlone: true})
 		return
 	}
@@ -211,7 +214,7 @@ func (q *waitQueue) remove(w *waiter) {
 	q.count(w, -1)
 }
 
-// attemptEnded makes room in the window.
+// attemptEnded records the outcome of a dequeued client's dial, and lets further waiters dial.
 func (q *waitQueue) attemptEnded(o outcome) {
 	q.mu.Lock()
 	q.connecting--
@@ -240,12 +243,12 @@ func (q *waitQueue) onTimer() {
 	q.serveAndUnlock(serving{isTimer: true})
 }
 
-// A serving says which waiters may have become able to go on.
+// A serving selects the waiters that serveAndUnlock tries to serve. The zero value selects all.
 type serving struct {
-	first   *waiter       // only those from this one on in its lane; may be nil
-	isAlone bool          // only that one
-	room    *pacing.Pacer // only those that can use this window, until it is full; may be nil
-	isTimer bool          // also those for which only time has passed
+	first   *waiter       // if set, only this waiter and those behind it in its lane are tried
+	isAlone bool          // only first is tried
+	room    *pacing.Pacer // if set, only waiters that can use this pacer are tried, until its window is full
+	isTimer bool          // the oldest held-back handshakes are tried too, since time alone may let them pass
 }
 
 // cursor returns the order in which s serves a lane: from its end if it is long and clients are giving up. Held lock: mu.
@@ -292,7 +295,8 @@ func (q *waitQueue) serveAndUnlock(s serving) {
 			if q.extendWait(w) {
 				continue
 			}
-			if w.err = outage.ErrNoneFree; w.lease.isPaced() || w.lease.isHeldBack() {
+			w.err = outage.ErrNoneFree
+			if w.lease.isPaced() || w.lease.isHeldBack() {
 				w.err = outage.ErrBackedUp
 			}
 			w.lease.retry.err = w.err
@@ -309,9 +313,11 @@ func (q *waitQueue) serveAndUnlock(s serving) {
 
 // serveNext removes and returns the next waiter at c that gets an endpoint or a final error, or nil. Held lock: mu.
 func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
-	var full []*Endpoint // their other sticky clients need not try
+	var full []*Endpoint // endpoints found at their handshake limit, whose other sticky clients are skipped
 	for w := c.next(); w != nil && q.connecting < initialWindow+q.growth; w = c.next() {
-		if awaits := w.lease.retry.awaits; room != nil && awaits != nil && awaits != room || slices.Contains(full, w.lease.retry.heldBy) {
+		awaits := w.lease.retry.awaits
+		awaitsOtherWindow := room != nil && awaits != nil && awaits != room
+		if awaitsOtherWindow || slices.Contains(full, w.lease.retry.heldBy) {
 			continue
 		}
 		if room != nil && room.IsFull() {
@@ -346,7 +352,9 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 // mayServeOthers reports whether a waiter behind blocked may get an endpoint that blocked cannot use.
 func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	p := blocked.lease.pool
-	if !p.IsActive() || p.isRelayEngaged() && p.relays.since.Load() != nil && (p.o.Policy == Hash || p.hasView()) { // the others may wait for other endpoints
+	isRelaying := p.isRelayEngaged() && p.relays.since.Load() != nil
+	switch {
+	case !p.IsActive(), isRelaying && p.o.Policy == Hash, isRelaying && p.hasView(): // the others may wait for other endpoints
 		return true
 	}
 	if p.o.Policy != Hash && len(blocked.lease.retry.skipped.list) == 0 && blocked.lease.retry.bound == nil && blocked.lease.retry.awaits == nil {
@@ -355,7 +363,9 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	lastResort := blocked.lease.waitsForLastResort() && !p.Healthy()
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
 		_, keepsSessions := e.KeepsSessions()
-		return (lastResort || !e.down.Load()) && (keepsSessions || !e.Drained()) && !e.isFull(&blocked.lease)
+		isUsable := lastResort || !e.down.Load()
+		takesClients := keepsSessions || !e.Drained()
+		return isUsable && takesClients && !e.isFull(&blocked.lease)
 	})
 }
 

@@ -37,7 +37,7 @@ func newRanking(endpoints []*Endpoint, policy Policy) *ranking {
 	return t
 }
 
-// update follows a change of the endpoint with index i.
+// update recomputes the tree after the endpoint with index i has changed.
 func (t *ranking) update(i int) {
 	if t.updateBound(i) {
 		for node := (len(t.endpoints) + i) / 2; node > 0; node /= 2 {
@@ -60,7 +60,8 @@ func (t *ranking) updateBound(i int) (changed bool) {
 	}
 }
 
-// boundOf ignores what can only make the rank worse: a slow start, the rate limit, the pacer and a streak of errors.
+// boundOf returns the best rank that e can have. It ignores what can only make the rank worse: a slow start, the rate
+// limit, the pacer and a streak of errors.
 func (t *ranking) boundOf(e *Endpoint) (score, tieBreak uint64) {
 	b := e.Backend
 	isFull := b.pool.o.Maximum > 0 && e.Leases() >= b.pool.o.Maximum && !b.pool.view.SeparateLimits
@@ -90,7 +91,10 @@ func (t *ranking) beats(i int32, score, tieBreak uint64, index int32) bool {
 		return own < score
 	}
 	own := t.bounds[i].tieBreak.Load()
-	return own < tieBreak || own == tieBreak && i < index
+	if own != tieBreak {
+		return own < tieBreak
+	}
+	return i < index
 }
 
 // hasPrimary reports whether a search is likely to find an endpoint of the primary tier. Without one it skips nothing.
@@ -109,7 +113,8 @@ func (t *ranking) search(c *choice, top int) {
 	}
 }
 
-// rerank must follow each change of what [ranking.boundOf] reads. e may belong to an earlier pool of the service.
+// rerank updates the position of e in the active pool's ranking. Call it after changing anything that [ranking.boundOf]
+// reads. e may belong to an earlier pool of the service.
 func (e *Endpoint) rerank() {
 	r := e.Backend.pool.active.Load().resolved.Load()
 	if r.index == nil {
@@ -122,7 +127,7 @@ func (e *Endpoint) rerank() {
 	}
 }
 
-// rerankAll catches up with the changes that were made before r was that of the active pool.
+// rerankAll updates the ranking of all endpoints, which may have changed while r was being built.
 func (r *resolution) rerankAll() {
 	if r.index != nil {
 		for i := range r.endpoints {

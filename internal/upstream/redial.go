@@ -23,7 +23,8 @@ func (l *Lease) takeRedial(f Failure, err error) bool {
 	}
 	switch r := l.retryState(); {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		if r.redials++; r.redials <= l.pool.o.Redials {
+		r.redials++
+		if r.redials <= l.pool.o.Redials {
 			return true
 		}
 		r.redials = 0

@@ -11,13 +11,13 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// A pool that can reach none of its endpoints is cut off, and leases relayed endpoints instead: addresses to which
-// another member connects for it. These have the ID of their address, so sticky sessions and policies work as before,
-// but a state of their own, so that idle connections and health are never confused with those of the direct path.
+// A pool that can reach none of its endpoints is cut off. It then leases relayed endpoints, to which another member of the
+// cluster connects on its behalf. A relayed endpoint has the same ID as the direct one, so that sticky sessions and
+// policies work as before, but its own health and idle connections.
 
 // Peers are the other members that can connect to the backends of a pool. The methods must not block.
 type Peers interface {
-	// Offer reports whether Routes would return any, for any backend.
+	// Offer reports whether any member offers a route to any backend of the pool.
 	Offer() bool
 	// Routes lists the routes to b. Those to one address are adjacent, with the preferred one first.
 	Routes(b *Backend) []Route
@@ -26,9 +26,9 @@ type Peers interface {
 // A Route leads to one address of a backend through another member.
 type Route struct {
 	Member string
-	Via    netip.AddrPort // its cluster port
+	Via    netip.AddrPort // the member's cluster address
 	Addr   netip.AddrPort
-	Path   session.Path // to Via
+	Path   session.Path // how to connect to Via
 }
 
 // ErrRelay is in the error of a relayed connection that has failed before anything was sent to the backend.
@@ -43,8 +43,8 @@ func (p *Pool) SetPeers(peers Peers) { p.peers = peers }
 // HasRelay reports whether another member offers to connect to a backend of the pool.
 func (p *Pool) HasRelay() bool { return p.peers != nil && p.peers.Offer() }
 
-// Reachable lists the endpoints to which this member can connect for others. A drained one stays for its pinned
-// sessions, unless it is on this host, where the other members do not know of the drain.
+// Reachable returns the endpoints to which this member can relay for others. It includes a drained one that still serves
+// sticky sessions, except on loopback, where the other members do not know of the drain.
 func (p *Pool) Reachable() []*Endpoint {
 	r := p.current()
 	endpoints := slices.Clone(r.endpoints)
@@ -53,7 +53,9 @@ func (p *Pool) Reachable() []*Endpoint {
 	}
 	return slices.DeleteFunc(endpoints, func(e *Endpoint) bool {
 		_, keepsSessions := e.KeepsSessions()
-		return e.isUnreachable() || e.untested.Load() || e.Drained() && (!keepsSessions || e.Addr.Addr().IsLoopback())
+		staysWhileDrained := keepsSessions && !e.Addr.Addr().IsLoopback()
+		isWithdrawn := e.Drained() && !staysWhileDrained
+		return e.isUnreachable() || e.untested.Load() || isWithdrawn
 	})
 }
 
@@ -65,14 +67,15 @@ func (e *Endpoint) isSameServer(other *Endpoint) bool {
 	return e.id == other.id && e.Backend.BackendState == other.Backend.BackendState
 }
 
-// isUnreachable leaves out a server that has rejected a client or announced its shutdown, until a probe fails too.
+// isUnreachable reports whether e is down because a connect or probe has failed, and not just because it has rejected a
+// client or announced its shutdown.
 func (e *Endpoint) isUnreachable() bool { return e.down.Load() && !e.responds.Load() }
 
 // isCutOff reports whether the pool can reach none of the endpoints in rotation. Its names may have no address.
 func (p *Pool) isCutOff() bool { return p.isCutOffWithout((*Endpoint).Drained) }
 
-// isCutOffWithout is isCutOff for other drains. If all endpoints are drained, the pool is cut off when it can reach none
-// of them: a peer may know further addresses.
+// isCutOffWithout is like isCutOff, but isDrained decides which endpoints count as drained. If all do, the pool is cut off
+// when it can reach none of them, since another member may know further addresses.
 func (p *Pool) isCutOffWithout(isDrained func(*Endpoint) bool) bool {
 	lacksPath, reachesDrained := false, false
 	for _, e := range p.Endpoints() {
@@ -90,11 +93,14 @@ func (p *Pool) isCutOffWithout(isDrained func(*Endpoint) bool) bool {
 
 // NeedsRelay reports whether the pool is known to be cut off, rather than waiting for the first DNS answer.
 func (p *Pool) NeedsRelay() bool {
-	return p.isCutOff() && (len(p.Endpoints()) > 0 || p.relays.since.Load() != nil)
+	if !p.isCutOff() {
+		return false
+	}
+	return len(p.Endpoints()) > 0 || p.relays.since.Load() != nil
 }
 
-// CanRelayWithout reports whether other members would connect clients to b if the endpoints for which isDrained reports
-// true got none.
+// CanRelayWithout reports whether clients would be relayed to b through other members, supposing that the endpoints
+// selected by isDrained were drained.
 func (b *Backend) CanRelayWithout(isDrained func(*Endpoint) bool) bool {
 	p := b.pool
 	return p != nil && p.peers != nil && p.isCutOffWithout(isDrained) &&
@@ -105,7 +111,9 @@ func (b *Backend) CanRelayWithout(isDrained func(*Endpoint) bool) bool {
 func (p *Pool) pickOrRelay(l *Lease, policy Policy) (best candidate, shouldWait bool) {
 	best, shouldWait = p.pick(p.current(), l, policy)
 	switch {
-	case p.peers == nil, !p.relays.engaged.Load() && (best.endpoint != nil && !best.endpoint.down.Load() || !p.isCutOff()):
+	case p.peers == nil:
+	case !p.relays.engaged.Load() && best.endpoint != nil && !best.endpoint.down.Load():
+	case !p.relays.engaged.Load() && !p.isCutOff():
 	case l.retry != nil && l.retry.relayFailures >= relayAttempts && !l.healthyOnly:
 	default:
 		relayed, wait := p.pick(p.relayedEndpoints(), l, policy)
@@ -120,8 +128,8 @@ func (p *Pool) pickOrRelay(l *Lease, policy Policy) (best candidate, shouldWait 
 	return best, shouldWait
 }
 
-// failRelay is Fail for an [ErrRelay]. It leaves the lease's error alone: a client that no relay serves gets the same
-// response as without relays.
+// failRelay records that a relay has failed, and releases the slot. It leaves the lease's error alone, so that a client
+// that no relay serves gets the same response as without relays.
 func (l *Lease) failRelay(err error) {
 	cost, penalty := 1, refusalPenalty
 	if outage.ResultOf(err) == outage.Timeout {

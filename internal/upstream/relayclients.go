@@ -22,7 +22,7 @@ type retiredRelay struct {
 
 func (e *endpointState) clients() int { return slots(e.leases.Load()).all() }
 
-// retire keeps e, which is not in t.endpoints. Held lock: mu.
+// retire adds e, which has left t.endpoints, to the retired endpoints. Held lock: mu.
 func (t *relayTable) retire(e *Endpoint) {
 	e.relay.retired.Store(true)
 	t.retired = append(t.retired, retiredRelay{e.endpointState, e.Backend.BackendState, time.Now()})
@@ -112,19 +112,22 @@ func IsRelayedThrough(client any, members []netip.AddrPort) bool {
 	return retiredLease(client, members) != nil
 }
 
-// CanLeaveRelay is [IsRelayedThrough] for a client that would get another route if it reconnected.
+// CanLeaveRelay reports whether [IsRelayedThrough] holds, and the client would get another route if it reconnected.
 func CanLeaveRelay(client any, members []netip.AddrPort) bool {
 	l := retiredLease(client, members)
-	return l != nil && (l.pool.Healthy() || l.pool.HasRelay())
+	if l == nil {
+		return false
+	}
+	return l.pool.Healthy() || l.pool.HasRelay()
 }
 
-// CanGoDirect is [IsRelayedThrough] for a client that would need no relay if it reconnected.
+// CanGoDirect reports whether [IsRelayedThrough] holds, and the client would need no relay if it reconnected.
 func CanGoDirect(client any, members []netip.AddrPort) bool {
 	l := retiredLease(client, members)
 	return l != nil && l.pool.Healthy()
 }
 
-// retiredLease returns the lease of client if it leads through one of the members, which gets no new clients.
+// retiredLease returns the lease of client if it uses a retired route through one of the members, and otherwise nil.
 func retiredLease(client any, members []netip.AddrPort) *Lease {
 	l := leaseOf(client)
 	if l == nil || !l.hasSlot {

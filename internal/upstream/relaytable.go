@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// routeInterval is how long a list of relayed endpoints is used.
+	// routeInterval is how long the list of relayed endpoints is cached.
 	routeInterval = 100 * time.Millisecond
 	// How long other routes are preferred to one that has failed.
 	refusalPenalty = time.Second
 	timeoutPenalty = 10 * time.Second
-	// maxHoldDown bounds the hold-down: the direct path has to work for as long as it has been bypassed before it gets
-	// clients again, so one that flaps gets none.
+	// maxHoldDown caps the hold-down, the time for which relaying continues after the direct path has recovered. The hold-down
+	// is as long as the outage was, so that a flapping path gets no clients.
 	maxHoldDown = 10 * time.Second
 )
 
@@ -23,7 +23,7 @@ const (
 // hold-down.
 type relayTable struct {
 	engaged atomic.Bool               // the pool is cut off, or in its hold-down
-	since   atomic.Pointer[time.Time] // of the first relayed connection meanwhile
+	since   atomic.Pointer[time.Time] // when the first connection of this outage was relayed; nil before that
 	list    atomic.Pointer[relayList] // nil if it is outdated
 	check   directCheck
 
@@ -49,9 +49,12 @@ type relayList struct {
 	resolution
 }
 
-// isFresh reports whether l may still be used. An empty list expires with the first offer: no relay can fail and outdate it.
+// isFresh reports whether the cached list may still be used. An empty one expires as soon as a member offers a relay.
 func (l *relayList) isFresh() bool {
-	return time.Since(l.at) < routeInterval && (len(l.endpoints) > 0 || !l.pool.HasRelay())
+	if time.Since(l.at) >= routeInterval {
+		return false
+	}
+	return len(l.endpoints) > 0 || !l.pool.HasRelay()
 }
 
 // A relayState is what only a relayed endpoint has.
@@ -71,18 +74,20 @@ func newRelayedEndpoint(b *Backend, r Route) *Endpoint {
 // A RelayStatus describes the relays of a service.
 type RelayStatus struct {
 	Since   time.Time // zero unless clients are being served through other members
-	Members []string  // to which new connections go
-	// Clients counts the relayed clients by the cluster port of their member. They may outlast Since.
+	Members []string  // the members through which new connections go
+	// Clients counts the relayed clients by the cluster address of their member. Some may remain after the direct path has
+	// recovered.
 	Clients map[netip.AddrPort]int
 
-	Connections, Failures uint64 // in total
-	Retirements           uint64 // when it rises, there may be idle connections to endpoints that are [Endpoint.Drained]
+	Connections, Failures uint64 // the total numbers of relayed connections and of failed relays
+	Retirements           uint64 // the number of withdrawn routes; when it rises, idle connections over them should be closed
 }
 
-// RelayStatus updates and describes the relays. Calling it about once a second ends them even if no client comes.
+// RelayStatus refreshes the relay table and returns its status. Call it about once a second, so that relaying ends even if
+// no client comes.
 func (p *Pool) RelayStatus() (s RelayStatus) {
 	t := &p.relays
-	if p.peers != nil && (t.engaged.Load() || p.isCutOff()) {
+	if p.isRelayEngaged() || p.shouldEngageRelay() {
 		for _, e := range p.relayedEndpoints().endpoints {
 			s.Members = append(s.Members, e.relay.Member)
 		}
@@ -98,6 +103,8 @@ func (p *Pool) RelayStatus() (s RelayStatus) {
 }
 
 func (p *Pool) isRelayEngaged() bool { return p.peers != nil && p.relays.engaged.Load() }
+
+func (p *Pool) shouldEngageRelay() bool { return p.peers != nil && p.isCutOff() }
 
 func (p *Pool) relayedEndpoints() *resolution {
 	t := &p.relays

@@ -12,13 +12,14 @@ import (
 // A backend that fails may have moved to another address. So a failure has its name looked up again, and a client that
 // has no other endpoint left waits for the answer instead of getting an error.
 
-// lookUpAgain reports a failure of e to the resolver, and has the pool follow the lookup that this starts.
+// lookUpAgain asks the resolver to look the name of e up again after a failure, and refreshes the pool when the answer
+// comes.
 func (p *Pool) lookUpAgain(e *Endpoint) {
 	if p.o.Resolver == nil {
 		return
 	}
 	lookedUp := p.o.Resolver.Unreachable(e.Addr.Addr())
-	if !slices.Contains(e.Backend.Addrs(), e.Addr) { // the resolver knows more than the pool
+	if !slices.Contains(e.Backend.Addrs(), e.Addr) { // the resolver has a newer answer already
 		p.refresh()
 	}
 	if lookedUp == nil || !p.awaitsLookup.CompareAndSwap(false, true) {

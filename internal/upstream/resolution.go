@@ -8,18 +8,18 @@ import (
 
 // A resolution lists the endpoints of a pool at one time. It is immutable.
 type resolution struct {
-	endpoints []*Endpoint // in the order of the backends
-	retired   []*Endpoint // have left the DNS but still have leases or sticky sessions
+	endpoints []*Endpoint // the endpoints in the latest DNS answers, in the order of the backends
+	retired   []*Endpoint // endpoints that have left the DNS, but still have leases or sticky sessions
 
-	// Of the addresses that the resolver remembers; see omitted.go.
-	omitted    []*Endpoint // by answers that seem partial
-	removed    []*Endpoint // from a complete answer
-	failed     []*Endpoint // are not used until DNS lists them again
+	// These lists classify the addresses that only earlier DNS answers had; see omitted.go.
+	omitted    []*Endpoint // missing from answers that seem partial
+	removed    []*Endpoint // missing from a complete answer
+	failed     []*Endpoint // missing and down, so unused until DNS lists them again
 	candidates []*Endpoint // endpoints, omitted and removed, in this order
 
 	byBackend  []share
 	index      *index     // nil for a small pool
-	unresolved []*Backend // have no address
+	unresolved []*Backend // backends whose name has no address
 	at         time.Time
 }
 
@@ -40,10 +40,10 @@ func (r *resolution) of(b *Backend) share {
 // all returns every endpoint whose state the pool remembers. One may occur twice.
 func (r *resolution) all() []*Endpoint { return slices.Concat(r.endpoints, r.retired, r.failed) }
 
-// resolveInterval is how long a resolution is used.
+// resolveInterval is how long a resolution is cached.
 const resolveInterval = 250 * time.Millisecond
 
-// current returns the resolution, which it renews when that is due.
+// current returns the cached resolution, and rebuilds it first if it has expired.
 func (p *Pool) current() *resolution {
 	r := p.resolved.Load()
 	if len(r.endpoints) == 0 {
@@ -73,7 +73,7 @@ func (p *Pool) extendResolution() {
 	p.resolvedUntil.Store(int64(time.Since(p.created) + resolveInterval))
 }
 
-// isUpToDate reports whether resolve would only repeat r.
+// isUpToDate reports whether rebuilding r would give the same result.
 func (p *Pool) isUpToDate(r *resolution) bool {
 	return len(r.retired)+len(r.failed) == 0 && !slices.ContainsFunc(p.backends, func(b *Backend) bool {
 		addrs, omitted := p.addresses(b)
@@ -103,7 +103,7 @@ func (p *Pool) resolve(old *resolution) *resolution {
 			inUse[e.Backend.BackendState] = append(inUse[e.Backend.BackendState], e)
 		}
 	}
-	placed := make(map[endpointKey]bool) // listed or retired
+	placed := make(map[endpointKey]bool) // the endpoints that r has already, as listed or retired
 	for i, b := range p.backends {
 		place := func(list *[]*Endpoint, addr netip.AddrPort) {
 			if key := b.keyAt(addr); !placed[key] {
@@ -133,7 +133,7 @@ func (p *Pool) resolve(old *resolution) *resolution {
 	return r
 }
 
-// noteArrivals has the endpoints that a reload or the DNS has added tested before they get clients.
+// noteArrivals marks the endpoints that a reload or DNS has added as untested, if the pool has active checks.
 func (p *Pool) noteArrivals(endpoints, before []*Endpoint) {
 	changed := len(endpoints) != len(before)
 	known := SetOf(before)

@@ -39,7 +39,8 @@ func (l *Lease) KeepDeadline() time.Time {
 	return KeepWaitStart(l.retry.deadline)
 }
 
-// RestoreDeadline gives the lease that deadline again, and with it its place in the queue.
+// RestoreDeadline sets the deadline that [Lease.KeepDeadline] has saved. The queue is ordered by deadline, so this also
+// restores the client's position.
 func (l *Lease) RestoreDeadline(kept time.Time) {
 	if !kept.IsZero() {
 		l.retryState().deadline = RestoreWaitStart(kept)

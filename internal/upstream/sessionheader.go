@@ -19,7 +19,8 @@ const (
 	pinDigits = 16
 )
 
-// ForClient returns the value that a client gets for a header field of a response from the endpoint at addr.
+// ForClient returns the value to send to the client for a response header from the endpoint at addr. It adds the pin to
+// the session header, and leaves others unchanged.
 func (s *Sticky) ForClient(f http1.Field, addr netip.AddrPort) []byte {
 	if !s.isSessionHeader(f) || len(f.Value) == 0 {
 		return f.Value
@@ -27,7 +28,8 @@ func (s *Sticky) ForClient(f http1.Field, addr netip.AddrPort) []byte {
 	return fmt.Appendf(nil, "%s%0*x.%s", pinPrefix, pinDigits, endpointID(addr), f.Value)
 }
 
-// ForBackend returns the value that a backend gets for a header field of a request.
+// ForBackend returns the value to send to the backend for a request header. It strips the pin from the session header, and
+// leaves others unchanged.
 func (s *Sticky) ForBackend(f http1.Field) []byte {
 	if !s.isSessionHeader(f) {
 		return f.Value
@@ -47,7 +49,8 @@ func cutPin(value []byte) (endpoint uint64, id []byte) {
 	if !hasPrefix || len(digits) != pinDigits || len(id) == 0 {
 		return 0, value
 	}
-	if endpoint = parseHex(digits); endpoint == 0 {
+	endpoint = parseHex(digits)
+	if endpoint == 0 {
 		return 0, value
 	}
 	return endpoint, id

@@ -16,7 +16,7 @@ const (
 	confirmTimeout = 2 * time.Second
 	// sampleDelay is how late the engine may notice an acknowledgment.
 	sampleDelay = time.Second
-	// testUnusedAfter is how long that probe may take before the unused endpoints are probed too.
+	// testUnusedAfter is how long ConfirmSilence waits for its probe before it also probes the endpoints without clients.
 	testUnusedAfter = 500 * time.Millisecond
 )
 
@@ -36,21 +36,31 @@ func (p *Pool) EndpointsAt(addr netip.AddrPort) (found []*Endpoint) {
 // RelaysThrough reports whether addr is that of a member which connects to a backend for the pool.
 func (p *Pool) RelaysThrough(addr netip.AddrPort) bool {
 	_, inherited := p.relays.inherited.Load(addr)
-	return inherited || p.isRelayEngaged() && slices.ContainsFunc(p.relayedEndpoints().endpoints, func(e *Endpoint) bool {
+	if inherited {
+		return true
+	}
+	return p.isRelayEngaged() && slices.ContainsFunc(p.relayedEndpoints().endpoints, func(e *Endpoint) bool {
 		return e.relay.Via == addr
 	})
 }
 
-// IsReplaced reports whether the clients of e need not wait for it, because they have somewhere else to go. A relay leads
-// to the same server, so it also suits the sticky clients of an endpoint that is only suspected.
+// IsReplaced reports whether e is down or has left the pool, and its clients can use another endpoint or a relay instead.
 func (p *Pool) IsReplaced(e *Endpoint) bool {
 	r := p.current()
 	inUse, isDown := r.endpoints, e.down.Load()
 	if p.o.Policy == Hash {
-		inUse, isDown = r.candidates, e.hasFailed() || isDown && p.isCutOff() && p.HasRelay()
+		// A relay leads to the same server, so sticky clients may take it while e is only suspected.
+		canRelay := isDown && p.isCutOff() && p.HasRelay()
+		inUse, isDown = r.candidates, e.hasFailed() || canRelay
 	}
-	hasLeft := e.IsRelayed() && e.relay.retired.Load() || !e.IsRelayed() && !e.isIn(inUse)
-	return (isDown || hasLeft) && (p.Healthy() || p.HasRelay())
+	hasLeft := !e.isIn(inUse)
+	if e.IsRelayed() {
+		hasLeft = e.relay.retired.Load()
+	}
+	if !isDown && !hasLeft {
+		return false
+	}
+	return p.Healthy() || p.HasRelay()
 }
 
 // ConfirmSilence is for an endpoint that acknowledges nothing on some connection. It has the name looked up again, and
@@ -69,7 +79,7 @@ func (p *Pool) ConfirmSilence(ctx context.Context, e *Endpoint, silentFor func(n
 		}
 	case <-time.After(testUnusedAfter):
 	}
-	// The fault may be on this side. No connection would reveal that for the endpoints that have no clients.
+	// Our own network may have failed. Endpoints without clients have no connection that would show it, so probe them too.
 	for _, other := range p.Endpoints() {
 		if other.Leases() == 0 {
 			probes.Go(func() { p.markIfUnreachable(ctx, other, silentFor) })
@@ -89,11 +99,13 @@ func (p *Pool) markIfUnreachable(ctx context.Context, e *Endpoint, silentFor fun
 	defer cancel()
 	err := e.Backend.Probe(limited, e.Addr)
 	timedOut := isConnectTimeout(err)
-	if !isDialError(err) || outage.Exhausted(err) || ctx.Err() != nil || timedOut && respondedWithin(confirmTimeout+sampleDelay) {
+	isOnlyBusy := timedOut && respondedWithin(confirmTimeout+sampleDelay)
+	if !isDialError(err) || outage.Exhausted(err) || ctx.Err() != nil || isOnlyBusy {
 		e.unanswered.Store(false)
 		return false
 	}
-	if e.unanswered.Store(timedOut); timedOut {
+	e.unanswered.Store(timedOut)
+	if timedOut {
 		p.suspect(e, began)
 	}
 	e.Backend.recordProbe(e, err, checkHealth, 0)

@@ -11,11 +11,11 @@ import (
 
 // A Snapshot is the health of a [Pool] across an upgrade. Its field names are part of the saved state.
 type Snapshot struct {
-	Places []EndpointSnapshot // those that are down
-	Tested []EndpointSnapshot // with active checks, all that are not untested; without any, none is untested
-	Stats  []EndpointStats    // of the backends that have several addresses
+	Places []EndpointSnapshot // the endpoints that are down
+	Tested []EndpointSnapshot // the endpoints that have had an active check; if empty, all count as tested
+	Stats  []EndpointStats    // the statistics of each address, for backends that have several
 
-	Handshakes []EndpointHandshakes // of the endpoints that have accepted any
+	Handshakes []EndpointHandshakes // the handshake latency of each endpoint that has accepted a handshake
 }
 
 // IsEmpty reports whether there is nothing to restore.
@@ -90,7 +90,7 @@ func (p *Pool) Restore(s *Snapshot) {
 		}
 	}
 	p.restoreHandshakes(s.Handshakes)
-	p.refresh() // drops the omitted addresses that have failed, before a probe reaches their next owner
+	p.refresh() // drop failed addresses that DNS omits, before a probe reaches another server that has reused one
 }
 
 func (p *Pool) restoreHandshakes(list []EndpointHandshakes) {

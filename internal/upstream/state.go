@@ -21,7 +21,7 @@ type State struct {
 	relays      relayTable
 	round       atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
 	picks       atomic.Uint64 // leases that LeastConnections has given out
-	retestUntil atomic.Int64  // in monotonic nanoseconds; see onLastResort
+	retestUntil atomic.Int64  // retestIfAllDown does nothing before this time, in monotonic nanoseconds
 
 	routingChanged atomic.Int64 // in monotonic nanoseconds; see Pool.RoutingChanged
 
@@ -52,7 +52,7 @@ func (s *State) backend(uri string, log *slog.Logger) *BackendState {
 // [State], and may be discarded.
 func (p *Pool) Activate() {
 	for _, b := range p.backends {
-		b.SetLogger(p.log) // it names the service
+		b.SetLogger(p.log) // the logger carries the service's name, which may have changed
 	}
 	p.activate()
 }
@@ -86,11 +86,14 @@ func (p *Pool) IsActive() bool { return p.active.Load() == p }
 // and must not reach the backends of p.
 func (p *Pool) replaces(old *Pool) bool {
 	isLost := func(accept string) bool { return !slices.Contains(p.o.Accepts, accept) }
-	return len(old.o.Accepts) > 0 && (slices.Equal(p.o.Accepts, old.o.Accepts) || !slices.ContainsFunc(old.o.Accepts, isLost))
+	if len(old.o.Accepts) == 0 {
+		return false
+	}
+	return slices.Equal(p.o.Accepts, old.o.Accepts) || !slices.ContainsFunc(old.o.Accepts, isLost)
 }
 
-// AwaitReview keeps the clients of earlier pools waiting until [Pool.EndReview]: the configuration of p may not admit them, so
-// they must not reach its backends. One that is migrated goes on when it is its turn. The call must come before Activate.
+// AwaitReview keeps the clients of earlier pools waiting until [Pool.EndReview], while a reload checks whether the new
+// configuration still admits them. [Lease.Migrate] releases a single client sooner. It must be called before Activate.
 func (p *Pool) AwaitReview() { p.isReviewing.Store(true) }
 
 // EndReview lets the remaining clients of earlier pools go on.
@@ -104,18 +107,23 @@ func (l *Lease) nextPool() *Pool {
 	if l.retry != nil && l.retry.bound != nil { // its endpoint belongs to this pool
 		return l.pool
 	}
-	if active := l.pool.active.Load(); active != l.pool && active.replaces(l.pool) && (!l.isInView() || active.hasView()) {
+	active := l.pool.active.Load()
+	if active == l.pool || !active.replaces(l.pool) {
+		return l.pool
+	}
+	if !l.isInView() || active.hasView() {
 		return active
 	}
 	return l.pool
 }
 
-// awaitsReview reports whether l may not follow a reload yet.
+// awaitsReview reports whether [Pool.AwaitReview] keeps l from moving to the new pool.
 func (l *Lease) awaitsReview() bool {
 	return l.pool.active.Load().isReviewing.Load() && l.nextPool() != l.pool
 }
 
-// followReload moves a lease that holds nothing to its next pool. It reports false if the client has to wait for that.
+// followReload moves a lease that holds nothing to the pool of the latest configuration. It reports false if
+// [Pool.AwaitReview] forbids that for now.
 func (l *Lease) followReload() bool {
 	next := l.nextPool()
 	if next != l.pool && next.isReviewing.Load() {
@@ -143,7 +151,8 @@ func (l *Lease) Migrate(p *Pool) {
 	} else {
 		l.endpoint = p.Lookup(from.URI(), e.Addr)
 	}
-	if l.hasConn && (l.endpoint.endpointState != from.endpoint.endpointState || l.Backend().BackendState != from.Backend().BackendState) {
+	hasMoved := l.endpoint.endpointState != from.endpoint.endpointState || l.Backend().BackendState != from.Backend().BackendState
+	if l.hasConn && hasMoved {
 		l.endpoint.opened()
 		from.endpoint.ended()
 	}

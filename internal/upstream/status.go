@@ -8,27 +8,30 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// This file has what follows from the status of a response. A client can provoke a 5xx, so none marks an endpoint down.
+// This file handles response statuses and resends. A 5xx never marks an endpoint down here, because a client can provoke
+// one.
 
 // Responded records the status of the final response to the request or handshake of l.
 func (l *Lease) Responded(status int) {
 	l.endpoint.streakOf(l).record(status, &l.pool.picks)
-	if status != http.StatusSwitchingProtocols || l.isHandshake() { // else a TCP backend has connected, and has done no work yet
+	if status != http.StatusSwitchingProtocols || l.isHandshake() { // a 101 without a handshake only means that a TCP backend has connected
 		l.pool.queue.noteResponse(&l.endpoint.pacer)
 	}
-	isAccepted := status == http.StatusSwitchingProtocols || status/100 == 2 && l.isSubrequest()
+	isAuthorized := l.isSubrequest() && status/100 == 2
+	isAccepted := status == http.StatusSwitchingProtocols || isAuthorized
 	if h := l.handshake(); h != nil {
 		h.Answered(isAccepted)
 		l.endHandshake()
 	}
-	if isAccepted { // an established connection keeps no memory for its attempts
+	if isAccepted { // free the retry state, which a long-lived connection does not need
 		l.cancelPlace()
 		l.retry = nil
 	}
 }
 
-// RetryElsewhere reports whether Options.RetryStatus has a request that got status sent to another endpoint. If so, the
-// lease is released, and the caller must start an attempt. It must have checked [Pool.MayResend]. A sticky client stays.
+// RetryElsewhere reports whether a request should be retried at another endpoint because status is in Options.RetryStatus.
+// If so, it releases the lease, and the caller must start a new attempt. The caller must have checked [Pool.MayResend].
+// Sticky clients are never moved.
 func (l *Lease) RetryElsewhere(status int) bool {
 	isAlternative := func(e *Endpoint) bool {
 		return !e.isSameServer(l.endpoint) && !e.down.Load() && !e.Drained() && !l.retry.hasSkipped(e)
@@ -45,12 +48,13 @@ func (l *Lease) RetryElsewhere(status int) bool {
 // each further error. Any other response ends that.
 type errorStreak struct {
 	errors   atomic.Uint64
-	lastPick atomic.Uint64 // by State.picks
+	lastPick atomic.Uint64 // the value of State.picks at the endpoint's latest pick or error
 }
 
 const (
 	maxSkippedRounds = 16
-	// failingPenalty is added to the score of an endpoint that sits out. If all do, their order stays.
+	// failingPenalty is added to the score of an endpoint that is skipped for its errors. If all are, their order is
+	// unchanged.
 	failingPenalty = 1 << 40
 )
 
@@ -72,7 +76,8 @@ func (s *errorStreak) record(status int, picks *atomic.Uint64) {
 }
 
 func (s *errorStreak) notePick(picks *atomic.Uint64) {
-	if pick := picks.Add(1); s.errors.Load() > 0 {
+	pick := picks.Add(1)
+	if s.errors.Load() > 0 {
 		s.lastPick.Store(pick)
 	}
 }

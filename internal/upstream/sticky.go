@@ -25,7 +25,7 @@ import (
 //
 // The first cannot be replaced on a move, because requests do not show a cookie's Path and Domain.
 type Sticky struct {
-	Cookie, Header string // names
+	Cookie, Header string // the name of a cookie or of a request header
 	SessionHeader  string // the name of a header in which the backend issues an ID; see [Sticky.ForClient]
 	Query          string // the name of a parameter
 	Path, User     bool
@@ -44,11 +44,12 @@ type Request struct {
 	NewSession bool   // the client has no session yet, and gets the endpoint with the fewest leases
 	// HealthyOnly has the client wait for an endpoint to recover rather than try one that is down.
 	HealthyOnly bool
-	// Framed says that a proxy serves the client, and no http.proxy. In a pool with a [View], it belongs to that.
+	// Framed is set for the clients of a proxy service, which decodes WebSocket frames, and not for those of an http.proxy. In
+	// a pool with a [View], it marks the view's leases.
 	Framed bool
 }
 
-// RequestOf describes the client at addr, which has sent c, to the pool.
+// RequestOf returns the hash key and the pin for the request c from the client at addr.
 func (s Sticky) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
 	value, fields := s.valueOf(c), c.Fields
 	h := fnv.New64a()
@@ -82,7 +83,7 @@ func (s Sticky) valueOf(c *session.Request) []byte {
 		return cookie(c.Fields, s.Cookie, "")
 	case s.Query != "":
 		return parameter(string(c.Query), s.Query)
-	case s.Path: // never empty: the service's own path is a room like any other
+	case s.Path: // never empty, so the service's root path is a key like any other
 		return []byte(leadingSegments(path.Clean("/"+decoded(string(c.Below), url.PathUnescape)), s.Depth))
 	case s.User:
 		return []byte(c.Principal)
@@ -130,7 +131,8 @@ func leadingSegments(p string, depth int) string {
 		if p[i] != '/' {
 			continue
 		}
-		if depth--; depth == 0 {
+		depth--
+		if depth == 0 {
 			return p[:i]
 		}
 	}

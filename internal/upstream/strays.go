@@ -2,13 +2,14 @@ package upstream
 
 import "net/netip"
 
-// strays count for the connections of a service that belong to none of its endpoints. Most services never have any.
+// strays holds the statistics of connections that belong to no current endpoint of a service. Most services never have
+// any.
 type strays struct {
-	removed  *BackendState // of all backends that a reload has removed while they had clients
-	unlisted meter         // of all endpoints that the pool does not list; nobody reads it
+	removed  *BackendState // shared by all backends that a reload has removed while they had clients
+	unlisted meter         // shared by all endpoints that the pool does not list; never reported
 }
 
-// ensureStrays creates them on first use.
+// ensureStrays returns s.strays, which it creates on first use.
 func (s *State) ensureStrays() *strays {
 	if s.strays.Load() == nil {
 		created := &strays{removed: NewBackendState(s.active.Load().log, "a former backend")}
@@ -21,7 +22,7 @@ func (s *State) ensureStrays() *strays {
 
 func (s *State) unlisted() *meter { return &s.ensureStrays().unlisted }
 
-// updateStrays has them log as the active pool does, or not at all once that has stopped.
+// updateStrays gives the removed backends the logger of the active pool, or ends their logging once that has stopped.
 func (s *State) updateStrays() {
 	switch x := s.strays.Load(); {
 	case x == nil:

@@ -17,7 +17,7 @@ import (
 //     sticky clients.
 //   - A sticky client that has timed out does not move to an endpoint that does not answer either.
 
-// A reachability is the evidence about an endpoint that these rules need. Times are in monotonic nanoseconds.
+// A reachability records the results of recent connects to an endpoint. Times are in monotonic nanoseconds.
 type reachability struct {
 	connectedAt    atomic.Int64 // when a new connection last succeeded
 	suspectedUntil atomic.Int64 // while it is down, it keeps its sticky clients until then
@@ -25,8 +25,8 @@ type reachability struct {
 	refusesAll     atomic.Bool  // it has refused all redials of a client, and has not worked since
 }
 
-// SetConnectTimeout tells a pool that no client uses yet how long its clients wait for a connection. Without it, an
-// endpoint that is down has always failed.
+// SetConnectTimeout tells the pool the connect timeout of its clients, which is how long a silent endpoint keeps its
+// sticky clients. It must be called before the pool is used.
 func (p *Pool) SetConnectTimeout(d time.Duration) { p.connectTimeout = d }
 
 func (r *reachability) noteConnected() {
@@ -53,8 +53,8 @@ func (e *Endpoint) hasFailed() bool {
 	return e.down.Load() && monotonic.Now() >= e.suspectedUntil.Load() && e.down.Load()
 }
 
-// isOverloaded reports whether a client's attempt has timed out with err while other clients got through. Those of the
-// first half of its wait may have filled the listen queue of a server that hangs.
+// isOverloaded reports whether err is a timeout at an endpoint to which other clients still connect. Only the second half
+// of the timeout counts, since even a hung server's kernel accepts connections until its listen queue is full.
 func (p *Pool) isOverloaded(e *Endpoint, err error) bool {
 	return outage.ResultOf(err) == outage.Timeout && e.connectedWithin(p.connectTimeout/2) && !p.IsReplaced(e)
 }
@@ -65,12 +65,24 @@ func (e *Endpoint) isCrowdedOut(err error, began time.Time) bool {
 	if isConnectTimeout(err) {
 		return e.connectedWithin(time.Since(began))
 	}
-	return outage.ResultOf(err) == outage.Timeout && (e.Pacing().Until.After(began) || e.pacer.IsQueued(time.Since(began)))
+	if outage.ResultOf(err) != outage.Timeout {
+		return false
+	}
+	return e.Pacing().Until.After(began) || e.pacer.IsQueued(time.Since(began))
 }
 
-// avoidsSilent reports whether l is a sticky client that has timed out, and e is just as silent.
+// avoidsSilent reports whether l is a sticky client whose connect has timed out, and connects to e time out too. Moving
+// its session there would gain nothing.
 func (l *Lease) avoidsSilent(e *Endpoint) bool {
-	return l.retry != nil && l.IsSticky() && e.unanswered.Load() && isConnectTimeout(l.retry.err) && (e.hasFailed() || !e.down.Load())
+	if l.retry == nil || !l.IsSticky() {
+		return false
+	}
+	return e.unanswered.Load() && isConnectTimeout(l.retry.err) && !e.isSuspected()
+}
+
+// isSuspected reports whether e is down, but still keeps its sticky clients.
+func (e *Endpoint) isSuspected() bool {
+	return !e.hasFailed() && e.down.Load()
 }
 
 // isDialError reports whether a probe has failed in its TCP connect.
@@ -81,5 +93,8 @@ func isDialError(err error) bool {
 
 // isConnectTimeout reports whether the TCP connect of a client or a probe has got no response.
 func isConnectTimeout(err error) bool {
-	return outage.ResultOf(err) == outage.Timeout && (isDialError(err) || isConnectError(err))
+	if outage.ResultOf(err) != outage.Timeout {
+		return false
+	}
+	return isDialError(err) || isConnectError(err)
 }

@@ -33,7 +33,7 @@ type meter struct {
 	latency latency.Histogram
 	errors  [NumErrorKinds]atomic.Uint64
 
-	abandonedWait  atomic.Int64 // in microseconds
+	abandonedWait  atomic.Int64 // the total wait of clients that left without a response, in microseconds
 	pinnedRequests atomic.Uint64
 
 	// Guarded by history.mu.
@@ -44,8 +44,8 @@ type meter struct {
 // Traffic is what an endpoint has done in some period.
 type Traffic struct {
 	Served    uint64  // responses of an HTTP backend, connections of any other
-	Abandoned uint64  // see Endpoint.Abandoned
-	Waited    float64 // seconds that clients have waited for both, in total
+	Abandoned uint64  // clients that left after a long wait without a response
+	Waited    float64 // the total wait of served and abandoned clients, in seconds
 	Errors    uint64
 }
 
@@ -99,7 +99,8 @@ func (m *meter) sample(now time.Time) {
 	}
 }
 
-// connected counts a new connection. The backend leaves the connects of a [View] to its [BackendState.ViewStats].
+// connected counts a new connection. The connects of a [View] are counted in [BackendState.ViewStats] instead of the
+// backend's own statistics.
 func (e *Endpoint) connected(elapsed time.Duration, isInView bool) {
 	if e.IsRelayed() { // the statistics describe the direct path, whose outage goes on
 		e.opened()
@@ -141,7 +142,8 @@ func (e *Endpoint) Answered(status int, elapsed time.Duration) {
 	}
 }
 
-// HandshakeRejected counts the response of a backend whose latency is that of its connections.
+// HandshakeRejected counts a WebSocket handshake that was rejected with a 5xx status. Unlike Answered, it records no
+// latency.
 func (e *Endpoint) HandshakeRejected(status int) {
 	if status >= http.StatusInternalServerError && !e.IsRelayed() {
 		e.stats.CountServerError()
@@ -185,7 +187,7 @@ func (e *Endpoint) refused(err error, isInView bool) {
 	e.recordFailure(err, 0, true)
 }
 
-// Lost counts a connection that has broken, and the clients for which that was the end.
+// Lost records a broken connection, and how many clients were disconnected as a result.
 func (e *Endpoint) Lost(err error, clients int) {
 	if e.IsRelayed() {
 		return
@@ -198,7 +200,7 @@ func (e *Endpoint) Lost(err error, clients int) {
 	e.Failed(err, clients)
 }
 
-// Failed records any other failure, and the clients for which it was the end.
+// Failed records a failure that is neither a failed connect nor a broken connection, and how many clients it has affected.
 func (e *Endpoint) Failed(err error, clients int) { e.recordFailure(err, clients, false) }
 
 func (e *Endpoint) recordFailure(err error, clients int, isDial bool) {

@@ -1,11 +1,11 @@
 package upstream
 
-// A Usage is what the leases of a pool hold. It is zero while the service has no client.
+// A Usage counts the resources that the leases of a pool hold. It is zero while the service has no client.
 type Usage struct {
 	Slots      int
-	Handshakes int // unanswered
+	Handshakes int // handshakes that await their response
 	Waiting    int
-	Dequeued   int // have left the wait queue, and are still connecting
+	Dequeued   int // clients that have left the wait queue, and are still connecting
 }
 
 // Usage returns the present counts, which are not read at one instant.

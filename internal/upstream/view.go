@@ -8,12 +8,13 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// A View is the second user of a pool: the proxy that decodes the WebSockets of an http.proxy. Its leases have
-// Request.Framed. It shares health, drains, the policy and the wait queue with the pool's owner.
+// A View lets a second service use a pool. An http.proxy that has to decode its WebSockets, to resume them or hand them
+// over, passes them to an internal proxy service. That proxy shares the pool's health, drains, policy and wait queue. Its
+// leases have Request.Framed.
 type View struct {
-	Owner any      // see Lease.Owner
-	URIs  []string // by which it knows the backends, in their order
-	// SeparateLimits gives it an Options.Maximum and an Options.Rate of its own.
+	Owner any      // the proxy service, which Lease.Owner returns for the view's leases
+	URIs  []string // the proxy's URI for each backend of the pool
+	// SeparateLimits applies Options.Maximum and Options.Rate to the view's leases separately from the others.
 	SeparateLimits bool
 }
 
@@ -31,8 +32,8 @@ func (p *Pool) SetView(v View) {
 
 func (p *Pool) hasView() bool { return p.view.Owner != nil }
 
-// ViewStats returns the share of the pool's [View] in the connections of the backend, or nil if it has never had a view.
-// The backend's own statistics include the view's open connections, but not its connects.
+// ViewStats returns the statistics of the connections that the pool's [View] has made to the backend, or nil if there has
+// never been a view. The backend's own statistics include the view's open connections, but not its connects.
 func (b *BackendState) ViewStats() *Stats { return b.viewStats.Load() }
 
 // ViewFigures is [Backend.Figures] with the URI and the connections of the pool's [View].
@@ -65,7 +66,7 @@ func (b *Backend) TotalFigures() outage.Figures {
 // isInView reports whether the lease belongs to the view of its pool rather than to the owner.
 func (l *Lease) isInView() bool { return l.framed && l.pool.hasView() }
 
-// countInView records an event of the lease's connection in the view's share, if it belongs there.
+// countInView applies event to the statistics of the pool's [View], if the lease belongs to the view.
 func (l *Lease) countInView(event func(*Stats)) {
 	if stats := l.Backend().ViewStats(); stats != nil && l.isInView() {
 		event(stats)
@@ -89,7 +90,8 @@ func (l *Lease) URI() string {
 	return l.Backend().URI
 }
 
-// ViewSnapshot is [Pool.Snapshot] with the URIs of the view. Up to release 1.3.0, a view has a pool of its own.
+// ViewSnapshot is like [Pool.Snapshot], but with the URIs of the view. It serves a rollback to release 1.3.0 or earlier,
+// where the view has a pool of its own.
 func (p *Pool) ViewSnapshot() *Snapshot {
 	s, _ := p.Snapshot()
 	s.Stats, s.Handshakes = nil, nil
@@ -112,17 +114,18 @@ func (p *Pool) RestoreView(s *Snapshot) {
 	p.Restore(&Snapshot{Places: down})
 }
 
-// mayServeOtherKind reports whether a request waits behind the WebSocket blocked, or the reverse, and may get an endpoint.
-// The two can differ in their limits, and in whether they take an endpoint that is down. Held lock: mu.
+// mayServeOtherKind reports whether a waiter that differs from blocked in Request.Framed could get an endpoint. The two
+// kinds can have separate limits, and differ in whether they accept an endpoint that is down. Held lock: mu.
 func (q *waitQueue) mayServeOtherKind(blocked *waiter) bool {
 	if !blocked.lane.isMixed() {
 		return false
 	}
 	p := blocked.lease.pool
 	other, takesDown := Lease{pool: p, framed: !blocked.lease.framed}, blocked.lease.healthyOnly && !p.Healthy()
-	other.retry = blocked.lease.retry // both kinds share the windows
+	other.retry = blocked.lease.retry // pacing applies to both kinds alike
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
-		return (takesDown || !e.down.Load()) && !e.Drained() && !e.isFull(&other)
+		isUsable := takesDown || !e.down.Load()
+		return isUsable && !e.Drained() && !e.isFull(&other)
 	})
 }
 

@@ -7,14 +7,14 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// An Impact is how much a failure counts.
+// An Impact says what [BackEnd.Record] does with a failure.
 type Impact uint8
 
-// The impacts.
+// The impacts, from least to greatest.
 const (
-	Noted    Impact = iota // it is the last error, and no more
-	Unlogged               // it also begins an outage
-	Logged                 // it is also written to the log
+	Noted    Impact = iota // the failure is only stored as the last error
+	Unlogged               // the failure also begins an outage
+	Logged                 // the failure begins an outage and is logged
 )
 
 // At returns new statistics for one address of b. They use the logger of b, and stop logging when b is closed.
@@ -22,7 +22,7 @@ func (b *BackEnd) At(addr netip.AddrPort) *BackEnd {
 	return &BackEnd{uri: b.uri, parent: b, addr: addr}
 }
 
-// logger returns where the lines about b go. Held lock: b.mu, which comes before that of its parent.
+// logger returns the logger for b. The caller holds b.mu, which is locked before the parent's.
 func (b *BackEnd) logger() *slog.Logger {
 	if b.parent == nil {
 		return b.log

@@ -5,90 +5,93 @@ import (
 	"time"
 )
 
-// A Condition is how a back end does, in the word that operators read; "" is well.
+// A Condition is the state of a backend as shown to operators. It is "" for a healthy one.
 type Condition string
 
-// The conditions.
+// The conditions of an unhealthy backend.
 const (
-	Down     Condition = "down"     // nobody gets through
-	Unsteady Condition = "unsteady" // some get through and others do not, again and again
+	Down     Condition = "down"     // all attempts fail
+	Unsteady Condition = "unsteady" // it flaps between working and failing
 	Faulty   Condition = "faulty"   // it answers most requests with an error
-	Slow     Condition = "slow"     // it keeps most waiting
+	Slow     Condition = "slow"     // most clients wait for LateTime or longer
 )
 
 const (
-	past       = time.Minute      // for which what a back end has done counts
-	sureGap    = 2 * time.Second  // between two failures that are no mishap
-	turnGap    = 3 * time.Second  // between two turns that count: a restart under many clients has some at once
-	turnsOften = 3                // turns that make a back end unsteady
-	calm       = 20 * time.Second // without another one, after which it is steady again
-	stale      = 2 * time.Minute  // after which a failure that nobody has seen again is forgotten
-	fewOf      = 20               // one failure among so many is no trouble
+	historyWindow   = time.Minute      // how long samples are kept
+	confirmGap      = 2 * time.Second  // failures this far apart, with no success between them, mean Down
+	minFlapGap      = 3 * time.Second  // flaps closer than this count as one, since a restart under load causes several
+	minFlaps        = 3                // the number of flaps that means Unsteady
+	minServerErrors = 3                // the least number of 5xx responses for Faulty
+	calmTime        = 20 * time.Second // Unsteady and Slow end this long after the last flap or slow probe
+	failureExpiry   = 2 * time.Minute  // a failure that has not recurred for this long is forgotten
+	rareFailures    = 20               // a backend is not Unsteady if less than one in this many attempts fails
 )
 
-// A Spell is what a back end has done since it was looked at last.
-type Spell struct {
-	At     time.Time // its end
+// A Sample holds what a backend's counters have gained between two readings.
+type Sample struct {
+	At     time.Time // the time of the later reading
 	Worked uint64
 	Failed uint64
-	Timed  uint64 // how often it is known how long clients had to wait
-	Late   uint64 // and was longer than they like to
-	Errors uint64 // answers that say that the back end has failed
+	Timed  uint64 // the number of clients whose wait was measured
+	Late   uint64 // the number of those that waited for LateTime or longer
+	Errors uint64 // the number of 5xx responses
 
-	Abandoned uint64 // of Late, the clients that left without a response
+	Abandoned uint64 // the number of late clients that left without a response
 }
 
-// A Course is the recent past of a back end, from which its condition is judged. One failure says
-// little: a back end is down when it was tried again and failed too, and unsteady when it has begun to
-// fail, and worked again, several times within a minute. The zero value has no past.
+// A Course is the recent history of a backend, from which its [Condition] is derived. One failure says little: a backend
+// is down when a later attempt fails too, and unsteady when it flaps several times within a minute. The zero value is an
+// empty history.
 //
 //	failures  ── x ─────────── x x x x x ──────── x ─ x ─ x ─ x ──
 //	condition                      down            unsteady
 type Course struct {
-	lately  []Spell     // of the last minute, those in which anything happened
-	turns   []time.Time // when it began to fail after it had worked, within the last minute
-	failing time.Time   // its first failure since it last worked; zero: it works
-	again   time.Time   // and the latest
-	sure    bool        // the latest was a try of ours
-	slowAt  time.Time   // when a try of ours last had to wait
+	samples      []Sample    // the last minute's samples, except empty ones
+	flaps        []time.Time // each change from working to failing within the last minute
+	firstFailure time.Time   // the first failure since the last success; zero while the backend works
+	lastFailure  time.Time   // the latest failure since the last success
+	probeFailed  bool        // a probe has confirmed the failure
+	slowAt       time.Time   // when a probe was last slow
 
 	begun bool
-	seen  Totals // at the last look
+	seen  Totals // the counters at the previous reading
 }
 
-// Totals are what has been counted of a back end since the process began.
+// Totals are the counters of a backend since the process started.
 type Totals struct {
 	Worked, Failed, Lost uint64    // see [BackEnd.Trials]
-	Probes               [2]uint64 // that failed, that succeeded
-	Timed, Late, Errors  uint64    // see [Spell]
+	Probes               [2]uint64 // the numbers of failed and of successful probes
+	Timed, Late, Errors  uint64    // see [Sample]
 	Abandoned            uint64
 }
 
-// Look adds what has been counted since the last look. The first one only begins to count.
+// Look records how the counters n have changed since the previous call, and reports whether the backend was used
+// meanwhile. The first call only sets the baseline.
 func (k *Course) Look(now time.Time, n Totals) (used bool) {
 	old := k.seen
-	if k.seen = n; !k.begun {
+	k.seen = n
+	if !k.begun {
 		k.begun = true
 		return false
 	}
-	s := Spell{At: now, Failed: n.Failed - old.Failed, Timed: n.Timed - old.Timed, Late: n.Late - old.Late, Errors: n.Errors - old.Errors}
+	s := Sample{At: now, Failed: n.Failed - old.Failed, Timed: n.Timed - old.Timed, Late: n.Late - old.Late, Errors: n.Errors - old.Errors}
 	s.Abandoned = n.Abandoned - old.Abandoned
 	if worked, lost := n.Worked-old.Worked, n.Lost-old.Lost; worked > lost {
 		s.Worked = worked - lost
 	}
 	k.Add(s)
 	if n.Probes != old.Probes {
-		k.Tried(now, n.Probes[0] == old.Probes[0])
+		k.AddProbe(now, n.Probes[0] == old.Probes[0])
 	}
 	return s.Worked+s.Failed > 0
 }
 
-// Add notes what the back end has done.
-func (k *Course) Add(s Spell) {
-	k.lately = dropOld(k.lately, func(o Spell) bool { return s.At.Sub(o.At) > past })
-	k.turns = dropOld(k.turns, func(t time.Time) bool { return s.At.Sub(t) > past })
+// Add appends a sample to the history, and drops those that have expired.
+func (k *Course) Add(s Sample) {
+	k.samples = dropOld(k.samples, func(o Sample) bool { return s.At.Sub(o.At) > historyWindow })
+	k.flaps = dropOld(k.flaps, func(t time.Time) bool { return s.At.Sub(t) > historyWindow })
 	if s.Worked+s.Failed+s.Timed > 0 {
-		k.lately = append(k.lately, s)
+		k.samples = append(k.samples, s)
 	}
 	if s.Failed > 0 {
 		k.fails(s.At)
@@ -98,50 +101,52 @@ func (k *Course) Add(s Spell) {
 	}
 }
 
-func (k *Course) works() { k.failing, k.again, k.sure = time.Time{}, time.Time{}, false }
-
-func (k *Course) fails(at time.Time) {
-	if k.failing.IsZero() {
-		k.failing = at
-		if n := len(k.turns); n == 0 || at.Sub(k.turns[n-1]) >= turnGap {
-			k.turns = append(k.turns, at)
-		}
-	}
-	k.again = at
+func (k *Course) works() {
+	k.firstFailure, k.lastFailure, k.probeFailed = time.Time{}, time.Time{}, false
 }
 
-// Waited notes that a try of ours had to wait as long as clients do.
-func (k *Course) Waited(at time.Time) { k.slowAt = at }
+func (k *Course) fails(at time.Time) {
+	if k.firstFailure.IsZero() {
+		k.firstFailure = at
+		if n := len(k.flaps); n == 0 || at.Sub(k.flaps[n-1]) >= minFlapGap {
+			k.flaps = append(k.flaps, at)
+		}
+	}
+	k.lastFailure = at
+}
 
-// Tried notes how a try of ours has ended.
-func (k *Course) Tried(at time.Time, ok bool) {
+// AddSlowProbe records that a probe was slow.
+func (k *Course) AddSlowProbe(at time.Time) { k.slowAt = at }
+
+// AddProbe records the result of a probe.
+func (k *Course) AddProbe(at time.Time, ok bool) {
 	if ok {
 		k.works()
 		return
 	}
-	k.sure = !k.failing.IsZero()
+	k.probeFailed = !k.firstFailure.IsZero()
 	k.fails(at)
 }
 
-// Fails reports whether the back end has failed and not worked since, so that a try would tell more.
-func (k *Course) Fails() bool { return !k.failing.IsZero() }
+// Fails reports whether the backend has failed and not worked since.
+func (k *Course) Fails() bool { return !k.firstFailure.IsZero() }
 
-// Latest returns the last spell of the past minute in which clients came, if it ended after since.
-func (k *Course) Latest(since time.Time) Spell {
-	if n := len(k.lately); n > 0 && k.lately[n-1].At.After(since) {
-		return k.lately[n-1]
+// Latest returns the last sample of the past minute in which clients came, if it ended after since.
+func (k *Course) Latest(since time.Time) Sample {
+	if n := len(k.samples); n > 0 && k.samples[n-1].At.After(since) {
+		return k.samples[n-1]
 	}
-	return Spell{}
+	return Sample{}
 }
 
-// Late reports whether most had to wait lately, and at least two.
+// Late reports whether most clients of the last minute, and at least two, have waited for [LateTime] or longer.
 func (k *Course) Late() bool {
 	all := k.sum()
 	return all.Late >= 2 && 2*all.Late > all.Timed
 }
 
-func (k *Course) sum() (all Spell) {
-	for _, s := range k.lately {
+func (k *Course) sum() (all Sample) {
+	for _, s := range k.samples {
 		all.Worked += s.Worked
 		all.Failed += s.Failed
 		all.Timed += s.Timed
@@ -151,25 +156,27 @@ func (k *Course) sum() (all Spell) {
 	return all
 }
 
-// Judge gives the condition at a time, and since when it is so. Where an answer may be late because it
-// waits for news, as that of a long poll, proof has a try of ours wait too before the back end counts
-// as slow.
-func (k *Course) Judge(now time.Time, proof bool) (c Condition, since time.Time) {
-	if k.Fails() && now.Sub(k.again) < stale && (k.sure || k.again.Sub(k.failing) >= sureGap) {
-		return Down, k.failing
+// Judge returns the backend's condition, and when that began. With needsSlowProbe, the backend is Slow only if a probe was
+// slow too. That is for HTTP, where a late response may be a long poll.
+func (k *Course) Judge(now time.Time, needsSlowProbe bool) (c Condition, since time.Time) {
+	isConfirmed := k.probeFailed || k.lastFailure.Sub(k.firstFailure) >= confirmGap
+	if k.Fails() && now.Sub(k.lastFailure) < failureExpiry && isConfirmed {
+		return Down, k.firstFailure
 	}
 	all := k.sum()
-	if n := len(k.turns); n >= turnsOften && now.Sub(k.turns[n-1]) < calm && all.Failed*fewOf >= all.Worked+all.Failed {
-		return Unsteady, k.turns[0]
+	if n := len(k.flaps); n >= minFlaps && now.Sub(k.flaps[n-1]) < calmTime && all.Failed*rareFailures >= all.Worked+all.Failed {
+		return Unsteady, k.flaps[0]
 	}
-	first := func(has func(*Spell) bool) time.Time {
-		return k.lately[slices.IndexFunc(k.lately, func(s Spell) bool { return has(&s) })].At
+	first := func(has func(*Sample) bool) time.Time {
+		return k.samples[slices.IndexFunc(k.samples, func(s Sample) bool { return has(&s) })].At
 	}
-	if all.Errors >= turnsOften && 2*all.Errors > all.Timed {
-		return Faulty, first(func(s *Spell) bool { return s.Errors > 0 })
+	if all.Errors >= minServerErrors && 2*all.Errors > all.Timed {
+		return Faulty, first(func(s *Sample) bool { return s.Errors > 0 })
 	}
-	if k.Late() && (!proof || !k.slowAt.IsZero() && now.Sub(k.slowAt) < calm) {
-		return Slow, first(func(s *Spell) bool { return s.Late > 0 })
+	hasSlowProbe := !k.slowAt.IsZero() && now.Sub(k.slowAt) < calmTime
+	mayBeLongPolls := needsSlowProbe && !hasSlowProbe
+	if k.Late() && !mayBeLongPolls {
+		return Slow, first(func(s *Sample) bool { return s.Late > 0 })
 	}
 	return "", time.Time{}
 }

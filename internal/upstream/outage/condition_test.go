@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Each letter is a second of a back end's life: w works, f fails, b both, l works after a long wait, t a
+// Each letter is a second of a backend's life: w works, f fails, b both, l works after a long wait, t a
 // try of ours that fails, o one that works, e answers with errors, - nothing. What is wanted are its conditions, one after the
 // other, if it ever was anything but well.
 func TestCourse(t *testing.T) {
@@ -38,10 +38,10 @@ func TestCourse(t *testing.T) {
 	} {
 		var k Course
 		now := time.Unix(1e9, 0)
-		said := []string{"well"}
+		isLogged := []string{"well"}
 		for _, c := range tt.life {
 			now = now.Add(time.Second)
-			s := Spell{At: now}
+			s := Sample{At: now}
 			switch c {
 			case 'w':
 				s.Worked, s.Timed = 20, 20
@@ -54,34 +54,34 @@ func TestCourse(t *testing.T) {
 			case 'e':
 				s.Worked, s.Timed, s.Errors = 20, 20, 20
 			case 't', 'o':
-				k.Tried(now, c == 'o')
+				k.AddProbe(now, c == 'o')
 			}
 			k.Add(s)
 			c, _ := k.Judge(now, false)
-			if word := cmp.Or(string(c), "well"); word != said[len(said)-1] {
-				said = append(said, word)
+			if word := cmp.Or(string(c), "well"); word != isLogged[len(isLogged)-1] {
+				isLogged = append(isLogged, word)
 			}
 		}
-		if got := strings.Join(said[1:], " "); got != tt.want {
+		if got := strings.Join(isLogged[1:], " "); got != tt.want {
 			t.Errorf("%s: %s gives %q, want %q", tt.name, tt.life, got, tt.want)
 		}
 	}
 }
 
-// Answers of a long poll are late by their nature. Only a try that has to wait as well proves a back end
+// Answers of a long poll are late by their nature. Only a try that has to wait as well proves a backend
 // slow.
 func TestSlowNeedsProof(t *testing.T) {
 	var k Course
 	now := time.Unix(1e9, 0)
-	k.Add(Spell{At: now, Worked: 3, Timed: 3, Late: 3})
+	k.Add(Sample{At: now, Worked: 3, Timed: 3, Late: 3})
 	if c, _ := k.Judge(now, true); c != "" || !k.Late() {
 		t.Errorf("without a try: %q", c)
 	}
-	k.Tried(now, true)
+	k.AddProbe(now, true)
 	if c, _ := k.Judge(now, true); c != "" {
 		t.Errorf("after a quick try: %q", c)
 	}
-	k.Waited(now)
+	k.AddSlowProbe(now)
 	if c, since := k.Judge(now, true); c != Slow || !since.Equal(now) {
 		t.Errorf("after a slow try: %q since %v", c, since)
 	}

@@ -13,10 +13,10 @@ import (
 	"github.com/kzfast/kzfast/internal/util/striped"
 )
 
-// A Result is how a try to connect a back end ended.
+// A Result classifies the outcome of a connection attempt.
 type Result uint8
 
-// The results.
+// The outcomes of a connection attempt.
 const (
 	OK Result = iota
 	Refused
@@ -29,30 +29,30 @@ const (
 // String is the name of a result in metrics.
 func (r Result) String() string { return [...]string{"ok", "refused", "timeout", "tls", "other"}[r] }
 
-// Figures are what is known of a back end.
+// Figures is a copy of a backend's statistics at one moment.
 type Figures struct {
-	URI         string
-	Up          bool // it has not failed since it last worked
-	Connections int64
-	Connects    [numResults]uint64
-	Probes      [2]uint64 // that failed, that succeeded
-	Error       string    // the last, with its time; "" for none
-	ErrorAt     time.Time
-	Shows       bool // whoever connects now would meet it too, if it is still there
+	URI          string
+	Up           bool // it has not failed since it last worked
+	Connections  int64
+	Connects     [numResults]uint64
+	Probes       [2]uint64 // the numbers of failed and of successful probes
+	Error        string    // the last error, or ""
+	ErrorAt      time.Time
+	Reproducible bool // Error is not specific to one client, so a probe would get it too
 }
 
-// counts are what [BackEnd.Figures] tells, counted on any goroutine without a lock.
+// counts holds the counters behind [BackEnd.Figures]. Any goroutine may update them without a lock.
 type counts struct {
-	open     atomic.Int64
-	connects [numResults]atomic.Uint64
-	probes   [2]atomic.Uint64
-	gone     atomic.Bool // the last probe failed
-	last     atomic.Pointer[failure]
-	took     latency.Histogram
+	open        atomic.Int64
+	connects    [numResults]atomic.Uint64
+	probes      [2]atomic.Uint64
+	probeFailed atomic.Bool // the last probe failed
+	last        atomic.Pointer[failure]
+	took        latency.Histogram
 
-	worked, timed striped.Counter[uint64] // with every response; see Trials and Spell
-	failed, lost  atomic.Uint64           // see Trials
-	late, errors  atomic.Uint64           // see Spell
+	worked, timed striped.Counter[uint64] // successes and measured waits; striped, because every response updates them
+	failed, lost  atomic.Uint64           // failures and broken connections
+	late, errors  atomic.Uint64           // slow responses and 5xx responses
 	abandoned     atomic.Uint64
 }
 
@@ -60,18 +60,18 @@ type failure struct {
 	err error
 	at  time.Time
 
-	described sync.Once // not by the loop that records it
-	reason    string
-	shows     bool
+	described    sync.Once // fills in the fields below on first use, to keep that work off the event loops
+	reason       string
+	reproducible bool
 }
 
 // describe examines the error only once: status and alarms ask several times a second for each backend.
 func (f *failure) describe() (reason string, at time.Time, reproducible bool) {
-	f.described.Do(func() { f.reason, f.shows = Reason(f.err), shows(f.err) })
-	return f.reason, f.at, f.shows
+	f.described.Do(func() { f.reason, f.reproducible = Reason(f.err), isReproducible(f.err) })
+	return f.reason, f.at, f.reproducible
 }
 
-// Connected says that a connection stands which took so long to make. Ended follows.
+// Connected counts a new connection and the time that it took to establish. Call Ended when it closes.
 func (b *BackEnd) Connected(took time.Duration) {
 	b.open.Add(1)
 	b.took.Add(took)
@@ -79,23 +79,22 @@ func (b *BackEnd) Connected(took time.Duration) {
 	b.Works()
 }
 
-// Opened counts a connection that was made elsewhere: by the previous process, or for another service. Ended follows.
+// Opened counts an open connection that the previous process or another service has dialed. Call Ended when it closes.
 func (b *BackEnd) Opened() { b.open.Add(1) }
 
-// Ended says that a connection has ended.
+// Ended counts a connection as closed.
 func (b *BackEnd) Ended() { b.open.Add(-1) }
 
-// Lost says that a connection which stood has broken, or was ended without a word, and for how many
-// clients that was the end.
+// Lost records that an established connection has broken, and how many clients were disconnected as a result.
 func (b *BackEnd) Lost(err error, clients int) {
 	b.CountLost()
 	b.Failed(err, clients)
 }
 
-// CountLost counts a connection that has broken. [BackEnd.Record] follows.
+// CountLost counts a broken connection. The caller reports its error with [BackEnd.Record].
 func (b *BackEnd) CountLost() { b.lost.Add(1) }
 
-// Unanswered says that a request got no answer.
+// Unanswered records a request that failed with err before any response.
 func (b *BackEnd) Unanswered(err error) {
 	if dial := (*net.OpError)(nil); errors.As(err, &dial) && dial.Op == "dial" {
 		b.Failed(err, 1)
@@ -104,10 +103,11 @@ func (b *BackEnd) Unanswered(err error) {
 	b.Lost(err, 1)
 }
 
-// LateTime is how long clients wait before a back end is slow; a bound of the histograms.
+// LateTime is the wait from which a response or connect counts as slow. It must be a bucket boundary of the latency
+// histograms.
 const LateTime = 2500 * time.Millisecond
 
-// Answered says that a request got an answer, with a status of HTTP, and how long that took.
+// Answered records an HTTP response with its status and latency.
 func (b *BackEnd) Answered(status int, took time.Duration) {
 	b.Works()
 	b.timed.Add(1)
@@ -125,7 +125,8 @@ func (b *BackEnd) CountServerError() { b.errors.Add(1) }
 // CountAbandoned counts a client that has waited for [LateTime] or longer, and has left without a response.
 func (b *BackEnd) CountAbandoned() { b.abandoned.Add(1) }
 
-// Totals gives what has been counted for a [Course]. Waits are those for responses if http is set, else for connects.
+// Totals returns the counters for [Course.Look]. Latency is that of responses if http is set, and otherwise that of
+// connects.
 func (b *BackEnd) Totals(http bool) Totals {
 	n := Totals{Probes: [2]uint64{b.probes[0].Load(), b.probes[1].Load()}, Errors: b.errors.Load()}
 	n.Worked, n.Failed, n.Lost = b.Trials()
@@ -144,18 +145,18 @@ func (b *BackEnd) Totals(http bool) Totals {
 	return n
 }
 
-// Refused says that a connect failed; clients are counted by Failed.
+// Refused records a failed connect. It counts no client as failed, since another backend may still serve it.
 func (b *BackEnd) Refused(err error) {
 	b.CountRefused(err)
 	b.Failed(err, 0)
 }
 
-// CountRefused counts a failed connect. [BackEnd.Record] follows.
+// CountRefused counts a failed connect. The caller reports its error with [BackEnd.Record].
 func (b *BackEnd) CountRefused(err error) { b.connects[ResultOf(err)].Add(1) }
 
-// Probed says how a probe ended.
+// Probed records the result of a health probe.
 func (b *BackEnd) Probed(err error) {
-	b.gone.Store(err != nil)
+	b.probeFailed.Store(err != nil)
 	if err != nil {
 		b.probes[0].Add(1)
 		b.last.Store(&failure{err: err, at: time.Now()})
@@ -164,10 +165,10 @@ func (b *BackEnd) Probed(err error) {
 	b.probes[1].Add(1)
 }
 
-// Up reports whether the back end has not failed since it last worked.
-func (b *BackEnd) Up() bool { return !b.trouble.Load() && !b.gone.Load() }
+// Up reports whether the backend has not failed since it last worked.
+func (b *BackEnd) Up() bool { return !b.inOutage.Load() && !b.probeFailed.Load() }
 
-// Figures tells what has been counted.
+// Figures returns the current statistics.
 func (b *BackEnd) Figures() Figures {
 	f := Figures{URI: b.uri, Up: b.Up(), Connections: b.open.Load()}
 	for i := range f.Connects {
@@ -177,18 +178,18 @@ func (b *BackEnd) Figures() Figures {
 		f.Probes[i] = b.probes[i].Load()
 	}
 	if last := b.last.Load(); last != nil {
-		f.Error, f.ErrorAt, f.Shows = last.describe()
+		f.Error, f.ErrorAt, f.Reproducible = last.describe()
 	}
 	return f
 }
 
-// Trials counts how often the back end did what it should, and how often it failed. Of those that worked,
-// so many were lost after all. They begin anew with the process.
+// Trials returns the numbers of successes, of failures, and of connections that broke after counting as a success. An
+// upgrade resets them.
 func (b *BackEnd) Trials() (worked, failed, lost uint64) {
 	return b.worked.Load(), b.failed.Load(), b.lost.Load()
 }
 
-// Took is how long connects took, as [latency.Histogram.Read].
+// Took returns the histogram of connect times, in the form of [latency.Histogram.Read].
 func (b *BackEnd) Took() (counts []uint64, sum float64) { return b.took.Read() }
 
 // ResultOf tells which kind of failure err is.

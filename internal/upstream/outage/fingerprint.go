@@ -15,7 +15,8 @@ func Fingerprint(c *x509.Certificate) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// A NotPinnedError is the fingerprint of a backend's certificate that is none of the pinned ones.
+// A NotPinnedError reports that a backend's certificate matches no pinned fingerprint. Its value is the certificate's
+// fingerprint.
 type NotPinnedError string
 
 func (e NotPinnedError) Error() string {
@@ -34,7 +35,7 @@ type unpinnableError struct{ error }
 
 func (e unpinnableError) Unwrap() error { return e.error }
 
-// pinRemedy returns the end of a reason for a self-signed certificate that has failed verification, and otherwise "".
+// pinRemedy returns the advice to append to the error message if err is about a self-signed certificate, and otherwise "".
 func pinRemedy(err error) string {
 	failed, ok := errors.AsType[*tls.CertificateVerificationError](err)
 	if !ok || len(failed.UnverifiedCertificates) == 0 {

@@ -9,40 +9,40 @@ import (
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
-// A KeptBackEnd is a [BackEnd] on its way into the new process. Its
-// connections count themselves there.
+// A KeptBackEnd is the snapshot of a [BackEnd] that an upgrade passes to the new process. It omits the number of open
+// connections, which are counted again as they are restored. The field names are part of the saved state.
 type KeptBackEnd struct {
 	URI string
 
 	Reached, Refused, TimedOut, NoTLS, Others uint64 // connects by their results
-	FailedProbes, Probes                      uint64 // those that failed, and the others
-	Took                                      []byte // as delay.Histogram.Keep has it
+	FailedProbes, Probes                      uint64 // the numbers of failed and of successful probes
+	Took                                      []byte // the encoded histogram of connect times
 
 	Error   string
 	ErrorAt time.Time
 	Gone    bool      // the last probe failed
 	Trouble bool      // it has failed since it last worked
-	Since   time.Time // begin of the trouble
-	Said    bool      // the operator knows of it
-	Untold  bool      // the operator has yet to hear of Error,
-	Clients int       // and that it was the end for so many
+	Since   time.Time // when the outage began
+	Said    bool      // the outage has been logged
+	Untold  bool      // Error has yet to be logged
+	Clients int       // the number of failed clients for that log line
 }
 
-// results are the places of the counts of connects, by Result.
+// results returns pointers to the connect counters, indexed by Result.
 func (k *KeptBackEnd) results() [numResults]*uint64 {
 	return [...]*uint64{OK: &k.Reached, Refused: &k.Refused, Timeout: &k.TimedOut, TLS: &k.NoTLS, Other: &k.Others}
 }
 
-// Snapshot describes all of list.
+// Snapshot saves the statistics of the backends for an upgrade.
 func Snapshot(list []*BackEnd) (kept []KeptBackEnd) {
 	for _, b := range list {
-		kept = append(kept, b.keep())
+		kept = append(kept, b.snapshot())
 	}
 	return kept
 }
 
-func (b *BackEnd) keep() KeptBackEnd {
-	k := KeptBackEnd{URI: b.uri, FailedProbes: b.probes[0].Load(), Probes: b.probes[1].Load(), Took: b.took.Keep(), Gone: b.gone.Load()}
+func (b *BackEnd) snapshot() KeptBackEnd {
+	k := KeptBackEnd{URI: b.uri, FailedProbes: b.probes[0].Load(), Probes: b.probes[1].Load(), Took: b.took.Keep(), Gone: b.probeFailed.Load()}
 	for i, n := range k.results() {
 		*n = b.connects[i].Load()
 	}
@@ -51,25 +51,25 @@ func (b *BackEnd) keep() KeptBackEnd {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	k.Trouble, k.Since, k.Said = b.trouble.Load(), b.since, b.said
+	k.Trouble, k.Since, k.Said = b.inOutage.Load(), b.since, b.isLogged
 	k.Untold, k.Clients = b.err != nil && !errors.Is(b.err, io.EOF), b.clients
 	return k
 }
 
-// Restore has each of list go on with what is known of its URI.
+// Restore loads the saved statistics into the backends with the same URIs.
 func Restore(list []*BackEnd, kept []KeptBackEnd) {
 	byURI := make(map[string]*KeptBackEnd)
-	for i := range slices.Backward(kept) { // the first wins
+	for i := range slices.Backward(kept) { // of several entries with one URI, the first wins
 		byURI[secrets.Hide(kept[i].URI)] = &kept[i]
 	}
 	for _, b := range list {
 		if k := byURI[b.uri]; k != nil {
-			b.goOn(k)
+			b.restore(k)
 		}
 	}
 }
 
-func (b *BackEnd) goOn(k *KeptBackEnd) {
+func (b *BackEnd) restore(k *KeptBackEnd) {
 	for i, n := range k.results() {
 		b.connects[i].Add(*n)
 	}
@@ -79,13 +79,13 @@ func (b *BackEnd) goOn(k *KeptBackEnd) {
 	if k.Error != "" {
 		b.last.Store(&failure{err: errors.New(k.Error), at: k.ErrorAt})
 	}
-	b.gone.Store(k.Gone)
+	b.probeFailed.Store(k.Gone)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.since, b.said = k.Since, k.Said
-	b.trouble.Store(k.Trouble)
+	b.since, b.isLogged = k.Since, k.Said
+	b.inOutage.Store(k.Trouble)
 	if k.Untold {
 		b.err, b.clients = errors.New(k.Error), k.Clients
-		b.timer = time.AfterFunc(gather, b.say)
+		b.timer = time.AfterFunc(firstLogDelay, b.logFailures)
 	}
 }

@@ -33,7 +33,7 @@ func TestFiguresGoOn(t *testing.T) {
 		if _, sum := after.Took(); sum != 1 {
 			t.Errorf("connects took %v s, want 1", sum)
 		}
-		time.Sleep(gather)
+		time.Sleep(firstLogDelay)
 		synctest.Wait()
 		if got, want := lines(), refused+"3\n"; got != want {
 			t.Errorf("the operator reads %q, want %q", got, want)

@@ -1,10 +1,9 @@
-// Package outage tells the operator which back end of a service does not work,
-// why, and how many clients that has cost: the first time after a second, then
-// once a minute for as long as it goes on, and once when it works again.
+// Package outage keeps the statistics of a backend and logs its outages, with the reason and the number of failed clients.
+// It logs a second after the first failure, then once a minute, and once more on recovery.
 //
 //	down := outage.New(log, "tcp://broker:1883")
 //	...
-//	down.Failed(err, 1) // a client was closed for it
+//	down.Failed(err, 1) // one client has failed because of err
 //	down.Works()        // a connect succeeded
 package outage
 
@@ -21,36 +20,36 @@ import (
 )
 
 const (
-	gather = time.Second // before the first line: clients fail together
-	period = time.Minute // between two lines
+	firstLogDelay = time.Second // lets the first log line count the clients that fail together
+	logInterval   = time.Minute // the time between log lines during an outage
 )
 
-// A BackEnd follows one back end. Its methods are safe for any goroutine, event
-// loops included: they only wait for each other, and only while something fails.
+// A BackEnd holds the statistics and the outage log of one backend. Its methods are safe for any goroutine, including
+// event loops: counting takes a lock only while the backend is failing.
 type BackEnd struct {
-	uri     string
-	share   func() int  // the clients that have the back end in common; nil: each has its own connection
-	trouble atomic.Bool // it has failed since it last worked
+	uri      string
+	share    func() int  // returns the number of clients that share one backend connection; nil if each has its own
+	inOutage atomic.Bool // it has failed since it last worked
 	counts
 
-	parent *BackEnd // see At
+	parent *BackEnd // for the statistics of one address, those of its backend; otherwise nil
 	addr   netip.AddrPort
 
-	mu      sync.Mutex // guards what follows
-	log     *slog.Logger
-	err     error     // the latest since the last line; nil for none
-	clients int       // closed or refused since the last line
-	since   time.Time // begin of the trouble
-	said    bool      // the operator knows of it
-	timer   *time.Timer
-	closed  bool
+	mu       sync.Mutex // guards what follows
+	log      *slog.Logger
+	err      error     // the latest error that has not been logged, or nil
+	clients  int       // the clients that were closed or refused since the last log line
+	since    time.Time // when the outage began
+	isLogged bool      // the outage has been logged
+	timer    *time.Timer
+	closed   bool
 }
 
-// New follows the back end that the configuration calls uri.
+// New returns empty statistics for the backend at uri, whose outages go to log.
 func New(log *slog.Logger, uri string) *BackEnd { return &BackEnd{log: log, uri: secrets.Hide(uri)} }
 
-// NewShared follows a back end whose one connection serves all clients, of which
-// there are clients() at the time of a line.
+// NewShared is like New for a backend whose one connection serves all clients. It calls clients for the number of affected
+// clients in each log line.
 func NewShared(log *slog.Logger, uri string, clients func() int) *BackEnd {
 	return &BackEnd{log: log, uri: secrets.Hide(uri), share: clients}
 }
@@ -62,12 +61,11 @@ func (b *BackEnd) SetLogger(log *slog.Logger) {
 	b.log = log
 }
 
-// Failed says that the back end could not be connected or was lost, for how many
-// clients that was the end, and why. [io.EOF] is a connection that it ended in order:
-// that is said too, but no trouble. Nor are [ErrNoneFree] and what [Exhausted] reports, which come of too many clients.
+// Failed records and logs a failed connect or a broken connection, and the number of clients that failed as a result. It
+// begins an outage, unless err is [io.EOF] (an orderly close) or only shows an overload.
 func (b *BackEnd) Failed(err error, clients int) { b.Record(err, clients, Logged) }
 
-// Record is Failed with a choice of how much the failure counts.
+// Record is like Failed, but impact decides whether the failure begins an outage and is logged.
 func (b *BackEnd) Record(err error, clients int, impact Impact) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -75,12 +73,12 @@ func (b *BackEnd) Record(err error, clients int, impact Impact) {
 		return
 	}
 	overloaded := isOverload(err)
-	if !overloaded || !b.trouble.Load() {
+	if !overloaded || !b.inOutage.Load() {
 		b.last.Store(&failure{err: err, at: time.Now()})
 	}
 	if impact != Noted && !overloaded && !errors.Is(err, io.EOF) {
 		b.failed.Add(1)
-		if !b.trouble.Swap(true) {
+		if !b.inOutage.Swap(true) {
 			b.since = time.Now()
 		}
 	}
@@ -92,22 +90,22 @@ func (b *BackEnd) Record(err error, clients int, impact Impact) {
 		b.err = err
 	}
 	if b.timer == nil {
-		b.timer = time.AfterFunc(gather, b.say)
+		b.timer = time.AfterFunc(firstLogDelay, b.logFailures)
 	}
 }
 
-// isOverload reports whether err says nothing about the health of a back end.
+// isOverload reports whether err says nothing about the health of a backend.
 func isOverload(err error) bool {
 	return errors.Is(err, ErrNoneFree) || errors.Is(err, ErrBackedUp) || Exhausted(err)
 }
 
-// Works says that the back end does what it should.
+// Works records a success, which ends any outage.
 func (b *BackEnd) Works() {
 	b.worked.Add(1)
-	if b.gone.Load() {
-		b.gone.Store(false)
+	if b.probeFailed.Load() {
+		b.probeFailed.Store(false)
 	}
-	if b.trouble.Load() {
+	if b.inOutage.Load() {
 		b.recovered()
 	}
 }
@@ -115,12 +113,12 @@ func (b *BackEnd) Works() {
 func (b *BackEnd) recovered() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.trouble.Swap(false) && b.said {
-		b.sayWorks()
+	if b.inOutage.Swap(false) && b.isLogged {
+		b.logRecovery()
 	}
 }
 
-// Close ends the log lines.
+// Close stops the recording and logging of failures.
 func (b *BackEnd) Close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -130,9 +128,8 @@ func (b *BackEnd) Close() {
 	}
 }
 
-// say writes what has happened since the last line, if anything has, and comes
-// again after a period.
-func (b *BackEnd) say() {
+// logFailures logs the failures since the last log line. If there were any, it runs again after logInterval.
+func (b *BackEnd) logFailures() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.err == nil || b.closed {
@@ -147,16 +144,16 @@ func (b *BackEnd) say() {
 		b.logger().Info("back end ended connections", about...)
 	} else {
 		b.logger().Warn("back end failed", about...)
-		b.said = b.trouble.Load()
-		if !b.said && !isOverload(b.err) && !b.since.IsZero() { // an upgrade keeps only the text of an overload
-			b.sayWorks()
+		b.isLogged = b.inOutage.Load()
+		if !b.isLogged && !isOverload(b.err) && !b.since.IsZero() { // the outage is over already; since is zero for an overload restored from a snapshot
+			b.logRecovery()
 		}
 	}
 	b.err, b.clients = nil, 0
-	b.timer = time.AfterFunc(period, b.say)
+	b.timer = time.AfterFunc(logInterval, b.logFailures)
 }
 
-func (b *BackEnd) sayWorks() {
+func (b *BackEnd) logRecovery() {
 	b.logger().Info("back end works again", "backend", b.uri, "after", time.Since(b.since).Round(time.Second/10).String())
-	b.said = false
+	b.isLogged = false
 }

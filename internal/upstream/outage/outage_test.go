@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// recording gives a back end and a function that answers the lines since the last
+// recording gives a backend and a function that answers the lines since the last
 // call.
 func recording() (*BackEnd, func() string) {
 	var b bytes.Buffer
@@ -43,14 +43,14 @@ func TestOncePerMinute(t *testing.T) {
 		for range 500 {
 			b.Failed(syscall.ECONNREFUSED, 1)
 		}
-		time.Sleep(gather)
+		time.Sleep(firstLogDelay)
 		synctest.Wait()
 		if got, want := lines(), refused+"500\n"; got != want {
 			t.Errorf("first\n%swant\n%s", got, want)
 		}
 		for range 600 {
 			b.Failed(syscall.ECONNREFUSED, 2)
-			time.Sleep(period / 200)
+			time.Sleep(logInterval / 200)
 		}
 		synctest.Wait()
 		if got := lines(); strings.Count(got, "\n") != 3 || strings.Count(got, refused) != 3 {
@@ -61,7 +61,7 @@ func TestOncePerMinute(t *testing.T) {
 		if got, want := lines(), `level=INFO msg="back end works again" backend=tcp://broker:1883 after=3m1s`+"\n"; got != want {
 			t.Errorf("at the end %q, want %q", got, want)
 		}
-		time.Sleep(3 * period)
+		time.Sleep(3 * logInterval)
 		synctest.Wait()
 		if got := lines(); strings.Contains(got, "works") || strings.Count(got, "\n") > 1 {
 			t.Errorf("afterwards %q", got)
@@ -76,7 +76,7 @@ func TestShortOutage(t *testing.T) {
 		defer b.Close()
 		b.Failed(syscall.ECONNREFUSED, 1)
 		b.Works()
-		time.Sleep(gather)
+		time.Sleep(firstLogDelay)
 		synctest.Wait()
 		if got := lines(); !strings.HasPrefix(got, refused+"1\nlevel=INFO msg=\"back end works again\"") {
 			t.Errorf("got %q", got)
@@ -84,21 +84,21 @@ func TestShortOutage(t *testing.T) {
 	})
 }
 
-// Connections that a back end ends in order are no trouble, but do not hide one.
+// Connections that a backend ends in order are no trouble, but do not hide one.
 func TestOrderlyEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, lines := recording()
 		defer b.Close()
 		b.Failed(io.EOF, 1)
 		b.Works()
-		time.Sleep(gather)
+		time.Sleep(firstLogDelay)
 		synctest.Wait()
 		if got, want := lines(), `level=INFO msg="back end ended connections" backend=tcp://broker:1883 reason="it closed the connection" clients=1`+"\n"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 		b.Failed(syscall.ECONNREFUSED, 1)
 		b.Failed(io.EOF, 1)
-		time.Sleep(period)
+		time.Sleep(logInterval)
 		synctest.Wait()
 		if got, want := lines(), refused+"2\n"; got != want {
 			t.Errorf("got %q, want %q", got, want)

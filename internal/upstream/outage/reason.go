@@ -13,15 +13,16 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// ErrUnknownName is for a back end whose host name has no address.
+// ErrUnknownName is for a backend whose host name has no address.
 var ErrUnknownName = errors.New("its host name has no address")
 
-// Unavailable is why back ends that may be well take no client now.
+// Unavailable is the error for a client that cannot be served now, although the backends may be healthy. It leads to a
+// 503.
 type Unavailable string
 
 func (u Unavailable) Error() string { return string(u) }
 
-// ErrNoneFree is for a client that has waited in vain for a back end to take one more.
+// ErrNoneFree means that a client has timed out waiting for a backend that is at its connection or rate limit.
 const ErrNoneFree = Unavailable("it is at its connection or rate limit")
 
 // ErrRetried is for a request that goes to another backend because of the status of its response.
@@ -30,8 +31,8 @@ const ErrRetried = Unavailable("it has responded with a status of kz:connect.ret
 // ErrBackedUp is for a client that has waited in vain for a backend that is being paced.
 const ErrBackedUp = Unavailable("it does not accept connections as fast as clients arrive")
 
-// Exhausted reports whether err is for want of something that this machine or
-// process has run out of, so that the back end may be well.
+// Exhausted reports whether err means that this machine has run out of ports, file descriptors or memory. The backend may
+// then be healthy.
 func Exhausted(err error) bool {
 	for _, e := range []syscall.Errno{
 		syscall.EADDRNOTAVAIL, syscall.EADDRINUSE, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.EAGAIN,
@@ -43,8 +44,8 @@ func Exhausted(err error) bool {
 	return false
 }
 
-// Status is what a client gets over HTTP whose back end has failed with err: 503 for want of something here, or when
-// none takes him now, after which he may come again, 504 for a back end that is late, else 502.
+// Status returns the HTTP status for a client whose backend has failed with err: 504 for a timeout, 503 if local resources
+// are exhausted or the backends are [Unavailable], and otherwise 502.
 func Status(err error) int {
 	var timeout net.Error
 	var taken Unavailable
@@ -57,8 +58,8 @@ func Status(err error) int {
 	return http.StatusBadGateway
 }
 
-// reasons are the words for what operators meet most, and what they do about it, if that is not in
-// the words. All of them show again when somebody else connects.
+// reasons maps common errors to a message for operators, and to a remedy unless the message includes one. None of these
+// errors is specific to one client.
 var reasons = []struct {
 	err           error
 	words, remedy string
@@ -86,7 +87,7 @@ var reasons = []struct {
 
 const hostRemedy = "check that its host is up and reachable from this member"
 
-// Remedy says what an operator does about a reason, "" when that has its remedy in it or nothing is known.
+// Remedy returns the advice for a message from [Reason], or "" if there is none to add.
 func Remedy(words string) string {
 	for _, r := range reasons {
 		if r.words == words {
@@ -96,14 +97,14 @@ func Remedy(words string) string {
 	return ""
 }
 
-// shows reports whether whoever connects meets the same, as far as we can tell. What a back end objects to
-// in a handshake may be the client's.
-func shows(err error) bool {
+// isReproducible reports whether any other connection would probably fail with err too. A rejected WebSocket handshake,
+// for example, may be the fault of one client.
+func isReproducible(err error) bool {
 	if tlsReason(err) != "" {
 		return true
 	}
 	for _, r := range reasons {
-		if errors.Is(err, r.err) || err.Error() == r.words { // of the old process, only the words are left
+		if errors.Is(err, r.err) || err.Error() == r.words { // an error restored from a snapshot has only its text
 			return true
 		}
 	}
@@ -111,7 +112,7 @@ func shows(err error) bool {
 	return errors.As(err, &network)
 }
 
-// Reason says why a back end failed, in the words of an operator.
+// Reason returns a message for operators that explains err.
 func Reason(err error) string {
 	if call := (*os.SyscallError)(nil); errors.As(err, &call) && call.Syscall == "bind" {
 		return "a source address cannot be used (" + call.Err.Error() + "): check that this machine has every address in kz:connect.source"

@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// ErrNoHandshake is for a back end that closes the connection during the TLS
+// ErrNoHandshake is for a backend that closes the connection during the TLS
 // handshake, as some do that speak no TLS.
 var ErrNoHandshake = errors.New("it closed the connection during the TLS handshake: does it speak TLS there?")
 
-// alerts are the words for what a back end objects to in our handshake (RFC 8446 §6.2).
+// alerts explains the TLS alerts with which a backend may reject our handshake (RFC 8446 §6.2).
 var alerts = map[tls.AlertError]string{
 	40:  "it refused the TLS handshake: it may support none of our ciphers (ssl.ciphers), or ask for a client certificate",
 	42:  "it does not accept our client certificate, or asks for one that the keystore does not have",
@@ -74,7 +74,7 @@ func handshakeReason(err error) string {
 	return ""
 }
 
-// hosts lists whom a certificate is for.
+// hosts returns the names and IP addresses for which c is valid.
 func hosts(c *x509.Certificate) string {
 	list := c.DNSNames
 	for _, ip := range c.IPAddresses {
