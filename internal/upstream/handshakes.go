@@ -67,7 +67,8 @@ func (e *Endpoint) holdsBack(l *Lease) bool {
 
 // reserveHandshake takes a place if l is for a handshake, and reports false if there is none.
 func (e *Endpoint) reserveHandshake(l *Lease) bool {
-	if !l.isHandshake() || l.pool.o.Unpaced && l.pool.o.Handshakes == 0 {
+	isUnlimited := l.pool.o.Unpaced && l.pool.o.Handshakes == 0
+	if !l.isHandshake() || isUnlimited {
 		return true
 	}
 	l.retry.handshake = e.pacer.Handshakes.Begin(l.retry.client, l.handshakeLimit())
@@ -86,7 +87,11 @@ func (l *Lease) cancelHandshake() bool {
 
 // endHandshake gives the place of l to a waiting client.
 func (l *Lease) endHandshake() {
-	if l.cancelHandshake() && (l.pool.o.Handshakes > 0 || l.endpoint.pacer.Handshakes.IsLimited()) {
+	hadPlace := l.cancelHandshake()
+	if !hadPlace {
+		return
+	}
+	if l.pool.o.Handshakes > 0 || l.endpoint.pacer.Handshakes.IsLimited() {
 		l.pool.queue.dispatch()
 	}
 }
@@ -103,7 +108,9 @@ func (l *Lease) Abandon() (lingers bool) {
 	}
 	l.endAttempt(abandoned)
 	maximum := l.pool.o.Maximum // scarce slots are for clients that are still there
-	return h.Abandon() && (maximum == 0 || 2*l.endpoint.Leases() <= maximum)
+	hasSpareSlots := maximum == 0 || 2*l.endpoint.Leases() <= maximum
+	lingers = h.Abandon()
+	return lingers && hasSpareSlots
 }
 
 // awaitsResponse reports whether the backend is likely to respond to the handshake of l yet.
@@ -125,12 +132,14 @@ func (e *Endpoint) HeldBack() pacing.Period {
 	return full
 }
 
-// ClientLeft looks for a first message without a reply in a session that has ended; see [pacing.FirstMessages].
+// ClientLeft records whether the client of a finished session left without a reply to its first message; see
+// [pacing.FirstMessages].
 func (l *Lease) ClientLeft(client any) {
 	if waited := session.WaitedForFirstReply(client); waited > 0 {
 		l.pool.firstMessages.Unanswered(waited)
 	}
 }
 
-// FirstMessages is [pacing.FirstMessages.Status] for the clients of the service.
+// FirstMessages returns when the service's clients have timed out waiting for the reply to their first message, and after
+// how long.
 func (p *Pool) FirstMessages() (pacing.Period, time.Duration) { return p.firstMessages.Status() }

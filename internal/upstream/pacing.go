@@ -52,7 +52,8 @@ func (l *Lease) keptEndpoint() *Endpoint {
 	return e
 }
 
-// takeKeptSlot is takeSlot at the result of keptEndpoint. The client has had its turn, and does not count as another.
+// takeKeptSlot takes a slot at the endpoint that keptEndpoint has returned. It does not advance the round robin, which has
+// counted this client already.
 func (l *Lease) takeKeptSlot(e *Endpoint) error {
 	if e.isFull(l) || !e.reserve(l) {
 		l.retry.awaits = &e.pacer
@@ -66,10 +67,13 @@ func (l *Lease) hasWaitedConnectTimeout() bool {
 	return time.Since(l.retry.pacedSince) >= l.pool.connectTimeout
 }
 
-// hasWindow reports whether connections to e are paced. A member paces those that it relays. The full queue of a Unix
-// socket is always a reason to wait, since its kernel does not repeat a connection.
+// hasWindow reports whether pacing applies to e. Relayed connections are paced by the relaying member instead. A Unix
+// socket is paced even with Options.Unpaced, since the kernel does not retry its connects.
 func (e *Endpoint) hasWindow() bool {
-	return !e.IsRelayed() && (!e.Backend.pool.active.Load().o.Unpaced || unixsock.Is(e.Addr))
+	if e.IsRelayed() {
+		return false
+	}
+	return !e.Backend.pool.active.Load().o.Unpaced || unixsock.Is(e.Addr)
 }
 
 // isWindowFull reports whether l is paced, and may not connect to e now.
@@ -81,7 +85,13 @@ func (e *Endpoint) isWindowFull(l *Lease) bool {
 // sticky client does. With InOrder, the next endpoint may be a standby, which gets only the clients that have waited for
 // as long as it takes a connection to fail.
 func (l *Lease) awaitsWindow(policy Policy) bool {
-	return l.isPaced() && (policy == Hash || policy == InOrder && !l.hasWaitedConnectTimeout())
+	if !l.isPaced() {
+		return false
+	}
+	if policy == InOrder {
+		return !l.hasWaitedConnectTimeout()
+	}
+	return policy == Hash
 }
 
 // reservePlace takes a place in the window of e if l is paced, and reports false if there is none.
@@ -107,7 +117,8 @@ func (l *Lease) cancelPlace() {
 
 // mayDial reports whether l may connect to its endpoint now. If not, it is paced from now on, and has to acquire again.
 func (l *Lease) mayDial() bool {
-	if l.retry != nil && l.retry.place != nil || !l.endpoint.hasWindow() || !l.endpoint.pacer.IsFull() {
+	hasPlace := l.retry != nil && l.retry.place != nil
+	if hasPlace || !l.endpoint.hasWindow() || !l.endpoint.pacer.IsFull() {
 		return true
 	}
 	l.beginPacing(time.Now())
@@ -140,7 +151,8 @@ func IsDropped(err error) bool {
 func (l *Lease) releaseIfDropped(err error) bool {
 	dropped, ok := errors.AsType[*pacing.DroppedError](err)
 	if ok {
-		if l.beginPacing(dropped.Dialed); dropped.WasConnected {
+		l.beginPacing(dropped.Dialed)
+		if dropped.WasConnected {
 			l.retry.repeats++
 		}
 		l.endAttempt(failed)
@@ -149,17 +161,24 @@ func (l *Lease) releaseIfDropped(err error) bool {
 	return ok
 }
 
-// aliveWithin is how recently a working host has acknowledged something; see engine.Engine.SilentFor.
+// A host counts as alive if it has acknowledged a packet within aliveWithin.
 const aliveWithin = 3 * time.Second
 
 // isStalled reports whether err is the connect timeout of a paced client at a backend whose host is alive: its process is
 // frozen, or takes that long for each connection.
 func (l *Lease) isStalled(err error) bool {
 	silentFor := l.pool.o.SilentFor
-	return l.isPaced() && isConnectTimeout(err) && (errors.Is(err, unixsock.ErrQueueFull) || silentFor != nil && silentFor(l.endpoint.Addr) < aliveWithin)
+	if !l.isPaced() || !isConnectTimeout(err) {
+		return false
+	}
+	if errors.Is(err, unixsock.ErrQueueFull) {
+		return true
+	}
+	return silentFor != nil && silentFor(l.endpoint.Addr) < aliveWithin
 }
 
-// suspendPacing lets the waiting clients find out for themselves if err shows that e takes no connections at all.
+// suspendPacing stops pacing e if err shows that it takes no connections at all, so that its waiting clients fail over
+// quickly.
 func (e *Endpoint) suspendPacing(err error) {
 	if isConnectError(err) && !errors.Is(err, unixsock.ErrQueueFull) {
 		e.pacer.Suspend()
@@ -176,7 +195,10 @@ func (e *Endpoint) noteRefusal(err error) {
 // IsQueued reports whether the connection of l, which was dialed age ago, seems to await its turn at a backend that is
 // serving others. A timeout that is not the operator's should wait for that.
 func (l *Lease) IsQueued(age time.Duration) bool {
-	return l.endpoint.hasWindow() && l.endpoint.pacer.IsQueued(age) || !l.pool.o.Unpaced && l.awaitsResponse()
+	if l.endpoint.hasWindow() && l.endpoint.pacer.IsQueued(age) {
+		return true
+	}
+	return !l.pool.o.Unpaced && l.awaitsResponse()
 }
 
 // Observe returns the ticket for a dial to addr that has no lease there, as after a redirect. If addr is an endpoint of the
@@ -200,7 +222,7 @@ func (p *Pool) listedEndpoint(uri string, addr netip.AddrPort) *Endpoint {
 // Pacing returns what is known about the listen queue of e.
 func (e *Endpoint) Pacing() pacing.Status { return e.pacer.Status() }
 
-// OnRoom implements [pacing.Queue]. It looks no further than it has to, because sticky clients of other endpoints may wait.
+// OnRoom implements [pacing.Queue]. It serves the waiters that can use p, until its window is full again.
 func (q *waitQueue) OnRoom(p *pacing.Pacer) {
 	if q.length.Load() > 0 {
 		q.mu.Lock()
@@ -239,7 +261,8 @@ func (p *Pool) HasQueuedHandshakes() bool {
 
 // rejects reports whether w may not wait, and if so gives it its error. Held lock: mu.
 func (q *waitQueue) rejects(w *waiter) bool {
-	if !q.rejectsPaced.Load() || !w.lease.isPaced() && !w.lease.isHeldBack() || w.lease.healthyOnly {
+	waitsForPacer := w.lease.isPaced() || w.lease.isHeldBack()
+	if !q.rejectsPaced.Load() || !waitsForPacer || w.lease.healthyOnly {
 		return false
 	}
 	w.err, w.lease.retry.err = outage.ErrBackedUp, outage.ErrBackedUp

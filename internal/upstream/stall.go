@@ -16,8 +16,8 @@ import (
 // A stall is the time since a paced backend has last accepted a connection. It needs the lock of the queue.
 type stall struct {
 	began         time.Time
-	departures    int           // of clients that have waited only in this stall
-	waited        time.Duration // by those, in all
+	departures    int           // the clients that both arrived and gave up during this stall
+	waited        time.Duration // their total wait
 	lastDeparture time.Time
 }
 
@@ -41,7 +41,7 @@ func (s *stall) timeout() time.Duration {
 type recovery struct {
 	pacer        *pacing.Pacer
 	began, until time.Time
-	timeout      time.Duration // of the clients
+	timeout      time.Duration // how long clients wait before they give up
 	passed       int           // clients that were not deferred
 	responses    int
 }
@@ -56,7 +56,7 @@ func (r *recovery) patientAt(w *waiter) time.Time { return w.since.Add(r.timeout
 func (r *recovery) deferral(w *waiter) time.Time {
 	limit := max(w.timeFrom(r.began)/2, 1)
 	switch {
-	case w.lease.retry.hasClosed: // it never leaves, so these are spread out
+	case w.lease.retry.hasClosed: // a closed TCP client's data must still be delivered, so it gets a random delay
 		return r.began.Add(rand.N(min(limit, closedSpread*r.timeout)))
 	case r.isFresh(w):
 		return r.began
@@ -64,7 +64,7 @@ func (r *recovery) deferral(w *waiter) time.Time {
 	return r.began.Add(min(limit, r.patientAt(w).Sub(r.began)))
 }
 
-// closedSpread is the most timeouts over which the clients are passed on that have closed in a stall.
+// The data of TCP clients that closed during a stall is delivered over at most closedSpread client timeouts.
 const closedSpread = 8
 
 // noteProgress ends the stall if the backend of p has accepted a connection. Held lock: mu.
@@ -84,8 +84,11 @@ func (q *waitQueue) beginRecovery(r *recovery) {
 	var paced []*waiter
 	patient := 0
 	for w := range q.all() {
-		if s := w.lease.retry; w.lease.isPaced() && !s.isHandover && (s.awaits == nil || s.awaits == r.pacer) {
-			if paced = append(paced, w); !s.hasClosed && r.patientAt(w).Before(r.began) {
+		s := w.lease.retry
+		mayUseBackend := s.awaits == nil || s.awaits == r.pacer
+		if w.lease.isPaced() && !s.isHandover && mayUseBackend {
+			paced = append(paced, w)
+			if !s.hasClosed && r.patientAt(w).Before(r.began) {
 				patient++
 			}
 		}
@@ -94,7 +97,8 @@ func (q *waitQueue) beginRecovery(r *recovery) {
 		return
 	}
 	for _, w := range paced {
-		switch w.notBefore = r.deferral(w); {
+		w.notBefore = r.deferral(w)
+		switch {
 		case !w.notBefore.After(r.began):
 			r.passed++
 		case w.notBefore.After(r.until):

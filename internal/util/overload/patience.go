@@ -5,16 +5,16 @@ import "time"
 // impatientFor is how long the newest are served first after a client has given up.
 const impatientFor = time.Second
 
-// overtakesPerDoubt is how many clients may go first on account of one that has probably given up. That one stays in the
+// overtakesPerHalfClose is how many clients may go first on account of one that has probably given up. That one stays in the
 // queue, so the order that it causes would otherwise never end. It suffices to work off a backlog at 90% load.
-const overtakesPerDoubt = 16
+const overtakesPerHalfClose = 16
 
 // A Patience keeps a long queue in the order of arrival until its clients give up. It is for queues whose clients may wait
 // indefinitely, of which the oldest would otherwise starve. The zero value is ready. It is not safe for concurrent use.
 type Patience struct {
-	gaveUp    time.Time
-	doubtful  int // clients in the queue that have probably given up
-	overtakes int // that are left on their account
+	gaveUp     time.Time
+	halfClosed int // clients in the queue that have probably given up
+	overtakes  int // how many newer clients may still go ahead of those
 }
 
 // GiveUp records that a client has left unserved after that wait.
@@ -35,9 +35,9 @@ func (p *Patience) ServesNewestFor(delay, d time.Duration) bool {
 	return delay >= MaxDelay && (p == nil || p.overtakes > 0 || time.Since(p.gaveUp) < d)
 }
 
-func (p *Patience) addDoubtful(n int) {
-	p.doubtful += n
-	p.overtakes = min(p.overtakes+max(n, 0)*overtakesPerDoubt, p.doubtful*overtakesPerDoubt)
+func (p *Patience) addHalfClosed(n int) {
+	p.halfClosed += n
+	p.overtakes = min(p.overtakes+max(n, 0)*overtakesPerHalfClose, p.halfClosed*overtakesPerHalfClose)
 }
 
 func (p *Patience) noteServed() {

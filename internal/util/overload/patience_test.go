@@ -39,22 +39,22 @@ func TestPatientSemaphoreKeepsItsOrderUntilAClientGivesUp(t *testing.T) {
 	})
 }
 
-func TestDoubtfulClientIsNotOvertakenForever(t *testing.T) {
+func TestHalfClosedClientIsNotOvertakenForever(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, served, halfClosed := NewPatientSemaphore(0), make(chan bool), make(chan struct{})
-		wait := func(doubted chan struct{}) {
-			if s.AcquireUnless(t.Context().Done(), doubted) {
-				served <- doubted != nil
+		wait := func(halfClosed chan struct{}) {
+			if s.AcquireUnless(t.Context().Done(), halfClosed) {
+				served <- halfClosed != nil
 			}
 		}
 		go wait(halfClosed)
 		time.Sleep(time.Second)
 		close(halfClosed)
-		for i := range overtakesPerDoubt + 1 {
+		for i := range overtakesPerHalfClose + 1 {
 			go wait(nil)
 			synctest.Wait()
 			s.Release()
-			if got, want := <-served, i == overtakesPerDoubt; got != want {
+			if got, want := <-served, i == overtakesPerHalfClose; got != want {
 				t.Errorf("turn %d: served the half-closed client: %t, want %t", i, got, want)
 			}
 		}

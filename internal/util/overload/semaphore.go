@@ -34,8 +34,8 @@ func (s *Semaphore) Acquire(ctx context.Context) error {
 
 // AcquireUnless is Acquire for a wait that ends when canceled is closed. It reports whether the caller has a slot.
 //
-// doubted may be nil. It is closed if the client has probably given up but must still be served, as after a half-close.
-func (s *Semaphore) AcquireUnless(canceled, doubted <-chan struct{}) bool {
+// halfClosed may be nil. It is closed if the client has probably given up but must still be served, as after a half-close.
+func (s *Semaphore) AcquireUnless(canceled, halfClosed <-chan struct{}) bool {
 	s.mu.Lock()
 	if s.free > 0 {
 		s.free--
@@ -48,10 +48,10 @@ func (s *Semaphore) AcquireUnless(canceled, doubted <-chan struct{}) bool {
 	select {
 	case <-granted:
 	case <-canceled:
-	case <-doubted:
+	case <-halfClosed:
 		if s.waiters.patience != nil && time.Since(entry.since) >= MaxDelay {
-			s.addDoubtful(1)
-			defer s.addDoubtful(-1)
+			s.addHalfClosed(1)
+			defer s.addHalfClosed(-1)
 		}
 	}
 	select {
@@ -71,10 +71,10 @@ func (s *Semaphore) AcquireUnless(canceled, doubted <-chan struct{}) bool {
 	return false
 }
 
-func (s *Semaphore) addDoubtful(n int) {
+func (s *Semaphore) addHalfClosed(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.waiters.patience.addDoubtful(n)
+	s.waiters.patience.addHalfClosed(n)
 }
 
 // Release frees a slot.

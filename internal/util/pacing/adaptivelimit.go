@@ -5,9 +5,13 @@ import "time"
 const (
 	// minLimit is the number of unanswered handshakes that the adaptive limit always allows.
 	minLimit = 2
-	// The latency at minLimit is known after minProbes responses. If it has fallen, it takes maxProbes, since other
-	// gateways may have a backlog left.
+	// The latency at minLimit counts as known after minProbes responses. If it has fallen to half of its peak, maxProbes are
+	// needed, since the server may still be working off the backlog of other gateways.
 	minProbes, maxProbes = 2, 12
+	// minProbeWeight is the least weight of a new probe in the moving average of their latency.
+	minProbeWeight = 0.25
+	// The initial backlog counts as worked off when it has shrunk by flushFactor.
+	flushFactor = 16
 )
 
 // An adaptiveLimit allows as many unanswered handshakes as clients are served within a target delay, which is a third of
@@ -19,17 +23,17 @@ const (
 type adaptiveLimit struct {
 	began  time.Time
 	target time.Duration
-	served fadingCount // within target
+	served fadingCount // the clients served within the last target delay
 
-	backlog, earlier int       // the backlog at the beginning, and what is left of it
-	flushedAt        time.Time // when little was left; zero until then
+	backlog, earlier int       // the server's backlog when the limit began, and what is left of it
+	flushedAt        time.Time // when that backlog was worked off; zero until then
 
 	probes   int
 	unloaded time.Duration // the mean latency of the latest probes
-	peak     time.Duration // of the mean latency of all handshakes
+	peak     time.Duration // the highest mean latency since the limit began
 
-	// maxWait is longer than those wait who give up. A client that has been held back for that long is exempt: its
-	// login will not be wasted, and it might fail if it had to wait for the limit to prove useless.
+	// maxWait is a little longer than the timeout of the clients that give up. A client that has been held back for that long
+	// bypasses the limit: it is patient, so its login will not be wasted.
 	maxWait time.Duration
 }
 
@@ -44,25 +48,28 @@ func (a *adaptiveLimit) size(now time.Time) int {
 	return max(1+int(a.served.at(now, a.target)), minLimit)
 }
 
-// addAccepted looks at a handshake that has just been accepted.
+// addAccepted updates the limit with the latency of a handshake that the server has just accepted.
 func (a *adaptiveLimit) addAccepted(now time.Time, h *Handshake, e *evidence) {
 	took := now.Sub(h.began)
-	if a.flushedAt.IsZero() && h.isProbe && a.earlier <= a.backlog/16 {
+	if a.flushedAt.IsZero() && h.isProbe && a.earlier <= a.backlog/flushFactor {
 		a.flushedAt = now
 	}
 	hasMetBacklog := a.flushedAt.IsZero() || h.began.Before(a.flushedAt)
-	if h.isProbe && (e.isTimely(took) || !hasMetBacklog) {
+	showsUnloadedLatency := e.isTimely(took) || !hasMetBacklog
+	if h.isProbe && showsUnloadedLatency {
 		a.probes++
-		a.unloaded = blend(a.unloaded, took, max(1/float64(a.probes), 0.25))
+		a.unloaded = blend(a.unloaded, took, max(1/float64(a.probes), minProbeWeight))
 	}
 	a.unloaded, a.peak = min(a.unloaded, e.mean), max(a.peak, e.mean)
 	a.target = max(e.patience/3, min(a.unloaded*3/2, e.patience*3/4))
-	if h.isProbe && e.isTimely(took) { // growing from minLimit would take the time of many logins
+	if h.isProbe && e.isTimely(took) { // jump to the server's earlier rate, since growing from minLimit is slow
 		a.served = fadingCount{max(a.served.at(now, a.target), e.takePeakRate()*a.target.Seconds()), now}
 	}
 }
 
+// isUseless reports whether the server is too slow for its clients even at minLimit.
 func (a *adaptiveLimit) isUseless(e *evidence) bool {
-	isKnown := a.probes >= maxProbes || a.probes >= minProbes && a.unloaded >= a.peak/2
+	hasStayedSlow := a.probes >= minProbes && a.unloaded >= a.peak/2
+	isKnown := hasStayedSlow || a.probes >= maxProbes
 	return isKnown && !e.isTimely(a.unloaded)
 }

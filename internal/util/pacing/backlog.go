@@ -10,11 +10,11 @@ const minRounds, roundTime = 6, 5 * time.Second
 // without a queue it levels off after one login's time, however slow that is. The zero value is ready.
 type backlog struct {
 	size   int
-	rounds int // in which it has grown
+	rounds int // the number of rounds in which size has grown
 
 	roundBegan time.Time
 	sizeThen   int
-	added      int // in this round
+	added      int // the handshakes begun in this round
 }
 
 // add counts a new handshake. lateAt is the time of the latest response whose client had left: until such

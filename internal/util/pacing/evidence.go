@@ -6,26 +6,28 @@ import (
 )
 
 const (
-	// minPatience is how long a client must have waited for its departure to count.
+	// minPatience is how long a client must have waited before leaving to count as a departure, that is, as having timed out.
 	minPatience = 750 * time.Millisecond
-	// minDepartures within about departureWindow are more than chance.
+	// Fewer than minDepartures within about departureWindow are ignored as noise.
 	minDepartures, departureWindow = 8, 5 * time.Second
-	// sampleEvery is the number of departures for each handshake that is kept open to measure the latency.
+	// One in sampleEvery abandoned handshakes is kept open, to measure the latency.
 	sampleEvery = 16
 	// A server serves nobody once it has not done so for unservedTime, while unservedClients have given up.
 	unservedTime, unservedClients = 2 * time.Second, 32
-	// quickShare is how many clients a long queue in random order serves at once, for each one that gives up.
+	// quickShare is the highest ratio of quickly served clients to departures that a queue in random order can explain.
 	quickShare = 1.0 / 16
-	// surgeFactor is by how much a rate has to exceed another to be more than chance.
+	// surgeFactor is the ratio of the departure rate to the server's peak rate that counts as a surge.
 	surgeFactor = 1.5
 	// minCollapse is how long a collapse has to last. A server that thaws after a freeze looks like one for a moment.
 	minCollapse = time.Second
 	// After a limit that has not helped, a collapse is ignored for a pause that doubles within these bounds.
 	minPause, maxPause = 5 * time.Second, 5 * time.Minute
-	// minRise is the least rise of the latency that counts.
+	// minRise is the smallest increase in latency that is not ignored as jitter.
 	minRise = 250 * time.Millisecond
 	// usualWindow is how long the usual latency takes to follow a server that has become slower for good.
 	usualWindow = 5 * time.Minute
+	// latencyWeight is the least weight of a new response in the moving averages of latency.
+	latencyWeight = 1.0 / 16
 )
 
 // An evidence decides whether a server is failing its clients because it has too many handshakes.
@@ -37,26 +39,26 @@ const (
 //   - the [backlog] keeps growing;
 //   - the server has collapsed under a surge: however long clients wait, most of them fail. A limit then has little to lose.
 type evidence struct {
-	// Of all accepted handshakes.
-	mean       time.Duration // latency of the latest; 0 before the first
+	// These fields describe all accepted handshakes, including abandoned ones.
+	mean       time.Duration // the moving average of the latency; 0 before the first response
 	latest     time.Duration
-	usual      time.Duration // about the lowest mean
+	usual      time.Duration // the baseline latency: the lowest mean, which slowly follows a lasting rise
 	answeredAt time.Time
-	lateAt     time.Time // of the latest whose client had left
+	lateAt     time.Time // when the server last responded to a client that had left
 	order      queueOrder
 	backlog    backlog
 
-	// Of the clients that were served.
+	// These fields describe the clients that were served.
 	served     fadingCount
-	quick      fadingCount // at about the usual latency
-	peakRate   float64     // in a second
+	quick      fadingCount // those served at about the usual latency
+	peakRate   float64     // the most clients served per second
 	servedAt   time.Time
-	servedWait time.Duration // the mean of the latest
+	servedWait time.Duration // the moving average of their wait
 
-	// Of the clients that gave up.
+	// These fields describe the clients that gave up.
 	departures fadingCount
-	patience   time.Duration // the mean wait of the latest
-	unserved   int           // since servedAt
+	patience   time.Duration // the moving average of their wait, which estimates their timeout
+	unserved   int           // the departures since servedAt
 	unsampled  int
 
 	outcomes    *outcomes // nil until a client has waited for minPatience
@@ -75,7 +77,7 @@ func (e *evidence) addResponse(now time.Time, h *Handshake) {
 		return
 	}
 	e.peakRate = max(e.peakRate, e.served.add(now, departureWindow)/departureWindow.Seconds())
-	e.servedAt, e.servedWait, e.unserved = now, blend(e.servedWait, took, 1.0/16), 0
+	e.servedAt, e.servedWait, e.unserved = now, blend(e.servedWait, took, latencyWeight), 0
 	if !e.hasRisen(took) {
 		e.quick.add(now, departureWindow)
 	}
@@ -89,7 +91,7 @@ func (e *evidence) addLatency(now time.Time, took time.Duration) {
 	if e.mean == 0 {
 		e.mean, e.usual = took, took
 	}
-	weight := max(1.0/16, gap.Seconds()/2)
+	weight := max(latencyWeight, gap.Seconds()/2)
 	if took < e.mean/8 && e.latest < e.mean/8 { // the queue is gone
 		weight = 0.5
 	}
@@ -124,12 +126,15 @@ func (e *evidence) outcomesAt(now time.Time) *outcomes {
 
 // isOverloaded reports whether a limit should begin. longestWait tells how long the oldest client has waited so far.
 func (e *evidence) isOverloaded(now time.Time, isShedding bool, longestWait func() time.Duration) bool {
-	isWasting := e.isWasting(now)
-	if isWasting && e.usual < e.patience/2 && e.hasQueue(now) {
+	if !e.isWasting(now) {
+		e.collapsedAt = time.Time{}
+		return false
+	}
+	if e.usual < e.patience/2 && e.hasQueue(now) {
 		return true
 	}
-	mayFeedItself := isWasting && (isShedding || e.hasSurge(now))
-	if !mayFeedItself || now.Before(e.pausedUntil) || !e.hasCollapsed(now, longestWait) {
+	hasExcessDemand := isShedding || e.hasSurge(now)
+	if !hasExcessDemand || now.Before(e.pausedUntil) || !e.hasCollapsed(now, longestWait) {
 		e.collapsedAt = time.Time{}
 		return false
 	}
@@ -147,10 +152,12 @@ func (e *evidence) isWasting(now time.Time) bool {
 func (e *evidence) hasRisen(latency time.Duration) bool { return latency >= 2*e.usual+minRise }
 
 func (e *evidence) hasQueue(now time.Time) bool {
-	return e.order.showsQueue(now) || e.backlog.keepsGrowing() && e.isSlowForAll(now)
+	isFallingBehind := e.backlog.keepsGrowing() && e.isSlowForAll(now)
+	return isFallingBehind || e.order.showsQueue(now)
 }
 
-// isSlowForAll tells a queue from a server that is slow for only some of its clients.
+// isSlowForAll reports whether almost no client is served quickly. That tells a queue from a server that is slow for only
+// some clients.
 func (e *evidence) isSlowForAll(now time.Time) bool {
 	return e.quick.at(now, departureWindow) <= quickShare*e.departures.at(now, departureWindow)
 }
@@ -161,7 +168,8 @@ func (e *evidence) hasSurge(now time.Time) bool {
 	return e.departures.at(now, departureWindow)/departureWindow.Seconds() >= surgeFactor*e.peakRate
 }
 
-// hasCollapsed reports whether waiting has stopped to pay. A long queue in random order still serves a few by luck.
+// hasCollapsed reports whether most clients fail however long they wait. The server serves either nobody, or only a lucky
+// few, as a long queue in random order does.
 func (e *evidence) hasCollapsed(now time.Time, longestWait func() time.Duration) bool {
 	servesByLuck := e.fails(now, 2) && e.isSlowForAll(now) && e.usual <= e.patience/4 && e.servedWait <= e.patience
 	if !servesByLuck && !e.servesNobody(now) {
@@ -193,8 +201,9 @@ func (e *evidence) takePeakRate() float64 {
 	return rate
 }
 
-// refute records that a limit has not helped.
-func (e *evidence) refute(now time.Time) {
+// backOff discards the evidence after a limit that has not helped, and ignores a collapse for an exponentially growing
+// pause.
+func (e *evidence) backOff(now time.Time) {
 	if now.Sub(e.pausedUntil) > maxPause {
 		e.pause = 0
 	}
@@ -202,6 +211,7 @@ func (e *evidence) refute(now time.Time) {
 	e.pausedUntil, e.order, e.backlog.rounds = now.Add(e.pause), queueOrder{}, 0
 }
 
+// blend returns an exponential moving average after adding a sample with the given weight.
 func blend(mean, sample time.Duration, weight float64) time.Duration {
 	return mean + time.Duration(weight*float64(sample-mean))
 }

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// FirstMessages detects an overload that no handshake shows, because the login is the first message on the connection.
-// Many clients get no reply and leave for harmless reasons. Those that time out all leave after the same wait, and
-// so do their retries. It is safe for any goroutine, and the zero value is ready.
+// FirstMessages detects an overload at a server whose login is the first message rather than the handshake. It only feeds
+// an alarm. Clients also leave without a reply for harmless reasons, so it looks for many that leave after the same wait,
+// which indicates a timeout. It is safe for any goroutine, and the zero value is ready.
 type FirstMessages struct {
 	mu         sync.Mutex
-	timeout    time.Duration // the wait of the majority
-	departures fadingCount   // after that wait, less the others
+	timeout    time.Duration // the wait after which most clients leave
+	departures fadingCount   // a majority vote: those that left after timeout, minus the others
 	status     Period
 }
 
@@ -29,7 +29,8 @@ func (f *FirstMessages) Unanswered(waited time.Duration) {
 	case (waited - f.timeout).Abs() > f.timeout/10+minRise:
 		f.departures.n--
 	case f.departures.add(now, 2*f.timeout) >= 2*minDepartures:
-		if f.status.Until = now; f.status.Since.IsZero() {
+		f.status.Until = now
+		if f.status.Since.IsZero() {
 			f.status.Since = now
 		}
 	}

@@ -13,17 +13,17 @@ const (
 	minLinger = 30 * time.Second
 )
 
-// A Handshake is a place among the unanswered [Handshakes] of a server. It is safe for any goroutine.
+// A Handshake is one unanswered handshake that counts against the limits of [Handshakes]. It is safe for any goroutine.
 type Handshake struct {
 	of          *Handshakes
 	element     *list.Element
 	client      netip.Addr
 	began       time.Time
-	waited      time.Duration // for its place
-	weight      int           // in the backlog: a sample stands for others
+	waited      time.Duration // how long the client was held back before began
+	weight      int           // how many handshakes it stands for in the backlog; more than 1 for a sample
 	wasLimited  bool
-	isExempt    bool // see Handshakes.exempt
-	isProbe     bool // the adaptive limit was as low as it gets
+	isExempt    bool // it does not count against the adaptive limit
+	isProbe     bool // it began while the adaptive limit was at its minimum
 	isAbandoned bool
 }
 
@@ -34,10 +34,12 @@ func (h *Handshake) Answered(isAccepted bool) {
 	defer s.mu.Unlock()
 	now := time.Now()
 	took := now.Sub(h.began)
-	if !isAccepted && (s.evidence.mean == 0 || took < s.evidence.mean/2) {
+	isQuick := s.evidence.mean == 0 || took < s.evidence.mean/2
+	if !isAccepted && isQuick {
 		return
 	}
-	if s.servedDial = latest(s.servedDial, h.began); took >= reorderTime {
+	s.servedDial = latest(s.servedDial, h.began)
+	if took >= reorderTime {
 		s.slowAt = now
 	}
 	s.sampler.isSlow.Store(took >= minRise)
@@ -45,7 +47,7 @@ func (h *Handshake) Answered(isAccepted bool) {
 	if s.IsLimited() && !h.isExempt && !h.isAbandoned {
 		s.adaptive.served.add(now, s.adaptive.target)
 	}
-	if !isAccepted { // any slow URL would do for a rejection
+	if !isAccepted { // a rejection is no evidence, since any client can request a slow URL
 		return
 	}
 	s.evidence.addResponse(now, h)
@@ -87,10 +89,15 @@ func (h *Handshake) IsQueued() bool {
 	s, age := h.of, time.Since(h.began)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return h.isAbandoned && age < minLinger || time.Since(s.slowAt) < slowWithin && (age < maxQueued || s.servedDial.Sub(h.began) < reorderTime)
+	if h.isAbandoned && age < minLinger {
+		return true
+	}
+	isOvertaken := s.servedDial.Sub(h.began) >= reorderTime
+	isLost := isOvertaken && age >= maxQueued
+	return !isLost && time.Since(s.slowAt) < slowWithin
 }
 
-// End returns the place of h.
+// End frees the place of h for another handshake.
 func (h *Handshake) End() {
 	h.of.mu.Lock()
 	defer h.of.mu.Unlock()

@@ -14,6 +14,8 @@ const (
 	minTrickle, maxTrickle, trickleResponses = time.Second, 8 * time.Second, 4
 	// limitHoldTime is how long the adaptive limit lasts after a client last had to wait. Others may be in their backoff.
 	limitHoldTime = 10 * time.Second
+	// A handshake hangs if it takes hangFactor times the mean latency.
+	hangFactor = 4
 )
 
 // Handshakes limits the unanswered WebSocket handshakes at one server, for a server that accepts every connection and
@@ -27,14 +29,14 @@ type Handshakes struct {
 
 	mu         sync.Mutex
 	pending    list.List // of *Handshake, the oldest first
-	exempt     int       // of these, that the adaptive limit does not count
+	exempt     int       // the number of pending handshakes that the adaptive limit does not count
 	evidence   evidence
 	sources    sources
-	adaptive   adaptiveLimit // while isLimited
-	gap        time.Duration // that the server has needed for its latest response
+	adaptive   adaptiveLimit // valid while isLimited is set
+	gap        time.Duration // the time between the last two responses, at most the latency of the last
 	admittedAt time.Time
-	slowAt     time.Time // of the latest response that took reorderTime or more
-	servedDial time.Time // when the latest handshake began that has had its response
+	slowAt     time.Time // when a response last took reorderTime or more
+	servedDial time.Time // when the newest answered handshake began
 	status     Period
 }
 
@@ -53,11 +55,11 @@ func (s *Handshakes) Status() (full Period, pending int) {
 
 // A Limit says which limits of [Handshakes] apply to a client.
 type Limit struct {
-	Fixed      int // 0 for none
+	Fixed      int // the configured maximum; 0 for none
 	Adaptive   bool
 	IsShedding bool          // clients time out in a queue of the caller, so more arrive than handshakes begin
-	HasWaited  bool          // the client may take a place that time alone has freed
-	Waited     time.Duration // since it was first held back; 0 if nobody knows whether it is still there
+	HasWaited  bool          // the client comes from the wait queue, so it may be the one that periodically passes a full limit
+	Waited     time.Duration // how long the client has been held back; 0 if the caller cannot tell whether it has left
 }
 
 // IsFull reports whether a handshake of client has to wait.
@@ -76,8 +78,10 @@ func (s *Handshakes) isFull(now time.Time, client netip.Addr, limit Limit) bool 
 	trickles := limit.HasWaited && now.Sub(s.admittedAt) >= min(max(trickleResponses*s.gap, minTrickle), maxTrickle)
 	allHang := trickles && s.evidence.mean > 0 && now.Sub(s.admittedAt) >= s.hangsAfter()
 	passes := trickles || limit.Waited >= s.adaptive.maxWait
-	isFull := limit.Fixed > 0 && n >= limit.Fixed && !allHang ||
-		limit.Adaptive && s.limits(now, client) && n-s.exempt >= s.adaptive.size(now) && !passes
+	isFull := limit.Fixed > 0 && n >= limit.Fixed && !allHang
+	if !isFull && limit.Adaptive && s.limits(now, client) {
+		isFull = n-s.exempt >= s.adaptive.size(now) && !passes
+	}
 	if isFull {
 		if now.Sub(s.status.Until) > holdTime {
 			s.status.Since = now
@@ -95,7 +99,7 @@ func (s *Handshakes) limits(now time.Time, client netip.Addr) bool {
 	return s.IsLimited() && s.sources.has(client)
 }
 
-// Begin takes a place for a handshake of client, or returns nil if there is none. [Handshake.End] returns it.
+// Begin counts a new handshake of client, or returns nil if a limit is reached. The caller must call [Handshake.End].
 func (s *Handshakes) Begin(client netip.Addr, limit Limit) *Handshake {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -108,7 +112,10 @@ func (s *Handshakes) Begin(client netip.Addr, limit Limit) *Handshake {
 		return nil
 	}
 	h := &Handshake{of: s, client: client, began: now, waited: limit.Waited, weight: 1}
-	h.wasLimited = limit.Fixed > 0 || limit.Adaptive && s.limits(now, client)
+	h.wasLimited = limit.Fixed > 0
+	if !h.wasLimited && limit.Adaptive {
+		h.wasLimited = s.limits(now, client)
+	}
 	s.evidence.backlog.add(now, s.evidence.lateAt)
 	h.isProbe = s.IsLimited() && s.adaptive.size(now) <= minLimit+1
 	h.element = s.pending.PushBack(h)
@@ -149,7 +156,7 @@ func (s *Handshakes) review(now time.Time, h *Handshake) {
 	}
 	s.adaptive.addAccepted(now, h, &s.evidence)
 	if s.adaptive.isUseless(&s.evidence) {
-		s.evidence.refute(now)
+		s.evidence.backOff(now)
 		s.isLimited.Store(false)
 	}
 }
@@ -181,14 +188,15 @@ func (s *Handshakes) setWeight(h *Handshake, weight int) {
 	h.weight = weight
 }
 
-func (s *Handshakes) hangsAfter() time.Duration { return 4*s.evidence.mean + minRise }
+func (s *Handshakes) hangsAfter() time.Duration { return hangFactor*s.evidence.mean + minRise }
 
-// dropHanging frees the places of handshakes that take far longer than the others. A fixed limit also protects a frozen
-// server, so there it takes a response to a later handshake.
+// dropHanging stops counting the handshakes that take far longer than the others. Under a fixed limit it does so only once
+// a later handshake has been answered, so that the limit still protects a frozen server.
 func (s *Handshakes) dropHanging(now time.Time, limit Limit) {
 	for e := s.pending.Front(); e != nil && s.evidence.mean > 0; e = s.pending.Front() {
 		h := e.Value.(*Handshake)
-		if now.Sub(h.began) < s.hangsAfter() || limit.Fixed > 0 && s.servedDial.Sub(h.began) < minPatience {
+		mayBeFrozen := limit.Fixed > 0 && s.servedDial.Sub(h.began) < minPatience
+		if mayBeFrozen || now.Sub(h.began) < s.hangsAfter() {
 			return
 		}
 		s.remove(h)

@@ -21,11 +21,12 @@ const (
 	// holdTime is how long pacing lasts after the last overflow, or the last client that found the window full.
 	holdTime = 5 * time.Second
 
-	// overflowing is the share of drops among the latest connections that tells a full queue from a lossy path. Three in a
-	// row exceed it.
+	// overflowing is the share of dropped connects above which the cause is a full queue rather than packet loss. The share is
+	// a moving average in which each connect has dropWeight, so three drops in a row exceed it.
 	overflowing, dropWeight = 0.3, 1.0 / 8
 
-	// The time for an acknowledgment is two round trips and minAllowance. A queue of five lasts some 10 ms.
+	// A connect may take two round trips plus minAllowance. That is short, because a server can empty a small listen queue in
+	// 10 ms.
 	minAllowance = 3 * time.Millisecond
 	// While the server acknowledges nothing, up to maxBackoff is added. With more, a gateway would lose every free place to
 	// another that tries more often.
@@ -37,35 +38,36 @@ const (
 	reorderTime = 2 * time.Second
 )
 
-// A Queue has the clients that wait for a place in a window.
+// A Queue holds the clients that wait for a [Pacer] to allow their connect.
 type Queue interface {
 	// OnRoom is called, without any lock, when the window of p has room after it was found full.
 	OnRoom(p *Pacer)
 }
 
-// A Pacer has the window of one server address. It is safe for any goroutine, and the zero value needs only its Queue.
+// A Pacer limits the concurrent connects to one server address while its listen queue overflows. It is safe for any
+// goroutine. Only Queue has to be set before use.
 type Pacer struct {
 	Queue      Queue
 	Handshakes Handshakes
 
-	mu         sync.Mutex
-	inFlight   int // connects that are not acknowledged, with or without pacing
-	window     window
-	givingWay  int           // connections that new ones wait for; see giveWayAfter
-	until      time.Time     // the end of the pacing
-	hasDemand  bool          // the window was found full since the last OnRoom
-	hasScout   bool          // see Watch.scouts
-	suspended  bool          // see Suspend
-	rtt        time.Duration // 0 until a check has measured it
-	fastest    time.Duration // of the responses, which bounds the round trip meanwhile; 0 without any
-	dropShare  float64
-	overflowAt time.Time // when a connect was last dropped, and too many others for a lossy path
+	mu          sync.Mutex
+	inFlight    int // connects that are not acknowledged, with or without pacing
+	window      window
+	blockers    int           // the number of stuck connections that block new connects; see blockAfter
+	until       time.Time     // the end of the pacing
+	hasDemand   bool          // the window was found full since the last OnRoom
+	hasRTTProbe bool          // a connect is being kept open to measure the round trip; see Watch.keepAsRTTProbe
+	suspended   bool          // pacing is off until the server takes a connection again
+	rtt         time.Duration // 0 until a check has measured it
+	fastest     time.Duration // the fastest response so far, or 0; it stands in for an unknown rtt
+	dropShare   float64
+	overflowAt  time.Time // when a connect was last dropped while dropShare exceeded overflowing
 
-	progressAt   time.Time // of the latest acknowledgment or response
-	stalledSince time.Time // when the first connection was dialed that has been dropped since; zero without one
-	servedAt     time.Time // of the latest response
-	refusedAt    time.Time // of the first refusal since
-	servedDial   time.Time // the latest at which a connection was dialed that has had its response
+	progressAt   time.Time // when the server last acknowledged or responded
+	stalledSince time.Time // when the current run of drops began; zero after any progress
+	servedAt     time.Time // when the server last responded
+	refusedAt    time.Time // the first refusal after servedAt
+	servedDial   time.Time // when the newest answered connection was dialed
 
 	status Status
 }
@@ -73,8 +75,8 @@ type Pacer struct {
 // A Status is what operators see of a [Pacer].
 type Status struct {
 	Drops uint64 // connections that the server has dropped, in total
-	// Period is the latest in which the server has dropped some connections and taken others. A host
-	// that is down takes none.
+	// Period is the latest span in which the server dropped some connections and accepted others. That excludes a host that is
+	// down.
 	Period
 }
 
@@ -97,7 +99,7 @@ func (p *Pacer) ProgressAt() time.Time {
 func (p *Pacer) IsStalled() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.stalledSince.IsZero() && time.Since(p.stalledSince) >= scoutTime
+	return !p.stalledSince.IsZero() && time.Since(p.stalledSince) >= rttProbeTime
 }
 
 // IsFull reports whether a new connection has to wait. If so, [Queue.OnRoom] follows.
@@ -120,7 +122,7 @@ func (p *Pacer) isFull() bool {
 }
 
 func (p *Pacer) hasRoom(now time.Time) bool {
-	return p.givingWay == 0 && p.inFlight < p.window.size(now, p.rtt, p.dropShare)
+	return p.blockers == 0 && p.inFlight < p.window.size(now, p.rtt, p.dropShare)
 }
 
 func (p *Pacer) isPacing(now time.Time) bool {
@@ -141,7 +143,7 @@ func (p *Pacer) Reserve() bool {
 	return true
 }
 
-// Cancel returns a place that tells nothing about the server.
+// Cancel frees a reserved place in the window, without recording a success or a drop.
 func (p *Pacer) Cancel() {
 	p.mu.Lock()
 	p.inFlight--
@@ -149,7 +151,10 @@ func (p *Pacer) Cancel() {
 }
 
 func (p *Pacer) notifyAndUnlock() {
-	hasRoom := p.hasDemand && (p.until.IsZero() || p.hasRoom(time.Now()))
+	hasRoom := false
+	if p.hasDemand {
+		hasRoom = p.until.IsZero() || p.hasRoom(time.Now())
+	}
 	p.hasDemand = p.hasDemand && !hasRoom
 	p.mu.Unlock()
 	if hasRoom {
@@ -165,8 +170,9 @@ func (p *Pacer) Suspend() {
 	p.notifyAndUnlock()
 }
 
-// Refused records a response that marks the server down, and suspends the pacing if it has long given no other. Each probe
-// then brings it up only until its next refusal, and in that moment a window would let only a few waiting clients try.
+// Refused records a response whose status marks the server down, and suspends the pacing if there have been only such
+// responses for a while. Each health probe brings such a server up for a moment, in which all waiting clients should try
+// it rather than a few.
 func (p *Pacer) Refused() {
 	const longEnough = 500 * time.Millisecond
 	p.mu.Lock()

@@ -168,7 +168,7 @@ func TestSerialServerIsKeptBusy(t *testing.T) {
 				t.Errorf("%+v: the server has got %d connections", tt, s.taken)
 			}
 			for _, g := range gateways {
-				if g.inFlight != 0 || g.givingWay != 0 {
+				if g.inFlight != 0 || g.blockers != 0 {
 					t.Errorf("%+v: %d places are still taken", tt, g.inFlight)
 				}
 			}
@@ -189,7 +189,7 @@ func TestRoundTripThatGrowsIsMeasured(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGateway()
 		g.rtt = time.Millisecond
-		if took := storm(&server{rtt: 400 * time.Millisecond}, 1000, g); took > 10*time.Second || g.hasScout {
+		if took := storm(&server{rtt: 400 * time.Millisecond}, 1000, g); took > 10*time.Second || g.hasRTTProbe {
 			t.Errorf("took %v, with %d drops", took, g.Status().Drops)
 		}
 	})
@@ -292,7 +292,7 @@ func TestNobodyGivesWayToAPostWithoutAnOverflow(t *testing.T) {
 			posts.Go(func() { dropAtOnce(g, 3, State{Connected: true, Resent: true, SinceSent: time.Second}) })
 			time.Sleep(slowPoll)
 			meanwhile(g)
-			if time.Sleep(2 * giveWayAfter); g.IsFull() {
+			if time.Sleep(2 * blockAfter); g.IsFull() {
 				t.Errorf("with %s, new connections wait", name)
 			}
 			posts.Wait()
@@ -309,7 +309,7 @@ func TestStuckPostMakesNewConnectionsGiveWay(t *testing.T) {
 		for _, step := range []struct {
 			lasts  time.Duration
 			isFull bool
-		}{{giveWayAfter / 4, false}, {giveWayAfter, true}, {maxHold, false}} {
+		}{{blockAfter / 4, false}, {blockAfter, true}, {maxHold, false}} {
 			if _ = checkUntilEnd(&w, post, step.lasts); g.IsFull() != step.isFull {
 				t.Errorf("after %v: full %v", w.Age(), !step.isFull)
 			}

@@ -2,7 +2,7 @@ package pacing
 
 import "time"
 
-// A queue is shown by minSteps responses, at least stepInterval apart.
+// It takes minSteps responses that fit the pattern, sampled at least stepInterval apart, to recognize a queue.
 const minSteps, stepInterval = 10, 200 * time.Millisecond
 
 // A queueOrder recognizes a first-in, first-out queue that gets at least 2.5 times what it can serve. Its responses come in
@@ -10,7 +10,7 @@ const minSteps, stepInterval = 10, 200 * time.Millisecond
 // keeps the spacing unless it rises by 1.5 s each second. The zero value is ready.
 type queueOrder struct {
 	steps             int
-	began, answeredAt time.Time // of the latest step
+	began, answeredAt time.Time // the start and the end of the latest sampled handshake
 	checkedAt         time.Time
 }
 

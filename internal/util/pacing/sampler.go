@@ -18,10 +18,12 @@ type sampler struct {
 
 func (s *sampler) takeAll() { s.allUntil.Store(monotonic.Now() + int64(limitHoldTime)) }
 
-// Samples reports whether a request should take a place. It is for requests too frequent to pay for a lock and an
-// allocation each: a few suffice until the server is slow or a client gives up.
+// Samples reports whether a request should be tracked with [Handshakes.Begin]. It is for requests that are too frequent to
+// pay for a lock and an allocation each: a sample suffices until the server is slow or a client gives up.
 func (s *Handshakes) Samples() bool {
 	now, next := monotonic.Now(), s.sampler.next.Load()
-	return s.IsLimited() || s.sampler.isSlow.Load() || now < s.sampler.allUntil.Load() ||
-		now >= next && s.sampler.next.CompareAndSwap(next, now+int64(sampleInterval))
+	if s.IsLimited() || s.sampler.isSlow.Load() || now < s.sampler.allUntil.Load() {
+		return true
+	}
+	return now >= next && s.sampler.next.CompareAndSwap(next, now+int64(sampleInterval))
 }

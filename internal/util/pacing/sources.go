@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// maxSources is the number of addresses up to which departures concern only those addresses.
+// maxSources is the most client networks that are limited selectively. If clients of more give up, the limit applies to
+// everyone.
 const maxSources = 4
 
-// A sources has the networks of the clients that give up. One more than maxSources stands for all.
+// A sources lists the networks (IPv4 addresses or IPv6 /64s) whose clients have given up lately.
 type sources []source
 
 type source struct {
@@ -27,7 +28,8 @@ func (s *sources) forgetOld(now time.Time) {
 	*s = slices.DeleteFunc(*s, func(s source) bool { return now.Sub(s.since) > departureWindow })
 }
 
-// has reports whether client may be one of those that give up and retry. An outsider can thus slow only itself.
+// has reports whether the adaptive limit applies to client. An attacker who fakes an overload from a few addresses thus
+// slows only itself.
 func (s sources) has(client netip.Addr) bool {
 	return len(s) > maxSources || slices.ContainsFunc(s, func(s source) bool { return s.network == networkOf(client) })
 }

@@ -8,7 +8,7 @@ import (
 const (
 	// slowPoll is the least time between two checks of a connection while nothing is paced.
 	slowPoll = 100 * time.Millisecond
-	// fastPoll is that for one whose first bytes are about to be acknowledged.
+	// fastPoll is the least time between checks during pacing, for a connection whose first bytes await their ACK.
 	fastPoll = 5 * time.Millisecond
 	// dataMargin is added to the allowance of bytes that are to be sent again. If their acknowledgment is only late, the
 	// server gets them twice. The kernel's next retransmission is 400 ms away.
@@ -17,22 +17,23 @@ const (
 	// the kernel repeats them, which it would do all at once: the server's kernel would then acknowledge them all, and
 	// drop what follows, which is far harder to recover from.
 	overdueAfter = 200 * time.Millisecond
-	// scoutTime is how long a scout waits, which is until just before the kernel would repeat its SYN.
-	scoutTime = 900 * time.Millisecond
+	// rttProbeTime is how long a connect is kept open to measure the round trip. It ends just before the kernel would repeat
+	// the SYN.
+	rttProbeTime = 900 * time.Millisecond
 	// maxRepeats is how often the first bytes of one client are sent again. A path may pass handshakes and no data.
 	maxRepeats = 3
-	// lastTry is the rest of a client's connect timeout within which its dial is not given up any more. So a host that
-	// takes no connections ends in an ordinary timeout, and a round trip that has grown is measured.
+	// A dial is no longer aborted once only lastTry remains of its connect timeout. So a host that takes no connections causes
+	// an ordinary timeout.
 	lastTry = 500 * time.Millisecond
 
 	// Bytes that cannot be repeated depend on the kernel, which needs a free place in the queue just when it resends them.
-	// From giveWayAfter on, new connections wait for them, and so do not keep that queue full. That ends after
+	// From blockAfter on, new connections wait for them, and so do not keep that queue full. That ends after
 	// maxHold: the host may be gone, which only a new dial finds out.
 	//
 	// Such bytes count as dropped only if the queue drops connects too. Otherwise the path may be losing its large packets
 	// (an MTU black hole), and holding other clients back would help nobody.
-	giveWayAfter = 600 * time.Millisecond
-	maxHold      = 5 * time.Second
+	blockAfter = 600 * time.Millisecond
+	maxHold    = 5 * time.Second
 )
 
 // A DroppedError ends a connection that the server has not taken. It is no failure: the client should wait for its turn.
@@ -46,8 +47,8 @@ func (*DroppedError) Error() string { return "the server's listen queue has drop
 // A Ticket is the place of one dial in a window. The zero value is for a dial that is not paced.
 type Ticket struct {
 	pacer    *Pacer
-	taken    time.Time // when the place was
-	observed *Pacer    // of the server, for a dial that takes no place
+	taken    time.Time // when the place was reserved
+	observed *Pacer    // set instead of pacer for a dial that takes no place
 	// Waited is the part of the connect timeout that the client has used up: the time for which it has waited while the
 	// server has taken no connection from anyone.
 	Waited time.Duration
@@ -55,8 +56,8 @@ type Ticket struct {
 	Repeats int
 }
 
-// Begin returns the ticket for a dial, and takes a place for it unless one was reserved at that time. The client has been
-// waiting for one since the other. Either may be zero.
+// Begin returns the ticket for a dial. reserved is when [Pacer.Reserve] took its place; if it is zero, Begin takes one
+// now. since is when the client began to wait, or zero.
 func (p *Pacer) Begin(reserved, since time.Time) Ticket {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -69,20 +70,20 @@ func (p *Pacer) Begin(reserved, since time.Time) Ticket {
 	return Ticket{pacer: p, taken: reserved, Waited: time.Since(latest(since, p.stalledSince))}
 }
 
-// Within returns t for a dial with that connect timeout, of which it leaves enough for a last try.
+// Within returns t with Waited capped, so that enough of the connect timeout remains for one more try.
 func (t Ticket) Within(timeout time.Duration) Ticket {
 	t.Waited = max(min(t.Waited, timeout-lastTry), 0)
 	return t
 }
 
-// Cancel returns the place of a ticket that is not watched.
+// Cancel frees the place of a ticket on which Watch was never called.
 func (t Ticket) Cancel() {
 	if t.pacer != nil {
 		t.pacer.Cancel()
 	}
 }
 
-// IsQueued is [Pacer.IsQueued].
+// IsQueued calls [Pacer.IsQueued] on the ticket's pacer, and reports false if it has none.
 func (t Ticket) IsQueued(age time.Duration) bool {
 	p := cmp.Or(t.pacer, t.observed)
 	return p != nil && p.IsQueued(age)
@@ -94,15 +95,15 @@ func (p *Pacer) Observe() Ticket { return Ticket{observed: p} }
 // A Watch follows one dial until the server has taken or dropped it. It belongs to one goroutine.
 type Watch struct {
 	pacer    *Pacer        // nil once it has ended
-	taken    time.Time     // when its place was
-	held     time.Duration // for how long it had that, once it is connected
+	taken    time.Time     // when its place in the window was taken
+	held     time.Duration // how long it held that place; set once it is connected
 	began    time.Time
-	deadline time.Time // of the connect; zero for none
+	deadline time.Time // the end of the connect timeout; zero for none
 	resentAt time.Time // when a check first saw that the kernel has repeated the SYN
 	isPaced  bool      // it began while the server was being paced
 	isStuck  bool      // it is counted as dropped, but has to wait for the kernel
 
-	mayRepeat, isOverdue, wasConnected, isGivenWay, isScout bool
+	mayRepeat, isOverdue, wasConnected, isBlocker, isRTTProbe bool
 }
 
 // Watch begins to follow the dial of t, which has that connect timeout, or 0.
@@ -111,7 +112,8 @@ func (t Ticket) Watch(timeout time.Duration) Watch {
 		return Watch{}
 	}
 	w := Watch{pacer: t.pacer, began: time.Now(), mayRepeat: t.Repeats < maxRepeats}
-	if w.taken = t.taken; w.taken.IsZero() {
+	w.taken = t.taken
+	if w.taken.IsZero() {
 		w.taken = w.began
 	}
 	if timeout > 0 {
@@ -148,9 +150,9 @@ func (w *Watch) FirstCheck() time.Duration {
 // A State is what the kernel and the owner of a connection know about it.
 type State struct {
 	Connected    bool          // the SYN is acknowledged, which a full queue does not rule out
-	Acknowledged bool          // so are the first bytes, or there will be none
+	Acknowledged bool          // the first bytes are acknowledged too, or none will be sent
 	Resent       bool          // the kernel has repeated what is unacknowledged
-	SinceSent    time.Duration // since it last sent bytes
+	SinceSent    time.Duration // the time since the kernel last sent bytes
 	RTT          time.Duration // 0 if unknown
 	// Repeatable says that the first bytes may be sent again on another connection.
 	Repeatable bool
@@ -166,7 +168,8 @@ func (w *Watch) Check(s State) (next time.Duration, err error) {
 	p, now := w.pacer, time.Now()
 	p.mu.Lock()
 	defer p.notifyAndUnlock()
-	if (s.Connected || s.Acknowledged) && !w.wasConnected {
+	isConnected := s.Connected || s.Acknowledged
+	if isConnected && !w.wasConnected {
 		w.noteConnected(s, now)
 	}
 	if s.Acknowledged {
@@ -182,16 +185,23 @@ func (w *Watch) Check(s State) (next time.Duration, err error) {
 		p.noteDrop(now, w)
 		w.isStuck = true
 	}
+	if isDropped && !s.Connected {
+		isKept := w.keepAsRTTProbe(now)
+		if isKept {
+			return next, nil
+		}
+	}
+	canResend := s.Connected && s.Repeatable && w.mayRepeat
+	canRedial := !s.Connected && !w.isLastTry(now)
 	switch age := now.Sub(w.began); {
-	case isDropped && !s.Connected && w.scouts(now):
-	case isDropped && (s.Connected && s.Repeatable && w.mayRepeat || !s.Connected && !w.isLastTry(now)):
+	case isDropped && canResend, isDropped && canRedial:
 		w.end()
 		return 0, &DroppedError{w.began, s.Connected}
 	case s.Connected && age >= maxHold:
 		w.end()
-	case s.Connected && w.isStuck && age >= giveWayAfter && !w.isGivenWay:
-		w.isGivenWay = true
-		p.givingWay++
+	case s.Connected && w.isStuck && age >= blockAfter && !w.isBlocker:
+		w.isBlocker = true
+		p.blockers++
 	}
 	return next, nil
 }
@@ -205,7 +215,7 @@ func (w *Watch) CheckResent() error {
 	p, now := w.pacer, time.Now()
 	p.mu.Lock()
 	defer p.notifyAndUnlock()
-	if p.suspended || !p.isPacing(now) || p.allowance(now) >= scoutTime || w.isLastTry(now) {
+	if p.suspended || !p.isPacing(now) || p.allowance(now) >= rttProbeTime || w.isLastTry(now) {
 		return nil
 	}
 	if !w.isStuck {
@@ -224,25 +234,26 @@ func (w *Watch) noteConnected(s State, now time.Time) {
 	w.leaveWindow()
 }
 
-// leaveWindow ends the part of a connect in the window, or as its scout. Held lock: pacer.mu.
+// leaveWindow frees the place of w in the window, or ends its role as the RTT probe. Held lock: pacer.mu.
 func (w *Watch) leaveWindow() {
-	if w.isScout {
-		w.isScout, w.pacer.hasScout = false, false
+	if w.isRTTProbe {
+		w.isRTTProbe, w.pacer.hasRTTProbe = false, false
 	} else {
 		w.pacer.inFlight--
 	}
 }
 
-// scouts reports whether a connect that seems dropped goes on, outside the window. One does while the server acknowledges
-// nothing and others wait: the round trip may have grown, and would never be measured. Held lock: pacer.mu.
-func (w *Watch) scouts(now time.Time) bool {
+// keepAsRTTProbe reports whether a connect that seems dropped should stay open, outside the window. While the server
+// acknowledges nothing, one connect at a time does. Otherwise, if the round trip has grown, every connect would be aborted
+// before its ACK. Held lock: pacer.mu.
+func (w *Watch) keepAsRTTProbe(now time.Time) bool {
 	p := w.pacer
-	isStalled := p.progressAt.Before(w.began) && now.Sub(w.began) < scoutTime
-	if isStalled && !p.hasScout && p.hasDemand && now.Sub(p.stalledSince) >= slowPoll {
-		w.isScout, p.hasScout = true, true
+	isStalled := p.progressAt.Before(w.began) && now.Sub(w.began) < rttProbeTime
+	if isStalled && !p.hasRTTProbe && p.hasDemand && now.Sub(p.stalledSince) >= slowPoll {
+		w.isRTTProbe, p.hasRTTProbe = true, true
 		p.inFlight--
 	}
-	return isStalled && w.isScout
+	return isStalled && w.isRTTProbe
 }
 
 // isLastTry reports whether the client has almost used up its connect timeout. Held lock: pacer.mu.
@@ -285,8 +296,9 @@ func waitFor(allowance, elapsed time.Duration) (next time.Duration, hasPassed bo
 	return maxBackoff, true
 }
 
-// Rejected is Check for a server that has reported a full queue at once, as on a Unix socket. The place stays taken for a
-// moment, or the next client would try at once. It returns nil if the client has used up its connect timeout.
+// Rejected records a connect that failed at once because the listen queue is full, as on a Unix socket. The place stays
+// taken for a moment, to delay the next client. It returns a [*DroppedError], or nil if the client has used up its connect
+// timeout.
 func (w *Watch) Rejected() error {
 	p, now := w.pacer, time.Now()
 	p.mu.Lock()
@@ -297,7 +309,8 @@ func (w *Watch) Rejected() error {
 	p.noteDrop(now, w)
 	time.AfterFunc(p.allowance(now), p.Cancel)
 	isLastTry := w.isLastTry(now)
-	if w.pacer = nil; isLastTry {
+	w.pacer = nil
+	if isLastTry {
 		return nil
 	}
 	return &DroppedError{Dialed: w.began}
@@ -317,8 +330,8 @@ func (w *Watch) end() {
 	if !w.wasConnected {
 		w.leaveWindow()
 	}
-	if w.isGivenWay {
-		w.pacer.givingWay--
+	if w.isBlocker {
+		w.pacer.blockers--
 	}
 	w.pacer = nil
 }

@@ -14,7 +14,7 @@ import (
 // So the window is what the server's rate needs. By Little's law, that is the sum of the times for which successful
 // connects have held their places, divided by the period. A gain on top lets the rate grow.
 type window struct {
-	held float64 // that sum in seconds, of which older parts fade
+	held float64 // the sum of those times in seconds, decaying exponentially
 	at   time.Time
 }
 
