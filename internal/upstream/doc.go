@@ -40,7 +40,7 @@
 //	health.go      which endpoints are probed, and when
 //	activecheck.go the result of an active check, which both routing and operators see
 //	redial.go      why one refusal behind a virtual IP is no failure
-//	relookup.go    how a client follows a backend to a new address
+//	resolution.go  which addresses the backends have, and how a client follows one that moves
 //	omitted.go     sticky sessions on addresses that a DNS answer omits
 //	lastresort.go  what follows when a client reaches an endpoint that is down
 //	relay.go       how clients reach a backend through another member; relaytable.go: for how long

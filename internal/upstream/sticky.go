@@ -10,9 +10,11 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
 // Sticky names the one part of a request by which the policy Hash recognizes a client. The zero value uses the client's
@@ -175,4 +177,94 @@ func cookie(fields []http1.Field, name, suffix string) []byte {
 		}
 	}
 	return nil
+}
+
+// A backend that issues a session ID in a response header cannot be found by hashing that ID. So the client gets the ID
+// with a pin in front, which names the endpoint, and the backend gets it back without:
+//
+//	Mcp-Session-Id: kz9e3779b97f4a7c15.3f2a8c
+//
+// Every member can read a pin, and none has to remember a session.
+const (
+	pinPrefix = "kz"
+	pinDigits = 16
+)
+
+// ForClient returns the value to send to the client for a response header from the endpoint at addr. It adds the pin to
+// the session header, and leaves others unchanged.
+func (s *Sticky) ForClient(f http1.Field, addr netip.AddrPort) []byte {
+	if !s.isSessionHeader(f) || len(f.Value) == 0 {
+		return f.Value
+	}
+	return fmt.Appendf(nil, "%s%0*x.%s", pinPrefix, pinDigits, endpointID(addr), f.Value)
+}
+
+// ForBackend returns the value to send to the backend for a request header. It strips the pin from the session header, and
+// leaves others unchanged.
+func (s *Sticky) ForBackend(f http1.Field) []byte {
+	if !s.isSessionHeader(f) {
+		return f.Value
+	}
+	_, id := cutPin(f.Value)
+	return id
+}
+
+func (s *Sticky) isSessionHeader(f http1.Field) bool {
+	return s.SessionHeader != "" && http1.EqualFold(f.Name, s.SessionHeader)
+}
+
+// cutPin splits the value of a session header. Without a pin, the endpoint is 0 and the whole value is the ID.
+func cutPin(value []byte) (endpoint uint64, id []byte) {
+	pin, id, _ := bytes.Cut(value, []byte("."))
+	digits, hasPrefix := bytes.CutPrefix(pin, []byte(pinPrefix))
+	if !hasPrefix || len(digits) != pinDigits || len(id) == 0 {
+		return 0, value
+	}
+	endpoint = parseHex(digits)
+	if endpoint == 0 {
+		return 0, value
+	}
+	return endpoint, id
+}
+
+// Under the policy Hash, a client's home is the endpoint that its key hashes to. That can change when a backend returns or
+// is added, or when weights change. Clients that connected earlier are then displaced: they are on another server than new
+// clients with the same key, which splits a chat room in two.
+
+// HasHomes reports whether the pool places clients by the hash of their key alone. That is not so for sessions that a
+// backend issues by cookie or header, which stay where they were created.
+func (p *Pool) HasHomes() bool {
+	return p.o.Policy == Hash && p.o.Sticky.Cookie == "" && p.o.Sticky.SessionHeader == ""
+}
+
+// RoutingChanged returns when the mapping from keys to endpoints may last have changed.
+func (p *Pool) RoutingChanged() time.Time { return monotonic.Time(p.routingChanged.Load()) }
+
+func (s *State) noteRoutingChange() { s.routingChanged.Store(monotonic.Now()) }
+
+// HomeOf returns the backend that the key of client now hashes to, if the client is a [Leaseholder] connected to a
+// different endpoint of the pool. Otherwise it returns nil. The client's own endpoint stays a candidate even while it is
+// down or drained. HomeOf must be called on the client's event loop.
+func (p *Pool) HomeOf(client any) *Backend {
+	l := leaseOf(client)
+	if l == nil {
+		return nil
+	}
+	// A client without a key was placed by another policy, or by a release that did not save keys.
+	if !l.hasConn || !l.hasSlot || l.pool.State != p.State || l.key == 0 || l.rejected {
+		return nil
+	}
+	var home candidate
+	r := p.current()
+	r.searchByHash(l, &home, func(i int) {
+		e := r.candidates[i]
+		takesClients := !e.down.Load() && !e.untested.Load() && !e.Drained()
+		if takesClients || e.isSameServer(l.endpoint) {
+			home.keepBetter(rank(e, false, l, Hash), i)
+		}
+	})
+	if home.endpoint == nil || home.endpoint.id == l.endpoint.id {
+		return nil
+	}
+	return home.endpoint.Backend
 }

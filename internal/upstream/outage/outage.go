@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/secrets"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 const (
@@ -156,4 +157,32 @@ func (b *BackEnd) logFailures() {
 func (b *BackEnd) logRecovery() {
 	b.logger().Info("back end works again", "backend", b.uri, "after", time.Since(b.since).Round(time.Second/10).String())
 	b.isLogged = false
+}
+
+// An Impact says what [BackEnd.Record] does with a failure.
+type Impact uint8
+
+// The impacts, from least to greatest.
+const (
+	Noted    Impact = iota // the failure is only stored as the last error
+	Unlogged               // the failure also begins an outage
+	Logged                 // the failure begins an outage and is logged
+)
+
+// At returns new statistics for one address of b. They use the logger of b, and stop logging when b is closed.
+func (b *BackEnd) At(addr netip.AddrPort) *BackEnd {
+	return &BackEnd{uri: b.uri, parent: b, addr: addr}
+}
+
+// logger returns the logger for b. The caller holds b.mu, which is locked before the parent's.
+func (b *BackEnd) logger() *slog.Logger {
+	if b.parent == nil {
+		return b.log
+	}
+	b.parent.mu.Lock()
+	defer b.parent.mu.Unlock()
+	if b.parent.closed {
+		return slog.New(slog.DiscardHandler)
+	}
+	return b.parent.log.With("addr", unixsock.Format(b.addr))
 }

@@ -230,3 +230,71 @@ func (c *fadingCount) add(now time.Time, window time.Duration) float64 {
 	c.n, c.last = c.at(now, window)+1, now
 	return c.n
 }
+
+// It takes minSteps responses that fit the pattern, sampled at least stepInterval apart, to recognize a queue.
+const minSteps, stepInterval = 10, 200 * time.Millisecond
+
+// A queueOrder recognizes a first-in, first-out queue that gets at least 2.5 times what it can serve. Its responses come in
+// the order of their handshakes, but at least 2.5 times as far apart. Random latencies keep no order, and one that drifts
+// keeps the spacing unless it rises by 1.5 s each second. The zero value is ready.
+type queueOrder struct {
+	steps             int
+	began, answeredAt time.Time // the start and the end of the latest sampled handshake
+	checkedAt         time.Time
+}
+
+// add counts the response to a handshake that began at the given time.
+func (o *queueOrder) add(now, began time.Time) {
+	if now.Sub(o.checkedAt) < stepInterval {
+		return
+	}
+	o.checkedAt = now
+	switch {
+	case began.Sub(o.began) > now.Sub(o.answeredAt)*2/5:
+		o.steps = max(o.steps-2, 0)
+	case began.After(o.began):
+		o.steps = min(o.steps+1, 2*minSteps)
+	case o.steps > 0: // several workers blur the order
+		o.steps--
+		return
+	}
+	o.began, o.answeredAt = began, now
+}
+
+func (o *queueOrder) showsQueue(now time.Time) bool {
+	return o.steps >= minSteps && now.Sub(o.answeredAt) < departureWindow
+}
+
+// A server is falling behind once its backlog has grown by a quarter of the new handshakes in minRounds
+// rounds, and has not shrunk in between.
+const minRounds, roundTime = 6, 5 * time.Second
+
+// A backlog estimates how many handshakes a server has not answered, including those whose clients have left. At a server
+// without a queue it levels off after one login's time, however slow that is. The zero value is ready.
+type backlog struct {
+	size   int
+	rounds int // the number of rounds in which size has grown
+
+	roundBegan time.Time
+	sizeThen   int
+	added      int // the handshakes begun in this round
+}
+
+// add counts a new handshake. lateAt is the time of the latest response whose client had left: until such
+// responses come, a slow or frozen server has a growing backlog too.
+func (b *backlog) add(now, lateAt time.Time) {
+	if elapsed := now.Sub(b.roundBegan); elapsed >= roundTime {
+		switch grown := b.size - b.sizeThen; {
+		case grown <= 0 || elapsed > 2*roundTime:
+			b.rounds = 0
+		case 4*grown >= b.added && lateAt.After(b.roundBegan):
+			b.rounds++
+		}
+		b.roundBegan, b.sizeThen, b.added = now, b.size, 0
+	}
+	b.size++
+	b.added++
+}
+
+// keepsGrowing reports whether the server has long left a quarter of its new handshakes unanswered.
+func (b *backlog) keepsGrowing() bool { return b.rounds >= minRounds && b.size >= b.sizeThen }

@@ -3,9 +3,12 @@ package pacing
 import (
 	"container/list"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
 const (
@@ -201,4 +204,82 @@ func (s *Handshakes) dropHanging(now time.Time, limit Limit) {
 		}
 		s.remove(h)
 	}
+}
+
+// sampleInterval is the time between the requests that measure the latency of a healthy server.
+const sampleInterval = 100 * time.Millisecond
+
+// A sampler picks the requests that take a place among the [Handshakes]. Its times are monotonic.
+type sampler struct {
+	next, allUntil atomic.Int64
+	isSlow         atomic.Bool // the latest response took minRise or more
+}
+
+func (s *sampler) takeAll() { s.allUntil.Store(monotonic.Now() + int64(limitHoldTime)) }
+
+// Samples reports whether a request should be tracked with [Handshakes.Begin]. It is for requests that are too frequent to
+// pay for a lock and an allocation each: a sample suffices until the server is slow or a client gives up.
+func (s *Handshakes) Samples() bool {
+	now, next := monotonic.Now(), s.sampler.next.Load()
+	if s.IsLimited() || s.sampler.isSlow.Load() || now < s.sampler.allUntil.Load() {
+		return true
+	}
+	return now >= next && s.sampler.next.CompareAndSwap(next, now+int64(sampleInterval))
+}
+
+// maxSources is the most client networks that are limited selectively. If clients of more give up, the limit applies to
+// everyone.
+const maxSources = 4
+
+// A sources lists the networks (IPv4 addresses or IPv6 /64s) whose clients have given up lately.
+type sources []source
+
+type source struct {
+	network netip.Prefix
+	since   time.Time
+}
+
+func (s *sources) add(now time.Time, client netip.Addr) {
+	if !s.has(client) {
+		*s = append(*s, source{networkOf(client), now})
+	}
+}
+
+func (s *sources) forgetOld(now time.Time) {
+	*s = slices.DeleteFunc(*s, func(s source) bool { return now.Sub(s.since) > departureWindow })
+}
+
+// has reports whether the adaptive limit applies to client. An attacker who fakes an overload from a few addresses thus
+// slows only itself.
+func (s sources) has(client netip.Addr) bool {
+	return len(s) > maxSources || slices.ContainsFunc(s, func(s source) bool { return s.network == networkOf(client) })
+}
+
+func networkOf(client netip.Addr) netip.Prefix {
+	client = client.Unmap()
+	network, _ := client.Prefix(min(client.BitLen(), 64))
+	return network
+}
+
+// A HandshakesSnapshot is what [Handshakes] has learned about its server, across an upgrade. A new process that begins in an
+// overload would otherwise take that latency for the usual one. The field names are part of the saved state.
+type HandshakesSnapshot struct {
+	Mean, Usual time.Duration // the latency of the latest handshakes, and that without a queue
+	PeakPerHour int64         // the highest rate at which the server has served clients
+}
+
+// Snapshot saves what s has learned, and reports false if the server has never accepted a handshake.
+func (s *Handshakes) Snapshot() (HandshakesSnapshot, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := &s.evidence
+	return HandshakesSnapshot{Mean: e.mean, Usual: e.usual, PeakPerHour: int64(e.peakRate * time.Hour.Seconds())}, e.mean > 0
+}
+
+// Restore takes over what the previous process has learned.
+func (s *Handshakes) Restore(saved HandshakesSnapshot) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := &s.evidence
+	e.mean, e.usual, e.peakRate = saved.Mean, saved.Usual, float64(saved.PeakPerHour)/time.Hour.Seconds()
 }
