@@ -26,7 +26,7 @@ const (
 	minRise = 250 * time.Millisecond
 	// usualWindow is how long the usual latency takes to follow a server that has become slower for good.
 	usualWindow = 5 * time.Minute
-	// latencyWeight is the least weight of a new response in the moving averages of latency.
+	// latencyWeight is the least weight of a new response in the moving average of latency.
 	latencyWeight = 1.0 / 16
 )
 
@@ -41,7 +41,6 @@ const (
 type evidence struct {
 	// These fields describe all accepted handshakes, including abandoned ones.
 	mean       time.Duration // the moving average of the latency; 0 before the first response
-	latest     time.Duration
 	usual      time.Duration // the baseline latency: the lowest mean, which slowly follows a lasting rise
 	answeredAt time.Time
 	lateAt     time.Time // when the server last responded to a client that had left
@@ -49,11 +48,10 @@ type evidence struct {
 	backlog    backlog
 
 	// These fields describe the clients that were served.
-	served     fadingCount
-	quick      fadingCount // those served at about the usual latency
-	peakRate   float64     // the most clients served per second
-	servedAt   time.Time
-	servedWait time.Duration // the moving average of their wait
+	served   fadingCount
+	quick    fadingCount // those served at about the usual latency
+	peakRate float64     // the most clients served per second
+	servedAt time.Time
 
 	// These fields describe the clients that gave up.
 	departures fadingCount
@@ -77,7 +75,7 @@ func (e *evidence) addResponse(now time.Time, h *Handshake) {
 		return
 	}
 	e.peakRate = max(e.peakRate, e.served.add(now, departureWindow)/departureWindow.Seconds())
-	e.servedAt, e.servedWait, e.unserved = now, blend(e.servedWait, took, latencyWeight), 0
+	e.servedAt, e.unserved = now, 0
 	if !e.hasRisen(took) {
 		e.quick.add(now, departureWindow)
 	}
@@ -92,10 +90,7 @@ func (e *evidence) addLatency(now time.Time, took time.Duration) {
 		e.mean, e.usual = took, took
 	}
 	weight := max(latencyWeight, gap.Seconds()/2)
-	if took < e.mean/8 && e.latest < e.mean/8 { // the queue is gone
-		weight = 0.5
-	}
-	e.mean, e.latest, e.answeredAt = blend(e.mean, took, weight), took, now
+	e.mean, e.answeredAt = blend(e.mean, took, weight), now
 	if !e.fails(now, 1) {
 		e.usual = blend(e.usual, e.mean, gap.Seconds()/usualWindow.Seconds())
 	}
@@ -130,7 +125,7 @@ func (e *evidence) isOverloaded(now time.Time, isShedding bool, longestWait func
 		e.collapsedAt = time.Time{}
 		return false
 	}
-	if e.usual < e.patience/2 && e.hasQueue(now) {
+	if e.hasQueue(now) {
 		return true
 	}
 	hasExcessDemand := isShedding || e.hasSurge(now)
@@ -171,7 +166,7 @@ func (e *evidence) hasSurge(now time.Time) bool {
 // hasCollapsed reports whether most clients fail however long they wait. The server serves either nobody, or only a lucky
 // few, as a long queue in random order does.
 func (e *evidence) hasCollapsed(now time.Time, longestWait func() time.Duration) bool {
-	servesByLuck := e.fails(now, 2) && e.isSlowForAll(now) && e.usual <= e.patience/4 && e.servedWait <= e.patience
+	servesByLuck := e.fails(now, 2) && e.isSlowForAll(now)
 	if !servesByLuck && !e.servesNobody(now) {
 		return false
 	}

@@ -70,13 +70,13 @@ func (h *Handshake) Abandon() (lingers bool) {
 		return h.wasLimited
 	}
 	s.sampler.takeAll()
+	isSample := s.evidence.addDeparture(now, waited)
 	if s.IsLimited() {
-		s.adaptive.maxWait = max(s.adaptive.maxWait, waited*9/8)
+		s.adaptive.maxWait = max(s.adaptive.maxWait, s.evidence.outcomesAt(now).longestPatience())
 	} else {
 		s.sources.forgetOld(now)
 	}
 	s.sources.add(now, h.client)
-	isSample := s.evidence.addDeparture(now, waited)
 	if isSample && !h.wasLimited && h.weight > 0 {
 		s.setWeight(h, sampleEvery)
 	}

@@ -123,7 +123,8 @@ func (s *Handshakes) Begin(client netip.Addr, limit Limit) *Handshake {
 	h.isProbe = s.IsLimited() && s.adaptive.size(now) <= minLimit+1
 	h.element = s.pending.PushBack(h)
 	if s.IsLimited() && limit.Waited >= s.adaptive.maxWait {
-		s.setExempt(h)
+		h.isExempt = true
+		s.exempt++
 	} else {
 		s.admittedAt = now
 	}
@@ -154,31 +155,10 @@ func (s *Handshakes) remove(h *Handshake) {
 
 // review adapts the adaptive limit to h, which has just been accepted, and ends a limit that does not help.
 func (s *Handshakes) review(now time.Time, h *Handshake) {
-	if h.isProbe && s.evidence.isTimely(now.Sub(h.began)) {
-		s.exemptOvertaken(now, h)
-	}
 	s.adaptive.addAccepted(now, h, &s.evidence)
 	if s.adaptive.isUseless(&s.evidence) {
 		s.evidence.backOff(now)
 		s.isLimited.Store(false)
-	}
-}
-
-// exemptOvertaken stops counting the overdue handshakes that have not kept probe from a timely response.
-func (s *Handshakes) exemptOvertaken(now time.Time, probe *Handshake) {
-	for e := s.pending.Front(); e != nil; e = e.Next() {
-		h := e.Value.(*Handshake)
-		if probe.began.Sub(h.began) < minPatience || now.Sub(h.began) < s.evidence.patience {
-			return
-		}
-		s.setExempt(h)
-	}
-}
-
-func (s *Handshakes) setExempt(h *Handshake) {
-	if !h.isExempt {
-		h.isExempt = true
-		s.exempt++
 	}
 }
 
