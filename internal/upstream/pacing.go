@@ -16,8 +16,8 @@ import (
 // Each endpoint has a [pacing.Pacer], whose window limits the connections that the backend has not acknowledged. A lease
 // knows nothing of that until it has to dial, since a request may find an idle connection. Once it has found a window
 // full, or its connection was dropped, it is paced: an endpoint with a full window is then full for it, as one at its
-// maximum is. It waits in the pool's queue for the endpoint that the policy has chosen. Room in another window is no reason
-// to go there, because an endpoint that fails every client at once always has room.
+// maximum is. It takes another endpoint that has room, or else waits in the pool's queue. But an endpoint that fails every
+// client at once always has room, so while the pool has one, the lease waits for the endpoint that the policy has chosen.
 
 // isPaced reports whether the windows of the endpoints limit l.
 func (l *Lease) isPaced() bool { return l.retry != nil && !l.retry.pacedSince.IsZero() }
@@ -40,6 +40,10 @@ func (l *Lease) keptEndpoint() *Endpoint {
 		return nil
 	}
 	if l.policy() == Hash || l.hasWaitedConnectTimeout() { // a reload may have changed the policy
+		return nil
+	}
+	isFailing := func(e *Endpoint) bool { return e.streakOf(l).errors.Load() > 0 && e.InRotation() && !e.Drained() }
+	if !slices.ContainsFunc(l.pool.Endpoints(), isFailing) {
 		return nil
 	}
 	e := l.pool.listedEndpoint(l.retry.chosen.Backend.URI, l.retry.chosen.Addr)

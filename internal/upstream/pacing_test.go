@@ -8,10 +8,12 @@ import (
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
-// droppedLease returns the lease of a client whose connection the first backend has dropped.
+// droppedLease returns the lease of a client whose connection the first backend has dropped. The second backend has
+// responded to its latest request with an error.
 func (r *rig) droppedLease(t *testing.T) *Lease {
 	t.Helper()
 	r.SetConnectTimeout(5 * time.Second)
+	r.Endpoints()[1].requestErrors.errors.Store(1)
 	l := r.NewLease(Request{})
 	if err := l.Acquire(); err != nil {
 		t.Fatal(err)
@@ -36,6 +38,10 @@ func TestPacedClientKeepsItsEndpoint(t *testing.T) {
 		"until the connect timeout": {func(*Endpoint) { time.Sleep(5 * time.Second) }, 1},
 		"until it is down":          {func(e *Endpoint) { e.setDown(true) }, 1},
 		"until it is full":          {func(e *Endpoint) { e.addLeases(1) }, 1},
+		"until no backend fails": {func(e *Endpoint) {
+			fillWindow(e)
+			e.Backend.pool.active.Load().Endpoints()[1].requestErrors.errors.Store(0)
+		}, 1},
 		"until it is stalled": {func(e *Endpoint) {
 			fillWindow(e)
 			time.Sleep(time.Second)
