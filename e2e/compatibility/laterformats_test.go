@@ -26,7 +26,7 @@ var moreToSay = []harness.Change{
 	{File: "balance/codec.go", Before: "		dst = formats.AppendText(dst, tagManagement, uri)\n	}\n", After: "		dst = formats.AppendText(dst, tagManagement, uri)\n	}\n	dst = formats.AppendText(dst, 99, \"later\")\n"},
 	{File: "balance/codec.go", Before: "tagHasFeed, truth(e.HasFeed))\n", After: "tagHasFeed, truth(e.HasFeed))\n	dst = formats.AppendText(dst, 99, \"later\")\n"},
 	{File: "balance/arrivals.go", Before: "uint16(l.who[i].Load()))\n	}\n	return dst", After: "uint16(l.who[i].Load()))\n	}\n	return append(dst, \"later\"...)"},
-	{File: "internal/gateway/login/vouch.go", Before: "voucherCertificates, chain)\n", After: "voucherCertificates, chain)\n		b = formats.AppendText(b, 99, \"later\")\n"},
+	{File: "internal/login/vouch.go", Before: "voucherCertificates, chain)\n", After: "voucherCertificates, chain)\n		b = formats.AppendText(b, 99, \"later\")\n"},
 	{File: "internal/admin/api/member.go", Before: "type Member struct {\n", After: "type Member struct {\n	Later []string `json:\"later\"`\n"},
 }
 

@@ -86,7 +86,7 @@ func (x *exchange) setState(s exchangeState) {
 }
 
 // Open starts an exchange on a new connection or HTTP/2 stream, and returns it as the handler of its events. Package
-// gateway/accept calls it on the connection's loop.
+// listeners/accept calls it on the connection's loop.
 func (w *Worker) Open(t session.Transport, p *Port) session.Handler {
 	x := w.takeExchange()
 	x.t, x.w, x.port, x.state = t, w, p, stateNew

@@ -8,16 +8,16 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/gateway/returns"
+	"github.com/kzfast/kzfast/internal/members/returns"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
-	"github.com/kzfast/kzfast/internal/gateway/members"
-	"github.com/kzfast/kzfast/internal/gateway/report"
-	"github.com/kzfast/kzfast/internal/gateway/trust"
-	"github.com/kzfast/kzfast/internal/gateway/tunnels"
+	"github.com/kzfast/kzfast/internal/members"
+	"github.com/kzfast/kzfast/internal/operators/report"
+	"github.com/kzfast/kzfast/internal/trust"
+	"github.com/kzfast/kzfast/internal/tunnels"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/gateway/returns"
+	"github.com/kzfast/kzfast/internal/members/returns"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 )
 

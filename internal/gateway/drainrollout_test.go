@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/gateway/draining"
+	"github.com/kzfast/kzfast/internal/drain/draining"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )

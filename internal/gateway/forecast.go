@@ -13,11 +13,11 @@ import (
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/reload/formats"
 
-	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/report"
-	"github.com/kzfast/kzfast/internal/gateway/tunnels"
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/operators/report"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/tunnels"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
-	"github.com/kzfast/kzfast/internal/gateway/draining"
+	"github.com/kzfast/kzfast/internal/drain/draining"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )

@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"github.com/kzfast/kzfast/internal/admin"
-	"github.com/kzfast/kzfast/internal/gateway/backenddrain"
+	"github.com/kzfast/kzfast/internal/backends/backenddrain"
 )
 
 // steering is what operators can do to this member. It implements [admin.Steering].

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/gateway/draining"
+	"github.com/kzfast/kzfast/internal/drain/draining"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 

@@ -10,7 +10,7 @@ const DEADLINES = [['', 'on their own'], ['5m', 'within 5 minutes'], ['15m', 'wi
 const SECONDS = { '5m': 300, '15m': 900, '1h': 3600 };
 
 // pace is how many clients a second a draining member sends away: it spreads them over
-// half of the time that it has, and does not go slower than 500 a second (gateway/draining).
+// half of the time that it has, and does not go slower than 500 a second (drain/draining).
 const pace = (sessions, seconds) => Math.min(sessions, Math.max(500, Math.ceil(sessions / (seconds / 2))));
 
 const steer = (m, what, body) => change('POST', path(['members', m.id, what]), body);

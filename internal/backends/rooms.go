@@ -1,0 +1,92 @@
+package backends
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/operators/report"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+)
+
+const (
+	// roomInterval is the time between two counts of displaced clients, and between two batches of those that are closed.
+	roomInterval = time.Second
+	// A count visits every connection, so an unchanged pool without displaced clients is not counted. The counts go on
+	// for this long after a change, because clients that were connecting then arrive later.
+	lateArrivals = 30 * time.Second
+	// The clients return within rehomeBatches intervals, as in a slow start, and a few rooms return at once.
+	rehomeBatches  = 10
+	minRehomeBatch = 20
+)
+
+// HasRooms reports whether any service needs [Monitor.WatchRooms].
+func (w *Monitor) HasRooms() bool { return slices.ContainsFunc(w.all, (*Service).hasRooms) }
+
+func (s *Service) hasRooms() bool { return s.pool != nil && s.pool.HasHomes() }
+
+// WatchRooms counts the clients that the hash policy has displaced, and closes them where kz:connect.rehome is on. It
+// returns when ctx ends.
+func (w *Monitor) WatchRooms(ctx context.Context, loops []*session.Worker) {
+	services := slices.DeleteFunc(slices.Clone(w.all), func(s *Service) bool { return !s.hasRooms() })
+	for ctx.Err() == nil {
+		for _, s := range services {
+			if s.displaced.Load() > 0 || time.Since(s.pool.RoutingChanged()) < lateArrivals {
+				s.countDisplaced(ctx, loops)
+				s.rehome(ctx, loops)
+			}
+		}
+		tasks.Pause(ctx, roomInterval)
+	}
+}
+
+func (s *Service) homeOf(c session.Session) *upstream.Backend {
+	return s.pool.HomeOf(c.Served())
+}
+
+func (s *Service) countDisplaced(ctx context.Context, loops []*session.Worker) {
+	n, err := session.CountReturnable(ctx, loops, func(c session.Session) bool { return s.homeOf(c) != nil })
+	if err != nil {
+		return
+	}
+	s.displaced.Store(int64(n))
+	if n == 0 {
+		s.batch = 0
+	} else {
+		s.batch = max(s.batch, minRehomeBatch, (n+rehomeBatches-1)/rehomeBatches)
+	}
+}
+
+// rehome has one batch of displaced clients reconnect. They stay while their home passes its probes but fails clients.
+func (s *Service) rehome(ctx context.Context, loops []*session.Worker) {
+	if s.batch == 0 || !s.Config.Upstream().Rehome {
+		return
+	}
+	n, _ := session.SendBack(ctx, loops, s.batch, func(c session.Session) bool {
+		home := s.homeOf(c)
+		return home != nil && home.Stats.Up()
+	})
+	if n > 0 {
+		s.Log.Info("displaced clients closed", "service", s.Config.Name, "clients", n)
+	}
+}
+
+// splitRooms has an alarm if s has displaced clients that share their key with others. Those that are hashed by their
+// address have nothing to share.
+func (s *Service) splitRooms() (t api.Trouble, ok bool) {
+	n := s.displaced.Load()
+	if n == 0 || s.Config.Upstream().Hash == (upstream.Sticky{}) {
+		return t, false
+	}
+	t.Name, t.About, t.Severity, t.Lasts = "rooms_split", s.Config.Name, api.Warning, report.MishapTime
+	t.Text = fmt.Sprintf("rooms of service %s are split: new clients get another backend than %d of the connected ones", s.Config.Name, n)
+	t.Remedy = "have those clients reconnect, or set <kz:connect.rehome> to on; the service is at " + report.Place(s.Config.Pos)
+	if s.Config.Upstream().Rehome {
+		t.Remedy = "none is needed: they are closed with 1012 as soon as their own backend serves clients"
+	}
+	return t, true
+}

@@ -1,0 +1,193 @@
+package accept
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/h2server"
+	"github.com/kzfast/kzfast/internal/listeners/datagrams"
+	"github.com/kzfast/kzfast/internal/operators/report"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A lineage is what the listeners of all generations of a process share.
+type lineage struct {
+	current atomic.Pointer[Listeners]
+	streams []*h2server.Worker // by loop index
+	readers sync.WaitGroup     // of datagrams
+
+	deferring atomic.Bool // no TLS handshake begins; see Upgrade.HoldClients
+}
+
+// A Switchover gives the sockets of one generation to the next, within the process. Its methods are called in the order
+// of their declaration.
+type Switchover struct {
+	From, To *Listeners
+
+	kept  map[*socket]*socket // the old socket of each new one that has one
+	bound []*socket           // the other new ones
+}
+
+// Obstacle says which change needs a new process, or returns "". Two UDP sockets cannot share a port.
+func (s *Switchover) Obstacle() string {
+	for _, k := range s.To.sockets {
+		overlaps := func(old *socket) bool {
+			return old.udp && old.addr.Port() == k.addr.Port() &&
+				(old.addr == k.addr || old.addr.Addr().IsUnspecified() || k.addr.Addr().IsUnspecified())
+		}
+		if old := s.From.socketAt[socketKey{k.addr, k.udp}]; k.udp && (old == nil || !k.isLike(old)) && slices.ContainsFunc(s.From.sockets, overlaps) {
+			return fmt.Sprintf("the address or interface of UDP port %d has changed", k.addr.Port())
+		}
+	}
+	return ""
+}
+
+// isLike reports whether the kernel's sockets of old can serve k.
+func (k *socket) isLike(old *socket) bool {
+	switch {
+	case k.udp != old.udp || k.addr != old.addr:
+		return false
+	case k.udp:
+		return conf.Changed(conf.NewProcessForUDP, &old.owner.AcceptOptions, &k.owner.AcceptOptions) == ""
+	}
+	return engine.PipeName(k.addr) != "" || k.ipv6Only == old.ipv6Only && k.meets == old.meets
+}
+
+// Bind opens the addresses that are new, and accepts nobody there yet. If it fails, nothing has changed. Otherwise no old
+// socket opens or closes until Finish.
+func (s *Switchover) Bind() error {
+	from, to := s.From, s.To
+	from.binding.Lock()
+	to.lineage, to.Workers = from.lineage, from.Workers
+	to.planHTTP2()
+	s.kept = make(map[*socket]*socket)
+	var replaced []*engine.Listener
+	for _, old := range from.sockets {
+		switch k := to.socketAt[socketKey{old.addr, old.udp}]; {
+		case k != nil && k.isLike(old) && (old.listener != nil || old.datagrams != nil && old.datagrams.Stay()):
+			s.kept[k] = old
+		case old.listener != nil:
+			replaced = append(replaced, old.listener)
+		}
+	}
+	for _, k := range to.sockets {
+		if k.shut = k.isWithdrawn(to); k.shut || s.kept[k] != nil {
+			continue
+		}
+		switch err := k.bind(to, replaced); {
+		case err == nil:
+			s.bound = append(s.bound, k)
+		case k.optional(err):
+			k.logSkipped(to.Log, err, true)
+		default:
+			s.abandon()
+			return k.openFault(err, true)
+		}
+	}
+	return nil
+}
+
+func (k *socket) bind(ls *Listeners, replaces []*engine.Listener) (err error) {
+	switch {
+	case k.udp:
+		k.datagrams, err = datagrams.Listen(ls.datagramOptions(k))
+	case engine.PipeName(k.addr) != "": // which only the new services know
+		k.listener, err = ls.Engine.Listen(k.addr, ls.listenOptions(k))
+	default:
+		k.listener, err = ls.Engine.Bind(k.addr, ls.listenOptions(k), replaces)
+	}
+	return err
+}
+
+// abandon undoes Bind.
+func (s *Switchover) abandon() {
+	defer s.From.binding.Unlock()
+	for _, k := range s.bound {
+		switch {
+		case k.udp:
+			k.datagrams.Close()
+		case engine.PipeName(k.addr) != "":
+			_ = k.listener.Close() // which has no errors
+		default:
+			k.listener.Discard()
+		}
+	}
+	for _, old := range s.kept {
+		if old.shut && old.datagrams != nil {
+			old.datagrams.Leave()
+		}
+	}
+}
+
+// Switch has the new generation serve all new connections, and the next request of every other. The loops are parked
+// meanwhile, and the readers of datagrams held.
+func (s *Switchover) Switch() {
+	for k, old := range s.kept {
+		k.listener, k.datagrams, old.listener, old.datagrams = old.listener, old.datagrams, nil, nil
+		if k.udp {
+			k.datagrams.Reconfigure(s.To.datagramOptions(k))
+		} else {
+			k.listener.Reconfigure(s.To.listenOptions(k))
+		}
+	}
+	s.To.current.Store(s.To)
+	for _, old := range s.From.sockets {
+		for _, p := range old.ports {
+			p.Successor = s.To.successorOf(old, p)
+			p.Retired.Store(true)
+		}
+	}
+}
+
+// successorOf returns the [front.Port.Successor] of p. A connection may not go on where it would have needed another
+// handshake.
+func (l *lineage) successorOf(old *socket, p *port) func(session.Transport) *front.Port {
+	addr, tls, secure, certified := old.addr, p.tls, p.Secure, old.requiresCertificate()
+	return func(t session.Transport) *front.Port {
+		ls, local := l.current.Load(), addr
+		k, _ := ls.socketFor(addr, false)
+		if addr.Addr().IsUnspecified() && engine.PipeName(addr) == "" && (k == nil || len(k.ports) > 1 || k.ports[netip.Addr{}] == nil) {
+			local = t.LocalAddr()
+			k, _ = ls.socketFor(local, false)
+		}
+		if k == nil || k.requiresCertificate() && !certified {
+			return nil
+		}
+		if next := k.portOf(local); next != nil && next.tls == tls && next.Secure == secure {
+			return &next.Port
+		}
+		return nil
+	}
+}
+
+func (k *socket) requiresCertificate() bool {
+	return k.shaker != nil && k.owner.AcceptOptions.TLS.RequiresCertificate()
+}
+
+// Finish starts accepting at the new addresses, and closes those that are left over.
+func (s *Switchover) Finish() {
+	from, to := s.From, s.To
+	for _, k := range s.bound {
+		if k.udp {
+			to.readers.Go(k.datagrams.Read)
+		} else if engine.PipeName(k.addr) == "" {
+			if err := k.listener.Start(); err != nil {
+				to.Log.Error("listener not bound", "uri", k.accept.URI.String(), "addr", report.Address(k.addr), "err", err)
+			}
+		}
+	}
+	for k := range s.kept {
+		if k.shut {
+			k.withdraw()
+		}
+	}
+	from.binding.Unlock()
+	from.Close()
+	from.CloseDatagrams()
+}

@@ -1,0 +1,198 @@
+// Package logincache is a cache of logins that is replicated across the cluster. When a member is lost, its clients reconnect to
+// the others all at once. For a short time they are admitted from the cache, which spares the login servers that load.
+//
+// Members exchange a keyed hash of each client's credentials, together with the login server's result.
+package logincache
+
+import (
+	"cmp"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/binary"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/internal/memory"
+	"github.com/kzfast/kzfast/internal/trust"
+	"github.com/kzfast/kzfast/internal/util/throttle"
+)
+
+const (
+	// GracePeriod is how long the clients of a lost member are admitted from the cache.
+	GracePeriod = time.Minute
+
+	// memoryShare is the part of the memory limit that the logins of all other members may take. Further
+	// clients go to the login server.
+	memoryShare = 8
+)
+
+// A Key is a keyed hash of a client's credentials. It reveals nothing about them without a cluster key.
+type Key [16]byte
+
+// A Login is a login server's result.
+type Login struct {
+	Key   Key
+	User  string
+	Roles []string
+	Ends  time.Time // zero for never
+}
+
+// Clients holds the logins of this member and of the others. A nil *Clients is an empty cache.
+type Clients struct {
+	log      *slog.Logger
+	logged   throttle.Throttle
+	maxBytes int64    // of all tables together; 0, except in tests, for a share of the memory budget
+	keys     [][]byte // the first is used for new hashes
+	recent   atomic.Pointer[[]lostMember]
+	local    local
+
+	mu      sync.Mutex // acquired before table.mu
+	remotes map[string]*remote
+}
+
+// A remote is the state kept for another member.
+type remote struct {
+	synced   bool // it has all our logins, except for pending changes
+	received bool
+	lost     bool // its link is down, and its logins were added to recent
+	heard    bool // an update has come since then, so a further loss starts a new grace period
+	logins   *table
+}
+
+// A lostMember holds the logins of a member that recently became unreachable.
+type lostMember struct {
+	member string
+	logins *table
+	until  time.Time
+}
+
+// New returns a cache for a cluster with the given keys, or nil if there are none.
+func New(log *slog.Logger, keys [][]byte) *Clients {
+	if len(keys) == 0 {
+		return nil
+	}
+	return &Clients{
+		log: log, keys: trust.DeriveKeys(keys, "kzfast admitted client"),
+		remotes: make(map[string]*remote), local: local{logins: make(map[Key]*localLogin), changed: make(map[Key]bool)},
+	}
+}
+
+// KeyOf returns the key for a client's credentials.
+func (c *Clients) KeyOf(credentials ...[]byte) Key { return keyOf(c.keys[0], credentials) }
+
+func keyOf(secret []byte, credentials [][]byte) (k Key) {
+	h := hmac.New(sha256.New, secret)
+	for _, b := range credentials {
+		h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(b))))
+		h.Write(b)
+	}
+	copy(k[:], h.Sum(nil))
+	return k
+}
+
+// Lookup returns the login of a client whose member was recently lost, or nil. It may be called on an event loop.
+func (c *Clients) Lookup(credentials func() [][]byte) *Login {
+	if c == nil {
+		return nil
+	}
+	recent := c.recent.Load()
+	if recent == nil {
+		return nil
+	}
+	now, all := time.Now(), credentials()
+	for _, secret := range c.keys {
+		k := keyOf(secret, all)
+		for _, m := range *recent {
+			if l := m.logins.get(k); l != nil && now.Before(m.until) && (l.Ends.IsZero() || now.Before(l.Ends)) {
+				return l
+			}
+		}
+	}
+	return nil
+}
+
+// HandleEvent processes a cluster event about another member.
+func (c *Clients) HandleEvent(e cluster.Event) {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	id := e.Member.ID
+	o := c.remotes[id]
+	switch {
+	case o == nil && e.Kind == cluster.Told:
+		o = c.addRemote(id)
+		fallthrough
+	case e.Kind == cluster.Told:
+		o.heard = true
+		if err := c.applyUpdate(o, e.Advert); err != nil {
+			c.log.Warn("logins of another member not understood", "member", id, "err", err)
+		}
+	case o == nil:
+	case e.Kind == cluster.LinkUp && o.lost: // the member is alive after all
+		o.lost = false
+		c.updateRecent(nil, id)
+	case e.Kind == cluster.LinkDown, e.Kind == cluster.Gone:
+		if (!o.lost || o.heard) && o.logins.bytes > 0 {
+			o.lost, o.heard = true, false
+			c.updateRecent(&lostMember{id, o.logins, time.Now().Add(GracePeriod)}, id)
+		}
+		if e.Kind == cluster.Gone {
+			delete(c.remotes, id)
+		}
+	}
+}
+
+// addRemote starts the state for a member. The caller holds mu.
+func (c *Clients) addRemote(id string) *remote {
+	o := &remote{logins: newTable()}
+	c.remotes[id] = o
+	return o
+}
+
+func (c *Clients) limit() int64 { return cmp.Or(c.maxBytes, memory.Share(memoryShare)) }
+
+// freeBytes is what is left of the limit. The caller holds mu.
+func (c *Clients) freeBytes() int64 {
+	var tables []*table
+	for _, o := range c.remotes {
+		tables = append(tables, o.logins)
+	}
+	if recent := c.recent.Load(); recent != nil {
+		for _, m := range *recent {
+			if !slices.Contains(tables, m.logins) {
+				tables = append(tables, m.logins)
+			}
+		}
+	}
+	free := c.limit()
+	for _, t := range tables {
+		free -= t.bytes
+	}
+	return free
+}
+
+// updateRecent drops the member without and the expired ones, and appends add unless it is nil. The caller holds mu.
+func (c *Clients) updateRecent(add *lostMember, without string) {
+	var list []lostMember
+	if old := c.recent.Load(); old != nil {
+		for _, m := range *old {
+			if m.member != without && time.Now().Before(m.until) {
+				list = append(list, m)
+			}
+		}
+	}
+	if add != nil {
+		list = append(list, *add)
+	}
+	if list == nil {
+		c.recent.Store(nil)
+		return
+	}
+	c.recent.Store(&list)
+}

@@ -1,0 +1,92 @@
+package balancers
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/wsproto/wsx"
+)
+
+// facts gathers the input of [decide].
+func (b *balancer) facts(sq *front.Query, now time.Time) facts {
+	r, secure := sq.Request, b.secure.Or(sq.Secure)
+	wishes := front.ParseRedirectPreferences(r)
+	f := facts{
+		query: balance.Query{Balancer: b.uri, Secure: secure, Class: b.class, Policy: b.policy, Affinity: b.affinity, Avoid: sq.Avoid},
+		kind:  sq.Client, follows: wishes.Follows, relayed: front.IsRelayed(r), mode: b.mode, policy: b.policy, storm: b.all.Table.IsReconnectStorm(now),
+		innerLogin: b.Route.Guard != nil && r.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol),
+	}
+	isSite := b.class == balance.HTTP
+	f.query.IsPlain = sq.Client == front.ClientHTTP
+	// A site redirects every upgrade, also that of a browser, which follows no redirect.
+	mayNotFollow := sq.Client == front.ClientEmulated || (sq.Client == front.ClientPlain && !f.follows)
+	f.query.MayNotArrive = f.query.IsPlain || (isSite && mayNotFollow)
+	f.query.IsMoving = !sq.Admitted && wishes.IsMoving
+	f.canRetry = f.query.IsMoving && b.policy == balance.Local
+	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && wishes.IsOptional
+	if redirects, _ := f.redirects(); !redirects || f.optional { // reads the counters of all loops, which a redirect can do without
+		f.full = b.all.Full()
+		f.overLimit = f.full && b.all.OverLimit()
+	}
+	f.surplus = f.canRetry && b.all.Table.DefersMove(&f.query)
+	if b.all.known != 0 && front.HasLastEventID(r) {
+		f.newcomers = b.all.Newcomers(b.all.known)
+	}
+	if b.cookies != nil {
+		r.Each("Cookie", func(v []byte) bool {
+			b.cookies.Read(&f.query.Cookie, v, secure, now)
+			return true
+		})
+	}
+	if b.affinity == balance.ByCookieOrAddress {
+		f.query.Client = sq.Transport.RemoteAddr().Addr()
+	}
+	if sq.Admitted { // its login or its backend connection has been made here
+		f.query.Policy, f.query.Affinity, f.query.Counted = balance.Local, balance.NoAffinity, true
+	}
+	return f
+}
+
+// A clientTable is the cluster's [table] for one client.
+type clientTable struct {
+	*balancer
+	client front.Client
+}
+
+func found(t *balance.Target, _ bool) *balance.Target { return t }
+
+func (c clientTable) pickNear(q balance.Query) *balance.Target {
+	return found(c.all.Table.PickNear(&q))
+}
+func (c clientTable) pickOwn(q balance.Query) *balance.Target {
+	return found(c.all.Table.PickLocal(&q))
+}
+func (c clientTable) pick(q balance.Query) *balance.Target { return found(c.all.Table.Pick(&q)) }
+
+func (c clientTable) visitor() balance.Visitor {
+	return balance.VisitorAt(c.client.RemoteAddr().Addr())
+}
+
+// canServe reports whether t is a service of this member, and the client has a certificate if t requires one.
+func (c clientTable) canServe(t *balance.Target) bool {
+	r := c.all.RouteOf[t.URI]
+	if !t.Local || r == nil || r.Site != nil {
+		return false
+	}
+	at := c.all.Refusals.ByRoute[r]
+	return c.verified || !verified(at.Service, at.Accept) || accept.CertificateOn(c.client) != nil
+}
+
+// relayAddress returns the address of t, if the client can be relayed there.
+func (c clientTable) relayAddress(t *balance.Target) (netip.AddrPort, bool) {
+	if r := c.all.RouteOf[t.URI]; t.Local && (r == nil || r.Site == nil) { // a site needs a request in its own name, even here
+		return netip.AddrPort{}, false
+	}
+	// Without a cluster key, other members cannot be told whose certificate the client has.
+	losesLogin := c.all.Vouchers == nil && accept.CertificateOn(c.client) != nil && c.all.Logins.Certificates()
+	addr, ok := c.all.Dial.Address(t.Host, t.Port)
+	return addr, ok && !losesLogin && c.all.Relays.Reach(t)
+}

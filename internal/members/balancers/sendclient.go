@@ -1,0 +1,151 @@
+package balancers
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/login"
+	"github.com/kzfast/kzfast/internal/operators/report"
+)
+
+// Balance implements [front.Balancer]. It carries out what [decide] returns.
+func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
+	now := time.Now()
+	f := b.facts(sq, now)
+	d := decide(&f, clientTable{b, sq.Transport})
+	b.answer(d, sq, a, now)
+	switch {
+	case d.target != nil:
+		if !sq.Admitted || d.action != front.ActionServe { // otherwise it was counted before it had to wait
+			f.query.Visitor = d.visitor
+			b.count(&f.query, d.target, sq.Client, d.action)
+		}
+		b.remember(&f.query, d.target, sq.Client, a, now)
+	case d.reason == reasonSurplus: // the client is still connected, so there is no refusal to report
+	case d.reason == reasonFull:
+		b.refuse(sq, front.NoRoom, a.NoneStatus)
+	case b.unserved, d.reason == reasonRelayed:
+		b.refuse(sq, front.NoTarget, a.NoneStatus)
+	case f.query.Secure:
+		b.noTarget[1].Add(1)
+		b.complain(sq, now)
+	default:
+		b.noTarget[0].Add(1)
+		b.complain(sq, now)
+	}
+}
+
+// answer fills a from d, except for the cookie.
+func (b *balancer) answer(d decision, sq *front.Query, a *front.Answer, now time.Time) {
+	a.Location, a.SetCookie, a.Action, a.NoneStatus = a.Location[:0], a.SetCookie[:0], d.action, b.none
+	a.AlwaysSetsCookie = false
+	a.NoResponseTimeout = b.class == balance.HTTP // a back end may say nothing before it has news
+	t := d.target
+	if d.action == front.ActionRedirect || d.reason == reasonOptional {
+		ua, _ := sq.Request.Header("User-Agent")
+		r := balance.Redirect{Kind: kinds[sq.Client], Form: b.form.For(ua), KeepQuery: b.keep, Subpath: sq.Subpath, Path: sq.Suffix, Query: sq.Request.RawQuery}
+		a.Location = t.AppendURI(a.Location, &r)
+	}
+	switch {
+	case d.action == front.ActionServe:
+		a.Local = b.all.RouteOf[t.URI]
+	case d.action == front.ActionRelay:
+		a.Member, a.Dial, a.Authority, a.Path = t.Member, d.addr, t.Authority(), t.Path
+		if len(sq.Subpath) > 0 {
+			a.Path = strings.TrimSuffix(t.Path, "/") + string(sq.Subpath)
+		}
+		chain := accept.CertificateOn(sq.Transport)
+		a.DialPath = b.all.Relays.Path(t, b.verified || chain != nil)
+		key, _ := sq.Request.Header("Sec-WebSocket-Key")
+		a.Client = b.all.Vouchers.Voucher(login.RelayedClient{Addr: sq.Transport.RemoteAddr(), Chain: chain}, login.RequestTo([]byte(a.Authority), []byte(a.Path), key), now)
+	case d.reason == reasonFull, d.reason == reasonSurplus, d.reason == reasonRelayed:
+		a.NoneStatus = http.StatusServiceUnavailable
+	case d.reason == reasonNoTarget && b.unserved:
+		a.NoneStatus = http.StatusNotFound
+	}
+}
+
+// count notes where a client was sent, and whether its cookie led there. Plain requests are not awaited there: monitors and
+// crawlers may follow no redirect, and sites report only upgrades.
+func (b *balancer) count(q *balance.Query, t *balance.Target, client front.ClientKind, how front.Action) {
+	sticky := q.Cookie.Outcome(t)
+	if sticky != balance.NoCookie {
+		b.sticky[sticky].Add(1)
+	}
+	via := balance.ViaHandshake
+	switch {
+	case how == front.ActionServe:
+		via = balance.ViaHere
+	case how == front.ActionRelay:
+		via = balance.ViaRelay
+	case client == front.ClientEmulated:
+		via = balance.ViaWSE
+	case b.class == balance.SSE:
+		via = balance.ViaSSE
+	case client == front.ClientHTTP:
+		via = balance.ViaHTTP
+	}
+	t.Count(via)
+	if !t.Local {
+		b.sentOn.Add(1)
+	}
+	if how == front.ActionRedirect && !q.MayNotArrive {
+		if sticky == balance.Hit {
+			b.all.Table.Reopen(q.Visitor, t)
+		}
+		b.all.Table.Redirected(q.Visitor, t)
+	}
+}
+
+// remember adds the cookie that leads the client back to the member of t. One
+// that was redirected gets it each time, because the date in it tells when that
+// was. HTTP clients ask for many things in a moment: their cookie does not tell.
+func (b *balancer) remember(q *balance.Query, t *balance.Target, client front.ClientKind, a *front.Answer, now time.Time) {
+	if b.cookies == nil {
+		return
+	}
+	date := b.cookies.Admitted(now)
+	isRedirect := a.Action == front.ActionRedirect
+	switch {
+	case isRedirect && client != front.ClientHTTP && client != front.ClientEvents:
+		date = b.cookies.Sent(&q.Cookie, t, now)
+	case q.Cookie.NeedsNewTimestamp(t):
+		a.AlwaysSetsCookie = true
+	case isRedirect && !q.MayNotArrive: // an event stream, whose arrival is awaited
+	case !b.cookies.Due(&q.Cookie, t, now):
+		return
+	}
+	a.SetCookie = b.cookies.AppendSetCookie(a.SetCookie, t, q.Secure, date)
+}
+
+// complain says at most once a second that clients are turned away.
+func (b *balancer) complain(q *front.Query, now time.Time) {
+	b.refuse(q, front.NoTarget, cmp.Or(b.none, http.StatusServiceUnavailable))
+	last := b.complained.Load()
+	if now.Unix() > last && b.complained.CompareAndSwap(last, now.Unix()) {
+		if b.all.Config.Bare {
+			b.all.Log.Warn("client refused", "event", "balancer.no_target", "reason", "no member is available for this balancer",
+				"client", report.Address(q.Transport.RemoteAddr()), "uri", b.uri, "config", report.Place(b.at), "see", "kzfast refusals")
+			return
+		}
+		kind := "WebSocket"
+		if q.Client == front.ClientHTTP || q.Client == front.ClientEvents {
+			kind = "HTTP"
+		}
+		b.all.Log.Warn(fmt.Sprintf("Rejected %s request for URI %q on session %s: no available balancee URI was found", kind, b.uri, q.Transport.RemoteAddr()),
+			"event", "balancer.no_target", "config", report.Place(b.at))
+	}
+}
+
+// refuse notes for operators that a client was turned away.
+func (b *balancer) refuse(q *front.Query, why front.Reason, status int) {
+	b.all.Refusals.Add(&front.Refusal{
+		Reason: why, Route: b.Route, Client: q.Transport, Host: q.Request.Authority, Path: q.Path, Status: status,
+	})
+}

@@ -1,0 +1,183 @@
+package members
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"net/textproto"
+	"os"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/operators/report"
+	"github.com/kzfast/kzfast/internal/util/runclock"
+)
+
+// maxProbeResponse bounds the bytes that are read of a response.
+const maxProbeResponse = 1024
+
+// A probeResult is how the probe of one door has ended.
+type probeResult struct {
+	door    balance.Door
+	leadsTo string // the wrong member that has answered, or ""
+	err     error
+}
+
+// tryDoors probes each door of a member.
+func (r *reach) tryDoors(c balance.Contact) answer {
+	a := answer{member: c.Member}
+	for i := range c.Doors {
+		p := r.probe(c, i)
+		a.results = append(a.results, p)
+		a.any = a.any || p.err == nil
+		if p.err != nil {
+			a.err = p.err
+		}
+	}
+	return a
+}
+
+// probe finds out who answers at the door of c with index i. If that is another member, it asks again with the path of a
+// target: a load balancer may route by that, or the two members may share the target.
+func (r *reach) probe(c balance.Contact, i int) probeResult {
+	p := probeResult{door: c.Doors[i]}
+	addr, err := r.addressOf(p.door)
+	if p.err = err; err != nil {
+		return p
+	}
+	for _, path := range []string{"*", c.Paths[i]} {
+		var tag string
+		tag, p.err = r.ask(addr, p.door, path)
+		if p.leadsTo = r.identify(tag); p.leadsTo == "" || p.leadsTo == c.Member {
+			p.leadsTo = ""
+			break
+		}
+	}
+	return p
+}
+
+// Try probes a door, whoever answers there.
+func (r *reach) Try(d balance.Door) error {
+	addr, err := r.addressOf(d)
+	if err == nil {
+		_, err = r.ask(addr, d, "*")
+	}
+	return err
+}
+
+func (r *reach) addressOf(d balance.Door) (netip.AddrPort, error) {
+	addr, ok := r.dial.Address(d.Host, d.Port)
+	if !ok {
+		return addr, fmt.Errorf("the address of %s is not known", d.Host)
+	}
+	return addr, nil
+}
+
+// ask sends OPTIONS to a door, and returns the [front.MemberHeader] of the response, if any. It waits for a response, because
+// the kernel goes on accepting for a process that is stopped. Over TLS the first byte of the handshake will do: a busy
+// member takes longer for the rest, and still serves its clients. So will a refusal: the
+// member may want a certificate, and nothing is said that needs one of its own.
+func (r *reach) ask(addr netip.AddrPort, d balance.Door, path string) (tag string, err error) {
+	c, err := r.connect(addr)
+	if err != nil {
+		return "", err
+	}
+	defer c.Close()
+	probe := &probeConn{Conn: c}
+	if c = probe; d.Secure {
+		c = tls.Client(c, &tls.Config{ServerName: d.Host, InsecureSkipVerify: true, ClientSessionCache: r.tickets})
+	}
+	host := net.JoinHostPort(d.Host, strconv.Itoa(int(d.Port)))
+	if _, err = fmt.Fprintf(c, "OPTIONS %s HTTP/1.1\r\nHost: %s\r\n%s: Y\r\n\r\n", path, host, front.ProbeHeader); err == nil {
+		tag, err = readMemberTag(c)
+	}
+	if probe.responded || d.Secure && !errors.Is(err, os.ErrDeadlineExceeded) {
+		return tag, nil
+	}
+	return "", err
+}
+
+func readMemberTag(c net.Conn) (string, error) {
+	response := textproto.NewReader(bufio.NewReaderSize(io.LimitReader(c, maxProbeResponse), maxProbeResponse))
+	if _, err := response.ReadLine(); err != nil {
+		return "", err
+	}
+	header, err := response.ReadMIMEHeader()
+	return header.Get(front.MemberHeader), err
+}
+
+// memberWithTag returns the ID of the member with a [front.MemberTag], or "".
+func (s *State) memberWithTag(tag string) string {
+	if s.Joined == nil || tag == "" {
+		return ""
+	}
+	for _, m := range s.Joined.Members() {
+		if front.MemberTag(m.Instance) == tag {
+			return m.ID
+		}
+	}
+	return ""
+}
+
+func (r *reach) connect(addr netip.AddrPort) (net.Conn, error) {
+	if r.transport != nil {
+		return r.transport.DialTimeout(addr.String(), doorTimeout)
+	}
+	ctx, cancel := runclock.WithTimeout(r.tasks.Ctx, doorTimeout)
+	defer cancel()
+	return r.dial.Names.Dial(ctx, new(net.Dialer), "tcp", addr)
+}
+
+// A probeConn notes whether the member has sent anything. Its timeout starts with the first read, so that the time
+// which this member takes for its own part is not held against the other.
+type probeConn struct {
+	net.Conn
+	responded bool
+	deadline  time.Time // by package runclock
+}
+
+func (c *probeConn) Read(p []byte) (int, error) {
+	if !c.responded {
+		c.deadline = runclock.Now().Add(doorTimeout)
+	}
+	for {
+		_ = c.SetDeadline(time.Now().Add(runclock.Until(c.deadline)))
+		n, err := c.Conn.Read(p)
+		if !errors.Is(err, os.ErrDeadlineExceeded) || runclock.Until(c.deadline) <= 0 {
+			c.responded = c.responded || n > 0
+			return n, err
+		}
+	}
+}
+
+// Check connects to where clients of the other members arrive, for [admin.Doctor].
+func (r *reach) Check(context.Context) []api.Finding {
+	var (
+		mu    sync.Mutex
+		tries sync.WaitGroup
+		list  []api.Finding
+	)
+	for _, c := range r.table.Contacts() {
+		for _, d := range c.Doors {
+			tries.Go(func() {
+				if err := r.panics.Run("probe of a client port", func() error { return r.Try(d) }); err != nil {
+					mu.Lock()
+					defer mu.Unlock()
+					list = append(list, report.Finding(api.Critical, "open that port in the firewalls between the members, and check that the name resolves to the member",
+						"clients sent to %s cannot connect to port %d of %s: %v", c.Member, d.Port, d.Host, err))
+				}
+			})
+		}
+	}
+	tries.Wait()
+	return list
+}

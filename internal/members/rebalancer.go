@@ -1,0 +1,118 @@
+package members
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/members/rebalance"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+)
+
+// A rebalancer carries out the plan of package rebalance. It outlasts reloads, so that they neither start nor repeat one.
+type rebalancer struct {
+	once     sync.Once
+	isActive atomic.Bool
+	released atomic.Int64 // followers that the pacer has not been told of
+
+	mu    sync.Mutex // two generations overlap during a reload
+	pacer rebalance.Pacer
+}
+
+// start runs the rebalancer from the first generation that needs it.
+func (r *rebalancer) start(m *Members, workers []*session.Worker) {
+	isOn := m.Config.Gateway.RebalancesAll
+	m.Table.NoLoadRelays.Store(isOn) // relaying a closed client would not relieve this member
+	if !isOn {
+		return
+	}
+	s, ctx, log, panics := m.State, m.Lifetime.Ctx, m.Log, m.Panics // the goroutine must not hold on to m
+	r.once.Do(func() {
+		m.Lifetime.Go(func() { _ = panics.Run("rebalancing", func() error { s.rebalance(ctx, log, workers); return nil }) })
+	})
+}
+
+func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*session.Worker) {
+	tasks.Pause(ctx, 3*rebalance.Tick) // after an upgrade, the other members must see this one join, as its new planner does
+	planner := rebalance.Planner{Self: s.ID, Report: func(e rebalance.Event) { log.Info(string(e)) }}
+	for ; ctx.Err() == nil; tasks.Pause(ctx, rebalance.Tick) {
+		s.mu.Lock()
+		m, c := s.active, s.active.Config
+		s.mu.Unlock()
+		var own Share
+		if c.Gateway.RebalancesAll {
+			n, err := session.CountReturnable(ctx, workers, front.IsServedWebSocket)
+			if err != nil {
+				continue
+			}
+			own = Share{WebSockets: n, Weight: memberWeight(c)}
+		}
+		list, isSteady := s.exchangeShares(own)
+		list = allowForVerdicts(list, s.Table.Avoids)
+		isSteady = isSteady && !m.IsRollingOut(c.Gateway.DrainLinger)
+		if n := planner.Step(list, isSteady, c.Gateway.RebalanceRate); n > 0 {
+			_ = session.SendBackNewest(ctx, workers, n, front.CanRebalance) // fails only in a shutdown
+		}
+		s.rebalancer.isActive.Store(planner.IsActive())
+	}
+}
+
+// allowForVerdicts keeps rebalancing from filling an avoided member. One that has lost most of its clients is left out, so that
+// its readmission counts as a join. Any other counts as full: a verdict alone must not lead to closing anybody.
+func allowForVerdicts(all []rebalance.Member, isAvoided func(id string) bool) (list []rebalance.Member) {
+	total := 0
+	for _, m := range all {
+		total += m.Clients
+	}
+	for _, m := range all {
+		if isAvoided(m.ID) {
+			if 4*len(all)*m.Clients < total { // under a quarter of the mean
+				continue
+			}
+			m.IsFull = true
+		}
+		list = append(list, m)
+	}
+	return list
+}
+
+// memberWeight is the highest kz:weight if a balancer goes by weights, and otherwise 1.
+func memberWeight(c *conf.Config) int {
+	weight := 1
+	if slices.ContainsFunc(c.Services, func(s *conf.Service) bool { return s.Type == "balancer" && s.Balancer.Policy == balance.Weighted }) {
+		for _, s := range c.Services {
+			weight = max(weight, s.Weight)
+		}
+	}
+	return weight
+}
+
+// releaseFollowers sends clients that follow redirects back to the balancers, unless the rebalancer is using the rate.
+func (r *rebalancer) releaseFollowers(m *Members, workers []*session.Worker) {
+	rate, surplus := m.Config.Gateway.RebalanceRate, 0
+	if rate <= 0 {
+		return
+	}
+	if !r.isActive.Load() {
+		surplus = m.Table.Surplus()
+	}
+	session.Release(workers, surplus, min(r.pace(m, surplus), rate), &r.released)
+}
+
+// pace returns how many followers may be released now.
+func (r *rebalancer) pace(m *Members, surplus int) int {
+	var list []rebalance.Member
+	for _, p := range m.Table.Peers() {
+		list = append(list, rebalance.Member{ID: p.Member, Clients: p.Conns, IsUnproven: p.IsUnproven, IsFailing: p.IsFailing})
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pacer.Self = m.ID
+	return r.pacer.Step(list, surplus, int(r.released.Swap(0)))
+}

@@ -1,0 +1,77 @@
+// Package returns connects the resumable sessions of package resume to the configuration and the cluster.
+package returns
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/dialer"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/login"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// joinTime is how long a member that has just started may not know all the others.
+const joinTime = 5 * time.Second
+
+// silenceTolerance is how long returns are still relayed to an owner that gossip has declared dead. If it is only frozen,
+// they time out and their clients try again. If its process is gone, its host refuses them, which ends the session at once.
+const silenceTolerance = 10 * time.Second
+
+// Owners implements [front.SessionOwners]. Until Start it knows no member.
+type Owners struct{ membership atomic.Pointer[membership] }
+
+type membership struct {
+	cluster   *cluster.Cluster
+	loop      *engine.Loop // dials for questions
+	vouchers  login.Vouchers
+	settled   time.Time // when this member knows all the others
+	questions chan question
+}
+
+// pathTo returns the path of a relay to the cluster port of a member.
+func (m *membership) pathTo(member cluster.Member) *dialer.Path {
+	return dialer.ToMember(m.cluster.RelaySource(), cluster.RelayByte, m.cluster.RelayClientTLS(member))
+}
+
+// Start gives o the cluster. isNew is false after an upgrade, which keeps the list of members.
+func (o *Owners) Start(c *cluster.Cluster, l *engine.Loop, vouchers login.Vouchers, isNew bool) {
+	m := &membership{cluster: c, loop: l, vouchers: vouchers, questions: make(chan question, maxQuestions)}
+	if isNew {
+		m.settled = time.Now().Add(joinTime)
+	}
+	o.membership.Store(m)
+}
+
+// Find implements [front.SessionOwners].
+func (o *Owners) Find(instance uint64) front.OwnerState {
+	m := o.membership.Load()
+	if m == nil {
+		return front.OwnerGone
+	}
+	if _, ok := m.cluster.FindInstance(instance, silenceTolerance); ok {
+		return front.OwnerOnline
+	}
+	if time.Now().Before(m.settled) && len(m.cluster.Members()) == 1 { // whoever has joined has the whole list
+		return front.OwnerUnknown
+	}
+	return front.OwnerGone
+}
+
+// Reach implements [front.SessionOwners].
+func (o *Owners) Reach(instance uint64, req *session.Request, a *front.Answer) bool {
+	m := o.membership.Load()
+	owner, ok := m.cluster.FindInstance(instance, silenceTolerance)
+	if !ok {
+		return false
+	}
+	a.Member, a.Dial = owner.ID, owner.Addr
+	a.DialPath = m.pathTo(owner)
+	key, _ := req.Head.Header("Sec-WebSocket-Key")
+	client := login.RelayedClient{Addr: req.Client.RemoteAddr(), Chain: accept.CertificateOn(req.Client)}
+	a.Client = m.vouchers.Voucher(client, login.RequestTo([]byte(a.Authority), []byte(a.Path), key), time.Now())
+	return true
+}

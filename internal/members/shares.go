@@ -1,0 +1,60 @@
+package members
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/members/rebalance"
+)
+
+// A Share is what a member reports for rebalancing, as two varints in its load sample. Unlike the sample's
+// count of sessions, it leaves out HTTP requests, which come and go.
+type Share struct {
+	WebSockets int
+	Weight     int // 0: the member takes no part
+}
+
+func (s *State) appendShare(sample []byte) []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return binary.AppendUvarint(binary.AppendUvarint(sample, uint64(s.share.WebSockets)), uint64(s.share.Weight))
+}
+
+// parseShare returns nil for the sample of a release that reports none. rest is what follows.
+func parseShare(b []byte) (_ *Share, rest []byte) {
+	n, size := binary.Uvarint(b)
+	if size <= 0 || n > math.MaxInt32 {
+		return nil, nil
+	}
+	b = b[size:]
+	weight, size := binary.Uvarint(b)
+	if size <= 0 || weight > math.MaxUint16 {
+		return nil, nil
+	}
+	return &Share{int(n), int(weight)}, b[size:]
+}
+
+// exchangeShares reports own from now on, and returns the arguments for [rebalance.Planner.Step].
+func (s *State) exchangeShares(own Share) (list []rebalance.Member, isSteady bool) {
+	state, _, isFull, _ := s.Own.Snapshot()
+	if isSteady = state == balance.Up && own.Weight > 0; isSteady {
+		list = append(list, rebalance.Member{ID: s.ID, Clients: own.WebSockets, Weight: own.Weight, IsFull: isFull})
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.share = own
+	for id, o := range s.others {
+		switch {
+		case o.advert == nil: // gone
+		case o.share == nil:
+			isSteady = false
+		case o.state != balance.Up && o.state != balance.Full:
+			isSteady = isSteady && o.share.WebSockets == 0
+		case o.share.Weight > 0:
+			isSteady = isSteady && !o.unlinked // it stays listed, or the return of its link would count as a join
+			list = append(list, rebalance.Member{ID: id, Clients: o.share.WebSockets, Weight: o.share.Weight, IsFull: o.state == balance.Full})
+		}
+	}
+	return list, isSteady
+}

@@ -1,0 +1,153 @@
+// Package bulletin logs the start and stop of a gateway: with the lines that operators of KAAZING Gateway know, or, for a
+// configuration outside KAAZING's namespaces, with one line for each event.
+package bulletin
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/operators/report"
+)
+
+// A Bulletin writes them for one configuration.
+type Bulletin struct {
+	cfg      *conf.Config
+	report   *report.Reporter
+	member   string
+	Stopping time.Time // when the stop began; zero before
+}
+
+// New returns the bulletin of a member.
+func New(cfg *conf.Config, r *report.Reporter, member string) *Bulletin {
+	return &Bulletin{cfg: cfg, report: r, member: member}
+}
+
+const reportTime = "2006-01-02 15:04:05"
+
+// Starts names the release and the configuration.
+func (b *Bulletin) Starts(version string) {
+	if b.cfg.Bare {
+		b.report.Log.Info("Starting server", "event", "server.starting", "version", version, "config", b.cfg.File)
+		return
+	}
+	b.report.Say("kzfast (%s)", version)
+	b.report.Say("Configuration file: %s", b.cfg.File)
+}
+
+// Started prints what is served. previous is the bulletin of the configuration before a reload, or nil.
+func (b *Bulletin) Started(began time.Time, previous *Bulletin) {
+	if b.cfg.Bare {
+		b.listChanges(previous)
+	} else {
+		b.listServices()
+	}
+	b.report.Mark("server.started", "Started server successfully in %.3f secs at %s", time.Since(began).Seconds(), began.Format(reportTime))
+}
+
+func (b *Bulletin) listServices() {
+	b.report.Mark("server.starting", "Starting server")
+	if lines := b.accepts(true); len(lines) > 0 {
+		b.report.Say("Starting services")
+		for _, l := range lines {
+			b.report.Say("  %s", l)
+		}
+		b.report.Say("Started services")
+	}
+}
+
+func (b *Bulletin) listChanges(previous *Bulletin) {
+	var before []string
+	if previous != nil {
+		before = previous.accepts(true)
+	}
+	now := b.accepts(true)
+	for _, l := range report.Without(before, now) {
+		b.report.Log.Info("no longer serving " + l)
+	}
+	for _, l := range report.Without(now, before) {
+		b.report.Log.Info("serving " + l)
+	}
+}
+
+// Stops begins the lines of the stop; its time counts from here.
+func (b *Bulletin) Stops() {
+	b.Stopping = time.Now()
+	b.report.Mark("server.stopping", "Stopping server")
+}
+
+// Drains tells that the member has withdrawn from the balancers, with that many sessions open.
+func (b *Bulletin) Drains(sessions int) {
+	if b.cfg.Bare {
+		b.report.Log.Info("drain begun", "sessions", sessions)
+		return
+	}
+	b.report.Log.Info("quiesce begun", "sessions", sessions)
+}
+
+// StopsServices prints what takes no new sessions any more.
+func (b *Bulletin) StopsServices() {
+	if lines := b.accepts(false); len(lines) > 0 {
+		b.report.Say("Stopping services")
+		for _, l := range lines {
+			b.report.Say("  %s", l)
+		}
+	}
+	b.Bound("unbound")
+}
+
+// StoppedServices tells that no session is left.
+func (b *Bulletin) StoppedServices() {
+	if len(b.accepts(false)) > 0 {
+		b.report.Say("Stopped services")
+	}
+}
+
+// Stopped ends the lines of the stop.
+func (b *Bulletin) Stopped() {
+	b.report.Mark("server.stopped", "Stopped server successfully in %.3f secs at %s", time.Since(b.Stopping).Seconds(), b.Stopping.Format(reportTime))
+}
+
+// accepts lists the accept URIs, sorted, each with its socket when a bind
+// option of its own scheme, or a transport, moves it, or with its meeting place.
+func (b *Bulletin) accepts(binds bool) []string {
+	var lines []string
+	places := b.places()
+	for s := range b.cfg.Started {
+		for _, a := range s.Accepts {
+			line := a.URI.String()
+			switch {
+			case !binds:
+			case a.Reversed:
+				line += " offered at " + places[a.Bind.Pipe]
+			case a.Bind.Option == a.URI.Scheme+".bind" || strings.HasSuffix(a.Bind.Option, ".transport"):
+				line += " @ " + a.Bind.Socket()
+			}
+			if binds && s.Type == conf.ReverseType {
+				line += " for inner gateways"
+			}
+			lines = append(lines, line)
+		}
+	}
+	slices.Sort(lines)
+	return slices.Compact(lines)
+}
+
+// places has the meeting places of reversed accepts, by their pipes.
+func (b *Bulletin) places() map[string]string {
+	places := make(map[string]string)
+	for _, m := range b.cfg.Meetings {
+		for _, r := range m.Names {
+			places[r.Pipe] = m.Place.String()
+		}
+	}
+	return places
+}
+
+// Bound prints the state of each balanced service: bound or unbound.
+func (b *Bulletin) Bound(state string) {
+	for s := range b.cfg.Started {
+		b.report.Bound(b.member, s, state)
+	}
+}

@@ -1,0 +1,172 @@
+package explain
+
+import (
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/httpadapter"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/operators/report"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/secrets"
+)
+
+// What each kind of service offers in place of serving.
+type (
+	balancer interface {
+		Preview(*front.Query, *front.Answer) api.Choice
+	}
+	httpProxy interface {
+		Preview(httpsite.Visit) (upstream.Preview, []byte)
+	}
+	proxy interface {
+		Preview(*session.Worker, *session.Request) upstream.Preview
+	}
+	directory interface {
+		Observed(func(file string, err error)) (http.Handler, error)
+	}
+)
+
+// Balance implements [front.DryRun].
+func (r *run) Balance(route *front.Route, q *front.Query, a *front.Answer) {
+	r.winners, r.e.Balancer = append(r.winners, route), new(route.Balancer.(balancer).Preview(q, a))
+	switch a.Action {
+	case front.ActionNone:
+		r.conclude(api.OutcomeUnavailable, r.e.Balancer.Reason)
+	case front.ActionRedirect:
+		r.conclude(api.OutcomeRedirect, "")
+	}
+}
+
+// Open implements [front.DryRun].
+func (r *run) Open(route *front.Route, req *session.Request) {
+	c := r.Refusals.ByRoute[route].Service
+	r.e.User = req.Principal
+	if p, ok := r.ServiceOf(c).(proxy); ok {
+		to := p.Preview(r.worker.Worker, req)
+		r.forward(route, c.Proxy.Upstream.Policy, to, r.loop.Dialed.Written)
+		if dialed := &r.loop.Dialed; route.Forwards && dialed.Aborted && len(dialed.Written) == 0 {
+			r.e.Backend, r.e.Status = nil, http.StatusBadGateway
+			r.conclude(api.OutcomeRefuse, "the request has a character that a handshake cannot carry; escape it in the path and the query")
+		}
+	} else if route.Balancer != nil {
+		r.conclude(api.OutcomeRelay, "the target applies its own rules")
+	} else {
+		r.conclude(api.OutcomeServe, "the "+c.Type+" service takes the client")
+	}
+}
+
+// Visit implements [front.DryRun]. Only sites that are known to have no effects get the request.
+func (r *run) Visit(route *front.Route, v httpsite.Visit) httpsite.Visitor {
+	r.e.User = v.Request().Principal
+	switch at := r.Refusals.ByRoute[route]; {
+	case at == nil:
+		r.conclude(api.OutcomeServe, "it asks for a page of kz:bridge.directory")
+	case route.Admin:
+		r.conclude(api.OutcomeServe, "the Command Center responds, and has its own login")
+	case route.IsHTTPProxy:
+		to, head := route.Site.(httpProxy).Preview(v)
+		if head == nil {
+			return nil
+		}
+		r.forward(route, at.Service.HTTPProxy.Upstream.Policy, to, head)
+	case at.Service.Directory != nil:
+		return r.serveFile(at.Service, route.Site.(directory), v)
+	case route.Redirects:
+		status, header := httpadapter.Preview(route.Site.(http.Handler), v)
+		for i, location := range header["Location"] {
+			header["Location"][i] = r.hide(at.Service, "location", location)
+		}
+		return response{visit: v, status: status, header: header}
+	case at.Service.FixedResponse != nil:
+		return route.Site.Visit(v)
+	default:
+		r.Open(route, v.Request())
+	}
+	return httpsite.NoVisitor{}
+}
+
+func (r *run) forward(route *front.Route, policy upstream.Policy, to upstream.Preview, head []byte) {
+	c := r.Refusals.ByRoute[route].Service
+	b := r.forwarded(c, "connect", c.Connects[to.Backend], to, head)
+	r.hideRequestHeaders(route, b.Headers)
+	for i, u := range c.Connects {
+		if i != to.Backend {
+			b.Policy, b.Others = conf.Word(policy), append(b.Others, r.hide(c, "connect", u.String()))
+		}
+	}
+	r.e.Backend, r.e.Outcome = b, api.OutcomeForward
+	switch {
+	case r.Listeners.Offline: // names may only resolve on the gateway's own host
+	case to.IsRelayed:
+		r.e.Reason = "this member cannot reach the backends, so another member connects the client to one of them"
+	case errors.Is(to.Err, upstream.ErrBusy):
+		r.e.Reason = "the client has to wait, since " + to.Err.Error()
+	case to.Err != nil:
+		r.conclude(api.OutcomeUnavailable, to.Err.Error())
+	case to.IsDown:
+		r.conclude(api.OutcomeUnavailable, "the backend is down, and is tried only because there is no other; see 'kzfast services'")
+	}
+}
+
+// forwarded describes the request with that head, which may be nil, for the server u in an option of c.
+func (r *run) forwarded(c *conf.Service, option string, u conf.URI, to upstream.Preview, head []byte) *api.Forwarded {
+	f := &api.Forwarded{URL: u.String()}
+	if line, headers := splitHead(string(head)); head != nil {
+		f.Method, line, _ = strings.Cut(strings.TrimSuffix(line, " HTTP/1.1"), " ")
+		f.URL, f.Headers = u.Scheme+"://"+u.Authority()+line, headers
+	}
+	if f.URL = r.hide(c, option, f.URL); f.URL == secrets.Hidden {
+		hideValues(f.Headers, "Host")
+	} else if to.Endpoint != nil {
+		f.Address = report.Address(to.Endpoint.Addr)
+	}
+	return f
+}
+
+func (r *run) serveFile(c *conf.Service, d directory, v httpsite.Visit) httpsite.Visitor {
+	isFound := false
+	h, err := d.Observed(func(file string, err error) {
+		f := api.FileCandidate{Path: r.hide(c, "directory", file)}
+		if isFound = err == nil; !isFound {
+			f.Error = err.Error()
+		}
+		r.e.Files = append(r.e.Files, f)
+	})
+	if err != nil {
+		r.conclude(api.OutcomeRefuse, r.hide(c, "directory", err.Error()))
+		return httpsite.NoVisitor{}
+	}
+	status, header := httpadapter.Preview(h, v)
+	if isFound && status < http.StatusBadRequest {
+		r.e.Outcome = api.OutcomeFile
+	}
+	return response{visit: v, status: status, header: header}
+}
+
+// A response is the [httpsite.Visitor] that sends a head, once the server has checked the request body.
+type response struct {
+	httpsite.NoVisitor
+	visit  httpsite.Visit
+	status int
+	header http.Header
+}
+
+func (s response) Content([]byte, bool) {
+	reply := s.visit.Reply()
+	reply.Status, reply.Length = s.status, http1.LengthNone
+	for _, name := range slices.Sorted(maps.Keys(s.header)) {
+		for _, value := range s.header[name] {
+			reply.Add([]byte(name), []byte(value))
+		}
+	}
+	s.visit.Answer()
+}
