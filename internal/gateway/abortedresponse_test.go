@@ -107,7 +107,7 @@ func TestStreamingResponseEndsWithItsLogin(t *testing.T) {
 	login := "Authorization: Basic " + token("joe")
 	download, events := get(t, at, "/download", at, login), get(t, at, "/events", at, login)
 	conn, in := dialRaw(t, at)
-	fmt.Fprintf(conn, "GET /socket HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", at, strings.Join(with(upgrade, login), "\r\n"))
+	fmt.Fprintf(conn, "GET /socket HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", at, strings.Join(with(upgradeHeaders, login), "\r\n"))
 	if r, err := http.ReadResponse(in, nil); err != nil || r.StatusCode != 101 {
 		t.Fatalf("got %+v, %v", r, err)
 	}

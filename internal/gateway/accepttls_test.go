@@ -121,7 +121,7 @@ func TestPlainRequestOverTLS(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.82")
 	at := freeport.At(t, ip)
 	start(t, "<security>"+store(t, "keystore", testkit.NewIdentity(ip))+"</security>"+echoAt("echo", "wss://"+at+"/echo", ""))
-	r := get(t, at, "/echo", at, upgrade...)
+	r := get(t, at, "/echo", at, upgradeHeaders...)
 	if got := body(t, r); r.StatusCode != 400 || got != "This port speaks TLS: use https or wss instead of http or ws.\n" {
 		t.Errorf("%s %q, want 400 with one sentence", r.Status, got)
 	}
@@ -373,7 +373,7 @@ func TestOneConnectionOverTLS(t *testing.T) {
 				t.Fatalf("page: %v, %v", page, err)
 			}
 		}
-		fmt.Fprintf(c, "GET /echo HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", at, strings.Join(upgrade, "\r\n"))
+		fmt.Fprintf(c, "GET /echo HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", at, strings.Join(upgradeHeaders, "\r\n"))
 		ws, err := http.ReadResponse(r, nil)
 		if err != nil || ws.StatusCode != 101 {
 			t.Fatalf("upgrade on the same connection: %v, %v", ws, err)
@@ -395,7 +395,7 @@ func TestBalancingOverTLS(t *testing.T) {
 	config := trusting(id)
 	config.ServerName = "balancer.example.com"
 	c := dialTLS(t, hostPort(ips[0], p.port), config)
-	fmt.Fprintf(c, "GET /echo HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", p.front, strings.Join(with(upgrade, follows), "\r\n"))
+	fmt.Fprintf(c, "GET /echo HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", p.front, strings.Join(with(upgradeHeaders, follows), "\r\n"))
 	r, err := http.ReadResponse(bufio.NewReader(c), nil)
 	if err != nil {
 		t.Fatal(err)

@@ -84,11 +84,11 @@ func TestRealms(t *testing.T) {
 				{"page with", "/page.html", at, []string{joe}, 200},
 				{"page without the role", "/page.html", at, []string{ann}, 401},
 				{"page of nobody", "/page.html", at, []string{bad}, 401},
-				{"echo without", "/echo", at, upgrade, native},
-				{"echo with", "/echo", at, with(upgrade, joe), 101},
-				{"balancer without", "/echo", public, upgrade, native},
-				{"balancer with", "/echo", public, with(upgrade, joe), 101},
-				{"redirect with", "/echo", public, with(upgrade, joe, follows), 302},
+				{"echo without", "/echo", at, upgradeHeaders, native},
+				{"echo with", "/echo", at, with(upgradeHeaders, joe), 101},
+				{"balancer without", "/echo", public, upgradeHeaders, native},
+				{"balancer with", "/echo", public, with(upgradeHeaders, joe), 101},
+				{"redirect with", "/echo", public, with(upgradeHeaders, joe, follows), 302},
 				{"emulated create without", "/echo/;e/cb", public, nil, 401},
 				{"emulated create with", "/echo/;e/cb", public, []string{joe}, 302},
 			} {
@@ -143,7 +143,7 @@ func TestTokenSources(t *testing.T) {
 			if got := get(t, at, "/page.html"+c.query, at, c.lines...).StatusCode; got != page {
 				t.Errorf("page: status %d, want %d", got, page)
 			}
-			if got := get(t, at, "/echo"+c.query, at, with(upgrade, c.lines...)...).StatusCode; got != socket {
+			if got := get(t, at, "/echo"+c.query, at, with(upgradeHeaders, c.lines...)...).StatusCode; got != socket {
 				t.Errorf("WebSocket: status %d, want %d", got, socket)
 			}
 		})
@@ -235,7 +235,7 @@ func TestServerHeader(t *testing.T) {
 		lines  []string
 		want   string
 	}{
-		{"/page.html", nil, ""}, {"/quiet", upgrade, ""}, {"/loud", upgrade, "kzfast"}, {"/quiet", upgrade, ""},
+		{"/page.html", nil, ""}, {"/quiet", upgradeHeaders, ""}, {"/loud", upgradeHeaders, "kzfast"}, {"/quiet", upgradeHeaders, ""},
 	} {
 		if got := get(t, at, c.target, at, c.lines...).Header.Get("Server"); got != c.want {
 			t.Errorf("%s: Server %q, want %q", c.target, got, c.want)

@@ -5,16 +5,15 @@ import (
 	"net"
 	"os"
 	"slices"
-	"time"
-
-	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/members/returns"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/admin"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/members"
+	"github.com/kzfast/kzfast/internal/members/returns"
 	"github.com/kzfast/kzfast/internal/operators/report"
 	"github.com/kzfast/kzfast/internal/trust"
 	"github.com/kzfast/kzfast/internal/tunnels"
@@ -48,16 +47,22 @@ func (g *Gateway) views() admin.Options {
 		Settings: settings{g.members.ID, g.cfg, g.stores}, Steering: butMeetingPlaces{g.steering(), g.cfg}, Reloads: g.given.Reloads, Doctor: d, Troubles: d,
 		Condition: &condition{tasks: g.lifetime, panics: &g.panics, sessions: g.traffic.Sessions, own: g.members.Own, stores: g.stores, services: g.services},
 		Journal:   g.report.Journal, Logger: g.log, Panics: &g.panics,
-		Users: g.logins.Operators, TokenFile: o.TokenFile, Hosts: knownHosts(g.cfg), Profiles: o.Profiles,
-		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.given.Metrics), Listeners: &g.management.listeners,
-		Changes: g.management.changes.RLocker(),
+		Users: g.logins.Operators, TokenFile: o.TokenFile, Hosts: KnownHosts(g.cfg), Profiles: o.Profiles,
+		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.given.Metrics),
 	}
+}
+
+func newManagement(g *Gateway) *Server {
+	all := g.shared // The closure must not keep the first generation alive.
+	return managementNew(managementOptions{
+		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Upgraded: g.before != nil, Missing: g.given.Missing,
+		Keys: func() *certs.Store { return all.running().stores.Keys },
+	})
 }
 
 // administer lets operators in.
 func (g *Gateway) administer() error {
 	options := g.views()
-	options.Before, g.management.snapshot = g.management.snapshot, nil
 	if g.given.Log != nil {
 		options.Levels, options.Log = g.given.Log, g.given.Log
 	}
@@ -65,54 +70,25 @@ func (g *Gateway) administer() error {
 	if c := g.cfg.Cluster; c != nil {
 		options.Keys, calls = c.Keys, g.members.Joined.Calls()
 	}
-	if err := g.management.serve(options, calls); err != nil {
+	if err := g.management.Serve(options, calls); err != nil {
 		return err
 	}
-	g.management.openCenters(g.services)
-	g.management.startSocket()
+	g.services.openCenters()
+	g.management.StartSocket()
 	return nil
-}
-
-// How long a reload waits for operators' requests in flight: at first, when a command may be asking other members, and
-// once clients wait too. A command from another member may have only just arrived then, so it gets as long as that
-// member waits for the response.
-const (
-	commandGrace       = 3 * time.Second
-	lastCommandGrace   = 100 * time.Millisecond
-	memberCommandGrace = 2 * time.Second
-)
-
-// pause has new commands wait in the kernel's accept queue until resume is called or the new process serves them, and
-// lets those in flight finish.
-func (m *management) pause() (resume func()) {
-	resume = m.listeners.Pause()
-	m.listeners.Wait(commandGrace)
-	return resume
-}
-
-// blockChanges makes sure that nothing is confirmed that the snapshot lacks. Commands can also come from other members,
-// and through a directory service.
-func (m *management) blockChanges() (unblock func()) {
-	m.listeners.WaitFor(memberCommandGrace, func(c net.Conn) bool {
-		call, ok := c.(interface{ Private() bool })
-		return ok && call.Private()
-	})
-	m.listeners.Wait(lastCommandGrace)
-	m.changes.Lock()
-	return m.changes.Unlock
 }
 
 // sources are read at each scrape. None takes a lock that a loop waits for.
 func (g *Gateway) sources() []metrics.Source {
 	return []metrics.Source{
 		g.measure, g.listeners.Measure, g.stores.Measure, g.services.measure, g.logins.Measure, g.balancers.Measure, g.members.Measure,
-		g.traffic.Measure, g.refusals.Measure, g.relayed.Measure, func(e metrics.Emitter) { returns.Measure(g.services.routes(), e) },
+		g.traffic.Measure, g.refusals.Measure, g.relayed.Measure, func(e metrics.Emitter) { returns.Measure(g.catalog.Routes(), e) },
 	}
 }
 
 // measure is the [metrics.Source] of the process.
 func (g *Gateway) measure(e metrics.Emitter) {
-	g.process.measure(e)
+	g.process.Measure(e)
 	refused := g.given.Reloads != nil && g.given.Reloads.Reloaded().State == api.Refused
 	e.Value(metrics.ReloadSuccessful, report.Number(!refused))
 
@@ -133,15 +109,15 @@ func (g *Gateway) measure(e metrics.Emitter) {
 // self describes this member to operators.
 func (g *Gateway) self() api.Member {
 	m := api.Member{
-		ID: g.members.ID, Self: true, Linked: true, Version: g.given.Version, Started: g.process.began,
-		Sessions: g.services.served(), Process: g.process.about(), Management: g.services.managedAt(), Figures: new(api.Figures),
+		ID: g.members.ID, Self: true, Linked: true, Version: g.given.Version, Started: g.process.Began,
+		Sessions: g.services.served(), Process: g.process.Describe(), Management: g.services.managedAt(), Figures: new(api.Figures),
 		MeetingPlaces: len(g.cfg.Meetings),
 	}
 	if g.members.Joined != nil {
 		m.Instance = g.members.Joined.Self().InstanceKey()
 	}
 	g.traffic.Sum(m.Figures)
-	g.process.vitals(m.Figures)
+	g.process.FillFigures(m.Figures)
 	m.Figures.Sessions, m.Figures.RefusedTotal, m.Figures.RedirectsTotal = g.Sessions(), g.refusals.Total(), g.balancers.SentOn()
 	m.State = g.members.Own.Now()
 	if m.State == api.Draining && g.cfg.Gateway.DrainFinishes { // drain --wait covers the calls of other members too

@@ -24,9 +24,9 @@ func TestAcceptOnAllAddresses(t *testing.T) {
 		{"10.0.0.7:1", "", 101}, {"gw", "", 101}, {"gw.example.com", "", 101},
 		{"10.0.0.7:1", "http://10.0.0.7:1", 101}, {"gw.example.com", "http://gw.example.com", 403}, {"10.0.0.7:1", "http://gw.example.com", 403},
 	} {
-		lines := upgrade
+		lines := upgradeHeaders
 		if c.origin != "" {
-			lines = append([]string{"Origin: " + c.origin}, upgrade...)
+			lines = append([]string{"Origin: " + c.origin}, upgradeHeaders...)
 		}
 		if r := get(t, addr, "/echo", c.host, lines...); r.StatusCode != c.status {
 			t.Errorf("%s from a page of %q: %s, want %d", c.host, c.origin, r.Status, c.status)
@@ -49,11 +49,11 @@ func TestOfferOnAllAddresses(t *testing.T) {
 	for config, want := range map[string]string{clusterOf(ip, freeport.New(t), "") + service: fmt.Sprintf("http://%s:%d/echo", ip, port), service: ""} {
 		g := start(t, config)
 		addr, host := hostPort("127.0.0.1", port), fmt.Sprintf("balancer.example.com:%d", port)
-		r := get(t, addr, "/echo", host, append([]string{follows}, upgrade...)...)
+		r := get(t, addr, "/echo", host, append([]string{follows}, upgradeHeaders...)...)
 		if to := r.Header.Get("Location"); r.StatusCode != 302 || want != "" && to != want || strings.Contains(to, "0.0.0.0") {
 			t.Errorf("%s to %q, want 302 to %q", r.Status, to, want)
 		}
-		if r := get(t, addr, "/echo", host, upgrade...); r.StatusCode != 101 {
+		if r := get(t, addr, "/echo", host, upgradeHeaders...); r.StatusCode != 101 {
 			t.Errorf("a client that follows no redirect: %s", r.Status)
 		}
 		stopGateway(t, g)

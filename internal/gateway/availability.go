@@ -15,7 +15,7 @@ import (
 )
 
 // A serviceState is the part of a service that outlasts reloads. It is also the key of the service's other objects in the
-// registry, so these follow a service that is renamed: see [formerNames].
+// registry, so these follow a service that is renamed: see [catalog.FormerNames].
 type serviceState struct {
 	halted    atomic.Bool // by an operator
 	withdrawn atomic.Bool // it is neither advertised nor takes clients, because it is halted or its backends are down
@@ -183,19 +183,38 @@ func (s *shared) refuseNew(refuse bool) {
 	}
 }
 
-// setLeaving says whether responses end keep-alive, as they do from the start of a drain.
-func (d *drain) setLeaving(leaving bool) {
-	d.availability.Lock()
-	defer d.availability.Unlock()
-	d.isLeaving = leaving
-	d.running().services.markRoutes()
+// drainTarget implements [drain.Target].
+type drainTarget struct{ *shared }
+
+func (t drainTarget) Running() drainGeneration {
+	g := t.running()
+	return drainGeneration{Config: g.cfg, Members: g.members, Tunnels: g.tunnels, Listeners: g.listeners, Relayed: g.relayed}
+}
+
+func (t drainTarget) Workers() []*session.Worker { return t.workers() }
+func (t drainTarget) OpenSessions() int          { return t.running().Sessions() }
+func (t drainTarget) SetRefusing(refuse bool)    { t.refuseNew(refuse) }
+func (t drainTarget) SetPortsClosed(closed bool) { t.setPortsClosed(closed) }
+func (t drainTarget) ArePortsClosed() bool       { return t.portsClosed.Load() }
+
+func (t drainTarget) IsRefusing() bool {
+	t.availability.Lock()
+	defer t.availability.Unlock()
+	return t.refusing
+}
+
+func (t drainTarget) SetLeaving(leaving bool) {
+	t.availability.Lock()
+	defer t.availability.Unlock()
+	t.isLeaving = leaving
+	t.running().services.markRoutes()
 }
 
 // setPortsClosed closes the ports of clients for a drain, or reopens them.
 func (s *shared) setPortsClosed(closed bool) {
 	s.availability.Lock()
 	defer s.availability.Unlock()
-	s.drain.portsClosed.Store(closed)
+	s.portsClosed.Store(closed)
 	g := s.current.Load()
 	g.services.markRoutes()
 	accept.ClientPorts{Listeners: g.listeners}.Apply()
@@ -203,11 +222,11 @@ func (s *shared) setPortsClosed(closed bool) {
 
 // markRoutes closes the routes that may take no clients, and opens the others. Held lock: availability.
 func (l *services) markRoutes() {
-	accept.ClientPorts{Listeners: l.listeners}.SetClosed(l.drain.portsClosed.Load())
+	accept.ClientPorts{Listeners: l.listeners}.SetClosed(l.portsClosed.Load())
 	for _, s := range l.list {
 		s.unbind(s.withdrawn.Load())
 		for _, r := range s.routes {
-			r.Leaving.Store(l.drain.isLeaving)
+			r.Leaving.Store(l.isLeaving)
 			r.Draining.Store(l.refusing)
 		}
 	}

@@ -190,7 +190,7 @@ func TestTrustStoreReachesBackEnds(t *testing.T) {
 	works := map[string]func() bool{
 		"http.proxy": func() bool { return get(t, at, "/", at).StatusCode == 200 },
 		"login server": func() bool {
-			return get(t, at, "/own", at, with(upgrade, "Authorization: Basic "+token("joe"))...).StatusCode == 101
+			return get(t, at, "/own", at, with(upgradeHeaders, "Authorization: Basic "+token("joe"))...).StatusCode == 101
 		},
 		"proxy": func() bool {
 			c, err := dialAs(t, ip, "ws://"+at+"/stream")
@@ -229,7 +229,7 @@ func TestRecoveryOverTLS(t *testing.T) {
 	start(t, "<security>"+trust+"</security><service><name>stream</name><accept>ws://"+at+"/stream</accept>"+fmt.Sprintf("<connect>ssl://localhost:%d</connect>", port)+
 		"<type>proxy</type><properties><maximum.recovery.interval>1</maximum.recovery.interval></properties><connect-options><kz:proxy.protocol>enabled</kz:proxy.protocol></connect-options></service>")
 	status := func(want int) func() bool {
-		return func() bool { return get(t, at, "/stream", at, upgrade...).StatusCode == want }
+		return func() bool { return get(t, at, "/stream", at, upgradeHeaders...).StatusCode == want }
 	}
 	eventually(t, "the service is withdrawn", status(503))
 	for head := range heads { // a client may have come before the first probe

@@ -12,9 +12,11 @@ import (
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
+	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
@@ -93,7 +95,7 @@ func (p *pair) connectUntilEachServes(n int, connect func()) {
 // redirect leads to, or -1, and the cookie.
 func (p *pair) ask(i int, lines ...string) (status, to int, cookie string) {
 	p.t.Helper()
-	r := get(p.t, hostPort(p.ips[i], p.port), "/echo", p.front, with(upgrade, lines...)...)
+	r := get(p.t, hostPort(p.ips[i], p.port), "/echo", p.front, with(upgradeHeaders, lines...)...)
 	to = -1
 	for j, ip := range p.ips {
 		if strings.Contains(r.Header.Get("Location"), ip) {
@@ -127,7 +129,7 @@ func TestUpgradeAtHTTPBalancer(t *testing.T) {
 	at, public := hostPort(ip, port), fmt.Sprintf("balancer.example.com:%d", port)
 	start(t, "<service><name>balancer</name><accept>http://"+public+"/</accept><type>balancer</type><accept-options><http.bind>"+at+"</http.bind></accept-options></service>"+
 		"<service><name>proxy</name><accept>http://"+at+"/</accept><connect>http://127.0.0.1:9/</connect><balance>http://"+public+"/</balance><type>http.proxy</type></service>")
-	r := get(t, at, "/", public, upgrade...)
+	r := get(t, at, "/", public, upgradeHeaders...)
 	if to := r.Header.Get("Location"); r.StatusCode != 302 || !strings.HasSuffix(to, "//"+at+"/") {
 		t.Errorf("%s to %q, want a redirect to the proxy", r.Status, to)
 	}
@@ -146,7 +148,7 @@ func TestHTTPBalancerOfWebSockets(t *testing.T) {
 		target, to string
 		lines      []string
 	}{
-		{"/echo", "/echo", nil}, {"/echo", "/echo", upgrade}, {"/echo/;e/cbm?a=b", "/echo/;e/cbm?a=b", nil},
+		{"/echo", "/echo", nil}, {"/echo", "/echo", upgradeHeaders}, {"/echo/;e/cbm?a=b", "/echo/;e/cbm?a=b", nil},
 	} {
 		r := get(t, at, tt.target, public, tt.lines...)
 		if to := r.Header.Get("Location"); r.StatusCode != 302 || to != "http://"+at+tt.to {
@@ -171,16 +173,16 @@ func TestFullMemberIsPassedOver(t *testing.T) {
 			t.Errorf("member %d answers %d to member %d, want a redirect to the one with room", i, status, to)
 		}
 	}
-	if r := get(t, hostPort(p.ips[0], p.port), "/echo", p.front, upgrade...); r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {
+	if r := get(t, hostPort(p.ips[0], p.port), "/echo", p.front, upgradeHeaders...); r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {
 		t.Errorf("a client that follows no redirect gets %s at the full member, want 503 with Retry-After", r.Status)
 	}
 	if err := (&condition{own: p.gs[0].members.Own}).Ready(netip.Addr{}); err == nil {
 		t.Error("the full member is ready for more clients")
 	}
-	if r := get(t, hostPort(p.ips[0], p.port), "/echo", hostPort(p.ips[0], p.port), upgrade...); r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {
+	if r := get(t, hostPort(p.ips[0], p.port), "/echo", hostPort(p.ips[0], p.port), upgradeHeaders...); r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {
 		t.Errorf("one client too many: %s, want 503 with Retry-After", r.Status)
 	}
-	p.gs[0].drain.leaveSlice(10, false, nil)
+	session.CloseSome(p.gs[0].workers(), 10, wsproto.Code(p.gs[0].cfg.Gateway.DrainCloseCode), nil)
 	p.eventuallyOffers(1, 0, 1)
 }
 
@@ -199,7 +201,7 @@ func TestFullMemberThatRelays(t *testing.T) {
 		mustEcho(t, p.ips[0], fmt.Sprintf("ws://%s/echo", hostPort(p.ips[0], p.port)))
 	}
 	for _, lines := range [][]string{nil, {follows}} {
-		if r := get(t, hostPort(p.ips[0], p.port), "/echo", p.front, with(upgrade, lines...)...); r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {
+		if r := get(t, hostPort(p.ips[0], p.port), "/echo", p.front, with(upgradeHeaders, lines...)...); r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {
 			t.Errorf("a client with %q gets %s, want 503 with Retry-After", lines, r.Status)
 		}
 	}
@@ -339,12 +341,12 @@ func TestWhoArrives(t *testing.T) {
 		want               bool
 		lines              []string
 	}{
-		{"a WebSocket", at, "/echo", true, upgrade},
-		{"one of a page that may not use it", at, "/echo", true, with(upgrade, foreign)},
+		{"a WebSocket", at, "/echo", true, upgradeHeaders},
+		{"one of a page that may not use it", at, "/echo", true, with(upgradeHeaders, foreign)},
 		{"an emulated one", at, "/echo/;e/cbm", true, []string{foreign}},
 		{"an event stream", at, "/news", true, []string{foreign}},
-		{"a WebSocket at the balancer", fmt.Sprintf("balancer.example.com:%d", port), "/echo", false, upgrade},
-		{"one from another member", at, "/echo", false, with(upgrade, front.RelayedClient+": 1")},
+		{"a WebSocket at the balancer", fmt.Sprintf("balancer.example.com:%d", port), "/echo", false, upgradeHeaders},
+		{"one from another member", at, "/echo", false, with(upgradeHeaders, front.RelayedClient+": 1")},
 	} {
 		if got := arrives(c.host, c.target, c.lines...); got != c.want {
 			t.Errorf("%s: arrived %v, want %v", c.what, got, c.want)
@@ -443,10 +445,10 @@ func TestBalancerObeysCarriers(t *testing.T) {
 			"<accept-options><ws.bind>"+hostPort(ip, port)+"</ws.bind></accept-options></service>"+
 			"<service><name>echo</name><accept>"+c.scheme+"://"+hostPort(ip, port)+"/echo</accept><balance>ws://"+public+"/echo</balance><type>echo</type></service>")
 		for _, host := range []string{hostPort(ip, port), public} {
-			if s := get(t, hostPort(ip, port), "/echo", host, upgrade...).StatusCode; s != c.plain {
+			if s := get(t, hostPort(ip, port), "/echo", host, upgradeHeaders...).StatusCode; s != c.plain {
 				t.Errorf("%s: a plain client at %s gets %d, want %d", c.scheme, host, s, c.plain)
 			}
-			if s := get(t, hostPort(ip, port), "/echo", host, with(upgrade, "Sec-WebSocket-Protocol: "+wsx.Subprotocol)...).StatusCode; s != c.extended {
+			if s := get(t, hostPort(ip, port), "/echo", host, with(upgradeHeaders, "Sec-WebSocket-Protocol: "+wsx.Subprotocol)...).StatusCode; s != c.extended {
 				t.Errorf("%s: KAAZING Gateway's at %s gets %d, want %d", c.scheme, host, s, c.extended)
 			}
 		}

@@ -26,8 +26,8 @@ func TestCarriers(t *testing.T) {
 		"/all": {101, 101, 201}, "/native": {101, 101, 404}, "/extended": {404, 101, 404}, "/emulated": {404, 404, 201},
 	} {
 		got := [3]int{
-			get(t, at, path, at, upgrade...).StatusCode,
-			get(t, at, path, at, with(upgrade, "Sec-WebSocket-Protocol: x-kaazing-handshake")...).StatusCode,
+			get(t, at, path, at, upgradeHeaders...).StatusCode,
+			get(t, at, path, at, with(upgradeHeaders, "Sec-WebSocket-Protocol: x-kaazing-handshake")...).StatusCode,
 			ask(t, at, "POST", path+"/;e/cb", at, "X-WebSocket-Version: wseb-1.0", "X-Sequence-No: 1", "Content-Length: 0").StatusCode,
 		}
 		if got != want {
@@ -82,7 +82,7 @@ func TestUnservedBalancer(t *testing.T) {
 	g := start(t, fmt.Sprintf(`<service><name>b</name><accept>ws://%[1]s/jms</accept><type>balancer</type></service>
 <service><name>jms</name><accept>ws://member:80/jms</accept><balance>ws://%[1]s/jms</balance><type>jms</type></service>`, at))
 	for what, r := range map[string]*http.Response{
-		"native":   get(t, at, "/jms", at, upgrade...),
+		"native":   get(t, at, "/jms", at, upgradeHeaders...),
 		"emulated": ask(t, at, "POST", "/jms/;e/cb", at, "X-WebSocket-Version: wseb-1.0", "X-Sequence-No: 1", "Content-Length: 0"),
 	} {
 		if r.StatusCode != 404 {

@@ -136,7 +136,7 @@ func TestCertificateOfProxy(t *testing.T) {
 			r := testkit.Must(http.NewRequest("GET", "https://"+at+path, nil))
 			r.Header = lines.Clone()
 			if path == "/echo" {
-				for _, l := range upgrade {
+				for _, l := range upgradeHeaders {
 					name, value, _ := strings.Cut(l, ": ")
 					r.Header.Set(name, value)
 				}

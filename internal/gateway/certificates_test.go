@@ -249,13 +249,13 @@ func TestReloadWithCertificateOfTomorrow(t *testing.T) {
 		return start(t, "<security>"+store(t, "keystore", id)+"</security>"+echoAt("echo", "wss://"+freeport.At(t, ip)+"/echo", ""))
 	}
 	now := with(good)
-	if err := now.CutOff(with(early).Outlook()); err == nil || !strings.Contains(err.Error(), "the certificate for "+ip+" is not valid before") {
+	if err := now.forDryRun().CheckCertificates(with(early).forDryRun().Plan()); err == nil || !strings.Contains(err.Error(), "the certificate for "+ip+" is not valid before") {
 		t.Errorf("%v", err)
 	}
-	if err := now.CutOff(now.Outlook()); err != nil {
+	if err := now.forDryRun().CheckCertificates(now.forDryRun().Plan()); err != nil {
 		t.Error(err)
 	}
-	if err := with(early).CutOff(with(early).Outlook()); err != nil {
+	if err := with(early).forDryRun().CheckCertificates(with(early).forDryRun().Plan()); err != nil {
 		t.Errorf("nothing gets worse: %v", err)
 	}
 }

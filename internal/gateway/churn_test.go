@@ -96,7 +96,7 @@ func (s churnedService) churn(t *testing.T, seed uint64) {
 	if stats := g.listeners.Engine.Stats(); stats.Panics > 0 {
 		t.Errorf("%d panics", stats.Panics)
 	}
-	if r := get(t, at, "/", at, upgrade...); r.StatusCode != 101 {
+	if r := get(t, at, "/", at, upgradeHeaders...); r.StatusCode != 101 {
 		t.Errorf("a new client gets %s", r.Status)
 	}
 }

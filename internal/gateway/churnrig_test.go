@@ -197,7 +197,7 @@ func (c *churnClient) stream() {
 }
 
 func (c *churnClient) handshake(path string, lines ...string) bool {
-	r := c.get(path, with(upgrade, lines...)...)
+	r := c.get(path, with(upgradeHeaders, lines...)...)
 	return r != nil && r.StatusCode == http.StatusSwitchingProtocols
 }
 

@@ -21,7 +21,7 @@ func limitedEcho(accept, option, value string) string {
 
 func handshakeFor(t *testing.T, at, client string) *http.Response {
 	t.Helper()
-	r := get(t, at, "/", at, with(upgrade, "X-Forwarded-For: "+client)...)
+	r := get(t, at, "/", at, with(upgradeHeaders, "X-Forwarded-For: "+client)...)
 	_ = r.Body.Close() // the connection stays open
 	return r
 }
@@ -105,7 +105,7 @@ func TestClientLimitsPauseReadingAndDropNothing(t *testing.T) {
 		at, book, head, tail := localAddr(t), new(testkit.Log), "", string(sent)
 		startWith(t, book, limitedEcho(c[0]+"://"+at, c[1], c[2]))
 		if c[0] == "ws" {
-			head, tail = "GET / HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgrade, "\r\n")+"\r\n\r\n", string(want)
+			head, tail = "GET / HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgradeHeaders, "\r\n")+"\r\n\r\n", string(want)
 		}
 		conn, began := dialFrom(t, "127.0.0.1", at), time.Now()
 		testkit.Must(io.WriteString(conn, head+string(sent)))

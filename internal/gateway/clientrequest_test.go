@@ -109,7 +109,7 @@ func judged(t *testing.T, ip, options, host string) (at, back string, j *judge) 
 // The back end is asked what the client has asked, as through nginx.
 func TestBackEndIsAskedWhatTheClientAsks(t *testing.T) {
 	at, back, j := judged(t, freeport.Loopback("127.0.0.151"), "", "")
-	r := get(t, at, "/app/hub%20a/negotiate?id=7&.kl=N&x=%20", at, with(upgrade,
+	r := get(t, at, "/app/hub%20a/negotiate?id=7&.kl=N&x=%20", at, with(upgradeHeaders,
 		"Cookie: session=1; theme=dark", "Authorization: Bearer t", "Origin: http://"+at, "User-Agent: browser/1", "Accept-Language: de",
 		"X-Forwarded-For: 192.0.2.1", "X-Forwarded-Proto: gopher", "X-Forwarded-Host: elsewhere", "Forwarded: for=192.0.2.1", "X_Forwarded_Host: elsewhere",
 		"X-Mine: 1", "X-Hop: 1", "Connection: X-Hop", "Sec-WebSocket-Protocol: a, b", "Kz-Redirect: follow")...)
@@ -135,7 +135,7 @@ func TestBackEndIsAskedWhatTheClientAsks(t *testing.T) {
 func TestBackEndBehindTwoProxies(t *testing.T) {
 	at, _, j := judged(t, freeport.Loopback("127.0.0.157"), "<accept-options><kz:trusted.proxies>127.0.0.0/8</kz:trusted.proxies></accept-options>", "")
 	public, _, _ := strings.Cut(at, ":")
-	get(t, at, "/app/", at, with(upgrade, "X-Forwarded-For: 198.51.100.7, 192.0.2.1", "X-Forwarded-Proto: https", "X-Forwarded-Host: "+public)...)
+	get(t, at, "/app/", at, with(upgradeHeaders, "X-Forwarded-For: 198.51.100.7, 192.0.2.1", "X-Forwarded-Proto: https", "X-Forwarded-Host: "+public)...)
 	h := j.last().Header
 	if got := []string{h.Get("X-Forwarded-For"), h.Get("X-Forwarded-Proto"), h.Get("X-Forwarded-Host")}; !slices.Equal(got, []string{"198.51.100.7, 192.0.2.1", "https", public}) {
 		t.Errorf("the back end is told %q", got)
@@ -146,7 +146,7 @@ func TestBackEndBehindTwoProxies(t *testing.T) {
 // asked. The cookies of operators are none of its business.
 func TestBackEndIsToldThePublicHost(t *testing.T) {
 	at, _, j := judged(t, freeport.Loopback("127.0.0.160"), "", "<kz:connect.host>public</kz:connect.host>")
-	r := get(t, at, "/app/", at, with(upgrade, "Origin: http://"+at, "Cookie: a=1; kzfast-0123abcd=secret; b=2")...)
+	r := get(t, at, "/app/", at, with(upgradeHeaders, "Origin: http://"+at, "Cookie: a=1; kzfast-0123abcd=secret; b=2")...)
 	if q := j.last(); r.StatusCode != 101 || q.Host != at || strings.Contains(q.Header.Get("Cookie"), "secret") || !strings.Contains(q.Header.Get("Cookie"), "a=1") {
 		t.Errorf("%s: asked %s with %v", r.Status, q.Host, q.Header)
 	}
@@ -189,7 +189,7 @@ func TestBackEndsRefusalReachesTheClient(t *testing.T) {
 			return tt.status, tt.body
 		}
 		j.mu.Unlock()
-		r := get(t, at, "/app/", at, upgrade...)
+		r := get(t, at, "/app/", at, upgradeHeaders...)
 		body, err := io.ReadAll(r.Body)
 		if r.StatusCode != tt.status || r.Header.Get(tt.name) != tt.value || string(body) != tt.body || err != nil {
 			t.Errorf("%d: got %s with %v and %d bytes, %v", tt.status, r.Status, r.Header, len(body), err)
@@ -216,7 +216,7 @@ func TestClientWhileTheBackEndThinks(t *testing.T) {
 		}
 		t.Cleanup(func() { c.Close() })
 		c.SetDeadline(time.Now().Add(patience))
-		io.WriteString(c, "GET /app/ HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgrade, "\r\n")+"\r\n\r\n"+more)
+		io.WriteString(c, "GET /app/ HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgradeHeaders, "\r\n")+"\r\n\r\n"+more)
 		return c
 	}
 	c := ask("\x82\x85\x00\x00\x00\x00early")
@@ -298,11 +298,11 @@ func TestNoWayAroundALogin(t *testing.T) {
 	start(t, s.realm("Basic", "")+service("all", "/", "")+service("admin", "/admin/", protected))
 	for path, want := range map[string]int{"/": 101, "/adm": 101, "/a%2Fb": 101, "/admin/": 401, "/admin": 401, "/ADMIN/x": 401, "/admin%2Fx": 401, "/admin;a=1/x": 401} {
 		n := j.count()
-		if r := get(t, at, path, at, upgrade...); r.StatusCode != want || (j.count() > n) != (want == 101) {
+		if r := get(t, at, path, at, upgradeHeaders...); r.StatusCode != want || (j.count() > n) != (want == 101) {
 			t.Errorf("%s: %s, and the back end was asked %d times; want %d", path, r.Status, j.count()-n, want)
 		}
 	}
-	if r := get(t, at, "/ADMIN/x", at, with(upgrade, "Authorization: Basic "+token("joe"))...); r.StatusCode != 101 {
+	if r := get(t, at, "/ADMIN/x", at, with(upgradeHeaders, "Authorization: Basic "+token("joe"))...); r.StatusCode != 101 {
 		t.Errorf("a user: %s", r.Status)
 	}
 	for _, emulated := range []bool{false, true} {

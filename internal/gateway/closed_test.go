@@ -85,7 +85,7 @@ func openForClosing(t *testing.T, at, raw, path string) *net.TCPConn {
 	if path == "" {
 		return conn
 	}
-	_, _ = io.WriteString(conn, "GET "+path+" HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgrade, "\r\n")+"\r\n\r\n")
+	_, _ = io.WriteString(conn, "GET "+path+" HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgradeHeaders, "\r\n")+"\r\n\r\n")
 	r, err := http.ReadResponse(bufio.NewReader(iotest.OneByteReader(conn)), nil)
 	if err != nil || r.StatusCode != http.StatusSwitchingProtocols {
 		t.Fatalf("%s: %v, %v", path, r, err)

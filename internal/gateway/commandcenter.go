@@ -1,17 +1,13 @@
 package gateway
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"log/slog"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/httpadapter"
@@ -22,29 +18,6 @@ import (
 // centerFolder is where configurations of KAAZING Gateway have the Command Center, below
 // the web root.
 const centerFolder = "commandcenter"
-
-// A center is the Command Center at an accept of a directory service.
-type center struct {
-	accept *conf.Accept
-	visits *visits
-	now    atomic.Pointer[http.Handler] // nil while the member starts
-}
-
-// ServeHTTP implements [http.Handler].
-func (c *center) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
-	h := c.now.Load()
-	if h == nil {
-		rw.Header().Set("Retry-After", "1")
-		http.Error(rw, "The gateway is starting.", http.StatusServiceUnavailable)
-		return
-	}
-	c.visits.active.Add(1)
-	defer c.visits.active.Add(-1)
-	ctx, cancel := context.WithCancel(r.Context())
-	defer cancel()
-	defer context.AfterFunc(c.visits.now(), cancel)()
-	(*h).ServeHTTP(rw, r.WithContext(ctx))
-}
 
 // hasCenter reports whether a directory service is there for the Command Center. Files of
 // its page that are still on disk are served as files.
@@ -64,28 +37,27 @@ func (l *services) hasCenter(c *conf.Service) bool {
 }
 
 // makeCenter has a directory service show the Command Center.
-func (l *services) makeCenter(s *service, at *visits) {
+func (l *services) makeCenter(s *service) {
 	s.isCenter = true
 	s.site = func(a *conf.Accept) (httpsite.Site, error) {
-		c := &center{accept: a, visits: at}
+		c := l.management.NewCommandCenter(a.URI)
 		l.centers = append(l.centers, c)
 		return httpadapter.New(c, httpadapter.Options{Layout: http1.LayoutDateLast}), nil
 	}
 }
 
 // openCenters lets operators in at the directory services.
-func (m *management) openCenters(l *services) {
+func (l *services) openCenters() {
 	for _, c := range l.centers {
-		u := c.accept.URI
+		u := c.URI
 		if !u.Secure() && u.Host != "localhost" && u.Host != "127.0.0.1" {
-			m.log.Warn("command center without TLS", "uri", u.String(), "reason", "passwords can be read on the way", "remedy", "use an https accept")
+			l.report.Log.Warn("command center without TLS", "uri", u.String(), "reason", "passwords can be read on the way", "remedy", "use an https accept")
 		}
 		if others, level := sameOrigin(l.list, u); len(others) > 0 {
-			m.log.Log(m.tasks.Ctx, level, "command center beside other pages", "uri", u.String(), "services", strings.Join(others, ", "),
+			l.report.Log.Log(l.lifetime.Ctx, level, "command center beside other pages", "uri", u.String(), "services", strings.Join(others, ", "),
 				"reason", "a script on their pages can act as a logged-in operator", "remedy", "give the Command Center its own port")
 		}
-		h := m.server.Folder(u.Path, u.Secure())
-		c.now.Store(&h)
+		l.management.OpenCommandCenter(c)
 	}
 }
 
@@ -104,32 +76,4 @@ func sameOrigin(all []*service, u conf.URI) (names []string, level slog.Level) {
 		}
 	}
 	return names, level
-}
-
-// visits are the requests of operators at services that clients reach. They may last for hours.
-type visits struct {
-	active atomic.Int64 // requests at a handler
-
-	mu     sync.Mutex
-	ctx    context.Context
-	cancel context.CancelFunc
-}
-
-func (v *visits) begin(until context.Context) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.ctx, v.cancel = context.WithCancel(until)
-}
-
-// now ends with the visits of the present.
-func (v *visits) now() context.Context {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.ctx
-}
-
-func (v *visits) end() {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.cancel()
 }

@@ -12,8 +12,8 @@ import (
 // in place has no use for it, since it copies nothing: see [shared].
 type component struct {
 	stage    startStage
-	Snapshot func(*Gateway, *wholeState)
-	Restore  func(*Gateway, *wholeState)
+	Snapshot func(*Gateway, *Snapshot)
+	Restore  func(*Gateway, *Snapshot)
 	// late has the snapshot taken when the loops have stopped. Otherwise they still run, and may be asked for their counts.
 	late bool
 }
@@ -28,96 +28,110 @@ const (
 	afterClients                    // the clients of the old process go on
 )
 
-// components lists them all. A new one also needs a field in [state], and is restored in the order of this list.
+// components lists them all. A new one also needs a field in [wire.State], and is restored in the order of this list.
 func components() []component {
 	return []component{{
 		stage: beforeBuild, late: true,
-		Snapshot: func(g *Gateway, s *wholeState) { s.Journal = g.report.Journal.Keep() },
-		Restore:  func(g *Gateway, s *wholeState) { g.report.Journal.Continue(&s.Journal) },
+		Snapshot: func(g *Gateway, s *Snapshot) { s.Journal = g.report.Journal.Keep() },
+		Restore:  func(g *Gateway, s *Snapshot) { g.report.Journal.Continue(&s.Journal) },
 	}, {
 		stage: beforeBuild, late: true, Snapshot: snapshotLog, Restore: restoreLog,
 	}, {
 		stage:    beforeBuild,
-		Snapshot: func(g *Gateway, s *wholeState) { s.Secret = g.secret },
-		Restore:  func(g *Gateway, s *wholeState) { g.secret = s.Secret },
+		Snapshot: func(g *Gateway, s *Snapshot) { s.Secret = g.secret },
+		Restore:  func(g *Gateway, s *Snapshot) { g.secret = s.Secret },
 	}, {
 		stage:    beforeBuild,
-		Snapshot: func(g *Gateway, s *wholeState) { s.Members.Names = g.names.Snapshot() },
-		Restore:  func(g *Gateway, s *wholeState) { g.names.Restore(s.Members.Names) },
+		Snapshot: func(g *Gateway, s *Snapshot) { s.Members.Names = g.names.Snapshot() },
+		Restore:  func(g *Gateway, s *Snapshot) { g.names.Restore(s.Members.Names) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.Began, s.Reloads = g.process.began, g.process.reloads+1 },
-		Restore:  func(g *Gateway, s *wholeState) { g.process.began, g.process.reloads = s.Began, s.Reloads },
+		Snapshot: func(g *Gateway, s *Snapshot) { s.Began, s.Reloads = g.process.Began, g.process.Reloads+1 },
+		Restore:  func(g *Gateway, s *Snapshot) { g.process.Began, g.process.Reloads = s.Began, s.Reloads },
+	}, {
+		stage: beforeClients,
+		Snapshot: func(g *Gateway, s *Snapshot) {
+			s.Doors = append(g.management.SaveListeners(), accessPipes(g)...)
+		},
+		Restore: func(g *Gateway, s *Snapshot) { g.management.InheritListeners(s.Doors) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.Doors = append(g.management.listeners.Keep(), accessPipes(g)...) },
-		Restore:  func(g *Gateway, s *wholeState) { g.management.inherit(s.Doors) },
+		Snapshot: func(g *Gateway, s *Snapshot) { s.Monitoring.Operators = g.management.API.Keep() },
+		Restore:  func(g *Gateway, s *Snapshot) { g.management.Snapshot = s.Monitoring.Operators },
 	}, {
-		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Operators = g.management.server.Keep() },
-		Restore:  func(g *Gateway, s *wholeState) { g.management.snapshot = s.seen.Operators },
-	}, {
-		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.Handshakes = g.clientLimits.Keep(time.Now()) },
-		Restore:  func(g *Gateway, s *wholeState) { g.clientLimits.Resume(s.seen.Counts.Handshakes, time.Now()) },
-	}, {
-		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.Failures = g.logins.Snapshot() },
-		Restore:  func(g *Gateway, s *wholeState) { g.logins.Restore(s.seen.Counts.Failures) },
-	}, {
-		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.Refusals = g.refusals.Snapshot(g.services.routes()) },
-		Restore: func(g *Gateway, s *wholeState) {
-			g.refusals.Restore(s.seen.Counts.Refusals, g.services.nextRoutes(s.Routes))
+		stage: beforeClients,
+		Snapshot: func(g *Gateway, s *Snapshot) {
+			s.Monitoring.Counts.Handshakes = g.clientLimits.Keep(time.Now())
+		},
+		Restore: func(g *Gateway, s *Snapshot) {
+			g.clientLimits.Resume(s.Monitoring.Counts.Handshakes, time.Now())
 		},
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Closed = g.traffic.SnapshotClosed() },
-		Restore:  func(g *Gateway, s *wholeState) { g.traffic.RestoreClosed(s.seen.Closed) },
+		Snapshot: func(g *Gateway, s *Snapshot) { s.Monitoring.Counts.Failures = g.logins.Snapshot() },
+		Restore:  func(g *Gateway, s *Snapshot) { g.logins.Restore(s.Monitoring.Counts.Failures) },
 	}, {
-		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.Returns = returns.Snapshot(g.services.routes()) },
-		Restore: func(g *Gateway, s *wholeState) {
-			returns.Restore(s.seen.Counts.Returns, g.services.nextRoutes(s.Routes))
+		stage: beforeClients,
+		Snapshot: func(g *Gateway, s *Snapshot) {
+			s.Monitoring.Counts.Refusals = g.refusals.Snapshot(g.catalog.Routes())
+		},
+		Restore: func(g *Gateway, s *Snapshot) {
+			g.refusals.Restore(s.Monitoring.Counts.Refusals, g.catalog.NextRoutes(s.Routes))
 		},
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.SentOn = g.balancers.Snapshot() },
-		Restore:  func(g *Gateway, s *wholeState) { g.balancers.Restore(s.seen.Counts.SentOn) },
+		Snapshot: func(g *Gateway, s *Snapshot) { s.Monitoring.Closed = g.traffic.SnapshotClosed() },
+		Restore:  func(g *Gateway, s *Snapshot) { g.traffic.RestoreClosed(s.Monitoring.Closed) },
+	}, {
+		stage: beforeClients,
+		Snapshot: func(g *Gateway, s *Snapshot) {
+			s.Monitoring.Counts.Returns = returns.Snapshot(g.catalog.Routes())
+		},
+		Restore: func(g *Gateway, s *Snapshot) {
+			returns.Restore(s.Monitoring.Counts.Returns, g.catalog.NextRoutes(s.Routes))
+		},
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.Sent = g.members.Table.KeepSent() },
-		Restore:  func(g *Gateway, s *wholeState) { g.members.Table.ResumeSent(s.seen.Counts.Sent) },
+		Snapshot: func(g *Gateway, s *Snapshot) { s.Monitoring.Counts.SentOn = g.balancers.Snapshot() },
+		Restore:  func(g *Gateway, s *Snapshot) { g.balancers.Restore(s.Monitoring.Counts.SentOn) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.Steering.Halted = g.services.snapshotHalted() },
-		Restore:  func(g *Gateway, s *wholeState) { g.services.restoreHalted(s.Steering.Halted) },
+		Snapshot: func(g *Gateway, s *Snapshot) { s.Monitoring.Counts.Sent = g.members.Table.KeepSent() },
+		Restore:  func(g *Gateway, s *Snapshot) { g.members.Table.ResumeSent(s.Monitoring.Counts.Sent) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.Steering.Down = g.services.snapshotHealth() },
-		Restore:  func(g *Gateway, s *wholeState) { g.services.restoreHealth(s.Steering.Down) },
+		Snapshot: func(g *Gateway, s *Snapshot) { s.Steering.Halted = g.services.snapshotHalted() },
+		Restore:  func(g *Gateway, s *Snapshot) { g.services.restoreHalted(s.Steering.Halted) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.Steering.Orders, s.Steering.BackEnds = g.backendDrains.Snapshot() },
-		Restore:  func(g *Gateway, s *wholeState) { g.backendDrains.Restore(s.Steering.Orders, s.Steering.BackEnds) },
+		Snapshot: func(g *Gateway, s *Snapshot) { s.Steering.Down = g.services.snapshotHealth() },
+		Restore:  func(g *Gateway, s *Snapshot) { g.services.restoreHealth(s.Steering.Down) },
+	}, {
+		stage: beforeClients,
+		Snapshot: func(g *Gateway, s *Snapshot) {
+			s.Steering.Orders, s.Steering.BackEnds = g.backendDrains.Snapshot()
+		},
+		Restore: func(g *Gateway, s *Snapshot) {
+			g.backendDrains.Restore(s.Steering.Orders, s.Steering.BackEnds)
+		},
 	}, {
 		stage: beforeClients, Snapshot: snapshotAdvert, Restore: restoreAdvert,
 	}, {
 		stage:    afterJoin,
-		Snapshot: func(g *Gateway, s *wholeState) { g.members.Snapshot(&s.Members) },
-		Restore:  func(g *Gateway, s *wholeState) { g.members.Restore(&s.Members) },
+		Snapshot: func(g *Gateway, s *Snapshot) { g.members.Snapshot(&s.Members) },
+		Restore:  func(g *Gateway, s *Snapshot) { g.members.Restore(&s.Members) },
 	}, {
 		stage:    afterClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.Steering.Drain = g.drain.snapshot() },
-		Restore:  func(g *Gateway, s *wholeState) { g.drain.restore(s.Steering.Drain) },
+		Snapshot: func(g *Gateway, s *Snapshot) { s.Steering.Drain = g.drain.Snapshot() },
+		Restore:  func(g *Gateway, s *Snapshot) { g.drain.Restore(s.Steering.Drain) },
 	}}
 }
 
-// snapshot puts the components into s, either the late ones or the others.
-func (u *upgrader) snapshot(s *wholeState, late bool) {
+// saveComponents puts the components into s, either the late ones or the others.
+func (g *Gateway) saveComponents(s *Snapshot, late bool) {
 	for _, c := range components() {
 		if c.late == late {
-			c.Snapshot(u.Gateway, s)
+			c.Snapshot(g, s)
 		}
 	}
 }
@@ -134,15 +148,11 @@ func (g *Gateway) restore(at startStage) {
 	}
 }
 
-func snapshotLog(g *Gateway, s *wholeState) {
+func snapshotLog(g *Gateway, s *Snapshot) {
 	if log := g.given.Log; log != nil {
 		s.Log = log.Keep()
 	}
 }
-
-// pipeNetwork marks the pipe of an access log among the [state.Doors]. Every release closes those that it has no use for,
-// and only once it has opened its own access log.
-const pipeNetwork = "pipe"
 
 func accessPipes(g *Gateway) (list []inherit.Kept) {
 	if g.given.Log == nil {
@@ -150,31 +160,51 @@ func accessPipes(g *Gateway) (list []inherit.Kept) {
 	}
 	for path, pipe := range g.given.Log.AccessPipes() {
 		if fd := inherit.Copy(pipe); fd > 0 {
-			list = append(list, inherit.Kept{Network: pipeNetwork, Addr: path, FD: fd})
+			list = append(list, inherit.Kept{Network: PipeNetwork, Addr: path, FD: fd})
 		}
 	}
 	return list
 }
 
-func restoreLog(g *Gateway, s *wholeState) {
+func restoreLog(g *Gateway, s *Snapshot) {
 	if log := g.given.Log; log != nil {
-		s.err = log.Resume(s.Log)
+		s.RestoreErr = log.Resume(s.Log)
 	}
 }
 
-func snapshotAdvert(g *Gateway, s *wholeState) {
+func snapshotAdvert(g *Gateway, s *Snapshot) {
 	k := &s.Steering
 	k.State, k.Since, k.Full, k.Off = g.members.Own.Snapshot()
 	k.PreviousProbe, k.LatestProbe = g.members.Own.Probes.Snapshot()
 }
 
 // restoreAdvert also closes the routes of a member that an operator drains, so that no client is let in after the linger.
-func restoreAdvert(g *Gateway, s *wholeState) {
+func restoreAdvert(g *Gateway, s *Snapshot) {
 	k := &s.Steering
 	g.members.Own.Probes.Restore(k.PreviousProbe, k.LatestProbe)
 	off := slices.DeleteFunc(k.Off, func(ref [2]string) bool { return !g.services.offers(ref[0], ref[1]) })
 	if g.members.Own.Restore(k.State, k.Since, k.Full, off) && k.Drain != nil {
 		g.refuseNew(time.Now().After(k.Drain.LingersUntil))
 		g.setPortsClosed(k.Drain.PortsClosed)
+	}
+}
+
+func (l *services) snapshotHealth() (list []DownEndpoints) {
+	for _, s := range l.list {
+		if s.conf.HTTPProxy == nil {
+			continue
+		}
+		if snapshot, _ := s.pool().Snapshot(); !snapshot.IsEmpty() {
+			list = append(list, DownEndpoints{Service: s.conf.Name, Pool: *snapshot})
+		}
+	}
+	return list
+}
+
+func (l *services) restoreHealth(list []DownEndpoints) {
+	for _, d := range list {
+		if s := l.formerly(d.Service); s != nil && s.pool() != nil {
+			s.pool().Restore(&d.Pool)
+		}
 	}
 }

@@ -32,7 +32,7 @@ func openPacker(t *testing.T, at, path string) *packer {
 	t.Cleanup(func() { c.Close() })
 	c.SetDeadline(time.Now().Add(patience))
 	p := &packer{t, c, bufio.NewReader(c)}
-	io.WriteString(c, "GET "+path+" HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgrade, "\r\n")+"\r\nSec-WebSocket-Extensions: permessage-deflate; client_max_window_bits\r\n\r\n")
+	io.WriteString(c, "GET "+path+" HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgradeHeaders, "\r\n")+"\r\nSec-WebSocket-Extensions: permessage-deflate; client_max_window_bits\r\n\r\n")
 	r, err := http.ReadResponse(p.in, nil)
 	if err != nil || r.StatusCode != 101 || !strings.HasPrefix(r.Header.Get("Sec-WebSocket-Extensions"), "permessage-deflate") {
 		t.Fatalf("%v, %v", r, err)

@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/kzfast/kzfast/internal/admin/api"
-
 	"golang.org/x/sync/singleflight"
 
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/members"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/trust"
@@ -63,7 +62,7 @@ func (c *condition) Serving() error {
 	if c.own.Now() == api.Starting {
 		return errors.New("the member is starting")
 	}
-	if c.services.drain.isComplete() {
+	if c.services.drain.IsComplete() {
 		return errors.New("the member has drained")
 	}
 	return nil

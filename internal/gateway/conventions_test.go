@@ -26,7 +26,7 @@ func TestMethodPrefixDoesNotAvoidARule(t *testing.T) {
 	}))
 	start(t, b.realm("Basic", "")+b.service("/", "")+b.service("/admin/", protected)+b.service("/internal/", acceptOptions(otherSubnet))+
 		b.service("/sso/", acceptOptions("<kz:forward.auth>http://"+login+"/</kz:forward.auth>")))
-	for _, carrier := range [][]string{nil, {"Sec-WebSocket-Key: x"}, upgrade} {
+	for _, carrier := range [][]string{nil, {"Sec-WebSocket-Key: x"}, upgradeHeaders} {
 		lines := with(carrier, "X-Origin: http://"+b.at, "X-Origin-http%3A%2F%2F"+strings.Replace(b.at, ":", "%3A", 1)+": http://"+b.at)
 		b.refuses(401, "/;get/admin/x", lines...)
 		b.refuses(401, "/;get/sso/x", lines...)
@@ -173,8 +173,8 @@ func TestBalancerGivesTheServiceItsOwnPath(t *testing.T) {
 	public := "ws://" + b.at + "/a/longer/path"
 	start(t, "<kz:gateway><kz:balance.port-mapping>allowed</kz:balance.port-mapping></kz:gateway>"+
 		serviceXML("balancer", "balancer", public, "")+b.service("ws://"+b.at+"/live", "<balance>"+public+"</balance>"))
-	b.forwards("GET /live", "/a/longer/path", upgrade...)
-	b.forwards("GET /live/room", "/a/longer/path/room", upgrade...)
+	b.forwards("GET /live", "/a/longer/path", upgradeHeaders...)
+	b.forwards("GET /live/room", "/a/longer/path/room", upgradeHeaders...)
 }
 
 const noConventions = "<kz:kaazing.conventions>off</kz:kaazing.conventions>"
@@ -193,7 +193,7 @@ func TestConventionsOffForwardsUntouched(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newSharedBackend(t)
 			start(t, b.realm("Basic", "")+config(b)+b.service("/admin/", protected+acceptOptions(noConventions)))
-			for _, carrier := range [][]string{nil, upgrade} {
+			for _, carrier := range [][]string{nil, upgradeHeaders} {
 				for _, target := range []string{
 					"/;get/x", "/;delete/x", "/x/;a/", "/x/;e/cbm", "/;api/get-cookies", "/x?.km=D", "/?.kr=xs", "/x?.ko=null&.ksn=x", "/clientaccesspolicy.xml",
 				} {
@@ -213,7 +213,7 @@ func TestConventionsOffLeavesOtherServicesAndOurClientsAlone(t *testing.T) {
 	start(t, b.service("/", acceptOptions(noConventions))+b.service("ws://"+b.at+"/old", anyPage)+b.service("ws://"+b.at+"/new", acceptOptions(noConventions)))
 	b.forwards("GET /old", "/;post/old/;e/cbm", "X-Origin: null", "X-Origin-null: null")
 	b.forwards("GET /new/;e/cbm", "/new/;e/cbm") // by the http.proxy
-	b.forwards("GET /new?.km=D", "/new?.km=D&.kl=Y&.kh=word", upgrade...)
+	b.forwards("GET /new?.km=D", "/new?.km=D&.kl=Y&.kh=word", upgradeHeaders...)
 	mustEcho(t, "127.0.0.1", "ws://"+b.at+"/new")
 	mustEcho(t, "127.0.0.1", "ws://"+b.at+"/new", func(o *client.Options) { o.InBand = true })
 }
@@ -263,7 +263,7 @@ func TestLoginRedirectOfAHandshakeIsMarked(t *testing.T) {
 	b, login := newSharedBackend(t), localAddr(t)
 	serve(t, login, http.RedirectHandler("https://id.example/live", http.StatusMovedPermanently))
 	start(t, b.service("/", acceptOptions("<kz:forward.auth>http://"+login+"/</kz:forward.auth>")))
-	if handshake, page := get(t, b.at, "/live", b.at, upgrade...), get(t, b.at, "/live", b.at); handshake.Header.Get("Kz-Redirect") != "login" || page.Header["Kz-Redirect"] != nil {
+	if handshake, page := get(t, b.at, "/live", b.at, upgradeHeaders...), get(t, b.at, "/live", b.at); handshake.Header.Get("Kz-Redirect") != "login" || page.Header["Kz-Redirect"] != nil {
 		t.Errorf("a handshake has got %v, and a page %v", handshake.Header, page.Header)
 	}
 }

@@ -44,7 +44,7 @@ func (r limitRig) dial(network, text string) net.Conn {
 // mute opens a WebSocket that neither reads further nor answers pings.
 func (r limitRig) mute() net.Conn {
 	r.t.Helper()
-	c := r.dial("tcp", "GET /s HTTP/1.1\r\nHost: "+r.at+"\r\n"+strings.Join(upgrade, "\r\n")+"\r\n\r\n")
+	c := r.dial("tcp", "GET /s HTTP/1.1\r\nHost: "+r.at+"\r\n"+strings.Join(upgradeHeaders, "\r\n")+"\r\n\r\n")
 	if _, err := c.Read(make([]byte, 1024)); err != nil {
 		r.t.Fatal(err)
 	}

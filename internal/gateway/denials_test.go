@@ -36,7 +36,7 @@ func TestRefusalsNameTheCauseTheHostAndTheUser(t *testing.T) {
 		{at, "/one", guess, 429, "this user or client has too many failed logins", "<b>ann"},
 		{"elsewhere.example:81", "/one", joe, 404, "no service accepts", ""},
 	} {
-		if r := get(t, at, c.path, c.host, with(upgrade, c.login)...); r.StatusCode != c.status {
+		if r := get(t, at, c.path, c.host, with(upgradeHeaders, c.login)...); r.StatusCode != c.status {
 			t.Fatalf("%s: %s, want %d", c.reason, r.Status, c.status)
 		}
 		listed := g.report.Journal.Refusals()

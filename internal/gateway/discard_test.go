@@ -22,7 +22,7 @@ func TestInputAfterARefusalIsDiscardedSlowly(t *testing.T) {
 		host  = " HTTP/1.1\r\nHost: gw.test\r\n"
 	)
 	tooLong := "GET /echo" + host + "X-Long: " + strings.Repeat("x", 100_000)
-	tooBig := "GET /echo" + host + strings.Join(upgrade, "\r\n") + "\r\n\r\n\x82\xff\x00\x00\x00\x01\x00\x00\x00\x00mask"
+	tooBig := "GET /echo" + host + strings.Join(upgradeHeaders, "\r\n") + "\r\n\r\n\x82\xff\x00\x00\x00\x01\x00\x00\x00\x00mask"
 	for name, tt := range map[string]struct{ scheme, protocol, request, want string }{
 		"431":            {"ws", "", tooLong, "HTTP/1.1 431"},
 		"413":            {"ws", "", "POST /echo/;e/cb" + host + "X-WebSocket-Version: wseb-1.0\r\nContent-Length: 1000000000\r\n\r\n", "HTTP/1.1 413"},

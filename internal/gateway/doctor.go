@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -9,15 +10,15 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/util/resolver"
-
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/listeners/accept"
 	"github.com/kzfast/kzfast/internal/members"
 	"github.com/kzfast/kzfast/internal/operators/report"
 	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/panics"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // A doctor looks for faults: thoroughly when an operator asks, and once a second for alarms.
@@ -48,7 +49,7 @@ func (g *Gateway) doctor() *doctor {
 	d := &doctor{cfg: g.cfg, panics: &g.panics, member: g.members.ID}
 	d.examinations = []examination{
 		{"open files", "the open file limit is high enough", d.checkFiles},
-		{"io_uring", "busy event loops send through io_uring", g.process.checkRing},
+		{"io_uring", "busy event loops send through io_uring", g.process.CheckIOUring},
 		{"addresses", "the host names given to clients resolve", d.checkNames},
 		{"public names", "balancer host names resolve to this member, and only to members", g.members.CheckPublicNames},
 		{"client ports", "this member can reach all ports that clients are sent to", g.members.Reach.Check},
@@ -62,7 +63,7 @@ func (g *Gateway) doctor() *doctor {
 		{"configuration", "", d.checkNotes},
 	}
 	backends := func(now time.Time) []api.Trouble { return g.services.blameFeedPaths(g.backends.Troubles(now)) }
-	d.troubles = []func(time.Time) []api.Trouble{backends, g.services.handoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.troubles}
+	d.troubles = []func(time.Time) []api.Trouble{backends, g.services.handoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.Troubles}
 	d.troubles = append(d.troubles, g.network.Troubles, g.report.Troubles, g.relayed.Troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
 	d.troubles = append(d.troubles, members.Verdicts{Members: g.members}.Troubles) // its member_unreached replaces that of g.members
 	d.troubles = append(d.troubles, func(time.Time) []api.Trouble { return missingAlarms(g.given.Missing) })
@@ -155,4 +156,19 @@ func (d *doctor) checkNotes(context.Context) (list []api.Finding) {
 // ExplainRequest implements [admin.Doctor].
 func (d *doctor) ExplainRequest(q api.Inquiry) (*api.Explanation, error) {
 	return d.explain(q)
+}
+
+// missingAlarms returns an alarm for each resource that the process has gone on without.
+func missingAlarms(resources *missing.Resources) (list []api.Trouble) {
+	for _, r := range resources.List() {
+		a := api.Alarm{
+			Name: "resource_missing", Severity: api.Warning, About: r.Name,
+			Text: fmt.Sprintf("this member runs without %s, and keeps trying: %v", r.Name, r.Err), Remedy: r.Remedy,
+		}
+		if r.Critical {
+			a.Severity = api.Critical
+		}
+		list = append(list, api.Trouble{Alarm: a})
+	}
+	return list
 }

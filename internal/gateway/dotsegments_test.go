@@ -41,7 +41,7 @@ func TestDotSegmentsReachNoOtherService(t *testing.T) {
 	start(t, httpProxyAt("s3", "http://"+at+"/", backendURL(t, echoTarget), forwardsDots)+s.directory("http://"+at+"/files/", "", "")+
 		serviceXML("chat", "proxy", "ws://"+at+"/chat/", "<connect>ws://"+localAddr(t)+"/</connect><connect-options><kz:connect.request>client</kz:connect.request></connect-options>"))
 	for _, target := range []string{"/files/./page.html", "/chat/./room", "/chat/;e/../cb", "/x/../chat/"} {
-		for _, lines := range [][]string{nil, upgrade} {
+		for _, lines := range [][]string{nil, upgradeHeaders} {
 			if r := get(t, at, target, at, lines...); r.StatusCode != 400 {
 				t.Errorf("%s, handshake %v: %s, want 400", target, lines != nil, r.Status)
 			}

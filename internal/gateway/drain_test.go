@@ -83,7 +83,7 @@ func TestDrainOfASilentClient(t *testing.T) {
 	}
 	defer c.Close()
 	c.SetDeadline(time.Now().Add(patience))
-	fmt.Fprintf(c, "GET /echo HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", at, strings.Join(upgrade, "\r\n"))
+	fmt.Fprintf(c, "GET /echo HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", at, strings.Join(upgradeHeaders, "\r\n"))
 	head := make([]byte, 0, 1024)
 	for !strings.HasSuffix(string(head), "\r\n\r\n") {
 		var b [1]byte

@@ -84,7 +84,7 @@ func newPlainPair(t *testing.T, mode string) *plainPair {
 	p.config = config(p.addrs[0], seed)
 	p.reloading = startReloading(t, p.config)
 	p.other = start(t, config(p.addrs[1], freeport.New(t)))
-	eventually(t, "the other member takes clients", func() bool { ready, _ := p.drain.takers(); return ready == 1 })
+	eventually(t, "the other member takes clients", func() bool { ready, _ := p.drain.Takers(); return ready == 1 })
 	return p
 }
 
@@ -99,7 +99,7 @@ func (p *plainPair) beginDrain(deadline time.Duration, force bool) {
 	if err := p.drain.Drain(deadline, force); err != nil {
 		p.t.Fatal(err)
 	}
-	eventually(p.t, "the drain takes effect", p.services.routes()[0].Draining.Load)
+	eventually(p.t, "the drain takes effect", p.catalog.Routes()[0].Draining.Load)
 }
 
 func (p *plainPair) isListening() bool {
@@ -197,8 +197,8 @@ func TestDrainAnnouncesTheEndOfKeepAlive(t *testing.T) {
 				t.Fatal(err)
 			}
 			if tt.linger == "1 ms" {
-				g.drain.closeRoutes(t.Context())
-				g.drain.closeIdle(t.Context())
+				g.drain.CloseRoutes(t.Context())
+				g.drain.CloseIdle(t.Context())
 			}
 			close(release)
 			testkit.Must(io.ReadAll(first))

@@ -21,13 +21,13 @@ func TestDrainPostponesMovesUntilAllOldPodsDrain(t *testing.T) {
 	}
 	first, second := pod("gw-old-a", from, seed), pod("gw-old-b", localAddr(t), freeport.New(t))
 	pod("gw-new-a", to, freeport.New(t))
-	eventually(t, "the others take clients", func() bool { ready, _ := first.drain.takers(); return ready == 2 })
+	eventually(t, "the others take clients", func() bool { ready, _ := first.drain.Takers(); return ready == 2 })
 	client := startMover(t, uri, false, inTurn(from, to))
 
 	if err := first.drain.Drain(time.Hour, true); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(keepAliveGrace + 5*draining.Interval) // when it would have moved
+	time.Sleep(KeepAliveGrace + 5*draining.Interval) // when it would have moved
 	if client.moves.Load() > 0 {
 		t.Fatal("the client has moved while an old pod accepts clients")
 	}

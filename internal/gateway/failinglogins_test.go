@@ -17,7 +17,7 @@ func TestLoginServerGone(t *testing.T) {
 	server, at := freeport.At(t, ip), freeport.At(t, ip)
 	g := start(t, "<security>"+realmOfServer("staff", "Basic", "kz:http", "<url>http://"+server+"</url>")+"</security>"+guarded(at, "staff"))
 	login := func() int {
-		return get(t, at, "/staff", at, with(upgrade, fmt.Sprint("Authorization: Basic ", token("joe")))...).StatusCode
+		return get(t, at, "/staff", at, with(upgradeHeaders, fmt.Sprint("Authorization: Basic ", token("joe")))...).StatusCode
 	}
 	now := time.Now()
 	look := func() int {
@@ -41,7 +41,7 @@ func TestLoginServerGoneForSome(t *testing.T) {
 	realm = strings.Replace(realm, "</login-modules>", "<login-module><type>kz:http</type><success>required</success><options><url>http://"+server+"</url></options></login-module></login-modules>", 1)
 	start(t, realm+guarded(at, "demo"))
 	login := func(name string) int {
-		return get(t, at, "/demo", at, with(upgrade, fmt.Sprint("Authorization: Basic ", token(name)))...).StatusCode
+		return get(t, at, "/demo", at, with(upgradeHeaders, fmt.Sprint("Authorization: Basic ", token(name)))...).StatusCode
 	}
 	if stranger, joe := login("stranger"), login("joe"); stranger != 503 || joe != 101 {
 		t.Fatalf("the server's user gets %d, that of the file %d", stranger, joe)

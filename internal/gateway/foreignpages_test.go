@@ -66,7 +66,7 @@ func TestLoginHoldsHoweverThePathIsWritten(t *testing.T) {
 		}
 	}
 	for _, target := range []string{"/ADMIN/live", "/Chat", "/chat."} { // http.proxy tunnels WebSockets
-		if got := headOf(t, at, "GET "+target+" HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgrade, "\r\n")+"\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.1 401 ") {
+		if got := headOf(t, at, "GET "+target+" HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgradeHeaders, "\r\n")+"\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.1 401 ") {
 			t.Errorf("WebSocket at %s without a login: %.40q", target, got)
 		}
 	}

@@ -27,7 +27,7 @@ var hostForwarders = map[string]struct{ scheme, elements string }{
 
 // claimHost returns a handshake with host in every header that can forward one.
 func claimHost(host string) []string {
-	return with(upgrade, "X-Forwarded-For: 192.0.2.1", "X-Forwarded-Host: "+host, "X_Forwarded_Host: "+host, `Forwarded: for=192.0.2.1;host="`+host+`"`)
+	return with(upgradeHeaders, "X-Forwarded-For: 192.0.2.1", "X-Forwarded-Host: "+host, "X_Forwarded_Host: "+host, `Forwarded: for=192.0.2.1;host="`+host+`"`)
 }
 
 // checkHostAtBackend checks that the backend has got host in Host if it counts, and nowhere if it does not.
@@ -132,7 +132,7 @@ func TestForwardedWithoutForLeavesTheClientToXForwardedFor(t *testing.T) {
 	start(t, "<service><name>echo</name><accept>ws://"+at+"/</accept><type>echo</type><accept-options>"+trustLoopback+
 		"<kz:client.deny>192.0.2.0/24</kz:client.deny></accept-options></service>")
 	for client, want := range map[string]int{"198.51.100.7": 101, "192.0.2.7": 403} {
-		if r := get(t, at, "/", at, with(upgrade, "X-Forwarded-For: "+client, "Forwarded: proto=https;host=localhost")...); r.StatusCode != want {
+		if r := get(t, at, "/", at, with(upgradeHeaders, "X-Forwarded-For: "+client, "Forwarded: proto=https;host=localhost")...); r.StatusCode != want {
 			t.Errorf("%s: %s, want %d", client, r.Status, want)
 		}
 	}
@@ -151,7 +151,7 @@ func TestTrustedForwardedGivesTheSchemeAndTheHost(t *testing.T) {
 		{"Forwarded: for=192.0.2.1;proto=https\nX-Forwarded-Proto: http", "http://app.test"},
 		{"Forwarded: proto=https\nX-Forwarded-For: 192.0.2.1", "http://app.test"},
 	} {
-		if r := get(t, at, "/", "app.test", with(upgrade, strings.Split(tt.lines, "\n")...)...); r.StatusCode != 101 {
+		if r := get(t, at, "/", "app.test", with(upgradeHeaders, strings.Split(tt.lines, "\n")...)...); r.StatusCode != 101 {
 			t.Fatal(r.Status)
 		}
 		if h := j.last().Header; h.Get("X-Forwarded-Proto")+"://"+h.Get("X-Forwarded-Host") != tt.want {

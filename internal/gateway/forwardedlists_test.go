@@ -60,7 +60,7 @@ func TestForwardingHeadersAreLists(t *testing.T) {
 				service.elements+"<accept-options><tcp.bind>"+at+"</tcp.bind>"+trustLoopback+"</accept-options></service>")
 			for form, linesOf := range listForms {
 				for _, c := range cases {
-					lines := with(upgrade, "Origin: "+c.want) // a page of the site itself
+					lines := with(upgradeHeaders, "Origin: "+c.want) // a page of the site itself
 					for _, line := range c.lines {
 						written := linesOf(line)
 						isSingleLine := strings.HasPrefix(line, "X-Forwarded-Proto") || strings.HasPrefix(line, "X-Forwarded-Host")

@@ -215,7 +215,7 @@ func TestRejectionForAnotherReasonKeepsCompression(t *testing.T) {
 		c := testkit.Must(net.Dial("tcp", r.at))
 		defer c.Close()
 		c.SetDeadline(time.Now().Add(patience))
-		fmt.Fprintf(c, "GET /?bad HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", r.at, strings.Join(with(upgrade, deflateOffer, "Kz-Session: word"), "\r\n"))
+		fmt.Fprintf(c, "GET /?bad HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", r.at, strings.Join(with(upgradeHeaders, deflateOffer, "Kz-Session: word"), "\r\n"))
 		if res, err := http.ReadResponse(bufio.NewReader(c), nil); err != nil || res.StatusCode != http.StatusBadRequest {
 			t.Fatalf("got %v, %v; want the backend's 400", res, err)
 		}

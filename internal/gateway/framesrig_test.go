@@ -130,7 +130,7 @@ func (r *frameRig) dial(target string, lines ...string) *frameEnd {
 	c := testkit.Must(net.Dial("tcp", r.at))
 	r.t.Cleanup(func() { c.Close() })
 	c.SetDeadline(time.Now().Add(patience))
-	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", target, r.at, strings.Join(with(upgrade, lines...), "\r\n"))
+	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", target, r.at, strings.Join(with(upgradeHeaders, lines...), "\r\n"))
 	e := &frameEnd{t: r.t, Conn: c, in: bufio.NewReader(c), isClient: true}
 	res, err := http.ReadResponse(e.in, nil)
 	if err != nil || res.StatusCode != http.StatusSwitchingProtocols {

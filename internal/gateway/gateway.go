@@ -8,15 +8,13 @@ import (
 	"log/slog"
 	"net/netip"
 	"runtime"
+	"sync/atomic"
 	"time"
-
-	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/logs"
-	"github.com/kzfast/kzfast/internal/reload/registry"
 
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/backends"
 	"github.com/kzfast/kzfast/internal/backends/backendrelay"
@@ -26,10 +24,12 @@ import (
 	"github.com/kzfast/kzfast/internal/listeners/refusals"
 	"github.com/kzfast/kzfast/internal/login"
 	"github.com/kzfast/kzfast/internal/login/logincache"
+	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/members"
 	"github.com/kzfast/kzfast/internal/members/balancers"
 	"github.com/kzfast/kzfast/internal/operators/bulletin"
 	"github.com/kzfast/kzfast/internal/operators/traffic"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/trust"
@@ -75,7 +75,7 @@ type Gateway struct {
 	tasks *tasks.Group    // end when the next generation takes over
 
 	bulletin *bulletin.Bulletin
-	process  process
+	process  Info
 
 	stores    *trust.Stores
 	dial      *dial.Dialer
@@ -91,10 +91,12 @@ type Gateway struct {
 	tunnels   *tunnels.Tunnels
 	services  *services
 
-	migration *migration
+	catalog   *Catalog
+	migration *Migration
+	hasServed atomic.Bool // The loops run with this generation, or have done so.
 
-	before    *wholeState // from which Start goes on after an upgrade; nil: from nothing
-	committed bool        // the old process cannot go on any more
+	before    *Snapshot // from which Start goes on after an upgrade; nil: from nothing
+	committed bool      // the old process cannot go on any more
 }
 
 // New builds a gateway of cfg. Nothing listens yet, but names are resolved.
@@ -119,8 +121,7 @@ func New(cfg *conf.Config, o Options) (*Gateway, error) {
 // newGeneration builds the generation that follows previous, or the first generation if that is nil.
 func newGeneration(cfg *conf.Config, o Options, previous *Gateway) (*Gateway, error) {
 	g := &Gateway{cfg: cfg, log: o.Logger, given: o, tasks: tasks.New(), stores: trust.New(cfg, o.Logger)}
-	g.migration = &migration{g: g}
-	g.stores.TrustChanged = g.migration.onTrustChanged
+	g.stores.TrustChanged = builder{g}.onTrustChanged
 	if err := (builder{g}).build(previous); err != nil {
 		g.discard()
 		if previous == nil {
@@ -180,11 +181,11 @@ type builder struct{ *Gateway }
 func (g builder) isFirst() bool { return g.current.Load() == g.Gateway }
 
 func (g builder) build(previous *Gateway) (err error) {
-	g.process = process{version: g.given.Version, cfg: g.cfg, loops: cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAXPROCS(0))}
+	g.process = Info{Version: g.given.Version, Config: g.cfg, Loops: cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAXPROCS(0))}
 	if previous != nil {
 		g.shared = previous.shared
 		if g.cfg.Gateway.Loops == previous.cfg.Gateway.Loops { // the number of processors may have changed
-			g.process.loops = previous.loops()
+			g.process.Loops = previous.loops()
 		}
 	} else {
 		g.shared = newShared(&g.given)
@@ -210,6 +211,7 @@ func (g builder) build(previous *Gateway) (err error) {
 	if err = g.listeners.Plan(); err != nil {
 		return err
 	}
+	g.buildMigration()
 	g.stores.OpenClientKeys()
 	g.balancers.Relays = g.dial.NewRelays(g.cfg)
 	for _, s := range g.services.list {
@@ -239,12 +241,12 @@ func (g builder) require(r missing.Resource) error {
 // readSnapshot reads what the previous process has left, if there was one, and restores what the build depends on.
 func (g builder) readSnapshot() (err error) {
 	if g.given.Before != nil {
-		if g.before, err = readWhole(g.given.Before, g.given.Version, &g.panics); err != nil {
+		if g.before, err = Read(g.given.Before, g.given.Version, &g.panics); err != nil {
 			return err
 		}
 		g.given.Before = nil
-		if g.restore(beforeBuild); g.before.err != nil {
-			return cannotGoOn(g.given.Version, g.before.Release, g.before.err)
+		if g.restore(beforeBuild); g.before.RestoreErr != nil {
+			return TakeoverError(g.given.Version, g.before.Release, g.before.RestoreErr)
 		}
 	}
 	if g.secret == nil {
@@ -302,7 +304,7 @@ func (g builder) buildSubjects() (err error) {
 		return err
 	}
 	g.relayed = g.relays.NewServices(g.log, g.full)
-	g.relayed.Workers, g.relayed.SilenceTimeout = g.drain.workers, g.cfg.Gateway.SilenceTimeout
+	g.relayed.Workers, g.relayed.SilenceTimeout = g.shared.workers, g.cfg.Gateway.SilenceTimeout
 	g.relayed.TimeOut = func(members []netip.AddrPort) { g.listeners.Engine.TimeOutDialed(members) }
 	g.services = newServices(g.Gateway)
 	g.members.Offer = g.services.offer

@@ -51,7 +51,7 @@ func allocationsByJob(t *testing.T, services string) map[string]uint64 {
 		g.balancers.Balancers()
 		g.backends.Troubles(time.Now())
 		metrics.Read(g.sources()...)
-		testkit.Must(g.Forecast(t.Context(), g.Outlook()))
+		testkit.Must(g.DryRun(t.Context(), g.forDryRun().Plan()))
 	})
 	return cost
 }

@@ -45,13 +45,13 @@ func TestHandOverFails(t *testing.T) {
 		}
 		echoes(t, proxied, said)
 		why := errors.New("no such program")
-		if err := g.Upgrade(t.Context(), 1, &Outlook{Reads: byte(1 + i)}, func(state []byte, files []int) error {
-			s, err := readWhole(state, "next", &g.panics)
+		if err := g.Upgrade(t.Context(), 1, &Plan{Reads: byte(1 + i)}, func(state []byte, files []int) error {
+			s, err := Read(state, "next", &g.panics)
 			if err != nil {
 				return err
 			}
-			if len(s.unknownFiles()) > len(s.loops) || !inherited(s.Files, files) { // the spools are done with
-				t.Errorf("of the files %v the next process knows %v, but not what %v are", files, s.Files, s.unknownFiles())
+			if len(s.UnknownFiles()) > len(s.LoopStates) || !inherited(s.Files, files) { // the spools are done with
+				t.Errorf("of the files %v the next process knows %v, but not what %v are", files, s.Files, s.UnknownFiles())
 			}
 			return why
 		}); err != why {
@@ -89,7 +89,7 @@ func TestReloadOldCommandCenter(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Abort()
-	_ = g.Upgrade(ctx, 1, new(Outlook), func([]byte, []int) error { return session.ErrStopped })
+	_ = g.Upgrade(ctx, 1, new(Plan), func([]byte, []int) error { return session.ErrStopped })
 	var end *vendorclient.CloseError
 	if _, err := c.Receive(ctx); !errors.As(err, &end) || end.Code != 1012 {
 		t.Errorf("the page was told %v, want 1012", err)

@@ -67,7 +67,7 @@ func TestNewWebSocketWithHandoverWaitsForAnActiveCheck(t *testing.T) {
 	}})
 	at, pool := startHandoverSite(t, back, "<kz:connect.probe>/health</kz:connect.probe><kz:handover.wait>100 ms</kz:handover.wait>")
 	eventually(t, "the backend to be down", func() bool { return !pool.Healthy() })
-	if r := get(t, at, "/chat", at, upgrade...); r.StatusCode != http.StatusServiceUnavailable {
+	if r := get(t, at, "/chat", at, upgradeHeaders...); r.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("%s, want 503", r.Status)
 	}
 }

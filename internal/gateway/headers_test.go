@@ -79,7 +79,7 @@ func TestTokenInSubprotocolStaysInTheGateway(t *testing.T) {
 				}
 				r.gateway.reload(r.config(identityHeaders))
 			}
-			split := get(t, r.at, "/app/", r.at, with(upgrade, protocol+": access_token", protocol+": secret-joe", protocol+": chat")...)
+			split := get(t, r.at, "/app/", r.at, with(upgradeHeaders, protocol+": access_token", protocol+": secret-joe", protocol+": chat")...)
 			defer split.Body.Close()
 			wantHeaders(t, "the backend", r.nextArrival().Header, map[string]string{"Remote-User": "joe", protocol: "chat"})
 			for _, offered := range []string{"access_token, wrong", "access_token", "secret-joe", "access_token, secret-joe, access_token, secret-ann"} {
@@ -100,7 +100,7 @@ func TestTokenInSubprotocolAtABalancerIsNotLogged(t *testing.T) {
 		clusterOf("127.0.0.1", freeport.New(t), ""))
 	for _, target := range []string{"/all", "/all?.kl=Y", "/echo"} {
 		for token, status := range map[string]int{"secret-joe": 101, "wrong-secret": 401} {
-			res := get(t, at, target, at, with(upgrade, "Sec-WebSocket-Protocol: access_token, "+token)...)
+			res := get(t, at, target, at, with(upgradeHeaders, "Sec-WebSocket-Protocol: access_token, "+token)...)
 			if got := res.Header.Get("Sec-WebSocket-Protocol"); res.StatusCode != status || status == 101 && got != "access_token" {
 				t.Errorf("%s with %s: got %s and the subprotocol %q", target, token, res.Status, got)
 			}

@@ -49,7 +49,7 @@ func TestVirtualHosts(t *testing.T) {
 		{"no host", "", "/echo", 400},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := get(t, addr, c.target, c.host, upgrade...).StatusCode; got != c.status {
+			if got := get(t, addr, c.target, c.host, upgradeHeaders...).StatusCode; got != c.status {
 				t.Errorf("%s of %q: status %d, want %d", c.target, c.host, got, c.status)
 			}
 		})
@@ -79,7 +79,7 @@ func TestWildcardAndSpecificBind(t *testing.T) {
 			}{
 				{one, "all", 101}, {one, "single", 101}, {other, "all", 101}, {other, "single", 404},
 			} {
-				r := get(t, fmt.Sprintf("%s:%d", c.ip, port), "/", fmt.Sprintf("%s.example.com:%d", c.host, port), upgrade...)
+				r := get(t, fmt.Sprintf("%s:%d", c.ip, port), "/", fmt.Sprintf("%s.example.com:%d", c.host, port), upgradeHeaders...)
 				if r.StatusCode != c.status {
 					t.Errorf("%s at %s: status %d, want %d", c.host, c.ip, r.StatusCode, c.status)
 				}

@@ -104,7 +104,7 @@ func TestExpectations(t *testing.T) {
 // An upgrade may name its authority in the target alone.
 func TestUpgradeWithoutHost(t *testing.T) {
 	c, at := proxied(t, freeport.Loopback("127.0.0.55"), func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(http.StatusTeapot) })
-	fmt.Fprintf(c, "GET http://%s/ HTTP/1.1\r\n%s\r\n\r\n", at, strings.Join(upgrade, "\r\n"))
+	fmt.Fprintf(c, "GET http://%s/ HTTP/1.1\r\n%s\r\n\r\n", at, strings.Join(upgradeHeaders, "\r\n"))
 	if a, err := http.ReadResponse(bufio.NewReader(c), nil); err != nil || a.StatusCode != http.StatusTeapot {
 		t.Errorf("got %v, %v, want the answer of the back end", a, err)
 	}

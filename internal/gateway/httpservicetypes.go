@@ -45,7 +45,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		CompatErrors: p.CompatErrors, ConnectTimeout: p.ConnectTimeout, ResponseTimeout: p.ResponseTimeout,
 		Redirects: c.ConnectOptions.MaximumRedirects, Elsewhere: g.dial.PageElsewhere(c), Identity: c.ForwardAuth.Headers,
 		NoKeepAlive: !c.ConnectOptions.Keepalive, KeepAliveTimeout: c.ConnectOptions.KeepaliveTimeout, MaxAge: g.cfg.Gateway.BackendMaxAge,
-		Resources: func() httpproxy.Resources { return g.process.engine },
+		Resources: func() httpproxy.Resources { return g.process.Engine },
 		Logger:    g.log.With("service", c.Name),
 		Failures:  &s.failures,
 		Outcomes:  s.outcomes(),
@@ -123,7 +123,7 @@ func (g builder) buildForwardAuth(s *service) error {
 		target += "?" + f.Server.Query
 	}
 	s.forwardAuth = &front.ForwardAuth{
-		ID: digest(f.Server.String(), f.Headers, f.Users), Send: g.services.authServers[key].Subrequest, Target: []byte(target), Headers: f.Headers, Users: f.Users,
+		ID: Digest(f.Server.String(), f.Headers, f.Users), Send: g.services.authServers[key].Subrequest, Target: []byte(target), Headers: f.Headers, Users: f.Users,
 		Identity: slices.Concat(f.Headers, f.Users),
 		Timeout:  2*f.Timeout + time.Second, // the proxy, which logs the failure, times the connect and the response head
 	}
@@ -187,7 +187,7 @@ func mappings(list []conf.Mapping) []httpproxy.Mapping {
 func makeDirectory(g *Gateway, s *service) error {
 	p := s.conf.Directory
 	if g.services.hasCenter(s.conf) {
-		g.services.makeCenter(s, &g.management.visits)
+		g.services.makeCenter(s)
 		return nil
 	}
 	o := directory.Options{

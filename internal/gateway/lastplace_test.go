@@ -37,13 +37,13 @@ func TestClientThatFillsTheMemberIsServed(t *testing.T) {
 		}
 		return r
 	}
-	io.Copy(io.Discard, request(with(upgrade, "Origin: http://elsewhere.example.com")...).Body)
+	io.Copy(io.Discard, request(with(upgradeHeaders, "Origin: http://elsewhere.example.com")...).Body)
 	eventually(t, "the member advertises that it is full", g.members.Own.Full.Load)
 
-	if r := request(upgrade...); r.StatusCode != http.StatusSwitchingProtocols {
+	if r := request(upgradeHeaders...); r.StatusCode != http.StatusSwitchingProtocols {
 		t.Errorf("the third client of three got %s, want 101", r.Status)
 	}
-	if r := get(t, addr, "/echo", front, upgrade...); r.StatusCode != http.StatusServiceUnavailable {
+	if r := get(t, addr, "/echo", front, upgradeHeaders...); r.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("the fourth client of three got %s, want 503", r.Status)
 	}
 }

@@ -149,8 +149,8 @@ func TestRecovery(t *testing.T) {
 		closed(t, c)
 	}
 	eventually(t, "withdrawal from the balancer map", func() bool { return targets() == 0 })
-	eventually(t, "503 at the accept", func() bool { return get(t, at, "/p", at, upgrade...).StatusCode == 503 })
-	if r := get(t, at, "/p", fmt.Sprintf("public.example.com:%d", port), upgrade...); r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {
+	eventually(t, "503 at the accept", func() bool { return get(t, at, "/p", at, upgradeHeaders...).StatusCode == 503 })
+	if r := get(t, at, "/p", fmt.Sprintf("public.example.com:%d", port), upgradeHeaders...); r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {
 		t.Errorf("balancer without members: %s, want 503 with Retry-After", r.Status)
 	}
 

@@ -38,7 +38,7 @@ func TestLingerFollowsThePolling(t *testing.T) {
 	} {
 		p.setLinger(tt.options)
 		p.pollEvery(tt.interval)
-		shutdown, timeout := p.drain.shutdownLinger(tt.drained)
+		shutdown, timeout := p.drain.ShutdownLinger(tt.drained)
 		if got, want := [3]time.Duration{p.drain.Linger(tt.deadline), shutdown, timeout}, [3]time.Duration{tt.drain, tt.shutdown, tt.timeout}; got != want {
 			t.Errorf("%s: a drain's linger, a shutdown's and its timeout are %v, want %v", tt.name, got, want)
 		}

@@ -23,7 +23,7 @@ func TestLimitsOfForwardedClients(t *testing.T) {
 	options := "<accept-options>" + trustingBalancer + "</accept-options>"
 	start(t, realm+"<service><name>echo</name><accept>ws://"+at+"/echo</accept><type>echo</type>"+options+protected+"</service>"+
 		"<service><name>pages</name><accept>http://"+at+"/</accept><type>directory</type><properties><directory>/</directory></properties>"+options+protected+"</service>")
-	for path, lines := range map[string][]string{"/echo": upgrade, "/": nil} {
+	for path, lines := range map[string][]string{"/echo": upgradeHeaders, "/": nil} {
 		ask := func(from string) func(client string) int {
 			c := dialFrom(t, from, at)
 			r := bufio.NewReader(c)
@@ -71,7 +71,7 @@ func TestLimitsOfRelayedClients(t *testing.T) {
 	for _, from := range []string{"127.0.2.1", "127.0.2.2"} {
 		for i, want := range []int{401, 429} {
 			c := dialFrom(t, from, hostPort(ips[0], p.port))
-			fmt.Fprintf(c, "GET /echo HTTP/1.1\r\nHost: balancer.example.com:%d\r\nAuthorization: Basic %s\r\n%s\r\n\r\n", p.port, token("eve"), strings.Join(upgrade, "\r\n"))
+			fmt.Fprintf(c, "GET /echo HTTP/1.1\r\nHost: balancer.example.com:%d\r\nAuthorization: Basic %s\r\n%s\r\n\r\n", p.port, token("eve"), strings.Join(upgradeHeaders, "\r\n"))
 			a, err := http.ReadResponse(bufio.NewReader(c), nil)
 			if err != nil {
 				t.Fatal(err)

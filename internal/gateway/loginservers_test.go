@@ -71,7 +71,7 @@ func TestAdviceForASelfSignedLoginServerWorks(t *testing.T) {
 	at, server, book := localAddr(t), s.Listener.Addr().String(), new(testkit.Log)
 	wantLogins := func(want int, paths ...string) {
 		for _, path := range paths {
-			if got := get(t, at, path, at, with(upgrade, "Authorization: Basic "+token("joe"))...).StatusCode; got != want {
+			if got := get(t, at, path, at, with(upgradeHeaders, "Authorization: Basic "+token("joe"))...).StatusCode; got != want {
 				t.Errorf("%s: got %d, want %d", path, got, want)
 			}
 		}
@@ -104,7 +104,7 @@ func TestRefusalsSayHowALoginServerHasFailed(t *testing.T) {
 	} {
 		at := localAddr(t)
 		g := start(t, "<security>"+realmOfServer("staff", "Bearer", "kz:http", "<url>"+server+"</url>")+"</security>"+guarded(at, "staff"))
-		status := get(t, at, "/staff", at, with(upgrade, "Authorization: Bearer x")...).StatusCode
+		status := get(t, at, "/staff", at, with(upgradeHeaders, "Authorization: Bearer x")...).StatusCode
 		if listed := g.report.Journal.Refusals(); status != 503 || len(listed) != 1 || !strings.Contains(listed[0].Reason+listed[0].Remedy, cause) {
 			t.Errorf("got %d and %+v, want 503 and %q", status, listed, cause)
 		}

@@ -95,11 +95,11 @@ func TestCopiedMemberName(t *testing.T) {
 	}
 	front := fmt.Sprintf("balancer.example.com:%d", port)
 	ask := func(i int, lines ...string) (location, cookie string) {
-		r := get(t, hostPort(ips[i], port), "/echo", front, with(upgrade, lines...)...)
+		r := get(t, hostPort(ips[i], port), "/echo", front, with(upgradeHeaders, lines...)...)
 		cookie, _, _ = strings.Cut(r.Header.Get("Set-Cookie"), ";")
 		to := r.Header.Get("Location")
 		if u, err := url.Parse(to); err == nil && to != "" { // whoever does not arrive is sent elsewhere
-			get(t, u.Host, u.Path, u.Host, upgrade...)
+			get(t, u.Host, u.Path, u.Host, upgradeHeaders...)
 		}
 		return to, cookie
 	}

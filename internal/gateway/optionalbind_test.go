@@ -22,7 +22,7 @@ func TestOptionalPortIsSkippedUntilAReloadFindsItFree(t *testing.T) {
 	body := echoAt("main", "ws://"+at+"/", "") + echoAt("spare", "ws://"+spare+"/", optionalBind)
 	g := startReloading(t, body)
 	mustEcho(t, "127.0.0.1", "ws://"+at+"/")
-	if _, err := g.prepare(body).Forecast(t.Context()); err != nil {
+	if _, err := g.prepare(body).DryRun(t.Context()); err != nil {
 		t.Errorf("dry run: %v", err)
 	}
 	g.reload(body)

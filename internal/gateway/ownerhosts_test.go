@@ -107,7 +107,7 @@ func TestRelayedHandshakeNeedsNoLoginOfTheBalancersSite(t *testing.T) {
 	}
 	eventually(t, "the members know each other", func() bool { return len(g.members.Joined.Members()) == len(ips) })
 	for range 30 { // each member gets some
-		if r := get(t, b.at, "/socket", public, upgrade...); r.StatusCode != http.StatusSwitchingProtocols {
+		if r := get(t, b.at, "/socket", public, upgradeHeaders...); r.StatusCode != http.StatusSwitchingProtocols {
 			t.Fatal(r.Status)
 		}
 	}
@@ -142,7 +142,7 @@ func TestOwnBalancerHidesNoProtectedPathOfItsHost(t *testing.T) {
 		scheme, defaults string
 		carrier          []string
 	}{
-		"a client's header": {"http", "", nil}, "a proxy's header": {"http", trustedProxies, nil}, "a WebSocket": {"ws", trustedProxies, upgrade},
+		"a client's header": {"http", "", nil}, "a proxy's header": {"http", trustedProxies, nil}, "a WebSocket": {"ws", trustedProxies, upgradeHeaders},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, scheme := newSharedBackend(t), c.scheme

@@ -71,10 +71,10 @@ func TestPathParameterHasTheSiteAboveOnlyAtItsBackend(t *testing.T) {
 			}
 			start(t, config)
 			for _, path := range []string{"/app/chat;jsessionid=AB", "/app/chat;v=1/room", "/app/chat&x", "/app/chat;jsessionid=A%2B"} {
-				b.reaches(c.isPublic, b.named("www.test"), path, upgrade...)
-				b.reaches(c.isPublic, b.named("inner.test"), path, with(upgrade, "X-Forwarded-Host: www.test")...)
+				b.reaches(c.isPublic, b.named("www.test"), path, upgradeHeaders...)
+				b.reaches(c.isPublic, b.named("inner.test"), path, with(upgradeHeaders, "X-Forwarded-Host: www.test")...)
 			}
-			b.reaches(true, b.named("www.test"), "/app/chat/room;jsessionid=AB", upgrade...)
+			b.reaches(true, b.named("www.test"), "/app/chat/room;jsessionid=AB", upgradeHeaders...)
 		})
 	}
 }
@@ -83,18 +83,18 @@ func TestPathParameterKeepsTheLoginBelow(t *testing.T) {
 	t.Parallel()
 	b := newSharedBackend(t)
 	start(t, b.realm("Basic", "")+b.service("ws://"+b.at+"/chat", "")+b.elsewhere(b.service("/", protected)+b.service("/chat/admin/", protected)))
-	b.reaches(true, b.at, "/chat;jsessionid=AB/room", upgrade...)
-	b.refuses(401, "/chat;jsessionid=AB/admin/x", upgrade...)
+	b.reaches(true, b.at, "/chat;jsessionid=AB/room", upgradeHeaders...)
+	b.refuses(401, "/chat;jsessionid=AB/admin/x", upgradeHeaders...)
 }
 
 func TestPathParameterKeepsTheRefusalBelow(t *testing.T) {
 	t.Parallel()
 	b := newSharedBackend(t)
 	start(t, b.socket("www.test", "/chat", "")+b.fixed("www.test", "/chat/", http.StatusForbidden))
-	b.reaches(true, b.named("www.test"), "/chat", upgrade...)
-	b.reaches(true, b.named("www.test"), "/chat;jsessionid=AB", upgrade...)
+	b.reaches(true, b.named("www.test"), "/chat", upgradeHeaders...)
+	b.reaches(true, b.named("www.test"), "/chat;jsessionid=AB", upgradeHeaders...)
 	for _, path := range []string{"/chat/room", "/chat;jsessionid=AB/room", "/chat;v%2Froom", "/chat//"} {
-		b.reaches(false, b.named("www.test"), path, upgrade...)
+		b.reaches(false, b.named("www.test"), path, upgradeHeaders...)
 	}
 }
 
@@ -132,7 +132,7 @@ func TestForwardedHostHasOwnersIfItIsForwarded(t *testing.T) {
 				b := newSharedBackend(t)
 				start(t, b.realm("Basic", "")+b.virtual(host, "/", c.options, properties(c.properties))+b.virtual("admin.test", "/", c.options, protected))
 				for _, line := range []string{"X-Forwarded-Host: admin.test", "X_Forwarded_Host: admin.test", "X-Forwarded-Host: www.test, admin.test", "Forwarded: host=admin.test;proto=https"} {
-					for _, carrier := range [][]string{nil, upgrade, with(upgrade, "Kz-Session: word")} {
+					for _, carrier := range [][]string{nil, upgradeHeaders, with(upgradeHeaders, "Kz-Session: word")} {
 						status, r := b.try("GET", "/x", b.named("www.test"), with(carrier, line, asJoe)...)
 						if r == nil {
 							t.Fatalf("%s %q: status %d with a login", line, carrier, status)
@@ -180,10 +180,10 @@ func TestClientCannotNameAnAcceptAtAnotherAddress(t *testing.T) {
 
 // signed returns the lines with which another member relays a handshake to path, for a client that has asked for host.
 func (b *sharedBackend) signed(g *Gateway, path, host string) []string {
-	i := slices.IndexFunc(upgrade, func(line string) bool { return strings.HasPrefix(line, "Sec-WebSocket-Key: ") })
-	request := login.RequestTo([]byte(b.at), []byte(path), []byte(strings.TrimPrefix(upgrade[i], "Sec-WebSocket-Key: ")))
+	i := slices.IndexFunc(upgradeHeaders, func(line string) bool { return strings.HasPrefix(line, "Sec-WebSocket-Key: ") })
+	request := login.RequestTo([]byte(b.at), []byte(path), []byte(strings.TrimPrefix(upgradeHeaders[i], "Sec-WebSocket-Key: ")))
 	voucher := g.listeners.Vouchers.Voucher(login.RelayedClient{Addr: netip.MustParseAddrPort("192.0.2.1:1")}, request, time.Now())
-	return with(upgrade, front.RelayedClient+": "+voucher, "X-Forwarded-Host: "+host)
+	return with(upgradeHeaders, front.RelayedClient+": "+voucher, "X-Forwarded-Host: "+host)
 }
 
 // member returns the configuration of a member with a key, whose service at /inner has a balancer at host/chat.
@@ -242,7 +242,7 @@ func TestUnsignedHostOfABalancerWithAPattern(t *testing.T) {
 			g := start(t, strings.NewReplacer(c.replace...).Replace(b.member("0.0.0.0", c.hasBalancer))+b.virtual("0.0.0.0", "/", "", protected)+
 				b.virtual("0.0.0.0", "/chat/admin/", "", protected)+b.virtual("admin.test", "/", "", protected))
 			claim := func(host string) []string {
-				return with(upgrade, front.RelayedClient+": none", "X-Forwarded-Host: "+b.named(host))
+				return with(upgradeHeaders, front.RelayedClient+": none", "X-Forwarded-Host: "+b.named(host))
 			}
 			b.reaches(c.isPublic, b.at, "/inner", claim("www.test")...)
 			b.reaches(c.isPublic, b.at, "/inner/room", claim("www.test")...)

@@ -127,7 +127,7 @@ func (b *sharedBackend) beginResumable(path string) string {
 	c := testkit.Must(net.Dial("tcp", b.at))
 	b.t.Cleanup(func() { c.Close() })
 	_ = c.SetDeadline(time.Now().Add(patience))
-	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: %s\r\n%s\r\nKz-Session: word\r\n\r\n", path, b.at, strings.Join(upgrade, "\r\n"))
+	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: %s\r\n%s\r\nKz-Session: word\r\n\r\n", path, b.at, strings.Join(upgradeHeaders, "\r\n"))
 	in := bufio.NewReader(c)
 	if r := testkit.Must(http.ReadResponse(in, nil)); r.StatusCode != http.StatusSwitchingProtocols {
 		b.t.Fatalf("%s: %s", path, r.Status)
@@ -150,7 +150,7 @@ func TestReturnAtABalancerAsksOnce(t *testing.T) {
 				serviceXML("balancer", "balancer", public, "")+b.service(own, "<balance>"+public+"</balance>"+properties(grace)))
 			back := b.beginResumable(path)
 			before := server.count()
-			if r := get(t, b.at, path, b.at, with(upgrade, back)...); r.StatusCode != http.StatusSwitchingProtocols || server.count()-before != 1 {
+			if r := get(t, b.at, path, b.at, with(upgradeHeaders, back)...); r.StatusCode != http.StatusSwitchingProtocols || server.count()-before != 1 {
 				t.Errorf("status %d after %d questions to the login server; the first handshake has asked %d", r.StatusCode, server.count()-before, before)
 			}
 		})
@@ -165,5 +165,5 @@ func TestWebSocketReturnReachesNoBackendAfterGraceIsTurnedOff(t *testing.T) {
 	b.beginResumable("/other/x") // a loop looks for returns only while it has sessions
 	back := b.beginResumable("/x")
 	g.reload(other + b.service("/", ""))
-	b.reaches(false, b.at, "/x", with(upgrade, back)...)
+	b.reaches(false, b.at, "/x", with(upgradeHeaders, back)...)
 }

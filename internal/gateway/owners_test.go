@@ -40,7 +40,7 @@ func TestUserCannotPassForAnotherByASpelling(t *testing.T) {
 	b := newSharedBackend(t)
 	start(t, b.realm("Basic", "")+b.service("/", "")+b.service("/admin/", protected+properties(remoteUser)))
 	forged := []string{asJoe, "Remote-User: root", "Remote_User: root", "Remote-Roles: ROOT", "Connection: Remote-User"}
-	for _, carrier := range [][]string{nil, upgrade} {
+	for _, carrier := range [][]string{nil, upgradeHeaders} {
 		for _, path := range append(spellingsOfAdmin, "/admin/x") {
 			h := b.forwards("GET "+path, path, with(carrier, forged...)...)
 			if !slices.Equal(h["Remote-User"], []string{"joe"}) || h["Remote_user"] != nil || !slices.Equal(h["Remote-Roles"], []string{"AUTHORIZED"}) {
@@ -64,7 +64,7 @@ func TestEverySpellingNeedsTheLogin(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newSharedBackend(t)
 			start(t, b.realm("Basic", "")+b.service("/", "")+other(b)+b.service("/admin/", protected))
-			for _, carrier := range [][]string{nil, upgrade} {
+			for _, carrier := range [][]string{nil, upgradeHeaders} {
 				for _, path := range append(spellingsOfAdmin, "/admin;a=1/X") {
 					b.refuses(401, path, carrier...)
 					b.refuses(401, path, with(carrier, asAnn)...)
@@ -174,7 +174,7 @@ func TestFixedRefusalCoversEverySpelling(t *testing.T) {
 		return serviceXML(path, "http.response", "http://"+b.at+path, properties("<status-code>"+status+"</status-code>"))
 	}
 	start(t, b.service("/", "")+fixed("/admin/", "403")+fixed("/ping/", "200")+b.service("/app/", "")+fixed("/APP/", "403")+fixed("/;get/", "403"))
-	for _, carrier := range [][]string{nil, upgrade} {
+	for _, carrier := range [][]string{nil, upgradeHeaders} {
 		for _, path := range append(spellingsOfAdmin[1:], "/admin/x") {
 			b.refuses(403, path, carrier...)
 		}
@@ -272,9 +272,9 @@ func TestSpellingCountsTowardTheOwnersLimits(t *testing.T) {
 			g := startReloading(t, config)
 			first := testkit.Must(b.dial("/ADMIN/x", "none"))
 			for range 2 {
-				b.refuses(429, "/ADMIN/x", upgrade...)
-				b.refuses(429, "/admin/x", upgrade...)
-				b.forwards("GET /x", "/x", upgrade...)
+				b.refuses(429, "/ADMIN/x", upgradeHeaders...)
+				b.refuses(429, "/admin/x", upgradeHeaders...)
+				b.forwards("GET /x", "/x", upgradeHeaders...)
 				g.reload(config + b.service("/new/", ""))
 			}
 			for range 3 {
@@ -290,7 +290,7 @@ func TestSpellingCountsTowardTheOwnersLimits(t *testing.T) {
 // isThrottling reports whether a limit on traffic has paused a connection.
 func (g *Gateway) isThrottling() (found bool) {
 	for _, w := range g.traffic.Sessions {
-		onLoop(context.Background(), w, func() {
+		_ = session.On(context.Background(), w, func() {
 			g.listeners.Engine.Loop(w.Index).Conns(func(_ int, _ *engine.Conn, h engine.Handler) { found = found || session.IsThrottling(h) })
 		})
 	}
@@ -348,12 +348,12 @@ func TestEmulatedAndExtendedWebSocketsHaveOwners(t *testing.T) {
 		t.Errorf("an upstream from a network that the owner denies: %s", r.Status)
 	}
 
-	b.refuses(401, "/live/ADMIN", with(upgrade, "Sec-WebSocket-Protocol: x-kaazing-handshake")...)
+	b.refuses(401, "/live/ADMIN", with(upgradeHeaders, "Sec-WebSocket-Protocol: x-kaazing-handshake")...)
 	c := testkit.Must(net.Dial("tcp", b.at))
 	defer c.Close()
 	_ = c.SetDeadline(time.Now().Add(patience))
 	head := "GET /live/ADMIN HTTP/1.1\r\n"
-	fmt.Fprintf(c, "%sHost: %s\r\nSec-WebSocket-Protocol: x-kaazing-handshake\r\n%s\r\n\r\n", head, b.at, strings.Join(with(upgrade, lines...), "\r\n"))
+	fmt.Fprintf(c, "%sHost: %s\r\nSec-WebSocket-Protocol: x-kaazing-handshake\r\n%s\r\n\r\n", head, b.at, strings.Join(with(upgradeHeaders, lines...), "\r\n"))
 	_, _ = c.Write(append(wsproto.AppendMaskedHeader(nil, wsproto.OpText, true, false, int64(len(head)+2), [4]byte{}), head+"\r\n"...))
 	wantJoe(2)
 	// If the clock jumped before the backend's response is in, the connect timeout would end the session first.
@@ -427,12 +427,12 @@ func TestGraceOfAnotherAcceptHidesNoWebSocketAccept(t *testing.T) {
 				root := strings.Replace(b.at, "127.0.0.1", host, 1) + "/"
 				start(t, b.realm("Basic", "")+b.service("http://"+root, "")+b.service("ws://"+root, protected)+b.service("/feed", options))
 				for _, path := range []string{"/feed;y/x", "/feed&y/x"} {
-					b.refuses(401, path, upgrade...)
-					b.refuses(401, path, with(upgrade, "Kz-Session: word")...)
-					b.forwards("GET "+path, path, with(upgrade, asJoe)...)
+					b.refuses(401, path, upgradeHeaders...)
+					b.refuses(401, path, with(upgradeHeaders, "Kz-Session: word")...)
+					b.forwards("GET "+path, path, with(upgradeHeaders, asJoe)...)
 					b.forwards("GET "+path, path)
 				}
-				b.forwards("GET /feed/x", "/feed/x", upgrade...)
+				b.forwards("GET /feed/x", "/feed/x", upgradeHeaders...)
 			})
 		}
 	}
@@ -443,16 +443,16 @@ func TestResumableSessionBeginsAtAPathParameter(t *testing.T) {
 	b := newSharedBackend(t)
 	start(t, b.service("/feed", properties(grace)))
 	b.beginResumable("/feed;jsessionid=1")
-	b.refuses(426, "/feed;jsessionid=1", upgrade...)
+	b.refuses(426, "/feed;jsessionid=1", upgradeHeaders...)
 }
 
 func TestSpellingGivesNoForeignPageAHandover(t *testing.T) {
 	t.Parallel()
 	b := newSharedBackend(t)
 	start(t, b.realm("Basic", "")+b.service("/", "")+b.service("/admin/", protected+properties("<kz:handover>any-end</kz:handover>")))
-	b.reaches(true, b.at, "/ADMIN/x", with(upgrade, asJoe, "Origin: http://"+b.at)...)
+	b.reaches(true, b.at, "/ADMIN/x", with(upgradeHeaders, asJoe, "Origin: http://"+b.at)...)
 	for _, path := range []string{"/admin/x", "/ADMIN/x", "/admin;a/x"} {
-		b.reaches(false, b.at, path, with(upgrade, asJoe, "Origin: https://other.example")...)
+		b.reaches(false, b.at, path, with(upgradeHeaders, asJoe, "Origin: https://other.example")...)
 	}
 }
 
@@ -485,7 +485,7 @@ func TestReloadRemovesTheAcceptThatHasReplacedAnOwner(t *testing.T) {
 	g := startReloading(t, config+b.service("/admin/own/", acceptOptions("<kz:client.deny>192.0.2.1</kz:client.deny>")))
 	plain, spelled := b.openAs("/admin/own/x"), b.openAs("/ADMIN/own/x")
 	g.reload(config)
-	b.refuses(401, "/ADMIN/own/x", upgrade...)
+	b.refuses(401, "/ADMIN/own/x", upgradeHeaders...)
 	for _, c := range []*client.Conn{plain, spelled} {
 		if code := closed(t, c); code != wsproto.CodeServiceRestart {
 			t.Errorf("close code %d, want 1012", code)
@@ -499,9 +499,9 @@ func TestReloadKeepsCountingTheUserAtAnOwner(t *testing.T) {
 	config := b.realm("Basic", "") + b.service("/", "") + b.service("/admin/", protected+acceptOptions("<kz:user.connections>1</kz:user.connections>"))
 	g := startReloading(t, config)
 	c := b.openAs("/ADMIN/x", asJoe)
-	b.refuses(429, "/admin/x", with(upgrade, asJoe)...)
+	b.refuses(429, "/admin/x", with(upgradeHeaders, asJoe)...)
 	g.reload(config + b.service("/new/", ""))
-	b.refuses(429, "/admin/x", with(upgrade, asJoe)...)
+	b.refuses(429, "/admin/x", with(upgradeHeaders, asJoe)...)
 	echoes(t, c, "hello")
 }
 
@@ -530,7 +530,7 @@ func TestUpgradeBesideH2CCountsAsAConnection(t *testing.T) {
 	b := newSharedBackend(t)
 	start(t, b.service("/", acceptOptions("<kz:client.connections>1</kz:client.connections>")))
 	c := b.openAs("/x")
-	b.refuses(429, "/x", upgrade...)
-	b.refuses(429, "/x", with(upgrade, "Upgrade: h2c")...)
+	b.refuses(429, "/x", upgradeHeaders...)
+	b.refuses(429, "/x", with(upgradeHeaders, "Upgrade: h2c")...)
 	echoes(t, c, "hello")
 }

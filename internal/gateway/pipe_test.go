@@ -9,10 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/admin/api"
-
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -127,7 +126,7 @@ func TestTransports(t *testing.T) {
 		t.Errorf("a redirect behind a pipe: %v", r)
 	}
 	mustEcho(t, ip, "ws://"+public+"/followed")
-	if r := ask(t, public, "GET", "/echo", public, upgrade...); r.StatusCode != 101 {
+	if r := ask(t, public, "GET", "/echo", public, upgradeHeaders...); r.StatusCode != 101 {
 		t.Errorf("an upgrade through a pipe: %v", r)
 	}
 	if r := get(t, moved, "/moved/", public); r.StatusCode != 404 { // nobody has far.example.com, but somebody answers there

@@ -94,7 +94,7 @@ func TestPipelinedRequestsAreNotLost(t *testing.T) {
 	defer c.Close()
 	c.SetDeadline(time.Now().Add(patience))
 	all := "GET /pages/page.html HTTP/1.1\r\nHost: " + at + "\r\n\r\n" +
-		"GET /echo HTTP/1.1\r\nHost: " + at + "\r\n" + strings.Join(upgrade, "\r\n") + "\r\n\r\n" + string(frames)
+		"GET /echo HTTP/1.1\r\nHost: " + at + "\r\n" + strings.Join(upgradeHeaders, "\r\n") + "\r\n\r\n" + string(frames)
 	if _, err := io.WriteString(c, all); err != nil {
 		t.Fatal(err)
 	}

@@ -123,7 +123,7 @@ func TestClientsOfLoadBalancers(t *testing.T) {
 					if got := body(t, a); got != want {
 						t.Errorf("the back end is told of %s, want %s", got, want)
 					}
-					fmt.Fprintf(conn, "GET /echo HTTP/1.1\r\nHost: %s\r\nOrigin: http://evil.example.com\r\n%s\r\n\r\n", at, strings.Join(upgrade, "\r\n"))
+					fmt.Fprintf(conn, "GET /echo HTTP/1.1\r\nHost: %s\r\nOrigin: http://evil.example.com\r\n%s\r\n\r\n", at, strings.Join(upgradeHeaders, "\r\n"))
 					if a, err = http.ReadResponse(r, nil); err != nil || a.StatusCode != 403 {
 						t.Fatalf("upgrade: %v, %v", a, err)
 					}

@@ -129,7 +129,7 @@ func (r *proxyRig) request(address, path, query string, lines ...string) limited
 	url := map[bool]string{false: "http://", true: "https://"}[r.http2] + r.at + "/app/" + path
 	switch r.kind {
 	case nativeClient:
-		lines = with(upgrade, lines...)
+		lines = with(upgradeHeaders, lines...)
 	case emulatedClient:
 		return r.mustSend(address, "", "POST", strings.TrimSuffix(url, "/")+"/;e/cbm"+query, []byte(">|<"), lines...)
 	case eventSourceClient:

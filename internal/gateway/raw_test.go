@@ -204,9 +204,9 @@ func TestSubprotocols(t *testing.T) {
 		{"/old", "mqtt", []string{"amqp/0.9.1", "mqtt"}},
 		{"/echo", "", []string{"chat"}}, {"/picky", "mqtt", []string{"mqtt"}},
 	} {
-		r := get(t, at, c.path, at, with(upgrade, "Sec-WebSocket-Protocol: "+strings.Join(c.offer, ", "))...)
+		r := get(t, at, c.path, at, with(upgradeHeaders, "Sec-WebSocket-Protocol: "+strings.Join(c.offer, ", "))...)
 		if len(c.offer) == 0 {
-			r = get(t, at, c.path, at, upgrade...)
+			r = get(t, at, c.path, at, upgradeHeaders...)
 		}
 		if got := r.Header.Get("Sec-WebSocket-Protocol"); r.StatusCode != 101 || got != c.want {
 			t.Errorf("%s offering %v: %s with %q, want 101 with %q", c.path, c.offer, r.Status, got, c.want)
@@ -252,7 +252,7 @@ func rawEcho(t *testing.T, addr, target, frames string, n int) string {
 	}
 	defer c.Close()
 	c.SetDeadline(time.Now().Add(patience))
-	io.WriteString(c, "GET "+target+" HTTP/1.1\r\nHost: "+addr+"\r\n"+strings.Join(upgrade, "\r\n")+"\r\n\r\n"+frames)
+	io.WriteString(c, "GET "+target+" HTTP/1.1\r\nHost: "+addr+"\r\n"+strings.Join(upgradeHeaders, "\r\n")+"\r\n\r\n"+frames)
 	var all strings.Builder
 	buf := make([]byte, 4096)
 	for {

@@ -29,8 +29,8 @@ func (g hostNetwork) watched() *hostwatch.Gateway {
 	if joined != nil {
 		w.Elsewhere = joined.Elsewhere
 	}
-	if g.process.reloads > 0 {
-		w.Reloaded = g.process.loaded
+	if g.process.Reloads > 0 {
+		w.Reloaded = g.process.Loaded
 	}
 	return w
 }

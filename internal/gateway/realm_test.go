@@ -59,7 +59,7 @@ func TestSlowAndDeadLoginServers(t *testing.T) {
 		realmOfServer("away", "Basic", "ldap", "<userProvider>ldap://"+dead+"/</userProvider><userFilter>(uid={USERNAME})</userFilter>")+`</security>`+
 		guarded(at, "slow")+guarded(at, "dead")+guarded(at, "away")+guarded(at, "demo")+
 		s.directory("http://"+at+"/", "", "<realm-name>dead</realm-name><authorization-constraint><require-valid-user/></authorization-constraint>"))
-	joe := with(upgrade, "Authorization: Basic "+token("joe"))
+	joe := with(upgradeHeaders, "Authorization: Basic "+token("joe"))
 
 	var waiting sync.WaitGroup
 	for range clients {
@@ -81,7 +81,7 @@ func TestSlowAndDeadLoginServers(t *testing.T) {
 				t.Errorf("%s of the dead server's realm: %s %v", target, r.Status, r.Header)
 			}
 		}
-		if r := get(t, at, "/slow", at, upgrade...); r.StatusCode != 401 {
+		if r := get(t, at, "/slow", at, upgradeHeaders...); r.StatusCode != 401 {
 			t.Errorf("client without credentials: %s", r.Status)
 		}
 	}
@@ -109,10 +109,10 @@ func TestTokenEnds(t *testing.T) {
 	defer keys.Close()
 	at := freeport.At(t, ip)
 	g := start(t, `<security>`+realmOfServer("staff", "Bearer", "jwt", "<keys>"+keys.URL+"</keys><issuer>id</issuer><audience>gw</audience>")+`</security>`+guarded(at, "staff"))
-	if r := get(t, at, "/staff", at, upgrade...); r.StatusCode != 401 || r.Header.Get("WWW-Authenticate") != `Bearer realm="staff"` {
+	if r := get(t, at, "/staff", at, upgradeHeaders...); r.StatusCode != 401 || r.Header.Get("WWW-Authenticate") != `Bearer realm="staff"` {
 		t.Errorf("without a token: %s, %v", r.Status, r.Header)
 	}
-	if r := get(t, at, "/staff", at, append([]string{"Authorization: Bearer forged"}, upgrade...)...); r.Header.Get("WWW-Authenticate") != `Bearer realm="staff", error="invalid_token"` {
+	if r := get(t, at, "/staff", at, append([]string{"Authorization: Bearer forged"}, upgradeHeaders...)...); r.Header.Get("WWW-Authenticate") != `Bearer realm="staff", error="invalid_token"` {
 		t.Errorf("with a bad token: %s, %v", r.Status, r.Header)
 	}
 	claims, err := jwt.NewBuilder().Issuer("id").Audience([]string{"gw"}).Subject("joe").Expiration(time.Now().Add(time.Hour)).Build()
@@ -143,7 +143,7 @@ func TestGuessingIsLimited(t *testing.T) {
 	start(t, s.realm("Basic", "<kz:failures.user>2</kz:failures.user>")+guarded(at, "demo")+s.directory("http://"+at+"/", "", protected))
 	ann := "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte("ann:guess"))
 	for i, want := range []int{401, 401, 429, 429} {
-		target, lines := "/demo", with(upgrade, ann)
+		target, lines := "/demo", with(upgradeHeaders, ann)
 		if i%2 == 1 {
 			target, lines = "/page.html", []string{ann}
 		}
@@ -151,7 +151,7 @@ func TestGuessingIsLimited(t *testing.T) {
 			t.Errorf("guess %d: %s %v, want %d", i, r.Status, r.Header, want)
 		}
 	}
-	if r := get(t, at, "/demo", at, with(upgrade, "Authorization: Basic "+token("joe"))...); r.StatusCode != 101 {
+	if r := get(t, at, "/demo", at, with(upgradeHeaders, "Authorization: Basic "+token("joe"))...); r.StatusCode != 101 {
 		t.Errorf("another user: %s", r.Status)
 	}
 }

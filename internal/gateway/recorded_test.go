@@ -20,14 +20,14 @@ import (
 // What processes of earlier releases leave is read as they meant it.
 func TestRecorded(t *testing.T) {
 	recorded.Test(t, recorded.Format{Name: "state", Write: func() []byte { return fullState(t) }, Read: func(b []byte) (any, error) {
-		s, err := readWhole(b, "later", new(panics.Catcher))
+		s, err := Read(b, "later", new(panics.Catcher))
 		if err != nil {
 			return nil, err
 		}
 		s.Loops, s.Background = [][]byte{[]byte("below")}, []byte("below")
-		l := s.loops[0]
+		l := s.LoopStates[0]
 		return map[string]any{
-			"state": s.state, "loop": l.lists(), "streams": l.streams, "conversations": l.conversations, "services": l.services, "background": s.seen,
+			"state": s.State, "loop": loopLists(&l), "streams": l.StreamRows, "conversations": l.SessionRows, "services": l.ServiceRows, "background": s.Monitoring,
 		}, nil
 	}, Other: map[string]string{
 		"loop.4.0.Counts.LastFault": "its text is in Fault", "background.Counts.Requests.0.Counts.LastFault": "its text is in Fault",
@@ -35,36 +35,38 @@ func TestRecorded(t *testing.T) {
 	}})
 }
 
-// lists are the fields of l that are no tables.
-func (l *loopState) lists() any {
+// loopLists are the fields of l that are no tables.
+func loopLists(l *LoopState) any {
 	return []any{l.Uptime, l.Requests, l.Arrivals, l.Endings, l.Tallies, l.RelayLinks, l.Poller}
 }
 
 // fullState has every field set, and each type that may stand in a conversation.
 func fullState(t *testing.T) []byte {
-	var s state
-	var l loopState
-	var b background
+	var s State
+	var l LoopState
+	var b Background
 	recorded.Fill("state", &s, nil)
-	recorded.Fill("loop", &l.keptLoop, nil)
+	recorded.Fill("loop", &l.Loop, nil)
 	l.Spool = nil // see TestSpoolHoldsWhatTheStateHolds
-	recorded.Fill("streams", &l.streams, nil)
-	recorded.Fill("services", &l.services, new(session.KeptMessage))
+	recorded.Fill("streams", &l.StreamRows, nil)
+	recorded.Fill("services", &l.ServiceRows, new(session.KeptMessage))
 	recorded.Fill("background", &b, nil)
 	for _, what := range columns.Registered() {
 		var list []session.Kept
 		recorded.Fill("conversation", &list, nil)
 		recorded.Fill("what", what, new(session.KeptMessage))
 		list[0].What = what
-		l.conversations = append(l.conversations, list...)
+		l.SessionRows = append(l.SessionRows, list...)
 	}
-	loop, err := l.encode()
+	loop, err := l.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.Format, s.Loops, s.Background = int(formats.State.Writes), [][]byte{loop}, encoded(t, &b)
 	return encoded(t, &s)
 }
+
+func decode(b []byte, v any) error { return gob.NewDecoder(bytes.NewReader(b)).Decode(v) }
 
 func encoded(t *testing.T, v any) []byte {
 	var b bytes.Buffer
@@ -81,8 +83,8 @@ type part struct {
 }
 
 func partsOf(t *testing.T, b []byte) (list []part) {
-	var s state
-	var l keptLoop
+	var s State
+	var l Loop
 	if err := errors.Join(decode(b, &s), decode(s.Loops[0], &l)); err != nil {
 		t.Fatal(err)
 	}
@@ -91,13 +93,13 @@ func partsOf(t *testing.T, b []byte) (list []part) {
 	}
 	coded(b, s)
 	coded(s.Loops[0], l)
-	coded(s.Background, background{})
+	coded(s.Background, Background{})
 	table := func(from *columns.Table, row reflect.Type) {
 		list = append(list, part{row, func(row reflect.Type) error { return columns.Into(from, reflect.New(reflect.SliceOf(row)).Interface()) }})
 	}
 	table(l.Streams, reflect.TypeFor[accept.KeptStream]())
 	table(l.Conversations, reflect.TypeFor[session.Kept]())
-	table(l.Services, reflect.TypeFor[keptService]())
+	table(l.Services, reflect.TypeFor[ServiceState]())
 	whats := columns.Registered()
 	for _, c := range l.Conversations.Columns {
 		if c.Type != "" {

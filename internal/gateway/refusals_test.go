@@ -36,12 +36,12 @@ func TestRefusalsAreLogged(t *testing.T) {
 		status     int
 		want       []string
 	}{
-		{"origin", "/open", with(upgrade, "Origin: http://evil.example.com"), 403,
+		{"origin", "/open", with(upgradeHeaders, "Origin: http://evil.example.com"), 403,
 			[]string{"level=WARN", "reason=\"pages of this origin", "origin=http://evil.example.com", "service=open", ".xml:4 ", "allow-origin"}},
-		{"login", "/closed", with(upgrade, "Authorization: Basic "+token("eve")), 401,
+		{"login", "/closed", with(upgradeHeaders, "Authorization: Basic "+token("eve")), 401,
 			[]string{"level=WARN", "reason=\"wrong credentials", "service=closed", ".xml:6"}},
-		{"nothing there, and the key of a session", "/nowhere/;e/db/KEY", upgrade, 404, []string{"level=INFO", "no service accepts", "uri=" + at + "/nowhere/;e/ "}},
-		{"path", "/open/further", upgrade, 404, []string{"longer than the service's path", "connect to ws://" + at + "/open", ".xml:3"}},
+		{"nothing there, and the key of a session", "/nowhere/;e/db/KEY", upgradeHeaders, 404, []string{"level=INFO", "no service accepts", "uri=" + at + "/nowhere/;e/ "}},
+		{"path", "/open/further", upgradeHeaders, 404, []string{"longer than the service's path", "connect to ws://" + at + "/open", ".xml:3"}},
 		{"version", "/open", []string{"Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 9", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=="}, 426,
 			[]string{"violates the protocol", "err=\"426 "}},
 	} {
@@ -56,7 +56,7 @@ func TestRefusalsAreLogged(t *testing.T) {
 			}
 		}
 	}
-	if r := get(t, at, "/closed", at, upgrade...); r.StatusCode != 401 || strings.Count(book.String(), "service=closed") != 1 {
+	if r := get(t, at, "/closed", at, upgradeHeaders...); r.StatusCode != 401 || strings.Count(book.String(), "service=closed") != 1 {
 		t.Errorf("%s; the question for a login is no refusal:\n%s", r.Status, &book)
 	}
 }
@@ -67,7 +67,7 @@ func TestRefusalsAreShort(t *testing.T) {
 	var book testkit.Log
 	startWith(t, &book, "<service><name>echo</name><accept>ws://"+at+"/echo</accept><type>echo</type></service>")
 	before := len(book.String())
-	get(t, at, "/echo", at, with(upgrade, "Origin: http://"+strings.Repeat("x", 10000))...)
+	get(t, at, "/echo", at, with(upgradeHeaders, "Origin: http://"+strings.Repeat("x", 10000))...)
 	eventually(t, "refusal in the log", func() bool { return strings.Contains(book.String()[before:], "client refused") })
 	if n := len(book.String()) - before; n > 2000 {
 		t.Errorf("a refused client writes %d bytes of log", n)
@@ -83,7 +83,7 @@ func TestRefusalsAreCounted(t *testing.T) {
 	var book testkit.Log
 	startWith(t, &book, "<service><name>echo</name><accept>ws://"+at+"/echo</accept><type>echo</type></service>")
 	for range clients {
-		get(t, at, "/nowhere", at, upgrade...)
+		get(t, at, "/nowhere", at, upgradeHeaders...)
 	}
 	others := regexp.MustCompile(`others=(\d+)`)
 	logged := func() (lines, sum int) {
@@ -97,7 +97,7 @@ func TestRefusalsAreCounted(t *testing.T) {
 	}
 	asked := clients
 	eventually(t, "a line that counts the others", func() bool {
-		get(t, at, "/nowhere", at, upgrade...)
+		get(t, at, "/nowhere", at, upgradeHeaders...)
 		asked++
 		_, sum := logged()
 		return sum == asked
@@ -126,7 +126,7 @@ func TestPageHasMoved(t *testing.T) {
 `, front, back, allowed))
 	come := func(page string) {
 		t.Helper()
-		if r := get(t, front, "/chat", front, with(upgrade, "Origin: "+page)...); r.StatusCode != 403 {
+		if r := get(t, front, "/chat", front, with(upgradeHeaders, "Origin: "+page)...); r.StatusCode != 403 {
 			t.Fatalf("%s: %s", page, r.Status)
 		}
 	}

@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -12,7 +13,6 @@ import (
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/members"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // A Reload replaces the running generation of a gateway by one with another configuration, within the process:
@@ -62,21 +62,16 @@ func (r *Reload) sockets() *accept.Switchover {
 	return &accept.Switchover{From: r.old.listeners, To: r.next.listeners}
 }
 
-// Forecast is the dry run: it reports which clients Commit would close, or why it would fail.
-func (r *Reload) Forecast(ctx context.Context) (*api.Forecast, error) {
-	r.next.migration.prepare(nil)
-	next := r.next.Outlook()
-	next.Blocked = r.next.BlockedAddresses()
-	if err := cmp.Or(r.old.CutOff(next), r.old.CheckAddresses(next)); err != nil {
-		return nil, err
-	}
-	return forecastReload(ctx, r.old, next, api.InPlace)
+// DryRun reports which clients Commit would close, or why it would fail.
+func (r *Reload) DryRun(ctx context.Context) (*api.Forecast, error) {
+	return dryrunReload(ctx, r.old.forDryRun(), r.next.forDryRun(), r.next.migration)
 }
 
 // CheckNetwork fails if a new process would lack an address or an interface that it cannot inherit.
 func (r *Reload) CheckNetwork() error {
-	next := &Outlook{Blocked: r.next.BlockedAddresses(), Cluster: blockedClusterPorts(r.next)}
-	return cmp.Or(members.Port{Members: r.next.members}.CheckAddress(), r.old.CheckAddresses(next))
+	next := r.next.forDryRun()
+	plan := &Plan{Blocked: next.BlockedAddresses(), Cluster: next.BlockedClusterPorts()}
+	return cmp.Or(next.ClusterPort.CheckAddress(), r.old.forDryRun().CheckAddresses(plan))
 }
 
 // Commit puts the new generation into service, and returns it when the conversations have moved, except those that are
@@ -84,86 +79,69 @@ func (r *Reload) CheckNetwork() error {
 // the reload to operators.
 func (r *Reload) Commit(number int64) (*Gateway, error) {
 	g := r.next
-	g.management.changes.Lock() // operators' commands wait, and then go to the new generation
-	defer g.management.changes.Unlock()
-	pause, err := r.switchGenerations()
+	g.management.Changes.Lock() // operators' commands wait, and then go to the new generation
+	defer g.management.Changes.Unlock()
+	result, err := r.commit()
 	if err != nil {
 		r.Discard()
 		return nil, err
 	}
-	connections := g.process.connections()
-	r.stopOld()
-	r.startNext()
-	closed := g.migration.run()
-	g.services.eachPool((*upstream.Pool).EndReview)
-	for _, w := range g.traffic.Sessions {
-		onLoop(g.lifetime.Ctx, w, func() { session.DropRetiredRoutes(w) })
-	}
-	for _, n := range closed {
-		connections -= n
-	}
-	g.tellReload(api.Reload{
-		Number: number, Method: api.InPlace, Took: pause.Seconds(), Kept: max(connections, 0), Closed: closed, From: g.given.Version, To: g.given.Version,
-	})
-	g.bulletin.Started(g.process.loaded, r.old.bulletin) // scripts wait for its last line
+	result.Number, result.From, result.To = number, g.given.Version, g.given.Version
+	g.tellReload(result)
+	g.bulletin.Started(g.process.Loaded, r.old.bulletin) // scripts wait for its last line
 	return g, nil
 }
 
-// switchGenerations binds the new addresses, and then has the new generation take all new clients. It returns for how long
-// the loops stood still.
-func (r *Reload) switchGenerations() (pause time.Duration, err error) {
-	old, g, sockets := r.old, r.next, r.sockets()
-	if err := old.CutOff(g.Outlook()); err != nil {
-		return 0, err
+func (r *Reload) commit() (api.Reload, error) {
+	old, g := r.old, r.next
+	if err := old.forDryRun().CheckCertificates(g.forDryRun().Plan()); err != nil {
+		return api.Reload{}, err
 	}
-	g.process.began, g.process.loaded, g.process.reloads = old.process.began, time.Now(), old.process.reloads+1
+	g.process.Began, g.process.Loaded, g.process.Reloads = old.process.Began, time.Now(), old.process.Reloads+1
 	g.runOn(old.listeners.Engine, old.traffic.Sessions)
-	routes, realms := old.services.describeRoutes(), realmsOf(old.cfg)
-	g.services.clearPacing(routes)
-	g.migration.prepare(realms)
-
-	g.availability.Lock()
-	defer g.availability.Unlock()
-	g.services.markRoutes()
-	resumeInput := old.services.hold() // feeds and UDP readers post nothing to the loops meanwhile
-	defer resumeInput()
-	if err := sockets.Bind(); err != nil {
-		return 0, err
-	}
-	defer sockets.Finish()
-
-	old.tasks.Cancel()
-	g.services.eachPool((*upstream.Pool).AwaitReview)
-	g.tunnels.Activate(old.tunnels)
-	g.management.openCenters(g.services)
-	began := time.Now()
-	g.listeners.Engine.Park(func() {
-		r.retireRoutes(routes, realms)
-		g.activate()
-		g.members.Own.FillTable()
-		o := g.frontOptions()
-		for _, w := range g.listeners.Workers {
-			w.Reconfigure(o)
-			g.configure(w)
-		}
-		sockets.Switch() // clients get the new routes from here on
-		g.scope.Commit() // frees the counters and health of what is not configured any more
-		g.current.Store(g)
-	})
-	pause = time.Since(began)
-	g.limitConnections(g.listeners.Engine)
-	return pause, nil
+	return Commit(g.lifetime.Ctx, old.forReload(), g.forReload(), reloadHooks{r})
 }
 
-// retireRoutes marks the old routes, whose descriptions are given, so that [migration] moves their conversations.
-func (r *Reload) retireRoutes(described []keptRoute, realms map[string]*keptRealm) {
-	retired := retiredRoutes(described, realms)
-	for i, route := range r.old.services.routes() {
-		route.Retire(retired[i])
+func (g *Gateway) forReload() inplaceGeneration {
+	return inplaceGeneration{Config: g.cfg, Services: g.catalog, Listeners: g.listeners, Migration: g.migration}
+}
+
+// reloadHooks implements [inplace.Hooks].
+type reloadHooks struct{ *Reload }
+
+func (r reloadHooks) LockRoutes() (unlock func()) {
+	r.next.availability.Lock()
+	r.next.services.markRoutes()
+	return r.next.availability.Unlock
+}
+
+func (r reloadHooks) BeforePause() {
+	r.old.tasks.Cancel()
+	r.next.tunnels.Activate(r.old.tunnels)
+	r.next.services.openCenters()
+}
+
+func (r reloadHooks) Activate() {
+	g := r.next
+	g.activate()
+	g.members.Own.FillTable()
+	o := g.frontOptions()
+	for _, w := range g.listeners.Workers {
+		w.Reconfigure(o)
+		g.configure(w)
 	}
-	if bridge := r.old.listeners.Bridge; bridge != nil {
-		bridge.Retire(struct{}{}) // it has no rules, and nothing to migrate
-	}
+}
+
+func (r reloadHooks) Publish() {
+	r.next.scope.Commit() // This frees the counters and health of what is no longer configured.
+	r.next.current.Store(r.next)
+}
+
+func (r reloadHooks) AfterPause() { r.next.limitConnections(r.next.listeners.Engine) }
+
+func (r reloadHooks) RestartTasks() {
+	r.stopOld()
+	r.startNext()
 }
 
 // stopOld ends the background work of the old generation. Its requests in flight need none of that.
@@ -179,10 +157,47 @@ func (r *Reload) stopOld() {
 func (r *Reload) startNext() {
 	g := r.next
 	g.services.reconsiderAll()
-	if g.drain.isPaused() {
+	if g.drain.IsDraining() {
 		g.tunnels.Drain(true) // those to a new outer gateway
 	}
 	g.startServices()
 	g.startTasks()
-	g.management.server.Reconfigure(g.views())
+	g.management.Reconfigure(g.views())
+}
+
+// tellReload tells operators how a reload went.
+func (g *Gateway) tellReload(r api.Reload) {
+	if r.Finish(); g.given.Returned != "" {
+		r = api.Reload{Number: r.Number, State: api.Refused, Text: g.given.Returned}
+		g.NotReloaded(r.Text)
+	} else {
+		if n := g.cfg.Skipped; n > 0 {
+			r.Text += fmt.Sprintf("; %d element(s) of the configuration without effect, see kzfast check", n)
+		}
+		g.report.Reloaded(r.Text)
+	}
+	g.given.Reloaded(r)
+}
+
+// NotReloaded tells operators why a reload was refused.
+func (g *Gateway) NotReloaded(why string) { g.report.NotReloaded(why) }
+
+// buildMigration lists the services, whose routes exist by now, and prepares to take over the sessions of another generation.
+func (g builder) buildMigration() {
+	var list []*Service
+	for _, s := range g.services.list {
+		claims, _ := s.run.(session.ClaimHolder)
+		list = append(list, &Service{Config: s.conf, Routes: s.routes, Handler: s.ws, Claims: claims, Pool: s.pool()})
+	}
+	g.catalog = catalogNew(list, g.services)
+	g.migration = migrationNew(migrationOptions{
+		Config: g.cfg, Log: g.log, Services: g.catalog, Listeners: g.listeners, Traffic: g.traffic, Latest: g.shared.latestMigration,
+	})
+}
+
+// onTrustChanged applies a truststore whose file has changed without a reload.
+func (g builder) onTrustChanged() {
+	if g.hasServed.Load() && g.current.Load() == g.Gateway {
+		g.migration.CloseUntrusted()
+	}
 }

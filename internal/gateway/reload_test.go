@@ -165,7 +165,7 @@ func TestRequestOfRemovedServiceIsAbortedAtTheDrainTimeout(t *testing.T) {
 	}()
 	eventually(t, "the request is a session", func() bool { return g.Sessions() == 1 })
 	g.reload(rest)
-	if n := g.last.Closed[serviceRemoved]; n != 1 {
+	if n := g.last.Closed[ServiceRemoved.Reason]; n != 1 {
 		t.Errorf("reported %v", g.last.Closed)
 	}
 	if err := <-done; err == nil {
@@ -185,7 +185,7 @@ func TestReloadThatCannotBindChangesNothing(t *testing.T) {
 	g := startReloading(t, echo)
 	c := mustEcho(t, "127.0.0.1", "ws://"+at+"/echo")
 	next := g.prepare(serviceXML("a", "echo", "ws://"+free+"/", "") + serviceXML("b", "echo", "ws://"+taken.Addr().String()+"/", ""))
-	if _, err := next.Forecast(t.Context()); err == nil {
+	if _, err := next.DryRun(t.Context()); err == nil {
 		t.Error("the dry run misses the port that is taken")
 	}
 	if _, err := next.Commit(1); err == nil {
@@ -276,13 +276,13 @@ func TestClientsMoveInSlicesAndTheDryRunAgrees(t *testing.T) {
 	}
 	smaller := strings.Replace(kept, "</service>", "<accept-options><ws.maximum.message.size>8</ws.maximum.message.size></accept-options></service>", 1)
 	dry := g.prepare(smaller)
-	f, err := dry.Forecast(t.Context())
+	f, err := dry.DryRun(t.Context())
 	dry.Discard()
 	if err != nil || f.Method != api.InPlace || f.Services[0].Closed[0].Count != 1 || f.Services[1].Kept != clients {
 		t.Fatalf("forecast %+v, %v", f, err)
 	}
 	g.reload(smaller)
-	if g.last.Kept != clients || g.last.Closed[serviceRemoved] != 1 || g.Sessions() != clients {
+	if g.last.Kept != clients || g.last.Closed[ServiceRemoved.Reason] != 1 || g.Sessions() != clients {
 		t.Errorf("%d sessions after %+v", g.Sessions(), g.last)
 	}
 	if code := closed(t, gone); code != wsproto.CodeGoingAway {
@@ -316,7 +316,7 @@ func TestChangesThatNeedANewProcessAreNamed(t *testing.T) {
 }
 
 func countFiles(t *testing.T) int {
-	n := listFiles()
+	n := CountOpenFiles()
 	if n == 0 {
 		t.Skip("no /dev/fd to count open files by")
 	}
@@ -381,7 +381,7 @@ func TestReloadDuringADNSOutageKeepsBackendAddresses(t *testing.T) {
 			r.reload(body)
 		},
 		"from a snapshot": func(t *testing.T, body string) {
-			old := state{Format: int(formats.State.Writes), Background: encoded(t, &background{})}
+			old := State{Format: int(formats.State.Writes), Background: encoded(t, &Background{})}
 			old.Members.Names = known
 			startReloadingWith(t, body, Options{Before: encoded(t, &old), Commit: func() {}})
 		},

@@ -50,7 +50,7 @@ func TestCountersBelongToTheProcess(t *testing.T) {
 	}
 	mustEcho(t, "127.0.0.1", fmt.Sprintf("ws://balancer.example.com:%d/balanced", port))
 	datagram(t, udpDial(t, udp), "hello")
-	get(t, at, "/secret", at, with(upgrade, "Authorization: Basic "+base64.StdEncoding.EncodeToString([]byte("joe:welcome")))...)
+	get(t, at, "/secret", at, with(upgradeHeaders, "Authorization: Basic "+base64.StdEncoding.EncodeToString([]byte("joe:welcome")))...)
 	get(t, at, "/nowhere", at)
 	get(t, at, "/", at, "no header")
 	if err := cmp.Or(g.steering().StopService("feed"), g.steering().StartService("feed")); err != nil {
@@ -116,7 +116,7 @@ func TestDiscardedGenerationLeavesTheProcessAsItWas(t *testing.T) {
 	other := strings.Replace(wsProxyKind.xml("talk", at, "a", "", newChatServer(t, "two")), "<connect>ws://127.0.0.1", "<connect>ws://localhost", 1) +
 		balanced("127.0.0.1", port, "other") + serviceXML("late", "echo", "ws://"+taken.Addr().String()+"/", "")
 	dryRun := g.prepare(other)
-	_, _ = dryRun.Forecast(t.Context())
+	_, _ = dryRun.DryRun(t.Context())
 	dryRun.Discard()
 	if _, err := g.prepare(other).Commit(1); err == nil {
 		t.Fatal("reloaded")

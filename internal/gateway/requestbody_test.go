@@ -85,7 +85,7 @@ func TestRequestBodyIsNeverARequest(t *testing.T) {
 		"<service><name>balancer</name><accept>ws://"+at+"/balanced</accept><type>balancer</type></service>"+
 		"<service><name>echo</name><accept>ws://"+at+"/echo</accept><balance>ws://"+at+"/balanced</balance><type>echo</type></service>")
 	_, via, _ := strings.Cut(body(t, get(t, at, "/open/", at)), " ")
-	handshake, basic := strings.Join(upgrade, "\r\n")+"\r\n", "Authorization: Basic "
+	handshake, basic := strings.Join(upgradeHeaders, "\r\n")+"\r\n", "Authorization: Basic "
 	for _, c := range []struct {
 		status        int
 		line, headers string

@@ -151,7 +151,7 @@ func TestRequestIDInWebSocketHandshakes(t *testing.T) {
 			}))
 			wantLine := startLogged(t, withRequestIDs+serviceXML("ws", c.kind, c.scheme+"://"+at+"/", "<connect>"+c.scheme+strings.TrimPrefix(backend, "http")+"</connect>"+c.options))
 			conn, in := dialRaw(t, at)
-			fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: %s\r\nX-Request-ID: mine\r\n%s\r\n\r\n", at, strings.Join(upgrade, "\r\n"))
+			fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: %s\r\nX-Request-ID: mine\r\n%s\r\n\r\n", at, strings.Join(upgradeHeaders, "\r\n"))
 			if r, err := http.ReadResponse(in, nil); err != nil || r.StatusCode != 101 {
 				t.Fatalf("got %+v, %v", r, err)
 			}
@@ -205,7 +205,7 @@ func TestRequestIDPassesARelay(t *testing.T) {
 	p.eventuallyOffers(0, 0, 1)
 	for range 64 { // the balancer chooses at random
 		if ids[1].Load() == nil {
-			get(t, hostPort(p.ips[0], p.port), "/echo", hostPort("balancer.example.com", p.port), with(upgrade, "X-Request-ID: front")...)
+			get(t, hostPort(p.ips[0], p.port), "/echo", hostPort("balancer.example.com", p.port), with(upgradeHeaders, "X-Request-ID: front")...)
 		}
 	}
 	eventually(t, "a handshake at the second member's backend", func() bool { return ids[1].Load() != nil })

@@ -41,7 +41,7 @@ func handshakeOverTLS(t *testing.T, at string, id *testkit.Identity, path string
 	config := trusting(id)
 	config.ServerName = "site.test"
 	c := dialTLS(t, at, config)
-	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: site.test\r\n%s\r\n\r\n", path, strings.Join(upgrade, "\r\n"))
+	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: site.test\r\n%s\r\n\r\n", path, strings.Join(upgradeHeaders, "\r\n"))
 	r := testkit.Must(http.ReadResponse(bufio.NewReader(c), nil))
 	defer c.Close()
 	return r, body(t, r)

@@ -28,7 +28,7 @@ func TestUpgradeAcceptsRelayedReturnsOnlyAfterRestoringSessions(t *testing.T) {
 		return tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).Handshake()
 	}
 	var beforeRestore error
-	old := state{Format: int(formats.State.Writes), Background: encoded(t, &background{})}
+	old := State{Format: int(formats.State.Writes), Background: encoded(t, &Background{})}
 	startReloadingWith(t, "<cluster><name>relays</name><accept>tcp://"+clusterAddr+"</accept></cluster>",
 		Options{Before: encoded(t, &old), Commit: func() { beforeRestore = openRelay() }})
 	if beforeRestore == nil {

@@ -299,8 +299,8 @@ func body(t *testing.T, r *http.Response) string {
 	return string(b)
 }
 
-// upgrade are the lines of a WebSocket handshake.
-var upgrade = []string{
+// upgradeHeaders are the lines of a WebSocket handshake.
+var upgradeHeaders = []string{
 	"Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==",
 }
 

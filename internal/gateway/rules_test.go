@@ -12,10 +12,12 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/login"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A house is a configuration with one service, as far as its door is concerned.
@@ -73,37 +75,37 @@ func TestReview(t *testing.T) {
 	for name, c := range map[string]struct {
 		before, now house
 		user, page  string
-		want        *closeCause
+		want        *Cause
 	}{
 		"nothing changed":           {before: house{users: "joe:x:A", pages: a}, now: house{users: "joe:x:A", pages: a}, user: "joe", page: a},
 		"no page":                   {before: house{pages: a}},
-		"page withdrawn":            {before: house{pages: a + " " + b}, now: house{pages: b}, page: a, want: &originWithdrawn},
+		"page withdrawn":            {before: house{pages: a + " " + b}, now: house{pages: b}, page: a, want: &OriginDenied},
 		"other page withdrawn":      {before: house{pages: a + " " + b}, now: house{pages: b}, page: b},
 		"own page":                  {before: house{pages: a}, page: "http://127.0.0.1:8001"},
-		"page unknown":              {before: house{pages: "*"}, now: house{pages: b}, page: session.OtherOrigin, want: &originUnsure},
+		"page unknown":              {before: house{pages: "*"}, now: house{pages: b}, page: session.OtherOrigin, want: &OriginsChanged},
 		"page unknown, all allowed": {before: house{pages: a}, now: house{pages: "*"}, page: session.OtherOrigin},
-		"page let in elsewhere":     {before: house{pages: a}, now: house{}, page: b, want: &originUnsure},
-		"login new":                 {now: house{users: "joe:x:A"}, want: &loginNeeded},
+		"page let in elsewhere":     {before: house{pages: a}, now: house{}, page: b, want: &OriginsChanged},
+		"login new":                 {now: house{users: "joe:x:A"}, want: &LoginNeeded},
 		"login dropped":             {before: house{users: "joe:x:A"}, user: "joe"},
-		"user withdrawn":            {before: house{users: "joe:x:A ann:x:A"}, now: house{users: "joe:x:A"}, user: "ann", want: &userWithdrawn},
+		"user withdrawn":            {before: house{users: "joe:x:A ann:x:A"}, now: house{users: "joe:x:A"}, user: "ann", want: &UserDenied},
 		"other user withdrawn":      {before: house{users: "joe:x:A ann:x:A"}, now: house{users: "joe:x:A"}, user: "joe"},
-		"password changed":          {before: house{users: "joe:x:A"}, now: house{users: "joe:y:A"}, user: "joe", want: &loginChanged},
-		"role taken":                {before: house{users: "joe:x:A", role: "A"}, now: house{users: "joe:x:B", role: "A"}, user: "joe", want: &userWithdrawn},
+		"password changed":          {before: house{users: "joe:x:A"}, now: house{users: "joe:y:A"}, user: "joe", want: &LoginChanged},
+		"role taken":                {before: house{users: "joe:x:A", role: "A"}, now: house{users: "joe:x:B", role: "A"}, user: "joe", want: &UserDenied},
 		"role of no matter":         {before: house{users: "joe:x:A"}, now: house{users: "joe:x:B"}, user: "joe"},
-		"role needed":               {before: house{users: "joe:x:A"}, now: house{users: "joe:x:A", role: "B"}, user: "joe", want: &userWithdrawn},
+		"role needed":               {before: house{users: "joe:x:A"}, now: house{users: "joe:x:A", role: "B"}, user: "joe", want: &UserDenied},
 		"role needed and there":     {before: house{users: "joe:x:A"}, now: house{users: "joe:x:A", role: "A"}, user: "joe"},
-		"server's user, new role":   {before: house{users: "joe:x:A", server: true}, now: house{users: "joe:x:A", server: true, role: "A"}, user: "sue", want: &loginChanged},
+		"server's user, new role":   {before: house{users: "joe:x:A", server: true}, now: house{users: "joe:x:A", server: true, role: "A"}, user: "sue", want: &LoginChanged},
 		"server's user, new other":  {before: house{users: "joe:x:A", server: true}, now: house{users: "ann:x:A", server: true}, user: "sue"},
-		"user may be the server's":  {before: house{users: "joe:x:A", server: true}, now: house{users: "ann:x:A", server: true}, user: "joe", want: &loginChanged},
-		"server withdrawn":          {before: house{users: "joe:x:A", server: true}, now: house{users: "joe:x:A"}, user: "sue", want: &loginChanged},
-		"certificate needed":        {before: house{tls: "optional"}, now: house{tls: "required"}, want: &certificateAsks},
+		"user may be the server's":  {before: house{users: "joe:x:A", server: true}, now: house{users: "ann:x:A", server: true}, user: "joe", want: &LoginChanged},
+		"server withdrawn":          {before: house{users: "joe:x:A", server: true}, now: house{users: "joe:x:A"}, user: "sue", want: &LoginChanged},
+		"certificate needed":        {before: house{tls: "optional"}, now: house{tls: "required"}, want: &CertificateNeeded},
 		"certificate still needed":  {before: house{tls: "required"}, now: house{tls: "required", pages: a}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before, now := c.before.build(t), c.now.build(t)
-			var s, carried state
-			s.Routes = before.services.describeRoutes()
-			s.Realms = realmsOf(before.cfg)
+			var s, carried State
+			s.Routes = before.catalog.DescribeRoutes()
+			s.Realms = RealmsOf(before.cfg)
 			var b bytes.Buffer
 			if err := gob.NewEncoder(&b).Encode(&s); err != nil {
 				t.Fatal(err)
@@ -111,11 +113,12 @@ func TestReview(t *testing.T) {
 			if err := gob.NewDecoder(&b).Decode(&carried); err != nil {
 				t.Fatal(err)
 			}
-			next := now.services.successorOf(retiredRoutes(carried.Routes, carried.Realms)[0], realmsOf(now.cfg))
-			if got := next.review.of(&session.Kept{User: c.user, Origin: c.page}); got != c.want {
+			old := &carried.Routes[0]
+			change := CompareRules(old.Rules, now.catalog.RulesOf(now.catalog.NextRoute(old)), carried.Realms, RealmsOf(now.cfg))
+			if got := change.CheckSession(&session.Kept{User: c.user, Origin: c.page}); got != c.want {
 				t.Errorf("%+v, want %+v", got, c.want)
 			}
-			if name == "nothing changed" && next.review != nil {
+			if name == "nothing changed" && change != nil {
 				t.Error("clients are judged again though nothing has changed")
 			}
 		})
@@ -179,11 +182,15 @@ func TestSessionTimeoutAfterReload(t *testing.T) {
 // Sockets that had a rate forget it.
 func TestRateWithdrawn(t *testing.T) {
 	g := house{}.build(t)
-	r := keptRoute{Service: "s", Accept: "ws://127.0.0.1:8001/s", Paced: true}
-	if next := g.services.successors(&state{Routes: []keptRoute{r}})[0]; next.route.Options.Tune == nil {
+	restore := func(r Route) *front.Route {
+		return g.migration.RestoreRoutes(&State{Routes: []Route{r}}).ForSession(new(session.Kept))
+	}
+	r := Route{Service: "s", Accept: "ws://127.0.0.1:8001/s", Paced: true}
+	if next := restore(r); next.Options.Tune == nil {
 		t.Error("the rate stays")
 	}
-	if next := g.services.successorOf(&retiredRoute{route: keptRoute{Service: "other", Accept: "ws://127.0.0.1:8001/other"}}, nil); next.assignRoute(new(session.Kept)).Service != (parting{closeCause: serviceGone}) {
+	gone := restore(Route{Service: "other", Accept: "ws://127.0.0.1:8001/other"}).Service.(interface{ CloseCause() (wsproto.Code, string) })
+	if code, reason := gone.CloseCause(); code != ServiceRemoved.Code || reason != ServiceRemoved.Reason {
 		t.Error("a service that is gone says nothing")
 	}
 }

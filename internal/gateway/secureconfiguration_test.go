@@ -126,7 +126,7 @@ func TestSecureSample(t *testing.T) {
 			t.Error("a partner without a certificate gets in")
 		}
 	}
-	r := get(t, hostPort(ip, ports[4]), "/echo", "www.example.com", with(upgrade, "Origin: https://www.example.com")...)
+	r := get(t, hostPort(ip, ports[4]), "/echo", "www.example.com", with(upgradeHeaders, "Origin: https://www.example.com")...)
 	if r.StatusCode != 101 {
 		t.Errorf("in plain text, as TLS has ended before: %s", r.Status)
 	}

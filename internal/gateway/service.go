@@ -56,12 +56,6 @@ func (s *service) start() { s.eachRunner(runner.Start) }
 
 func (s *service) stop() { s.stopped.Do(func() { s.eachRunner(runner.Stop) }) }
 
-// continues reports whether the service can take over the conversations of its predecessor, if it has any.
-func (s *service) continues() bool {
-	_, ok := s.ws.(session.Continuer)
-	return ok || s.ws == nil
-}
-
 func (s *service) sessions() (n int) {
 	for _, r := range s.routes {
 		n += r.Sessions()
@@ -82,15 +76,6 @@ func (s *service) pool() *upstream.Pool {
 		return r.Pool()
 	}
 	return nil
-}
-
-// eachPool calls fn with the pool of each service that has one.
-func (l *services) eachPool(fn func(*upstream.Pool)) {
-	for _, s := range l.list {
-		if p := s.pool(); p != nil {
-			fn(p)
-		}
-	}
 }
 
 // upstreams returns the back ends of the service, those that it only listens to included.

@@ -36,7 +36,7 @@ type services struct {
 	files     *directory.Memory // of all directories; nil without one
 
 	accepts     *accept.Index
-	centers     []*center
+	centers     []*CommandCenter
 	list        []*service
 	byConf      map[*conf.Service]*service
 	byName      map[string]*service
@@ -137,4 +137,18 @@ func (l *services) closedTo(r *front.Route, page string) []*conf.Service {
 // linked tells whether a balancer sends its clients to a service.
 func linked(balancer, s *conf.Service) bool {
 	return slices.ContainsFunc(balancer.Accepts, func(a *conf.Accept) bool { return slices.Contains(s.Balances, a.URI) })
+}
+
+// RouteAt implements [catalog.Index].
+func (l *services) RouteAt(uri string) *front.Route { return l.routeOf[uri] }
+
+// ConfigOf implements [catalog.Index].
+func (l *services) ConfigOf(r *session.Route) *conf.Service { return l.traffic.ServiceOf[r] }
+
+// ConfigByPreviousName implements [catalog.Index].
+func (l *services) ConfigByPreviousName(name string) *conf.Service {
+	if s := l.formerly(name); s != nil {
+		return s.conf
+	}
+	return nil
 }

@@ -85,10 +85,10 @@ func upstreamOptions(c *conf.Service, u *conf.Upstream, g *Gateway) upstream.Opt
 		hosts = append(hosts, c.Carrier(connect).URI.Host)
 	}
 	return upstream.Options{
-		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.Probe != "", Accepts: identityOf(c).accepts,
+		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.Probe != "", Accepts: IdentityOf(c).Accepts,
 		Handshakes: u.Handshakes, RetryStatus: u.RetryStatus, Redials: g.cfg.Gateway.BackendRedials,
 		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, ResendOnce: u.ResendOnce, Resolver: g.names, Hosts: hosts,
-		SilentFor:    func(addr netip.AddrPort) time.Duration { return g.process.engine.SilentFor(addr) },
+		SilentFor:    func(addr netip.AddrPort) time.Duration { return g.process.Engine.SilentFor(addr) },
 		DNSRetention: max(u.DNSRetention, time.Nanosecond), // the pool takes 0 for the longest
 	}
 }
@@ -275,15 +275,15 @@ func makeBroadcast(g *Gateway, s *service) error {
 
 // buildServices makes every service of the configuration. One that the previous generation has too gets its state.
 func (g builder) buildServices(previous *Gateway) error {
-	var old []serviceIdentity
+	var old []Identity
 	if previous != nil {
-		old = identitiesOf(previous.cfg)
+		old = IdentitiesOf(previous.cfg)
 	} else if g.before != nil {
-		old = g.before.serviceIdentities()
+		old = IdentitiesOfRoutes(g.before.Routes)
 	}
-	l, former := g.services, formerNames(old, identitiesOf(g.cfg))
+	l, former := g.services, FormerNames(old, IdentitiesOf(g.cfg))
 	for _, o := range old {
-		l.renamed[o.name] = nil
+		l.renamed[o.Name] = nil
 	}
 	for _, c := range g.cfg.Services {
 		if c.Tolerated != "" {

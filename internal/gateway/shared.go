@@ -41,17 +41,19 @@ type shared struct {
 	owners        *returns.Owners
 	relays        *backendrelay.Relays
 	clientLimits  *clientlimit.Tables
-	drain         *drain
+	drain         *Drainer
 	backendDrains *backenddrain.Drains
-	management    *management
+	management    *Server
 	report        *report.Reporter
 	secret        []byte // for session tickets
 
 	lifetime *tasks.Group   // ends with Stop
 	panics   panics.Catcher // of whatever answers operators, probes and other members
 
-	availability sync.Mutex // held to decide which services take clients, and while a reload switches generations
-	refusing     bool       // a drain has closed all routes
+	availability sync.Mutex  // held to decide which services take clients, and while a reload switches generations
+	refusing     bool        // a drain has closed all routes
+	isLeaving    bool        // Responses end keep-alive. It is guarded by availability.
+	portsClosed  atomic.Bool // A drain has closed the client ports. It is written under availability.
 }
 
 func newShared(o *Options) *shared {
@@ -60,8 +62,8 @@ func newShared(o *Options) *shared {
 	s.names = cmp.Or(o.Resolver, new(resolver.Resolver))
 	s.network = hostwatch.New(o.Logger, s.names)
 	s.panics.Logger, s.panics.Tell = o.Logger, s.report.Panicked
-	s.drain = &drain{shared: s, log: o.Logger}
-	s.backendDrains = backenddrain.New(backenddrain.Options{Log: o.Logger, Tasks: s.lifetime, Panics: &s.panics, Workers: s.drain.workers})
+	s.drain = drainNew(drainTarget{s}, drainOptions{Log: o.Logger, Tasks: s.lifetime, Panics: &s.panics, Resolver: s.names, Relays: s.relays})
+	s.backendDrains = backenddrain.New(backenddrain.Options{Log: o.Logger, Tasks: s.lifetime, Panics: &s.panics, Workers: s.workers})
 	return s
 }
 
@@ -73,24 +75,29 @@ func (s *shared) reportSendTimeout(peer netip.AddrPort) {
 func (s *shared) relayReturns(g *Gateway) {
 	if joined := g.members.Joined; joined != nil {
 		s.resumable.Owner = joined.Self().Instance
-		s.owners.Start(joined, g.process.engine.Loop(0), login.NewVouchers(g.cfg.Cluster.Keys), g.before == nil)
+		s.owners.Start(joined, g.process.Engine.Loop(0), login.NewVouchers(g.cfg.Cluster.Keys), g.before == nil)
 		s.lifetime.Go(func() { s.owners.Run(s.lifetime.Ctx) })
 	}
 }
 
-// migrateLater moves a conversation that has just begun on a retired route, once its service has opened it.
-func (s *shared) migrateLater(w *session.Worker, c session.Session) {
-	w.Loop.Post(ifOpen(w, c, func() { s.current.Load().migration.move(w, c) }))
+func (s *shared) running() *Gateway { return s.current.Load() }
+
+func (s *shared) workers() []*session.Worker { return s.running().traffic.Sessions }
+
+func (s *shared) latestMigration() *Migration { return s.running().migration }
+
+// currentRoute returns the route of the running generation that is r or has replaced it, or nil.
+func (s *shared) currentRoute(r *session.Route) *front.Route {
+	g := s.running()
+	if next, isRetired := g.migration.Replacement(r); isRetired {
+		return next
+	}
+	return g.refusals.RouteOf(r)
 }
 
-// ifOpen returns a function that calls fn unless c has begun to close by then.
-func ifOpen(w *session.Worker, c session.Session, fn func()) func() {
-	d := newEviction(w, c, nil)
-	return func() {
-		if _, open := d.state(w); open {
-			fn()
-		}
-	}
+// migrateLater moves a conversation that has just begun on a retired route, once its service has opened it.
+func (s *shared) migrateLater(w *session.Worker, c session.Session) {
+	w.Loop.Post(IfOpen(w, c, func() { s.latestMigration().Move(w, c) }))
 }
 
 func (s *shared) reportSlowDial(addr netip.AddrPort) { s.names.Unreachable(addr.Addr()) }

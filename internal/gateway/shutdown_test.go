@@ -186,7 +186,7 @@ func TestDrainThroughHTTPProxy(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the drain to begin", g.services.list[0].routes[0].Draining.Load)
-	if r := get(t, at, "/socket", at, upgrade...); r.StatusCode != 503 {
+	if r := get(t, at, "/socket", at, upgradeHeaders...); r.StatusCode != 503 {
 		t.Errorf("a new WebSocket gets %s", r.Status)
 	}
 	time.Sleep(3 * draining.Interval) // for the close to fall into the middle of the frame
@@ -238,7 +238,7 @@ func TestCancelledReloadCutsNothing(t *testing.T) {
 	download := get(t, at, "/", at)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := g.Upgrade(ctx, 1, &Outlook{Config: g.cfg.Files()}, func([]byte, []int) error { return nil }); err == nil {
+	if err := g.Upgrade(ctx, 1, &Plan{Config: g.cfg.Files()}, func([]byte, []int) error { return nil }); err == nil {
 		t.Error("the reload goes on")
 	}
 	close(finish)

@@ -34,7 +34,7 @@ func TestSlashIsAddedOnlyWhereTheTargetServesTheRequest(t *testing.T) {
 		}
 		r.expect("OPTIONS /api", "200 OK", "Access-Control-Request-Method: PUT")
 		if !r.transport.ForceAttemptHTTP2 {
-			r.expect("GET /api", "200 OK", upgrade...)
+			r.expect("GET /api", "200 OK", upgradeHeaders...)
 			r.expect("GET /api", "./api/", "Connection: Upgrade", "Upgrade: h2c")
 		}
 	})

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
-	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/record"
@@ -112,7 +111,7 @@ func TestSnapshotOfRestoredSnapshotIsTheSame(t *testing.T) {
 		}
 	}
 	fields := make(map[string]bool)
-	for _, root := range append(columns.Registered(), state{}, keptLoop{}, background{}, accept.KeptStream{}, session.Kept{}, keptService{}) {
+	for _, root := range append(columns.Registered(), State{}, Loop{}, Background{}, accept.KeptStream{}, session.Kept{}, ServiceState{}) {
 		listFields(reflect.TypeOf(root), fields)
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
@@ -134,25 +133,25 @@ func compareSample(t *testing.T, seed uint64, covered map[string]bool) {
 	}}
 	g.all()
 	want, wantSeen := g.subjects()
-	loop, err := g.loop.encode()
+	loop, err := g.loop.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
 	want.Format, want.Loops, want.Background = int(formats.State.Writes), [][]byte{loop}, encoded(t, wantSeen)
 	got, gotSeen, gotLoop := restoreAndSnapshot(t, g.config, encoded(t, want))
 
-	c := &comparison{sample: g.sample, restored: gotLoop.streams, covered: covered}
+	c := &comparison{sample: g.sample, restored: gotLoop.StreamRows, covered: covered}
 	c.same("state", want, got)
 	c.same("background", wantSeen, gotSeen)
 	gotLoop.Tallies = matching(t, g.loop.Tallies, gotLoop.Tallies, func(k *session.KeptTally) any { return [...]any{k.Route, k.Carrier, k.Dialed} })
-	c.same("loop", &g.loop.keptLoop, &gotLoop.keptLoop)
-	conversations := matching(t, g.loop.conversations, gotLoop.conversations, func(k *session.Kept) any { return k.ID })
-	c.same("conversations", &g.loop.conversations, &conversations)
-	services := matching(t, g.loop.services, gotLoop.services, func(k *keptService) any { return k.Name })
-	c.same("services", &g.loop.services, &services)
-	streams := matching(t, g.streams, gotLoop.streams, func(k *accept.KeptStream) any {
+	c.same("loop", &g.loop.Loop, &gotLoop.Loop)
+	conversations := matching(t, g.loop.SessionRows, gotLoop.SessionRows, func(k *session.Kept) any { return k.ID })
+	c.same("conversations", &g.loop.SessionRows, &conversations)
+	services := matching(t, g.loop.ServiceRows, gotLoop.ServiceRows, func(k *ServiceState) any { return k.Name })
+	c.same("services", &g.loop.ServiceRows, &services)
+	streams := matching(t, g.streams, gotLoop.StreamRows, func(k *accept.KeptStream) any {
 		if k.Conn.IsCarried() { // known by its socket
-			return fmt.Sprint(streamsOf(k, g.streams, gotLoop.streams)[k.Joined-1].Conn.FD)
+			return fmt.Sprint(streamsOf(k, g.streams, gotLoop.StreamRows)[k.Joined-1].Conn.FD)
 		}
 		return k.Conn.FD
 	})
@@ -187,15 +186,14 @@ func matching[T any](t *testing.T, want, got []T, key func(*T) any) (list []T) {
 }
 
 // restoreAndSnapshot restores a state as Start does, and takes the next snapshot before any loop has had a turn.
-func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *background, *loopState) {
+func restoreAndSnapshot(t *testing.T, config string, before []byte) (*State, *Background, *LoopState) {
 	g, err := New(load(t, config), Options{Logger: testLogger(t), Before: before})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer stopGateway(t, g)
-	old, h, s := g.before, newUpgrader(g), new(state)
-	routes := g.services.numberRoutes()
-	old.Routes, old.Realms = g.services.describeRoutes(), realmsOf(g.cfg)
+	old, s := g.before, new(State)
+	old.Routes, old.Realms = g.catalog.DescribeRoutes(), RealmsOf(g.cfg)
 	if err := g.startLoops(); err != nil {
 		t.Fatal(err)
 	}
@@ -204,29 +202,19 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *ba
 	}
 	g.listeners.Inherit(old.Datagrams)
 
-	var frozen frozenLoop
-	successors, r := g.services.successors(old.state), &restoredLoop{loopState: old.loops[0]}
-	thaw, _ := g.listeners.Engine.Freeze(func(l *engine.Loop) {
-		frozen.err = g.panics.Run("test", func() error {
-			g.restoreConversations(l, r, successors)
-			g.restoreRequests(l, r)
-			return h.keepLoop(l, &frozen, routes)
-		})
-		l.Conns(func(_ int, c *engine.Conn, _ engine.Handler) { c.SetHandler(session.Ignore{}); c.Abort() }) // random state must not run
-	})
-	thaw()
-	defer inherit.Close(frozen.spools...)
-	loop := new(loopState)
-	if frozen.err != nil || len(frozen.evictions) > 0 || loop.decode(frozen.state) != nil {
-		t.Fatalf("snapshot: %v; %d conversations cannot be continued", frozen.err, len(frozen.evictions))
+	loop, err := RoundTrip(g.forUpgrade(), RestoreOptions{Migration: g.migration, InheritFailures: g.services.inheritFailures}, old)
+	if err != nil {
+		t.Fatal("snapshot: ", err)
 	}
 
-	g.management.server = admin.New(admin.Options{
-		Members: view{g.members, g.self}, Settings: settings{g.members.ID, g.cfg, g.stores}, Troubles: g.doctor(), Before: g.management.snapshot,
+	g.management.API = admin.New(admin.Options{
+		Members: view{g.members, g.self}, Settings: settings{g.members.ID, g.cfg, g.stores}, Troubles: g.doctor(), Before: g.management.Snapshot,
 	})
 	g.restore(afterClients)
-	seen := new(background)
-	if _, err := h.snapshotComponents(&wholeState{state: s}); err != nil || decode(s.Background, seen) != nil {
+	seen := new(Background)
+	whole := &Snapshot{State: s}
+	g.saveComponents(whole, false)
+	if err := whole.EncodeMonitoring(); err != nil || decode(s.Background, seen) != nil {
 		t.Fatal("background: ", err)
 	}
 	// The random bytes behind a request may have been parsed since the loop thawed, and refused at no route.
@@ -235,8 +223,8 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *ba
 	if err := g.listeners.Listen(false); err != nil {
 		t.Fatal(err)
 	}
-	_, s.Datagrams, _ = h.sockets.Keep()
-	h.snapshot(&wholeState{state: s}, true)
+	_, s.Datagrams, _ = accept.Upgrade{Listeners: g.listeners}.Keep()
+	g.saveComponents(whole, true)
 	s.Journal.Events, s.Journal.Refusals = s.Journal.Events[:1], s.Journal.Refusals[:1] // restoring and aborting add more
 	return s, seen, loop
 }
@@ -303,8 +291,8 @@ func (r *snapshotRig) backEndAt(scheme string) string {
 }
 
 // subjects generates what a gateway knows besides its loops.
-func (g *generator) subjects() (*state, *background) {
-	s, seen := random[state](g.sample), random[background](g.sample)
+func (g *generator) subjects() (*State, *Background) {
+	s, seen := random[State](g.sample), random[Background](g.sample)
 	s.Member, s.Doors, s.Listeners, s.Files, s.Realms = nil, nil, nil, nil, nil
 
 	socket, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(g.datagrams))

@@ -41,7 +41,7 @@ import (
 type generator struct {
 	*sample
 	*snapshotRig
-	loop loopState
+	loop LoopState
 }
 
 // The bits of engine.Kept.State that a sample uses.
@@ -97,10 +97,10 @@ func (g *generator) certificate() []byte {
 // conversation adds what as one of a service.
 func (g *generator) conversation(service string, by session.Carrier, what any) {
 	k := random[session.Kept](g.sample)
-	k.ID, k.Route, k.Carrier, k.What = uint32(len(g.loop.conversations)+1), g.routeOf(service), by, what
+	k.ID, k.Route, k.Carrier, k.What = uint32(len(g.loop.SessionRows)+1), g.routeOf(service), by, what
 	k.State, k.Arrival, k.Origin = session.StateOpen, k.Arrival%3, "https://"+k.Origin+".example"
 	k.Done = partlyRead(&k.Out)
-	g.loop.conversations = append(g.loop.conversations, *k)
+	g.loop.SessionRows = append(g.loop.SessionRows, *k)
 }
 
 // partlyRead makes sent a workload of minutes, and returns a part of that.
@@ -504,7 +504,7 @@ func (g *generator) all() {
 	l := &g.loop
 	l.Uptime = *random[time.Duration](g.sample)
 	feed := g.feedLoop("tcp")
-	l.services = []keptService{
+	l.ServiceRows = []ServiceState{
 		{"tcp", g.proxyLoop()}, {"feed", feed}, {"udp feed", g.feedLoop("udp")},
 		{"at " + g.meeting, g.tunnels(true)}, {"to " + g.backEndAt("ws"), g.tunnels(false)},
 	}
@@ -518,7 +518,7 @@ func (g *generator) all() {
 	g.conversation("feed", session.EventStream, g.events(g.subscriber(feed)))
 	g.conversation("echo", session.Emulations, g.emulated(nil))
 	g.conversation("balancer", session.Relays, g.relay(""))
-	l.conversations[len(l.conversations)-1].State = session.State(g.IntN(2))
+	l.SessionRows[len(l.SessionRows)-1].State = session.State(g.IntN(2))
 	g.conversation("http", session.Requests, g.relay(g.backEndAt("http")))
 	for _, visitor := range []any{g.proxiedRequest(true), g.proxiedRequest(false), g.download(), random[directory.KeptSending](g.sample)} {
 		g.conversation("http", session.Requests, g.visit(visitor))
@@ -535,5 +535,5 @@ func (g *generator) all() {
 	g.stream(&l.Arrivals[0].Stream, g.behindProxy)
 	ending := g.stream(&l.Endings[0], g.web)
 	ending.Conn.State, ending.Conn.Pending = connClosing, g.fields()
-	l.streams = g.streams
+	l.StreamRows = g.streams
 }

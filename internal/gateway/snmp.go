@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-
 	"github.com/kzfast/kzfast/internal/service/snmp"
 )
 
@@ -13,11 +12,11 @@ func makeSNMP(g *Gateway, s *service) error {
 		Members: view{g.members, g.self}, Services: g.services, Balancer: g.balancers, Sessions: g.traffic,
 		Settings: settings{g.members.ID, g.cfg, g.stores}, Role: api.Viewer, Logger: g.log.With("service", s.conf.Name), Panics: &g.panics,
 		Change: func(by api.Operator, method, path string) error {
-			return g.management.server.Do(context.Background(), by, method, path)
+			return g.management.API.Do(context.Background(), by, method, path)
 		},
 	}
-	o.Asked = func(op string) func(int) { return g.management.server.Asked(op) }
-	if roles := g.cfg.Gateway.Operators.Roles; len(roles) > 0 && hasAll(s.conf.RequireRoles, roles) {
+	o.Asked = func(op string) func(int) { return g.management.API.Asked(op) }
+	if roles := g.cfg.Gateway.Operators.Roles; len(roles) > 0 && HasRoles(s.conf.RequireRoles, roles) {
 		o.Role = api.Administrator // whoever is let in has the roles of one
 	}
 	if c := g.cfg.Cluster; c != nil && len(c.Keys) == 0 {

@@ -30,8 +30,8 @@ func Launch(ctx context.Context, cfg *conf.Config, o Options) (*Gateway, error) 
 // Start joins the cluster, opens every listener and publishes what is
 // balanced. On an error everything opened is closed again.
 func (g *Gateway) Start(ctx context.Context) (err error) {
-	g.process.loaded = time.Now()
-	g.process.began = g.process.loaded
+	g.process.Loaded = time.Now()
+	g.process.Began = g.process.Loaded
 	defer func() {
 		if err != nil && (g.before == nil || g.committed) { // else the old process can go on, and the cluster hears nothing
 			_ = g.stop(ctx)
@@ -56,7 +56,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	g.disown()
 	g.backendDrains.Start()
 	g.bulletin.Bound("bound")
-	g.bulletin.Started(g.process.loaded, nil)
+	g.bulletin.Started(g.process.Loaded, nil)
 	g.members.Listing.Print()
 	if all, clients, ctx := g.members.Joined, g.logins.Clients, g.lifetime.Ctx; all != nil && clients != nil {
 		g.lifetime.Go(func() { clients.Run(ctx, all) })
@@ -78,7 +78,7 @@ func (g *Gateway) startServices() {
 }
 
 func (g *Gateway) startTasks() {
-	g.migration.serving.Store(true)
+	g.hasServed.Store(true)
 	g.network.Configure(hostNetwork{g}.watched())
 	g.members.StartACME(g.acme)
 	if g.backends.HasRooms() {
@@ -132,7 +132,7 @@ func (g *Gateway) limitConnections(e *engine.Engine) { e.SetMaxConns(g.cfg.Gatew
 // runOn gives a generation the loops.
 func (g *Gateway) runOn(e *engine.Engine, sessions []*session.Worker) {
 	g.traffic.Run(sessions, g.scope)
-	g.listeners.Engine, g.dial.Engine, g.process.engine = e, e, e
+	g.listeners.Engine, g.dial.Engine, g.process.Engine = e, e, e
 }
 
 func (g *Gateway) frontOptions() *front.Options {
@@ -149,7 +149,7 @@ func (g *Gateway) frontOptions() *front.Options {
 		DetachTimeout: g.cfg.Gateway.EmulatedIdle,
 		Full:          g.listeners.Full,
 		Trusts:        g.listeners.Trusts,
-		Current:       g.migration.currentRoute,
+		Current:       g.shared.currentRoute,
 		Resumable:     &g.resumable,
 		Pending:       &g.pending,
 		Owners:        g.owners,
@@ -165,12 +165,12 @@ func (g *Gateway) frontOptions() *front.Options {
 // configure has a worker report to this generation.
 func (g *Gateway) configure(w *front.Worker) {
 	w.MoveTo, w.Ended, w.CutOff = g.listeners.Move, report.AccessLog{Log: g.given.Access}.Ended(), g.refusals.AddCutoff
-	w.CloseTimeout, w.FindOwners = g.cfg.Gateway.CloseTimeout, g.migration.reassess().OwnerFinder(g.refusals.RouteOf)
+	w.CloseTimeout, w.FindOwners = g.cfg.Gateway.CloseTimeout, accept.Reassessment{Listeners: g.listeners}.OwnerFinder(g.refusals.RouteOf)
 }
 
 // loops is the number of event loops: one per processor unless the configuration says
 // how many.
-func (g *Gateway) loops() int { return g.process.loops }
+func (g *Gateway) loops() int { return g.process.Loops }
 
 // endBy tells why a conversation has ended whose connection failed.
 func endBy(err error) session.End {
@@ -189,7 +189,7 @@ const maxListings = 16
 func (g *Gateway) joinCluster(ctx context.Context) error {
 	var restore func()
 	if g.before != nil {
-		g.management.changes.Lock() // until disown has restored all that operators have ordered
+		g.management.Changes.Lock() // until disown has restored all that operators have ordered
 		g.restore(beforeClients)
 		restore = func() { g.restore(afterJoin) }
 	}
@@ -215,7 +215,7 @@ func (g *Gateway) joinCluster(ctx context.Context) error {
 // listen takes clients. Those who were there before a reload go on first.
 func (g *Gateway) listen() error {
 	if g.before != nil {
-		err := cmp.Or(g.listeners.Reserve(), g.management.reserve())
+		err := cmp.Or(g.listeners.Reserve(), g.management.ReservePorts())
 		if err != nil && (g.given.CanReturn == nil || g.given.CanReturn()) {
 			return err
 		}

@@ -3,6 +3,7 @@ package gateway
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"syscall"
 
@@ -12,11 +13,15 @@ import (
 
 // steering is what operators can do to this member. It implements [admin.Steering].
 type steering struct {
-	*drain
+	*Drainer
 	*backenddrain.Drains
+	running func() *Gateway
+	log     *slog.Logger
 }
 
-func (g *Gateway) steering() *steering { return &steering{g.drain, g.backendDrains} }
+func (g *Gateway) steering() *steering {
+	return &steering{g.drain, g.backendDrains, g.shared.running, g.report.Log}
+}
 
 // BackEnd implements [admin.Steering].
 func (*steering) BackEnd(typed string) string { return backenddrain.Normalize(typed) }

@@ -3,10 +3,8 @@ package gateway
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/drain/draining"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
@@ -22,53 +20,8 @@ func Shutdown(ctx, drain context.Context, g *Gateway) error {
 	return g.Stop(ctx)
 }
 
-// Drain is the graceful part of a shutdown. The member withdraws from the balancers, refuses new sessions, closes idle
-// connections, and has its clients leave in slices, so that they do not all reach the other members at once. It listens
-// until only HTTP requests are left, because an emulated client may need a connection to hear that it is over, and its own
-// balancers send clients on meanwhile. Then it closes its listeners and lets the requests finish. Where only a
-// refused connection sends clients elsewhere, it closes their ports earlier: see [drain.closePorts].
-//
-// At the drain timeout the remaining sessions get the close code at once and the remaining requests are aborted; with a
-// timeout of zero that is all Drain does. It returns when nothing is left, lastFlush after the timeout, or with ctx. Stop
-// cuts what is left then.
-func (g *Gateway) Drain(ctx context.Context) {
-	g.bulletin.Stops()
-	d := g.drain
-	drained := d.beginShutdown()
-	d.withdraw()
-	g.bulletin.Drains(g.Sessions())
-	linger, timeout := d.shutdownLinger(drained)
-	onlyRefusalHelps := d.LetsCallsFinish() && !g.members.Own.Probes.AreRegular() // a load balancer that polls needs the ports
-	tasks.Pause(ctx, linger)
-	if timeout > 0 && d.LetsCallsFinish() {
-		d.closePorts(ctx, onlyRefusalHelps)
-	}
-	d.closeRoutes(ctx)
-	d.closeIdle(ctx)
-	g.bulletin.StopsServices()
-	sessions := g.Sessions()
-	deadline := time.Now().Add(timeout)
-	g.relays.AnnounceStop(deadline, d.LetsCallsFinish())
-	// Clients that cannot find another address must not keep the ports open for longer than closing them would have.
-	closePorts := sync.OnceFunc(func() { d.closePorts(ctx, onlyRefusalHelps) })
-	portsUntil := time.Now().Add(draining.NewSchedule(deadline, sessions).Longest(sessions))
-	done := func(ctx context.Context) bool {
-		onlyRequests := d.hasOnlyRequests(ctx)
-		if !onlyRequests && time.Now().After(portsUntil) {
-			closePorts()
-		}
-		return onlyRequests
-	}
-	if d.sendAway(ctx, deadline, done); time.Now().Before(deadline) {
-		g.listeners.Close()
-		d.finishRequests(ctx, deadline)
-	}
-	late := g.Sessions()
-	d.closeRest(ctx, 0)
-	g.listeners.Close()
-	g.log.Info("drained", "sessions", sessions, "closed", max(0, sessions-late), "late", late, "left", g.Sessions())
-	g.relays.Finish(ctx, deadline)
-}
+// Drain is the graceful part of a shutdown: see [drain.Drainer.Shutdown]. Stop aborts whatever it leaves open.
+func (g *Gateway) Drain(ctx context.Context) { g.drain.Shutdown(ctx, g.bulletin) }
 
 // Sessions is the number of open sessions.
 func (g *Gateway) Sessions() int { return g.services.open() }
@@ -89,7 +42,7 @@ func (g *Gateway) Stop(ctx context.Context) error {
 }
 
 func (g *Gateway) stop(ctx context.Context) error {
-	g.management.visits.end()
+	g.management.EndVisits()
 	var errs []error
 	files, closed := context.WithCancel(context.Background())
 	go func() {

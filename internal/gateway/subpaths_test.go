@@ -38,7 +38,7 @@ func TestHTTPProxyRouteWithoutTrailingSlash(t *testing.T) {
 		"/graphqlx": "/rest/graphqlx", "/graphql;x": "/rest/graphql;x", "/graphql&x": "/rest/graphql&x", "/graphql%3Fx": "/rest/graphql%3Fx",
 		"/bare": "/", "/bare?q": "/?q", "/bare/x": "/x", "/dir": "/v1/", "/dir/x": "/v1/x", "/api/": "/v2/", "/api/x": "/v2/x",
 	} {
-		for _, r := range []*http.Response{ask(t, at, "POST", target, at, "Content-Length: 0"), get(t, at, target, at, upgrade...)} {
+		for _, r := range []*http.Response{ask(t, at, "POST", target, at, "Content-Length: 0"), get(t, at, target, at, upgradeHeaders...)} {
 			if got := r.Header.Get("X-Target"); got != want {
 				t.Errorf("%s: %s, the backend got %q, want %q", target, r.Status, got, want)
 			}
@@ -61,11 +61,11 @@ func TestMissingSlashIsRedirectedBesideAServiceAtTheRoot(t *testing.T) {
 	}{
 		{"GET", "/api?q=1", nil, 301, "./api/?q=1"},
 		{"POST", "/api", []string{"Content-Length: 0"}, 308, "./api/"},
-		{"GET", "/api", upgrade, 101, ""},
+		{"GET", "/api", upgradeHeaders, 101, ""},
 		{"GET", "/same", nil, 200, ""}, // both services lead to the same URL
 		{"GET", "/apix", nil, 200, ""},
-		{"GET", "/chat", nil, 200, ""},     // the directory has no page there
-		{"GET", "/chat", upgrade, 101, ""}, // which a directory cannot have been meant for
+		{"GET", "/chat", nil, 200, ""},            // the directory has no page there
+		{"GET", "/chat", upgradeHeaders, 101, ""}, // which a directory cannot have been meant for
 	} {
 		if r := ask(t, at, tt.method, tt.target, at, tt.lines...); r.StatusCode != tt.status || r.Header.Get("Location") != tt.location {
 			t.Errorf("%s %s %v: %s to %q, want %d to %q", tt.method, tt.target, tt.lines, r.Status, r.Header.Get("Location"), tt.status, tt.location)
@@ -94,18 +94,18 @@ func TestBalancerPassesSubpathsOn(t *testing.T) {
 	p.eventuallyOffers(0, 0, 1)
 	at := hostPort(ips[0], p.port)
 	for range ips { // one is served here, and one relayed
-		if r := get(t, at, "/ws/room%201?v=2", p.front, upgrade...); r.StatusCode != 101 || r.Header.Get("X-Target") != "/chat/room%201?v=2" {
+		if r := get(t, at, "/ws/room%201?v=2", p.front, upgradeHeaders...); r.StatusCode != 101 || r.Header.Get("X-Target") != "/chat/room%201?v=2" {
 			t.Errorf("%s, the backend got %q", r.Status, r.Header.Get("X-Target"))
 		}
 	}
-	if r := get(t, at, "/ws/room1", p.front, with(upgrade, "Kz-Redirect: follow")...); r.StatusCode != 302 || !strings.HasSuffix(r.Header.Get("Location"), "/ws/room1") {
+	if r := get(t, at, "/ws/room1", p.front, with(upgradeHeaders, "Kz-Redirect: follow")...); r.StatusCode != 302 || !strings.HasSuffix(r.Header.Get("Location"), "/ws/room1") {
 		t.Errorf("a client that follows: %s to %q", r.Status, r.Header.Get("Location"))
 	}
 	if r := get(t, at, "/ws/room1/;e/cb", p.front); r.StatusCode != 302 || !strings.HasSuffix(r.Header.Get("Location"), "/ws/room1/;e/cb") {
 		t.Errorf("an emulated client: %s to %q", r.Status, r.Header.Get("Location"))
 	}
 	for _, target := range []string{"/wsx", "/ws/private", "/ws/PRIVATE/x", "/ws//%70rivate"} {
-		if r := get(t, at, target, p.front, upgrade...); r.StatusCode != 404 {
+		if r := get(t, at, target, p.front, upgradeHeaders...); r.StatusCode != 404 {
 			t.Errorf("%s: %s, want 404", target, r.Status)
 		}
 	}

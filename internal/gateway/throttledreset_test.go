@@ -22,7 +22,7 @@ func TestClientLimitsReleaseAThrottledClientAtItsReset(t *testing.T) {
 	throttled := func(client string) *net.TCPConn {
 		conn, in := dialRaw(t, at)
 		frame := string(wsproto.AppendMaskedFrame(nil, wsproto.OpText, []byte("~"), [4]byte{}))
-		testkit.Must(fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: %s\r\nX-Forwarded-For: %s\r\n%s\r\n\r\n%s", at, client, strings.Join(upgrade, "\r\n"), frame+frame))
+		testkit.Must(fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: %s\r\nX-Forwarded-For: %s\r\n%s\r\n\r\n%s", at, client, strings.Join(upgradeHeaders, "\r\n"), frame+frame))
 		testkit.Must(in.ReadString('~'))
 		return conn
 	}

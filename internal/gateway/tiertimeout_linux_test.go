@@ -34,7 +34,7 @@ func TestInactivityTimeoutAtTheOuterGateway(t *testing.T) {
 				"<connect-options><kz:connect.request>client</kz:connect.request>"+reverse+"</connect-options></service>")
 			inner := start(t, echoAt("inner", uri, reverse))
 			eventually(t, "a client that then stays silent", func() bool {
-				return get(t, at, "/", at, upgrade...).StatusCode == http.StatusSwitchingProtocols
+				return get(t, at, "/", at, upgradeHeaders...).StatusCode == http.StatusSwitchingProtocols
 			})
 
 			c, in := openWithSmallBuffer(t, at)
@@ -54,7 +54,7 @@ func openWithSmallBuffer(t *testing.T, at string) (net.Conn, *bufio.Reader) {
 	c := testkit.Must(d.Dial("tcp", at))
 	t.Cleanup(func() { c.Close() })
 	c.SetDeadline(time.Now().Add(2 * patience))
-	fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", at, strings.Join(upgrade, "\r\n"))
+	fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", at, strings.Join(upgradeHeaders, "\r\n"))
 	in := bufio.NewReader(c)
 	if r, err := http.ReadResponse(in, nil); err != nil || r.StatusCode != http.StatusSwitchingProtocols {
 		t.Fatalf("handshake: %v, %v", r, err)

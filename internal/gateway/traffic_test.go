@@ -10,12 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/logs"
-
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/admin"
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -75,7 +74,7 @@ func TestTrafficIsMeasured(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			io.WriteString(c, "GET /echo HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgrade, "\r\n")+"\r\n\r\n")
+			io.WriteString(c, "GET /echo HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgradeHeaders, "\r\n")+"\r\n\r\n")
 			c.Read(make([]byte, 1000))
 			c.Close()
 		}, []string{"sessions_closed_total echo ws accept error 1", "service_exceptions_total echo 1", "ws_close_total echo client 1006 1"}},
@@ -85,11 +84,11 @@ func TestTrafficIsMeasured(t *testing.T) {
 			closed(t, c)
 		}, []string{"sessions_closed_total closed ws accept auth 1", "session_timeouts_total demo 1"}},
 		{"clients that are refused", func(t *testing.T) {
-			get(t, at, "/closed", at, with(upgrade, "Authorization: Basic "+token("eve"))...)
-			get(t, at, "/echo", at, with(upgrade, "Origin: http://evil.example.com")...)
+			get(t, at, "/closed", at, with(upgradeHeaders, "Authorization: Basic "+token("eve"))...)
+			get(t, at, "/echo", at, with(upgradeHeaders, "Origin: http://evil.example.com")...)
 			get(t, at, "/echo", at, "Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 9", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==")
 			g.members.Own.Publish(balance.Draining)
-			get(t, public, "/proxy", public, upgrade...)
+			get(t, public, "/proxy", public, upgradeHeaders...)
 			g.members.Own.Publish(balance.Up)
 			get(t, at, "/", "") // no Host
 		}, []string{
@@ -173,7 +172,7 @@ func TestSessionsAreListedAndClosed(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		io.WriteString(c, "GET /echo HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgrade, "\r\n")+"\r\n\r\n")
+		io.WriteString(c, "GET /echo HTTP/1.1\r\nHost: "+at+"\r\n"+strings.Join(upgradeHeaders, "\r\n")+"\r\n\r\n")
 	}
 	waits, err := net.Dial("tcp", at)
 	if err != nil {

@@ -40,7 +40,7 @@ func newTrio(t *testing.T, subnet int, more string, edit func(services string) s
 		c.gs[i] = startWith(t, new(testkit.Log), clusterOf(ip, gossip, "", hostPort(c.ips[0], gossip))+services)
 	}
 	for i, g := range c.gs {
-		eventually(t, fmt.Sprintf("member %d knows all", i), func() bool { ready, _ := g.drain.takers(); return ready == 2 })
+		eventually(t, fmt.Sprintf("member %d knows all", i), func() bool { ready, _ := g.drain.Takers(); return ready == 2 })
 	}
 	return c
 }
@@ -167,7 +167,7 @@ func TestFullMemberServesAsManyAsItMay(t *testing.T) {
 		t.Errorf("%d of 60 clients got in at a member with 40 places", len(in))
 	}
 	c.serve("60 to one that takes 40", [3]int{40, 0, 0}, 0)
-	if status := get(t, hostPort(c.ips[0], c.port), "/echo", strings.TrimSuffix(strings.TrimPrefix(c.uri, "ws://"), "/echo"), with(upgrade, follows)...).StatusCode; status != 302 {
+	if status := get(t, hostPort(c.ips[0], c.port), "/echo", strings.TrimSuffix(strings.TrimPrefix(c.uri, "ws://"), "/echo"), with(upgradeHeaders, follows)...).StatusCode; status != 302 {
 		t.Errorf("a client that follows redirects gets %d", status)
 	}
 }
@@ -181,7 +181,7 @@ func TestDrainingMemberOpensNoTunnels(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range 2 {
-		eventually(t, "the others know of the drain", func() bool { ready, _ := c.gs[1+i].drain.takers(); return ready == 1 })
+		eventually(t, "the others know of the drain", func() bool { ready, _ := c.gs[1+i].drain.Takers(); return ready == 1 })
 	}
 	eventually(t, "nobody gets in", func() bool {
 		in := c.come(1, "", 0)

@@ -39,7 +39,7 @@ func TestPooledConnectionsFollowAVirtualIPFromBlueToGreen(t *testing.T) {
 	for _, path := range []string{"/site/", "/forward", "/staff"} {
 		status := func() int {
 			users++
-			return get(t, at, path, at, with(upgrade, "Authorization: Basic "+token(fmt.Sprint("user", users)))...).StatusCode
+			return get(t, at, path, at, with(upgradeHeaders, "Authorization: Basic "+token(fmt.Sprint("user", users)))...).StatusCode
 		}
 		selected.Store(blue)
 		if got := status(); got != blue {
@@ -70,7 +70,7 @@ func TestHandshakeOutlastsAServerThatStopsBehindAVirtualIP(t *testing.T) {
 		echoAt("echo", "ws://"+echo+"/", "")+proxies("rolling", hostOfURL(service.URL))+proxies("dead", dead))
 	for path, want := range map[string]int{"/rolling-http/": 101, "/rolling-ws": 101, "/dead-http/": 502, "/dead-ws": 502} {
 		stops.Store(true)
-		if got := get(t, at, path, at, upgrade...).StatusCode; got != want {
+		if got := get(t, at, path, at, upgradeHeaders...).StatusCode; got != want {
 			t.Errorf("%s: got %d, want %d", path, got, want)
 		}
 	}

@@ -176,7 +176,7 @@ func TestWildcardOrigins(t *testing.T) {
 		{"api.test", "/open", "http://a.app.test", 403},
 		{"api.test", "/open", "https://a.app.test:444", 403},
 	} {
-		if r := get(t, at, tt.path, tt.host, with(upgrade, "Origin: "+tt.page)...); r.StatusCode != tt.want {
+		if r := get(t, at, tt.path, tt.host, with(upgradeHeaders, "Origin: "+tt.page)...); r.StatusCode != tt.want {
 			t.Errorf("%v: got %s", tt, r.Status)
 		}
 	}
@@ -208,7 +208,7 @@ func TestReloadAddsAnExactHostAboveAWildcard(t *testing.T) {
 	}
 	echoes(t, other, "still here")
 	echoes(t, admitted, "still here")
-	if r := get(t, at, "/live", "denied.app.test:"+port, upgrade...); r.StatusCode != http.StatusForbidden {
+	if r := get(t, at, "/live", "denied.app.test:"+port, upgradeHeaders...); r.StatusCode != http.StatusForbidden {
 		t.Errorf("a new client got %s", r.Status)
 	}
 }
@@ -229,7 +229,7 @@ func TestWildcardBalancerRelaysWithTheClientsHost(t *testing.T) {
 	}
 	host := fmt.Sprintf("a.app.test:%d", port)
 	eventually(t, "both members serve", func() bool {
-		get(t, hostPort(ips[0], port), "/", host, with(upgrade, follows, "Origin: http://"+host)...)
+		get(t, hostPort(ips[0], port), "/", host, with(upgradeHeaders, follows, "Origin: http://"+host)...)
 		return backends[0].count() > 0 && backends[1].count() > 0
 	})
 	for i, b := range backends {
@@ -237,7 +237,7 @@ func TestWildcardBalancerRelaysWithTheClientsHost(t *testing.T) {
 			t.Errorf("backend %d got the host %s", i, got)
 		}
 	}
-	if r := get(t, hostPort(ips[0], port), "/", host, with(upgrade, fmt.Sprintf("Origin: http://b.app.test:%d", port))...); r.StatusCode != http.StatusForbidden {
+	if r := get(t, hostPort(ips[0], port), "/", host, with(upgradeHeaders, fmt.Sprintf("Origin: http://b.app.test:%d", port))...); r.StatusCode != http.StatusForbidden {
 		t.Errorf("another tenant's page got %s", r.Status)
 	}
 }

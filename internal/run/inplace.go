@@ -39,7 +39,7 @@ func (r *reloader) inPlace(ctx context.Context, q request, v *api.Reload) (obsta
 	if obstacle = p.reload.Obstacle(); obstacle != "" || q.dryRun {
 		defer p.reload.Discard()
 		if obstacle == "" {
-			v.Forecast, err = p.reload.Forecast(ctx)
+			v.Forecast, err = p.reload.DryRun(ctx)
 		}
 		return obstacle, err
 	}

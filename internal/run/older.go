@@ -19,7 +19,7 @@ import (
 // some steps out. They are known by the configuration that they pass on, which is no [conf.Files.IsSnapshot].
 
 // checkOlder fails if next is such a program, and one of those steps would fail now.
-func (r *reloader) checkOlder(ctx context.Context, next *gateway.Outlook) error {
+func (r *reloader) checkOlder(ctx context.Context, next *gateway.Plan) error {
 	if next.Config.IsSnapshot() {
 		return nil
 	}

@@ -32,7 +32,7 @@ func (f faulty) Error() string { return strings.TrimSpace(string(f)) }
 
 // rehearse has program build a gateway of the configuration, in a process of its own. With a
 // [faulty] error it also returns what was read. o are the options of this process.
-func rehearse(ctx context.Context, program string, o Options) (*gateway.Outlook, error) {
+func rehearse(ctx context.Context, program string, o Options) (*gateway.Plan, error) {
 	if err := resolver.Default.Export(); err != nil { // also for the upgrade that may follow
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func rehearse(ctx context.Context, program string, o Options) (*gateway.Outlook,
 	var out, problem bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &problem
 	err := cmd.Run()
-	next := new(gateway.Outlook)
+	next := new(gateway.Plan)
 	said := json.Unmarshal(out.Bytes(), next) == nil && next.Release != ""
 	var failed *exec.ExitError
 	switch {
@@ -68,7 +68,7 @@ func rehearse(ctx context.Context, program string, o Options) (*gateway.Outlook,
 }
 
 // checkDefaults fails if the program of next would give its configuration another meaning than this one does.
-func checkDefaults(next *gateway.Outlook, o Options) error {
+func checkDefaults(next *gateway.Plan, o Options) error {
 	if next.KnowsDefaults {
 		return nil
 	}
@@ -77,7 +77,7 @@ func checkDefaults(next *gateway.Outlook, o Options) error {
 }
 
 // checkVariables fails if the program of next would ignore an environment variable that has an effect on this one.
-func checkVariables(next *gateway.Outlook, o Options) error {
+func checkVariables(next *gateway.Plan, o Options) error {
 	if next.Release == o.Version { // a build between two releases may read the variables of the later one
 		return nil
 	}
@@ -110,13 +110,13 @@ func Rehearse(format int, o Options) error {
 	o.Reading.Files = make(conf.Files)
 	resolver.Default.Import()
 	cfg, _ := check.Load(o.Config, o.Reading)
-	var next *gateway.Outlook
+	var next *gateway.Plan
 	var err error
 	if cfg != nil {
-		next, err = gateway.Rehearse(cfg, o.Version)
+		next, err = gateway.PlanUpgrade(cfg, o.Version)
 	}
 	if next == nil {
-		next = &gateway.Outlook{Release: o.Version, Config: o.Reading.Files, Faults: faultsOf(o.Config, o.Reading, err)}
+		next = &gateway.Plan{Release: o.Version, Config: o.Reading.Files, Faults: faultsOf(o.Config, o.Reading, err)}
 	}
 	return json.NewEncoder(os.Stdout).Encode(next)
 }

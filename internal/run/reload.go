@@ -222,7 +222,7 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 		r.try(next.Config)
 	}
 	if err == nil {
-		err = cmp.Or(g.CheckUpgrade(next), g.CheckAddresses(next), checkDefaults(next, r.options), checkVariables(next, r.options))
+		err = cmp.Or(g.CheckUpgrade(next), checkDefaults(next, r.options), checkVariables(next, r.options))
 	}
 	if err == nil {
 		err = r.checkOlder(ctx, next)
@@ -231,7 +231,7 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 		return err
 	}
 	if q.dryRun {
-		v.Forecast, err = g.Forecast(ctx, next)
+		v.Forecast, err = g.DryRun(ctx, next)
 		return err
 	}
 	return r.upgrade(ctx, g, q.number, program, next)

@@ -8,7 +8,7 @@ import (
 )
 
 // upgrade executes program, whose rehearsal has returned next, in the place of this one. It only returns if that fails.
-func (r *reloader) upgrade(ctx context.Context, g *gateway.Gateway, number int64, program string, next *gateway.Outlook) error {
+func (r *reloader) upgrade(ctx context.Context, g *gateway.Gateway, number int64, program string, next *gateway.Plan) error {
 	for _, w := range next.Warnings() {
 		r.log.Warn("the next start would fail", "reason", w)
 	}

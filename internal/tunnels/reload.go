@@ -48,33 +48,33 @@ func (t *Tunnels) ContinueLoop(l *engine.Loop, key string, snapshot any, p rever
 	return ok
 }
 
-// An Outlook describes a rendezvous of the new configuration to the running process, for the forecast of a reload. The
+// A Plan describes a rendezvous of the new configuration to the running process, for the dry run of a reload. The
 // two may be different releases: fields may be added, but not renamed or redefined.
-type Outlook struct {
+type Plan struct {
 	Place string
 	Outer bool
-	Names []NameOutlook // of an outer gateway
+	Names []NamePlan // of an outer gateway
 }
 
-// A NameOutlook says who may bind a name.
-type NameOutlook struct {
+// A NamePlan says who may bind a name.
+type NamePlan struct {
 	URI         string
 	Keys        []reverse.Key
 	From        []string
 	Certificate bool
 }
 
-// Outlook describes every rendezvous.
-func (t *Tunnels) Outlook() (list []Outlook) {
+// Plan describes every rendezvous.
+func (t *Tunnels) Plan() (list []Plan) {
 	for _, o := range t.outers {
-		at := Outlook{Place: o.conf.Place.String(), Outer: true}
+		at := Plan{Place: o.conf.Place.String(), Outer: true}
 		for _, n := range o.names {
-			at.Names = append(at.Names, NameOutlook{n.URI, n.Keys, n.From, n.Certificate})
+			at.Names = append(at.Names, NamePlan{n.URI, n.Keys, n.From, n.Certificate})
 		}
 		list = append(list, at)
 	}
 	for _, in := range t.inners {
-		list = append(list, Outlook{Place: in.conf.Place.String()})
+		list = append(list, Plan{Place: in.conf.Place.String()})
 	}
 	return list
 }
@@ -87,10 +87,10 @@ type Cut struct {
 }
 
 // Cuts forecasts a reload to next, by the pipe of each name. It must be called on l.
-func (t *Tunnels) Cuts(l *engine.Loop, next []Outlook) map[string]*Cut {
+func (t *Tunnels) Cuts(l *engine.Loop, next []Plan) map[string]*Cut {
 	cuts := make(map[string]*Cut)
-	successor := func(m *conf.Meeting, outer bool) *Outlook {
-		if i := slices.IndexFunc(next, func(o Outlook) bool { return o.Place == m.Place.String() && o.Outer == outer }); i >= 0 {
+	successor := func(m *conf.Meeting, outer bool) *Plan {
+		if i := slices.IndexFunc(next, func(o Plan) bool { return o.Place == m.Place.String() && o.Outer == outer }); i >= 0 {
 			return &next[i]
 		}
 		for _, name := range m.Names {

@@ -26,7 +26,7 @@ func (g *Gateway) upgrade() error {
 	}
 	var snapshot []byte
 	err = do(g.process, func() error {
-		if err := cmp.Or(g.running.CheckUpgrade(next), g.running.CheckAddresses(next)); err != nil {
+		if err := g.running.CheckUpgrade(next); err != nil {
 			return err
 		}
 		return g.running.Upgrade(context.Background(), g.reloads, next, func(state []byte, files []int) error {
@@ -45,30 +45,30 @@ func (g *Gateway) upgrade() error {
 }
 
 // rehearse builds the next gateway in a process of its own, which reports in JSON as the real one does.
-func (g *Gateway) rehearse() (*gateway.Outlook, error) {
+func (g *Gateway) rehearse() (*gateway.Plan, error) {
 	p := g.process.Host.Start("rehearsal", nil)
 	defer p.Kill()
-	next := new(gateway.Outlook)
+	next := new(gateway.Plan)
 	return next, do(p, func() error {
 		cfg, err := g.load(conf.Options{Files: make(conf.Files)})
 		if err != nil {
 			return err
 		}
-		outlook, err := gateway.Rehearse(cfg, version)
+		plan, err := gateway.PlanUpgrade(cfg, version)
 		if err != nil {
 			return err
 		}
-		text, err := json.Marshal(outlook)
+		text, err := json.Marshal(plan)
 		return cmp.Or(err, json.Unmarshal(text, next))
 	})
 }
 
-func (g *Gateway) resume(snapshot []byte) error {
-	summary, err := gateway.Summarize(snapshot, false, version)
+func (g *Gateway) resume(encoded []byte) error {
+	summary, err := gateway.Summarize(encoded, false, version)
 	if err != nil {
 		return err
 	}
 	var reading conf.Options
 	reading.Inherit(summary.Config)
-	return g.start(reading, snapshot)
+	return g.start(reading, encoded)
 }

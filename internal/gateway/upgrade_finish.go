@@ -37,7 +37,7 @@ func (u *upgrader) finishRequests(ctx context.Context) (undo func()) {
 			asked = time.Now()
 			u.sockets.LeaveHTTP2()
 		}
-		return u.listeners.Answering() > 0 && (time.Since(began) < accept.UpgradeGrace || u.sockets.IsFlushingHTTP2())
+		return u.Listeners.Answering() > 0 && (time.Since(began) < accept.UpgradeGrace || u.sockets.IsFlushingHTTP2())
 	}
 	short := accept.UpgradeGrace
 	if servesGRPC {
@@ -46,7 +46,7 @@ func (u *upgrader) finishRequests(ctx context.Context) (undo func()) {
 	for round := began; wait.Err() == nil; round = time.Now() {
 		open := u.findUnfinished(ctx, u.versionToWaitFor())
 		if n := open.count(); n > 0 {
-			u.log.Info("upgrade waits for requests", "requests", n, "timeout", (timeout - time.Since(began)).Round(time.Second))
+			u.Log.Info("upgrade waits for requests", "requests", n, "timeout", (timeout - time.Since(began)).Round(time.Second))
 		}
 		u.awaitUnfinished(wait, open, http2)
 		open.addTo(u.overdue)
@@ -58,7 +58,7 @@ func (u *upgrader) finishRequests(ctx context.Context) (undo func()) {
 }
 
 func (u *upgrader) finishTime() time.Duration {
-	return min(max(u.cfg.Gateway.DrainTimeout, accept.UpgradeGrace), maxFinishTime)
+	return min(max(u.Config.Gateway.DrainTimeout, accept.UpgradeGrace), maxFinishTime)
 }
 
 // finishCalls waits for the calls that have begun during finishRequests. gRPC clients cannot fall back to HTTP/1.1, so their
@@ -84,15 +84,15 @@ func (u *upgrader) versionToWaitFor() byte {
 	return u.version
 }
 
-// holdRequests has new requests wait until goOn is called. Operators' streams end in order, and the requests that
+// holdRequests has new requests wait until release is called. Operators' streams end in order, and the requests that
 // cannot be continued get [accept.UpgradeGrace], unless they have had their time.
-func (u *upgrader) holdRequests(ctx context.Context) (goOn func()) {
-	release, began := u.sockets.Hold(), time.Now()
-	u.management.visits.end()
+func (u *upgrader) holdRequests(ctx context.Context) (release func()) {
+	releaseSockets, began := u.sockets.Hold(), time.Now()
+	u.Management.EndVisits()
 	wait, cancel := context.WithTimeout(ctx, accept.UpgradeGrace)
 	defer cancel()
 	others := func() bool {
-		return u.management.visits.active.Load() > 0 || u.sockets.LeaveHTTP2() > 0 && time.Since(began) < closeGrace
+		return u.Management.HasVisits() || u.sockets.LeaveHTTP2() > 0 && time.Since(began) < CloseGrace
 	}
 	for again := true; again && wait.Err() == nil; { // in a downgrade, a request is lost from its response head on
 		open := u.findUnfinished(ctx, u.version)
@@ -100,8 +100,8 @@ func (u *upgrader) holdRequests(ctx context.Context) (goOn func()) {
 		u.awaitUnfinished(wait, open, others)
 	}
 	return func() {
-		u.management.visits.begin(u.lifetime.Ctx)
-		release()
+		u.Management.AllowVisits()
+		releaseSockets()
 	}
 }
 
@@ -126,13 +126,13 @@ func (u *unfinished) addTo(ids map[uint32]bool) {
 
 // findUnfinished lists them, without the overdue ones.
 func (u *upgrader) findUnfinished(ctx context.Context, version byte) *unfinished {
-	open := &unfinished{visits: make([][]eviction, len(u.traffic.Sessions))}
+	open := &unfinished{visits: make([][]eviction, len(u.Workers))}
 	// A stopped loop makes the freeze fail.
-	_ = session.WalkAll(context.WithoutCancel(ctx), u.traffic.Sessions, func(w *session.Worker, c session.Session) bool {
+	_ = session.WalkAll(context.WithoutCancel(ctx), u.Workers, func(w *session.Worker, c session.Session) bool {
 		if !session.IsRequest(c) {
 			return true
 		}
-		if _, why := snapshot(w, c, &accept.Passage{Version: version}); why != nil {
+		if _, why := SnapshotSession(w, c, &accept.Passage{Version: version}); why != nil {
 			if d := newEviction(w, c, why); !u.overdue[d.id] {
 				open.visits[w.Index] = append(open.visits[w.Index], d)
 			}
@@ -146,7 +146,7 @@ func (u *upgrader) findUnfinished(ctx context.Context, version byte) *unfinished
 func (u *upgrader) awaitUnfinished(ctx context.Context, open *unfinished, busy func() bool) {
 	for ctx.Err() == nil && (busy() || open.count() > 0) {
 		tasks.Pause(ctx, finishPoll)
-		for i, w := range u.traffic.Sessions {
+		for i, w := range u.Workers {
 			if len(open.visits[i]) > 0 {
 				onLoop(ctx, w, func() { open.visits[i] = withoutEnded(w, open.visits[i]) })
 			}
@@ -165,8 +165,8 @@ const (
 // that are in that queue get their responses first.
 func (u *upgrader) rejectPaced(ctx context.Context) error {
 	var paced []*upstream.Pool
-	for _, s := range u.services.list {
-		if pool := s.pool(); pool != nil && u.version < pacingSnapshot {
+	for _, s := range u.Services.All() {
+		if pool := s.Pool; pool != nil && u.version < pacingSnapshot {
 			u.onFailure(pool.RejectPaced())
 			paced = append(paced, pool)
 		}

@@ -17,30 +17,30 @@ import (
 
 // A frozenLoop is the snapshot of a loop, with what that leaves out.
 type frozenLoop struct {
-	state     []byte // a keptLoop
+	state     []byte // a wire.Loop
 	files     []int
 	spools    []int // one for each snapshot; files has the latest
 	stopped   time.Time
 	passage   *accept.Passage
 	evictions []eviction
 	closed    map[string]int
-	refused   []*closeCause // of the requests that the new process will not admit again
+	refused   []*Cause // of the requests that the new process will not admit again
 	err       error
 }
 
 // freezeLoops stops all loops until thaw is called, ends the connections that the new process cannot continue, and puts
 // the others into s. No loop reads meanwhile, so none takes the end of a response at a pipe for that of its body.
-func (u *upgrader) freezeLoops(ctx context.Context, s *state, late int, routes routeNumbers) (files []int, thaw func(), err error) {
-	loops := make([]frozenLoop, len(u.listeners.Workers))
+func (u *upgrader) freezeLoops(ctx context.Context, s *State, late int, routes routeNumbers) (files []int, thaw func(), err error) {
+	loops := make([]frozenLoop, len(u.Listeners.Workers))
 	var evicts atomic.Bool // rarely; all other reloads take one snapshot
 	step := func(always bool, fn func(*engine.Loop, *frozenLoop) error) func(*engine.Loop) {
 		return func(l *engine.Loop) {
 			if f := &loops[l.Index()]; f.err == nil && (always || evicts.Load()) {
-				f.err = u.panics.Run("reload", func() error { return fn(l, f) }) // after a panic the loop would not hear that it may go on
+				f.err = u.Panics.Run("reload", func() error { return fn(l, f) }) // after a panic the loop would not hear that it may go on
 			}
 		}
 	}
-	keep := func(l *engine.Loop, f *frozenLoop) error { return u.keepLoop(l, f, routes) }
+	keep := func(l *engine.Loop, f *frozenLoop) error { return u.saveLoop(l, f, routes) }
 	settle := step(false, func(l *engine.Loop, _ *frozenLoop) error { l.CatchUp(); return nil })
 	thaw, ok := u.sockets.Freeze(ctx, late,
 		step(true, func(l *engine.Loop, f *frozenLoop) error {
@@ -51,7 +51,7 @@ func (u *upgrader) freezeLoops(ctx context.Context, s *state, late int, routes r
 			}
 			return err
 		}),
-		step(false, u.evictConversations), settle, step(false, endLeftovers), settle, step(false, keep),
+		step(false, u.evictSessions), settle, step(false, endLeftovers), settle, step(false, keep),
 	)
 	if !ok {
 		return nil, nil, session.ErrStopped
@@ -70,7 +70,7 @@ func (u *upgrader) freezeLoops(ctx context.Context, s *state, late int, routes r
 			s.Closed[why] += n
 		}
 		for _, why := range f.refused {
-			s.Closed[why.reason]++
+			s.Closed[why.Reason]++
 		}
 	}
 	if err != nil {
@@ -80,21 +80,21 @@ func (u *upgrader) freezeLoops(ctx context.Context, s *state, late int, routes r
 	return files, thaw, nil
 }
 
-// keepLoop takes the snapshot of a loop, on its goroutine.
-func (u *upgrader) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (err error) {
-	w := u.listeners.Workers[l.Index()]
+// saveLoop takes the snapshot of a loop, on its goroutine.
+func (u *upgrader) saveLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (err error) {
+	w := u.Listeners.Workers[l.Index()]
 	websocket.AnswerPendingPings(w.Worker)
 	conns := 0
 	l.Conns(func(int, *engine.Conn, engine.Handler) { conns++ })
 	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Version: u.version}
-	k := loopState{
-		keptLoop: keptLoop{Uptime: w.Uptime(), Tallies: w.KeepTallies(routes.of)},
-		services: u.services.keepLoop(w.Worker, p),
+	k := LoopState{
+		Loop:        Loop{Uptime: w.Uptime(), Tallies: w.KeepTallies(routes.of)},
+		ServiceRows: u.saveServices(w.Worker, p),
 	}
 	if !p.Reads(2) || !takeover.Supported {
-		k.conversations = make([]session.Kept, 0, w.Count())
+		k.SessionRows = make([]session.Kept, 0, w.Count())
 	} else {
-		spool, err := k.openSpool()
+		spool, err := k.OpenSpool()
 		if err != nil {
 			return err
 		}
@@ -102,34 +102,34 @@ func (u *upgrader) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) 
 	}
 	f.refused = nil
 	for c := range w.All() {
-		if about, why := snapshot(w.Worker, c, p); why != nil {
+		if about, why := SnapshotSession(w.Worker, c, p); why != nil {
 			f.evictions = append(f.evictions, newEviction(w.Worker, c, why))
 		} else if about != nil {
 			about.Route = routes.of(w.RouteOf(c))
-			if err := k.add(about); err != nil {
+			if err := k.AddSession(about); err != nil {
 				return err
 			}
-		} else if why := u.prospects[w.RouteOf(c).Latest()].ofReplayed(w.Worker, c); why != nil {
+		} else if why := u.Changes.CheckReplay(w, c); why != nil {
 			f.refused = append(f.refused, why)
 		}
 	}
 	for about, route := range w.Resumable().Lingering(p) {
 		about.Route = routes.of(route)
-		if err := k.add(about); err != nil {
+		if err := k.AddSession(about); err != nil {
 			return err
 		}
 	}
-	k.RelayLinks = u.relays.Snapshot(l, p)
+	k.RelayLinks = u.Relays.Snapshot(l, p)
 	k.Requests, k.Arrivals, k.Endings = p.KeepRest(l)
-	k.streams = p.Streams
-	f.passage, f.files = p, k.files()
-	f.state, err = k.encode()
+	k.StreamRows = p.Streams
+	f.passage, f.files = p, k.Files()
+	f.state, err = k.Encode()
 	return err
 }
 
-func (u *upgrader) evictConversations(l *engine.Loop, f *frozenLoop) error {
+func (u *upgrader) evictSessions(l *engine.Loop, f *frozenLoop) error {
 	f.closed = make(map[string]int)
-	evict(u.listeners.Workers[l.Index()].Worker, f.evictions, websocket.EvictNow, f.closed)
+	evict(u.Listeners.Workers[l.Index()].Worker, f.evictions, websocket.EvictNow, f.closed)
 	u.sockets.EvictHTTP2(l)
 	return nil
 }
@@ -137,31 +137,4 @@ func (u *upgrader) evictConversations(l *engine.Loop, f *frozenLoop) error {
 func endLeftovers(l *engine.Loop, f *frozenLoop) error {
 	f.passage.EndLeftovers(l)
 	return nil
-}
-
-// findUnkeepable adds to lists, by loop, the conversations other than requests that the new process cannot continue, while
-// the loops serve on. It describes only those that match.
-func (u *upgrader) findUnkeepable(ctx context.Context, lists [][]eviction, match func(id uint32) bool) {
-	passages := make([]accept.Passage, len(lists))
-	_ = session.WalkAll(context.WithoutCancel(ctx), u.traffic.Sessions, func(w *session.Worker, c session.Session) bool { // a stopped loop makes the freeze fail
-		if about, _ := w.About(c); match(about.ID) && !session.IsRequest(c) {
-			p := &passages[w.Index]
-			p.Streams, p.Version = p.Streams[:0], u.version
-			if _, why := snapshot(w, c, p); why != nil {
-				lists[w.Index] = append(lists[w.Index], newEviction(w, c, why))
-			}
-		}
-		return ctx.Err() == nil
-	})
-}
-
-// closeUnkeepable closes the conversations of lists with the code after which clients come back, and counts them in closed
-// by reason.
-func (u *upgrader) closeUnkeepable(ctx context.Context, lists [][]eviction, closed map[string]int) {
-	for i, w := range u.traffic.Sessions {
-		for some := range slices.Chunk(lists[i], session.PerTurn) {
-			onLoop(ctx, w, func() { evict(w, some, session.Evict, closed) })
-		}
-	}
-	awaitEnd(ctx, u.traffic.Sessions, lists, time.Now().Add(closeGrace))
 }

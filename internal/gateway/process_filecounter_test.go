@@ -18,7 +18,7 @@ func TestManyFilesAreNotListed(t *testing.T) {
 	if n != 200_025 {
 		t.Errorf("%d files with 200,000 sockets, want 200,025", n)
 	}
-	if n := listFiles(); n < 3 {
+	if n := CountOpenFiles(); n < 3 {
 		t.Errorf("%d files are listed in %s", n, filesDirectory)
 	}
 }
@@ -36,7 +36,7 @@ func TestFilesBehindAPollerAreListed(t *testing.T) {
 			t.Skipf("%s lists only the standard streams: %v", filesDirectory, err)
 		}
 	}
-	if n := listFiles(); n < 2*pipes {
+	if n := CountOpenFiles(); n < 2*pipes {
 		t.Errorf("%d files are listed while %d pipes are open", n, pipes)
 	}
 }

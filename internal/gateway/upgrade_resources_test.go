@@ -21,7 +21,7 @@ func TestUpgradeMustFitInMemory(t *testing.T) {
 		"too much is queued":   {2, engine.Stats{Conns: 10, Pending: 10 * mib}, "control group"},
 		"downgrade":            {0, engine.Stats{Conns: 20_000}, "drain the member"},
 	} {
-		err := (&Outlook{Reads: tc.reads}).checkFit(usage, tc.stats)
+		err := checkFit(&Plan{Reads: tc.reads}, usage, tc.stats)
 		if (err == nil) != (tc.want == "") || err != nil && !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s: %v, want %q", name, err, tc.want)
 		}

@@ -5,53 +5,47 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/listeners/accept"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/tasks"
-	"github.com/kzfast/kzfast/wsproto"
 )
 
-// requestCut is the closeCause of a request that no snapshot can hold, and that has not finished in time. It has no close code.
-var requestCut = closeCause{reason: "requests that took too long"}
-
-// closeGrace is how long a reload waits for the closing handshakes of the WebSockets that it evicts.
-const closeGrace = 100 * time.Millisecond
-
-// snapshot describes a conversation for the new process, or says why that cannot continue it. The reload and its dry run
-// both decide by it. Both results are nil if there is nothing to continue: the conversation is over, or it is a request
-// that the new process serves from its beginning.
-func snapshot(w *session.Worker, c session.Session, p *accept.Passage) (*session.Kept, *closeCause) {
-	streams := len(p.Streams)
-	p.Refused = ""
-	k, ok := w.Keep(c, p)
-	if ok && k != nil && k.What != nil {
-		if k.Carrier == session.Requests { // upgraded or not
-			k.Target, _ = front.TargetOf(c)
+// findUnsavable adds to lists, by loop, the conversations other than requests that the new process cannot continue, while
+// the loops serve on. It describes only those that match.
+func (u *upgrader) findUnsavable(ctx context.Context, lists [][]eviction, match func(id uint32) bool) {
+	passages := make([]accept.Passage, len(lists))
+	_ = session.WalkAll(context.WithoutCancel(ctx), u.Workers, func(w *session.Worker, c session.Session) bool { // a stopped loop makes the freeze fail
+		if about, _ := w.About(c); match(about.ID) && !session.IsRequest(c) {
+			p := &passages[w.Index]
+			p.Streams, p.Version = p.Streams[:0], u.version
+			if _, why := SnapshotSession(w, c, p); why != nil {
+				lists[w.Index] = append(lists[w.Index], newEviction(w, c, why))
+			}
 		}
-		return k, nil
+		return ctx.Err() == nil
+	})
+}
+
+// closeUnsavable closes the conversations of lists with the code after which clients come back, and counts them in closed
+// by reason.
+func (u *upgrader) closeUnsavable(ctx context.Context, lists [][]eviction, closed map[string]int) {
+	for i, w := range u.Workers {
+		for some := range slices.Chunk(lists[i], session.PerTurn) {
+			onLoop(ctx, w, func() { evict(w, some, session.Evict, closed) })
+		}
 	}
-	p.Streams = p.Streams[:streams]
-	switch {
-	case ok:
-		return nil, nil
-	case session.IsRequest(c):
-		return nil, &requestCut
-	case p.Refused != "":
-		return nil, &closeCause{wsproto.CodeServiceRestart, p.Refused}
-	}
-	return nil, &closeCause{wsproto.CodeServiceRestart, k.Carrier.String()}
+	awaitEnd(ctx, u.Workers, lists, time.Now().Add(CloseGrace))
 }
 
 // An eviction is a conversation that a reload ends.
 type eviction struct {
 	session.Session
 	id  uint32 // tells it from a later request that reuses its memory
-	why *closeCause
+	why *Cause
 }
 
 // newEviction returns the entry for c, which cannot be continued.
-func newEviction(w *session.Worker, c session.Session, why *closeCause) eviction {
+func newEviction(w *session.Worker, c session.Session, why *Cause) eviction {
 	about, _ := w.About(c)
 	return eviction{c, about.ID, why}
 }
@@ -86,7 +80,7 @@ func evict(w *session.Worker, list []eviction, end func(session.Session), closed
 	for _, d := range list {
 		alive, open := d.state(w)
 		if open {
-			closed[d.why.reason]++
+			closed[d.why.Reason]++
 		}
 		if alive {
 			end(d.Session)

@@ -16,8 +16,8 @@ import (
 func TestSpoolHoldsWhatTheStateHolds(t *testing.T) {
 	const rows = 3*batchSize + 7
 	message := make([]byte, 1<<20)
-	var written, want loopState
-	fd, err := written.openSpool()
+	var written, want LoopState
+	fd, err := written.OpenSpool()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,13 +25,13 @@ func TestSpoolHoldsWhatTheStateHolds(t *testing.T) {
 	for i := range rows {
 		k := session.Kept{ID: uint32(i), What: &websocket.KeptWebSocket{Transport: i}}
 		s := accept.KeptStream{Conn: engine.Kept{FD: i, Lent: []engine.KeptChunk{{Bytes: message, Sent: i, Lent: true}}}}
-		if err := written.add(&k); err != nil {
+		if err := written.AddSession(&k); err != nil {
 			t.Fatal(err)
 		}
-		written.streams = append(written.streams, s)
-		want.conversations, want.streams = append(want.conversations, k), append(want.streams, s)
+		written.StreamRows = append(written.StreamRows, s)
+		want.SessionRows, want.StreamRows = append(want.SessionRows, k), append(want.StreamRows, s)
 	}
-	state, err := written.encode()
+	state, err := written.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,14 +39,14 @@ func TestSpoolHoldsWhatTheStateHolds(t *testing.T) {
 		t.Errorf("%d bytes in the spool and %d beside it, %v", size, len(state), err)
 	}
 	for range 2 {
-		var got loopState
-		if err := got.decode(state); err != nil {
+		var got LoopState
+		if err := got.Decode(state); err != nil {
 			t.Fatal(err)
 		}
-		if !reflect.DeepEqual(got.conversations, want.conversations) || len(got.streams) != rows {
-			t.Fatalf("%d conversations and %d streams are not what was written", len(got.conversations), len(got.streams))
+		if !reflect.DeepEqual(got.SessionRows, want.SessionRows) || len(got.StreamRows) != rows {
+			t.Fatalf("%d conversations and %d streams are not what was written", len(got.SessionRows), len(got.StreamRows))
 		}
-		for i, s := range got.streams {
+		for i, s := range got.StreamRows {
 			if c := s.Conn; c.FD != i || len(c.Lent) != 1 || c.Lent[0].Sent != i || len(c.Lent[0].Bytes) != len(message) {
 				t.Fatalf("stream %d has descriptor %d and %d chunks", i, c.FD, len(c.Lent))
 			}
@@ -55,7 +55,7 @@ func TestSpoolHoldsWhatTheStateHolds(t *testing.T) {
 	if err := unix.Ftruncate(fd, 1000); err != nil {
 		t.Fatal(err)
 	}
-	if err := new(loopState).decode(state); err == nil {
+	if err := new(LoopState).Decode(state); err == nil {
 		t.Error("a truncated spool is read")
 	}
 }

@@ -8,10 +8,10 @@ import (
 
 func TestServicesAreRecognizedInAnotherConfiguration(t *testing.T) {
 	// Each service is "name accepts backends", with one letter for each URI.
-	parse := func(config string) (list []serviceIdentity) {
+	parse := func(config string) (list []Identity) {
 		for s := range strings.SplitSeq(config, ",") {
 			f := strings.Fields(s)
-			list = append(list, serviceIdentity{name: f[0], accepts: strings.Split(f[1], ""), connects: strings.Split(f[2], "")})
+			list = append(list, Identity{Name: f[0], Accepts: strings.Split(f[1], ""), connects: strings.Split(f[2], "")})
 		}
 		return list
 	}
@@ -29,7 +29,7 @@ func TestServicesAreRecognizedInAnotherConfiguration(t *testing.T) {
 		{"merged", "A a x, B b x", "B ab x", map[string]string{"B": "B"}},
 		{"replaced", "A a x", "B b x", map[string]string{}},
 	} {
-		if got := formerNames(parse(c.old), parse(c.next)); !maps.Equal(got, c.want) {
+		if got := FormerNames(parse(c.old), parse(c.next)); !maps.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", c.change, got, c.want)
 		}
 	}
