@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/members"
 	"github.com/kzfast/kzfast/internal/members/returns"
+	"github.com/kzfast/kzfast/internal/operators/management"
 	"github.com/kzfast/kzfast/internal/operators/report"
 	"github.com/kzfast/kzfast/internal/trust"
 	"github.com/kzfast/kzfast/internal/tunnels"
@@ -47,14 +48,14 @@ func (g *Gateway) views() admin.Options {
 		Settings: settings{g.members.ID, g.cfg, g.stores}, Steering: butMeetingPlaces{g.steering(), g.cfg}, Reloads: g.given.Reloads, Doctor: d, Troubles: d,
 		Condition: &condition{tasks: g.lifetime, panics: &g.panics, sessions: g.traffic.Sessions, own: g.members.Own, stores: g.stores, services: g.services},
 		Journal:   g.report.Journal, Logger: g.log, Panics: &g.panics,
-		Users: g.logins.Operators, TokenFile: o.TokenFile, Hosts: KnownHosts(g.cfg), Profiles: o.Profiles,
+		Users: g.logins.Operators, TokenFile: o.TokenFile, Hosts: management.KnownHosts(g.cfg), Profiles: o.Profiles,
 		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.given.Metrics),
 	}
 }
 
-func newManagement(g *Gateway) *Server {
+func newManagement(g *Gateway) *management.Server {
 	all := g.shared // The closure must not keep the first generation alive.
-	return managementNew(managementOptions{
+	return management.New(management.Options{
 		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Upgraded: g.before != nil, Missing: g.given.Missing,
 		Keys: func() *certs.Store { return all.running().stores.Keys },
 	})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/drain"
 	"github.com/kzfast/kzfast/internal/listeners/accept"
 	"github.com/kzfast/kzfast/internal/members"
 	"github.com/kzfast/kzfast/internal/outcomes"
@@ -186,9 +187,9 @@ func (s *shared) refuseNew(refuse bool) {
 // drainTarget implements [drain.Target].
 type drainTarget struct{ *shared }
 
-func (t drainTarget) Running() drainGeneration {
+func (t drainTarget) Running() drain.Generation {
 	g := t.running()
-	return drainGeneration{Config: g.cfg, Members: g.members, Tunnels: g.tunnels, Listeners: g.listeners, Relayed: g.relayed}
+	return drain.Generation{Config: g.cfg, Members: g.members, Tunnels: g.tunnels, Listeners: g.listeners, Relayed: g.relayed}
 }
 
 func (t drainTarget) Workers() []*session.Worker { return t.workers() }

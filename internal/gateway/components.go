@@ -6,14 +6,16 @@ import (
 
 	"github.com/kzfast/kzfast/internal/members/returns"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/reload/snapshot"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
 )
 
 // A component is a part of the process's state that an upgrade carries to the next process, besides connections. A reload
 // in place has no use for it, since it copies nothing: see [shared].
 type component struct {
 	stage    startStage
-	Snapshot func(*Gateway, *Snapshot)
-	Restore  func(*Gateway, *Snapshot)
+	Snapshot func(*Gateway, *snapshot.Snapshot)
+	Restore  func(*Gateway, *snapshot.Snapshot)
 	// late has the snapshot taken when the loops have stopped. Otherwise they still run, and may be asked for their counts.
 	late bool
 }
@@ -32,103 +34,103 @@ const (
 func components() []component {
 	return []component{{
 		stage: beforeBuild, late: true,
-		Snapshot: func(g *Gateway, s *Snapshot) { s.Journal = g.report.Journal.Keep() },
-		Restore:  func(g *Gateway, s *Snapshot) { g.report.Journal.Continue(&s.Journal) },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Journal = g.report.Journal.Keep() },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.report.Journal.Continue(&s.Journal) },
 	}, {
 		stage: beforeBuild, late: true, Snapshot: snapshotLog, Restore: restoreLog,
 	}, {
 		stage:    beforeBuild,
-		Snapshot: func(g *Gateway, s *Snapshot) { s.Secret = g.secret },
-		Restore:  func(g *Gateway, s *Snapshot) { g.secret = s.Secret },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Secret = g.secret },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.secret = s.Secret },
 	}, {
 		stage:    beforeBuild,
-		Snapshot: func(g *Gateway, s *Snapshot) { s.Members.Names = g.names.Snapshot() },
-		Restore:  func(g *Gateway, s *Snapshot) { g.names.Restore(s.Members.Names) },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Members.Names = g.names.Snapshot() },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.names.Restore(s.Members.Names) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) { s.Began, s.Reloads = g.process.Began, g.process.Reloads+1 },
-		Restore:  func(g *Gateway, s *Snapshot) { g.process.Began, g.process.Reloads = s.Began, s.Reloads },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Began, s.Reloads = g.process.Began, g.process.Reloads+1 },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.process.Began, g.process.Reloads = s.Began, s.Reloads },
 	}, {
 		stage: beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) {
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
 			s.Doors = append(g.management.SaveListeners(), accessPipes(g)...)
 		},
-		Restore: func(g *Gateway, s *Snapshot) { g.management.InheritListeners(s.Doors) },
+		Restore: func(g *Gateway, s *snapshot.Snapshot) { g.management.InheritListeners(s.Doors) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) { s.Monitoring.Operators = g.management.API.Keep() },
-		Restore:  func(g *Gateway, s *Snapshot) { g.management.Snapshot = s.Monitoring.Operators },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Monitoring.Operators = g.management.API.Keep() },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.management.Snapshot = s.Monitoring.Operators },
 	}, {
 		stage: beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) {
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
 			s.Monitoring.Counts.Handshakes = g.clientLimits.Keep(time.Now())
 		},
-		Restore: func(g *Gateway, s *Snapshot) {
+		Restore: func(g *Gateway, s *snapshot.Snapshot) {
 			g.clientLimits.Resume(s.Monitoring.Counts.Handshakes, time.Now())
 		},
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) { s.Monitoring.Counts.Failures = g.logins.Snapshot() },
-		Restore:  func(g *Gateway, s *Snapshot) { g.logins.Restore(s.Monitoring.Counts.Failures) },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Monitoring.Counts.Failures = g.logins.Snapshot() },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.logins.Restore(s.Monitoring.Counts.Failures) },
 	}, {
 		stage: beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) {
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
 			s.Monitoring.Counts.Refusals = g.refusals.Snapshot(g.catalog.Routes())
 		},
-		Restore: func(g *Gateway, s *Snapshot) {
+		Restore: func(g *Gateway, s *snapshot.Snapshot) {
 			g.refusals.Restore(s.Monitoring.Counts.Refusals, g.catalog.NextRoutes(s.Routes))
 		},
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) { s.Monitoring.Closed = g.traffic.SnapshotClosed() },
-		Restore:  func(g *Gateway, s *Snapshot) { g.traffic.RestoreClosed(s.Monitoring.Closed) },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Monitoring.Closed = g.traffic.SnapshotClosed() },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.traffic.RestoreClosed(s.Monitoring.Closed) },
 	}, {
 		stage: beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) {
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
 			s.Monitoring.Counts.Returns = returns.Snapshot(g.catalog.Routes())
 		},
-		Restore: func(g *Gateway, s *Snapshot) {
+		Restore: func(g *Gateway, s *snapshot.Snapshot) {
 			returns.Restore(s.Monitoring.Counts.Returns, g.catalog.NextRoutes(s.Routes))
 		},
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) { s.Monitoring.Counts.SentOn = g.balancers.Snapshot() },
-		Restore:  func(g *Gateway, s *Snapshot) { g.balancers.Restore(s.Monitoring.Counts.SentOn) },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Monitoring.Counts.SentOn = g.balancers.Snapshot() },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.balancers.Restore(s.Monitoring.Counts.SentOn) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) { s.Monitoring.Counts.Sent = g.members.Table.KeepSent() },
-		Restore:  func(g *Gateway, s *Snapshot) { g.members.Table.ResumeSent(s.Monitoring.Counts.Sent) },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Monitoring.Counts.Sent = g.members.Table.KeepSent() },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.members.Table.ResumeSent(s.Monitoring.Counts.Sent) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) { s.Steering.Halted = g.services.snapshotHalted() },
-		Restore:  func(g *Gateway, s *Snapshot) { g.services.restoreHalted(s.Steering.Halted) },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Steering.Halted = g.services.snapshotHalted() },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.services.restoreHalted(s.Steering.Halted) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) { s.Steering.Down = g.services.snapshotHealth() },
-		Restore:  func(g *Gateway, s *Snapshot) { g.services.restoreHealth(s.Steering.Down) },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Steering.Down = g.services.snapshotHealth() },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.services.restoreHealth(s.Steering.Down) },
 	}, {
 		stage: beforeClients,
-		Snapshot: func(g *Gateway, s *Snapshot) {
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
 			s.Steering.Orders, s.Steering.BackEnds = g.backendDrains.Snapshot()
 		},
-		Restore: func(g *Gateway, s *Snapshot) {
+		Restore: func(g *Gateway, s *snapshot.Snapshot) {
 			g.backendDrains.Restore(s.Steering.Orders, s.Steering.BackEnds)
 		},
 	}, {
 		stage: beforeClients, Snapshot: snapshotAdvert, Restore: restoreAdvert,
 	}, {
 		stage:    afterJoin,
-		Snapshot: func(g *Gateway, s *Snapshot) { g.members.Snapshot(&s.Members) },
-		Restore:  func(g *Gateway, s *Snapshot) { g.members.Restore(&s.Members) },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { g.members.Snapshot(&s.Members) },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.members.Restore(&s.Members) },
 	}, {
 		stage:    afterClients,
-		Snapshot: func(g *Gateway, s *Snapshot) { s.Steering.Drain = g.drain.Snapshot() },
-		Restore:  func(g *Gateway, s *Snapshot) { g.drain.Restore(s.Steering.Drain) },
+		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Steering.Drain = g.drain.Snapshot() },
+		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.drain.Restore(s.Steering.Drain) },
 	}}
 }
 
 // saveComponents puts the components into s, either the late ones or the others.
-func (g *Gateway) saveComponents(s *Snapshot, late bool) {
+func (g *Gateway) saveComponents(s *snapshot.Snapshot, late bool) {
 	for _, c := range components() {
 		if c.late == late {
 			c.Snapshot(g, s)
@@ -148,7 +150,7 @@ func (g *Gateway) restore(at startStage) {
 	}
 }
 
-func snapshotLog(g *Gateway, s *Snapshot) {
+func snapshotLog(g *Gateway, s *snapshot.Snapshot) {
 	if log := g.given.Log; log != nil {
 		s.Log = log.Keep()
 	}
@@ -160,26 +162,26 @@ func accessPipes(g *Gateway) (list []inherit.Kept) {
 	}
 	for path, pipe := range g.given.Log.AccessPipes() {
 		if fd := inherit.Copy(pipe); fd > 0 {
-			list = append(list, inherit.Kept{Network: PipeNetwork, Addr: path, FD: fd})
+			list = append(list, inherit.Kept{Network: snapshot.PipeNetwork, Addr: path, FD: fd})
 		}
 	}
 	return list
 }
 
-func restoreLog(g *Gateway, s *Snapshot) {
+func restoreLog(g *Gateway, s *snapshot.Snapshot) {
 	if log := g.given.Log; log != nil {
 		s.RestoreErr = log.Resume(s.Log)
 	}
 }
 
-func snapshotAdvert(g *Gateway, s *Snapshot) {
+func snapshotAdvert(g *Gateway, s *snapshot.Snapshot) {
 	k := &s.Steering
 	k.State, k.Since, k.Full, k.Off = g.members.Own.Snapshot()
 	k.PreviousProbe, k.LatestProbe = g.members.Own.Probes.Snapshot()
 }
 
 // restoreAdvert also closes the routes of a member that an operator drains, so that no client is let in after the linger.
-func restoreAdvert(g *Gateway, s *Snapshot) {
+func restoreAdvert(g *Gateway, s *snapshot.Snapshot) {
 	k := &s.Steering
 	g.members.Own.Probes.Restore(k.PreviousProbe, k.LatestProbe)
 	off := slices.DeleteFunc(k.Off, func(ref [2]string) bool { return !g.services.offers(ref[0], ref[1]) })
@@ -189,19 +191,19 @@ func restoreAdvert(g *Gateway, s *Snapshot) {
 	}
 }
 
-func (l *services) snapshotHealth() (list []DownEndpoints) {
+func (l *services) snapshotHealth() (list []wire.DownEndpoints) {
 	for _, s := range l.list {
 		if s.conf.HTTPProxy == nil {
 			continue
 		}
 		if snapshot, _ := s.pool().Snapshot(); !snapshot.IsEmpty() {
-			list = append(list, DownEndpoints{Service: s.conf.Name, Pool: *snapshot})
+			list = append(list, wire.DownEndpoints{Service: s.conf.Name, Pool: *snapshot})
 		}
 	}
 	return list
 }
 
-func (l *services) restoreHealth(list []DownEndpoints) {
+func (l *services) restoreHealth(list []wire.DownEndpoints) {
 	for _, d := range list {
 		if s := l.formerly(d.Service); s != nil && s.pool() != nil {
 			s.pool().Restore(&d.Pool)

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/drain"
 	"github.com/kzfast/kzfast/internal/drain/draining"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -27,7 +28,7 @@ func TestDrainPostponesMovesUntilAllOldPodsDrain(t *testing.T) {
 	if err := first.drain.Drain(time.Hour, true); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(KeepAliveGrace + 5*draining.Interval) // when it would have moved
+	time.Sleep(drain.KeepAliveGrace + 5*draining.Interval) // when it would have moved
 	if client.moves.Load() > 0 {
 		t.Fatal("the client has moved while an old pod accepts clients")
 	}

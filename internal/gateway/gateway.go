@@ -28,8 +28,12 @@ import (
 	"github.com/kzfast/kzfast/internal/members"
 	"github.com/kzfast/kzfast/internal/members/balancers"
 	"github.com/kzfast/kzfast/internal/operators/bulletin"
+	"github.com/kzfast/kzfast/internal/operators/process"
 	"github.com/kzfast/kzfast/internal/operators/traffic"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
+	"github.com/kzfast/kzfast/internal/reload/migration"
 	"github.com/kzfast/kzfast/internal/reload/registry"
+	"github.com/kzfast/kzfast/internal/reload/snapshot"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/trust"
@@ -75,7 +79,7 @@ type Gateway struct {
 	tasks *tasks.Group    // end when the next generation takes over
 
 	bulletin *bulletin.Bulletin
-	process  Info
+	process  process.Info
 
 	stores    *trust.Stores
 	dial      *dial.Dialer
@@ -91,12 +95,12 @@ type Gateway struct {
 	tunnels   *tunnels.Tunnels
 	services  *services
 
-	catalog   *Catalog
-	migration *Migration
+	catalog   *catalog.Catalog
+	migration *migration.Migration
 	hasServed atomic.Bool // The loops run with this generation, or have done so.
 
-	before    *Snapshot // from which Start goes on after an upgrade; nil: from nothing
-	committed bool      // the old process cannot go on any more
+	before    *snapshot.Snapshot // from which Start goes on after an upgrade; nil: from nothing
+	committed bool               // the old process cannot go on any more
 }
 
 // New builds a gateway of cfg. Nothing listens yet, but names are resolved.
@@ -181,7 +185,7 @@ type builder struct{ *Gateway }
 func (g builder) isFirst() bool { return g.current.Load() == g.Gateway }
 
 func (g builder) build(previous *Gateway) (err error) {
-	g.process = Info{Version: g.given.Version, Config: g.cfg, Loops: cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAXPROCS(0))}
+	g.process = process.Info{Version: g.given.Version, Config: g.cfg, Loops: cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAXPROCS(0))}
 	if previous != nil {
 		g.shared = previous.shared
 		if g.cfg.Gateway.Loops == previous.cfg.Gateway.Loops { // the number of processors may have changed
@@ -241,12 +245,12 @@ func (g builder) require(r missing.Resource) error {
 // readSnapshot reads what the previous process has left, if there was one, and restores what the build depends on.
 func (g builder) readSnapshot() (err error) {
 	if g.given.Before != nil {
-		if g.before, err = Read(g.given.Before, g.given.Version, &g.panics); err != nil {
+		if g.before, err = snapshot.Read(g.given.Before, g.given.Version, &g.panics); err != nil {
 			return err
 		}
 		g.given.Before = nil
 		if g.restore(beforeBuild); g.before.RestoreErr != nil {
-			return TakeoverError(g.given.Version, g.before.Release, g.before.RestoreErr)
+			return snapshot.TakeoverError(g.given.Version, g.before.Release, g.before.RestoreErr)
 		}
 	}
 	if g.secret == nil {

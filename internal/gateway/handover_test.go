@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kzfast/kzfast/internal/reload/dryrun"
+	"github.com/kzfast/kzfast/internal/reload/snapshot"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
@@ -45,8 +47,8 @@ func TestHandOverFails(t *testing.T) {
 		}
 		echoes(t, proxied, said)
 		why := errors.New("no such program")
-		if err := g.Upgrade(t.Context(), 1, &Plan{Reads: byte(1 + i)}, func(state []byte, files []int) error {
-			s, err := Read(state, "next", &g.panics)
+		if err := g.Upgrade(t.Context(), 1, &dryrun.Plan{Reads: byte(1 + i)}, func(state []byte, files []int) error {
+			s, err := snapshot.Read(state, "next", &g.panics)
 			if err != nil {
 				return err
 			}
@@ -89,7 +91,7 @@ func TestReloadOldCommandCenter(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Abort()
-	_ = g.Upgrade(ctx, 1, new(Plan), func([]byte, []int) error { return session.ErrStopped })
+	_ = g.Upgrade(ctx, 1, new(dryrun.Plan), func([]byte, []int) error { return session.ErrStopped })
 	var end *vendorclient.CloseError
 	if _, err := c.Receive(ctx); !errors.As(err, &end) || end.Code != 1012 {
 		t.Errorf("the page was told %v, want 1012", err)

@@ -20,6 +20,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/listeners/accept"
 	"github.com/kzfast/kzfast/internal/login"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
 	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/service/directory"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
@@ -123,7 +124,7 @@ func (g builder) buildForwardAuth(s *service) error {
 		target += "?" + f.Server.Query
 	}
 	s.forwardAuth = &front.ForwardAuth{
-		ID: Digest(f.Server.String(), f.Headers, f.Users), Send: g.services.authServers[key].Subrequest, Target: []byte(target), Headers: f.Headers, Users: f.Users,
+		ID: catalog.Digest(f.Server.String(), f.Headers, f.Users), Send: g.services.authServers[key].Subrequest, Target: []byte(target), Headers: f.Headers, Users: f.Users,
 		Identity: slices.Concat(f.Headers, f.Users),
 		Timeout:  2*f.Timeout + time.Second, // the proxy, which logs the failure, times the connect and the response head
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/listeners/accept"
 	"github.com/kzfast/kzfast/internal/listeners/hostwatch"
+	"github.com/kzfast/kzfast/internal/operators/process"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
 	"github.com/kzfast/kzfast/internal/util/udp"
 )
@@ -60,7 +61,7 @@ func (g hostNetwork) reload() error {
 	switch {
 	case g.given.Reloads == nil:
 		return errors.ErrUnsupported
-	case g.cfg.Changed() || ProgramChanged():
+	case g.cfg.Changed() || process.ProgramChanged():
 		return errors.New("the configuration or the binary has changed on disk; run 'kzfast reload' to apply that too")
 	}
 	_, err := g.given.Reloads.Reload(false)

@@ -11,6 +11,8 @@ import (
 	"github.com/kzfast/kzfast/internal/listeners/accept"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/reload/snapshot"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/recorded"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -20,7 +22,7 @@ import (
 // What processes of earlier releases leave is read as they meant it.
 func TestRecorded(t *testing.T) {
 	recorded.Test(t, recorded.Format{Name: "state", Write: func() []byte { return fullState(t) }, Read: func(b []byte) (any, error) {
-		s, err := Read(b, "later", new(panics.Catcher))
+		s, err := snapshot.Read(b, "later", new(panics.Catcher))
 		if err != nil {
 			return nil, err
 		}
@@ -36,15 +38,15 @@ func TestRecorded(t *testing.T) {
 }
 
 // loopLists are the fields of l that are no tables.
-func loopLists(l *LoopState) any {
+func loopLists(l *snapshot.LoopState) any {
 	return []any{l.Uptime, l.Requests, l.Arrivals, l.Endings, l.Tallies, l.RelayLinks, l.Poller}
 }
 
 // fullState has every field set, and each type that may stand in a conversation.
 func fullState(t *testing.T) []byte {
-	var s State
-	var l LoopState
-	var b Background
+	var s wire.State
+	var l snapshot.LoopState
+	var b wire.Background
 	recorded.Fill("state", &s, nil)
 	recorded.Fill("loop", &l.Loop, nil)
 	l.Spool = nil // see TestSpoolHoldsWhatTheStateHolds
@@ -83,8 +85,8 @@ type part struct {
 }
 
 func partsOf(t *testing.T, b []byte) (list []part) {
-	var s State
-	var l Loop
+	var s wire.State
+	var l wire.Loop
 	if err := errors.Join(decode(b, &s), decode(s.Loops[0], &l)); err != nil {
 		t.Fatal(err)
 	}
@@ -93,13 +95,13 @@ func partsOf(t *testing.T, b []byte) (list []part) {
 	}
 	coded(b, s)
 	coded(s.Loops[0], l)
-	coded(s.Background, Background{})
+	coded(s.Background, wire.Background{})
 	table := func(from *columns.Table, row reflect.Type) {
 		list = append(list, part{row, func(row reflect.Type) error { return columns.Into(from, reflect.New(reflect.SliceOf(row)).Interface()) }})
 	}
 	table(l.Streams, reflect.TypeFor[accept.KeptStream]())
 	table(l.Conversations, reflect.TypeFor[session.Kept]())
-	table(l.Services, reflect.TypeFor[ServiceState]())
+	table(l.Services, reflect.TypeFor[snapshot.ServiceState]())
 	whats := columns.Registered()
 	for _, c := range l.Conversations.Columns {
 		if c.Type != "" {

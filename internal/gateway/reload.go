@@ -12,6 +12,10 @@ import (
 	"github.com/kzfast/kzfast/internal/listeners/accept"
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/members"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
+	"github.com/kzfast/kzfast/internal/reload/dryrun"
+	"github.com/kzfast/kzfast/internal/reload/inplace"
+	"github.com/kzfast/kzfast/internal/reload/migration"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -64,13 +68,13 @@ func (r *Reload) sockets() *accept.Switchover {
 
 // DryRun reports which clients Commit would close, or why it would fail.
 func (r *Reload) DryRun(ctx context.Context) (*api.Forecast, error) {
-	return dryrunReload(ctx, r.old.forDryRun(), r.next.forDryRun(), r.next.migration)
+	return dryrun.Reload(ctx, r.old.forDryRun(), r.next.forDryRun(), r.next.migration)
 }
 
 // CheckNetwork fails if a new process would lack an address or an interface that it cannot inherit.
 func (r *Reload) CheckNetwork() error {
 	next := r.next.forDryRun()
-	plan := &Plan{Blocked: next.BlockedAddresses(), Cluster: next.BlockedClusterPorts()}
+	plan := &dryrun.Plan{Blocked: next.BlockedAddresses(), Cluster: next.BlockedClusterPorts()}
 	return cmp.Or(next.ClusterPort.CheckAddress(), r.old.forDryRun().CheckAddresses(plan))
 }
 
@@ -99,11 +103,11 @@ func (r *Reload) commit() (api.Reload, error) {
 	}
 	g.process.Began, g.process.Loaded, g.process.Reloads = old.process.Began, time.Now(), old.process.Reloads+1
 	g.runOn(old.listeners.Engine, old.traffic.Sessions)
-	return Commit(g.lifetime.Ctx, old.forReload(), g.forReload(), reloadHooks{r})
+	return inplace.Commit(g.lifetime.Ctx, old.forReload(), g.forReload(), reloadHooks{r})
 }
 
-func (g *Gateway) forReload() inplaceGeneration {
-	return inplaceGeneration{Config: g.cfg, Services: g.catalog, Listeners: g.listeners, Migration: g.migration}
+func (g *Gateway) forReload() inplace.Generation {
+	return inplace.Generation{Config: g.cfg, Services: g.catalog, Listeners: g.listeners, Migration: g.migration}
 }
 
 // reloadHooks implements [inplace.Hooks].
@@ -184,13 +188,13 @@ func (g *Gateway) NotReloaded(why string) { g.report.NotReloaded(why) }
 
 // buildMigration lists the services, whose routes exist by now, and prepares to take over the sessions of another generation.
 func (g builder) buildMigration() {
-	var list []*Service
+	var list []*catalog.Service
 	for _, s := range g.services.list {
 		claims, _ := s.run.(session.ClaimHolder)
-		list = append(list, &Service{Config: s.conf, Routes: s.routes, Handler: s.ws, Claims: claims, Pool: s.pool()})
+		list = append(list, &catalog.Service{Config: s.conf, Routes: s.routes, Handler: s.ws, Claims: claims, Pool: s.pool()})
 	}
-	g.catalog = catalogNew(list, g.services)
-	g.migration = migrationNew(migrationOptions{
+	g.catalog = catalog.New(list, g.services)
+	g.migration = migration.New(migration.Options{
 		Config: g.cfg, Log: g.log, Services: g.catalog, Listeners: g.listeners, Traffic: g.traffic, Latest: g.shared.latestMigration,
 	})
 }

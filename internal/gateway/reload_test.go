@@ -15,7 +15,10 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/operators/process"
 	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/reload/migration"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/util/resolver"
@@ -165,7 +168,7 @@ func TestRequestOfRemovedServiceIsAbortedAtTheDrainTimeout(t *testing.T) {
 	}()
 	eventually(t, "the request is a session", func() bool { return g.Sessions() == 1 })
 	g.reload(rest)
-	if n := g.last.Closed[ServiceRemoved.Reason]; n != 1 {
+	if n := g.last.Closed[migration.ServiceRemoved.Reason]; n != 1 {
 		t.Errorf("reported %v", g.last.Closed)
 	}
 	if err := <-done; err == nil {
@@ -282,7 +285,7 @@ func TestClientsMoveInSlicesAndTheDryRunAgrees(t *testing.T) {
 		t.Fatalf("forecast %+v, %v", f, err)
 	}
 	g.reload(smaller)
-	if g.last.Kept != clients || g.last.Closed[ServiceRemoved.Reason] != 1 || g.Sessions() != clients {
+	if g.last.Kept != clients || g.last.Closed[migration.ServiceRemoved.Reason] != 1 || g.Sessions() != clients {
 		t.Errorf("%d sessions after %+v", g.Sessions(), g.last)
 	}
 	if code := closed(t, gone); code != wsproto.CodeGoingAway {
@@ -316,7 +319,7 @@ func TestChangesThatNeedANewProcessAreNamed(t *testing.T) {
 }
 
 func countFiles(t *testing.T) int {
-	n := CountOpenFiles()
+	n := process.CountOpenFiles()
 	if n == 0 {
 		t.Skip("no /dev/fd to count open files by")
 	}
@@ -381,7 +384,7 @@ func TestReloadDuringADNSOutageKeepsBackendAddresses(t *testing.T) {
 			r.reload(body)
 		},
 		"from a snapshot": func(t *testing.T, body string) {
-			old := State{Format: int(formats.State.Writes), Background: encoded(t, &Background{})}
+			old := wire.State{Format: int(formats.State.Writes), Background: encoded(t, &wire.Background{})}
 			old.Members.Names = known
 			startReloadingWith(t, body, Options{Before: encoded(t, &old), Commit: func() {}})
 		},

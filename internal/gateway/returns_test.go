@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/internal/reload/formats"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
@@ -28,7 +29,7 @@ func TestUpgradeAcceptsRelayedReturnsOnlyAfterRestoringSessions(t *testing.T) {
 		return tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).Handshake()
 	}
 	var beforeRestore error
-	old := State{Format: int(formats.State.Writes), Background: encoded(t, &Background{})}
+	old := wire.State{Format: int(formats.State.Writes), Background: encoded(t, &wire.Background{})}
 	startReloadingWith(t, "<cluster><name>relays</name><accept>tcp://"+clusterAddr+"</accept></cluster>",
 		Options{Before: encoded(t, &old), Commit: func() { beforeRestore = openRelay() }})
 	if beforeRestore == nil {

@@ -14,6 +14,9 @@ import (
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/login"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
+	"github.com/kzfast/kzfast/internal/reload/migration"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
@@ -75,37 +78,37 @@ func TestReview(t *testing.T) {
 	for name, c := range map[string]struct {
 		before, now house
 		user, page  string
-		want        *Cause
+		want        *migration.Cause
 	}{
 		"nothing changed":           {before: house{users: "joe:x:A", pages: a}, now: house{users: "joe:x:A", pages: a}, user: "joe", page: a},
 		"no page":                   {before: house{pages: a}},
-		"page withdrawn":            {before: house{pages: a + " " + b}, now: house{pages: b}, page: a, want: &OriginDenied},
+		"page withdrawn":            {before: house{pages: a + " " + b}, now: house{pages: b}, page: a, want: &migration.OriginDenied},
 		"other page withdrawn":      {before: house{pages: a + " " + b}, now: house{pages: b}, page: b},
 		"own page":                  {before: house{pages: a}, page: "http://127.0.0.1:8001"},
-		"page unknown":              {before: house{pages: "*"}, now: house{pages: b}, page: session.OtherOrigin, want: &OriginsChanged},
+		"page unknown":              {before: house{pages: "*"}, now: house{pages: b}, page: session.OtherOrigin, want: &migration.OriginsChanged},
 		"page unknown, all allowed": {before: house{pages: a}, now: house{pages: "*"}, page: session.OtherOrigin},
-		"page let in elsewhere":     {before: house{pages: a}, now: house{}, page: b, want: &OriginsChanged},
-		"login new":                 {now: house{users: "joe:x:A"}, want: &LoginNeeded},
+		"page let in elsewhere":     {before: house{pages: a}, now: house{}, page: b, want: &migration.OriginsChanged},
+		"login new":                 {now: house{users: "joe:x:A"}, want: &migration.LoginNeeded},
 		"login dropped":             {before: house{users: "joe:x:A"}, user: "joe"},
-		"user withdrawn":            {before: house{users: "joe:x:A ann:x:A"}, now: house{users: "joe:x:A"}, user: "ann", want: &UserDenied},
+		"user withdrawn":            {before: house{users: "joe:x:A ann:x:A"}, now: house{users: "joe:x:A"}, user: "ann", want: &migration.UserDenied},
 		"other user withdrawn":      {before: house{users: "joe:x:A ann:x:A"}, now: house{users: "joe:x:A"}, user: "joe"},
-		"password changed":          {before: house{users: "joe:x:A"}, now: house{users: "joe:y:A"}, user: "joe", want: &LoginChanged},
-		"role taken":                {before: house{users: "joe:x:A", role: "A"}, now: house{users: "joe:x:B", role: "A"}, user: "joe", want: &UserDenied},
+		"password changed":          {before: house{users: "joe:x:A"}, now: house{users: "joe:y:A"}, user: "joe", want: &migration.LoginChanged},
+		"role taken":                {before: house{users: "joe:x:A", role: "A"}, now: house{users: "joe:x:B", role: "A"}, user: "joe", want: &migration.UserDenied},
 		"role of no matter":         {before: house{users: "joe:x:A"}, now: house{users: "joe:x:B"}, user: "joe"},
-		"role needed":               {before: house{users: "joe:x:A"}, now: house{users: "joe:x:A", role: "B"}, user: "joe", want: &UserDenied},
+		"role needed":               {before: house{users: "joe:x:A"}, now: house{users: "joe:x:A", role: "B"}, user: "joe", want: &migration.UserDenied},
 		"role needed and there":     {before: house{users: "joe:x:A"}, now: house{users: "joe:x:A", role: "A"}, user: "joe"},
-		"server's user, new role":   {before: house{users: "joe:x:A", server: true}, now: house{users: "joe:x:A", server: true, role: "A"}, user: "sue", want: &LoginChanged},
+		"server's user, new role":   {before: house{users: "joe:x:A", server: true}, now: house{users: "joe:x:A", server: true, role: "A"}, user: "sue", want: &migration.LoginChanged},
 		"server's user, new other":  {before: house{users: "joe:x:A", server: true}, now: house{users: "ann:x:A", server: true}, user: "sue"},
-		"user may be the server's":  {before: house{users: "joe:x:A", server: true}, now: house{users: "ann:x:A", server: true}, user: "joe", want: &LoginChanged},
-		"server withdrawn":          {before: house{users: "joe:x:A", server: true}, now: house{users: "joe:x:A"}, user: "sue", want: &LoginChanged},
-		"certificate needed":        {before: house{tls: "optional"}, now: house{tls: "required"}, want: &CertificateNeeded},
+		"user may be the server's":  {before: house{users: "joe:x:A", server: true}, now: house{users: "ann:x:A", server: true}, user: "joe", want: &migration.LoginChanged},
+		"server withdrawn":          {before: house{users: "joe:x:A", server: true}, now: house{users: "joe:x:A"}, user: "sue", want: &migration.LoginChanged},
+		"certificate needed":        {before: house{tls: "optional"}, now: house{tls: "required"}, want: &migration.CertificateNeeded},
 		"certificate still needed":  {before: house{tls: "required"}, now: house{tls: "required", pages: a}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before, now := c.before.build(t), c.now.build(t)
-			var s, carried State
+			var s, carried wire.State
 			s.Routes = before.catalog.DescribeRoutes()
-			s.Realms = RealmsOf(before.cfg)
+			s.Realms = catalog.RealmsOf(before.cfg)
 			var b bytes.Buffer
 			if err := gob.NewEncoder(&b).Encode(&s); err != nil {
 				t.Fatal(err)
@@ -114,7 +117,7 @@ func TestReview(t *testing.T) {
 				t.Fatal(err)
 			}
 			old := &carried.Routes[0]
-			change := CompareRules(old.Rules, now.catalog.RulesOf(now.catalog.NextRoute(old)), carried.Realms, RealmsOf(now.cfg))
+			change := migration.CompareRules(old.Rules, now.catalog.RulesOf(now.catalog.NextRoute(old)), carried.Realms, catalog.RealmsOf(now.cfg))
 			if got := change.CheckSession(&session.Kept{User: c.user, Origin: c.page}); got != c.want {
 				t.Errorf("%+v, want %+v", got, c.want)
 			}
@@ -182,15 +185,15 @@ func TestSessionTimeoutAfterReload(t *testing.T) {
 // Sockets that had a rate forget it.
 func TestRateWithdrawn(t *testing.T) {
 	g := house{}.build(t)
-	restore := func(r Route) *front.Route {
-		return g.migration.RestoreRoutes(&State{Routes: []Route{r}}).ForSession(new(session.Kept))
+	restore := func(r wire.Route) *front.Route {
+		return g.migration.RestoreRoutes(&wire.State{Routes: []wire.Route{r}}).ForSession(new(session.Kept))
 	}
-	r := Route{Service: "s", Accept: "ws://127.0.0.1:8001/s", Paced: true}
+	r := wire.Route{Service: "s", Accept: "ws://127.0.0.1:8001/s", Paced: true}
 	if next := restore(r); next.Options.Tune == nil {
 		t.Error("the rate stays")
 	}
-	gone := restore(Route{Service: "other", Accept: "ws://127.0.0.1:8001/other"}).Service.(interface{ CloseCause() (wsproto.Code, string) })
-	if code, reason := gone.CloseCause(); code != ServiceRemoved.Code || reason != ServiceRemoved.Reason {
+	gone := restore(wire.Route{Service: "other", Accept: "ws://127.0.0.1:8001/other"}).Service.(interface{ CloseCause() (wsproto.Code, string) })
+	if code, reason := gone.CloseCause(); code != migration.ServiceRemoved.Code || reason != migration.ServiceRemoved.Reason {
 		t.Error("a service that is gone says nothing")
 	}
 }

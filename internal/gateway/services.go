@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/listeners/accept"
 	"github.com/kzfast/kzfast/internal/listeners/refusals"
 	"github.com/kzfast/kzfast/internal/members"
+	"github.com/kzfast/kzfast/internal/operators/management"
 	"github.com/kzfast/kzfast/internal/operators/traffic"
 	"github.com/kzfast/kzfast/internal/service/directory"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
@@ -36,7 +37,7 @@ type services struct {
 	files     *directory.Memory // of all directories; nil without one
 
 	accepts     *accept.Index
-	centers     []*CommandCenter
+	centers     []*management.CommandCenter
 	list        []*service
 	byConf      map[*conf.Service]*service
 	byName      map[string]*service

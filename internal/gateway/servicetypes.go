@@ -19,6 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
 	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
 	"github.com/kzfast/kzfast/internal/service/echo"
@@ -85,7 +86,7 @@ func upstreamOptions(c *conf.Service, u *conf.Upstream, g *Gateway) upstream.Opt
 		hosts = append(hosts, c.Carrier(connect).URI.Host)
 	}
 	return upstream.Options{
-		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.Probe != "", Accepts: IdentityOf(c).Accepts,
+		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.Probe != "", Accepts: catalog.IdentityOf(c).Accepts,
 		Handshakes: u.Handshakes, RetryStatus: u.RetryStatus, Redials: g.cfg.Gateway.BackendRedials,
 		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, ResendOnce: u.ResendOnce, Resolver: g.names, Hosts: hosts,
 		SilentFor:    func(addr netip.AddrPort) time.Duration { return g.process.Engine.SilentFor(addr) },
@@ -275,13 +276,13 @@ func makeBroadcast(g *Gateway, s *service) error {
 
 // buildServices makes every service of the configuration. One that the previous generation has too gets its state.
 func (g builder) buildServices(previous *Gateway) error {
-	var old []Identity
+	var old []catalog.Identity
 	if previous != nil {
-		old = IdentitiesOf(previous.cfg)
+		old = catalog.IdentitiesOf(previous.cfg)
 	} else if g.before != nil {
-		old = IdentitiesOfRoutes(g.before.Routes)
+		old = catalog.IdentitiesOfRoutes(g.before.Routes)
 	}
-	l, former := g.services, FormerNames(old, IdentitiesOf(g.cfg))
+	l, former := g.services, catalog.FormerNames(old, catalog.IdentitiesOf(g.cfg))
 	for _, o := range old {
 		l.renamed[o.Name] = nil
 	}

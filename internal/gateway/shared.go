@@ -12,11 +12,14 @@ import (
 	"github.com/kzfast/kzfast/internal/backends/backenddrain"
 	"github.com/kzfast/kzfast/internal/backends/backendrelay"
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/drain"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/listeners/hostwatch"
 	"github.com/kzfast/kzfast/internal/login"
 	"github.com/kzfast/kzfast/internal/members/returns"
+	"github.com/kzfast/kzfast/internal/operators/management"
 	"github.com/kzfast/kzfast/internal/operators/report"
+	"github.com/kzfast/kzfast/internal/reload/migration"
 	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
@@ -41,9 +44,9 @@ type shared struct {
 	owners        *returns.Owners
 	relays        *backendrelay.Relays
 	clientLimits  *clientlimit.Tables
-	drain         *Drainer
+	drain         *drain.Drainer
 	backendDrains *backenddrain.Drains
-	management    *Server
+	management    *management.Server
 	report        *report.Reporter
 	secret        []byte // for session tickets
 
@@ -62,7 +65,7 @@ func newShared(o *Options) *shared {
 	s.names = cmp.Or(o.Resolver, new(resolver.Resolver))
 	s.network = hostwatch.New(o.Logger, s.names)
 	s.panics.Logger, s.panics.Tell = o.Logger, s.report.Panicked
-	s.drain = drainNew(drainTarget{s}, drainOptions{Log: o.Logger, Tasks: s.lifetime, Panics: &s.panics, Resolver: s.names, Relays: s.relays})
+	s.drain = drain.New(drainTarget{s}, drain.Options{Log: o.Logger, Tasks: s.lifetime, Panics: &s.panics, Resolver: s.names, Relays: s.relays})
 	s.backendDrains = backenddrain.New(backenddrain.Options{Log: o.Logger, Tasks: s.lifetime, Panics: &s.panics, Workers: s.workers})
 	return s
 }
@@ -84,7 +87,7 @@ func (s *shared) running() *Gateway { return s.current.Load() }
 
 func (s *shared) workers() []*session.Worker { return s.running().traffic.Sessions }
 
-func (s *shared) latestMigration() *Migration { return s.running().migration }
+func (s *shared) latestMigration() *migration.Migration { return s.running().migration }
 
 // currentRoute returns the route of the running generation that is r or has replaced it, or nil.
 func (s *shared) currentRoute(r *session.Route) *front.Route {
@@ -97,7 +100,7 @@ func (s *shared) currentRoute(r *session.Route) *front.Route {
 
 // migrateLater moves a conversation that has just begun on a retired route, once its service has opened it.
 func (s *shared) migrateLater(w *session.Worker, c session.Session) {
-	w.Loop.Post(IfOpen(w, c, func() { s.latestMigration().Move(w, c) }))
+	w.Loop.Post(migration.IfOpen(w, c, func() { s.latestMigration().Move(w, c) }))
 }
 
 func (s *shared) reportSlowDial(addr netip.AddrPort) { s.names.Unreachable(addr.Addr()) }

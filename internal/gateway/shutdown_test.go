@@ -17,6 +17,7 @@ import (
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/drain/draining"
+	"github.com/kzfast/kzfast/internal/reload/dryrun"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -238,7 +239,7 @@ func TestCancelledReloadCutsNothing(t *testing.T) {
 	download := get(t, at, "/", at)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := g.Upgrade(ctx, 1, &Plan{Config: g.cfg.Files()}, func([]byte, []int) error { return nil }); err == nil {
+	if err := g.Upgrade(ctx, 1, &dryrun.Plan{Config: g.cfg.Files()}, func([]byte, []int) error { return nil }); err == nil {
 		t.Error("the reload goes on")
 	}
 	close(finish)

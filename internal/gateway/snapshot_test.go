@@ -24,9 +24,13 @@ import (
 	"github.com/kzfast/kzfast/internal/listeners/accept"
 	"github.com/kzfast/kzfast/internal/listeners/datagrams"
 	"github.com/kzfast/kzfast/internal/listeners/refusals"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/reload/snapshot"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/reload/upgrade"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
@@ -111,7 +115,7 @@ func TestSnapshotOfRestoredSnapshotIsTheSame(t *testing.T) {
 		}
 	}
 	fields := make(map[string]bool)
-	for _, root := range append(columns.Registered(), State{}, Loop{}, Background{}, accept.KeptStream{}, session.Kept{}, ServiceState{}) {
+	for _, root := range append(columns.Registered(), wire.State{}, wire.Loop{}, wire.Background{}, accept.KeptStream{}, session.Kept{}, snapshot.ServiceState{}) {
 		listFields(reflect.TypeOf(root), fields)
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
@@ -147,7 +151,7 @@ func compareSample(t *testing.T, seed uint64, covered map[string]bool) {
 	c.same("loop", &g.loop.Loop, &gotLoop.Loop)
 	conversations := matching(t, g.loop.SessionRows, gotLoop.SessionRows, func(k *session.Kept) any { return k.ID })
 	c.same("conversations", &g.loop.SessionRows, &conversations)
-	services := matching(t, g.loop.ServiceRows, gotLoop.ServiceRows, func(k *ServiceState) any { return k.Name })
+	services := matching(t, g.loop.ServiceRows, gotLoop.ServiceRows, func(k *snapshot.ServiceState) any { return k.Name })
 	c.same("services", &g.loop.ServiceRows, &services)
 	streams := matching(t, g.streams, gotLoop.StreamRows, func(k *accept.KeptStream) any {
 		if k.Conn.IsCarried() { // known by its socket
@@ -186,14 +190,14 @@ func matching[T any](t *testing.T, want, got []T, key func(*T) any) (list []T) {
 }
 
 // restoreAndSnapshot restores a state as Start does, and takes the next snapshot before any loop has had a turn.
-func restoreAndSnapshot(t *testing.T, config string, before []byte) (*State, *Background, *LoopState) {
+func restoreAndSnapshot(t *testing.T, config string, before []byte) (*wire.State, *wire.Background, *snapshot.LoopState) {
 	g, err := New(load(t, config), Options{Logger: testLogger(t), Before: before})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer stopGateway(t, g)
-	old, s := g.before, new(State)
-	old.Routes, old.Realms = g.catalog.DescribeRoutes(), RealmsOf(g.cfg)
+	old, s := g.before, new(wire.State)
+	old.Routes, old.Realms = g.catalog.DescribeRoutes(), catalog.RealmsOf(g.cfg)
 	if err := g.startLoops(); err != nil {
 		t.Fatal(err)
 	}
@@ -202,7 +206,7 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*State, *Ba
 	}
 	g.listeners.Inherit(old.Datagrams)
 
-	loop, err := RoundTrip(g.forUpgrade(), RestoreOptions{Migration: g.migration, InheritFailures: g.services.inheritFailures}, old)
+	loop, err := upgrade.RoundTrip(g.forUpgrade(), upgrade.RestoreOptions{Migration: g.migration, InheritFailures: g.services.inheritFailures}, old)
 	if err != nil {
 		t.Fatal("snapshot: ", err)
 	}
@@ -211,8 +215,8 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*State, *Ba
 		Members: view{g.members, g.self}, Settings: settings{g.members.ID, g.cfg, g.stores}, Troubles: g.doctor(), Before: g.management.Snapshot,
 	})
 	g.restore(afterClients)
-	seen := new(Background)
-	whole := &Snapshot{State: s}
+	seen := new(wire.Background)
+	whole := &snapshot.Snapshot{State: s}
 	g.saveComponents(whole, false)
 	if err := whole.EncodeMonitoring(); err != nil || decode(s.Background, seen) != nil {
 		t.Fatal("background: ", err)
@@ -291,8 +295,8 @@ func (r *snapshotRig) backEndAt(scheme string) string {
 }
 
 // subjects generates what a gateway knows besides its loops.
-func (g *generator) subjects() (*State, *Background) {
-	s, seen := random[State](g.sample), random[Background](g.sample)
+func (g *generator) subjects() (*wire.State, *wire.Background) {
+	s, seen := random[wire.State](g.sample), random[wire.Background](g.sample)
 	s.Member, s.Doors, s.Listeners, s.Files, s.Realms = nil, nil, nil, nil, nil
 
 	socket, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(g.datagrams))

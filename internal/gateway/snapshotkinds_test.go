@@ -23,6 +23,7 @@ import (
 	"github.com/kzfast/kzfast/internal/login/logincache"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/reload/snapshot"
 	"github.com/kzfast/kzfast/internal/reverse"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
 	"github.com/kzfast/kzfast/internal/service/directory"
@@ -41,7 +42,7 @@ import (
 type generator struct {
 	*sample
 	*snapshotRig
-	loop LoopState
+	loop snapshot.LoopState
 }
 
 // The bits of engine.Kept.State that a sample uses.
@@ -504,7 +505,7 @@ func (g *generator) all() {
 	l := &g.loop
 	l.Uptime = *random[time.Duration](g.sample)
 	feed := g.feedLoop("tcp")
-	l.ServiceRows = []ServiceState{
+	l.ServiceRows = []snapshot.ServiceState{
 		{"tcp", g.proxyLoop()}, {"feed", feed}, {"udp feed", g.feedLoop("udp")},
 		{"at " + g.meeting, g.tunnels(true)}, {"to " + g.backEndAt("ws"), g.tunnels(false)},
 	}

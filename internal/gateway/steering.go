@@ -9,11 +9,12 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/backends/backenddrain"
+	"github.com/kzfast/kzfast/internal/drain"
 )
 
 // steering is what operators can do to this member. It implements [admin.Steering].
 type steering struct {
-	*Drainer
+	*drain.Drainer
 	*backenddrain.Drains
 	running func() *Gateway
 	log     *slog.Logger

@@ -11,6 +11,12 @@ import (
 	"github.com/kzfast/kzfast/internal/listeners/accept"
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/members"
+	"github.com/kzfast/kzfast/internal/operators/management"
+	"github.com/kzfast/kzfast/internal/operators/process"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
+	"github.com/kzfast/kzfast/internal/reload/dryrun"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/reload/upgrade"
 	"github.com/kzfast/kzfast/internal/util/filecaps"
 	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/resolver"
@@ -18,20 +24,20 @@ import (
 
 // This file connects a generation to the packages dryrun and upgrade.
 
-func (g *Gateway) forDryRun() *dryrunGeneration {
-	return &dryrunGeneration{
+func (g *Gateway) forDryRun() *dryrun.Generation {
+	return &dryrun.Generation{
 		Config: g.cfg, Release: g.given.Version, Services: g.catalog, Listeners: g.listeners, Workers: g.traffic.Sessions,
 		Tunnels: g.tunnels, Certificates: g.stores.Keys, ClusterPort: members.Port{Members: g.members},
 	}
 }
 
-func (g *Gateway) forUpgrade() upgradeGeneration {
-	return upgradeGeneration{Log: g.log, Panics: &g.panics, Services: g.catalog, Listeners: g.listeners, Tunnels: g.tunnels, Relays: g.relays}
+func (g *Gateway) forUpgrade() upgrade.Generation {
+	return upgrade.Generation{Log: g.log, Panics: &g.panics, Services: g.catalog, Listeners: g.listeners, Tunnels: g.tunnels, Relays: g.relays}
 }
 
 // Rehearse returns the outlook that another process needs to upgrade to the gateway of cfg in this program. It takes the steps
 // of a start that change nothing, and tests the others.
-func PlanUpgrade(cfg *conf.Config, version string) (*Plan, error) {
+func PlanUpgrade(cfg *conf.Config, version string) (*dryrun.Plan, error) {
 	if err := logs.CheckAccess(cfg.Gateway.AccessLog); err != nil {
 		return nil, err
 	}
@@ -39,7 +45,7 @@ func PlanUpgrade(cfg *conf.Config, version string) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, b := range Binds(g.cfg) {
+	for _, b := range management.Binds(g.cfg) {
 		if _, err := b.Resolve(g.cfg.Resolver()); err != nil {
 			return nil, fmt.Errorf("<%s>: %w", b.Option, err)
 		}
@@ -52,25 +58,25 @@ func PlanUpgrade(cfg *conf.Config, version string) (*Plan, error) {
 }
 
 // CheckUpgrade returns why the process could not be replaced safely by the program of next.
-func (g *Gateway) CheckUpgrade(next *Plan) error {
+func (g *Gateway) CheckUpgrade(next *dryrun.Plan) error {
 	running := g.forDryRun()
-	return cmp.Or(running.CheckCertificates(next), CheckResources(g.listeners.Engine, next), running.CheckAddresses(next))
+	return cmp.Or(running.CheckCertificates(next), upgrade.CheckResources(g.listeners.Engine, next), running.CheckAddresses(next))
 }
 
 // DryRun reports which clients an upgrade to next would close.
-func (g *Gateway) DryRun(ctx context.Context, next *Plan) (*api.Forecast, error) {
-	return Upgrade(ctx, g.forDryRun(), next)
+func (g *Gateway) DryRun(ctx context.Context, next *dryrun.Plan) (*api.Forecast, error) {
+	return dryrun.Upgrade(ctx, g.forDryRun(), next)
 }
 
 // Upgrade passes all connections to the new process, which next describes: see [upgrade.Run]. number identifies the
 // upgrade to operators.
-func (g *Gateway) Upgrade(ctx context.Context, number int64, next *Plan, exec func(state []byte, files []int) error) error {
-	o := upgradeOptions{
+func (g *Gateway) Upgrade(ctx context.Context, number int64, next *dryrun.Plan, exec func(state []byte, files []int) error) error {
+	o := upgrade.Options{
 		Config: g.cfg, Workers: g.traffic.Sessions, Cluster: g.members.Joined, ACME: g.acme, Management: g.management,
-		Next: next, Changes: CompareRoutes(g.forDryRun(), next, RealmsOf(g.cfg)), SaveComponents: g.saveComponents,
+		Next: next, Changes: dryrun.CompareRoutes(g.forDryRun(), next, catalog.RealmsOf(g.cfg)), SaveComponents: g.saveComponents,
 	}
-	header := &State{Release: g.given.Version, Previous: g.cfg.Snapshot(g.stores.Contents()), Number: number, Realms: RealmsOf(g.cfg)}
-	return Run(ctx, g.forUpgrade(), o, header, exec)
+	header := &wire.State{Release: g.given.Version, Previous: g.cfg.Snapshot(g.stores.Contents()), Number: number, Realms: catalog.RealmsOf(g.cfg)}
+	return upgrade.Run(ctx, g.forUpgrade(), o, header, exec)
 }
 
 // restoreConnections takes over the connections of the old process, if this one has begun with an upgrade.
@@ -78,12 +84,12 @@ func (g *Gateway) restoreConnections() {
 	if g.before == nil {
 		return
 	}
-	o := RestoreOptions{Migration: g.migration, InheritFailures: g.services.inheritFailures}
+	o := upgrade.RestoreOptions{Migration: g.migration, InheritFailures: g.services.inheritFailures}
 	o.Commit = func() {
 		g.given.Commit()
 		g.committed = true
 	}
-	result, ok := Restore(g.forUpgrade(), o, g.before)
+	result, ok := upgrade.Restore(g.forUpgrade(), o, g.before)
 	if ok {
 		result.To = g.given.Version
 		g.tellReload(result)
@@ -108,7 +114,7 @@ func (g *Gateway) disown() {
 
 // awaitPrivilege raises an alarm for as long as g, or a later generation, has a port that its program could not open.
 func awaitPrivilege(g *Gateway) {
-	program, _ := Program() // without a path, it has no capability
+	program, _ := process.Program() // without a path, it has no capability
 	current := &g.current
 	check := func() error {
 		blocked := accept.Upgrade{Listeners: current.Load().listeners}.Privileged()
@@ -118,5 +124,5 @@ func awaitPrivilege(g *Gateway) {
 		}
 		return fmt.Errorf("port %d is open, but the next start could not open it", blocked[i].Port)
 	}
-	g.given.Missing.Open(g.lifetime.Ctx, missing.Resource{Name: "the capability for ports below 1024", Remedy: CapabilityRemedy(program), Open: check})
+	g.given.Missing.Open(g.lifetime.Ctx, missing.Resource{Name: "the capability for ports below 1024", Remedy: process.CapabilityRemedy(program), Open: check})
 }

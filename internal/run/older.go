@@ -11,15 +11,15 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/logs"
+	"github.com/kzfast/kzfast/internal/reload/dryrun"
 )
 
 // Programs up to release 1.6.0 exit or hang when a step of their start fails after the exec, and their rehearsal leaves
 // some steps out. They are known by the configuration that they pass on, which is no [conf.Files.IsSnapshot].
 
 // checkOlder fails if next is such a program, and one of those steps would fail now.
-func (r *reloader) checkOlder(ctx context.Context, next *gateway.Plan) error {
+func (r *reloader) checkOlder(ctx context.Context, next *dryrun.Plan) error {
 	if next.Config.IsSnapshot() {
 		return nil
 	}

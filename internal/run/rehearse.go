@@ -14,6 +14,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway"
+	"github.com/kzfast/kzfast/internal/reload/dryrun"
 	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/util/resolver"
@@ -32,7 +33,7 @@ func (f faulty) Error() string { return strings.TrimSpace(string(f)) }
 
 // rehearse has program build a gateway of the configuration, in a process of its own. With a
 // [faulty] error it also returns what was read. o are the options of this process.
-func rehearse(ctx context.Context, program string, o Options) (*gateway.Plan, error) {
+func rehearse(ctx context.Context, program string, o Options) (*dryrun.Plan, error) {
 	if err := resolver.Default.Export(); err != nil { // also for the upgrade that may follow
 		return nil, err
 	}
@@ -47,7 +48,7 @@ func rehearse(ctx context.Context, program string, o Options) (*gateway.Plan, er
 	var out, problem bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &problem
 	err := cmd.Run()
-	next := new(gateway.Plan)
+	next := new(dryrun.Plan)
 	said := json.Unmarshal(out.Bytes(), next) == nil && next.Release != ""
 	var failed *exec.ExitError
 	switch {
@@ -68,7 +69,7 @@ func rehearse(ctx context.Context, program string, o Options) (*gateway.Plan, er
 }
 
 // checkDefaults fails if the program of next would give its configuration another meaning than this one does.
-func checkDefaults(next *gateway.Plan, o Options) error {
+func checkDefaults(next *dryrun.Plan, o Options) error {
 	if next.KnowsDefaults {
 		return nil
 	}
@@ -77,7 +78,7 @@ func checkDefaults(next *gateway.Plan, o Options) error {
 }
 
 // checkVariables fails if the program of next would ignore an environment variable that has an effect on this one.
-func checkVariables(next *gateway.Plan, o Options) error {
+func checkVariables(next *dryrun.Plan, o Options) error {
 	if next.Release == o.Version { // a build between two releases may read the variables of the later one
 		return nil
 	}
@@ -110,13 +111,13 @@ func Rehearse(format int, o Options) error {
 	o.Reading.Files = make(conf.Files)
 	resolver.Default.Import()
 	cfg, _ := check.Load(o.Config, o.Reading)
-	var next *gateway.Plan
+	var next *dryrun.Plan
 	var err error
 	if cfg != nil {
 		next, err = gateway.PlanUpgrade(cfg, o.Version)
 	}
 	if next == nil {
-		next = &gateway.Plan{Release: o.Version, Config: o.Reading.Files, Faults: faultsOf(o.Config, o.Reading, err)}
+		next = &dryrun.Plan{Release: o.Version, Config: o.Reading.Files, Faults: faultsOf(o.Config, o.Reading, err)}
 	}
 	return json.NewEncoder(os.Stdout).Encode(next)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/logs"
+	"github.com/kzfast/kzfast/internal/operators/process"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
 	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/panics"
@@ -195,7 +196,7 @@ func (r *reloader) attempt(ctx context.Context, q request) {
 // reads the configuration then.
 func (r *reloader) apply(ctx context.Context, q request, v *api.Reload) (err error) {
 	obstacle := "the binary on disk has changed"
-	if !gateway.ProgramChanged() {
+	if !process.ProgramChanged() {
 		if obstacle, err = r.inPlace(ctx, q, v); obstacle == "" {
 			return err
 		}
@@ -213,7 +214,7 @@ func (r *reloader) apply(ctx context.Context, q request, v *api.Reload) (err err
 }
 
 func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v *api.Reload) error {
-	program, err := gateway.Program()
+	program, err := process.Program()
 	if err != nil {
 		return err
 	}

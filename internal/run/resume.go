@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/memory"
+	"github.com/kzfast/kzfast/internal/reload/snapshot"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/util/missing"
@@ -27,7 +28,7 @@ import (
 func (r *reloader) resume(ctx context.Context, before *takeover.Received) error {
 	r.manager.tell(daemon.SdNotifyReloading, "reloading") // again, for a reload that was asked for when nobody listened
 	r.profiles.reopen(r.missing)
-	state, err := gateway.Summarize(before.State, before.Returned, r.options.Version)
+	state, err := snapshot.Summarize(before.State, before.Returned, r.options.Version)
 	if err != nil {
 		return r.giveBack(before, err)
 	}
@@ -66,7 +67,7 @@ func (r *reloader) reloadIfChanged(cfg *conf.Config) {
 }
 
 // takeOver starts the gateway of cfg with the clients of the old process.
-func (r *reloader) takeOver(ctx context.Context, cfg *conf.Config, before *takeover.Received, state gateway.Summary) (g *gateway.Gateway, err error) {
+func (r *reloader) takeOver(ctx context.Context, cfg *conf.Config, before *takeover.Received, state snapshot.Summary) (g *gateway.Gateway, err error) {
 	o := r.gatewayOptions()
 	o.Before, o.Commit, o.Returned = before.State, before.Commit, before.Why
 	o.CanReturn = func() bool { return !before.Returned && (!state.FromOlder || olderCanResume(cfg)) }

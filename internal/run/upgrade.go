@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"github.com/kzfast/kzfast/internal/gateway"
+	"github.com/kzfast/kzfast/internal/reload/dryrun"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
 )
 
 // upgrade executes program, whose rehearsal has returned next, in the place of this one. It only returns if that fails.
-func (r *reloader) upgrade(ctx context.Context, g *gateway.Gateway, number int64, program string, next *gateway.Plan) error {
+func (r *reloader) upgrade(ctx context.Context, g *gateway.Gateway, number int64, program string, next *dryrun.Plan) error {
 	for _, w := range next.Warnings() {
 		r.log.Warn("the next start would fail", "reason", w)
 	}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway"
+	"github.com/kzfast/kzfast/internal/reload/dryrun"
+	"github.com/kzfast/kzfast/internal/reload/snapshot"
 )
 
 // Upgrade takes a snapshot, and restores it in a new process that inherits the descriptors. An error means that the upgrade
@@ -45,10 +47,10 @@ func (g *Gateway) upgrade() error {
 }
 
 // rehearse builds the next gateway in a process of its own, which reports in JSON as the real one does.
-func (g *Gateway) rehearse() (*gateway.Plan, error) {
+func (g *Gateway) rehearse() (*dryrun.Plan, error) {
 	p := g.process.Host.Start("rehearsal", nil)
 	defer p.Kill()
-	next := new(gateway.Plan)
+	next := new(dryrun.Plan)
 	return next, do(p, func() error {
 		cfg, err := g.load(conf.Options{Files: make(conf.Files)})
 		if err != nil {
@@ -64,7 +66,7 @@ func (g *Gateway) rehearse() (*gateway.Plan, error) {
 }
 
 func (g *Gateway) resume(encoded []byte) error {
-	summary, err := gateway.Summarize(encoded, false, version)
+	summary, err := snapshot.Summarize(encoded, false, version)
 	if err != nil {
 		return err
 	}

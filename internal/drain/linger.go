@@ -1,0 +1,77 @@
+package drain
+
+import (
+	"time"
+)
+
+// The linger is the time from the start of a drain or shutdown until new sessions are refused.
+
+// minLinger is the time that other members need to hear that this one takes no new clients, or what the operator has set.
+func (d *Drainer) minLinger() time.Duration {
+	g := d.target.Running()
+	if g.Members.Alone() {
+		return g.Config.Gateway.DrainLingerAlone
+	}
+	return g.Config.Gateway.DrainLinger
+}
+
+// observedLinger is the time that the load balancers need to notice, going by how often they poll /ready. It is 0 without
+// kz:drain.failure.threshold, and without another member to which they could send clients.
+func (d *Drainer) observedLinger() time.Duration {
+	g := d.target.Running()
+	if g.Members.Alone() {
+		return 0
+	}
+	return g.Members.Own.Probes.TimeToNotice(g.Config.Gateway.DrainThreshold)
+}
+
+// Linger implements [admin.Steering].
+func (d *Drainer) Linger(deadline time.Duration) time.Duration {
+	g := d.target.Running()
+	var polled time.Duration
+	if !g.Members.Alone() && g.Members.Own.Probes.AreRegular() {
+		polled = max(g.Config.Gateway.DrainLingerPolled, d.timeToNoticeDrain())
+	}
+	if deadline > 0 { // clients need the other half to move
+		polled = min(polled, deadline/2)
+	}
+	return max(d.minLinger(), polled)
+}
+
+// ShutdownLinger returns the linger of a shutdown that follows an operator's drain of that length, and the time that
+// clients have after it. Waiting for a load balancer comes out of kz:drain.timeout, so that the shutdown fits the
+// supervisor's stop timeout however slowly /ready is polled.
+func (d *Drainer) ShutdownLinger(drained time.Duration) (linger, timeout time.Duration) {
+	timeout = d.target.Running().Config.Gateway.DrainTimeout
+	if timeout <= 0 {
+		return 0, timeout
+	}
+	linger = d.minLinger()
+	if d.LetsCallsFinish() {
+		linger = max(linger-drained, 0)
+	}
+	extra := max(min(d.observedLinger(), timeout*2/3)-drained-linger, 0)
+	return linger + extra, timeout - extra
+}
+
+// usualThreshold is HAProxy's and the kubelet's default for the number of failed checks.
+const usualThreshold = 3
+
+// timeToNoticeDrain is observedLinger for an operator's drain. In the mode finish, sessions go on during the linger, so it
+// follows the polling even without kz:drain.failure.threshold.
+func (d *Drainer) timeToNoticeDrain() time.Duration {
+	g := d.target.Running()
+	threshold := g.Config.Gateway.DrainThreshold
+	if threshold == 0 && g.Config.Gateway.DrainLingerPolled > 0 { // it is 0 if the operator has set the linger
+		threshold = usualThreshold
+	}
+	return g.Members.Own.Probes.TimeToNotice(threshold)
+}
+
+// warnOfShortLinger tells an operator why requests may fail in a drain that has that linger.
+func (d *Drainer) warnOfShortLinger(linger time.Duration) {
+	if needed := d.timeToNoticeDrain(); needed > linger+time.Second {
+		d.o.Log.Warn("drain may outrun the load balancer", "linger", linger.String(), "needed", needed.String(),
+			"remedy", "use a deadline of twice the needed time, or set KZFAST_DRAIN_LINGER")
+	}
+}

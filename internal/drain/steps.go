@@ -1,0 +1,243 @@
+package drain
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/drain/draining"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/members"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// withdraw tells those who send clients here to send them elsewhere: balancers, and outer gateways. It also ends keep-alive.
+func (d *Drainer) withdraw() {
+	d.target.SetLeaving(true)
+	d.target.Running().Members.Own.Publish(balance.Draining)
+	d.target.Running().Tunnels.Drain(true)
+}
+
+// handshakeTime is how long a client that has connected just before the ports closed has for its handshake.
+const handshakeTime = 500 * time.Millisecond
+
+// closePorts closes the ports of clients if nothing else would send them to another member, as with DNS round robin. A
+// browser tries the next address after a refused connection, but not after a 503. Emulated WebSockets need the ports.
+//
+// A gradual drain relies on whoever polls /ready. One that finishes calls has given a load balancer its time by now.
+func (d *Drainer) closePorts(ctx context.Context, finishes bool) {
+	g := d.target.Running()
+	if ready, _ := g.Members.Takers(); ready == 0 || d.target.ArePortsClosed() ||
+		g.Tunnels.Inside() || !finishes && g.Members.Own.Probes.AreRegular() || session.HasEmulations(ctx, d.target.Workers()) {
+		return
+	}
+	// A draining balancer still redirects, and may be the only one. But it refuses the clients that it would have to relay.
+	if members.UsesBalancer(g.Config) && !(finishes && members.HasRoundRobinBalancers(ctx, g.Config, d.o.Resolver)) {
+		return
+	}
+	d.target.SetPortsClosed(true)
+	d.o.Log.Info("client ports closed", "reason", "new clients have to try another address")
+	tasks.Pause(ctx, handshakeTime)
+}
+
+// followTakers reopens the ports while no other member takes clients, and closes them when one does again. It ends with ctx.
+func (d *Drainer) followTakers(ctx context.Context, finishes bool) {
+	for wasLast := false; ctx.Err() == nil; tasks.Pause(ctx, draining.Interval) {
+		ready, _ := d.target.Running().Members.Takers()
+		switch {
+		case ready == 0 && d.target.ArePortsClosed():
+			d.target.SetPortsClosed(false)
+			d.o.Log.Warn("client ports reopened", "reason", "no other member accepts clients")
+		case ready > 0 && wasLast:
+			d.closePorts(ctx, finishes)
+		}
+		wasLast = ready == 0
+	}
+}
+
+// CloseRoutes refuses new sessions, and waits for the handshakes under way. A client whom a loop has taken from a tunnel
+// before it knew of the drain is among these.
+func (d *Drainer) CloseRoutes(ctx context.Context) {
+	if d.target.Running().Tunnels.Inside() {
+		d.settle(ctx)
+	}
+	d.target.SetRefusing(true)
+	session.CloseThose(d.target.Workers(), wsproto.CodeGoingAway, front.IsDrainedHandshake)
+	d.settle(ctx)
+}
+
+// CloseIdle closes idle HTTP connections.
+func (d *Drainer) CloseIdle(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, lastFlush)
+	defer cancel()
+	_, _ = d.target.Running().Listeners.CloseIdle(ctx) // if a loop is too busy, its connections close behind their next response
+}
+
+// lastFlush is how long the sessions still open at the end of a drain have to
+// take their close code.
+const lastFlush = time.Second
+
+// settle waits until each loop has ended what it was about, so that handshakes
+// that were let in are sessions. It gives up on a loop after lastFlush.
+func (d *Drainer) settle(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, lastFlush)
+	defer cancel()
+	done := make(chan struct{}, len(d.target.Running().Listeners.Workers))
+	for _, w := range d.target.Running().Listeners.Workers {
+		w.Loop.Post(func() { done <- struct{}{} })
+	}
+	for range d.target.Running().Listeners.Workers {
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// takerWait is how long a drain sends nobody away while the other members are up, but none can take clients yet.
+const takerWait = 5 * time.Second
+
+// sendAway has the clients leave at the rate that the others can take, or faster if that would use more than half of the
+// time until the deadline. Clients that can move are asked to, as long as there is a member to move to. HTTP requests are
+// left to finish, and congested clients to catch up. It returns when done reports true, or at the deadline.
+func (d *Drainer) sendAway(ctx context.Context, deadline time.Time, done func(context.Context) bool) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	schedule := draining.NewSchedule(deadline, d.target.OpenSessions())
+	for began := time.Now(); ctx.Err() == nil && !done(ctx); tasks.Pause(ctx, draining.Interval) {
+		d.detachBatch()
+		var spared session.Filter
+		if time.Since(began) < time.Until(deadline) { // the second half is for their closing handshakes
+			spared = session.Session.HasBacklog
+		}
+		switch ready, delayed := d.Takers(); {
+		case d.target.Running().Members.Alone():
+			d.dismissBatch(schedule.Batch(1), ready > 0, spared) // there is nobody to be spared
+		case ready > 0 || delayed == 0 || time.Since(began) > takerWait:
+			d.dismissBatch(schedule.Batch(ready), ready > 0, spared)
+		}
+	}
+}
+
+// KeepAliveGrace is how long a drain that lets calls finish leaves idle HTTP connections open. One that is in use closes
+// after its next response meanwhile, so that no request crosses the close.
+const KeepAliveGrace = time.Second
+
+// letFinish leaves the sessions open until only the time remains that is needed to end the rest at the rate of sendAway.
+// Clients that lose nothing by a move are asked at once. It returns when no session is left, or at the deadline.
+func (d *Drainer) letFinish(ctx context.Context, deadline time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	schedule := draining.NewSchedule(deadline, d.target.OpenSessions())
+	for ; ctx.Err() == nil && !d.isEmpty(ctx); tasks.Pause(ctx, draining.Interval) {
+		ready, _ := d.Takers()
+		open, batch := d.target.OpenSessions(), schedule.Batch(max(ready, 1))
+		if !schedule.MustMove(open, batch) && d.target.Running().Members.IsRollingOut(d.minLinger()) {
+			continue // clients might have to move again
+		}
+		d.detachBatch()
+		switch {
+		case schedule.MustClose(open, batch):
+			d.dismissBatch(batch, ready > 0, nil)
+		case ready == 0:
+		case schedule.MustMove(open, batch):
+			session.MoveSome(d.target.Workers(), batch)
+		default:
+			session.MoveUnlessResumable(d.target.Workers(), batch)
+		}
+	}
+}
+
+// isEmpty reports whether no session is left, HTTP requests included.
+func (d *Drainer) isEmpty(context.Context) bool { return d.target.OpenSessions() == 0 }
+
+// hasOnlyRequests reports whether the sessions that are left are all HTTP requests.
+func (d *Drainer) hasOnlyRequests(ctx context.Context) bool {
+	return session.HasOnlyRequests(ctx, d.target.Workers())
+}
+
+// firstRequestWait is how long a shutdown waits for the first request of a connection that it has accepted. Browsers
+// open connections that they never use.
+const firstRequestWait = time.Second
+
+// finishRequests waits until the requests in flight have finished and the clients have received all that was sent to
+// them, or until the deadline. The listeners are closed by now.
+func (d *Drainer) finishRequests(ctx context.Context, deadline time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	for began := time.Now(); ; tasks.Pause(ctx, draining.Interval) {
+		d.dismissBatch(math.MaxInt/2, false, nil) // a request may have become a WebSocket
+		d.detachBatch()
+		open := d.target.OpenSessions()
+		left, err := d.target.Running().Listeners.CloseIdle(ctx)
+		if err != nil || open+left.Active == 0 && (left.New == 0 || time.Since(began) > firstRequestWait) {
+			return
+		}
+	}
+}
+
+// moveAway asks the clients that can move to do so, at the rate that the others can take, and
+// closes nobody. Who is in the middle of a message is asked later. It ends when no session is left.
+func (d *Drainer) moveAway(ctx context.Context, move func([]*session.Worker, int)) {
+	for d.target.OpenSessions() > 0 && ctx.Err() == nil {
+		ready, _ := d.Takers()
+		move(d.target.Workers(), draining.Batch*ready)
+		tasks.Pause(ctx, draining.Interval)
+	}
+}
+
+// dismissBatch has about n clients leave.
+func (d *Drainer) dismissBatch(n int, move bool, spared session.Filter) {
+	code := wsproto.Code(d.target.Running().Config.Gateway.DrainCloseCode)
+	if move {
+		session.SendAway(d.target.Workers(), n, code, spared)
+	} else {
+		session.CloseSome(d.target.Workers(), n, code, spared)
+	}
+}
+
+// detachBatch disconnects some clients whose sessions a gateway behind this one keeps, if another member can take them.
+func (d *Drainer) detachBatch() {
+	ready, _ := d.Takers()
+	session.DetachSome(d.target.Workers(), draining.Batch*ready, wsproto.CodeGoingAway)
+}
+
+// takers is [members.State.Takers]. Other inner gateways need be no members, and count as one.
+func (d *Drainer) Takers() (ready, delayed int) {
+	g := d.target.Running()
+	ready, delayed = g.Members.Takers()
+	if ready == 0 && g.Tunnels.Relieved() {
+		ready = 1
+	}
+	return ready, delayed
+}
+
+// closeRest closes whatever is open at the deadline, except requests younger than minAge, and then waits for lastFlush
+// at most.
+func (d *Drainer) closeRest(ctx context.Context, minAge time.Duration) {
+	if ctx.Err() != nil || d.target.OpenSessions() == 0 {
+		return
+	}
+	code := wsproto.Code(d.target.Running().Config.Gateway.DrainCloseCode)
+	_ = session.WalkAll(ctx, d.target.Workers(), func(w *session.Worker, c session.Session) bool { // fails only with ctx
+		if !w.IsRecentRequest(c, minAge) {
+			session.CloseNow(c, code)
+		}
+		return true
+	})
+	ctx, cancel := context.WithTimeout(ctx, lastFlush)
+	defer cancel()
+	for d.target.OpenSessions() > 0 && ctx.Err() == nil {
+		for _, w := range d.target.Running().Listeners.Workers {
+			w.Loop.Post(func() { w.CloseSome(math.MaxInt, code) })
+		}
+		tasks.Pause(ctx, flushPoll)
+	}
+}
+
+// flushPoll is how often closeRest looks whether it is done.
+const flushPoll = 20 * time.Millisecond

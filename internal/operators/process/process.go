@@ -1,0 +1,92 @@
+package process
+
+import (
+	"context"
+	"math"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/build"
+)
+
+// Info describes the process to operators. Each generation of a gateway has its own.
+type Info struct {
+	Version string
+	Config  *conf.Config
+	Engine  *engine.Engine
+	Loops   int
+	Began   time.Time // Began is the time of the first start, before any reload or upgrade.
+	Loaded  time.Time // Loaded is when this generation started.
+	Reloads int       // Reloads counts the reloads and upgrades so far.
+
+	cpu   cpuMeter
+	files fileCounter
+}
+
+// about describes it to operators.
+func (p *Info) Describe() *api.Process {
+	host, _ := os.Hostname()
+	program, _ := os.Executable()
+	return &api.Process{
+		Host: host, PID: os.Getpid(), Go: runtime.Version(), System: runtime.GOOS + "/" + runtime.GOARCH, Config: p.Config.File,
+		ConfigHash: p.Config.Hash(), Program: program, Time: time.Now(),
+	}
+}
+
+// vitals fills in how the process is.
+func (p *Info) FillFigures(f *api.Figures) {
+	s := p.Engine.Stats()
+	for _, p := range s.Ports[1:] {
+		f.Connections += int(p.Conns)
+	}
+	f.QueuedBytes, f.LoopLag = s.Pending, s.Lag.Seconds()
+	f.Goroutines = runtime.NumGoroutine()
+	u := readUsage()
+	f.CPU = p.cpu.read(time.Now(), u.cpu, usableCores)
+	f.Memory, f.Files, f.FilesLimit = u.memory, p.files.count(p.Engine.Sockets()), u.filesLimit
+	if limit := p.Engine.RuntimeLimit(); limit != math.MaxInt64 {
+		f.MemoryLimit = uint64(limit)
+	}
+}
+
+// troubles raises an alarm shortly before memory makes the member full, and while it does.
+func (p *Info) Troubles(time.Time) []api.Trouble {
+	m := p.Engine.Memory()
+	if m.Free() >= m.Reserve()*5/4 {
+		return nil
+	}
+	t := api.Trouble{Lasts: 10 * time.Second, Alarm: api.Alarm{
+		Name: "memory_scarce", Severity: api.Warning, Text: "memory is nearly full: " + m.String(),
+		Remedy: "give the member more memory, or add a member; 'kzfast doctor --clients N' shows how much N clients need",
+	}}
+	if m.Full {
+		t.Lasts, t.Text = 0, "memory is full, so this member accepts no new clients: "+m.String()
+	}
+	return []api.Trouble{t}
+}
+
+// CheckIOUring says whether io_uring is in use. Its absence is no fault.
+func (p *Info) CheckIOUring(context.Context) []api.Finding {
+	if p.Engine.Stats().Rings > 0 {
+		return nil
+	}
+	return []api.Finding{{Text: "io_uring is not in use, which costs a few percent of CPU time under load; the system, a seccomp filter or KZFAST_SENDS rules it out"}}
+}
+
+// compatible is the last release of KAAZING Gateway whose configurations and clients are served.
+const compatible = "5.6"
+
+// measure is for a [metrics.Source].
+func (p *Info) Measure(e metrics.Emitter) {
+	e.Value(metrics.BuildInfo, 1, p.Version, build.This().Commit, runtime.Version(), compatible)
+	e.Value(metrics.RingLoops, float64(p.Engine.Stats().Rings))
+	e.Value(metrics.StartTime, float64(p.Began.UnixMilli())/1000)
+	e.Value(metrics.ReloadTime, float64(p.Loaded.UnixMilli())/1000)
+	e.Value(metrics.ConfigHash, 1, p.Config.Hash())
+	e.Value(metrics.UpgradeGeneration, float64(p.Reloads))
+}

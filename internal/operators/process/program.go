@@ -1,0 +1,45 @@
+package process
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/kzfast/kzfast/internal/reload/takeover"
+)
+
+// runningProgram describes the executable of this process, or is nil if that is not known.
+var runningProgram = func() os.FileInfo {
+	info, err := os.Stat("/proc/self/exe")
+	if err != nil {
+		path, _ := os.Executable()
+		info, _ = os.Stat(path)
+	}
+	return info
+}()
+
+// Program returns the path of the binary that a reload runs. A file that has replaced the running one comes first, since
+// 'kzfast upgrade' installs and rolls back that way. Otherwise it is the file to which the path of the start leads now.
+func Program() (string, error) {
+	path, err := os.Executable()
+	if info, err := os.Stat(path); err == nil && !os.SameFile(info, runningProgram) {
+		return path, nil
+	}
+	if start := takeover.StartPath(); start != "" {
+		if target, err := filepath.EvalSymlinks(start); err == nil {
+			return target, nil
+		}
+	}
+	return path, err
+}
+
+// ProgramChanged reports whether [Program] is no longer the executable that runs.
+func ProgramChanged() bool {
+	path, _ := Program()
+	next, err := os.Stat(path)
+	return runningProgram != nil && (err != nil || !os.SameFile(next, runningProgram))
+}
+
+func CapabilityRemedy(program string) string {
+	return fmt.Sprintf("run 'sudo setcap cap_net_bind_service=+ep %s'", program)
+}

@@ -1,0 +1,88 @@
+package process
+
+import (
+	"os"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+// A usage is what the process has of the machine.
+type usage struct {
+	cpu        time.Duration // used since the start
+	memory     uint64        // resident bytes
+	filesLimit int
+}
+
+// readUsage asks the kernel. What a system does not tell stays 0.
+func readUsage() (u usage) {
+	var r syscall.Rusage
+	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) == nil {
+		u.cpu = time.Duration(r.Utime.Nano() + r.Stime.Nano())
+	}
+	var l syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l) == nil {
+		u.filesLimit = int(l.Cur)
+	}
+	u.memory = residentMemory()
+	return u
+}
+
+// A fileCounter counts the open files of the process. Where the kernel does not keep their number, it
+// lists them only while they are few.
+type fileCounter struct {
+	others atomic.Int64 // files that were not the engine's sockets, at the last listing
+}
+
+// maxListedSockets bounds a listing of the open files to about a millisecond.
+const maxListedSockets = 1024
+
+func (c *fileCounter) count(sockets int) int {
+	if n, ok := openFiles(); ok {
+		return n
+	}
+	return c.estimate(sockets, CountOpenFiles)
+}
+
+func (c *fileCounter) estimate(sockets int, list func() int) int {
+	if sockets <= maxListedSockets {
+		c.others.Store(int64(max(list()-sockets, 0)))
+	}
+	return sockets + int(c.others.Load())
+}
+
+// CountOpenFiles returns 0 when the files cannot be listed. It reads only their names: on macOS, os.ReadDir also calls lstat,
+// and stops at the first kqueue.
+func CountOpenFiles() int {
+	dir, err := os.Open(filesDirectory)
+	if err != nil {
+		return 0
+	}
+	defer dir.Close()
+	names, _ := dir.Readdirnames(0)
+	return len(names)
+}
+
+// A cpuMeter tells the share of its usable cores that the process has used lately.
+type cpuMeter struct {
+	mu    sync.Mutex // a leaf; no loop takes it
+	at    time.Time
+	used  time.Duration
+	share float64
+}
+
+// cpuPeriod is the least time that a share is measured over, however often it is asked for.
+const cpuPeriod = time.Second
+
+func (m *cpuMeter) read(now time.Time, used time.Duration, cores func() float64) float64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if passed := now.Sub(m.at); passed >= cpuPeriod {
+		if !m.at.IsZero() {
+			m.share = min((used-m.used).Seconds()/passed.Seconds()/cores(), 1)
+		}
+		m.at, m.used = now, used
+	}
+	return m.share
+}

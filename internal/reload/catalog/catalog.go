@@ -1,0 +1,138 @@
+package catalog
+
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// A Service is what a reload or an upgrade needs to know about a running service.
+type Service struct {
+	Config  *conf.Service
+	Routes  []*front.Route
+	Handler session.Service     // Handler serves its sessions. It is nil for a balancer or an HTTP service.
+	Claims  session.ClaimHolder // Claims is nil unless the service counts requests toward its backends' limits.
+	Pool    *upstream.Pool      // Pool is nil if the service dials no backend.
+}
+
+// A Catalog lists the services of one generation.
+type Catalog struct {
+	list   []*Service
+	byConf map[*conf.Service]*Service
+	index  Index
+}
+
+// An Index has the lookups that the builder of a generation has made already.
+type Index interface {
+	// RouteAt returns the first route with that accept URI, or nil.
+	RouteAt(uri string) *front.Route
+	// ConfigOf returns the configuration of the service that r belongs to, or nil.
+	ConfigOf(r *session.Route) *conf.Service
+	// ConfigByPreviousName returns the service that had that name in the previous configuration, or nil if it is gone.
+	ConfigByPreviousName(name string) *conf.Service
+}
+
+// New returns the catalog of the given services, whose routes must all have been built.
+func New(list []*Service, index Index) *Catalog {
+	l := &Catalog{list: list, index: index, byConf: make(map[*conf.Service]*Service)}
+	for _, s := range list {
+		l.byConf[s.Config] = s
+	}
+	return l
+}
+
+// All returns the services in the order of the configuration.
+func (l *Catalog) All() []*Service { return l.list }
+
+// ServiceOf returns the service that r belongs to, or nil.
+func (l *Catalog) ServiceOf(r *front.Route) *Service { return l.byConf[l.index.ConfigOf(&r.Route)] }
+
+// ByPreviousName returns the service that had that name in the previous configuration, or nil if it is gone.
+func (l *Catalog) ByPreviousName(name string) *Service {
+	return l.byConf[l.index.ConfigByPreviousName(name)]
+}
+
+// EachPool calls fn with the pool of each service that has one.
+func (l *Catalog) EachPool(fn func(*upstream.Pool)) {
+	for _, s := range l.list {
+		if p := s.Pool; p != nil {
+			fn(p)
+		}
+	}
+}
+
+// hold has everything wait that gives the loops something to do, besides the kernel.
+func (l *Catalog) PauseInput(listeners *accept.Listeners) (goOn func()) {
+	var held []func()
+	for _, s := range l.list {
+		if h, ok := s.Handler.(holder); ok {
+			held = append(held, h.Hold())
+		}
+	}
+	held = append(held, accept.Upgrade{Listeners: listeners}.HoldDatagrams()...)
+	return func() {
+		for _, goOn := range held {
+			goOn()
+		}
+	}
+}
+
+// A holder is a service that does something on goroutines of its own.
+type holder interface {
+	// Hold waits until the loops have been given what these goroutines are about, and has
+	// them begin nothing new until goOn is called.
+	Hold() (goOn func())
+}
+
+// routes lists the routes of all services. A snapshot names a route by its index here.
+func (l *Catalog) Routes() (list []*front.Route) {
+	for _, s := range l.list {
+		list = append(list, s.Routes...)
+	}
+	return list
+}
+
+// DescribeRoutes describes each of [services.routes] to the next generation or process.
+func (l *Catalog) DescribeRoutes() (list []wire.Route) {
+	for _, s := range l.list {
+		paced, connects := accept.Limited(s.Config.AcceptOptions.MaximumOutboundRate) > 0, IdentityOf(s.Config).connects
+		for _, r := range s.Routes {
+			list = append(list, wire.Route{Service: r.Name, Accept: r.Accept, Rules: l.RulesOf(r), Paced: paced, Connects: connects})
+		}
+	}
+	return list
+}
+
+// NextRoutes returns the NextRoute of each.
+func (l *Catalog) NextRoutes(old []wire.Route) (list []*front.Route) {
+	for i := range old {
+		list = append(list, l.NextRoute(&old[i]))
+	}
+	return list
+}
+
+// NextRoute returns the route that serves the clients of r now: that of the same service and accept URI, or else any of
+// that URI. It returns nil if there is none.
+func (l *Catalog) NextRoute(r *wire.Route) *front.Route {
+	first := l.index.RouteAt(r.Accept)
+	if s := l.ByPreviousName(r.Service); s != nil && first != nil && (first.Name != s.Config.Name || first.Accept != r.Accept) {
+		if i := slices.IndexFunc(s.Routes, func(now *front.Route) bool { return now.Accept == r.Accept }); i >= 0 {
+			return s.Routes[i]
+		}
+	}
+	return first
+}
+
+// ClearPacing has the new routes remove a rate that the old ones have set on their sockets. No client may use them yet.
+func (l *Catalog) ClearPacing(old []wire.Route) {
+	for i, now := range l.NextRoutes(old) {
+		if now != nil && old[i].Paced && now.Options.Tune == nil {
+			now.Options.Tune = accept.Pace(accept.Unpaced)
+		}
+	}
+}

@@ -1,0 +1,212 @@
+package dryrun
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/operators/report"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
+	"github.com/kzfast/kzfast/internal/reload/migration"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/tunnels"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// Reload reports which clients a reload from g to next would close, or why it would fail. m is the migration to next.
+func Reload(ctx context.Context, g, next *Generation, m *migration.Migration) (*api.Forecast, error) {
+	m.Prepare(nil)
+	plan := next.Plan()
+	plan.Blocked = next.BlockedAddresses()
+	if err := cmp.Or(g.CheckCertificates(plan), g.CheckAddresses(plan)); err != nil {
+		return nil, err
+	}
+	return compare(ctx, g, plan, api.InPlace, m)
+}
+
+// Forecast reports which clients an upgrade to a gateway with this outlook would close.
+func Upgrade(ctx context.Context, g *Generation, next *Plan) (*api.Forecast, error) {
+	f, err := compare(ctx, g, next, api.Exec, nil)
+	f.Warnings = next.Warnings()
+	return f, err
+}
+
+func compare(ctx context.Context, g *Generation, next *Plan, method api.ReloadMethod, m *migration.Migration) (*api.Forecast, error) {
+	now := g.Plan()
+	f := &api.Forecast{Version: next.Release, Method: method, Opened: report.Without(next.Addresses, now.Addresses), Abandoned: report.Without(now.Addresses, next.Addresses)}
+	number := make(map[string]int) // of services, by name
+	before, after := now.names(), next.names()
+	for _, s := range now.Services {
+		about := api.ServiceForecast{Name: s.Name, Type: s.Type}
+		if !after[s.Name] {
+			about.Change = "removed"
+		}
+		number[s.Name] = len(f.Services)
+		f.Services = append(f.Services, about)
+	}
+	for _, s := range next.Services {
+		if !before[s.Name] {
+			f.Services = append(f.Services, api.ServiceForecast{Name: s.Name, Type: s.Type, Change: "new"})
+		}
+	}
+	counts, err := countSessions(ctx, g, next, now.Realms, m)
+	for _, o := range slices.SortedFunc(maps.Keys(counts), func(a, b sessionGroup) int { return strings.Compare(a.why.Reason, b.why.Reason) }) {
+		count(&f.Services[number[o.service]], o.why, counts[o])
+	}
+	return f, err
+}
+
+// An outcome is what a reload does to a conversation of a service. The zero migration.Cause stands for nothing.
+type sessionGroup struct {
+	service string
+	why     migration.Cause
+}
+
+// A prospect is what the conversations of a route have before them.
+type routeChange struct {
+	service  *catalog.Service
+	next     *ServicePlan // nil if the service is removed
+	change   *migration.RuleChange
+	networks clientlimit.Networks // of next
+	from     *migration.RetiredRoute
+}
+
+// RouteChanges says for each running route what the next configuration changes about it.
+type RouteChanges map[*session.Route]*routeChange
+
+// CheckReplay returns why the new process is certain to refuse c, a request that it serves again from its start, or nil.
+func (all RouteChanges) CheckReplay(w *front.Worker, c session.Session) *migration.Cause {
+	return all[w.RouteOf(c).Latest()].checkReplay(w.Worker, c)
+}
+
+// CompareRoutes returns the prospect of each route of g, whose realms are given.
+func CompareRoutes(g *Generation, next *Plan, realms map[string]*wire.Realm) RouteChanges {
+	changes, retired := make(RouteChanges), migration.RetiredRoutes(g.Services.DescribeRoutes(), realms)
+	successors := next.successors()
+	for _, s := range g.Services.All() {
+		for _, r := range s.Routes {
+			at := cmp.Or(successors[[2]string{s.Config.Name, r.Accept}], successors[[2]string{"", r.Accept}])
+			p := &routeChange{service: s, from: retired[len(changes)], next: at.service}
+			if to := p.next; to != nil && len(to.Rules) == len(to.Accepts) {
+				p.change = migration.CompareRules(g.Services.RulesOf(r), to.Rules[at.index], realms, next.Realms)
+			}
+			if p.next != nil {
+				p.networks = clientlimit.NewNetworks(p.next.Allow, p.next.Deny)
+			}
+			changes[&r.Route] = p
+		}
+	}
+	return changes
+}
+
+// predict counts the outcomes of all conversations and requests, without holding up any loop.
+func countSessions(ctx context.Context, g *Generation, next *Plan, realms map[string]*wire.Realm, m *migration.Migration) (map[sessionGroup]int, error) {
+	changes, all := CompareRoutes(g, next, realms), make(map[sessionGroup]int)
+	loops := make([]struct {
+		counts map[sessionGroup]int
+		cuts   map[string]*tunnels.Cut
+	}, len(g.Workers))
+	err := session.WalkAll(ctx, g.Workers, func(w *session.Worker, c session.Session) bool {
+		l, p := &loops[w.Index], changes[c.Route().Latest()]
+		if about, alive := w.About(c); p == nil || !alive || about.Closing {
+			return true
+		}
+		if l.counts == nil {
+			l.counts, l.cuts = make(map[sessionGroup]int), g.Tunnels.Cuts(g.Listeners.Engine.Loop(w.Index), next.Meetings)
+		}
+		if m != nil {
+			l.counts[p.group(m.Check(w, c, p.from))]++
+		} else {
+			l.counts[p.group(p.checkUpgrade(w, c, l.cuts, next.SnapshotVersion()))]++
+		}
+		return true
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range loops {
+		for o, n := range l.counts {
+			all[o] += n
+		}
+	}
+	return all, nil
+}
+
+func (p *routeChange) group(why *migration.Cause) sessionGroup {
+	if why == nil {
+		return sessionGroup{service: p.service.Config.Name}
+	}
+	return sessionGroup{p.service.Config.Name, *why}
+}
+
+// checkAddress returns nil unless the next service denies the network of client.
+func (p *routeChange) checkAddress(client netip.AddrPort) *migration.Cause {
+	if p.networks.Denies(client.Addr()) == clientlimit.None {
+		return nil
+	}
+	return &migration.AddressDenied
+}
+
+// checkUpgrade is inPlace for a new process.
+func (p *routeChange) checkUpgrade(w *session.Worker, c session.Session, cuts map[string]*tunnels.Cut, version byte) *migration.Cause {
+	var pipes []string
+	about, why := migration.SnapshotSession(w, c, &accept.Passage{Version: version, Tunnelled: func(pipe string) { pipes = append(pipes, pipe) }})
+	switch {
+	case about == nil:
+		return cmp.Or(why, p.checkReplay(w, c))
+	case p.next == nil:
+		return &migration.ServiceRemoved
+	}
+	sameType := p.next.Type == p.service.Config.Type
+	for _, pipe := range pipes {
+		if cut := cuts[pipe]; cut != nil && cut.Clients > 0 && (!cut.Outer || sameType) { // another type needs no backend
+			cut.Clients--
+			why = &migration.Cause{Code: wsproto.CodeServiceRestart, Reason: cut.Reason}
+		}
+	}
+	switch {
+	case why != nil:
+		return why
+	case !p.next.Continues && !sameType:
+		return &migration.ServiceTypeChanged
+	}
+	return cmp.Or(p.change.CheckSession(about), p.checkAddress(c.RemoteAddr()))
+}
+
+// checkReplay returns why a new process will refuse a request that it serves from its beginning, or nil unless that is
+// certain. p may be nil.
+func (p *routeChange) checkReplay(w *session.Worker, c session.Session) *migration.Cause {
+	if about, alive := w.About(c); p == nil || !alive || about.Closing {
+		return nil
+	}
+	if p.next == nil {
+		return &migration.ServiceRemoved
+	}
+	why := cmp.Or(p.checkAddress(c.RemoteAddr()), p.change.CheckRequest(w.UserOf(c), session.OriginOf(c)))
+	if why == nil || why.Code != wsproto.CodePolicyViolation { // the request may have the login that is needed now
+		return nil
+	}
+	return why
+}
+
+// count adds n conversations to f, which end for why, or go on if that is zero.
+func count(f *api.ServiceForecast, why migration.Cause, n int) {
+	if why == (migration.Cause{}) {
+		f.Kept += n
+		return
+	}
+	i := slices.IndexFunc(f.Closed, func(l api.Farewell) bool { return l.Reason == why.Reason })
+	if i < 0 {
+		i = len(f.Closed)
+		f.Closed = append(f.Closed, api.Farewell{Code: int(why.Code), Reason: why.Reason})
+	}
+	f.Closed[i].Count += n
+}

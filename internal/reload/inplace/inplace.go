@@ -1,0 +1,106 @@
+package inplace
+
+import (
+	"context"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
+	"github.com/kzfast/kzfast/internal/reload/migration"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// A Generation names the parts of a gateway that a reload switches.
+type Generation struct {
+	Config    *conf.Config
+	Services  *catalog.Catalog
+	Listeners *accept.Listeners
+	Migration *migration.Migration
+}
+
+// Hooks are the steps of a reload that only the builder of the generations can take. [Commit] calls them in this order.
+type Hooks interface {
+	// LockRoutes applies any drain or stopped service to the new routes. Neither changes until unlock is called.
+	LockRoutes() (unlock func())
+	// BeforePause cancels the old generation's tasks, and passes its tunnels on. The reload cannot fail any more.
+	BeforePause()
+	// Activate points the services and the workers at the new generation, while all loops are paused.
+	Activate()
+	// Publish makes the new generation the running one, as the last step of the pause.
+	Publish()
+	// AfterPause applies the settings that need no pause.
+	AfterPause()
+	// RestartTasks stops the old generation's health checks and feeds, and starts those of the new one.
+	RestartTasks()
+}
+
+// Commit puts next into service in place of old. It returns once the sessions have moved, except those that are still
+// connecting to a backend. If it fails, old goes on unchanged. ctx is the lifetime of the process.
+func Commit(ctx context.Context, old, next Generation, hooks Hooks) (api.Reload, error) {
+	pause, err := switchGenerations(old, next, hooks)
+	if err != nil {
+		return api.Reload{}, err
+	}
+	connections := 0
+	for _, port := range next.Listeners.Engine.Stats().Ports {
+		connections += int(port.Conns)
+	}
+	hooks.RestartTasks()
+	closed := next.Migration.Run()
+	next.Services.EachPool((*upstream.Pool).EndReview)
+	for _, w := range next.Listeners.Workers {
+		if ctx.Err() == nil {
+			// This fails only if the loop has stopped, which frees the routes too.
+			_ = session.On(context.WithoutCancel(ctx), w.Worker, func() { session.DropRetiredRoutes(w.Worker) })
+		}
+	}
+	for _, n := range closed {
+		connections -= n
+	}
+	return api.Reload{Method: api.InPlace, Took: pause.Seconds(), Kept: max(connections, 0), Closed: closed}, nil
+}
+
+// switchGenerations binds the new addresses, and then gives all new clients to next. It returns how long the loops were paused.
+func switchGenerations(old, next Generation, hooks Hooks) (pause time.Duration, err error) {
+	routes, realms := old.Services.DescribeRoutes(), catalog.RealmsOf(old.Config)
+	next.Services.ClearPacing(routes)
+	next.Migration.Prepare(realms)
+
+	unlock := hooks.LockRoutes()
+	defer unlock()
+	resumeInput := old.Services.PauseInput(old.Listeners)
+	defer resumeInput()
+	sockets := &accept.Switchover{From: old.Listeners, To: next.Listeners}
+	if err := sockets.Bind(); err != nil {
+		return 0, err
+	}
+	defer sockets.Finish()
+
+	next.Services.EachPool((*upstream.Pool).AwaitReview) // A queued client gets no backend until the new rules admit it.
+	hooks.BeforePause()
+	began := time.Now()
+	next.Listeners.Engine.Park(func() {
+		retireRoutes(old, routes, realms)
+		hooks.Activate()
+		sockets.Switch() // Clients get the new routes from here on.
+		hooks.Publish()
+	})
+	pause = time.Since(began)
+	hooks.AfterPause()
+	return pause, nil
+}
+
+// retireRoutes marks the old routes, whose descriptions are given, so that [migration] moves their conversations.
+func retireRoutes(old Generation, described []wire.Route, realms map[string]*wire.Realm) {
+	retired := migration.RetiredRoutes(described, realms)
+	for i, route := range old.Services.Routes() {
+		route.Retire(retired[i])
+	}
+	if bridge := old.Listeners.Bridge; bridge != nil {
+		bridge.Retire(struct{}{}) // it has no rules, and nothing to migrate
+	}
+}

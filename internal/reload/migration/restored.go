@@ -1,0 +1,114 @@
+package migration
+
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// RestoredRoutes assigns the sessions of a snapshot to the routes of the new process. A snapshot names a route by its
+// number, which is negative if an earlier reload has removed the route.
+type RestoredRoutes struct {
+	migration  *Migration
+	successors []*successor
+}
+
+// RestoreRoutes finds the successor of each route in the snapshot s.
+func (m *Migration) RestoreRoutes(s *wire.State) *RestoredRoutes {
+	m.o.Services.ClearPacing(s.Routes)
+	list, realms := make([]*successor, len(s.Routes)), catalog.RealmsOf(m.o.Config)
+	serviceOf := m.o.Traffic.ServiceOf
+	for i, from := range RetiredRoutes(s.Routes, s.Realms) {
+		list[i] = newSuccessor(m.o.Services, from, realms)
+		if now := list[i].route; now != nil {
+			for _, e := range list[i].endings {
+				serviceOf[&e.Route.Route] = serviceOf[&now.Route]
+			}
+		}
+	}
+	return &RestoredRoutes{m, list}
+}
+
+// ForSession returns the route on which to restore k. If the new configuration rejects k, that route closes it.
+func (r *RestoredRoutes) ForSession(k *session.Kept) *front.Route {
+	if k.Route < 0 {
+		return removedRoute
+	}
+	return r.successors[k.Route].assignRoute(k)
+}
+
+// ForCounters returns the route that takes over the traffic counters of the old route with that number, or nil.
+func (r *RestoredRoutes) ForCounters(number int) *session.Route {
+	if number < 0 {
+		return nil
+	}
+	return r.successors[number].routeForCounters()
+}
+
+// CountClosed logs the clients that the new configuration has closed, adds them to closed by reason, and returns their number.
+func (r *RestoredRoutes) CountClosed(closed map[string]int) int {
+	return countEndings(r.migration.o.Log, slices.Concat(r.successors, r.migration.usedSuccessors()), closed)
+}
+
+// reviewRestored ends the conversations of w that an upgrade has brought and that their connection or their target
+// disqualifies, which [successor.assignRoute] cannot see. It runs before any of them has had a turn.
+func (r *RestoredRoutes) CloseRejected(w *front.Worker) {
+	m := r.migration
+	successors := make(map[*session.Route]*successor)
+	for _, s := range r.successors {
+		if s.route != nil {
+			successors[&s.route.Route] = s
+		}
+	}
+	for c := range w.All() {
+		s := successors[w.RouteOf(c)]
+		if about, open := w.About(c); s == nil || !open || about.Fenced {
+			continue
+		}
+		by, why := s, m.connectionCloseReason(c, &s.route.Route)
+		if why == nil {
+			by, why = m.checkOtherRoutes(w.Worker, c, s)
+		}
+		if why != nil {
+			by.countClosed(why)
+			m.withdraw(c, &by.route.Route, why)
+		}
+	}
+}
+
+// A parting is the service of conversations that end with a reload.
+type closingService struct {
+	Cause
+	from session.Service // nil if it is gone too
+}
+
+// Open implements [session.Service], for those whose handshake has ended meanwhile.
+func (p closingService) Open(ch session.Channel, _ *session.Request) session.Receiver {
+	ch.Close(p.Code, p.Reason)
+	return nil
+}
+
+// Continue implements [session.Continuer]: the service says goodbye to a back end.
+func (p closingService) Continue(ch session.Channel, kept any, pass session.Passage) (recv session.Receiver) {
+	if s, ok := p.from.(session.Continuer); ok {
+		recv = s.Continue(ch, kept, pass)
+	}
+	if p.from != nil {
+		session.Because(ch, session.ByLogin)
+		if recv != nil {
+			session.DropHeld(recv)
+		}
+	}
+	ch.Close(p.Code, p.Reason)
+	return recv
+}
+
+// CloseCause is for relays, which have no receiver that a service could close.
+func (p closingService) CloseCause() (wsproto.Code, string) { return p.Code, p.Reason }
+
+// removedRoute closes the restored conversations whose route an earlier reload had removed.
+var removedRoute = &front.Route{Route: session.Route{Service: closingService{Cause: ServiceRemoved}}}

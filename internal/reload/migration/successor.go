@@ -1,0 +1,135 @@
+package migration
+
+import (
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A successor says what becomes of the conversations of one old route, after a reload or an upgrade.
+type successor struct {
+	from      *RetiredRoute
+	route     *front.Route             // the new route; nil if the configuration has none for them
+	change    *RuleChange              // finds the clients that the new route does not admit; nil if no change concerns them
+	continues bool                     // the service of route takes over conversations, if it has any
+	site      session.ClaimHolder      // that service, if it counts requests with their backends
+	endings   map[*Cause]*closingRoute // the routes of the conversations that are closed, by close code and reason
+}
+
+// An ending counts the conversations that are closed for one reason. An upgrade restores them on its route, whose service
+// closes them at once.
+type closingRoute struct {
+	front.Route
+	clients atomic.Int64
+}
+
+func newSuccessor(l *catalog.Catalog, from *RetiredRoute, realmsNow map[string]*wire.Realm) *successor {
+	s, r := &successor{from: from, endings: make(map[*Cause]*closingRoute)}, &from.route
+	now := l.NextRoute(r)
+	if now == nil {
+		s.addEnding(&ServiceRemoved, &front.Route{Route: session.Route{Accept: r.Accept, Name: r.Service}})
+		return s
+	}
+	service := l.ServiceOf(now)
+	s.route, s.continues = now, adoptsSessions(service)
+	s.site = service.Claims
+	s.setChange(CompareRules(r.Rules, l.RulesOf(now), from.realms, realmsNow))
+	return s
+}
+
+// setChange gives s its review, which may be nil, and an ending for each result of that.
+func (s *successor) setChange(v *RuleChange) {
+	if s.change = v; v != nil {
+		for _, f := range closeCauses {
+			s.addEnding(f, s.route)
+		}
+	}
+}
+
+func (s *successor) addEnding(f *Cause, r *front.Route) {
+	from := r.Service
+	if s.change != nil && !s.change.sameType() {
+		from = nil // it would begin with the client
+	}
+	e := &closingRoute{Route: front.Route{
+		Route:  session.Route{Accept: r.Accept, Name: r.Name, Path: r.Path, Options: r.Options, Service: closingService{*f, from}},
+		Events: r.Events, Guard: r.Guard, Origins: r.Origins, Strict: r.Strict,
+	}}
+	s.endings[f] = e
+}
+
+// assignRoute returns the route on which an upgrade restores a conversation: the new one, or an [ending], which counts it.
+func (s *successor) assignRoute(k *session.Kept) *front.Route {
+	f := &ServiceRemoved
+	if s.route != nil {
+		f = s.change.CheckSession(k)
+	}
+	if f == nil {
+		return s.route
+	}
+	e := s.endings[f]
+	e.clients.Add(1)
+	return &e.Route
+}
+
+// countClosed notes that a client is closed.
+func (s *successor) countClosed(why *Cause) {
+	if e := s.endings[why]; e != nil {
+		e.clients.Add(1)
+	} else {
+		countAt(&s.route.Route, why)
+	}
+}
+
+// countAt notes that a client of r is closed for a reason that no [review] finds.
+func countAt(r *session.Route, why *Cause) {
+	switch why {
+	case &notContinued:
+		r.Lost.Add(1)
+	case &AddressDenied:
+		r.Denied.Add(1)
+	case &CertificateUntrusted:
+		r.Untrusted.Add(1)
+	}
+}
+
+// routeForCounters returns the route that takes over the traffic counters of the old one.
+func (s *successor) routeForCounters() *session.Route {
+	if s.route == nil {
+		return &s.endings[&ServiceRemoved].Route.Route
+	}
+	return &s.route.Route
+}
+
+// countEndings adds the clients that a change has cost the connection to closed, by reason, and
+// returns their number.
+func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (all int) {
+	count := func(r *front.Route, f *Cause, n int64) {
+		if n > 0 {
+			all += int(n)
+			closed[f.Reason] += int(n)
+			log.Info("clients closed", "service", r.Name, "uri", r.Accept, "reason", f.Reason, "code", int(f.Code), "clients", n)
+		}
+	}
+	for _, s := range list {
+		for f, e := range s.endings {
+			count(&e.Route, f, e.clients.Load())
+		}
+		if s.route != nil {
+			count(s.route, &notContinued, s.route.Lost.Swap(0)) // several may have this successor
+			count(s.route, &AddressDenied, s.route.Denied.Swap(0))
+			count(s.route, &CertificateUntrusted, s.route.Untrusted.Swap(0))
+		}
+	}
+	return all
+}
+
+// continues reports whether the service can take over the conversations of its predecessor, if it has any.
+func adoptsSessions(s *catalog.Service) bool {
+	_, ok := s.Handler.(session.Continuer)
+	return ok || s.Handler == nil
+}

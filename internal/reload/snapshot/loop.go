@@ -1,0 +1,182 @@
+package snapshot
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/reload/takeover"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A LoopState is a Loop with its columns decoded into slices.
+type LoopState struct {
+	wire.Loop
+	StreamRows  []accept.KeptStream
+	SessionRows []session.Kept
+	ServiceRows []ServiceState
+
+	// Of a state that is written to a spool.
+	spool        *gob.Encoder
+	spooledFiles []int         // of the conversations that are in it
+	batch        columns.Table // whose memory all batches use in turn
+}
+
+// batchSize is the number of rows in a wire.Batch.
+const batchSize = 512
+
+// A keptLent is the field Lent of a stream. All are in one table, which has a message for many clients only once.
+type keptLent struct {
+	Stream int
+	Chunks []engine.KeptChunk
+}
+
+// OpenSpool makes l write its streams and conversations to a new file, which the caller has to close.
+func (l *LoopState) OpenSpool() (fd int, err error) {
+	file, err := takeover.NewSpool()
+	if err != nil {
+		return -1, err
+	}
+	l.Spool, l.spool = &wire.Spool{FD: int(file)}, gob.NewEncoder(file)
+	return int(file), nil
+}
+
+// add appends a conversation.
+func (l *LoopState) AddSession(k *session.Kept) error {
+	l.SessionRows = append(l.SessionRows, *k)
+	if l.spool == nil || len(l.SessionRows) < batchSize {
+		return nil
+	}
+	return l.spoolConversations()
+}
+
+func (l *LoopState) spoolConversations() error {
+	batch := &wire.Batch{Conversations: l.batch.Set(l.SessionRows)}
+	l.Spool.Conversations += len(l.SessionRows)
+	l.spooledFiles = appendFiles(l.spooledFiles, l.SessionRows)
+	l.SessionRows = l.SessionRows[:0]
+	return l.spool.Encode(batch)
+}
+
+func (l *LoopState) spoolStreams() error {
+	var lent []keptLent
+	for i := range l.StreamRows {
+		if c := &l.StreamRows[i].Conn; c.Lent != nil {
+			lent, c.Lent = append(lent, keptLent{i, c.Lent}), nil
+		}
+	}
+	l.Spool.Streams, l.Spool.Lent = len(l.StreamRows), columns.Of(lent)
+	for batch := range slices.Chunk(l.StreamRows, batchSize) {
+		if err := l.spool.Encode(&wire.Batch{Streams: l.batch.Set(batch)}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *LoopState) Encode() ([]byte, error) {
+	l.Services = columns.Of(l.ServiceRows)
+	if l.spool == nil {
+		l.Streams, l.Conversations = columns.Of(l.StreamRows), columns.Of(l.SessionRows)
+	} else if err := cmp.Or(l.spoolConversations(), l.spoolStreams()); err != nil {
+		return nil, fmt.Errorf("state not written: %w", err)
+	}
+	var b bytes.Buffer
+	err := gob.NewEncoder(&b).Encode(&l.Loop)
+	return b.Bytes(), err
+}
+
+func (l *LoopState) Decode(b []byte) error {
+	if err := decode(b, &l.Loop); err != nil {
+		return err
+	}
+	err := cmp.Or(columns.Into(l.Streams, &l.StreamRows), columns.Into(l.Conversations, &l.SessionRows), columns.Into(l.Services, &l.ServiceRows))
+	l.Streams, l.Conversations, l.Services = nil, nil, nil
+	if err != nil || l.Spool == nil {
+		return err
+	}
+	return l.readSpool()
+}
+
+func (l *LoopState) readSpool() error {
+	l.StreamRows, l.SessionRows = make([]accept.KeptStream, 0, l.Spool.Streams), make([]session.Kept, 0, l.Spool.Conversations)
+	in := gob.NewDecoder(takeover.Spool(l.Spool.FD).Reader())
+	b := wire.Batch{Streams: new(columns.Table), Conversations: new(columns.Table)}
+	for len(l.StreamRows) < l.Spool.Streams || len(l.SessionRows) < l.Spool.Conversations {
+		b.Streams.Reset()
+		b.Conversations.Reset()
+		if err := in.Decode(&b); err != nil {
+			return fmt.Errorf("spool of the state: %w", err)
+		}
+		if err := cmp.Or(columns.Append(b.Streams, &l.StreamRows), columns.Append(b.Conversations, &l.SessionRows)); err != nil {
+			return err
+		}
+	}
+	var lent []keptLent
+	err := columns.Into(l.Spool.Lent, &lent)
+	for _, k := range lent {
+		if k.Stream < 0 || k.Stream >= len(l.StreamRows) {
+			return errors.New("spool of the state: queued bytes of no stream")
+		}
+		l.StreamRows[k.Stream].Conn.Lent = k.Chunks
+	}
+	l.Spool = nil // its file is among the UnknownFiles
+	return err
+}
+
+// conns yields the conn of each stream.
+func (l *LoopState) Conns(yield func(*engine.Kept) bool) {
+	for i := range l.StreamRows {
+		if !yield(&l.StreamRows[i].Conn) {
+			return
+		}
+	}
+}
+
+// files returns the descriptors that the new process inherits with l.
+func (l *LoopState) Files() []int {
+	list := append(make([]int, 0, len(l.StreamRows)+len(l.spooledFiles)+2), l.spooledFiles...)
+	for k := range l.Conns {
+		if k.FD >= 0 {
+			list = append(list, k.FD)
+		}
+	}
+	list = appendFiles(list, l.SessionRows)
+	for _, s := range l.ServiceRows {
+		list = append(list, FilesOf(s.What)...)
+	}
+	if l.Spool != nil {
+		list = append(list, l.Spool.FD)
+	}
+	if l.Poller != nil {
+		list = append(list, l.Poller.FD)
+	}
+	return list
+}
+
+func appendFiles(list []int, conversations []session.Kept) []int {
+	for i := range conversations {
+		list = append(list, FilesOf(conversations[i].What)...)
+	}
+	return list
+}
+
+// A ServiceState is what a service has on a loop besides its conversations.
+type ServiceState struct {
+	Name string
+	What any
+}
+
+func FilesOf(what any) []int {
+	if f, ok := what.(interface{ Files() []int }); ok {
+		return f.Files()
+	}
+	return nil
+}

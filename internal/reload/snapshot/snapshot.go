@@ -1,0 +1,185 @@
+package snapshot
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/gob"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/util/panics"
+)
+
+// A Snapshot is a state of which nothing is left to read.
+type Snapshot struct {
+	*wire.State
+	LoopStates []LoopState     // LoopStates is State.Loops, decoded.
+	Monitoring wire.Background // Monitoring is State.Background, decoded.
+	RestoreErr error           // RestoreErr is set by a component that cannot be restored.
+}
+
+// A Summary is what the new process has to know of a state before it builds a gateway.
+type Summary struct {
+	Config  conf.Files // with which the gateway goes on
+	Sockets int        // the number of inherited descriptors
+	// FromOlder says that the old program is release 1.6.0 or older, and may fail if it gets the state back.
+	FromOlder bool
+
+	doors []inherit.Kept
+}
+
+// AccessPipe returns a copy of the pipe or device that the old process had open as its access log at path, or nil.
+func (s Summary) AccessPipe(path string) *os.File {
+	for _, k := range s.doors {
+		if k.Network == PipeNetwork && k.Addr == path {
+			return inherit.File(k.FD)
+		}
+	}
+	return nil
+}
+
+// What the new process allocates until it serves, in bytes: its own memory, and the decoded snapshot.
+const (
+	restoreBase      = 16 << 20
+	restorePerSocket = 2 << 10
+)
+
+// RestoreBytes estimates how much restoring the state allocates, without the data that is queued for slow peers.
+func (s Summary) RestoreBytes() int64 { return restoreBase + restorePerSocket*int64(s.Sockets) }
+
+// Summarize reads the summary of a state. If the new process has returned the state, the previous configuration
+// applies. release is that of this process.
+func Summarize(b []byte, returned bool, release string) (Summary, error) {
+	s, err := readState(b, release)
+	if err != nil {
+		return Summary{}, err
+	}
+	sum := Summary{Config: s.Config, Sockets: len(s.Files), FromOlder: !s.Previous.IsSnapshot(), doors: s.Doors}
+	if returned {
+		sum.Config = s.Previous
+	}
+	return sum, nil
+}
+
+// readState reads a state, but not what its loops and operators go on with: see Read.
+func readState(b []byte, release string) (*wire.State, error) {
+	s := new(wire.State)
+	if err := decode(b, s); err != nil {
+		var by struct{ Release string }
+		_ = decode(b, &by)
+		return nil, TakeoverError(release, by.Release, err)
+	}
+	if err := formats.State.Known(byte(s.Format)); err != nil {
+		return nil, TakeoverError(release, s.Release, err)
+	}
+	return s, nil
+}
+
+// Read is called while the old process can still go on if that fails. release is that of this process.
+func Read(b []byte, release string, p *panics.Catcher) (*Snapshot, error) {
+	read, err := readState(b, release)
+	if err != nil {
+		return nil, err
+	}
+	s := &Snapshot{State: read, LoopStates: make([]LoopState, len(read.Loops))}
+	errs := make([]error, len(s.Loops)+1)
+	var all sync.WaitGroup
+	for i := range s.Loops {
+		all.Go(func() { errs[i] = p.Run("reload", func() error { return s.LoopStates[i].Decode(s.Loops[i]) }) })
+	}
+	all.Go(func() {
+		errs[len(s.Loops)] = p.Run("reload", func() error { return decode(s.Background, &s.Monitoring) })
+	})
+	all.Wait()
+	s.Loops, s.Background = nil, nil
+	if err := cmp.Or(errs...); err != nil {
+		return nil, TakeoverError(release, s.Release, err)
+	}
+	if len(s.LoopStates) > 0 {
+		s.LoopStates[0].Tallies = append(s.LoopStates[0].Tallies, s.Monitoring.Counts.Requests...)
+	}
+	return s, nil
+}
+
+func decode(b []byte, v any) error { return gob.NewDecoder(bytes.NewReader(b)).Decode(v) }
+
+// TakeoverError is told to the operator by the old process, which goes on.
+func TakeoverError(release, before string, why error) error {
+	return fmt.Errorf("release %s cannot take over from release %s: %w; drain the member, and restart it with the new binary", release, before, why)
+}
+
+// UnknownFiles returns the inherited files for which this release has no field.
+func (s *Snapshot) UnknownFiles() []int {
+	var known fdSet
+	for _, d := range s.Doors {
+		known.add(d.FD)
+	}
+	for _, l := range s.Listeners {
+		known.add(l.FDs...)
+	}
+	for _, d := range s.Datagrams {
+		known.add(d.FD)
+	}
+	if s.Member != nil {
+		known.add(s.Member.Files()...)
+	}
+	for i := range s.LoopStates {
+		known.add(s.LoopStates[i].Files()...)
+	}
+	return known.missing(s.Files)
+}
+
+// An fdSet is a set of descriptors. It is faster than a map, as there may be many while clients wait.
+type fdSet []bool
+
+func (s *fdSet) add(files ...int) {
+	for _, fd := range files {
+		if fd >= len(*s) {
+			*s = append(*s, make([]bool, fd+1-len(*s))...)
+		}
+		if fd >= 0 {
+			(*s)[fd] = true
+		}
+	}
+}
+
+// missing returns the files that are not in s.
+func (s fdSet) missing(files []int) (list []int) {
+	for _, fd := range files {
+		if fd >= len(s) || fd >= 0 && !s[fd] {
+			list = append(list, fd)
+		}
+	}
+	return list
+}
+
+// PipeNetwork marks the pipe of an access log among the [state.Doors]. Every release closes those that it has no use for,
+// and only once it has opened its own access log.
+const PipeNetwork = "pipe"
+
+// EncodeMonitoring stores s.Monitoring in the state.
+func (s *Snapshot) EncodeMonitoring() error {
+	var b bytes.Buffer
+	if err := gob.NewEncoder(&b).Encode(&s.Monitoring); err != nil {
+		return fmt.Errorf("what operators see: %w", err)
+	}
+	s.Background = b.Bytes()
+	return nil
+}
+
+// InheritedFiles returns all that the new process gets, and those of files that are still close-on-exec. The new process
+// closes the sockets that are inheritable and not in its snapshot.
+func InheritedFiles(files []int, conns engine.Inheritable) (all, closeOnExec []int) {
+	var wanted, open fdSet
+	wanted.add(files...)
+	sockets := slices.AppendSeq(make([]int, 0, len(files)), conns.FDs())
+	open.add(sockets...)
+	return append(files, wanted.missing(sockets)...), open.missing(files)
+}

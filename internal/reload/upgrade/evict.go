@@ -1,0 +1,97 @@
+package upgrade
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/reload/migration"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+)
+
+// findUnsavable adds to lists, by loop, the conversations other than requests that the new process cannot continue, while
+// the loops serve on. It describes only those that match.
+func (u *upgrader) findUnsavable(ctx context.Context, lists [][]eviction, match func(id uint32) bool) {
+	passages := make([]accept.Passage, len(lists))
+	_ = session.WalkAll(context.WithoutCancel(ctx), u.Workers, func(w *session.Worker, c session.Session) bool { // a stopped loop makes the freeze fail
+		if about, _ := w.About(c); match(about.ID) && !session.IsRequest(c) {
+			p := &passages[w.Index]
+			p.Streams, p.Version = p.Streams[:0], u.version
+			if _, why := migration.SnapshotSession(w, c, p); why != nil {
+				lists[w.Index] = append(lists[w.Index], newEviction(w, c, why))
+			}
+		}
+		return ctx.Err() == nil
+	})
+}
+
+// closeUnsavable closes the conversations of lists with the code after which clients come back, and counts them in closed
+// by reason.
+func (u *upgrader) closeUnsavable(ctx context.Context, lists [][]eviction, closed map[string]int) {
+	for i, w := range u.Workers {
+		for some := range slices.Chunk(lists[i], session.PerTurn) {
+			onLoop(ctx, w, func() { evict(w, some, session.Evict, closed) })
+		}
+	}
+	awaitEnd(ctx, u.Workers, lists, time.Now().Add(migration.CloseGrace))
+}
+
+// An eviction is a conversation that a reload ends.
+type eviction struct {
+	session.Session
+	id  uint32 // tells it from a later request that reuses its memory
+	why *migration.Cause
+}
+
+// newEviction returns the entry for c, which cannot be continued.
+func newEviction(w *session.Worker, c session.Session, why *migration.Cause) eviction {
+	about, _ := w.About(c)
+	return eviction{c, about.ID, why}
+}
+
+// state reports whether d has yet to end, and whether it has yet to be told to.
+func (d eviction) state(w *session.Worker) (alive, open bool) {
+	about, alive := w.About(d.Session)
+	alive = alive && about.ID == d.id
+	return alive, alive && !about.Closing
+}
+
+// awaitEnd waits until the conversations of lists have ended, or until deadline.
+func awaitEnd(ctx context.Context, loops []*session.Worker, lists [][]eviction, deadline time.Time) {
+	for i, w := range loops {
+		for len(lists[i]) > 0 && ctx.Err() == nil && time.Now().Before(deadline) {
+			tasks.Pause(ctx, 5*time.Millisecond)
+			onLoop(ctx, w, func() { lists[i] = withoutEnded(w, lists[i]) })
+		}
+	}
+}
+
+// withoutEnded removes from list the conversations that have ended. It runs on their loop.
+func withoutEnded(w *session.Worker, list []eviction) []eviction {
+	return slices.DeleteFunc(list, func(d eviction) bool {
+		alive, _ := d.state(w)
+		return !alive
+	})
+}
+
+// evict ends the conversations of list on their loop. It counts those that were not closing already.
+func evict(w *session.Worker, list []eviction, end func(session.Session), closed map[string]int) {
+	for _, d := range list {
+		alive, open := d.state(w)
+		if open {
+			closed[d.why.Reason]++
+		}
+		if alive {
+			end(d.Session)
+		}
+	}
+}
+
+// onLoop runs fn on the loop of w, unless ctx has ended or the loop has stopped. fn is not running when onLoop returns.
+func onLoop(ctx context.Context, w *session.Worker, fn func()) {
+	if ctx.Err() == nil {
+		_ = session.On(context.WithoutCancel(ctx), w, fn) // a stopped loop makes the freeze fail
+	}
+}

@@ -1,0 +1,181 @@
+package upgrade
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/reload/migration"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+)
+
+const (
+	// maxFinishTime bounds the wait of an upgrade for requests, whatever kz:drain.timeout is: kzfast reload and the systemd
+	// unit wait 60 s for the whole upgrade.
+	maxFinishTime = 40 * time.Second
+	// maxCallTime bounds the wait for the last gRPC calls, during which new connections stay in the listen queue. It is well
+	// below the connect timeout of gRPC clients, which is 20 s.
+	maxCallTime = 4 * time.Second
+	// finishPoll is how often an upgrade looks whether the requests have ended.
+	finishPoll = 5 * time.Millisecond
+)
+
+// finishRequests sends GOAWAY on all HTTP/2 connections, and gives the requests that no snapshot can hold up to
+// kz:drain.timeout to finish. The member serves on meanwhile: until undo is called, new TLS connections agree on HTTP/1.1.
+func (u *upgrader) finishRequests(ctx context.Context) (undo func()) {
+	undo = u.sockets.AvoidHTTP2()
+	began, timeout := time.Now(), u.finishTime()
+	wait, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	// Some requests are not listed yet, such as those that wait for a login. Streams that never end by themselves, such as
+	// those of a broadcast, are not worth more time than these.
+	asked, servesGRPC := time.Time{}, u.servesGRPC()
+	http2 := func() bool {
+		if !servesGRPC || time.Since(asked) >= accept.UpgradeGrace { // a gRPC client is back at once, and again with HTTP/2
+			asked = time.Now()
+			u.sockets.LeaveHTTP2()
+		}
+		return u.Listeners.Answering() > 0 && (time.Since(began) < accept.UpgradeGrace || u.sockets.IsFlushingHTTP2())
+	}
+	short := accept.UpgradeGrace
+	if servesGRPC {
+		short = maxCallTime
+	}
+	for round := began; wait.Err() == nil; round = time.Now() {
+		open := u.findUnfinished(ctx, u.versionToWaitFor())
+		if n := open.count(); n > 0 {
+			u.Log.Info("upgrade waits for requests", "requests", n, "timeout", (timeout - time.Since(began)).Round(time.Second))
+		}
+		u.awaitUnfinished(wait, open, http2)
+		open.addTo(u.overdue)
+		if time.Since(round) < short { // more may have begun meanwhile, but finishCalls and holdRequests suffice for short ones
+			break
+		}
+	}
+	return undo
+}
+
+func (u *upgrader) finishTime() time.Duration {
+	return min(max(u.Config.Gateway.DrainTimeout, accept.UpgradeGrace), maxFinishTime)
+}
+
+// finishCalls waits for the calls that have begun during finishRequests. gRPC clients cannot fall back to HTTP/1.1, so their
+// calls only stop coming once new connections are held.
+func (u *upgrader) finishCalls(ctx context.Context) {
+	u.holdClients()
+	wait, cancel := context.WithTimeout(ctx, min(u.finishTime(), maxCallTime))
+	defer cancel()
+	for again := true; again && wait.Err() == nil; { // a call may cross the GOAWAY
+		u.sockets.LeaveHTTP2()
+		open := u.findUnfinished(ctx, u.versionToWaitFor())
+		again = open.count() > 0
+		u.awaitUnfinished(wait, open, func() bool { return false })
+	}
+}
+
+// versionToWaitFor is the snapshot version whose gaps are worth kz:drain.timeout. Version 1 holds no response in progress,
+// and waiting for all of them would hold up every downgrade.
+func (u *upgrader) versionToWaitFor() byte {
+	if u.version == 1 {
+		return 2
+	}
+	return u.version
+}
+
+// holdRequests has new requests wait until release is called. Operators' streams end in order, and the requests that
+// cannot be continued get [accept.UpgradeGrace], unless they have had their time.
+func (u *upgrader) holdRequests(ctx context.Context) (release func()) {
+	releaseSockets, began := u.sockets.Hold(), time.Now()
+	u.Management.EndVisits()
+	wait, cancel := context.WithTimeout(ctx, accept.UpgradeGrace)
+	defer cancel()
+	others := func() bool {
+		return u.Management.HasVisits() || u.sockets.LeaveHTTP2() > 0 && time.Since(began) < migration.CloseGrace
+	}
+	for again := true; again && wait.Err() == nil; { // in a downgrade, a request is lost from its response head on
+		open := u.findUnfinished(ctx, u.version)
+		again = open.count() > 0
+		u.awaitUnfinished(wait, open, others)
+	}
+	return func() {
+		u.Management.AllowVisits()
+		releaseSockets()
+	}
+}
+
+// unfinished are requests that the new process could not continue.
+type unfinished struct {
+	visits [][]eviction // by loop
+}
+
+func (u *unfinished) count() int {
+	n := 0
+	for _, list := range u.visits {
+		n += len(list)
+	}
+	return n
+}
+
+func (u *unfinished) addTo(ids map[uint32]bool) {
+	for _, d := range slices.Concat(u.visits...) {
+		ids[d.id] = true
+	}
+}
+
+// findUnfinished lists them, without the overdue ones.
+func (u *upgrader) findUnfinished(ctx context.Context, version byte) *unfinished {
+	open := &unfinished{visits: make([][]eviction, len(u.Workers))}
+	// A stopped loop makes the freeze fail.
+	_ = session.WalkAll(context.WithoutCancel(ctx), u.Workers, func(w *session.Worker, c session.Session) bool {
+		if !session.IsRequest(c) {
+			return true
+		}
+		if _, why := migration.SnapshotSession(w, c, &accept.Passage{Version: version}); why != nil {
+			if d := newEviction(w, c, why); !u.overdue[d.id] {
+				open.visits[w.Index] = append(open.visits[w.Index], d)
+			}
+		}
+		return true
+	})
+	return open
+}
+
+// awaitUnfinished removes requests from open as they end. It returns when open is empty and busy reports false, or with ctx.
+func (u *upgrader) awaitUnfinished(ctx context.Context, open *unfinished, busy func() bool) {
+	for ctx.Err() == nil && (busy() || open.count() > 0) {
+		tasks.Pause(ctx, finishPoll)
+		for i, w := range u.Workers {
+			if len(open.visits[i]) > 0 {
+				onLoop(ctx, w, func() { open.visits[i] = withoutEnded(w, open.visits[i]) })
+			}
+		}
+	}
+}
+
+const (
+	// pacingSnapshot is the snapshot version of the first release that paces connections to backends.
+	pacingSnapshot = 5
+	// maxQueueTime bounds the wait for the handshakes in the listen queues of backends.
+	maxQueueTime = 3 * time.Second
+)
+
+// rejectPaced tells the clients that wait for a listen queue to retry, if the next program would let them time out. Those
+// that are in that queue get their responses first.
+func (u *upgrader) rejectPaced(ctx context.Context) error {
+	var paced []*upstream.Pool
+	for _, s := range u.Services.All() {
+		if pool := s.Pool; pool != nil && u.version < pacingSnapshot {
+			u.onFailure(pool.RejectPaced())
+			paced = append(paced, pool)
+		}
+	}
+	wait, cancel := context.WithTimeout(ctx, maxQueueTime)
+	defer cancel()
+	for wait.Err() == nil && slices.ContainsFunc(paced, (*upstream.Pool).HasQueuedHandshakes) {
+		tasks.Pause(wait, finishPoll)
+	}
+	return context.Cause(ctx)
+}

@@ -1,0 +1,143 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/reload/migration"
+	"github.com/kzfast/kzfast/internal/reload/snapshot"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/reload/takeover"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
+)
+
+// A frozenLoop is the snapshot of a loop, with what that leaves out.
+type frozenLoop struct {
+	state     []byte // a wire.Loop
+	files     []int
+	spools    []int // one for each snapshot; files has the latest
+	stopped   time.Time
+	passage   *accept.Passage
+	evictions []eviction
+	closed    map[string]int
+	refused   []*migration.Cause // of the requests that the new process will not admit again
+	err       error
+}
+
+// freezeLoops stops all loops until thaw is called, ends the connections that the new process cannot continue, and puts
+// the others into s. No loop reads meanwhile, so none takes the end of a response at a pipe for that of its body.
+func (u *upgrader) freezeLoops(ctx context.Context, s *wire.State, late int, routes routeNumbers) (files []int, thaw func(), err error) {
+	loops := make([]frozenLoop, len(u.Listeners.Workers))
+	var evicts atomic.Bool // rarely; all other reloads take one snapshot
+	step := func(always bool, fn func(*engine.Loop, *frozenLoop) error) func(*engine.Loop) {
+		return func(l *engine.Loop) {
+			if f := &loops[l.Index()]; f.err == nil && (always || evicts.Load()) {
+				f.err = u.Panics.Run("reload", func() error { return fn(l, f) }) // after a panic the loop would not hear that it may go on
+			}
+		}
+	}
+	keep := func(l *engine.Loop, f *frozenLoop) error { return u.saveLoop(l, f, routes) }
+	settle := step(false, func(l *engine.Loop, _ *frozenLoop) error { l.CatchUp(); return nil })
+	thaw, ok := u.sockets.Freeze(ctx, late,
+		step(true, func(l *engine.Loop, f *frozenLoop) error {
+			f.stopped = time.Now()
+			err := keep(l, f)
+			if err == nil && (len(f.evictions) > 0 || f.passage.Incomplete) {
+				evicts.Store(true)
+			}
+			return err
+		}),
+		step(false, u.evictSessions), settle, step(false, endLeftovers), settle, step(false, keep),
+	)
+	if !ok {
+		return nil, nil, session.ErrStopped
+	}
+	resume := thaw
+	thaw = func() {
+		resume()
+		for _, f := range loops {
+			inherit.Close(f.spools...)
+		}
+	}
+	s.Frozen = slices.MinFunc(loops, func(a, b frozenLoop) int { return a.stopped.Compare(b.stopped) }).stopped
+	for _, f := range loops {
+		s.Loops, files, err = append(s.Loops, f.state), slices.Concat(files, f.files), errors.Join(err, f.err)
+		for why, n := range f.closed {
+			s.Closed[why] += n
+		}
+		for _, why := range f.refused {
+			s.Closed[why.Reason]++
+		}
+	}
+	if err != nil {
+		thaw()
+		return nil, nil, err
+	}
+	return files, thaw, nil
+}
+
+// saveLoop takes the snapshot of a loop, on its goroutine.
+func (u *upgrader) saveLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (err error) {
+	w := u.Listeners.Workers[l.Index()]
+	websocket.AnswerPendingPings(w.Worker)
+	conns := 0
+	l.Conns(func(int, *engine.Conn, engine.Handler) { conns++ })
+	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Version: u.version}
+	k := snapshot.LoopState{
+		Loop:        wire.Loop{Uptime: w.Uptime(), Tallies: w.KeepTallies(routes.of)},
+		ServiceRows: u.saveServices(w.Worker, p),
+	}
+	if !p.Reads(2) || !takeover.Supported {
+		k.SessionRows = make([]session.Kept, 0, w.Count())
+	} else {
+		spool, err := k.OpenSpool()
+		if err != nil {
+			return err
+		}
+		f.spools, k.Poller = append(f.spools, spool), l.KeepPoller()
+	}
+	f.refused = nil
+	for c := range w.All() {
+		if about, why := migration.SnapshotSession(w.Worker, c, p); why != nil {
+			f.evictions = append(f.evictions, newEviction(w.Worker, c, why))
+		} else if about != nil {
+			about.Route = routes.of(w.RouteOf(c))
+			if err := k.AddSession(about); err != nil {
+				return err
+			}
+		} else if why := u.Changes.CheckReplay(w, c); why != nil {
+			f.refused = append(f.refused, why)
+		}
+	}
+	for about, route := range w.Resumable().Lingering(p) {
+		about.Route = routes.of(route)
+		if err := k.AddSession(about); err != nil {
+			return err
+		}
+	}
+	k.RelayLinks = u.Relays.Snapshot(l, p)
+	k.Requests, k.Arrivals, k.Endings = p.KeepRest(l)
+	k.StreamRows = p.Streams
+	f.passage, f.files = p, k.Files()
+	f.state, err = k.Encode()
+	return err
+}
+
+func (u *upgrader) evictSessions(l *engine.Loop, f *frozenLoop) error {
+	f.closed = make(map[string]int)
+	evict(u.Listeners.Workers[l.Index()].Worker, f.evictions, websocket.EvictNow, f.closed)
+	u.sockets.EvictHTTP2(l)
+	return nil
+}
+
+func endLeftovers(l *engine.Loop, f *frozenLoop) error {
+	f.passage.EndLeftovers(l)
+	return nil
+}

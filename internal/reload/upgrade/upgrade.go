@@ -1,0 +1,265 @@
+package upgrade
+
+import (
+	"bytes"
+	"context"
+	"encoding/gob"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/backends/backendrelay"
+	"github.com/kzfast/kzfast/internal/certs/acme"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/memory"
+	"github.com/kzfast/kzfast/internal/operators/management"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
+	"github.com/kzfast/kzfast/internal/reload/dryrun"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/reload/snapshot"
+	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/tunnels"
+	"github.com/kzfast/kzfast/internal/util/panics"
+)
+
+// A Generation names the parts of a gateway that hold connections. The old process saves them, and the new one restores them.
+type Generation struct {
+	Log       *slog.Logger
+	Panics    *panics.Catcher
+	Services  *catalog.Catalog
+	Listeners *accept.Listeners
+	Tunnels   *tunnels.Tunnels
+	Relays    *backendrelay.Relays
+}
+
+// Options name what else the old process has to pause or to save.
+type Options struct {
+	Config     *conf.Config
+	Workers    []*session.Worker
+	Cluster    *cluster.Cluster // Cluster is nil for a standalone gateway.
+	ACME       *acme.Manager    // ACME is nil if the gateway obtains no certificates.
+	Management *management.Server
+
+	Next    *dryrun.Plan        // Next describes the new process.
+	Changes dryrun.RouteChanges // Changes compares the running routes with those of Next.
+
+	// SaveComponents adds the state other than connections to s. It is called twice: while the loops still run, and
+	// with late set once they have stopped.
+	SaveComponents func(s *snapshot.Snapshot, late bool)
+}
+
+// Upgrade passes all connections to the new process, which next describes. exec replaces this process, and must keep the
+// given files open. If exec or an earlier step fails, this process goes on, without the connections that no snapshot can
+// hold. number is that of the reload.
+//
+// Each step stops more of the gateway than the one before, so that the slow work is done while clients are still served.
+// restore.go has the new process's side.
+func Run(ctx context.Context, g Generation, o Options, header *wire.State, exec func(state []byte, files []int) error) error {
+	u := newUpgrader(g, o)
+	u.version = o.Next.SnapshotVersion()
+	u.state = &snapshot.Snapshot{State: header}
+	u.state.Format, u.state.Config, u.state.Closed = int(u.version), o.Next.Config, make(map[string]int)
+	defer u.rollBack()
+	for _, step := range []func(context.Context) error{
+		u.retireHeartbeats,   // everybody is served
+		u.awaitRequests,      // likewise
+		u.prepareConnections, // likewise
+		u.pauseRequests,      // new requests wait
+		u.pauseAccepts,       // new connections wait
+		u.rejectPaced,        // likewise
+		u.pauseControlPlane,  // operators and other members wait
+		u.pauseLoops,         // everybody waits
+	} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	encoded, files, err := u.encodeSnapshot()
+	if err != nil {
+		return err
+	}
+	return exec(encoded, files)
+}
+
+// An upgrader is the old process's side of a binary upgrade.
+type upgrader struct {
+	Generation
+	Options
+	sockets accept.Upgrade
+	version byte // of the snapshot; 0 is the latest
+
+	// What the steps leave for later ones.
+	holdsClients      bool
+	overdue           map[uint32]bool // the requests that finishRequests has given up on
+	late              int             // HTTP/2 connections that were still open then
+	inheritable       engine.Inheritable
+	unsavable         [][]eviction // by loop
+	lastChecked       uint32       // the newest conversation that prepareConnections has seen
+	handshakeDeadline time.Time
+	state             *snapshot.Snapshot
+	files             []int // that the snapshot refers to
+
+	undo []func()
+}
+
+func newUpgrader(g Generation, o Options) *upgrader {
+	return &upgrader{Generation: g, Options: o, sockets: accept.Upgrade{Listeners: g.Listeners}, overdue: make(map[uint32]bool)}
+}
+
+// onFailure registers how to undo what a step has just done.
+func (u *upgrader) onFailure(undo func()) { u.undo = append(u.undo, undo) }
+
+// rollBack undoes the steps in reverse order: the loops run again before the listeners and operators that depend on them.
+func (u *upgrader) rollBack() {
+	for _, undo := range u.undo {
+		defer undo()
+	}
+}
+
+// retireHeartbeats moves the clients whose heartbeats an earlier release would forward to the backend of an http.proxy.
+func (u *upgrader) retireHeartbeats(ctx context.Context) error {
+	if u.version >= front.HeartbeatSnapshotVersion {
+		return nil
+	}
+	clients, undo := front.RetireHeartbeats(ctx, u.Listeners.Workers)
+	u.onFailure(undo)
+	if clients > 0 {
+		u.Log.Info("clients reconnected for the rollback", "clients", clients, "reason", "the earlier release has no heartbeat through http.proxy")
+	}
+	return context.Cause(ctx)
+}
+
+// awaitRequests lets the requests finish that no snapshot can hold.
+func (u *upgrader) awaitRequests(ctx context.Context) error {
+	u.onFailure(u.finishRequests(ctx))
+	u.late = u.Listeners.Answering()
+	return context.Cause(ctx)
+}
+
+// prepareConnections does the work for each connection that needs no pause.
+func (u *upgrader) prepareConnections(ctx context.Context) error {
+	if err := checkMemory(u.Listeners.Engine, u.Next); err != nil { // clients may have come during the wait
+		return err
+	}
+	release, err := reserveFiles(u.Listeners.Engine, 0)
+	if err != nil {
+		return err
+	}
+	u.onFailure(release)
+	if u.ACME != nil {
+		u.onFailure(u.ACME.HoldCommands())
+	}
+	inheritable, undo := u.Listeners.Engine.MakeInheritable()
+	u.onFailure(undo)
+	u.inheritable, u.unsavable, u.lastChecked = inheritable, make([][]eviction, len(u.Workers)), session.LastID()
+	u.findUnsavable(ctx, u.unsavable, func(id uint32) bool { return !u.isUnchecked(id) })
+	return nil
+}
+
+// isUnchecked reports whether a conversation began after prepareConnections. IDs wrap around.
+func (u *upgrader) isUnchecked(id uint32) bool { return int32(id-u.lastChecked) > 0 }
+
+// pauseRequests holds new requests back. It is the last step that yields to a shutdown, which gives the requests in flight
+// more time than an upgrade.
+func (u *upgrader) pauseRequests(ctx context.Context) error {
+	u.onFailure(u.Management.Pause())
+	if u.servesGRPC() {
+		u.finishCalls(ctx)
+	}
+	u.onFailure(u.holdRequests(ctx))
+	if u.servesGRPC() { // those that have closed since must not stand in for a newcomer
+		u.late = min(u.late, u.Listeners.Answering())
+	}
+	return context.Cause(ctx)
+}
+
+// servesGRPC reports whether there are clients that speak nothing but HTTP/2.
+func (u *upgrader) servesGRPC() bool {
+	return slices.ContainsFunc(u.Config.Services, (*conf.Service).IsGRPC)
+}
+
+// holdClients leaves new connections in the backlog from now on.
+func (u *upgrader) holdClients() {
+	if !u.holdsClients {
+		u.holdsClients = true
+		u.onFailure(u.sockets.HoldClients())
+	}
+}
+
+// pauseAccepts leaves new connections in the backlog, closes those that no snapshot can hold, and waits for TLS handshakes.
+func (u *upgrader) pauseAccepts(ctx context.Context) error {
+	u.holdClients()
+	u.findUnsavable(ctx, u.unsavable, u.isUnchecked)
+	u.closeUnsavable(ctx, u.unsavable, u.state.Closed)
+	u.handshakeDeadline = time.Now().Add(accept.UpgradeGrace)
+	ctx, cancel := context.WithDeadline(ctx, u.handshakeDeadline)
+	defer cancel()
+	u.sockets.AwaitHandshakes(ctx, u.late)
+	return nil
+}
+
+// pauseControlPlane announces the pause to the other members, blocks operators' changes, and saves the state that these
+// would change.
+func (u *upgrader) pauseControlPlane(ctx context.Context) error {
+	if joined := u.Cluster; joined != nil {
+		u.onFailure(joined.Hold(ctx, longestPause(u.Listeners.Engine.Stats().Conns)))
+	}
+	u.onFailure(u.Management.BlockChanges())
+	u.state.Routes = u.Services.DescribeRoutes()
+	u.SaveComponents(u.state, false)
+	var files []int
+	for _, k := range u.state.Doors {
+		files = append(files, k.FD)
+	}
+	u.onFailure(func() { inherit.Close(files...) })
+	u.files = append(u.files, files...)
+	return u.state.EncodeMonitoring()
+}
+
+// pauseLoops stops the garbage collector, the services and the event loops, and saves the listeners and connections.
+func (u *upgrader) pauseLoops(ctx context.Context) error {
+	conns := u.Listeners.Engine.Stats().Conns
+	resumeCollector := memory.Collector.Suspend(upgradeBase+upgradePerConn*int64(conns), conns)
+	u.undo = slices.Insert(u.undo, 0, resumeCollector) // undone last, because it takes a collection
+	u.onFailure(u.Services.PauseInput(u.Listeners))
+	var listeners []int
+	u.state.Listeners, u.state.Datagrams, listeners = u.sockets.Keep()
+	ctx, cancel := context.WithDeadline(ctx, u.handshakeDeadline)
+	defer cancel()
+	connections, thaw, err := u.freezeLoops(ctx, u.state.State, u.late, numberRoutes(u.Services))
+	if err != nil {
+		return err
+	}
+	u.onFailure(thaw)
+	u.files = slices.Concat(u.files, listeners, connections)
+	return nil
+}
+
+// encodeSnapshot adds what could change until the loops stopped. It also returns the files that are still close-on-exec.
+func (u *upgrader) encodeSnapshot() (encoded []byte, closeOnExec []int, err error) {
+	s := u.state.State
+	s.LastID = session.LastID()
+	if joined := u.Cluster; joined != nil {
+		s.Member = joined.Past()
+		u.onFailure(s.Member.Close)
+		u.files = append(u.files, s.Member.Files()...)
+	}
+	u.SaveComponents(u.state, true)
+	s.Files, closeOnExec = snapshot.InheritedFiles(u.files, u.inheritable)
+	var b bytes.Buffer
+	if err := gob.NewEncoder(&b).Encode(s); err != nil {
+		return nil, nil, fmt.Errorf("state not written: %w", err)
+	}
+	return b.Bytes(), closeOnExec, nil
+}
+
+// longestPause is what other members are told to expect at most: several times what a slow machine takes.
+func longestPause(conns int) time.Duration {
+	return 10*time.Second + time.Duration(conns)*100*time.Microsecond
+}
