@@ -65,15 +65,15 @@ type Drainer struct {
 // New returns the drainer of target. It starts no drain.
 func New(target Target, o Options) *Drainer { return &Drainer{target: target, o: o} }
 
-// Drain is the graceful part of a shutdown. The member withdraws from the balancers, refuses new sessions, closes idle
-// connections, and has its clients leave in slices, so that they do not all reach the other members at once. It listens
-// until only HTTP requests are left, because an emulated client may need a connection to hear that it is over, and its own
-// balancers send clients on meanwhile. Then it closes its listeners and lets the requests finish. Where only a
-// refused connection sends clients elsewhere, it closes their ports earlier: see [drain.closePorts].
+// Shutdown is the graceful part of a shutdown. The member withdraws from the balancers, refuses new sessions and closes
+// idle connections. Its clients leave in batches, so that they do not all reach the other members at once.
 //
-// At the drain timeout the remaining sessions get the close code at once and the remaining requests are aborted; with a
-// timeout of zero that is all Drain does. It returns when nothing is left, lastFlush after the timeout, or with ctx. Stop
-// cuts what is left then.
+// It keeps listening until only HTTP requests are left, because an emulated WebSocket may need a new connection to receive
+// its close, and its own balancers still redirect. Then it closes the listeners and lets the requests finish. If only a
+// refused connection sends clients elsewhere, it closes their ports earlier: see [Drainer.closePorts].
+//
+// At the drain timeout, the remaining sessions get the close code and the remaining requests are aborted. Shutdown returns
+// when nothing is left, lastFlush after the timeout, or when ctx ends.
 func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 	progress.Stops()
 	g := d.target.Running()
@@ -81,7 +81,8 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 	d.withdraw()
 	progress.Drains(d.target.OpenSessions())
 	linger, timeout := d.ShutdownLinger(drained)
-	onlyRefusalHelps := d.LetsCallsFinish() && !g.Members.Own.Probes.AreRegular() // a load balancer that polls needs the ports
+	// The ports stay open behind a load balancer that polls readiness.
+	onlyRefusalHelps := d.LetsCallsFinish() && !g.Members.Own.Probes.AreRegular()
 	tasks.Pause(ctx, linger)
 	if timeout > 0 && d.LetsCallsFinish() {
 		d.closePorts(ctx, onlyRefusalHelps)
@@ -92,7 +93,8 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 	sessions := d.target.OpenSessions()
 	deadline := time.Now().Add(timeout)
 	d.o.Relays.AnnounceStop(deadline, d.LetsCallsFinish())
-	// Clients that cannot find another address must not keep the ports open for longer than closing them would have.
+	// Clients that are asked to move may keep coming back here. So the ports close once closing all sessions would have been
+	// finished.
 	closePorts := sync.OnceFunc(func() { d.closePorts(ctx, onlyRefusalHelps) })
 	portsUntil := time.Now().Add(draining.NewSchedule(deadline, sessions).Longest(sessions))
 	done := func(ctx context.Context) bool {
@@ -102,7 +104,8 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 		}
 		return onlyRequests
 	}
-	if d.sendAway(ctx, deadline, done); time.Now().Before(deadline) {
+	d.sendAway(ctx, deadline, done)
+	if time.Now().Before(deadline) {
 		g.Listeners.Close()
 		d.finishRequests(ctx, deadline)
 	}

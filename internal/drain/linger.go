@@ -25,22 +25,23 @@ func (d *Drainer) observedLinger() time.Duration {
 	return g.Members.Own.Probes.TimeToNotice(g.Config.Gateway.DrainThreshold)
 }
 
-// Linger implements [admin.Steering].
+// Linger returns how long an operator's drain with that deadline keeps accepting new sessions, so that load balancers can
+// notice it.
 func (d *Drainer) Linger(deadline time.Duration) time.Duration {
 	g := d.target.Running()
 	var polled time.Duration
 	if !g.Members.Alone() && g.Members.Own.Probes.AreRegular() {
 		polled = max(g.Config.Gateway.DrainLingerPolled, d.timeToNoticeDrain())
 	}
-	if deadline > 0 { // clients need the other half to move
+	if deadline > 0 { // Clients need the second half of the time to move.
 		polled = min(polled, deadline/2)
 	}
 	return max(d.minLinger(), polled)
 }
 
-// ShutdownLinger returns the linger of a shutdown that follows an operator's drain of that length, and the time that
-// clients have after it. Waiting for a load balancer comes out of kz:drain.timeout, so that the shutdown fits the
-// supervisor's stop timeout however slowly /ready is polled.
+// ShutdownLinger returns how long a shutdown keeps accepting new sessions, and how long clients have to leave after that.
+// drained is how long an operator's drain has already run. The wait for a load balancer comes out of kz:drain.timeout, so
+// that the shutdown fits the supervisor's stop timeout however slowly /ready is polled.
 func (d *Drainer) ShutdownLinger(drained time.Duration) (linger, timeout time.Duration) {
 	timeout = d.target.Running().Config.Gateway.DrainTimeout
 	if timeout <= 0 {
@@ -57,18 +58,18 @@ func (d *Drainer) ShutdownLinger(drained time.Duration) (linger, timeout time.Du
 // usualThreshold is HAProxy's and the kubelet's default for the number of failed checks.
 const usualThreshold = 3
 
-// timeToNoticeDrain is observedLinger for an operator's drain. In the mode finish, sessions go on during the linger, so it
-// follows the polling even without kz:drain.failure.threshold.
+// timeToNoticeDrain returns how long load balancers need to notice an operator's drain. In the mode "finish" it assumes
+// usualThreshold if kz:drain.failure.threshold is not set, since sessions are not harmed by waiting.
 func (d *Drainer) timeToNoticeDrain() time.Duration {
 	g := d.target.Running()
 	threshold := g.Config.Gateway.DrainThreshold
-	if threshold == 0 && g.Config.Gateway.DrainLingerPolled > 0 { // it is 0 if the operator has set the linger
+	if threshold == 0 && g.Config.Gateway.DrainLingerPolled > 0 { // DrainLingerPolled is 0 if the operator has set a fixed linger.
 		threshold = usualThreshold
 	}
 	return g.Members.Own.Probes.TimeToNotice(threshold)
 }
 
-// warnOfShortLinger tells an operator why requests may fail in a drain that has that linger.
+// warnOfShortLinger logs a warning if the member will refuse sessions before its load balancer has noticed the drain.
 func (d *Drainer) warnOfShortLinger(linger time.Duration) {
 	if needed := d.timeToNoticeDrain(); needed > linger+time.Second {
 		d.o.Log.Warn("drain may outrun the load balancer", "linger", linger.String(), "needed", needed.String(),

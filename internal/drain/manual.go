@@ -13,14 +13,14 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// A pausing is a drain that an operator asked for and can take back.
+// A manualDrain is a drain that an operator has started with 'kzfast drain', and can cancel.
 type manualDrain struct {
 	mu     sync.Mutex
-	cancel context.CancelFunc // nil while the member takes clients
-	ended  chan struct{}      // closed when nothing of the drain runs any more
+	cancel context.CancelFunc // cancel is nil unless a drain is in effect.
+	ended  chan struct{}      // ended is closed when the drain's goroutines have returned.
 	order  wire.Drain
 
-	commands   sync.Mutex // held for the whole of an operator's drain or undrain; guards isStopping
+	commands   sync.Mutex // commands serializes Drain and Undrain, and guards isStopping.
 	isStopping bool
 }
 
@@ -38,20 +38,21 @@ func (d *Drainer) beginShutdown() (drained time.Duration) {
 	return drained
 }
 
-// Drain implements [admin.Steering].
+// Drain starts an operator's drain and returns at once. Sessions that are open after deadline are closed, unless that is
+// zero. Without force, it fails if no other member can take over.
 func (d *Drainer) Drain(deadline time.Duration, force bool) error {
 	p := &d.manual
 	p.commands.Lock()
 	defer p.commands.Unlock()
 	if p.isStopping {
-		return nil // the shutdown drains already
+		return nil // The shutdown is already draining the member.
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.cancel != nil {
 		return errors.New("the member is already draining")
 	}
-	if ready, _ := d.Takers(); ready == 0 && !force {
+	if ready, _ := d.AvailableMembers(); ready == 0 && !force {
 		return errors.New("no other member accepts clients, so they would be rejected; use --force to drain anyway")
 	}
 	if err := d.target.Running().Relayed.CheckDrain(); err != nil && !force {
@@ -69,13 +70,15 @@ func (d *Drainer) Drain(deadline time.Duration, force bool) error {
 	return nil
 }
 
-// LetsCallsFinish implements [admin.Steering].
+// LetsCallsFinish reports whether kz:drain.mode is "finish", in which sessions stay open for as long as the deadline
+// allows.
 func (d *Drainer) LetsCallsFinish() bool { return d.target.Running().Config.Gateway.DrainFinishes }
 
 // carryOut refuses new sessions once others have heard of the drain, and ends the open
 // ones by the deadline. Without one, only clients that can move are asked to leave.
 func (d *Drainer) carryOut(ctx context.Context, order wire.Drain, following *sync.WaitGroup) {
-	if tasks.Pause(ctx, time.Until(order.LingersUntil)); order.MayClosePorts && ctx.Err() == nil {
+	tasks.Pause(ctx, time.Until(order.LingersUntil))
+	if order.MayClosePorts && ctx.Err() == nil {
 		d.closePorts(ctx, order.Finishes)
 		following.Go(func() {
 			_ = d.o.Panics.Run("drain", func() error { d.followTakers(ctx, order.Finishes); return nil })
@@ -88,7 +91,8 @@ func (d *Drainer) carryOut(ctx context.Context, order wire.Drain, following *syn
 	move := session.MoveSome
 	if order.Finishes {
 		move = session.MoveUnlessResumable
-		if order.Until.IsZero() || time.Until(order.Until) > 4*KeepAliveGrace { // a short drain needs its time for moves
+		// A short drain skips this wait, to leave clients time to move.
+		if order.Until.IsZero() || time.Until(order.Until) > 4*KeepAliveGrace {
 			tasks.Pause(ctx, KeepAliveGrace)
 		}
 	}
@@ -100,7 +104,7 @@ func (d *Drainer) carryOut(ctx context.Context, order wire.Drain, following *syn
 		return
 	case order.Finishes:
 		d.letFinish(ctx, order.Until)
-		minAge = time.Since(order.Began) // a request that has come during the drain has not had its time
+		minAge = time.Since(order.Began) // Requests that began during the drain are spared.
 	default:
 		d.sendAway(ctx, order.Until, d.isEmpty)
 	}
@@ -111,11 +115,11 @@ func (d *Drainer) carryOut(ctx context.Context, order wire.Drain, following *syn
 		d.o.Log.Info("drained", "sessions", d.target.OpenSessions())
 	}
 	for ; ctx.Err() == nil && time.Now().Before(order.Until); tasks.Pause(ctx, draining.Interval) {
-		d.detachBatch() // a stream may return to this member while its ports are open
+		d.detachBatch() // A resumable stream may reconnect to this member while its ports are open.
 	}
 }
 
-// Undrain implements [admin.Steering].
+// Undrain cancels an operator's drain, so that the member accepts clients again.
 func (d *Drainer) Undrain() error {
 	p := &d.manual
 	p.commands.Lock()
@@ -135,7 +139,7 @@ func (d *Drainer) Undrain() error {
 	return nil
 }
 
-// endManual stops what an operator's drain still does, and reports whether there was one.
+// endManual cancels an operator's drain and waits for its goroutines. It reports whether there was one.
 func (d *Drainer) endManual() bool {
 	p := &d.manual
 	p.mu.Lock()
@@ -149,7 +153,7 @@ func (d *Drainer) endManual() bool {
 	return true
 }
 
-// beginManual has a drain run until it is done or cancelled. pausing.mu is held.
+// beginManual starts a drain in the background. The caller holds d.manual.mu.
 func (d *Drainer) beginManual(order wire.Drain) {
 	p := &d.manual
 	ctx, cancel := context.WithCancel(d.o.Tasks.Ctx)
@@ -157,13 +161,13 @@ func (d *Drainer) beginManual(order wire.Drain) {
 	d.withdraw()
 	d.o.Tasks.Go(func() {
 		defer close(p.ended)
-		var following sync.WaitGroup // has followTakers, which outlasts the sessions
+		var following sync.WaitGroup // This waits for followTakers, which runs on after the last session has left.
 		defer following.Wait()
 		_ = d.o.Panics.Run("drain", func() error { d.carryOut(ctx, order, &following); return nil })
 	})
 }
 
-// restore goes on with the drain of an operator after an upgrade.
+// Restore resumes an operator's drain after an upgrade. It does nothing if k is nil.
 func (d *Drainer) Restore(k *wire.Drain) {
 	if k == nil {
 		return
@@ -178,13 +182,16 @@ func (d *Drainer) Restore(k *wire.Drain) {
 func (d *Drainer) IsComplete() bool {
 	order := d.Snapshot()
 	isOverdue := order != nil && !order.Until.IsZero() && time.Since(order.Until) > lastFlush
-	return d.target.IsRefusing() && (isOverdue || d.target.OpenSessions() == 0)
+	if !d.target.IsRefusing() {
+		return false
+	}
+	return isOverdue || d.target.OpenSessions() == 0
 }
 
 // IsDraining reports whether an operator drains the member.
 func (d *Drainer) IsDraining() bool { return d.Snapshot() != nil }
 
-// snapshot describes the drain that an operator wants; nil: none.
+// Snapshot returns the operator's drain that is in effect, or nil.
 func (d *Drainer) Snapshot() *wire.Drain {
 	d.manual.mu.Lock()
 	defer d.manual.mu.Unlock()

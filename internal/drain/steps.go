@@ -14,7 +14,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// withdraw tells those who send clients here to send them elsewhere: balancers, and outer gateways. It also ends keep-alive.
+// withdraw tells balancers and the outer gateways of reverse tunnels to send clients elsewhere. It also ends HTTP
+// keep-alive.
 func (d *Drainer) withdraw() {
 	d.target.SetLeaving(true)
 	d.target.Running().Members.Own.Publish(balance.Draining)
@@ -24,14 +25,18 @@ func (d *Drainer) withdraw() {
 // handshakeTime is how long a client that has connected just before the ports closed has for its handshake.
 const handshakeTime = 500 * time.Millisecond
 
-// closePorts closes the ports of clients if nothing else would send them to another member, as with DNS round robin. A
-// browser tries the next address after a refused connection, but not after a 503. Emulated WebSockets need the ports.
+// closePorts closes the client ports if nothing else would send clients to another member, as with DNS round robin. A
+// browser tries the next address after a refused connection, but not after a 503. The ports stay open for emulated
+// WebSockets, which keep making new connections.
 //
-// A gradual drain relies on whoever polls /ready. One that finishes calls has given a load balancer its time by now.
+// They also stay open if a load balancer polls /ready, unless finishes is set: such a drain has already waited for it.
 func (d *Drainer) closePorts(ctx context.Context, finishes bool) {
 	g := d.target.Running()
-	if ready, _ := g.Members.Takers(); ready == 0 || d.target.ArePortsClosed() ||
-		g.Tunnels.Inside() || !finishes && g.Members.Own.Probes.AreRegular() || session.HasEmulations(ctx, d.target.Workers()) {
+	if ready, _ := g.Members.Takers(); ready == 0 || d.target.ArePortsClosed() || g.Tunnels.Inside() {
+		return
+	}
+	reliesOnPolling := !finishes && g.Members.Own.Probes.AreRegular()
+	if reliesOnPolling || session.HasEmulations(ctx, d.target.Workers()) {
 		return
 	}
 	// A draining balancer still redirects, and may be the only one. But it refuses the clients that it would have to relay.
@@ -58,8 +63,8 @@ func (d *Drainer) followTakers(ctx context.Context, finishes bool) {
 	}
 }
 
-// CloseRoutes refuses new sessions, and waits for the handshakes under way. A client whom a loop has taken from a tunnel
-// before it knew of the drain is among these.
+// CloseRoutes refuses new sessions, and waits for the handshakes in progress. Those include clients that arrived through a
+// reverse tunnel just before the drain.
 func (d *Drainer) CloseRoutes(ctx context.Context) {
 	if d.target.Running().Tunnels.Inside() {
 		d.settle(ctx)
@@ -73,15 +78,14 @@ func (d *Drainer) CloseRoutes(ctx context.Context) {
 func (d *Drainer) CloseIdle(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lastFlush)
 	defer cancel()
-	_, _ = d.target.Running().Listeners.CloseIdle(ctx) // if a loop is too busy, its connections close behind their next response
+	_, _ = d.target.Running().Listeners.CloseIdle(ctx) // If a loop is too busy, its connections close after their next response.
 }
 
-// lastFlush is how long the sessions still open at the end of a drain have to
-// take their close code.
+// lastFlush is how long the sessions that are still open at the end of a drain have to receive their close code.
 const lastFlush = time.Second
 
-// settle waits until each loop has ended what it was about, so that handshakes
-// that were let in are sessions. It gives up on a loop after lastFlush.
+// settle waits until each loop has finished its current work, so that admitted handshakes have become sessions. It gives
+// up after lastFlush.
 func (d *Drainer) settle(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lastFlush)
 	defer cancel()
@@ -111,12 +115,12 @@ func (d *Drainer) sendAway(ctx context.Context, deadline time.Time, done func(co
 	for began := time.Now(); ctx.Err() == nil && !done(ctx); tasks.Pause(ctx, draining.Interval) {
 		d.detachBatch()
 		var spared session.Filter
-		if time.Since(began) < time.Until(deadline) { // the second half is for their closing handshakes
+		if time.Since(began) < time.Until(deadline) { // Congested clients are spared until halfway to the deadline.
 			spared = session.Session.HasBacklog
 		}
-		switch ready, delayed := d.Takers(); {
+		switch ready, delayed := d.AvailableMembers(); {
 		case d.target.Running().Members.Alone():
-			d.dismissBatch(schedule.Batch(1), ready > 0, spared) // there is nobody to be spared
+			d.dismissBatch(schedule.Batch(1), ready > 0, spared) // There is no other member to wait for.
 		case ready > 0 || delayed == 0 || time.Since(began) > takerWait:
 			d.dismissBatch(schedule.Batch(ready), ready > 0, spared)
 		}
@@ -134,10 +138,10 @@ func (d *Drainer) letFinish(ctx context.Context, deadline time.Time) {
 	defer cancel()
 	schedule := draining.NewSchedule(deadline, d.target.OpenSessions())
 	for ; ctx.Err() == nil && !d.isEmpty(ctx); tasks.Pause(ctx, draining.Interval) {
-		ready, _ := d.Takers()
+		ready, _ := d.AvailableMembers()
 		open, batch := d.target.OpenSessions(), schedule.Batch(max(ready, 1))
 		if !schedule.MustMove(open, batch) && d.target.Running().Members.IsRollingOut(d.minLinger()) {
-			continue // clients might have to move again
+			continue // During a rollout, the next member may be replaced soon too.
 		}
 		d.detachBatch()
 		switch {
@@ -170,27 +174,30 @@ func (d *Drainer) finishRequests(ctx context.Context, deadline time.Time) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	for began := time.Now(); ; tasks.Pause(ctx, draining.Interval) {
-		d.dismissBatch(math.MaxInt/2, false, nil) // a request may have become a WebSocket
+		d.dismissBatch(math.MaxInt/2, false, nil) // A request may have been upgraded to a WebSocket meanwhile.
 		d.detachBatch()
 		open := d.target.OpenSessions()
 		left, err := d.target.Running().Listeners.CloseIdle(ctx)
-		if err != nil || open+left.Active == 0 && (left.New == 0 || time.Since(began) > firstRequestWait) {
+		expectsRequest := left.New != 0 && time.Since(began) <= firstRequestWait
+		isDone := open+left.Active == 0 && !expectsRequest
+		if err != nil || isDone {
 			return
 		}
 	}
 }
 
-// moveAway asks the clients that can move to do so, at the rate that the others can take, and
-// closes nobody. Who is in the middle of a message is asked later. It ends when no session is left.
+// moveAway asks clients to reconnect to other members, at the rate that those can take, and closes none. A client in the
+// middle of a message is asked later. It returns when no session is left.
 func (d *Drainer) moveAway(ctx context.Context, move func([]*session.Worker, int)) {
 	for d.target.OpenSessions() > 0 && ctx.Err() == nil {
-		ready, _ := d.Takers()
+		ready, _ := d.AvailableMembers()
 		move(d.target.Workers(), draining.Batch*ready)
 		tasks.Pause(ctx, draining.Interval)
 	}
 }
 
-// dismissBatch has about n clients leave.
+// dismissBatch closes about n sessions, except the spared ones. If move is set, clients that can move to another member
+// are asked to instead.
 func (d *Drainer) dismissBatch(n int, move bool, spared session.Filter) {
 	code := wsproto.Code(d.target.Running().Config.Gateway.DrainCloseCode)
 	if move {
@@ -200,14 +207,16 @@ func (d *Drainer) dismissBatch(n int, move bool, spared session.Filter) {
 	}
 }
 
-// detachBatch disconnects some clients whose sessions a gateway behind this one keeps, if another member can take them.
+// detachBatch disconnects a batch of clients whose resumable sessions live on a gateway behind this one. They resume
+// through another member.
 func (d *Drainer) detachBatch() {
-	ready, _ := d.Takers()
+	ready, _ := d.AvailableMembers()
 	session.DetachSome(d.target.Workers(), draining.Batch*ready, wsproto.CodeGoingAway)
 }
 
-// takers is [members.State.Takers]. Other inner gateways need be no members, and count as one.
-func (d *Drainer) Takers() (ready, delayed int) {
+// AvailableMembers returns how many other members can take clients now, and how many are up but cannot yet. Other gateways that
+// serve the same reverse tunnels count as one ready member, even outside the cluster.
+func (d *Drainer) AvailableMembers() (ready, delayed int) {
 	g := d.target.Running()
 	ready, delayed = g.Members.Takers()
 	if ready == 0 && g.Tunnels.Relieved() {
@@ -223,7 +232,7 @@ func (d *Drainer) closeRest(ctx context.Context, minAge time.Duration) {
 		return
 	}
 	code := wsproto.Code(d.target.Running().Config.Gateway.DrainCloseCode)
-	_ = session.WalkAll(ctx, d.target.Workers(), func(w *session.Worker, c session.Session) bool { // fails only with ctx
+	_ = session.WalkAll(ctx, d.target.Workers(), func(w *session.Worker, c session.Session) bool { // The walk fails only if ctx ends.
 		if !w.IsRecentRequest(c, minAge) {
 			session.CloseNow(c, code)
 		}

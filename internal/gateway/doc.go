@@ -1,21 +1,11 @@
-// Package gateway builds one running gateway from a configuration: the event
-// loops and their listeners, the routes behind each, the services, the
-// balancer table, and the cluster membership that fills it.
+// Package gateway builds a generation from a configuration: the listeners, the routes behind each, the services, the
+// balancer table, and the cluster membership that fills it. A [Gateway] is one generation. Its methods are called in the
+// order New, Start, Drain, Stop.
 //
-// This package and those below it connect the leaf packages, and translate the
-// model of package conf into their options, so that no leaf imports conf. What a
-// member learns about others arrives as an event on one goroutine and leaves as
-// a new immutable snapshot; event loops only load pointers.
+// This package and its subjects, such as members, accept and login, translate the model of package conf into the options
+// of the leaf packages, so that no leaf imports conf. What a member learns about others arrives as an event on one
+// goroutine and leaves as a new immutable snapshot; event loops only load pointers.
 //
-//	New ─▶ Start ─▶ (Drain) ─▶ Stop
-//
-// A running gateway is replaced in one of two ways:
-//
-//   - A reload builds the next generation within the process. [Reload] in
-//     reload.go lists the steps, and migration.go moves the open connections.
-//   - A binary upgrade passes a snapshot and the sockets to a new program.
-//     [Gateway.Upgrade] in upgrade.go has the steps of the old process, and
-//     restore.go those of the new one.
-//
-// forecast.go is the dry run of both.
+// Other packages replace or drain a generation, and this one only gives them its parts: reload.go to package inplace,
+// upgrade.go to the packages upgrade and dryrun, and availability.go to package drain.
 package gateway

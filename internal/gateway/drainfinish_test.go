@@ -84,7 +84,7 @@ func newPlainPair(t *testing.T, mode string) *plainPair {
 	p.config = config(p.addrs[0], seed)
 	p.reloading = startReloading(t, p.config)
 	p.other = start(t, config(p.addrs[1], freeport.New(t)))
-	eventually(t, "the other member takes clients", func() bool { ready, _ := p.drain.Takers(); return ready == 1 })
+	eventually(t, "the other member takes clients", func() bool { ready, _ := p.drain.AvailableMembers(); return ready == 1 })
 	return p
 }
 

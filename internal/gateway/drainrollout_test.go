@@ -22,7 +22,7 @@ func TestDrainPostponesMovesUntilAllOldPodsDrain(t *testing.T) {
 	}
 	first, second := pod("gw-old-a", from, seed), pod("gw-old-b", localAddr(t), freeport.New(t))
 	pod("gw-new-a", to, freeport.New(t))
-	eventually(t, "the others take clients", func() bool { ready, _ := first.drain.Takers(); return ready == 2 })
+	eventually(t, "the others take clients", func() bool { ready, _ := first.drain.AvailableMembers(); return ready == 2 })
 	client := startMover(t, uri, false, inTurn(from, to))
 
 	if err := first.drain.Drain(time.Hour, true); err != nil {

@@ -19,17 +19,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A Reload replaces the running generation of a gateway by one with another configuration, within the process:
-//
-//  1. Prepare builds the new generation beside the old one. It looks up counters and health in [shared], and changes nothing.
-//  2. Commit binds the new addresses. Nothing can fail after that.
-//  3. With all loops parked, it activates the new generation. From then on new connections, and the next request of every
-//     open one, use the new routes. The pause grows with the number of routes, but not of connections.
-//  4. It stops the old generation's health checks, feeds and tunnels, and starts those of the new one.
-//  5. Conversations move to the new services, a few in each turn of a loop: see [migration]. Requests in flight finish
-//     with the old ones. No client that waits for a backend gets one before the new rules have admitted it.
-//
-// A generation is a [Gateway]: all that is built from one configuration. Package run calls these methods.
+// A Reload is a new generation that has been built beside the running one, and has changed nothing yet. Package run either
+// commits it, which package inplace carries out, or discards it.
 type Reload struct{ old, next *Gateway }
 
 // Prepare builds the generation of cfg, which writes to log and access. The caller must Commit or Discard it, and may

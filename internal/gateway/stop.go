@@ -42,7 +42,7 @@ func (g *Gateway) Stop(ctx context.Context) error {
 }
 
 func (g *Gateway) stop(ctx context.Context) error {
-	g.management.EndVisits()
+	g.management.CancelCenterRequests()
 	var errs []error
 	files, closed := context.WithCancel(context.Background())
 	go func() {

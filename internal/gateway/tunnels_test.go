@@ -40,7 +40,7 @@ func newTrio(t *testing.T, subnet int, more string, edit func(services string) s
 		c.gs[i] = startWith(t, new(testkit.Log), clusterOf(ip, gossip, "", hostPort(c.ips[0], gossip))+services)
 	}
 	for i, g := range c.gs {
-		eventually(t, fmt.Sprintf("member %d knows all", i), func() bool { ready, _ := g.drain.Takers(); return ready == 2 })
+		eventually(t, fmt.Sprintf("member %d knows all", i), func() bool { ready, _ := g.drain.AvailableMembers(); return ready == 2 })
 	}
 	return c
 }
@@ -181,7 +181,7 @@ func TestDrainingMemberOpensNoTunnels(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range 2 {
-		eventually(t, "the others know of the drain", func() bool { ready, _ := c.gs[1+i].drain.Takers(); return ready == 1 })
+		eventually(t, "the others know of the drain", func() bool { ready, _ := c.gs[1+i].drain.AvailableMembers(); return ready == 1 })
 	}
 	eventually(t, "nobody gets in", func() bool {
 		in := c.come(1, "", 0)

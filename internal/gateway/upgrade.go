@@ -35,8 +35,8 @@ func (g *Gateway) forUpgrade() upgrade.Generation {
 	return upgrade.Generation{Log: g.log, Panics: &g.panics, Services: g.catalog, Listeners: g.listeners, Tunnels: g.tunnels, Relays: g.relays}
 }
 
-// Rehearse returns the outlook that another process needs to upgrade to the gateway of cfg in this program. It takes the steps
-// of a start that change nothing, and tests the others.
+// PlanUpgrade runs in the new program before an upgrade, and returns its plan for cfg. It builds a gateway without
+// starting it, and tests whether its ports can be bound.
 func PlanUpgrade(cfg *conf.Config, version string) (*dryrun.Plan, error) {
 	if err := logs.CheckAccess(cfg.Gateway.AccessLog); err != nil {
 		return nil, err
@@ -96,7 +96,8 @@ func (g *Gateway) restoreConnections() {
 	}
 }
 
-// disown closes what the old process has left and nobody needs, and forgets that process.
+// disown completes an upgrade in the new process: it restores the last components, and closes the inherited sockets that
+// are unused.
 func (g *Gateway) disown() {
 	s := g.before
 	if s == nil {

@@ -13,13 +13,13 @@ import (
 type CommandCenter struct {
 	URI conf.URI
 
-	visits *visits
-	now    atomic.Pointer[http.Handler] // It is nil while the member starts.
+	centerRequests *centerRequests
+	now            atomic.Pointer[http.Handler] // It is nil while the member starts.
 }
 
 // NewCommandCenter returns the handler for the accept URI u. It responds with 503 until it is opened.
 func (m *Server) NewCommandCenter(u conf.URI) *CommandCenter {
-	return &CommandCenter{URI: u, visits: &m.visits}
+	return &CommandCenter{URI: u, centerRequests: &m.centerRequests}
 }
 
 // OpenCommandCenter connects c to the admin API, which Serve must have started.
@@ -36,46 +36,46 @@ func (c *CommandCenter) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		http.Error(rw, "The gateway is starting.", http.StatusServiceUnavailable)
 		return
 	}
-	c.visits.active.Add(1)
-	defer c.visits.active.Add(-1)
+	c.centerRequests.active.Add(1)
+	defer c.centerRequests.active.Add(-1)
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	defer context.AfterFunc(c.visits.now(), cancel)()
+	defer context.AfterFunc(c.centerRequests.now(), cancel)()
 	(*h).ServeHTTP(rw, r.WithContext(ctx))
 }
 
-// HasVisits reports whether any [CommandCenter] is serving a request.
-func (m *Server) HasVisits() bool { return m.visits.active.Load() > 0 }
+// HasCenterRequests reports whether any [CommandCenter] is serving a request.
+func (m *Server) HasCenterRequests() bool { return m.centerRequests.active.Load() > 0 }
 
-// EndVisits cancels the requests at every [CommandCenter], and all later ones until AllowVisits is called.
-func (m *Server) EndVisits() { m.visits.end() }
+// CancelCenterRequests cancels the requests at every [CommandCenter], and all later ones until AllowCenterRequests is called.
+func (m *Server) CancelCenterRequests() { m.centerRequests.end() }
 
-// AllowVisits lets every [CommandCenter] serve requests, as it must again after a failed upgrade.
-func (m *Server) AllowVisits() { m.visits.begin(m.o.Tasks.Ctx) }
+// AllowCenterRequests lets every [CommandCenter] serve requests, as it must again after a failed upgrade.
+func (m *Server) AllowCenterRequests() { m.centerRequests.begin(m.o.Tasks.Ctx) }
 
-// visits are the requests of operators at services that clients reach. They may last for hours.
-type visits struct {
-	active atomic.Int64 // requests at a handler
+// centerRequests tracks the requests at every [CommandCenter], so that they can be canceled. An event stream may last for hours.
+type centerRequests struct {
+	active atomic.Int64 // active counts the requests that are being served.
 
 	mu     sync.Mutex
 	ctx    context.Context
 	cancel context.CancelFunc
 }
 
-func (v *visits) begin(until context.Context) {
+func (v *centerRequests) begin(until context.Context) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.ctx, v.cancel = context.WithCancel(until)
 }
 
-// now ends with the visits of the present.
-func (v *visits) now() context.Context {
+// now returns the context that the next call of end cancels.
+func (v *centerRequests) now() context.Context {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.ctx
 }
 
-func (v *visits) end() {
+func (v *centerRequests) end() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.cancel()

@@ -36,16 +36,16 @@ type Server struct {
 	Snapshot *admin.Kept   // Snapshot is the API's state in the previous process, which Serve restores.
 	Changes  sync.RWMutex  // Changes is read-locked by each command that changes state, and locked by a reload.
 
-	o         Options
-	listeners inherit.Listeners
-	hadSocket bool // The previous process had an admin socket.
-	visits    visits
+	o              Options
+	listeners      inherit.Listeners
+	hadSocket      bool // The previous process had an admin socket.
+	centerRequests centerRequests
 }
 
 // New returns a server that does not listen yet.
 func New(o Options) *Server {
 	m := &Server{o: o}
-	m.AllowVisits()
+	m.AllowCenterRequests()
 	return m
 }
 
@@ -58,7 +58,8 @@ func (m *Server) complete(o admin.Options) admin.Options {
 	return o
 }
 
-// serve has the API answer. calls are those of other members; nil in no cluster.
+// Serve starts the admin API, and listens for operators and probes. calls accepts the requests of other members, and is
+// nil without a cluster.
 func (m *Server) Serve(o admin.Options, calls net.Listener) error {
 	operators := &m.o.Config.Gateway.Operators
 	o.Before, m.Snapshot = m.Snapshot, nil
@@ -73,7 +74,8 @@ func (m *Server) Serve(o admin.Options, calls net.Listener) error {
 	return m.serveProbes(operators)
 }
 
-// StartSocket opens the admin socket. It does not keep the services of an upgrade waiting for a file server.
+// StartSocket opens the admin socket. After an upgrade it waits only briefly, so that a slow file system cannot delay the
+// services.
 func (m *Server) StartSocket() {
 	o := adminsocket.Options{Config: m.o.Config, Server: m.API, Log: m.o.Log, Tasks: m.o.Tasks, Missing: m.o.Missing, Inherited: m.hadSocket}
 	if m.o.Upgraded {
@@ -102,16 +104,17 @@ func (m *Server) serveOperators(o *conf.Operators) error {
 	})
 }
 
-// serveProbes opens the address of load balancers and orchestrators.
+// serveProbes opens the address at which load balancers and orchestrators check health and readiness.
 func (m *Server) serveProbes(o *conf.Operators) error {
 	return m.listen(o.Probe, func(l net.Listener) (func(), error) {
-		m.listeners.Exempt(l) // a probe that waits for a reload would fail
+		m.listeners.Exempt(l) // An upgrade does not pause this listener, since a probe that waited would fail.
 		m.o.Log.Info("probes", "addr", l.Addr().String(), "metrics", o.Metrics)
 		return m.API.ServeProbes(m.o.Tasks.Ctx, l, o.Metrics), nil
 	})
 }
 
-// listen has serve answer at the addresses of a bind, if there is one. After an upgrade it does not fail, but keeps trying.
+// listen opens the addresses of b, if any, and calls serve for each. After an upgrade it does not fail, but retries in the
+// background.
 func (m *Server) listen(b conf.Bind, serve func(net.Listener) (wait func(), err error)) error {
 	served := make(map[netip.AddrPort]bool)
 	open := func() error { return m.open(b, served, serve) }
@@ -134,7 +137,7 @@ func (m *Server) open(b conf.Bind, served map[netip.AddrPort]bool, serve func(ne
 		return fmt.Errorf("<%s>: %w", b.Option, err)
 	}
 	if b.Host == "" && b.Iface == "" {
-		addrs = addrs[:1] // with package net, 0.0.0.0 is for IPv6 too
+		addrs = addrs[:1] // In package net, 0.0.0.0 also accepts IPv6.
 	}
 	for _, addr := range addrs {
 		if served[addr] {
@@ -155,7 +158,7 @@ func (m *Server) open(b conf.Bind, served map[netip.AddrPort]bool, serve func(ne
 	return nil
 }
 
-// KnownHosts are the names by which browsers may call the operators' address.
+// KnownHosts returns the host names under which browsers may reach the admin API.
 func KnownHosts(cfg *conf.Config) []string {
 	hosts := slices.Clone(cfg.Gateway.Operators.Hosts)
 	if host := cfg.Gateway.Operators.Listen.Host; host != "" {

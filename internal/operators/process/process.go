@@ -28,7 +28,7 @@ type Info struct {
 	files fileCounter
 }
 
-// about describes it to operators.
+// Describe returns the host, program and configuration of the process, for the admin API.
 func (p *Info) Describe() *api.Process {
 	host, _ := os.Hostname()
 	program, _ := os.Executable()
@@ -38,7 +38,7 @@ func (p *Info) Describe() *api.Process {
 	}
 }
 
-// vitals fills in how the process is.
+// FillFigures adds the process's connections, CPU, memory and open files to f.
 func (p *Info) FillFigures(f *api.Figures) {
 	s := p.Engine.Stats()
 	for _, p := range s.Ports[1:] {
@@ -54,7 +54,7 @@ func (p *Info) FillFigures(f *api.Figures) {
 	}
 }
 
-// troubles raises an alarm shortly before memory makes the member full, and while it does.
+// Troubles returns an alarm if memory is nearly full, or so full that the member refuses clients.
 func (p *Info) Troubles(time.Time) []api.Trouble {
 	m := p.Engine.Memory()
 	if m.Free() >= m.Reserve()*5/4 {
@@ -70,7 +70,7 @@ func (p *Info) Troubles(time.Time) []api.Trouble {
 	return []api.Trouble{t}
 }
 
-// CheckIOUring says whether io_uring is in use. Its absence is no fault.
+// CheckIOUring returns a note for 'kzfast doctor' if io_uring is not in use.
 func (p *Info) CheckIOUring(context.Context) []api.Finding {
 	if p.Engine.Stats().Rings > 0 {
 		return nil
@@ -81,7 +81,7 @@ func (p *Info) CheckIOUring(context.Context) []api.Finding {
 // compatible is the last release of KAAZING Gateway whose configurations and clients are served.
 const compatible = "5.6"
 
-// measure is for a [metrics.Source].
+// Measure emits the metrics of the build, the start and the latest reload.
 func (p *Info) Measure(e metrics.Emitter) {
 	e.Value(metrics.BuildInfo, 1, p.Version, build.This().Commit, runtime.Version(), compatible)
 	e.Value(metrics.RingLoops, float64(p.Engine.Stats().Rings))

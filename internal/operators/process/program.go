@@ -18,8 +18,8 @@ var runningProgram = func() os.FileInfo {
 	return info
 }()
 
-// Program returns the path of the binary that a reload runs. A file that has replaced the running one comes first, since
-// 'kzfast upgrade' installs and rolls back that way. Otherwise it is the file to which the path of the start leads now.
+// Program returns the path of the binary that an upgrade executes. If the running binary's file was replaced, as 'kzfast
+// upgrade' does, it is that file. Otherwise it is the current target of the path by which the process was started.
 func Program() (string, error) {
 	path, err := os.Executable()
 	if info, err := os.Stat(path); err == nil && !os.SameFile(info, runningProgram) {
@@ -37,9 +37,13 @@ func Program() (string, error) {
 func ProgramChanged() bool {
 	path, _ := Program()
 	next, err := os.Stat(path)
-	return runningProgram != nil && (err != nil || !os.SameFile(next, runningProgram))
+	if runningProgram == nil {
+		return false
+	}
+	return err != nil || !os.SameFile(next, runningProgram)
 }
 
+// CapabilityRemedy tells an operator how to let program bind ports below 1024.
 func CapabilityRemedy(program string) string {
 	return fmt.Sprintf("run 'sudo setcap cap_net_bind_service=+ep %s'", program)
 }

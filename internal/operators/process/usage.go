@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// A usage is what the process has of the machine.
+// A usage holds the process's use of system resources.
 type usage struct {
-	cpu        time.Duration // used since the start
-	memory     uint64        // resident bytes
+	cpu        time.Duration // cpu is the CPU time since the start.
+	memory     uint64        // memory is the resident set size in bytes.
 	filesLimit int
 }
 
-// readUsage asks the kernel. What a system does not tell stays 0.
+// readUsage reads the usage from the kernel. Values that the system does not provide stay 0.
 func readUsage() (u usage) {
 	var r syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) == nil {
@@ -32,7 +32,7 @@ func readUsage() (u usage) {
 // A fileCounter counts the open files of the process. Where the kernel does not keep their number, it
 // lists them only while they are few.
 type fileCounter struct {
-	others atomic.Int64 // files that were not the engine's sockets, at the last listing
+	others atomic.Int64 // others counts the files that were not the engine's sockets at the last listing.
 }
 
 // maxListedSockets bounds a listing of the open files to about a millisecond.
@@ -52,8 +52,8 @@ func (c *fileCounter) estimate(sockets int, list func() int) int {
 	return sockets + int(c.others.Load())
 }
 
-// CountOpenFiles returns 0 when the files cannot be listed. It reads only their names: on macOS, os.ReadDir also calls lstat,
-// and stops at the first kqueue.
+// CountOpenFiles counts the descriptors of the process by listing them, and returns 0 if it cannot. It reads only their
+// names: on macOS, os.ReadDir also calls lstat, and stops at the first kqueue.
 func CountOpenFiles() int {
 	dir, err := os.Open(filesDirectory)
 	if err != nil {
@@ -66,13 +66,13 @@ func CountOpenFiles() int {
 
 // A cpuMeter tells the share of its usable cores that the process has used lately.
 type cpuMeter struct {
-	mu    sync.Mutex // a leaf; no loop takes it
+	mu    sync.Mutex // No other lock is taken under mu, and no event loop takes it.
 	at    time.Time
 	used  time.Duration
 	share float64
 }
 
-// cpuPeriod is the least time that a share is measured over, however often it is asked for.
+// cpuPeriod is the shortest interval over which CPU use is averaged.
 const cpuPeriod = time.Second
 
 func (m *cpuMeter) read(now time.Time, used time.Duration, cores func() float64) float64 {

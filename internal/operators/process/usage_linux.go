@@ -21,9 +21,9 @@ func openFiles() (n int, ok bool) {
 	return int(info.Size()), info.Size() > 0
 }
 
-// residentMemory reads /proc.
+// residentMemory returns the resident set size in bytes.
 func residentMemory() uint64 {
-	var total, resident uint64 // pages
+	var total, resident uint64 // The kernel reports both in pages.
 	text, _ := pseudofile.Read("/proc/self/statm", make([]byte, 128))
 	_, _ = fmt.Sscan(string(text), &total, &resident)
 	return resident * uint64(os.Getpagesize())

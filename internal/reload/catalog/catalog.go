@@ -66,8 +66,8 @@ func (l *Catalog) EachPool(fn func(*upstream.Pool)) {
 	}
 }
 
-// hold has everything wait that gives the loops something to do, besides the kernel.
-func (l *Catalog) PauseInput(listeners *accept.Listeners) (goOn func()) {
+// PauseInput stops feeds and UDP readers from posting work to the event loops, until resume is called.
+func (l *Catalog) PauseInput(listeners *accept.Listeners) (resume func()) {
 	var held []func()
 	for _, s := range l.list {
 		if h, ok := s.Handler.(holder); ok {
@@ -76,20 +76,19 @@ func (l *Catalog) PauseInput(listeners *accept.Listeners) (goOn func()) {
 	}
 	held = append(held, accept.Upgrade{Listeners: listeners}.HoldDatagrams()...)
 	return func() {
-		for _, goOn := range held {
-			goOn()
+		for _, resume := range held {
+			resume()
 		}
 	}
 }
 
-// A holder is a service that does something on goroutines of its own.
+// A holder is a service with goroutines that post work to the event loops.
 type holder interface {
-	// Hold waits until the loops have been given what these goroutines are about, and has
-	// them begin nothing new until goOn is called.
-	Hold() (goOn func())
+	// Hold waits until the goroutines have posted their current work, and pauses them until resume is called.
+	Hold() (resume func())
 }
 
-// routes lists the routes of all services. A snapshot names a route by its index here.
+// Routes lists the routes of all services. A snapshot refers to a route by its index in this list.
 func (l *Catalog) Routes() (list []*front.Route) {
 	for _, s := range l.list {
 		list = append(list, s.Routes...)
@@ -97,7 +96,7 @@ func (l *Catalog) Routes() (list []*front.Route) {
 	return list
 }
 
-// DescribeRoutes describes each of [services.routes] to the next generation or process.
+// DescribeRoutes describes each of [Catalog.Routes] for the next generation or process.
 func (l *Catalog) DescribeRoutes() (list []wire.Route) {
 	for _, s := range l.list {
 		paced, connects := accept.Limited(s.Config.AcceptOptions.MaximumOutboundRate) > 0, IdentityOf(s.Config).connects
@@ -108,7 +107,7 @@ func (l *Catalog) DescribeRoutes() (list []wire.Route) {
 	return list
 }
 
-// NextRoutes returns the NextRoute of each.
+// NextRoutes maps each old route to the route that replaces it, or to nil: see [Catalog.NextRoute].
 func (l *Catalog) NextRoutes(old []wire.Route) (list []*front.Route) {
 	for i := range old {
 		list = append(list, l.NextRoute(&old[i]))
@@ -120,7 +119,11 @@ func (l *Catalog) NextRoutes(old []wire.Route) (list []*front.Route) {
 // that URI. It returns nil if there is none.
 func (l *Catalog) NextRoute(r *wire.Route) *front.Route {
 	first := l.index.RouteAt(r.Accept)
-	if s := l.ByPreviousName(r.Service); s != nil && first != nil && (first.Name != s.Config.Name || first.Accept != r.Accept) {
+	s := l.ByPreviousName(r.Service)
+	if s == nil || first == nil {
+		return first
+	}
+	if first.Name != s.Config.Name || first.Accept != r.Accept {
 		if i := slices.IndexFunc(s.Routes, func(now *front.Route) bool { return now.Accept == r.Accept }); i >= 0 {
 			return s.Routes[i]
 		}
@@ -128,8 +131,9 @@ func (l *Catalog) NextRoute(r *wire.Route) *front.Route {
 	return first
 }
 
-// ClearPacing has the new routes remove a rate that the old ones have set on their sockets. No client may use them yet.
-func (l *Catalog) ClearPacing(old []wire.Route) {
+// ClearRateLimits makes each new route without a send rate limit remove the limit that its predecessor has set on sockets. It
+// must be called before the new routes serve clients.
+func (l *Catalog) ClearRateLimits(old []wire.Route) {
 	for i, now := range l.NextRoutes(old) {
 		if now != nil && old[i].Paced && now.Options.Tune == nil {
 			now.Options.Tune = accept.Pace(accept.Unpaced)

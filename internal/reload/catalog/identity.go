@@ -7,7 +7,7 @@ import (
 	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
 )
 
-// A Identity is what a service is recognized by in another configuration, where it may have another name.
+// An Identity holds the properties by which a service is recognized in another configuration, even if it was renamed.
 type Identity struct {
 	Name    string
 	Accepts []string
@@ -16,6 +16,7 @@ type Identity struct {
 	connects []string
 }
 
+// IdentityOf returns the identity of a configured service.
 func IdentityOf(c *conf.Service) Identity {
 	id := Identity{Name: c.Name, kind: c.Type}
 	for _, a := range c.Accepts {
@@ -27,6 +28,7 @@ func IdentityOf(c *conf.Service) Identity {
 	return id
 }
 
+// IdentitiesOf returns the identities of all services that cfg starts.
 func IdentitiesOf(cfg *conf.Config) (list []Identity) {
 	for c := range cfg.Started {
 		list = append(list, IdentityOf(c))
@@ -34,14 +36,14 @@ func IdentitiesOf(cfg *conf.Config) (list []Identity) {
 	return list
 }
 
-// A likeness is the evidence that two services of different configurations are the same one. The strongest is first.
+// A likeness ranks the evidence that two services of different configurations are the same. Lower values are stronger.
 type likeness uint8
 
 const (
 	sameNameAndAccept    likeness = iota
-	sameAcceptAndBackend          // it was renamed, and its clients and their connections stay
-	sameName                      // its clients must come to another address
-	sameAccept                    // it was renamed, and has other backends or none
+	sameAcceptAndBackend          // The service was only renamed.
+	sameName                      // The service has moved to another address.
+	sameAccept                    // The service was renamed, and has other backends or none.
 	unrelated
 )
 
@@ -64,10 +66,10 @@ func intersect(a, b []string) bool {
 	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 }
 
-// FormerNames returns, by the name of each service in next, the name that it has in old. A new service has no entry, and
-// no two services have the same former name.
+// FormerNames maps the name of each service in next to its name in old. A new service has no entry, and no two services
+// have the same former name.
 func FormerNames(old, next []Identity) map[string]string {
-	candidates := make(map[string][]*Identity) // by name and by accept URI
+	candidates := make(map[string][]*Identity) // Each old service is listed under its name and its accept URIs.
 	for i := range old {
 		for _, key := range old[i].keys() {
 			candidates[key] = append(candidates[key], &old[i])
@@ -90,9 +92,9 @@ func FormerNames(old, next []Identity) map[string]string {
 
 func (a *Identity) keys() []string { return append([]string{a.Name}, a.Accepts...) }
 
-// serviceIdentities describes the services of the old process that have routes.
+// IdentitiesOfRoutes returns the identities of the services that the routes of a snapshot belong to.
 func IdentitiesOfRoutes(routes []wire.Route) (list []Identity) {
-	for _, r := range routes { // those of one service are adjacent
+	for _, r := range routes { // The routes of one service are adjacent.
 		if len(list) == 0 || list[len(list)-1].Name != r.Service {
 			list = append(list, Identity{Name: r.Service, connects: r.Connects})
 		}

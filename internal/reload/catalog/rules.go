@@ -12,11 +12,12 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
+// RulesOf returns the access rules of r, in the form that a reload compares.
 func (l *Catalog) RulesOf(r *front.Route) *wire.Rules {
 	c := l.index.ConfigOf(&r.Route)
 	k := &wire.Rules{Origins: r.Origins, Type: c.Type, AuthServer: authServerOf(c)}
 	_, k.Continues = l.byConf[c].Handler.(session.Continuer)
-	if c.Type == "amqp.proxy" { // which is a proxy with a subprotocol
+	if c.Type == "amqp.proxy" { // An amqp.proxy is only a proxy with a subprotocol.
 		k.Type = "proxy"
 	}
 	if c.Protected {
@@ -28,7 +29,8 @@ func (l *Catalog) RulesOf(r *front.Route) *wire.Rules {
 	return k
 }
 
-// authServerOf returns [wire.Rules].AuthServer. The URL may have a secret in its query.
+// authServerOf identifies the service's forward authentication server. It returns a digest, because the URL may contain a
+// secret.
 func authServerOf(c *conf.Service) string {
 	if !c.ForwardAuth.IsOn() {
 		return ""
@@ -36,6 +38,7 @@ func authServerOf(c *conf.Service) string {
 	return Digest(c.ForwardAuth.Server.String())
 }
 
+// RealmsOf summarizes the login realms of c by name, in the form that a reload compares.
 func RealmsOf(c *conf.Config) map[string]*wire.Realm {
 	all := make(map[string]*wire.Realm)
 	for _, r := range c.Realms {
@@ -44,7 +47,7 @@ func RealmsOf(c *conf.Config) map[string]*wire.Realm {
 		for _, m := range r.Modules {
 			logins = append(logins, m.Type, m.Success)
 			if m.Type != "file" {
-				logins, k.Files = append(logins, m.Options), false // fmt sorts the keys
+				logins, k.Files = append(logins, m.Options), false // The digest is stable, since fmt sorts map keys.
 			} else if m.Users != nil {
 				for name, u := range m.Users.ByName {
 					before := k.Users[name]
@@ -62,12 +65,13 @@ func RealmsOf(c *conf.Config) map[string]*wire.Realm {
 	return all
 }
 
+// Digest returns a hash of the values, by which they can be compared without storing secrets.
 func Digest(what ...any) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q", what))
 	return hex.EncodeToString(sum[:16])
 }
 
-// HasRoles reports whether all of need are in have.
+// HasRoles reports whether every role in need is also in have.
 func HasRoles(have, need []string) bool {
 	return !slices.ContainsFunc(need, func(role string) bool { return !slices.Contains(have, role) })
 }

@@ -12,8 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/operators/management"
 )
 
-// CheckCertificates says whose clients would not get in any more at the gateway of next, because its certificate is not valid: this one
-// still has the one before.
+// CheckCertificates fails if next has an invalid certificate for a host for which g still serves an earlier, valid one.
 func (g *Generation) CheckCertificates(next *Plan) error {
 	for host, why := range next.Invalid {
 		if g.Certificates != nil && g.Certificates.Fault(host) == nil {
@@ -23,7 +22,7 @@ func (g *Generation) CheckCertificates(next *Plan) error {
 	return nil
 }
 
-// blockedClusterPorts is [Gateway.BlockedAddresses] for the cluster port.
+// BlockedClusterPorts returns the cluster addresses that g could not bind now.
 func (g *Generation) BlockedClusterPorts() (list []accept.Blocked) {
 	for _, addr := range g.ClusterPort.Binds() {
 		if err := engine.TryBind(addr, engine.ListenOptions{}); err != nil {
@@ -39,13 +38,13 @@ func (g *Generation) BlockedClusterPorts() (list []accept.Blocked) {
 func (g *Generation) BlockedAddresses() []accept.Blocked {
 	list := g.sockets().Blocked()
 	for _, b := range management.Binds(g.Config) {
-		addrs, _ := b.Resolve(g.Config.Resolver()) // Rehearse reports a name that is not found
+		addrs, _ := b.Resolve(g.Config.Resolver()) // gateway.PlanUpgrade reports a name that does not resolve.
 		for _, addr := range addrs {
 			if err := engine.TryBind(addr, engine.ListenOptions{}); err != nil {
 				fault := fmt.Sprintf("<%s>: cannot open %s: %v%s", b.Option, addr, err, accept.Remedy("tcp", addr, err, true))
 				list = append(list, accept.Blocked{Port: addr.Port(), Fault: fault})
 			}
-			if b.Host == "" && b.Iface == "" { // see management.listen
+			if b.Host == "" && b.Iface == "" { // One wildcard socket serves both IPv4 and IPv6.
 				break
 			}
 		}
@@ -53,8 +52,8 @@ func (g *Generation) BlockedAddresses() []accept.Blocked {
 	return list
 }
 
-// CheckAddresses fails if the gateway of next needs a new port that it cannot open. The ports of g are no obstacle: it
-// hands them over.
+// CheckAddresses fails if next needs a port that it cannot bind. Ports that g has open do not count, since next inherits
+// them.
 func (g *Generation) CheckAddresses(next *Plan) error {
 	for _, b := range next.Blocked {
 		forOperators := !b.UDP && slices.ContainsFunc(management.Binds(g.Config), func(own conf.Bind) bool { return int(own.Port) == int(b.Port) })

@@ -32,17 +32,18 @@ func Reload(ctx context.Context, g, next *Generation, m *migration.Migration) (*
 	return compare(ctx, g, plan, api.InPlace, m)
 }
 
-// Forecast reports which clients an upgrade to a gateway with this outlook would close.
+// Upgrade reports which clients of g an upgrade to next would close.
 func Upgrade(ctx context.Context, g *Generation, next *Plan) (*api.Forecast, error) {
 	f, err := compare(ctx, g, next, api.Exec, nil)
 	f.Warnings = next.Warnings()
 	return f, err
 }
 
+// compare lists the services and addresses that next adds and removes, and counts the sessions that it would close.
 func compare(ctx context.Context, g *Generation, next *Plan, method api.ReloadMethod, m *migration.Migration) (*api.Forecast, error) {
 	now := g.Plan()
 	f := &api.Forecast{Version: next.Release, Method: method, Opened: report.Without(next.Addresses, now.Addresses), Abandoned: report.Without(now.Addresses, next.Addresses)}
-	number := make(map[string]int) // of services, by name
+	number := make(map[string]int) // This maps a service's name to its index in f.Services.
 	before, after := now.names(), next.names()
 	for _, s := range now.Services {
 		about := api.ServiceForecast{Name: s.Name, Type: s.Type}
@@ -64,18 +65,19 @@ func compare(ctx context.Context, g *Generation, next *Plan, method api.ReloadMe
 	return f, err
 }
 
-// An outcome is what a reload does to a conversation of a service. The zero migration.Cause stands for nothing.
+// A sessionGroup is the key by which sessions are counted: their service, and why they would be closed. The cause is zero
+// for sessions that stay.
 type sessionGroup struct {
 	service string
 	why     migration.Cause
 }
 
-// A prospect is what the conversations of a route have before them.
+// A routeChange describes what the next configuration changes for the sessions of one route.
 type routeChange struct {
 	service  *catalog.Service
-	next     *ServicePlan // nil if the service is removed
+	next     *ServicePlan // next is nil if the service is removed.
 	change   *migration.RuleChange
-	networks clientlimit.Networks // of next
+	networks clientlimit.Networks // networks has the client networks that next allows and denies.
 	from     *migration.RetiredRoute
 }
 
@@ -87,7 +89,7 @@ func (all RouteChanges) CheckReplay(w *front.Worker, c session.Session) *migrati
 	return all[w.RouteOf(c).Latest()].checkReplay(w.Worker, c)
 }
 
-// CompareRoutes returns the prospect of each route of g, whose realms are given.
+// CompareRoutes compares each route of g with its replacement in next. realms are the login realms of g.
 func CompareRoutes(g *Generation, next *Plan, realms map[string]*wire.Realm) RouteChanges {
 	changes, retired := make(RouteChanges), migration.RetiredRoutes(g.Services.DescribeRoutes(), realms)
 	successors := next.successors()
@@ -107,7 +109,7 @@ func CompareRoutes(g *Generation, next *Plan, realms map[string]*wire.Realm) Rou
 	return changes
 }
 
-// predict counts the outcomes of all conversations and requests, without holding up any loop.
+// countSessions counts the sessions that would stay or be closed, without blocking any loop. m is nil for an upgrade.
 func countSessions(ctx context.Context, g *Generation, next *Plan, realms map[string]*wire.Realm, m *migration.Migration) (map[sessionGroup]int, error) {
 	changes, all := CompareRoutes(g, next, realms), make(map[sessionGroup]int)
 	loops := make([]struct {
@@ -147,7 +149,7 @@ func (p *routeChange) group(why *migration.Cause) sessionGroup {
 	return sessionGroup{p.service.Config.Name, *why}
 }
 
-// checkAddress returns nil unless the next service denies the network of client.
+// checkAddress returns a cause if the next configuration denies the client's address, and otherwise nil.
 func (p *routeChange) checkAddress(client netip.AddrPort) *migration.Cause {
 	if p.networks.Denies(client.Addr()) == clientlimit.None {
 		return nil
@@ -155,7 +157,7 @@ func (p *routeChange) checkAddress(client netip.AddrPort) *migration.Cause {
 	return &migration.AddressDenied
 }
 
-// checkUpgrade is inPlace for a new process.
+// checkUpgrade returns why an upgrade would close c, or nil. It runs on the loop of w.
 func (p *routeChange) checkUpgrade(w *session.Worker, c session.Session, cuts map[string]*tunnels.Cut, version byte) *migration.Cause {
 	var pipes []string
 	about, why := migration.SnapshotSession(w, c, &accept.Passage{Version: version, Tunnelled: func(pipe string) { pipes = append(pipes, pipe) }})
@@ -167,7 +169,11 @@ func (p *routeChange) checkUpgrade(w *session.Worker, c session.Session, cuts ma
 	}
 	sameType := p.next.Type == p.service.Config.Type
 	for _, pipe := range pipes {
-		if cut := cuts[pipe]; cut != nil && cut.Clients > 0 && (!cut.Outer || sameType) { // another type needs no backend
+		cut := cuts[pipe]
+		if cut == nil || cut.Clients <= 0 {
+			continue
+		}
+		if !cut.Outer || sameType { // A service of another type does not need the tunnel to the old backend.
 			cut.Clients--
 			why = &migration.Cause{Code: wsproto.CodeServiceRestart, Reason: cut.Reason}
 		}
@@ -181,8 +187,7 @@ func (p *routeChange) checkUpgrade(w *session.Worker, c session.Session, cuts ma
 	return cmp.Or(p.change.CheckSession(about), p.checkAddress(c.RemoteAddr()))
 }
 
-// checkReplay returns why a new process will refuse a request that it serves from its beginning, or nil unless that is
-// certain. p may be nil.
+// checkReplay implements [RouteChanges.CheckReplay] for one route. p may be nil.
 func (p *routeChange) checkReplay(w *session.Worker, c session.Session) *migration.Cause {
 	if about, alive := w.About(c); p == nil || !alive || about.Closing {
 		return nil
@@ -191,13 +196,13 @@ func (p *routeChange) checkReplay(w *session.Worker, c session.Session) *migrati
 		return &migration.ServiceRemoved
 	}
 	why := cmp.Or(p.checkAddress(c.RemoteAddr()), p.change.CheckRequest(w.UserOf(c), session.OriginOf(c)))
-	if why == nil || why.Code != wsproto.CodePolicyViolation { // the request may have the login that is needed now
+	if why == nil || why.Code != wsproto.CodePolicyViolation { // The request may carry the credentials that are needed now.
 		return nil
 	}
 	return why
 }
 
-// count adds n conversations to f, which end for why, or go on if that is zero.
+// count adds n sessions to f: as closed for the cause why, or as kept if why is zero.
 func count(f *api.ServiceForecast, why migration.Cause, n int) {
 	if why == (migration.Cause{}) {
 		f.Kept += n

@@ -30,36 +30,35 @@ type Generation struct {
 	ClusterPort  members.Port
 }
 
-// An Outlook is what a gateway that has been built would do if it started. The new process of a
-// process describes it to the present one, which may be of another release: fields may be added,
-// and none changes its meaning.
+// A Plan describes what a gateway would serve if it were started. Before an upgrade, the new program sends its plan to the
+// running one as JSON. The two may be different releases, so fields may be added but never renamed or changed.
 type Plan struct {
 	Release   string
-	Config    conf.Files // what was read
-	Faults    string     // what 'kzfast check' says, if that is why there is no gateway
+	Config    conf.Files // Config has the configuration files that were read.
+	Faults    string     // Faults has the output of 'kzfast check' if the configuration is invalid.
 	Services  []ServicePlan
 	Realms    map[string]*wire.Realm
-	Addresses []string          // where it would listen
-	Invalid   map[string]string // why clients would refuse its certificate, by host
+	Addresses []string          // Addresses lists where the gateway would listen.
+	Invalid   map[string]string // Invalid maps a host to the reason why its certificate is invalid.
 	Meetings  []tunnels.Plan
-	Blocked   []accept.Blocked // addresses that it could not open, those of the present process included
-	Cluster   []accept.Blocked // likewise for the cluster port, which older releases would not recognize as their own
-	Reads     byte             // the highest version of [formats.State] that its program reads; 0 means 1
+	Blocked   []accept.Blocked // Blocked lists the addresses that it could not bind, even if the running process holds them.
+	Cluster   []accept.Blocked // Cluster is Blocked for the cluster port, which older releases would mistake for a conflict.
+	Reads     byte             // Reads is the highest snapshot version that the program reads. Zero means 1.
 
-	KnowsDefaults bool // its program reads kz:defaults, which 1.3.0 and earlier ignore
+	KnowsDefaults bool // KnowsDefaults is set if the program reads kz:defaults, which 1.3.0 and earlier ignore.
 }
 
-// A ServicePlan is a service of an [Outlook].
+// A ServicePlan describes one service of a [Plan].
 type ServicePlan struct {
 	Name, Type string
-	Accepts    []string      // where it continues conversations
-	Rules      []*wire.Rules // of each
-	Continues  bool          // it can
+	Accepts    []string      // Accepts has the accept URI of each route.
+	Rules      []*wire.Rules // Rules has the access rules of each route, in the same order.
+	Continues  bool          // Continues is set if the service can take over open sessions.
 
-	Allow, Deny []netip.Prefix // networks of its clients
+	Allow, Deny []netip.Prefix // These are the networks from which clients may and may not connect.
 }
 
-// Outlook describes g, which has not been started.
+// Plan describes the services, addresses and certificates of g, which need not be running.
 func (g *Generation) Plan() *Plan {
 	o := &Plan{Release: g.Release, Config: g.Config.Files(), Realms: catalog.RealmsOf(g.Config), Reads: formats.State.Reads}
 	for _, s := range g.Services.All() {
@@ -81,14 +80,14 @@ func (g *Generation) Plan() *Plan {
 	return o
 }
 
-// An plannedAccept is one accept of a service.
+// A plannedAccept refers to one accept URI of a planned service.
 type plannedAccept struct {
 	service *ServicePlan
 	index   int
 }
 
-// successors returns what would go on with the conversations of an accept, by service name and accept URI. The name ""
-// stands for any other service.
+// successors indexes the planned accepts by service name and accept URI. Each is also listed under the name "", for
+// sessions whose URI now belongs to another service.
 func (o *Plan) successors() map[[2]string]plannedAccept {
 	next := make(map[[2]string]plannedAccept)
 	for i := range o.Services {
@@ -113,12 +112,12 @@ func (o *Plan) SnapshotVersion() byte {
 	return max(formats.State.Writes, min(o.Reads, formats.State.Reads))
 }
 
-// Warnings returns what an upgrade to o would survive, but the next start of its program would not.
+// Warnings returns the problems that would not stop the upgrade, but would make the next restart fail.
 func (o *Plan) Warnings() []string {
 	i := slices.IndexFunc(o.Blocked, accept.Blocked.IsDenied)
 	if i < 0 {
 		return nil
 	}
-	program, _ := process.Program() // the rehearsal has needed it too
+	program, _ := process.Program() // This has succeeded before, when the plan was requested.
 	return []string{fmt.Sprintf("the new binary inherits port %d, but could not open it at its next start; %s", o.Blocked[i].Port, process.CapabilityRemedy(program))}
 }

@@ -67,7 +67,7 @@ func Commit(ctx context.Context, old, next Generation, hooks Hooks) (api.Reload,
 // switchGenerations binds the new addresses, and then gives all new clients to next. It returns how long the loops were paused.
 func switchGenerations(old, next Generation, hooks Hooks) (pause time.Duration, err error) {
 	routes, realms := old.Services.DescribeRoutes(), catalog.RealmsOf(old.Config)
-	next.Services.ClearPacing(routes)
+	next.Services.ClearRateLimits(routes)
 	next.Migration.Prepare(realms)
 
 	unlock := hooks.LockRoutes()
@@ -94,13 +94,13 @@ func switchGenerations(old, next Generation, hooks Hooks) (pause time.Duration, 
 	return pause, nil
 }
 
-// retireRoutes marks the old routes, whose descriptions are given, so that [migration] moves their conversations.
+// retireRoutes marks each old route as replaced, so that package migration moves its sessions.
 func retireRoutes(old Generation, described []wire.Route, realms map[string]*wire.Realm) {
 	retired := migration.RetiredRoutes(described, realms)
 	for i, route := range old.Services.Routes() {
 		route.Retire(retired[i])
 	}
 	if bridge := old.Listeners.Bridge; bridge != nil {
-		bridge.Retire(struct{}{}) // it has no rules, and nothing to migrate
+		bridge.Retire(struct{}{}) // The route of KAAZING's bridge pages has no rules and no sessions.
 	}
 }

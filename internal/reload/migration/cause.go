@@ -7,13 +7,14 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Cause is why a client may not stay. One who is certainly not admitted any more is told
-// so; others, about whom only a new handshake can tell, are told to come back.
+// A Cause is the close code and reason with which a reload or an upgrade closes a client. A client that is certainly
+// rejected gets 1008 (policy violation). If only a new handshake can tell, it gets 1012 (service restart) and reconnects.
 type Cause struct {
 	Code   wsproto.Code
 	Reason string
 }
 
+// These are the causes for which a new configuration closes a client. They are compared by address.
 var (
 	OriginDenied         = Cause{wsproto.CodePolicyViolation, "origin not allowed any more"}
 	UserDenied           = Cause{wsproto.CodePolicyViolation, "user not admitted any more"}
@@ -24,10 +25,12 @@ var (
 	LoginChanged         = Cause{wsproto.CodeServiceRestart, "logins have changed"}
 	CertificateNeeded    = Cause{wsproto.CodeServiceRestart, "certificate needed"}
 	ServiceTypeChanged   = Cause{wsproto.CodeServiceRestart, "service has another type"}
-	notContinued         = Cause{wsproto.CodeServiceRestart, "service could not go on"} // known only when it has tried
-	ServiceRemoved       = Cause{wsproto.CodeGoingAway, serviceRemoved}
+	// The new service has failed to take the session over.
+	notContinued   = Cause{wsproto.CodeServiceRestart, "service could not go on"}
+	ServiceRemoved = Cause{wsproto.CodeGoingAway, serviceRemoved}
 )
 
+// closeCauses lists the causes that a [RuleChange] can report.
 var closeCauses = []*Cause{&OriginDenied, &UserDenied, &OriginsChanged, &LoginNeeded, &LoginChanged, &CertificateNeeded, &ServiceTypeChanged}
 
 // isAboutAccess reports whether the client is closed because the rules of admission have changed.
@@ -38,15 +41,15 @@ func (f *Cause) isAboutAccess() bool {
 // requestCut is the Cause of a request that no snapshot can hold, and that has not finished in time. It has no close code.
 var requestCut = Cause{Reason: "requests that took too long"}
 
-// snapshot describes a conversation for the new process, or says why that cannot continue it. The reload and its dry run
-// both decide by it. Both results are nil if there is nothing to continue: the conversation is over, or it is a request
-// that the new process serves from its beginning.
+// SnapshotSession saves a session for the new process, or returns why it has to be closed. An upgrade and its dry run both
+// use it. Both results are nil if there is nothing to save: the session is over, or it is a request that the new process
+// serves again from its start.
 func SnapshotSession(w *session.Worker, c session.Session, p *accept.Passage) (*session.Kept, *Cause) {
 	streams := len(p.Streams)
 	p.Refused = ""
 	k, ok := w.Keep(c, p)
 	if ok && k != nil && k.What != nil {
-		if k.Carrier == session.Requests { // upgraded or not
+		if k.Carrier == session.Requests { // This includes a request that has been upgraded to a WebSocket.
 			k.Target, _ = front.TargetOf(c)
 		}
 		return k, nil
@@ -63,5 +66,5 @@ func SnapshotSession(w *session.Worker, c session.Session, p *accept.Passage) (*
 	return nil, &Cause{wsproto.CodeServiceRestart, k.Carrier.String()}
 }
 
-// serviceRemoved is why conversations end whose service is not in the configuration any more.
+// serviceRemoved is the close reason for sessions whose service is no longer configured.
 const serviceRemoved = "service removed"

@@ -19,59 +19,67 @@ func (m *Migration) Check(w *session.Worker, c session.Session, from *RetiredRou
 	return why
 }
 
-// judge returns why c, whose route has the successor s, cannot go on, and the successor whose route is the cause. why is nil
-// if c can go on. A reload and its dry run both decide by it.
+// check returns why c must be closed, or nil if it can stay. s is the successor of its route, and by is the successor
+// whose rules reject it.
 func (m *Migration) check(w *session.Worker, c session.Session, s *successor) (by *successor, why *Cause) {
 	if s.route != nil {
-		if why = cmp.Or(m.connectionCloseReason(c, &s.route.Route), closeReason(w, c, s.change, s.continues)); why != nil {
+		why = cmp.Or(m.connectionCloseReason(c, &s.route.Route), closeReason(w, c, s.change, s.continues))
+		if why != nil {
 			return s, why
 		}
 	}
-	if by, why = m.checkOtherRoutes(w, c, s); why == nil && s.route == nil {
+	by, why = m.checkOtherRoutes(w, c, s)
+	if why == nil && s.route == nil {
 		return s, &ServiceRemoved
 	}
 	return by, why
 }
 
-// checkOtherRoutes is judge by the other routes whose rules apply to the request of c now, as that of a new service below the
-// path of its own. A client that they admit stays with its own service.
+// checkOtherRoutes checks c against any further route whose rules now apply to its request, such as that of a new service
+// with a longer path. A client that they admit stays with its own service.
 func (m *Migration) checkOtherRoutes(w *session.Worker, c session.Session, s *successor) (by *successor, why *Cause) {
 	found, owners := m.reassess().RoutesOf(c, s.route)
 	for _, to := range append([]*front.Route{found}, owners...) {
 		if to == nil || to == s.route {
 			continue
 		}
-		k := otherRoute{s.from, to, to.Balancer != nil && to == found || hasPassedOwner(w, c, to)}
+		cameByBalancer := to.Balancer != nil && to == found
+		k := otherRoute{s.from, to, cameByBalancer || hasPassedOwner(w, c, to)}
 		by = m.successorBy(k, func() *successor { return m.newOtherSuccessor(k) })
-		if why = cmp.Or(m.connectionCloseReason(c, &k.to.Route), closeReason(w, c, by.change, true)); why != nil {
+		why = cmp.Or(m.connectionCloseReason(c, &k.to.Route), closeReason(w, c, by.change, true))
+		if why != nil {
 			return by, why
 		}
 	}
 	return nil, nil
 }
 
-// hasPassedOwner reports whether r has admitted c as one of its owners. An upgrade finds the owners anew, also for a client that
-// release 1.5.0 has let in without their login.
+// hasPassedOwner reports whether c has already passed the rules of r, as a further route that its path may match. It also
+// requires the login, because release 1.5.0 admitted clients without one.
 func hasPassedOwner(w *session.Worker, c session.Session, r *front.Route) bool {
 	isSame := func(o *session.Route) bool { return o.Accept == r.Accept }
-	return slices.ContainsFunc(session.OwnersOf(c), isSame) && (r.Guard == nil || w.UserOf(c) != "")
+	if !slices.ContainsFunc(session.OwnersOf(c), isSame) {
+		return false
+	}
+	return r.Guard == nil || w.UserOf(c) != ""
 }
 
 func (m *Migration) reassess() accept.Reassessment {
 	return accept.Reassessment{Listeners: m.o.Listeners}
 }
 
-// A detour leads from a retired route to another one than its successor.
+// An otherRoute pairs a retired route with a new route that does not replace it, but whose rules apply to some of its
+// clients.
 type otherRoute struct {
 	from     *RetiredRoute
 	to       *front.Route
-	isPassed bool // the client has passed that route on the way to its own
+	isPassed bool // isPassed is set if the client had to pass the rules of that other route when it connected.
 }
 
-// newOtherSuccessor returns a successor that only reviews and counts clients.
+// newOtherSuccessor returns a successor that checks clients and counts those that it closes, but takes none over.
 func (m *Migration) newOtherSuccessor(k otherRoute) *successor {
 	before, now := k.from.route.Rules, m.o.Services.RulesOf(k.to)
-	now.Type = "" // it takes nobody over
+	now.Type = "" // The service type does not matter, since no session moves there.
 	i := slices.IndexFunc(k.from.all, func(r wire.Route) bool { return r.Accept == k.to.Accept })
 	if i >= 0 && k.isPassed {
 		before = k.from.all[i].Rules
@@ -81,8 +89,8 @@ func (m *Migration) newOtherSuccessor(k otherRoute) *successor {
 	return s
 }
 
-// closeReason returns why a conversation cannot go on with the successor of its route, or nil. v is the review of that route;
-// continues says whether its service takes over conversations.
+// closeReason returns why a session cannot move to its new route, or nil. v is the change of the route's rules, and
+// continues says whether the new service can take over sessions.
 func closeReason(w *session.Worker, c session.Session, v *RuleChange, continues bool) *Cause {
 	switch {
 	case session.IsRequest(c):
@@ -93,7 +101,7 @@ func closeReason(w *session.Worker, c session.Session, v *RuleChange, continues 
 		return nil
 	}
 	k := &session.Kept{User: w.UserOf(c), Origin: session.OriginOf(c)}
-	if !v.sameType() { // which only works between two messages
+	if !v.sameType() { // A session can change its service type only between two messages.
 		if whole, _ := w.Keep(c, session.Inspection{}); whole != nil {
 			k.Paused, k.What = whole.Paused, whole.What
 		}
@@ -101,7 +109,7 @@ func closeReason(w *session.Worker, c session.Session, v *RuleChange, continues 
 	return v.CheckSession(k)
 }
 
-// connectionCloseReason returns nil unless the certificate or the network of the client of c disqualifies it for r.
+// connectionCloseReason returns a cause if r rejects the client's certificate or IP address, and otherwise nil.
 func (m *Migration) connectionCloseReason(c session.Session, r *session.Route) *Cause {
 	if why := certificateCloseReason(c, m.o.Listeners); why != nil {
 		return why
@@ -112,7 +120,7 @@ func (m *Migration) connectionCloseReason(c session.Session, r *session.Route) *
 	return nil
 }
 
-// certificateCloseReason returns nil unless the client of c has shown a certificate that ls do not trust.
+// certificateCloseReason returns a cause if the listeners no longer trust the client's certificate, and otherwise nil.
 func certificateCloseReason(c session.Session, ls *accept.Listeners) *Cause {
 	if !ls.VerifiesClients() {
 		return nil

@@ -35,10 +35,10 @@ func New(o Options) *Migration { return &Migration{o: o} }
 type RetiredRoute struct {
 	route  wire.Route
 	realms map[string]*wire.Realm
-	all    []wire.Route // of its generation
+	all    []wire.Route // all has every route of the same generation.
 }
 
-// RetiredRoutes describes the routes of a generation to the next one.
+// RetiredRoutes returns a [RetiredRoute] for each route of the old generation.
 func RetiredRoutes(all []wire.Route, realms map[string]*wire.Realm) (list []*RetiredRoute) {
 	for _, r := range all {
 		list = append(list, &RetiredRoute{r, realms, all})
@@ -46,32 +46,32 @@ func RetiredRoutes(all []wire.Route, realms map[string]*wire.Realm) (list []*Ret
 	return list
 }
 
-// A migration moves the conversations of retired routes to the services of one generation, and closes those that its
+// A Migration moves the sessions of retired routes to the services of a new generation, and closes those that its
 // configuration does not admit. No connection changes its loop or its backend.
 type Migration struct {
 	o Options
 
-	mu         sync.Mutex // serializes the creation of successors, which loops do on first use
+	mu         sync.Mutex // mu serializes the creation of successors, which loops do on first use.
 	realms     map[string]*wire.Realm
-	successors sync.Map // maps a *RetiredRoute or a detour to its *successor
+	successors sync.Map // successors maps a *RetiredRoute or an otherRoute to its *successor.
 }
 
 const (
-	// migrateInterval is how often a conversation that is waiting for a backend is asked again to move.
+	// migrateInterval is the time between attempts to move a session that is still connecting to its backend.
 	migrateInterval = 250 * time.Millisecond
 	// withdrawnGrace is how long a request has to finish if its client is not admitted any more.
 	withdrawnGrace = time.Second
 )
 
-// prepare compares the users of all realms, so that no loop has to.
+// Prepare compares the old login realms with the new ones ahead of time, because that is too slow for an event loop.
 func (m *Migration) Prepare(before map[string]*wire.Realm) {
 	m.realms = catalog.RealmsOf(m.o.Config)
 	for name, was := range before {
-		was.Equal(m.realms[name]) // caches its result
+		was.Equal(m.realms[name]) // Equal caches its result for the loops.
 	}
 }
 
-// successorOf returns where the conversations of a retired route go on, and nil for any other route.
+// successorOf returns the successor of r, or nil if r is not retired.
 func (m *Migration) successorOf(r *session.Route) *successor {
 	retired, _ := r.Retired()
 	t, ok := retired.(*RetiredRoute)
@@ -112,20 +112,21 @@ func (m *Migration) Replacement(r *session.Route) (next *front.Route, isRetired 
 	return nil, false
 }
 
-// run calls move for all conversations and requests, a few in each turn of a loop, and returns how many it closes, by reason.
+// Run calls Move for all sessions and requests, a few in each iteration of a loop. It returns how many were closed, by
+// reason.
 func (m *Migration) Run() map[string]int {
 	_ = session.WalkAll(context.Background(), m.o.Traffic.Sessions, func(w *session.Worker, c session.Session) bool {
 		m.Move(w, c)
 		return true
-	}) // the loops stop only after the reload
+	}) // The walk cannot fail, since the loops do not stop during a reload.
 	m.CloseUntrusted()
 	closed := make(map[string]int)
 	countEndings(m.o.Log, m.usedSuccessors(), closed)
 	return closed
 }
 
-// move reassigns c to its new route or closes it, if its present route is retired. It tries again later if c is connecting to
-// a backend. It runs on the loop of w.
+// Move reassigns c to its new route or closes it, if its present route is retired. It tries again later if c is connecting
+// to a backend. It runs on the loop of w.
 func (m *Migration) Move(w *session.Worker, c session.Session) {
 	s := m.successorOf(c.Route())
 	if s == nil {
@@ -133,12 +134,16 @@ func (m *Migration) Move(w *session.Worker, c session.Session) {
 	}
 	about, open := w.About(c)
 	isBridge := c.Kind() == session.KindBridge || c.Kind() == session.KindResumable
-	if !open || about.Fenced && !isBridge {
+	isCutOff := about.Fenced && !isBridge
+	if !open || isCutOff {
 		return
 	}
 	switch by, why := m.check(w, c, s); {
 	case about.Closing:
-		if why != nil && (why.isAboutAccess() || why == &ServiceRemoved && !isBridge) { // its bytes pass for as long as it ignores the Close frame
+		// A client that ignores the Close frame could keep sending, so a rejected one is cut off.
+		hasLostAccess := why != nil && why.isAboutAccess()
+		hasLostService := why == &ServiceRemoved && !isBridge
+		if hasLostAccess || hasLostService {
 			session.Revoke(c, session.ByLogin, why.Code, why.Reason)
 		}
 	case why != nil:
@@ -149,7 +154,8 @@ func (m *Migration) Move(w *session.Worker, c session.Session) {
 	}
 }
 
-// end closes c because of the route next, which is nil if its service is removed. A request gets some time to finish.
+// end closes c, which the route next has rejected. next is nil if the service was removed. A request gets some time to
+// finish.
 func (m *Migration) end(w *session.Worker, c session.Session, next *front.Route, why *Cause) {
 	closeNow := IfOpen(w, c, func() {
 		session.CutStream(c, why.Code, why.Reason)
@@ -171,8 +177,8 @@ func (m *Migration) end(w *session.Worker, c session.Session, next *front.Route,
 	w.Loop.After(max(m.o.Config.Gateway.DrainTimeout, withdrawnGrace), closeNow)
 }
 
-// outlivesService reports whether c is a request that may finish although its service is removed. One that no backend has
-// yet may only if the configuration still has a route for it.
+// outlivesService reports whether c is a request that may finish although its service was removed. A request that still
+// waits for a backend may do so only if some new route matches it.
 func (m *Migration) outlivesService(c session.Session) bool {
 	if c.Kind() != session.KindRequest {
 		return false
@@ -181,10 +187,10 @@ func (m *Migration) outlivesService(c session.Session) bool {
 	return found != nil || !c.IsWaiting()
 }
 
-// withdraw ends a conversation whose client the route r does not admit.
+// withdraw closes a session whose client the route r no longer admits.
 func (m *Migration) withdraw(c session.Session, r *session.Route, why *Cause) {
 	end := session.ByLogin
-	if why == &AddressDenied { // which has a report of its own
+	if why == &AddressDenied { // A denied address is reported as a client limit, and not as a failed login.
 		end = session.ByServer
 		client := m.reassess().AddressOf(c)
 		r.Options.Limited(client, r.Options.Clients.Denies(client.Addr()), session.Disconnected)
@@ -192,8 +198,8 @@ func (m *Migration) withdraw(c session.Session, r *session.Route, why *Cause) {
 	front.RevokeWithGrace(c, end, why.Code, why.Reason, withdrawnGrace)
 }
 
-// CloseUntrusted ends the conversations of clients whose certificate has lost its authority, and after their grace
-// every other connection with such a certificate: idle ones, HTTP/2 and tunnels. It does not wait.
+// CloseUntrusted closes the sessions whose client certificate is no longer trusted. After a grace period it aborts every
+// other connection with such a certificate, such as idle ones, HTTP/2 and tunnels. It does not wait.
 func (m *Migration) CloseUntrusted() {
 	ls := m.o.Listeners
 	if !ls.VerifiesClients() {
@@ -222,5 +228,5 @@ func IfOpen(w *session.Worker, c session.Session, fn func()) func() {
 	}
 }
 
-// CloseGrace is how long a reload waits for the closing handshakes of the WebSockets that it evicts.
+// CloseGrace is how long a reload or an upgrade waits for the closing handshakes of the WebSockets that it closes.
 const CloseGrace = 100 * time.Millisecond

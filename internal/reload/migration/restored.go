@@ -19,7 +19,7 @@ type RestoredRoutes struct {
 
 // RestoreRoutes finds the successor of each route in the snapshot s.
 func (m *Migration) RestoreRoutes(s *wire.State) *RestoredRoutes {
-	m.o.Services.ClearPacing(s.Routes)
+	m.o.Services.ClearRateLimits(s.Routes)
 	list, realms := make([]*successor, len(s.Routes)), catalog.RealmsOf(m.o.Config)
 	serviceOf := m.o.Traffic.ServiceOf
 	for i, from := range RetiredRoutes(s.Routes, s.Realms) {
@@ -54,8 +54,8 @@ func (r *RestoredRoutes) CountClosed(closed map[string]int) int {
 	return countEndings(r.migration.o.Log, slices.Concat(r.successors, r.migration.usedSuccessors()), closed)
 }
 
-// reviewRestored ends the conversations of w that an upgrade has brought and that their connection or their target
-// disqualifies, which [successor.assignRoute] cannot see. It runs before any of them has had a turn.
+// CloseRejected closes the restored sessions of w that are rejected for their certificate, their address or the rules of
+// another route. ForSession cannot check those, as it has no connection yet. It must run before any of the sessions does.
 func (r *RestoredRoutes) CloseRejected(w *front.Worker) {
 	m := r.migration
 	successors := make(map[*session.Route]*successor)
@@ -80,19 +80,21 @@ func (r *RestoredRoutes) CloseRejected(w *front.Worker) {
 	}
 }
 
-// A parting is the service of conversations that end with a reload.
+// A closingService closes every session that it is given. It stands in for the real service when a restored session is
+// rejected.
 type closingService struct {
 	Cause
-	from session.Service // nil if it is gone too
+	from session.Service // from is the real service, or nil if that cannot take the session over.
 }
 
-// Open implements [session.Service], for those whose handshake has ended meanwhile.
+// Open implements [session.Service]. It closes a client whose handshake completes after the upgrade.
 func (p closingService) Open(ch session.Channel, _ *session.Request) session.Receiver {
 	ch.Close(p.Code, p.Reason)
 	return nil
 }
 
-// Continue implements [session.Continuer]: the service says goodbye to a back end.
+// Continue implements [session.Continuer]. The real service restores the session first, so that its backend is closed
+// cleanly too.
 func (p closingService) Continue(ch session.Channel, kept any, pass session.Passage) (recv session.Receiver) {
 	if s, ok := p.from.(session.Continuer); ok {
 		recv = s.Continue(ch, kept, pass)
@@ -107,8 +109,8 @@ func (p closingService) Continue(ch session.Channel, kept any, pass session.Pass
 	return recv
 }
 
-// CloseCause is for relays, which have no receiver that a service could close.
+// CloseCause returns the close code and reason for a relayed connection, which never passes through Open or Continue.
 func (p closingService) CloseCause() (wsproto.Code, string) { return p.Code, p.Reason }
 
-// removedRoute closes the restored conversations whose route an earlier reload had removed.
+// removedRoute closes the restored sessions whose route an earlier reload had removed.
 var removedRoute = &front.Route{Route: session.Route{Service: closingService{Cause: ServiceRemoved}}}

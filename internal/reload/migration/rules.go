@@ -11,72 +11,86 @@ import (
 	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
-// A review finds the clients of a route who may not stay, now that its rules are others.
+// A RuleChange holds the old and new access rules of a route, and finds the clients that may not stay. Nil means no
+// change.
 type RuleChange struct {
 	before, now *wire.Rules
-	was, realm  *wire.Realm // in which clients had to log in, and have to now
+	was, realm  *wire.Realm // These are the route's old and new login realms.
 }
 
-// CompareRules returns nil when nothing has changed for the clients of a route.
+// CompareRules returns the change between a route's old and new rules, or nil if it can affect no client.
 func CompareRules(before, now *wire.Rules, realms, realmsNow map[string]*wire.Realm) *RuleChange {
-	if before == nil || now == nil { // another release does not say
+	if before == nil || now == nil { // An early release has not saved its rules.
 		return nil
 	}
 	v := &RuleChange{before, now, realms[before.Realm], realmsNow[now.Realm]}
-	same := now.Realm == "" || v.was.Equal(v.realm) && catalog.HasRoles(before.Roles, now.Roles)
-	if same && !v.hasNewAuthServer() && v.sameOrigins() && (before.Certificate || !now.Certificate) && v.sameType() {
+	if v.keepsLogins() && !v.hasNewAuthServer() && v.sameOrigins() && !v.needsNewCertificate() && v.sameType() {
 		return nil
 	}
 	return v
 }
 
-// hasNewAuthServer reports whether clients need the consent of a server that has not been asked about them.
+// keepsLogins reports whether every client that had a valid login, or needed none, is still admitted.
+func (v *RuleChange) keepsLogins() bool {
+	if v.now.Realm == "" {
+		return true
+	}
+	return v.was.Equal(v.realm) && catalog.HasRoles(v.before.Roles, v.now.Roles)
+}
+
+// needsNewCertificate reports whether the route has begun to require a client certificate.
+func (v *RuleChange) needsNewCertificate() bool { return v.now.Certificate && !v.before.Certificate }
+
+// hasNewAuthServer reports whether the route has a forward authentication server that has not checked its current clients.
 func (v *RuleChange) hasNewAuthServer() bool {
 	return v.now.AuthServer != "" && v.now.AuthServer != v.before.AuthServer
 }
 
-// sameType also holds when it is not known.
+// sameType reports whether the service type is unchanged or unknown.
 func (v *RuleChange) sameType() bool {
 	return v.before.Type == v.now.Type || v.before.Type == "" || v.now.Type == ""
 }
 
-// sameOrigins compares texts, in which an empty list is like none.
+// sameOrigins reports whether the origin policy is unchanged. It compares digests, so that empty and nil lists are equal.
 func (v *RuleChange) sameOrigins() bool {
 	return catalog.Digest(*v.before.Origins) == catalog.Digest(*v.now.Origins)
 }
 
-// of returns nil for a client who may stay.
+// CheckSession returns why the new rules close the session k, or nil if it may stay.
 func (v *RuleChange) CheckSession(k *session.Kept) *Cause {
 	if v == nil {
 		return nil
 	}
-	if v.now.Certificate && !v.before.Certificate {
+	if v.needsNewCertificate() {
 		return &CertificateNeeded
 	}
 	if f := v.checkOrigin(k.Origin); f != nil || isInInnerHandshake(k) {
 		return f
 	}
-	if f := v.checkUser(k.User); f != nil || v.sameType() || v.now.Continues && !k.Busy() {
+	if f := v.checkUser(k.User); f != nil || v.sameType() {
 		return f
+	}
+	if v.now.Continues && !k.Busy() {
+		return nil
 	}
 	return &ServiceTypeChanged
 }
 
-// CheckRequest is of for an HTTP request in flight, which needs nothing of the new service.
+// CheckRequest returns why the new rules reject an HTTP request in flight, or nil. page is its Origin header. The service
+// type does not matter, since the request finishes with the old service.
 func (v *RuleChange) CheckRequest(user, page string) *Cause {
 	switch {
 	case v == nil:
 		return nil
-	case v.now.Certificate && !v.before.Certificate:
+	case v.needsNewCertificate():
 		return &CertificateNeeded
-	case v.checkOrigin(page) == &OriginDenied: // a page that is only allowed other methods than GET is "unsure"
+	case v.checkOrigin(page) == &OriginDenied: // Only a certain denial counts: the origin may be allowed for other methods than GET.
 		return &OriginDenied
 	}
 	return v.checkUser(user)
 }
 
-// shakes reports whether a client is still in the vendor's inner handshake, in which it is asked
-// for its login.
+// isInInnerHandshake reports whether a client is still in KAAZING's extended handshake, and so has not logged in yet.
 func isInInnerHandshake(k *session.Kept) bool {
 	ws, ok := k.What.(*websocket.KeptWebSocket)
 	if ok {
@@ -90,11 +104,11 @@ func (v *RuleChange) checkOrigin(page string) *Cause {
 	case page == "" || v.sameOrigins() || allows(v.now.Origins, page):
 		return nil
 	case v.now.Origins.CoversPage(page):
-		if !allows(v.before.Origins, page) { // so it has connected to its own host
+		if !allows(v.before.Origins, page) { // The old list lacked the origin too, so this was a same-origin request.
 			return nil
 		}
 		return &OriginsChanged
-	case page == session.OtherOrigin || !allows(v.before.Origins, page): // a balancer has let it in
+	case page == session.OtherOrigin || !allows(v.before.Origins, page): // The origin is unknown, or a balancer has admitted it.
 		return &OriginsChanged
 	}
 	return &OriginDenied
@@ -126,7 +140,8 @@ func (v *RuleChange) checkUser(name string) *Cause {
 		return nil
 	case v.realm.Files:
 		return &UserDenied
-	case slices.Equal(before.Roles, now.Roles) && catalog.HasRoles(v.before.Roles, v.now.Roles): // others come from a server
+		// A login server has granted the remaining roles.
+	case slices.Equal(before.Roles, now.Roles) && catalog.HasRoles(v.before.Roles, v.now.Roles):
 		return nil
 	}
 	return &LoginChanged

@@ -10,17 +10,17 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A successor says what becomes of the conversations of one old route, after a reload or an upgrade.
+// A successor says what becomes of the sessions of one old route, after a reload or an upgrade.
 type successor struct {
 	from      *RetiredRoute
-	route     *front.Route             // the new route; nil if the configuration has none for them
-	change    *RuleChange              // finds the clients that the new route does not admit; nil if no change concerns them
-	continues bool                     // the service of route takes over conversations, if it has any
-	site      session.ClaimHolder      // that service, if it counts requests with their backends
-	endings   map[*Cause]*closingRoute // the routes of the conversations that are closed, by close code and reason
+	route     *front.Route             // route is the new route, or nil if the service was removed.
+	change    *RuleChange              // change is nil if the new rules affect no client.
+	continues bool                     // continues is set if the new service can take over open sessions.
+	site      session.ClaimHolder      // site is the new service, if it counts requests toward backend limits.
+	endings   map[*Cause]*closingRoute // endings has a route for each cause for which sessions may be closed.
 }
 
-// An ending counts the conversations that are closed for one reason. An upgrade restores them on its route, whose service
+// A closingRoute counts the sessions that are closed for one cause. An upgrade restores them on this route, whose service
 // closes them at once.
 type closingRoute struct {
 	front.Route
@@ -41,9 +41,10 @@ func newSuccessor(l *catalog.Catalog, from *RetiredRoute, realmsNow map[string]*
 	return s
 }
 
-// setChange gives s its review, which may be nil, and an ending for each result of that.
+// setChange records the change of rules, which may be nil, and adds a closing route for each cause that it can report.
 func (s *successor) setChange(v *RuleChange) {
-	if s.change = v; v != nil {
+	s.change = v
+	if v != nil {
 		for _, f := range closeCauses {
 			s.addEnding(f, s.route)
 		}
@@ -53,7 +54,7 @@ func (s *successor) setChange(v *RuleChange) {
 func (s *successor) addEnding(f *Cause, r *front.Route) {
 	from := r.Service
 	if s.change != nil && !s.change.sameType() {
-		from = nil // it would begin with the client
+		from = nil // A service of another type would treat the client as a new one.
 	}
 	e := &closingRoute{Route: front.Route{
 		Route:  session.Route{Accept: r.Accept, Name: r.Name, Path: r.Path, Options: r.Options, Service: closingService{*f, from}},
@@ -62,7 +63,7 @@ func (s *successor) addEnding(f *Cause, r *front.Route) {
 	s.endings[f] = e
 }
 
-// assignRoute returns the route on which an upgrade restores a conversation: the new one, or an [ending], which counts it.
+// assignRoute returns the route on which an upgrade restores a session: the new one, or a [closingRoute], which counts it.
 func (s *successor) assignRoute(k *session.Kept) *front.Route {
 	f := &ServiceRemoved
 	if s.route != nil {
@@ -76,7 +77,7 @@ func (s *successor) assignRoute(k *session.Kept) *front.Route {
 	return &e.Route
 }
 
-// countClosed notes that a client is closed.
+// countClosed counts a client that is closed for the given cause.
 func (s *successor) countClosed(why *Cause) {
 	if e := s.endings[why]; e != nil {
 		e.clients.Add(1)
@@ -85,7 +86,7 @@ func (s *successor) countClosed(why *Cause) {
 	}
 }
 
-// countAt notes that a client of r is closed for a reason that no [review] finds.
+// countAt counts a closed client in the counters of r, for the causes that have no [closingRoute].
 func countAt(r *session.Route, why *Cause) {
 	switch why {
 	case &notContinued:
@@ -105,8 +106,7 @@ func (s *successor) routeForCounters() *session.Route {
 	return &s.route.Route
 }
 
-// countEndings adds the clients that a change has cost the connection to closed, by reason, and
-// returns their number.
+// countEndings logs the clients that the successors have closed, adds them to closed by reason, and returns their number.
 func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (all int) {
 	count := func(r *front.Route, f *Cause, n int64) {
 		if n > 0 {
@@ -120,7 +120,7 @@ func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (a
 			count(&e.Route, f, e.clients.Load())
 		}
 		if s.route != nil {
-			count(s.route, &notContinued, s.route.Lost.Swap(0)) // several may have this successor
+			count(s.route, &notContinued, s.route.Lost.Swap(0)) // Swap avoids counting twice if several old routes lead here.
 			count(s.route, &AddressDenied, s.route.Denied.Swap(0))
 			count(s.route, &CertificateUntrusted, s.route.Untrusted.Swap(0))
 		}
@@ -128,7 +128,8 @@ func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (a
 	return all
 }
 
-// continues reports whether the service can take over the conversations of its predecessor, if it has any.
+// adoptsSessions reports whether s can take over the open sessions of its predecessor. An HTTP service has none to take
+// over.
 func adoptsSessions(s *catalog.Service) bool {
 	_, ok := s.Handler.(session.Continuer)
 	return ok || s.Handler == nil

@@ -16,29 +16,30 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A LoopState is a Loop with its columns decoded into slices.
+// A LoopState is the snapshot of one event loop, with its tables decoded into slices.
 type LoopState struct {
 	wire.Loop
 	StreamRows  []accept.KeptStream
 	SessionRows []session.Kept
 	ServiceRows []ServiceState
 
-	// Of a state that is written to a spool.
+	// These fields are used only while the state is written to a spool file.
 	spool        *gob.Encoder
-	spooledFiles []int         // of the conversations that are in it
-	batch        columns.Table // whose memory all batches use in turn
+	spooledFiles []int         // spooledFiles has the descriptors of the sessions that are written already.
+	batch        columns.Table // batch is reused for each write, to save allocations.
 }
 
 // batchSize is the number of rows in a wire.Batch.
 const batchSize = 512
 
-// A keptLent is the field Lent of a stream. All are in one table, which has a message for many clients only once.
+// A keptLent holds the shared buffers in one connection's send queue. They are all saved in one table, so that a broadcast
+// message that is queued for many clients is stored only once.
 type keptLent struct {
 	Stream int
 	Chunks []engine.KeptChunk
 }
 
-// OpenSpool makes l write its streams and conversations to a new file, which the caller has to close.
+// OpenSpool makes l write its streams and sessions to a new file, which the caller has to close.
 func (l *LoopState) OpenSpool() (fd int, err error) {
 	file, err := takeover.NewSpool()
 	if err != nil {
@@ -48,7 +49,7 @@ func (l *LoopState) OpenSpool() (fd int, err error) {
 	return int(file), nil
 }
 
-// add appends a conversation.
+// AddSession appends a session. If a spool file is open, sessions are written to it in batches.
 func (l *LoopState) AddSession(k *session.Kept) error {
 	l.SessionRows = append(l.SessionRows, *k)
 	if l.spool == nil || len(l.SessionRows) < batchSize {
@@ -81,6 +82,7 @@ func (l *LoopState) spoolStreams() error {
 	return nil
 }
 
+// Encode returns the gob encoding of l, after it has written any remaining rows to the spool file.
 func (l *LoopState) Encode() ([]byte, error) {
 	l.Services = columns.Of(l.ServiceRows)
 	if l.spool == nil {
@@ -93,6 +95,7 @@ func (l *LoopState) Encode() ([]byte, error) {
 	return b.Bytes(), err
 }
 
+// Decode fills l from the result of Encode, and from the spool file that this refers to.
 func (l *LoopState) Decode(b []byte) error {
 	if err := decode(b, &l.Loop); err != nil {
 		return err
@@ -127,11 +130,11 @@ func (l *LoopState) readSpool() error {
 		}
 		l.StreamRows[k.Stream].Conn.Lent = k.Chunks
 	}
-	l.Spool = nil // its file is among the UnknownFiles
+	l.Spool = nil // UnknownFiles now lists the spool file, so it gets closed.
 	return err
 }
 
-// conns yields the conn of each stream.
+// Conns iterates over the saved connections.
 func (l *LoopState) Conns(yield func(*engine.Kept) bool) {
 	for i := range l.StreamRows {
 		if !yield(&l.StreamRows[i].Conn) {
@@ -140,7 +143,7 @@ func (l *LoopState) Conns(yield func(*engine.Kept) bool) {
 	}
 }
 
-// files returns the descriptors that the new process inherits with l.
+// Files returns the descriptors that the new process inherits with l.
 func (l *LoopState) Files() []int {
 	list := append(make([]int, 0, len(l.StreamRows)+len(l.spooledFiles)+2), l.spooledFiles...)
 	for k := range l.Conns {
@@ -168,12 +171,13 @@ func appendFiles(list []int, conversations []session.Kept) []int {
 	return list
 }
 
-// A ServiceState is what a service has on a loop besides its conversations.
+// A ServiceState is a service's state on one loop apart from its sessions, such as its idle backend connections.
 type ServiceState struct {
 	Name string
 	What any
 }
 
+// FilesOf returns the descriptors that the saved state of a session or a service refers to.
 func FilesOf(what any) []int {
 	if f, ok := what.(interface{ Files() []int }); ok {
 		return f.Files()

@@ -17,7 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
-// A Snapshot is a state of which nothing is left to read.
+// A Snapshot is the state that an upgrade passes on, with its nested parts decoded.
 type Snapshot struct {
 	*wire.State
 	LoopStates []LoopState     // LoopStates is State.Loops, decoded.
@@ -25,11 +25,11 @@ type Snapshot struct {
 	RestoreErr error           // RestoreErr is set by a component that cannot be restored.
 }
 
-// A Summary is what the new process has to know of a state before it builds a gateway.
+// A Summary is the part of a snapshot that the new process needs before it builds a gateway.
 type Summary struct {
-	Config  conf.Files // with which the gateway goes on
-	Sockets int        // the number of inherited descriptors
-	// FromOlder says that the old program is release 1.6.0 or older, and may fail if it gets the state back.
+	Config  conf.Files // Config has the configuration files to load.
+	Sockets int        // Sockets is the number of inherited descriptors.
+	// FromOlder is set if the old program is release 1.6.0 or older, to which a failed upgrade may be unable to roll back.
 	FromOlder bool
 
 	doors []inherit.Kept
@@ -45,7 +45,7 @@ func (s Summary) AccessPipe(path string) *os.File {
 	return nil
 }
 
-// What the new process allocates until it serves, in bytes: its own memory, and the decoded snapshot.
+// These estimate the bytes that the new process allocates before it serves: a fixed part, and a part for each socket.
 const (
 	restoreBase      = 16 << 20
 	restorePerSocket = 2 << 10
@@ -54,8 +54,8 @@ const (
 // RestoreBytes estimates how much restoring the state allocates, without the data that is queued for slow peers.
 func (s Summary) RestoreBytes() int64 { return restoreBase + restorePerSocket*int64(s.Sockets) }
 
-// Summarize reads the summary of a state. If the new process has returned the state, the previous configuration
-// applies. release is that of this process.
+// Summarize reads the summary of an encoded snapshot. returned means that the upgrade has failed and was rolled back, so
+// the previous configuration applies. release is this program's version, for error messages.
 func Summarize(b []byte, returned bool, release string) (Summary, error) {
 	s, err := readState(b, release)
 	if err != nil {
@@ -68,7 +68,7 @@ func Summarize(b []byte, returned bool, release string) (Summary, error) {
 	return sum, nil
 }
 
-// readState reads a state, but not what its loops and operators go on with: see Read.
+// readState decodes only the top level of a snapshot, and checks its version.
 func readState(b []byte, release string) (*wire.State, error) {
 	s := new(wire.State)
 	if err := decode(b, s); err != nil {
@@ -82,7 +82,8 @@ func readState(b []byte, release string) (*wire.State, error) {
 	return s, nil
 }
 
-// Read is called while the old process can still go on if that fails. release is that of this process.
+// Read decodes a whole snapshot. It changes no socket, so the upgrade can still be rolled back if it fails. release is
+// this program's version, for error messages.
 func Read(b []byte, release string, p *panics.Catcher) (*Snapshot, error) {
 	read, err := readState(b, release)
 	if err != nil {
@@ -110,12 +111,14 @@ func Read(b []byte, release string, p *panics.Catcher) (*Snapshot, error) {
 
 func decode(b []byte, v any) error { return gob.NewDecoder(bytes.NewReader(b)).Decode(v) }
 
-// TakeoverError is told to the operator by the old process, which goes on.
+// TakeoverError returns the error for an operator when release cannot restore a snapshot that the release before has
+// written.
 func TakeoverError(release, before string, why error) error {
 	return fmt.Errorf("release %s cannot take over from release %s: %w; drain the member, and restart it with the new binary", release, before, why)
 }
 
-// UnknownFiles returns the inherited files for which this release has no field.
+// UnknownFiles returns the inherited descriptors that no decoded field refers to, such as those that a later release has
+// added. The caller closes them.
 func (s *Snapshot) UnknownFiles() []int {
 	var known fdSet
 	for _, d := range s.Doors {
@@ -136,7 +139,7 @@ func (s *Snapshot) UnknownFiles() []int {
 	return known.missing(s.Files)
 }
 
-// An fdSet is a set of descriptors. It is faster than a map, as there may be many while clients wait.
+// An fdSet is a set of file descriptors. It is a slice because a map would be slower, and clients wait while it is filled.
 type fdSet []bool
 
 func (s *fdSet) add(files ...int) {
@@ -153,15 +156,18 @@ func (s *fdSet) add(files ...int) {
 // missing returns the files that are not in s.
 func (s fdSet) missing(files []int) (list []int) {
 	for _, fd := range files {
-		if fd >= len(s) || fd >= 0 && !s[fd] {
+		if fd < 0 {
+			continue
+		}
+		if fd >= len(s) || !s[fd] {
 			list = append(list, fd)
 		}
 	}
 	return list
 }
 
-// PipeNetwork marks the pipe of an access log among the [state.Doors]. Every release closes those that it has no use for,
-// and only once it has opened its own access log.
+// PipeNetwork marks an access log's pipe among the inherited listeners in [wire.State].Doors. That is safe with every
+// release: each closes the entries that it does not use, but only after it has opened its own access log.
 const PipeNetwork = "pipe"
 
 // EncodeMonitoring stores s.Monitoring in the state.
@@ -174,8 +180,8 @@ func (s *Snapshot) EncodeMonitoring() error {
 	return nil
 }
 
-// InheritedFiles returns all that the new process gets, and those of files that are still close-on-exec. The new process
-// closes the sockets that are inheritable and not in its snapshot.
+// InheritedFiles returns all descriptors that the new process inherits, and those of files whose close-on-exec flag must
+// still be cleared. conns may include sockets that are not in the snapshot, which the new process closes.
 func InheritedFiles(files []int, conns engine.Inheritable) (all, closeOnExec []int) {
 	var wanted, open fdSet
 	wanted.add(files...)

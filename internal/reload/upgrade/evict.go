@@ -11,11 +11,12 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// findUnsavable adds to lists, by loop, the conversations other than requests that the new process cannot continue, while
-// the loops serve on. It describes only those that match.
+// findUnsavable finds the sessions that no snapshot can hold, and adds them to the list of their loop. It skips HTTP
+// requests, and sessions whose ID does not match. The loops keep serving meanwhile.
 func (u *upgrader) findUnsavable(ctx context.Context, lists [][]eviction, match func(id uint32) bool) {
 	passages := make([]accept.Passage, len(lists))
-	_ = session.WalkAll(context.WithoutCancel(ctx), u.Workers, func(w *session.Worker, c session.Session) bool { // a stopped loop makes the freeze fail
+	// The walk fails only if a loop has stopped, which freezeLoops reports.
+	_ = session.WalkAll(context.WithoutCancel(ctx), u.Workers, func(w *session.Worker, c session.Session) bool {
 		if about, _ := w.About(c); match(about.ID) && !session.IsRequest(c) {
 			p := &passages[w.Index]
 			p.Streams, p.Version = p.Streams[:0], u.version
@@ -27,8 +28,8 @@ func (u *upgrader) findUnsavable(ctx context.Context, lists [][]eviction, match 
 	})
 }
 
-// closeUnsavable closes the conversations of lists with the code after which clients come back, and counts them in closed
-// by reason.
+// closeUnsavable closes the listed sessions with a code that tells clients to reconnect, and counts them in closed by
+// reason.
 func (u *upgrader) closeUnsavable(ctx context.Context, lists [][]eviction, closed map[string]int) {
 	for i, w := range u.Workers {
 		for some := range slices.Chunk(lists[i], session.PerTurn) {
@@ -38,27 +39,27 @@ func (u *upgrader) closeUnsavable(ctx context.Context, lists [][]eviction, close
 	awaitEnd(ctx, u.Workers, lists, time.Now().Add(migration.CloseGrace))
 }
 
-// An eviction is a conversation that a reload ends.
+// An eviction is a session that an upgrade has to close.
 type eviction struct {
 	session.Session
-	id  uint32 // tells it from a later request that reuses its memory
+	id  uint32 // id distinguishes the session from a later one that reuses its memory.
 	why *migration.Cause
 }
 
-// newEviction returns the entry for c, which cannot be continued.
+// newEviction records that c has to be closed for the given cause.
 func newEviction(w *session.Worker, c session.Session, why *migration.Cause) eviction {
 	about, _ := w.About(c)
 	return eviction{c, about.ID, why}
 }
 
-// state reports whether d has yet to end, and whether it has yet to be told to.
+// state reports whether the session still exists (alive), and whether it also has not begun to close (open).
 func (d eviction) state(w *session.Worker) (alive, open bool) {
 	about, alive := w.About(d.Session)
 	alive = alive && about.ID == d.id
 	return alive, alive && !about.Closing
 }
 
-// awaitEnd waits until the conversations of lists have ended, or until deadline.
+// awaitEnd waits until the sessions of lists have ended, or until deadline.
 func awaitEnd(ctx context.Context, loops []*session.Worker, lists [][]eviction, deadline time.Time) {
 	for i, w := range loops {
 		for len(lists[i]) > 0 && ctx.Err() == nil && time.Now().Before(deadline) {
@@ -68,7 +69,7 @@ func awaitEnd(ctx context.Context, loops []*session.Worker, lists [][]eviction, 
 	}
 }
 
-// withoutEnded removes from list the conversations that have ended. It runs on their loop.
+// withoutEnded removes from list the sessions that have ended. It runs on their loop.
 func withoutEnded(w *session.Worker, list []eviction) []eviction {
 	return slices.DeleteFunc(list, func(d eviction) bool {
 		alive, _ := d.state(w)
@@ -76,7 +77,7 @@ func withoutEnded(w *session.Worker, list []eviction) []eviction {
 	})
 }
 
-// evict ends the conversations of list on their loop. It counts those that were not closing already.
+// evict ends the sessions of list on their loop. It counts those that were not closing already.
 func evict(w *session.Worker, list []eviction, end func(session.Session), closed map[string]int) {
 	for _, d := range list {
 		alive, open := d.state(w)
@@ -92,6 +93,6 @@ func evict(w *session.Worker, list []eviction, end func(session.Session), closed
 // onLoop runs fn on the loop of w, unless ctx has ended or the loop has stopped. fn is not running when onLoop returns.
 func onLoop(ctx context.Context, w *session.Worker, fn func()) {
 	if ctx.Err() == nil {
-		_ = session.On(context.WithoutCancel(ctx), w, fn) // a stopped loop makes the freeze fail
+		_ = session.On(context.WithoutCancel(ctx), w, fn) // This fails only if the loop has stopped, which freezeLoops reports.
 	}
 }

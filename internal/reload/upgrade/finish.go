@@ -30,15 +30,19 @@ func (u *upgrader) finishRequests(ctx context.Context) (undo func()) {
 	began, timeout := time.Now(), u.finishTime()
 	wait, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	// Some requests are not listed yet, such as those that wait for a login. Streams that never end by themselves, such as
-	// those of a broadcast, are not worth more time than these.
+	// findUnfinished misses some HTTP/2 requests, such as those that wait for a login. They get a short grace period, and so
+	// do endless streams such as those of a broadcast.
 	asked, servesGRPC := time.Time{}, u.servesGRPC()
 	http2 := func() bool {
-		if !servesGRPC || time.Since(asked) >= accept.UpgradeGrace { // a gRPC client is back at once, and again with HTTP/2
+		// A gRPC client reconnects with HTTP/2 at once, so it gets GOAWAY less often.
+		if !servesGRPC || time.Since(asked) >= accept.UpgradeGrace {
 			asked = time.Now()
 			u.sockets.LeaveHTTP2()
 		}
-		return u.Listeners.Answering() > 0 && (time.Since(began) < accept.UpgradeGrace || u.sockets.IsFlushingHTTP2())
+		if u.Listeners.Answering() <= 0 {
+			return false
+		}
+		return time.Since(began) < accept.UpgradeGrace || u.sockets.IsFlushingHTTP2()
 	}
 	short := accept.UpgradeGrace
 	if servesGRPC {
@@ -51,7 +55,7 @@ func (u *upgrader) finishRequests(ctx context.Context) (undo func()) {
 		}
 		u.awaitUnfinished(wait, open, http2)
 		open.addTo(u.overdue)
-		if time.Since(round) < short { // more may have begun meanwhile, but finishCalls and holdRequests suffice for short ones
+		if time.Since(round) < short { // The requests are short, so the later steps leave enough time for any new ones.
 			break
 		}
 	}
@@ -68,7 +72,7 @@ func (u *upgrader) finishCalls(ctx context.Context) {
 	u.holdClients()
 	wait, cancel := context.WithTimeout(ctx, min(u.finishTime(), maxCallTime))
 	defer cancel()
-	for again := true; again && wait.Err() == nil; { // a call may cross the GOAWAY
+	for again := true; again && wait.Err() == nil; { // A client may start a call before it has seen the GOAWAY.
 		u.sockets.LeaveHTTP2()
 		open := u.findUnfinished(ctx, u.versionToWaitFor())
 		again = open.count() > 0
@@ -76,8 +80,8 @@ func (u *upgrader) finishCalls(ctx context.Context) {
 	}
 }
 
-// versionToWaitFor is the snapshot version whose gaps are worth kz:drain.timeout. Version 1 holds no response in progress,
-// and waiting for all of them would hold up every downgrade.
+// versionToWaitFor returns the snapshot version that decides which requests the upgrade waits for. It is at least 2:
+// version 1 can hold no response in progress, and waiting for all of those would delay every downgrade.
 func (u *upgrader) versionToWaitFor() byte {
 	if u.version == 1 {
 		return 2
@@ -85,57 +89,62 @@ func (u *upgrader) versionToWaitFor() byte {
 	return u.version
 }
 
-// holdRequests has new requests wait until release is called. Operators' streams end in order, and the requests that
-// cannot be continued get [accept.UpgradeGrace], unless they have had their time.
+// holdRequests makes new requests wait until release is called, and ends the Command Center's event streams. Requests that
+// no snapshot can hold get [accept.UpgradeGrace] to finish, unless finishRequests has already waited for them.
 func (u *upgrader) holdRequests(ctx context.Context) (release func()) {
 	releaseSockets, began := u.sockets.Hold(), time.Now()
-	u.Management.EndVisits()
+	u.Management.CancelCenterRequests()
 	wait, cancel := context.WithTimeout(ctx, accept.UpgradeGrace)
 	defer cancel()
 	others := func() bool {
-		return u.Management.HasVisits() || u.sockets.LeaveHTTP2() > 0 && time.Since(began) < migration.CloseGrace
+		if u.Management.HasCenterRequests() {
+			return true
+		}
+		openHTTP2 := u.sockets.LeaveHTTP2()
+		return openHTTP2 > 0 && time.Since(began) < migration.CloseGrace
 	}
-	for again := true; again && wait.Err() == nil; { // in a downgrade, a request is lost from its response head on
+	for again := true; again && wait.Err() == nil; { // In a downgrade, more requests become unsavable as their responses begin.
 		open := u.findUnfinished(ctx, u.version)
 		again = open.count() > 0
 		u.awaitUnfinished(wait, open, others)
 	}
 	return func() {
-		u.Management.AllowVisits()
+		u.Management.AllowCenterRequests()
 		releaseSockets()
 	}
 }
 
 // unfinished are requests that the new process could not continue.
 type unfinished struct {
-	visits [][]eviction // by loop
+	requests [][]eviction // requests has a list of requests for each loop.
 }
 
 func (u *unfinished) count() int {
 	n := 0
-	for _, list := range u.visits {
+	for _, list := range u.requests {
 		n += len(list)
 	}
 	return n
 }
 
 func (u *unfinished) addTo(ids map[uint32]bool) {
-	for _, d := range slices.Concat(u.visits...) {
+	for _, d := range slices.Concat(u.requests...) {
 		ids[d.id] = true
 	}
 }
 
-// findUnfinished lists them, without the overdue ones.
+// findUnfinished lists the requests that a snapshot of that version cannot hold, except those that have had their time to
+// finish.
 func (u *upgrader) findUnfinished(ctx context.Context, version byte) *unfinished {
-	open := &unfinished{visits: make([][]eviction, len(u.Workers))}
-	// A stopped loop makes the freeze fail.
+	open := &unfinished{requests: make([][]eviction, len(u.Workers))}
+	// The walk fails only if a loop has stopped, which freezeLoops reports.
 	_ = session.WalkAll(context.WithoutCancel(ctx), u.Workers, func(w *session.Worker, c session.Session) bool {
 		if !session.IsRequest(c) {
 			return true
 		}
 		if _, why := migration.SnapshotSession(w, c, &accept.Passage{Version: version}); why != nil {
 			if d := newEviction(w, c, why); !u.overdue[d.id] {
-				open.visits[w.Index] = append(open.visits[w.Index], d)
+				open.requests[w.Index] = append(open.requests[w.Index], d)
 			}
 		}
 		return true
@@ -145,11 +154,15 @@ func (u *upgrader) findUnfinished(ctx context.Context, version byte) *unfinished
 
 // awaitUnfinished removes requests from open as they end. It returns when open is empty and busy reports false, or with ctx.
 func (u *upgrader) awaitUnfinished(ctx context.Context, open *unfinished, busy func() bool) {
-	for ctx.Err() == nil && (busy() || open.count() > 0) {
+	for ctx.Err() == nil {
+		isBusy := busy()
+		if !isBusy && open.count() == 0 {
+			return
+		}
 		tasks.Pause(ctx, finishPoll)
 		for i, w := range u.Workers {
-			if len(open.visits[i]) > 0 {
-				onLoop(ctx, w, func() { open.visits[i] = withoutEnded(w, open.visits[i]) })
+			if len(open.requests[i]) > 0 {
+				onLoop(ctx, w, func() { open.requests[i] = withoutEnded(w, open.requests[i]) })
 			}
 		}
 	}
@@ -162,8 +175,8 @@ const (
 	maxQueueTime = 3 * time.Second
 )
 
-// rejectPaced tells the clients that wait for a listen queue to retry, if the next program would let them time out. Those
-// that are in that queue get their responses first.
+// rejectPaced prepares a downgrade to a release that does not pace backend connections. Clients that pacing holds back
+// would time out there, so they are told to retry. It then waits for the handshakes that backends have already queued.
 func (u *upgrader) rejectPaced(ctx context.Context) error {
 	var paced []*upstream.Pool
 	for _, s := range u.Services.All() {

@@ -18,28 +18,29 @@ import (
 	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
-// A frozenLoop is the snapshot of a loop, with what that leaves out.
+// A frozenLoop holds the snapshot of a paused loop, and the sessions that could not be saved.
 type frozenLoop struct {
-	state     []byte // a wire.Loop
+	state     []byte // state is an encoded wire.Loop.
 	files     []int
-	spools    []int // one for each snapshot; files has the latest
+	spools    []int // spools has the spool file of each attempt at a snapshot.
 	stopped   time.Time
 	passage   *accept.Passage
 	evictions []eviction
 	closed    map[string]int
-	refused   []*migration.Cause // of the requests that the new process will not admit again
+	refused   []*migration.Cause // refused has a cause for each request that the new process will reject.
 	err       error
 }
 
-// freezeLoops stops all loops until thaw is called, ends the connections that the new process cannot continue, and puts
-// the others into s. No loop reads meanwhile, so none takes the end of a response at a pipe for that of its body.
+// freezeLoops pauses all loops until thaw is called. It closes the connections that cannot be saved, and saves the others
+// in s. No loop reads meanwhile, so none can mistake a closed internal pipe for the end of a response body.
 func (u *upgrader) freezeLoops(ctx context.Context, s *wire.State, late int, routes routeNumbers) (files []int, thaw func(), err error) {
 	loops := make([]frozenLoop, len(u.Listeners.Workers))
-	var evicts atomic.Bool // rarely; all other reloads take one snapshot
+	var evicts atomic.Bool // This is set in the rare case that connections must be closed and the snapshot repeated.
 	step := func(always bool, fn func(*engine.Loop, *frozenLoop) error) func(*engine.Loop) {
 		return func(l *engine.Loop) {
-			if f := &loops[l.Index()]; f.err == nil && (always || evicts.Load()) {
-				f.err = u.Panics.Run("reload", func() error { return fn(l, f) }) // after a panic the loop would not hear that it may go on
+			isNeeded := always || evicts.Load()
+			if f := &loops[l.Index()]; f.err == nil && isNeeded {
+				f.err = u.Panics.Run("reload", func() error { return fn(l, f) }) // An uncaught panic would leave the loop paused forever.
 			}
 		}
 	}
@@ -48,11 +49,13 @@ func (u *upgrader) freezeLoops(ctx context.Context, s *wire.State, late int, rou
 	thaw, ok := u.sockets.Freeze(ctx, late,
 		step(true, func(l *engine.Loop, f *frozenLoop) error {
 			f.stopped = time.Now()
-			err := keep(l, f)
-			if err == nil && (len(f.evictions) > 0 || f.passage.Incomplete) {
+			if err := keep(l, f); err != nil {
+				return err
+			}
+			if len(f.evictions) > 0 || f.passage.Incomplete {
 				evicts.Store(true)
 			}
-			return err
+			return nil
 		}),
 		step(false, u.evictSessions), settle, step(false, endLeftovers), settle, step(false, keep),
 	)

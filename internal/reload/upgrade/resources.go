@@ -21,8 +21,8 @@ func CheckResources(e *engine.Engine, next *dryrun.Plan) error {
 	return err
 }
 
-// reserveFiles sets aside the descriptors that the new process needs beyond those of this one. Without them it would fail,
-// and so would the return. more is for those that this process has yet to open.
+// reserveFiles reserves the extra descriptors that the new process needs. Without them, both the upgrade and its rollback
+// would fail. more is the number that this process has yet to open.
 func reserveFiles(e *engine.Engine, more int) (release func(), err error) {
 	needed := upgradeFiles + upgradeFilesPerLoop*e.NumLoops() + more
 	release, ok := inherit.Reserve(needed)
@@ -32,7 +32,7 @@ func reserveFiles(e *engine.Engine, more int) (release func(), err error) {
 	return release, nil
 }
 
-// The descriptors that the new process opens while it still has those of the old one.
+// These count the descriptors that the new process opens while it still holds those of the old one.
 const (
 	upgradeFiles        = 8
 	upgradeFilesPerLoop = 2
@@ -44,22 +44,22 @@ const snapshotFiles = 8
 // checkMemory fails if the kernel would kill the process during an upgrade to next.
 func checkMemory(e *engine.Engine, next *dryrun.Plan) error {
 	stats := e.Stats()
-	meter, _ := memory.NewMeter() // without control groups it reads the machine's memory
+	meter, _ := memory.NewMeter() // If there is no cgroup, the meter reads the machine's memory.
 	if usage, err := meter.ReadSystem(stats.Conns); err == nil {
 		return checkFit(next, usage, stats)
 	}
 	return nil
 }
 
-// What an upgrade takes beyond the memory in use, in bytes.
+// These estimate the extra memory that an upgrade needs, in bytes.
 const (
 	upgradeBase      = 4 << 20
 	upgradePerConn   = 1 << 10
-	downgradePerConn = 5 << 10 // version 1 of the snapshot is built in memory, and read without a collector
-	queuedCopies     = 3       // of each byte that waits for a slow peer
+	downgradePerConn = 5 << 10 // Version 1 of the snapshot is built in memory, and read with garbage collection off.
+	queuedCopies     = 3       // Each byte that is queued for a slow peer is copied this often.
 )
 
-// checkFit returns an error if an upgrade to o needs more memory than is free.
+// checkFit returns an error if an upgrade to next needs more memory than is free.
 func checkFit(next *dryrun.Plan, usage memory.Usage, stats engine.Stats) error {
 	perConn := int64(upgradePerConn)
 	if isDowngrade(next) {
@@ -73,6 +73,5 @@ func checkFit(next *dryrun.Plan, usage memory.Usage, stats engine.Stats) error {
 		stats.Conns, (needed+1<<20-1)>>20, usage)
 }
 
-// isDowngrade reports whether the program of o reads only version 1 of the snapshot. It must then be given nothing that
-// version 2 has added.
+// isDowngrade reports whether the program of next reads only version 1 of the snapshot.
 func isDowngrade(next *dryrun.Plan) bool { return next.Reads < 2 }

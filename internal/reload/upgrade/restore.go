@@ -31,7 +31,8 @@ type restorer struct {
 	routes *migration.RestoredRoutes
 }
 
-// restoreConnections continues what the old process has done, and waits until every loop does.
+// Restore takes over the connections in s, and returns once every loop serves them. The result counts the connections that
+// were kept and closed. ok is false if the loops have stopped.
 func Restore(g Generation, o RestoreOptions, s *snapshot.Snapshot) (result api.Reload, ok bool) {
 	u := &restorer{g, o, o.Migration.RestoreRoutes(s.State)}
 	unknownFiles := s.UnknownFiles()
@@ -44,7 +45,8 @@ func Restore(g Generation, o RestoreOptions, s *snapshot.Snapshot) (result api.R
 	each := func(fn func(*engine.Loop, *restoredLoop)) func(*engine.Loop) {
 		return func(l *engine.Loop) {
 			for i := l.Index(); i < len(loops); i += len(u.Listeners.Workers) {
-				_ = u.Panics.Run("reload", func() error { fn(l, &loops[i]); return nil }) // the other connections go on
+				// A panic is logged, and must not cost the other connections.
+				_ = u.Panics.Run("reload", func() error { fn(l, &loops[i]); return nil })
 			}
 		}
 	}
@@ -58,10 +60,10 @@ func Restore(g Generation, o RestoreOptions, s *snapshot.Snapshot) (result api.R
 		}
 	}
 	u.Services.EachPool((*upstream.Pool).HoldQueue)
-	// A request may be for a conversation of another loop.
+	// All loops restore their sessions before any restores requests, since a request may refer to a session on another loop.
 	thaw, ok := u.Listeners.Engine.Freeze(
 		each(adopt), each(u.restoreSessions), each(u.restoreRequests),
-		(*engine.Loop).CatchUp, // registers sockets, for which clients wait as well
+		(*engine.Loop).CatchUp, // This registers the sockets with the poller, so the reported pause includes that.
 	)
 	u.Services.EachPool((*upstream.Pool).ReleaseQueue)
 	if !ok {
@@ -83,15 +85,16 @@ func Restore(g Generation, o RestoreOptions, s *snapshot.Snapshot) (result api.R
 	return api.Reload{Number: s.Number, Method: api.Exec, Took: pause.Seconds(), Kept: kept, Closed: s.Closed, From: s.Release}, true
 }
 
-// A restoredLoop is what a loop goes on with.
+// A restoredLoop tracks the restoration of one loop of the old process.
 type restoredLoop struct {
 	snapshot.LoopState
 	passage *accept.Passage
-	kept    int // connections
-	lost    int // clients
+	kept    int // kept counts the connections that were restored.
+	lost    int // lost counts the clients that could not be restored.
 }
 
-// restorePoller gives l the poller of r, if each loop continues exactly one of the old process.
+// restorePoller reuses the old loop's poller, which saves registering every socket again. That works only if the number of
+// loops is unchanged.
 func restorePoller(l *engine.Loop, r *restoredLoop, oldLoops int) error {
 	switch {
 	case r.Poller == nil:
@@ -127,7 +130,7 @@ func (u *restorer) restoreLoop(w *front.Worker, r *restoredLoop) {
 		if p.Try(func() { u.restoreSession(w, &r.SessionRows[i], p) }) {
 			continue
 		}
-		for c := range w.All() { // the latest first
+		for c := range w.All() { // Drop what the failed attempt has left. All yields the newest sessions first.
 			if w.Count() > before {
 				w.Discontinue(c)
 			}
@@ -147,7 +150,8 @@ func (u *restorer) restoreSession(w *front.Worker, k *session.Kept, p *accept.Pa
 	w.RestoreSession(k, route, p)
 }
 
-// claimPassage is the passage of an upgrade through http.proxy, which counts it with its backend.
+// A claimPassage restores a WebSocket that passes through an http.proxy, so that it counts toward its backend's connection
+// limit again.
 type claimPassage struct {
 	*accept.Passage
 	session.ClaimHolder

@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// saveLoop describes what services and tunnels have on the loop of w.
+// saveServices saves the state that services and tunnels have on the loop of w, apart from sessions.
 func (u *upgrader) saveServices(w *session.Worker, p *accept.Passage) (list []snapshot.ServiceState) {
 	u.Tunnels.KeepLoop(u.Listeners.Engine.Loop(w.Index), accept.OfNoClient{Passage: p}, func(name string, what any) { list = append(list, snapshot.ServiceState{Name: name, What: what}) })
 	for _, s := range u.Services.All() {
@@ -23,7 +23,7 @@ func (u *upgrader) saveServices(w *session.Worker, p *accept.Passage) (list []sn
 	return list
 }
 
-// restoreLoop goes on with it.
+// restoreServices restores what saveServices has saved. It closes the descriptors of any state that no service takes over.
 func (u *restorer) restoreServices(w *session.Worker, list []snapshot.ServiceState, p *accept.Passage) {
 	for _, k := range list {
 		p.Try(func() {
@@ -40,19 +40,17 @@ func (u *restorer) restoreServices(w *session.Worker, list []snapshot.ServiceSta
 	}
 }
 
-// A loopKeeper is a service that has more on each loop than its conversations, which goes on
-// in the new process.
+// A loopKeeper is a service with state on each loop, apart from its sessions, that survives an upgrade.
 type loopKeeper interface {
-	// KeepLoop describes what the service has on the loop of w, and changes nothing. kept is as
-	// from [session.Session].Keep. If it has a method Files() []int, the new process gets these files too.
+	// KeepLoop returns a snapshot of the service's state on the loop of w, and changes nothing. Its type must be registered
+	// with package columns. If it has a method Files() []int, the new process inherits those descriptors.
 	KeepLoop(w *session.Worker, p session.Passage) (kept any)
-	// ContinueLoop goes on with it, before the conversations of that loop and before Start. It
-	// is called more than once for w if there are fewer loops now. It reports false if kept is
-	// that of a service of another type.
+	// ContinueLoop restores that state, before the loop's sessions are restored and the service is started. It is called more
+	// than once for w if there are fewer loops now. It reports false if kept comes from another type of service.
 	ContinueLoop(w *session.Worker, kept any, p session.Passage) bool
 }
 
-// routeNumbers are the indexes of [services.routes].
+// routeNumbers maps each route to its index in [catalog.Catalog.Routes], by which a snapshot refers to it.
 type routeNumbers map[*session.Route]int
 
 func numberRoutes(l *catalog.Catalog) routeNumbers {
@@ -63,7 +61,7 @@ func numberRoutes(l *catalog.Catalog) routeNumbers {
 	return numbers
 }
 
-// of returns -1 for a route that a reload has removed.
+// of returns the number of r, or -1 if a reload has removed it.
 func (numbers routeNumbers) of(r *session.Route) int {
 	if n, ok := numbers[r.Latest()]; ok {
 		return n

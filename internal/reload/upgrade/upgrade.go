@@ -54,12 +54,11 @@ type Options struct {
 	SaveComponents func(s *snapshot.Snapshot, late bool)
 }
 
-// Upgrade passes all connections to the new process, which next describes. exec replaces this process, and must keep the
-// given files open. If exec or an earlier step fails, this process goes on, without the connections that no snapshot can
-// hold. number is that of the reload.
+// Run passes all connections to the new process. It completes header to a snapshot and calls exec, which replaces this
+// process and must keep the given files open. If exec or an earlier step fails, this process resumes, without the
+// connections that no snapshot can hold.
 //
-// Each step stops more of the gateway than the one before, so that the slow work is done while clients are still served.
-// restore.go has the new process's side.
+// Each step pauses more of the gateway than the one before, so that the slow work is done while clients are still served.
 func Run(ctx context.Context, g Generation, o Options, header *wire.State, exec func(state []byte, files []int) error) error {
 	u := newUpgrader(g, o)
 	u.version = o.Next.SnapshotVersion()
@@ -67,14 +66,14 @@ func Run(ctx context.Context, g Generation, o Options, header *wire.State, exec 
 	u.state.Format, u.state.Config, u.state.Closed = int(u.version), o.Next.Config, make(map[string]int)
 	defer u.rollBack()
 	for _, step := range []func(context.Context) error{
-		u.retireHeartbeats,   // everybody is served
-		u.awaitRequests,      // likewise
-		u.prepareConnections, // likewise
-		u.pauseRequests,      // new requests wait
-		u.pauseAccepts,       // new connections wait
-		u.rejectPaced,        // likewise
-		u.pauseControlPlane,  // operators and other members wait
-		u.pauseLoops,         // everybody waits
+		u.retireHeartbeats, // All clients are still served during the first three steps.
+		u.awaitRequests,
+		u.prepareConnections,
+		u.pauseRequests, // From here on, new requests wait.
+		u.pauseAccepts,  // From here on, new connections wait.
+		u.rejectPaced,
+		u.pauseControlPlane, // From here on, operators and other members wait.
+		u.pauseLoops,        // From here on, all clients wait.
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -92,18 +91,18 @@ type upgrader struct {
 	Generation
 	Options
 	sockets accept.Upgrade
-	version byte // of the snapshot; 0 is the latest
+	version byte // version is the snapshot version to write. Zero means the latest.
 
-	// What the steps leave for later ones.
+	// Earlier steps set these fields for later ones.
 	holdsClients      bool
-	overdue           map[uint32]bool // the requests that finishRequests has given up on
-	late              int             // HTTP/2 connections that were still open then
+	overdue           map[uint32]bool // overdue has the IDs of the requests that finishRequests has given up on.
+	late              int             // late counts the HTTP/2 connections that outlasted finishRequests.
 	inheritable       engine.Inheritable
-	unsavable         [][]eviction // by loop
-	lastChecked       uint32       // the newest conversation that prepareConnections has seen
+	unsavable         [][]eviction // unsavable lists for each loop the sessions that no snapshot can hold.
+	lastChecked       uint32       // lastChecked is the ID of the newest session that prepareConnections has seen.
 	handshakeDeadline time.Time
 	state             *snapshot.Snapshot
-	files             []int // that the snapshot refers to
+	files             []int // files has the descriptors that the snapshot refers to.
 
 	undo []func()
 }
@@ -122,7 +121,8 @@ func (u *upgrader) rollBack() {
 	}
 }
 
-// retireHeartbeats moves the clients whose heartbeats an earlier release would forward to the backend of an http.proxy.
+// retireHeartbeats prepares a downgrade to a release that would forward client heartbeats to the backend of an http.proxy.
+// It makes the clients that send them reconnect.
 func (u *upgrader) retireHeartbeats(ctx context.Context) error {
 	if u.version >= front.HeartbeatSnapshotVersion {
 		return nil
@@ -135,7 +135,7 @@ func (u *upgrader) retireHeartbeats(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// awaitRequests lets the requests finish that no snapshot can hold.
+// awaitRequests waits for the requests that no snapshot can hold.
 func (u *upgrader) awaitRequests(ctx context.Context) error {
 	u.onFailure(u.finishRequests(ctx))
 	u.late = u.Listeners.Answering()
@@ -144,7 +144,7 @@ func (u *upgrader) awaitRequests(ctx context.Context) error {
 
 // prepareConnections does the work for each connection that needs no pause.
 func (u *upgrader) prepareConnections(ctx context.Context) error {
-	if err := checkMemory(u.Listeners.Engine, u.Next); err != nil { // clients may have come during the wait
+	if err := checkMemory(u.Listeners.Engine, u.Next); err != nil { // More clients may have connected since the first check.
 		return err
 	}
 	release, err := reserveFiles(u.Listeners.Engine, 0)
@@ -162,18 +162,18 @@ func (u *upgrader) prepareConnections(ctx context.Context) error {
 	return nil
 }
 
-// isUnchecked reports whether a conversation began after prepareConnections. IDs wrap around.
+// isUnchecked reports whether a session began after prepareConnections. IDs wrap around.
 func (u *upgrader) isUnchecked(id uint32) bool { return int32(id-u.lastChecked) > 0 }
 
-// pauseRequests holds new requests back. It is the last step that yields to a shutdown, which gives the requests in flight
-// more time than an upgrade.
+// pauseRequests holds new requests back. It is the last step at which a shutdown cancels the upgrade, so that requests in
+// flight get the shutdown's longer timeout.
 func (u *upgrader) pauseRequests(ctx context.Context) error {
 	u.onFailure(u.Management.Pause())
 	if u.servesGRPC() {
 		u.finishCalls(ctx)
 	}
 	u.onFailure(u.holdRequests(ctx))
-	if u.servesGRPC() { // those that have closed since must not stand in for a newcomer
+	if u.servesGRPC() { // Forget the late connections that have closed, or new ones would be mistaken for them.
 		u.late = min(u.late, u.Listeners.Answering())
 	}
 	return context.Cause(ctx)
@@ -226,7 +226,7 @@ func (u *upgrader) pauseControlPlane(ctx context.Context) error {
 func (u *upgrader) pauseLoops(ctx context.Context) error {
 	conns := u.Listeners.Engine.Stats().Conns
 	resumeCollector := memory.Collector.Suspend(upgradeBase+upgradePerConn*int64(conns), conns)
-	u.undo = slices.Insert(u.undo, 0, resumeCollector) // undone last, because it takes a collection
+	u.undo = slices.Insert(u.undo, 0, resumeCollector) // This is undone last, because it runs a garbage collection.
 	u.onFailure(u.Services.PauseInput(u.Listeners))
 	var listeners []int
 	u.state.Listeners, u.state.Datagrams, listeners = u.sockets.Keep()
@@ -241,7 +241,8 @@ func (u *upgrader) pauseLoops(ctx context.Context) error {
 	return nil
 }
 
-// encodeSnapshot adds what could change until the loops stopped. It also returns the files that are still close-on-exec.
+// encodeSnapshot adds the state that kept changing until the loops were paused, and encodes the snapshot. It also returns
+// the files that are still close-on-exec.
 func (u *upgrader) encodeSnapshot() (encoded []byte, closeOnExec []int, err error) {
 	s := u.state.State
 	s.LastID = session.LastID()
@@ -259,7 +260,8 @@ func (u *upgrader) encodeSnapshot() (encoded []byte, closeOnExec []int, err erro
 	return b.Bytes(), closeOnExec, nil
 }
 
-// longestPause is what other members are told to expect at most: several times what a slow machine takes.
+// longestPause returns the upper bound of the pause that is announced to other members. It is several times what a slow
+// machine needs.
 func longestPause(conns int) time.Duration {
 	return 10*time.Second + time.Duration(conns)*100*time.Microsecond
 }

@@ -43,92 +43,93 @@ type (
 	User          = keptUser
 )
 
-// A state, in a format of [formats.State], is the snapshot that an upgrade gives to the new process: the connections
-// of each loop, and the fields of the [components].
+// A state is the top level of a snapshot, in one of the versions of [formats.State]. It holds the connections of each
+// event loop, and all other state that must survive an upgrade.
 type state struct {
 	Format     int
 	Release    string
-	Config     conf.Files     // the configuration that counts from now on
-	Previous   conf.Files     // and the one before
-	Frozen     time.Time      // when the loops stopped
-	Number     int64          // of the reload
-	Closed     map[string]int // connections that could not go on, by reason
+	Config     conf.Files     // Config has the configuration files for the new process.
+	Previous   conf.Files     // Previous has the files of the old process, in case the upgrade fails.
+	Frozen     time.Time      // Frozen is when the event loops were paused.
+	Number     int64          // Number identifies the upgrade to operators.
+	Closed     map[string]int // Closed counts the connections that the upgrade has closed, by reason.
 	Journal    record.KeptJournal
 	LastID     uint32
-	Member     *cluster.Past // nil: standalone
+	Member     *cluster.Past // Member is the cluster membership, or nil for a standalone gateway.
 	Members    members.KeptMembers
-	Began      time.Time // the process
-	Reloads    int       // of it so far
-	Secret     []byte    // of the process, for session tickets
-	Log        []byte    // see [Log]
+	Began      time.Time // Began is when the gateway was first started.
+	Reloads    int       // Reloads counts the reloads and upgrades since then.
+	Secret     []byte    // Secret is the key material for TLS session tickets.
+	Log        []byte    // Log is the logger's state, which package logs encodes.
 	Steering   keptSteering
-	Doors      []inherit.Kept // listeners for operators and probes, and the pipe of an access log
-	Background []byte         // a background
+	Doors      []inherit.Kept // Doors has the admin and probe listeners, and any access log pipe.
+	Background []byte         // Background is a gob-encoded [Background].
 	Routes     []keptRoute
 	Realms     map[string]*keptRealm
 	Listeners  []engine.KeptListener
 	Datagrams  []datagrams.KeptSocket
-	Loops      [][]byte // a keptLoop each
-	Files      []int    // all that the new process gets
+	Loops      [][]byte // Loops has a gob-encoded [Loop] for each event loop.
+	Files      []int    // Files lists every descriptor that the new process inherits.
 }
 
-// A keptLoop is what one event loop does.
+// A keptLoop is the snapshot of one event loop.
 type keptLoop struct {
-	Uptime        time.Duration  // of its worker
-	Streams       *columns.Table // of KeptStream
-	Conversations *columns.Table // of session.Kept
+	Uptime        time.Duration  // Uptime is how long the loop's worker has run.
+	Streams       *columns.Table // Streams has an accept.KeptStream for each connection.
+	Conversations *columns.Table // Conversations has a session.Kept for each session.
 	Requests      []accept.KeptRequest
-	Arrivals      []accept.KeptRequest // of which it is not clear yet who they are, or that speak TLS
-	Endings       []int                // streams that only have to be closed
+	Arrivals      []accept.KeptRequest // Arrivals are connections that have yet to send a PROXY header or to begin TLS.
+	Endings       []int                // Endings has the indexes of the streams that only remain to be closed.
 	Tallies       []session.KeptTally
-	Services      *columns.Table // of keptService
-	Spool         *keptSpool     // in place of Streams and Conversations
+	Services      *columns.Table // Services has rows of snapshot.ServiceState.
+	Spool         *keptSpool     // Spool, if set, replaces Streams and Conversations.
 	RelayLinks    []backendrelay.LinkSnapshot
 	Poller        *engine.KeptPoller
 }
 
-// A keptSpool says where version 2 of the state has the streams and conversations of a loop.
+// A keptSpool refers to the temporary file that holds a loop's connections and sessions, from snapshot version 2 on.
 type keptSpool struct {
-	FD                     int            // of a [takeover.Spool] with a sequence of keptBatch
-	Streams, Conversations int            // how many it holds
-	Lent                   *columns.Table // of keptLent
+	FD                     int            // FD is the file, which holds a sequence of gob-encoded batches.
+	Streams, Conversations int            // These are the numbers of rows in the file.
+	Lent                   *columns.Table // Lent has the queued messages that connections share.
 }
 
-// A keptBatch is a part of a spool.
+// A keptBatch is a group of rows that is written to the spool file at once.
 type keptBatch struct{ Streams, Conversations *columns.Table }
 
-// A background is the part of a state that is about operators and counts. It is decoded beside the loops.
+// A background holds the admin API's state and the counters. It is encoded separately, so that it can be decoded in
+// parallel with the loops.
 type background struct {
 	Operators *admin.Kept
 	Counts    keptCounts
 	Closed    []api.ClosedSession
 }
 
-// keptCounts are the counts that the Command Center shows, and those by which somebody has to wait.
-// What only Prometheus gets is in [admin.Kept].
+// keptCounts holds the counters that the Command Center shows, and the state of rate limits. Counters that only Prometheus
+// reads are in [admin.Kept].
 type keptCounts struct {
-	Requests   []session.KeptTally // that net/http served until release 1.2.0; read only
+	Requests   []session.KeptTally // Only releases up to 1.2.0 write Requests.
 	Refusals   []refusals.Kept
-	SentOn     map[string]uint64 // by balancer
+	SentOn     map[string]uint64 // SentOn counts the clients that each balancer has sent to a member.
 	Sent       []balance.KeptSent
-	Failures   map[string][]auth.KeptFailures // by realm
-	Returns    map[int]resume.StatsSnapshot   // by route
+	Failures   map[string][]auth.KeptFailures // Failures has the failed logins of each realm.
+	Returns    map[int]resume.StatsSnapshot   // Returns has the statistics of resumed sessions, by route number.
 	Handshakes []clientlimit.KeptBucket
 }
 
-// keptSteering is what operators have made of this member.
+// keptSteering holds the member's availability, and what operators have drained, stopped or disabled.
 type keptSteering struct {
 	State  balance.State
 	Since  time.Time
 	Full   bool
-	Off    [][2]string // balance and accept URIs to which balancers send no clients
-	Halted []string    // services
-	Drain  *keptDrain  // nil: an operator wants none
+	Off    [][2]string // Off lists the disabled balancer targets, as pairs of balancer URI and accept URI.
+	Halted []string    // Halted names the services that an operator has stopped.
+	Drain  *keptDrain  // Drain is nil unless an operator is draining the member.
 
-	PreviousProbe, LatestProbe int64 // of readiness, in Unix nanoseconds
+	PreviousProbe, LatestProbe int64 // These are the times of the last two readiness probes, in Unix nanoseconds.
 
 	BackEnds []backenddrain.Drained
-	Orders   []byte // the drains of backends and addresses; they replace BackEnds
+	Orders   []byte // Orders has the drains of backends and addresses as JSON. It supersedes BackEnds.
 	Down     []downEndpoints
 }
 
@@ -136,11 +137,11 @@ type keptSteering struct {
 // only Until.
 type keptDrain struct {
 	Began         time.Time
-	LingersUntil  time.Time // when new sessions are refused
-	Until         time.Time // when the conversations that are left end; zero: never
-	Finishes      bool      // kz:drain.mode
+	LingersUntil  time.Time // LingersUntil is when the member begins to refuse new sessions.
+	Until         time.Time // Until is when the remaining sessions are closed. Zero means never.
+	Finishes      bool      // Finishes is set if kz:drain.mode is "finish".
 	MayClosePorts bool
-	PortsClosed   bool // in a snapshot
+	PortsClosed   bool // PortsClosed records whether the client ports were closed at the time of the snapshot.
 }
 
 // downEndpoints lists the endpoints of an http.proxy that are down, so that the next process sends them no requests before they
@@ -150,37 +151,37 @@ type downEndpoints struct {
 	Pool    upstream.Snapshot
 }
 
-// A keptRoute names the route of conversations.
+// A keptRoute describes a route of the old configuration, so that its sessions can be matched to a new route.
 type keptRoute struct {
 	Service, Accept string
 	Rules           *keptRules
-	Paced           bool     // its sockets have a rate
-	Connects        []string // of its service; nil from releases before 1.3.0
+	Paced           bool     // Paced is set if the route limits the send rate of its sockets.
+	Connects        []string // Connects has the service's backend URIs. Releases before 1.3.0 leave it nil.
 }
 
-// keptRules say who may use a route. After a reload its clients are held against the new ones
-// if they are others.
+// keptRules say who may use a route. If a reload changes them, the route's clients are checked again.
 type keptRules struct {
 	Origins     *origin.Policy
-	Realm       string   // in which clients have to log in; "" for none
-	Roles       []string // that they need
-	AuthServer  string   // digest of the URL in kz:forward.auth; "" for none
-	Certificate bool     // without one there is no connection
-	Type        string   // of the service; "" from a release that does not say
-	Continues   bool     // the service goes on with conversations of the old process
+	Realm       string   // Realm is where clients must log in, or "" if they need not.
+	Roles       []string // Roles lists the roles that a client needs.
+	AuthServer  string   // AuthServer is a digest of the kz:forward.auth URL, or "" if there is none.
+	Certificate bool     // Certificate is set if a client certificate is required.
+	Type        string   // Type is the service type. Early releases leave it empty.
+	Continues   bool     // Continues is set if the service can take over open sessions.
 }
 
-// A keptRealm says which logins are good.
+// A keptRealm summarizes a login realm, so that a reload can tell whose login is still valid.
 type keptRealm struct {
-	Logins string // digest of what decides about them, without the users of files
+	Logins string // Logins is a digest of the login modules and their options, without user files.
 	Users  map[string]keptUser
-	Files  bool // all users are in files
+	Files  bool // Files is set if all users come from files, and none from a server.
 
-	comparedTo *keptRealm // by equal
+	comparedTo *keptRealm // comparedTo and same cache the latest result of Equal.
 	same       bool
 }
 
-// equal compares the users once: many services may have the same two realms.
+// Equal reports whether both realms have the same login modules and users. It caches the result, because many services may
+// share a realm.
 func (k *keptRealm) Equal(o *keptRealm) bool {
 	if k == nil || o == nil {
 		return false
@@ -194,8 +195,8 @@ func (k *keptRealm) Equal(o *keptRealm) bool {
 	return k.same
 }
 
-// A keptUser stands in a user file.
+// A keptUser is an entry of a user file.
 type keptUser struct {
-	Password string   // digest
-	Roles    []string // with his name if that may stand for him
+	Password string   // Password is a digest, and never the password itself.
+	Roles    []string // Roles includes the user's name, if that counts as a role.
 }
