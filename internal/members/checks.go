@@ -2,9 +2,17 @@ package members
 
 import (
 	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"syscall"
+	"time"
 
+	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/operators/report"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // CheckUDP finds members that are reached by TCP only.
@@ -37,4 +45,49 @@ func (m *Members) CheckMemberNames(context.Context) (list []api.Finding) {
 		list = append(list, report.Finding(api.Critical, "give each member a unique cluster <accept>", "two gateways claim the same cluster address"))
 	}
 	return list
+}
+
+// checkFloating finds the public addresses of an accept that this host has, but does not listen on. It connects to each,
+// because a load balancer on the same host may listen there.
+func checkFloating(ctx context.Context, a *conf.Accept, public, bound []netip.Addr) (list []api.Finding) {
+	for _, addr := range HostAddresses() {
+		if addr.IsLoopback() || a.Bind.Port != a.URI.Port || !slices.Contains(public, addr) || slices.Contains(bound, addr) {
+			continue
+		}
+		at := netip.AddrPortFrom(addr, uint16(a.Bind.Port))
+		if c, err := new(net.Dialer).DialContext(ctx, "tcp", at.String()); err == nil {
+			c.Close()
+		} else if errors.Is(err, syscall.ECONNREFUSED) {
+			list = append(list, report.Finding(api.Warning, "for a floating address, bind the port alone on every member, as 'kzfast new --floating' does",
+				"clients of %s are refused at %s: this host has that address, but the member listens only on %s", a.URI.Host, at, addresses(bound)))
+		}
+	}
+	return list
+}
+
+// HasRoundRobinBalancers reports whether a configuration has balancers, and DNS gives their clients another address to try
+// for each of them. It waits for name servers for a second at most.
+func HasRoundRobinBalancers(ctx context.Context, c *conf.Config, names *resolver.Resolver) (found bool) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for _, s := range c.Services {
+		if s.Type != "balancer" {
+			continue
+		}
+		for _, accept := range s.Accepts {
+			if accept.URI.IsWildcard() {
+				return false
+			}
+			if addrs, _ := names.Lookup(ctx, accept.URI.Host); !areSeveralHosts(addrs) {
+				return false
+			}
+			found = true
+		}
+	}
+	return found
+}
+
+// areSeveralHosts takes one IPv4 and one IPv6 address for a single host.
+func areSeveralHosts(addrs []netip.Addr) bool {
+	return len(addrs) > 2 || len(addrs) == 2 && addrs[0].Is4() == addrs[1].Is4()
 }

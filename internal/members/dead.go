@@ -1,6 +1,10 @@
 package members
 
-import "github.com/kzfast/kzfast/cluster"
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/cluster"
+)
 
 // gone takes a dead member out of all that clients are sent by.
 func (m *Members) gone(e cluster.Event) {
@@ -20,4 +24,42 @@ func (m *Members) gone(e cluster.Event) {
 	eventLog{m}.memberDown(e, last)
 	m.forgetReplaced(o.name)
 	m.forgetOldAddresses(e.Member.Instance)
+}
+
+// forgetReplaced forgets the members that are gone and have returned under the given name at another address, as the
+// pods of a StatefulSet do. The successor may come before the failure is noticed, and may be this member. Held lock: mu.
+func (m *Members) forgetReplaced(name string) {
+	if m.Joined == nil {
+		return
+	}
+	var namesakes []cluster.Other
+	if name == m.Config.Cluster.MemberName {
+		namesakes = append(namesakes, cluster.Other{Member: m.Joined.Self(), Online: true})
+	}
+	for _, o := range m.Joined.Others() {
+		if known := m.others[o.ID]; known != nil && known.name == name {
+			namesakes = append(namesakes, o)
+		}
+	}
+	for _, old := range namesakes {
+		// A member that was there first is no successor: the two were given the same name by mistake.
+		i := slices.IndexFunc(namesakes, func(o cluster.Other) bool { return o.Online && o.Started.After(old.Started) })
+		if !old.Online && i >= 0 && m.Joined.Forget(old.ID) == nil {
+			m.Log.Info("member moved", "name", name, "from", old.ID, "member", namesakes[i].ID)
+		}
+	}
+}
+
+// forgetOldAddresses forgets the failures of a process that is online at a new address. Held lock: mu.
+func (m *Members) forgetOldAddresses(instance uint64) {
+	if m.Joined == nil {
+		return
+	}
+	lives := slices.DeleteFunc(m.Joined.Others(), func(o cluster.Other) bool { return o.Instance != instance })
+	i := slices.IndexFunc(lives, func(o cluster.Other) bool { return o.Online })
+	for _, old := range lives {
+		if i >= 0 && !old.Online && !old.Left && m.Joined.Forget(old.ID) == nil {
+			m.Log.Info("member moved", "from", old.ID, "member", lives[i].ID)
+		}
+	}
 }
