@@ -49,10 +49,21 @@ func quoted(cell string) (words []string) {
 	return words
 }
 
-// reach is who may have a package anywhere below it.
+// gatewayFolders have the packages that turn a configuration into a running gateway, and that reload, upgrade or drain it.
+var gatewayFolders = []string{
+	"internal/run", "internal/gateway", "internal/drain",
+	"internal/backends", "internal/listeners", "internal/login", "internal/members", "internal/operators", "internal/trust", "internal/tunnels",
+	"internal/reload/catalog", "internal/reload/dryrun", "internal/reload/inplace", "internal/reload/migration", "internal/reload/snapshot", "internal/reload/upgrade",
+}
+
+func isInGatewayFolder(name string) bool {
+	return slices.ContainsFunc(gatewayFolders, func(folder string) bool { return strings.HasPrefix(name+"/", folder+"/") })
+}
+
+// reach lists who may depend on a library, even indirectly, besides the [gatewayFolders].
 var reach = map[string][]string{
-	"github.com/panjf2000/gnet/v2":    {"engine", "internal/dialer", "internal/reverse", "internal/testutil/sitetest", "internal/testutil/sim/*", "internal/testutil/clustertest", "internal/gateway", "internal/gateway/*", "internal/run", "cmd/kzfast"},
-	"github.com/hashicorp/memberlist": {"cluster", "internal/testutil/memnet", "internal/testutil/sim/*", "internal/testutil/clustertest", "internal/gateway", "internal/gateway/*", "internal/run", "cmd/kzfast"},
+	"github.com/panjf2000/gnet/v2":    {"engine", "internal/dialer", "internal/reverse", "internal/testutil/sitetest", "internal/testutil/sim/*", "internal/testutil/clustertest", "cmd/kzfast"},
+	"github.com/hashicorp/memberlist": {"cluster", "internal/testutil/memnet", "internal/testutil/sim/*", "internal/testutil/clustertest", "cmd/kzfast"},
 }
 
 type pkg struct {
@@ -109,7 +120,7 @@ func allowed(list []string, name string) bool {
 }
 
 // basics are the packages that any other may import.
-var basics = []string{"memory", "reload/registry", "util/backoff", "util/buffers", "util/checked", "util/coalesce", "util/netif", "util/pseudofile", "util/resolver", "util/reuse", "util/runclock", "util/striped", "util/throttle", "util/unixsock"}
+var basics = []string{"util/backoff", "util/buffers", "util/checked", "util/coalesce", "util/resolver", "util/reuse", "util/runclock", "util/striped", "util/throttle", "util/unixsock"}
 
 func TestImports(t *testing.T) {
 	testkit.Slow(t)
@@ -131,8 +142,8 @@ func TestImports(t *testing.T) {
 			}
 		}
 		for lib, who := range reach {
-			if slices.ContainsFunc(p.Deps, func(d string) bool { return strings.HasPrefix(d, lib) }) && !allowed(who, name) && !strings.HasPrefix(name, "bench/") {
-				t.Errorf("%s depends on %s; only %v may", name, lib, who)
+			if slices.ContainsFunc(p.Deps, func(d string) bool { return strings.HasPrefix(d, lib) }) && !allowed(who, name) && !isInGatewayFolder(name) && !strings.HasPrefix(name, "bench/") {
+				t.Errorf("%s depends on %s; only the gateway and %v may", name, lib, who)
 			}
 		}
 	}

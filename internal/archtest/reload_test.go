@@ -94,7 +94,11 @@ func (w *wiring) lastingFunctions(t *testing.T) map[string]conf.ReloadClass {
 
 func readWiring(t *testing.T) *wiring {
 	w := &wiring{callers: make(map[string][]string)}
-	typeCheck(t, []string{"./internal/gateway/...", "./internal/run", "./internal/testutil/clustertest"}, func(p *checkedPackage) {
+	patterns := []string{"./internal/testutil/clustertest"}
+	for _, folder := range gatewayFolders {
+		patterns = append(patterns, "./"+folder+"/...")
+	}
+	typeCheck(t, patterns, func(p *checkedPackage) {
 		for _, f := range p.files {
 			for _, d := range f.Decls {
 				in := "a variable"

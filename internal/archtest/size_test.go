@@ -55,7 +55,8 @@ func TestSizes(t *testing.T) {
 			t.Errorf("%s has %d %s; %d are the most: cut it by subject", name, n, what, most)
 		}
 	}
-	for _, folder := range foldersBelow(t, "internal/gateway", "internal/admin", "internal/session", "internal/emulation", "internal/front", "internal/service/proxy") {
+	roots := append([]string{"internal/admin", "internal/session", "internal/emulation", "internal/front", "internal/service/proxy"}, gatewayFolders...)
+	for _, folder := range foldersBelow(t, roots...) {
 		files, types := measure(t, folder)
 		check(folder, "files", files, maxFiles)
 		for name, s := range types {
