@@ -83,7 +83,7 @@ func (g *Gateway) administer() error {
 func (g *Gateway) sources() []metrics.Source {
 	return []metrics.Source{
 		g.measure, g.listeners.Measure, g.stores.Measure, g.services.measure, g.logins.Measure, g.balancers.Measure, g.members.Measure,
-		g.traffic.Measure, g.refusals.Measure, g.relayed.Measure, func(e metrics.Emitter) { returns.Measure(g.catalog.Routes(), e) },
+		g.traffic.Measure, g.refusals.Measure, g.relayed.Measure, func(e metrics.Emitter) { returns.Measure(g.services.catalog.Routes(), e) },
 	}
 }
 

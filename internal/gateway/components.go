@@ -75,10 +75,10 @@ func components() []component {
 	}, {
 		stage: beforeClients,
 		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
-			s.Monitoring.Counts.Refusals = g.refusals.Snapshot(g.catalog.Routes())
+			s.Monitoring.Counts.Refusals = g.refusals.Snapshot(g.services.catalog.Routes())
 		},
 		Restore: func(g *Gateway, s *snapshot.Snapshot) {
-			g.refusals.Restore(s.Monitoring.Counts.Refusals, g.catalog.NextRoutes(s.Routes))
+			g.refusals.Restore(s.Monitoring.Counts.Refusals, g.services.catalog.NextRoutes(s.Routes))
 		},
 	}, {
 		stage:    beforeClients,
@@ -87,10 +87,10 @@ func components() []component {
 	}, {
 		stage: beforeClients,
 		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
-			s.Monitoring.Counts.Returns = returns.Snapshot(g.catalog.Routes())
+			s.Monitoring.Counts.Returns = returns.Snapshot(g.services.catalog.Routes())
 		},
 		Restore: func(g *Gateway, s *snapshot.Snapshot) {
-			returns.Restore(s.Monitoring.Counts.Returns, g.catalog.NextRoutes(s.Routes))
+			returns.Restore(s.Monitoring.Counts.Returns, g.services.catalog.NextRoutes(s.Routes))
 		},
 	}, {
 		stage:    beforeClients,

@@ -99,7 +99,7 @@ func (p *plainPair) beginDrain(deadline time.Duration, force bool) {
 	if err := p.drain.Drain(deadline, force); err != nil {
 		p.t.Fatal(err)
 	}
-	eventually(p.t, "the drain takes effect", p.catalog.Routes()[0].Draining.Load)
+	eventually(p.t, "the drain takes effect", p.services.catalog.Routes()[0].Draining.Load)
 }
 
 func (p *plainPair) isListening() bool {

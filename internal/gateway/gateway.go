@@ -30,7 +30,6 @@ import (
 	"github.com/kzfast/kzfast/internal/operators/bulletin"
 	"github.com/kzfast/kzfast/internal/operators/process"
 	"github.com/kzfast/kzfast/internal/operators/traffic"
-	"github.com/kzfast/kzfast/internal/reload/catalog"
 	"github.com/kzfast/kzfast/internal/reload/migration"
 	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/reload/snapshot"
@@ -95,7 +94,6 @@ type Gateway struct {
 	tunnels   *tunnels.Tunnels
 	services  *services
 
-	catalog   *catalog.Catalog
 	migration *migration.Migration
 	hasServed atomic.Bool // The loops run with this generation, or have done so.
 

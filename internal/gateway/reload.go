@@ -98,7 +98,7 @@ func (r *Reload) commit() (api.Reload, error) {
 }
 
 func (g *Gateway) forReload() inplace.Generation {
-	return inplace.Generation{Config: g.cfg, Services: g.catalog, Listeners: g.listeners, Migration: g.migration}
+	return inplace.Generation{Config: g.cfg, Services: g.services.catalog, Listeners: g.listeners, Migration: g.migration}
 }
 
 // reloadHooks implements [inplace.Hooks].
@@ -184,9 +184,9 @@ func (g builder) buildMigration() {
 		claims, _ := s.run.(session.ClaimHolder)
 		list = append(list, &catalog.Service{Config: s.conf, Routes: s.routes, Handler: s.ws, Claims: claims, Pool: s.pool()})
 	}
-	g.catalog = catalog.New(list, g.services)
+	g.services.catalog = catalog.New(list, g.services)
 	g.migration = migration.New(migration.Options{
-		Config: g.cfg, Log: g.log, Services: g.catalog, Listeners: g.listeners, Traffic: g.traffic, Latest: g.shared.latestMigration,
+		Config: g.cfg, Log: g.log, Services: g.services.catalog, Listeners: g.listeners, Traffic: g.traffic, Latest: g.shared.latestMigration,
 	})
 }
 

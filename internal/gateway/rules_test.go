@@ -107,7 +107,7 @@ func TestReview(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			before, now := c.before.build(t), c.now.build(t)
 			var s, carried wire.State
-			s.Routes = before.catalog.DescribeRoutes()
+			s.Routes = before.services.catalog.DescribeRoutes()
 			s.Realms = catalog.RealmsOf(before.cfg)
 			var b bytes.Buffer
 			if err := gob.NewEncoder(&b).Encode(&s); err != nil {
@@ -117,7 +117,7 @@ func TestReview(t *testing.T) {
 				t.Fatal(err)
 			}
 			old := &carried.Routes[0]
-			change := migration.CompareRules(old.Rules, now.catalog.RulesOf(now.catalog.NextRoute(old)), carried.Realms, catalog.RealmsOf(now.cfg))
+			change := migration.CompareRules(old.Rules, now.services.catalog.RulesOf(now.services.catalog.NextRoute(old)), carried.Realms, catalog.RealmsOf(now.cfg))
 			if got := change.CheckSession(&session.Kept{User: c.user, Origin: c.page}); got != c.want {
 				t.Errorf("%+v, want %+v", got, c.want)
 			}

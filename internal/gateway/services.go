@@ -18,6 +18,7 @@ import (
 	"github.com/kzfast/kzfast/internal/members"
 	"github.com/kzfast/kzfast/internal/operators/management"
 	"github.com/kzfast/kzfast/internal/operators/traffic"
+	"github.com/kzfast/kzfast/internal/reload/catalog"
 	"github.com/kzfast/kzfast/internal/service/directory"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/session"
@@ -41,6 +42,7 @@ type services struct {
 	acme      *acme.Manager     // nil without
 	files     *directory.Memory // of all directories; nil without one
 
+	catalog     *catalog.Catalog // describes them to reloads and upgrades
 	accepts     *accept.Index
 	centers     []*management.CommandCenter
 	list        []*service

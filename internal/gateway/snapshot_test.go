@@ -197,7 +197,7 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*wire.State
 	}
 	defer stopGateway(t, g)
 	old, s := g.before, new(wire.State)
-	old.Routes, old.Realms = g.catalog.DescribeRoutes(), catalog.RealmsOf(g.cfg)
+	old.Routes, old.Realms = g.services.catalog.DescribeRoutes(), catalog.RealmsOf(g.cfg)
 	if err := g.startLoops(); err != nil {
 		t.Fatal(err)
 	}

@@ -26,13 +26,13 @@ import (
 
 func (g *Gateway) forDryRun() *dryrun.Generation {
 	return &dryrun.Generation{
-		Config: g.cfg, Release: g.given.Version, Services: g.catalog, Listeners: g.listeners, Workers: g.traffic.Sessions,
+		Config: g.cfg, Release: g.given.Version, Services: g.services.catalog, Listeners: g.listeners, Workers: g.traffic.Sessions,
 		Tunnels: g.tunnels, Certificates: g.stores.Keys, ClusterPort: members.Port{Members: g.members},
 	}
 }
 
 func (g *Gateway) forUpgrade() upgrade.Generation {
-	return upgrade.Generation{Log: g.log, Panics: &g.panics, Services: g.catalog, Listeners: g.listeners, Tunnels: g.tunnels, Relays: g.relays}
+	return upgrade.Generation{Log: g.log, Panics: &g.panics, Services: g.services.catalog, Listeners: g.listeners, Tunnels: g.tunnels, Relays: g.relays}
 }
 
 // PlanUpgrade runs in the new program before an upgrade, and returns its plan for cfg. It builds a gateway without
