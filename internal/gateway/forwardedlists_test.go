@@ -35,7 +35,7 @@ func TestForwardingHeadersAreLists(t *testing.T) {
 		{"http://app.test", []string{oneProxy, "X-Forwarded-Proto: https, http"}},
 		{"https://app.test", []string{oneProxy, "X-Forwarded-Proto: http, https"}},
 		{"https://app.test", []string{oneProxy, "X-Forwarded-Proto: https", "X-Forwarded-Proto: http"}},
-		{"http://app.test:1", []string{oneProxy, "X-Forwarded-Host: app.test:1", "X-Forwarded-Host: app.test:2"}},
+		{"https://app.test:1", []string{oneProxy, "X-Forwarded-Proto: https", "X-Forwarded-Host: app.test:1", "X-Forwarded-Host: app.test:2"}},
 		{"https://app.test:2", []string{twoProxies, "X-Forwarded-Proto: https", "X-Forwarded-Host: app.test:1, app.test:2, app.test:3"}},
 		{"https://app.test:2", []string{twoProxies, "X-Forwarded-Proto: https", "X-Forwarded-Host: app.test:1, app.test:2, other.test"}},
 		{"https://app.test:2", []string{oneProxy, "X-Forwarded-Proto: https", "X-Forwarded-Host: app.test:1, app.test:2"}},

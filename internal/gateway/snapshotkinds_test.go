@@ -173,8 +173,9 @@ func (g *generator) byteStream(port netip.AddrPort, receiver any) *session.KeptS
 	if k.Receiver = receiver; k.Datagrams {
 		k.Message = g.message()
 	}
-	if k.Closing == nil || receiver != nil {
-		k.In, k.Out = session.Volume{}, session.Volume{}
+	k.Done = partlyRead(&k.Out)
+	if receiver != nil {
+		k.In, k.Out, k.Done, k.SinceSent = session.Volume{}, session.Volume{}, session.Workload{}, 0
 	}
 	if !k.Framed {
 		k.Part = nil
@@ -185,6 +186,7 @@ func (g *generator) byteStream(port netip.AddrPort, receiver any) *session.KeptS
 // udp adds a client by datagrams, whose backend is one too.
 func (g *generator) udp() {
 	near, far := &session.KeptStream{Datagrams: true}, &session.KeptStream{Datagrams: true}
+	far.In, far.Done = *random[session.Volume](g.sample), partlyRead(&far.Out)
 	near.Receiver = g.pair("udp", far)
 	client := random[datagrams.KeptClient](g.sample)
 	client.Accept = g.datagrams
@@ -334,6 +336,12 @@ func (g *generator) pair(scheme string, far any) *proxy.KeptPair {
 
 func (g *generator) fitPair(k *proxy.KeptPair, scheme string, far any) {
 	k.Far, k.BackEnd, k.Dialing, k.Closing = far, g.backEndAt(scheme), true, false
+	if scheme == "tcp" { // the pair of a TCP client always has one
+		k.Stream = random[proxy.StreamSnapshot](g.sample)
+	}
+	if k.Stream != nil {
+		k.Stream.IsActive = k.Stream.IsActive || k.Stream.IsTransfer
+	}
 	if !k.Asked {
 		k.Close = nil
 	}
