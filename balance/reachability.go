@@ -210,7 +210,8 @@ type Shortfall struct {
 	Missing, Sent int // clients of the last minute
 }
 
-// Unreached lists the members which a tenth or more of the clients sent there do not reach.
+// Unreached lists the members which a tenth or more of the clients sent there do not reach. Three clients must be
+// missing within a minute, or one must have come back to the balancer.
 func (d *Directory) Unreached() (list []Shortfall) {
 	const several = 3
 	d.mu.Lock()

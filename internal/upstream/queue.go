@@ -48,6 +48,7 @@ type waitQueue struct {
 }
 
 const (
+	// initialWindow is how many queued clients may connect at once. Each success lets one more start.
 	initialWindow = 128
 	// waveInterval is how long held-back handshakes are served newest first after a client has given up. It is long, because
 	// the clients of a storm arrive and give up in waves.

@@ -106,6 +106,9 @@ const ignoredHostRemedy = "if the host is yours, add an <accept> with it to the 
 // A backend may hear of another host than the one by which its request was routed. If the service itself is published under
 // that host, the request has the owners of that URL, at whichever address the URL is bound. Accepts to which the URL is an
 // exception, such as a login at / or a catch-all for any host, do not own it.
+//
+// Without a cluster key, a wildcard balance URI counts only for a proxy whose balancer has the same listening address, has no
+// login or network rule, and is not in the mode redirect. Any client could then ask the balancer for that host.
 
 // A hostPattern is the host of an accept URI, without its port. The zero value matches any host.
 type hostPattern struct {

@@ -77,7 +77,8 @@ type attempt struct {
 func (p *Planner) IsActive() bool { return p.attempt != nil }
 
 // Step returns how many clients to close now, at most rate. It keeps members. isSteady is false while clients are moving
-// for another reason, or the counts are incomplete.
+// for another reason, or the counts are incomplete. A readmitted member starts an attempt only if it has under a quarter
+// of the mean. A full or avoided member only gives up clients.
 func (p *Planner) Step(members []Member, isSteady bool, rate int) int {
 	hasJoined := slices.ContainsFunc(members, func(m Member) bool { return !slices.ContainsFunc(p.known, m.isSame) })
 	if hasJoined {

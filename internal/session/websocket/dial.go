@@ -284,7 +284,8 @@ type leaving struct{ *Conn }
 
 func (leaving) Data([]byte) {}
 
-// redialWithoutDeflate repeats the handshake on a new connection. The receiver learns nothing of the first one.
+// redialWithoutDeflate repeats the handshake on a new connection. The receiver learns nothing of the first one, and
+// its response does not count against the backend. If the second succeeds, that path is offered no compression for a minute.
 func (h handshake) redialWithoutDeflate() {
 	d := h.extra.dialed
 	d.shake.Deflate, d.hasFailedOffer = false, true
