@@ -76,8 +76,9 @@ func (d *Directory) claimTrial(g *group, q *Query, near bool) *Target {
 	return t
 }
 
-// isAffinityReleased reports whether to ignore the client's affinity cookie for the unhealthy target t. That is the
-// case once t has been avoided for longer than a deploy takes, and the client has been sent there during that time.
+// isAffinityReleased reports whether a sticky client may be sent elsewhere, although its cookie names the unhealthy
+// target t, whose health state is v. That is the case once t has been avoided for longer than a deploy takes, and the
+// client has tried t during that period.
 //
 // A web page makes many requests at once, so a plain HTTP client is released only if t was still failing backSoon
 // seconds after the timestamp in its cookie.
@@ -97,9 +98,9 @@ func (c *Cookie) NeedsNewTimestamp(t *Target) bool {
 	return v.IsAvoided && c.Outcome(t) == Hit && c.date(&t.ids).Before(v.Since)
 }
 
-// isOverShare reports whether t has had far more than its share of new clients, and still has fewer connections than
-// average. It may be dropping them, so its low load must not attract this client. Clients that move from another
-// member are exempt, because rebalancing has its own limits.
+// isOverShare reports whether t has received far more new clients than other targets, and yet has fewer connections
+// than average. It is probably dropping them, so its low load must not attract this client. The result is false for a
+// client that is being rebalanced, because rebalancing has its own limits.
 func (q *Query) isOverShare(t *Target) bool {
 	return !q.IsMoving && t.sessions.verdict.Load().HasHadItsTurns
 }

@@ -141,12 +141,13 @@ func (c *comparison) assess(enforces bool, now time.Time) (changed bool) {
 }
 
 // isShownAsDisabled reports whether a target in health state v is advertised as disabled to members of release 1.7.0
-// and earlier. They ignore affinity to a disabled target and send it no clients at all. So it is disabled only once
-// its sticky clients may go elsewhere, and not while a client is needed to test its recovery.
+// and earlier. Those send a disabled target no clients at all, not even sticky ones. So a target is disabled only once
+// its sticky clients may go elsewhere, and not while it needs a client to test its recovery.
 func isShownAsDisabled(v outcomes.Verdict) bool { return v.ReleasesAffinity && !v.IsTrialDue }
 
-// MarkAvoided sets [Entry.IsAvoided] on the unhealthy services in this member's advert to which members of older
-// releases should send no clients. It returns the number of marked entries.
+// MarkAvoided sets [Entry.IsAvoided] on the unhealthy services in own, the list of services that this member announces
+// to the cluster. The flag makes members of older releases stop sending clients there. It returns the number of marked
+// entries.
 func (d *Directory) MarkAvoided(own *Advert) (n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -19,25 +19,29 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// A Target is the gateway that is drained. Its settings last through reloads.
+// A Target is the gateway that a [Drainer] takes out of service. The state that its setters change survives a
+// configuration reload.
 type Target interface {
-	// Running returns the generation that serves clients now.
+	// Running returns the components of the configuration that is in effect. A reload replaces them.
 	Running() Generation
 	// Workers returns the worker of each event loop.
 	Workers() []*session.Worker
 	// OpenSessions returns the number of open sessions, including HTTP requests.
 	OpenSessions() int
-	// SetLeaving sets whether HTTP responses end keep-alive.
+	// SetLeaving sets whether each HTTP connection is closed after its next response, instead of being kept alive.
 	SetLeaving(bool)
 	// SetRefusing sets whether all routes refuse new sessions.
 	SetRefusing(bool)
+	// IsRefusing reports whether new sessions are being refused.
 	IsRefusing() bool
 	// SetPortsClosed closes or reopens the ports to which clients connect.
 	SetPortsClosed(bool)
+	// ArePortsClosed reports whether the ports to which clients connect are closed.
 	ArePortsClosed() bool
 }
 
-// A Generation names the parts of a gateway that a drain uses and a reload replaces.
+// A Generation holds the components that a drain acts on. They are built from one configuration, and a reload replaces
+// them.
 type Generation struct {
 	Config    *conf.Config
 	Members   *members.Members
@@ -46,7 +50,7 @@ type Generation struct {
 	Relayed   *backendrelay.Services
 }
 
-// Options name the parts of a gateway that a drain uses and that last as long as the process.
+// Options holds the dependencies of a [Drainer] that a configuration reload does not replace.
 type Options struct {
 	Log      *slog.Logger
 	Tasks    *tasks.Group
@@ -55,7 +59,8 @@ type Options struct {
 	Relays   *backendrelay.Relays
 }
 
-// A Drainer drains one gateway. A drain continues through reloads, and each step applies to the generation that runs then.
+// A Drainer takes a gateway out of service gracefully: it stops admitting clients, and disconnects the existing ones in
+// batches. A drain continues across configuration reloads.
 type Drainer struct {
 	target Target
 	o      Options
@@ -68,9 +73,10 @@ func New(target Target, o Options) *Drainer { return &Drainer{target: target, o:
 // Shutdown is the graceful part of a shutdown. The member withdraws from the balancers, refuses new sessions and closes
 // idle connections. Its clients leave in batches, so that they do not all reach the other members at once.
 //
-// It keeps listening until only HTTP requests are left, because an emulated WebSocket may need a new connection to receive
-// its close, and its own balancers still redirect. Then it closes the listeners and lets the requests finish. If only a
-// refused connection sends clients elsewhere, it closes their ports earlier: see [Drainer.closePorts].
+// It keeps listening until only HTTP requests are left, because a WebSocket that is emulated over HTTP may need a new
+// connection to receive its close, and its own balancers still redirect. Then it closes the listeners and lets the
+// requests finish. The ports close earlier if only a refused connection makes clients try another member, as with DNS
+// round robin.
 //
 // At the drain timeout, the remaining sessions get the close code and the remaining requests are aborted. Shutdown returns
 // when nothing is left, lastFlush after the timeout, or when ctx ends.
@@ -93,8 +99,8 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 	sessions := d.target.OpenSessions()
 	deadline := time.Now().Add(timeout)
 	d.o.Relays.AnnounceStop(deadline, d.LetsCallsFinish())
-	// Clients that are asked to move may keep coming back here. So the ports close once closing all sessions would have been
-	// finished.
+	// A client that is asked to reconnect elsewhere may keep reaching this member again. To end that, close the ports
+	// after the time in which all sessions should have left.
 	closePorts := sync.OnceFunc(func() { d.closePorts(ctx, onlyRefusalHelps) })
 	portsUntil := time.Now().Add(draining.NewSchedule(deadline, sessions).Longest(sessions))
 	done := func(ctx context.Context) bool {

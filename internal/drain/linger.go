@@ -6,7 +6,8 @@ import (
 
 // The linger is the time from the start of a drain or shutdown until new sessions are refused.
 
-// minLinger is the time that other members need to hear that this one takes no new clients, or what the operator has set.
+// minLinger returns the minimum time for which a drain keeps accepting new sessions. Unless it is configured, that is
+// the time that other members need to learn of the drain.
 func (d *Drainer) minLinger() time.Duration {
 	g := d.target.Running()
 	if g.Members.Alone() {
@@ -15,8 +16,8 @@ func (d *Drainer) minLinger() time.Duration {
 	return g.Config.Gateway.DrainLinger
 }
 
-// observedLinger is the time that the load balancers need to notice, going by how often they poll /ready. It is 0 without
-// kz:drain.failure.threshold, and without another member to which they could send clients.
+// observedLinger returns how long load balancers need to notice a shutdown, judging by how often they poll /ready. It
+// is 0 if kz:drain.failure.threshold is not set, or if there is no other member to which they could send clients.
 func (d *Drainer) observedLinger() time.Duration {
 	g := d.target.Running()
 	if g.Members.Alone() {
@@ -25,8 +26,8 @@ func (d *Drainer) observedLinger() time.Duration {
 	return g.Members.Own.Probes.TimeToNotice(g.Config.Gateway.DrainThreshold)
 }
 
-// Linger returns how long an operator's drain with that deadline keeps accepting new sessions, so that load balancers can
-// notice it.
+// Linger returns how long a manual drain keeps accepting new sessions, so that load balancers can notice it first.
+// deadline is the drain's time limit, or 0 for none.
 func (d *Drainer) Linger(deadline time.Duration) time.Duration {
 	g := d.target.Running()
 	var polled time.Duration
@@ -55,7 +56,8 @@ func (d *Drainer) ShutdownLinger(drained time.Duration) (linger, timeout time.Du
 	return linger + extra, timeout - extra
 }
 
-// usualThreshold is HAProxy's and the kubelet's default for the number of failed checks.
+// usualThreshold is the number of failed health checks after which HAProxy and the kubelet mark a server as down by
+// default.
 const usualThreshold = 3
 
 // timeToNoticeDrain returns how long load balancers need to notice an operator's drain. In the mode "finish" it assumes

@@ -74,8 +74,9 @@ func (d *Drainer) Drain(deadline time.Duration, force bool) error {
 // allows.
 func (d *Drainer) LetsCallsFinish() bool { return d.target.Running().Config.Gateway.DrainFinishes }
 
-// carryOut refuses new sessions once others have heard of the drain, and ends the open
-// ones by the deadline. Without one, only clients that can move are asked to leave.
+// carryOut runs a manual drain. It waits for load balancers to notice, refuses new sessions, and closes the open ones
+// by order.Until. Without that deadline, it only asks clients to reconnect elsewhere, if they support that. following
+// tracks a goroutine that it may start, which runs until ctx ends.
 func (d *Drainer) carryOut(ctx context.Context, order wire.Drain, following *sync.WaitGroup) {
 	tasks.Pause(ctx, time.Until(order.LingersUntil))
 	if order.MayClosePorts && ctx.Err() == nil {
@@ -91,7 +92,8 @@ func (d *Drainer) carryOut(ctx context.Context, order wire.Drain, following *syn
 	move := session.MoveSome
 	if order.Finishes {
 		move = session.MoveUnlessResumable
-		// A short drain skips this wait, to leave clients time to move.
+		// Let busy keep-alive connections close after their next response. A drain with a near deadline skips this wait, to
+		// leave clients time to reconnect.
 		if order.Until.IsZero() || time.Until(order.Until) > 4*KeepAliveGrace {
 			tasks.Pause(ctx, KeepAliveGrace)
 		}
@@ -167,7 +169,7 @@ func (d *Drainer) beginManual(order wire.Drain) {
 	})
 }
 
-// Restore resumes an operator's drain after an upgrade. It does nothing if k is nil.
+// Restore resumes the manual drain k, which was in progress before a binary upgrade. It does nothing if k is nil.
 func (d *Drainer) Restore(k *wire.Drain) {
 	if k == nil {
 		return
@@ -178,7 +180,8 @@ func (d *Drainer) Restore(k *wire.Drain) {
 	d.beginManual(*k)
 }
 
-// IsComplete reports whether a drain or shutdown refuses new sessions, and has ended those that it is going to end.
+// IsComplete reports whether a drain or shutdown has finished: new sessions are refused, and either no session is open
+// or the deadline of a manual drain has passed.
 func (d *Drainer) IsComplete() bool {
 	order := d.Snapshot()
 	isOverdue := order != nil && !order.Until.IsZero() && time.Since(order.Until) > lastFlush
@@ -188,10 +191,11 @@ func (d *Drainer) IsComplete() bool {
 	return isOverdue || d.target.OpenSessions() == 0
 }
 
-// IsDraining reports whether an operator drains the member.
+// IsDraining reports whether a manual drain ('kzfast drain') is in effect.
 func (d *Drainer) IsDraining() bool { return d.Snapshot() != nil }
 
-// Snapshot returns the operator's drain that is in effect, or nil.
+// Snapshot returns the start time, deadline and settings of the manual drain that is in effect, or nil if there is
+// none.
 func (d *Drainer) Snapshot() *wire.Drain {
 	d.manual.mu.Lock()
 	defer d.manual.mu.Unlock()

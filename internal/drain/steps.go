@@ -29,7 +29,8 @@ const handshakeTime = 500 * time.Millisecond
 // browser tries the next address after a refused connection, but not after a 503. The ports stay open for emulated
 // WebSockets, which keep making new connections.
 //
-// They also stay open if a load balancer polls /ready, unless finishes is set: such a drain has already waited for it.
+// They also stay open if a load balancer polls /ready, unless finishes is set. That marks a drain in the mode "finish",
+// which has already waited for the load balancer to notice.
 func (d *Drainer) closePorts(ctx context.Context, finishes bool) {
 	g := d.target.Running()
 	if ready, _ := g.Members.Takers(); ready == 0 || d.target.ArePortsClosed() || g.Tunnels.Inside() {
@@ -39,7 +40,8 @@ func (d *Drainer) closePorts(ctx context.Context, finishes bool) {
 	if reliesOnPolling || session.HasEmulations(ctx, d.target.Workers()) {
 		return
 	}
-	// A draining balancer still redirects, and may be the only one. But it refuses the clients that it would have to relay.
+	// Keep the ports of a balancer service open: it still redirects clients, and may be the only one. The exception is DNS
+	// round robin, where the clients that cannot be redirected are better off at the next address.
 	if members.UsesBalancer(g.Config) && !(finishes && members.HasRoundRobinBalancers(ctx, g.Config, d.o.Resolver)) {
 		return
 	}
@@ -102,12 +104,14 @@ func (d *Drainer) settle(ctx context.Context) {
 	}
 }
 
-// takerWait is how long a drain sends nobody away while the other members are up, but none can take clients yet.
+// takerWait is the longest time for which a drain delays disconnecting clients because the other members are running,
+// but none accepts clients yet.
 const takerWait = 5 * time.Second
 
-// sendAway has the clients leave at the rate that the others can take, or faster if that would use more than half of the
-// time until the deadline. Clients that can move are asked to, as long as there is a member to move to. HTTP requests are
-// left to finish, and congested clients to catch up. It returns when done reports true, or at the deadline.
+// sendAway disconnects clients in batches, at a rate that the other members can absorb, or faster if that would use
+// more than half of the time until the deadline. Clients that support it are asked to reconnect to another member
+// instead. HTTP requests may finish, and clients with unsent data get extra time. It returns when done reports true, or
+// at the deadline.
 func (d *Drainer) sendAway(ctx context.Context, deadline time.Time, done func(context.Context) bool) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
@@ -127,12 +131,13 @@ func (d *Drainer) sendAway(ctx context.Context, deadline time.Time, done func(co
 	}
 }
 
-// KeepAliveGrace is how long a drain that lets calls finish leaves idle HTTP connections open. One that is in use closes
-// after its next response meanwhile, so that no request crosses the close.
+// KeepAliveGrace is how long a drain in the mode "finish" waits before it closes idle HTTP connections. A busy
+// connection closes after its next response meanwhile, which avoids a race between the close and a new request.
 const KeepAliveGrace = time.Second
 
-// letFinish leaves the sessions open until only the time remains that is needed to end the rest at the rate of sendAway.
-// Clients that lose nothing by a move are asked at once. It returns when no session is left, or at the deadline.
+// letFinish lets sessions end by themselves, and starts closing them in batches as late as the deadline allows. Clients
+// that can switch to another member without loss are asked to do so earlier. It returns when no session is left, or at
+// the deadline.
 func (d *Drainer) letFinish(ctx context.Context, deadline time.Time) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
@@ -141,7 +146,7 @@ func (d *Drainer) letFinish(ctx context.Context, deadline time.Time) {
 		ready, _ := d.AvailableMembers()
 		open, batch := d.target.OpenSessions(), schedule.Batch(max(ready, 1))
 		if !schedule.MustMove(open, batch) && d.target.Running().Members.IsRollingOut(d.minLinger()) {
-			continue // During a rollout, the next member may be replaced soon too.
+			continue // During a rolling restart, a client might move to a member that is about to drain too.
 		}
 		d.detachBatch()
 		switch {
@@ -248,5 +253,5 @@ func (d *Drainer) closeRest(ctx context.Context, minAge time.Duration) {
 	}
 }
 
-// flushPoll is how often closeRest looks whether it is done.
+// flushPoll is how often the end of a drain checks whether the last sessions have closed.
 const flushPoll = 20 * time.Millisecond

@@ -8,30 +8,34 @@ import (
 )
 
 const (
-	// probeWindow holds two probes of a load balancer that asks every 30 s, the slowest common default.
+	// probeWindow is how long a readiness probe is remembered. It covers two probes at 30 s, the longest common interval
+	// of load balancers.
 	probeWindow = 65 * time.Second
 	// maxInterval is the longest pause between two probes that counts as polling.
 	maxInterval = probeWindow / 2
 	// maxPollers bounds the addresses that are tracked, because probes are not authenticated.
 	maxPollers = 256
-	// checkTime allows for the duration of the last check, and for a load balancer's jitter.
+	// checkTime is a margin that is added to polling intervals, for the duration of a health check and for jitter.
 	checkTime = time.Second
 )
 
-// Probes remembers when the member was asked whether it is ready, and by whom. Safe for any goroutine.
+// Probes records the readiness probes that the gateway receives, to estimate how long load balancers need to notice a
+// drain. It is safe for concurrent use.
 type Probes struct {
 	mu               sync.Mutex
-	previous, latest int64                 // Unix nanoseconds, of any poller
-	pollers          map[netip.Addr]poller // the zero address stands for those of the previous process
+	previous, latest int64                 // The times of the last two probes from any source, in Unix nanoseconds.
+	pollers          map[netip.Addr]poller // The zero address holds the probes from before a binary upgrade.
 }
 
-// A poller is the source address of readiness probes. Several pollers together would look like one that is faster.
+// A poller holds the timing of the readiness probes from one IP address. Addresses are tracked separately, or several
+// load balancers would look like one that polls more often.
 type poller struct {
 	latest time.Time
-	gaps   [2]time.Duration // before its last two probes; 0 if unknown
+	gaps   [2]time.Duration // The last two intervals between its probes, or 0 if unknown.
 }
 
-// interval is the longer gap, so that one extra probe does not shorten it.
+// interval estimates the polling interval. It takes the longer of the last two, so that one extra probe does not
+// shorten it.
 func (p poller) interval() time.Duration { return max(p.gaps[0], p.gaps[1]) }
 
 // hasStopped reports whether the poller has missed two probes.
@@ -53,7 +57,8 @@ func (p *Probes) Record(from netip.Addr) {
 	p.track(from, next)
 }
 
-// track stores the state of a poller, unless the table is full of others that still poll. Held lock: mu.
+// track stores the probe timing of the address from. A new address is ignored if maxPollers others are still active.
+// The caller must hold p.mu.
 func (p *Probes) track(from netip.Addr, state poller) {
 	if p.pollers == nil {
 		p.pollers = make(map[netip.Addr]poller)
@@ -74,8 +79,8 @@ func (p *Probes) AreRegular() bool {
 	return time.Since(time.Unix(0, previous)) < probeWindow
 }
 
-// TimeToNotice returns how long the slowest poller needs to see that many failed checks. It is 0 if nothing polls, or if
-// threshold is 0.
+// TimeToNotice returns how long the slowest load balancer needs to mark this gateway as down, if that takes threshold
+// failed readiness probes. It is 0 if nothing polls, or if threshold is 0.
 func (p *Probes) TimeToNotice(threshold int) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -91,14 +96,16 @@ func (p *Probes) TimeToNotice(threshold int) time.Duration {
 	return (time.Duration(threshold)*slowest + checkTime).Round(Interval)
 }
 
-// Snapshot returns the state for an upgrade.
+// Snapshot returns the times of the last two readiness probes, in Unix nanoseconds, to be saved across a binary
+// upgrade.
 func (p *Probes) Snapshot() (previous, latest int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.previous, p.latest
 }
 
-// Restore continues from a snapshot. Its two probes count as one poller until the real ones have been seen again.
+// Restore sets the times of the last two probes after a binary upgrade, as [Probes.Snapshot] returned them. Their
+// difference serves as the polling interval until new probes have been measured.
 func (p *Probes) Restore(previous, latest int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

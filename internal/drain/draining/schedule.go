@@ -1,5 +1,5 @@
-// Package draining has the decisions of a member's drain: how fast and when its clients leave, and whether a load
-// balancer will notice. It touches no connection; package gateway carries them out.
+// Package draining computes the timing of a graceful drain: how fast and when clients are disconnected, and how long a
+// load balancer needs to notice. It touches no connection; package drain does that.
 package draining
 
 import "time"
@@ -7,41 +7,44 @@ import "time"
 // Interval is the pause between two batches of leaving clients.
 const Interval = 100 * time.Millisecond
 
-// Batch is how many clients may leave in an interval, for each other member that takes them. 500 a second are a tenth of
-// what a member admits on one core, which leaves it time for TLS.
+// Batch is how many clients a drain disconnects per [Interval], for each other member that accepts clients. That makes
+// 500 a second, a tenth of what a member can admit on one core, which leaves it time for TLS.
 const Batch = 50
 
 const (
-	closeLead = 2 * Interval     // for the closing handshakes of the last batch
-	moveLead  = 10 * time.Second // for a client to connect elsewhere, with one retry, and get its last responses
+	closeLead = 2 * Interval     // Time reserved for the closing handshakes of the last batch
+	moveLead  = 10 * time.Second // Time reserved for a client to connect elsewhere, with one retry, and get its last responses
 )
 
 // A Schedule spreads the departure of clients over the time until a deadline.
 type Schedule struct {
 	deadline time.Time
-	half     time.Duration // of the whole time
+	half     time.Duration // Half of the time from the start of the drain to the deadline.
 	minBatch int
 }
 
-// NewSchedule begins now, with that many open sessions.
+// NewSchedule returns the schedule of a drain that starts now and must end by deadline. open is the number of open
+// sessions.
 func NewSchedule(deadline time.Time, open int) Schedule {
 	half := time.Until(deadline) / 2
 	return Schedule{deadline: deadline, half: half, minBatch: divideUp(open, max(int(half/Interval), 1))}
 }
 
-// Batch returns how many clients leave in an interval: as many as that number of members can take, or more if that
-// would need over half of the time.
+// Batch returns how many clients to disconnect per [Interval]. takers is the number of other members that accept
+// clients. The result exceeds their usual rate if the drain would otherwise need more than half of its time.
 func (s Schedule) Batch(takers int) int { return max(s.minBatch, Batch*takers) }
 
-// Longest returns how long that many sessions take to close at the slowest rate.
+// Longest returns the maximum time that closing the given number of open sessions takes, at the minimum batch size.
 func (s Schedule) Longest(open int) time.Duration {
 	return time.Duration(divideUp(open, max(s.minBatch, 1))) * Interval
 }
 
-// MustClose reports whether only the time remains that is needed to close the open sessions in batches of that size.
+// MustClose reports whether the drain has to start closing sessions now to meet its deadline, given the number of open
+// sessions and the number that it closes per [Interval].
 func (s Schedule) MustClose(open, batch int) bool { return s.spare(open, batch) <= closeLead }
 
-// MustMove is MustClose for clients that move, which takes longer.
+// MustMove reports whether the drain has to ask clients now to reconnect to another member, given the number of open
+// sessions and the number that it asks per [Interval]. It reserves up to 10 s before the deadline for reconnecting.
 func (s Schedule) MustMove(open, batch int) bool {
 	return s.spare(open, batch) <= min(moveLead, s.half)
 }

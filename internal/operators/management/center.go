@@ -17,18 +17,19 @@ type CommandCenter struct {
 	now            atomic.Pointer[http.Handler] // It is nil while the member starts.
 }
 
-// NewCommandCenter returns the handler for the accept URI u. It responds with 503 until it is opened.
+// NewCommandCenter returns the handler of the admin web UI at the URI u. It responds with 503 until
+// [Server.OpenCommandCenter] is called.
 func (m *Server) NewCommandCenter(u conf.URI) *CommandCenter {
 	return &CommandCenter{URI: u, centerRequests: &m.centerRequests}
 }
 
-// OpenCommandCenter connects c to the admin API, which Serve must have started.
+// OpenCommandCenter makes c serve the admin web UI and its API, instead of 503. [Server.Serve] must have been called.
 func (m *Server) OpenCommandCenter(c *CommandCenter) {
 	h := m.API.Folder(c.URI.Path, c.URI.Secure())
 	c.now.Store(&h)
 }
 
-// ServeHTTP implements [http.Handler].
+// ServeHTTP serves the admin web UI and its API, or responds with 503 while the gateway is starting.
 func (c *CommandCenter) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	h := c.now.Load()
 	if h == nil {
@@ -47,7 +48,8 @@ func (c *CommandCenter) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 // HasCenterRequests reports whether any [CommandCenter] is serving a request.
 func (m *Server) HasCenterRequests() bool { return m.centerRequests.active.Load() > 0 }
 
-// CancelCenterRequests cancels the requests at every [CommandCenter], and all later ones until AllowCenterRequests is called.
+// CancelCenterRequests cancels all requests to the admin web UI on client ports, so that its event streams do not delay
+// a binary upgrade. Later requests are canceled too, until [Server.AllowCenterRequests] is called.
 func (m *Server) CancelCenterRequests() { m.centerRequests.end() }
 
 // AllowCenterRequests lets every [CommandCenter] serve requests, as it must again after a failed upgrade.

@@ -22,15 +22,15 @@ import (
 
 // Options configure a [Server].
 type Options struct {
-	Config   *conf.Config // Config is that of the first generation, since a reload cannot change these addresses.
+	Config   *conf.Config // Config is the configuration at startup, since a reload cannot change the admin addresses.
 	Log      *slog.Logger
 	Tasks    *tasks.Group
-	Keys     func() *certs.Store // Keys returns the certificates of the running generation.
-	Upgraded bool                // Upgraded is set if the process has begun with an upgrade.
+	Keys     func() *certs.Store // Keys returns the certificates of the current configuration.
+	Upgraded bool                // Upgraded is set if the process was started by a binary upgrade.
 	Missing  *missing.Resources
 }
 
-// A Server owns the listeners for operators and probes. It lasts as long as the process.
+// A Server serves the admin API and the health check endpoints. It is not replaced by a configuration reload.
 type Server struct {
 	API      *admin.Server // API is nil until Serve is called.
 	Snapshot *admin.Kept   // Snapshot is the API's state in the previous process, which Serve restores.
@@ -49,10 +49,10 @@ func New(o Options) *Server {
 	return m
 }
 
-// Reconfigure points the API at the views of a new generation.
+// Reconfigure replaces the admin API's options and data sources after a configuration reload.
 func (m *Server) Reconfigure(o admin.Options) { m.API.Reconfigure(m.complete(o)) }
 
-// complete adds to o what an upgrade needs to pause the API.
+// complete returns o with the listeners and the lock by which a reload or a binary upgrade pauses the admin API.
 func (m *Server) complete(o admin.Options) admin.Options {
 	o.Listeners, o.Changes = &m.listeners, m.Changes.RLocker()
 	return o
@@ -127,7 +127,8 @@ func (m *Server) listen(b conf.Bind, serve func(net.Listener) (wait func(), err 
 	return nil
 }
 
-// open is one attempt of listen. It skips the addresses in served, and adds those that it opens.
+// open listens on each address of b that is not in served, passes the listener to serve, and adds the address to
+// served.
 func (m *Server) open(b conf.Bind, served map[netip.AddrPort]bool, serve func(net.Listener) (wait func(), err error)) error {
 	if b.Port == 0 {
 		return nil
@@ -170,7 +171,7 @@ func KnownHosts(cfg *conf.Config) []string {
 	return hosts
 }
 
-// Binds returns the addresses that are configured for operators and probes.
+// Binds returns the configured listen addresses of the admin API and the health check endpoints.
 func Binds(cfg *conf.Config) []conf.Bind {
 	o := &cfg.Gateway.Operators
 	return slices.DeleteFunc([]conf.Bind{o.Listen, o.Probe}, func(b conf.Bind) bool { return b.Port == 0 })

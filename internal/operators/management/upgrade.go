@@ -10,17 +10,17 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 )
 
-// These bound how long an upgrade waits for operators' commands in flight. commandGrace applies while clients are still
-// served, and lastCommandGrace once they wait too. A command from another member may have only just arrived then, so it
-// gets memberCommandGrace, which is that member's timeout.
+// These limit how long a binary upgrade waits for admin requests in flight. commandGrace applies while clients are
+// still served, and the shorter lastCommandGrace once new clients are kept waiting. memberCommandGrace applies to
+// requests from other cluster members, and equals their timeout.
 const (
 	commandGrace       = 3 * time.Second
 	lastCommandGrace   = 100 * time.Millisecond
 	memberCommandGrace = 2 * time.Second
 )
 
-// Pause leaves new commands in the kernel's accept queue, until resume is called or the new process serves them. It waits
-// for the commands in flight.
+// Pause stops accepting admin connections for a binary upgrade, and waits up to 3 s for the requests in flight. New
+// connections stay in the listen backlog until resume is called or the new process accepts them.
 func (m *Server) Pause() (resume func()) {
 	resume = m.listeners.Pause()
 	m.listeners.Wait(commandGrace)
@@ -39,7 +39,8 @@ func (m *Server) BlockChanges() (unblock func()) {
 	return m.Changes.Unlock
 }
 
-// SaveListeners returns copies of the listening sockets for the new process.
+// SaveListeners duplicates the admin and health check listening sockets, for the new process of a binary upgrade to
+// inherit.
 func (m *Server) SaveListeners() []inherit.Kept { return m.listeners.Keep() }
 
 // CloseUnused closes the inherited listeners that this process has not taken into use.

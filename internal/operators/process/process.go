@@ -14,14 +14,15 @@ import (
 	"github.com/kzfast/kzfast/internal/build"
 )
 
-// Info describes the process to operators. Each generation of a gateway has its own.
+// Info provides the process's version, uptime and resource usage to the admin API and the metrics. Each configuration
+// reload creates a new one.
 type Info struct {
 	Version string
 	Config  *conf.Config
 	Engine  *engine.Engine
 	Loops   int
 	Began   time.Time // Began is the time of the first start, before any reload or upgrade.
-	Loaded  time.Time // Loaded is when this generation started.
+	Loaded  time.Time // Loaded is when the current configuration took effect.
 	Reloads int       // Reloads counts the reloads and upgrades so far.
 
 	cpu   cpuMeter

@@ -29,13 +29,14 @@ func readUsage() (u usage) {
 	return u
 }
 
-// A fileCounter counts the open files of the process. Where the kernel does not keep their number, it
-// lists them only while they are few.
+// A fileCounter counts the open file descriptors of the process. If the kernel does not report the count, it has to
+// list them, which is slow. With many sockets, it therefore estimates the count from the last listing.
 type fileCounter struct {
 	others atomic.Int64 // others counts the files that were not the engine's sockets at the last listing.
 }
 
-// maxListedSockets bounds a listing of the open files to about a millisecond.
+// maxListedSockets is the number of sockets above which open files are estimated instead of listed. Listing this many
+// takes about a millisecond.
 const maxListedSockets = 1024
 
 func (c *fileCounter) count(sockets int) int {
@@ -64,7 +65,7 @@ func CountOpenFiles() int {
 	return len(names)
 }
 
-// A cpuMeter tells the share of its usable cores that the process has used lately.
+// A cpuMeter measures the recent CPU utilization of the process, as a fraction of the cores that it may use.
 type cpuMeter struct {
 	mu    sync.Mutex // No other lock is taken under mu, and no event loop takes it.
 	at    time.Time

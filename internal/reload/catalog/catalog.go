@@ -20,14 +20,15 @@ type Service struct {
 	Pool    *upstream.Pool      // Pool is nil if the service dials no backend.
 }
 
-// A Catalog lists the services of one generation.
+// A Catalog lists the services and routes that were built from one configuration. A reload uses it to match old routes
+// to new ones.
 type Catalog struct {
 	list   []*Service
 	byConf map[*conf.Service]*Service
 	index  Index
 }
 
-// An Index has the lookups that the builder of a generation has made already.
+// An Index looks up the routes and service configurations of a gateway for a [Catalog].
 type Index interface {
 	// RouteAt returns the first route with that accept URI, or nil.
 	RouteAt(uri string) *front.Route
@@ -57,7 +58,7 @@ func (l *Catalog) ByPreviousName(name string) *Service {
 	return l.byConf[l.index.ConfigByPreviousName(name)]
 }
 
-// EachPool calls fn with the pool of each service that has one.
+// EachPool calls fn with the backend pool of each service that has one.
 func (l *Catalog) EachPool(fn func(*upstream.Pool)) {
 	for _, s := range l.list {
 		if p := s.Pool; p != nil {
@@ -66,7 +67,8 @@ func (l *Catalog) EachPool(fn func(*upstream.Pool)) {
 	}
 }
 
-// PauseInput stops feeds and UDP readers from posting work to the event loops, until resume is called.
+// PauseInput stops the background goroutines that read broadcast sources and UDP sockets from posting work to the event
+// loops, until resume is called.
 func (l *Catalog) PauseInput(listeners *accept.Listeners) (resume func()) {
 	var held []func()
 	for _, s := range l.list {
@@ -96,7 +98,8 @@ func (l *Catalog) Routes() (list []*front.Route) {
 	return list
 }
 
-// DescribeRoutes describes each of [Catalog.Routes] for the next generation or process.
+// DescribeRoutes returns the service name, URI, access rules and backends of each route, in the order of
+// [Catalog.Routes]. A reload or a binary upgrade compares them with the new configuration.
 func (l *Catalog) DescribeRoutes() (list []wire.Route) {
 	for _, s := range l.list {
 		paced, connects := accept.Limited(s.Config.AcceptOptions.MaximumOutboundRate) > 0, IdentityOf(s.Config).connects
@@ -115,8 +118,8 @@ func (l *Catalog) NextRoutes(old []wire.Route) (list []*front.Route) {
 	return list
 }
 
-// NextRoute returns the route that serves the clients of r now: that of the same service and accept URI, or else any of
-// that URI. It returns nil if there is none.
+// NextRoute returns the route that replaces r, a route of the previous configuration. It prefers one with the same
+// service and accept URI, and otherwise takes any with that URI. It returns nil if there is none.
 func (l *Catalog) NextRoute(r *wire.Route) *front.Route {
 	first := l.index.RouteAt(r.Accept)
 	s := l.ByPreviousName(r.Service)
@@ -131,8 +134,8 @@ func (l *Catalog) NextRoute(r *wire.Route) *front.Route {
 	return first
 }
 
-// ClearRateLimits makes each new route without a send rate limit remove the limit that its predecessor has set on sockets. It
-// must be called before the new routes serve clients.
+// ClearRateLimits handles send rate limits that a reload has removed. Open sockets still carry the limit of their old
+// route, so it makes the new route reset them. It must be called before the new routes serve clients.
 func (l *Catalog) ClearRateLimits(old []wire.Route) {
 	for i, now := range l.NextRoutes(old) {
 		if now != nil && old[i].Paced && now.Options.Tune == nil {

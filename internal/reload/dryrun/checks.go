@@ -12,7 +12,8 @@ import (
 	"github.com/kzfast/kzfast/internal/operators/management"
 )
 
-// CheckCertificates fails if next has an invalid certificate for a host for which g still serves an earlier, valid one.
+// CheckCertificates returns an error if the planned configuration next would replace a host's valid TLS certificate
+// with an invalid one.
 func (g *Generation) CheckCertificates(next *Plan) error {
 	for host, why := range next.Invalid {
 		if g.Certificates != nil && g.Certificates.Fault(host) == nil {
@@ -22,7 +23,7 @@ func (g *Generation) CheckCertificates(next *Plan) error {
 	return nil
 }
 
-// BlockedClusterPorts returns the cluster addresses that g could not bind now.
+// BlockedClusterPorts tries to bind each of g's cluster addresses, and returns those that fail, with the reason.
 func (g *Generation) BlockedClusterPorts() (list []accept.Blocked) {
 	for _, addr := range g.ClusterPort.Binds() {
 		if err := engine.TryBind(addr, engine.ListenOptions{}); err != nil {
@@ -33,8 +34,8 @@ func (g *Generation) BlockedClusterPorts() (list []accept.Blocked) {
 	return list
 }
 
-// BlockedAddresses returns the addresses for clients, operators and probes that g, which has not been started, could not
-// open now.
+// BlockedAddresses tries to bind g's client, admin and health check addresses, and returns those that fail, with the
+// reason. g must not have been started.
 func (g *Generation) BlockedAddresses() []accept.Blocked {
 	list := g.sockets().Blocked()
 	for _, b := range management.Binds(g.Config) {

@@ -1,3 +1,4 @@
-// Package dryrun reports what a reload or an upgrade would do, and changes nothing. It compares the running generation
-// with the [Plan] of the next one. A real reload uses the same checks of ports and certificates before it begins.
+// Package dryrun reports what a configuration reload or a binary upgrade would do, and changes nothing. It compares the
+// running configuration with the [Plan] of the next one. A real reload uses the same checks of ports and certificates
+// before it begins.
 package dryrun

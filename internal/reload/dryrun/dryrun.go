@@ -21,7 +21,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// Reload reports which clients a reload from g to next would close, or why it would fail. m is the migration to next.
+// Reload predicts which clients a configuration reload from g to next would close, or why it would fail. m checks the
+// sessions against the rules of next. No session is changed.
 func Reload(ctx context.Context, g, next *Generation, m *migration.Migration) (*api.Forecast, error) {
 	m.Prepare(nil)
 	plan := next.Plan()
@@ -84,7 +85,8 @@ type routeChange struct {
 // RouteChanges says for each running route what the next configuration changes about it.
 type RouteChanges map[*session.Route]*routeChange
 
-// CheckReplay returns why the new process is certain to refuse c, a request that it serves again from its start, or nil.
+// CheckReplay predicts whether the new configuration will reject the HTTP request c, which the new process handles
+// again from the start after a binary upgrade. It returns the cause if the rejection is certain, and otherwise nil.
 func (all RouteChanges) CheckReplay(w *front.Worker, c session.Session) *migration.Cause {
 	return all[w.RouteOf(c).Latest()].checkReplay(w.Worker, c)
 }
@@ -187,7 +189,8 @@ func (p *routeChange) checkUpgrade(w *session.Worker, c session.Session, cuts ma
 	return cmp.Or(p.change.CheckSession(about), p.checkAddress(c.RemoteAddr()))
 }
 
-// checkReplay implements [RouteChanges.CheckReplay] for one route. p may be nil.
+// checkReplay returns why the new process will certainly reject the HTTP request c when it handles it again after a
+// binary upgrade, or nil. p may be nil.
 func (p *routeChange) checkReplay(w *session.Worker, c session.Session) *migration.Cause {
 	if about, alive := w.About(c); p == nil || !alive || about.Closing {
 		return nil

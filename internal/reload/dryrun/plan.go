@@ -18,7 +18,7 @@ import (
 	"github.com/kzfast/kzfast/internal/tunnels"
 )
 
-// A Generation names the parts of a gateway that a dry run reads.
+// A Generation holds the components that were built from one configuration, either the running or the proposed one.
 type Generation struct {
 	Config       *conf.Config
 	Release      string
@@ -42,7 +42,7 @@ type Plan struct {
 	Invalid   map[string]string // Invalid maps a host to the reason why its certificate is invalid.
 	Meetings  []tunnels.Plan
 	Blocked   []accept.Blocked // Blocked lists the addresses that it could not bind, even if the running process holds them.
-	Cluster   []accept.Blocked // Cluster is Blocked for the cluster port, which older releases would mistake for a conflict.
+	Cluster   []accept.Blocked // Cluster lists the cluster ports that it could not bind. In Blocked, older releases would take them for conflicts.
 	Reads     byte             // Reads is the highest snapshot version that the program reads. Zero means 1.
 
 	KnowsDefaults bool // KnowsDefaults is set if the program reads kz:defaults, which 1.3.0 and earlier ignore.
@@ -107,7 +107,8 @@ func (o *Plan) names() map[string]bool {
 	return names
 }
 
-// SnapshotVersion is the highest version of the snapshot that both programs know.
+// SnapshotVersion returns the format version in which a binary upgrade saves its state: the highest that both the
+// running and the new binary support.
 func (o *Plan) SnapshotVersion() byte {
 	return max(formats.State.Writes, min(o.Reads, formats.State.Reads))
 }

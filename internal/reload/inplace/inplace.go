@@ -14,7 +14,8 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// A Generation names the parts of a gateway that a reload switches.
+// A Generation holds the services and listeners that were built from one configuration. A reload replaces them
+// together.
 type Generation struct {
 	Config    *conf.Config
 	Services  *catalog.Catalog
@@ -22,19 +23,21 @@ type Generation struct {
 	Migration *migration.Migration
 }
 
-// Hooks are the steps of a reload that only the builder of the generations can take. [Commit] calls them in this order.
+// Hooks are the callbacks by which the gateway takes part in a configuration reload. [Commit] calls them in this order.
 type Hooks interface {
-	// LockRoutes applies any drain or stopped service to the new routes. Neither changes until unlock is called.
+	// LockRoutes makes the new routes refuse clients if the gateway is draining or an operator has stopped their service.
+	// It blocks changes to that state until unlock is called.
 	LockRoutes() (unlock func())
-	// BeforePause cancels the old generation's tasks, and passes its tunnels on. The reload cannot fail any more.
+	// BeforePause runs before the event loops are paused, once the reload can no longer fail. It cancels the old
+	// configuration's background tasks, and transfers its reverse tunnels to the new one.
 	BeforePause()
-	// Activate points the services and the workers at the new generation, while all loops are paused.
+	// Activate switches the services and the workers to the new configuration, while all event loops are paused.
 	Activate()
-	// Publish makes the new generation the running one, as the last step of the pause.
+	// Publish makes the new configuration visible as the current one, just before the event loops resume.
 	Publish()
-	// AfterPause applies the settings that need no pause.
+	// AfterPause applies the new connection limits, once the event loops run again.
 	AfterPause()
-	// RestartTasks stops the old generation's health checks and feeds, and starts those of the new one.
+	// RestartTasks stops the old services and starts the background tasks of the new ones, such as health checks.
 	RestartTasks()
 }
 

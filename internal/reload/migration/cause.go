@@ -38,7 +38,8 @@ func (f *Cause) isAboutAccess() bool {
 	return f != &ServiceRemoved && f != &ServiceTypeChanged && f != &notContinued
 }
 
-// requestCut is the Cause of a request that no snapshot can hold, and that has not finished in time. It has no close code.
+// requestCut is the cause for aborting an HTTP request that cannot survive a binary upgrade, and has not finished in
+// time. It has no close code.
 var requestCut = Cause{Reason: "requests that took too long"}
 
 // SnapshotSession saves a session for the new process, or returns why it has to be closed. An upgrade and its dry run both

@@ -11,7 +11,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// This file judges an open or waiting client as the new configuration would judge the same request from the same peer.
+// This file checks clients that are already connected against the access rules of a new configuration, as if they
+// connected again.
 
 // Check returns why a reload would close c, a session of the route from, or nil if c can stay. It runs on the loop of w.
 func (m *Migration) Check(w *session.Worker, c session.Session, from *RetiredRoute) *Cause {
@@ -19,8 +20,8 @@ func (m *Migration) Check(w *session.Worker, c session.Session, from *RetiredRou
 	return why
 }
 
-// check returns why c must be closed, or nil if it can stay. s is the successor of its route, and by is the successor
-// whose rules reject it.
+// check returns why the new configuration closes c, or nil if c can stay. s describes the route that replaces c's
+// route. by describes the route that rejects c, which may be another one that also matches its request.
 func (m *Migration) check(w *session.Worker, c session.Session, s *successor) (by *successor, why *Cause) {
 	if s.route != nil {
 		why = cmp.Or(m.connectionCloseReason(c, &s.route.Route), closeReason(w, c, s.change, s.continues))
@@ -54,8 +55,9 @@ func (m *Migration) checkOtherRoutes(w *session.Worker, c session.Session, s *su
 	return nil, nil
 }
 
-// hasPassedOwner reports whether c has already passed the rules of r, as a further route that its path may match. It also
-// requires the login, because release 1.5.0 admitted clients without one.
+// hasPassedOwner reports whether c was checked against the rules of r when it connected, because a backend might take
+// its ambiguous path for one of r. If r requires a login, c must also have one, since release 1.5.0 did not enforce
+// that.
 func hasPassedOwner(w *session.Worker, c session.Session, r *front.Route) bool {
 	isSame := func(o *session.Route) bool { return o.Accept == r.Accept }
 	if !slices.ContainsFunc(session.OwnersOf(c), isSame) {
@@ -68,15 +70,16 @@ func (m *Migration) reassess() accept.Reassessment {
 	return accept.Reassessment{Listeners: m.o.Listeners}
 }
 
-// An otherRoute pairs a retired route with a new route that does not replace it, but whose rules apply to some of its
-// clients.
+// An otherRoute is a cache key for a comparison of access rules. from is a route of the old configuration. to is a new
+// route that does not replace it, but also matches the requests of some of its clients.
 type otherRoute struct {
 	from     *RetiredRoute
 	to       *front.Route
 	isPassed bool // isPassed is set if the client had to pass the rules of that other route when it connected.
 }
 
-// newOtherSuccessor returns a successor that checks clients and counts those that it closes, but takes none over.
+// newOtherSuccessor compares the rules under which clients of k.from were admitted with the rules of k.to. The result
+// serves only to reject and count clients: no session moves to k.to.
 func (m *Migration) newOtherSuccessor(k otherRoute) *successor {
 	before, now := k.from.route.Rules, m.o.Services.RulesOf(k.to)
 	now.Type = "" // The service type does not matter, since no session moves there.

@@ -16,7 +16,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
-// Options name the parts of the generation to which sessions move.
+// Options holds the new configuration and the components built from it, to which a [Migration] moves sessions.
 type Options struct {
 	Config    *conf.Config
 	Log       *slog.Logger
@@ -24,21 +24,23 @@ type Options struct {
 	Listeners *accept.Listeners
 	Traffic   *traffic.Traffic
 
-	// Latest returns the migration of the running generation. A step that was postponed may run after another reload.
+	// Latest returns the Migration of the newest configuration. Timers use it, because another reload may happen before
+	// they fire.
 	Latest func() *Migration
 }
 
-// New returns the migration to a generation.
+// New returns a Migration that moves open sessions to the services in o.
 func New(o Options) *Migration { return &Migration{o: o} }
 
 // A RetiredRoute describes a route that a reload has replaced, with the rules under which its clients were admitted.
 type RetiredRoute struct {
 	route  wire.Route
 	realms map[string]*wire.Realm
-	all    []wire.Route // all has every route of the same generation.
+	all    []wire.Route // all has every route of the old configuration.
 }
 
-// RetiredRoutes returns a [RetiredRoute] for each route of the old generation.
+// RetiredRoutes returns a [RetiredRoute] for each of the old configuration's routes, in the same order. realms has that
+// configuration's login realms, by name.
 func RetiredRoutes(all []wire.Route, realms map[string]*wire.Realm) (list []*RetiredRoute) {
 	for _, r := range all {
 		list = append(list, &RetiredRoute{r, realms, all})
@@ -46,14 +48,14 @@ func RetiredRoutes(all []wire.Route, realms map[string]*wire.Realm) (list []*Ret
 	return list
 }
 
-// A Migration moves the sessions of retired routes to the services of a new generation, and closes those that its
-// configuration does not admit. No connection changes its loop or its backend.
+// A Migration moves open sessions to the services of a new configuration after a reload, and closes those that its
+// access rules reject. Each connection keeps its event loop and its backend.
 type Migration struct {
 	o Options
 
-	mu         sync.Mutex // mu serializes the creation of successors, which loops do on first use.
+	mu         sync.Mutex // mu serializes additions to the successors cache, which event loops fill on demand.
 	realms     map[string]*wire.Realm
-	successors sync.Map // successors maps a *RetiredRoute or an otherRoute to its *successor.
+	successors sync.Map // successors caches each comparison of an old and a new route (*successor), by *RetiredRoute or otherRoute.
 }
 
 const (
@@ -71,7 +73,7 @@ func (m *Migration) Prepare(before map[string]*wire.Realm) {
 	}
 }
 
-// successorOf returns the successor of r, or nil if r is not retired.
+// successorOf returns the new route and the rule changes for the sessions of r, or nil if no reload has replaced r.
 func (m *Migration) successorOf(r *session.Route) *successor {
 	retired, _ := r.Retired()
 	t, ok := retired.(*RetiredRoute)
@@ -85,7 +87,7 @@ func (m *Migration) successorOfRetired(t *RetiredRoute) *successor {
 	return m.successorBy(t, func() *successor { return newSuccessor(m.o.Services, t, m.realms) })
 }
 
-// successorBy returns the successor with that key, and creates it on first use.
+// successorBy returns the cached comparison of an old and a new route under key. It calls create if there is none yet.
 func (m *Migration) successorBy(key any, create func() *successor) *successor {
 	s, known := m.successors.Load(key)
 	if !known {
@@ -96,7 +98,7 @@ func (m *Migration) successorBy(key any, create func() *successor) *successor {
 	return s.(*successor)
 }
 
-// usedSuccessors lists the successors that have been created.
+// usedSuccessors returns the cached comparisons of old and new routes, which also count the clients that were closed.
 func (m *Migration) usedSuccessors() (all []*successor) {
 	for _, s := range m.successors.Range {
 		all = append(all, s.(*successor))
@@ -112,8 +114,8 @@ func (m *Migration) Replacement(r *session.Route) (next *front.Route, isRetired 
 	return nil, false
 }
 
-// Run calls Move for all sessions and requests, a few in each iteration of a loop. It returns how many were closed, by
-// reason.
+// Run moves every open session to the new configuration, and closes the sessions and HTTP requests that it rejects. It
+// works in small batches, so that the event loops keep serving. It returns how many were closed, by reason.
 func (m *Migration) Run() map[string]int {
 	_ = session.WalkAll(context.Background(), m.o.Traffic.Sessions, func(w *session.Worker, c session.Session) bool {
 		m.Move(w, c)
@@ -125,8 +127,9 @@ func (m *Migration) Run() map[string]int {
 	return closed
 }
 
-// Move reassigns c to its new route or closes it, if its present route is retired. It tries again later if c is connecting
-// to a backend. It runs on the loop of w.
+// Move transfers the session c to the route that has replaced its own in a reload, or closes c if the new configuration
+// rejects it. It does nothing if c's route is current, and retries later if c is connecting to a backend. It runs on
+// the event loop of w.
 func (m *Migration) Move(w *session.Worker, c session.Session) {
 	s := m.successorOf(c.Route())
 	if s == nil {
@@ -217,7 +220,7 @@ func (m *Migration) CloseUntrusted() {
 	}
 }
 
-// IfOpen returns a function that calls fn unless c has begun to close by then.
+// IfOpen wraps fn for a timer. The returned function calls fn only if the session c is still open when it runs.
 func IfOpen(w *session.Worker, c session.Session, fn func()) func() {
 	before, _ := w.About(c)
 	id := before.ID // A later request may reuse the memory of c.

@@ -17,7 +17,8 @@ type RestoredRoutes struct {
 	successors []*successor
 }
 
-// RestoreRoutes finds the successor of each route in the snapshot s.
+// RestoreRoutes matches each route that the old process has saved in s to the route that replaces it after a binary
+// upgrade.
 func (m *Migration) RestoreRoutes(s *wire.State) *RestoredRoutes {
 	m.o.Services.ClearRateLimits(s.Routes)
 	list, realms := make([]*successor, len(s.Routes)), catalog.RealmsOf(m.o.Config)
@@ -33,7 +34,8 @@ func (m *Migration) RestoreRoutes(s *wire.State) *RestoredRoutes {
 	return &RestoredRoutes{m, list}
 }
 
-// ForSession returns the route on which to restore k. If the new configuration rejects k, that route closes it.
+// ForSession returns the route on which to restore the saved session k after a binary upgrade. If the new configuration
+// rejects k, the result is a stand-in route that closes the session at once.
 func (r *RestoredRoutes) ForSession(k *session.Kept) *front.Route {
 	if k.Route < 0 {
 		return removedRoute
@@ -93,8 +95,8 @@ func (p closingService) Open(ch session.Channel, _ *session.Request) session.Rec
 	return nil
 }
 
-// Continue implements [session.Continuer]. The real service restores the session first, so that its backend is closed
-// cleanly too.
+// Continue restores a rejected session from its saved state after a binary upgrade, and closes it. The real service
+// restores it first, so that its backend connection is closed cleanly too.
 func (p closingService) Continue(ch session.Channel, kept any, pass session.Passage) (recv session.Receiver) {
 	if s, ok := p.from.(session.Continuer); ok {
 		recv = s.Continue(ch, kept, pass)

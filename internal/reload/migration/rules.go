@@ -140,7 +140,7 @@ func (v *RuleChange) checkUser(name string) *Cause {
 		return nil
 	case v.realm.Files:
 		return &UserDenied
-		// A login server has granted the remaining roles.
+		// Roles that are not in a user file came from a login server. They still suffice if no further role is required now.
 	case slices.Equal(before.Roles, now.Roles) && catalog.HasRoles(v.before.Roles, v.now.Roles):
 		return nil
 	}

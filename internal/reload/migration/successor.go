@@ -41,7 +41,8 @@ func newSuccessor(l *catalog.Catalog, from *RetiredRoute, realmsNow map[string]*
 	return s
 }
 
-// setChange records the change of rules, which may be nil, and adds a closing route for each cause that it can report.
+// setChange records the change of access rules v, which may be nil. For each cause for which v may reject a session, it
+// adds a stand-in route that closes and counts such sessions.
 func (s *successor) setChange(v *RuleChange) {
 	s.change = v
 	if v != nil {
@@ -106,7 +107,8 @@ func (s *successor) routeForCounters() *session.Route {
 	return &s.route.Route
 }
 
-// countEndings logs the clients that the successors have closed, adds them to closed by reason, and returns their number.
+// countEndings logs how many clients the new configuration has closed on the routes in list, adds them to closed by
+// reason, and returns the total.
 func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (all int) {
 	count := func(r *front.Route, f *Cause, n int64) {
 		if n > 0 {

@@ -29,7 +29,7 @@ type LoopState struct {
 	batch        columns.Table // batch is reused for each write, to save allocations.
 }
 
-// batchSize is the number of rows in a wire.Batch.
+// batchSize is how many saved connections or sessions are written to the temporary file at once.
 const batchSize = 512
 
 // A keptLent holds the shared buffers in one connection's send queue. They are all saved in one table, so that a broadcast
@@ -39,7 +39,8 @@ type keptLent struct {
 	Chunks []engine.KeptChunk
 }
 
-// OpenSpool makes l write its streams and sessions to a new file, which the caller has to close.
+// OpenSpool creates a temporary file, to which l writes its connections and sessions in batches instead of encoding
+// them all at once. The caller must close fd.
 func (l *LoopState) OpenSpool() (fd int, err error) {
 	file, err := takeover.NewSpool()
 	if err != nil {

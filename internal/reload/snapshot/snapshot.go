@@ -17,7 +17,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
-// A Snapshot is the state that an upgrade passes on, with its nested parts decoded.
+// A Snapshot is the decoded state that the old process passes to the new one in a binary upgrade: its connections,
+// sessions, listeners and counters.
 type Snapshot struct {
 	*wire.State
 	LoopStates []LoopState     // LoopStates is State.Loops, decoded.
@@ -111,8 +112,8 @@ func Read(b []byte, release string, p *panics.Catcher) (*Snapshot, error) {
 
 func decode(b []byte, v any) error { return gob.NewDecoder(bytes.NewReader(b)).Decode(v) }
 
-// TakeoverError returns the error for an operator when release cannot restore a snapshot that the release before has
-// written.
+// TakeoverError wraps why in an error that tells the operator that a binary upgrade has failed, and what to do. release
+// is the version of the new binary, and before is the version whose saved state it cannot restore.
 func TakeoverError(release, before string, why error) error {
 	return fmt.Errorf("release %s cannot take over from release %s: %w; drain the member, and restart it with the new binary", release, before, why)
 }
@@ -166,11 +167,12 @@ func (s fdSet) missing(files []int) (list []int) {
 	return list
 }
 
-// PipeNetwork marks an access log's pipe among the inherited listeners in [wire.State].Doors. That is safe with every
-// release: each closes the entries that it does not use, but only after it has opened its own access log.
+// PipeNetwork is the network name under which the access log's pipe is listed among the listeners that a binary upgrade
+// passes on. A release that does not know the name closes the pipe, but only after it has opened its own access log.
 const PipeNetwork = "pipe"
 
-// EncodeMonitoring stores s.Monitoring in the state.
+// EncodeMonitoring gob-encodes s.Monitoring, the counters and the admin API's state, into s.Background for the new
+// process.
 func (s *Snapshot) EncodeMonitoring() error {
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(&s.Monitoring); err != nil {
@@ -180,8 +182,9 @@ func (s *Snapshot) EncodeMonitoring() error {
 	return nil
 }
 
-// InheritedFiles returns all descriptors that the new process inherits, and those of files whose close-on-exec flag must
-// still be cleared. conns may include sockets that are not in the snapshot, which the new process closes.
+// InheritedFiles merges files, the descriptors that a snapshot refers to, with conns, the sockets that are already set
+// to survive exec. all is their union. closeOnExec has those that are only in files, whose close-on-exec flag must
+// still be cleared.
 func InheritedFiles(files []int, conns engine.Inheritable) (all, closeOnExec []int) {
 	var wanted, open fdSet
 	wanted.add(files...)

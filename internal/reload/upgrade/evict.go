@@ -11,8 +11,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// findUnsavable finds the sessions that no snapshot can hold, and adds them to the list of their loop. It skips HTTP
-// requests, and sessions whose ID does not match. The loops keep serving meanwhile.
+// findUnsavable finds the sessions that cannot survive a binary upgrade, and appends them to lists, which is indexed by
+// event loop. It skips HTTP requests, and sessions for whose ID match is false. The loops keep serving meanwhile.
 func (u *upgrader) findUnsavable(ctx context.Context, lists [][]eviction, match func(id uint32) bool) {
 	passages := make([]accept.Passage, len(lists))
 	// The walk fails only if a loop has stopped, which freezeLoops reports.
@@ -77,7 +77,8 @@ func withoutEnded(w *session.Worker, list []eviction) []eviction {
 	})
 }
 
-// evict ends the sessions of list on their loop. It counts those that were not closing already.
+// evict calls end for each session in list that still exists. It counts those that were not already closing in closed,
+// by reason. It must run on the event loop of w.
 func evict(w *session.Worker, list []eviction, end func(session.Session), closed map[string]int) {
 	for _, d := range list {
 		alive, open := d.state(w)

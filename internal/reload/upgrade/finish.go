@@ -23,8 +23,9 @@ const (
 	finishPoll = 5 * time.Millisecond
 )
 
-// finishRequests sends GOAWAY on all HTTP/2 connections, and gives the requests that no snapshot can hold up to
-// kz:drain.timeout to finish. The member serves on meanwhile: until undo is called, new TLS connections agree on HTTP/1.1.
+// finishRequests sends GOAWAY on all HTTP/2 connections, and gives the requests that cannot survive a binary upgrade up
+// to kz:drain.timeout to finish. New clients are still served, but TLS negotiates HTTP/1.1 with them until undo is
+// called.
 func (u *upgrader) finishRequests(ctx context.Context) (undo func()) {
 	undo = u.sockets.AvoidHTTP2()
 	began, timeout := time.Now(), u.finishTime()
@@ -66,8 +67,8 @@ func (u *upgrader) finishTime() time.Duration {
 	return min(max(u.Config.Gateway.DrainTimeout, accept.UpgradeGrace), maxFinishTime)
 }
 
-// finishCalls waits for the calls that have begun during finishRequests. gRPC clients cannot fall back to HTTP/1.1, so their
-// calls only stop coming once new connections are held.
+// finishCalls stops accepting connections, and waits for the remaining gRPC calls before a binary upgrade. gRPC clients
+// cannot fall back to HTTP/1.1, so new calls keep coming for as long as connections are accepted.
 func (u *upgrader) finishCalls(ctx context.Context) {
 	u.holdClients()
 	wait, cancel := context.WithTimeout(ctx, min(u.finishTime(), maxCallTime))
@@ -80,8 +81,9 @@ func (u *upgrader) finishCalls(ctx context.Context) {
 	}
 }
 
-// versionToWaitFor returns the snapshot version that decides which requests the upgrade waits for. It is at least 2:
-// version 1 can hold no response in progress, and waiting for all of those would delay every downgrade.
+// versionToWaitFor returns a snapshot format version: the upgrade waits for the requests that this format cannot save.
+// Version 1 is treated as 2, because it can save no response in progress, and waiting for all of those would delay
+// every downgrade.
 func (u *upgrader) versionToWaitFor() byte {
 	if u.version == 1 {
 		return 2
@@ -114,7 +116,7 @@ func (u *upgrader) holdRequests(ctx context.Context) (release func()) {
 	}
 }
 
-// unfinished are requests that the new process could not continue.
+// unfinished lists the HTTP requests in flight that cannot survive a binary upgrade, which therefore waits for them.
 type unfinished struct {
 	requests [][]eviction // requests has a list of requests for each loop.
 }
@@ -133,8 +135,8 @@ func (u *unfinished) addTo(ids map[uint32]bool) {
 	}
 }
 
-// findUnfinished lists the requests that a snapshot of that version cannot hold, except those that have had their time to
-// finish.
+// findUnfinished lists the HTTP requests in flight that the given snapshot format version cannot save. It omits those
+// for which an earlier wait has timed out.
 func (u *upgrader) findUnfinished(ctx context.Context, version byte) *unfinished {
 	open := &unfinished{requests: make([][]eviction, len(u.Workers))}
 	// The walk fails only if a loop has stopped, which freezeLoops reports.
@@ -169,14 +171,15 @@ func (u *upgrader) awaitUnfinished(ctx context.Context, open *unfinished, busy f
 }
 
 const (
-	// pacingSnapshot is the snapshot version of the first release that paces connections to backends.
+	// pacingSnapshot is the snapshot format version of the first release that limits the rate of new backend connections.
 	pacingSnapshot = 5
 	// maxQueueTime bounds the wait for the handshakes in the listen queues of backends.
 	maxQueueTime = 3 * time.Second
 )
 
-// rejectPaced prepares a downgrade to a release that does not pace backend connections. Clients that pacing holds back
-// would time out there, so they are told to retry. It then waits for the handshakes that backends have already queued.
+// rejectPaced prepares a downgrade to a release that does not limit the rate of new backend connections. Clients that
+// are queued by that limit would time out there, so they are told to retry. It then waits for the handshakes that
+// backends have already queued.
 func (u *upgrader) rejectPaced(ctx context.Context) error {
 	var paced []*upstream.Pool
 	for _, s := range u.Services.All() {

@@ -38,7 +38,8 @@ const (
 	upgradeFilesPerLoop = 2
 )
 
-// snapshotFiles are the descriptors that the old process opens for a snapshot, besides one for each loop.
+// snapshotFiles is the number of descriptors that the old process opens to save its state, besides one for each event
+// loop.
 const snapshotFiles = 8
 
 // checkMemory fails if the kernel would kill the process during an upgrade to next.

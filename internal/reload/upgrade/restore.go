@@ -15,12 +15,13 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// RestoreOptions name what else the new process needs to restore connections.
+// RestoreOptions configure [Restore], which takes over the old process's connections after a binary upgrade.
 type RestoreOptions struct {
 	Migration *migration.Migration
 	// Commit is called before the first inherited socket is changed. From then on, the old program cannot take over again.
 	Commit func()
-	// InheritFailures receives the counters that the old process had for a route, which may be nil.
+	// InheritFailures carries a route's failure counts across the upgrade. It receives the new route, which may be nil,
+	// and the counters that the old process has saved.
 	InheritFailures func(*session.Route, *session.Counts)
 }
 

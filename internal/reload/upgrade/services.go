@@ -23,7 +23,8 @@ func (u *upgrader) saveServices(w *session.Worker, p *accept.Passage) (list []sn
 	return list
 }
 
-// restoreServices restores what saveServices has saved. It closes the descriptors of any state that no service takes over.
+// restoreServices gives each service and reverse tunnel its saved state for the event loop of w, after a binary
+// upgrade. It closes the descriptors of any state that none of them takes over.
 func (u *restorer) restoreServices(w *session.Worker, list []snapshot.ServiceState, p *accept.Passage) {
 	for _, k := range list {
 		p.Try(func() {

@@ -28,7 +28,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
-// A Generation names the parts of a gateway that hold connections. The old process saves them, and the new one restores them.
+// A Generation holds the gateway components that own connections. In a binary upgrade, the old process saves the
+// connections from its components, and the new process restores them into its own.
 type Generation struct {
 	Log       *slog.Logger
 	Panics    *panics.Catcher
@@ -38,7 +39,8 @@ type Generation struct {
 	Relays    *backendrelay.Relays
 }
 
-// Options name what else the old process has to pause or to save.
+// Options configure [Run]. They describe the new binary, and list further components that the old process pauses or
+// saves.
 type Options struct {
 	Config     *conf.Config
 	Workers    []*session.Worker
@@ -54,9 +56,9 @@ type Options struct {
 	SaveComponents func(s *snapshot.Snapshot, late bool)
 }
 
-// Run passes all connections to the new process. It completes header to a snapshot and calls exec, which replaces this
-// process and must keep the given files open. If exec or an earlier step fails, this process resumes, without the
-// connections that no snapshot can hold.
+// Run performs a binary upgrade, which passes the open connections to a new process. It adds the gateway's state to
+// header, encodes it, and calls exec, which replaces this process and must keep the given files open. If exec or an
+// earlier step fails, this process resumes, without the connections that it has closed because they could not be saved.
 //
 // Each step pauses more of the gateway than the one before, so that the slow work is done while clients are still served.
 func Run(ctx context.Context, g Generation, o Options, header *wire.State, exec func(state []byte, files []int) error) error {
@@ -135,14 +137,15 @@ func (u *upgrader) retireHeartbeats(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// awaitRequests waits for the requests that no snapshot can hold.
+// awaitRequests gives the HTTP requests that cannot survive a binary upgrade time to finish.
 func (u *upgrader) awaitRequests(ctx context.Context) error {
 	u.onFailure(u.finishRequests(ctx))
 	u.late = u.Listeners.Answering()
 	return context.Cause(ctx)
 }
 
-// prepareConnections does the work for each connection that needs no pause.
+// prepareConnections does the slow work of an upgrade while clients are still served. It checks memory, reserves
+// descriptors, makes the sockets survive exec, and finds the sessions that cannot be saved.
 func (u *upgrader) prepareConnections(ctx context.Context) error {
 	if err := checkMemory(u.Listeners.Engine, u.Next); err != nil { // More clients may have connected since the first check.
 		return err
@@ -162,7 +165,8 @@ func (u *upgrader) prepareConnections(ctx context.Context) error {
 	return nil
 }
 
-// isUnchecked reports whether a session began after prepareConnections. IDs wrap around.
+// isUnchecked reports whether the session with that ID began after the first search for sessions that cannot be saved.
+// IDs wrap around.
 func (u *upgrader) isUnchecked(id uint32) bool { return int32(id-u.lastChecked) > 0 }
 
 // pauseRequests holds new requests back. It is the last step at which a shutdown cancels the upgrade, so that requests in
@@ -173,7 +177,7 @@ func (u *upgrader) pauseRequests(ctx context.Context) error {
 		u.finishCalls(ctx)
 	}
 	u.onFailure(u.holdRequests(ctx))
-	if u.servesGRPC() { // Forget the late connections that have closed, or new ones would be mistaken for them.
+	if u.servesGRPC() { // Later steps do not wait for u.late overdue HTTP/2 connections, so deduct those that have closed.
 		u.late = min(u.late, u.Listeners.Answering())
 	}
 	return context.Cause(ctx)
@@ -184,7 +188,7 @@ func (u *upgrader) servesGRPC() bool {
 	return slices.ContainsFunc(u.Config.Services, (*conf.Service).IsGRPC)
 }
 
-// holdClients leaves new connections in the backlog from now on.
+// holdClients stops accepting connections, which then wait in the kernel's listen backlog.
 func (u *upgrader) holdClients() {
 	if !u.holdsClients {
 		u.holdsClients = true
@@ -204,8 +208,8 @@ func (u *upgrader) pauseAccepts(ctx context.Context) error {
 	return nil
 }
 
-// pauseControlPlane announces the pause to the other members, blocks operators' changes, and saves the state that these
-// would change.
+// pauseControlPlane tells the other cluster members that this one is about to pause, and blocks admin commands that
+// change state. It then saves the routes, the counters and the admin state.
 func (u *upgrader) pauseControlPlane(ctx context.Context) error {
 	if joined := u.Cluster; joined != nil {
 		u.onFailure(joined.Hold(ctx, longestPause(u.Listeners.Engine.Stats().Conns)))
@@ -260,8 +264,8 @@ func (u *upgrader) encodeSnapshot() (encoded []byte, closeOnExec []int, err erro
 	return b.Bytes(), closeOnExec, nil
 }
 
-// longestPause returns the upper bound of the pause that is announced to other members. It is several times what a slow
-// machine needs.
+// longestPause returns how long other members should expect this one to be unresponsive during a binary upgrade with
+// conns connections. It is several times what a slow machine needs.
 func longestPause(conns int) time.Duration {
 	return 10*time.Second + time.Duration(conns)*100*time.Microsecond
 }

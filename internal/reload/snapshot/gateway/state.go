@@ -28,7 +28,8 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// These are the names by which other packages know the types. gob writes the names on the right.
+// These aliases export the types of a snapshot. The unexported names must stay, because gob writes them into the
+// encoding.
 type (
 	State         = state
 	Loop          = keptLoop
@@ -75,14 +76,14 @@ type state struct {
 // A keptLoop is the snapshot of one event loop.
 type keptLoop struct {
 	Uptime        time.Duration  // Uptime is how long the loop's worker has run.
-	Streams       *columns.Table // Streams has an accept.KeptStream for each connection.
-	Conversations *columns.Table // Conversations has a session.Kept for each session.
+	Streams       *columns.Table // Streams has the saved state of each connection, as rows of accept.KeptStream.
+	Conversations *columns.Table // Conversations has the saved state of each session, as rows of session.Kept.
 	Requests      []accept.KeptRequest
 	Arrivals      []accept.KeptRequest // Arrivals are connections that have yet to send a PROXY header or to begin TLS.
 	Endings       []int                // Endings has the indexes of the streams that only remain to be closed.
 	Tallies       []session.KeptTally
 	Services      *columns.Table // Services has rows of snapshot.ServiceState.
-	Spool         *keptSpool     // Spool, if set, replaces Streams and Conversations.
+	Spool         *keptSpool     // Spool, if set, is a temporary file that holds the rows of Streams and Conversations instead.
 	RelayLinks    []backendrelay.LinkSnapshot
 	Poller        *engine.KeptPoller
 }
@@ -133,8 +134,8 @@ type keptSteering struct {
 	Down     []downEndpoints
 }
 
-// A keptDrain is a drain as the operator has ordered it. Neither a reload nor an upgrade changes it. Release 1.3.0 knows
-// only Until.
+// A keptDrain holds the times and settings of a manual drain, so that it continues unchanged after a reload or a binary
+// upgrade. Release 1.3.0 reads only Until.
 type keptDrain struct {
 	Began         time.Time
 	LingersUntil  time.Time // LingersUntil is when the member begins to refuse new sessions.
@@ -144,8 +145,8 @@ type keptDrain struct {
 	PortsClosed   bool // PortsClosed records whether the client ports were closed at the time of the snapshot.
 }
 
-// downEndpoints lists the endpoints of an http.proxy that are down, so that the next process sends them no requests before they
-// have recovered. A proxy saves its own, with the state of its loops.
+// downEndpoints lists the unhealthy backends of an http.proxy service, so that they get no requests after a binary
+// upgrade until they have recovered. A service of type proxy saves the same in its per-loop state instead.
 type downEndpoints struct {
 	Service string
 	Pool    upstream.Snapshot
