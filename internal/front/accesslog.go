@@ -79,8 +79,8 @@ func (x *exchange) logBackend(u session.BackendUse) {
 // LogBackend adds the backend details in u to the request's access log record. [session.Worker.LogBackend] calls it.
 func (v *visit) LogBackend(u session.BackendUse) { v.x.logBackend(u) }
 
-// Describe implements [session.Session]. It adds the access log fields of an upgraded connection, so that the new
-// process can log the connection after a binary upgrade.
+// Describe adds the access log fields of a proxied connection to a once it has switched protocols, so that the new
+// process can still log the connection after a binary upgrade.
 func (v *visit) Describe(a *session.About) {
 	if v.Tunnels() && v.x != nil && v.x.record != nil {
 		a.Access = v.x.record.access()

@@ -31,7 +31,7 @@ const (
 // An admission records the checks that a request has already passed. A request that had to wait goes through
 // [Worker.admit] again, and must not be charged to a rate limit or be authenticated twice.
 type admission struct {
-	leftToOwner *ForwardAuth // This check is skipped, because the member that holds the session will make it. See admitReturn.
+	leftToOwner *ForwardAuth // Skip this authentication server: the request will be proxied to a cluster member that asks it.
 
 	charged           []string // The request has already been counted against the handshake rate limits of these services.
 	logins            []routeLogin
@@ -40,8 +40,8 @@ type admission struct {
 	ownerRefused      bool        // The member that holds the session to be resumed has refused the relay's connection.
 	returnFailed      bool        // Resuming has failed, and the failure has been counted in the metrics.
 	streamLost        bool        // The member that holds the stream to be resumed has no client connection for it.
-	displacedListener bool        // displaceListener has already run for this request.
-	madeRoom          bool        // makeRoom has already run for this request.
+	displacedListener bool        // The old GET stream of the request's Model Context Protocol session has been dealt with.
+	madeRoom          bool        // The request has had its one chance to evict a disconnected session at the connection limit.
 	mayHalfClose      bool        // A FIN in stateAwaitingLogin may be a half-close, after which the client still wants its response.
 	retries           uint8       // This counts how often the site has retried the request.
 	// This is when the handshake was first sent to a backend, relative to epoch, or 0 if it has not been. It survives a

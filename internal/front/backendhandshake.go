@@ -122,7 +122,7 @@ func (h *backendHandshake) unlist() {
 	h.Worker().Uncount(h)
 }
 
-// Close implements [session.Session].
+// Close cancels a handshake that still waits for its backend. The client gets 403 if code is 1008, and otherwise 503.
 func (h *backendHandshake) Close(code wsproto.Code, _ string) {
 	if x := h.x; x.handshake == h && h.response == nil {
 		x.cancelBackendHandshake()
@@ -130,14 +130,14 @@ func (h *backendHandshake) Close(code wsproto.Code, _ string) {
 	}
 }
 
-// IsDrainedHandshake reports whether c is a handshake that waits for its backend on a draining route. It would be
-// refused even if the backend accepted it.
+// IsDrainedHandshake reports whether c is a WebSocket handshake that waits for its backend while its route is shutting
+// down gracefully. The client would be refused even if the backend accepted it.
 func IsDrainedHandshake(_ *session.Worker, c session.Session) bool {
 	h, ok := c.(*backendHandshake)
 	return ok && h.route.Draining.Load()
 }
 
-// RemoteAddr implements [session.Session].
+// RemoteAddr returns the client's address, or the zero value once the handshake is no longer pending.
 func (h *backendHandshake) RemoteAddr() netip.AddrPort {
 	if h.x.handshake != h {
 		return netip.AddrPort{}
@@ -145,26 +145,47 @@ func (h *backendHandshake) RemoteAddr() netip.AddrPort {
 	return h.x.t.RemoteAddr()
 }
 
-// Kind implements [session.Session], as the following methods do. A reload does not move a pending handshake to
-// another service, so Reassign does nothing.
-func (h *backendHandshake) Kind() session.Kind                           { return session.KindHandshake }
-func (h *backendHandshake) Connection() session.Transport                { return h.x.t }
-func (h *backendHandshake) Served() any                                  { return nil }
-func (h *backendHandshake) Describe(*session.About)                      {}
-func (h *backendHandshake) HasBacklog() bool                             { return session.IsBehind(h.x.t) }
-func (h *backendHandshake) IsWaiting() bool                              { return true }
-func (h *backendHandshake) Reassign(*session.Route, session.ClaimHolder) {}
-func (h *backendHandshake) Evict()                                       { h.Close(wsproto.CodeServiceRestart, "") }
-func (h *backendHandshake) Revoke(code wsproto.Code, reason string)      { h.Close(code, reason) }
-func (h *backendHandshake) SendSignal([]byte) bool                       { return false }
-func (h *backendHandshake) Detach(wsproto.Code) bool                     { return false }
+// Kind returns [session.KindHandshake].
+func (h *backendHandshake) Kind() session.Kind { return session.KindHandshake }
 
+// Connection returns the client's connection.
+func (h *backendHandshake) Connection() session.Transport { return h.x.t }
+
+// Served returns nil, because the service has no session state before the handshake completes.
+func (h *backendHandshake) Served() any { return nil }
+
+// Describe does nothing, because a pending handshake adds no details to the list of sessions.
+func (h *backendHandshake) Describe(*session.About) {}
+
+// HasBacklog reports whether output is queued because the client reads too slowly.
+func (h *backendHandshake) HasBacklog() bool { return session.IsBehind(h.x.t) }
+
+// IsWaiting always reports true, because the backend has yet to respond.
+func (h *backendHandshake) IsWaiting() bool { return true }
+
+// Reassign does nothing, because a pending handshake stays with its old service after a reload.
+func (h *backendHandshake) Reassign(*session.Route, session.ClaimHolder) {}
+
+// Evict rejects the handshake with 503 when it cannot survive a binary upgrade.
+func (h *backendHandshake) Evict() { h.Close(wsproto.CodeServiceRestart, "") }
+
+// Revoke rejects the handshake of a client that is no longer authorized.
+func (h *backendHandshake) Revoke(code wsproto.Code, reason string) { h.Close(code, reason) }
+
+// SendSignal always reports false, because no control message can be sent before the WebSocket is open.
+func (h *backendHandshake) SendSignal([]byte) bool { return false }
+
+// Detach always reports false, because the client has no session yet that it could resume elsewhere.
+func (h *backendHandshake) Detach(wsproto.Code) bool { return false }
+
+// Drain rejects the handshake during a graceful shutdown, and always reports true.
 func (h *backendHandshake) Drain(code wsproto.Code) bool {
 	h.Close(code, "")
 	return true
 }
 
-// Keep implements [session.Session]. After a binary upgrade, the new process serves the request again from the start.
+// Keep passes the client's connection to the new process in a binary upgrade, and reports whether it could. The
+// snapshot is nil, because that process serves the request again from the start.
 func (h *backendHandshake) Keep(p session.Passage) (any, bool) { return keepUnanswered(h.x, p) }
 
 // appendCookies appends the Set-Cookie values of the backend's response to to. It is for event streams and emulated

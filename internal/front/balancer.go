@@ -14,7 +14,8 @@ import (
 
 // A Balancer chooses the cluster member that serves a client which has connected to a balancer URI.
 type Balancer interface {
-	// Balance writes its decision about q into a. It must not take a lock, or retain q or a.
+	// Balance chooses a cluster member for the request q, and writes the choice into a. It must not take a lock, or retain
+	// q or a.
 	Balance(q *Query, a *Answer)
 }
 
@@ -44,7 +45,7 @@ const (
 	ClientEvents                      // An EventSource (S) is served or relayed instead of redirected.
 )
 
-// An Action is what is done with a balanced request.
+// An Action is how a [Balancer] gets a client to the chosen cluster member: by redirecting, serving or proxying it.
 type Action uint8
 
 const (
@@ -212,9 +213,8 @@ func (x *exchange) redirectInBand(req *request, a *Answer) outcome {
 	return ended
 }
 
-// redirectHeader is how a client without KAAZING's library says that it follows
-// redirects and comes back to the balancer when it loses its connection
-// ("follow"), and that it came by one ("followed").
+// redirectHeader is the request header in which a client declares its support for redirects. "follow" means that it
+// follows them, and reconnects to the balancer after a disconnect. "followed" means that this request results from one.
 const redirectHeader = "Kz-Redirect"
 
 // RedirectPreferences holds what a client has declared about redirects in its Kz-Redirect header or its query.
@@ -229,7 +229,8 @@ type RedirectPreferences struct {
 	IsMoving bool
 }
 
-// ParseRedirectPreferences parses the Kz-Redirect header and the .kback query parameter of r.
+// ParseRedirectPreferences returns how the client of r handles redirects, according to its Kz-Redirect header and its
+// .kback query parameter.
 func ParseRedirectPreferences(r *http1.Request) (w RedirectPreferences) {
 	always := false
 	r.Each(redirectHeader, func(list []byte) bool {

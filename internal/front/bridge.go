@@ -21,7 +21,7 @@ type bridge struct {
 
 	clientFrames *wsproto.Cursor // This tracks the client's frames. It is nil if their boundaries are unknown.
 	liveness     *liveness       // This is nil unless ws.inactivity.timeout is set.
-	inner        innerSession    // A visit uses this field even if its request is not upgraded.
+	inner        innerSession    // This tracks whether the backend is a gateway at which the client can resume, also for plain HTTP.
 
 	sentToClient, sentToServer session.Output // These count the WebSocket traffic in each direction.
 }
@@ -185,17 +185,21 @@ func (b *bridge) closingPeer() *session.ClosingPeer {
 
 func (b *bridge) hasClientClosed() bool { return b.clientFrames != nil && b.clientFrames.SawClose() }
 
-// A bridgedClient is the client's connection as the splice writes to it.
+// A bridgedClient wraps the client's side of a proxied connection. It tracks the frames written to it, so that the
+// gateway can insert its own between them.
 type bridgedClient struct {
 	transport.Filter
 	frames *passthrough
 }
 
+// Send forwards the server's bytes p to the client, and inserts pending frames of the gateway at frame boundaries.
 func (c bridgedClient) Send(p []byte) { c.frames.forward(c.Transport, p) }
 
-// Close does not wait for the client's FIN: a client that notices only failed writes must not be read from any more.
+// Close closes the connection without waiting for the client's FIN. If we kept reading, a client that only writes would
+// never notice the close.
 func (c bridgedClient) Close() { c.CloseFast() }
 
+// CloseWrite half-closes the client's connection, and reports whether the transport supports that.
 func (c bridgedClient) CloseWrite() bool { return c.Transport.CloseWrite() }
 
 // A bridgedServer handles the events of a backend connection after an upgrade. It also records how the backend ends
@@ -205,6 +209,7 @@ type bridgedServer struct {
 	v *visit
 }
 
+// Data forwards the backend's bytes to the client, and records the close code if they contain a Close frame.
 func (s bridgedServer) Data(p []byte) {
 	s.v.fromServer(p)
 	if s.v.frames.cursor.SawClose() {
@@ -212,11 +217,13 @@ func (s bridgedServer) Data(p []byte) {
 	}
 }
 
+// EOF records that the backend has sent a FIN, and forwards the half-close to the client.
 func (s bridgedServer) EOF() {
 	s.noteEnd(nil)
 	s.End.EOF()
 }
 
+// Closed records that the backend's connection has ended with err, and ends the client's too.
 func (s bridgedServer) Closed(err error) {
 	s.noteEnd(err)
 	s.End.Closed(err)
@@ -253,9 +260,9 @@ func (s bridgedServer) recordEnd(code wsproto.Code) {
 	v.frames.ticket = 0
 }
 
-// A liveness applies ws.inactivity.timeout to a WebSocket that passes through a site: a client that was silent for half
-// of the timeout is pinged, and one that stays silent for the other half is closed. Its Pong reaches the backend, which
-// has to ignore it (RFC 6455 §5.5.3).
+// A liveness enforces ws.inactivity.timeout on a proxied WebSocket. A client that is silent for half of the timeout is
+// pinged, and one that stays silent for the other half is disconnected. Its Pong reaches the backend, which has to
+// ignore it (RFC 6455 §5.5.3).
 type liveness struct {
 	heard  bool // The client has sent data since the last check.
 	silent int  // This counts the consecutive checks at which the client was silent.
@@ -334,8 +341,8 @@ func bridgeOf(c session.Session) *bridge {
 	return nil
 }
 
-// IsServedWebSocket reports whether c is a WebSocket of one of this member's services. A relayed client counts at the
-// member that serves it.
+// IsServedWebSocket reports whether c is a WebSocket of one of this gateway's own services, as opposed to one that it
+// only proxies to another cluster member.
 func IsServedWebSocket(c session.Session) bool {
 	if b := bridgeOf(c); b != nil {
 		return b.entry != nil && b.frames.state != passOpaque && b.entry.Tally.Carrier != session.Relays
@@ -343,8 +350,9 @@ func IsServedWebSocket(c session.Session) bool {
 	return c.Kind().HasControlFrames()
 }
 
-// CanRebalance reports whether c is a WebSocket that this member serves and may close in order to shed load. It must
-// have no queued output, and must not carry a resumable session of a gateway behind this one.
+// CanRebalance reports whether this gateway may close c to shift load to other cluster members. That requires a
+// WebSocket of a local service, with no queued output, whose backend is not a gateway that holds a resumable session
+// for it.
 func CanRebalance(c session.Session) bool {
 	b := bridgeOf(c)
 	hasInnerSession := b != nil && b.inner.canResume()

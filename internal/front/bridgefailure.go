@@ -5,11 +5,12 @@ import (
 	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
-// Either side of a bridge may be a gateway, which takes a FIN for the answer to its Close frame unless a sign of life has
-// come first. So one precedes every FIN that is no answer. Unlike a reset, it cannot destroy data that a peer has yet to read.
+// Either peer of a proxied WebSocket may be another gateway. A gateway that has sent a Close frame treats a FIN as
+// confirmation that all its messages were delivered, unless a special Pong precedes the FIN. So we send that Pong
+// whenever messages may have been lost. Unlike a TCP reset, it cannot destroy data that the peer has yet to read.
 
-// forwardEnd is called before the end of one side's connection reaches the other. Only the FIN of a peer whose host has
-// received everything, up to the other's Close frame, is an answer.
+// forwardEnd is called when side has disconnected, and warns the opposite peer if its messages may have been lost. They
+// count as delivered only if side closed without error after receiving everything up to that peer's Close frame.
 func (b *bridge) forwardEnd(side session.Party, err error) {
 	from, to, wasSentAll := b.server.Conn, session.ClientSide, b.hasClientClosed()
 	if side == session.Client {
@@ -20,26 +21,28 @@ func (b *bridge) forwardEnd(side session.Party, err error) {
 	}
 }
 
-// cutBoth gives a WebSocket up.
+// cutBoth closes a proxied WebSocket without completing the closing handshake, after warning both peers that messages
+// may have been lost.
 func (b *bridge) cutBoth() {
 	b.reportFailure(session.ClientSide)
 	b.reportFailure(session.BackendSide)
 	b.client.Close()
 }
 
-// reportFailure sends the sign of life, or in the middle of a frame a reset behind the queued data. A peer needs neither if
-// it has left, has sent no message, or has been sent a Close frame.
+// reportFailure warns one peer that its messages may have been lost. It sends a special Pong or, in the middle of a
+// frame, a TCP reset after the queued data. It skips a peer that has left, has sent no message, or has been sent a
+// Close frame.
 func (b *bridge) reportFailure(to session.Side) {
 	end, at, hasOurClose := &b.client, &b.frames.cursor, b.frames.state == passCloseSent
 	hasSentMessage := !b.sentToServer.IsEmpty()
 	if to == session.BackendSide {
 		end, at, hasOurClose = &b.server, b.clientFrames, b.frames.isCutOff
-		// The cursor also counts the messages that were dropped behind our Close frame.
+		// The cursor also counts the backend's messages that we discarded after sending our own Close frame.
 		hasSentMessage = !b.sentToClient.IsEmpty() || b.frames.cursor.Messages() > 0
 	}
 	switch {
 	case b.frames.state == passOpaque || at == nil:
-	case to == session.ClientSide && !b.hasClientClosed(): // a Close frame that we have not read meets a reset
+	case to == session.ClientSide && !b.hasClientClosed(): // If the client's Close frame is still unread, the kernel sends a reset.
 	case end.Conn == nil || end.SawEOF || !hasSentMessage || hasOurClose || at.SawClose():
 	case at.AtBoundary():
 		end.Conn.Send(websocket.AppendSignOfLife(b.entry.Worker(), nil, to))

@@ -116,9 +116,9 @@ const (
 	minRetireBatch = 100
 )
 
-// RetireHeartbeats prepares a rollback to a release before [HeartbeatSnapshotVersion]. Bridges offer no heartbeat until undo is
-// called, and the clients that have one move to a new connection. It returns their number, once they have left or
-// retireTime is over.
+// RetireHeartbeats prepares a rollback to a release that cannot echo client heartbeats on proxied WebSockets. It stops
+// offering heartbeats until undo is called, and asks the clients that use them to reconnect. It blocks until they have
+// left or retireTime has passed, and returns how many there were.
 func RetireHeartbeats(ctx context.Context, workers []*Worker) (clients int, undo func()) {
 	var loops []*session.Worker
 	for _, w := range workers {

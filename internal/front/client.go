@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
-// A connection from a proxy or another member carries the requests of many clients, and each head names its own. Until a
-// head is parsed, its client is the peer of the connection.
+// A connection from a proxy or another cluster member carries requests of many clients, each identified by forwarding
+// headers. Until those are parsed, the TCP peer counts as the client.
 
 // forgetClient restores the peer's own address, if the previous request named a forwarded client.
 func (x *exchange) forgetClient() {
@@ -20,7 +20,7 @@ func (x *exchange) forgetClient() {
 }
 
 // findClient sets the connection's client address from the forwarding headers of r. If the client has changed, it
-// closes the previous client's companion, so that a backend login is never shared.
+// closes any backend connection reserved for the previous client, so that a backend login is never shared.
 func (x *exchange) findClient(r *http1.Request) {
 	if x.port.Forwarded != nil {
 		x.t, x.client = x.port.Forwarded(x.t, r), netip.AddrPort{}
@@ -31,12 +31,15 @@ func (x *exchange) findClient(r *http1.Request) {
 	}
 }
 
-// A companion is a [httpsite.Companion], such as a backend connection that is logged in, with the client that it serves.
+// A companion is a resource reserved for one client, such as a backend connection authenticated by NTLM, together with
+// that client's address.
 type companion struct {
 	httpsite.Companion
 	client netip.Addr
 }
 
+// Attach ties the resource c to the client's connection, so that both are closed together. It closes the resource that
+// c replaces.
 func (v *visit) Attach(c httpsite.Companion) {
 	if former := v.Attached(); former != nil && former != c {
 		former.Close()
@@ -44,6 +47,8 @@ func (v *visit) Attach(c httpsite.Companion) {
 	v.x.companion = &companion{c, v.x.remoteAddr().Addr()}
 }
 
+// Attached returns the resource, such as an authenticated backend connection, that Attach has tied to the client's
+// connection, or nil.
 func (v *visit) Attached() httpsite.Companion {
 	if v.x.companion == nil {
 		return nil
@@ -51,5 +56,5 @@ func (v *visit) Attached() httpsite.Companion {
 	return v.x.companion.Companion
 }
 
-// ClientOf is what counts as one client.
+// ClientOf returns the key for per-client limits: the IPv4 address of a, or its IPv6 /64 prefix.
 func ClientOf(a netip.AddrPort) netip.Addr { return clientlimit.Subscriber(a.Addr()) }

@@ -12,8 +12,8 @@ import (
 // socket.
 
 const (
-	// compressionBudget is the number of bytes after which a loop compresses no more in this turn: about 1 ms. With a
-	// single response in each turn, the extra polls and unbatched sends add a tenth to the CPU time.
+	// compressionBudget is how many bytes an event loop compresses before it polls for I/O again, about 1 ms of CPU time.
+	// It covers two responses, because polling after each one costs 10% more CPU.
 	compressionBudget = 2 * compression.PieceBytes
 	// cheapWrite is the largest write, in bytes, that is compressed even when the budget is spent. It costs no more than
 	// the rest of a request.
@@ -32,8 +32,8 @@ type compressor struct {
 	scheduled bool // A call of compressQueued has been posted to the loop.
 }
 
-// A queuedVisit is a response that waits for the encoder. Visits are reused, so the entry is stale if the visit's
-// encoding is no longer owner.
+// A queuedVisit is a response that waits to be compressed. Request objects are pooled, so the entry is stale if
+// visit.encoding no longer equals the field owner.
 type queuedVisit struct {
 	*visit
 	owner *encoding
@@ -72,7 +72,8 @@ func (w *Worker) compressQueued() {
 	}
 }
 
-// yieldIfBusy queues v if the loop has spent its compression budget. The site sees backpressure until it is v's turn.
+// yieldIfBusy queues the response for a later iteration of the event loop if this one has used up its compression
+// budget. The handler sees backpressure until then.
 func (v *visit) yieldIfBusy() {
 	if v.encoding != nil && v.w.compressor.isBusy() {
 		v.yield()
@@ -117,7 +118,8 @@ func (v *visit) postponeWrite(p []byte) bool {
 	return true
 }
 
-// postponeEnd reports whether End has to wait for the backlog. The site is done with the visit either way.
+// postponeEnd reports whether buffered writes still have to be compressed before the response can end. If so, it defers
+// the end, and the handler gets no further events.
 func (v *visit) postponeEnd() bool {
 	if v.encoding == nil || v.encoding.backlog == nil {
 		return false
@@ -151,13 +153,14 @@ func (v *visit) flushBacklog() {
 	}
 }
 
-// mustStream reports whether the encoder is busy, so that a site should stream a long body. A body in Reply is
-// compressed at once, and cannot wait for its turn.
+// mustStream reports whether the handler should stream a long body because the encoder is busy. A body that is passed
+// in one piece would be compressed at once, and block the event loop.
 func (v *visit) mustStream() bool {
 	return v.status == 0 && v.offer.Coding != compression.Identity && v.w.compressor.isBusy()
 }
 
-// IsYielding implements [httpsite.Visit].
+// IsYielding reports whether writing is blocked only because the response waits for the event loop's shared compressor,
+// and not because of a slow client or a rate limit.
 func (v *visit) IsYielding() bool {
 	if v.encoding == nil || !v.encoding.yielding || v.x.t.Over() {
 		return false

@@ -141,7 +141,8 @@ func (req *request) isNewClient() bool {
 	return req.target.Place == resolve.PlaceEmulation && req.target.Emulated.Kind == wse.Create
 }
 
-// otherLoopOf reports whether the request is for a session of another loop.
+// otherLoopOf returns the event loop that holds the emulated WebSocket or event stream named in req. ok reports whether
+// the connection has to move there.
 func (x *exchange) otherLoopOf(req *request) (loop int, ok bool) {
 	isDataURL := req.target.Emulated.Kind == wse.Upstream || req.target.Emulated.Kind == wse.Downstream
 	switch {
@@ -162,7 +163,7 @@ func (x *exchange) moveTo(loop int, p []byte) outcome {
 	return ended
 }
 
-// addSlash redirects a request for /app to the accept /app/.
+// addSlash redirects a request for /app to the route /app/.
 func (x *exchange) addSlash(req *request) outcome {
 	// A relative URL works even if a proxy in front has stripped a path prefix.
 	to := "./" + url.PathEscape(path.Base(req.target.Nearby.Path)) + "/"

@@ -11,21 +11,22 @@ import (
 type DryRun interface {
 	// Checked reports the result of a rule. f is nil unless the rule refuses.
 	Checked(rule string, route *Route, f *Refusal)
-	// Login replaces [Guard.Check]. If it reports false, the request goes no further.
+	// Login simulates the check of the client's credentials. If now is false, the trace stops here.
 	Login(route *Route, client Client, authorization []byte) (l Login, now bool)
 	// AuthServer returns the response of the route's [ForwardAuth] server to v. If the status is 0, the request goes no
 	// further.
 	AuthServer(route *Route, v httpsite.Requester) (status int, fields []http1.Field)
-	// Balance replaces [Balancer.Balance].
+	// Balance simulates the choice of a cluster member for the request q, and writes it into a.
 	Balance(route *Route, q *Query, a *Answer)
-	// Visit replaces the route's site.
+	// Visit is called instead of the route's HTTP handler, and returns the receiver of the request's further events.
 	Visit(route *Route, v httpsite.Visit) httpsite.Visitor
-	// Open replaces the start of a session, a relay or a tunnel.
+	// Open is called where a real request would start a session, a relay to another member, or a reverse tunnel.
 	Open(route *Route, r *session.Request)
 }
 
-// NewDryWorker returns a worker for one dry run. It may use the routes of a running gateway from any goroutine, and knows
-// none of its sessions. refused is as in [Options].
+// NewDryWorker returns a worker that traces one request without side effects, and reports each step to d. It calls
+// refused if the request is rejected. It may use the routes of a running gateway from any goroutine, but sees none of
+// its sessions.
 func NewDryWorker(l session.Loop, o *Options, d DryRun, refused func(*Refusal)) *Worker {
 	w := NewWorker(l, 0, &Options{
 		Server: o.Server, Responses: o.Responses, Head: o.Head, RequestIDHeader: o.RequestIDHeader, Full: o.Full, Current: o.Current, Refused: refused,
@@ -34,7 +35,8 @@ func NewDryWorker(l session.Loop, o *Options, d DryRun, refused func(*Refusal)) 
 	return w
 }
 
-// LastRequest returns the latest HTTP request. The target is nil if none has been parsed.
+// LastRequest returns the routing result and the parsed form of the worker's latest HTTP request. The former is nil if
+// no request has been parsed.
 func (w *Worker) LastRequest() (*target, *session.Request) {
 	return w.request.target, &w.request.Request
 }

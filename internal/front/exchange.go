@@ -34,14 +34,14 @@ type exchange struct {
 	progress  http1.Progress  // This is how far an incomplete request head has been parsed.
 	keep      time.Duration   // keep is the last route's http.keepalive.timeout. If it is 0, the port's timeout applies.
 
-	respondedAt time.Duration // This is when a site last finished a response, relative to epoch, or 0. See [reuseGrace].
+	respondedAt time.Duration // This is when the last HTTP response ended, relative to epoch, or 0. See [reuseGrace].
 
 	lastSession *emulation.WebSocket // This is the emulated WebSocket of the last request, or nil. See [exchange.timeOutIdle].
 
-	companion *companion // The companion, if any, is closed when the connection ends or carries another client's request.
+	companion *companion // This resource, such as an authenticated backend connection, is reserved for the current client. It may be nil.
 
 	// In stateReady, at most one of these owns the current request. It then gets the events of the connection.
-	visit *visit    // A site is serving the request.
+	visit *visit    // An HTTP handler, such as the proxy or the file server, is serving the request.
 	up    *upload   // The request uploads messages of an emulated WebSocket.
 	poll  *longPoll // The request waits for messages of an emulated WebSocket.
 
@@ -85,8 +85,8 @@ func (x *exchange) setState(s exchangeState) {
 	}
 }
 
-// Open starts an exchange on a new connection or HTTP/2 stream, and returns it as the handler of its events. Package
-// listeners/accept calls it on the connection's loop.
+// Open starts serving HTTP on t, a connection or HTTP/2 stream accepted at port p, and returns the handler for its
+// events. It must be called on the connection's event loop.
 func (w *Worker) Open(t session.Transport, p *Port) session.Handler {
 	x := w.takeExchange()
 	x.t, x.w, x.port, x.state = t, w, p, stateNew
@@ -119,7 +119,8 @@ func (x *exchange) recycle() {
 
 func (x *exchange) reset() { *x = exchange{gen: x.gen + 1} }
 
-// Data implements [session.Handler].
+// Data handles bytes from the client. It passes them to the request in progress, buffers them while that request waits,
+// or parses them as new requests.
 func (x *exchange) Data(p []byte) {
 	switch {
 	case x.state == stateDone:
@@ -254,7 +255,8 @@ func (x *exchange) end() {
 	x.t.Close()
 }
 
-// EOF implements [session.Handler].
+// EOF handles the client's FIN. It closes the connection, unless the client may have half-closed and still wants its
+// response.
 func (x *exchange) EOF() {
 	switch {
 	case x.visit != nil:
@@ -304,7 +306,8 @@ func (x *exchange) block() {
 	x.t.SetTimeout(0)
 }
 
-// resume ends a wait, and goes on with the request at the front of held, or with the next one to come.
+// resume continues reading after a wait. It serves the first buffered request again, or waits for a new one if none is
+// buffered.
 func (x *exchange) resume() {
 	x.state = stateReady
 	x.t.Resume()
@@ -346,7 +349,7 @@ func (x *exchange) Timeout() {
 	x.t.Abort()
 }
 
-// Closed implements [session.Handler].
+// Closed is called when the connection has ended. It cancels the request in progress, and frees x for reuse.
 func (x *exchange) Closed(err error) {
 	switch v := x.visit; {
 	case v == nil:
@@ -383,8 +386,8 @@ func parseHead(x *exchange, p []byte) (n int, err error) {
 	return w.req.ParseFrom(p, &x.progress, limits)
 }
 
-// nextRequest continues the connection after a visit. It drops the first answered bytes of held, which are the request if
-// that was kept for a retry, and serves pipelined requests.
+// nextRequest continues a keep-alive connection after a response, and serves any pipelined requests. answered is the
+// number of buffered bytes to drop first: the finished request, if it was saved for a retry.
 func (x *exchange) nextRequest(answered int) {
 	if x.held != nil {
 		x.hold(x.heldBytes()[answered:])

@@ -22,7 +22,8 @@ type ForwardAuth struct {
 	Users    []string      // Users lists the response headers that may name the user. The first one present wins.
 	Identity []string      // Identity is Headers plus Users. The client's own values are not sent to the server.
 	Timeout  time.Duration // Timeout is the longest wait for the server's response.
-	// Send gives a subrequest to the proxy for the server. It returns nil if that fails at once.
+	// Send sends a request to the authentication server, and returns the handler that proxies it, or nil on immediate
+	// failure.
 	Send func(httpsite.Requester) httpsite.Visitor
 }
 
@@ -159,7 +160,7 @@ func (a *admission) renewal() *renewal {
 	return newRenewal(lines)
 }
 
-// withRenewed adds the renewed cookies to the fields of a response.
+// withRenewed returns the response headers in fields plus any Set-Cookie headers from authentication servers.
 func (d *delivery) withRenewed(fields []http1.Field) []http1.Field {
 	if d.renewed == nil {
 		return fields

@@ -60,7 +60,8 @@ func (x *exchange) hasFullPipeline() bool {
 	return size >= maxParked
 }
 
-// serveHeld serves the requests in held. The worker has the buffer meanwhile, and hold may take it back.
+// serveHeld serves the buffered requests. Meanwhile the buffer is stored in Worker.serving, so that unserved input can
+// be buffered again without a copy.
 func (x *exchange) serveHeld() {
 	w, p := x.w, x.heldBytes()
 	outer := w.serving // Calls can nest, because a response may end while its request is being served.
@@ -70,7 +71,7 @@ func (x *exchange) serveHeld() {
 	w.serving = outer
 }
 
-// takeHeld gives the buffer to the caller.
+// takeHeld detaches and returns the buffer of unserved input, or nil. The caller must release it.
 func (x *exchange) takeHeld() *buffers.Buffer {
 	b := x.held
 	x.held, x.heldStart = nil, 0

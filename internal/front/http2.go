@@ -37,5 +37,6 @@ func (x *exchange) switchToHTTP2(p []byte) bool {
 	return true
 }
 
-// ResetStream forwards a gRPC backend's RST_STREAM code to an HTTP/2 client. The caller still has to call Cut.
+// ResetStream forwards a gRPC backend's RST_STREAM code to an HTTP/2 client, and reports whether it could. The caller
+// still has to abort the response with Cut.
 func (v *visit) ResetStream(code uint32) bool { return v.x.t.ResetStream(code) }

@@ -51,7 +51,8 @@ func CloseIfIdle(h session.Handler) ConnState {
 	return ConnIdle
 }
 
-// owedRequestPoll is how often a connection beyond its keep-alive timeout checks whether its client still owes a request.
+// owedRequestPoll is how often a connection past its keep-alive timeout checks whether its emulated WebSocket still
+// expects a request from the client.
 const owedRequestPoll = 500 * time.Millisecond
 
 // timeOutIdle closes a connection whose keep-alive timeout has expired, unless its emulated WebSocket awaits a request.

@@ -50,8 +50,8 @@ func (i *inner) admit(r *wsx.Request) (*session.Request, verdict) {
 	return &req.Request, v
 }
 
-// followReloads gives the handshake to the route that has replaced its own. It reports false if there is none of the
-// same kind.
+// followReloads moves the handshake to the current configuration's route if a reload has replaced its own. It reports
+// false if there is no compatible route.
 func (i *inner) followReloads() bool {
 	if _, retired := i.route.Retired(); !retired {
 		return true
@@ -62,7 +62,7 @@ func (i *inner) followReloads() bool {
 	}
 	needsOuterRequest := next.Forwards || next.Hashes
 	lacksOuterRequest := needsOuterRequest && i.outer.request == nil
-	if lacksOuterRequest || len(i.w.OwnersAt(i.ws, &next.Route)) > 0 { // Owners would have to check the outer request too.
+	if lacksOuterRequest || len(i.w.OwnersAt(i.ws, &next.Route)) > 0 { // Overlapping routes would have to check the outer request too.
 		return false
 	}
 	i.route, i.outer.owners, i.outer.grants = next, nil, nil
@@ -82,7 +82,8 @@ func (i *inner) challenge(text string) {
 	i.arm()
 }
 
-// onLogin implements [loginWaiter]: the request goes on, unless the WebSocket has ended or is about to.
+// onLogin returns the callback for the result of an asynchronous login. The callback continues the handshake, unless
+// the WebSocket is closing or closed.
 func (i *inner) onLogin(route *Route) func(Login) {
 	return func(l Login) {
 		i.w.Loop.Post(func() {

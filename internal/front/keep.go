@@ -19,7 +19,8 @@ type Passage interface {
 	Port(number int, t session.Transport) *Port
 }
 
-// RouteOf is the route that c belongs to, or will when its handshake is complete.
+// RouteOf returns the route of the session c. During KAAZING's extended handshake, c.Route is only a placeholder, and
+// RouteOf returns the real route.
 func (w *Worker) RouteOf(c session.Session) *session.Route {
 	r := c.Route()
 	if p, ok := r.Service.(*phase); ok {
@@ -76,14 +77,16 @@ func Unanswered(h session.Handler) (t session.Transport, read []byte, ok bool) {
 	return nil, nil, false
 }
 
-// A KeptAdmission is the snapshot of the admission state of a request that is replayed after a binary upgrade.
+// A KeptAdmission is the snapshot of a request that is replayed after a binary upgrade. It preserves the request's ID
+// and waiting time, and keeps rate limits from counting the request twice.
 type KeptAdmission struct {
 	Charged   []string  // Charged lists the services whose handshake rate limit has already counted the request.
 	Asked     time.Time // Asked is when the request began to wait for a backend, or zero.
 	RequestID string
 }
 
-// KeepAdmission returns the snapshot of the admission state of h, for which [Unanswered] must have reported true.
+// KeepAdmission saves the ID, waiting time and rate limit charges of the pending request on h for a binary upgrade.
+// [Unanswered] must have reported true for h.
 func KeepAdmission(h session.Handler) (k KeptAdmission) {
 	switch h := h.(type) {
 	case *exchange:
@@ -98,7 +101,8 @@ func KeepAdmission(h session.Handler) (k KeptAdmission) {
 	return k
 }
 
-// Restore applies the snapshot to the first request of h, which [Worker.Open] has just returned.
+// Restore gives the saved ID, waiting time and rate limit charges to the request that h will replay after a binary
+// upgrade. h must be fresh from [Worker.Open].
 func (k *KeptAdmission) Restore(h session.Handler) {
 	if x, ok := h.(*exchange); ok {
 		x.admission.charged = k.Charged
@@ -122,8 +126,8 @@ func IsClosing(h session.Handler) bool {
 	return false
 }
 
-// keepUnanswered implements Keep for a session that has no state but its request. It hands over only the connection of
-// h, and the new process replays the request.
+// keepUnanswered passes the connection of h to the new process in a binary upgrade, which replays its request. It
+// returns a nil snapshot, and reports whether the handover is possible.
 func keepUnanswered(h session.Handler, p session.Passage) (any, bool) {
 	t, _, ok := Unanswered(h)
 	if ok {

@@ -13,7 +13,8 @@ import (
 
 func init() { columns.Register("relay", new(KeptRelay)) }
 
-// A KeptRelay is the snapshot of a [relay] or a proxied upgrade, for a binary upgrade.
+// A KeptRelay is the snapshot, for a binary upgrade, of a connection whose bytes are proxied to another cluster member
+// or, after a 101 response, to a backend.
 type KeptRelay struct {
 	Near, Far int // These are the numbers of the client's and the server's connection, or -1 if it has closed.
 	Client    netip.AddrPort
@@ -39,7 +40,8 @@ type KeptRelay struct {
 	ToClient, ToServer KeptOutput
 }
 
-// A KeptOutput is the snapshot of the traffic counters for one direction of a bridge; see [session.Output].
+// A KeptOutput is the snapshot, for a binary upgrade, of the traffic counters for one direction of a proxied
+// connection.
 type KeptOutput struct {
 	Sent session.Volume
 	Done session.Workload
@@ -55,12 +57,12 @@ func (k KeptOutput) restore(w *session.Worker, o *session.Output, to session.Sid
 	o.Restore(w, to, cmp.Or(k.Sent, counted), k.Done)
 }
 
-// Busy always reports true, because a service of another type cannot take over a stream that was never decoded. See
-// [session.Kept].Busy.
+// Busy reports whether the connection has state that only the same type of service can restore after a binary upgrade.
+// That is always so, because its bytes were never decoded into messages.
 func (k *KeptRelay) Busy() bool { return true }
 
-// Evict implements [session.Session]. A WebSocket gets close code 1012. Other protocols cannot signal the
-// interruption, so their connection is reset.
+// Evict closes a connection that cannot survive a binary upgrade. A WebSocket gets close code 1012. Other protocols
+// cannot signal the interruption, so their connection is reset.
 func (y *relay) Evict() {
 	if y.open && y.frames.state == passOpaque && y.near.t != nil {
 		y.Ends(session.ByServer)
@@ -69,8 +71,8 @@ func (y *relay) Evict() {
 	y.Close(wsproto.CodeServiceRestart, "")
 }
 
-// Keep implements [session.Session]. If the member has not responded yet, only the client's request is handed over;
-// see [Unanswered].
+// Keep returns the relay's snapshot for a binary upgrade, and reports whether the new process can take it over. If the
+// other member has not responded yet, the snapshot is nil and the client's request is replayed.
 func (y *relay) Keep(p session.Passage) (any, bool) {
 	if y.awaitsMember() {
 		return keepUnanswered(&y.near, p)
@@ -176,17 +178,18 @@ func (k *KeptRelay) lostEnd(y *relay) *relayEnd {
 	return nil
 }
 
-// An upgradeRelay is a proxied upgrade that was restored after a binary upgrade. It is a relay that still counts as a
-// connection to its backend, so that draining the backend closes it and waits for it.
+// An upgradeRelay is a proxied WebSocket, or another connection that has switched protocols, as restored after a binary
+// upgrade. It still counts as a connection to its backend, so that draining the backend closes it and waits for it.
 type upgradeRelay struct {
 	*relay
 	claim session.Claim // The claim counts the backend connection. It is nil if no site tracks that backend.
 }
 
-// Served implements [session.Session].
+// Served returns the handle that counts this connection at its backend, or nil if it is not counted.
 func (u *upgradeRelay) Served() any { return u.claim }
 
-// Keep implements [session.Session].
+// Keep returns the connection's snapshot for a binary upgrade, including its choice of backend, and reports whether the
+// new process can take it over.
 func (u *upgradeRelay) Keep(p session.Passage) (any, bool) {
 	k := &KeptRelay{Client: u.remote, Member: u.member, Refused: u.discardsInput}
 	if u.claim != nil {
@@ -209,13 +212,14 @@ func (u *upgradeRelay) restoreClaim(k *KeptRelay, p Passage) {
 	u.far.t.SetHandler(claimedEnd{&u.far, u})
 }
 
-// A claimedEnd handles the backend connection of an upgradeRelay, and releases the claim when that connection closes.
+// A claimedEnd handles the events of a backend connection that was restored after a binary upgrade, and removes it from
+// the backend's connection count when it closes.
 type claimedEnd struct {
 	*relayEnd
 	upgrade *upgradeRelay
 }
 
-// Closed implements [session.Handler].
+// Closed removes the connection from its backend's connection count, and ends the client's side too.
 func (e claimedEnd) Closed(err error) {
 	e.upgrade.claim.Left()
 	e.relayEnd.Closed(err)

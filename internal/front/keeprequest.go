@@ -31,7 +31,7 @@ func (x *exchange) snapshotRequest(d *delivery, p session.Passage) (k session.Ke
 	return k, ok
 }
 
-// restoreEmulated continues an emulated WebSocket of the old process on r, with its pending requests.
+// restoreEmulated restores an emulated WebSocket and its pending HTTP requests on route r after a binary upgrade.
 func (w *Worker) restoreEmulated(k *emulation.KeptEmulated, about *session.Kept, r *Route, p Passage) {
 	k.Restore(w.Emulation, about, &r.Route, p, func(s *emulation.WebSocket) {
 		if k.Poll != nil {
@@ -49,7 +49,8 @@ func (w *Worker) restoreEmulated(k *emulation.KeptEmulated, about *session.Kept,
 	})
 }
 
-// restorePending opens the connection of k again; begin gives the request to its session.
+// restorePending restores the long poll or upload in the snapshot k after a binary upgrade. It calls begin to attach
+// the request to its emulated WebSocket, unless the listener is gone.
 func (w *Worker) restorePending(k *session.KeptRequest, r *Route, p Passage, begin func(pendingRequest)) {
 	p.Continue(k.Stream, func(t session.Transport) session.Handler {
 		port := p.Port(k.Stream, t)
@@ -100,7 +101,8 @@ func fieldsOf(lines []byte) (fields []http1.Field) {
 	return fields
 }
 
-// restoreStream continues a resumable stream of the old process on r.
+// restoreStream restores a resumable HTTP response on route r after a binary upgrade, with its client's connection if
+// it has one.
 func (w *Worker) restoreStream(k *resume.StreamSnapshot, about *session.Kept, r *Route, p Passage) {
 	s := w.resumable.RestoreStream(k, about, &r.Route, r.Site, r.Resumption, p, func(link httpsite.Visitor) (restored resume.ClientVisit) {
 		kept, ok := k.Visit.(*KeptVisit)

@@ -15,8 +15,9 @@ import (
 
 func init() { columns.Register("visit", new(KeptVisit)) }
 
-// A KeptVisit is the snapshot of an HTTP/1 request in flight at a site. Version 2 of the snapshot has added it. The
-// timeout for the request body is the timer of the connection, which the engine restores.
+// A KeptVisit is the snapshot of an HTTP/1 request in flight, with which the new process completes it after a binary
+// upgrade. It exists since snapshot version 2. The body timeout is not included, because the engine restores connection
+// timers.
 type KeptVisit struct {
 	Request session.KeptRequest
 	Body    http1.KeptBody // Body is the state of the parser of the request body.
@@ -27,7 +28,7 @@ type KeptVisit struct {
 
 	HTTP10, HalfClosed, Paused, Duplex, Unframed bool
 	Chunked, CountsBytes                         bool // Snapshot version 3 added these for resumable streams.
-	EventSource, Relayed, Varies                 bool // These are the fields source, relayed and varies of [delivery].
+	EventSource, Relayed, Varies                 bool // Set if the client is an EventSource, came through another member, or gets "Vary: Origin".
 
 	Life      time.Duration // Life is the time until the login expires, or 0 if it never does.
 	EndCode   wsproto.Code  // EndCode is the close code that a WebSocket gets when the login expires.
@@ -41,10 +42,11 @@ type KeptVisit struct {
 	Inner   innerSession
 	Terms   resume.Terms
 
-	Visitor any // Visitor is the site's own snapshot, a [httpsite.KeptVisitor].
+	Visitor any // Visitor is the snapshot of the request's handler, a [httpsite.KeptVisitor].
 }
 
-// Busy always reports true, because a service of another type cannot complete the request. See [session.Kept].Busy.
+// Busy reports whether only the same type of service can restore this snapshot after a binary upgrade. That is always
+// so for a request in flight.
 func (k *KeptVisit) Busy() bool { return true }
 
 // Files returns the descriptors, other than connections, that the new process needs for the request.
@@ -55,8 +57,9 @@ func (k *KeptVisit) Files() []int {
 	return nil
 }
 
-// Keep implements [session.Session]. An upgraded connection is saved as a [KeptRelay]. If the site cannot save its
-// state, the request is replayed where that is safe; see [Unanswered].
+// Keep returns the request's snapshot for a binary upgrade, and reports whether the new process can take it over. After
+// a 101 the snapshot is a [KeptRelay]. If the handler cannot save its state, the request is replayed where that is
+// safe.
 func (v *visit) Keep(p session.Passage) (any, bool) {
 	end := &v.expiry
 	if v.Tunnels() {
@@ -126,8 +129,8 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	}
 }
 
-// restore rebuilds the visit on t. The caller has to add it to the worker's list and set its visitor. port is nil if
-// the listener that accepted t is gone.
+// restore rebuilds the in-flight request on connection t after a binary upgrade. The caller has to add it to the
+// worker's sessions and set its handler. port is nil if the listener that accepted t is gone.
 func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, r *Route) *visit {
 	v := w.takeVisit()
 	x := w.restoreExchange(&k.Request, t, port)

@@ -104,7 +104,7 @@ func (req *request) logIn(l *Login) {
 	req.endBy(l.Expires)
 }
 
-// endBy has the request's access end at t at the latest. The zero time is never.
+// endBy moves the expiry of the request's login to t, if that is earlier. The zero time means no expiry.
 func (req *request) endBy(t time.Time) {
 	if t.IsZero() {
 		return

@@ -17,8 +17,8 @@ import (
 // is 204 if a stream was closed. Otherwise it is 410, which releases that do not know the header send too.
 const DisplaceHeader = "Kz-Displace"
 
-// listenerCloseTime is how long a backend gets to notice the end of a displaced stream before it sees the new one. The
-// two use different connections, and the backend confirms nothing.
+// listenerCloseTime is the pause between closing an MCP session's old GET stream and forwarding its new one, so that
+// the backend notices the close first. The two use different connections, and the backend confirms nothing.
 const listenerCloseTime = 250 * time.Millisecond
 
 // displaceListener closes the disconnected GET stream of an MCP session if req opens a new one. It reports whether the

@@ -14,8 +14,8 @@ import (
 const (
 	// ProbeHeader marks an OPTIONS request as a member's probe of a client port. No service sees it.
 	ProbeHeader = "Kz-Probe"
-	// MemberHeader has the [MemberTag] of the member that answers a probe. It is left out if the probe is for the path of one
-	// of that member's services, which a relay would then reach too.
+	// MemberHeader is the response header that identifies the cluster member which a probe has reached. It is omitted if
+	// that member serves the probed path, because relayed clients would then be served there too.
 	MemberHeader = "Kz-Member"
 )
 
@@ -48,8 +48,8 @@ func (x *exchange) hasService(req *request) bool {
 	return false
 }
 
-// unbound answers a request that no service accepts. A relay that has come to the wrong member gets 503, after which the relays
-// of all releases try another member.
+// unbound responds to a request that matches no route. If another cluster member has relayed it here by mistake, the
+// status is 503, which makes every release retry at a different member.
 func (x *exchange) unbound(req *request) outcome {
 	if !IsRelayed(req.Head) || x.hasService(req) {
 		x.refused(NothingBound, nil, req, nil)

@@ -14,8 +14,8 @@ import (
 // A backend may normalize a URL differently than the gateway does, and take /ADMIN for /admin. The other routes that a
 // URL could match in this way are its owners. The request has to pass their rules too, or it could bypass them.
 
-// ownRules are checked only at the route that serves the request, and not at its owners. checkConnections is among
-// them because it counts for all these routes in one call.
+// ownRules are checked only at the route that serves a request, and not at the other routes that its URL could match.
+// The connection limit is among them because one check covers all these routes.
 const ownRules = ruleSet(1<<ruleCertificate | 1<<rulePath | 1<<ruleAvailable | 1<<ruleOwners | 1<<ruleProtocol | 1<<ruleDrain | 1<<ruleMemory | 1<<ruleConnections)
 
 // checkOwners checks the request against each other route that its URL could match, with all rules but ownRules. The
@@ -76,8 +76,9 @@ func maxBodyOf(own *Route, owners []*Route) int64 {
 
 var errTwoUsers = http1.NewStatusError(http.StatusBadRequest, errors.New("the path may belong to several accepts, which know the client as different users"))
 
-// prepareHeaders adds the identity headers from authentication servers and owner routes to an admitted request. For a
-// site, [exchange.startVisit] adds those of the owners later. It reports false if the routes disagree about the user.
+// prepareHeaders adds identity headers to an admitted request, from authentication servers and from the other routes
+// that its URL could match. For HTTP handlers, [exchange.startVisit] adds the latter. It reports false if the routes
+// disagree about the user.
 func (x *exchange) prepareHeaders(req *request) (ok bool) {
 	isEnveloped := req.via == httpxe.Enveloped && req.route.Forwards && req.purpose == forSession
 	if x.admission.subrequests == nil && len(req.grants) == 0 && !isEnveloped {
@@ -99,8 +100,8 @@ func (x *exchange) prepareHeaders(req *request) (ok bool) {
 	return !hasOwners || !req.route.Request.NameTwoUsers(req.grants, req.Principal)
 }
 
-// applyOwners applies the request header rules of the owner routes to fields, which it may overwrite, and returns the
-// result.
+// applyOwners edits fields by the request header rules of the other routes that the URL could match, and returns the
+// result. It may overwrite fields.
 func (x *exchange) applyOwners(req *request, fields []http1.Field) []http1.Field {
 	client := headers.Client{Addr: x.remoteAddr().Addr(), Local: x.localAddr().Addr(), Host: req.Host, Secure: req.Secure, Received: fields}
 	return req.route.Request.ApplyOwners(req.grants, &client)

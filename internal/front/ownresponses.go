@@ -14,7 +14,7 @@ type OwnResponses struct {
 	ErrorPages map[int]ErrorPage // ErrorPages is keyed by HTTP status.
 }
 
-// An ErrorPage replaces the built-in page of a status.
+// An ErrorPage is a custom response body that replaces the built-in page for an HTTP error status.
 type ErrorPage struct{ ContentType, Body []byte }
 
 var nameContentType = []byte("Content-Type")

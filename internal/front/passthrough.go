@@ -6,9 +6,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A passthrough writes a server's bytes to a client without decoding them: behind an upgrade through a site, or in a
-// relay. If they are WebSocket frames it tracks their boundaries, so that the gateway can close the WebSocket with a
-// code of its own. The client's Close frame then reaches the server like any other frame, and tells it the same code.
+// A passthrough forwards the bytes of a backend or another cluster member to a client without decoding them. For a
+// WebSocket it tracks frame boundaries, so that the gateway can insert its own Close frame. The client's reply then
+// reaches the server like any other frame, and tells it the close code.
 type passthrough struct {
 	cursor     wsproto.Cursor
 	closeFrame []byte   // This Close frame is sent at the next frame boundary.
@@ -95,7 +95,8 @@ func (f *passthrough) sendClose(t session.Transport) {
 	f.state, f.closeFrame = passCloseSent, nil
 }
 
-// snapshot returns the state for the next process; nil if the bytes are opaque.
+// snapshot encodes the frame position and the closing state for a binary upgrade. It returns nil if frames are not
+// tracked.
 func (f *passthrough) snapshot() []byte {
 	if f.state == passOpaque {
 		return nil
@@ -103,7 +104,8 @@ func (f *passthrough) snapshot() []byte {
 	return append(append(f.cursor.Append(nil), byte(f.state)), f.closeFrame...)
 }
 
-// restore reads a snapshot. Without one, as after an upgrade from release 1.1.0, the bytes are opaque.
+// restore sets the frame position and the closing state from a snapshot. If that is empty, as from release 1.1.0, bytes
+// are forwarded without tracking frames.
 func (f *passthrough) restore(snapshot []byte) {
 	if rest, ok := f.cursor.Restore(snapshot); ok && len(rest) > 0 && passState(rest[0]) <= passCloseSent {
 		f.state, f.closeFrame = passState(rest[0]), rest[1:]

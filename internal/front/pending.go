@@ -186,7 +186,7 @@ func (x *exchange) serveWaitProbe(req *request) outcome {
 	return ended
 }
 
-// Timeout implements [session.Handler], as the following methods do.
+// Timeout sends the next keepalive, or closes the connection if the handshake is over or a newer probe has replaced p.
 func (p *waitProbe) Timeout() {
 	if !p.index.isAttached(p) {
 		p.t.Close()
@@ -196,7 +196,14 @@ func (p *waitProbe) Timeout() {
 	p.t.SetTimeout(waitInterval)
 }
 
-func (p *waitProbe) Data([]byte)  { p.t.Abort() }
-func (p *waitProbe) EOF()         { p.t.Close() }
-func (p *waitProbe) Drained()     {}
+// Data resets the connection, because the client must send nothing after its request.
+func (p *waitProbe) Data([]byte) { p.t.Abort() }
+
+// EOF closes the connection when the client has closed its side.
+func (p *waitProbe) EOF() { p.t.Close() }
+
+// Drained does nothing, because keepalives never wait for the send queue to empty.
+func (p *waitProbe) Drained() {}
+
+// Closed does nothing, because a probe has no resources to release.
 func (p *waitProbe) Closed(error) {}

@@ -14,15 +14,15 @@ func (w *Worker) Reconfigure(o *Options) {
 		session.DropTally(w.Worker, &p.Route, session.WebSockets)
 	}
 	clear(w.phases)
-	// Pooled visits and scratch memory would keep the old generation from being collected.
+	// Pooled requests and scratch memory would keep the old configuration from being garbage collected.
 	w.visits.Clear()
 	w.asking = subrequestScratch{}
 	w.request, w.stream, w.res.delivery, w.upgrade = request{}, streamScratch{}, delivery{}, session.Upgrade{}
 	w.target, w.continued = target{}, target{}
 }
 
-// Current returns the port that serves the next request of t: p, or its successor after a reload. It returns nil if the
-// connection may not go on there.
+// Current returns the port that serves the next request on connection t: p itself, or its replacement after a
+// configuration reload. It returns nil if the connection has to be closed.
 func (p *Port) Current(t session.Transport) *Port {
 	if !p.Retired.Load() {
 		return p
@@ -65,13 +65,15 @@ func (v *visit) Reassign(r *session.Route, site session.ClaimHolder) {
 	}
 }
 
-// Reassign implements [session.Session].
+// Reassign is called after a configuration reload. It drops the relay's reference to the old port, and applies new
+// traffic limits if the relay leads to a backend.
 func (y *relay) Reassign(*session.Route, session.ClaimHolder) {
 	y.throttle(&y.near, session.Unframed, nil)
 	y.port = nil
 }
 
-// Reassign implements [session.Session].
+// Reassign applies the traffic limits and the inactivity timeout of a reloaded configuration. site, if not nil, is the
+// new service, which counts the backend connection from now on.
 func (u *upgradeRelay) Reassign(_ *session.Route, site session.ClaimHolder) {
 	u.throttle(&u.near, session.Unframed, nil)
 	u.watchSilence()

@@ -28,7 +28,7 @@ type relay struct {
 	near             relayEnd
 	far              relayEnd
 	tried            []string        // tried lists the members tried for this client, the current one last.
-	charged          []string        // This is admission.charged, saved so that a retry is not rate limited again.
+	charged          []string        // These services' rate limits have counted the request, and must not count a retry.
 	requestID        string          // The request keeps this ID in a retry.
 	responseHead     *buffers.Buffer // This buffers the member's response head until it is complete.
 	cookie           []byte          // These Set-Cookie lines are added to the member's response.
@@ -45,7 +45,7 @@ type relay struct {
 	bridge             // The bridge copies the bytes once the relay is open.
 	// The route is needed for the 503 if no member accepts the client. It is nil once one has responded.
 	route  *Route
-	expiry accessDeadline // This is the login's expiry, for a proxied upgrade that was restored as a relay.
+	expiry accessDeadline // This is the login's expiry. It is set only for a backend connection restored after a binary upgrade.
 
 	reading *session.ReadProgress // This is nil unless the client may have unread output.
 	pending *pendingHandshake     // This provides the client's keepalives until the member responds.
@@ -115,7 +115,8 @@ func (e *relayEnd) cause() session.End {
 	return session.ByServer
 }
 
-// Timeout implements [session.Handler].
+// Timeout handles the connection's timer, which bounds the wait for the other member's response, for a closing
+// handshake, or for data after a half-close.
 func (e *relayEnd) Timeout() {
 	switch y := e.r; {
 	case !y.open: // The member did not respond in time.
@@ -127,8 +128,8 @@ func (e *relayEnd) Timeout() {
 	}
 }
 
-// Close implements [session.Session]. A WebSocket gets the code, and a client that still waits for the member's
-// response gets 503. An upgrade to another protocol is reset, as in [visit.Close]. Any other client sees its connection end.
+// Close ends the relayed connection. A WebSocket gets a Close frame with code and reason, and a client that still waits
+// for its response gets 503. A protocol that cannot detect truncation is reset, and any other is closed normally.
 func (y *relay) Close(code wsproto.Code, reason string) {
 	y.Ends(session.ByServer)
 	if y.awaitsMember() {
@@ -149,15 +150,28 @@ func (y *relay) Close(code wsproto.Code, reason string) {
 	}
 }
 
-// RemoteAddr implements [session.Session], as the following methods do.
-func (y *relay) RemoteAddr() netip.AddrPort    { return y.remote }
-func (y *relay) Kind() session.Kind            { return session.KindBridge }
-func (y *relay) Connection() session.Transport { return y.near.t }
-func (y *relay) Served() any                   { return nil }
-func (y *relay) Describe(*session.About)       {}
-func (y *relay) HasBacklog() bool              { return session.IsBehind(y.near.t) }
-func (y *relay) IsWaiting() bool               { return y.awaitsMember() }
+// RemoteAddr returns the client's address.
+func (y *relay) RemoteAddr() netip.AddrPort { return y.remote }
 
+// Kind returns [session.KindBridge], the kind of session whose bytes are proxied without decoding.
+func (y *relay) Kind() session.Kind { return session.KindBridge }
+
+// Connection returns the client's connection, or nil once it has closed.
+func (y *relay) Connection() session.Transport { return y.near.t }
+
+// Served returns nil, because no local service has state for a client that is proxied to another member.
+func (y *relay) Served() any { return nil }
+
+// Describe does nothing, because a relay adds no details to the list of sessions.
+func (y *relay) Describe(*session.About) {}
+
+// HasBacklog reports whether output is queued because the client reads too slowly.
+func (y *relay) HasBacklog() bool { return session.IsBehind(y.near.t) }
+
+// IsWaiting reports whether the other cluster member has yet to respond to the client's request.
+func (y *relay) IsWaiting() bool { return y.awaitsMember() }
+
+// Drain closes the connection with code during a graceful shutdown, and always reports true.
 func (y *relay) Drain(code wsproto.Code) bool {
 	y.Close(code, "")
 	return true
@@ -193,7 +207,8 @@ func (y *relay) remove() {
 	}
 }
 
-// Closed implements [session.Handler].
+// Closed handles the end of one of the relay's two connections. If the other member has failed before responding, the
+// request is retried or gets 503. Otherwise the opposite connection is ended too.
 func (e *relayEnd) Closed(err error) {
 	y := e.r
 	e.t = nil

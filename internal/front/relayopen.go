@@ -90,8 +90,8 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	return ended
 }
 
-// RelayedClient is the header by which a relay tells a member who its client is: the member
-// sees the address and the certificate of the relay.
+// RelayedClient is the header that identifies the original client when one cluster member proxies a request to another,
+// which would otherwise see only the first member's address and certificate.
 const RelayedClient = headers.RelayedClient
 
 // memberDialTimeout bounds connecting to another member, after which the next is
@@ -204,7 +204,8 @@ func (y *relay) offerMove() {
 	y.greet(y)
 }
 
-// splice opens the relay. If discardsInput is set, the client's input is dropped.
+// splice starts copying bytes between the client and the other member. If discardsInput is set, the client's bytes are
+// dropped.
 func (y *relay) splice(discardsInput bool) {
 	y.open, y.discardsInput = true, discardsInput
 	if discardsInput {
@@ -235,8 +236,8 @@ func (y *relay) mayRetry() bool {
 	return y.awaitsMember() && !y.isReturn && len(y.tried) < maxTries
 }
 
-// retry gives the client's connection back to an exchange, which serves the
-// request as if it had just come, with the members that were tried left out.
+// retry returns the client's connection to the HTTP server, which serves the request again and avoids the cluster
+// members that have already failed.
 func (y *relay) retry() {
 	x := y.returnToExchange()
 	x.tried, x.admission.charged, x.admission.ownerRefused = y.tried, y.charged, y.isReturn && y.far.t == nil
@@ -299,7 +300,8 @@ func (y *relay) releaseHandshake() {
 	y.sent, y.cookie, y.tried, y.source, y.route, y.charged, y.requestID = nil, nil, nil, nil, nil, nil, ""
 }
 
-// IsRelayed reports whether r says that another member relays it. Any client can say so.
+// IsRelayed reports whether r has the header that marks a request proxied by another cluster member. The header is not
+// verified, so any client can forge it.
 func IsRelayed(r *http1.Request) bool {
 	_, ok := r.Header(RelayedClient)
 	return ok

@@ -15,7 +15,8 @@ import (
 // connections do not count as clients: a member that is draining or full still accepts them, because its existing
 // clients depend on them.
 type TunnelAcceptor interface {
-	// Meet returns the handler for t, which has already been upgraded if the route is a WebSocket route. nil closes t.
+	// Meet accepts t as a reverse tunnel and returns the handler for its events, or nil to close it. At a WebSocket route,
+	// the handshake is already complete.
 	Meet(t session.Transport) session.Handler
 	// Subprotocol returns the subprotocol to select when the peer offers it.
 	Subprotocol() string
@@ -29,7 +30,7 @@ func isCrossOrigin(r *http1.Request) bool {
 	return ok && !strings.EqualFold(hostOf(string(origin)), hostOf("//"+string(r.Authority)))
 }
 
-// acceptTunnel completes the handshake at a rendezvous endpoint.
+// acceptTunnel completes the WebSocket handshake with which a gateway behind a firewall opens a reverse tunnel.
 func (x *exchange) acceptTunnel(req *request) outcome {
 	if x.w.endsDryRun(req.route, &req.Request) {
 		return ended

@@ -35,8 +35,8 @@ type request struct {
 	waiter    loginWaiter // The waiter is nil if the request cannot wait for a login server.
 	inner     innerRequest
 	refusal   Refusal         // The refusal is set when a rule refuses the request.
-	grants    []headers.Owner // grants has the login and header rules of each owner route that has admitted the request.
-	atOwner   bool            // The field route is temporarily set to an owner route, whose rules are being checked.
+	grants    []headers.Owner // grants has the login and header rules of each route in owners that has admitted the request.
+	atOwner   bool            // Set while route temporarily points to another route that the URL could match, to check its rules.
 
 	// These fields are set only for a request on an HTTP connection.
 	raw      []byte // raw is the request head and all input that follows it.
@@ -170,19 +170,21 @@ func (req *request) contentType() []byte {
 	return req.header("Content-Type")
 }
 
-// A target is what a request asks for. Package resolve makes it, and nothing here changes it.
+// A target is the result of routing a request: its method, host, path and route. Only package resolve modifies it.
 type target = resolve.Target[*Route]
 
-// setTarget sets the request's method, host, path, route and owners from t. The caller must run the admission rules
-// afterwards.
+// setTarget copies the routing result t into the request. The caller must run the access checks afterwards, because the
+// route may have changed.
 func (req *request) setTarget(t *target) {
 	req.target, req.route, req.owners = t, t.Route, t.Owners
 	t.Describe(&req.Request)
 }
 
-// IsSecure implements [resolve.Client], as the following four methods do.
+// IsSecure reports whether the request has arrived at a port whose clients use TLS.
 func (req *request) IsSecure() bool { return req.port.Secure }
 
+// Proxied returns the client's original host and scheme from the forwarding headers. Each is nil unless route trusts
+// the sender to set it.
 func (req *request) Proxied(route *Route) (host, scheme []byte) {
 	if req.port.Public == nil {
 		return nil, nil
@@ -190,15 +192,19 @@ func (req *request) Proxied(route *Route) (host, scheme []byte) {
 	return req.port.Public(req.Client, route, req.Head)
 }
 
+// IsTrusted reports whether the request comes from a trusted proxy or another cluster member.
 func (req *request) IsTrusted() bool { return req.Client.Peer().Trusted }
+
+// IsRelayed reports whether the request is verified to have been proxied by another cluster member.
 func (req *request) IsRelayed() bool { return req.Client.Peer().NamedBy == transport.Member }
 
+// WantsSession reports whether the WebSocket handshake asks to start or resume a session that survives reconnects.
 func (req *request) WantsSession() bool {
 	intent := resume.ParseHandshake(req.Head).Intent
 	return intent == resume.BeginSocket || intent.IsReturn()
 }
 
-// maxPooledTarget is the most memory, in bytes, that a pooled visit keeps for the target of its next request.
+// maxPooledTarget is the largest buffer for host and path, in bytes, that a pooled request object retains.
 const maxPooledTarget = 256
 
 // TargetOf returns the host and path that the client of c has requested, and the kind of route lookup, so that a
@@ -221,7 +227,8 @@ func TargetOf(c session.Session) (session.Target, resolve.Kind) {
 	return target, kind
 }
 
-// TakeTarget implements [resume.ClientVisit]. It returns the request's host and path, and removes them from the visit.
+// TakeTarget returns the request's encoded host and path, and drops v's own copy. A resumable stream stores them,
+// because it outlives the request.
 func (v *visit) TakeTarget() session.Target {
 	t := session.Target(v.target)
 	v.target = nil

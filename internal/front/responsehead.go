@@ -29,7 +29,8 @@ func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
 	v.restartHalfCloseTimer()
 }
 
-// Respond implements [httpsite.Visit]. It sends the head of a backend's response.
+// Respond sends the status line and headers of a backend's response to the client. isUnframed means that the body has
+// neither a length nor chunks, and ends when the connection closes.
 func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnframed bool) {
 	if v.addsLastEventID {
 		fields = append(fields, allowsLastEventID)
@@ -42,7 +43,8 @@ func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnfra
 	v.writeHead(status, reason, fields, isUnframed && v.encoding == nil)
 }
 
-// RespondUnsized is Respond for a body that comes without framing, and whose length is not known.
+// RespondUnsized sends the status line and headers for a body of unknown length. Write then adds the chunked encoding,
+// except for HTTP/1.0 clients.
 func (v *visit) RespondUnsized(status int, reason []byte, fields []http1.Field) {
 	fields = v.beginBody(status, v.route.Responses.addMissing(fields))
 	if v.encoding == nil && !v.http10 {
@@ -82,7 +84,8 @@ func connectionLine(v *visit, isUnframed bool) string {
 	switch {
 	case v.close && v.framing == framedByUs && v.route != nil && v.route.Resumption != nil,
 		v.close && !isUnframed && v.inner == innerConfirmed:
-		// After "Connection: close", Node's fetch takes a cut for the end of a chunked body, and would not resume it.
+		// After "Connection: close", Node's fetch mistakes a truncated chunked body for a complete one, and would not resume
+		// it.
 		return "Keep-Alive: timeout=0\r\n"
 	case v.close:
 		return "Connection: close\r\n"
@@ -107,7 +110,7 @@ func appendHead(dst []byte, status int, reason []byte, fields []http1.Field) []b
 func (v *visit) countResponse(status int) {
 	v.status = status
 	v.x.endPending()
-	v.x.admission.releaseSubrequests() // Only a retry would need them, and it is too late for one.
+	v.x.admission.releaseSubrequests() // Only a retry would need the authentication servers' responses, and it is too late for one.
 	v.Tally.CountStatus(status)
 	v.Tally.Answers.Observe(time.Since(v.x.since))
 }

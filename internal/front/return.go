@@ -32,7 +32,7 @@ func (x *exchange) serveReturn(req *request) (then outcome, ok bool) {
 	case isLocal && loop != w.Index && w.MoveTo != nil:
 		return x.moveTo(loop, req.raw), true
 	case !isLocal && req.route.Resumption == nil && w.findOwner(r.ID) != OwnerOnline:
-		// The session may belong to a gateway behind this one.
+		// The backend may itself be a gateway that holds the session, so treat this as an ordinary request.
 		*r = resume.Request{}
 		return answered, false
 	}

@@ -20,10 +20,11 @@ import (
 type SessionOwners interface {
 	// Find returns the state of the member with the given instance ID.
 	Find(instance uint64) OwnerState
-	// Reach fills in the fields of a for a relay of req to that member. It reports false if the member is not online.
+	// Reach writes into a what is needed to proxy req to the member with the given instance ID. It reports false if that
+	// member is not online.
 	Reach(instance uint64, req *session.Request, a *Answer) bool
-	// DisplaceListener has the other members call [resume.Registry.DisplaceListener]. Unless it reports false, done is
-	// called within a few seconds, on any goroutine.
+	// DisplaceListener asks the other cluster members to close the disconnected GET stream of the Model Context Protocol
+	// session s. Unless it reports false, done learns within a few seconds, on any goroutine, whether one was closed.
 	DisplaceListener(s resume.MCPSession, done func(hasEnded bool)) bool
 }
 
@@ -52,7 +53,7 @@ func (w *Worker) findOwner(id resume.ID) OwnerState {
 // differ. Members exchange aliases, so the hash function must not change.
 type Alias uint64
 
-// AliasOf returns the [Alias] for a service's name or URI.
+// AliasOf hashes a service's name or URI into the ID by which cluster members recognize the same service.
 func AliasOf(name string) Alias {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(name)) // Writing to a hash never fails.

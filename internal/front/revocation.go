@@ -47,7 +47,8 @@ func (req *request) accessDeadline() accessDeadline {
 	return accessDeadline{at: time.Now().Add(life), code: code, reason: reason}
 }
 
-// isUnsent reports whether more of the request could reach a backend: it waits for one, or its body goes on.
+// isUnsent reports whether part of the request has yet to reach a backend, because it is waiting for one or its body is
+// still arriving.
 func (v *visit) isUnsent() bool { return !v.bodyDone || v.IsWaiting() }
 
 // watchLogin starts a timer that ends the request if its login expires before all of it has reached the backend. An
@@ -103,7 +104,8 @@ func RevokeWithGrace(c session.Session, why session.End, code wsproto.Code, reas
 	}
 }
 
-// Revoke implements [session.Session]. A request that no backend has acted on gets a response.
+// Revoke ends the request of a client that is no longer authorized. If no backend has acted on it, the client gets 403
+// or 503. Otherwise the connection is closed, with code and reason if it is a WebSocket.
 func (v *visit) Revoke(code wsproto.Code, reason string) {
 	hasReachedBackend := v.status == 0 && !v.wantsUpgrade && !v.IsWaiting()
 	if v.status != 0 || hasReachedBackend {
@@ -116,7 +118,7 @@ func (v *visit) Revoke(code wsproto.Code, reason string) {
 	x.dismiss(d, code)
 }
 
-// Revoke implements [session.Session].
+// Revoke closes the connection of a client that is no longer authorized, and forwards no more of its input.
 func (y *relay) Revoke(code wsproto.Code, reason string) {
 	y.cutOffClient(code, reason)
 	y.Close(code, reason)

@@ -42,7 +42,8 @@ type Port struct {
 	// and written as HTTP/1.1 text.
 	StreamOf func(t session.Transport) HTTP2Stream
 
-	// Retired says that a reload has replaced the port. Successor then finds the one that serves t: see [Port.Current].
+	// Retired is set once a configuration reload has replaced the port. Successor then returns the new port for the
+	// connection t, or nil if t has to be closed.
 	Retired   atomic.Bool
 	Successor func(t session.Transport) *Port
 }
@@ -126,7 +127,7 @@ type Route struct {
 	NoServer           bool // NoServer omits the Server header from responses.
 }
 
-// Traits implements [resolve.Route].
+// Traits returns the properties of r that determine which requests it matches.
 func (r *Route) Traits() resolve.Traits {
 	app, _ := r.Site.(interface{ HasFallback() bool }) // The client-side routes of a single-page app may contain escaped slashes.
 	return resolve.Traits{

@@ -125,7 +125,7 @@ func checkRate(w *Worker, req *request) verdict {
 	return admitted
 }
 
-// checkPath refuses what the route does not serve at this path, by this method or in this form.
+// checkPath refuses a request whose path, method or WebSocket variant the route does not support.
 func checkPath(_ *Worker, req *request) verdict {
 	switch t := req.target; {
 	case t == nil:
@@ -172,7 +172,7 @@ func checkOrigin(w *Worker, req *request) verdict {
 		return checkOuterOrigin(req)
 	}
 	head, route, t := req.Head, req.route, req.target
-	if req.form == formSite { // No cache stores the responses to other forms.
+	if req.form == formSite { // Only plain HTTP responses can be cached, so only they need "Vary: Origin".
 		req.varies = req.varies || !route.Origins.Open || route.Redirects
 	}
 	if t.Origin == nil && t.XOrigin == nil && t.OriginParam == nil {
@@ -225,8 +225,8 @@ func checkOuterOrigin(req *request) verdict {
 // ErrBodyTooLarge is the refusal of a request whose body exceeds [Route].MaxBody.
 var ErrBodyTooLarge = &http1.StatusError{Status: http.StatusRequestEntityTooLarge, Reason: "Request Entity Too Large", Err: errors.New("request body over the limit")}
 
-// checkBody applies kz:request.body.max to a declared length. A chunked body is measured as it arrives, by the same
-// predicate.
+// checkBody refuses a request whose Content-Length exceeds kz:request.body.max. A chunked body is checked later, as it
+// arrives.
 func checkBody(_ *Worker, req *request) verdict {
 	if req.form == formSite && exceeds(req.Head.ContentLength, req.route.MaxBody) {
 		return req.reject(BadRequest, ErrBodyTooLarge)

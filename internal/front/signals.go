@@ -15,9 +15,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// Signals is the state of the control messages that a bridge exchanges with kzfast's client libraries: the greeting
-// (which says that no redirect follows), heartbeats, and the request to move to another member. They are inserted
-// between the server's messages. Snapshots store this type, so its field names must not change.
+// Signals is the state of the control messages that the gateway inserts into a proxied WebSocket for kzfast's client
+// libraries: the greeting (which says that no redirect follows), heartbeats, and the request to reconnect to another
+// cluster member. Snapshots store this type, so its field names must not change.
 type Signals struct {
 	Greets    bool   // Greets is set if the client waits for a message that says it is not being redirected.
 	Heartbeat []byte // Heartbeat is the client's heartbeat message, which the bridge echoes, or nil.
@@ -27,7 +27,7 @@ type Signals struct {
 	Deflate  bool // Deflate is set if the client may compress its heartbeats.
 	Progress bool // Progress is set if the client wants progress reports for large messages.
 
-	AwaitsFirst bool   // AwaitsFirst is set from the bridge's greeting until the server's first bytes.
+	AwaitsFirst bool   // AwaitsFirst is set from our "no redirect" message until the server's first bytes, which may repeat it.
 	InMessage   bool   // InMessage is set while the server is in the middle of a fragmented message.
 	Owed        []byte // Owed holds frames for the client that wait for the end of the server's current message.
 	Held        []byte // Held is the start of an incomplete client frame that may be a heartbeat.
@@ -48,8 +48,9 @@ func signalsOf(head *http1.Request) *Signals {
 
 const extensionsHeader = "Sec-WebSocket-Extensions"
 
-// allowsSignals reports whether a bridge may add messages to the connection that a 101 with these fields opens. A
-// resumable session of a gateway behind this one counts its messages, and survives a close but not a move.
+// allowsSignals reports whether the gateway may insert control messages into a proxied connection, given the headers of
+// its 101. It may not with other protocols or unknown extensions, nor if the backend holds a resumable session, which
+// counts messages and would not survive a move to another member.
 func allowsSignals(fields []http1.Field) bool {
 	for _, f := range fields {
 		switch {
@@ -68,9 +69,9 @@ func isOnlyDeflate(extensions []byte) bool {
 	return string(bytes.TrimSpace(name)) == "permessage-deflate" && bytes.IndexByte(extensions, ',') < 0
 }
 
-// negotiate returns the signals that the bridge handles, given the headers of the server's 101, or nil if it handles
-// none. It may edit the headers. first is the data that followed the 101. A server that is itself a gateway handles
-// the greeting, heartbeats and progress reports.
+// negotiate returns the control messages that this gateway handles on a proxied WebSocket, or nil for none. fields are
+// the headers of the server's 101, which it may edit, and first is the data that followed. A server that is itself a
+// gateway handles the greeting, heartbeats and progress reports.
 func (s *Signals) negotiate(fields []http1.Field, first []byte, offersHeartbeat bool) *Signals {
 	if s == nil || !allowsSignals(fields) {
 		return nil
@@ -144,7 +145,8 @@ func (b *bridge) dropLateGreeting(p []byte) []byte {
 	return p
 }
 
-// SendSignal implements [session.Session]. It sends the message that asks the client to move to another member.
+// SendSignal sends text, the control message that asks the client to reconnect to another cluster member. It reports
+// false if the client does not support that or the connection is closing.
 func (b *bridge) SendSignal(text []byte) bool {
 	if b.frames.signals == nil || !b.sendText(text) {
 		return false
@@ -166,7 +168,8 @@ func (b *bridge) sendFrame(op wsproto.Opcode, payload []byte) bool {
 	return true
 }
 
-// sendOwed sends the bridge's deferred frames, if the server's stream is at a point where they can be inserted.
+// sendOwed sends the gateway's own queued frames to the client, if the server's stream is at a point where they can be
+// inserted.
 func (f *passthrough) sendOwed(t session.Transport) {
 	if f.pingOwed {
 		f.ping(t)

@@ -7,7 +7,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// serveSite admits a request for a site and passes it on. That includes upgrade requests, which a site proxies as bytes.
+// serveSite runs the access checks on a request for an HTTP handler, such as the proxy or the file server, and passes
+// it on. That includes upgrade requests, which are proxied as bytes.
 func (x *exchange) serveSite(req *request) outcome {
 	if holds := x.w.options.Holding; x.w.holding.Load() && holds != nil && holds(x.t) {
 		return x.delay(req.raw)
@@ -49,8 +50,9 @@ func (x *exchange) serveSite(req *request) outcome {
 	return x.startVisit(req)
 }
 
-// startVisit passes an admitted request to the site of its route. If the site responds later, the outcome is ended rather than
-// waits, although the connection stays open: the visit resumes the exchange itself, perhaps before this call returns.
+// startVisit passes an admitted request to its route's HTTP handler. If the handler responds asynchronously, the result
+// is ended although the connection stays open: completing the response restarts the request loop, perhaps before this
+// call returns.
 func (x *exchange) startVisit(req *request) outcome {
 	v := x.beginVisit(req)
 	v.terms.Read(req.Head, req.resume.Intent, req.Principal, req.route.Resumption)
@@ -104,7 +106,8 @@ func (v *visit) forwardEarly(req *request) {
 	}
 }
 
-// beginVisit returns the visit for req, ready for the first call of its site. [exchange.runVisit] has to follow.
+// beginVisit sets up the per-request state that an HTTP handler needs to serve req. The caller must call the handler,
+// and then [exchange.runVisit].
 func (x *exchange) beginVisit(req *request) *visit {
 	w, route, head := x.w, req.route, req.Head
 	v := w.takeVisit()

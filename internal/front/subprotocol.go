@@ -76,8 +76,8 @@ func (s *Subprotocols) mayPass(name string) bool {
 	return s.Passed == nil || slices.Contains(s.Passed, name)
 }
 
-// selected returns the subprotocol that a client is told of. Browsers fail a handshake that selects none of theirs, so the
-// token's marker stands in for none.
+// selected returns the subprotocol to name in the 101 response. If none was chosen and the client has sent a login
+// token in its list, that is TokenMarker, because browsers fail a handshake that selects none of their subprotocols.
 func (s *Subprotocols) selected(chosen string, offered []byte) string {
 	if _, _, hasToken := headers.CutToken(offered, s.TokenMarker); hasToken && chosen == "" {
 		return s.TokenMarker

@@ -10,9 +10,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
-// A subrequest asks an authentication server about the request of an exchange, and keeps the response until that request
-// is answered. It is the [httpsite.Requester] of a site that proxies to the server, and so gets the pool, the pacing and the
-// retries of any backend. The worker reuses it.
+// A subrequest asks an authentication server whether to allow a client's request, and stores the response until that
+// request is answered. It goes through the ordinary HTTP proxy, and so gets connection pooling, pacing and retries. The
+// worker reuses it.
 type subrequest struct {
 	x    *exchange
 	auth *ForwardAuth
@@ -22,7 +22,7 @@ type subrequest struct {
 	state     subrequestState
 	retries   uint8
 	mark      reuse.Mark
-	visitor   httpsite.Visitor   // The visitor is nil unless the subrequest is in flight.
+	visitor   httpsite.Visitor   // This is the proxy's handler for the subrequest. It is nil unless that is in flight.
 	companion httpsite.Companion // This is a connection that has carried the client's Kerberos or NTLM login.
 
 	// These fields hold the authentication server's response.
@@ -59,7 +59,7 @@ const (
 	maxPooledResponse = 4 << 10
 )
 
-// subrequestScratch is the memory that a subrequest needs only while its site is called.
+// subrequestScratch is reusable memory for building the request to an authentication server.
 type subrequestScratch struct {
 	request session.Request
 	head    http1.Request
@@ -89,7 +89,8 @@ func (s *subrequest) send(auth *ForwardAuth, req *request) {
 	}
 	var fields []http1.Field
 	fields, p.text = about.AppendFields(p.head.Headers()[:0], p.text[:0])
-	// Minor stays 0, so that the site removes the chunks of a response. It speaks HTTP/1.1 to the server all the same.
+	// Posing as an HTTP/1.0 client (Minor is 0) makes the proxy decode a chunked response. It still speaks HTTP/1.1 to the
+	// server.
 	p.head = http1.Request{Method: methodGet, Target: auth.Target, ContentLength: -1}
 	p.head.SetHeaders(fields)
 	p.request = session.Request{Client: req.Client, Head: &p.head, Method: methodGet, Fields: fields}
@@ -122,7 +123,7 @@ func (s *subrequest) finish(state subrequestState) {
 
 func (s *subrequest) admits() bool { return s.state == subrequestAnswered && s.status/100 == 2 }
 
-// cancel tells the site that nobody waits for the response any more.
+// cancel aborts the request to the authentication server, if it is in flight.
 func (s *subrequest) cancel() {
 	if v := s.visitor; v != nil {
 		s.visitor = nil
@@ -149,7 +150,8 @@ func (s *subrequest) reset() {
 	}
 }
 
-// Respond implements [httpsite.Requester], as the following methods do.
+// Respond stores the status and headers of the authentication server's response. Of a 2xx it stores only the cookies,
+// the user's name and the headers meant for the backend.
 func (s *subrequest) Respond(status int, _ []byte, fields []http1.Field, _ bool) {
 	s.status, s.fields, s.text, s.body, s.isTruncated = status, s.fields[:0], s.text[:0], nil, false
 	if status/100 != 2 {
@@ -182,6 +184,8 @@ func (s *subrequest) keep(f http1.Field) {
 	s.fields = append(s.fields, http1.Field{Name: s.text[start:middle:middle], Value: s.text[middle:len(s.text):len(s.text)]})
 }
 
+// Write buffers the body of the authentication server's refusal for the client. It discards the body of a 2xx, and one
+// that exceeds maxRefusalBody.
 func (s *subrequest) Write(p []byte) {
 	switch {
 	case s.status/100 == 2 || s.isTruncated:
@@ -192,9 +196,14 @@ func (s *subrequest) Write(p []byte) {
 	}
 }
 
+// End marks the authentication server's response as complete, and resumes the client's request.
 func (s *subrequest) End() { s.finish(subrequestAnswered) }
+
+// Cut marks the authentication server's response as missing or truncated, so that the client is refused.
 func (s *subrequest) Cut() { s.finish(subrequestFailed) }
 
+// Retry has the request sent to the authentication server again. It reports false if the request is not waiting for a
+// response, or the retries are used up.
 func (s *subrequest) Retry() bool {
 	if s.state != subrequestWaiting || s.retries == maxRetries {
 		return false
@@ -204,6 +213,8 @@ func (s *subrequest) Retry() bool {
 	return true
 }
 
+// Attach ties c, such as a connection authenticated by NTLM, to the subrequest, so that it is closed when that is
+// freed. It closes the resource that c replaces.
 func (s *subrequest) Attach(c httpsite.Companion) {
 	if s.companion != nil && s.companion != c {
 		s.companion.Close()
@@ -211,12 +222,25 @@ func (s *subrequest) Attach(c httpsite.Companion) {
 	s.companion = c
 }
 
-func (s *subrequest) Attached() httpsite.Companion  { return s.companion }
-func (s *subrequest) Request() *session.Request     { return &s.x.w.asking.request }
-func (s *subrequest) Worker() *session.Worker       { return s.x.w.Worker }
-func (s *subrequest) RemoteAddr() netip.AddrPort    { return s.x.remoteAddr() }
-func (s *subrequest) LocalAddr() netip.AddrPort     { return s.x.localAddr() }
-func (s *subrequest) IsRetry() bool                 { return s.retries > 0 }
+// Attached returns the resource that Attach has tied to the subrequest, or nil.
+func (s *subrequest) Attached() httpsite.Companion { return s.companion }
+
+// Request returns the request for the authentication server. It is valid only during ForwardAuth.Send.
+func (s *subrequest) Request() *session.Request { return &s.x.w.asking.request }
+
+// Worker returns the worker of the client's event loop.
+func (s *subrequest) Worker() *session.Worker { return s.x.w.Worker }
+
+// RemoteAddr returns the address of the client that is being authorized.
+func (s *subrequest) RemoteAddr() netip.AddrPort { return s.x.remoteAddr() }
+
+// LocalAddr returns the address that the client has connected to.
+func (s *subrequest) LocalAddr() netip.AddrPort { return s.x.localAddr() }
+
+// IsRetry reports whether an earlier attempt to ask the authentication server has failed.
+func (s *subrequest) IsRetry() bool { return s.retries > 0 }
+
+// SetVisitor replaces the handler that is notified if the subrequest is canceled.
 func (s *subrequest) SetVisitor(v httpsite.Visitor) { s.visitor = v }
 
 // askAuthServer sends s to the authentication server. In a dry run, the [DryRun] supplies the response.

@@ -12,7 +12,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// upgrade serves a WebSocket handshake at a route without a site.
+// upgrade serves a WebSocket handshake at a WebSocket service, a balancer or a reverse tunnel endpoint. Handshakes at
+// an HTTP proxy go to serveSite instead.
 func (x *exchange) upgrade(req *request) outcome {
 	route, head := req.route, req.Head
 	req.form, req.carrier = formHandshake, session.WebSockets

@@ -14,9 +14,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A visit is one HTTP request at a site, from its admission to the end of its response or of the upgraded connection.
-// It is to a site what the ResponseWriter and the request body are to a net/http handler. It is listed as a session
-// while it lasts, and the worker reuses it.
+// A visit is one request at an HTTP handler (a site), such as the proxy or the file server. It combines the roles of
+// net/http's ResponseWriter and request body. It is listed as a session until the response or the upgraded connection
+// ends, and the worker then reuses it.
 type visit struct {
 	session.Entry
 	delivery
@@ -64,8 +64,8 @@ func (w *Worker) takeVisit() *visit {
 	return v
 }
 
-// recycle takes the visit off the worker's lists and frees it. It is not reused before the loop's current callback has
-// returned.
+// recycle removes the finished request from the worker's lists and returns v to the pool. It is not reused before the
+// event loop's current callback has returned.
 func (v *visit) recycle(why session.End) {
 	if v.x != nil {
 		v.x.respondedAt = v.w.Loop.Now().Sub(epoch)
@@ -88,7 +88,7 @@ func (v *visit) reset() {
 	if cap(v.target) > maxPooledTarget {
 		v.target = nil
 	}
-	// The entry stays, so that code which still holds the visit can see that it has ended.
+	// Preserve Entry, so that code which still points to v can see that the request has ended.
 	w, target, entry := v.w, v.target[:0], v.Entry
 	credentials := v.terms.Credentials[:0]
 	*v = visit{}
@@ -98,13 +98,22 @@ func (v *visit) reset() {
 // Tunnels reports whether the response was 101, after which bytes pass both ways. It has nothing to do with reverse tunnels.
 func (v *visit) Tunnels() bool { return v.status == 101 }
 
-// Served implements [session.Session], as the following methods do.
-func (v *visit) Served() any                   { return v.visitor }
-func (v *visit) Connection() session.Transport { return v.x.t }
-func (v *visit) HasBacklog() bool              { return session.IsBehind(v.x.t) }
-func (v *visit) IsWaiting() bool               { return v.visitor != nil && v.visitor.IsWaiting() }
-func (v *visit) Evict()                        { v.Close(wsproto.CodeServiceRestart, "") }
+// Served returns the service's handler for this request, a [httpsite.Visitor].
+func (v *visit) Served() any { return v.visitor }
 
+// Connection returns the client's connection.
+func (v *visit) Connection() session.Transport { return v.x.t }
+
+// HasBacklog reports whether output is queued because the client reads too slowly.
+func (v *visit) HasBacklog() bool { return session.IsBehind(v.x.t) }
+
+// IsWaiting reports whether the request is waiting for a backend to become available.
+func (v *visit) IsWaiting() bool { return v.visitor != nil && v.visitor.IsWaiting() }
+
+// Evict ends a request that cannot survive a binary upgrade. A WebSocket gets close code 1012.
+func (v *visit) Evict() { v.Close(wsproto.CodeServiceRestart, "") }
+
+// Kind returns whether v is currently an upgraded connection, a pending handshake or a plain HTTP request.
 func (v *visit) Kind() session.Kind {
 	switch {
 	case v.Tunnels():
@@ -115,17 +124,20 @@ func (v *visit) Kind() session.Kind {
 	return session.KindRequest
 }
 
+// Drain ends the request during a graceful shutdown, with code if it is a WebSocket. It always reports true.
 func (v *visit) Drain(code wsproto.Code) bool {
 	v.Close(code, "")
 	return true
 }
 
-// Request implements [httpsite.Visit], as the following methods do.
+// Request returns the parsed request. It returns nil once the handler's initial call, Site.Visit, has returned.
 func (v *visit) Request() *session.Request { return v.request }
 
+// Worker returns the worker of the event loop that serves the request.
 func (v *visit) Worker() *session.Worker { return v.w.Worker }
 
-// RemoteAddr returns the client's address, or the zero value once the visit has been reset.
+// RemoteAddr returns the client's address, or the zero value once the request has ended and v has been cleared for
+// reuse.
 func (v *visit) RemoteAddr() netip.AddrPort {
 	if v.x == nil {
 		return netip.AddrPort{}
@@ -133,10 +145,11 @@ func (v *visit) RemoteAddr() netip.AddrPort {
 	return v.x.remoteAddr()
 }
 
+// LocalAddr returns the address that the client has connected to.
 func (v *visit) LocalAddr() netip.AddrPort { return v.x.localAddr() }
 
-// Reply returns the worker's only response. During Site.Visit the exchange has prepared it for this request. Later, other
-// requests have used it, so each call resets it.
+// Reply returns the response for the handler to fill in. All requests on an event loop share this object, so each call
+// resets it, except during the handler's initial call, Site.Visit.
 func (v *visit) Reply() *http1.Reply {
 	if v.request == nil {
 		v.w.res.begin(v.delivery)
@@ -144,7 +157,7 @@ func (v *visit) Reply() *http1.Reply {
 	return &v.w.res.Reply
 }
 
-// Answer implements [httpsite.Visit]. It sends the response that the site has put into Reply, and ends the visit.
+// Answer sends the complete response that the handler has put into [visit.Reply], and ends the request.
 func (v *visit) Answer() {
 	if v.deferEnd(callAnswered) {
 		return
@@ -157,7 +170,8 @@ func (v *visit) Answer() {
 	}
 }
 
-// finishWithReply ends the visit with the response that the site has put into Reply. The caller sends it.
+// finishWithReply finalizes the headers and compression of the response that the handler has filled in, and frees v.
+// The caller sends the response.
 func (v *visit) finishWithReply() {
 	r := &v.w.res
 	v.editReply()
@@ -193,6 +207,8 @@ func (v *visit) mustClose() bool {
 	return v.close || isLastBeforeFIN
 }
 
+// Duplex declares that the handler keeps reading the request body while it responds. Without it, a response that starts
+// before the end of that body closes the connection.
 func (v *visit) Duplex() { v.duplex = true }
 
 // Switch implements [httpsite.Visit]. It sends the backend's 101 and starts copying bytes in both directions. first is
@@ -238,7 +254,7 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 	}
 }
 
-// An upgradedClient handles the client's connection after a [visit.Switch].
+// An upgradedClient handles the events of a client's connection after a backend's 101 response has been forwarded.
 type upgradedClient struct{ *exchange }
 
 // ReadsToEnd has the transport deliver all that the client has sent, even if writing to it fails.
@@ -247,6 +263,7 @@ func (upgradedClient) ReadsToEnd() {}
 // IsClosing reports whether the WebSocket's closing handshake has begun.
 func (c upgradedClient) IsClosing() bool { return IsClosing(c.exchange) }
 
+// CloseWrite finishes the response body and half-closes the connection. The client may go on sending.
 func (v *visit) CloseWrite() {
 	v.close = true
 	v.finishBody()
@@ -254,12 +271,14 @@ func (v *visit) CloseWrite() {
 	v.x.t.CloseWrite()
 }
 
+// Pause stops reading the request body until Resume is called, to apply backpressure to the client.
 func (v *visit) Pause() {
 	v.paused = true
 	v.x.t.Pause()
 	v.restartBodyTimer()
 }
 
+// Resume continues reading from the client after Pause, unless too much pipelined input is buffered.
 func (v *visit) Resume() {
 	v.paused = false
 	if !v.x.hasFullPipeline() {
@@ -290,13 +309,15 @@ func (v *visit) End() {
 	x.nextRequest(retryLen)
 }
 
+// SetVisitor makes other the handler for the request's further events, such as body data or a disconnect.
 func (v *visit) SetVisitor(other httpsite.Visitor) { v.visitor = other }
 
 // maxRetries is how often a request is retried. Two retries allow for a backend that closes an idle connection, and
 // then the next one as it shuts down.
 const maxRetries = 2
 
-// mayRetry reports whether the exchange has kept the request, and is free to serve it again.
+// mayRetry reports whether the request can be served again: its bytes are still buffered, no call into its handler is
+// in progress, and retries are left.
 func (v *visit) mayRetry() bool {
 	return v.retryLen > 0 && v.call == callNone && v.x.admission.retries < maxRetries
 }
@@ -316,4 +337,5 @@ func (v *visit) Retry() bool {
 	return true
 }
 
+// IsRetry reports whether the request is being served again after a failed attempt.
 func (v *visit) IsRetry() bool { return v.x.admission.retries > 0 }

@@ -18,7 +18,8 @@ var (
 	lastChunk         = []byte("0\r\n\r\n")
 )
 
-// Stream implements [httpsite.Visit].
+// Stream sends the status and headers in [visit.Reply], for a body of length bytes that follows by Write or SendFile. A
+// negative length means unknown.
 func (v *visit) Stream(length int64) {
 	w := v.w
 	r := &w.res
@@ -87,7 +88,7 @@ func (v *visit) addOwnFieldsLast() {
 	}
 }
 
-// Write implements [httpsite.Visit].
+// Write sends p as part of the response body, and compresses or chunks it if necessary.
 func (v *visit) Write(p []byte) {
 	if v.inner.watchesIDs() {
 		v.inner.noteEvents(p)
@@ -116,7 +117,8 @@ func (v *visit) writeChunk(p []byte) {
 	t.Write(lastChunk[1:3])
 }
 
-// SendFile implements [httpsite.Visit].
+// SendFile sends up to n bytes of the response body from the file fd at offset, and returns how many it has sent. It
+// returns [errors.ErrUnsupported] if the body has to be compressed or chunked.
 func (v *visit) SendFile(fd int, offset int64, n int) (int, error) {
 	if !v.isVerbatim() {
 		return 0, errors.ErrUnsupported
@@ -126,7 +128,8 @@ func (v *visit) SendFile(fd int, offset int64, n int) (int, error) {
 	return sent, err
 }
 
-// SpliceFrom implements [httpsite.Visit].
+// SpliceFrom moves up to n bytes of the response body from the socket fd to the client with splice(2), and returns how
+// many. It returns 0 if the body has to be compressed, chunked or rate limited.
 func (v *visit) SpliceFrom(fd, n int) int {
 	if !v.isVerbatim() || v.pacer != nil {
 		return 0
@@ -153,7 +156,8 @@ func (v *visit) wrote(n int) {
 		}
 	}
 	if v.inner != noInnerSession {
-		// A slow client may fall further behind than the gateway behind this one can replay.
+		// The backend is a gateway with a bounded replay buffer. A slow client may lag by more than that, so stop counting on
+		// it to resume.
 		isRateLimited := v.pacer != nil && v.pacer.tokens <= 0
 		if v.x.t.Over() || isRateLimited {
 			v.inner = noInnerSession
@@ -165,10 +169,11 @@ func (v *visit) wrote(n int) {
 	}
 }
 
-// Over implements [httpsite.Visit].
+// Over reports backpressure: the handler should stop writing the response until its Drained method is called.
 func (v *visit) Over() bool { return v.Room() == 0 }
 
-// Room implements [httpsite.Visit].
+// Room returns how many bytes of the response body should be written now at most. It is 0 while the send queue is full,
+// the rate limit is reached, or the response waits for the compressor.
 func (v *visit) Room() int {
 	room := v.x.t.WriteSize()
 	if v.mustStream() {

@@ -5,26 +5,29 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// A site may end its visit at any time, but the exchange goes on using that visit after it has called the site. So an end
-// during such a call takes effect when the call returns.
+// An HTTP handler may end its request from inside a callback, while the caller still uses the request's state. Such an
+// end is therefore deferred until the callback returns.
 
-// A callState says whether the site is being called, and how it has ended the visit meanwhile.
+// A callState says whether a call into a request's handler is in progress, and how the handler has ended the request
+// during it.
 type callState uint8
 
 const (
 	callNone     callState = iota
-	callActive             // The site is being called, and has not ended the visit.
-	callEnded              // The site has called End during the call.
-	callAnswered           // The site has called Answer during the call.
-	callCut                // The site has called Cut during the call.
+	callActive             // The handler is running, and has not ended the request.
+	callEnded              // The handler has completed a streamed response with End.
+	callAnswered           // The handler has submitted a whole response with Answer.
+	callCut                // The handler has aborted the response with Cut.
 )
 
-// beginCall marks the start of a call into the site, during which the end of the visit is deferred.
+// beginCall marks the start of a call into the request's handler. If the handler ends the request, that is deferred
+// until endCall.
 func (v *visit) beginCall() {
 	v.call, v.w.calling = callActive, v.x.t
 }
 
-// deferEnd reports whether the site is being called, and if so notes the end for endCall. The first end counts.
+// deferEnd reports whether a call into the request's handler is in progress. If so, it records how the request ends,
+// for endCall to carry out. Only the first end is recorded.
 func (v *visit) deferEnd(end callState) bool {
 	if v.call == callActive {
 		v.call = end
@@ -32,8 +35,8 @@ func (v *visit) deferEnd(end callState) bool {
 	return v.call != callNone
 }
 
-// endCall carries out the End, Answer or Cut that was deferred since beginCall, if any. Call it when the exchange no
-// longer needs the visit.
+// endCall completes or aborts the response if the handler has asked for that since beginCall. It may free v, so call it
+// last.
 func (v *visit) endCall() {
 	end := v.call
 	v.call, v.w.calling = callNone, nil
@@ -47,8 +50,8 @@ func (v *visit) endCall() {
 	}
 }
 
-// abortInterruptedCall resets the client whose site has panicked, since nothing would end its visit. The engine resets only
-// the connection whose event it was, which may be a backend's.
+// abortInterruptedCall resets the connection of the client whose HTTP handler has panicked, since its request would
+// otherwise hang. The engine resets only the connection that raised the event, which may be a backend's.
 func (w *Worker) abortInterruptedCall() {
 	if w.calling != nil {
 		w.Loop.Post(w.calling.Abort)
@@ -61,7 +64,7 @@ func (v *visit) proxy() httpsite.Proxy {
 	return p
 }
 
-// claim returns the site's handler of this request if it is a [session.Claim] on a backend, and otherwise nil.
+// claim returns the handle that counts this request at its backend, or nil if the handler does not count requests.
 func (v *visit) claim() session.Claim {
 	c, _ := v.visitor.(session.Claim)
 	return c

@@ -12,8 +12,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// This file applies kz:compression to the response of any site. What a site writes is compressed and sent without waiting
-// for more. The visit frames such a body itself, which keeps sendfile and splice away from it.
+// This file compresses the responses of HTTP handlers (kz:compression). Each write is compressed and sent without
+// waiting for more. Such a body is chunked here, so it cannot use sendfile or splice.
 
 // An encoding is the state of a response body that is being compressed.
 type encoding struct {
@@ -22,7 +22,7 @@ type encoding struct {
 	source  http1.Body   // source parses the framing of the bytes that the site writes.
 	head    *pendingHead // The head is nil once it is decided whether to compress.
 
-	yielding bool            // The visit is waiting in the compressor's queue.
+	yielding bool            // The response is queued for the event loop's shared compressor.
 	backlog  *buffers.Buffer // The backlog holds writes that wait to be compressed, or is nil.
 	taken    int             // This many bytes of the backlog have been compressed.
 	ended    bool            // The site has called End, which takes effect after the backlog.
@@ -40,13 +40,14 @@ func (v *visit) negotiateCompression(req *request) {
 	}
 }
 
-// RejectsRange reports whether a backend's response is a range that the client must not get. The site then lets go of the
-// backend, and calls RetryWhole.
+// RejectsRange reports whether a backend's range response must be discarded, because the client's offsets may refer to
+// the body as the gateway compresses it. The caller then releases the backend, and calls RetryWhole.
 func (v *visit) RejectsRange(status int, fields []http1.Field) bool {
 	return v.offer.RejectsRange(status, fields)
 }
 
-// RetryWhole serves the request again, without its range.
+// RetryWhole serves the request again without its Range header, to get the whole body. It aborts the response if no
+// retry is possible.
 func (v *visit) RetryWhole() {
 	x := v.x
 	if !v.mayRetry() { // This happens if a binary upgrade has removed the port.
@@ -59,8 +60,8 @@ func (v *visit) RetryWhole() {
 	x.resume()
 }
 
-// ReplyCoding returns the coding that a Reply with status 200 and these fields would get. A site that has the body in that
-// coding may send it instead.
+// ReplyCoding returns the Content-Encoding that the gateway would apply to a 200 response with these headers and this
+// body length. A handler that has a precompressed copy may send that instead.
 func (v *visit) ReplyCoding(fields []http1.Field, length int64) compression.Coding {
 	if v.w.res.via != httpxe.Plain {
 		return compression.Identity

@@ -53,8 +53,9 @@ func (v *visit) forwardBody(p []byte) (rest []byte) {
 	return p[n:]
 }
 
-// Splice implements engine.Splicer for the content of a request body. Its framing, and the refusal of a body that is
-// too large, are left to Data.
+// Splice moves request body bytes from the client's socket fd to the backend with splice(2), and returns how many. It
+// returns 0 if they have to be read normally, as for chunk framing or a body over the limit. It implements
+// engine.Splicer.
 func (x *exchange) Splice(fd int) int {
 	v := x.visit
 	if v == nil || x.state == stateDone || v.Tunnels() {
@@ -100,10 +101,12 @@ func (v *visit) restartBodyTimer() {
 	}
 }
 
-// CheckReset implements [httpsite.Visit].
+// CheckReset reports whether the client has reset its connection while reading is paused, which would otherwise go
+// unnoticed.
 func (v *visit) CheckReset() bool { return v.paused && v.x.t.CheckReset() }
 
-// failBody ends the visit of a client whose request body breaks the protocol or the limit.
+// failBody ends a request whose body is malformed, truncated or too large. The client gets an error status unless the
+// response has begun.
 func (v *visit) failBody(err error) {
 	x, d := v.x, v.delivery
 	x.port.Faults.count(err)
@@ -172,7 +175,7 @@ func (v *visit) restartHalfCloseTimer() {
 	}
 }
 
-// drained lets the site or the bridge write again, because the client has read the queued output.
+// drained resumes the writing of the response or of the proxied bytes, because the client has read the queued output.
 func (v *visit) drained() {
 	if v.Tunnels() {
 		v.client.Drained()
@@ -184,7 +187,8 @@ func (v *visit) drained() {
 	}
 }
 
-// endUpgrade passes the end of an upgraded connection on to the backend, whose connection outlives the visit.
+// endUpgrade closes the backend's side of an upgraded connection whose client is gone. It detaches the backend's event
+// handler first, because v is freed before that connection has closed.
 func (v *visit) endUpgrade(err error) {
 	if server, ok := v.server.Conn.(session.Transport); ok {
 		server.SetHandler(session.Ignore{})
@@ -192,7 +196,8 @@ func (v *visit) endUpgrade(err error) {
 	v.client.Closed(err)
 }
 
-// abandonVisit ends the visit of a client that has left or is being closed. It writes the access log, and tells the site.
+// abandonVisit cancels the current request because its client has left or is being disconnected. It writes the access
+// log, and notifies the handler.
 func (x *exchange) abandonVisit(why session.End) {
 	if visitor := x.visit.visitor; visitor != nil {
 		visitor.Abandoned(x.visit)
@@ -201,8 +206,8 @@ func (x *exchange) abandonVisit(why session.End) {
 	x.dropVisit(why)
 }
 
-// abandonVisitUnlogged ends the visit without writing the access log. The caller sends an error response, which is
-// logged instead.
+// abandonVisitUnlogged cancels the current request without writing the access log. The caller sends an error response,
+// which is logged instead.
 func (x *exchange) abandonVisitUnlogged(why session.End) {
 	x.visit.recordInterruption(why)
 	x.dropVisit(why)

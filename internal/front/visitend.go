@@ -7,10 +7,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file has the ways in which a visit ends before its response is complete. The client can always tell: a response
-// with a length or with chunks lacks its end, and one that ends with the connection ends in a reset.
+// This file aborts requests whose response is incomplete. The client can always detect the truncation: by the
+// Content-Length, by the missing last chunk, or otherwise by a TCP reset.
 
-// Cut implements [httpsite.Visit].
+// Cut aborts an incomplete response and ends the connection. It uses a TCP reset if the client could not otherwise
+// detect the truncation.
 func (v *visit) Cut() {
 	if v.deferEnd(callCut) {
 		return
@@ -24,8 +25,8 @@ func (v *visit) Cut() {
 	x.abort(reset)
 }
 
-// recordInterruption lists the visit among the closed sessions. Complete responses are not listed: they would crowd out
-// all else.
+// recordInterruption adds an aborted request to the history of closed sessions, and returns why it ended. Completed
+// requests are not recorded there, because they would crowd out everything else.
 func (v *visit) recordInterruption(why session.End) session.Ending {
 	v.Ends(why)
 	if !v.IsListed() {
@@ -49,7 +50,8 @@ func (v *visit) cancel(why session.End) {
 	x.abort(reset)
 }
 
-// Close implements [session.Session]. A WebSocket gets the code; anything else is reset.
+// Close aborts the request. A proxied WebSocket gets a Close frame with code and reason, and any other connection is
+// reset.
 func (v *visit) Close(code wsproto.Code, reason string) {
 	if v.closeWebSocket(code, reason) {
 		return
@@ -94,8 +96,8 @@ func (x *exchange) abort(reset bool) {
 	x.t.Abort()
 }
 
-// setUnframed notes whether an orderly close would pass for the end of the response. While it would, the socket is set
-// to reset the connection even if the process dies.
+// setUnframed records whether the response body is delimited only by the connection's close. While it is, the socket is
+// set to send a reset if the process dies, so that a truncated body does not look complete.
 func (v *visit) setUnframed(is bool) {
 	if is == (v.framing == unframed) {
 		return

@@ -25,7 +25,8 @@ type Options struct {
 	Head http1.Limits
 	// RequestIDHeader is the header in which each request gets an ID; empty for none.
 	RequestIDHeader string
-	// Heartbeats offers heartbeats on the WebSockets that a site passes through. See [Signals].
+	// Heartbeats makes the gateway echo the heartbeat messages of kzfast's clients on WebSockets that go through an HTTP
+	// proxy service.
 	Heartbeats bool
 	// HeadTimeout bounds the time from a request's first byte to its last.
 	HeadTimeout time.Duration
@@ -49,8 +50,8 @@ type Options struct {
 	// Owners finds the members that hold resumable sessions. It is nil without a cluster.
 	Owners SessionOwners
 
-	// Holding reports whether [Worker.Hold] applies to the requests of a connection. It is
-	// called on every loop; nil means that it applies to none.
+	// Holding reports whether new requests on t may be delayed during a binary upgrade; see [Worker.Hold]. All event loops
+	// call it. If it is nil, none are delayed.
 	Holding func(t session.Transport) bool
 	// ResetOnExit sets whether the kernel resets the connection, instead of closing it in order, when the process ends.
 	// nil does nothing.
@@ -118,7 +119,7 @@ type Worker struct {
 	redirects    redirectRate
 	silent       atomic.Int32 // This counts the connections that have not sent a request yet.
 	holding      atomic.Bool  // New requests at sites are delayed for a binary upgrade. See Hold.
-	noHeartbeats atomic.Bool  // Bridges offer no heartbeats, ahead of a rollback. See RetireHeartbeats.
+	noHeartbeats atomic.Bool  // Proxied WebSockets get no heartbeats, ahead of a rollback. See RetireHeartbeats.
 }
 
 // scratch is the memory of a worker that is borrowed for the length of one call.
@@ -180,7 +181,8 @@ func NewWorker(l session.Loop, index int, o *Options) *Worker {
 // full reports that the gateway has no room for another session.
 func (w *Worker) full() bool { return w.options.Full != nil && w.options.Full() }
 
-// reportArrival reports a client that has come to a service's own address.
+// reportArrival calls Options.Arrived for a client that has connected to a service's own URI, rather than to a
+// balancer's.
 func (w *Worker) reportArrival(c Client, r *http1.Request) {
 	if w.options.Arrived != nil {
 		w.options.Arrived(c, IsRelayed(r))
@@ -189,7 +191,8 @@ func (w *Worker) reportArrival(c Client, r *http1.Request) {
 
 const dateLen = len("Mon, 02 Jan 2006 15:04:05 GMT")
 
-// Date is the current IMF-fixdate (RFC 9110 §5.6.7), rendered once a second.
+// Date returns the current value for the HTTP Date header (RFC 9110 §5.6.7). The slice is overwritten at most once a
+// second.
 func (w *Worker) Date() []byte {
 	now := w.Loop.Now()
 	if u := now.Unix(); u != w.dateUnix {

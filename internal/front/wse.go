@@ -54,7 +54,8 @@ func (x *exchange) emulationBalanced(req *request) outcome {
 	return x.redirect(nameInHTTP, x.queryBalancer(req, ClientEmulated, w.url))
 }
 
-// checkCreate reads what a create request asks for (protocol.md §6.3).
+// checkCreate validates the request that opens an emulated WebSocket, and stores its parameters in req (protocol.md
+// §6.3).
 func (req *request) checkCreate() (refusal *http1.StatusError) {
 	var err error
 	req.createParams, err = wse.CheckCreate(&wse.CreateRequest{
@@ -68,7 +69,7 @@ func (req *request) checkCreate() (refusal *http1.StatusError) {
 	return refusal
 }
 
-// create starts the session of an admitted client.
+// create opens an emulated WebSocket for a client that has passed the access checks.
 func (x *exchange) create(req *request) outcome {
 	route, offered := req.route, req.header("X-WebSocket-Protocol")
 	agreed, then := x.negotiateProtocol(req, offered)
@@ -100,7 +101,7 @@ func (x *exchange) respondCreated(s *emulation.WebSocket, req *request, protocol
 	}
 }
 
-// refuseWSE answers a request that breaks the rules of protocol.md §6.
+// refuseWSE prepares the error response for a request that violates the WebSocket emulation protocol (protocol.md §6).
 func (x *exchange) refuseWSE(err error) outcome {
 	e := &http1.StatusError{Status: 500}
 	errors.As(err, &e)
@@ -113,7 +114,8 @@ func (w *Worker) sessionOf(req *request) *emulation.WebSocket {
 	return w.Emulation.WebSocket(&req.target.Emulated, &req.route.Route)
 }
 
-// inheritSessionOwners subjects an upstream or downstream request to the same owner routes as its session (see owners.go).
+// inheritSessionOwners makes a request of an emulated WebSocket pass the access rules of all routes that the session's
+// original URL could match (see owners.go).
 func (w *Worker) inheritSessionOwners(req *request) {
 	if s := w.sessionOf(req); s != nil {
 		req.owners = w.ownersOf(s)
@@ -124,16 +126,17 @@ func (req *request) emulatedHead() *emulation.Request {
 	return &emulation.Request{Method: req.Method, IsHead: req.isHead, Sequence: req.header("X-Sequence-No"), Params: &req.target.Params}
 }
 
-// A pendingRequest is what a long poll and an upload have in common as an [emulation.Pending].
+// A pendingRequest is an unanswered HTTP request of an emulated WebSocket: a long poll or an upload.
 type pendingRequest struct {
 	x *exchange
 	delivery
 }
 
-// Conn implements [emulation.Pending].
+// Conn returns the connection on which the request has arrived.
 func (r *pendingRequest) Conn() session.Transport { return r.x.t }
 
-// Keep implements [emulation.Pending].
+// Keep returns the request's snapshot for a binary upgrade, and reports whether the new process can take over its
+// connection.
 func (r *pendingRequest) Keep(p session.Passage) (session.KeptRequest, bool) {
 	return r.x.snapshotRequest(&r.delivery, p)
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// An upload is an upstream request of an emulated WebSocket. The worker reuses it.
+// An upload is an HTTP request whose body carries the client's messages of an emulated WebSocket. The worker reuses it.
 type upload struct {
 	emulation.Upload
 	pendingRequest
-	owned bool // The delivery has been copied, and no longer points into the read buffer.
+	owned bool // The response settings have been copied, and no longer point into the read buffer.
 	mark  reuse.Mark
 }
 
@@ -140,7 +140,7 @@ func (u *upload) own() {
 	}
 }
 
-// Resume implements [emulation.Pending].
+// Resume continues a paused upload, by scheduling its buffered body bytes to be processed on the event loop.
 func (u *upload) Resume() {
 	x, gen := u.x, u.x.gen
 	if x.held == nil {

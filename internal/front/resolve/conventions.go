@@ -71,8 +71,9 @@ func (t *Target[R]) turnsReadIntoWrite(method []byte) bool {
 	return string(t.head.Method) == http.MethodGet && !isRead(method)
 }
 
-// setMethod gives the request the method that a convention names. The method on the wire says whether the response has a body,
-// so a site never gets a HEAD for another method, nor the reverse. A handshake is always a GET.
+// setMethod applies a method override from the path or the query. It never changes HEAD to another method or the
+// reverse for an HTTP handler, because the method on the wire decides whether the response has a body. A handshake
+// stays a GET.
 func (t *Target[R]) setMethod(method []byte) {
 	switch {
 	case t.Place == PlaceHandshake, t.Place == PlaceSite && string(t.head.Method) == http.MethodHead:
@@ -125,7 +126,7 @@ func (t *Target[R]) applyAtSite() {
 	}
 	t.XOrigin = xOrigin
 	if !bytes.Equal(method, t.head.Method) && origin.IsPrivileged(xOrigin) {
-		t.XOrigin = opaqueOrigin // Only the Java client has a privileged origin, and it never uses a site.
+		t.XOrigin = opaqueOrigin // Only KAAZING's Java client may claim a privileged origin, and never at a plain HTTP service.
 	}
 	t.Origin = t.originFor(method)
 	t.setMethod(method)

@@ -27,7 +27,7 @@ var hostPrefixes = [...]string{HostMentioned: " ", HostSent: " !", HostRelayed: 
 const (
 	// maxForwardedHosts bounds the hosts in the forwarding headers of one request, because each costs a route lookup.
 	maxForwardedHosts = 16
-	// MaxHostName is the length of the longest name that an accept can have, in bytes.
+	// MaxHostName is the maximum length of a route's host name, in bytes.
 	MaxHostName = 255
 )
 
@@ -98,8 +98,8 @@ func (l hostList) has(host []byte) bool {
 	return false
 }
 
-// appendHost appends the authority that a lenient backend finds in text. Of a name that is too long for any accept, only the end
-// remains, which a wildcard may match.
+// appendHost appends the host and port that a lenient backend would parse from text. A name longer than MaxHostName is
+// cut to its suffix, which a wildcard route may still match.
 func appendHost(dst, text []byte) []byte {
 	if i := bytes.IndexAny(text, "/?# "); i >= 0 {
 		text = text[:i]
@@ -142,7 +142,8 @@ func (t *Target[R]) OtherHost(route R) []byte {
 	return t.sessionHost
 }
 
-// isOwnerAt reports whether route would be an owner if the request had named only these hosts besides its own.
+// isOwnerAt reports whether the access rules of route would apply to the request if hosts were its only forwarded
+// hosts.
 func (t *Target[R]) isOwnerAt(hosts hostList, route R) bool {
 	at := t.location()
 	at.otherHosts = hosts

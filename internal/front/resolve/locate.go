@@ -20,7 +20,7 @@ func (t *Target[R]) WaitToken() []byte {
 	return token
 }
 
-// locate sets Place and Route by Path (protocol.md §1.2).
+// locate looks up t.Path in the routing table, and stores the route and the kind of endpoint in t (protocol.md §1.2).
 func (t *Target[R]) locate() {
 	var none R
 	t.Place, t.Route, t.traits, t.WrongPath = PlaceNone, none, Traits{}, false
@@ -74,7 +74,8 @@ func (t *Target[R]) locateHandshake() bool {
 	return found
 }
 
-// locateReserved finds the resources that KAAZING's conventions reserve, and reports false for any other path (protocol.md §0).
+// locateReserved routes the special paths of KAAZING's protocols, such as /;e/ and /;api/. It reports false for any
+// other path (protocol.md §0).
 func (t *Target[R]) locateReserved() bool {
 	var none R
 	i := bytes.Index(t.Path, []byte("/;"))
@@ -119,7 +120,8 @@ func (t *Target[R]) hasConventions(path []byte) bool {
 	return route == none || !route.Traits().NoConventions
 }
 
-// asksForBridge reports whether a query on "/" names a bridge page (protocol.md §1.9).
+// asksForBridge reports whether a query on "/" requests a helper page that KAAZING's JavaScript client uses for
+// cross-origin requests (protocol.md §1.9).
 func asksForBridge(query []byte) bool {
 	return bytes.HasPrefix(query, []byte(".kr=")) || bytes.Contains(query, []byte("&.kr="))
 }
@@ -158,8 +160,8 @@ func (t *Target[R]) locateNearby() bool {
 	return true
 }
 
-// isMissingSlash reports whether a request for /app is meant for the accept /app/, even if it has found a route with a
-// shorter path. It then sets Nearby.
+// isMissingSlash reports whether a request for /app is meant for the route /app/, even if it matches a route with a
+// shorter path. If so, it stores the intended route in t.Nearby.
 func (t *Target[R]) isMissingSlash() bool {
 	if t.routes.UnusedLengths>>((len(t.Path)+len(slash))%64)&1 != 0 || bytes.HasSuffix(t.Path, slash) {
 		return false

@@ -14,20 +14,22 @@ import (
 // Backends disagree about which hosts and paths are the same: to some, /ADMIN/x and /admin;v=1/x are /admin/x, and
 // admin.example.com:1 is admin.example.com. The owners of a target are the routes that it belongs to in any such reading.
 
-// Ownership holds the properties that decide whether a route's rules also apply to another route's request, because a
-// backend could read the URL as belonging to this route. It is immutable.
+// Ownership decides whether a route's access rules also apply to requests that match another route. For example, a
+// request for /ADMIN matches the route /, but must pass the login of /admin, because the backend may ignore case. It is
+// immutable.
 type Ownership struct {
 	// Service identifies the route's service. Routes with the same value have the same rules.
 	Service string
-	// Restricts says that the route has a login, or rules for networks, origins or sizes, or refuses all requests. Such a route
-	// owns its paths whichever backend serves them, since two addresses may lead to one server. Any other route owns them only
-	// at its own backends.
+	// Restricts is set if the route requires a login, limits networks, origins or sizes, or refuses all requests. Its rules
+	// then protect its paths at every backend, since two addresses may lead to one server. Otherwise they apply only at its
+	// own backends.
 	Restricts bool
 	// Backends are the sorted addresses to which the route forwards requests.
 	Backends []string
 	// IsForAnyHost says that the host of the accept URI is 0.0.0.0 or [::].
 	IsForAnyHost bool
-	// IsForSite says that the route takes WebSockets on behalf of an http.proxy. It has the site's rules, and may have more.
+	// IsForSite is set if the route handles the WebSockets of an http.proxy service. It has that service's rules, and may
+	// have more.
 	IsForSite bool
 	// PassedHosts are the hosts that a client can name to its backend in a forwarding header.
 	PassedHosts headers.PassedHosts
@@ -84,13 +86,13 @@ func (t *Target[R]) location() location {
 	return location{t.Authority, t.otherHosts, t.Resource, t.kind, t.Below, lacksHost || len(t.Authority) == 0}
 }
 
-// A location holds the parts of a request's URL that determine its owner routes.
+// A location holds the parts of a request's URL that determine which other routes a backend could match it to.
 type location struct {
 	authority  []byte
 	otherHosts hostList
 	path       []byte
 	kind       Kind
-	below      []byte // This is Target.Below. It is unknown when a reload routes a session again.
+	below      []byte // This is the escaped path after the route's prefix. It is unknown when a reload routes a session again.
 	lacksHost  bool   // The request has no host, so the backend will choose its default site.
 }
 
@@ -171,17 +173,18 @@ func cutHost(accept string, below []byte) (host, rest []byte) {
 	return host, slash
 }
 
-// An ownerSet has one route of each service that owns a request, except the service that serves it.
+// An ownerSet collects the other routes whose access rules a request has to pass, because a backend could match its URL
+// to them. It holds one route per service, and none of the serving service.
 type ownerSet[R Route] struct {
 	routes *Routes[R]
 	own    *Ownership // own describes the route that serves the request. It may be nil.
 	found  R
 	kinds  []Kind
 	list   []R
-	ok     bool // ok becomes false when there are too many owners.
+	ok     bool // ok becomes false when the URL could match too many routes to check.
 }
 
-// addAt adds the owners at another host or path.
+// addAt adds the routes that the request would match if a backend read its URL as host and path.
 func (s *ownerSet[R]) addAt(host, path []byte, role HostRole) {
 	for _, kind := range s.kinds {
 		if start := len(s.list); s.ok && s.own != nil {

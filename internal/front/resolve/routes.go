@@ -25,7 +25,7 @@ type Traits struct {
 
 	IsHTTPProxy   bool // The route is an http.proxy.
 	Forwards      bool // The route forwards handshakes to its backend, including those for paths below its own.
-	ForwardsDots  bool // The route forwards the dot segments that [Routes].Confines allows.
+	ForwardsDots  bool // The route forwards paths with "." or ".." segments if they stay within its prefix.
 	TakesOdd      bool // The route accepts unknown methods and escaped slashes. See [http1.Request].Odd.
 	TakesOddReads bool // This is like TakesOdd, but only for GET and HEAD.
 	OnlyResumable bool // WebSockets that are not resumable go to the site with the same path.
@@ -38,7 +38,8 @@ type Traits struct {
 	Subpaths func(rest []byte) bool
 	// ServesRoot reports whether a request with that method for Path itself would be served; nil stands for true.
 	ServesRoot func(method []byte) bool
-	// Mount is the same for two http.proxy routes that send any one path to the same URL; "" if that is not known.
+	// Mount identifies how an http.proxy route maps paths to backend URLs: routes with equal values map them alike. It is
+	// empty if that is unknown.
 	Mount string
 
 	*Ownership
@@ -66,7 +67,8 @@ const (
 
 // A Router finds routes by the authority and the decoded path of an [http1.Request] (config.md §6.3).
 type Router[R Route] interface {
-	// Route returns the route of the path as it is written, and what follows the route's own path.
+	// Route returns the route that matches the host and path literally, or the zero value. rest is the path after the
+	// route's prefix.
 	Route(authority, path []byte, kind Kind) (r R, rest []byte)
 	// AppendOwners appends the routes that the authority and path would match if they were normalized differently, for
 	// example by ignoring case. It reports false if there are too many to check. found is the route that the request has
@@ -95,14 +97,15 @@ type Routes[R Route] struct {
 	HasSeveralHosts bool
 }
 
-// An AccessPolicy is the file /clientaccesspolicy.xml of one authority.
+// An AccessPolicy is one host's /clientaccesspolicy.xml, which tells browser plug-ins what cross-origin requests are
+// allowed.
 type AccessPolicy[R Route] struct {
 	Body   []byte
 	MaxAge int64 // MaxAge is the cache lifetime in seconds. If it is negative, no Cache-Control is sent.
 	Routes []R   // Routes are the routes that the file lists.
 }
 
-// NewAccessPolicy returns the file that lists the allowed origins of routes.
+// NewAccessPolicy builds the /clientaccesspolicy.xml that lists the allowed origins of routes for browser plug-ins.
 func NewAccessPolicy[R Route](routes []R) AccessPolicy[R] {
 	access := make([]origin.Access, len(routes))
 	for i, route := range routes {
@@ -131,11 +134,12 @@ func (r *Routes[R]) Policy(authority []byte) AccessPolicy[R] {
 type Client[R Route] interface {
 	// IsSecure reports whether the port is one for TLS.
 	IsSecure() bool
-	// Proxied returns the host and the scheme that a trusted proxy or another member names for route. Each may be nil.
+	// Proxied returns the client's original host and scheme from the forwarding headers. Each is nil unless route trusts
+	// the sender to set it.
 	Proxied(route R) (host, scheme []byte)
 	// IsTrusted reports whether a trusted proxy has sent the request, or IsRelayed holds.
 	IsTrusted() bool
-	// IsRelayed reports whether another member has signed that it relays the request.
+	// IsRelayed reports whether the request carries a valid signature of the cluster member that has proxied it.
 	IsRelayed() bool
 	// WantsSession reports whether the request is a handshake that begins or continues a resumable session.
 	WantsSession() bool

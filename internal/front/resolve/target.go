@@ -34,7 +34,7 @@ type Target[R Route] struct {
 	Method    []byte // Method is the effective method, after any override in the path or the query.
 	Authority []byte // Authority is the request's host and port, as in [http1.Request].
 	Path      []byte // Path is the decoded path, without a method prefix.
-	Resource  []byte // Resource is Path without a transport or session suffix. Owners are looked up by it.
+	Resource  []byte // Resource is Path without a transport or session suffix, such as /;e/cbm.
 	RawPath   []byte // RawPath is Resource with the client's original escaping.
 	Below     []byte // Below is the part of RawPath that follows the route's path.
 
@@ -61,7 +61,7 @@ type Target[R Route] struct {
 	client          Client[R]
 	routes          *Routes[R]
 	traits          Traits // This caches Route.Traits().
-	kind            Kind   // Owners were looked up with this kind.
+	kind            Kind   // This is the protocol for which the routes in Owners were looked up.
 	isOriginClaimed bool   // No browser has vouched for the origin. See distrustEmbedded.
 	found           R      // found is the route that the URL matched: Route, or the balancer that has chosen Route.
 	otherHosts      hostList
@@ -114,7 +114,8 @@ func (t *Target[R]) Resolve(head *http1.Request, routes *Routes[R], client Clien
 	t.findOwners()
 }
 
-// ResolveRelayed is Resolve at the cluster port, which has no routes. The relaying member has resolved the client's request.
+// ResolveRelayed fills in t from a request that another cluster member has proxied to the cluster port. It looks up no
+// route, because that member has already routed the request.
 func (t *Target[R]) ResolveRelayed(head *http1.Request, client Client[R]) {
 	t.begin(head, nil, client)
 	t.Resource, t.RawPath = head.Path, head.RawPath
@@ -184,8 +185,8 @@ func (t *Target[R]) setRawPath() {
 
 var errEnvelope = http1.NewStatusError(http.StatusBadRequest, errors.New("envelope without a whole request head"))
 
-// Unwrap parses the request that is wrapped in body into e, takes over its method, and returns its body. It is for a
-// target whose Via is Enveloped.
+// Unwrap handles a KAAZING client that sends its real HTTP request inside the body of another. It parses the inner head
+// into e, sets t.Method from it, and returns the inner body. t.Via must be Enveloped.
 func (t *Target[R]) Unwrap(e *httpxe.Envelope, body []byte) ([]byte, error) {
 	n, err := e.Parse(body, t.head.Target, t.head.Minor)
 	if err != nil {
@@ -210,8 +211,8 @@ func (t *Target[R]) Subpath() []byte {
 	return t.Below
 }
 
-// ServeAt turns a target at a balancer into that of the local route which the balancer has chosen, as if another member had
-// relayed the request there. The owners remain those of the address that the client has asked for.
+// ServeAt rewrites t from a balancer's route to the route local, when the balancer has chosen this gateway itself.
+// Other routes whose access rules apply are still looked up by the URL that the client has requested.
 func (t *Target[R]) ServeAt(local R) {
 	subpath, r := t.Subpath(), local.Traits()
 	if len(subpath) > 0 {
@@ -230,9 +231,9 @@ func (t *Target[R]) ServeAt(local R) {
 	t.findOwners()
 }
 
-// Continue sets t to the target of a request that resumes a session. It copies named, the request's own target, but
-// takes the route, owners and path from the session, so that the session's rules are checked. begun is the session's
-// target from [Target.Append], or empty.
+// Continue routes a request that resumes a session, so that the session's access rules are checked. It sets t to a copy
+// of named, the request's own routing result, with the session's route and path. owners are the other routes whose
+// rules apply to the session. begun is its original host and path from [Target.Append], or empty.
 func (t *Target[R]) Continue(named *Target[R], route R, owners []R, begun session.Target) {
 	*t = *named
 	t.Route, t.traits, t.Owners, t.WrongPath = route, route.Traits(), owners, false
@@ -262,7 +263,8 @@ func escape(path string) string { return (&url.URL{Path: path}).EscapedPath() }
 // headers if route trusts the proxy or member that has sent them.
 func (t *Target[R]) Public(route R) (host []byte, secure bool) { return t.public(route, t.Authority) }
 
-// PublicAsSent is like [Target.Public], but does not normalize the Host header, because backends get it unchanged.
+// PublicAsSent returns the host that the client has requested, and whether it has used TLS. Unlike [Target.Public], it
+// does not normalize the Host header, because backends get it unchanged.
 func (t *Target[R]) PublicAsSent(route R) (host []byte, secure bool) {
 	if sent, _ := t.head.Header("Host"); len(sent) > 0 { // A request with an absolute URL may have an empty Host header.
 		return t.public(route, sent)
