@@ -19,7 +19,8 @@ type Dialed interface {
 	Cause() error
 	// WasReached reports whether the backend accepted the connection, even if the handshake then failed.
 	WasReached() bool
-	// IsUnconfirmed reports whether the backend is closing, and may still be working on its messages.
+	// IsUnconfirmed reports whether the connection is closing, and the backend may not yet have processed all that it was
+	// sent.
 	IsUnconfirmed() bool
 	// Rehome gives the channel a new receiver. d and to are how WebSockets to its backend are opened from now on; d is nil
 	// if the backend is not configured any more.

@@ -14,8 +14,7 @@ type Channel interface {
 	SendFrame(f *wsproto.Frame)
 	// SendShared sends a message that goes to many channels.
 	SendShared(m *Shared)
-	// Over reports whether the bytes queued for the client have passed the
-	// high-water mark; Receiver.Drained tells the end of it.
+	// Over reports whether the send queue is above its high-water mark. Receiver.Drained is called when it has room again.
 	Over() bool
 	// SetHighWater sets the number of queued bytes above which Over reports true. Zero selects the engine's default.
 	SetHighWater(n int)
@@ -45,7 +44,7 @@ type Receiver interface {
 	// until Frame returns, and the receiver may overwrite f.Data. A frame that
 	// fits the loop's read buffer arrives whole; only larger ones come in chunks.
 	Frame(ch Channel, f *wsproto.Frame)
-	// Drained says that ch.Over has become false again.
+	// Drained is called when the send queue of ch, which was above its high-water mark, has room again.
 	Drained(ch Channel)
 	// Closed is the last call and comes exactly once. code and reason are
 	// the peer's, or the code that describes how the stream ended; reason is
@@ -56,7 +55,8 @@ type Receiver interface {
 	Connected(ch Channel)
 	// Pair returns the receiver as a [Pair] if it joins a client to a backend, and nil otherwise.
 	Pair() Pair
-	// IsWaiting and Keep answer the [Session] methods of the same names for the service's part of the session.
+	// IsWaiting reports whether a reload must postpone moving the session, as during a dial. Keep returns the receiver's
+	// snapshot for a binary upgrade, and false if it cannot be saved.
 	IsWaiting() bool
 	Keep(p Passage) (kept any, ok bool)
 }
@@ -64,10 +64,16 @@ type Receiver interface {
 // Terminal provides the default methods of a [Receiver] that consumes messages itself, and does not proxy them.
 type Terminal struct{}
 
-// Connected implements [Receiver], as the following methods do.
-func (Terminal) Connected(Channel)        {}
-func (Terminal) Pair() Pair               { return nil }
-func (Terminal) IsWaiting() bool          { return false }
+// Connected does nothing, because such a receiver dials no backend.
+func (Terminal) Connected(Channel) {}
+
+// Pair returns nil, because the session is not proxied.
+func (Terminal) Pair() Pair { return nil }
+
+// IsWaiting reports false: a reload may move the session at any time.
+func (Terminal) IsWaiting() bool { return false }
+
+// Keep reports false: by default, the session cannot be saved for a binary upgrade.
 func (Terminal) Keep(Passage) (any, bool) { return nil, false }
 
 // A Service accepts the sessions of one or more accept URIs.

@@ -43,7 +43,8 @@ func (e *Entry) ReleaseLimits() {
 	}
 }
 
-// CountAsClosing lets the client connect again while the session waits for the answer to its Close frame.
+// CountAsClosing marks the session as closing in the per-client connection limits, so that the client can reconnect while
+// its Close frame awaits an answer.
 func (e *Entry) CountAsClosing() {
 	if c, ok := e.Worker().limits.claims[e]; ok {
 		c.MarkClosing()
@@ -51,8 +52,8 @@ func (e *Entry) CountAsClosing() {
 	}
 }
 
-// Recount counts an established session under the limits of its present route, as after a reload. It stays open even
-// if it exceeds them.
+// Recount counts the open session c against the per-client connection limits of its current route, as after a reload. It
+// stays open even if it exceeds them.
 func Recount(c Session) {
 	e := c.entry()
 	w, limits := e.Worker(), e.Route().Options.Clients
@@ -92,8 +93,8 @@ func (e *Entry) Meter() *clientlimit.Meter {
 	return m
 }
 
-// traffic returns the strictest rate limits among the session's route and its owner routes, and the first of those
-// routes that has a limit. Both results are nil if there is no limit.
+// traffic returns the strictest rate limits among all routes that apply to the session, and the first of those routes that
+// has a limit. Both results are nil if there is no limit.
 func (e *Entry) traffic() (limits *clientlimit.Traffic, by *Route) {
 	add := func(r *Route) {
 		switch l := r.Options.Clients; {

@@ -51,7 +51,7 @@ func (p *ClosingPeer) awaiter() Pair {
 	return nil
 }
 
-// IsAwaited reports whether the other end waits for the peer's answer.
+// IsAwaited reports whether the other side of the proxied session is waiting for this peer to answer a close.
 func (p *ClosingPeer) IsAwaited() bool { return p.awaiter() != nil }
 
 // maxReplies returns how many replies the peer can owe: one for each message that it was sent. For a byte stream this
@@ -81,8 +81,8 @@ func (p *ClosingPeer) isPaused() bool {
 	return p.IsPaused || isThrottled
 }
 
-// A CloseClock limits the wait for a peer's Close frame. Its owner calls Look after each [CloseClock.Interval]. The
-// zero value starts at the first such check. Times are those of [Worker.Ticks].
+// A CloseClock is the timeout for a peer's Close frame, which is extended while the peer makes progress. The session calls
+// Look after each [CloseClock.Interval]. The zero value starts at the first such call. Times are those of [Worker.Ticks].
 type CloseClock struct {
 	began    uint32
 	held     uint32 // held is when the peer was last delayed through no fault of its own; see isHeld.
@@ -115,8 +115,8 @@ func (c *CloseClock) Start(w *Worker, p *ClosingPeer) {
 // Interval returns how long to wait before the next call of Look.
 func (c *CloseClock) Interval() time.Duration { return c.interval }
 
-// WorkloadAtStart returns what the peer had left to process when the clock started. It starts the clock if necessary,
-// as after a binary upgrade.
+// WorkloadAtStart returns the estimated time that the peer needed to process its outstanding messages when the close
+// began. It starts the clock if necessary, as after a binary upgrade.
 func (c *CloseClock) WorkloadAtStart(w *Worker, p *ClosingPeer) Workload {
 	if !c.isSet {
 		c.Start(w, p)
@@ -134,8 +134,8 @@ func (c *CloseClock) Paused() { c.wasPaused = true }
 // the other gateway enforces a timeout itself.
 func (c *CloseClock) NoteGatewayProgress() { c.hasReported = true }
 
-// Look checks the peer's progress, and reports whether its time is up. If not, and the other side of a proxied session
-// is waiting, Look tells that side to keep waiting, or answers it for a peer that has nothing to confirm.
+// Look reports whether the wait for the Close frame of p has timed out. If not, it tells a waiting other side of the
+// proxied session to keep waiting, or acknowledges its close if p was never sent a message.
 func (c *CloseClock) Look(w *Worker, p *ClosingPeer) (hasExpired bool) {
 	if !c.isSet || c.side != p.Side {
 		c.Start(w, p)

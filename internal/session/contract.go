@@ -24,8 +24,8 @@ type Session interface {
 
 	// IsWaiting reports whether a reload has to leave the session with its service for now, as while it dials a backend.
 	IsWaiting() bool
-	// Reassign moves the session to r, a route of the next configuration. site is the service of r if that counts upgraded
-	// connections with its backends, or nil.
+	// Reassign moves the session to the route r after a configuration reload. site is the service of r if that tracks upgraded
+	// connections as backend load, and nil otherwise.
 	Reassign(r *Route, site ClaimHolder)
 	// Keep returns a snapshot of the session for a binary upgrade, without changing the session. It reports false if the
 	// new process cannot take the session over. kept is nil or a pointer to a type registered with columns.Register.
@@ -82,7 +82,7 @@ func IsRequest(c Session) bool {
 	return kind == KindRequest || kind == KindHandshake
 }
 
-// IsBehind reports whether t, which may be nil, has bytes that wait for its peer to make room.
+// IsBehind reports whether t has outgoing bytes that are blocked because its peer reads too slowly. t may be nil.
 func IsBehind(t Transport) bool {
 	if t == nil {
 		return false

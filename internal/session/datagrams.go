@@ -90,18 +90,26 @@ func (d *datagramStream) Write(p []byte) {
 	}
 }
 
-// Send and Lend implement [Transport].
+// Send writes a copy of p as length-prefixed datagrams, like Write.
 func (d *datagramStream) Send(p []byte) { d.Write(p) }
+
+// Lend writes a copy of p as length-prefixed datagrams, like Write.
 func (d *datagramStream) Lend(p []byte) { d.Write(p) }
 
 // Unqueued provides the [Transport] methods for a datagram transport, which has no send queue.
 type Unqueued struct{ transport.Defaults }
 
-// Pending and Over implement [Transport].
+// Pending returns the number of queued bytes, which is always 0.
 func (Unqueued) Pending() int { return 0 }
-func (Unqueued) Over() bool   { return false }
 
-// SetHighWater, SetLimit and SetTimeout implement [Transport]; streams arm no timer.
-func (Unqueued) SetHighWater(int)         {}
-func (Unqueued) SetLimit(int)             {}
+// Over reports whether the send queue is full, which is never the case.
+func (Unqueued) Over() bool { return false }
+
+// SetHighWater does nothing, because there is no send queue.
+func (Unqueued) SetHighWater(int) {}
+
+// SetLimit does nothing, because there is no send queue to limit.
+func (Unqueued) SetLimit(int) {}
+
+// SetTimeout does nothing, because datagram sessions use no timer.
 func (Unqueued) SetTimeout(time.Duration) {}

@@ -35,8 +35,10 @@ type Ending struct {
 // An UnreachedError is the Err of an [Ending] whose client got no connection to a backend.
 type UnreachedError struct{ Err error }
 
+// Error returns the text of the underlying connection error.
 func (e *UnreachedError) Error() string { return fmt.Sprint(e.Err) }
 
+// Unwrap returns the underlying connection error.
 func (e *UnreachedError) Unwrap() error { return e.Err }
 
 // A Closed is a session that has ended. Its Route is nil, or it would keep an old configuration in memory.
@@ -103,8 +105,8 @@ func Loses(ch Channel) {
 	}
 }
 
-// EndedBy names who ends the session, unless it is ending already. err is nil for an orderly end. It does not count the end,
-// so [Entry.Ends] still has to follow.
+// EndedBy records which party ends the session and with what error, unless it is ending already. err is nil for an orderly
+// close. The caller must still call [Entry.Ends], which sets the reason for the metrics.
 func (e *Entry) EndedBy(who Party, err error) {
 	if err != nil && e.Tally.Carrier != Requests && e.Worker().endBy(err) == BySlowness {
 		// Whichever side was too slow, the messages queued for it are lost.
@@ -142,7 +144,8 @@ func (e *Entry) SaveClientAddr() {
 	}
 }
 
-// RecordEnd adds c to [Worker.RecentlyClosed], and describes it. [Worker.Over] does that for all but requests.
+// RecordEnd adds the ended session c to [Worker.RecentlyClosed], and returns its description. code is the close code,
+// unless one was recorded earlier. Only HTTP requests need an explicit call.
 func (w *Worker) RecordEnd(c Session, code wsproto.Code) About {
 	e, a := c.entry(), w.about(c)
 	a.Client = w.clients[e]

@@ -97,8 +97,8 @@ func (w *Worker) Continue(c Session, k *Kept, r *Route) {
 	Recount(c)
 }
 
-// Resume gives a restored session to the service of r. If the service cannot take it over, the session is closed and
-// counted as lost.
+// Resume attaches ch to the service of r after a binary upgrade, and returns its receiver, restored from the snapshot
+// kept. If the service cannot take the session over, it is closed and counted as lost.
 func (r *Route) Resume(ch Channel, kept any, p Passage) Receiver {
 	s, ok := r.Service.(Continuer)
 	if !ok {
@@ -123,7 +123,7 @@ func CountRestoredBackend(far, near Channel) {
 	}
 }
 
-// A KeptTally is the snapshot of a [Tally].
+// A KeptTally saves one event loop's session and traffic counters for one route and protocol across a binary upgrade.
 type KeptTally struct {
 	Route   int // Route is the number of the route in the snapshot, or -1 for none.
 	Carrier Carrier
@@ -166,9 +166,9 @@ func (t *Tally) name() tallyName {
 	return l
 }
 
-// ContinueTallies adds the counts of the old process to those of w, and calls resume, which continues its sessions.
-// route gives the route of a number. Sessions that were open and are not continued count as closed by the server,
-// so the gauges show only what is there.
+// ContinueTallies adds the counters saved before a binary upgrade to those of w, and calls resume to restore the sessions.
+// route maps a route number of the snapshot to its route. Sessions that are not restored count as closed by the server,
+// which keeps the gauges right.
 func (w *Worker) ContinueTallies(list []KeptTally, route func(number int) *Route, resume func()) {
 	missing := make(map[tallyName]int64)
 	heirs := make(map[tallyName]*Tally)
@@ -283,7 +283,7 @@ type Claim interface {
 	Placement() Placement
 }
 
-// A Placement says which backend a [Claim] counts for, and why.
+// A Placement records which backend an upgraded HTTP connection uses, and the hash or sticky-session key that selected it.
 type Placement struct {
 	Backend   string         // Backend is the URI of the backend.
 	HashKey   uint64         // HashKey is the key by which the backend was chosen, or 0.
@@ -291,10 +291,11 @@ type Placement struct {
 	RelayedTo netip.AddrPort // RelayedTo is the backend's address if the connection goes through another member.
 }
 
-// A ClaimHolder is a service that counts upgraded connections with their backends, whichever service has made them.
+// A ClaimHolder is a service that can take over the per-backend load accounting of upgraded HTTP connections after a
+// reload or a binary upgrade.
 type ClaimHolder interface {
 	// RestoreClaim counts a connection of the previous process, whose remote address is peer.
 	RestoreClaim(p Placement, peer netip.AddrPort) Claim
-	// MigrateClaim takes over a claim after a reload.
+	// MigrateClaim moves a connection's share of backend load to this service after a reload.
 	MigrateClaim(Claim)
 }

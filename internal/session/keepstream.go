@@ -9,7 +9,7 @@ import (
 
 func init() { columns.Register("stream", new(KeptStream)) }
 
-// A KeptStream is the snapshot of a [Stream].
+// A KeptStream is the snapshot of a TCP or UDP session for a binary upgrade.
 type KeptStream struct {
 	Transport int
 	Receiver  any // Receiver is the snapshot of the service's state. Only clients have one.
@@ -47,7 +47,8 @@ func (k *KeptStream) open(t Transport, recv Receiver) *Stream {
 // Busy reports whether a datagram is incomplete; see [Kept.Busy].
 func (k *KeptStream) Busy() bool { return k.Message != nil }
 
-// Keep implements [Session].
+// Keep returns a *[KeptStream] snapshot for a binary upgrade, and adds the connection to p. It reports false if the new
+// process cannot take the session over.
 func (s *Stream) Keep(p Passage) (any, bool) {
 	k, ok := new(KeptStream), true
 	if s.index >= 0 {
@@ -78,7 +79,8 @@ func (s *Stream) Keep(p Passage) (any, bool) {
 	return k, ok
 }
 
-// Continue restores a client's stream as a session of r.
+// Continue restores a TCP or UDP client after a binary upgrade, as a session of the route r. about has its ID and
+// counters, and p supplies the inherited connection.
 func (k *KeptStream) Continue(w *Worker, about *Kept, r *Route, p Passage) {
 	p.Continue(k.Transport, k.opening(func(t Transport) Handler {
 		s := k.open(t, Discard{})

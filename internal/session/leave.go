@@ -32,7 +32,8 @@ func (q *quota) spend(leave func() bool) bool {
 
 func (q *quota) isSpent() bool { return q.left.Load() <= 0 }
 
-// share posts job to all workers with one quota of n. The first may use all of it, so that one is chosen at random.
+// share posts job to every worker's loop, with a shared quota of n clients. The order is random, because the first worker
+// may use up the quota.
 func share(workers []*Worker, n int, job func(*Worker, *quota)) {
 	if n <= 0 {
 		return
@@ -61,7 +62,8 @@ func CloseSome(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 	share(workers, n, func(w *Worker, q *quota) { w.closeSome(q, code, spared) })
 }
 
-// SendAway is CloseSome, but each loop first asks the clients that can move to do so, and closes only the others.
+// SendAway sheds up to n clients of the workers. Those that support it are asked to reconnect before they disconnect.
+// Others are closed with code, unless spared selects them. It does not wait.
 func SendAway(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 	share(workers, n, func(w *Worker, q *quota) {
 		w.moveSome(q, anySession, func() {
@@ -135,7 +137,7 @@ func (w *Worker) Kill(c Session, code wsproto.Code) {
 // IsKicked reports whether an operator has begun the end of c.
 func IsKicked(c Session) bool { return c.entry().end == ByOperator }
 
-// IsDrained reports whether a drain or a stop has begun the end of c.
+// IsDrained reports whether the gateway is closing c to shed clients, as in a graceful shutdown.
 func IsDrained(c Session) bool { return c.entry().end == ByDrain }
 
 // CloseThose closes the open sessions that which selects, HTTP requests included. It is safe for any goroutine;
@@ -183,7 +185,8 @@ func Release(workers []*Worker, surplus, limit int, sent *atomic.Int64) {
 	}
 }
 
-// release begins at a random session, so that it is not always the latest arrivals that go.
+// release makes clients that came from a balancer reconnect until q is used up, and counts them in sent. It starts at a
+// random session, so that the newest are not always chosen.
 func (w *Worker) release(q *quota, sent *atomic.Int64) {
 	visit := func(c Session) bool {
 		e := c.entry()
@@ -212,7 +215,8 @@ func SendBack(ctx context.Context, workers []*Worker, n int, which func(Session)
 	return n - int(q.left.Load()), err
 }
 
-// CountReturnable returns the number of clients that [SendBack] would consider. It must not be called on a loop.
+// CountReturnable returns how many open sessions match which and could be made to reconnect by [SendBack]. Plain HTTP
+// requests do not count. It must not be called on a loop.
 func CountReturnable(ctx context.Context, workers []*Worker, which func(Session) bool) (int, error) {
 	var n atomic.Int64
 	err := WalkAll(ctx, workers, func(_ *Worker, c Session) bool {
@@ -224,8 +228,8 @@ func CountReturnable(ctx context.Context, workers []*Worker, which func(Session)
 	return int(n.Load()), err
 }
 
-// sendBack has a client connect again: by a move if it can, else by a close. It reports false for one that has been
-// asked to move, or cannot be asked now.
+// sendBack makes a client reconnect: by a request if it supports that, and otherwise by closing it with 1012. It reports
+// false if the client was already asked, or cannot be interrupted now.
 func (w *Worker) sendBack(c Session) bool {
 	e := c.entry()
 	word, moves := w.movers[e]
@@ -235,8 +239,8 @@ func (w *Worker) sendBack(c Session) bool {
 	return word != asked && w.ask(e)
 }
 
-// SendBackNewest is [SendBack] for the n newest clients, except resumable sessions. A client that has come straight back
-// is thus the next to go, and no other is disturbed in its place.
+// SendBackNewest makes the n newest clients that match which reconnect, except resumable sessions. A client that returns
+// to this gateway is thus chosen again, and older sessions are left alone.
 func SendBackNewest(ctx context.Context, workers []*Worker, n int, which func(Session) bool) error {
 	last := LastID()
 	rank := func(c Session) uint32 { return (last - c.entry().id) & (1<<31 - 1) } // IDs wrap around.

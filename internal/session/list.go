@@ -54,7 +54,8 @@ func (l *list) remove(e *Entry, o *origins) {
 	o.set(int32(l.n), 0)
 }
 
-// Replace gives successor the place of c on the list, with its ID, counts, login and limits. c is not listed any more.
+// Replace puts the session successor into the worker's list instead of c, and transfers the ID, counters, user and limits
+// of c to it.
 func (w *Worker) Replace(c, successor Session) {
 	from, to := c.entry(), successor.entry()
 	*to = *from
@@ -78,7 +79,7 @@ func moveKey[V any](m map[*Entry]V, from, to *Entry) {
 // IsListed reports whether the session is on its worker's list, where drains, reloads and the admin API find it.
 func (e *Entry) IsListed() bool { return e.index >= 0 }
 
-// linked is the Entry.index that marks a link; see [Worker.LinkEntry].
+// linked is the Entry.index of a resumable session's current connection, which is not in the worker's list itself.
 const linked = -2
 
 // LinkEntry returns the [Entry] for a link, which is the current connection of a resumable session. Its traffic is
@@ -90,7 +91,7 @@ func (w *Worker) LinkEntry(r *Route) Entry {
 // IsLink reports whether e belongs to the current connection of a resumable session; see [Worker.LinkEntry].
 func (e *Entry) IsLink() bool { return e.index == linked }
 
-// SetLinkOwners applies the owner routes of a resumable session to its current connection; see [Worker.SetOwners].
+// SetLinkOwners sets the additional routes whose rate limits apply to e, the current connection of a resumable session.
 func (e *Entry) SetLinkOwners(owners []*Route) { e.Worker().setOwners(e, owners) }
 
 // Release marks an unlisted connection as ended, without notifying its service.

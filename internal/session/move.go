@@ -26,17 +26,19 @@ func Mover(r *http1.Request) string {
 // asked replaces a client's token in Worker.movers once the client has been asked to move.
 const asked = ""
 
-// MoveSome asks up to n clients of the workers to move. It is safe for any goroutine, and does not wait.
+// MoveSome asks up to n clients to open a new connection and then close their current one. Only clients that have
+// announced support are asked. It is safe for any goroutine, and does not wait.
 func MoveSome(workers []*Worker, n int) { MoveThose(workers, n, anySession) }
 
 func anySession(Session) bool { return true }
 
-// MoveUnlessResumable is [MoveSome] without the resumable sessions, which a move would end.
+// MoveUnlessResumable asks up to n clients to switch to a new connection, like [MoveSome]. It skips resumable sessions,
+// which that would end.
 func MoveUnlessResumable(workers []*Worker, n int) {
 	MoveThose(workers, n, func(c Session) bool { return c.Kind() != KindResumable })
 }
 
-// MoveThose is [MoveSome] for the clients that which selects.
+// MoveThose asks up to n clients that match which to switch to a new connection, like [MoveSome].
 func MoveThose(workers []*Worker, n int, which func(Session) bool) {
 	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, which, nil) })
 }
@@ -64,8 +66,8 @@ func (w *Worker) ask(e *Entry) bool {
 	return true
 }
 
-// SetMoveToken records the move token of c, unless it is empty. A client that was asked to move before can then be asked
-// again.
+// SetMoveToken records word, the token with which the client of c can be asked to switch to a new connection, even if it
+// was asked before. An empty word is ignored.
 func (w *Worker) SetMoveToken(c Session, word string) {
 	if word == "" {
 		return
@@ -76,7 +78,8 @@ func (w *Worker) SetMoveToken(c Session, word string) {
 	w.movers[c.entry()] = word
 }
 
-// MoveTokenOf returns the move token of c, or "" if the client cannot move or has already been asked to.
+// MoveTokenOf returns the token with which the client of c can be asked to switch to a new connection. It is "" if the
+// client lacks support, or was already asked.
 func (w *Worker) MoveTokenOf(c Session) string { return w.movers[c.entry()] }
 
 // MaxTokenLen is the maximum length of a token that a client chooses, in bytes.

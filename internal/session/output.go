@@ -12,7 +12,7 @@ const (
 	clientMessagesPerSecond  = 10
 	BackendMessagesPerSecond = 1
 
-	// maxWorkloadSeconds is the most that a peer is assumed to be behind.
+	// maxWorkloadSeconds caps the estimated time that a peer needs to process what it was sent.
 	maxWorkloadSeconds = 600
 )
 
@@ -41,7 +41,8 @@ func (s Side) seconds(v Volume) (reading, handling uint64) {
 	return v.Bytes / slowestBytesPerSecond, v.Messages / clientMessagesPerSecond
 }
 
-// A Workload is the time that the slowest peer needs to read bytes, and to handle the messages in them.
+// A Workload is a worst-case estimate of the time that a peer needs to read the bytes sent to it, and to handle the
+// messages in them. It extends the timeout for the peer's Close frame.
 type Workload struct{ Reading, Handling time.Duration }
 
 // Total returns the sum of the reading and handling times.
@@ -51,7 +52,8 @@ func (l Workload) minus(m Workload) Workload {
 	return Workload{max(l.Reading-m.Reading, 0), max(l.Handling-m.Handling, 0)}
 }
 
-// WorkloadOf returns the workload of a peer that is sent v at once.
+// WorkloadOf estimates how long a very slow client or backend needs to read and handle the bytes and messages counted in
+// v.
 func (s Side) WorkloadOf(v Volume) Workload {
 	reading, handling := s.seconds(v)
 	return Workload{cappedWorkload(reading), cappedWorkload(handling)}
@@ -65,13 +67,14 @@ func cappedWorkload(seconds uint64) time.Duration {
 // the size of a [Volume] to keep idle WebSockets small.
 type Output struct{ bytes, messages meter }
 
-// Volume returns all that has been sent.
+// Volume returns the total numbers of bytes and messages sent.
 func (o *Output) Volume() Volume { return Volume{o.bytes.count(), o.messages.count()} }
 
 // IsEmpty reports whether no message has been sent, so that there is nothing to confirm.
 func (o *Output) IsEmpty() bool { return o.messages.count() == 0 }
 
-// Add counts v as sent now. It reads the clock only for each whole second of work.
+// Add counts the bytes and messages of v as sent, and extends the estimated time that the peer needs to process them. To
+// stay cheap, it reads the clock only when that estimate grows by a whole second.
 func (o *Output) Add(w *Worker, to Side, v Volume) {
 	o.bytes.add(v.Bytes)
 	o.messages.add(v.Messages)
@@ -93,20 +96,21 @@ func (o *Output) prolong(w *Worker, to Side, v Volume) {
 	o.messages.setLeft(now, o.messages.left(now, hadHandling)+handling-hadHandling)
 }
 
-// Workload returns what the slowest peer has left to do now.
+// Workload estimates how much longer a very slow peer needs to process all that it has been sent.
 func (o *Output) Workload(w *Worker, to Side) Workload {
 	now := w.second()
 	reading, handling := to.seconds(o.Volume())
 	return Workload{cappedWorkload(o.bytes.left(now, reading)), cappedWorkload(o.messages.left(now, handling))}
 }
 
-// Done estimates how much of its workload the peer has finished. Snapshots store this rather than the remainder, so
-// that an older snapshot without the field errs towards a longer wait.
+// Done returns the part of the peer's estimated processing time that has already elapsed. Snapshots store this rather than
+// the remainder, so that an older snapshot without the field errs towards a longer wait.
 func (o *Output) Done(w *Worker, to Side) Workload {
 	return to.WorkloadOf(o.Volume()).minus(o.Workload(w, to))
 }
 
-// Restore sets o to the results of Volume and Done in a snapshot.
+// Restore rebuilds o after a binary upgrade from v, the totals sent, and done, the part of the peer's estimated processing
+// time that had elapsed.
 func (o *Output) Restore(w *Worker, to Side, v Volume, done Workload) {
 	*o = Output{}
 	o.bytes.add(v.Bytes)
@@ -128,7 +132,7 @@ func (m meter) count() uint64 { return uint64(m >> meterSecondBits) }
 
 func (m *meter) add(n uint64) { *m += meter(n << meterSecondBits) }
 
-// left returns the seconds of work that remain at now, but no more than all, the time that the whole count takes.
+// left returns the seconds from now until the peer is estimated to have processed what it was sent, capped at all.
 func (m meter) left(now uint16, all uint64) uint64 {
 	if seconds := uint64(uint16(m) - now); seconds <= maxWorkloadSeconds {
 		return min(seconds, all)
@@ -161,8 +165,8 @@ func (b *busyUntil) add(now uint32, d time.Duration) {
 	*b = busyUntil(now + TicksOf(min(b.left(now)+d, MaxReadTime)))
 }
 
-// A ReadProgress tells whether a peer is working through a backlog, behind which our Ping may wait. Acknowledgements
-// without a backlog prove nothing, since the kernel sends them for a hung application too.
+// A ReadProgress detects whether a slow peer is still reading queued data, which may delay our Ping. TCP acknowledgements
+// prove that only while data is queued, since the kernel sends them for a hung application too.
 type ReadProgress struct {
 	mark   uint32    // mark packs the last results of Transport.Backlog: the position, and in bit 0 whether there was a backlog.
 	unread busyUntil // unread estimates when the peer will have read the bytes that its kernel has received.

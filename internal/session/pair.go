@@ -65,24 +65,25 @@ type ByteStream interface {
 	CountBytes(n int)
 	// NoteHop records that the backend is a gateway whose own backend speaks TCP.
 	NoteHop()
-	// IsHop reports whether NoteHop has been called for the present backend.
+	// IsHop reports whether the backend is another gateway, which forwards the stream to a TCP server.
 	IsHop() bool
 }
 
-// DropHeld calls the method of that name if recv is a [Pair].
+// DropHeld discards the client messages that recv has buffered for a backend, and cancels its wait for one. It does
+// nothing unless recv is a proxy.
 func DropHeld(recv Receiver) {
 	if pair := recv.Pair(); pair != nil {
 		pair.DropHeld()
 	}
 }
 
-// PairOf returns the pair of which c is a side, or nil.
+// PairOf returns the proxied session in which c is the client or the backend connection, or nil if c is not proxied.
 func PairOf(c Session) Pair {
 	pair, _ := c.Served().(Pair)
 	return pair
 }
 
-// ByteStreamOf returns the byte stream of which c is a side, or nil.
+// ByteStreamOf returns the state of the proxied TCP stream that c carries, or nil if it carries none.
 func ByteStreamOf(c Session) ByteStream {
 	if pair := PairOf(c); pair != nil {
 		return pair.ByteStream()
@@ -90,13 +91,14 @@ func ByteStreamOf(c Session) ByteStream {
 	return nil
 }
 
-// checkTransfer calls [ByteStream].CheckTransfer if c carries a byte stream.
+// checkTransfer reports whether c carries a proxied TCP stream with a bulk transfer in progress.
 func checkTransfer(c Session) bool {
 	stream := ByteStreamOf(c)
 	return stream != nil && stream.CheckTransfer()
 }
 
-// CutStream calls [ByteStream].Cut if c carries a byte stream.
+// CutStream closes both sides of the proxied TCP stream that c carries, with a reset unless it is idle. code and reason
+// are for a WebSocket side. It reports false if there is no such stream, or if it is already ending.
 func CutStream(c Session, code wsproto.Code, reason string) bool {
 	stream := ByteStreamOf(c)
 	return stream != nil && stream.Cut(code, reason)

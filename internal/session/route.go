@@ -72,11 +72,16 @@ func (r *Route) Tune(t Transport) {
 // Discard is the receiver of a session that its service refused, or has yet to open.
 type Discard struct{ Terminal }
 
-// Keep implements [Receiver]: the session is about to end.
+// Keep reports success with an empty snapshot, because there is no state to save for a binary upgrade.
 func (Discard) Keep(Passage) (any, bool) { return nil, true }
 
-func (Discard) Frame(Channel, *wsproto.Frame)        {}
-func (Discard) Drained(Channel)                      {}
+// Frame discards the received frame.
+func (Discard) Frame(Channel, *wsproto.Frame) {}
+
+// Drained ignores that the send queue has room again.
+func (Discard) Drained(Channel) {}
+
+// Closed ignores the end of the session.
 func (Discard) Closed(Channel, wsproto.Code, []byte) {}
 
 // Identify records the user, origin and target of c from req, the request that has opened it.
@@ -135,7 +140,8 @@ func (r *Route) state() *RouteState {
 // goroutine.
 func (r *Route) Sessions() int { return int(r.state().sessions.Load()) }
 
-// Activate makes r the latest route of its [RouteState].
+// Activate makes r the current route of its accept URI, which [Route.Latest] then returns for the routes of earlier
+// configurations.
 func (r *Route) Activate() { r.state().latest.Store(r) }
 
 // Latest returns the route that has replaced r, or r if none has. r may be nil.
@@ -163,7 +169,8 @@ func (r *Route) isRetired() bool {
 	return retired
 }
 
-// DropRetiredRoutes releases the routes that a reload has retired, and of the counts of the accept URIs that it has removed.
+// DropRetiredRoutes removes the references of w to routes that a reload has replaced, so that they can be freed. It also
+// deletes the counters of removed accept URIs.
 func DropRetiredRoutes(w *Worker) {
 	for key, t := range w.tallies {
 		if latest := t.Route.Latest(); latest.isRetired() {
@@ -174,7 +181,7 @@ func DropRetiredRoutes(w *Worker) {
 	}
 }
 
-// DropTally forgets the counts of a route that operators never see.
+// DropTally deletes the worker's counters for the internal route r and the protocol by, so that operators do not see them.
 func DropTally(w *Worker, r *Route, by Carrier) {
 	delete(w.tallies, tallyKey{state: r.state(), by: by})
 }
@@ -190,13 +197,14 @@ func (t Target) Split() (authority, path []byte) {
 	return b[:i], b[i:]
 }
 
-// TargetOf returns the target that c was opened with.
+// TargetOf returns the host and path that the client of c requested, or "" if that was the accept URI itself.
 func TargetOf(c Session) Target {
 	e := c.entry()
 	return e.Worker().targets[e]
 }
 
-// SetTarget records the target of c, unless c is not listed.
+// SetTarget records the host and path that the client of c requested, so that a reload can route it again. It ignores a
+// session that is not in the worker's list.
 func (w *Worker) SetTarget(c Session, t Target) {
 	if e := c.entry(); t != "" && e.index >= 0 {
 		w.targets[e] = t
@@ -231,7 +239,7 @@ func OwnersOf(client any) []*Route {
 	return nil
 }
 
-// OwnersAt returns the owners that c would have at r, a route of the present configuration.
+// OwnersAt returns the other routes whose logins and limits would also apply to c if the route r served it.
 func (w *Worker) OwnersAt(c Session, r *Route) []*Route {
 	if w.FindOwners == nil {
 		return nil
@@ -239,7 +247,8 @@ func (w *Worker) OwnersAt(c Session, r *Route) []*Route {
 	return w.FindOwners(c, r)
 }
 
-// followOwners replaces the owners of c after a reload or an upgrade has given it another route.
+// followOwners recomputes which other routes' logins and limits apply to c, after a reload or a binary upgrade has changed
+// its route.
 func (w *Worker) followOwners(c Session) {
 	if e := c.entry(); e.index >= 0 {
 		w.setOwners(e, w.OwnersAt(c, e.Route()))

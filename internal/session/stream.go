@@ -68,21 +68,37 @@ func DialStream(w *Worker, to DialInfo, recv Receiver) *Stream {
 // Connected is called by the transport of a dialled stream.
 func (s *Stream) Connected() { s.recv.Connected(s) }
 
-// Rehome implements [Dialed], as the following methods do.
+// Rehome makes recv receive all further events of this backend connection.
 func (s *Stream) Rehome(recv Receiver, _ *Dialing, _ DialInfo) { s.recv = recv }
-func (s *Stream) WasReached() bool                             { return false }
-func (s *Stream) Connection() Transport                        { return s.t }
-func (s *Stream) Served() any                                  { return s.recv.Pair() }
-func (s *Stream) IsWaiting() bool                              { return s.recv.IsWaiting() }
-func (s *Stream) SendSignal([]byte) bool                       { return false }
-func (s *Stream) Detach(wsproto.Code) bool                     { return false }
-func (s *Stream) Follows() bool                                { return false }
-func (s *Stream) Link() Channel                                { return nil }
+
+// WasReached reports false. It concerns failed handshakes, and a raw stream has no handshake.
+func (s *Stream) WasReached() bool { return false }
+
+// Connection returns the underlying transport.
+func (s *Stream) Connection() Transport { return s.t }
+
+// Served returns the proxy's [Pair] for this session, or nil if it is not proxied.
+func (s *Stream) Served() any { return s.recv.Pair() }
+
+// IsWaiting reports whether a reload must postpone moving the session, as while its backend is being dialed.
+func (s *Stream) IsWaiting() bool { return s.recv.IsWaiting() }
+
+// SendSignal reports false, because a raw stream cannot carry the gateway's own control messages.
+func (s *Stream) SendSignal([]byte) bool { return false }
+
+// Detach reports false, because a raw stream cannot be disconnected and resumed later.
+func (s *Stream) Detach(wsproto.Code) bool { return false }
+
+// Follows reports false, because a raw stream cannot receive position markers for resuming a feed.
+func (s *Stream) Follows() bool { return false }
+
+// Link returns nil, because no WebSocket underlies a raw stream.
+func (s *Stream) Link() Channel { return nil }
 
 // Describe implements [Session]. The bytes of a client still reach its backend after CloseWrite.
 func (s *Stream) Describe(a *About) { a.Fenced = a.Fenced && s.closing == nil }
 
-// HasBacklog also counts the peer's own bytes, if they wait for its rate limit.
+// HasBacklog reports whether outgoing bytes wait for a slow peer, or incoming TCP bytes for a rate limit.
 func (s *Stream) HasBacklog() bool {
 	if throttle, ok := s.t.(*Throttle); ok && throttle.waiting && !s.IsDatagrams() {
 		return true
@@ -90,6 +106,7 @@ func (s *Stream) HasBacklog() bool {
 	return IsBehind(s.t) || s.Over()
 }
 
+// Kind returns [KindDatagrams] for UDP, and [KindBytes] for TCP.
 func (s *Stream) Kind() Kind {
 	if s.IsDatagrams() {
 		return KindDatagrams
@@ -97,7 +114,7 @@ func (s *Stream) Kind() Kind {
 	return KindBytes
 }
 
-// Data implements [Handler].
+// Data delivers the received bytes p to the service as one binary message.
 func (s *Stream) Data(p []byte) {
 	if s.IsReported() {
 		return
@@ -111,7 +128,7 @@ func (s *Stream) Data(p []byte) {
 	}
 }
 
-// Drained implements [Handler].
+// Drained tells the service that the send queue has room again.
 func (s *Stream) Drained() {
 	s.NoteDrained()
 	if !s.IsReported() {
@@ -128,7 +145,7 @@ func (s *Stream) HasEOF() bool { return s.t.HasEOF() }
 // ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.
 func (s *Stream) ReadsToEnd() {}
 
-// Closed implements [Handler].
+// Closed reports the end of the connection to the service, and unregisters the session. err is nil after a clean close.
 func (s *Stream) Closed(err error) {
 	code := wsproto.CodeNormal
 	if err != nil && (s.closing == nil || !s.closing.HasAll) {
@@ -145,7 +162,7 @@ func (s *Stream) Closed(err error) {
 	s.Worker().Remove(s)
 }
 
-// Cause implements [Dialed].
+// Cause returns why the stream ended: [io.EOF] after the peer's FIN, nil if the gateway closed it, or else the error.
 func (s *Stream) Cause() error { return s.cause }
 
 func (s *Stream) finish(code wsproto.Code) {
@@ -155,7 +172,7 @@ func (s *Stream) finish(code wsproto.Code) {
 	}
 }
 
-// SendFrame implements [Channel].
+// SendFrame writes the payload of f, and ignores control frames. For UDP, it first joins the fragments of a message.
 func (s *Stream) SendFrame(f *wsproto.Frame) {
 	switch {
 	case f.Op.Control():
@@ -176,7 +193,7 @@ func (s *Stream) SendFrame(f *wsproto.Frame) {
 	}
 }
 
-// SendShared implements [Channel].
+// SendShared writes the payloads of m, a batch of messages that is broadcast to many sessions.
 func (s *Stream) SendShared(m *Shared) {
 	s.SentShared(m)
 	s.sentAt = s.Worker().Ticks()
@@ -188,13 +205,13 @@ func (s *Stream) SendShared(m *Shared) {
 // IsDatagrams reports whether s carries datagrams, and no byte stream.
 func (s *Stream) IsDatagrams() bool { return s.message != nil }
 
-// Abort implements [Channel].
+// Abort closes the connection at once, and drops the queued data.
 func (s *Stream) Abort() {
 	s.Ends(ByServer)
 	s.t.Abort()
 }
 
-// Pause implements [Channel].
+// Pause stops reading from the peer until Resume.
 func (s *Stream) Pause() {
 	s.Pauses()
 	if s.closing != nil {
@@ -203,16 +220,16 @@ func (s *Stream) Pause() {
 	s.t.Pause()
 }
 
-// Resume implements [Channel].
+// Resume continues reading from the peer after Pause.
 func (s *Stream) Resume() {
 	s.Resumes()
 	s.t.Resume()
 }
 
-// Over implements [Channel].
+// Over reports whether the send queue is above its high-water mark.
 func (s *Stream) Over() bool { return s.t.Over() && s.NoteFull(s.t) }
 
-// SetHighWater implements [Channel].
+// SetHighWater sets the size of the send queue, in bytes, above which backpressure applies.
 func (s *Stream) SetHighWater(n int) { s.t.SetHighWater(n) }
 
 // RemoteAddr implements [Channel].

@@ -45,7 +45,8 @@ func awaitsReceipt(s *Stream) bool { return s.Out.Volume().Bytes > 0 && s.t.Rece
 // answers the Close frame of its own client.
 func (s *Stream) AwaitsAnswer() bool { return s.t.HasEOF() && s.t.Receipts().IsRequested() }
 
-// CloseWrite implements [Channel].
+// CloseWrite sends a FIN after the queued data, and keeps reading. It closes fully if code is 1006 or the transport cannot
+// half-close. It reports false if the stream was not open.
 func (s *Stream) CloseWrite(code wsproto.Code, _ string) bool {
 	if s.State != StateOpen {
 		return false
@@ -117,7 +118,8 @@ func (s *Stream) wasSentWithin(d time.Duration) bool {
 
 func since(w *Worker, tick uint32) time.Duration { return DurationOf(w.Ticks() - tick) }
 
-// Confirm implements [Channel].
+// Confirm completes a close that the peer began. A gateway that has asked for a delivery receipt through a tunnel gets
+// that first.
 func (s *Stream) Confirm(string) {
 	if s.AwaitsAnswer() {
 		s.t.Receipts().Confirm()
@@ -125,8 +127,8 @@ func (s *Stream) Confirm(string) {
 	s.Close(wsproto.CodeNormal, "")
 }
 
-// Revoke implements [Session]. The receiver is told at once, since a peer that keeps sending delays the end of its connection.
-// It gets the code and the reason that a WebSocket would echo, which confirm nothing.
+// Revoke closes a client that has lost its access, and discards what is buffered for its backend. The service gets code
+// and reason at once, since a peer that keeps sending could delay the end of its connection.
 func (s *Stream) Revoke(code wsproto.Code, reason string) {
 	if s.HasBacklog() {
 		s.Loses()
@@ -140,13 +142,15 @@ func (s *Stream) Revoke(code wsproto.Code, reason string) {
 	}
 }
 
-// Drain implements [Session]. A stream that has a backend ends by [ByteStream].Cut instead.
+// Drain closes the stream for a graceful shutdown, and reports true. A proxied TCP stream ends by [ByteStream].Cut
+// instead.
 func (s *Stream) Drain(code wsproto.Code) bool {
 	s.Close(code, "")
 	return true
 }
 
-// IsUnconfirmed implements [Dialed].
+// IsUnconfirmed reports whether the stream is closing and was sent data so recently that a shutdown should wait for the
+// peer to read it.
 func (s *Stream) IsUnconfirmed() bool {
 	return s.closing != nil && !s.IsReported() && s.wasSentWithin(shutdownReplyTime)
 }
@@ -162,7 +166,8 @@ func (s *Stream) IsLingering() bool {
 	return min(held, since(w, c.readAt)) >= w.CloseTimeout || held >= MaxReadTime
 }
 
-// EOF implements [Handler]. The end of one direction is the end of both, unless a pair forwards it.
+// EOF handles the peer's FIN. It closes the whole connection, unless a proxy forwards the half-close or the last outgoing
+// bytes are still in flight.
 func (s *Stream) EOF() {
 	s.Ends(ByClient)
 	if s.AwaitsAnswer() { // A request for a receipt takes the place of a close that we have begun.
@@ -205,7 +210,7 @@ func (c *streamClosing) peer(s *Stream) *ClosingPeer {
 	}
 }
 
-// Timeout implements [Handler].
+// Timeout handles the connection's timer: it checks the progress of a close, or else notifies the proxy.
 func (s *Stream) Timeout() {
 	switch pair := s.recv.Pair(); {
 	case s.IsReported():

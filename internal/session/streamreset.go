@@ -30,7 +30,7 @@ const (
 // A StreamFailure says how the connection of a [Stream] has failed.
 type StreamFailure uint8
 
-// The failures.
+// These are the ways in which a stream's connection can fail. NoFailure means that it is open or has closed cleanly.
 const (
 	NoFailure StreamFailure = iota
 	// WriteRefused means that the peer has ended its direction with a FIN, and a later write to it has failed.
@@ -77,7 +77,7 @@ func PassFailure(failed, other *Stream) {
 	other.Close(wsproto.CodeAbnormal, "")
 }
 
-// noteBulk records a read of n bytes.
+// noteBulk records the time of a read of n bytes, if that is large enough to suggest an upload in progress.
 func noteBulk(s *Stream, n int) {
 	if n >= MinBacklogRead {
 		s.bulkAt = s.Worker().Ticks()
@@ -105,7 +105,8 @@ func (s *Stream) Cut(withReset bool) {
 	s.t.CloseFast()
 }
 
-// Discarded implements engine.Discarder. It notes that bytes of the peer have reached nobody.
+// Discarded records that n bytes from the peer were dropped after the close. It always reports true, which lets the
+// connection stay open.
 func (s *Stream) Discarded(n int) bool {
 	if s.Side() == ClientSide && !isAlertSize(n) {
 		s.Loses()
@@ -120,7 +121,8 @@ func (s *Stream) Discarded(n int) bool {
 	return true
 }
 
-// LingerTime implements engine.Lingerer. A backend whose replies are discarded on purpose is not reset for them.
+// LingerTime returns how long the peer may keep sending after the close before it is reset. ok is false for a backend
+// whose replies are discarded on purpose, which is not reset for them.
 func (s *Stream) LingerTime() (d time.Duration, ok bool) {
 	if s.linger == lingerOn {
 		d = lingerTime

@@ -61,8 +61,8 @@ const (
 	reads                   // Each read counts. It is a datagram, and cannot be split.
 )
 
-// Throttled returns the transport that h is to use in place of t, for the client of e. That is t itself if the route does
-// not limit traffic, and a new throttle otherwise. If t is a throttle already, it gets the limits of the route.
+// Throttled wraps t, the connection of handler h, in the rate limits of the session's route. f says what counts as a
+// message. It returns t itself if there are no limits, or if t is already a [Throttle], whose limits it updates.
 func (e *Entry) Throttled(t Transport, h Handler, f Framing) Transport {
 	th, ok := t.(*Throttle)
 	if !ok {
@@ -95,6 +95,7 @@ func (t *Throttle) follow(e *Entry) {
 // transport so.
 type finishingThrottle struct{ *Throttle }
 
+// ReadsToEnd is a marker method that makes the transport deliver all input even after a write has failed.
 func (finishingThrottle) ReadsToEnd() {}
 
 // HasBacklog keeps a failed write from ending the connection while bytes are held.
@@ -112,7 +113,7 @@ func (t *Throttle) handler() Handler {
 	return t
 }
 
-// HandlerOf returns what has to receive the events of t, which is a result of [Entry.Throttled] for h.
+// HandlerOf returns the handler to install on the socket: the rate limiter if t is a [Throttle], and otherwise h.
 func HandlerOf(t Transport, h Handler) Handler {
 	if th, ok := t.(*Throttle); ok {
 		return th.handler()
@@ -120,7 +121,7 @@ func HandlerOf(t Transport, h Handler) Handler {
 	return h
 }
 
-// Data implements [Handler].
+// Data passes as much of p to the handler as the rate limits allow. It buffers any rest, and pauses reading.
 func (t *Throttle) Data(p []byte) {
 	if t.waiting && t.framing != reads {
 		t.held = append(t.held, p...)
@@ -258,7 +259,7 @@ func (t *Throttle) disarm() {
 	}
 }
 
-// EOF implements [Handler].
+// EOF passes the client's FIN to the handler, after any buffered input.
 func (t *Throttle) EOF() {
 	t.eof = t.waiting
 	if !t.eof {
@@ -266,7 +267,8 @@ func (t *Throttle) EOF() {
 	}
 }
 
-// Timeout implements [Handler]. A client whose bytes wait here is not silent.
+// Timeout passes the timer event to the handler. It first restarts the inactivity timeout of a client that the rate limit
+// has paused.
 func (t *Throttle) Timeout() {
 	if t.waiting && t.ws != nil {
 		t.ws.NoteHeard()
@@ -274,7 +276,7 @@ func (t *Throttle) Timeout() {
 	t.Handler.Timeout()
 }
 
-// Closed implements [Handler].
+// Closed discards the buffered input, and tells the handler that the connection has ended.
 func (t *Throttle) Closed(err error) {
 	t.drop()
 	t.Handler.Closed(err)
@@ -286,10 +288,14 @@ func (t *Throttle) drop() {
 	t.held, t.waiting, t.closed = nil, false, true
 }
 
-// Close, CloseFast and Abort implement [Transport].
-func (t *Throttle) Close()     { t.drop(); t.Transport.Close() }
+// Close discards the buffered input, and closes the connection after the queued output.
+func (t *Throttle) Close() { t.drop(); t.Transport.Close() }
+
+// CloseFast discards the buffered input, and closes the connection without waiting for the peer's FIN.
 func (t *Throttle) CloseFast() { t.drop(); t.Transport.CloseFast() }
-func (t *Throttle) Abort()     { t.drop(); t.Transport.Abort() }
+
+// Abort discards the buffered input, and closes the connection at once.
+func (t *Throttle) Abort() { t.drop(); t.Transport.Abort() }
 
 // CloseWrite implements [Transport]. A throttle holds no outgoing bytes.
 func (t *Throttle) CloseWrite() bool { return t.Transport.CloseWrite() }
@@ -311,13 +317,13 @@ func (t *Throttle) LingerTime() (time.Duration, bool) {
 // HasEOF reports whether the handler has been told that the client sends no more.
 func (t *Throttle) HasEOF() bool { return t.Transport.HasEOF() && !t.eof }
 
-// Pause implements [Transport].
+// Pause stops reading from the client until Resume, whatever the rate limits allow.
 func (t *Throttle) Pause() {
 	t.paused = true
 	t.Transport.Pause()
 }
 
-// Resume implements [Transport].
+// Resume undoes Pause. Buffered input is delivered first, as the rate limits allow.
 func (t *Throttle) Resume() {
 	t.paused = false
 	switch {
@@ -364,7 +370,8 @@ func IsThrottling(h Handler) bool {
 
 func (t *Throttle) isWaiting() bool { return t.waiting }
 
-// A KeptThrottle is the snapshot of a [Throttle]. Its meter starts anew: empty if the client is waiting, else full.
+// A KeptThrottle saves a client's rate limiter for a binary upgrade. Its token buckets are not saved: they restart empty
+// if the client was being throttled, and otherwise full.
 type KeptThrottle struct {
 	Held                 []byte
 	Waiting, Paused, EOF bool

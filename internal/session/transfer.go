@@ -9,8 +9,8 @@ type Adopter interface {
 	Adopt(ch Channel, old Receiver) Receiver
 }
 
-// Transfer gives the session of ch to s, and returns its new receiver. A service of another kind begins as it does
-// after an upgrade, and the old one sees the client leave.
+// Transfer moves the session ch from the receiver old to the service s after a reload, and returns its new receiver. If s
+// is another type of service, old sees a close with 1001, and s treats ch as a new client or closes it.
 func Transfer(s Service, ch Channel, old Receiver) Receiver {
 	if a, ok := s.(Adopter); ok {
 		if recv := a.Adopt(ch, old); recv != nil {
@@ -89,8 +89,8 @@ func OriginOf(c Session) string {
 // process.
 type Inspection struct{}
 
-// Keep implements [Passage].
+// Keep reports success without passing the connection to another process.
 func (Inspection) Keep(Transport) (int, bool) { return 0, true }
 
-// Continue implements [Passage].
+// Continue does nothing, because there is no inherited connection to restore.
 func (Inspection) Continue(int, func(Transport) Handler) {}

@@ -10,10 +10,19 @@ import (
 // Ignore is a [Handler] that discards all events.
 type Ignore struct{}
 
-func (Ignore) Data([]byte)  {}
-func (Ignore) EOF()         {}
-func (Ignore) Drained()     {}
-func (Ignore) Timeout()     {}
+// Data discards the received bytes.
+func (Ignore) Data([]byte) {}
+
+// EOF ignores the peer's FIN.
+func (Ignore) EOF() {}
+
+// Drained ignores that the send queue has room again.
+func (Ignore) Drained() {}
+
+// Timeout ignores the connection's timer.
+func (Ignore) Timeout() {}
+
+// Closed ignores the end of the connection.
 func (Ignore) Closed(error) {}
 
 type (

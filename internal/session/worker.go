@@ -31,8 +31,8 @@ type Worker struct {
 
 	// Stale, if not nil, is called when a session starts on a route that a reload has retired, before the service sees it.
 	Stale func(Session)
-	// FindOwners returns the owners that the target of a session has at a route of the present configuration. It is nil
-	// if no target can have any.
+	// FindOwners returns the other routes whose logins and limits also apply to a session at the given route, because a
+	// backend might read its host or path as theirs. It is nil if the configuration has no such routes.
 	FindOwners func(Session, *Route) []*Route
 	// AnswerTimeout is how long a backend may take to respond to a WebSocket handshake.
 	AnswerTimeout time.Duration
@@ -120,10 +120,10 @@ func (c *workerClock) read(l Loop) *workerClock {
 	return c
 }
 
-// DurationOf is how long a number of ticks lasts.
+// DurationOf converts ticks of 10 ms, the unit of [Worker.Ticks], to a duration.
 func DurationOf(ticks uint32) time.Duration { return time.Duration(ticks) * 10 * time.Millisecond }
 
-// TicksOf is the number of ticks that d lasts.
+// TicksOf converts d to ticks of 10 ms, rounding down.
 func TicksOf(d time.Duration) uint32 { return uint32(d / (10 * time.Millisecond)) }
 
 // Add registers c as a new session of r, gives it an ID, and counts it under the protocol by.

@@ -36,7 +36,7 @@ func (t *teardown) byteStream() *byteStream {
 	return t.stream
 }
 
-// ByteStream implements [session.Pair].
+// ByteStream returns the state for proxying a raw TCP stream, or nil if the pair carries messages.
 func (p *pair) ByteStream() session.ByteStream {
 	if s := p.end.byteStream(); s != nil {
 		return s
@@ -44,18 +44,19 @@ func (p *pair) ByteStream() session.ByteStream {
 	return nil
 }
 
-// CountBytes implements [session.ByteStream].
+// CountBytes records n forwarded bytes, so that a graceful shutdown can distinguish busy streams from idle ones.
 func (s *byteStream) CountBytes(n int) { s.traffic.add(s.p.w.Ticks(), n) }
 
 func (s *byteStream) isOpen() bool { return s.p.near != nil && !s.p.isCutOff() }
 
-// awaitsReceipt reports whether the client is the tunnel of an outer gateway, whose own client has closed a WebSocket.
+// awaitsReceipt reports whether the client is another gateway that has half-closed its tunnel stream, and waits for
+// confirmation that its bytes have reached the backend.
 func (s *byteStream) awaitsReceipt() bool {
 	return isBytes(s.p.near) && streamOf(s.p.near).AwaitsAnswer()
 }
 
-// passClientFailure resets the backend if the client near, which has ended with frame, has failed. It reports whether that
-// is so. s may be nil.
+// passClientFailure reports whether the client connection near, which ended with frame, was lost rather than closed
+// cleanly. If so, it resets the backend connection. s may be nil.
 func (s *byteStream) passClientFailure(near session.Channel, frame closeFrame) bool {
 	if s == nil {
 		return false
@@ -109,8 +110,8 @@ func (s *byteStream) passBackendEnd(far session.Dialed, frame closeFrame) {
 	}
 }
 
-// CheckTransfer implements [session.ByteStream]. It records a backlog as a transfer, so that the peers get the time to go
-// on when it has cleared. s may be nil.
+// CheckTransfer reports whether a bulk transfer is in progress, which a graceful shutdown should wait for. Queued bytes
+// count as one until transferPause after they were last seen. s may be nil.
 func (s *byteStream) CheckTransfer() bool {
 	if s == nil || !s.isOpen() {
 		return false
@@ -138,7 +139,8 @@ func (s *byteStream) hasBacklog() bool {
 
 func (s *byteStream) hasBackend() bool { return s.p.far != nil && s.p.isConnected() }
 
-// Cut implements [session.ByteStream].
+// Cut closes both the client and the backend connection. It resets them during a bulk transfer, so that truncated data
+// does not look complete. It reports false if the client is already closed.
 func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 	if !s.isOpen() {
 		return false
@@ -190,7 +192,8 @@ func (s *byteStream) endWebSocket(side session.Channel, frame closeFrame) {
 	}
 }
 
-// A StreamSnapshot is the snapshot of a [byteStream]. The times of its meter start anew.
+// A StreamSnapshot saves the state of a proxied TCP stream for a binary upgrade. It has no timestamps, so the idle time
+// restarts in the new process.
 type StreamSnapshot struct {
 	IsActive, IsTransfer           bool
 	IsBackendGateway, IsBackendHop bool

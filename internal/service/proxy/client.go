@@ -37,7 +37,8 @@ type clientRequest struct {
 	id           *http1.Field   // id is the header with the request ID, or nil.
 }
 
-// clientRequestOf returns what handshakes with backends need of a client, or nil.
+// clientRequestOf copies the parts of r that go into handshakes with backends, such as the path, headers and user. It
+// returns nil if the configuration forwards none of them.
 func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q *clientRequest) {
 	if r.Fields != nil && s.o.Forwarding.Client {
 		q = s.o.Forwarding.requestOf(r)
@@ -150,8 +151,9 @@ var ownParams = []string{".kl", ".kh", ".kmove", ".kmoving", ".kback", ".kpos", 
 // ownFields are the header fields of a handshake that does not forward the client's request.
 var ownFields = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
 
-// applyTo writes q, which may be nil, into the handshake h with d. The edit is applied to each handshake, not to the stored request: after a
-// reload, a handover must not replay a header that clients are no longer allowed to send.
+// applyTo copies the client's host, path and headers from q, which may be nil, into the backend handshake h. d has the
+// defaults. The header rules in edit are applied anew each time, so that rules changed by a reload hold when the client
+// moves to another backend.
 func (q *clientRequest) applyTo(h *wsproto.Handshake, d *session.Dialing, edit *headers.Edit) {
 	h.Headers = ownFields
 	if q != nil && q.fields != nil {

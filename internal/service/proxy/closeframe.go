@@ -26,8 +26,8 @@ var (
 	resetFrame = closeFrame{wsproto.CodeAbnormal, "reset"}
 )
 
-// confirms reports whether f, the end of ch, answers a close with the code sent. Libraries echo the code, or send 1000 or
-// none. Some just close the connection.
+// confirms reports whether f, the close status received from ch, acknowledges our Close frame, whose code was sent.
+// Libraries echo the code, or send 1000 or none. Some just close the connection.
 func (f closeFrame) confirms(sent wsproto.Code, ch session.Channel) bool {
 	if f.code == wsproto.CodeAbnormal {
 		ws := websocket.Of(ch)
@@ -54,8 +54,8 @@ func (t *teardown) isConfirmedBy(far session.Dialed, frame closeFrame) bool {
 	return frame.confirms(t.up.frame.code, far)
 }
 
-// hasFailed reports whether a backend that has ended with frame has reported an error, or is lost. A WebSocket that has just
-// closed its connection counts if it has left messages unconfirmed.
+// hasFailed reports whether the backend far, which ended with frame, reported a server error or lost its connection. An
+// EOF without a Close frame is a failure only if messages to the backend may not have arrived.
 func hasFailed(far session.Dialed, frame closeFrame) bool {
 	switch {
 	case isBytes(far):

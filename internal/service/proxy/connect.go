@@ -41,7 +41,7 @@ func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream
 	return r
 }
 
-// init prepares the lease and the handover for a new client.
+// init prepares backend selection for a new client and, if enabled, the state for moving it to another backend later.
 func (p *pair) init(client netip.AddrPort, req *session.Request) {
 	detectStream(p, req)
 	agent, _ := http1.Find(req.Fields, "User-Agent")
@@ -74,9 +74,11 @@ func (p *pair) attempt() upstream.Attempt {
 // dial connects to the next endpoint, waits for one, or turns the client away.
 func (p *pair) dial() { p.attempt().Start() }
 
-// A caller is the pair as an [upstream.Caller].
+// A caller adapts a pair to [upstream.Caller], the callbacks by which the backend pool drives dialing and retries.
 type caller struct{ *pair }
 
+// OnAcquired is called after the pool has tried to select a backend. It switches to the configuration that made the
+// selection, which a reload may have changed, and reports false if that rejects the client.
 func (p caller) OnAcquired(error) bool {
 	if !p.moveTo(serviceOf(&p.lease)) {
 		return false
@@ -85,6 +87,7 @@ func (p caller) OnAcquired(error) bool {
 	return true
 }
 
+// BeginWait marks the client as queued for a backend, and returns the deadline of the wait and true.
 func (p caller) BeginWait() (time.Time, bool) {
 	since := clock()
 	if p.handover != nil {
@@ -96,6 +99,7 @@ func (p caller) BeginWait() (time.Time, bool) {
 	return epoch.Add(since + p.s.o.Wait), true
 }
 
+// Dial starts a non-blocking connection to the backend that the pool has selected.
 func (p caller) Dial() {
 	t := &p.s.o.Targets[p.lease.Backend().Index]
 	to := p.forClient(t, p.lease.DialInfo(t.Path))
@@ -108,6 +112,8 @@ func (p caller) Dial() {
 	}
 }
 
+// MayRetry logs the failed connection attempt, and reports whether the pool may try another backend. If not, it has dealt
+// with the client itself.
 func (p caller) MayRetry(err error) bool {
 	p.logAttempt(err)
 	switch f := p.handover; {
@@ -126,6 +132,7 @@ func (p caller) MayRetry(err error) bool {
 	return false
 }
 
+// OnUnserved rejects or closes a client for which no backend could be connected. err says why.
 func (p caller) OnUnserved(err error) {
 	if p.awaitsResponse() {
 		p.onUnreachable(err)
@@ -255,7 +262,8 @@ func (p *pair) isServerFault(status int) bool {
 	return status >= http.StatusInternalServerError
 }
 
-// IsQueued implements [session.Pair].
+// IsQueued reports whether the handshake is waiting its turn at a busy backend, so that the default timeout does not
+// apply.
 func (p *pair) IsQueued() bool { return p.lease.IsQueued(clock() - p.began) }
 
 // PromiseSlot calls [upstream.Lease.PromiseSlot] for a resumable session whose client is disconnected.

@@ -20,8 +20,8 @@ func (s *Service) isFailure(cause error) bool {
 	return s.o.Outage == mode.AnyEnd || !errors.Is(cause, io.EOF)
 }
 
-// endingFor returns what a client is told when its backend ends. connected says
-// whether the backend had been reached.
+// endingFor returns the close code and reason for a client whose backend connection ended with cause. connected says that
+// the backend had been reached. vendor marks a KAAZING client library, which always gets 1000.
 func (s *Service) endingFor(cause error, connected, vendor bool) closeFrame {
 	var fault *wsproto.CloseError
 	switch {

@@ -73,8 +73,8 @@ func (p *pair) watchHalfClosedClient() {
 	}
 }
 
-// holdBackendFIN keeps a WebSocket client open while its upload waits for the backend. Its own Close frame may be behind that, so
-// it would take the backend's 1000 for a confirmation.
+// holdBackendFIN reports whether to delay passing the backend's FIN to a WebSocket client whose data is still queued, and
+// if so sets a timer to check again. The client could mistake an early Close frame for a confirmation of delivery.
 func (p *pair) holdBackendFIN() bool {
 	if !p.hasControlFrames() {
 		return false
@@ -102,7 +102,8 @@ func (t *teardown) closeForBackendFIN() bool {
 	return true
 }
 
-// Timeout implements [session.Pair].
+// Timeout handles the timer of the backend connection far while one side is half-closed. It retries a delayed FIN, checks
+// whether the client has reset its connection, and closes a client that stays idle after the backend's FIN.
 func (p *pair) Timeout(far *session.Stream) {
 	switch near := streamOf(p.near); {
 	case near == nil && far.HasEOF():

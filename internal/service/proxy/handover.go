@@ -14,7 +14,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// resumeHeader carries the token, in the response of one backend and in the request to the next.
+// resumeHeader carries an opaque session token. A backend sets it in its handshake response, and the gateway sends it to
+// the next backend if the client is moved there.
 const resumeHeader = "Kz-Resume"
 
 // A client is closed when maxHops backends in a row have each dropped it within hopTime.
@@ -61,7 +62,8 @@ func parseCloseInfo(code wsproto.Code, reason []byte, cause error) closeInfo {
 	return info
 }
 
-// covers reports whether the mode h calls for a handover after a backend has ended with code and cause.
+// covers reports whether the configured mode h moves a client to another backend after its current one has closed with
+// code or failed with cause. hasToken says that a backend has issued a resume token.
 func covers(h mode.Handover, code wsproto.Code, info *closeInfo, hasToken bool, cause error) bool {
 	switch {
 	case code == wsproto.CodeServiceRestart && info.graceful:

@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
-// A HandoverResult is what has become of a client whose backend has ended.
+// A HandoverResult is the outcome of an attempt to move a connected client to another backend: success, or why it failed.
 type HandoverResult uint8
 
 const (
@@ -29,7 +29,8 @@ func (r HandoverResult) String() string {
 // logKeys are the keys of the results in the log.
 var logKeys = [numResults]string{timedOut: "no_back_end", notReplayable: "half_done", tooManyHops: "in_circles"}
 
-// HandoverStats counts the handovers of a service, and logs them in batches. It is safe for any goroutine.
+// HandoverStats counts handovers, in which a client stays connected while its backend is replaced, and logs them in
+// batches. It is safe for any goroutine.
 type HandoverStats struct {
 	results  [numResults]atomic.Uint64
 	replayed atomic.Uint64 // replayed counts the messages that were sent again.
@@ -135,7 +136,7 @@ type HandoverTotals struct {
 	LastLoop time.Time // LastLoop is when a client was last closed because one backend after another had dropped it, or zero.
 }
 
-// Totals returns the counters.
+// Totals returns the cumulative numbers of backend changes, by result, and of resent messages.
 func (s *HandoverStats) Totals() HandoverTotals {
 	t := HandoverTotals{Replayed: s.replayed.Load()}
 	for i := range s.results {
@@ -147,5 +148,6 @@ func (s *HandoverStats) Totals() HandoverTotals {
 	return t
 }
 
-// Gaps returns how long clients were without a backend, as [latency.Histogram.Read] does.
+// Gaps returns a histogram of how long clients waited between losing one backend and getting the next: the bucket counts
+// and the sum of the waits, in the format of [latency.Histogram.Read].
 func (s *HandoverStats) Gaps() (counts []uint64, sum float64) { return s.gaps.Read() }

@@ -104,7 +104,8 @@ func (p *pair) cancelHandshake() {
 // awaitsResponse reports whether a client waits for the backend's response.
 func (p *pair) awaitsResponse() bool { return p.handshake != nil && p.handshake.respond != nil }
 
-// HandshakeAccepted implements [session.Pair].
+// HandshakeAccepted handles the backend's 101 response r, which selects the subprotocol protocol. It prepares the response
+// for a waiting client, or asks for a redial if the client was already told another subprotocol.
 func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 	if p.handover != nil {
 		p.handover.onAccepted(r)
@@ -130,7 +131,8 @@ func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 // maxRejectionBody limits the body of a rejection that is forwarded to the client, in bytes.
 const maxRejectionBody = 64 << 10
 
-// HandshakeRejected implements [session.Pair].
+// HandshakeRejected prepares to forward r, a backend's response other than 101, to the client. body is what has arrived so
+// far, and ended says that no more will. It reports whether it waits for more of the body.
 func (p *pair) HandshakeRejected(r *http1.Response, body []byte, ended bool) (waits bool) {
 	if p.handover != nil {
 		p.handover.onRejected(r)

@@ -18,7 +18,8 @@ import (
 
 func init() { columns.Register("proxy", new(KeptPair)) }
 
-// A KeptPair is the snapshot of a [pair]. If its backend is not connected yet, the new process dials again.
+// A KeptPair saves a proxied session, one client and its backend connection, for a binary upgrade. If the backend is not
+// connected yet, the new process dials again.
 type KeptPair struct {
 	Far      any    // Far is the snapshot of the backend connection, or nil if there is none.
 	BackEnd  string // BackEnd is the URI of the backend.
@@ -46,7 +47,7 @@ type KeptPair struct {
 	WaitUntil time.Time      // WaitUntil is the deadline of the wait for a backend. It is unused if Trip is set.
 }
 
-// A KeptRequest is the snapshot of a [clientRequest].
+// A KeptRequest saves, for a binary upgrade, the parts of a client's HTTP request that are forwarded to backends.
 type KeptRequest struct {
 	Host, Below, Query string
 	Fields             []http1.Field
@@ -64,7 +65,8 @@ type KeptLeaver struct {
 	Reason          string
 }
 
-// Keep implements [session.Session].
+// Keep returns a *[KeptPair] snapshot for a binary upgrade. It reports false if the backend connection cannot be passed to
+// the new process.
 func (p *pair) Keep(pass session.Passage) (any, bool) {
 	k, ok := p.snapshot(pass)
 	return &k, ok
@@ -104,7 +106,8 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	}
 	isAborted := k.Closing && p.end.up.state != delivered
 	if isAborted || !p.isConnected() {
-		// There is no connection to save. That of a confirmed close is saved below, since its backend may still be working.
+		// There is no backend connection to save. One whose client closed cleanly is saved below, since that backend may still be
+		// processing messages.
 		if p.handover != nil && p.handover.moved && !k.Closing {
 			k.Far = noConnection
 		}
@@ -118,7 +121,8 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	return k, ok
 }
 
-// Continue implements [session.Continuer].
+// Continue restores the proxied session of the client ch from the snapshot kept after a binary upgrade, and returns its
+// receiver. If that fails, it closes ch and returns nil.
 func (s *Service) Continue(ch session.Channel, kept any, pass session.Passage) session.Receiver {
 	k, ok := kept.(*KeptPair)
 	if !ok { // The session comes from another type of service, so it starts like a new client.

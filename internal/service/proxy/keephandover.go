@@ -9,7 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// A HandoverSnapshot saves a [handover] for a binary upgrade. Its field names are part of the snapshot format.
+// A HandoverSnapshot saves, for a binary upgrade, what is needed to move a client to another backend: its request, resume
+// token and recent messages. Its field names are part of the snapshot format.
 type HandoverSnapshot struct {
 	Request *KeptRequest // Request is nil if nothing of the client's request is forwarded.
 	Token   []byte

@@ -63,7 +63,8 @@ func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 	return k
 }
 
-// ContinueLoop restores a snapshot from KeepLoop. It reports false if kept comes from another type of service.
+// ContinueLoop restores the service's state on the event loop of w after a binary upgrade: backend connections without a
+// client, backend health and statistics. It reports false if the snapshot kept comes from another type of service.
 func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage) bool {
 	k, ok := kept.(*KeptLoop)
 	if !ok {
@@ -127,7 +128,7 @@ func (s *Service) forget(p *pair) {
 	p.w.SetHolding(p, false)
 }
 
-// restoreSpare restores a prepared connection.
+// restoreSpare returns a pre-opened backend connection to the idle pool after a binary upgrade.
 func (s *Service) restoreSpare(w *session.Worker, k *KeptSpare, pass session.Passage) {
 	r := &spare{w: w, greeting: k.Greeting, up: true, began: time.Now(), lease: s.upstreams.NewLease(upstream.Request{Framed: true})}
 	far := session.ContinueDialed(w, k.Far, nil, session.DialInfo{}, r, pass)

@@ -18,7 +18,8 @@ import (
 // IsWaiting implements [session.Receiver]. A pair stays with its old service until its dial has finished.
 func (p *pair) IsWaiting() bool { return p.state == stateDialing || p.state == stateRedialing }
 
-// Adopt implements [session.Adopter].
+// Adopt moves the session of the client ch to s after a configuration reload, with its backend connection. It returns the
+// session's receiver, or nil if old does not belong to a proxy service.
 func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiver {
 	p, ok := old.(*pair)
 	if !ok {
@@ -41,7 +42,8 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 	return p
 }
 
-// serviceOf returns the service whose backends l is for. After a wait, that may be one of a later generation.
+// serviceOf returns the service that owns the backend pool of l. A reload may have replaced it while the client was
+// queued.
 func serviceOf(l *upstream.Lease) *Service { return l.Owner().(*Service) }
 
 // moveTo makes p a pair of s, which it may be already. If s cannot serve the client, moveTo turns it away and reports false.
@@ -112,7 +114,8 @@ func (p *pair) updateHead(ch session.Channel) bool {
 	return true
 }
 
-// dialingTo returns how WebSockets are opened to a backend, or nil if it is not configured.
+// dialingTo returns the WebSocket options and dial parameters for the backend with that URI. d is nil if the backend is no
+// longer configured, or is no WebSocket server.
 func (p *pair) dialingTo(uri string) (d *session.Dialing, to session.DialInfo) {
 	i := slices.IndexFunc(p.s.o.Targets, func(t Target) bool { return t.URI == uri })
 	if i < 0 {

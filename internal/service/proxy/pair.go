@@ -13,8 +13,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A pair is one client with its backend connection, and the receiver of
-// both. It belongs to the loop of both.
+// A pair is a proxied session: one client connection and its backend connection. It receives the events of both, which run
+// on the same event loop.
 type pair struct {
 	s          *Service
 	w          *session.Worker
@@ -43,10 +43,11 @@ type pair struct {
 	earlyAt uint32          // earlyAt is when early last grew, or when the first reply came, by [clockMillis].
 }
 
-// Pair implements [session.Receiver].
+// Pair returns p, which identifies this receiver as one that proxies to a backend.
 func (p *pair) Pair() session.Pair { return p }
 
-// Connected implements [session.Receiver] for the backend.
+// Connected is called when the backend connection is ready. It answers the client's pending handshake, or forwards what
+// the client has sent meanwhile.
 func (p *pair) Connected(session.Channel) {
 	if p.state == stateRedialing {
 		p.far.Abort()
@@ -113,7 +114,7 @@ func (p *pair) adopt(r *spare) {
 	}
 }
 
-// Frame implements [session.Receiver] for both sides.
+// Frame forwards f, received on ch, to the other side, and pauses ch if that side's send queue is full.
 func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
 	p.sawData = true
 	if s := p.end.byteStream(); s != nil {
@@ -158,7 +159,8 @@ func (p *pair) fromClient(f *wsproto.Frame) {
 	p.pauseNearIfOver()
 }
 
-// ForwardsUnread implements [session.Pair]. It mirrors fromClient.
+// ForwardsUnread reports whether frames read on from go straight to the backend, so that they need not be unmasked first.
+// It must agree with fromClient.
 func (p *pair) ForwardsUnread(from session.Channel) bool {
 	return from == p.near && p.isConnected() && p.handover == nil
 }
@@ -221,7 +223,7 @@ func (p *pair) dropEarly() {
 	}
 }
 
-// Drained implements [session.Receiver]: one side's queue is short again.
+// Drained resumes reading from the other side, now that the send queue of ch has room again.
 func (p *pair) Drained(ch session.Channel) {
 	if ch == p.near {
 		if p.farPaused && p.far != nil {
@@ -236,7 +238,7 @@ func (p *pair) Drained(ch session.Channel) {
 	}
 }
 
-// Closed implements [session.Receiver].
+// Closed handles the end of ch, the client or the backend connection. It closes the other side, or tries another backend.
 func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	if ch != p.near {
 		p.backendClosed(code, reason)
@@ -292,7 +294,7 @@ func (p *pair) hasControlFrames() bool {
 	return p.near != nil && p.near.Kind().HasControlFrames() && !p.vendor
 }
 
-// PingPeer implements [session.Pair].
+// PingPeer returns the side opposite from, to which pings and pongs are forwarded, or nil if they cannot be forwarded now.
 func (p *pair) PingPeer(from session.Channel) session.Channel {
 	if !p.isConnected() || p.isCutOff() || !p.hasControlFrames() {
 		return nil
@@ -303,7 +305,8 @@ func (p *pair) PingPeer(from session.Channel) session.Channel {
 	return p.near
 }
 
-// Forwarded implements [session.Pair].
+// Forwarded applies backpressure after a control frame or spliced bytes: it pauses from if the other side's send queue is
+// full.
 func (p *pair) Forwarded(from session.Channel) {
 	p.sawData = p.sawData || from.Kind() == session.KindBytes
 	switch {
@@ -333,7 +336,8 @@ func (p *pair) codeForBackend(code wsproto.Code) wsproto.Code {
 	return p.closeCode(code)
 }
 
-// Destination implements [session.Pair] for a pair of byte streams. A handover has to see what it may replay.
+// Destination returns the opposite TCP stream, to which the input of from may be spliced in the kernel. It returns nil if
+// there is none, or if the bytes must be recorded for replay to another backend.
 func (p *pair) Destination(from *session.Stream) *session.Stream {
 	near, far := streamOf(p.near), streamOf(p.far)
 	switch {

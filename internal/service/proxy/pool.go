@@ -11,8 +11,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A pool holds the backend connections of one loop that have no client: those that were made
-// before it came (strategy prepared), and those that go on after it has left.
+// A pool holds one event loop's backend connections that have no client: pre-opened ones, and those that still deliver the
+// data of a client that has disconnected.
 type pool struct {
 	ready   []*spare
 	dialing int
@@ -64,7 +64,7 @@ func (s *Service) share(loop int) int {
 	return max(n, 1)
 }
 
-// prepares reports whether q is to hold connections to the backends of s.
+// prepares reports whether s should keep pre-opened backend connections in q.
 func (s *Service) prepares(q *pool) bool {
 	first := &s.o.Targets[0]
 	return s.o.Strategy == mode.Prepared && first.WebSocket == nil && !dialinfo.CarriesDatagrams(first.Path) && !q.stopped && s.active.Load() == s
@@ -133,7 +133,8 @@ func (r *spare) attempt() upstream.Attempt {
 	return upstream.Attempt{Lease: &r.lease, Loop: r.w.Loop, Caller: r}
 }
 
-// OnAcquired implements [upstream.Caller], as the following methods do.
+// OnAcquired reports whether to go on with the pool's selection. It declines a backend that is reached through another
+// cluster member.
 func (r *spare) OnAcquired(err error) bool {
 	if err == nil && r.lease.Endpoint().IsRelayed() { // No connection is prepared through another member. Clients dial on demand instead.
 		r.OnUnserved(nil)
@@ -142,13 +143,16 @@ func (r *spare) OnAcquired(err error) bool {
 	return true
 }
 
+// BeginWait reports false, because pre-opening a connection never queues for a backend.
 func (r *spare) BeginWait() (time.Time, bool) { return time.Time{}, false }
 
+// Dial starts a non-blocking connection to the selected backend.
 func (r *spare) Dial() {
 	r.began = time.Now()
 	session.DialStream(r.w, r.lease.DialInfo(r.s.o.Targets[r.lease.Backend().Index].Path), r)
 }
 
+// MayRetry reports whether the service still wants a pre-opened connection after a failed dial, and abandons it if not.
 func (r *spare) MayRetry(err error) bool {
 	prepares := r.s.prepares(&r.s.pools[r.w.Index])
 	if !prepares {
@@ -157,6 +161,7 @@ func (r *spare) MayRetry(err error) bool {
 	return prepares
 }
 
+// OnUnserved abandons the attempt to pre-open a connection, and frees its backend slot.
 func (r *spare) OnUnserved(error) {
 	r.lease.Release()
 	r.unserved = true
@@ -179,7 +184,7 @@ func (r *spare) Frame(ch session.Channel, f *wsproto.Frame) {
 	ch.Pause()
 }
 
-// Drained implements [session.Receiver].
+// Drained does nothing, because nothing is written to an unused connection.
 func (r *spare) Drained(session.Channel) {}
 
 // Closed implements [session.Receiver]: the connection ended unused.
@@ -205,7 +210,8 @@ func (r *spare) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	}
 }
 
-// CloseIdle replaces the prepared connections to backends that are drained. It is safe for any goroutine.
+// CloseIdle closes the unused, pre-opened connections to backends that are being taken out of service, and opens
+// replacements. It is safe for any goroutine.
 func (s *Service) CloseIdle() { s.postToPools(s.closeDrained) }
 
 func (s *Service) closeDrained(w *session.Worker) {
@@ -223,8 +229,8 @@ func (s *Service) closeDrained(w *session.Worker) {
 	s.refill(w)
 }
 
-// Lease implements [upstream.Leaseholder].
+// Lease returns the session's reservation in the backend pool, which identifies the backend that it uses.
 func (p *pair) Lease() *upstream.Lease { return &p.lease }
 
-// OutlastsBackend implements [session.Pair].
+// OutlastsBackend reports whether the client stays connected and gets another backend if its backend connection is lost.
 func (p *pair) OutlastsBackend() bool { return p.handover != nil && p.s.o.Handover == mode.OnAnyEnd }

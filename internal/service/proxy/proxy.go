@@ -115,8 +115,8 @@ func (s *Service) Start() {
 	}
 }
 
-// Stop ends the health checks and closes the prepared connections, unless another service is active in its place. Pairs
-// live on.
+// Stop ends the health checks, and closes the pre-opened backend connections unless a reload has passed them to a newer
+// service. Established sessions stay open.
 func (s *Service) Stop() {
 	if s.ownsPool() {
 		s.upstreams.Stop()
@@ -134,13 +134,14 @@ func (s *Service) Pool() *upstream.Pool { return s.upstreams }
 // Handovers returns the statistics of the clients that change their backend. It is safe for any goroutine.
 func (s *Service) Handovers() *HandoverStats { return &s.handovers }
 
-// Waiting is the number of prepared connections that wait for a client, if the service has
-// such. It is safe for any goroutine.
+// Waiting returns the number of idle, pre-opened backend connections, and whether the service is configured to pre-open
+// any. It is safe for any goroutine.
 func (s *Service) Waiting() (n int, prepares bool) {
 	return int(s.prepared.Load()), s.o.Strategy == mode.Prepared
 }
 
-// Open implements [session.Service].
+// Open starts proxying the new client ch, whose request is o, and returns the receiver of its messages. To refuse the
+// client, it closes ch and returns nil.
 func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver {
 	if p, ok := o.Begun.(*pair); ok {
 		p.begin(ch, o)
@@ -188,7 +189,8 @@ func NewState(loops int) *State {
 	return &State{upstream: upstream.NewState(), pools: make([]pool, max(loops, 1))}
 }
 
-// Activate has s take the place of the service that has used its [State] so far. The loops are parked meanwhile.
+// Activate makes s the current service after a configuration reload, and takes over the previous one's pre-opened
+// connections. The event loops must be paused during the call.
 func (s *Service) Activate() {
 	s.active.Store(s)
 	s.handovers.setLogger(s.o.Logger)
@@ -208,8 +210,8 @@ var epoch = time.Now()
 // clock returns a monotonic time that takes a third of the memory of a [time.Time].
 func clock() time.Duration { return runclock.Since(epoch) }
 
-// Preview returns the backend that the client of r would get, without a lease. If that backend has a handshake, Preview
-// writes it to a connection from w, whose loop must only pretend to dial. It is safe for any goroutine.
+// Preview is a dry run of backend selection for r, which reserves nothing. For a WebSocket backend it also writes the
+// handshake to a connection dialed by w, so the loop of w must be a fake. It is safe for any goroutine.
 func (s *Service) Preview(w *session.Worker, r *session.Request) upstream.Preview {
 	client := r.Client.RemoteAddr()
 	p := &pair{s: s, w: w, protocol: r.Protocol, deflate: r.Deflate}

@@ -23,8 +23,8 @@ func (p *pair) isQueuedStream() bool {
 	return isBytes(p.near) && p.hasWaited && !p.isConnected()
 }
 
-// readsEarly reports whether the client is read from although its input has to be held. One that has a handover needs its
-// pings answered while it waits.
+// readsEarly reports whether to keep reading and buffering the client's input while it has no backend. That lets the
+// gateway answer pings during a change of backend, and notice when a queued TCP client disconnects.
 func (p *pair) readsEarly() bool {
 	if p.handover != nil {
 		return len(p.early.B) <= p.s.o.MaxPending
@@ -44,7 +44,8 @@ func (p *pair) beginWait() {
 // clockMillis is [clock] in a size that fits into the padding of a pair. It wraps around.
 func clockMillis() uint32 { return uint32(clock().Milliseconds()) }
 
-// silence returns the time since earlyAt.
+// silence returns the time since the queued client last sent data or, once that is recorded, since the backend's first
+// reply.
 func (p *pair) silence() time.Duration {
 	return time.Duration(clockMillis()-p.earlyAt) * time.Millisecond
 }

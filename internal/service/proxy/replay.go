@@ -77,7 +77,7 @@ func (p *pair) listForSweep() {
 	}
 }
 
-// sweep sweeps the replay buffers of one loop.
+// sweep drops expired messages from the replay buffers on the loop of w, and reschedules itself while any messages remain.
 func (s *State) sweep(w *session.Worker) {
 	q := &s.pools[w.Index]
 	q.replaying = slices.DeleteFunc(q.replaying, func(p *pair) bool {

@@ -27,7 +27,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.serveDuplex(w, r, client.User, httpadapter.HalfClosed(r.Context()))
 }
 
-// Site returns what serves the HTTP requests of s.
+// Site returns an adapter through which the event loops pass plain HTTP requests to [Service.ServeHTTP].
 func (s *Service) Site() httpsite.Site {
 	return httpadapter.New(s, httpadapter.Options{HalfClose: true, Forwards: true, Layout: http1.LayoutDateLast})
 }
@@ -120,6 +120,7 @@ type leasedConn struct {
 	release func()
 }
 
+// Close frees the backend's connection slot, and closes the connection.
 func (c leasedConn) Close() error {
 	c.release()
 	return c.Conn.Close()
@@ -203,6 +204,7 @@ type flushWriter struct {
 	control *http.ResponseController
 }
 
+// Write writes p to the response, and flushes it to the client.
 func (f flushWriter) Write(p []byte) (int, error) {
 	n, err := f.ResponseWriter.Write(p)
 	if err == nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Site is an http.proxy whose WebSockets a [Service] serves. It starts, stops and activates the pool that both use.
+// A Site is an HTTP reverse proxy (http.proxy) that delegates its WebSocket upgrades to a [Service]. Both share one
+// backend pool, which the Site starts, stops and activates.
 type Site interface {
 	Pool() *upstream.Pool
 	// RequestFields returns the fields of a handshake that the site would forward, and those that it would add.
@@ -80,8 +81,8 @@ func (s *Service) siteFields(r *session.Request) []http1.Field {
 	return fields
 }
 
-// isFailedHandshake reports whether a site's backend has accepted the connection ch of a new client, and then dropped it
-// or responded with a gateway error. A client can provoke both, so neither may take the endpoint from the site's requests.
+// isFailedHandshake reports whether a backend shared with an HTTP proxy accepted the connection ch, and then dropped it or
+// responded with a gateway error. A client can provoke both, so neither may mark the backend as down for HTTP requests.
 func (p *pair) isFailedHandshake(ch session.Dialed) bool {
 	if ws := websocket.Of(ch); ws == nil || p.s.ownsPool() || !p.awaitsResponse() || !ws.WasReached() || upstream.IsDropped(ws.Cause()) {
 		return false
@@ -90,7 +91,8 @@ func (p *pair) isFailedHandshake(ch session.Dialed) bool {
 	return !ok || p.isServerFault(rejected.Status)
 }
 
-// countResponse counts the response to a handshake for the pool, and as the site would if there is one.
+// countResponse records the HTTP status of a backend's handshake response, also in the request statistics of an HTTP proxy
+// that shares the pool.
 func (p *pair) countResponse(status int) {
 	p.lease.Responded(status)
 	if !p.s.ownsPool() {
@@ -111,8 +113,8 @@ func retriesOwnEndpoint(p *pair, err error) bool {
 	return p.lease.IsSticky() && p.handover == nil && p.sends == 1 && len(p.s.upstreams.Endpoints()) > 1
 }
 
-// onFailedHandshake tries another endpoint, as the site would. With a handover the backends may be restarting, so the
-// client keeps trying until its wait is over.
+// onFailedHandshake retries a failed handshake by the rules of the HTTP proxy that shares the pool. If kz:handover is on,
+// the backends may be restarting, so retries go on until [Options].Wait has passed.
 func (p *pair) onFailedHandshake(err error) {
 	if rejected, ok := errors.AsType[*wsproto.DisagreedError](err); ok {
 		p.countResponse(rejected.Status)

@@ -42,10 +42,10 @@ func (s *byteStream) onAccepted(r *http1.Response) {
 	s.isBackendGateway, s.isBackendHop = headers.IsFromGateway(r.Headers()), false
 }
 
-// NoteHop implements [session.ByteStream].
+// NoteHop records that the backend is another gateway, which forwards the stream to a TCP server.
 func (s *byteStream) NoteHop() { s.isBackendGateway, s.isBackendHop = true, true }
 
-// IsHop implements [session.ByteStream].
+// IsHop reports whether the backend is another gateway, which forwards the stream to a TCP server.
 func (s *byteStream) IsHop() bool { return s.isBackendHop }
 
 // isInnerEnd reports whether this is the inner gateway: its client is the WebSocket, and its backend speaks TCP. s may be nil.
@@ -61,7 +61,8 @@ func (s *byteStream) isOuterEnd() bool {
 	return s != nil && isBytes(s.p.near) && s.isBackendHop
 }
 
-// passesHalfClose reports whether the backend's replies go on crossing a hop after the client's FIN. s may be nil.
+// passesHalfClose reports whether the TCP stream is tunneled over a WebSocket between two gateways, where replies keep
+// flowing after the client's FIN. s may be nil.
 func (s *byteStream) passesHalfClose() bool { return s.isInnerEnd() || s.isOuterEnd() }
 
 // isGateway reports whether side, which is a WebSocket, leads to another gateway.

@@ -54,7 +54,8 @@ func (p *pair) hasClientClosed() bool {
 // isCutOff reports whether the client has been sent its final close, after which its messages are no longer forwarded.
 func (p *pair) isCutOff() bool { return p.end != nil && p.end.up.state >= delivered }
 
-// ForwardClose implements [session.Pair], as the following methods do.
+// ForwardClose passes a Close frame or FIN received on from to the other side. It reports false if the caller has to
+// answer the close itself.
 func (p *pair) ForwardClose(from session.Channel, code wsproto.Code, reason []byte) bool {
 	switch {
 	case p.near == nil:
@@ -65,8 +66,8 @@ func (p *pair) ForwardClose(from session.Channel, code wsproto.Code, reason []by
 	return p.teardown().forwardBackendClose(code, reason)
 }
 
-// IsAwaited reports whether the other side depends on the answer of slow. That stays true for a backend after the gateway
-// has confirmed the client's close in its place, because the client now relies on the delivery.
+// IsAwaited reports whether the other side depends on slow completing its close. That stays true for a backend after the
+// gateway has acknowledged the client's close on its behalf, because the client then assumes that its messages arrive.
 func (p *pair) IsAwaited(slow session.Channel) bool {
 	switch t := p.end; {
 	case t == nil:
@@ -79,6 +80,7 @@ func (p *pair) IsAwaited(slow session.Channel) bool {
 	}
 }
 
+// StillClosing sends a Pong to the WebSocket that waits for slow to answer its Close frame, so that it does not time out.
 func (p *pair) StillClosing(slow session.Channel) {
 	other := p.near
 	if slow == p.near {
@@ -89,6 +91,8 @@ func (p *pair) StillClosing(slow session.Channel) {
 	}
 }
 
+// AnswerFor acknowledges the other side's close on behalf of slow, which has not answered it. If data may still be
+// flowing, it tells that side to keep waiting instead.
 func (p *pair) AnswerFor(slow session.Channel) {
 	switch t := p.teardown(); {
 	case slow != p.near:
@@ -97,7 +101,8 @@ func (p *pair) AnswerFor(slow session.Channel) {
 		} else {
 			t.confirmClient()
 		}
-		// A backend that is still working looks like one that never stops sending. So it keeps its connection, but not its slot.
+		// A backend that ignores our FIN may still be processing messages, or may never close. So its connection stays open, but
+		// no longer counts against the connection limit.
 		if far := streamOf(slow); far != nil && far.IsLingering() {
 			p.lease.Idle()
 		}
@@ -111,6 +116,8 @@ func (p *pair) AnswerFor(slow session.Channel) {
 	}
 }
 
+// DropHeld stops forwarding the client's messages, discards those buffered for a backend, and cancels any dial or wait for
+// one.
 func (p *pair) DropHeld() {
 	if t := p.teardown(); t.up.state != delivered {
 		t.up.state = failed

@@ -59,7 +59,8 @@ func (u *upload) Read(p []byte) (int, error) {
 
 func (u *upload) idle() time.Duration { return runclock.Since(*u.last.Load()) }
 
-// cancelIfGone cancels a request whose client ends its direction long after the request.
+// cancelIfGone calls cancel if the client's FIN comes more than promptTime after the last read of the request body. Such a
+// client has probably disconnected, not half-closed.
 func (u *upload) cancelIfGone(ctx context.Context, cancel func(), halfClosed <-chan struct{}) {
 	select {
 	case <-halfClosed:

@@ -15,7 +15,8 @@ type Site interface {
 	Visit(v Visit) Visitor
 }
 
-// A Visitor is a [Site]'s state for one request in progress. It receives the events of the client's side.
+// A Visitor is the handler of one HTTP request in progress. It receives the client's events, such as body data or a
+// disconnect.
 type Visitor interface {
 	// Content delivers the next bytes of the request body, in the client's transfer encoding. p is valid only during the
 	// call. whole marks the end of the body, and p may then be empty.
@@ -24,7 +25,8 @@ type Visitor interface {
 	Drained()
 	// Left is called when the client has disconnected or is being disconnected. The visit must not be used afterwards.
 	Left()
-	// Abandoned comes before Left if the visit ends early, and before the access log has its line. visit is nil for a subrequest.
+	// Abandoned is called if the request ends prematurely, before Left and before the access log is written. visit is the
+	// request's session, or nil for a subrequest.
 	Abandoned(visit session.Session)
 	// OutlastsHalfClose reports whether the response may go on indefinitely after the client has half-closed its
 	// connection. If not, the client counts as gone when its FIN comes long after the request, or after 5 s without
@@ -34,7 +36,7 @@ type Visitor interface {
 	HalfClosed()
 	// IsWaiting reports whether the request has yet to reach a backend.
 	IsWaiting() bool
-	// Outcomes returns the recorder for the outcome of a [Visit].Switch, or nil.
+	// Outcomes returns the recorder that tells load balancers whether upgraded connections start successfully, or nil.
 	Outcomes() *outcomes.Recorder
 }
 
@@ -76,8 +78,9 @@ type Requester interface {
 	Attached() Companion
 }
 
-// A Visit is a client's plain HTTP request at a [Site]. It adds what takes a connection: a request body, backpressure,
-// interim responses and upgrades. Stream may take the place of Respond, and Answer ends the visit as End does.
+// A Visit is one HTTP request of a connected client, with the means to respond. To [Requester] it adds a request body,
+// backpressure, interim responses and upgrades. Stream may be called instead of Respond, and Answer completes the request
+// as End does.
 type Visit interface {
 	Requester
 	// Reply returns a response for the site to fill in. It is sent by Answer or when Site.Visit returns, and is valid
@@ -93,8 +96,8 @@ type Visit interface {
 	// Stream sends the head of Reply, as Answer would, for a body of length bytes that follows by Write or SendFile. With a
 	// negative length the server frames the body.
 	Stream(length int64)
-	// Switch responds with 101, and splices the client to server, whose first bytes have been read already. The site gives
-	// up server, and hears of the visit only once more, by Left.
+	// Switch responds with 101, and then relays bytes between the client and the backend connection server, which it takes
+	// ownership of. first has the bytes already read from server. The handler's only further event is Left.
 	Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte)
 	// SendFile sends n bytes of the response body from a file, as [session.Transport].SendFile does. It is unsupported if
 	// the visit has to frame or change the body.
@@ -106,7 +109,7 @@ type Visit interface {
 	CloseWrite()
 	// Over reports whether the site should stop writing until Visitor.Drained is called, as when the client reads slowly.
 	Over() bool
-	// IsYielding reports whether it is Over only until the next turn of the loop, and not because its client is slow.
+	// IsYielding reports whether writing is held up only to let the loop's other connections run, and not by a slow client.
 	IsYielding() bool
 	// Room is the most bytes that should be written now: 0 while Over, and few if the route has a rate or the
 	// HTTP/2 connection is congested.
@@ -121,15 +124,29 @@ type Visit interface {
 // A Companion is a resource that belongs to one client connection, and is closed with it.
 type Companion interface{ Close() }
 
-// NoVisitor is the [Visitor] of a request whose site has nothing in progress. Others embed it for the events that they ignore.
+// NoVisitor is an HTTP request handler that ignores all events. Other handlers embed it for its default methods.
 type NoVisitor struct{}
 
-// Content implements [Visitor], as the following methods do.
-func (NoVisitor) Content([]byte, bool)         {}
-func (NoVisitor) Drained()                     {}
-func (NoVisitor) Left()                        {}
-func (NoVisitor) Abandoned(session.Session)    {}
-func (NoVisitor) IsWaiting() bool              { return false }
+// Content discards bytes of the request body.
+func (NoVisitor) Content([]byte, bool) {}
+
+// Drained ignores that the client's send queue has room again.
+func (NoVisitor) Drained() {}
+
+// Left ignores that the client has disconnected.
+func (NoVisitor) Left() {}
+
+// Abandoned ignores that the request has ended prematurely.
+func (NoVisitor) Abandoned(session.Session) {}
+
+// IsWaiting reports false: the request is not waiting for a backend.
+func (NoVisitor) IsWaiting() bool { return false }
+
+// Outcomes returns nil: the success of upgrades is not recorded for load balancers.
 func (NoVisitor) Outcomes() *outcomes.Recorder { return nil }
-func (NoVisitor) HalfClosed()                  {}
-func (NoVisitor) OutlastsHalfClose() bool      { return false }
+
+// HalfClosed ignores the client's FIN.
+func (NoVisitor) HalfClosed() {}
+
+// OutlastsHalfClose reports false: a client that has sent a FIN may be treated as disconnected.
+func (NoVisitor) OutlastsHalfClose() bool { return false }

@@ -75,14 +75,15 @@ func (s *Conn) AwaitsAnswer() bool {
 // PeerCode returns the code of the Close frame that awaits its answer.
 func (s *Conn) PeerCode() wsproto.Code { return s.closing().Peer.Code }
 
-// IsUnconfirmed implements [session.Dialed].
+// IsUnconfirmed reports whether the peer was sent messages, and has yet to confirm them by answering our Close frame.
 func (s *Conn) IsUnconfirmed() bool { return s.State == session.StateClosing && !s.Out.IsEmpty() }
 
-// HasReceivedAll reports whether a peer has closed its connection in place of an answer to our Close frame. One that may have
-// had a backlog is taken to have crashed instead.
+// HasReceivedAll reports whether the peer answered our Close frame with only a FIN, but can be assumed to have read every
+// message. It is false if messages may have been unread, since the FIN could then mean a crash.
 func (s *Conn) HasReceivedAll() bool { return s.hasBegunClosing() && s.extra.closing.hasAll }
 
-// CloseWrite implements [session.Channel]. The Close frame follows the frame in progress.
+// CloseWrite sends a Close frame after the frame in progress, and keeps delivering the peer's messages. It reports false
+// if we have already begun to close.
 func (s *Conn) CloseWrite(code wsproto.Code, reason string) bool {
 	if s.State != session.StateOpen || s.closing().Own.Code != 0 {
 		return false

@@ -133,8 +133,8 @@ func Deflates(far session.Channel) bool {
 	return s != nil && s.isBackend() && s.extra.dialed.deflates
 }
 
-// DeflateSnapshot is the first version of the snapshot whose readers let a backend compress for a client that has a
-// replay buffer. An earlier release would replay compressed messages as plain ones.
+// DeflateSnapshot is the first snapshot format version that supports a compressing backend together with message replay.
+// An earlier release would replay compressed messages as plain ones.
 const DeflateSnapshot = 5
 
 func (c *compression) release() {

@@ -88,16 +88,32 @@ func (s *Conn) begin(u *session.Upgrade) {
 	s.arm()
 }
 
-// Kind implements [session.Channel], as the following methods do.
-func (s *Conn) Kind() session.Kind            { return session.KindWebSocket }
-func (s *Conn) Connection() session.Transport { return s.t }
-func (s *Conn) Served() any                   { return s.recv.Pair() }
-func (s *Conn) HasBacklog() bool              { return session.IsBehind(s.t) || s.Over() }
-func (s *Conn) IsWaiting() bool               { return s.recv.IsWaiting() }
-func (s *Conn) Evict()                        { s.Close(wsproto.CodeServiceRestart, "") }
-func (s *Conn) Detach(wsproto.Code) bool      { return false }
-func (s *Conn) Link() session.Channel         { return s }
+// Kind returns [session.KindWebSocket].
+func (s *Conn) Kind() session.Kind { return session.KindWebSocket }
 
+// Connection returns the underlying transport.
+func (s *Conn) Connection() session.Transport { return s.t }
+
+// Served returns the proxy's [session.Pair] for this session, or nil if it is not proxied.
+func (s *Conn) Served() any { return s.recv.Pair() }
+
+// HasBacklog reports whether outgoing bytes are queued because the peer reads too slowly.
+func (s *Conn) HasBacklog() bool { return session.IsBehind(s.t) || s.Over() }
+
+// IsWaiting reports whether a reload must postpone moving the session, as while its backend is being dialed.
+func (s *Conn) IsWaiting() bool { return s.recv.IsWaiting() }
+
+// Evict closes the WebSocket with 1012 (service restart), because it cannot survive a binary upgrade.
+func (s *Conn) Evict() { s.Close(wsproto.CodeServiceRestart, "") }
+
+// Detach reports false, because a plain WebSocket cannot be disconnected and resumed later.
+func (s *Conn) Detach(wsproto.Code) bool { return false }
+
+// Link returns the WebSocket that carries the session, which is s itself.
+func (s *Conn) Link() session.Channel { return s }
+
+// Drain sends a Close frame with code for a graceful shutdown, and keeps delivering the peer's messages. It reports false
+// if either side has already begun to close.
 func (s *Conn) Drain(code wsproto.Code) bool {
 	if s.AwaitsAnswer() {
 		return false
@@ -106,6 +122,7 @@ func (s *Conn) Drain(code wsproto.Code) bool {
 	return s.CloseWrite(code, "")
 }
 
+// Describe records in a when the peer was last heard from, and whether its messages are being discarded.
 func (s *Conn) Describe(a *session.About) {
 	a.Heard, a.Fenced = s.Worker().Loop.Now().Add(-s.silence.lasts(s.Worker())), s.Discards()
 }
@@ -262,8 +279,8 @@ func (s *Conn) gather(f *wsproto.Frame, limit int64) bool {
 	return true
 }
 
-// Drained implements [session.Handler]. A peer that could not be pinged has proved that it is
-// alive by reading.
+// Drained is called when the send queue has room again. It sends deferred control frames, and tells the service. If the
+// full queue had blocked a Ping, this counts as the peer's sign of life.
 func (s *Conn) Drained() {
 	s.NoteDrained()
 	s.rate.allowDelayed()
@@ -280,7 +297,7 @@ func (s *Conn) Drained() {
 	}
 }
 
-// Closed implements [session.Handler].
+// Closed reports the end of the connection to the service, frees the buffers, and unregisters the session.
 func (s *Conn) Closed(err error) {
 	s.lose(err)
 	s.release()
@@ -304,7 +321,7 @@ func (s *Conn) ReadsToEnd() {}
 // RemoteAddr implements [session.Channel].
 func (s *Conn) RemoteAddr() netip.AddrPort { return s.t.RemoteAddr() }
 
-// Pause implements [session.Channel].
+// Pause stops reading from the peer, and suspends its inactivity timeout.
 func (s *Conn) Pause() {
 	if s.silence&paused == 0 {
 		s.Pauses()
@@ -317,7 +334,7 @@ func (s *Conn) Pause() {
 	s.t.Pause()
 }
 
-// Resume implements [session.Channel].
+// Resume continues reading after Pause, and restarts the inactivity timeout.
 func (s *Conn) Resume() {
 	if s.silence&paused != 0 {
 		s.rate.allowDelayed()
@@ -327,13 +344,13 @@ func (s *Conn) Resume() {
 	s.t.Resume()
 }
 
-// Over implements [session.Channel].
+// Over reports whether the send queue is above its high-water mark.
 func (s *Conn) Over() bool { return s.t.Over() && s.NoteFull(s.t) }
 
-// SetHighWater implements [session.Channel].
+// SetHighWater sets the size of the send queue, in bytes, above which backpressure applies.
 func (s *Conn) SetHighWater(n int) { s.t.SetHighWater(n) }
 
-// Abort implements [session.Channel].
+// Abort closes the connection at once, without a Close frame, and drops the queued data.
 func (s *Conn) Abort() {
 	s.Ends(session.ByServer)
 	s.t.Abort()

@@ -113,7 +113,7 @@ func (s *Conn) isBackend() bool { return s.extra != nil && s.extra.dialed != nil
 // isHandshaking reports whether the backend has yet to agree to the handshake.
 func (s *Conn) isHandshaking() bool { return s.isBackend() && s.extra.dialed.shake != nil }
 
-// Cause implements [session.Dialed].
+// Cause returns the error that ended this backend connection, or nil after a Close frame or a close by the gateway.
 func (s *Conn) Cause() error { return s.extra.dialed.cause }
 
 // A handshake handles a dialled connection until the backend has answered.
@@ -129,7 +129,7 @@ func (h handshake) Connected() {
 	}
 }
 
-// WasReached implements [session.Dialed].
+// WasReached reports whether the backend accepted the connection, even if the handshake then failed.
 func (s *Conn) WasReached() bool { return s.extra.dialed.reached }
 
 // AwaitsResponse reports whether the backend has accepted the connection, and has yet to respond to the handshake.
@@ -220,7 +220,7 @@ func (h handshake) ends() {
 	}
 }
 
-// EOF implements [session.Handler].
+// EOF fails the handshake, after passing on any partial error response.
 func (h handshake) EOF() {
 	h.ends()
 	h.Conn.EOF()
@@ -229,7 +229,7 @@ func (h handshake) EOF() {
 // CanRepeat tells the transport that the handshake may go to another connection if the backend has not received it.
 func (h handshake) CanRepeat() bool { return true }
 
-// Timeout implements [session.Handler].
+// Timeout fails the handshake, unless no timeout is configured and the request is waiting its turn at a busy backend.
 func (h handshake) Timeout() {
 	if q := h.recv.Pair(); q != nil && h.extra.dialed.ConnectTimeout == 0 && h.WasReached() && h.heldBytes() == nil && q.IsQueued() {
 		const queuePollInterval = time.Second
@@ -240,7 +240,7 @@ func (h handshake) Timeout() {
 	h.Conn.Timeout()
 }
 
-// Closed implements [session.Handler].
+// Closed ends the session, after passing on any partial error response.
 func (h handshake) Closed(err error) {
 	h.ends()
 	h.Conn.Closed(err)
@@ -282,6 +282,7 @@ func (s *Conn) again(to session.DialInfo, d *session.Dialing) {
 // leaving ignores the input of a connection that has sent a redirect, until the next one is dialed.
 type leaving struct{ *Conn }
 
+// Data discards what the backend sends after its redirect.
 func (leaving) Data([]byte) {}
 
 // redialWithoutDeflate repeats the handshake on a new connection. The receiver learns nothing of the first one, and

@@ -145,8 +145,8 @@ func (j inflation) release() {
 	buffers.Put(j.content)
 }
 
-// frame returns the message as a client's frame. In a snapshot it stands before the bytes that the throttle holds, and
-// the next process reads it like them.
+// frame encodes the compressed message as a masked frame. A binary upgrade puts it before the unread input, so that the
+// new process decompresses it from the start.
 func (j inflation) frame() []byte {
 	return append(wsproto.AppendMaskedHeader(nil, j.op, true, true, int64(len(j.message.B)), [4]byte{}), j.message.B...)
 }
@@ -161,7 +161,11 @@ func (s *Conn) postpone(rest []byte) {
 	s.t = s.Postpone(s.t, s, rest)
 }
 
-// IsInflating implements [session.MessageReader], as the following methods do.
-func (s *Conn) IsInflating() bool      { return s.pendingInflation() != nil }
+// IsInflating reports whether a received message is being decompressed, or queued for that.
+func (s *Conn) IsInflating() bool { return s.pendingInflation() != nil }
+
+// Cursor returns the decoder's position in the incoming frames, from which a rate limiter finds message boundaries.
 func (s *Conn) Cursor() wsproto.Cursor { return s.decoder().Cursor() }
-func (s *Conn) NoteHeard()             { s.silence.heard(s.Worker()) }
+
+// NoteHeard restarts the peer's inactivity timeout.
+func (s *Conn) NoteHeard() { s.silence.heard(s.Worker()) }

@@ -57,7 +57,7 @@ type KeptDeflate struct {
 	InFrame bool // The service has sent only a part of a frame. Releases up to 1.7.0 lack this field.
 }
 
-// A KeptExtension is the snapshot of an [extension].
+// A KeptExtension saves the state of KAAZING's ping-pong and idle-timeout WebSocket extensions for a binary upgrade.
 type KeptExtension struct {
 	PingPong           bool
 	Idle               time.Duration
@@ -67,7 +67,8 @@ type KeptExtension struct {
 	Out                wsx.KeptSender
 }
 
-// Keep implements [session.Session].
+// Keep returns a *[KeptWebSocket] snapshot for a binary upgrade, and adds the connection to p. It reports false if the new
+// process cannot take the session over, as during a handshake.
 func (s *Conn) Keep(p session.Passage) (any, bool) {
 	if s.isHandshaking() {
 		return nil, false
@@ -155,7 +156,8 @@ func (c *compression) keep() *KeptDeflate {
 	return k
 }
 
-// Continue restores a client's WebSocket as a session of r.
+// Continue restores a client's WebSocket after a binary upgrade, as a session of the route r. about has its ID and
+// counters, and p supplies the inherited connection.
 func (k *KeptWebSocket) Continue(w *session.Worker, about *session.Kept, r *session.Route, p session.Passage) {
 	p.Continue(k.Transport, func(t session.Transport) session.Handler {
 		s := &Conn{t: t, recv: session.Discard{}}

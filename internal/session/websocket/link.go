@@ -34,16 +34,32 @@ type LinkReceiver interface {
 // DiscardLink is a [LinkReceiver] that ignores all events.
 type DiscardLink struct{ session.Discard }
 
-// Failed implements [LinkReceiver], as the following methods do.
-func (DiscardLink) Failed(session.Channel, error)                           {}
-func (DiscardLink) ReportFault(wsproto.Code)                                {}
-func (DiscardLink) SilenceLimits(*Conn) (_, _ time.Duration)                { return 0, 0 }
+// Failed ignores the loss of the connection.
+func (DiscardLink) Failed(session.Channel, error) {}
+
+// ReportFault sends nothing to a client that has violated the protocol.
+func (DiscardLink) ReportFault(wsproto.Code) {}
+
+// SilenceLimits returns zeros, so an idle client is neither pinged nor timed out.
+func (DiscardLink) SilenceLimits(*Conn) (_, _ time.Duration) { return 0, 0 }
+
+// ForwardClose reports false, so the client's Close frame is echoed at once.
 func (DiscardLink) ForwardClose(session.Channel, wsproto.Code, []byte) bool { return false }
-func (DiscardLink) PingPeer(session.Channel) session.Channel                { return nil }
-func (DiscardLink) Forwarded(session.Channel)                               {}
-func (DiscardLink) ReportProgress(int64)                                    {}
-func (DiscardLink) ClientGone()                                             {}
-func (DiscardLink) AbsentAfter() time.Duration                              { return 0 }
+
+// PingPeer returns nil, so pings are answered and not forwarded.
+func (DiscardLink) PingPeer(session.Channel) session.Channel { return nil }
+
+// Forwarded does nothing, because no control frames are forwarded.
+func (DiscardLink) Forwarded(session.Channel) {}
+
+// ReportProgress sends the client no progress report.
+func (DiscardLink) ReportProgress(int64) {}
+
+// ClientGone ignores the client's idle timeout.
+func (DiscardLink) ClientGone() {}
+
+// AbsentAfter returns 0, so an idle client never counts as absent.
+func (DiscardLink) AbsentAfter() time.Duration { return 0 }
 
 // linkReceiver returns the receiver of a link, and nil for any other WebSocket.
 func (s *Conn) linkReceiver() LinkReceiver {
@@ -73,7 +89,7 @@ func AcceptLink(w *session.Worker, t session.Transport, r *session.Route, deflat
 	return s
 }
 
-// SetLinkReceiver makes recv receive all further events of a link.
+// SetLinkReceiver makes recv receive all further events of s, the current connection of a resumable session.
 func (s *Conn) SetLinkReceiver(recv LinkReceiver) {
 	s.recv = recv
 	if s.inactivity() <= 0 {
@@ -81,7 +97,7 @@ func (s *Conn) SetLinkReceiver(recv LinkReceiver) {
 	}
 }
 
-// ReassignLink gives a link the route and the owners of its session.
+// ReassignLink applies the route, options and rate limits of the resumable session carried to s, its current connection.
 func (s *Conn) ReassignLink(carried session.Session) {
 	w, r, owners := s.Worker(), carried.Route(), session.OwnersOf(carried)
 	if s.Route() != r || len(owners) > 0 {
@@ -103,7 +119,8 @@ func (s *Conn) finishLink(code wsproto.Code, reason []byte, cause error) {
 	}
 }
 
-// ContinueLink continues a link of the old process. It returns nil if the connection is not there.
+// ContinueLink restores the client connection of a resumable session after a binary upgrade, with recv as its receiver. It
+// returns nil if the connection was not inherited.
 func (k *KeptWebSocket) ContinueLink(w *session.Worker, r *session.Route, recv LinkReceiver, p session.Passage) (s *Conn) {
 	p.Continue(k.Transport, func(t session.Transport) session.Handler {
 		s = &Conn{Entry: w.LinkEntry(r), t: t, recv: recv}

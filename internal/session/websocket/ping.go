@@ -49,8 +49,8 @@ func (s *Conn) ownPing() []byte {
 // signOfLife is the payload of a Pong that reports progress. The next gateway does not forward it.
 const signOfLife = ownPingPrefix + "\x00"
 
-// AppendSignOfLife appends a Pong frame that reports progress to one side of a bridged connection, on behalf of the
-// other side.
+// AppendSignOfLife appends to dst an unsolicited Pong frame, which tells the recipient that the other end of a proxied
+// connection is still making progress. The frame is masked if it goes to a backend.
 func AppendSignOfLife(w *session.Worker, dst []byte, to session.Side) []byte {
 	if to == session.ClientSide {
 		return wsproto.AppendFrame(dst, wsproto.OpPong, []byte(signOfLife))
@@ -68,7 +68,8 @@ func ReportFailure(client session.Channel) {
 	}
 }
 
-// HasReportedFailure reports whether the backend is a gateway that has called [ReportFailure].
+// HasReportedFailure reports whether the backend, another gateway, has signaled with a Pong that its Close frame stands
+// for a failure.
 func HasReportedFailure(backend session.Channel) bool {
 	s := Of(backend)
 	return s != nil && s.isBackend() && s.extra.dialed.hasReportedFailure
@@ -130,7 +131,8 @@ func (s *Conn) onPing(f *wsproto.Frame) {
 	s.controlForwarded()
 }
 
-// limitPongWait has the pending Ping of a link answered after pongWait, or at once if its client is absent.
+// limitPongWait makes the gateway answer a Ping that was forwarded to a resumable client: after pongWait, or at once if
+// the client has long been silent.
 func (s *Conn) limitPongWait() {
 	r := s.linkReceiver()
 	if r == nil || r.AbsentAfter() == 0 {
@@ -146,7 +148,8 @@ func (s *Conn) limitPongWait() {
 	}
 }
 
-// answerForLateClient answers the pending Ping of a link. It stays pending, because the client's Pong may be in progress.
+// answerForLateClient answers a backend's Ping on behalf of a slow resumable client. The Ping stays on record, because the
+// client's own Pong may still arrive.
 func (s *Conn) answerForLateClient() {
 	p := s.loop().pendingPings[s]
 	if p.stop != nil {
@@ -238,7 +241,7 @@ func (s *Conn) sendPong(payload []byte) {
 	}
 }
 
-// answerPendingPing answers the latest Ping that was forwarded to s in its place, if s has not.
+// answerPendingPing sends a Pong on behalf of s for the latest unanswered Ping that was forwarded to s.
 func (s *Conn) answerPendingPing() {
 	if p, ok := s.loop().pendingPings[s]; ok {
 		s.forgetPendingPings(p)

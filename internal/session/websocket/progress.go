@@ -30,8 +30,9 @@ func WantsProgress(r *http1.Request) bool {
 	return string(value) == "Y" || bytes.Contains(r.RawQuery, []byte("&.kh=progress"))
 }
 
-// IsUploadReportDue reports whether a read of n bytes at the tick now is to be reported. last is the tick of the read
-// before, and isMidway says that this has ended inside a message.
+// IsUploadReportDue reports whether a client should be told that its upload is still arriving, which happens at most once
+// a second. n is the size of the read at the tick now. last is the tick of the previous read, and isMidway says that it
+// ended inside a message.
 func IsUploadReportDue(last, now uint32, n int, isMidway bool) bool {
 	interval := session.TicksOf(reportInterval)
 	if last/interval == now/interval {
@@ -53,7 +54,8 @@ func SizeToAnnounce(length int64, isFinal bool) int64 {
 	return length
 }
 
-// AppendAnnounced appends the field of a progress report that has the size of the next message, unless that is 0.
+// AppendAnnounced appends a space and next, the size of the next message in bytes, to the progress report dst. It appends
+// nothing if next is 0.
 func AppendAnnounced(dst []byte, next int64) []byte {
 	if next == 0 {
 		return dst
@@ -136,8 +138,8 @@ func (s *Conn) announce(size int64) {
 	}
 }
 
-// announceBurst announces the long messages among the frames of m, and sends all that stands before the last of them. It
-// returns the rest.
+// announceBurst sends the encoded frames of m up to the last long message, and precedes each long message with a report of
+// its size. It returns the frames that are still to be sent.
 func (s *Conn) announceBurst(m *session.Shared, frames []byte) []byte {
 	var cursor wsproto.Cursor
 	sent := 0

@@ -28,7 +28,8 @@ func (s *Conn) applyOptions(r *session.Route) {
 	s.arm()
 }
 
-// Rehome implements [session.Dialed].
+// Rehome gives this backend connection a new receiver and the options d after a reload. A nil d preserves the inactivity
+// timeout.
 func (s *Conn) Rehome(recv session.Receiver, d *session.Dialing, _ session.DialInfo) {
 	if d == nil {
 		d = &session.Dialing{Inactivity: s.extra.dialed.Inactivity}
@@ -40,7 +41,8 @@ func (s *Conn) Rehome(recv session.Receiver, d *session.Dialing, _ session.DialI
 	}
 }
 
-// EvictNow is Evict without waiting for the Close frame of a WebSocket's client: the service is told at once.
+// EvictNow closes a session that cannot survive a binary upgrade. For a WebSocket it tells the service at once, without
+// waiting for the client's Close frame.
 func EvictNow(c session.Session) {
 	session.Evict(c)
 	if s := asConn(c); s != nil {

@@ -221,7 +221,7 @@ func (s *Conn) abortMisframed() {
 	s.t.Abort()
 }
 
-// SendFrames queues a copy of p, which are whole frames of a server.
+// SendFrames queues a copy of p, which must hold complete, unmasked WebSocket frames. It does nothing unless s is open.
 func (s *Conn) SendFrames(p []byte) {
 	if s.State == session.StateOpen {
 		s.write(p)
@@ -233,7 +233,8 @@ func maySignal(s *Conn) bool {
 	return s.State == session.StateOpen && !s.out.inMessage && !isDeflatingFrame(s)
 }
 
-// SendSignal implements [session.Session].
+// SendSignal sends the client a text message of the gateway's own, such as a request to reconnect. It reports false if s
+// is closing, or in the middle of sending a message.
 func (s *Conn) SendSignal(text []byte) bool {
 	if !maySignal(s) {
 		return false
@@ -244,10 +245,11 @@ func (s *Conn) SendSignal(text []byte) bool {
 	return true
 }
 
-// Follows implements [session.Channel].
+// Follows reports whether the client has asked for position markers, with which it can resume a feed after reconnecting.
 func (s *Conn) Follows() bool { return s.extra != nil && s.extra.marks }
 
-// appendMarked appends a burst followed by its marker.
+// appendMarked appends the encoded frames in burst, and then a text message with their position in the feed. A notice
+// precedes them if messages were missed.
 func appendMarked(dst []byte, p *session.Positions, burst []byte) []byte {
 	if p.Gap {
 		text := strconv.AppendInt([]byte("\uf0ffG"+p.Token), p.Away.Milliseconds(), 10)

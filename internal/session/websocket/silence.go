@@ -137,7 +137,7 @@ func (s *Conn) AdvanceHeartbeat(pause time.Duration) {
 	s.arm()
 }
 
-// Timeout implements [session.Handler].
+// Timeout handles the connection's timer. It enforces the handshake, close and inactivity timeouts, and sends keepalives.
 func (s *Conn) Timeout() {
 	limit := s.inactivity()
 	switch {
