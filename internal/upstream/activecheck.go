@@ -15,6 +15,7 @@ const ErrUnhealthy = outage.Unavailable("all backends fail their health checks")
 // A BadResponse is the error of a probe that the server has responded to, but not with success.
 type BadResponse string
 
+// Error returns what was wrong with the response to the health probe.
 func (r BadResponse) Error() string { return string(r) }
 
 // A checkFailure records why an endpoint fails its active health check. Only a successful probe clears it, since a server
@@ -80,7 +81,8 @@ func (b *Backend) failedCheck() (failure *checkFailure) {
 // Up reports whether the backend passes its active check, if it has one, and has not failed since it last worked.
 func (b *Backend) Up() bool { return b.Stats.Up() && b.failedCheck() == nil }
 
-// Figures returns the statistics of the backend, with the result of [Backend.Up].
+// Figures returns a copy of the backend's connection and probe statistics. Its Up field also reflects the active health
+// check.
 func (b *Backend) Figures() outage.Figures {
 	f := b.Stats.Figures()
 	f.Up = b.Up()

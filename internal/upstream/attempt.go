@@ -22,7 +22,7 @@ type Caller interface {
 	Dial()
 	// MayRetry is told of a failure, and reports whether another endpoint may be tried.
 	MayRetry(err error) bool
-	// OnUnserved ends an attempt that has got no connection.
+	// OnUnserved is called when the attempt has finally failed with err, so that the service can reject the client.
 	OnUnserved(err error)
 }
 
@@ -35,7 +35,7 @@ type Attempt struct {
 	Caller Caller
 }
 
-// Start begins with the best endpoint that the lease has not tried.
+// Start picks the best endpoint that the client has not tried and dials it, or queues the client if none is free.
 func (a Attempt) Start() { a.Continue(a.Lease.Acquire()) }
 
 // StartLate is like Start, but first moves the lease to the current pool, in case the configuration has been reloaded
@@ -48,8 +48,8 @@ func (a Attempt) StartLate() {
 	}
 }
 
-// Continue passes err, the result of acquiring the lease, to [Caller.OnAcquired], and then calls Proceed unless the caller
-// declines.
+// Continue resumes the attempt after an endpoint has been picked (err is nil) or not. It passes err to [Caller.OnAcquired],
+// and unless that returns false, dials, queues the client or gives up.
 func (a Attempt) Continue(err error) {
 	if a.Caller.OnAcquired(err) {
 		a.Proceed(err)
@@ -70,7 +70,8 @@ func (a Attempt) Proceed(err error) {
 	}
 }
 
-// Wait joins the wait queue, even if an endpoint is free.
+// Wait queues the client for an endpoint, even if one is free. If the client is unwilling to wait, the attempt fails with
+// [ErrBusy].
 func (a Attempt) Wait() {
 	if deadline, waits := a.Caller.BeginWait(); waits {
 		a.Lease.Wait(deadline, a.Loop.Post, a.Continue)
@@ -79,7 +80,7 @@ func (a Attempt) Wait() {
 	}
 }
 
-// A Failure says what a failed dial shows about its endpoint.
+// A Failure classifies a failed dial. It decides whether the endpoint is marked down, or only skipped for this client.
 type Failure uint8
 
 // The kinds of dial failure.
@@ -124,8 +125,9 @@ func (a Attempt) Fail(f Failure, err error) {
 	a.Continue(err)
 }
 
-// DialInfo returns the parameters for dialing the leased endpoint. direct is the network path to use unless the endpoint
-// is relayed. The result holds a place in the pacer's window, so the caller must dial exactly once with it.
+// DialInfo returns the parameters for dialing the leased endpoint. direct is the network path to use unless the connection
+// goes through another gateway. The result already counts against the limit on concurrent connects, so the caller must dial
+// exactly once with it.
 func (l *Lease) DialInfo(direct session.Path) session.DialInfo {
 	if r := l.endpoint.relay; r != nil {
 		return session.DialInfo{Addr: r.Via, Path: r.Path}
@@ -136,8 +138,8 @@ func (l *Lease) DialInfo(direct session.Path) session.DialInfo {
 // A DialFunc connects the endpoint of a lease for a goroutine that may block.
 type DialFunc func(ctx context.Context, l *Lease) (net.Conn, error)
 
-// Connect is an [Attempt] for a goroutine that may block, which waits for an endpoint until the deadline. Without an error,
-// the caller must release the lease.
+// Connect blocks until it has connected to a backend. It picks an endpoint, waiting until the deadline if none is free,
+// calls dial, and tries the next endpoint after a failure. After a success, the caller must release the lease.
 func (l *Lease) Connect(ctx context.Context, deadline time.Time, dial DialFunc) (net.Conn, error) {
 	for {
 		if err := l.AcquireContext(ctx, deadline); err != nil {

@@ -122,7 +122,8 @@ func (b *Backend) Check(ctx context.Context, timeout time.Duration) (failures ma
 // ends. Probes that outlast ctx still count. It returns nil if the backend is up then, or if no probe can tell.
 func (b *Backend) Recheck(ctx context.Context) error { return b.recheck(ctx, b.endpoints(), b.Up) }
 
-// Recheck is [Backend.Recheck] for one address.
+// Recheck probes this address at once, whatever its backoff, and waits for the result until ctx ends. It returns nil if the
+// address is up, or if no probe can tell.
 func (e *Endpoint) Recheck(ctx context.Context) error {
 	return e.Backend.recheck(ctx, []*Endpoint{e}, e.Up)
 }
@@ -144,7 +145,7 @@ func (b *Backend) recheck(ctx context.Context, endpoints []*Endpoint, isUp func(
 				return nil
 			}
 		case <-ctx.Done():
-			if isUp() { // the probe may have met a long poll
+			if isUp() { // the probed URL may be a long poll, so a timeout is no failure
 				return nil
 			}
 			return ErrNoResponse

@@ -48,7 +48,7 @@ type history struct {
 // idleInterval is how long a backend may go without a client before it is probed; see probesWhenIdle.
 const idleInterval = 10 * time.Second
 
-// Health returns the result of the latest [Backend.Evaluate].
+// Health returns whether the backend is down, flapping, failing or slow, and why, as of the latest [Backend.Evaluate].
 func (b *BackendState) Health() Health { return b.history.current() }
 
 // Health returns the condition of this address alone, as of the latest [Backend.Evaluate].
@@ -68,8 +68,8 @@ func (b *Backend) Excuse(until time.Time) {
 	b.history.excusedUntil = until
 }
 
-// Evaluate updates the [Health] of the backend and of its addresses from their statistics, and requests a probe where
-// those are inconclusive. The owner of the pool calls it about once a second.
+// Evaluate updates the [Health] of the backend and of its addresses from their statistics, and requests a probe where those
+// are inconclusive. Call it about once a second.
 func (b *Backend) Evaluate(now time.Time) {
 	var s share
 	if b.pool != nil {
@@ -128,7 +128,7 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 		return noRequest
 	}
 	isFirst, used := h.lastUsed.IsZero(), h.window.Look(now, totals)
-	if isFirst && !stats.Up && failure == nil { // the previous process saw it fail
+	if isFirst && !stats.Up && failure == nil { // the failure dates from before a binary upgrade
 		h.window.Add(outage.Sample{At: now, Failed: 1})
 	}
 	if isFirst || used {

@@ -6,8 +6,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
-// A TCP client that has sent data stays in the queue when it closes. It may only have half-closed, or expect no reply, and
-// its data has to be delivered. It counts as a departure only if it has closed late, and then resets the backend's reply.
+// A TCP client that has sent data stays in the wait queue when it closes. It may only have half-closed, or expect no reply,
+// and its data has to be delivered. It counts as having timed out only if it has closed late, and then resets the backend's
+// reply.
 
 // HasWaited reports whether the client has been in the wait queue, and has no connection yet.
 func (l *Lease) HasWaited() bool { return l.retry != nil && !l.retry.deadline.IsZero() }
@@ -55,10 +56,12 @@ func (q *waitQueue) extendWait(w *waiter) bool {
 	return true
 }
 
-// Replied records the first reply of a TCP backend to a client that has waited.
+// Replied records the first reply of a TCP backend to a client that was queued. The rate of replies tells the wait queue
+// whether a backend that was frozen has caught up.
 func (l *Lease) Replied() { l.pool.queue.noteResponse(&l.endpoint.pacer) }
 
-// ReplyWasted records that a client had left when the backend replied.
+// ReplyWasted records that a TCP client had disconnected before the backend replied. That is a sign of overload, which makes
+// a long wait queue serve its newest clients first.
 func (l *Lease) ReplyWasted() {
 	q := &l.pool.queue
 	q.mu.Lock()
@@ -67,7 +70,7 @@ func (l *Lease) ReplyWasted() {
 	q.patience.GiveUp(overload.MaxDelay)
 }
 
-// noteDeparture records that a client has given up at a backend.
+// noteDeparture records that a client has disconnected while waiting for a backend's response, which is a sign of overload.
 func (q *waitQueue) noteDeparture() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

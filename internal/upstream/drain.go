@@ -27,7 +27,7 @@ func (b *Backend) SetDrains(drains Drains) (changed bool) {
 			e.beginSlowStart()
 		}
 		if names := b.pool.o.Resolver; names != nil && !e.Drained() && drains.cover(e.Addr) {
-			names.Unreachable(e.Addr.Addr()) // its successor may be in DNS soon, and no failure will prompt a lookup
+			names.Unreachable(e.Addr.Addr()) // force a DNS lookup: a replacement server may be listed soon
 		}
 	}
 	b.drains.Store(&drains)
@@ -67,8 +67,8 @@ func (d Drains) cover(addr netip.AddrPort) bool {
 // Drained reports whether an operator has taken the whole backend out of rotation.
 func (b *BackendState) Drained() bool { return b.currentDrains().cover(netip.AddrPort{}) }
 
-// Drained reports whether an operator has taken the endpoint, or its whole backend, out of rotation, or whether it
-// is a relayed endpoint that is no longer needed.
+// Drained reports whether an operator has taken the endpoint, or its whole backend, out of rotation. An endpoint that is
+// reached through another gateway also counts as drained once that route is withdrawn.
 func (e *Endpoint) Drained() bool {
 	if e.IsRelayed() && e.relay.retired.Load() {
 		return true
@@ -93,10 +93,10 @@ func (e *Endpoint) KeepsSessions() (until time.Time, ok bool) {
 	return until, until.IsZero() || time.Now().Before(until)
 }
 
-// PinnedRequests returns how many leases pinned sessions have taken on e while it was drained.
+// PinnedRequests returns how many requests of sticky sessions were routed to e while it was drained.
 func (e *Endpoint) PinnedRequests() uint64 { return e.pinnedRequests.Load() }
 
-// outlastsDrain reports whether the client may use e although that is drained.
+// outlastsDrain reports whether the client has a sticky session on the drained endpoint e, and may still be routed there.
 func (l *Lease) outlastsDrain(e *Endpoint) bool {
 	if l.pin != e.id || l.newSession {
 		return false
@@ -105,7 +105,8 @@ func (l *Lease) outlastsDrain(e *Endpoint) bool {
 	return ok
 }
 
-// A Leaseholder is the part of a service that holds the lease of one client.
+// A Leaseholder is a connection handler that exposes its client's [Lease], so that callers can tell which backend the client
+// uses.
 type Leaseholder interface{ Lease() *Lease }
 
 // leaseOf returns the lease of a [Leaseholder], and nil for anything else.
@@ -116,8 +117,8 @@ func leaseOf(client any) *Lease {
 	return nil
 }
 
-// MustLeave reports whether client is a [Leaseholder] that uses the backend at addr, or at any address if that is zero,
-// and has no pinned session that may stay. It must be called on the client's event loop.
+// MustLeave reports whether draining this backend's address addr (all addresses if zero) has to move client, a connection
+// handler: it uses that address, and has no sticky session that may stay. It must be called on the client's event loop.
 func (b *BackendState) MustLeave(client any, addr netip.AddrPort) bool {
 	l := leaseOf(client)
 	if l == nil {

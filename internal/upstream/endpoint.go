@@ -56,7 +56,7 @@ const (
 	minSlowStart  = 0.05
 	// rateBurst is how far leases may run ahead of the rate limit.
 	rateBurst = 100 * time.Millisecond
-	// turnUnit is what a lease adds to the turn of an endpoint of weight 1.
+	// turnUnit is how far each pick advances the round-robin counter (turn) of an endpoint of weight 1.
 	turnUnit = 1 << 20
 )
 
@@ -86,10 +86,12 @@ func (e *Endpoint) setDown(down bool) {
 	e.rerank()
 }
 
-// ViewLeases returns how many of the endpoint's leases belong to the pool's [View].
+// ViewLeases returns how many of the endpoint's clients come through a proxy service, which decodes WebSocket frames; see
+// [View].
 func (e *Endpoint) ViewLeases() int { return slots(e.leases.Load()).framed() }
 
-// ReserveIdle counts an idle connection, and reports false if limit are counted already.
+// ReserveIdle counts one more idle keep-alive connection to e. It reports false, and counts nothing, if e has limit of them
+// already.
 func (e *Endpoint) ReserveIdle(limit int) bool {
 	fits := e.idle.Add(1) <= int64(limit)
 	if !fits {
@@ -98,7 +100,7 @@ func (e *Endpoint) ReserveIdle(limit int) bool {
 	return fits
 }
 
-// ReleaseIdle undoes a successful [Endpoint.ReserveIdle].
+// ReleaseIdle decrements the count of idle keep-alive connections to e, when one is reused or closed.
 func (e *Endpoint) ReleaseIdle() { e.idle.Add(-1) }
 
 // isIn reports whether list has e, or the same endpoint of another pool.

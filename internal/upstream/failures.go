@@ -27,7 +27,7 @@ type failureTable [3][len(causes)]struct {
 	latest atomic.Pointer[error]
 }
 
-// Count counts a response that err has caused. It ignores other statuses, and f may be nil.
+// Count counts a 502, 503 or 504 response under the cause of err. It ignores other statuses, and f may be nil.
 func (f *Failures) Count(status int, err error) {
 	if i := status - http.StatusBadGateway; f != nil && err != nil && i >= 0 && i < len(failureTable{}) {
 		if f.table.Load() == nil {

@@ -10,10 +10,11 @@ import (
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
-// The pacer of an endpoint also limits its unanswered WebSocket handshakes; see [pacing.Handshakes]. A lease takes a place
-// there together with its slot, and returns it with the response.
+// Each endpoint limits how many WebSocket handshakes may await their response; see [pacing.Handshakes]. A lease counts
+// against that limit from when its endpoint is picked until the response arrives.
 
-// ExpectHandshake says that the lease is for the WebSocket handshake of client, until [Lease.Responded].
+// ExpectHandshake marks the lease as carrying a WebSocket handshake from the IP address client. It is then subject to the
+// endpoint's limit on unanswered handshakes, until [Lease.Responded].
 func (l *Lease) ExpectHandshake(client netip.Addr) {
 	r := l.retryState()
 	r.isHandshake, r.client = true, client
@@ -30,15 +31,16 @@ func (l *Lease) ExpectSubrequest(client netip.Addr) {
 
 func (l *Lease) isSubrequest() bool { return l.retry != nil && l.retry.isSubrequest }
 
-// ExpectHandover says that the handshake is for an established session that has lost its backend.
+// ExpectHandover marks the lease as reconnecting an established WebSocket session that has lost its backend. Such leases are
+// queued separately, so that a crowd of new clients cannot starve them.
 func (l *Lease) ExpectHandover() { l.retryState().isHandover = true }
 
 func (l *Lease) isHandshake() bool { return l.retry != nil && l.retry.isHandshake }
 
-// isHeldBack reports whether l has met a limit on unanswered handshakes.
+// isHeldBack reports whether l has found an endpoint at its limit on unanswered WebSocket handshakes.
 func (l *Lease) isHeldBack() bool { return l.retry != nil && !l.retry.heldBackAt.IsZero() }
 
-// handshake returns the place that l holds, or nil.
+// handshake returns the entry that counts l among its endpoint's unanswered handshakes, or nil.
 func (l *Lease) handshake() *pacing.Handshake {
 	if l.retry == nil {
 		return nil
@@ -54,7 +56,8 @@ func (l *Lease) handshakeLimit() pacing.Limit {
 	return limit
 }
 
-// holdsBack reports whether l is for a handshake that e has no place for.
+// holdsBack reports whether l is for a handshake and e is at its limit on unanswered ones. If so, it records when l was
+// first delayed.
 func (e *Endpoint) holdsBack(l *Lease) bool {
 	if !l.isHandshake() || !e.pacer.Handshakes.IsFull(l.retry.client, l.handshakeLimit()) {
 		return false
@@ -66,7 +69,8 @@ func (e *Endpoint) holdsBack(l *Lease) bool {
 	return true
 }
 
-// reserveHandshake takes a place if l is for a handshake, and reports false if there is none.
+// reserveHandshake counts l against e's limit on unanswered handshakes, if that applies, and reports false if the limit is
+// reached.
 func (e *Endpoint) reserveHandshake(l *Lease) bool {
 	isUnlimited := l.pool.o.Unpaced && l.pool.o.Handshakes == 0
 	if !l.isHandshake() || isUnlimited {
@@ -76,7 +80,7 @@ func (e *Endpoint) reserveHandshake(l *Lease) bool {
 	return l.retry.handshake != nil
 }
 
-// cancelHandshake returns the place of l, and reports whether it had one.
+// cancelHandshake stops counting l as an unanswered handshake, and reports whether it was counted.
 func (l *Lease) cancelHandshake() bool {
 	h := l.handshake()
 	if h != nil {
@@ -86,7 +90,7 @@ func (l *Lease) cancelHandshake() bool {
 	return h != nil
 }
 
-// endHandshake gives the place of l to a waiting client.
+// endHandshake stops counting l as an unanswered handshake, and lets a queued client start its own.
 func (l *Lease) endHandshake() {
 	hadPlace := l.cancelHandshake()
 	if !hadPlace {
@@ -97,7 +101,8 @@ func (l *Lease) endHandshake() {
 	}
 }
 
-// Abandon records that the client has left a request that the backend has received. If it reports true, the caller must
+// Abandon records that the client has disconnected after its request was sent. It reports whether the backend connection
+// should stay open until the response, to track the backend's load. If so, the caller must
 // pass the connection to [Lease.Linger].
 func (l *Lease) Abandon() (lingers bool) {
 	if l.pool.Waiting() > 0 {
@@ -127,14 +132,14 @@ func (l *Lease) MayReuse() bool {
 	return pending <= 1 && l.pool.Waiting() == 0
 }
 
-// HeldBack returns when handshakes have last had to wait for e.
+// HeldBack returns the latest period in which clients had to wait because e had too many unanswered WebSocket handshakes.
 func (e *Endpoint) HeldBack() pacing.Period {
 	full, _ := e.pacer.Handshakes.Status()
 	return full
 }
 
-// ClientLeft records whether the client of a finished session left without a reply to its first message; see
-// [pacing.FirstMessages].
+// ClientLeft is called with a client's session when that ends. If the client was still waiting for the reply to its first
+// message, the wait is recorded for the overload alarm; see [pacing.FirstMessages].
 func (l *Lease) ClientLeft(client any) {
 	if waited := session.WaitedForFirstReply(client); waited > 0 {
 		l.pool.firstMessages.Unanswered(waited)
@@ -153,14 +158,16 @@ type abandonedHandshake struct {
 	head  []byte
 }
 
-// Linger takes over t, the connection of an abandoned handshake, and what l holds. head is the response so far.
+// Linger keeps the backend connection t open after its client has left, until the backend answers the WebSocket handshake or
+// is no longer expected to. It takes ownership of t and of the lease, and resets l. head is the part of the response that
+// has arrived.
 func (l *Lease) Linger(t session.Transport, head []byte) {
 	t.SetHandler(&abandonedHandshake{t: t, lease: *l, head: head})
 	t.SetTimeout(time.Second)
 	*l = l.pool.NewLease(l.Request())
 }
 
-// Data implements [session.Handler], as the following methods do.
+// Data buffers the backend's response until its head is complete, then records the status and aborts the connection.
 func (a *abandonedHandshake) Data(p []byte) {
 	var r http1.Response
 	a.head = append(a.head, p...)
@@ -174,6 +181,7 @@ func (a *abandonedHandshake) Data(p []byte) {
 	a.end()
 }
 
+// Timeout waits another second if the backend is still likely to respond, and otherwise aborts the connection.
 func (a *abandonedHandshake) Timeout() {
 	if a.lease.awaitsResponse() {
 		a.t.SetTimeout(time.Second)
@@ -182,12 +190,17 @@ func (a *abandonedHandshake) Timeout() {
 	}
 }
 
-func (a *abandonedHandshake) Drained()     {}
-func (a *abandonedHandshake) EOF()         { a.end() }
+// Drained ignores that the write buffer has emptied, since there is nothing more to send.
+func (a *abandonedHandshake) Drained() {}
+
+// EOF aborts the connection, which the backend has closed without a response.
+func (a *abandonedHandshake) EOF() { a.end() }
+
+// Closed releases the lease, so that the connection no longer counts against the backend's limits.
 func (a *abandonedHandshake) Closed(error) { a.lease.Release() }
 
-// CanRepeat lets the transport give the connection up if the backend's listen queue has dropped the handshake. Otherwise
-// new connections would be held back until the kernel has delivered what nobody waits for.
+// CanRepeat returns true, so that the transport aborts the connection if the backend's full listen queue has dropped the
+// request. Otherwise new connections would be delayed until the kernel has retransmitted a request whose client has left.
 func (a *abandonedHandshake) CanRepeat() bool { return true }
 
 func (a *abandonedHandshake) end() {

@@ -283,7 +283,8 @@ func (h *healthChecker) startProbes() (sleep time.Duration) {
 	return sleep
 }
 
-// probe probes e and records and returns the result. generation and why are those of its probeState at the start.
+// probe runs one health check of e, and records and returns the result. why is the reason for the check. generation is
+// e.probe.generation at its start: if that has changed, e has failed again meanwhile, and a success does not mark it up.
 func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) error {
 	began := time.Now()
 	ctx, cancel := runclock.WithTimeout(h.ctx, probeTimeout)

@@ -16,7 +16,7 @@ type index struct {
 	ranking   *ranking
 }
 
-// newIndex returns nil for a small pool.
+// newIndex builds the lookup tables for the endpoints of r. It returns nil for a small pool, where a scan is faster.
 func newIndex(r *resolution, policy Policy) *index {
 	if len(r.endpoints) < minIndexed {
 		return nil
@@ -101,7 +101,7 @@ type Set struct {
 	states map[*endpointState]bool // nil while the list is short
 }
 
-// SetOf returns the set of list. It allocates only for a long one.
+// SetOf returns a set of the endpoints in list, which it retains. It allocates only for a long list.
 func SetOf(list []*Endpoint) Set {
 	s := Set{list: slices.Clip(list)}
 	if len(list) >= minIndexed {

@@ -77,7 +77,7 @@ func (n *lane) delay() time.Duration {
 	return 0
 }
 
-// isMixed reports whether the lane has waiters both with and without Request.Framed.
+// isMixed reports whether the lane has clients of both a proxy service (Request.Framed) and an http.proxy.
 func (n *lane) isMixed() bool { return n.framed > 0 && n.framed < n.waiters.Len() }
 
 func waiterAt(e *list.Element) *waiter {
@@ -93,8 +93,8 @@ type cursor struct {
 	step func(*list.Element) *list.Element
 }
 
-// next returns the next waiter, or nil at the end. It also stops at a waiter that is blocked by [Pool.AwaitReview], so
-// that nobody overtakes it.
+// next returns the next waiter, or nil at the end. It also stops at a waiter that a configuration reload has yet to
+// re-admit, so that nobody overtakes it.
 func (c *cursor) next() *waiter {
 	w := waiterAt(c.at)
 	if w == nil || w.lease.awaitsReview() {

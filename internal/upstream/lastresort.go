@@ -63,7 +63,8 @@ func (l *Lease) waitsForLastResort() bool {
 	if l.isPaced() || l.isHeldBack() { // the pacer fills up only while the backend takes connections
 		return true
 	}
-	// An endpoint that fails an active check may be full of clients that it serves. Any other is full of dials that hang.
+	// Waiting helps only with active health checks, where an endpoint that is down may still serve clients and free their slots.
+	// Without them, its slots are taken by dials that hang.
 	return l.pool.o.ActiveChecks && l.Err() == nil
 }
 
@@ -71,8 +72,10 @@ func (l *Lease) waitsForLastResort() bool {
 // idle connections open. The server is running, but may be broken, or serve only other paths.
 type DroppedProbe struct{ Err error }
 
+// Error returns the message of the underlying connection error.
 func (d DroppedProbe) Error() string { return d.Err.Error() }
 
+// Unwrap returns the underlying connection error.
 func (d DroppedProbe) Unwrap() error { return d.Err }
 
 // toleratesProbe reports whether e stays in rotation although its probe has failed with err. The last usable endpoint

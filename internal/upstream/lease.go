@@ -93,12 +93,12 @@ func (l *Lease) retryState() *retryState {
 	return l.retry
 }
 
-// NewLease returns a lease that holds nothing yet.
+// NewLease returns a lease for a client with the routing parameters r. It has no endpoint until [Lease.Acquire] picks one.
 func (p *Pool) NewLease(r Request) Lease {
 	return Lease{pool: p, key: r.Key, pin: r.Pin, newSession: r.NewSession, healthyOnly: r.HealthyOnly, framed: r.Framed}
 }
 
-// Request returns the [Request] that the lease was created with.
+// Request returns the client's routing parameters, such as its hash key and the endpoint of its sticky session.
 func (l *Lease) Request() Request {
 	return Request{Key: l.key, Pin: l.pin, NewSession: l.newSession, HealthyOnly: l.healthyOnly, Framed: l.framed}
 }
@@ -109,7 +109,7 @@ func (l *Lease) AllowDown() { l.healthyOnly = false }
 // Endpoint returns the endpoint that was acquired last, even after its release, or nil.
 func (l *Lease) Endpoint() *Endpoint { return l.endpoint }
 
-// Backend returns the backend of [Lease.Endpoint], which must not be nil.
+// Backend returns the backend that was last picked for the client. It panics if none has been.
 func (l *Lease) Backend() *Backend { return l.endpoint.Backend }
 
 // Err returns why the lease has no connection: the error of its latest attempt or of its wait, or nil.
@@ -239,7 +239,8 @@ func (l *Lease) Connected(elapsed time.Duration) {
 	l.holdConn()
 }
 
-// Restore counts a connection to a backend at addr that the process has inherited in an upgrade. It ignores health and limits.
+// Restore attaches the lease to a connection that has survived a binary upgrade, and counts it at the address addr of the
+// backend uri. It ignores health and limits.
 func (l *Lease) Restore(uri string, addr netip.AddrPort) {
 	l.restoreAt(l.pool.lookupInherited(uri, addr))
 }
@@ -381,7 +382,8 @@ func (l *Lease) endAttempt(o outcome) {
 	}
 }
 
-// CountUnserved counts a client that is turned away with err, an error of Acquire or Wait, in the outage log.
+// CountUnserved counts a rejected client in the backend's outage log. err is the error of Acquire or Wait that caused the
+// rejection.
 func (l *Lease) CountUnserved(err error) {
 	switch {
 	case errors.Is(err, ErrDrained), errors.Is(err, ErrUnhealthy): // the operator has asked for these refusals

@@ -17,7 +17,7 @@ const framedShift = 32
 func (s slots) all() int    { return int(int32(s)) }
 func (s slots) framed() int { return int(s >> framedShift) }
 
-// slot returns what the lease adds to the slots of its endpoint.
+// slot returns the increment by which l is counted in its endpoint's packed lease counters; see [slots].
 func (l *Lease) slot() int64 {
 	if l.framed {
 		return 1<<framedShift + 1
@@ -39,7 +39,7 @@ func (l *Lease) isAtMaximum(s slots) bool {
 	}
 }
 
-// rateClock holds the time at which the rate limit allows the next lease of the kind of l, in monotonic nanoseconds.
+// rateClock returns the variable that holds when e's rate limit next admits a client like l, in monotonic nanoseconds.
 func (e *Endpoint) rateClock(l *Lease) *atomic.Int64 {
 	if l.framed && l.pool.view.SeparateLimits {
 		return &e.nextViewLease
@@ -47,7 +47,8 @@ func (e *Endpoint) rateClock(l *Lease) *atomic.Int64 {
 	return &e.nextLease
 }
 
-// isFull reports whether the endpoint is at a limit for l, or its pacer has no place.
+// isFull reports whether e cannot take l now, because of its limit on connections, rate, concurrent connects or unanswered
+// handshakes.
 func (e *Endpoint) isFull(l *Lease) bool {
 	return e.isAtLimit(l) || e.isWindowFull(l) || e.holdsBack(l)
 }

@@ -18,8 +18,8 @@ import (
 // MaxDNSRetention is how long the resolver remembers an omitted address.
 const MaxDNSRetention = 10 * time.Minute
 
-// deadTime is how long a failed address is reported as down while partial answers omit it. After several answers
-// without it, it has more likely been removed.
+// deadTime is how long an address that is down keeps its alarm while it is missing from DNS answers that seem incomplete.
+// After several answers without it, it has more likely been removed.
 const deadTime = 2 * time.Minute
 
 // addresses returns what the latest DNS answer for b lists, and what it omits. Entries may repeat, and the first counts.

@@ -13,16 +13,17 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// Each endpoint has a [pacing.Pacer], whose window limits the connections that the backend has not acknowledged. A lease
-// knows nothing of that until it has to dial, since a request may find an idle connection. Once it has found a window
-// full, or its connection was dropped, it is paced: an endpoint with a full window is then full for it, as one at its
-// maximum is. It takes another endpoint that has room, or else waits in the pool's queue. But an endpoint that fails every
-// client at once always has room, so while the pool has one, the lease waits for the endpoint that the policy has chosen.
+// Each endpoint has a [pacing.Pacer], which limits concurrent connects (the window) while the backend's listen queue
+// overflows. A lease ignores that limit until it has to dial, since a request may find an idle connection. It becomes
+// "paced" once it finds a window full or its connect is dropped. It then takes an endpoint whose window has room, or else
+// waits in the pool's queue. But an endpoint that fails every client at once always has room, so while the pool has one, the
+// lease waits for the endpoint first picked for it.
 
-// isPaced reports whether the windows of the endpoints limit l.
+// isPaced reports whether l has run into an overflowing listen queue, and so must obey each endpoint's limit on concurrent
+// connects.
 func (l *Lease) isPaced() bool { return l.retry != nil && !l.retry.pacedSince.IsZero() }
 
-// beginPacing makes l a paced lease whose wait began at since.
+// beginPacing subjects l to the endpoints' limits on concurrent connects. since is when its client began to wait.
 func (l *Lease) beginPacing(since time.Time) {
 	if !l.isPaced() {
 		l.retryState().pacedSince = since
@@ -33,8 +34,9 @@ func (l *Lease) beginPacing(since time.Time) {
 	}
 }
 
-// keptEndpoint returns the endpoint that the policy has chosen for a paced lease, or nil if the policy is to choose again.
-// The choice holds for as long as a dial without pacing would, provided that the endpoint can take the client.
+// keptEndpoint returns the endpoint that was picked for l before its connect was throttled, or nil if l should pick again.
+// The first pick holds for up to one connect timeout, and only while some endpoint returns 5xx errors and would otherwise
+// attract every waiter.
 func (l *Lease) keptEndpoint() *Endpoint {
 	if l.retry == nil || l.retry.chosen == nil {
 		return nil
@@ -71,8 +73,8 @@ func (l *Lease) hasWaitedConnectTimeout() bool {
 	return time.Since(l.retry.pacedSince) >= l.pool.connectTimeout
 }
 
-// hasWindow reports whether pacing applies to e. Relayed connections are paced by the relaying member instead. A Unix
-// socket is paced even with Options.Unpaced, since the kernel does not retry its connects.
+// hasWindow reports whether concurrent connects to e may be limited. If they go through another gateway, that one limits
+// them. A Unix socket is limited even with Options.Unpaced, since the kernel does not retry its connects.
 func (e *Endpoint) hasWindow() bool {
 	if e.IsRelayed() {
 		return false
@@ -80,14 +82,14 @@ func (e *Endpoint) hasWindow() bool {
 	return !e.Backend.pool.active.Load().o.Unpaced || unixsock.Is(e.Addr)
 }
 
-// isWindowFull reports whether l is paced, and may not connect to e now.
+// isWindowFull reports whether l is being throttled, and e is at its limit on concurrent connects.
 func (e *Endpoint) isWindowFull(l *Lease) bool {
 	return l.isPaced() && e.hasWindow() && e.pacer.IsFull()
 }
 
-// awaitsWindow reports whether l waits for the window of the endpoint that the policy prefers, rather than take another. A
-// sticky client does. With InOrder, the next endpoint may be a standby, which gets only the clients that have waited for
-// as long as it takes a connection to fail.
+// awaitsWindow reports whether l should wait, rather than go elsewhere, when its preferred endpoint is at its limit on
+// concurrent connects. A sticky client waits. With InOrder, the next endpoint may be a standby, so a client waits for one
+// connect timeout first.
 func (l *Lease) awaitsWindow(policy Policy) bool {
 	if !l.isPaced() {
 		return false
@@ -98,7 +100,7 @@ func (l *Lease) awaitsWindow(policy Policy) bool {
 	return policy == Hash
 }
 
-// reservePlace takes a place in the window of e if l is paced, and reports false if there is none.
+// reservePlace reserves one of e's concurrent connects if l is being throttled, and reports false if all are in use.
 func (e *Endpoint) reservePlace(l *Lease) bool {
 	if !l.isPaced() || !e.hasWindow() {
 		return true
@@ -110,7 +112,7 @@ func (e *Endpoint) reservePlace(l *Lease) bool {
 	return true
 }
 
-// cancelPlace returns a place that l has reserved and not used.
+// cancelPlace cancels the connect that l has reserved with its endpoint's pacer, if it has not dialed.
 func (l *Lease) cancelPlace() {
 	if r := l.retry; r != nil && r.place != nil {
 		place := r.place
@@ -119,7 +121,8 @@ func (l *Lease) cancelPlace() {
 	}
 }
 
-// mayDial reports whether l may connect to its endpoint now. If not, it is paced from now on, and has to acquire again.
+// mayDial reports whether the endpoint's limit on concurrent connects lets l dial now. If not, l is throttled from now on,
+// and has to acquire an endpoint again.
 func (l *Lease) mayDial() bool {
 	hasPlace := l.retry != nil && l.retry.place != nil
 	if hasPlace || !l.endpoint.hasWindow() || !l.endpoint.pacer.IsFull() {
@@ -130,7 +133,7 @@ func (l *Lease) mayDial() bool {
 	return false
 }
 
-// ticket gives the dial of l its place in the window.
+// ticket counts the next dial of l among the endpoint's concurrent connects, using its reservation if it has one.
 func (l *Lease) ticket() pacing.Ticket {
 	r := cmp.Or(l.retry, &retryState{})
 	var reserved time.Time
@@ -144,14 +147,15 @@ func (l *Lease) ticket() pacing.Ticket {
 	return t
 }
 
-// IsDropped reports whether err has ended a connection that the backend's listen queue had no room for. [Attempt.Fail]
-// has its client wait.
+// IsDropped reports whether err means that the backend's full listen queue has dropped a connection. The client should then
+// wait and redial rather than fail.
 func IsDropped(err error) bool {
 	_, ok := errors.AsType[*pacing.DroppedError](err)
 	return ok
 }
 
-// releaseIfDropped reports whether [IsDropped] is true of err. If so, it releases the slot, and l is paced from now on.
+// releaseIfDropped reports whether err is a drop by a full listen queue. If so, it releases l and throttles its further
+// dials.
 func (l *Lease) releaseIfDropped(err error) bool {
 	dropped, ok := errors.AsType[*pacing.DroppedError](err)
 	if ok {
@@ -189,15 +193,16 @@ func (e *Endpoint) suspendPacing(err error) {
 	}
 }
 
-// noteRefusal tells the pacer if err is a status that has marked e down.
+// noteRefusal tells e's pacer if err is a rejected WebSocket handshake, so that it stops throttling a server that rejects
+// everyone.
 func (e *Endpoint) noteRefusal(err error) {
 	if _, isRefused := errors.AsType[*wsproto.DisagreedError](err); isRefused {
 		e.pacer.Refused()
 	}
 }
 
-// IsQueued reports whether the connection of l, which was dialed age ago, seems to await its turn at a backend that is
-// serving others. A timeout that is not the operator's should wait for that.
+// IsQueued reports whether the connection of l, which was dialed age ago, seems to be queued at a backend that is serving
+// others. If so, the caller should extend a default timeout, but not a configured one.
 func (l *Lease) IsQueued(age time.Duration) bool {
 	if l.endpoint.hasWindow() && l.endpoint.pacer.IsQueued(age) {
 		return true
@@ -205,8 +210,9 @@ func (l *Lease) IsQueued(age time.Duration) bool {
 	return !l.pool.o.Unpaced && l.awaitsResponse()
 }
 
-// Observe returns the ticket for a dial to addr that has no lease there, as after a redirect. If addr is an endpoint of the
-// backend uri, the dial's TLS handshake has as much time as those of its clients.
+// Observe returns the pacing ticket for a dial that bypasses load balancing, as after a redirect. The dial is not throttled.
+// If addr is an address of the backend uri, the ticket lets it extend its TLS timeout while it waits in that server's listen
+// queue.
 func (p *Pool) Observe(uri string, addr netip.AddrPort) pacing.Ticket {
 	if e := p.listedEndpoint(uri, addr); e != nil && e.hasWindow() {
 		return e.pacer.Observe()
@@ -223,10 +229,10 @@ func (p *Pool) listedEndpoint(uri string, addr netip.AddrPort) *Endpoint {
 	return p.current().listedAt(b, addr)
 }
 
-// Pacing returns what is known about the listen queue of e.
+// Pacing returns how many connections the listen queue of e has dropped, and when it last overflowed.
 func (e *Endpoint) Pacing() pacing.Status { return e.pacer.Status() }
 
-// OnRoom implements [pacing.Queue]. It serves the waiters that can use p, until its window is full again.
+// OnRoom is called when p allows further connects. It lets queued clients dial until p is at its limit again.
 func (q *waitQueue) OnRoom(p *pacing.Pacer) {
 	if q.length.Load() > 0 {
 		q.mu.Lock()
@@ -235,8 +241,9 @@ func (q *waitQueue) OnRoom(p *pacing.Pacer) {
 	}
 }
 
-// RejectPaced ends the wait of paced clients with [outage.ErrBackedUp], now and until undo is called. It is for a rollback
-// to a release that would dial them all at once, and let them time out. Those that have a handover may keep trying there.
+// RejectPaced fails the clients that are queued for an overloaded backend with [outage.ErrBackedUp], now and until undo is
+// called. It prepares a rollback to a release without throttling, which would dial them all at once. Clients with
+// Request.HealthyOnly keep waiting.
 func (p *Pool) RejectPaced() (undo func()) {
 	q := &p.queue
 	q.rejectsPaced.Store(true)
@@ -273,7 +280,7 @@ func (q *waitQueue) rejects(w *waiter) bool {
 	return true
 }
 
-// HasPaced reports whether a client of the service has ever waited for the pacer of an endpoint.
+// HasPaced reports whether the service has ever throttled a client's connect or handshake to protect a backend.
 func (p *Pool) HasPaced() bool { return p.queue.hasPaced.Load() }
 
 // LongestWait returns how long the first client in the wait queue has waited.

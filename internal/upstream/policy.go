@@ -135,7 +135,8 @@ func (c *choice) result() (best candidate, shouldWait bool) {
 	return best, false
 }
 
-// keepBetter replaces c by the rival with that index, unless c is better.
+// keepBetter replaces c by rival if c is unset or ranks worse. index is the rival's position in the endpoint list, which
+// breaks ties.
 func (c *candidate) keepBetter(rival candidate, index int) {
 	rival.index = index
 	if c.endpoint == nil || rival.isBetter(c) {
@@ -179,7 +180,8 @@ func rank(e *Endpoint, isDown bool, l *Lease, policy Policy) candidate {
 	return c
 }
 
-// scores returns the part of a rank that is the same for all clients.
+// scores returns the load-balancing score of e under policy, and a tie-breaker, before any per-client adjustment. Lower is
+// better.
 func (e *Endpoint) scores(policy Policy, weight float64) (score, tieBreak float64) {
 	switch policy {
 	case RoundRobin:
@@ -205,7 +207,8 @@ func mix(id, key uint64) uint64 {
 	return x ^ x>>31
 }
 
-// A Preview says where a client would go now.
+// A Preview is the result of a dry run of load balancing: the endpoint that a client would get now, or why it would get
+// none.
 type Preview struct {
 	Backend   int       // the index of the backend; 0 if there is no endpoint
 	Endpoint  *Endpoint // nil if Err or IsRelayed is set

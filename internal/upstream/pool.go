@@ -104,11 +104,11 @@ func New(backends []*Backend, o Options, log *slog.Logger) *Pool {
 	return p
 }
 
-// Start starts the health checks, unless an earlier pool has.
+// Start starts the health checks, unless they are still running from before a configuration reload.
 func (p *Pool) Start() { p.health.start() }
 
-// Stop ends the health checks and the logging of failures, except for what another pool that is active still needs.
-// Leases stay valid.
+// Stop ends the health checks and the logging of failures. If a reload has replaced p, it only ends the logging of the
+// backends that were removed. Leases stay valid.
 func (p *Pool) Stop() {
 	unused := p.backends
 	if active := p.active.Load(); active == p {
@@ -171,10 +171,11 @@ func (p *Pool) Lookup(uri string, addr netip.AddrPort) *Endpoint {
 	return p.adopt(b, addr)
 }
 
-// maxAdopted is the number of retired endpoints beyond which adopt stops tracking new ones.
+// maxAdopted caps how many addresses adopt tracks that are in use but no longer in DNS.
 const maxAdopted = 1024
 
-// adopt returns the retired endpoint of b at addr, and adds it if necessary, so that operators see its clients.
+// adopt returns an endpoint for addr, an address of b that is in use but not in DNS. It registers the endpoint if necessary,
+// so that status reports show its clients.
 func (p *Pool) adopt(b *Backend, addr netip.AddrPort) *Endpoint {
 	p.resolving.Lock()
 	defer p.resolving.Unlock()
@@ -228,7 +229,7 @@ type Usage struct {
 	Dequeued   int // clients that have left the wait queue, and are still connecting
 }
 
-// Usage returns the present counts, which are not read at one instant.
+// Usage counts the clients that use, are connecting to or wait for the pool's backends. The counts are not read atomically.
 func (p *Pool) Usage() (u Usage) {
 	for _, e := range p.Endpoints() {
 		_, unanswered := e.pacer.Handshakes.Status()

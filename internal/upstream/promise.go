@@ -3,8 +3,9 @@ package upstream
 // maxPromiseSearch bounds the waiters that [Lease.PromiseSlot] looks at.
 const maxPromiseSearch = 1024
 
-// PromiseSlot looks for a waiting client that needs the slot of l, because the endpoint is at its maximum. If it reports
-// true, the caller must release the lease soon. The waiter is marked until then, so that it evicts only one session.
+// PromiseSlot reports whether closing the connection of l would unblock a client that is queued at the endpoint's connection
+// limit. If so, the caller must release the lease soon. That client is marked until then, so that only one session is
+// evicted for it.
 func (l *Lease) PromiseSlot() bool {
 	if !l.hasSlot || !l.hasConn || l.pool.Waiting() == 0 {
 		return false

@@ -50,8 +50,8 @@ type waitQueue struct {
 const (
 	// initialWindow is how many queued clients may connect at once. Each success lets one more start.
 	initialWindow = 128
-	// waveInterval is how long held-back handshakes are served newest first after a client has given up. It is long, because
-	// the clients of a storm arrive and give up in waves.
+	// waveInterval is how long throttled WebSocket handshakes are served newest first after a client has timed out. It is long,
+	// because the clients of a reconnect storm arrive and time out in waves.
 	waveInterval = 15 * time.Second
 )
 
@@ -252,7 +252,8 @@ type serving struct {
 	isTimer bool          // the oldest held-back handshakes are tried too, since time alone may let them pass
 }
 
-// cursor returns the order in which s serves a lane: from its end if it is long and clients are giving up. Held lock: mu.
+// cursor returns an iterator over the waiters of n that s selects. It runs oldest first, or newest first if the wait is long
+// and clients are timing out. Held lock: mu.
 func (q *waitQueue) cursor(n *lane, s serving) cursor {
 	switch {
 	case n.first() == nil, s.first != nil && s.first.lane != n:
@@ -267,7 +268,8 @@ func (q *waitQueue) cursor(n *lane, s serving) cursor {
 	return cursor{cmp.Or(s.first, n.first()).element, (*list.Element).Next}
 }
 
-// serveAndUnlock ends the wait of those among s that get an endpoint or a final error, and of all whose deadline has passed.
+// serveAndUnlock tries to assign endpoints to the waiters that s selects, and fails all whose deadline has passed. It then
+// unlocks mu and notifies those whose wait has ended.
 func (q *waitQueue) serveAndUnlock(s serving) {
 	if q.isHeld.Load() {
 		q.mu.Unlock()
@@ -370,7 +372,7 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	})
 }
 
-// armTimer schedules the next dispatch that no event would cause.
+// armTimer sets the timer that rechecks the queue for expired deadlines, room under the rate limit and DNS changes.
 func (q *waitQueue) armTimer() {
 	if q.length.Load() == 0 {
 		return

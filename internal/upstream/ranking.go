@@ -17,11 +17,11 @@ type ranking struct {
 	winners   []atomic.Int32 // node 1 is the root, node n has the children 2n and 2n+1, and the leaves are the second half
 }
 
-// A bound is the best rank that an endpoint can have in the primary tier, for any client. It holds the bits of floats
-// that are never negative, which sort as the floats do.
+// A bound is a lower limit on an endpoint's load-balancing score for any client; the lowest score wins. It holds the bits of
+// floats that are never negative, which sort as the floats do.
 type bound struct{ score, tieBreak atomic.Uint64 }
 
-// unavailable is the score of an endpoint that no client gets in the primary tier.
+// unavailable is the worst score. It is given to an endpoint that is full, down, untested, drained or only a backup.
 const unavailable = math.MaxUint64
 
 func newRanking(endpoints []*Endpoint, policy Policy) *ranking {
@@ -97,11 +97,12 @@ func (t *ranking) beats(i int32, score, tieBreak uint64, index int32) bool {
 	return i < index
 }
 
-// hasPrimary reports whether a search is likely to find an endpoint of the primary tier. Without one it skips nothing.
+// hasPrimary reports whether some endpoint is healthy, has room and is no backup. Without one, searching the tree is no
+// faster than a scan.
 func (t *ranking) hasPrimary() bool { return t.bounds[t.winners[1].Load()].score.Load() != unavailable }
 
-// search has c consider the endpoints below top that may be better than its best: the winner, and then the subtrees
-// that the winner has beaten.
+// search offers c each endpoint under the tree node top that could beat c's best so far: first the subtree's best endpoint,
+// then recursively the sibling subtrees on the path up from its leaf.
 func (t *ranking) search(c *choice, top int) {
 	i, best := t.winners[top].Load(), &c.best
 	if best.tier == primary && !t.beats(i, math.Float64bits(best.score), math.Float64bits(best.tieBreak), int32(best.index)) {

@@ -30,7 +30,8 @@ func (l *Lease) takeRedial(f Failure, err error) bool {
 		r.redials = 0
 		e.refusesAll.Store(true)
 	case isLost(err) && !r.wasLost && !r.hasAttempted() && len(l.pool.Endpoints()) == 1:
-		// The server may have got the handshake, so this is the one resend that would otherwise go to another endpoint.
+		// The server may have received the handshake, so it is resent only once. With a single endpoint, it has to go to the same
+		// address.
 		r.wasLost = true
 		e.Dropped()
 		if f == HandshakeFailed {

@@ -40,14 +40,15 @@ var ErrRelay = errors.New("relay through another member")
 // relayAttempts is how many relays may fail for one client. A timeout counts twice.
 const relayAttempts = 3
 
-// SetPeers enables relays for a pool that no client uses yet.
+// SetPeers lets the pool connect through other gateways of the cluster when it can reach no backend directly. It must be
+// called before the pool is used.
 func (p *Pool) SetPeers(peers Peers) { p.peers = peers }
 
 // HasRelay reports whether another member offers to connect to a backend of the pool.
 func (p *Pool) HasRelay() bool { return p.peers != nil && p.peers.Offer() }
 
-// Reachable returns the endpoints to which this member can relay for others. It includes a drained one that still serves
-// sticky sessions, except on loopback, where the other members do not know of the drain.
+// Reachable returns the endpoints to which this gateway can forward connections for other cluster members. It includes a
+// drained one that still serves sticky sessions, except on loopback, where the other members do not know of the drain.
 func (p *Pool) Reachable() []*Endpoint {
 	r := p.current()
 	endpoints := slices.Clone(r.endpoints)
@@ -77,8 +78,8 @@ func (e *Endpoint) isUnreachable() bool { return e.down.Load() && !e.responds.Lo
 // isCutOff reports whether the pool can reach none of the endpoints in rotation. Its names may have no address.
 func (p *Pool) isCutOff() bool { return p.isCutOffWithout((*Endpoint).Drained) }
 
-// isCutOffWithout is like isCutOff, but isDrained decides which endpoints count as drained. If all do, the pool is cut off
-// when it can reach none of them, since another member may know further addresses.
+// isCutOffWithout reports whether all endpoints are unreachable, ignoring those that isDrained selects. If it selects all,
+// none is ignored, since another cluster member may know further addresses.
 func (p *Pool) isCutOffWithout(isDrained func(*Endpoint) bool) bool {
 	lacksPath, reachesDrained := false, false
 	for _, e := range p.Endpoints() {
@@ -94,7 +95,8 @@ func (p *Pool) isCutOffWithout(isDrained func(*Endpoint) bool) bool {
 	return lacksPath || !reachesDrained
 }
 
-// NeedsRelay reports whether the pool is known to be cut off, rather than waiting for the first DNS answer.
+// NeedsRelay reports whether this gateway can reach none of the pool's backends, and has to connect through another cluster
+// member. It is false while the pool is only waiting for its first DNS answer.
 func (p *Pool) NeedsRelay() bool {
 	if !p.isCutOff() {
 		return false
@@ -110,7 +112,8 @@ func (b *Backend) CanRelayWithout(isDrained func(*Endpoint) bool) bool {
 		slices.ContainsFunc(p.peers.Routes(b), func(r Route) bool { return !isDrained(newRelayedEndpoint(b, r)) })
 }
 
-// pickOrRelay is pick, except that a pool which is cut off prefers relayed endpoints to its own.
+// pickOrRelay picks an endpoint for l. If no backend is directly reachable, it prefers a route through another cluster
+// member.
 func (p *Pool) pickOrRelay(l *Lease, policy Policy) (best candidate, shouldWait bool) {
 	best, shouldWait = p.pick(p.current(), l, policy)
 	switch {
@@ -146,8 +149,8 @@ func (l *Lease) failRelay(err error) {
 	l.Release()
 }
 
-// FailHandshake is [Lease.Fail] for an attempt that includes sending a request. If the server may have received that,
-// it does not get it again by another path.
+// FailHandshake records a failed handshake and releases the endpoint, as [Lease.Fail] does for a connect. If the server may
+// have received the request, a retry will not reach the same server by another route through the cluster.
 func (l *Lease) FailHandshake(err error) {
 	if !isConnectError(err) {
 		l.noteReceived()
@@ -175,7 +178,8 @@ func isConnectError(err error) bool {
 	return errors.As(err, &timeout) || slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
-// onRelayed counts a relayed connection. The first proves that the backend runs, so the direct path is retested at once.
+// onRelayed counts a backend connection made through another cluster member. The first proves that the backend runs, so the
+// direct path is probed again at once.
 func (p *Pool) onRelayed() {
 	p.relays.connections.Add(1)
 	if now := time.Now(); p.relays.engaged.Load() && p.relays.since.CompareAndSwap(nil, &now) {
@@ -183,7 +187,8 @@ func (p *Pool) onRelayed() {
 	}
 }
 
-// RelayedTo returns the address of the lease's endpoint if that is relayed, and the zero address otherwise.
+// RelayedTo returns the backend's address if the connection goes through another cluster member, and the zero address
+// otherwise.
 func (l *Lease) RelayedTo() netip.AddrPort {
 	if l.endpoint == nil || !l.endpoint.IsRelayed() {
 		return netip.AddrPort{}
@@ -191,8 +196,9 @@ func (l *Lease) RelayedTo() netip.AddrPort {
 	return l.endpoint.Addr
 }
 
-// RestoreRoute is [Lease.Restore] for a connection to peer that may be relayed; see [Lease.RelayedTo]. The endpoint of a
-// relayed one cannot be dialed again.
+// RestoreRoute attaches the lease to a connection to the backend uri that has survived a binary upgrade. peer is the
+// socket's remote address. If that is a relaying cluster member, relayedTo is the backend's address, and the endpoint cannot
+// be dialed again. Otherwise relayedTo is zero.
 func (l *Lease) RestoreRoute(uri string, peer, relayedTo netip.AddrPort) {
 	if !relayedTo.IsValid() {
 		l.Restore(uri, peer)

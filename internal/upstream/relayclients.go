@@ -6,14 +6,16 @@ import (
 	"time"
 )
 
-// A relayed connection outlasts its route: it stays with its member when the direct path returns or the offer ends. So
-// the table keeps a retired endpoint while it has clients, for operators, for drains, and for when its member stops.
+// A backend connection through another cluster member stays open when that route is withdrawn (retired). The relay table
+// remembers such a route while it has clients, for status reports, for drains, and to move the clients when that member
+// stops.
 
-// retiredMemory is how long a retired endpoint is kept at least. A peer withdraws an address as soon as it is drained
-// there, which may be before the same drain reaches this member.
+// retiredMemory is the least time for which a withdrawn route through another cluster member is remembered. That member
+// withdraws an address as soon as it is drained there, which may be before the same drain reaches this gateway.
 const retiredMemory = time.Minute
 
-// A retiredRelay is a relayed endpoint that gets no new clients. It keeps no configuration in memory.
+// A retiredRelay is a withdrawn route through another cluster member, which gets no new clients. It keeps no configuration
+// in memory.
 type retiredRelay struct {
 	*endpointState
 	backend *BackendState
@@ -22,13 +24,14 @@ type retiredRelay struct {
 
 func (e *endpointState) clients() int { return slots(e.leases.Load()).all() }
 
-// retire adds e, which has left t.endpoints, to the retired endpoints. Held lock: mu.
+// retire marks the route e as withdrawn, and remembers it for its remaining clients. Held lock: mu.
 func (t *relayTable) retire(e *Endpoint) {
 	e.relay.retired.Store(true)
 	t.retired = append(t.retired, retiredRelay{e.endpointState, e.Backend.BackendState, time.Now()})
 }
 
-// inherit returns the endpoint for a connection that the previous process has made by route.
+// inherit returns the endpoint for a connection to b that was made over route before a binary upgrade. It gets no new
+// clients.
 func (t *relayTable) inherit(b *Backend, route Route) *Endpoint {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -42,7 +45,8 @@ func (t *relayTable) inherit(b *Backend, route Route) *Endpoint {
 	return e
 }
 
-// clientsByMember counts the relayed clients, and forgets the retired endpoints that are not needed any more.
+// clientsByMember counts clients by the address of the cluster member that relays them. It also drops old, unused withdrawn
+// routes.
 func (t *relayTable) clientsByMember() (clients map[netip.AddrPort]int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -58,7 +62,7 @@ func (t *relayTable) clientsByMember() (clients map[netip.AddrPort]int) {
 	return clients
 }
 
-// each visits the current and the retired endpoints. Held lock: mu.
+// each calls visit for every route through another cluster member, including withdrawn ones. Held lock: mu.
 func (t *relayTable) each(visit func(*BackendState, *endpointState)) {
 	for key, e := range t.endpoints {
 		visit(key.backend, e.endpointState)
@@ -79,7 +83,8 @@ type RelayedAddress struct {
 	PinnedRequests uint64
 }
 
-// Relayed returns the addresses of b that are relayed. They need not be in this member's DNS answers.
+// Relayed returns the addresses of b that are reached through other cluster members, with their client counts and drain
+// state. They need not be in this gateway's DNS answers.
 func (b *Backend) Relayed() (all map[netip.AddrPort]RelayedAddress) {
 	if b.pool == nil || b.pool.peers == nil {
 		return nil
@@ -106,13 +111,14 @@ func (b *Backend) Relayed() (all map[netip.AddrPort]RelayedAddress) {
 	return all
 }
 
-// IsRelayedThrough reports whether client is a [Leaseholder] that is relayed through one of the members. It must be called
-// on the client's event loop, as must the functions below.
+// IsRelayedThrough reports whether client, a connection handler, still reaches its backend over a withdrawn route through
+// one of the given cluster members. It must be called on the client's event loop, as must the functions below.
 func IsRelayedThrough(client any, members []netip.AddrPort) bool {
 	return retiredLease(client, members) != nil
 }
 
-// CanLeaveRelay reports whether [IsRelayedThrough] holds, and the client would get another route if it reconnected.
+// CanLeaveRelay reports whether client uses a withdrawn route through one of the given cluster members, and would get
+// another route to a backend if it reconnected.
 func CanLeaveRelay(client any, members []netip.AddrPort) bool {
 	l := retiredLease(client, members)
 	if l == nil {
@@ -121,7 +127,8 @@ func CanLeaveRelay(client any, members []netip.AddrPort) bool {
 	return l.pool.Healthy() || l.pool.HasRelay()
 }
 
-// CanGoDirect reports whether [IsRelayedThrough] holds, and the client would need no relay if it reconnected.
+// CanGoDirect reports whether client uses a withdrawn route through one of the given cluster members, and would reach a
+// backend directly if it reconnected.
 func CanGoDirect(client any, members []netip.AddrPort) bool {
 	l := retiredLease(client, members)
 	return l != nil && l.pool.Healthy()

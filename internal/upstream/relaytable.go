@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// routeInterval is how long the list of relayed endpoints is cached.
+	// routeInterval is how long the list of routes through other cluster members is cached.
 	routeInterval = 100 * time.Millisecond
 	// How long other routes are preferred to one that has failed.
 	refusalPenalty = time.Second
@@ -19,8 +19,8 @@ const (
 	maxHoldDown = 10 * time.Second
 )
 
-// A relayTable holds the relayed endpoints of a service. It has only retired ones unless the pool is cut off or in its
-// hold-down.
+// A relayTable holds a service's routes to its backends through other cluster members. New clients use them only while no
+// backend is directly reachable, and for a short hold-down time afterwards.
 type relayTable struct {
 	engaged atomic.Bool               // the pool is cut off, or in its hold-down
 	since   atomic.Pointer[time.Time] // when the first connection of this outage was relayed; nil before that
@@ -43,7 +43,7 @@ type routeKey struct {
 	member  string
 }
 
-// A relayList has the best relayed endpoint for each address. It is immutable.
+// A relayList caches the best route through another cluster member for each backend address. It is immutable.
 type relayList struct {
 	pool *Pool
 	resolution
@@ -57,21 +57,23 @@ func (l *relayList) isFresh() bool {
 	return len(l.endpoints) > 0 || !l.pool.HasRelay()
 }
 
-// A relayState is what only a relayed endpoint has.
+// A relayState is the extra state of an endpoint that is reached through another cluster member.
 type relayState struct {
 	Route
 	retired    atomic.Bool // it has left the table, so its connections are not reused
 	penaltyEnd time.Time   // guarded by relayTable.mu
 }
 
-// newRelayedEndpoint returns an endpoint whose traffic is in the statistics of no address.
+// newRelayedEndpoint returns an endpoint that reaches b through another cluster member, by r. Its traffic is left out of the
+// per-address statistics.
 func newRelayedEndpoint(b *Backend, r Route) *Endpoint {
 	e := newEndpoint(b, r.Addr, &meter{stats: b.pool.unlisted().stats})
 	e.relay = &relayState{Route: r}
 	return e
 }
 
-// A RelayStatus describes the relays of a service.
+// A RelayStatus says whether a service reaches its backends through other cluster members, through which, and for how many
+// clients.
 type RelayStatus struct {
 	Since   time.Time // zero unless clients are being served through other members
 	Members []string  // the members through which new connections go
@@ -138,7 +140,7 @@ func (p *Pool) relayedEndpoints() *resolution {
 	return &l.resolution
 }
 
-// onReload lets go of the previous pool, and ends the relays if the new one has none.
+// onReload drops the cached routes after a configuration reload. Unless hasPeers is set, it also turns relaying off.
 func (t *relayTable) onReload(hasPeers bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -150,7 +152,8 @@ func (t *relayTable) onReload(hasPeers bool) {
 	}
 }
 
-// engage updates and returns t.engaged. Held lock: mu.
+// engage decides, stores and reports whether to relay through other cluster members: while no backend is directly reachable
+// (cutOff), and afterwards for as long as that outage lasted, up to maxHoldDown. Held lock: mu.
 func (t *relayTable) engage(cutOff bool, now time.Time) bool {
 	engaged := cutOff
 	if since := t.since.Load(); cutOff || since == nil {
@@ -165,8 +168,8 @@ func (t *relayTable) engage(cutOff bool, now time.Time) bool {
 	return engaged
 }
 
-// addRoutes adds the relayed endpoints of b, and returns the best for each address: the first without a penalty, or the
-// one whose penalty ends first. Held lock: mu.
+// addRoutes adds an endpoint for each route to b through another cluster member, reusing those in previous. It returns the
+// best for each address: the first that has not failed lately, or the one whose penalty ends first. Held lock: mu.
 func (t *relayTable) addRoutes(b *Backend, previous map[routeKey]*Endpoint, now time.Time) (best []*Endpoint) {
 	for _, r := range b.pool.peers.Routes(b) {
 		key := routeKey{b.BackendState, r.Addr, r.Member}
@@ -188,7 +191,8 @@ func (t *relayTable) addRoutes(b *Backend, previous map[routeKey]*Endpoint, now 
 	return best
 }
 
-// penalize marks a relayed endpoint down for a while. It has no probe: the other member checks the backend.
+// penalize marks e, a route through another cluster member, down for the time penalty. It is not probed: that member checks
+// the backend.
 func (t *relayTable) penalize(e *Endpoint, penalty time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

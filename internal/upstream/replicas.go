@@ -64,7 +64,7 @@ func (e *Endpoint) hasWorked() bool {
 	return f.Connections > 0 || f.Connects[outage.OK] > 0 || f.Probes[1] > 0
 }
 
-// Up reports whether the endpoint is in rotation, drains aside, and has not failed since it last worked.
+// Up reports whether the endpoint is not marked down, and has not failed since it last worked. A drained endpoint can be up.
 func (e *Endpoint) Up() bool { return !e.down.Load() && e.stats.Up() }
 
 // InRotation reports whether the endpoint is not marked down.
@@ -73,7 +73,7 @@ func (e *Endpoint) InRotation() bool { return !e.down.Load() }
 // Untested reports whether the endpoint is kept from clients until its first active check has passed.
 func (e *Endpoint) Untested() bool { return e.untested.Load() }
 
-// Figures returns the statistics of the endpoint, with the result of [Endpoint.Up].
+// Figures returns a copy of the connection and probe statistics of this address, and whether it is up.
 func (e *Endpoint) Figures() outage.Figures {
 	f := e.stats.Figures()
 	f.Up = e.Up()

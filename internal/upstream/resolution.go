@@ -33,7 +33,7 @@ type share struct {
 	dead                        []*Endpoint // those of resolution.failed that probably still belong to the name
 }
 
-// of returns the share of b, which is empty if b is not configured.
+// of returns the endpoints that belong to b. There are none if b is not configured.
 func (r *resolution) of(b *Backend) share {
 	if b.Index < 0 {
 		return share{}
@@ -85,7 +85,8 @@ func (p *Pool) isUpToDate(r *resolution) bool {
 	})
 }
 
-// renew replaces the resolution of p by the successor of old.
+// renew rebuilds, stores and returns the pool's endpoint list from the current DNS answers. Endpoints that are in old keep
+// their state.
 func (p *Pool) renew(old *resolution) *resolution {
 	r := p.resolve(old)
 	p.resolved.Store(r)

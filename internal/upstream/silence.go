@@ -14,7 +14,7 @@ import (
 const (
 	// confirmTimeout is how long the probe of a silent endpoint may take to connect. It allows for one lost packet.
 	confirmTimeout = 2 * time.Second
-	// sampleDelay is how late the engine may notice an acknowledgment.
+	// sampleDelay is how late the event loops may notice a TCP acknowledgment from a backend.
 	sampleDelay = time.Second
 	// testUnusedAfter is how long ConfirmSilence waits for its probe before it also probes the endpoints without clients.
 	testUnusedAfter = 500 * time.Millisecond
@@ -49,7 +49,7 @@ func (p *Pool) IsReplaced(e *Endpoint) bool {
 	r := p.current()
 	inUse, isDown := r.endpoints, e.down.Load()
 	if p.o.Policy == Hash {
-		// A relay leads to the same server, so sticky clients may take it while e is only suspected.
+		// Going through another gateway leads to the same server, so sticky clients may do so before e's failure is confirmed.
 		canRelay := isDown && p.isCutOff() && p.HasRelay()
 		inUse, isDown = r.candidates, e.hasFailed() || canRelay
 	}
@@ -63,9 +63,9 @@ func (p *Pool) IsReplaced(e *Endpoint) bool {
 	return p.Healthy() || p.HasRelay()
 }
 
-// ConfirmSilence is for an endpoint that acknowledges nothing on some connection. It has the name looked up again, and
-// marks e down unless its host responds on any other connection, old or new. silentFor returns how long ago an address
-// last acknowledged anything. ConfirmSilence blocks for a few seconds.
+// ConfirmSilence checks whether e is unreachable, after one of its connections has stopped getting TCP ACKs. It repeats the
+// DNS lookup, and marks e down unless its host responds on another connection or to a probe. silentFor returns the time
+// since the last ACK from an address. ConfirmSilence blocks for a few seconds.
 func (p *Pool) ConfirmSilence(ctx context.Context, e *Endpoint, silentFor func(netip.AddrPort) time.Duration) {
 	p.lookUpAgain(e)
 	var probes sync.WaitGroup

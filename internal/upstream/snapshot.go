@@ -25,7 +25,7 @@ func (s *Snapshot) IsEmpty() bool {
 	return len(s.Places)+len(s.Tested)+len(s.Stats)+len(s.Handshakes) == 0
 }
 
-// EndpointHandshakes is what a [Snapshot] knows about the handshakes of one [Endpoint].
+// EndpointHandshakes saves the WebSocket handshake latency and peak rate of one [Endpoint] across a binary upgrade.
 type EndpointHandshakes struct {
 	Endpoint EndpointSnapshot
 	Learned  pacing.HandshakesSnapshot
@@ -37,13 +37,14 @@ type EndpointStats struct {
 	Stats    []outage.KeptBackEnd
 }
 
-// An EndpointSnapshot names an [Endpoint].
+// An EndpointSnapshot identifies an [Endpoint] across a binary upgrade, by its backend's URI and its address.
 type EndpointSnapshot struct {
 	URI  string
 	Addr netip.AddrPort
 }
 
-// Snapshot saves the health of the endpoints, and what Options.OnAvailability was last told.
+// Snapshot saves the health and statistics of the endpoints for a binary upgrade. unavailable is true if all were last
+// reported down.
 func (p *Pool) Snapshot() (s *Snapshot, unavailable bool) {
 	s, r := new(Snapshot), p.current()
 	for _, e := range slices.Concat(r.candidates, r.failed) {
@@ -65,8 +66,8 @@ func (p *Pool) Snapshot() (s *Snapshot, unavailable bool) {
 	return s, p.health.unavailable
 }
 
-// Restore marks the endpoints down that were down in the previous process, and those untested that it did not know. It
-// must be called before Start.
+// Restore loads the health and statistics that were saved before a binary upgrade. With active health checks, endpoints that
+// s does not know count as untested until their first probe. It must be called before Start.
 func (p *Pool) Restore(s *Snapshot) {
 	stats, down, tested := make(map[EndpointSnapshot][]outage.KeptBackEnd), make(map[EndpointSnapshot]bool), make(map[EndpointSnapshot]bool)
 	for _, k := range s.Stats {
@@ -107,8 +108,8 @@ func (p *Pool) restoreHandshakes(list []EndpointHandshakes) {
 	}
 }
 
-// RestoreAvailability sets what the previous process knew about the same backends, so that they need no probe at the
-// start. It must be called before Start.
+// RestoreAvailability sets whether all backends were down before a binary upgrade, so that they need no probe at startup. It
+// must be called before Start.
 func (p *Pool) RestoreAvailability(unavailable bool) {
 	h, endpoints := &p.health, p.Endpoints()
 	h.mu.Lock()
@@ -137,7 +138,7 @@ func (p *Pool) HoldQueue() {
 	p.queue.isHeld.Store(p.o.Maximum > 0 || p.o.Rate > 0)
 }
 
-// ReleaseQueue serves the waiting clients in their order.
+// ReleaseQueue resumes serving the wait queue, which [Pool.HoldQueue] has paused during a binary upgrade.
 func (p *Pool) ReleaseQueue() {
 	p.queue.isHeld.Store(false)
 	p.queue.dispatch()
@@ -150,13 +151,15 @@ func KeepWaitStart(start time.Time) time.Time {
 	return now.Add(start.Sub(runclock.FromReal(now)))
 }
 
-// RestoreWaitStart is the inverse of [KeepWaitStart].
+// RestoreWaitStart converts the start of a wait from the wall-clock time in a snapshot to this process's timeout clock
+// (package runclock).
 func RestoreWaitStart(kept time.Time) time.Time {
 	now := time.Now()
 	return runclock.FromReal(now).Add(kept.Sub(now))
 }
 
-// KeepDeadline returns the end of the lease's wait for a snapshot, or zero if it has not waited.
+// KeepDeadline returns the wall-clock time at which the client's wait for a backend times out, for a snapshot. It is zero if
+// the client has not waited.
 func (l *Lease) KeepDeadline() time.Time {
 	if l.retry == nil || l.retry.deadline.IsZero() {
 		return time.Time{}

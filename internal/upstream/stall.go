@@ -21,14 +21,15 @@ type stall struct {
 	lastDeparture time.Time
 }
 
-// noteDeparture records that a paced client has given up, which had waited since that time.
+// noteDeparture records that a client has disconnected while queued for a stalled backend. since is when it began to wait.
 func (s *stall) noteDeparture(since time.Time) {
 	if waited := time.Since(since); waited >= overload.MaxDelay && since.After(s.began) {
 		s.departures, s.waited, s.lastDeparture = s.departures+1, s.waited+waited, time.Now()
 	}
 }
 
-// timeout returns after how long clients give up, or 0 if they do not.
+// timeout estimates the clients' own timeout as the mean wait of those that disconnected. It is 0 if none has done so
+// lately.
 func (s *stall) timeout() time.Duration {
 	mean := s.waited / time.Duration(max(s.departures, 1))
 	if time.Since(s.lastDeparture) > mean {
@@ -37,7 +38,8 @@ func (s *stall) timeout() time.Duration {
 	return mean
 }
 
-// A recovery is the time after a stall in which clients are deferred. It needs the lock of the queue.
+// A recovery is the period after a frozen backend resumes. Queued clients that are about to time out are delayed during it,
+// so that the backend wastes no work on them. It needs the lock of the queue.
 type recovery struct {
 	pacer        *pacing.Pacer
 	began, until time.Time
@@ -46,13 +48,14 @@ type recovery struct {
 	responses    int
 }
 
-// isFresh reports whether w has most of its time left.
+// isFresh reports whether w had waited for less than a third of the typical client timeout when the backend resumed.
 func (r *recovery) isFresh(w *waiter) bool { return r.began.Sub(w.since) < r.timeout/3 }
 
-// patientAt returns when w has shown that it does not give up like the others.
+// patientAt returns when w will have waited a quarter longer than the typical client timeout, and so is unlikely to
+// disconnect.
 func (r *recovery) patientAt(w *waiter) time.Time { return w.since.Add(r.timeout + r.timeout/4) }
 
-// deferral returns until when w is deferred. That leaves it at least half of its time in the queue.
+// deferral returns the earliest time at which w may dial the recovering backend. It is at most halfway to w's deadline.
 func (r *recovery) deferral(w *waiter) time.Time {
 	limit := max(w.timeFrom(r.began)/2, 1)
 	switch {
@@ -79,7 +82,8 @@ func (q *waitQueue) noteProgress(p *pacing.Pacer) {
 	q.stall = stall{began: at}
 }
 
-// beginRecovery defers clients, unless most have proved patient. A handover cannot retry, and goes ahead. Held lock: mu.
+// beginRecovery delays the queued clients that are about to time out, unless as many have outlasted the typical timeout as
+// have left. Established sessions that need a new backend cannot retry, and are never delayed. Held lock: mu.
 func (q *waitQueue) beginRecovery(r *recovery) {
 	var paced []*waiter
 	patient := 0
@@ -108,8 +112,8 @@ func (q *waitQueue) beginRecovery(r *recovery) {
 	q.recovery.Store(r)
 }
 
-// noteResponse ends a recovery if the rate of responses shows that the backend of p can serve all waiters in time.
-// Outside a recovery it costs one atomic load.
+// noteResponse counts a response from the backend of p. If clients are being delayed because it was frozen, it releases them
+// once the response rate suffices to serve all in time. Otherwise it costs one atomic load.
 func (q *waitQueue) noteResponse(p *pacing.Pacer) {
 	r := q.recovery.Load()
 	if r == nil || r.pacer != p {

@@ -79,7 +79,7 @@ func (p *Pool) activate() {
 	p.queue.dispatch()
 }
 
-// IsActive reports whether p has been activated, and no later pool has.
+// IsActive reports whether p is the pool of the service's current configuration.
 func (p *Pool) IsActive() bool { return p.active.Load() == p }
 
 // replaces reports whether p serves all accept URIs of old. If not, some clients of old belong to another service now,
@@ -96,7 +96,8 @@ func (p *Pool) replaces(old *Pool) bool {
 // configuration still admits them. [Lease.Migrate] releases a single client sooner. It must be called before Activate.
 func (p *Pool) AwaitReview() { p.isReviewing.Store(true) }
 
-// EndReview lets the remaining clients of earlier pools go on.
+// EndReview resumes serving the clients that were queued before a reload, once they have been checked against the new
+// configuration.
 func (p *Pool) EndReview() {
 	p.isReviewing.Store(false)
 	p.queue.dispatch()
@@ -117,7 +118,7 @@ func (l *Lease) nextPool() *Pool {
 	return l.pool
 }
 
-// awaitsReview reports whether [Pool.AwaitReview] keeps l from moving to the new pool.
+// awaitsReview reports whether l has to wait until a reload has checked that the new configuration still admits its client.
 func (l *Lease) awaitsReview() bool {
 	return l.pool.active.Load().isReviewing.Load() && l.nextPool() != l.pool
 }

@@ -58,7 +58,8 @@ const (
 	failingPenalty = 1 << 40
 )
 
-// streakOf returns the streak for the kind of l. A server may serve its pages, and fail its WebSockets.
+// streakOf returns e's count of consecutive 5xx responses to handshakes or to plain requests, whichever l is for. A server
+// may serve its pages, and fail its WebSockets.
 func (e *Endpoint) streakOf(l *Lease) *errorStreak {
 	if l.isHandshake() && !l.isSubrequest() {
 		return &e.handshakeErrors

@@ -51,7 +51,8 @@ type Request struct {
 	Framed bool
 }
 
-// RequestOf returns the hash key and the pin for the request c from the client at addr.
+// RequestOf returns the routing parameters for the request c from the client at addr: its hash key, and the endpoint that
+// its sticky cookie or session header names, if any.
 func (s Sticky) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
 	value, fields := s.valueOf(c), c.Fields
 	h := fnv.New64a()
@@ -190,8 +191,8 @@ const (
 	pinDigits = 16
 )
 
-// ForClient returns the value to send to the client for a response header from the endpoint at addr. It adds the pin to
-// the session header, and leaves others unchanged.
+// ForClient returns the value to send to the client for the response header f from the server at addr. It prefixes a session
+// ID with that server's ID (the pin), so that later requests are routed back there. Other headers are unchanged.
 func (s *Sticky) ForClient(f http1.Field, addr netip.AddrPort) []byte {
 	if !s.isSessionHeader(f) || len(f.Value) == 0 {
 		return f.Value
@@ -199,8 +200,8 @@ func (s *Sticky) ForClient(f http1.Field, addr netip.AddrPort) []byte {
 	return fmt.Appendf(nil, "%s%0*x.%s", pinPrefix, pinDigits, endpointID(addr), f.Value)
 }
 
-// ForBackend returns the value to send to the backend for a request header. It strips the pin from the session header, and
-// leaves others unchanged.
+// ForBackend returns the value to send to the backend for the request header f. It strips the server ID that
+// [Sticky.ForClient] has put in front of a session ID. Other headers are unchanged.
 func (s *Sticky) ForBackend(f http1.Field) []byte {
 	if !s.isSessionHeader(f) {
 		return f.Value

@@ -39,16 +39,15 @@ func (r *reachability) connectedWithin(d time.Duration) bool {
 	return monotonic.Now()-r.connectedAt.Load() < int64(d)
 }
 
-// suspect lets e, which is about to be marked down, keep its sticky clients until a connect that began at that time
-// would have timed out.
+// suspect lets e, which is about to be marked down, keep its sticky clients until one connect timeout after began.
 func (p *Pool) suspect(e *Endpoint, began time.Time) {
 	if !e.down.Load() {
 		e.suspectedUntil.Store(monotonic.Nanos(began.Add(p.connectTimeout)))
 	}
 }
 
-// hasFailed reports whether e is down, and not only suspected. It reads down twice, because markUp may clear the flag
-// and then the suspicion between two reads.
+// hasFailed reports whether e is down, and the grace period in which it keeps its sticky clients is over. It reads down
+// twice, because markUp may clear the flag and then the grace period between two reads.
 func (e *Endpoint) hasFailed() bool {
 	return e.down.Load() && monotonic.Now() >= e.suspectedUntil.Load() && e.down.Load()
 }
@@ -59,8 +58,8 @@ func (p *Pool) isOverloaded(e *Endpoint, err error) bool {
 	return outage.ResultOf(err) == outage.Timeout && e.connectedWithin(p.connectTimeout/2) && !p.IsReplaced(e)
 }
 
-// isCrowdedOut reports whether a probe that began at that time has timed out behind clients: it has failed to connect while
-// they got through, or has stood in a listen queue that the backend is working off.
+// isCrowdedOut reports whether a health probe, started at began, has timed out with err only because e is busy: clients have
+// connected meanwhile, or the probe was waiting in a listen queue from which the server is still accepting.
 func (e *Endpoint) isCrowdedOut(err error, began time.Time) bool {
 	if isConnectTimeout(err) {
 		return e.connectedWithin(time.Since(began))

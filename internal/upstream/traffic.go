@@ -41,7 +41,7 @@ type meter struct {
 	before  Traffic         // the totals when that window began
 }
 
-// Traffic is what an endpoint has done in some period.
+// Traffic counts the responses, errors and waiting time of an endpoint over some period.
 type Traffic struct {
 	Served    uint64  // responses of an HTTP backend, connections of any other
 	Abandoned uint64  // clients that left after a long wait without a response
@@ -63,7 +63,7 @@ func (m *meter) Latency() (counts []uint64, sum float64) { return m.latency.Read
 // Errors returns the number of errors of one kind.
 func (m *meter) Errors(kind ErrorKind) uint64 { return m.errors[kind].Load() }
 
-// LastMinute returns the recent traffic.
+// LastMinute returns the endpoint's responses, errors and waiting time over the last minute.
 func (m *meter) LastMinute() Traffic {
 	m.history.mu.Lock()
 	defer m.history.mu.Unlock()
@@ -163,7 +163,7 @@ func (e *Endpoint) Abandoned(elapsed time.Duration) {
 	e.abandonedWait.Add(elapsed.Microseconds())
 }
 
-// Unanswered counts a request that has got no response.
+// Unanswered records a request that failed with err before any response, in the statistics and the outage log.
 func (e *Endpoint) Unanswered(err error) {
 	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		e.Failed(err, 1)

@@ -18,7 +18,8 @@ type View struct {
 	SeparateLimits bool
 }
 
-// SetView adds a view to a pool that no client uses yet.
+// SetView shares the pool with a second service, the internal WebSocket proxy that v describes. It must be called before the
+// pool is used.
 func (p *Pool) SetView(v View) {
 	p.view = v
 	for i, b := range p.backends {
@@ -32,18 +33,20 @@ func (p *Pool) SetView(v View) {
 
 func (p *Pool) hasView() bool { return p.view.Owner != nil }
 
-// ViewStats returns the statistics of the connections that the pool's [View] has made to the backend, or nil if there has
-// never been a view. The backend's own statistics include the view's open connections, but not its connects.
+// ViewStats returns the backend's statistics for the internal WebSocket proxy that shares the pool (see [View]), or nil if
+// there has never been one. The backend's own statistics include that proxy's open connections, but not its connects.
 func (b *BackendState) ViewStats() *Stats { return b.viewStats.Load() }
 
-// ViewFigures is [Backend.Figures] with the URI and the connections of the pool's [View].
+// ViewFigures returns the backend's statistics, counting only the connections of the internal WebSocket proxy that shares
+// the pool.
 func (b *Backend) ViewFigures() outage.Figures {
 	f, share := b.Figures(), b.ViewStats().Figures()
 	f.URI, f.Connections, f.Connects = share.URI, share.Connections, share.Connects
 	return f
 }
 
-// OwnFigures is [Backend.Figures] without the connections of the pool's [View].
+// OwnFigures returns the backend's statistics without the connections of the internal WebSocket proxy that may share the
+// pool.
 func (b *Backend) OwnFigures() outage.Figures {
 	f := b.Figures()
 	if share := b.ViewStats(); share != nil {
@@ -52,7 +55,8 @@ func (b *Backend) OwnFigures() outage.Figures {
 	return f
 }
 
-// TotalFigures is [Backend.Figures] with the connects of the pool's [View].
+// TotalFigures returns the backend's statistics, summed over the service and the internal WebSocket proxy that may share its
+// pool.
 func (b *Backend) TotalFigures() outage.Figures {
 	f := b.Figures()
 	if share := b.ViewStats(); share != nil {
@@ -63,18 +67,19 @@ func (b *Backend) TotalFigures() outage.Figures {
 	return f
 }
 
-// isInView reports whether the lease belongs to the view of its pool rather than to the owner.
+// isInView reports whether the lease belongs to the internal WebSocket proxy that shares the pool; see [View].
 func (l *Lease) isInView() bool { return l.framed && l.pool.hasView() }
 
-// countInView applies event to the statistics of the pool's [View], if the lease belongs to the view.
+// countInView applies event to the separate statistics of the WebSocket proxy that shares the pool, if the lease belongs to
+// that proxy.
 func (l *Lease) countInView(event func(*Stats)) {
 	if stats := l.Backend().ViewStats(); stats != nil && l.isInView() {
 		event(stats)
 	}
 }
 
-// Owner returns the service that dials for the lease: Options.Owner or View.Owner. After a wait or a failed attempt, that
-// may be the service of a later pool.
+// Owner returns the service that dials backends for this lease. After a wait or a failed attempt, a configuration reload may
+// have replaced the service that created the lease.
 func (l *Lease) Owner() any {
 	if l.isInView() {
 		return l.pool.view.Owner
@@ -82,7 +87,7 @@ func (l *Lease) Owner() any {
 	return l.pool.o.Owner
 }
 
-// URI returns the URI by which the lease's owner knows [Lease.Backend].
+// URI returns the URI of the leased backend, as the service that holds the lease names it.
 func (l *Lease) URI() string {
 	if l.framed {
 		return cmp.Or(l.Backend().viewURI, l.Backend().URI)
@@ -90,8 +95,8 @@ func (l *Lease) URI() string {
 	return l.Backend().URI
 }
 
-// ViewSnapshot is like [Pool.Snapshot], but with the URIs of the view. It serves a rollback to release 1.3.0 or earlier,
-// where the view has a pool of its own.
+// ViewSnapshot saves the endpoints' health under the URIs of the internal WebSocket proxy that shares the pool. It serves a
+// rollback to release 1.3.0 or earlier, where that proxy has a pool of its own.
 func (p *Pool) ViewSnapshot() *Snapshot {
 	s, _ := p.Snapshot()
 	s.Stats, s.Handshakes = nil, nil
@@ -103,7 +108,8 @@ func (p *Pool) ViewSnapshot() *Snapshot {
 	return s
 }
 
-// RestoreView marks the endpoints down that are down in a [Pool.ViewSnapshot]. It must be called before Start.
+// RestoreView marks the endpoints down that were down before a binary upgrade, according to s, the snapshot of the internal
+// WebSocket proxy that shares the pool. It must be called before Start.
 func (p *Pool) RestoreView(s *Snapshot) {
 	var down []EndpointSnapshot
 	for _, e := range s.Places {
@@ -129,5 +135,6 @@ func (q *waitQueue) mayServeOtherKind(blocked *waiter) bool {
 	})
 }
 
-// WaitingFramed returns the number of clients in the wait queue that have Request.Framed.
+// WaitingFramed returns how many queued clients belong to a proxy service, which decodes WebSocket frames, rather than an
+// http.proxy.
 func (p *Pool) WaitingFramed() int { return int(p.queue.framed.Load()) }

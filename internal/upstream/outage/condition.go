@@ -115,7 +115,7 @@ func (k *Course) fails(at time.Time) {
 	k.lastFailure = at
 }
 
-// AddSlowProbe records that a probe was slow.
+// AddSlowProbe records that a health probe which ended at the given time took [LateTime] or longer.
 func (k *Course) AddSlowProbe(at time.Time) { k.slowAt = at }
 
 // AddProbe records the result of a probe.

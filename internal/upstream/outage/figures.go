@@ -79,7 +79,8 @@ func (b *BackEnd) Connected(took time.Duration) {
 	b.Works()
 }
 
-// Opened counts an open connection that the previous process or another service has dialed. Call Ended when it closes.
+// Opened counts an open connection without counting a connect, as for one inherited in a binary upgrade. Call Ended when it
+// closes.
 func (b *BackEnd) Opened() { b.open.Add(1) }
 
 // Ended counts a connection as closed.
@@ -125,8 +126,8 @@ func (b *BackEnd) CountServerError() { b.errors.Add(1) }
 // CountAbandoned counts a client that has waited for [LateTime] or longer, and has left without a response.
 func (b *BackEnd) CountAbandoned() { b.abandoned.Add(1) }
 
-// Totals returns the counters for [Course.Look]. Latency is that of responses if http is set, and otherwise that of
-// connects.
+// Totals returns the cumulative counts of successes, failures and slow waits, from which the backend's [Condition] is
+// derived. The waits are those for responses if http is set, and otherwise those for connects.
 func (b *BackEnd) Totals(http bool) Totals {
 	n := Totals{Probes: [2]uint64{b.probes[0].Load(), b.probes[1].Load()}, Errors: b.errors.Load()}
 	n.Worked, n.Failed, n.Lost = b.Trials()
@@ -168,7 +169,7 @@ func (b *BackEnd) Probed(err error) {
 // Up reports whether the backend has not failed since it last worked.
 func (b *BackEnd) Up() bool { return !b.inOutage.Load() && !b.probeFailed.Load() }
 
-// Figures returns the current statistics.
+// Figures returns a copy of the backend's connection and probe counters, with its last error.
 func (b *BackEnd) Figures() Figures {
 	f := Figures{URI: b.uri, Up: b.Up(), Connections: b.open.Load()}
 	for i := range f.Connects {
@@ -189,10 +190,10 @@ func (b *BackEnd) Trials() (worked, failed, lost uint64) {
 	return b.worked.Load(), b.failed.Load(), b.lost.Load()
 }
 
-// Took returns the histogram of connect times, in the form of [latency.Histogram.Read].
+// Took returns the histogram of connect times: the counts of its buckets, and the total time in seconds.
 func (b *BackEnd) Took() (counts []uint64, sum float64) { return b.took.Read() }
 
-// ResultOf tells which kind of failure err is.
+// ResultOf classifies the error of a connect as refused, timeout, TLS or other. A nil error is OK.
 func ResultOf(err error) Result {
 	var slow net.Error
 	switch {

@@ -20,6 +20,7 @@ var ErrUnknownName = errors.New("its host name has no address")
 // 503.
 type Unavailable string
 
+// Error returns why the client cannot be served.
 func (u Unavailable) Error() string { return string(u) }
 
 // ErrNoneFree means that a client has timed out waiting for a backend that is at its connection or rate limit.
@@ -28,7 +29,7 @@ const ErrNoneFree = Unavailable("it is at its connection or rate limit")
 // ErrRetried is for a request that goes to another backend because of the status of its response.
 const ErrRetried = Unavailable("it has responded with a status of kz:connect.retry.status")
 
-// ErrBackedUp is for a client that has waited in vain for a backend that is being paced.
+// ErrBackedUp means that a client has waited in vain while connects or handshakes to an overloaded backend were throttled.
 const ErrBackedUp = Unavailable("it does not accept connections as fast as clients arrive")
 
 // Exhausted reports whether err means that this machine has run out of ports, file descriptors or memory. The backend may

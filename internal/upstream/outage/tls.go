@@ -99,11 +99,13 @@ func Fingerprint(c *x509.Certificate) string {
 // fingerprint.
 type NotPinnedError string
 
+// Error returns a message that tells the operator which fingerprint to add to the configuration.
 func (e NotPinnedError) Error() string {
 	return "its certificate is not pinned: if the backend has a new one, add " + string(e) + " to kz:connect.fingerprint"
 }
 
-// Unpinnable marks err as that of a server to which kz:connect.fingerprint does not apply, so that [Reason] has other advice.
+// Unpinnable wraps a TLS error from a server whose certificate cannot be pinned in the configuration. For a self-signed
+// certificate, [Reason] then recommends the truststore instead of a fingerprint. Other errors are returned unchanged.
 func Unpinnable(err error) error {
 	if pinRemedy(err) == "" {
 		return err
@@ -113,6 +115,7 @@ func Unpinnable(err error) error {
 
 type unpinnableError struct{ error }
 
+// Unwrap returns the underlying certificate error.
 func (e unpinnableError) Unwrap() error { return e.error }
 
 // pinRemedy returns the advice to append to the error message if err is about a self-signed certificate, and otherwise "".

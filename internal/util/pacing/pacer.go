@@ -29,8 +29,8 @@ const (
 	// A connect may take two round trips plus minAllowance. That is short, because a server can empty a small listen queue in
 	// 10 ms.
 	minAllowance = 3 * time.Millisecond
-	// While the server acknowledges nothing, up to maxBackoff is added. With more, a gateway would lose every free place to
-	// another that tries more often.
+	// maxBackoff caps the extra time between redials while the server acknowledges nothing. With more, another gateway that
+	// redials more often would win every opening in the listen queue.
 	maxBackoff = 20 * time.Millisecond
 	// unknownRTT stands for the round trip until one is measured.
 	unknownRTT = 100 * time.Millisecond
@@ -41,7 +41,7 @@ const (
 
 // A Queue holds the clients that wait for a [Pacer] to allow their connect.
 type Queue interface {
-	// OnRoom is called, without any lock, when the window of p has room after it was found full.
+	// OnRoom is called, without any lock, when p allows a connect again after it has refused one.
 	OnRoom(p *Pacer)
 }
 
@@ -73,7 +73,7 @@ type Pacer struct {
 	status Status
 }
 
-// A Status is what operators see of a [Pacer].
+// A Status describes the overflows of a server's listen queue, for operators.
 type Status struct {
 	Drops uint64 // connections that the server has dropped, in total
 	// Period is the latest span in which the server dropped some connections and accepted others. That excludes a host that is
@@ -81,7 +81,7 @@ type Status struct {
 	Period
 }
 
-// Status returns the present status.
+// Status returns how many connections the server has dropped, and when its listen queue last overflowed.
 func (p *Pacer) Status() Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -103,7 +103,8 @@ func (p *Pacer) IsStalled() bool {
 	return !p.stalledSince.IsZero() && time.Since(p.stalledSince) >= rttProbeTime
 }
 
-// IsFull reports whether a new connection has to wait. If so, [Queue.OnRoom] follows.
+// IsFull reports whether the limit on concurrent connects is reached. If so, [Queue.OnRoom] is called once there is room
+// again.
 func (p *Pacer) IsFull() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -133,7 +134,8 @@ func (p *Pacer) isPacing(now time.Time) bool {
 	return !p.until.IsZero()
 }
 
-// Reserve takes a place in the window unless that is full. [Pacer.Cancel] returns it, and [Pacer.Begin] uses it.
+// Reserve claims one of the allowed concurrent connects, and reports false if all are in use. After true, the caller must
+// use the reservation with [Pacer.Begin] or free it with [Pacer.Cancel].
 func (p *Pacer) Reserve() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -144,7 +146,7 @@ func (p *Pacer) Reserve() bool {
 	return true
 }
 
-// Cancel frees a reserved place in the window, without recording a success or a drop.
+// Cancel frees a reserved connect for another client, without recording a success or a drop.
 func (p *Pacer) Cancel() {
 	p.mu.Lock()
 	p.inFlight--
@@ -228,7 +230,8 @@ func (p *Pacer) noteAcknowledged(now time.Time, rtt, held time.Duration) {
 	p.window.add(now, p.rtt, held)
 }
 
-// noteLoss counts a connection that is not acknowledged, and reports whether there are too many for a lossy path.
+// noteLoss counts an unacknowledged connection, and reports whether the drop rate indicates a full listen queue rather than
+// packet loss.
 func (p *Pacer) noteLoss() bool {
 	p.dropShare += dropWeight * (1 - p.dropShare)
 	return p.dropShare > overflowing
@@ -249,7 +252,7 @@ func (p *Pacer) noteDrop(now time.Time, w *Watch) {
 	}
 }
 
-// allowance is how long an acknowledgment may take.
+// allowance returns how long to wait for the server's TCP acknowledgment before a packet counts as dropped.
 func (p *Pacer) allowance(now time.Time) time.Duration {
 	d := minAllowance + 2*cmp.Or(p.rtt, p.fastest, unknownRTT)
 	if !p.stalledSince.IsZero() {
@@ -279,9 +282,10 @@ type window struct {
 }
 
 const (
-	// minPeriod is the least time in which the sum fades to 1/e.
+	// minPeriod is the shortest time constant for the exponential decay of window.held.
 	minPeriod = 50 * time.Millisecond
-	// The gain falls from maxGain to minGain as the share of drops rises to fullShare.
+	// The connect limit is the measured concurrency times a gain, which falls from maxGain to minGain as the drop rate rises to
+	// fullShare.
 	maxGain, minGain, fullShare = 3, 1.25, 0.15
 )
 
@@ -291,7 +295,7 @@ func (w *window) heldAt(now time.Time, rtt time.Duration) float64 {
 	return w.held * math.Exp(-now.Sub(w.at).Seconds()/period(rtt))
 }
 
-// add counts a successful connect that has held its place for that long.
+// add records a successful connect. held is how long it counted against the limit on concurrent connects.
 func (w *window) add(now time.Time, rtt, held time.Duration) {
 	w.held, w.at = w.heldAt(now, rtt)+min(held.Seconds(), period(rtt)), now
 }

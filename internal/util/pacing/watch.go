@@ -10,25 +10,26 @@ const (
 	slowPoll = 100 * time.Millisecond
 	// fastPoll is the least time between checks during pacing, for a connection whose first bytes await their ACK.
 	fastPoll = 5 * time.Millisecond
-	// dataMargin is added to the allowance of bytes that are to be sent again. If their acknowledgment is only late, the
-	// server gets them twice. The kernel's next retransmission is 400 ms away.
+	// dataMargin is the extra wait for an ACK before a connection's first bytes are resent on a new connection. If the ACK is
+	// only late, the server gets them twice. The kernel's next retransmission is 400 ms away.
 	dataMargin = 300 * time.Millisecond
-	// A SYN is overdue this long after its allowance, if the round trip is known. Several of these begin the pacing before
-	// the kernel repeats them, which it would do all at once: the server's kernel would then acknowledge them all, and
-	// drop what follows, which is far harder to recover from.
+	// A SYN counts as lost once its ACK is overdueAfter later than the round trip explains. Several such losses start the
+	// throttling before the kernel retransmits the SYNs in one burst. The server would acknowledge that whole burst and drop the
+	// data that follows, which is far harder to recover from.
 	overdueAfter = 200 * time.Millisecond
 	// rttProbeTime is how long a connect is kept open to measure the round trip. It ends just before the kernel would repeat
 	// the SYN.
 	rttProbeTime = 900 * time.Millisecond
-	// maxRepeats is how often the first bytes of one client are sent again. A path may pass handshakes and no data.
+	// maxRepeats caps how often a client's first bytes are resent on a new connection. A broken path may pass SYNs but never
+	// data.
 	maxRepeats = 3
 	// A dial is no longer aborted once only lastTry remains of its connect timeout. So a host that takes no connections causes
 	// an ordinary timeout.
 	lastTry = 500 * time.Millisecond
 
-	// Bytes that cannot be repeated depend on the kernel, which needs a free place in the queue just when it resends them.
-	// From blockAfter on, new connections wait for them, and so do not keep that queue full. That ends after
-	// maxHold: the host may be gone, which only a new dial finds out.
+	// Dropped bytes that are unsafe to resend on a new connection rely on TCP retransmission, which succeeds only if the listen
+	// queue has room. So new connects pause once such a connection is blockAfter old. They resume at maxHold: the host may be
+	// gone, which only a new dial finds out.
 	//
 	// Such bytes count as dropped only if the queue drops connects too. Otherwise the path may be losing its large packets
 	// (an MTU black hole), and holding other clients back would help nobody.
@@ -36,15 +37,18 @@ const (
 	maxHold    = 5 * time.Second
 )
 
-// A DroppedError ends a connection that the server has not taken. It is no failure: the client should wait for its turn.
+// A DroppedError reports that the server's full listen queue has dropped a connection. The client should wait and redial
+// rather than fail.
 type DroppedError struct {
 	Dialed       time.Time
 	WasConnected bool // its first bytes were dropped
 }
 
+// Error returns a fixed message that names the listen queue as the cause.
 func (*DroppedError) Error() string { return "the server's listen queue has dropped the connection" }
 
-// A Ticket is the place of one dial in a window. The zero value is for a dial that is not paced.
+// A Ticket is the permit for one dial under a [Pacer]'s limit on concurrent connects. The zero value is for a dial without a
+// limit.
 type Ticket struct {
 	pacer    *Pacer
 	taken    time.Time // when the place was reserved
@@ -52,12 +56,12 @@ type Ticket struct {
 	// Waited is the part of the connect timeout that the client has used up: the time for which it has waited while the
 	// server has taken no connection from anyone.
 	Waited time.Duration
-	// Repeats is how often the client has had a [DroppedError] with WasConnected.
+	// Repeats is how often the server has dropped this client's first bytes after a successful connect.
 	Repeats int
 }
 
-// Begin returns the ticket for a dial. reserved is when [Pacer.Reserve] took its place; if it is zero, Begin takes one
-// now. since is when the client began to wait, or zero.
+// Begin returns the permit for one dial. reserved is when the caller called [Pacer.Reserve]; if it is zero, the dial is
+// counted now, even above the limit on concurrent connects. since is when the client began to wait, or zero.
 func (p *Pacer) Begin(reserved, since time.Time) Ticket {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -70,29 +74,33 @@ func (p *Pacer) Begin(reserved, since time.Time) Ticket {
 	return Ticket{pacer: p, taken: reserved, Waited: time.Since(latest(since, p.stalledSince))}
 }
 
-// Within returns t with Waited capped, so that enough of the connect timeout remains for one more try.
+// Within returns a copy of t in which the time already spent waiting is capped, so that enough of the connect timeout
+// remains for one more dial.
 func (t Ticket) Within(timeout time.Duration) Ticket {
 	t.Waited = max(min(t.Waited, timeout-lastTry), 0)
 	return t
 }
 
-// Cancel frees the place of a ticket on which Watch was never called.
+// Cancel frees an unused dial permit for another client. It must not be called after [Ticket.Watch].
 func (t Ticket) Cancel() {
 	if t.pacer != nil {
 		t.pacer.Cancel()
 	}
 }
 
-// IsQueued calls [Pacer.IsQueued] on the ticket's pacer, and reports false if it has none.
+// IsQueued reports whether the ticket's connection, dialed age ago, seems to be waiting in the listen queue of a server that
+// is still answering earlier ones. It is false for the zero Ticket.
 func (t Ticket) IsQueued(age time.Duration) bool {
 	p := cmp.Or(t.pacer, t.observed)
 	return p != nil && p.IsQueued(age)
 }
 
-// Observe returns the ticket for a dial that is not paced, but waits in the same listen queue.
+// Observe returns a ticket that does not count against the limit on concurrent connects, but can still answer
+// [Ticket.IsQueued].
 func (p *Pacer) Observe() Ticket { return Ticket{observed: p} }
 
-// A Watch follows one dial until the server has taken or dropped it. It belongs to one goroutine.
+// A Watch monitors the TCP state of one dial, to detect whether the server's listen queue has dropped it. It belongs to one
+// goroutine.
 type Watch struct {
 	pacer    *Pacer        // nil once it has ended
 	taken    time.Time     // when its place in the window was taken
@@ -106,7 +114,8 @@ type Watch struct {
 	mayRepeat, isOverdue, wasConnected, isBlocker, isRTTProbe bool
 }
 
-// Watch begins to follow the dial of t, which has that connect timeout, or 0.
+// Watch starts monitoring the ticket's dial for a drop by the server's listen queue. timeout is the connect timeout, or 0
+// for none.
 func (t Ticket) Watch(timeout time.Duration) Watch {
 	if t.pacer == nil {
 		return Watch{}
@@ -125,19 +134,21 @@ func (t Ticket) Watch(timeout time.Duration) Watch {
 	return w
 }
 
-// IsActive reports whether the dial needs another Check.
+// IsActive reports whether the dial is still being monitored, so that the caller must call [Watch.Check] again.
 func (w *Watch) IsActive() bool { return w.pacer != nil }
 
-// IsPaced reports whether others may be waiting for its place, so that it should be checked as soon as it is connected.
+// IsPaced reports whether the dial began while connects were throttled. If so, call Check as soon as it connects, to let the
+// next one start.
 func (w *Watch) IsPaced() bool { return w.isPaced }
 
 // Age returns the time since the dial.
 func (w *Watch) Age() time.Duration { return time.Since(w.began) }
 
-// MayRepeat reports whether the dial is given up if its first bytes are dropped and repeatable.
+// MayRepeat reports whether the client has retries left for resending its first bytes on a new connection, should the server
+// drop them.
 func (w *Watch) MayRepeat() bool { return w.mayRepeat }
 
-// FirstCheck returns the time until the first Check.
+// FirstCheck returns how long after the dial the caller should first pass the socket's TCP state to [Watch.Check].
 func (w *Watch) FirstCheck() time.Duration {
 	if !w.isPaced {
 		return slowPoll
@@ -147,7 +158,7 @@ func (w *Watch) FirstCheck() time.Duration {
 	return w.pacer.allowance(w.began)
 }
 
-// A State is what the kernel and the owner of a connection know about it.
+// A State is the TCP progress of a new connection, from which [Watch.Check] decides whether the server has dropped it.
 type State struct {
 	Connected    bool          // the SYN is acknowledged, which a full queue does not rule out
 	Acknowledged bool          // the first bytes are acknowledged too, or none will be sent
@@ -158,12 +169,12 @@ type State struct {
 	Repeatable bool
 }
 
-// Check takes the present state of the connection. With a [*DroppedError], the caller must reset the connection. Otherwise,
-// as long as w is active, it must check again after next.
+// Check decides from the TCP state s whether the server has dropped the connection. If it returns a [*DroppedError], the
+// caller must reset the connection. Otherwise, as long as w is active, it must check again after next.
 //
-// A timer alone never gives a connection up: the state is the kernel's, however late the check is. Bytes that were sent
-// are given up only after the kernel has repeated them, since a server may delay its first acknowledgment, but not its
-// second. Those that are not repeatable wait for the kernel.
+// The decision rests on the kernel's state, so a late check cannot abort a good connection. Sent bytes count as dropped only
+// after a retransmission, since a server may delay its first ACK, but not its second. Bytes that are unsafe to resend are
+// left to TCP.
 func (w *Watch) Check(s State) (next time.Duration, err error) {
 	p, now := w.pacer, time.Now()
 	p.mu.Lock()
@@ -206,11 +217,11 @@ func (w *Watch) Check(s State) (next time.Duration, err error) {
 	return next, nil
 }
 
-// CheckResent is for a connection that the kernel has established with a repeated SYN, and that has sent nothing yet. With a
-// [*DroppedError], the caller must reset it.
+// CheckResent decides whether to use a connection that was established by a retransmitted SYN, and has sent nothing yet. If
+// it returns a [*DroppedError], the caller must reset the connection.
 //
-// During pacing, a Check in time would have given it up. The kernel repeats the SYNs of a burst at once, so one free place
-// in the queue gets them all acknowledged, and most exist on our side only. Their first bytes would then be dropped or reset.
+// Such a connection is unreliable while the listen queue overflows. The kernel retransmits a burst of SYNs together, and the
+// server acknowledges all even if it has room for only one. The first bytes on the others would be dropped or reset.
 func (w *Watch) CheckResent() error {
 	p, now := w.pacer, time.Now()
 	p.mu.Lock()
@@ -225,7 +236,8 @@ func (w *Watch) CheckResent() error {
 	return &DroppedError{Dialed: w.began}
 }
 
-// noteConnected returns the place in the window. Held lock: pacer.mu.
+// noteConnected records that the TCP handshake is complete, and stops counting w as a connect in progress. Held lock:
+// pacer.mu.
 func (w *Watch) noteConnected(s State, now time.Time) {
 	w.wasConnected, w.isStuck, w.held = true, false, now.Sub(w.taken)
 	if !w.isPaced { // it was not checked at once
@@ -234,7 +246,8 @@ func (w *Watch) noteConnected(s State, now time.Time) {
 	w.leaveWindow()
 }
 
-// leaveWindow frees the place of w in the window, or ends its role as the RTT probe. Held lock: pacer.mu.
+// leaveWindow stops counting w as a connect in progress, or as the one kept open to measure the round trip. Held lock:
+// pacer.mu.
 func (w *Watch) leaveWindow() {
 	if w.isRTTProbe {
 		w.isRTTProbe, w.pacer.hasRTTProbe = false, false
@@ -296,9 +309,9 @@ func waitFor(allowance, elapsed time.Duration) (next time.Duration, hasPassed bo
 	return maxBackoff, true
 }
 
-// Rejected records a connect that failed at once because the listen queue is full, as on a Unix socket. The place stays
-// taken for a moment, to delay the next client. It returns a [*DroppedError], or nil if the client has used up its connect
-// timeout.
+// Rejected records a connect that failed at once because the listen queue is full, as on a Unix socket. It counts as in
+// progress for a moment longer, to delay the next client. Rejected returns a [*DroppedError], or nil if the client has used
+// up its connect timeout.
 func (w *Watch) Rejected() error {
 	p, now := w.pacer, time.Now()
 	p.mu.Lock()
@@ -316,7 +329,8 @@ func (w *Watch) Rejected() error {
 	return &DroppedError{Dialed: w.began}
 }
 
-// Cancel ends the watch of a connection that has ended for another reason.
+// Cancel stops monitoring a connection that has closed or failed, without counting it as dropped. It does nothing if w is
+// inactive.
 func (w *Watch) Cancel() {
 	if p := w.pacer; p != nil {
 		p.mu.Lock()
@@ -325,7 +339,7 @@ func (w *Watch) Cancel() {
 	}
 }
 
-// end returns what w still holds. Held lock: pacer.mu.
+// end deactivates w, so that it no longer counts against the connect limit or blocks other dials. Held lock: pacer.mu.
 func (w *Watch) end() {
 	if !w.wasConnected {
 		w.leaveWindow()
