@@ -5,17 +5,18 @@ import "time"
 const (
 	// minLimit is the number of unanswered handshakes that the adaptive limit always allows.
 	minLimit = 2
-	// The latency at minLimit counts as known after minProbes responses. If it has fallen to half of its peak, maxProbes are
-	// needed, since the server may still be working off the backlog of other gateways.
+	// The server's unloaded latency counts as known after minProbes responses at minLimit. If it has fallen to half of its peak,
+	// maxProbes are needed, since the server may still be processing handshakes that other gateways have queued.
 	minProbes, maxProbes = 2, 12
 	// minProbeWeight is the least weight of a new probe in the moving average of their latency.
 	minProbeWeight = 0.25
-	// The initial backlog counts as worked off when it has shrunk by flushFactor.
+	// The handshakes that were pending when the limit began count as cleared once only 1/flushFactor of them remain.
 	flushFactor = 16
 )
 
-// An adaptiveLimit allows as many unanswered handshakes as clients are served within a target delay, which is a third of
-// their patience. By Little's law a handshake then takes about that long, however many gateways share the server.
+// An adaptiveLimit caps the unanswered handshakes at the number that the server completes within a target delay, a third of
+// the clients' estimated timeout. By Little's law a handshake then takes about that long, however many gateways share the
+// server.
 //
 // The limit grows exponentially while the latency is below the target, and otherwise falls to minLimit. The handshakes
 // that pass there are probes: they show the latency without any load of ours. If clients would not wait even for that,

@@ -8,19 +8,22 @@ import (
 const (
 	// minPatience is how long a client must have waited before leaving to count as a departure, that is, as having timed out.
 	minPatience = 750 * time.Millisecond
-	// Fewer than minDepartures within about departureWindow are ignored as noise.
+	// Client timeouts are ignored as noise if there are fewer than minDepartures within about departureWindow.
 	minDepartures, departureWindow = 8, 5 * time.Second
 	// One in sampleEvery abandoned handshakes is kept open, to measure the latency.
 	sampleEvery = 16
-	// A server serves nobody once it has not done so for unservedTime, while unservedClients have given up.
+	// A server counts as serving nobody after unservedTime without a success, if unservedClients have timed out meanwhile.
 	unservedTime, unservedClients = 2 * time.Second, 32
-	// quickShare is the highest ratio of quickly served clients to departures that a queue in random order can explain.
+	// A server counts as slow for everyone if it serves at most quickShare clients quickly for each one that times out. A
+	// backlog that is served in random order lets that many through by chance.
 	quickShare = 1.0 / 16
-	// surgeFactor is the ratio of the departure rate to the server's peak rate that counts as a surge.
+	// Demand counts as a surge when clients time out at surgeFactor times the highest rate at which the server has served them.
 	surgeFactor = 1.5
-	// minCollapse is how long a collapse has to last. A server that thaws after a freeze looks like one for a moment.
+	// minCollapse is how long most clients must keep timing out before that triggers a limit. They also do so briefly when a
+	// frozen server resumes.
 	minCollapse = time.Second
-	// After a limit that has not helped, a collapse is ignored for a pause that doubles within these bounds.
+	// After a handshake limit has not helped, mass timeouts alone trigger no new one for a pause that doubles within these
+	// bounds.
 	minPause, maxPause = 5 * time.Second, 5 * time.Minute
 	// minRise is the smallest increase in latency that is not ignored as jitter.
 	minRise = 250 * time.Millisecond
@@ -97,7 +100,8 @@ func (e *evidence) addLatency(now time.Time, took time.Duration) {
 	e.usual = min(e.usual, e.mean)
 }
 
-// addDeparture counts a client that has given up after that wait, and reports whether its handshake is one of the sample.
+// addDeparture counts a client that has disconnected after waiting for waited. It reports whether the handshake should stay
+// open, as a sample of the server's latency.
 func (e *evidence) addDeparture(now time.Time, waited time.Duration) (isSample bool) {
 	n := e.departures.add(now, departureWindow)
 	e.patience = blend(e.patience, waited, 1/n)
@@ -119,7 +123,8 @@ func (e *evidence) outcomesAt(now time.Time) *outcomes {
 	return e.outcomes
 }
 
-// isOverloaded reports whether a limit should begin. longestWait tells how long the oldest client has waited so far.
+// isOverloaded reports whether handshakes to the server should be limited. isShedding says that clients also time out in the
+// caller's own queue. longestWait returns how long the oldest client has waited so far.
 func (e *evidence) isOverloaded(now time.Time, isShedding bool, longestWait func() time.Duration) bool {
 	if !e.isWasting(now) {
 		e.collapsedAt = time.Time{}
@@ -151,14 +156,14 @@ func (e *evidence) hasQueue(now time.Time) bool {
 	return isFallingBehind || e.order.showsQueue(now)
 }
 
-// isSlowForAll reports whether almost no client is served quickly. That tells a queue from a server that is slow for only
-// some clients.
+// isSlowForAll reports whether almost no client is served quickly. That distinguishes a backlog, which delays everyone, from
+// a few slow requests.
 func (e *evidence) isSlowForAll(now time.Time) bool {
 	return e.quick.at(now, departureWindow) <= quickShare*e.departures.at(now, departureWindow)
 }
 
-// hasSurge reports whether more clients give up than the server has ever served. Without a burst or retries they do not,
-// and the server recovers by itself.
+// hasSurge reports whether clients time out at well above the highest rate at which the server has served them. That takes a
+// burst or a retry storm; from a lesser overload, the server recovers by itself.
 func (e *evidence) hasSurge(now time.Time) bool {
 	return e.departures.at(now, departureWindow)/departureWindow.Seconds() >= surgeFactor*e.peakRate
 }
@@ -174,7 +179,7 @@ func (e *evidence) hasCollapsed(now time.Time, longestWait func() time.Duration)
 	return !waits.rewardPatience() && longestWait() <= waits.longestPatience()
 }
 
-// fails reports whether at least that many clients give up for each one that is served.
+// fails reports whether at least ratio clients have lately timed out for each one that was served.
 func (e *evidence) fails(now time.Time, ratio float64) bool {
 	if e.departures.n < minDepartures { // the usual case needs no arithmetic
 		return false
@@ -186,7 +191,7 @@ func (e *evidence) servesNobody(now time.Time) bool {
 	return now.Sub(e.servedAt) >= unservedTime && e.unserved >= unservedClients
 }
 
-// isTimely reports whether clients would easily wait for a response that takes that long.
+// isTimely reports whether the latency took is well within the clients' estimated timeout.
 func (e *evidence) isTimely(took time.Duration) bool { return took < e.patience*3/4 }
 
 // takePeakRate returns the highest rate at which the server has served clients, and forgets it: it may be out of date.
@@ -196,8 +201,8 @@ func (e *evidence) takePeakRate() float64 {
 	return rate
 }
 
-// backOff discards the evidence after a limit that has not helped, and ignores a collapse for an exponentially growing
-// pause.
+// backOff is called when limiting handshakes has not helped. It forgets the signs of a backlog, and keeps mass timeouts
+// alone from triggering a new limit for an exponentially growing pause.
 func (e *evidence) backOff(now time.Time) {
 	if now.Sub(e.pausedUntil) > maxPause {
 		e.pause = 0
@@ -226,7 +231,8 @@ func (c *fadingCount) add(now time.Time, window time.Duration) float64 {
 	return c.n
 }
 
-// It takes minSteps responses that fit the pattern, sampled at least stepInterval apart, to recognize a queue.
+// Detecting a FIFO backlog takes minSteps responses that come in order with growing delays, sampled at least stepInterval
+// apart.
 const minSteps, stepInterval = 10, 200 * time.Millisecond
 
 // A queueOrder recognizes a first-in, first-out queue that gets at least 2.5 times what it can serve. Its responses come in
@@ -275,8 +281,9 @@ type backlog struct {
 	added      int // the handshakes begun in this round
 }
 
-// add counts a new handshake. lateAt is the time of the latest response whose client had left: until such
-// responses come, a slow or frozen server has a growing backlog too.
+// add counts a new handshake, and checks every roundTime whether the backlog has grown. lateAt is when the server last
+// answered a client that had left. Growth counts only in rounds with such a response, which rules out a server that is
+// merely slow or frozen.
 func (b *backlog) add(now, lateAt time.Time) {
 	if elapsed := now.Sub(b.roundBegan); elapsed >= roundTime {
 		switch grown := b.size - b.sizeThen; {

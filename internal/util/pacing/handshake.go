@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	// A server that has responded slowly within slowWithin may serve its queue in any order, for up to maxQueued.
+	// A server counts as backlogged for slowWithin after a slow response. A handshake that later ones have overtaken there is
+	// presumed lost only after maxQueued.
 	slowWithin, maxQueued = 10 * time.Second, time.Minute
 	// minLinger is how long an abandoned handshake stays open at a server that shows no progress.
 	minLinger = 30 * time.Second
@@ -27,7 +28,8 @@ type Handshake struct {
 	isAbandoned bool
 }
 
-// Answered records the response to h. A quick rejection says nothing about the server's capacity.
+// Answered records the latency of the server's response to h. isAccepted is false for a rejection. A quick rejection is
+// ignored, since it says nothing about the server's capacity.
 func (h *Handshake) Answered(isAccepted bool) {
 	s := h.of
 	s.mu.Lock()
@@ -56,9 +58,9 @@ func (h *Handshake) Answered(isAccepted bool) {
 	}
 }
 
-// Abandon records that the client of h has given up, and reports whether the connection should stay open until the
-// response. Most servers finish the work anyway, so under a limit the place has to stay taken. Without a limit only a
-// sample stays, since a server that responds to nobody in time would otherwise show no latency at all.
+// Abandon records that the client of h has disconnected, and reports whether the server connection should stay open until
+// the response. Most servers finish the work anyway, so h must keep counting against any limit. Without a limit only a
+// sample stays open, to measure the latency of a server that answers nobody in time.
 func (h *Handshake) Abandon() (lingers bool) {
 	s := h.of
 	s.mu.Lock()
@@ -83,8 +85,8 @@ func (h *Handshake) Abandon() (lingers bool) {
 	return isSample || h.wasLimited
 }
 
-// IsQueued reports whether h seems to await its turn at a server that is responding to others after a long wait. An
-// abandoned handshake has no other timeout.
+// IsQueued reports whether a response to h can still be expected, because the server is answering a backlog of other
+// handshakes. If the client of h has left, it is true for at least minLinger, and serves as the only timeout.
 func (h *Handshake) IsQueued() bool {
 	s, age := h.of, time.Since(h.began)
 	s.mu.Lock()
@@ -97,7 +99,7 @@ func (h *Handshake) IsQueued() bool {
 	return !isLost && time.Since(s.slowAt) < slowWithin
 }
 
-// End frees the place of h for another handshake.
+// End stops counting h against the limits, so that another handshake may begin.
 func (h *Handshake) End() {
 	h.of.mu.Lock()
 	defer h.of.mu.Unlock()

@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// One handshake passes a full limit now and then, in case all the others hang. The interval is the time of
-	// trickleResponses within these bounds, or the trickle alone would overload a very slow server.
+	// Even at the limit, one extra handshake is admitted periodically, in case all pending ones hang. The interval is the time
+	// that the server takes for trickleResponses responses, clamped to these bounds, so that the extra ones do not overload a
+	// very slow server.
 	minTrickle, maxTrickle, trickleResponses = time.Second, 8 * time.Second, 4
 	// limitHoldTime is how long the adaptive limit lasts after a client last had to wait. Others may be in their backoff.
 	limitHoldTime = 10 * time.Second
@@ -46,10 +47,10 @@ type Handshakes struct {
 // A Period is the latest time span in which a condition has held.
 type Period struct{ Since, Until time.Time }
 
-// IsLimited reports whether the adaptive limit may apply to some client.
+// IsLimited reports whether an overload of the server has been detected, so that new handshakes may be throttled.
 func (s *Handshakes) IsLimited() bool { return s.isLimited.Load() }
 
-// Status returns when clients have had to wait, and the number of unanswered handshakes.
+// Status returns the latest period in which clients had to wait at a limit, and the current number of unanswered handshakes.
 func (s *Handshakes) Status() (full Period, pending int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -162,7 +163,8 @@ func (s *Handshakes) review(now time.Time, h *Handshake) {
 	}
 }
 
-// setWeight changes how many handshakes h stands for in the backlog.
+// setWeight sets how many handshakes h represents in the estimate of the server's backlog: several if it is a sample, 0 once
+// it has ended.
 func (s *Handshakes) setWeight(h *Handshake, weight int) {
 	s.evidence.backlog.size += weight - h.weight
 	if h.began.Before(s.adaptive.began) {
@@ -189,7 +191,7 @@ func (s *Handshakes) dropHanging(now time.Time, limit Limit) {
 // sampleInterval is the time between the requests that measure the latency of a healthy server.
 const sampleInterval = 100 * time.Millisecond
 
-// A sampler picks the requests that take a place among the [Handshakes]. Its times are monotonic.
+// A sampler picks the requests whose latency [Handshakes] tracks. Its times are in monotonic nanoseconds.
 type sampler struct {
 	next, allUntil atomic.Int64
 	isSlow         atomic.Bool // the latest response took minRise or more
@@ -248,7 +250,8 @@ type HandshakesSnapshot struct {
 	PeakPerHour int64         // the highest rate at which the server has served clients
 }
 
-// Snapshot saves what s has learned, and reports false if the server has never accepted a handshake.
+// Snapshot saves the server's measured latency and peak rate for a binary upgrade. It reports false if no handshake was ever
+// accepted.
 func (s *Handshakes) Snapshot() (HandshakesSnapshot, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -256,7 +259,7 @@ func (s *Handshakes) Snapshot() (HandshakesSnapshot, bool) {
 	return HandshakesSnapshot{Mean: e.mean, Usual: e.usual, PeakPerHour: int64(e.peakRate * time.Hour.Seconds())}, e.mean > 0
 }
 
-// Restore takes over what the previous process has learned.
+// Restore loads the server's latency and peak rate as measured before a binary upgrade.
 func (s *Handshakes) Restore(saved HandshakesSnapshot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// The buckets of outcomes grow by 9% each, from minPatience to a minute.
+	// The histogram of client wait times has buckets that grow by 9% each, from minPatience to a minute.
 	bucketsPerDoubling, numBuckets = 8, 52
-	// An outcome fades to 1/e in outcomeWindow, and is forgotten below minWeight: after a minute.
+	// A histogram entry decays to 1/e in outcomeWindow, and is ignored below minWeight, which takes a minute.
 	outcomeWindow, minWeight = 20 * time.Second, 0.05
 )
 
@@ -39,10 +39,11 @@ func (o *outcomes) fade(now time.Time) {
 
 func (o *outcomes) addDeparted(wait time.Duration) { o.departed[bucketOf(wait)]++ }
 
-// addServed counts a bucket lower, so that a client whose timer is a little late does not pass for more patient.
+// addServed records a client that was served after wait. It uses the next lower bucket, so that timer jitter does not make
+// the client seem to have a longer timeout than those that left.
 func (o *outcomes) addServed(wait time.Duration) { o.served[max(bucketOf(wait)-1, 0)]++ }
 
-// rewardPatience reports whether there is a wait from which on most clients are served.
+// rewardPatience reports whether waiting longer pays off: above some wait time, more clients were served than timed out.
 func (o *outcomes) rewardPatience() bool {
 	var surplus float32
 	for i := numBuckets - 1; i >= 0 && surplus < minWeight; i-- {
