@@ -67,10 +67,10 @@ func (l *Loop) watchDial(c *Conn, addr netip.AddrPort, o *DialOptions, err error
 		d.watchConnect()
 	case d.pacing.IsPaced():
 		l.dials[c] = d
-		d.checkAfter(d.pacing.FirstCheck())
+		d.checkAfter(d.pacing.FirstCheckDelay())
 	default:
 		l.dials[c] = d
-		l.After(d.pacing.FirstCheck(), d.check) // most dials need no other timer
+		l.After(d.pacing.FirstCheckDelay(), d.check) // most dials need no other timer
 	}
 }
 

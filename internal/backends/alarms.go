@@ -151,7 +151,7 @@ func (s *Service) withoutBackend() (api.Severity, string) {
 }
 
 // lastResort returns what becomes of a new client while all backends are down.
-func (s *Service) lastResort() (best upstream.Fate) {
+func (s *Service) lastResort() (best upstream.ClientOutcome) {
 	if p := s.Config.Proxy; s.Config.Upstream().RefuseUnhealthy || s.Withdrawn.Load() || p != nil && p.HandsOver() {
 		return upstream.Rejected
 	}

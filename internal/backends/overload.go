@@ -28,7 +28,7 @@ type bottleneck struct {
 
 var bottlenecks = []bottleneck{
 	{
-		(*upstream.Endpoint).HeldBack,
+		(*upstream.Endpoint).HandshakeThrottlePeriod,
 		"%s accepts connections, but responds to handshakes more slowly than clients arrive",
 		"to spare it the first wave of a storm, set <kz:connect.handshakes> to about twice the number of logins that it runs in parallel",
 	},

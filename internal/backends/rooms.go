@@ -27,7 +27,7 @@ const (
 // HasRooms reports whether any service needs [Monitor.WatchRooms].
 func (w *Monitor) HasRooms() bool { return slices.ContainsFunc(w.all, (*Service).hasRooms) }
 
-func (s *Service) hasRooms() bool { return s.pool != nil && s.pool.HasHomes() }
+func (s *Service) hasRooms() bool { return s.pool != nil && s.pool.RoutesByHashOnly() }
 
 // WatchRooms counts the clients that the hash policy has displaced, and closes them where kz:connect.rehome is on. It
 // returns when ctx ends.
@@ -45,7 +45,7 @@ func (w *Monitor) WatchRooms(ctx context.Context, loops []*session.Worker) {
 }
 
 func (s *Service) homeOf(c session.Session) *upstream.Backend {
-	return s.pool.HomeOf(c.Served())
+	return s.pool.RebalanceTarget(c.Served())
 }
 
 func (s *Service) countDisplaced(ctx context.Context, loops []*session.Worker) {

@@ -32,13 +32,13 @@ func (p *SilencePolicy) OnSilence(addr netip.AddrPort) (timeout time.Duration, r
 	needed := false
 	for _, s := range backends.all {
 		for _, e := range s.endpointsAt(addr) {
-			if s.pool.IsReplaced(e) {
+			if s.pool.ShouldFailOver(e) {
 				replaced = true
 			} else if e.Leases() > 0 {
 				needed = true
 			}
 			if group.Ctx.Err() == nil { // else the gateway is stopping
-				group.Go(func() { s.pool.ConfirmSilence(group.Ctx, e, p.SilentFor) })
+				group.Go(func() { s.pool.MarkDownIfSilent(group.Ctx, e, p.SilentFor) })
 			}
 		}
 	}

@@ -88,12 +88,12 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 	progress.Drains(d.target.OpenSessions())
 	linger, timeout := d.ShutdownLinger(drained)
 	// The ports stay open behind a load balancer that polls readiness.
-	onlyRefusalHelps := d.LetsCallsFinish() && !g.Members.Own.Probes.AreRegular()
+	onlyRefusalHelps := d.LetsCallsFinish() && !g.Members.Own.Probes.IsPolled()
 	tasks.Pause(ctx, linger)
 	if timeout > 0 && d.LetsCallsFinish() {
 		d.closePorts(ctx, onlyRefusalHelps)
 	}
-	d.CloseRoutes(ctx)
+	d.RefuseNewSessions(ctx)
 	d.CloseIdle(ctx)
 	progress.StopsServices()
 	sessions := d.target.OpenSessions()

@@ -31,7 +31,7 @@ func (d *Drainer) observedLinger() time.Duration {
 func (d *Drainer) Linger(deadline time.Duration) time.Duration {
 	g := d.target.Running()
 	var polled time.Duration
-	if !g.Members.Alone() && g.Members.Own.Probes.AreRegular() {
+	if !g.Members.Alone() && g.Members.Own.Probes.IsPolled() {
 		polled = max(g.Config.Gateway.DrainLingerPolled, d.timeToNoticeDrain())
 	}
 	if deadline > 0 { // Clients need the second half of the time to move.

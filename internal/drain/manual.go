@@ -88,7 +88,7 @@ func (d *Drainer) carryOut(ctx context.Context, order wire.Drain, following *syn
 	if ctx.Err() != nil {
 		return
 	}
-	d.CloseRoutes(ctx)
+	d.RefuseNewSessions(ctx)
 	move := session.MoveSome
 	if order.Finishes {
 		move = session.MoveUnlessResumable

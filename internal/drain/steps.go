@@ -36,7 +36,7 @@ func (d *Drainer) closePorts(ctx context.Context, finishes bool) {
 	if ready, _ := g.Members.Takers(); ready == 0 || d.target.ArePortsClosed() || g.Tunnels.Inside() {
 		return
 	}
-	reliesOnPolling := !finishes && g.Members.Own.Probes.AreRegular()
+	reliesOnPolling := !finishes && g.Members.Own.Probes.IsPolled()
 	if reliesOnPolling || session.HasEmulations(ctx, d.target.Workers()) {
 		return
 	}
@@ -65,14 +65,14 @@ func (d *Drainer) followTakers(ctx context.Context, finishes bool) {
 	}
 }
 
-// CloseRoutes refuses new sessions, and waits for the handshakes in progress. Those include clients that arrived through a
+// RefuseNewSessions refuses new sessions, and waits for the handshakes in progress. Those include clients that arrived through a
 // reverse tunnel just before the drain.
-func (d *Drainer) CloseRoutes(ctx context.Context) {
+func (d *Drainer) RefuseNewSessions(ctx context.Context) {
 	if d.target.Running().Tunnels.Inside() {
 		d.settle(ctx)
 	}
 	d.target.SetRefusing(true)
-	session.CloseThose(d.target.Workers(), wsproto.CodeGoingAway, front.IsDrainedHandshake)
+	session.CloseMatching(d.target.Workers(), wsproto.CodeGoingAway, front.IsHandshakeOnDrainingRoute)
 	d.settle(ctx)
 }
 
@@ -206,7 +206,7 @@ func (d *Drainer) moveAway(ctx context.Context, move func([]*session.Worker, int
 func (d *Drainer) dismissBatch(n int, move bool, spared session.Filter) {
 	code := wsproto.Code(d.target.Running().Config.Gateway.DrainCloseCode)
 	if move {
-		session.SendAway(d.target.Workers(), n, code, spared)
+		session.MoveOrCloseSome(d.target.Workers(), n, code, spared)
 	} else {
 		session.CloseSome(d.target.Workers(), n, code, spared)
 	}

@@ -39,7 +39,7 @@ func (s *core) assemble(ch session.Channel, f *wsproto.Frame, limit int) (payloa
 		return nil, 0, false
 	}
 	if s.State != session.StateOpen {
-		s.Loses()
+		s.MarkIncomplete()
 		return nil, 0, false
 	}
 	payload, op, ok = s.out.Add(f)

@@ -49,7 +49,7 @@ func (s *EventStream) Confirm(string)                { s.Close(wsproto.CodeNorma
 func (s *EventStream) Follows() bool                 { return true }
 
 func (s *EventStream) Revoke(code wsproto.Code, reason string) {
-	session.DropHeld(s.recv)
+	session.DiscardBuffered(s.recv)
 	s.Close(code, reason)
 }
 
@@ -188,8 +188,8 @@ func (s *EventStream) Timeout() {
 	s.arm()
 }
 
-// AdvanceHeartbeat brings the next heartbeat forward by a pause of the process, during which the client's timeout went on.
-func (s *EventStream) AdvanceHeartbeat(pause time.Duration) {
+// SendHeartbeatEarlier brings the next heartbeat forward by a pause of the process, during which the client's timeout went on.
+func (s *EventStream) SendHeartbeatEarlier(pause time.Duration) {
 	if s.State == session.StateOpen && !s.held && s.t != nil {
 		s.lastWrite -= session.TicksOf(pause)
 		s.arm()

@@ -61,7 +61,7 @@ func (s *EventStream) end(code, serviceCode wsproto.Code) {
 	s.Ends(session.ByServer)
 	s.State = session.StateEnded
 	if len(s.queued()) > 0 {
-		s.Loses()
+		s.MarkIncomplete()
 	}
 	if t := s.t; t != nil {
 		s.w.Out = sse.AppendRetry(s.w.Out[:0], retryAfter(code))

@@ -60,8 +60,8 @@ func (s *WebSocket) Timeout() {
 	s.arm()
 }
 
-// AdvanceHeartbeat brings the next heartbeat forward by a pause of the process, during which the client's timeout went on.
-func (s *WebSocket) AdvanceHeartbeat(pause time.Duration) {
+// SendHeartbeatEarlier brings the next heartbeat forward by a pause of the process, during which the client's timeout went on.
+func (s *WebSocket) SendHeartbeatEarlier(pause time.Duration) {
 	if s.State == session.StateOpen && s.clock == nil && !s.held && s.Connection() != nil {
 		s.lastWrite -= session.TicksOf(pause)
 		s.arm()

@@ -183,7 +183,7 @@ func (u *Upload) deliver(f *wse.Frame) {
 		s.peerClosed()
 	case wse.OpText, wse.OpBinary:
 		if s.Discards() {
-			s.Loses()
+			s.MarkIncomplete()
 			return
 		}
 		op := wsproto.OpBinary

@@ -89,7 +89,7 @@ func (w *Table) MakeRoom(addr netip.AddrPort) bool {
 		return false
 	}
 	ch := channelAt(e)
-	session.Exceeds(ch, session.ErrTooManyWaiting)
+	session.RecordLimitExceeded(ch, session.ErrTooManyWaiting)
 	ch.Abort()
 	return true
 }

@@ -95,7 +95,7 @@ func (s *WebSocket) Confirm(string)               { s.Close(wsproto.CodeNormal, 
 func (s *WebSocket) Follows() bool                { return false }
 
 func (s *WebSocket) Revoke(code wsproto.Code, reason string) {
-	session.DropHeld(s.recv)
+	session.DiscardBuffered(s.recv)
 	s.Close(code, reason)
 }
 

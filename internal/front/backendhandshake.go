@@ -130,9 +130,9 @@ func (h *backendHandshake) Close(code wsproto.Code, _ string) {
 	}
 }
 
-// IsDrainedHandshake reports whether c is a WebSocket handshake that waits for its backend while its route is shutting
+// IsHandshakeOnDrainingRoute reports whether c is a WebSocket handshake that waits for its backend while its route is shutting
 // down gracefully. The client would be refused even if the backend accepted it.
-func IsDrainedHandshake(_ *session.Worker, c session.Session) bool {
+func IsHandshakeOnDrainingRoute(_ *session.Worker, c session.Session) bool {
 	h, ok := c.(*backendHandshake)
 	return ok && h.route.Draining.Load()
 }

@@ -149,7 +149,7 @@ func (x *exchange) balancePlain(req *request, kind ClientKind, suffix []byte) ou
 // serveAt points the request at the local route that the balancer has chosen. It reports false if the resulting target
 // is malformed.
 func (req *request) serveAt(a *Answer) bool {
-	req.target.ServeAt(a.Local)
+	req.target.RerouteToLocal(a.Local)
 	req.setTarget(req.target)
 	req.cookie, req.alwaysSetsCookie = a.SetCookie, a.AlwaysSetsCookie
 	return req.target.Fault == nil

@@ -161,7 +161,7 @@ func (b *bridge) clientTimeout() {
 		b.conn.SetTimeout(b.frames.clock.Interval())
 		return
 	}
-	b.entry.Loses()
+	b.entry.MarkIncomplete()
 	b.cutBoth()
 }
 

@@ -159,9 +159,9 @@ func (v *visit) mustStream() bool {
 	return v.status == 0 && v.offer.Coding != compression.Identity && v.w.compressor.isBusy()
 }
 
-// IsYielding reports whether writing is blocked only because the response waits for the event loop's shared compressor,
+// IsWaitingForCompressor reports whether writing is blocked only because the response waits for the event loop's shared compressor,
 // and not because of a slow client or a rate limit.
-func (v *visit) IsYielding() bool {
+func (v *visit) IsWaitingForCompressor() bool {
 	if v.encoding == nil || !v.encoding.yielding || v.x.t.Over() {
 		return false
 	}

@@ -85,9 +85,9 @@ type KeptAdmission struct {
 	RequestID string
 }
 
-// KeepAdmission saves the ID, waiting time and rate limit charges of the pending request on h for a binary upgrade.
+// SnapshotAdmission saves the ID, waiting time and rate limit charges of the pending request on h for a binary upgrade.
 // [Unanswered] must have reported true for h.
-func KeepAdmission(h session.Handler) (k KeptAdmission) {
+func SnapshotAdmission(h session.Handler) (k KeptAdmission) {
 	switch h := h.(type) {
 	case *exchange:
 		k.Charged, k.RequestID = slices.Clone(h.admission.charged), h.requestID

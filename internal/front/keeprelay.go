@@ -101,7 +101,7 @@ func (b *bridge) keep(k *KeptRelay, expiry *accessDeadline, p session.Passage) (
 	k.ToClient = keepOutput(b.entry.Worker(), &b.sentToClient, session.ClientSide)
 	k.ToServer = keepOutput(b.entry.Worker(), &b.sentToServer, session.BackendSide)
 	k.Near, k.Far = -1, -1
-	k.Throttle, ok = session.KeepThrottle(b.conn, p)
+	k.Throttle, ok = session.SnapshotThrottle(b.conn, p)
 	if ok && b.client.Conn != nil {
 		k.Near, ok = p.Keep(session.Unthrottled(b.conn))
 	}

@@ -14,7 +14,7 @@ func TestAPauseAdvancesTheHeartbeatOfAnEmulatedWebSocket(t *testing.T) {
 	down := created(t, w, l, route, "cbm", "").stream("", "")
 	before := down.text()
 	w.Walk(func(s session.Session) bool {
-		s.(*emulation.WebSocket).AdvanceHeartbeat(time.Hour)
+		s.(*emulation.WebSocket).SendHeartbeatEarlier(time.Hour)
 		return true
 	}, func() {})
 	l.settle()

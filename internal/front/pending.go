@@ -50,7 +50,7 @@ func (x *exchange) notePending(head *http1.Request) {
 	if isStraightFromRelay(head) {
 		x.pending = new(pendingHandshake)
 		x.pending.reportTo(x.t, x.w.Loop)
-	} else if token := waitToken(head); session.IsWord(token) {
+	} else if token := waitToken(head); session.IsClientToken(token) {
 		x.pending = x.w.options.Pending.add(string(token))
 	}
 }

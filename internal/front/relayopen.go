@@ -61,7 +61,7 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	}
 	w.Out = append(appendRelayed(w.Out[:0], r, a), a.Lines...)
 	w.Out = append(append(append(w.Out, RelayedClient+": "...), a.Client...), "\r\n"...)
-	host, secure := req.target.PublicAsSent(route)
+	host, secure := req.target.RawPublicHost(route)
 	if y.isReturn { // A request to resume reaches only a login server, which gets the normalized host.
 		host, _ = req.target.Public(route)
 	}

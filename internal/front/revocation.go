@@ -39,11 +39,11 @@ func (l *accessDeadline) disarm() {
 
 // accessDeadline returns when the login of an admitted request expires, with the close code to use then.
 func (req *request) accessDeadline() accessDeadline {
-	life := session.LoginLife(req.route.SessionTimeout, req.Expires)
+	life := session.SessionLifetime(req.route.SessionTimeout, req.Expires)
 	if life == 0 {
 		return accessDeadline{}
 	}
-	code, reason := session.LoginEnd(life, req.route.SessionTimeout)
+	code, reason := session.ExpiryCloseStatus(life, req.route.SessionTimeout)
 	return accessDeadline{at: time.Now().Add(life), code: code, reason: reason}
 }
 

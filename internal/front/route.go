@@ -83,7 +83,7 @@ type Route struct {
 	Guard     Guard  // Guard authenticates clients. It is nil if the route has no realm.
 	// ForwardAuth is nil unless an authentication server judges each request.
 	ForwardAuth *ForwardAuth
-	// These fields are copied to [resolve.Traits], where they are documented.
+	// These fields are copied to [resolve.MatchCriteria], where they are documented.
 	ForwardsDots, NoConventions bool
 	Subpaths                    func(rest []byte) bool
 	Mount                       string
@@ -127,10 +127,10 @@ type Route struct {
 	NoServer           bool // NoServer omits the Server header from responses.
 }
 
-// Traits returns the properties of r that determine which requests it matches.
-func (r *Route) Traits() resolve.Traits {
+// MatchCriteria returns the properties of r that determine which requests it matches.
+func (r *Route) MatchCriteria() resolve.MatchCriteria {
 	app, _ := r.Site.(interface{ HasFallback() bool }) // The client-side routes of a single-page app may contain escaped slashes.
-	return resolve.Traits{
+	return resolve.MatchCriteria{
 		Path: r.Path, Origins: r.Origins, Ownership: r.Ownership, Subpaths: r.Subpaths, ServesRoot: r.ServesRoot, Mount: r.Mount,
 		IsSite: r.Site != nil, IsBalancer: r.Balancer != nil, IsEvents: r.Events, IsWebSocket: strings.HasPrefix(r.Accept, "ws"),
 		IsAdmin: r.Admin, IsWithdrawn: r.Unbound.Load(), IsHTTPProxy: r.IsHTTPProxy, Forwards: r.Forwards, ForwardsDots: r.ForwardsDots,

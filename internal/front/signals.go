@@ -264,5 +264,5 @@ func (s *Signals) announcement(p []byte) []byte {
 	if size == 0 {
 		return nil
 	}
-	return wsproto.AppendFrame(nil, wsproto.OpText, websocket.AppendAnnounced(slices.Clip(s.Heartbeat), size))
+	return wsproto.AppendFrame(nil, wsproto.OpText, websocket.AppendNextMessageSize(slices.Clip(s.Heartbeat), size))
 }

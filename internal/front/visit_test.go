@@ -171,7 +171,7 @@ func TestCloseAllLeavesNewRequestsAlone(t *testing.T) {
 	for c := range w.All() {
 		closing[c.Route()] = true
 	}
-	session.CloseThose([]*session.Worker{w.Worker}, 1001, func(_ *session.Worker, c session.Session) bool { return closing[c.Route()] })
+	session.CloseMatching([]*session.Worker{w.Worker}, 1001, func(_ *session.Worker, c session.Session) bool { return closing[c.Route()] })
 	sites[1].visit.Reply().Fail(502, "")
 	sites[1].visit.Answer()
 	ask(2)

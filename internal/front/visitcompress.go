@@ -41,14 +41,14 @@ func (v *visit) negotiateCompression(req *request) {
 }
 
 // RejectsRange reports whether a backend's range response must be discarded, because the client's offsets may refer to
-// the body as the gateway compresses it. The caller then releases the backend, and calls RetryWhole.
+// the body as the gateway compresses it. The caller then releases the backend, and calls RetryWithoutRange.
 func (v *visit) RejectsRange(status int, fields []http1.Field) bool {
 	return v.offer.RejectsRange(status, fields)
 }
 
-// RetryWhole serves the request again without its Range header, to get the whole body. It aborts the response if no
+// RetryWithoutRange serves the request again without its Range header, to get the whole body. It aborts the response if no
 // retry is possible.
-func (v *visit) RetryWhole() {
+func (v *visit) RetryWithoutRange() {
 	x := v.x
 	if !v.mayRetry() { // This happens if a binary upgrade has removed the port.
 		v.Cut()

@@ -123,7 +123,7 @@ func (l *services) sampleFeeds() {
 	if changed {
 		l.members.Own.Republish()
 	} else if len(yielding) > 0 { // the other balancers know by now
-		session.MoveThose(l.traffic.Sessions, feedMoveRate, func(c session.Session) bool {
+		session.MoveMatching(l.traffic.Sessions, feedMoveRate, func(c session.Session) bool {
 			about, _ := c.Worker().About(c)
 			return about.Balanced && yielding[about.Route]
 		})

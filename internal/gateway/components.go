@@ -78,7 +78,7 @@ func components() []component {
 			s.Monitoring.Counts.Refusals = g.refusals.Snapshot(g.services.catalog.Routes())
 		},
 		Restore: func(g *Gateway, s *snapshot.Snapshot) {
-			g.refusals.Restore(s.Monitoring.Counts.Refusals, g.services.catalog.NextRoutes(s.Routes))
+			g.refusals.Restore(s.Monitoring.Counts.Refusals, g.services.catalog.ReplacementRoutes(s.Routes))
 		},
 	}, {
 		stage:    beforeClients,
@@ -90,7 +90,7 @@ func components() []component {
 			s.Monitoring.Counts.Returns = returns.Snapshot(g.services.catalog.Routes())
 		},
 		Restore: func(g *Gateway, s *snapshot.Snapshot) {
-			returns.Restore(s.Monitoring.Counts.Returns, g.services.catalog.NextRoutes(s.Routes))
+			returns.Restore(s.Monitoring.Counts.Returns, g.services.catalog.ReplacementRoutes(s.Routes))
 		},
 	}, {
 		stage:    beforeClients,

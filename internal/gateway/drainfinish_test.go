@@ -197,7 +197,7 @@ func TestDrainAnnouncesTheEndOfKeepAlive(t *testing.T) {
 				t.Fatal(err)
 			}
 			if tt.linger == "1 ms" {
-				g.drain.CloseRoutes(t.Context())
+				g.drain.RefuseNewSessions(t.Context())
 				g.drain.CloseIdle(t.Context())
 			}
 			close(release)

@@ -156,14 +156,14 @@ func TestBackEndDropsConnections(t *testing.T) {
 			w := newWatch(g)
 			for n := range 10 {
 				drops.Store(n%2 == 0)
-				wasWorking, wasFailing, _ := w.Trials()
+				wasWorking, wasFailing, _ := w.OutcomeCounts()
 				eventually(t, "it is counted", func() bool { // not if the back end took a second to drop it
 					if drops.Load() {
 						listen(t, at)
 					} else {
 						visit(t, at)
 					}
-					worked, failed, _ := w.Trials()
+					worked, failed, _ := w.OutcomeCounts()
 					return drops.Load() && failed > wasFailing || !drops.Load() && worked > wasWorking
 				})
 				if h := w.second(); (h.Condition == outage.Unsteady) != (n >= 8) {

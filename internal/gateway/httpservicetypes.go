@@ -139,7 +139,9 @@ func (g builder) watchAuthServer(user, proxy *conf.Service, b *upstream.Backend)
 	if err != nil {
 		return err
 	}
-	b.Probe = func(ctx context.Context, addr netip.AddrPort) error { return outage.Unpinnable(probe(ctx, addr)) }
+	b.Probe = func(ctx context.Context, addr netip.AddrPort) error {
+		return outage.WithoutPinningAdvice(probe(ctx, addr))
+	}
 	g.logins.Watch(login.Server{URL: u.String(), Of: "service " + user.Name, At: user.Pos, Probe: func(ctx context.Context) (failure error) {
 		if err := b.Recheck(ctx); err != nil {
 			return err

@@ -117,7 +117,7 @@ func TestReview(t *testing.T) {
 				t.Fatal(err)
 			}
 			old := &carried.Routes[0]
-			change := migration.CompareRules(old.Rules, now.services.catalog.RulesOf(now.services.catalog.NextRoute(old)), carried.Realms, catalog.RealmsOf(now.cfg))
+			change := migration.CompareRules(old.Rules, now.services.catalog.RulesOf(now.services.catalog.ReplacementRoute(old)), carried.Realms, catalog.RealmsOf(now.cfg))
 			if got := change.CheckSession(&session.Kept{User: c.user, Origin: c.page}); got != c.want {
 				t.Errorf("%+v, want %+v", got, c.want)
 			}

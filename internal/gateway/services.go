@@ -95,7 +95,7 @@ func (l *services) drainable() (list []backenddrain.Backend) {
 
 // closeOf ends the conversations that a service has now.
 func (l *services) closeOf(s *service) {
-	session.CloseThose(l.traffic.Sessions, wsproto.CodeGoingAway, func(w *session.Worker, c session.Session) bool {
+	session.CloseMatching(l.traffic.Sessions, wsproto.CodeGoingAway, func(w *session.Worker, c session.Session) bool {
 		a, open := w.About(c)
 		return open && l.traffic.ServiceOf[a.Route.Latest()] == s.conf
 	})

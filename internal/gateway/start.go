@@ -215,7 +215,7 @@ func (g *Gateway) joinCluster(ctx context.Context) error {
 // listen takes clients. Those who were there before a reload go on first.
 func (g *Gateway) listen() error {
 	if g.before != nil {
-		err := cmp.Or(g.listeners.Reserve(), g.management.ReservePorts())
+		err := cmp.Or(g.listeners.Reserve(), g.management.CheckListenAddresses())
 		if err != nil && (g.given.CanReturn == nil || g.given.CanReturn()) {
 			return err
 		}

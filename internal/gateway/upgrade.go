@@ -125,5 +125,5 @@ func awaitPrivilege(g *Gateway) {
 		}
 		return fmt.Errorf("port %d is open, but the next start could not open it", blocked[i].Port)
 	}
-	g.given.Missing.Open(g.lifetime.Ctx, missing.Resource{Name: "the capability for ports below 1024", Remedy: process.CapabilityRemedy(program), Open: check})
+	g.given.Missing.Open(g.lifetime.Ctx, missing.Resource{Name: "the capability for ports below 1024", Remedy: process.SetcapHint(program), Open: check})
 }

@@ -41,7 +41,7 @@ func (r *realm) look(now time.Time) (outage.Condition, time.Time) {
 	r.course.Lock()
 	defer r.course.Unlock()
 	var n outage.Totals
-	n.Worked, n.Failed, n.Lost = r.down.Trials()
+	n.Worked, n.Failed, n.Lost = r.down.OutcomeCounts()
 	r.course.Look(now, n)
 	return r.course.Judge(now, false)
 }

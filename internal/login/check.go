@@ -86,7 +86,7 @@ func (s Server) check(ctx context.Context) error {
 }
 
 func (s Server) finding(err error, hasSpare bool) api.Finding {
-	severity, reason := api.Critical, outage.Reason(outage.Unpinnable(err))
+	severity, reason := api.Critical, outage.Reason(outage.WithoutPinningAdvice(err))
 	switch {
 	case errors.Is(err, errSlow):
 		severity = api.Info

@@ -41,7 +41,7 @@ func TestUnevenLoginsKeepAllTheirPlaces(t *testing.T) {
 		for range 3000 {
 			clients.Go(func() { r.check(auth.Client{}, []byte("Basic am9lOng="), nil) })
 			time.Sleep(25 * time.Millisecond)
-			if r.asking.unanswered.IsLimited() {
+			if r.asking.unanswered.MayThrottle() {
 				t.Fatal("the adaptive limit has begun")
 			}
 		}

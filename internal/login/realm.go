@@ -72,7 +72,7 @@ type realm struct {
 	*loginCounts
 	course struct { // of down
 		sync.Mutex
-		outage.Course
+		outage.HealthHistory
 	}
 }
 
@@ -191,7 +191,7 @@ func (l *Logins) outages(servers []string) func(server string, err error) {
 	}
 	return func(server string, err error) {
 		if err != nil {
-			down[server].Failed(outage.Unpinnable(err), 0)
+			down[server].Failed(outage.WithoutPinningAdvice(err), 0)
 		} else {
 			down[server].Works()
 		}
@@ -252,7 +252,7 @@ func (r *realm) judge(client auth.Client, authorization []byte, roles []string) 
 	}
 	switch {
 	case res.Status == auth.Unavailable && !res.KeyPending:
-		return r.unavailable(outage.Unpinnable(res.Err))
+		return r.unavailable(outage.WithoutPinningAdvice(res.Err))
 	case res.Status == auth.OK: // a refusal may not have needed the server
 		r.down.Works()
 	}

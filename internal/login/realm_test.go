@@ -57,7 +57,7 @@ func TestUserOfFileSaysNothingOfServer(t *testing.T) {
 	defer r.end()
 	stranger := r.check(auth.Client{}, []byte("Basic "+base64.StdEncoding.EncodeToString([]byte("stranger:secret"))), nil)
 	joe, _ := r.checkAtOnce(auth.Client{}, []byte("Basic "+base64.StdEncoding.EncodeToString([]byte("joe:secret"))), nil)
-	if worked, failed, _ := r.down.Trials(); stranger.Status != auth.Unavailable || joe.Status != auth.OK || worked != 0 || failed != 1 {
+	if worked, failed, _ := r.down.OutcomeCounts(); stranger.Status != auth.Unavailable || joe.Status != auth.OK || worked != 0 || failed != 1 {
 		t.Errorf("stranger %v, joe %v; the server is said to have worked %d times, and failed %d times", stranger.Status, joe.Status, worked, failed)
 	}
 }
@@ -153,7 +153,7 @@ func TestServerIsNotBlamedForTheQueue(t *testing.T) {
 			})
 		}
 		r.end()
-		if _, failed, _ := r.down.Trials(); failed != 0 || refused.Load() != 4 {
+		if _, failed, _ := r.down.OutcomeCounts(); failed != 0 || refused.Load() != 4 {
 			t.Errorf("%d of 8 logins are refused, want 4; the server is said to have failed %d times", refused.Load(), failed)
 		}
 	})

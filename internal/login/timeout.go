@@ -80,8 +80,8 @@ func (s *timedService) limit(ch session.Channel, recv session.Receiver, user str
 	if timeout > 0 {
 		timeout = max(timeout-age, 1)
 	}
-	life := session.LoginLife(timeout, expires)
-	code, reason := session.LoginEnd(life, timeout)
+	life := session.SessionLifetime(timeout, expires)
+	code, reason := session.ExpiryCloseStatus(life, timeout)
 	if recv == nil || user == "" || life == 0 && t == nil || s.open && len(session.OwnersOf(ch)) == 0 {
 		return recv
 	}

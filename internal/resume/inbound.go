@@ -165,7 +165,7 @@ func (s *Socket) take(f *wsproto.Frame) {
 		return
 	}
 	if s.Discards() {
-		s.Loses()
+		s.MarkIncomplete()
 	} else {
 		s.recv.Frame(s, f)
 	}

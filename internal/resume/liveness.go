@@ -25,7 +25,7 @@ const (
 func (l *socketLink) ReportProgress(next int64) {
 	s := (*Socket)(l)
 	s.owed = 0
-	s.sendControl(websocket.AppendAnnounced(appendNumber(appendSecretTag(s.table.scratch[:0], letterAck, &s.secret), s.taken), next))
+	s.sendControl(websocket.AppendNextMessageSize(appendNumber(appendSecretTag(s.table.scratch[:0], letterAck, &s.secret), s.taken), next))
 }
 
 // SilenceLimits implements [websocket.LinkReceiver]. The grace period of a silent client runs while its link stays in use,

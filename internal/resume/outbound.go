@@ -15,7 +15,7 @@ import (
 // SendFrame implements [session.Channel].
 func (s *Socket) SendFrame(f *wsproto.Frame) {
 	if s.State != session.StateOpen {
-		s.Loses()
+		s.MarkIncomplete()
 		return
 	}
 	sent := session.Volume{Bytes: uint64(len(f.Data))}

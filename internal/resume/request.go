@@ -58,7 +58,7 @@ func ParseHandshake(head *http1.Request) Request {
 		value, _ = head.QueryParam(Param)
 	}
 	word, encodedID, returns := bytes.Cut(value, []byte{'.'})
-	if !session.IsWord(word) {
+	if !session.IsClientToken(word) {
 		return Request{}
 	}
 	if !returns {

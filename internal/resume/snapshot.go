@@ -143,7 +143,7 @@ func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session
 	t.w.Continue(s, about, r)
 	t.w.SetMoveToken(s, k.Mover)
 	if k.Link != nil {
-		if s.link = k.Link.ContinueLink(t.w, r, (*socketLink)(s), p); s.link != nil {
+		if s.link = k.Link.RestoreResumableConn(t.w, r, (*socketLink)(s), p); s.link != nil {
 			s.link.ReassignLink(s)
 		}
 	}

@@ -129,14 +129,14 @@ func (s *Socket) Abort() {
 
 // Revoke implements [session.Session]. A pair goes on to the end of the frame under way, so that the X can follow.
 func (s *Socket) Revoke(code wsproto.Code, reason string) {
-	session.DropHeld(s.recv)
+	session.DiscardBuffered(s.recv)
 	s.code = code
 	s.flags |= endDue | revoked
 	if s.link == nil || !websocket.IsInFrame(s.link) || s.State != session.StateOpen || s.recv.Pair() == nil {
 		s.terminate(code, reason)
 		return
 	}
-	s.Loses()
+	s.MarkIncomplete()
 	s.dropInbox()
 	startWait(s, closing, s.options.Grace+noticeTime)
 }
@@ -161,7 +161,7 @@ func (s *Socket) terminate(code wsproto.Code, reason string) {
 		code, reason = s.code, ""
 	}
 	if s.State == session.StateClosing && s.acked+1 < s.out.Count() || s.State == session.StateOpen && s.unsent > 0 {
-		s.Loses()
+		s.MarkIncomplete()
 	}
 	s.sendLost(code, reason)
 	switch s.end(code, nil); {
@@ -188,7 +188,7 @@ const lateReturnTime = 2 * time.Minute
 // end takes the session off the list. It lingers until the client's Close frame shows that the client knows.
 func (s *Socket) end(code wsproto.Code, reason []byte) {
 	if s.in != nil && s.in.head < len(s.in.records.B) || s.acked < s.out.Count() && code == wsproto.CodeAbnormal {
-		s.Loses()
+		s.MarkIncomplete()
 	}
 	if !s.Discards() {
 		s.releaseService(code, reason)

@@ -66,7 +66,7 @@ func (s *Socket) Close(code wsproto.Code, reason string) {
 // stopTaking ends the delivery of the client's messages, and tells the service.
 func (s *Socket) stopTaking(code wsproto.Code) {
 	if s.in != nil {
-		s.Loses()
+		s.MarkIncomplete()
 	}
 	s.flags &^= takesLast
 	s.dropInbox()

@@ -277,7 +277,7 @@ func FuzzRequests(f *testing.F) {
 		if n, err := head.Parse(text, http1.Limits{}); n == 0 || err != nil {
 			return
 		}
-		if r := ParseHandshake(&head); r.Intent != None && !session.IsWord(r.Word) {
+		if r := ParseHandshake(&head); r.Intent != None && !session.IsClientToken(r.Word) {
 			t.Errorf("the word is %q", r.Word)
 		}
 		if r := ParseRequest(&head); r.Intent == ResumeEvents {

@@ -73,7 +73,7 @@ func (r *reloader) takeOver(ctx context.Context, cfg *conf.Config, before *takeo
 	o.CanReturn = func() bool { return !before.Returned && (!state.FromOlder || olderCanResume(cfg)) }
 	if path, json := accessLogOf(cfg); path != "" {
 		before.Share(path)
-		o.Access = r.logs.ResumeAccess(path, json, state.AccessPipe(path))
+		o.Access = r.logs.ResumeAccess(path, json, state.AccessLogPipe(path))
 	}
 	err = r.panics.Run("reload", func() (err error) { // the old process may still go on
 		g, err = gateway.Launch(ctx, cfg, o)

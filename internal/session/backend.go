@@ -58,17 +58,17 @@ var ErrRedirected = errors.New("redirected to where no WebSocket can be opened")
 // sessions.
 func (w *Worker) BackendEntry() Entry { return Entry{Tally: w.tally(nil, Requests, true), index: -1} }
 
-// ContinueDialed restores a backend connection from the snapshot kept, and delivers its events to recv. It returns nil
+// RestoreBackendConn restores a backend connection from the snapshot kept, and delivers its events to recv. It returns nil
 // if the connection was not inherited. d has the backend's current WebSocket options, and may be nil. to needs no
 // address.
-func ContinueDialed(w *Worker, kept any, d *Dialing, to DialInfo, recv Receiver, p Passage) Dialed {
+func RestoreBackendConn(w *Worker, kept any, d *Dialing, to DialInfo, recv Receiver, p Passage) Dialed {
 	k, ok := kept.(interface {
-		ContinueDialed(*Worker, *Dialing, DialInfo, Receiver, Passage) Dialed
+		RestoreBackendConn(*Worker, *Dialing, DialInfo, Receiver, Passage) Dialed
 	})
 	if !ok {
 		return nil
 	}
-	return k.ContinueDialed(w, d, to, recv, p)
+	return k.RestoreBackendConn(w, d, to, recv, p)
 }
 
 // A backend may reject our offer of permessage-deflate with 400, or answer with parameters that we cannot use. It is then

@@ -148,7 +148,7 @@ func (c *CloseClock) Look(w *Worker, p *ClosingPeer) (hasExpired bool) {
 	switch {
 	case awaiter == nil:
 	case c.advanced != now && p.Sent.IsEmpty() && !p.IsInMessage:
-		awaiter.AnswerFor(p.Channel)
+		awaiter.AnswerCloseFor(p.Channel)
 	default:
 		awaiter.StillClosing(p.Channel)
 	}
@@ -175,7 +175,7 @@ func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
 	wasPaused, wasReceiving := c.wasPaused, c.wasReceiving
 	c.wasPaused, c.wasReceiving = p.isPaused(), p.isReceiving()
 	if c.wasReceiving { // The peer still has to read these bytes, however long ago they were sent.
-		c.workload.Reading = max(c.workload.Reading, min(p.Side.WorkloadOf(p.Sent.Volume()).Reading, MaxReadTime))
+		c.workload.Reading = max(c.workload.Reading, min(p.Side.EstimateProcessingTime(p.Sent.Volume()).Reading, MaxReadTime))
 	}
 	pausesCount := DurationOf(now-c.began) < MaxHeldTime && c.bytesSinceStart(p) <= MaxBytesInFlight
 	hasPaused := c.wasPaused || wasPaused
@@ -222,7 +222,7 @@ func (c *CloseClock) extraTime(p *ClosingPeer, isAwaited, isSilent bool) time.Du
 		return MaxReadTime
 	case isAwaited && p.Side == BackendSide && p.isBytes():
 		// The client's close has been confirmed already, so nobody would learn of lost data.
-		return max(c.workload.Total(), min(p.Side.WorkloadOf(Volume{Messages: p.maxReplies()}).Handling, MaxReadTime))
+		return max(c.workload.Total(), min(p.Side.EstimateProcessingTime(Volume{Messages: p.maxReplies()}).Handling, MaxReadTime))
 	case isAwaited:
 	case !isSilent && !p.IsIgnored: // The peer's Close frame may be queued behind an upload.
 		return c.workload.Total() + byteTime(c.bytesSinceStart(p))

@@ -107,7 +107,7 @@ func TestDatagramStreamGoesOn(t *testing.T) {
 		t.Fatal("it cannot go on")
 	}
 	next := new(sessiontest.Tape)
-	kept.(*session.KeptStream).ContinueDialed(w, nil, session.DialInfo{}, echo{}, oneStream{next})
+	kept.(*session.KeptStream).RestoreBackendConn(w, nil, session.DialInfo{}, echo{}, oneStream{next})
 	if next.Data(stream[4:]); !bytes.Equal(next.Out.Bytes(), stream) {
 		t.Errorf("echo %q, want %q", next.Out.Bytes(), stream)
 	}

@@ -87,21 +87,21 @@ func (e *Entry) Note(n Ending) {
 	l.pending[e] = known
 }
 
-// Loses notes, once, that the session ends with messages that were not delivered.
-func (e *Entry) Loses() {
+// MarkIncomplete notes, once, that the session ends with messages that were not delivered.
+func (e *Entry) MarkIncomplete() {
 	if e.Tally.Route != nil && e.index != linked && e.marks == 0 {
 		e.marks |= incomplete
 		e.Tally.Incomplete++
 	}
 }
 
-// IsIncomplete reports whether messages of the session may have been lost; see [Entry.Loses].
+// IsIncomplete reports whether messages of the session may have been lost; see [Entry.MarkIncomplete].
 func (e *Entry) IsIncomplete() bool { return e.marks&incomplete != 0 }
 
-// Loses records that ch ends with undelivered messages. It does nothing if ch is nil.
-func Loses(ch Channel) {
+// MarkIncomplete records that ch ends with undelivered messages. It does nothing if ch is nil.
+func MarkIncomplete(ch Channel) {
 	if ch != nil {
-		ch.entry().Loses()
+		ch.entry().MarkIncomplete()
 	}
 }
 
@@ -110,7 +110,7 @@ func Loses(ch Channel) {
 func (e *Entry) EndedBy(who Party, err error) {
 	if err != nil && e.Tally.Carrier != Requests && e.Worker().endBy(err) == BySlowness {
 		// Whichever side was too slow, the messages queued for it are lost.
-		e.Loses()
+		e.MarkIncomplete()
 	}
 	e.SaveClientAddr()
 	if e.end != notEnded {
@@ -180,7 +180,7 @@ type Cutoff struct {
 	Cause   error          // Cause adds detail to Why, and may be nil.
 }
 
-// These errors name the limit in a call of [Exceeds].
+// These errors name the limit in a call of [RecordLimitExceeded].
 var (
 	// ErrTooManyWaiting ends an emulated WebSocket or event stream to make room for another one.
 	ErrTooManyWaiting = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too many waiting sessions")}
@@ -188,8 +188,8 @@ var (
 	ErrTooMuchEarly = &wsproto.CloseError{Code: wsproto.CodeTooBig, Err: errors.New("too much early data")}
 )
 
-// Exceeds records that ch is about to be closed for exceeding the limit that cause names.
-func Exceeds(ch Channel, cause error) { ch.entry().Fails(cause) }
+// RecordLimitExceeded records that ch is about to be closed for exceeding the limit that cause names.
+func RecordLimitExceeded(ch Channel, cause error) { ch.entry().Fails(cause) }
 
 // defaultQueue is the engine's limit for the bytes queued on one connection.
 const defaultQueue = 16 << 20
@@ -223,9 +223,9 @@ func WaitedForFirstReply(client any) time.Duration {
 // MaxLoginLifetime caps the lifetime of a login, because a token may expire later than a loop's timer can represent.
 const MaxLoginLifetime = 365 * 24 * time.Hour
 
-// LoginLife returns how long a session may last: until its login expires, but not longer than timeout, which is the
+// SessionLifetime returns how long a session may last: until its login expires, but not longer than timeout, which is the
 // session-timeout of its realm. Zero values stand for no limit.
-func LoginLife(timeout time.Duration, expires time.Time) time.Duration {
+func SessionLifetime(timeout time.Duration, expires time.Time) time.Duration {
 	if expires.IsZero() {
 		return timeout
 	}
@@ -236,9 +236,9 @@ func LoginLife(timeout time.Duration, expires time.Time) time.Duration {
 	return left
 }
 
-// LoginEnd returns the close code and reason for a session that has reached life, a result of [LoginLife]. They tell
+// ExpiryCloseStatus returns the close code and reason for a session that has reached life, a result of [SessionLifetime]. They tell
 // the client whether the session timeout has passed, or its login has expired before that.
-func LoginEnd(life, timeout time.Duration) (code wsproto.Code, reason string) {
+func ExpiryCloseStatus(life, timeout time.Duration) (code wsproto.Code, reason string) {
 	if life != timeout {
 		return wsproto.CodePolicyViolation, "login expired"
 	}

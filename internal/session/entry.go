@@ -30,7 +30,7 @@ type marks uint8
 
 const (
 	told       marks = 1 << iota // the service knows that it is over
-	incomplete                   // see [Entry.Loses]
+	incomplete                   // see [Entry.MarkIncomplete]
 )
 
 func (e *Entry) IsReported() bool { return e.marks&told != 0 }
@@ -142,7 +142,7 @@ func (e *Entry) endsWith(why End, cause error) {
 		e.Note(Ending{Err: cause})
 	}
 	if why == BySlowness {
-		e.Loses()
+		e.MarkIncomplete()
 	}
 	if why != ByIdling && why != ByLimit && why != BySlowness && why != ByLogin {
 		return

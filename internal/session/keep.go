@@ -133,8 +133,8 @@ type KeptTally struct {
 	FaultAt time.Time
 }
 
-// KeepTallies returns a snapshot of the worker's counters. number maps a route to its number in the snapshot.
-func (w *Worker) KeepTallies(number func(*Route) int) []KeptTally {
+// SnapshotCounters returns a snapshot of the worker's counters. number maps a route to its number in the snapshot.
+func (w *Worker) SnapshotCounters(number func(*Route) int) []KeptTally {
 	list := make([]KeptTally, 0, len(w.tallies))
 	for _, t := range w.tallies {
 		k := KeptTally{Route: -1, Carrier: t.Carrier, Dialed: t.Dialed, Counts: *t.Counts}
@@ -166,10 +166,10 @@ func (t *Tally) name() tallyName {
 	return l
 }
 
-// ContinueTallies adds the counters saved before a binary upgrade to those of w, and calls resume to restore the sessions.
+// RestoreCounters adds the counters saved before a binary upgrade to those of w, and calls resume to restore the sessions.
 // route maps a route number of the snapshot to its route. Sessions that are not restored count as closed by the server,
 // which keeps the gauges right.
-func (w *Worker) ContinueTallies(list []KeptTally, route func(number int) *Route, resume func()) {
+func (w *Worker) RestoreCounters(list []KeptTally, route func(number int) *Route, resume func()) {
 	missing := make(map[tallyName]int64)
 	heirs := make(map[tallyName]*Tally)
 	for _, k := range list {
@@ -198,8 +198,8 @@ func (w *Worker) ContinueTallies(list []KeptTally, route func(number int) *Route
 	}
 }
 
-// Discontinue removes a session whose restoration has failed halfway, and counts it as ended by a fault.
-func (w *Worker) Discontinue(c Session) {
+// AbortRestore removes a session whose restoration has failed halfway, and counts it as ended by a fault.
+func (w *Worker) AbortRestore(c Session) {
 	if e := c.entry(); !e.IsReported() {
 		e.Ends(ByFault)
 		w.Answered(c)

@@ -15,18 +15,18 @@ func TestLastFaultGoesOn(t *testing.T) {
 	before, after := NewWorker(loop, 0, 0), NewWorker(loop, 0, 0)
 	c := before.Tally(nil, WebSockets).Counts
 	c.LastFault, c.LastFaultAt = errors.New("connection reset by peer"), loop.Time
-	kept := before.KeepTallies(func(*Route) int { return -1 })
+	kept := before.SnapshotCounters(func(*Route) int { return -1 })
 	if k := kept[0].Counts; k.LastFault != nil || !k.LastFaultAt.IsZero() {
 		t.Errorf("an image of the release before would read %v at %v", k.LastFault, k.LastFaultAt)
 	}
 	noRoute := func(int) *Route { return nil }
-	after.ContinueTallies(kept, noRoute, func() {})
+	after.RestoreCounters(kept, noRoute, func() {})
 	if got := after.Tallies()[0]; got.LastFault == nil || got.LastFault.Error() != "connection reset by peer" || !got.LastFaultAt.Equal(loop.Time) {
 		t.Errorf("got %v at %v", got.LastFault, got.LastFaultAt)
 	}
 
 	old := KeptTally{Carrier: Raw, Counts: Counts{Opened: 1, LastFaultAt: loop.Time}}
-	after.ContinueTallies([]KeptTally{old}, noRoute, func() {})
+	after.RestoreCounters([]KeptTally{old}, noRoute, func() {})
 	for _, got := range after.Tallies() {
 		if got.Carrier == Raw && (got.Opened != 1 || !got.LastFaultAt.IsZero()) {
 			t.Errorf("a fault without a name is known: %+v", got.Counts)

@@ -67,7 +67,7 @@ func (s *Stream) Keep(p Passage) (any, bool) {
 	if s.message != nil {
 		k.Datagrams, k.Message = true, s.message.Keep()
 	}
-	k.Throttle, ok = KeepThrottle(s.t, p)
+	k.Throttle, ok = SnapshotThrottle(s.t, p)
 	if !ok {
 		return nil, false
 	}
@@ -92,8 +92,8 @@ func (k *KeptStream) Continue(w *Worker, about *Kept, r *Route, p Passage) {
 	}))
 }
 
-// ContinueDialed restores a backend connection. It returns nil if the connection was not inherited.
-func (k *KeptStream) ContinueDialed(w *Worker, _ *Dialing, _ DialInfo, recv Receiver, p Passage) (far Dialed) {
+// RestoreBackendConn restores a backend connection. It returns nil if the connection was not inherited.
+func (k *KeptStream) RestoreBackendConn(w *Worker, _ *Dialing, _ DialInfo, recv Receiver, p Passage) (far Dialed) {
 	p.Continue(k.Transport, k.opening(func(t Transport) Handler {
 		s := k.open(t, recv)
 		s.Entry, far = w.BackendEntry(), s

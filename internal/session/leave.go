@@ -62,9 +62,9 @@ func CloseSome(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 	share(workers, n, func(w *Worker, q *quota) { w.closeSome(q, code, spared) })
 }
 
-// SendAway sheds up to n clients of the workers. Those that support it are asked to reconnect before they disconnect.
+// MoveOrCloseSome sheds up to n clients of the workers. Those that support it are asked to reconnect before they disconnect.
 // Others are closed with code, unless spared selects them. It does not wait.
-func SendAway(workers []*Worker, n int, code wsproto.Code, spared Filter) {
+func MoveOrCloseSome(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 	share(workers, n, func(w *Worker, q *quota) {
 		w.moveSome(q, anySession, func() {
 			if w.Count() > len(w.movers) {
@@ -140,9 +140,9 @@ func IsKicked(c Session) bool { return c.entry().end == ByOperator }
 // IsDrained reports whether the gateway is closing c to shed clients, as in a graceful shutdown.
 func IsDrained(c Session) bool { return c.entry().end == ByDrain }
 
-// CloseThose closes the open sessions that which selects, HTTP requests included. It is safe for any goroutine;
+// CloseMatching closes the open sessions that which selects, HTTP requests included. It is safe for any goroutine;
 // it does not wait.
-func CloseThose(workers []*Worker, code wsproto.Code, which func(*Worker, Session) bool) {
+func CloseMatching(workers []*Worker, code wsproto.Code, which func(*Worker, Session) bool) {
 	for _, w := range workers {
 		w.Loop.Post(func() {
 			w.Walk(func(c Session) bool {

@@ -17,7 +17,7 @@ func Mover(r *http1.Request) string {
 	if word == nil {
 		word, _ = r.QueryParam(".kmove")
 	}
-	if !IsWord(word) {
+	if !IsClientToken(word) {
 		return ""
 	}
 	return string(word)
@@ -28,18 +28,18 @@ const asked = ""
 
 // MoveSome asks up to n clients to open a new connection and then close their current one. Only clients that have
 // announced support are asked. It is safe for any goroutine, and does not wait.
-func MoveSome(workers []*Worker, n int) { MoveThose(workers, n, anySession) }
+func MoveSome(workers []*Worker, n int) { MoveMatching(workers, n, anySession) }
 
 func anySession(Session) bool { return true }
 
 // MoveUnlessResumable asks up to n clients to switch to a new connection, like [MoveSome]. It skips resumable sessions,
 // which that would end.
 func MoveUnlessResumable(workers []*Worker, n int) {
-	MoveThose(workers, n, func(c Session) bool { return c.Kind() != KindResumable })
+	MoveMatching(workers, n, func(c Session) bool { return c.Kind() != KindResumable })
 }
 
-// MoveThose asks up to n clients that match which to switch to a new connection, like [MoveSome].
-func MoveThose(workers []*Worker, n int, which func(Session) bool) {
+// MoveMatching asks up to n clients that match which to switch to a new connection, like [MoveSome].
+func MoveMatching(workers []*Worker, n int, which func(Session) bool) {
 	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, which, nil) })
 }
 
@@ -85,8 +85,8 @@ func (w *Worker) MoveTokenOf(c Session) string { return w.movers[c.entry()] }
 // MaxTokenLen is the maximum length of a token that a client chooses, in bytes.
 const MaxTokenLen = 32
 
-// IsWord reports whether word is valid as a token that a client chooses: 1 to MaxTokenLen digits and lowercase letters.
-func IsWord(word []byte) bool {
+// IsClientToken reports whether word is valid as a token that a client chooses: 1 to MaxTokenLen digits and lowercase letters.
+func IsClientToken(word []byte) bool {
 	for _, c := range word {
 		isDigit := '0' <= c && c <= '9'
 		isLower := 'a' <= c && c <= 'z'

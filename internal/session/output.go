@@ -52,9 +52,9 @@ func (l Workload) minus(m Workload) Workload {
 	return Workload{max(l.Reading-m.Reading, 0), max(l.Handling-m.Handling, 0)}
 }
 
-// WorkloadOf estimates how long a very slow client or backend needs to read and handle the bytes and messages counted in
+// EstimateProcessingTime estimates how long a very slow client or backend needs to read and handle the bytes and messages counted in
 // v.
-func (s Side) WorkloadOf(v Volume) Workload {
+func (s Side) EstimateProcessingTime(v Volume) Workload {
 	reading, handling := s.seconds(v)
 	return Workload{cappedWorkload(reading), cappedWorkload(handling)}
 }
@@ -106,7 +106,7 @@ func (o *Output) Workload(w *Worker, to Side) Workload {
 // Done returns the part of the peer's estimated processing time that has already elapsed. Snapshots store this rather than
 // the remainder, so that an older snapshot without the field errs towards a longer wait.
 func (o *Output) Done(w *Worker, to Side) Workload {
-	return to.WorkloadOf(o.Volume()).minus(o.Workload(w, to))
+	return to.EstimateProcessingTime(o.Volume()).minus(o.Workload(w, to))
 }
 
 // Restore rebuilds o after a binary upgrade from v, the totals sent, and done, the part of the peer's estimated processing
@@ -115,7 +115,7 @@ func (o *Output) Restore(w *Worker, to Side, v Volume, done Workload) {
 	*o = Output{}
 	o.bytes.add(v.Bytes)
 	o.messages.add(v.Messages)
-	now, left := w.second(), to.WorkloadOf(v).minus(done)
+	now, left := w.second(), to.EstimateProcessingTime(v).minus(done)
 	o.bytes.setLeft(now, uint64(left.Reading/time.Second))
 	o.messages.setLeft(now, uint64(left.Handling/time.Second))
 }

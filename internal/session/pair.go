@@ -26,14 +26,14 @@ type Pair interface {
 	// StillClosing tells the other side that slow is still within its time to answer a close. That side may be a gateway,
 	// whose [CloseClock] would otherwise expire.
 	StillClosing(slow Channel)
-	// AnswerFor answers the other side's close on behalf of slow, which was sent nothing or whose host has acknowledged
+	// AnswerCloseFor answers the other side's close on behalf of slow, which was sent nothing or whose host has acknowledged
 	// everything.
-	AnswerFor(slow Channel)
+	AnswerCloseFor(slow Channel)
 	// Timeout is called when the timer of [Stream.SetTimeout] fires.
 	Timeout(s *Stream)
-	// DropHeld discards the messages that are buffered for a backend, and stops waiting for one. The caller then closes
+	// DiscardBuffered discards the messages that are buffered for a backend, and stops waiting for one. The caller then closes
 	// the client.
-	DropHeld()
+	DiscardBuffered()
 	// OutlastsBackend reports whether the client is handed over when its backend connection is lost.
 	OutlastsBackend() bool
 
@@ -41,9 +41,9 @@ type Pair interface {
 	ByteStream() ByteStream
 	// Destination returns the stream to which the next bytes of from can be spliced, or nil if they must go through Frame.
 	Destination(from *Stream) *Stream
-	// ForwardsUnread reports whether the payload of the next frame of from goes to websocket.Forward and nowhere else. The frame
+	// CanForwardMasked reports whether the payload of the next frame of from goes to websocket.Forward and nowhere else. The frame
 	// may then keep the client's mask, which Forward exchanges for ours in one pass over the payload instead of two.
-	ForwardsUnread(from Channel) bool
+	CanForwardMasked(from Channel) bool
 
 	// HandshakeAccepted gets the backend's 101, before Connected. The arguments are valid only during the call.
 	HandshakeAccepted(r *http1.Response, protocol string)
@@ -63,17 +63,17 @@ type ByteStream interface {
 	Cut(code wsproto.Code, reason string) bool
 	// CountBytes records n bytes of traffic, from which CheckTransfer and Cut tell whether the stream is idle.
 	CountBytes(n int)
-	// NoteHop records that the backend is a gateway whose own backend speaks TCP.
-	NoteHop()
-	// IsHop reports whether the backend is another gateway, which forwards the stream to a TCP server.
-	IsHop() bool
+	// MarkChainedToTCP records that the backend is a gateway whose own backend speaks TCP.
+	MarkChainedToTCP()
+	// IsChainedToTCP reports whether the backend is another gateway, which forwards the stream to a TCP server.
+	IsChainedToTCP() bool
 }
 
-// DropHeld discards the client messages that recv has buffered for a backend, and cancels its wait for one. It does
+// DiscardBuffered discards the client messages that recv has buffered for a backend, and cancels its wait for one. It does
 // nothing unless recv is a proxy.
-func DropHeld(recv Receiver) {
+func DiscardBuffered(recv Receiver) {
 	if pair := recv.Pair(); pair != nil {
-		pair.DropHeld()
+		pair.DiscardBuffered()
 	}
 }
 

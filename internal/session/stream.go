@@ -155,7 +155,7 @@ func (s *Stream) Closed(err error) {
 		s.cause = err
 		s.Fails(err)
 		if hasLostOutput(s) {
-			s.Loses()
+			s.MarkIncomplete()
 		}
 	}
 	s.finish(code)
@@ -177,7 +177,7 @@ func (s *Stream) SendFrame(f *wsproto.Frame) {
 	switch {
 	case f.Op.Control():
 	case s.closing != nil:
-		s.Loses()
+		s.MarkIncomplete()
 	case s.message != nil:
 		s.Sent(f)
 		if p, _, whole := s.message.Add(f); whole || len(p) >= MaxDatagram {

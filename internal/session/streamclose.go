@@ -131,10 +131,10 @@ func (s *Stream) Confirm(string) {
 // and reason at once, since a peer that keeps sending could delay the end of its connection.
 func (s *Stream) Revoke(code wsproto.Code, reason string) {
 	if s.HasBacklog() {
-		s.Loses()
+		s.MarkIncomplete()
 		code = wsproto.CodeAbnormal
 	}
-	DropHeld(s.recv)
+	DiscardBuffered(s.recv)
 	s.Close(code, reason)
 	if !s.IsReported() {
 		s.Worker().Over(s, wsproto.CodeNormal)
@@ -233,7 +233,7 @@ func (c *streamClosing) check(s *Stream) {
 		return
 	case peer.IsPaused && since(s.Worker(), c.clock.began) < backlogTime: // The peer's own backlog is delivered first.
 	case peer.IsAwaited():
-		peer.Pair.AnswerFor(s)
+		peer.Pair.AnswerCloseFor(s)
 	}
 	peer = c.peer(s)
 	hasExpired := c.clock.Look(s.Worker(), peer)
@@ -242,7 +242,7 @@ func (c *streamClosing) check(s *Stream) {
 		c.wasPaused, c.interval = s.isPaused(), min(max(2*c.interval, Tick), earlyAnswerTime)
 		s.t.SetTimeout(c.interval)
 	case peer.Side == ClientSide:
-		s.Loses()
+		s.MarkIncomplete()
 		s.end(wsproto.CodeAbnormal, os.ErrDeadlineExceeded)
 	default:
 		s.t.CloseFast()

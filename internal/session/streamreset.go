@@ -109,7 +109,7 @@ func (s *Stream) Cut(withReset bool) {
 // connection stay open.
 func (s *Stream) Discarded(n int) bool {
 	if s.Side() == ClientSide && !isAlertSize(n) {
-		s.Loses()
+		s.MarkIncomplete()
 	}
 	switch {
 	case s.linger != lingerUndecided:

@@ -379,9 +379,9 @@ type KeptThrottle struct {
 	Cursor               []byte // Cursor is the position among the frames, encoded by [wsproto.Cursor.Append].
 }
 
-// KeepThrottle returns the snapshot of t, or nil if t is no throttle or has no state to save. It reports false if t
+// SnapshotThrottle returns the snapshot of t, or nil if t is no throttle or has no state to save. It reports false if t
 // holds input and the new process is too old to restore it.
-func KeepThrottle(t Transport, p Passage) (k *KeptThrottle, ok bool) {
+func SnapshotThrottle(t Transport, p Passage) (k *KeptThrottle, ok bool) {
 	th, ok := t.(*Throttle)
 	if !ok {
 		return nil, true

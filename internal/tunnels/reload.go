@@ -28,9 +28,9 @@ func (t *Tunnels) snapshotters() map[string]snapshotter {
 	return all
 }
 
-// KeepLoop calls save with the snapshot of each rendezvous that has tunnels on l. It must be called on l. Empty
+// SnapshotLoopState calls save with the snapshot of each rendezvous that has tunnels on l. It must be called on l. Empty
 // snapshots are left out, so that a release without tunnels can still read the state.
-func (t *Tunnels) KeepLoop(l *engine.Loop, p session.Passage, save func(key string, snapshot any)) {
+func (t *Tunnels) SnapshotLoopState(l *engine.Loop, p session.Passage, save func(key string, snapshot any)) {
 	for key, r := range t.snapshotters() {
 		if snap := r.Snapshot(l, p); len(snap.Links)+len(snap.Singles) > 0 {
 			save(key, snap)
@@ -38,9 +38,9 @@ func (t *Tunnels) KeepLoop(l *engine.Loop, p session.Passage, save func(key stri
 	}
 }
 
-// ContinueLoop restores a snapshot of KeepLoop, and reports false for any other value. If the rendezvous is not
+// RestoreLoopState restores a snapshot of SnapshotLoopState, and reports false for any other value. If the rendezvous is not
 // configured, its connections stay unclaimed, and the caller closes them.
-func (t *Tunnels) ContinueLoop(l *engine.Loop, key string, snapshot any, p reverse.Passage) bool {
+func (t *Tunnels) RestoreLoopState(l *engine.Loop, key string, snapshot any, p reverse.Passage) bool {
 	snap, ok := snapshot.(*reverse.Snapshot)
 	if r := t.snapshotters()[key]; ok && r != nil {
 		r.Restore(l, snap, p)

@@ -32,7 +32,7 @@ func TestBackendIsDownForAsLongAsItsCheckFails(t *testing.T) {
 		name   string
 		probe  error
 		status int // that clients get; 0 if none come
-		want   Fate
+		want   ClientOutcome
 	}{
 		{"503, requests work", BadResponse("503"), 200, Served},
 		{"503, requests fail too", BadResponse("503"), 500, Accepted},

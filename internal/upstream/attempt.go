@@ -38,9 +38,9 @@ type Attempt struct {
 // Start picks the best endpoint that the client has not tried and dials it, or queues the client if none is free.
 func (a Attempt) Start() { a.Continue(a.Lease.Acquire()) }
 
-// StartLate is like Start, but first moves the lease to the current pool, in case the configuration has been reloaded
+// StartAfterReload is like Start, but first moves the lease to the current pool, in case the configuration has been reloaded
 // since the lease was made.
-func (a Attempt) StartLate() {
+func (a Attempt) StartAfterReload() {
 	if a.Lease.followReload() {
 		a.Start()
 	} else {

@@ -16,24 +16,24 @@ type Health struct {
 	Condition outage.Condition // "" if all is well
 	Since     time.Time
 	Reason    string
-	Clients   Fate // what happens to clients while the backend is down
+	Clients   ClientOutcome // what happens to clients while the backend is down
 }
 
-// A Fate is what becomes of the clients that are sent to a backend which is down.
-type Fate uint8
+// A ClientOutcome is what becomes of the clients that are sent to a backend which is down.
+type ClientOutcome uint8
 
 // The possible fates. Accepted and Served occur only at a backend that is down because it fails its active check.
 const (
-	Rejected Fate = iota // clients cannot connect, or their connections break
-	Accepted             // clients can connect, but most get errors, or none has come lately
-	Served               // clients are served normally
+	Rejected ClientOutcome = iota // clients cannot connect, or their connections break
+	Accepted                      // clients can connect, but most get errors, or none has come lately
+	Served                        // clients are served normally
 )
 
 // A history is the recent past of a backend or an endpoint.
 type history struct {
-	mu              sync.Mutex    // guards what follows
-	window          outage.Course // the last minute's samples of the counters, from which the condition is derived
-	lastUsed        time.Time     // when a client or a probe was last seen; zero before the first evaluation
+	mu              sync.Mutex           // guards what follows
+	window          outage.HealthHistory // the last minute's samples of the counters, from which the condition is derived
+	lastUsed        time.Time            // when a client or a probe was last seen; zero before the first evaluation
 	excusedUntil    time.Time
 	resolved        bool // its name has had an address
 	unresolvedSince time.Time
@@ -123,7 +123,7 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 		now = failure.since.Add(1)
 	}
 	if now.Before(h.excusedUntil) {
-		h.window, h.health, h.lastUsed = outage.Course{}, Health{}, cmp.Or(h.lastUsed, now)
+		h.window, h.health, h.lastUsed = outage.HealthHistory{}, Health{}, cmp.Or(h.lastUsed, now)
 		h.window.Look(now, totals)
 		return noRequest
 	}

@@ -60,9 +60,9 @@ func (q *waitQueue) extendWait(w *waiter) bool {
 // whether a backend that was frozen has caught up.
 func (l *Lease) Replied() { l.pool.queue.noteResponse(&l.endpoint.pacer) }
 
-// ReplyWasted records that a TCP client had disconnected before the backend replied. That is a sign of overload, which makes
+// RecordWastedReply records that a TCP client had disconnected before the backend replied. That is a sign of overload, which makes
 // a long wait queue serve its newest clients first.
-func (l *Lease) ReplyWasted() {
+func (l *Lease) RecordWastedReply() {
 	q := &l.pool.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -13,7 +13,7 @@ func (h holder) Lease() *Lease { return h.lease }
 func (r *rig) displaced(t *testing.T, clients []*Lease) (n int) {
 	t.Helper()
 	for _, l := range clients {
-		if home := r.HomeOf(holder{l}); home != nil {
+		if home := r.RebalanceTarget(holder{l}); home != nil {
 			n++
 			if got := r.comes(l.key); got != home.Index || got == l.Backend().Index {
 				t.Errorf("key %d is at backend %d, its home is %d, and a new client gets %d", l.key, l.Backend().Index, home.Index, got)
@@ -61,7 +61,7 @@ func TestClientThatItsHomeHasRejectedIsNotDisplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.Connected(0)
-	if home := r.HomeOf(holder{&l}); home != nil {
+	if home := r.RebalanceTarget(holder{&l}); home != nil {
 		t.Errorf("it is sent back to backend %d", home.Index)
 	}
 }

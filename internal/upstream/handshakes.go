@@ -96,7 +96,7 @@ func (l *Lease) endHandshake() {
 	if !hadPlace {
 		return
 	}
-	if l.pool.o.Handshakes > 0 || l.endpoint.pacer.Handshakes.IsLimited() {
+	if l.pool.o.Handshakes > 0 || l.endpoint.pacer.Handshakes.MayThrottle() {
 		l.pool.queue.dispatch()
 	}
 }
@@ -132,15 +132,15 @@ func (l *Lease) MayReuse() bool {
 	return pending <= 1 && l.pool.Waiting() == 0
 }
 
-// HeldBack returns the latest period in which clients had to wait because e had too many unanswered WebSocket handshakes.
-func (e *Endpoint) HeldBack() pacing.Period {
+// HandshakeThrottlePeriod returns the latest period in which clients had to wait because e had too many unanswered WebSocket handshakes.
+func (e *Endpoint) HandshakeThrottlePeriod() pacing.Period {
 	full, _ := e.pacer.Handshakes.Status()
 	return full
 }
 
-// ClientLeft is called with a client's session when that ends. If the client was still waiting for the reply to its first
+// RecordFirstReplyWait is called with a client's session when that ends. If the client was still waiting for the reply to its first
 // message, the wait is recorded for the overload alarm; see [pacing.FirstMessages].
-func (l *Lease) ClientLeft(client any) {
+func (l *Lease) RecordFirstReplyWait(client any) {
 	if waited := session.WaitedForFirstReply(client); waited > 0 {
 		l.pool.firstMessages.Unanswered(waited)
 	}

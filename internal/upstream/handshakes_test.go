@@ -221,7 +221,7 @@ func TestUselessLimitEndsAndReturnsEverMoreRarely(t *testing.T) {
 		impatient.Go(func() { storm(t, []*Pool{p}, 100, time.Second, after(login)) })
 		var trials, pauses []time.Duration
 		for since, wasLimited := time.Now(), false; len(trials) < 4; time.Sleep(100 * time.Millisecond) {
-			isLimited := p.Endpoints()[0].pacer.Handshakes.IsLimited()
+			isLimited := p.Endpoints()[0].pacer.Handshakes.MayThrottle()
 			switch {
 			case time.Since(since) > time.Minute:
 				t.Fatalf("limited: %v for a minute, after trials of %v", isLimited, trials)

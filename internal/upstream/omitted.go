@@ -43,7 +43,7 @@ func (p *Pool) hasForgotten(o resolver.Omitted) bool {
 // addOmitted adds to r the endpoints of b that the latest DNS answer omits. It marks those that stay in use in placed.
 func (r *resolution) addOmitted(b *Backend, port uint16, omitted []resolver.Omitted, known map[endpointKey]*Endpoint, placed map[endpointKey]bool) {
 	s, seen := &r.byBackend[b.Index], make(map[netip.Addr]bool)
-	hasPins := b.pool.o.Policy == Hash && !b.pool.HasHomes()
+	hasPins := b.pool.o.Policy == Hash && !b.pool.RoutesByHashOnly()
 	for _, o := range omitted {
 		addr := netip.AddrPortFrom(o.Addr, port)
 		isUnneeded := o.Removed && !hasPins

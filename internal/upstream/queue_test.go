@@ -209,7 +209,7 @@ func TestOvertakenDataOutlastsItsDeadline(t *testing.T) {
 		}
 		wait(1).ClientClosed()
 		wait(2)
-		holder.ReplyWasted()
+		holder.RecordWastedReply()
 		time.Sleep(time.Minute)
 		wait(3)
 		holder.Release()

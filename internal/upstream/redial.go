@@ -12,13 +12,13 @@ import (
 // that has stopped is still chosen for a moment. With Options.Redials, a refusal therefore says nothing about the
 // endpoint until that many further connections have been refused too.
 
-// MayBeVirtual reports whether a new connection to the same endpoint may reach another server.
-func (p *Pool) MayBeVirtual() bool { return p.o.Redials > 0 }
+// MayBeVirtualIP reports whether a new connection to the same endpoint may reach another server.
+func (p *Pool) MayBeVirtualIP() bool { return p.o.Redials > 0 }
 
 // takeRedial reports whether l, whose dial has ended with err, should dial its endpoint again, and counts that.
 func (l *Lease) takeRedial(f Failure, err error) bool {
 	e := l.endpoint
-	if !l.pool.MayBeVirtual() || e.IsRelayed() || e.refusesAll.Load() {
+	if !l.pool.MayBeVirtualIP() || e.IsRelayed() || e.refusesAll.Load() {
 		return false
 	}
 	switch r := l.retryState(); {

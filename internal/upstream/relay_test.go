@@ -268,7 +268,7 @@ func TestRelayedClientAtItsHomeIsNotDisplaced(t *testing.T) {
 		l.Connected(0)
 		r.off[1-l.Backend().Index].Store(false)
 		<-time.After(5 * time.Second)
-		if home := r.HomeOf(holder{&l}); home != nil {
+		if home := r.RebalanceTarget(holder{&l}); home != nil {
 			t.Errorf("the client is sent from backend %s to %s", l.Backend().URI, home.URI)
 		}
 	})

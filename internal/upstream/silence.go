@@ -16,7 +16,7 @@ const (
 	confirmTimeout = 2 * time.Second
 	// sampleDelay is how late the event loops may notice a TCP acknowledgment from a backend.
 	sampleDelay = time.Second
-	// testUnusedAfter is how long ConfirmSilence waits for its probe before it also probes the endpoints without clients.
+	// testUnusedAfter is how long MarkDownIfSilent waits for its probe before it also probes the endpoints without clients.
 	testUnusedAfter = 500 * time.Millisecond
 )
 
@@ -44,8 +44,8 @@ func (p *Pool) RelaysThrough(addr netip.AddrPort) bool {
 	})
 }
 
-// IsReplaced reports whether e is down or has left the pool, and its clients can use another endpoint or a relay instead.
-func (p *Pool) IsReplaced(e *Endpoint) bool {
+// ShouldFailOver reports whether e is down or has left the pool, and its clients can use another endpoint or a relay instead.
+func (p *Pool) ShouldFailOver(e *Endpoint) bool {
 	r := p.current()
 	inUse, isDown := r.endpoints, e.down.Load()
 	if p.o.Policy == Hash {
@@ -63,10 +63,10 @@ func (p *Pool) IsReplaced(e *Endpoint) bool {
 	return p.Healthy() || p.HasRelay()
 }
 
-// ConfirmSilence checks whether e is unreachable, after one of its connections has stopped getting TCP ACKs. It repeats the
+// MarkDownIfSilent checks whether e is unreachable, after one of its connections has stopped getting TCP ACKs. It repeats the
 // DNS lookup, and marks e down unless its host responds on another connection or to a probe. silentFor returns the time
-// since the last ACK from an address. ConfirmSilence blocks for a few seconds.
-func (p *Pool) ConfirmSilence(ctx context.Context, e *Endpoint, silentFor func(netip.AddrPort) time.Duration) {
+// since the last ACK from an address. MarkDownIfSilent blocks for a few seconds.
+func (p *Pool) MarkDownIfSilent(ctx context.Context, e *Endpoint, silentFor func(netip.AddrPort) time.Duration) {
 	p.lookUpAgain(e)
 	var probes sync.WaitGroup
 	defer probes.Wait()

@@ -144,34 +144,34 @@ func (p *Pool) ReleaseQueue() {
 	p.queue.dispatch()
 }
 
-// KeepWaitStart converts the start of a wait, a time of package runclock, to the wall clock for a snapshot. An age would
+// WaitStartToWallClock converts the start of a wait, a time of package runclock, to the wall clock for a snapshot. An age would
 // not keep the order of the queue, because each client is saved and restored at another moment.
-func KeepWaitStart(start time.Time) time.Time {
+func WaitStartToWallClock(start time.Time) time.Time {
 	now := time.Now()
 	return now.Add(start.Sub(runclock.FromReal(now)))
 }
 
-// RestoreWaitStart converts the start of a wait from the wall-clock time in a snapshot to this process's timeout clock
+// WaitStartFromWallClock converts the start of a wait from the wall-clock time in a snapshot to this process's timeout clock
 // (package runclock).
-func RestoreWaitStart(kept time.Time) time.Time {
+func WaitStartFromWallClock(kept time.Time) time.Time {
 	now := time.Now()
 	return runclock.FromReal(now).Add(kept.Sub(now))
 }
 
-// KeepDeadline returns the wall-clock time at which the client's wait for a backend times out, for a snapshot. It is zero if
+// SnapshotWaitDeadline returns the wall-clock time at which the client's wait for a backend times out, for a snapshot. It is zero if
 // the client has not waited.
-func (l *Lease) KeepDeadline() time.Time {
+func (l *Lease) SnapshotWaitDeadline() time.Time {
 	if l.retry == nil || l.retry.deadline.IsZero() {
 		return time.Time{}
 	}
-	return KeepWaitStart(l.retry.deadline)
+	return WaitStartToWallClock(l.retry.deadline)
 }
 
-// RestoreDeadline sets the deadline that [Lease.KeepDeadline] has saved. The queue is ordered by deadline, so this also
+// RestoreDeadline sets the deadline that [Lease.SnapshotWaitDeadline] has saved. The queue is ordered by deadline, so this also
 // restores the client's position.
 func (l *Lease) RestoreDeadline(kept time.Time) {
 	if !kept.IsZero() {
-		l.retryState().deadline = RestoreWaitStart(kept)
+		l.retryState().deadline = WaitStartFromWallClock(kept)
 	}
 }
 

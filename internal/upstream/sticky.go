@@ -232,9 +232,9 @@ func cutPin(value []byte) (endpoint uint64, id []byte) {
 // is added, or when weights change. Clients that connected earlier are then displaced: they are on another server than new
 // clients with the same key, which splits a chat room in two.
 
-// HasHomes reports whether the pool places clients by the hash of their key alone. That is not so for sessions that a
+// RoutesByHashOnly reports whether the pool places clients by the hash of their key alone. That is not so for sessions that a
 // backend issues by cookie or header, which stay where they were created.
-func (p *Pool) HasHomes() bool {
+func (p *Pool) RoutesByHashOnly() bool {
 	return p.o.Policy == Hash && p.o.Sticky.Cookie == "" && p.o.Sticky.SessionHeader == ""
 }
 
@@ -243,10 +243,10 @@ func (p *Pool) RoutingChanged() time.Time { return monotonic.Time(p.routingChang
 
 func (s *State) noteRoutingChange() { s.routingChanged.Store(monotonic.Now()) }
 
-// HomeOf returns the backend that the key of client now hashes to, if the client is a [Leaseholder] connected to a
+// RebalanceTarget returns the backend that the key of client now hashes to, if the client is a [Leaseholder] connected to a
 // different endpoint of the pool. Otherwise it returns nil. The client's own endpoint stays a candidate even while it is
-// down or drained. HomeOf must be called on the client's event loop.
-func (p *Pool) HomeOf(client any) *Backend {
+// down or drained. RebalanceTarget must be called on the client's event loop.
+func (p *Pool) RebalanceTarget(client any) *Backend {
 	l := leaseOf(client)
 	if l == nil {
 		return nil

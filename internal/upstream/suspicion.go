@@ -55,7 +55,7 @@ func (e *Endpoint) hasFailed() bool {
 // isOverloaded reports whether err is a timeout at an endpoint to which other clients still connect. Only the second half
 // of the timeout counts, since even a hung server's kernel accepts connections until its listen queue is full.
 func (p *Pool) isOverloaded(e *Endpoint, err error) bool {
-	return outage.ResultOf(err) == outage.Timeout && e.connectedWithin(p.connectTimeout/2) && !p.IsReplaced(e)
+	return outage.ResultOf(err) == outage.Timeout && e.connectedWithin(p.connectTimeout/2) && !p.ShouldFailOver(e)
 }
 
 // isCrowdedOut reports whether a health probe, started at began, has timed out with err only because e is busy: clients have

@@ -95,14 +95,14 @@ func forEachStickyClient(t *testing.T, test func(t *testing.T, r *silentRig, own
 func TestStickyClientsLeaveASilentHostAfterTheConnectTimeout(t *testing.T) {
 	forEachStickyClient(t, func(t *testing.T, r *silentRig, own *Endpoint, request Request) {
 		r.drops[own.Backend.Index].Store(true)
-		r.ConfirmSilence(t.Context(), own, neverHeard)
+		r.MarkDownIfSilent(t.Context(), own, neverHeard)
 		if own.InRotation() {
 			t.Fatal("the endpoint is still up")
 		}
 		for waited := confirmTimeout; waited < 2*testConnectTimeout; waited += time.Second {
 			stays := r.acquire(t, request).Endpoint() == own
-			if stays != (waited < testConnectTimeout) || r.IsReplaced(own) == stays {
-				t.Errorf("after %v, the client stays: %v; the endpoint is replaced: %v", waited, stays, r.IsReplaced(own))
+			if stays != (waited < testConnectTimeout) || r.ShouldFailOver(own) == stays {
+				t.Errorf("after %v, the client stays: %v; the endpoint is replaced: %v", waited, stays, r.ShouldFailOver(own))
 			}
 			time.Sleep(time.Second)
 		}
@@ -113,7 +113,7 @@ func TestFailedConnectEndsASuspicion(t *testing.T) {
 	for _, err := range []error{errOff, errUnanswered} {
 		forEachStickyClient(t, func(t *testing.T, r *silentRig, own *Endpoint, request Request) {
 			r.drops[own.Backend.Index].Store(true)
-			r.ConfirmSilence(t.Context(), own, neverHeard)
+			r.MarkDownIfSilent(t.Context(), own, neverHeard)
 			l := r.acquire(t, request)
 			if l.Fail(err); l.Acquire() != nil || l.Endpoint() == own || r.acquire(t, request).Endpoint() == own {
 				t.Errorf("after %q, the client has not moved", err)
@@ -129,7 +129,7 @@ func TestStickyClientsStayWhileAllAreSilent(t *testing.T) {
 			r.drops[i].Store(true)
 		}
 		l := r.acquire(t, request)
-		go r.ConfirmSilence(t.Context(), own, neverHeard)
+		go r.MarkDownIfSilent(t.Context(), own, neverHeard)
 		time.Sleep(time.Second)
 		if l.Fail(errUnanswered); l.Acquire() == nil {
 			t.Errorf("the client went on to %v", l.Endpoint().Addr)
@@ -186,7 +186,7 @@ func TestProbeThatLosesToClientsIsInconclusive(t *testing.T) {
 			r := newSilentRig(t, Options{ActiveChecks: active})
 			e := r.Endpoints()[0]
 			r.drops[0].Store(true)
-			go r.ConfirmSilence(t.Context(), e, neverHeard)
+			go r.MarkDownIfSilent(t.Context(), e, neverHeard)
 			go e.Recheck(t.Context())
 			go func() {
 				if failures, err := e.Backend.Check(t.Context(), probeTimeout); err != nil || len(failures) > 0 {
@@ -206,7 +206,7 @@ func TestHostThatAcknowledgesIsNotSilent(t *testing.T) {
 		r := newSilentRig(t, Options{})
 		e, ackAt := r.Endpoints()[0], time.Now().Add(time.Second)
 		r.drops[0].Store(true)
-		r.ConfirmSilence(t.Context(), e, func(addr netip.AddrPort) time.Duration {
+		r.MarkDownIfSilent(t.Context(), e, func(addr netip.AddrPort) time.Duration {
 			if time.Now().Before(ackAt) {
 				return neverHeard(addr)
 			}

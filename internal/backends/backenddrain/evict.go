@@ -44,7 +44,7 @@ func (d *Drains) evict(ctx context.Context, a *activeDrain, until time.Time) {
 		return
 	}
 	if m.isInUse() {
-		session.CloseThose(d.o.Workers(), wsproto.CodeServiceRestart, func(_ *session.Worker, c session.Session) bool { return mustLeave(c) })
+		session.CloseMatching(d.o.Workers(), wsproto.CodeServiceRestart, func(_ *session.Worker, c session.Session) bool { return mustLeave(c) })
 	}
 	if all+left > 0 {
 		d.o.Log.Info("back end left by its clients", "service", m.Service, "backend", m.uri(), "closed", left)

@@ -79,7 +79,7 @@ func (all *Services) leavePeers(ctx context.Context, others []cluster.Other, car
 		}
 	}
 	if len(draining) > 0 {
-		session.MoveThose(all.Workers(), moveBatch, func(c session.Session) bool { return upstream.CanLeaveRelay(c.Served(), draining) })
+		session.MoveMatching(all.Workers(), moveBatch, func(c session.Session) bool { return upstream.CanLeaveRelay(c.Served(), draining) })
 	}
 	if len(stopping) > 0 {
 		_, _ = session.SendBack(ctx, all.Workers(), moveBatch, func(c session.Session) bool { // fails only with ctx
@@ -87,7 +87,7 @@ func (all *Services) leavePeers(ctx context.Context, others []cluster.Other, car
 		})
 	}
 	if len(due) > 0 {
-		session.CloseThose(all.Workers(), wsproto.CodeServiceRestart, func(_ *session.Worker, c session.Session) bool {
+		session.CloseMatching(all.Workers(), wsproto.CodeServiceRestart, func(_ *session.Worker, c session.Session) bool {
 			return upstream.IsRelayedThrough(c.Served(), due) && needsClose(c)
 		})
 	}

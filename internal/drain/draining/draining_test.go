@@ -39,16 +39,16 @@ func TestClosingStartsLateAndEndsInTime(t *testing.T) {
 func TestOnlyRepeatedRecentProbesAreRegular(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p, restored Probes
-		if p.Record(netip.Addr{}); p.AreRegular() {
+		if p.Record(netip.Addr{}); p.IsPolled() {
 			t.Error("one probe counts as regular")
 		}
 		time.Sleep(30 * time.Second)
 		p.Record(netip.Addr{})
 		time.Sleep(30 * time.Second)
-		if restored.Restore(p.Snapshot()); !restored.AreRegular() {
+		if restored.Restore(p.Snapshot()); !restored.IsPolled() {
 			t.Error("a probe every 30 s does not count")
 		}
-		if time.Sleep(probeWindow); p.AreRegular() {
+		if time.Sleep(probeWindow); p.IsPolled() {
 			t.Error("probes that have stopped still count")
 		}
 	})

@@ -72,9 +72,9 @@ func (p *Probes) track(from netip.Addr, state poller) {
 	p.pollers[from] = state
 }
 
-// AreRegular reports whether something polls the member's readiness, and so will notice a drain. A single probe, as from
+// IsPolled reports whether something polls the member's readiness, and so will notice a drain. A single probe, as from
 // a script that waits for the start, does not count.
-func (p *Probes) AreRegular() bool {
+func (p *Probes) IsPolled() bool {
 	previous, _ := p.Snapshot()
 	return time.Since(time.Unix(0, previous)) < probeWindow
 }

@@ -77,8 +77,8 @@ func (q *requester) keep(p session.Passage) (k KeptRequester, ok bool) {
 	return k, ok
 }
 
-// ContinueDialed goes on with the conversation; nil when one of its connections is not there.
-func (k *KeptEmulated) ContinueDialed(w *session.Worker, d *session.Dialing, to session.DialInfo, recv session.Receiver, p session.Passage) session.Dialed {
+// RestoreBackendConn goes on with the conversation; nil when one of its connections is not there.
+func (k *KeptEmulated) RestoreBackendConn(w *session.Worker, d *session.Dialing, to session.DialInfo, recv session.Receiver, p session.Passage) session.Dialed {
 	if d == nil || !d.Emulated { // it needs more connections, and does not know how to open them
 		return nil
 	}

@@ -62,7 +62,7 @@ func (b *movedBackEnd) reload() {
 		b.t.Fatal("the conversation cannot go on")
 	}
 	b.l = &looptest.Loop[session.Transport]{Time: b.l.Time}
-	b.e = session.ContinueDialed(session.NewWorker(b.l, 0, 0), looptest.Carried(b.t, kept), b.e.Dialing, session.DialInfo{}, b.caller, p).(*Conn)
+	b.e = session.RestoreBackendConn(session.NewWorker(b.l, 0, 0), looptest.Carried(b.t, kept), b.e.Dialing, session.DialInfo{}, b.caller, p).(*Conn)
 	b.l.Settle()
 	b.conns = p.Conns
 }

@@ -10,5 +10,5 @@
 // Read target.go first, and then locate.go (the route), conventions.go and owners.go.
 //
 // The package does no I/O, keeps no state and applies no rule. Its type parameter is the caller's route, of which it sees only
-// the [Traits].
+// the [MatchCriteria].
 package resolve

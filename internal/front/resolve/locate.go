@@ -13,7 +13,7 @@ const policyPath = "/clientaccesspolicy.xml"
 // nil for other requests. Both the path and the query have to match, so that applications can still use the path.
 func (t *Target[R]) WaitToken() []byte {
 	token, ok := bytes.CutPrefix(t.head.RawQuery, []byte(".kwait="))
-	if !ok || !session.IsWord(token) || !bytes.HasSuffix(t.head.Path, []byte("/;a/wait")) ||
+	if !ok || !session.IsClientToken(token) || !bytes.HasSuffix(t.head.Path, []byte("/;a/wait")) ||
 		string(t.head.Method) != http.MethodGet || t.IsHandshake || t.head.HasBody() {
 		return nil
 	}
@@ -23,7 +23,7 @@ func (t *Target[R]) WaitToken() []byte {
 // locate looks up t.Path in the routing table, and stores the route and the kind of endpoint in t (protocol.md §1.2).
 func (t *Target[R]) locate() {
 	var none R
-	t.Place, t.Route, t.traits, t.WrongPath = PlaceNone, none, Traits{}, false
+	t.Place, t.Route, t.traits, t.WrongPath = PlaceNone, none, MatchCriteria{}, false
 	if t.IsHandshake && t.locateHandshake() {
 		return
 	}
@@ -41,7 +41,7 @@ func (t *Target[R]) locate() {
 	case t.traits.IsSite:
 		t.Place = PlaceSite
 	default:
-		t.Route, t.traits = none, Traits{}
+		t.Route, t.traits = none, MatchCriteria{}
 	}
 }
 
@@ -50,7 +50,7 @@ func (t *Target[R]) route(path []byte, kind Kind) (found bool) {
 	var none R
 	route, _ := t.routes.Route(t.Authority, path, kind)
 	if route != none {
-		t.Route, t.traits = route, route.Traits()
+		t.Route, t.traits = route, route.MatchCriteria()
 	}
 	return route != none
 }
@@ -60,12 +60,12 @@ func (t *Target[R]) route(path []byte, kind Kind) (found bool) {
 func (t *Target[R]) locateHandshake() bool {
 	var none R
 	found := t.route(t.Path, KindWebSocket)
-	if found && t.traits.OnlyResumable && !t.client.WantsSession() {
+	if found && t.traits.OnlyResumable && !t.client.WantsResumableSession() {
 		found = t.route(t.Path, KindPlainWebSocket)
 	}
 	switch r := &t.traits; {
 	case !found, r.IsEvents && !r.IsSite:
-		t.Route, t.traits = none, Traits{}
+		t.Route, t.traits = none, MatchCriteria{}
 	case r.IsSite:
 		t.Place = PlaceSite
 	default:
@@ -85,7 +85,7 @@ func (t *Target[R]) locateReserved() bool {
 		t.Place = PlacePolicy
 	case len(t.Path) == 1 && asksForBridge(t.head.RawQuery) && t.hasConventions(t.Path):
 		if t.routes.Bridge != none {
-			t.Place, t.Route, t.traits = PlaceSite, t.routes.Bridge, t.routes.Bridge.Traits()
+			t.Place, t.Route, t.traits = PlaceSite, t.routes.Bridge, t.routes.Bridge.MatchCriteria()
 		}
 	case i < 0:
 		return false
@@ -117,7 +117,7 @@ func (t *Target[R]) locateReserved() bool {
 func (t *Target[R]) hasConventions(path []byte) bool {
 	var none R
 	route, _ := t.routes.Route(t.Authority, path, KindHTTP)
-	return route == none || !route.Traits().NoConventions
+	return route == none || !route.MatchCriteria().NoConventions
 }
 
 // asksForBridge reports whether a query on "/" requests a helper page that KAAZING's JavaScript client uses for
@@ -128,14 +128,14 @@ func asksForBridge(query []byte) bool {
 
 // servingRoute returns the route that would serve a handshake for path. It includes withdrawn routes, because their
 // existing sessions continue.
-func (t *Target[R]) servingRoute(path []byte, kind Kind) (R, Traits) {
+func (t *Target[R]) servingRoute(path []byte, kind Kind) (R, MatchCriteria) {
 	var none R
 	if route, rest := t.routes.Route(t.Authority, path, kind); route != none {
-		if r := route.Traits(); r.servesBelow(rest) {
+		if r := route.MatchCriteria(); r.servesBelow(rest) {
 			return route, r
 		}
 	}
-	return none, Traits{}
+	return none, MatchCriteria{}
 }
 
 // locateNearby detects near misses, such as a missing trailing slash or plain HTTP at a WebSocket service, and sets
@@ -172,7 +172,7 @@ func (t *Target[R]) isMissingSlash() bool {
 	if route == none || len(rest) > 0 {
 		return false
 	}
-	other := route.Traits()
+	other := route.MatchCriteria()
 	if other.IsWithdrawn {
 		return false
 	}
@@ -186,7 +186,7 @@ func (t *Target[R]) isMissingSlash() bool {
 // isMeantFor reports whether the request should be redirected to other, whose path is the request's plus a slash. It
 // should not if both routes lead to the same backend URL, if the client follows no redirects, or if other cannot serve
 // it.
-func (t *Target[R]) isMeantFor(other *Traits) bool {
+func (t *Target[R]) isMeantFor(other *MatchCriteria) bool {
 	// To http.proxy, an upgrade to h2c is an ordinary request.
 	isOrdinaryUpgrade := t.IsHandshake && other.IsHTTPProxy && t.head.HasToken("Upgrade", "h2c")
 	switch own, head := &t.traits, t.head; {

@@ -99,7 +99,7 @@ type location struct {
 // appendOwners appends the other routes that a backend could match the location to. own describes the route that
 // serves the request. found is the route that matches the location literally, or the zero value. It reports false if
 // there are too many.
-func (r *Routes[R]) appendOwners(dst []R, own *Traits, found R, at *location) (_ []R, ok bool) {
+func (r *Routes[R]) appendOwners(dst []R, own *MatchCriteria, found R, at *location) (_ []R, ok bool) {
 	var none R
 	if found == none {
 		return dst, true
@@ -123,7 +123,7 @@ func (r *Routes[R]) appendOwners(dst []R, own *Traits, found R, at *location) (_
 		paths = append(paths, shortPath)
 		s.addAt(appendHost(nil, hostInPath), shortPath, HostMentioned)
 	}
-	accept := found.Traits().Path
+	accept := found.MatchCriteria().Path
 	if bytes.IndexByte(at.below, '%') >= 0 {
 		// A backend that does not decode paths takes /admin/%68elp for a page of /admin, and not for /admin/help.
 		paths = append(paths, append([]byte(accept), at.below...))
@@ -200,7 +200,7 @@ func (s *ownerSet[R]) addAt(host, path []byte, role HostRole) {
 func (s *ownerSet[R]) keep(start int, role HostRole) {
 	kept := s.list[:start]
 	for _, route := range s.list[start:] {
-		o := route.Traits().Ownership
+		o := route.MatchCriteria().Ownership
 		isOwnService := o != nil && s.own != nil && o.Service == s.own.Service
 		if o == nil || isOwnService {
 			continue
@@ -209,7 +209,7 @@ func (s *ownerSet[R]) keep(start int, role HostRole) {
 		if !ownsAtAnyBackend && !o.SharesBackend(s.own) {
 			continue
 		}
-		switch i := slices.IndexFunc(kept, func(other R) bool { return other.Traits().Service == o.Service }); {
+		switch i := slices.IndexFunc(kept, func(other R) bool { return other.MatchCriteria().Service == o.Service }); {
 		case i < 0:
 			kept = append(kept, route)
 		case o.IsForSite:
@@ -226,9 +226,9 @@ func (r *Routes[R]) Reroute(target session.Target, kind Kind, own R) (found R, o
 	at := locationOf(target, kind)
 	found, _ = r.Route(at.authority, at.path, kind)
 	var none R
-	var traits Traits
+	var traits MatchCriteria
 	if own != none {
-		traits = own.Traits()
+		traits = own.MatchCriteria()
 		if !traits.IsSite && !traits.Forwards && traits.Subpaths == nil {
 			return found, nil
 		}

@@ -8,11 +8,11 @@ import (
 // A Route is one accept URI of a service. Its zero value stands for no route.
 type Route interface {
 	comparable
-	Traits() Traits
+	MatchCriteria() MatchCriteria
 }
 
-// Traits are the properties of a route that determine which requests it matches.
-type Traits struct {
+// MatchCriteria are the properties of a route that determine which requests it matches.
+type MatchCriteria struct {
 	Path    string // Path is the path of the accept URI.
 	Origins *origin.Policy
 
@@ -46,7 +46,7 @@ type Traits struct {
 }
 
 // servesBelow reports whether the route accepts a handshake whose path is the route's own followed by rest.
-func (r *Traits) servesBelow(rest []byte) bool {
+func (r *MatchCriteria) servesBelow(rest []byte) bool {
 	if len(rest) == 0 || string(rest) == "/" || r.Forwards {
 		return true
 	}
@@ -61,7 +61,7 @@ const (
 	KindHTTP      Kind = iota // The request is plain HTTP.
 	KindWebSocket             // The request is a WebSocket handshake.
 	// KindPlainWebSocket is KindWebSocket for a client that asks for no resumable session. It is only used for lookups, and
-	// finds no route with [Traits].OnlyResumable.
+	// finds no route with [MatchCriteria].OnlyResumable.
 	KindPlainWebSocket
 )
 
@@ -109,7 +109,7 @@ type AccessPolicy[R Route] struct {
 func NewAccessPolicy[R Route](routes []R) AccessPolicy[R] {
 	access := make([]origin.Access, len(routes))
 	for i, route := range routes {
-		r := route.Traits()
+		r := route.MatchCriteria()
 		access[i] = origin.Access{Path: r.Path, Constraints: r.Origins.Constraints}
 	}
 	body, maxAge, _ := origin.AppendAccessPolicy(nil, access)
@@ -141,6 +141,6 @@ type Client[R Route] interface {
 	IsTrusted() bool
 	// IsRelayed reports whether the request carries a valid signature of the cluster member that has proxied it.
 	IsRelayed() bool
-	// WantsSession reports whether the request is a handshake that begins or continues a resumable session.
-	WantsSession() bool
+	// WantsResumableSession reports whether the request is a handshake that begins or continues a resumable session.
+	WantsResumableSession() bool
 }

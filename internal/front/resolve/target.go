@@ -60,10 +60,10 @@ type Target[R Route] struct {
 	head            *http1.Request
 	client          Client[R]
 	routes          *Routes[R]
-	traits          Traits // This caches Route.Traits().
-	kind            Kind   // This is the protocol for which the routes in Owners were looked up.
-	isOriginClaimed bool   // No browser has vouched for the origin. See distrustEmbedded.
-	found           R      // found is the route that the URL matched: Route, or the balancer that has chosen Route.
+	traits          MatchCriteria // This caches Route.MatchCriteria().
+	kind            Kind          // This is the protocol for which the routes in Owners were looked up.
+	isOriginClaimed bool          // No browser has vouched for the origin. See distrustEmbedded.
+	found           R             // found is the route that the URL matched: Route, or the balancer that has chosen Route.
 	otherHosts      hostList
 	sessionHost     []byte // This is the host at which a resumed session began, if the request names another host of the same route.
 	scratch         []byte
@@ -211,10 +211,10 @@ func (t *Target[R]) Subpath() []byte {
 	return t.Below
 }
 
-// ServeAt rewrites t from a balancer's route to the route local, when the balancer has chosen this gateway itself.
+// RerouteToLocal rewrites t from a balancer's route to the route local, when the balancer has chosen this gateway itself.
 // Other routes whose access rules apply are still looked up by the URL that the client has requested.
-func (t *Target[R]) ServeAt(local R) {
-	subpath, r := t.Subpath(), local.Traits()
+func (t *Target[R]) RerouteToLocal(local R) {
+	subpath, r := t.Subpath(), local.MatchCriteria()
 	if len(subpath) > 0 {
 		t.RawPath = append([]byte(escape(strings.TrimSuffix(r.Path, "/"))), subpath...)
 	} else {
@@ -236,7 +236,7 @@ func (t *Target[R]) ServeAt(local R) {
 // rules apply to the session. begun is its original host and path from [Target.Append], or empty.
 func (t *Target[R]) Continue(named *Target[R], route R, owners []R, begun session.Target) {
 	*t = *named
-	t.Route, t.traits, t.Owners, t.WrongPath = route, route.Traits(), owners, false
+	t.Route, t.traits, t.Owners, t.WrongPath = route, route.MatchCriteria(), owners, false
 	at := location{path: []byte(t.traits.Path)}
 	if begun != "" {
 		at = locationOf(begun, t.kind)
@@ -246,7 +246,7 @@ func (t *Target[R]) Continue(named *Target[R], route R, owners []R, begun sessio
 		t.sessionHost, t.IsOfSession = at.authority, true
 	}
 	isSame := bytes.Equal(bytes.TrimSuffix(at.path, slash), bytes.TrimSuffix(named.Resource, slash))
-	if none := *new(R); named.found != none && named.found.Traits().IsBalancer {
+	if none := *new(R); named.found != none && named.found.MatchCriteria().IsBalancer {
 		// A balancer's path may differ from its services' paths, so compare only what follows them.
 		isSame = isSame || string(bytes.Trim(named.Below, "/")) == strings.Trim(strings.TrimPrefix(string(at.path), t.traits.Path), "/")
 	}
@@ -263,9 +263,9 @@ func escape(path string) string { return (&url.URL{Path: path}).EscapedPath() }
 // headers if route trusts the proxy or member that has sent them.
 func (t *Target[R]) Public(route R) (host []byte, secure bool) { return t.public(route, t.Authority) }
 
-// PublicAsSent returns the host that the client has requested, and whether it has used TLS. Unlike [Target.Public], it
+// RawPublicHost returns the host that the client has requested, and whether it has used TLS. Unlike [Target.Public], it
 // does not normalize the Host header, because backends get it unchanged.
-func (t *Target[R]) PublicAsSent(route R) (host []byte, secure bool) {
+func (t *Target[R]) RawPublicHost(route R) (host []byte, secure bool) {
 	if sent, _ := t.head.Header("Host"); len(sent) > 0 { // A request with an absolute URL may have an empty Host header.
 		return t.public(route, sent)
 	}
@@ -292,7 +292,7 @@ func (t *Target[R]) Describe(r *session.Request) {
 	r.Method, r.Path, r.Below, r.IsOriginClaimed = t.Method, t.RawPath, t.Below, t.isOriginClaimed
 	r.Host, r.Secure = t.Authority, t.client.IsSecure()
 	if route.IsHTTPProxy || route.Forwards {
-		r.Host, r.Secure = t.PublicAsSent(t.Route)
+		r.Host, r.Secure = t.RawPublicHost(t.Route)
 	}
 	// r.Target costs an allocation, so it is set only if a reload will need it. Requests at sites store their own copy.
 	if t.Place == PlaceSite {

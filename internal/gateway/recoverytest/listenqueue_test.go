@@ -22,7 +22,7 @@ func (q listenQueue) dial(ctx context.Context, l *upstream.Lease) (net.Conn, err
 	const roundTrip, timeout = time.Millisecond, 10 * time.Second
 	watch := l.DialInfo(nil).Pacing.Within(timeout).Watch(timeout)
 	defer watch.Cancel()
-	next, sent := watch.FirstCheck(), 0
+	next, sent := watch.FirstCheckDelay(), 0
 	for ctx.Err() == nil {
 		if watch.Age() >= time.Duration(sent)*time.Second {
 			sent++

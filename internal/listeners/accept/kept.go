@@ -174,7 +174,7 @@ func (p *Passage) KeepRest(l *engine.Loop) (requests, arrivals []KeptRequest, en
 			}
 		case ok:
 			if n, ok := p.Keep(at); ok {
-				requests = append(requests, KeptRequest{n, read, front.KeepAdmission(h)})
+				requests = append(requests, KeptRequest{n, read, front.SnapshotAdmission(h)})
 			}
 		default:
 			p.keepArrival(c, h, &arrivals)

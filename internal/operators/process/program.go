@@ -43,7 +43,7 @@ func ProgramChanged() bool {
 	return err != nil || !os.SameFile(next, runningProgram)
 }
 
-// CapabilityRemedy tells an operator how to let program bind ports below 1024.
-func CapabilityRemedy(program string) string {
+// SetcapHint tells an operator how to let program bind ports below 1024.
+func SetcapHint(program string) string {
 	return fmt.Sprintf("run 'sudo setcap cap_net_bind_service=+ep %s'", program)
 }

@@ -9,7 +9,7 @@ import (
 // A heartbeater is a session that sends heartbeats to keep its client, or a proxy on the way, from giving up. Their
 // timeouts go on while this process is paused, unlike ours.
 type heartbeater interface {
-	AdvanceHeartbeat(pause time.Duration)
+	SendHeartbeatEarlier(pause time.Duration)
 }
 
 // maxAdvance exceeds any interval between heartbeats that matters, and is far from making a session's ticks wrap.
@@ -33,7 +33,7 @@ func (h *Heartbeats) Advance(pause time.Duration) {
 	h.pending, h.isWalking = 0, true
 	h.Worker.Walk(func(s session.Session) bool {
 		if sender, ok := s.(heartbeater); ok {
-			sender.AdvanceHeartbeat(pause)
+			sender.SendHeartbeatEarlier(pause)
 		}
 		return true
 	}, func() {

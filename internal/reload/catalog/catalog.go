@@ -110,17 +110,17 @@ func (l *Catalog) DescribeRoutes() (list []wire.Route) {
 	return list
 }
 
-// NextRoutes maps each old route to the route that replaces it, or to nil: see [Catalog.NextRoute].
-func (l *Catalog) NextRoutes(old []wire.Route) (list []*front.Route) {
+// ReplacementRoutes maps each old route to the route that replaces it, or to nil: see [Catalog.ReplacementRoute].
+func (l *Catalog) ReplacementRoutes(old []wire.Route) (list []*front.Route) {
 	for i := range old {
-		list = append(list, l.NextRoute(&old[i]))
+		list = append(list, l.ReplacementRoute(&old[i]))
 	}
 	return list
 }
 
-// NextRoute returns the route that replaces r, a route of the previous configuration. It prefers one with the same
+// ReplacementRoute returns the route that replaces r, a route of the previous configuration. It prefers one with the same
 // service and accept URI, and otherwise takes any with that URI. It returns nil if there is none.
-func (l *Catalog) NextRoute(r *wire.Route) *front.Route {
+func (l *Catalog) ReplacementRoute(r *wire.Route) *front.Route {
 	first := l.index.RouteAt(r.Accept)
 	s := l.ByPreviousName(r.Service)
 	if s == nil || first == nil {
@@ -137,7 +137,7 @@ func (l *Catalog) NextRoute(r *wire.Route) *front.Route {
 // ClearRateLimits handles send rate limits that a reload has removed. Open sockets still carry the limit of their old
 // route, so it makes the new route reset them. It must be called before the new routes serve clients.
 func (l *Catalog) ClearRateLimits(old []wire.Route) {
-	for i, now := range l.NextRoutes(old) {
+	for i, now := range l.ReplacementRoutes(old) {
 		if now != nil && old[i].Paced && now.Options.Tune == nil {
 			now.Options.Tune = accept.Pace(accept.Unpaced)
 		}

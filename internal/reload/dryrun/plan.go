@@ -120,5 +120,5 @@ func (o *Plan) Warnings() []string {
 		return nil
 	}
 	program, _ := process.Program() // This has succeeded before, when the plan was requested.
-	return []string{fmt.Sprintf("the new binary inherits port %d, but could not open it at its next start; %s", o.Blocked[i].Port, process.CapabilityRemedy(program))}
+	return []string{fmt.Sprintf("the new binary inherits port %d, but could not open it at its next start; %s", o.Blocked[i].Port, process.SetcapHint(program))}
 }

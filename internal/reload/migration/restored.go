@@ -104,7 +104,7 @@ func (p closingService) Continue(ch session.Channel, kept any, pass session.Pass
 	if p.from != nil {
 		session.Because(ch, session.ByLogin)
 		if recv != nil {
-			session.DropHeld(recv)
+			session.DiscardBuffered(recv)
 		}
 	}
 	ch.Close(p.Code, p.Reason)

@@ -29,7 +29,7 @@ type closingRoute struct {
 
 func newSuccessor(l *catalog.Catalog, from *RetiredRoute, realmsNow map[string]*wire.Realm) *successor {
 	s, r := &successor{from: from, endings: make(map[*Cause]*closingRoute)}, &from.route
-	now := l.NextRoute(r)
+	now := l.ReplacementRoute(r)
 	if now == nil {
 		s.addEnding(&ServiceRemoved, &front.Route{Route: session.Route{Accept: r.Accept, Name: r.Service}})
 		return s

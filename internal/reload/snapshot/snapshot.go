@@ -36,8 +36,8 @@ type Summary struct {
 	doors []inherit.Kept
 }
 
-// AccessPipe returns a copy of the pipe or device that the old process had open as its access log at path, or nil.
-func (s Summary) AccessPipe(path string) *os.File {
+// AccessLogPipe returns a copy of the pipe or device that the old process had open as its access log at path, or nil.
+func (s Summary) AccessLogPipe(path string) *os.File {
 	for _, k := range s.doors {
 		if k.Network == PipeNetwork && k.Addr == path {
 			return inherit.File(k.FD)

@@ -94,7 +94,7 @@ func (u *upgrader) saveLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) 
 	l.Conns(func(int, *engine.Conn, engine.Handler) { conns++ })
 	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Version: u.version}
 	k := snapshot.LoopState{
-		Loop:        wire.Loop{Uptime: w.Uptime(), Tallies: w.KeepTallies(routes.of)},
+		Loop:        wire.Loop{Uptime: w.Uptime(), Tallies: w.SnapshotCounters(routes.of)},
 		ServiceRows: u.saveServices(w.Worker, p),
 	}
 	if !p.Reads(2) || !takeover.Supported {

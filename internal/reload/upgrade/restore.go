@@ -117,7 +117,7 @@ func (u *restorer) restoreSessions(l *engine.Loop, r *restoredLoop) {
 			u.InheritFailures(u.routes.ForCounters(k.Route), &k.Counts)
 		}
 	}
-	w.ContinueTallies(r.Tallies, u.routes.ForCounters, func() { u.restoreLoop(w, r) })
+	w.RestoreCounters(r.Tallies, u.routes.ForCounters, func() { u.restoreLoop(w, r) })
 }
 
 func (u *restorer) restoreLoop(w *front.Worker, r *restoredLoop) {
@@ -133,7 +133,7 @@ func (u *restorer) restoreLoop(w *front.Worker, r *restoredLoop) {
 		}
 		for c := range w.All() { // Drop what the failed attempt has left. All yields the newest sessions first.
 			if w.Count() > before {
-				w.Discontinue(c)
+				w.AbortRestore(c)
 			}
 		}
 	}

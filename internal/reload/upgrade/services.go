@@ -10,13 +10,13 @@ import (
 
 // saveServices saves the state that services and tunnels have on the loop of w, apart from sessions.
 func (u *upgrader) saveServices(w *session.Worker, p *accept.Passage) (list []snapshot.ServiceState) {
-	u.Tunnels.KeepLoop(u.Listeners.Engine.Loop(w.Index), accept.OfNoClient{Passage: p}, func(name string, what any) { list = append(list, snapshot.ServiceState{Name: name, What: what}) })
+	u.Tunnels.SnapshotLoopState(u.Listeners.Engine.Loop(w.Index), accept.OfNoClient{Passage: p}, func(name string, what any) { list = append(list, snapshot.ServiceState{Name: name, What: what}) })
 	for _, s := range u.Services.All() {
 		k, ok := s.Handler.(loopKeeper)
 		if !ok {
 			continue
 		}
-		if what := k.KeepLoop(w, p); what != nil {
+		if what := k.SnapshotLoopState(w, p); what != nil {
 			list = append(list, snapshot.ServiceState{Name: s.Config.Name, What: what})
 		}
 	}
@@ -28,11 +28,11 @@ func (u *upgrader) saveServices(w *session.Worker, p *accept.Passage) (list []sn
 func (u *restorer) restoreServices(w *session.Worker, list []snapshot.ServiceState, p *accept.Passage) {
 	for _, k := range list {
 		p.Try(func() {
-			if u.Tunnels.ContinueLoop(p.Loop, k.Name, k.What, p) {
+			if u.Tunnels.RestoreLoopState(p.Loop, k.Name, k.What, p) {
 				return
 			}
 			if s := u.Services.ByPreviousName(k.Name); s != nil {
-				if s, ok := s.Handler.(loopKeeper); ok && s.ContinueLoop(w, k.What, p) {
+				if s, ok := s.Handler.(loopKeeper); ok && s.RestoreLoopState(w, k.What, p) {
 					return
 				}
 			}
@@ -43,12 +43,12 @@ func (u *restorer) restoreServices(w *session.Worker, list []snapshot.ServiceSta
 
 // A loopKeeper is a service with state on each loop, apart from its sessions, that survives an upgrade.
 type loopKeeper interface {
-	// KeepLoop returns a snapshot of the service's state on the loop of w, and changes nothing. Its type must be registered
+	// SnapshotLoopState returns a snapshot of the service's state on the loop of w, and changes nothing. Its type must be registered
 	// with package columns. If it has a method Files() []int, the new process inherits those descriptors.
-	KeepLoop(w *session.Worker, p session.Passage) (kept any)
-	// ContinueLoop restores that state, before the loop's sessions are restored and the service is started. It is called more
+	SnapshotLoopState(w *session.Worker, p session.Passage) (kept any)
+	// RestoreLoopState restores that state, before the loop's sessions are restored and the service is started. It is called more
 	// than once for w if there are fewer loops now. It reports false if kept comes from another type of service.
-	ContinueLoop(w *session.Worker, kept any, p session.Passage) bool
+	RestoreLoopState(w *session.Worker, kept any, p session.Passage) bool
 }
 
 // routeNumbers maps each route to its index in [catalog.Catalog.Routes], by which a snapshot refers to it.

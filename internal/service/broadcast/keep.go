@@ -92,8 +92,8 @@ func (s *Service) Hold() (goOn func()) {
 	}
 }
 
-// KeepLoop is for an upgrade.
-func (s *Service) KeepLoop(w *session.Worker, p session.Passage) any {
+// SnapshotLoopState is for an upgrade.
+func (s *Service) SnapshotLoopState(w *session.Worker, p session.Passage) any {
 	late := &s.hubs[w.Index].late
 	k := &KeptLoop{First: late.first}
 	for _, m := range late.bursts {
@@ -109,8 +109,8 @@ func (s *Service) KeepLoop(w *session.Worker, p session.Passage) any {
 	return k
 }
 
-// ContinueLoop is for an upgrade.
-func (s *Service) ContinueLoop(w *session.Worker, kept any, p session.Passage) bool {
+// RestoreLoopState is for an upgrade.
+func (s *Service) RestoreLoopState(w *session.Worker, kept any, p session.Passage) bool {
 	k, ok := kept.(*KeptLoop)
 	if !ok {
 		return false

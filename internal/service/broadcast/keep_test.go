@@ -32,7 +32,7 @@ func (r *rig) reload(loops int, o Options, clients ...*client) (*rig, *passage) 
 		if i == 0 {
 			backEnd = p
 		}
-		next.s.ContinueLoop(to, looptest.Carried(r.t, r.s.KeepLoop(w, p)), p)
+		next.s.RestoreLoopState(to, looptest.Carried(r.t, r.s.SnapshotLoopState(w, p)), p)
 		for _, c := range clients {
 			if c.w != w {
 				continue
@@ -159,14 +159,14 @@ func TestReloadDatagrams(t *testing.T) {
 	(<-r.loops[0].Posted)()
 	goOn := r.s.Hold()
 	say("two")
-	kept := r.s.KeepLoop(r.workers[0], nil).(*KeptLoop)
+	kept := r.s.SnapshotLoopState(r.workers[0], nil).(*KeptLoop)
 	if len(kept.Files()) != 1 {
 		t.Fatalf("files %v", kept.Files())
 	}
 	// The new process has the same descriptors; here it gets one of its own.
 	kept.Service.Sockets[0].FD = duplicate(t, kept.Files()[0])
 	next := newRig(t, 1, o)
-	next.s.ContinueLoop(next.workers[0], looptest.Carried(t, kept), nil)
+	next.s.RestoreLoopState(next.workers[0], looptest.Carried(t, kept), nil)
 	listener.recv = next.s.Continue(listener.recorder, nil, nil)
 	next.loops[0].Posted = make(chan func(), 10)
 	next.s.Start()

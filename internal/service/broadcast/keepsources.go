@@ -36,7 +36,7 @@ func (c *connector) resume(k *KeptService, p session.Passage) {
 	}
 	w := c.worker()
 	c.begin(w)
-	if c.ch = session.ContinueDialed(w, conn.Far, c.backEnds[i].WebSocket, session.DialInfo{Path: c.backEnds[i].Path}, c, p); c.ch == nil {
+	if c.ch = session.RestoreBackendConn(w, conn.Far, c.backEnds[i].WebSocket, session.DialInfo{Path: c.backEnds[i].Path}, c, p); c.ch == nil {
 		return
 	}
 	c.up, c.known = true, i+1

@@ -314,10 +314,10 @@ func TestSeekContinuesAfterTheIndexIsRestored(t *testing.T) {
 
 		r, p := newRig(t, 2, o), new(passage)
 		kept, _ := c.recv.(httpsite.Keeper).Keep(p)
-		r.s.ContinueLoop(r.workers[1], looptest.Carried(t, old.s.KeepLoop(old.workers[1], p)), p)
+		r.s.RestoreLoopState(r.workers[1], looptest.Carried(t, old.s.SnapshotLoopState(old.workers[1], p)), p)
 		c.w = r.workers[1]
 		c.recv = r.s.Continue(c, looptest.Carried(t, kept), p)
-		r.s.ContinueLoop(r.workers[0], looptest.Carried(t, old.s.KeepLoop(old.workers[0], p)), p)
+		r.s.RestoreLoopState(r.workers[0], looptest.Carried(t, old.s.SnapshotLoopState(old.workers[0], p)), p)
 		r.settle()
 		r.s.Start()
 

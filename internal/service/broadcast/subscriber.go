@@ -69,7 +69,7 @@ func (s *subscriber) catchUp() {
 			return
 		}
 		if s.ch.IsClosing() {
-			session.Loses(s.ch)
+			session.MarkIncomplete(s.ch)
 		}
 		m := late.at(s.next)
 		if s.next++; len(m.Messages) > 0 || s.wantsPositions(m) {

@@ -55,7 +55,7 @@ func TestReloadClosesWebSocketsThatDoNotKnowTheToken(t *testing.T) {
 			if !sameName {
 				return r, connect(r)
 			}
-			r.s.ContinueLoop(r.workers[0], looptest.Carried(r.t, old.KeepLoop(r.workers[0], p)), p)
+			r.s.RestoreLoopState(r.workers[0], looptest.Carried(r.t, old.SnapshotLoopState(r.workers[0], p)), p)
 			r.settle()
 			r.s.Start()
 			return r, p.Conns[0]

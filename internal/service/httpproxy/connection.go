@@ -266,7 +266,7 @@ func (c *connection) endResponse() {
 // pauseIfClientSlow stops reading while the client is slow.
 func (c *connection) pauseIfClientSlow() {
 	if c.visit != nil && c.visit.Over() {
-		c.throttled = c.throttled || !c.visit.IsYielding()
+		c.throttled = c.throttled || !c.visit.IsWaitingForCompressor()
 		c.t.Pause()
 	}
 }

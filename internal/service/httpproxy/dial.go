@@ -159,7 +159,7 @@ func (c *connection) onDialError(err error) {
 	c.t.SetHandler(session.Ignore{})
 	c.socket = socket{}
 	if c.visit == nil { // an authentication server
-		err = outage.Unpinnable(err)
+		err = outage.WithoutPinningAdvice(err)
 	}
 	c.attempt().Fail(upstream.Unreachable, err)
 }
@@ -245,7 +245,7 @@ func (c *connection) retry() bool {
 	if !c.mayResend() {
 		return false
 	}
-	if !c.reused && len(c.h.upstreams.Endpoints()) == 1 && !c.h.upstreams.MayBeVirtual() && !c.h.upstreams.IsReplaced(c.lease.Endpoint()) {
+	if !c.reused && len(c.h.upstreams.Endpoints()) == 1 && !c.h.upstreams.MayBeVirtualIP() && !c.h.upstreams.ShouldFailOver(c.lease.Endpoint()) {
 		return false
 	}
 	if p := c.pool; (!c.reused || c.h.upstreams.ResendsElsewhere()) && !c.lease.IsSticky() {

@@ -28,7 +28,7 @@ type KeptRequest struct {
 	Unsent  []byte         // without a connection
 	Queued  time.Duration  // since it first waited for a free backend; 0 if it has not
 
-	QueuedAt time.Time // the same by upstream.KeepWaitStart; zero up to 1.7.0
+	QueuedAt time.Time // the same by upstream.WaitStartToWallClock; zero up to 1.7.0
 
 	Key, Pin   uint64 // see upstream.Request
 	NewSession bool
@@ -80,7 +80,7 @@ func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 	}
 	if !a.queued.IsZero() {
 		k.Queued = max(runclock.Since(a.queued), 1)
-		k.QueuedAt = upstream.KeepWaitStart(a.queued)
+		k.QueuedAt = upstream.WaitStartToWallClock(a.queued)
 	}
 	if c.redirect != nil {
 		k.Redirect, k.Redirects = c.redirect.to.String(), c.redirect.count
@@ -158,7 +158,7 @@ func (k *KeptRequest) restore(s *site, v httpsite.Visit) (*connection, error) {
 		throttled: k.Responding && v.Over(),
 	}
 	if !k.QueuedAt.IsZero() {
-		c.req.queued = upstream.RestoreWaitStart(k.QueuedAt)
+		c.req.queued = upstream.WaitStartFromWallClock(k.QueuedAt)
 	} else if k.Queued > 0 {
 		c.req.queued = runclock.Now().Add(-k.Queued)
 	}
@@ -209,7 +209,7 @@ func (c *connection) restart() {
 	case c.redirect != nil:
 		c.resolveRedirect()
 	default:
-		c.attempt().StartLate()
+		c.attempt().StartAfterReload()
 	}
 }
 

@@ -5,7 +5,7 @@ import "github.com/kzfast/kzfast/internal/httpproto/http1"
 // A compressingVisit knows which ranges might continue a response that it has compressed.
 type compressingVisit interface {
 	RejectsRange(status int, fields []http1.Field) bool
-	RetryWhole()
+	RetryWithoutRange()
 }
 
 // retryWithoutRange has the request served again if a 206 with these fields is such a range, and reports whether it is.
@@ -15,6 +15,6 @@ func (c *connection) retryWithoutRange(fields []http1.Field) bool {
 		return false
 	}
 	visitor{c}.Left()
-	v.RetryWhole()
+	v.RetryWithoutRange()
 	return true
 }

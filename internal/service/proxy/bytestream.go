@@ -147,7 +147,7 @@ func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 	}
 	p, frame := s.p, closeFrame{code, reason}
 	if s.CheckTransfer() {
-		session.Loses(p.near)
+		session.MarkIncomplete(p.near)
 		frame = resetFrame
 	}
 	// The rest of an upload must not complete a request whose client is told of a failure. A client that has closed may
@@ -163,7 +163,7 @@ func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 func (s *byteStream) endBoth(frame closeFrame) {
 	p := s.p
 	isIdle := s.traffic.isIdle(p.w.Ticks())
-	p.DropHeld()
+	p.DiscardBuffered()
 	sides := []session.Channel{p.near}
 	if s.hasBackend() {
 		sides = append(sides, p.far)

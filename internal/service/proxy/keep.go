@@ -102,7 +102,7 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	if keepsHandover {
 		k.Trip = p.handover.snapshot(p)
 	} else {
-		k.WaitUntil = p.lease.KeepDeadline()
+		k.WaitUntil = p.lease.SnapshotWaitDeadline()
 	}
 	isAborted := k.Closing && p.end.up.state != delivered
 	if isAborted || !p.isConnected() {
@@ -211,7 +211,7 @@ func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 		return true
 	}
 	d, to := p.dialingTo(k.BackEnd)
-	p.far = session.ContinueDialed(p.w, k.Far, d, to, p, pass)
+	p.far = session.RestoreBackendConn(p.w, k.Far, d, to, p, pass)
 	if p.far == nil {
 		return false
 	}

@@ -26,7 +26,7 @@ func (r *rig) reload(o Options, clients ...*client) (next *rig, p *passage) {
 	r.t.Helper()
 	r.l.Settle()
 	next, p = newRig(r.t, o), new(passage)
-	next.s.ContinueLoop(next.w, looptest.Carried(r.t, r.s.KeepLoop(r.w, p)), p)
+	next.s.RestoreLoopState(next.w, looptest.Carried(r.t, r.s.SnapshotLoopState(r.w, p)), p)
 	for _, c := range clients {
 		kept, ok := c.recv.(httpsite.Keeper).Keep(p)
 		if !ok {

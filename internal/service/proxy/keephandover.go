@@ -21,7 +21,7 @@ type HandoverSnapshot struct {
 	Answer  bool          // A message from the backend has been forwarded in part.
 	Since   time.Duration // Since is how long the client has been waiting, or else connected.
 
-	// QueuedAt is when the wait began, from upstream.KeepWaitStart. It is zero for a connected client, and in releases up
+	// QueuedAt is when the wait began, from upstream.WaitStartToWallClock. It is zero for a connected client, and in releases up
 	// to 1.7.0.
 	QueuedAt time.Time
 
@@ -43,7 +43,7 @@ func (f *handover) snapshot(p *pair) *HandoverSnapshot {
 	if p.isConnected() {
 		k.Since = clock() - f.connectedAt
 	} else {
-		k.QueuedAt = upstream.KeepWaitStart(epoch.Add(f.waitingSince))
+		k.QueuedAt = upstream.WaitStartToWallClock(epoch.Add(f.waitingSince))
 	}
 	if f.request != nil {
 		k.Request = f.request.snapshot()
@@ -54,7 +54,7 @@ func (f *handover) snapshot(p *pair) *HandoverSnapshot {
 func (k *HandoverSnapshot) restore(s *Service) *handover {
 	since := clock() - k.Since
 	if !k.QueuedAt.IsZero() {
-		since = upstream.RestoreWaitStart(k.QueuedAt).Sub(epoch)
+		since = upstream.WaitStartFromWallClock(k.QueuedAt).Sub(epoch)
 	}
 	held := replay.Snapshot{First: k.From, Count: k.Sent, Records: k.Records, InMessage: k.Open, Truncated: k.Partly}
 	f := &handover{

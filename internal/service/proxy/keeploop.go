@@ -29,8 +29,8 @@ type KeptSpare struct {
 	Greeting []byte
 }
 
-// KeepLoop returns a *[KeptLoop], the snapshot of the service's state on the loop of w, for a binary upgrade.
-func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
+// SnapshotLoopState returns a *[KeptLoop], the snapshot of the service's state on the loop of w, for a binary upgrade.
+func (s *Service) SnapshotLoopState(w *session.Worker, pass session.Passage) any {
 	q, k := &s.pools[w.Index], new(KeptLoop)
 	for p := range q.leaving {
 		one, ok := p.snapshot(pass)
@@ -63,9 +63,9 @@ func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 	return k
 }
 
-// ContinueLoop restores the service's state on the event loop of w after a binary upgrade: backend connections without a
+// RestoreLoopState restores the service's state on the event loop of w after a binary upgrade: backend connections without a
 // client, backend health and statistics. It reports false if the snapshot kept comes from another type of service.
-func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage) bool {
+func (s *Service) RestoreLoopState(w *session.Worker, kept any, pass session.Passage) bool {
 	k, ok := kept.(*KeptLoop)
 	if !ok {
 		return false
@@ -131,7 +131,7 @@ func (s *Service) forget(p *pair) {
 // restoreSpare returns a pre-opened backend connection to the idle pool after a binary upgrade.
 func (s *Service) restoreSpare(w *session.Worker, k *KeptSpare, pass session.Passage) {
 	r := &spare{w: w, greeting: k.Greeting, up: true, began: time.Now(), lease: s.upstreams.NewLease(upstream.Request{Framed: true})}
-	far := session.ContinueDialed(w, k.Far, nil, session.DialInfo{}, r, pass)
+	far := session.RestoreBackendConn(w, k.Far, nil, session.DialInfo{}, r, pass)
 	if far == nil {
 		return
 	}

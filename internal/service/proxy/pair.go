@@ -159,9 +159,9 @@ func (p *pair) fromClient(f *wsproto.Frame) {
 	p.pauseNearIfOver()
 }
 
-// ForwardsUnread reports whether frames read on from go straight to the backend, so that they need not be unmasked first.
+// CanForwardMasked reports whether frames read on from go straight to the backend, so that they need not be unmasked first.
 // It must agree with fromClient.
-func (p *pair) ForwardsUnread(from session.Channel) bool {
+func (p *pair) CanForwardMasked(from session.Channel) bool {
 	return from == p.near && p.isConnected() && p.handover == nil
 }
 
@@ -188,7 +188,7 @@ func (p *pair) bufferEarly(f *wsproto.Frame) {
 		most += max(2*p.s.o.Memory, p.s.o.MaxPending) // Leave room for the replayed messages, or for what is read before the client is paused.
 	}
 	if len(p.early.B)+len(f.Data) > most {
-		session.Exceeds(p.near, session.ErrTooMuchEarly)
+		session.RecordLimitExceeded(p.near, session.ErrTooMuchEarly)
 		p.closeClient(wsproto.CodeTooBig, "")
 		return
 	}
@@ -245,7 +245,7 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 		return
 	}
 	if p.isConnected() {
-		p.lease.ClientLeft(ch)
+		p.lease.RecordFirstReplyWait(ch)
 	}
 	frame := closeFrame{p.codeForBackend(code), string(reason)}
 	p.noteClosed()

@@ -54,7 +54,7 @@ func (p *pair) silence() time.Duration {
 // count, because it merely marks the end of an upload.
 func (p *pair) noteClosed() {
 	if p.awaitsReset() { // Writing the reply has run into the client's reset.
-		p.lease.ReplyWasted()
+		p.lease.RecordWastedReply()
 	}
 	if p.early != nil && p.isQueuedStream() && !p.hasGivenUp && p.silence() >= overload.MaxDelay {
 		p.hasGivenUp = p.lease.ClientClosed()
@@ -88,7 +88,7 @@ const maxResetWait = time.Second
 func (p *pair) checkReset(near, far *session.Stream) {
 	switch {
 	case near.WasReset():
-		p.lease.ReplyWasted()
+		p.lease.RecordWastedReply()
 	case near.Connection().Sending() && p.silence() < maxResetWait:
 		far.SetTimeout(session.Tick)
 		return

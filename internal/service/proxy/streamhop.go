@@ -42,11 +42,11 @@ func (s *byteStream) onAccepted(r *http1.Response) {
 	s.isBackendGateway, s.isBackendHop = headers.IsFromGateway(r.Headers()), false
 }
 
-// NoteHop records that the backend is another gateway, which forwards the stream to a TCP server.
-func (s *byteStream) NoteHop() { s.isBackendGateway, s.isBackendHop = true, true }
+// MarkChainedToTCP records that the backend is another gateway, which forwards the stream to a TCP server.
+func (s *byteStream) MarkChainedToTCP() { s.isBackendGateway, s.isBackendHop = true, true }
 
-// IsHop reports whether the backend is another gateway, which forwards the stream to a TCP server.
-func (s *byteStream) IsHop() bool { return s.isBackendHop }
+// IsChainedToTCP reports whether the backend is another gateway, which forwards the stream to a TCP server.
+func (s *byteStream) IsChainedToTCP() bool { return s.isBackendHop }
 
 // isInnerEnd reports whether this is the inner gateway: its client is the WebSocket, and its backend speaks TCP. s may be nil.
 func (s *byteStream) isInnerEnd() bool {

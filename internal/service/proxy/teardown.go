@@ -91,9 +91,9 @@ func (p *pair) StillClosing(slow session.Channel) {
 	}
 }
 
-// AnswerFor acknowledges the other side's close on behalf of slow, which has not answered it. If data may still be
+// AnswerCloseFor acknowledges the other side's close on behalf of slow, which has not answered it. If data may still be
 // flowing, it tells that side to keep waiting instead.
-func (p *pair) AnswerFor(slow session.Channel) {
+func (p *pair) AnswerCloseFor(slow session.Channel) {
 	switch t := p.teardown(); {
 	case slow != p.near:
 		if t.stream.passesHalfClose() {
@@ -116,14 +116,14 @@ func (p *pair) AnswerFor(slow session.Channel) {
 	}
 }
 
-// DropHeld stops forwarding the client's messages, discards those buffered for a backend, and cancels any dial or wait for
+// DiscardBuffered stops forwarding the client's messages, discards those buffered for a backend, and cancels any dial or wait for
 // one.
-func (p *pair) DropHeld() {
+func (p *pair) DiscardBuffered() {
 	if t := p.teardown(); t.up.state != delivered {
 		t.up.state = failed
 	}
 	if p.early != nil {
-		session.Loses(p.near)
+		session.MarkIncomplete(p.near)
 	}
 	p.dropEarly()
 	switch {
@@ -289,12 +289,12 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 		return
 	}
 	if isBytes(far) && far.IsIncomplete() {
-		session.Loses(p.near)
+		session.MarkIncomplete(p.near)
 	}
 	end := frame
 	switch {
 	case isAnswer && cause != nil:
-		session.Loses(p.near)
+		session.MarkIncomplete(p.near)
 		frame = closeFrame{code: wsproto.CodeAbnormal}
 	case isAnswer:
 		frame.code = p.closeCode(frame.code)
@@ -317,14 +317,14 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 func (t *teardown) confirmClient() {
 	if p := t.p; p.hasClientClosed() {
 		t.up.state = delivered
-		p.DropHeld()
+		p.DiscardBuffered()
 		p.near.Confirm(t.up.frame.reason)
 	}
 }
 
 // closeClient closes the client with code, without confirming its messages, and drops those that wait for a backend.
 func (p *pair) closeClient(code wsproto.Code, reason string) {
-	p.DropHeld()
+	p.DiscardBuffered()
 	if near := p.near; near != nil { // Close may end the client at once, which clears p.near.
 		near.Resume()
 		near.Close(code, reason)

@@ -62,8 +62,8 @@ func (Responded) SpliceFrom(int, int) int { return 0 }
 // CloseWrite does nothing, because there is no connection to half-close.
 func (Responded) CloseWrite() {}
 
-// IsYielding reports false: writes are never deferred to let other connections run.
-func (Responded) IsYielding() bool { return false }
+// IsWaitingForCompressor reports false: writes are never deferred to let other connections run.
+func (Responded) IsWaitingForCompressor() bool { return false }
 
 // Room returns 0 as the number of bytes that should be written now.
 func (Responded) Room() int { return 0 }

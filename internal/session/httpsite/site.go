@@ -109,8 +109,8 @@ type Visit interface {
 	CloseWrite()
 	// Over reports whether the site should stop writing until Visitor.Drained is called, as when the client reads slowly.
 	Over() bool
-	// IsYielding reports whether writing is held up only to let the loop's other connections run, and not by a slow client.
-	IsYielding() bool
+	// IsWaitingForCompressor reports whether writing is held up only to let the loop's other connections run, and not by a slow client.
+	IsWaitingForCompressor() bool
 	// Room is the most bytes that should be written now: 0 while Over, and few if the route has a rate or the
 	// HTTP/2 connection is congested.
 	Room() int

@@ -123,9 +123,9 @@ func (s *Conn) Close(code wsproto.Code, reason string) {
 // Revoke implements [session.Session]. A proxied session first finishes its outgoing frame, so that a Close frame can
 // follow.
 func (s *Conn) Revoke(code wsproto.Code, reason string) {
-	session.DropHeld(s.recv)
+	session.DiscardBuffered(s.recv)
 	if s.AwaitsAnswer() && s.In.Messages > 0 { // The client's messages may not have arrived, so its close must not be confirmed with 1000.
-		s.Loses()
+		s.MarkIncomplete()
 	}
 	// A Close frame with KickReason comes from a relaying member, not from the client.
 	hasClosed := s.AwaitsAnswer() && s.closing().Peer.Reason != session.KickReason
@@ -143,7 +143,7 @@ func (s *Conn) Revoke(code wsproto.Code, reason string) {
 func (s *Conn) cut() {
 	backendMayReply := s.isBackend() && !s.Out.IsEmpty()
 	if s.out.inFrame {
-		s.Loses()
+		s.MarkIncomplete()
 	} else if s.In.Messages > 0 || backendMayReply { // A backend may yet reply, and close, before it reads our FIN.
 		s.sendPong([]byte(signOfLife))
 	}
@@ -168,7 +168,7 @@ func (s *Conn) Confirm(string) {
 // another type of service. No answer would ever come.
 func (s *Conn) cutIfOrphaned() {
 	if s.forwarder() == nil && s.AwaitsAnswer() && s.closing().Own.Code == 0 {
-		s.Loses()
+		s.MarkIncomplete()
 		s.Close(wsproto.CodeAbnormal, "")
 	}
 }
@@ -245,7 +245,7 @@ func (s *Conn) checkClosing() {
 	}
 	// A half-closed TCP stream may run through a second gateway, which may not have read up to our Close frame yet. That
 	// gateway has timeouts of its own, so keep waiting.
-	if stream := session.ByteStreamOf(s); stream != nil && stream.IsHop() && !c.Discards {
+	if stream := session.ByteStreamOf(s); stream != nil && stream.IsChainedToTCP() && !c.Discards {
 		c.clock.NoteGatewayProgress()
 	}
 	if !c.clock.Look(s.Worker(), s.closingPeer()) {
@@ -253,7 +253,7 @@ func (s *Conn) checkClosing() {
 		return
 	}
 	if !s.Out.IsEmpty() {
-		s.Loses()
+		s.MarkIncomplete()
 	}
 	s.lose(os.ErrDeadlineExceeded)
 	if s.Out.IsEmpty() && s.t.Sending() { // Only the Close frame is undelivered.
@@ -357,7 +357,7 @@ func HasClosedBetweenMessages(backend session.Channel) bool {
 // mayHaveBacklog reports whether the peer could need more than the close timeout for the messages before our Close frame.
 // A client's pace is too uncertain to confirm a delivery by, so all that it was ever sent counts.
 func (s *Conn) mayHaveBacklog() bool {
-	left := session.ClientSide.WorkloadOf(s.Out.Volume())
+	left := session.ClientSide.EstimateProcessingTime(s.Out.Volume())
 	if s.isBackend() {
 		left = s.closing().clock.WorkloadAtStart(s.Worker(), s.closingPeer())
 	}

@@ -237,7 +237,7 @@ func (s *Conn) frame(f *wsproto.Frame) {
 		return
 	}
 	if s.Discards() {
-		s.Loses()
+		s.MarkIncomplete()
 		return
 	}
 	if s.tooManyFragments() {

@@ -30,7 +30,7 @@ func (s *Conn) heartbeat() *heartbeat {
 // Heartbeat is the message that r asks for, nil when it asks for none.
 func Heartbeat(r *http1.Request) []byte {
 	word, _ := r.QueryParam(".kh")
-	if !session.IsWord(word) {
+	if !session.IsClientToken(word) {
 		return nil
 	}
 	return append([]byte("\uf0ffH"), word...)
@@ -53,5 +53,5 @@ func (h *heartbeat) Frame(ch session.Channel, f *wsproto.Frame) {
 func (h *heartbeat) ReportProgress(next int64) {
 	const room = 64 // for the longest word and size
 	var text [room]byte
-	h.ws.SendSignal(AppendAnnounced(append(text[:0], h.text...), next))
+	h.ws.SendSignal(AppendNextMessageSize(append(text[:0], h.text...), next))
 }

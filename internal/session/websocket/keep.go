@@ -113,7 +113,7 @@ func (s *Conn) Keep(p session.Passage) (any, bool) {
 			return nil, false
 		}
 	}
-	k.Throttle, ok = session.KeepThrottle(s.t, p)
+	k.Throttle, ok = session.SnapshotThrottle(s.t, p)
 	if !ok {
 		return nil, false
 	}
@@ -204,8 +204,8 @@ func (k *KeptWebSocket) restoreClient(s *Conn) {
 	}
 }
 
-// ContinueDialed restores a WebSocket to a backend. It returns nil if the connection was not inherited.
-func (k *KeptWebSocket) ContinueDialed(w *session.Worker, d *session.Dialing, _ session.DialInfo, recv session.Receiver, p session.Passage) (far session.Dialed) {
+// RestoreBackendConn restores a WebSocket to a backend. It returns nil if the connection was not inherited.
+func (k *KeptWebSocket) RestoreBackendConn(w *session.Worker, d *session.Dialing, _ session.DialInfo, recv session.Receiver, p session.Passage) (far session.Dialed) {
 	if d == nil {
 		d = new(session.Dialing)
 	}

@@ -15,7 +15,7 @@ func TestBatchesDoNotDependOnTheNumberOfLoops(t *testing.T) {
 	const clients, batch = 150, 50
 	for name, leave := range map[string]func([]*session.Worker){
 		"close":     func(all []*session.Worker) { session.CloseSome(all, batch, wsproto.CodeGoingAway, nil) },
-		"send away": func(all []*session.Worker) { session.SendAway(all, batch, wsproto.CodeGoingAway, nil) },
+		"send away": func(all []*session.Worker) { session.MoveOrCloseSome(all, batch, wsproto.CodeGoingAway, nil) },
 		"move":      func(all []*session.Worker) { session.MoveSome(all, batch) },
 		"release":   func(all []*session.Worker) { session.Release(all, clients, batch, new(atomic.Int64)) },
 	} {
@@ -61,7 +61,7 @@ func TestLargeBatchIsClosedInSlices(t *testing.T) {
 	for range 4 * session.PerTurn {
 		tapes = append(tapes, upgraded(w, route))
 	}
-	session.SendAway([]*session.Worker{w}, 3*session.PerTurn, wsproto.CodeGoingAway, nil)
+	session.MoveOrCloseSome([]*session.Worker{w}, 3*session.PerTurn, wsproto.CodeGoingAway, nil)
 	for _, want := range []int{session.PerTurn, session.PerTurn, session.PerTurn, 0} {
 		loop.Turn()
 		if told := countTold(tapes); told != want {

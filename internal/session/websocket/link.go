@@ -119,9 +119,9 @@ func (s *Conn) finishLink(code wsproto.Code, reason []byte, cause error) {
 	}
 }
 
-// ContinueLink restores the client connection of a resumable session after a binary upgrade, with recv as its receiver. It
+// RestoreResumableConn restores the client connection of a resumable session after a binary upgrade, with recv as its receiver. It
 // returns nil if the connection was not inherited.
-func (k *KeptWebSocket) ContinueLink(w *session.Worker, r *session.Route, recv LinkReceiver, p session.Passage) (s *Conn) {
+func (k *KeptWebSocket) RestoreResumableConn(w *session.Worker, r *session.Route, recv LinkReceiver, p session.Passage) (s *Conn) {
 	p.Continue(k.Transport, func(t session.Transport) session.Handler {
 		s = &Conn{Entry: w.LinkEntry(r), t: t, recv: recv}
 		s.State = k.State

@@ -53,7 +53,7 @@ func TestSendAway(t *testing.T) {
 		return n
 	}
 	for i, want := range [][2]int{{2, 0}, {1, 1}, {0, 2}, {0, 0}} {
-		session.SendAway([]*session.Worker{w}, 2, wsproto.CodeGoingAway, nil)
+		session.MoveOrCloseSome([]*session.Worker{w}, 2, wsproto.CodeGoingAway, nil)
 		loop.Turn()
 		asked, closed := told(movers, plain(wsproto.OpText, true, []byte(please))), told(others, []byte{0x88, 2, 3, 0xE9})
 		if got := [2]int{asked, closed}; got != want {

@@ -182,7 +182,7 @@ func (s *Conn) onPong(payload []byte) (isAnswer bool) {
 	}
 	if s.isBackend() && string(payload) == signOfStream {
 		if stream := session.ByteStreamOf(s); stream != nil {
-			stream.NoteHop()
+			stream.MarkChainedToTCP()
 		}
 		return false
 	}

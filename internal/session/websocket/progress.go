@@ -54,9 +54,9 @@ func SizeToAnnounce(length int64, isFinal bool) int64 {
 	return length
 }
 
-// AppendAnnounced appends a space and next, the size of the next message in bytes, to the progress report dst. It appends
+// AppendNextMessageSize appends a space and next, the size of the next message in bytes, to the progress report dst. It appends
 // nothing if next is 0.
-func AppendAnnounced(dst []byte, next int64) []byte {
+func AppendNextMessageSize(dst []byte, next int64) []byte {
 	if next == 0 {
 		return dst
 	}

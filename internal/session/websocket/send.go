@@ -18,7 +18,7 @@ func (s *Conn) SendFrame(f *wsproto.Frame) {
 	x := s.extra
 	switch {
 	case s.State != session.StateOpen:
-		s.Loses()
+		s.MarkIncomplete()
 		return
 	case x == nil:
 		s.sendFrame(f)
@@ -261,7 +261,7 @@ func appendMarked(dst []byte, p *session.Positions, burst []byte) []byte {
 // keepingMask returns the decoder limits for the next frame. If the payload is only forwarded, they leave it masked,
 // which saves a pass over it.
 func (s *Conn) keepingMask(limits *wsproto.Limits) *wsproto.Limits {
-	if r := s.recv.Pair(); r == nil || s.extra != nil || s.heartbeat() != nil || !r.ForwardsUnread(s) {
+	if r := s.recv.Pair(); r == nil || s.extra != nil || s.heartbeat() != nil || !r.CanForwardMasked(s) {
 		return limits
 	}
 	kept := &s.loop().maskKept

@@ -121,9 +121,9 @@ func (s *Conn) arm() {
 	s.t.SetTimeout(next)
 }
 
-// AdvanceHeartbeat sends the next keepalive earlier by pause, the time for which the process was suspended, because
+// SendHeartbeatEarlier sends the next keepalive earlier by pause, the time for which the process was suspended, because
 // the client's timeout kept running.
-func (s *Conn) AdvanceHeartbeat(pause time.Duration) {
+func (s *Conn) SendHeartbeatEarlier(pause time.Duration) {
 	w, limit := s.Worker(), s.inactivity()
 	if s.State != session.StateOpen || limit <= 0 {
 		return
@@ -159,7 +159,7 @@ func (s *Conn) Timeout() {
 			break
 		}
 		if s.isBehind() {
-			s.Loses()
+			s.MarkIncomplete()
 		}
 		s.lose(os.ErrDeadlineExceeded)
 		s.t.Close()

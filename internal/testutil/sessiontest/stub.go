@@ -61,13 +61,13 @@ func (Idle) PingPeer(session.Channel) session.Channel                { return ni
 func (Idle) Forwarded(session.Channel)                               {}
 func (Idle) IsAwaited(session.Channel) bool                          { return false }
 func (Idle) StillClosing(session.Channel)                            {}
-func (Idle) AnswerFor(session.Channel)                               {}
+func (Idle) AnswerCloseFor(session.Channel)                          {}
 func (Idle) Timeout(*session.Stream)                                 {}
-func (Idle) DropHeld()                                               {}
+func (Idle) DiscardBuffered()                                        {}
 func (Idle) Destination(*session.Stream) *session.Stream             { return nil }
 func (Idle) ByteStream() session.ByteStream                          { return nil }
 func (Idle) OutlastsBackend() bool                                   { return false }
-func (Idle) ForwardsUnread(session.Channel) bool                     { return false }
+func (Idle) CanForwardMasked(session.Channel) bool                   { return false }
 func (Idle) HandshakeAccepted(*http1.Response, string)               {}
 func (Idle) HandshakeRejected(*http1.Response, []byte, bool) bool    { return false }
 func (Idle) IsQueued() bool                                          { return false }

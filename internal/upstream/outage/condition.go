@@ -39,13 +39,13 @@ type Sample struct {
 	Abandoned uint64 // the number of late clients that left without a response
 }
 
-// A Course is the recent history of a backend, from which its [Condition] is derived. One failure says little: a backend
+// A HealthHistory is the recent history of a backend, from which its [Condition] is derived. One failure says little: a backend
 // is down when a later attempt fails too, and unsteady when it flaps several times within a minute. The zero value is an
 // empty history.
 //
 //	failures  ── x ─────────── x x x x x ──────── x ─ x ─ x ─ x ──
 //	condition                      down            unsteady
-type Course struct {
+type HealthHistory struct {
 	samples      []Sample    // the last minute's samples, except empty ones
 	flaps        []time.Time // each change from working to failing within the last minute
 	firstFailure time.Time   // the first failure since the last success; zero while the backend works
@@ -59,7 +59,7 @@ type Course struct {
 
 // Totals are the counters of a backend since the process started.
 type Totals struct {
-	Worked, Failed, Lost uint64    // see [BackEnd.Trials]
+	Worked, Failed, Lost uint64    // see [BackEnd.OutcomeCounts]
 	Probes               [2]uint64 // the numbers of failed and of successful probes
 	Timed, Late, Errors  uint64    // see [Sample]
 	Abandoned            uint64
@@ -67,7 +67,7 @@ type Totals struct {
 
 // Look records how the counters n have changed since the previous call, and reports whether the backend was used
 // meanwhile. The first call only sets the baseline.
-func (k *Course) Look(now time.Time, n Totals) (used bool) {
+func (k *HealthHistory) Look(now time.Time, n Totals) (used bool) {
 	old := k.seen
 	k.seen = n
 	if !k.begun {
@@ -87,7 +87,7 @@ func (k *Course) Look(now time.Time, n Totals) (used bool) {
 }
 
 // Add appends a sample to the history, and drops those that have expired.
-func (k *Course) Add(s Sample) {
+func (k *HealthHistory) Add(s Sample) {
 	k.samples = dropOld(k.samples, func(o Sample) bool { return s.At.Sub(o.At) > historyWindow })
 	k.flaps = dropOld(k.flaps, func(t time.Time) bool { return s.At.Sub(t) > historyWindow })
 	if s.Worked+s.Failed+s.Timed > 0 {
@@ -101,11 +101,11 @@ func (k *Course) Add(s Sample) {
 	}
 }
 
-func (k *Course) works() {
+func (k *HealthHistory) works() {
 	k.firstFailure, k.lastFailure, k.probeFailed = time.Time{}, time.Time{}, false
 }
 
-func (k *Course) fails(at time.Time) {
+func (k *HealthHistory) fails(at time.Time) {
 	if k.firstFailure.IsZero() {
 		k.firstFailure = at
 		if n := len(k.flaps); n == 0 || at.Sub(k.flaps[n-1]) >= minFlapGap {
@@ -116,10 +116,10 @@ func (k *Course) fails(at time.Time) {
 }
 
 // AddSlowProbe records that a health probe which ended at the given time took [LateTime] or longer.
-func (k *Course) AddSlowProbe(at time.Time) { k.slowAt = at }
+func (k *HealthHistory) AddSlowProbe(at time.Time) { k.slowAt = at }
 
 // AddProbe records the result of a probe.
-func (k *Course) AddProbe(at time.Time, ok bool) {
+func (k *HealthHistory) AddProbe(at time.Time, ok bool) {
 	if ok {
 		k.works()
 		return
@@ -129,10 +129,10 @@ func (k *Course) AddProbe(at time.Time, ok bool) {
 }
 
 // Fails reports whether the backend has failed and not worked since.
-func (k *Course) Fails() bool { return !k.firstFailure.IsZero() }
+func (k *HealthHistory) Fails() bool { return !k.firstFailure.IsZero() }
 
 // Latest returns the last sample of the past minute in which clients came, if it ended after since.
-func (k *Course) Latest(since time.Time) Sample {
+func (k *HealthHistory) Latest(since time.Time) Sample {
 	if n := len(k.samples); n > 0 && k.samples[n-1].At.After(since) {
 		return k.samples[n-1]
 	}
@@ -140,12 +140,12 @@ func (k *Course) Latest(since time.Time) Sample {
 }
 
 // Late reports whether most clients of the last minute, and at least two, have waited for [LateTime] or longer.
-func (k *Course) Late() bool {
+func (k *HealthHistory) Late() bool {
 	all := k.sum()
 	return all.Late >= 2 && 2*all.Late > all.Timed
 }
 
-func (k *Course) sum() (all Sample) {
+func (k *HealthHistory) sum() (all Sample) {
 	for _, s := range k.samples {
 		all.Worked += s.Worked
 		all.Failed += s.Failed
@@ -158,7 +158,7 @@ func (k *Course) sum() (all Sample) {
 
 // Judge returns the backend's condition, and when that began. With needsSlowProbe, the backend is Slow only if a probe was
 // slow too. That is for HTTP, where a late response may be a long poll.
-func (k *Course) Judge(now time.Time, needsSlowProbe bool) (c Condition, since time.Time) {
+func (k *HealthHistory) Judge(now time.Time, needsSlowProbe bool) (c Condition, since time.Time) {
 	isConfirmed := k.probeFailed || k.lastFailure.Sub(k.firstFailure) >= confirmGap
 	if k.Fails() && now.Sub(k.lastFailure) < failureExpiry && isConfirmed {
 		return Down, k.firstFailure

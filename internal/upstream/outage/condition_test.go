@@ -36,7 +36,7 @@ func TestCourse(t *testing.T) {
 		{"errors among other answers", "wewewwewew", ""},
 		{"fast again", "lll" + strings.Repeat("w", 4), "slow well"},
 	} {
-		var k Course
+		var k HealthHistory
 		now := time.Unix(1e9, 0)
 		isLogged := []string{"well"}
 		for _, c := range tt.life {
@@ -71,7 +71,7 @@ func TestCourse(t *testing.T) {
 // Answers of a long poll are late by their nature. Only a try that has to wait as well proves a backend
 // slow.
 func TestSlowNeedsProof(t *testing.T) {
-	var k Course
+	var k HealthHistory
 	now := time.Unix(1e9, 0)
 	k.Add(Sample{At: now, Worked: 3, Timed: 3, Late: 3})
 	if c, _ := k.Judge(now, true); c != "" || !k.Late() {

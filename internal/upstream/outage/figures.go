@@ -130,7 +130,7 @@ func (b *BackEnd) CountAbandoned() { b.abandoned.Add(1) }
 // derived. The waits are those for responses if http is set, and otherwise those for connects.
 func (b *BackEnd) Totals(http bool) Totals {
 	n := Totals{Probes: [2]uint64{b.probes[0].Load(), b.probes[1].Load()}, Errors: b.errors.Load()}
-	n.Worked, n.Failed, n.Lost = b.Trials()
+	n.Worked, n.Failed, n.Lost = b.OutcomeCounts()
 	if http {
 		n.Abandoned = b.abandoned.Load()
 		n.Timed, n.Late = b.timed.Load()+n.Abandoned, b.late.Load()+n.Abandoned
@@ -184,9 +184,9 @@ func (b *BackEnd) Figures() Figures {
 	return f
 }
 
-// Trials returns the numbers of successes, of failures, and of connections that broke after counting as a success. An
+// OutcomeCounts returns the numbers of successes, of failures, and of connections that broke after counting as a success. An
 // upgrade resets them.
-func (b *BackEnd) Trials() (worked, failed, lost uint64) {
+func (b *BackEnd) OutcomeCounts() (worked, failed, lost uint64) {
 	return b.worked.Load(), b.failed.Load(), b.lost.Load()
 }
 

@@ -104,9 +104,9 @@ func (e NotPinnedError) Error() string {
 	return "its certificate is not pinned: if the backend has a new one, add " + string(e) + " to kz:connect.fingerprint"
 }
 
-// Unpinnable wraps a TLS error from a server whose certificate cannot be pinned in the configuration. For a self-signed
+// WithoutPinningAdvice wraps a TLS error from a server whose certificate cannot be pinned in the configuration. For a self-signed
 // certificate, [Reason] then recommends the truststore instead of a fingerprint. Other errors are returned unchanged.
-func Unpinnable(err error) error {
+func WithoutPinningAdvice(err error) error {
 	if pinRemedy(err) == "" {
 		return err
 	}

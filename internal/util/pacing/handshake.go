@@ -46,14 +46,14 @@ func (h *Handshake) Answered(isAccepted bool) {
 	}
 	s.sampler.isSlow.Store(took >= minRise)
 	s.gap = min(now.Sub(s.evidence.answeredAt), took)
-	if s.IsLimited() && !h.isExempt && !h.isAbandoned {
+	if s.MayThrottle() && !h.isExempt && !h.isAbandoned {
 		s.adaptive.served.add(now, s.adaptive.target)
 	}
 	if !isAccepted { // a rejection is no evidence, since any client can request a slow URL
 		return
 	}
 	s.evidence.addResponse(now, h)
-	if s.IsLimited() {
+	if s.MayThrottle() {
 		s.review(now, h)
 	}
 }
@@ -73,7 +73,7 @@ func (h *Handshake) Abandon() (lingers bool) {
 	}
 	s.sampler.takeAll()
 	isSample := s.evidence.addDeparture(now, waited)
-	if s.IsLimited() {
+	if s.MayThrottle() {
 		s.adaptive.maxWait = max(s.adaptive.maxWait, s.evidence.outcomesAt(now).longestPatience())
 	} else {
 		s.sources.forgetOld(now)

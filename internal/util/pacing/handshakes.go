@@ -47,8 +47,8 @@ type Handshakes struct {
 // A Period is the latest time span in which a condition has held.
 type Period struct{ Since, Until time.Time }
 
-// IsLimited reports whether an overload of the server has been detected, so that new handshakes may be throttled.
-func (s *Handshakes) IsLimited() bool { return s.isLimited.Load() }
+// MayThrottle reports whether an overload of the server has been detected, so that new handshakes may be throttled.
+func (s *Handshakes) MayThrottle() bool { return s.isLimited.Load() }
 
 // Status returns the latest period in which clients had to wait at a limit, and the current number of unanswered handshakes.
 func (s *Handshakes) Status() (full Period, pending int) {
@@ -68,7 +68,7 @@ type Limit struct {
 
 // IsFull reports whether a handshake of client has to wait.
 func (s *Handshakes) IsFull(client netip.Addr, limit Limit) bool {
-	if limit.Fixed == 0 && !s.IsLimited() {
+	if limit.Fixed == 0 && !s.MayThrottle() {
 		return false
 	}
 	s.mu.Lock()
@@ -97,10 +97,10 @@ func (s *Handshakes) isFull(now time.Time, client netip.Addr, limit Limit) bool 
 
 // limits reports whether the adaptive limit applies to client, and ends one that nobody has needed lately.
 func (s *Handshakes) limits(now time.Time, client netip.Addr) bool {
-	if s.IsLimited() && now.Sub(latest(s.status.Until, s.adaptive.began)) > limitHoldTime {
+	if s.MayThrottle() && now.Sub(latest(s.status.Until, s.adaptive.began)) > limitHoldTime {
 		s.isLimited.Store(false)
 	}
-	return s.IsLimited() && s.sources.has(client)
+	return s.MayThrottle() && s.sources.has(client)
 }
 
 // Begin counts a new handshake of client, or returns nil if a limit is reached. The caller must call [Handshake.End].
@@ -108,7 +108,7 @@ func (s *Handshakes) Begin(client netip.Addr, limit Limit) *Handshake {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	if limit.Adaptive && !s.IsLimited() && s.evidence.isOverloaded(now, limit.IsShedding, s.longestWait) {
+	if limit.Adaptive && !s.MayThrottle() && s.evidence.isOverloaded(now, limit.IsShedding, s.longestWait) {
 		s.adaptive = newAdaptiveLimit(now, &s.evidence)
 		s.isLimited.Store(true)
 	}
@@ -121,9 +121,9 @@ func (s *Handshakes) Begin(client netip.Addr, limit Limit) *Handshake {
 		h.wasLimited = s.limits(now, client)
 	}
 	s.evidence.backlog.add(now, s.evidence.lateAt)
-	h.isProbe = s.IsLimited() && s.adaptive.size(now) <= minLimit+1
+	h.isProbe = s.MayThrottle() && s.adaptive.size(now) <= minLimit+1
 	h.element = s.pending.PushBack(h)
-	if s.IsLimited() && limit.Waited >= s.adaptive.maxWait {
+	if s.MayThrottle() && limit.Waited >= s.adaptive.maxWait {
 		h.isExempt = true
 		s.exempt++
 	} else {
@@ -203,7 +203,7 @@ func (s *sampler) takeAll() { s.allUntil.Store(monotonic.Now() + int64(limitHold
 // pay for a lock and an allocation each: a sample suffices until the server is slow or a client gives up.
 func (s *Handshakes) Samples() bool {
 	now, next := monotonic.Now(), s.sampler.next.Load()
-	if s.IsLimited() || s.sampler.isSlow.Load() || now < s.sampler.allUntil.Load() {
+	if s.MayThrottle() || s.sampler.isSlow.Load() || now < s.sampler.allUntil.Load() {
 		return true
 	}
 	return now >= next && s.sampler.next.CompareAndSwap(next, now+int64(sampleInterval))

@@ -115,7 +115,7 @@ func dial(w Watch, s *server) (connected bool) {
 	if !w.IsPaced() {
 		event = nil
 	}
-	for next := w.FirstCheck(); ; {
+	for next := w.FirstCheckDelay(); ; {
 		select {
 		case <-time.After(next):
 		case <-event:

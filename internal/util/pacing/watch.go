@@ -148,8 +148,8 @@ func (w *Watch) Age() time.Duration { return time.Since(w.began) }
 // drop them.
 func (w *Watch) MayRepeat() bool { return w.mayRepeat }
 
-// FirstCheck returns how long after the dial the caller should first pass the socket's TCP state to [Watch.Check].
-func (w *Watch) FirstCheck() time.Duration {
+// FirstCheckDelay returns how long after the dial the caller should first pass the socket's TCP state to [Watch.Check].
+func (w *Watch) FirstCheckDelay() time.Duration {
 	if !w.isPaced {
 		return slowPoll
 	}
