@@ -122,7 +122,10 @@ func (e *end) isAnsweredByLibrary() bool {
 	if !client.isClient() || !e.Is("client", "emulated", "resumable") || e.closedAt == 0 || !client.hasFailedLater() {
 		return false
 	}
-	receivesInPause := client.carrier == "emulated" && client.script.pace.pause > 0
+	if client.carrier == "resumable" { // Its library reads one window ahead of the application.
+		return client.missing() <= e.outboxBytes()
+	}
+	receivesInPause := client.script.pace.pause > 0
 	return client.missing() <= hostBytes || receivesInPause
 }
 

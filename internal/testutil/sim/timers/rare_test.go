@@ -57,6 +57,8 @@ func TestRareScenarios(t *testing.T) {
 		"a sign of life counts although it precedes the Close frame": "sessions 428613292 path=tunnel option=gradual event=reload up=pings " +
 			"down=ticker replies=on client-pace=stalls backend-pace=slow closer=backend closes=later other=fails failure=resets attempt=retry " +
 			"begins=at-once frames=fragments compression=gateway payload=random heartbeats=on",
+		"a tunnel passes a reset on as a failure": "sessions 36002356 backend=tcp tls=on path=tunnel option=local-pings up=steady down=many " +
+			"replies=on backend-pace=slow closes=later other=fails failure=resets begins=slow-handshake frames=slow-frame compression=gateway payload=random",
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, s, err := scenario.Parse([]scenario.Family{sessions.Family, backends.Family, fleets.Family}, text)
