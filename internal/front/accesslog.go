@@ -60,8 +60,8 @@ func (w *Worker) LogMalformed(head []byte, client netip.AddrPort, status, size i
 	w.writeRecord(s)
 }
 
-// logMalformed logs an unparsable request with the status of the worker's current response. The forwarding headers of
-// such a request cannot be trusted, so the TCP peer is logged as the client.
+// logMalformed logs an unparsable request with the status of the error response that has been prepared for it. Its
+// forwarding headers cannot be trusted, so the TCP peer is logged as the client.
 func (x *exchange) logMalformed(head []byte) {
 	if x.w.options.Served == nil || x.record != nil {
 		return

@@ -13,7 +13,7 @@ import (
 // [Worker.admit] before a service, a balancer or a backend sees it. The checks are in rules.go, and the error
 // responses in refusalresponse.go.
 
-// A ruleSet has a bit for each rule.
+// A ruleSet is a bit set of access checks, such as those of the origin and the login.
 type ruleSet uint32
 
 const allRules = ruleSet(1<<numRules - 1)
@@ -37,13 +37,13 @@ type admission struct {
 	logins            []routeLogin
 	subrequests       *subrequest // This is the list of requests to authentication servers, oldest first.
 	waitedAt          *Route      // This is the last route at which the request waited for a login or a backend.
-	ownerRefused      bool        // The member that holds the session to be resumed has refused the relay's connection.
-	returnFailed      bool        // Resuming has failed, and the failure has been counted in the metrics.
+	ownerRefused      bool        // The cluster member that holds the session to be resumed has refused our connection.
+	returnFailed      bool        // The request has failed to resume its session, and the metrics have counted the failure.
 	streamLost        bool        // The member that holds the stream to be resumed has no client connection for it.
-	displacedListener bool        // The old GET stream of the request's Model Context Protocol session has been dealt with.
+	displacedListener bool        // The request opens a Model Context Protocol stream, and we have already tried to close the previous stream.
 	madeRoom          bool        // The request has had its one chance to evict a disconnected session at the connection limit.
 	mayHalfClose      bool        // A FIN in stateAwaitingLogin may be a half-close, after which the client still wants its response.
-	retries           uint8       // This counts how often the site has retried the request.
+	retries           uint8       // This counts how often the HTTP handler has retried the request.
 	// This is when the handshake was first sent to a backend, relative to epoch, or 0 if it has not been. It survives a
 	// binary upgrade.
 	backendAskedAt time.Duration
@@ -65,9 +65,10 @@ func (a *admission) end() {
 	*a = admission{logins: a.logins[:0], charged: a.charged[:0]}
 }
 
-// A loginWaiter holds a request while a login server is asked.
+// A loginWaiter is a connection whose request can be suspended while an external server checks its credentials.
 type loginWaiter interface {
-	// onLogin returns the callback that receives the result from route's guard. Any goroutine may call the callback.
+	// onLogin returns the callback that receives the result of authenticating at route. Any goroutine may call the
+	// callback.
 	onLogin(route *Route) func(Login)
 }
 
@@ -83,7 +84,8 @@ func (w *Worker) admit(req *request) verdict {
 	return v
 }
 
-// apply checks the rules of the set in order, until one does not admit req.
+// apply runs the access checks in set on req, in order. It returns the first verdict other than admitted, if there is
+// one.
 func (w *Worker) apply(req *request, set ruleSet) verdict {
 	for _, r := range &ruleOrder[req.form] {
 		if set&(1<<r) == 0 || rules[r].applies&req.purpose == 0 {

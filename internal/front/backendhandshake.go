@@ -11,9 +11,10 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// negotiateProtocol chooses among the subprotocols that an admitted handshake offers. The backend is dialed first if the
-// route forwards handshakes, or if there are several to choose from. The request then waits, and is parsed, admitted and
-// brought here again. The result is nil while it waits and after a refusal; the outcome says which.
+// negotiateProtocol chooses among the subprotocols that a WebSocket client has offered, and returns the response for
+// its handshake. The backend is asked first if the route forwards handshakes or there are several candidates, and the
+// request is served again once the backend has responded. The response is nil during that wait and after a refusal; the
+// outcome says which.
 func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.HandshakeResponse, then outcome) {
 	route, known := req.route, true
 	backendMayChoose := route.Handshake != nil && !route.Forwards && bytes.IndexByte(offered, ',') >= 0

@@ -78,8 +78,8 @@ type Answer struct {
 	AlwaysSetsCookie bool // AlwaysSetsCookie sends SetCookie to a served or relayed client even if its backend refuses it.
 }
 
-// balance answers an admitted upgrade request at a balancer URI (protocol.md §4.3). No session comes into being unless
-// this member serves or relays the client itself.
+// balance serves a WebSocket handshake at a load balancer's URI (protocol.md §4.3). It chooses a cluster member, and
+// redirects the client, proxies it, or serves it locally.
 func (x *exchange) balance(req *request) outcome {
 	kind := ClientPlain
 	if v, _ := req.Head.QueryParam(".kl"); string(v) == "Y" {
@@ -112,7 +112,7 @@ func (x *exchange) serveHere(req *request, a *Answer) outcome {
 		req.form = formHandshake
 	}
 	if a.Local.Resumption != nil && req.form == formHandshake {
-		// A request to resume gets here if the member that held its session is gone.
+		// The client may be trying to resume a session that was held by a cluster member which is now gone.
 		req.resume = resume.ParseHandshake(req.Head)
 		if then, ok := x.serveReturn(req); ok {
 			return then
@@ -126,7 +126,7 @@ func (x *exchange) serveHere(req *request, a *Answer) outcome {
 	}
 	came := session.Balanced
 	if session.Mover(req.Head) != "" || req.Head.HasToken(redirectHeader, "followed") {
-		// Such a client reconnects to the balancer URI when it loses its connection.
+		// A client that follows redirects reconnects to the balancer URI when it loses its connection.
 		came = session.Returns
 	}
 	return x.accept(req, came, a.Location)

@@ -29,8 +29,8 @@ type bridge struct {
 // halfCloseLinger is how long a bridge or a response may be silent after one side has half-closed.
 const halfCloseLinger = 5 * time.Second
 
-// join starts copying between the transports. Either may be nil if it has already closed. framed says that the
-// protocol lets a peer detect truncated data.
+// join starts copying bytes between client and server, either of which is nil if it has already closed. e is the
+// session's record, and framed says that the protocol lets a peer detect truncated data.
 func (b *bridge) join(e *session.Entry, client, server session.Transport, framed bool) {
 	b.conn, b.entry = client, e
 	b.client = splice.End{Framed: framed, Linger: halfCloseLinger}
@@ -333,7 +333,7 @@ func (b *bridge) throttle(h session.Handler, f session.Framing, k *session.KeptT
 
 func (b *bridge) asBridge() *bridge { return b }
 
-// bridgeOf returns the bridge that c embeds, or nil.
+// bridgeOf returns the byte-copying proxy state of session c, or nil if c is a type of session that has none.
 func bridgeOf(c session.Session) *bridge {
 	if c, ok := c.(interface{ asBridge() *bridge }); ok {
 		return c.asBridge()

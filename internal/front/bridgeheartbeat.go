@@ -69,8 +69,8 @@ func (b *bridge) filterFrames(p []byte) {
 	b.toServer(p)
 }
 
-// candidateSize returns how many bytes of the frame that p begins are needed to tell whether it is a heartbeat, or 0 if it
-// is none.
+// candidateSize returns how many bytes of the client frame at the start of p are needed to tell whether the frame is a
+// heartbeat. It returns 0 if the frame cannot be a heartbeat.
 func (s *Signals) candidateSize(p []byte) int {
 	isDeflated := s.Deflate && p[0] == finalText|deflatedBit
 	switch {

@@ -41,7 +41,8 @@ type queuedVisit struct {
 
 func (c *compressor) isBusy() bool { return c.spent >= compressionBudget }
 
-// chargeCompression counts n input bytes against the budget, and schedules the next turn if the budget is spent.
+// chargeCompression counts n input bytes against the compression budget of this event loop iteration. Once the budget
+// is spent, it schedules the queued responses for the next iteration.
 func (w *Worker) chargeCompression(n int) {
 	w.compressor.spent += n
 	if w.compressor.isBusy() {
@@ -56,7 +57,7 @@ func (w *Worker) scheduleCompression() {
 	}
 }
 
-// compressQueued renews the budget, and serves waiting responses until it is spent.
+// compressQueued resets the event loop's compression budget, and compresses queued responses until the budget is spent.
 func (w *Worker) compressQueued() {
 	c := &w.compressor
 	c.spent, c.scheduled = 0, false
@@ -101,8 +102,8 @@ func (v *visit) takeTurn() {
 	}
 }
 
-// postponeWrite buffers p until it is v's turn at the encoder. It reports false if p should be compressed now. No
-// backlog is started during a binary upgrade, because a snapshot cannot hold one.
+// postponeWrite buffers the body bytes p until the event loop's shared compressor is free. It reports false if p should
+// be compressed now. Buffering does not start during a binary upgrade, because a snapshot cannot hold the buffer.
 func (v *visit) postponeWrite(p []byte) bool {
 	switch e := v.encoding; {
 	case e.backlog != nil:
@@ -128,7 +129,7 @@ func (v *visit) postponeEnd() bool {
 	return true
 }
 
-// compressBacklog sends the next piece of the backlog, if there is one.
+// compressBacklog compresses and sends the next piece of the response's buffered writes, if there are any.
 func (v *visit) compressBacklog() {
 	e := v.encoding
 	if e.backlog == nil {

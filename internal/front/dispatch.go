@@ -10,8 +10,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// serve dispatches a request by its target: to upgrade for a WebSocket handshake, to serveSite for a site, and to
-// bufferAndDispatch for the rest. Each of them calls [exchange.admit] before a service sees anything.
+// serve dispatches a routed request: a WebSocket handshake to [exchange.upgrade], a request for an HTTP handler to
+// [exchange.serveSite], and the rest to [exchange.bufferAndDispatch]. Each runs the access checks before a service sees
+// the request.
 func (x *exchange) serve(req *request) outcome {
 	if req.target.IsHandshake {
 		x.notePending(req.Head)
@@ -74,8 +75,8 @@ func (x *exchange) serveServerOptions() outcome {
 	return answered
 }
 
-// bufferAndDispatch buffers the body of a request that is neither a handshake nor for a site, and then dispatches the request.
-// Uploads of emulated WebSockets are streamed instead.
+// bufferAndDispatch reads the whole request body into memory, and then dispatches the request. It is not used for
+// WebSocket handshakes or for HTTP handlers such as the proxy. Uploads of emulated WebSockets are streamed instead.
 func (x *exchange) bufferAndDispatch(req *request) outcome {
 	isUpload := req.target.Place == resolve.PlaceEmulation && req.target.Emulated.Kind == wse.Upstream
 	if to, ok := x.otherLoopOf(req); ok {
@@ -130,7 +131,8 @@ func (x *exchange) dispatch(req *request) outcome {
 	return x.emulation(req)
 }
 
-// isNewClient reports whether req is the first request of a client that has come to a service's own address.
+// isNewClient reports whether req is the first request of a client that has connected directly to a service's URI,
+// rather than to a load balancer's.
 func (req *request) isNewClient() bool {
 	if req.route.Balancer != nil || req.balanced {
 		return false

@@ -9,7 +9,8 @@ import (
 // A DryRun traces a request through a worker without side effects, for "kzfast explain". The worker parses, routes and
 // admits the request with its usual code, but calls these methods instead of login servers, balancers and services.
 type DryRun interface {
-	// Checked reports the result of a rule. f is nil unless the rule refuses.
+	// Checked reports the result of the named access check at route. f says why the request is refused, and is nil
+	// otherwise.
 	Checked(rule string, route *Route, f *Refusal)
 	// Login simulates the check of the client's credentials. If now is false, the trace stops here.
 	Login(route *Route, client Client, authorization []byte) (l Login, now bool)

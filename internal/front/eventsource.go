@@ -15,10 +15,8 @@ import (
 // An EventSource is how pages read event streams (HTML standard, §9.2). Two things set it apart
 // from KAAZING's client:
 //
-//   - It gives up for good after any answer but a stream. So what is only refused for now is
-//     answered by a stream that ends at once, after which it comes back.
-//   - After a loss some browsers return to where a redirect has led, not to the balancer. So it
-//     is not redirected.
+//   - It never reconnects after an error status. So a temporary refusal is sent as an empty stream, which makes it retry.
+//   - Some browsers reconnect to the target of a redirect instead of the balancer. So it is never redirected.
 
 // HasLastEventID reports whether r carries a last event ID, with which a reconnecting client asks to continue a feed where
 // it left off.
@@ -78,7 +76,8 @@ func acceptsEvents(r *http1.Request) (found bool) {
 	return found
 }
 
-// detectEventSource notes whether req comes from an EventSource, and whether another member passes it on.
+// detectEventSource records whether req comes from a browser's EventSource, and whether another cluster member has
+// proxied it.
 func (req *request) detectEventSource() {
 	req.source = IsEventSource(req.Head)
 	if req.source {
@@ -86,7 +85,7 @@ func (req *request) detectEventSource() {
 	}
 }
 
-// balanceEvents answers an EventSource at a balancer URI.
+// balanceEvents serves a request for server-sent events at a load balancer's URI, by choosing a cluster member for it.
 func (x *exchange) balanceEvents(req *request) outcome {
 	req.form, req.purpose = formPlain, forBalancer
 	if then, ok := x.admit(req); !ok {
@@ -180,7 +179,7 @@ func (x *exchange) events(req *request) outcome {
 	return x.attachEventStream(known, req, nil)
 }
 
-// openEvents begins the stream of an admitted client.
+// openEvents starts a stream of server-sent events for a client that has passed the access checks.
 func (x *exchange) openEvents(req *request) outcome {
 	agreed, then := x.negotiateProtocol(req, nil)
 	if agreed == nil {

@@ -12,9 +12,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
-// An exchange is an HTTP/1.1 connection on its loop, or a stream of HTTP/2. It reads one request at a time, and responses
-// leave in the order of their requests: what arrives behind a request that is not yet answered waits. An exchange ends
-// when the connection is upgraded or closed, and the worker reuses it.
+// An exchange is the server state of one HTTP/1.1 connection or HTTP/2 stream. It serves one request at a time, and
+// buffers pipelined requests meanwhile. It returns to the worker's pool when the connection is upgraded or closed.
 type exchange struct {
 	t     session.Transport
 	w     *Worker
@@ -50,7 +49,7 @@ type exchange struct {
 	record    *AccessRecord // The record is nil if there is no access log.
 	requestID string        // The ID is empty unless Options.RequestIDHeader is set.
 	next      int32         // next is the offset of the next request in the input being served.
-	mark      reuse.Mark    // The free list needs the mark. It is placed here to avoid padding.
+	mark      reuse.Mark    // The pool of exchanges keeps its bookkeeping here. The position avoids padding.
 	admission admission
 	handshake *backendHandshake // This is nil unless the handshake was forwarded to a backend.
 	pending   *pendingHandshake // This is nil unless the sender of a handshake wants keepalives while it waits.
@@ -104,7 +103,7 @@ func (w *Worker) takeExchange() *exchange {
 // maxIdleExchanges bounds a worker's free lists of exchanges, visits, subrequests and log records.
 const maxIdleExchanges = 1024
 
-// recycle frees the exchange for reuse. The transport has another handler, or has ended.
+// recycle returns x to the worker's pool, once its connection has closed or has been handed to another handler.
 func (x *exchange) recycle() {
 	w := x.w
 	x.setState(stateDone)
@@ -318,8 +317,8 @@ func (x *exchange) resume() {
 	x.serveHeld()
 }
 
-// Timeout implements [session.Handler]. The handler of the current request gets the event, if there is one. Otherwise
-// a delay is over, the connection has been idle too long, or the request is too slow.
+// Timeout handles the connection's timer. A request in progress gets the event. Otherwise the timer means that a
+// delayed request is due, the connection has been idle too long, or a request is arriving too slowly.
 func (x *exchange) Timeout() {
 	switch {
 	case x.visit != nil:

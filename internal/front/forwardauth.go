@@ -72,7 +72,7 @@ func checkForwardAuth(_ *Worker, req *request) verdict {
 	return admitted
 }
 
-// describeTo returns what an authentication server is told of req.
+// describeTo returns the details of req that are sent to an authentication server. x is the request's connection.
 func (req *request) describeTo(x *exchange) headers.AuthRequest {
 	head := req.Head
 	r := headers.AuthRequest{Method: req.target.Method, Path: req.target.RawPath, Query: head.RawQuery, Addr: x.remoteAddr().Addr(), Received: head.Headers()}
@@ -168,7 +168,7 @@ func (d *delivery) withRenewed(fields []http1.Field) []http1.Field {
 	return append(slices.Clip(fields), d.renewed.lines...)
 }
 
-// loginWaitLimit bounds the wait of a request in stateAwaitingLogin.
+// loginWaitLimit returns how long the request may wait for its authentication to complete.
 func (a *admission) loginWaitLimit() time.Duration {
 	for s := a.subrequests; s != nil; s = s.next {
 		if s.state == subrequestWaiting {
@@ -178,7 +178,7 @@ func (a *admission) loginWaitLimit() time.Duration {
 	return loginTimeout
 }
 
-// timeOutSubrequest fails the subrequest that the request waits for, and reports whether there is one.
+// timeOutSubrequest fails the pending request to an authentication server. It reports false if none is pending.
 func (x *exchange) timeOutSubrequest() bool {
 	for s := x.admission.subrequests; s != nil && x.state == stateAwaitingLogin; s = s.next {
 		if s.state == subrequestWaiting {

@@ -2,7 +2,8 @@ package front
 
 import "github.com/kzfast/kzfast/internal/util/buffers"
 
-// An exchange holds the bytes that it cannot serve yet: an incomplete request, one that waits, and those pipelined behind it.
+// This file buffers the input that a connection cannot serve yet: an incomplete request, a request that waits for a
+// login or a backend, and any pipelined requests behind it.
 //
 //	held.B:  served │ not served
 //	            heldStart
@@ -16,8 +17,8 @@ func (x *exchange) heldBytes() []byte {
 	return x.held.B[x.heldStart:]
 }
 
-// hold makes p the only buffered input. If p is already the tail of the buffer, it is not copied until it is at most
-// half of the buffer.
+// hold replaces the connection's buffered input with p, to be served later. It avoids a copy if p already is the tail
+// of the buffer and takes up more than half of it.
 func (x *exchange) hold(p []byte) {
 	if len(p) == 0 {
 		x.releaseHeld()
@@ -33,12 +34,12 @@ func (x *exchange) hold(p []byte) {
 	x.keepBytes(p)
 }
 
-// endsWith reports whether p, which is not empty, is the memory at the end of b.
+// endsWith reports whether p aliases the last bytes of b. p must not be empty.
 func endsWith(b *buffers.Buffer, p []byte) bool {
 	return b != nil && len(b.B) >= len(p) && &b.B[len(b.B)-len(p)] == &p[0]
 }
 
-// keepBytes makes p the only buffered input, and always copies it to the front of held.B.
+// keepBytes replaces the connection's buffered input with a copy of p, at the start of the buffer.
 func (x *exchange) keepBytes(p []byte) {
 	x.held, x.heldStart = buffers.Set(x.held, p), 0
 }

@@ -55,9 +55,9 @@ func CloseIfIdle(h session.Handler) ConnState {
 // expects a request from the client.
 const owedRequestPoll = 500 * time.Millisecond
 
-// timeOutIdle closes a connection whose keep-alive timeout has expired, unless its emulated WebSocket awaits a request.
-// Congestion can delay that request until any moment. If it crossed the close, the session would fail, because a client
-// need not repeat a POST. The session's own timeouts bound the wait.
+// timeOutIdle closes a connection whose keep-alive timeout has expired, unless a WebSocket that is emulated over HTTP
+// still expects a request on it. A request that raced with the close would be lost and fail the session, because
+// clients need not repeat a POST. The session's own timeouts bound the wait.
 func (x *exchange) timeOutIdle() {
 	if s := x.lastSession; s != nil && s.AwaitsRequest() {
 		x.t.SetTimeout(owedRequestPoll)

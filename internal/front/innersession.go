@@ -29,7 +29,8 @@ func innerSessionOfSource(head *http1.Request) innerSession {
 	return innerAwaitsID
 }
 
-// noteResponse updates the state from the status and headers of the backend's response.
+// noteResponse records whether the status and headers of the backend's response let the client resume after a
+// disconnect.
 func (s *innerSession) noteResponse(status int, fields []http1.Field) {
 	if _, confirmed := http1.Find(fields, resume.Header); confirmed {
 		*s = innerConfirmed
@@ -40,8 +41,8 @@ func (s *innerSession) noteResponse(status int, fields []http1.Field) {
 
 func (s *innerSession) watchesIDs() bool { return *s >= innerAwaitsID }
 
-// noteEvents updates the state from the event IDs in p, a part of the response body. It misses an ID that spans two
-// parts.
+// noteEvents scans p, a part of an event stream, and records whether the latest event ID was issued by a gateway, so
+// that the client can resume from it. An ID that spans two parts is missed.
 func (s *innerSession) noteEvents(p []byte) {
 	for s.watchesIDs() {
 		_, rest, _ := bytes.Cut(p, []byte("\nid:"))
@@ -60,8 +61,9 @@ func (s *innerSession) noteEvents(p []byte) {
 
 func (s *innerSession) canResume() bool { return *s == innerConfirmed || *s == innerHasEventID }
 
-// Detach implements [session.Session]. It closes a WebSocket whose client can resume through another member. It leaves
-// alone a client that has sent nothing yet, because a Close frame would end that client's session.
+// Detach closes a proxied WebSocket with code during a graceful shutdown, if its client can resume the session through
+// another cluster member. It reports whether it has begun to close. A client that has sent nothing yet stays connected,
+// because a Close frame would end its session.
 func (b *bridge) Detach(code wsproto.Code) bool {
 	if !b.inner.canResume() || b.entry.In.Bytes == 0 {
 		return false
@@ -70,8 +72,8 @@ func (b *bridge) Detach(code wsproto.Code) bool {
 	return b.closeWebSocket(code, "")
 }
 
-// Detach implements [session.Session]. If the client can resume through another member, the response is cut off after
-// the queued output.
+// Detach disconnects the client during a graceful shutdown, if it can resume its response or WebSocket through another
+// cluster member. A WebSocket is closed with code. Detach reports false if it has left the client connected.
 func (v *visit) Detach(code wsproto.Code) bool {
 	if v.Tunnels() {
 		return v.bridge.Detach(code)

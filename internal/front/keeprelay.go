@@ -83,8 +83,8 @@ func (y *relay) Keep(p session.Passage) (any, bool) {
 	return y.keep(&KeptRelay{Client: y.remote, Member: y.member, Refused: y.discardsInput}, &y.expiry, p)
 }
 
-// keep adds the state of b and the login's expiry to the snapshot k. It reports false if the connection cannot be
-// handed over.
+// keep saves the proxied connection's state and the login's expiry in k, the snapshot for a binary upgrade. It reports
+// false if the new process cannot take the connection over.
 func (b *bridge) keep(k *KeptRelay, expiry *accessDeadline, p session.Passage) (_ any, ok bool) {
 	if b.hasHeartbeat() && !session.Reads(p, HeartbeatSnapshotVersion) {
 		return nil, false
@@ -111,7 +111,7 @@ func (b *bridge) keep(k *KeptRelay, expiry *accessDeadline, p session.Passage) (
 	return k, ok
 }
 
-// goOn restores the relay in the new process, on the route r.
+// goOn restores the proxied connection from the snapshot k after a binary upgrade, and attaches it to the route r.
 func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	y := w.newRelay()
 	y.remote, y.member, y.open, y.discardsInput = k.Client, k.Member, true, k.Refused
@@ -166,8 +166,9 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	}
 }
 
-// lostEnd returns an end of y that was open in the old process and has not been restored, or nil. A stream is lost if its
-// reverse tunnel has broken meanwhile. No event would follow, and the other end would stay open for as long as it is idle.
+// lostEnd returns the side of y, client or server, that was open before a binary upgrade but could not be restored, or
+// nil. That happens if a reverse tunnel has broken meanwhile. No close event follows, so the caller has to end the
+// other side.
 func (k *KeptRelay) lostEnd(y *relay) *relayEnd {
 	switch {
 	case k.Near >= 0 && y.near.t == nil:
@@ -182,7 +183,7 @@ func (k *KeptRelay) lostEnd(y *relay) *relayEnd {
 // upgrade. It still counts as a connection to its backend, so that draining the backend closes it and waits for it.
 type upgradeRelay struct {
 	*relay
-	claim session.Claim // The claim counts the backend connection. It is nil if no site tracks that backend.
+	claim session.Claim // This handle counts the connection towards its backend's load. It is nil if no service tracks the backend.
 }
 
 // Served returns the handle that counts this connection at its backend, or nil if it is not counted.
@@ -202,7 +203,7 @@ func (k *KeptRelay) setPlacement(p session.Placement) {
 	k.BackEnd, k.HashKey, k.Pin, k.RelayedTo = p.Backend, p.HashKey, p.Pin, p.RelayedTo
 }
 
-// restoreClaim registers the restored backend connection with the site of the new process.
+// restoreClaim adds the connection to its backend's connection count again after a binary upgrade.
 func (u *upgradeRelay) restoreClaim(k *KeptRelay, p Passage) {
 	site, ok := p.(session.ClaimHolder)
 	if !ok || k.BackEnd == "" || u.far.t == nil {

@@ -85,7 +85,7 @@ func restoreDelivery(k *session.KeptRequest, r *Route) delivery {
 	}
 }
 
-// linesOf writes fields as header lines, and fieldsOf reads them.
+// linesOf encodes fields as header lines, in the format that fieldsOf parses.
 func linesOf(fields []http1.Field) (lines []byte) {
 	for _, f := range fields {
 		lines = append(append(append(append(lines, f.Name...), ':'), f.Value...), '\n')

@@ -93,7 +93,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 	return k, ok
 }
 
-// goOn restores the request in the new process, on the route r.
+// goOn restores the in-flight HTTP request from the snapshot k after a binary upgrade, and continues it on the route r.
 func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	var v *visit
 	var visitor httpsite.Visitor

@@ -47,7 +47,7 @@ func (l *Login) Reason() Reason {
 	return LoginRefused
 }
 
-// loginTimeout bounds the wait for a guard. Guards have shorter limits of their own.
+// loginTimeout bounds the wait for a check of credentials. It is a backstop: each [Guard] has a shorter timeout.
 const loginTimeout = 30 * time.Second
 
 // A CredentialFinder is a [Guard] that extracts the credentials from a request itself. Other guards are given the Authorization
@@ -114,7 +114,8 @@ func (req *request) endBy(t time.Time) {
 	}
 }
 
-// askGuard has the route's guard check the credentials, or the [DryRun] if there is one.
+// askGuard authenticates req with the credentials in authorization, or simulates that in a [DryRun]. If now is false,
+// the result is not known yet, and is passed to the callback later.
 func (w *Worker) askGuard(req *request, authorization []byte, later func(Login)) (l Login, now bool) {
 	if w.dry != nil {
 		return w.dry.Login(req.route, req.Client, authorization)

@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 )
 
-// isForeign reports whether the request comes from a page of another site.
+// isForeign reports whether the request comes from a web page of another origin.
 func (req *request) isForeign() bool {
 	return req.route.Origins.Foreign(&origin.Request{Origin: req.target.Origin, Host: req.target.Authority, Secure: req.port.Secure})
 }

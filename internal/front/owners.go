@@ -51,7 +51,8 @@ func checkOwners(w *Worker, req *request) verdict {
 	return admitted
 }
 
-// ownersOf returns the other routes whose rules apply to the open session c, as of the current configuration.
+// ownersOf returns the other routes that a backend could match the URL of session c to, and whose access rules
+// therefore apply too. They are taken from the current configuration.
 func (w *Worker) ownersOf(c session.Session) []*Route { return w.currentRoutes(session.OwnersOf(c)) }
 
 func (w *Worker) currentRoutes(routes []*session.Route) (owners []*Route) {
@@ -63,7 +64,7 @@ func (w *Worker) currentRoutes(routes []*session.Route) (owners []*Route) {
 	return owners
 }
 
-// maxBodyOf returns the lowest limit on request bodies, or 0 for none.
+// maxBodyOf returns the lowest request body limit among the given routes, in bytes, or 0 if none has a limit.
 func maxBodyOf(own *Route, owners []*Route) int64 {
 	limit := own.MaxBody
 	for _, o := range owners {

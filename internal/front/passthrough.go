@@ -21,7 +21,7 @@ type passthrough struct {
 	ticket outcomes.Ticket
 }
 
-// A passState is how far a passthrough is with closing. The numbers are part of its snapshot.
+// A passState is the progress of the closing handshake on a proxied WebSocket. Snapshots store the numeric values.
 type passState uint8
 
 const (

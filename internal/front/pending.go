@@ -35,9 +35,9 @@ type pendingHandshake struct {
 	// These fields are set if the handshake comes directly from a client.
 	index *PendingHandshakes
 	token string
-	probe *waitProbe // This is the client's latest probe. It is guarded by index.mu.
+	probe *waitProbe // The client receives its keepalives on this second connection. It is guarded by index.mu.
 
-	// stopTimer is set if the handshake comes from a relay. It stops the 102 responses.
+	// stopTimer stops the periodic 102 responses. It is set only if another cluster member has proxied the handshake.
 	stopTimer func()
 }
 
@@ -72,14 +72,14 @@ func (x *exchange) endPending() {
 	x.pending = nil
 }
 
-// isStraightFromRelay reports whether another member has sent head with no HTTP proxy in between, which would have
-// replaced the relay's Connection header.
+// isStraightFromRelay reports whether the request comes directly from another cluster member. An HTTP proxy in between
+// would have replaced the member's "Connection: close".
 func isStraightFromRelay(head *http1.Request) bool {
 	return IsRelayed(head) && head.Minor > 0 && head.HasToken("Connection", "close")
 }
 
-// waitToken returns the token that identifies a handshake to wait probes, or nil. Browsers send it in the query
-// parameter .kh, because older gateways also strip that parameter before the backend sees it.
+// waitToken returns the token with which the client can ask, on a second connection, whether this handshake is still
+// pending, or nil. Browsers send it in the query parameter .kh, which older gateways also hide from the backend.
 func waitToken(head *http1.Request) []byte {
 	token, ok := head.Header(waitHeader)
 	if !ok && len(head.RawQuery) > 0 {

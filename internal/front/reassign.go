@@ -45,8 +45,8 @@ func (x *exchange) followReloads() (open bool) {
 	return true
 }
 
-// Reassign implements [session.Session]. After a reload, an upgraded connection moves to the new configuration, while
-// an ordinary request finishes at the old site.
+// Reassign is called after a configuration reload, with the new route and service. An upgraded connection moves to
+// them, while an ordinary request finishes under the old configuration.
 func (v *visit) Reassign(r *session.Route, site session.ClaimHolder) {
 	if !v.Tunnels() {
 		return

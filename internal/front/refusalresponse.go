@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// respondToRefusal makes the response to a request that the admission has refused.
+// respondToRefusal prepares the error response for a request that has failed an access check.
 func (x *exchange) respondToRefusal(req *request) outcome {
 	f, res := &req.refusal, &x.w.res
 	switch {

@@ -24,7 +24,7 @@ type relay struct {
 	w                *Worker
 	remote           netip.AddrPort // remote is the client's address.
 	port             *Port          // This port has accepted the client.
-	member           string         // This is the member at the far end.
+	member           string         // This names the cluster member to which the client is proxied.
 	near             relayEnd
 	far              relayEnd
 	tried            []string        // tried lists the members tried for this client, the current one last.
@@ -37,7 +37,7 @@ type relay struct {
 	headLen          int             // This is the length of the request at the front of sent.
 	// source has the response settings of an HTTP stream. It is nil for a WebSocket, and once the relay is open.
 	source        *delivery
-	isReturn      bool // The client resumes a session that member holds, so no other member can be tried.
+	isReturn      bool // The client is resuming a session that only the chosen cluster member holds, so no other can be tried.
 	isTimed       bool // The member has to respond within memberResponseTimeout.
 	sawInterim    bool // The member has sent an interim response. If its backend then fails, another member is tried.
 	open          bool // The member's response has been forwarded to the client.
@@ -47,7 +47,7 @@ type relay struct {
 	route  *Route
 	expiry accessDeadline // This is the login's expiry. It is set only for a backend connection restored after a binary upgrade.
 
-	reading *session.ReadProgress // This is nil unless the client may have unread output.
+	reading *session.ReadProgress // This tracks how fast the client reads queued output. It is nil if there is no backlog to watch.
 	pending *pendingHandshake     // This provides the client's keepalives until the member responds.
 }
 
@@ -236,8 +236,8 @@ func (e *relayEnd) Closed(err error) {
 	}
 }
 
-// A relay's buffers hide from the other member that its client is reading, and delay that member's pings. So the relay
-// sends Pongs in the client's name while the client works through a backlog.
+// While a slow client reads the data buffered here, the cluster member that serves it sees no activity, and its Pings
+// are stuck behind that data. So we send the member Pongs on the client's behalf, to prevent a timeout.
 
 const (
 	// backlogStep is how many bytes a relay forwards between checks for unread output. Less than this fits into any

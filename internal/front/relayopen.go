@@ -62,7 +62,7 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	w.Out = append(appendRelayed(w.Out[:0], r, a), a.Lines...)
 	w.Out = append(append(append(w.Out, RelayedClient+": "...), a.Client...), "\r\n"...)
 	host, secure := req.target.RawPublicHost(route)
-	if y.isReturn { // A request to resume reaches only a login server, which gets the normalized host.
+	if y.isReturn { // Only a login server sees a request that resumes a session, and it needs the normalized host.
 		host, _ = req.target.Public(route)
 	}
 	w.Out = headers.InRelay.AppendLines(w.Out, &headers.Client{Addr: y.remote.Addr(), Host: host, Secure: secure})
@@ -226,12 +226,13 @@ func (y *relay) forwardRefusal(end int) {
 	y.releaseHandshake()
 }
 
-// awaitsMember reports whether the client waits for a member's answer.
+// awaitsMember reports whether the client is still waiting for the response of the cluster member to which it is
+// proxied.
 func (y *relay) awaitsMember() bool {
 	return !y.open && y.State == session.StateOpen && y.near.t != nil
 }
 
-// mayRetry reports whether another member may be asked for the client.
+// mayRetry reports whether the client's request may be retried at another cluster member.
 func (y *relay) mayRetry() bool {
 	return y.awaitsMember() && !y.isReturn && len(y.tried) < maxTries
 }
@@ -261,7 +262,7 @@ func (y *relay) giveUp() {
 	x.answer()
 }
 
-// returnToExchange hands the client's connection over to a new exchange, and returns the exchange.
+// returnToExchange hands the client's connection back to the HTTP server, and returns its new HTTP connection state.
 func (y *relay) returnToExchange() *exchange {
 	y.ReleaseLimits()
 	x := y.w.takeExchange()
@@ -278,7 +279,7 @@ func statusOf(head []byte) int {
 	return n
 }
 
-// isInterim reports whether another response follows one of that status (RFC 9110 §15.2).
+// isInterim reports whether status is informational, so that the final response is still to come (RFC 9110 §15.2).
 func isInterim(status int) bool { return status >= 100 && status < 200 && status != 101 }
 
 const maxRelayedHead = 16 << 10

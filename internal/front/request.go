@@ -24,14 +24,14 @@ type request struct {
 	session.Request
 	*delivery // The delivery holds the route and the settings for the response.
 
-	target *target  // The target is nil for an inner handshake and for TCP and UDP clients.
+	target *target  // This is the routing result. It is nil for a handshake sent inside a WebSocket, and for TCP and UDP clients.
 	owners []*Route // These other routes could match the URL, so their rules apply too. See owners.go.
 
 	// The admission rules use these fields.
 	form      form
 	purpose   purpose
-	port      *Port       // The port is nil for an inner handshake and for TCP and UDP clients.
-	admission *admission  // This state survives while the request waits.
+	port      *Port       // This listener has accepted the client. It is nil whenever target is nil.
+	admission *admission  // This records the access checks already passed, and survives while the request waits.
 	waiter    loginWaiter // The waiter is nil if the request cannot wait for a login server.
 	inner     innerRequest
 	refusal   Refusal         // The refusal is set when a rule refuses the request.
@@ -65,13 +65,14 @@ const (
 	formInner                 // It is KAAZING's extended handshake, sent inside the WebSocket.
 	formEmulated              // It belongs to an emulated WebSocket.
 	formEvents                // It asks for an event stream.
-	formSite                  // It is any HTTP request at a site, including an upgrade.
+	formSite                  // It is any request, including an upgrade, for an HTTP handler such as the proxy.
 	formPlain                 // It is other plain HTTP, at a balancer or for the cookie helper.
 	formStream                // It stands for a TCP connection or a UDP peer, which sends no request.
 	numForms
 )
 
-// A purpose is what a request is for. It decides which rules apply. Purposes are bits, and add up to sets.
+// A purpose is what a request asks for, such as a session or a single response, and selects the access checks that
+// apply. Each value is one bit, so that values can be combined.
 type purpose uint8
 
 const (
@@ -113,7 +114,8 @@ func (req *request) isGetOrHead() bool {
 	return string(req.Method) == "GET" || string(req.Method) == "HEAD"
 }
 
-// setSessionPurpose sets the purpose of a request that asks its route for a session.
+// setSessionPurpose classifies a request for a session by its type of route, which selects the access checks that
+// apply.
 func (req *request) setSessionPurpose() {
 	switch {
 	case req.route.Balancer != nil:
@@ -131,7 +133,7 @@ func (req *request) envelopedFields() []http1.Field {
 	return httpxe.Merge(req.enveloped, req.Head.Headers())
 }
 
-// unwrapEnvelope takes the inner request out of the envelope in body.
+// unwrapEnvelope parses into e the real HTTP request that a KAAZING client has wrapped in the body of req.
 func (req *request) unwrapEnvelope(e *httpxe.Envelope) (err error) {
 	req.body, err = req.target.Unwrap(e, req.body)
 	if err == nil {

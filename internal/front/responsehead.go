@@ -12,7 +12,7 @@ import (
 type framing uint8
 
 const (
-	framedBySite framing = iota // The site has set a Content-Length, or writes chunks itself.
+	framedBySite framing = iota // The handler has set a Content-Length, or writes chunks itself.
 	framedByUs                  // Write adds the chunked encoding.
 	unframed                    // The body ends when the connection closes.
 	bodiless                    // The response has no body, and writes are discarded.
@@ -79,7 +79,8 @@ func (v *visit) writeHead(status int, reason []byte, fields []http1.Field, isUnf
 	v.restartHalfCloseTimer()
 }
 
-// connectionLine returns the header line that tells an HTTP/1 client whether its connection lasts, or "".
+// connectionLine returns the header line that tells an HTTP/1 client whether the connection stays open after the
+// response, or "" if none is needed.
 func connectionLine(v *visit, isUnframed bool) string {
 	switch {
 	case v.close && v.framing == framedByUs && v.route != nil && v.route.Resumption != nil,
@@ -115,8 +116,8 @@ func (v *visit) countResponse(status int) {
 	v.Tally.Answers.Observe(time.Since(v.x.since))
 }
 
-// overrideFields adds the gateway's own header fields, such as those of CORS, to a backend's, and drops the backend's of the
-// same names.
+// overrideFields merges own, the gateway's headers such as those for CORS, into a backend's headers. Where both have a
+// name, the gateway's value wins.
 func overrideFields(fields, own []http1.Field) []http1.Field {
 	if len(own) == 0 {
 		return fields

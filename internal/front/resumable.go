@@ -11,13 +11,13 @@ import (
 
 // This file starts resumable sessions (see package resume). The requests that resume them are handled in return.go.
 
-// mayResumeAt reports whether requests at route have to be checked for the ID of a session to resume. Even without
-// kz:client.grace they have to, as long as resumable sessions from before a reload may be left.
+// mayResumeAt reports whether a request at route might resume a session. That is so at a balancer, if the route enables
+// resumption (kz:client.grace), or if resumable sessions from before a reload may still exist.
 func (w *Worker) mayResumeAt(route *Route) bool {
 	return route.Resumption != nil || route.Balancer != nil || w.resumable.Len() > 0
 }
 
-// beginsSocket reports whether the handshake gets a resumable session.
+// beginsSocket reports whether the handshake starts a WebSocket session that the client can resume after a disconnect.
 func (req *request) beginsSocket() bool {
 	return req.resume.Intent == resume.BeginSocket && req.route.Resumption != nil && req.form == formHandshake
 }

@@ -207,8 +207,9 @@ func (x *exchange) failReturn(req *request, why resume.Result) (then outcome, ok
 	return then, true
 }
 
-// chargeInvalidAck limits invalid acknowledgements to kz:client.handshake.rate, and reports whether the client is within that.
-// Valid ones are exempt, because a stream stalls without them.
+// chargeInvalidAck counts an invalid acknowledgement of stream data against the client's kz:client.handshake.rate, and
+// reports whether the client is within the limit. Valid acknowledgements are exempt, because a stream stalls without
+// them.
 func (w *Worker) chargeInvalidAck(req *request) bool {
 	limits := req.route.Options.Clients
 	if limits == nil {

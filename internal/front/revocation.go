@@ -9,13 +9,14 @@ import (
 
 // This file ends requests and upgraded connections whose login expires, or whose access a reload revokes.
 
-// An accessDeadline closes a request or a relay when its client's access ends.
+// An accessDeadline is a timer that closes a request or a proxied connection when the client's login expires or is
+// revoked.
 type accessDeadline struct {
 	at     time.Time // at is the deadline, or zero if there is none.
 	code   wsproto.Code
 	reason string
 	stop   func() // stop cancels the timer. It is nil if none was started.
-	firm   bool   // The timer also cuts off a response in progress, and not only an unsent request.
+	firm   bool   // If set, the timer also aborts a response in progress. Otherwise it spares a request that the backend has fully received.
 }
 
 // arm starts a timer that closes c at the deadline, but no sooner than grace from now. It replaces a timer from

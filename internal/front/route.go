@@ -48,7 +48,8 @@ type Port struct {
 	Successor func(t session.Transport) *Port
 }
 
-// head returns the port's limits on request heads, or the gateway's limits, all, if the port sets none.
+// head returns the port's size limits for request heads. If the port sets none, it returns the gateway-wide limits in
+// all.
 func (p *Port) head(all *http1.Limits) http1.Limits {
 	if p.Head == (http1.Limits{}) {
 		return *all
@@ -154,7 +155,7 @@ func (r *Route) handshakeFields(fromBackend, own []http1.Field) []http1.Field {
 	return overrideFields(fields, own)
 }
 
-// secure reports whether the accept URI is one over TLS.
+// secure reports whether the route's URI has a TLS scheme.
 func (r *Route) secure() bool {
 	return strings.HasPrefix(r.Accept, "wss:") || strings.HasPrefix(r.Accept, "https:") || strings.HasPrefix(r.Accept, "sse+ssl:")
 }

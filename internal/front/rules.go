@@ -15,7 +15,8 @@ import (
 // To add an admission rule, add a constant, a line in init, and a check function, either here or in a file named after
 // the rule.
 
-// A rule is one check of the admission. The rules apply in the order of their constants, but see checkedFirst.
+// A rule identifies one access check on a request. The checks run in the order of these constants, except that
+// checkedFirst moves some ahead.
 type rule uint8
 
 const (
@@ -36,7 +37,8 @@ const (
 	numRules
 )
 
-// rules has the check of each rule, and the requests to which it applies. init fills it, because checkOwners reads it.
+// rules holds each rule's check function, and the kinds of request to which it applies. It is filled in init to avoid
+// an initialization cycle through checkOwners.
 var rules [numRules]struct {
 	check   func(*Worker, *request) verdict
 	applies purpose
@@ -76,7 +78,7 @@ var checkedFirst = [numForms][]rule{
 	formStream:   {ruleAvailable, ruleDrain, ruleMemory, ruleLogin},
 }
 
-// ruleOrder lists all rules for each form, in the order in which they are checked.
+// ruleOrder lists, for each client protocol, all access checks in the order in which they run.
 var ruleOrder = func() (orders [numForms][numRules]rule) {
 	for f, first := range checkedFirst {
 		order := slices.Clone(first)
@@ -357,7 +359,7 @@ func checkConnections(w *Worker, req *request) verdict {
 	return admitted
 }
 
-// limitsOf returns the per-client limits of route, or nil. A dry run uses up none of them.
+// limitsOf returns the per-client limits of route, or nil. A dry run gets a read-only view, which counts nothing.
 func (w *Worker) limitsOf(route *Route) *clientlimit.Limits {
 	if w.dry != nil {
 		return route.Options.Clients.ReadOnly()

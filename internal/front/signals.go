@@ -132,8 +132,9 @@ func (b *bridge) greet(c session.Session) {
 	}
 }
 
-// dropLateGreeting removes a second greeting from the server's first bytes, because the client would pass it to its
-// application. It comes from a server that is a gateway, but could not be recognized as one by its 101.
+// dropLateGreeting removes a duplicate "no redirect" control message from p, the server's first bytes, because the
+// client would pass it to its application. The duplicate comes from a server whose 101 did not reveal that it is a
+// gateway too.
 func (b *bridge) dropLateGreeting(p []byte) []byte {
 	b.frames.signals.AwaitsFirst = false
 	switch greetingLetter(p) {
@@ -155,7 +156,8 @@ func (b *bridge) SendSignal(text []byte) bool {
 	return true
 }
 
-// sendText sends the client a message, after the server's if one is under way. It reports false if the connection is ending.
+// sendText inserts a text message for the client into the proxied WebSocket, after any server message that is partly
+// forwarded. It reports false if the connection is closing.
 func (b *bridge) sendText(text []byte) bool { return b.sendFrame(wsproto.OpText, text) }
 
 func (b *bridge) sendFrame(op wsproto.Opcode, payload []byte) bool {

@@ -50,9 +50,9 @@ func (x *exchange) serveSite(req *request) outcome {
 	return x.startVisit(req)
 }
 
-// startVisit passes an admitted request to its route's HTTP handler. If the handler responds asynchronously, the result
-// is ended although the connection stays open: completing the response restarts the request loop, perhaps before this
-// call returns.
+// startVisit passes a request to its route's HTTP handler after the access checks. If the handler responds
+// asynchronously, the outcome tells the caller to stop serving, although the connection stays open. Completing the
+// response restarts the request loop, perhaps before this call returns.
 func (x *exchange) startVisit(req *request) outcome {
 	v := x.beginVisit(req)
 	v.terms.Read(req.Head, req.resume.Intent, req.Principal, req.route.Resumption)
@@ -151,7 +151,8 @@ func (x *exchange) beginVisit(req *request) *visit {
 	return v
 }
 
-// visitSite passes the request to the route's site, or to the [DryRun] if there is one.
+// visitSite passes the request to the route's HTTP handler, or to the [DryRun] if there is one. It returns the receiver
+// of the request's further events.
 func (w *Worker) visitSite(route *Route, v *visit) httpsite.Visitor {
 	if w.dry != nil {
 		return w.dry.Visit(route, v)

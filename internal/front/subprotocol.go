@@ -30,7 +30,8 @@ func (s *Subprotocols) choose(offered []byte) (protocol string, ok bool) {
 	return strings.Clone(protocols[0]), ok // Copy the name, so that the session does not retain the whole list.
 }
 
-// offer gives the subprotocols that a backend may choose from, in the order of preference.
+// offer returns those of the client's subprotocols that a backend may choose from, in order of preference. ok is false
+// if the client has to be refused.
 func (s *Subprotocols) offer(offered []byte) (protocols []string, ok bool) {
 	return s.candidates(offered, true)
 }

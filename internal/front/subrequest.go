@@ -22,7 +22,7 @@ type subrequest struct {
 	state     subrequestState
 	retries   uint8
 	mark      reuse.Mark
-	visitor   httpsite.Visitor   // This is the proxy's handler for the subrequest. It is nil unless that is in flight.
+	visitor   httpsite.Visitor   // This is the proxy's handler for the subrequest. It is nil unless the subrequest is in flight.
 	companion httpsite.Companion // This is a connection that has carried the client's Kerberos or NTLM login.
 
 	// These fields hold the authentication server's response.
@@ -55,7 +55,7 @@ const (
 const (
 	// maxRefusalBody bounds the body that an authentication server sends to a client, in bytes.
 	maxRefusalBody = 256 << 10
-	// maxPooledResponse bounds what an idle subrequest keeps of each buffer, in bytes.
+	// maxPooledResponse is the largest response buffer, in bytes, that a subrequest retains when it returns to the pool.
 	maxPooledResponse = 4 << 10
 )
 
@@ -66,7 +66,7 @@ type subrequestScratch struct {
 	text    []byte
 }
 
-// subrequestTo returns the subrequest of the current request for auth, which may be a new one.
+// subrequestTo finds or creates the subrequest that asks the authentication server auth about the current request.
 func (x *exchange) subrequestTo(auth *ForwardAuth, about subject) *subrequest {
 	link := &x.admission.subrequests
 	for ; *link != nil; link = &(*link).next {
@@ -213,8 +213,8 @@ func (s *subrequest) Retry() bool {
 	return true
 }
 
-// Attach ties c, such as a connection authenticated by NTLM, to the subrequest, so that it is closed when that is
-// freed. It closes the resource that c replaces.
+// Attach stores c, such as a connection authenticated by NTLM, and closes the resource that c replaces. c is closed
+// when the subrequest is freed.
 func (s *subrequest) Attach(c httpsite.Companion) {
 	if s.companion != nil && s.companion != c {
 		s.companion.Close()

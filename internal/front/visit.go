@@ -35,9 +35,9 @@ type visit struct {
 	bodySize        int64      // This counts the body bytes received so far, without chunk framing.
 	maxBody         int64      // This is the limit on bodySize, or 0 for no limit.
 	bodyDoneAt      time.Time  // This is when the body was complete, if it arrived later than the head.
-	retryLen        int        // This is the length of the request at the front of exchange.held, or 0 if it cannot be retried.
-	bodyDone        bool       // The site has received the whole request body.
-	paused          bool       // The site has paused the reading of the request body.
+	retryLen        int        // This is the size of the request as buffered for a retry in exchange.held, or 0 if it cannot be retried.
+	bodyDone        bool       // The handler has received the whole request body.
+	paused          bool       // The handler has paused the reading of the request body.
 	http10          bool       // The client speaks HTTP/1.0.
 	countsBytes     bool       // The client resumes a stream by byte offset, and not by event ID.
 	addsLastEventID bool       // The preflight response has to allow Last-Event-ID. See request.allowLastEventID.
@@ -50,9 +50,9 @@ type visit struct {
 	framing  framing
 	offer    compression.Offer
 	encoding *encoding // The encoding is nil unless the body is being compressed.
-	duplex   bool      // The site keeps reading the request body while it responds.
+	duplex   bool      // The handler keeps reading the request body while it responds.
 	pacer    *pacer    // The pacer is nil unless the route limits the outbound rate.
-	stopWake func()    // stopWake cancels the timer of wakeIn. It is nil if none is running.
+	stopWake func()    // stopWake cancels the timer that lets a rate-limited response write again. It is nil if none is running.
 	bridge             // The bridge copies the bytes after a 101.
 }
 
@@ -187,14 +187,15 @@ func (v *visit) finishWithReply() {
 	v.recycle(session.ByServer)
 }
 
-// editReply applies the route's fixed headers to the response that the site has put into Reply.
+// editReply applies the route's configured response headers to the response that the handler has prepared.
 func (v *visit) editReply() {
 	if r := &v.w.res; v.route != nil {
 		r.Fields, r.edited = v.route.SiteResponse.Apply(r.Fields, headers.Login{}), true
 	}
 }
 
-// isLast reports whether the connection ends with this response, whatever becomes of the request body.
+// isLast reports whether the connection closes after this response, because the client expects that or the gateway is
+// shutting down.
 func (v *visit) isLast() bool { return v.mustClose() || v.isDraining() }
 
 func (v *visit) isDraining() bool { return v.Route().Leaving.Load() || v.Route().Draining.Load() }

@@ -71,7 +71,7 @@ func (v *visit) addFraming(length int64) {
 	}
 }
 
-// addOwnFieldsLast appends the gateway's CORS and Connection headers after the site's, in the same order as
+// addOwnFieldsLast appends the gateway's CORS and Connection headers after the handler's, in the same order as
 // [visit.Respond].
 func (v *visit) addOwnFieldsLast() {
 	r := &v.w.res
@@ -141,7 +141,7 @@ func (v *visit) SpliceFrom(fd, n int) int {
 	return moved
 }
 
-// isVerbatim reports whether the client gets the body as the site writes it, so that it may bypass Write.
+// isVerbatim reports whether the client gets the body as the handler writes it, so that it may bypass Write.
 func (v *visit) isVerbatim() bool {
 	needsNoFraming := v.framing == framedBySite || v.framing == unframed
 	return v.encoding == nil && needsNoFraming
@@ -203,7 +203,7 @@ func (v *visit) startPacing() {
 	}
 }
 
-// spend takes the tokens for n bytes, and returns how long it takes until there are some again.
+// spend takes the tokens for n bytes, and returns how long the writer has to wait until the bucket has tokens again.
 func (p *pacer) spend(n int) time.Duration {
 	p.tokens -= n
 	if p.tokens > 0 {
@@ -212,7 +212,8 @@ func (p *pacer) spend(n int) time.Duration {
 	return max(time.Duration(float64(1-p.tokens)/float64(p.rate)*float64(time.Second)), 1)
 }
 
-// fill adds the tokens for the time that has passed. Timers fire up to two ticks late, so that much may be saved up.
+// fill refills the bucket for the time that has passed. The bucket's capacity allows for timers that fire up to two
+// ticks late.
 func (p *pacer) fill() {
 	now := time.Now()
 	earned := now.Sub(p.filled).Seconds() * float64(p.rate)
@@ -220,7 +221,7 @@ func (p *pacer) fill() {
 	p.tokens, p.filled = max(int(min(float64(p.tokens)+earned, burst)), 1), now
 }
 
-// wakeIn tells the site after d that it may write again.
+// wakeIn starts a timer that tells the handler of a rate-limited response, after d, that it may write again.
 func (v *visit) wakeIn(d time.Duration) {
 	v.stopWaking()
 	v.stopWake = v.w.Loop.After(d, func() {

@@ -58,7 +58,7 @@ func (w *Worker) abortInterruptedCall() {
 	}
 }
 
-// proxy returns the site's handler of this request if it is a [httpsite.Proxy], and otherwise nil.
+// proxy returns the request's handler if that is a [httpsite.Proxy], and otherwise nil.
 func (v *visit) proxy() httpsite.Proxy {
 	p, _ := v.visitor.(httpsite.Proxy)
 	return p

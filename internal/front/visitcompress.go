@@ -19,17 +19,17 @@ import (
 type encoding struct {
 	stream  compression.Stream
 	history compression.History
-	source  http1.Body   // source parses the framing of the bytes that the site writes.
-	head    *pendingHead // The head is nil once it is decided whether to compress.
+	source  http1.Body   // source parses the framing of the bytes that the handler writes.
+	head    *pendingHead // These response headers are held back until it is decided whether to compress. It is nil afterwards.
 
 	yielding bool            // The response is queued for the event loop's shared compressor.
 	backlog  *buffers.Buffer // The backlog holds writes that wait to be compressed, or is nil.
 	taken    int             // This many bytes of the backlog have been compressed.
-	ended    bool            // The site has called End, which takes effect after the backlog.
+	ended    bool            // The handler has called End, which takes effect after the backlog.
 }
 
 // negotiateCompression reads which encodings the client accepts. If a Range might refer to compressed bytes and no
-// retry is possible, it asks the site for the whole body instead.
+// retry is possible, it asks the handler for the whole body instead.
 func (v *visit) negotiateCompression(req *request) {
 	v.offer = compression.Negotiate(req.Head.Headers(), v.http10)
 	if !v.offer.AmbiguousRange {
@@ -72,7 +72,8 @@ func (v *visit) ReplyCoding(fields []http1.Field, length int64) compression.Codi
 	return coding
 }
 
-// compressReply compresses the complete response in Reply, if it should be.
+// compressReply compresses the body of a response that the handler has supplied in one piece, if the response
+// qualifies.
 func (v *visit) compressReply() {
 	r, c := &v.w.res, &v.w.compressor
 	length := int64(len(r.Body))
@@ -91,7 +92,7 @@ func (v *visit) compressReply() {
 	}
 }
 
-// compressStream decides whether to compress a body of length bytes that the site will stream. It returns the
+// compressStream decides whether to compress a body of length bytes that the handler will stream. It returns the
 // Content-Length to send, or -1 for none.
 func (v *visit) compressStream(length int64) int64 {
 	coding := v.chooseForReply(length)
@@ -107,7 +108,7 @@ func (v *visit) chooseForReply(length int64) (coding compression.Coding) {
 	if r := &v.w.res; r.via == httpxe.Plain { // A response that is wrapped in the body of another is not compressed.
 		r.Fields, coding = v.offer.Respond(r.Status, r.Fields, length)
 		if _, encoded := http1.Find(r.Fields, "Content-Encoding"); encoded {
-			// The route's header rules may have replaced the site's Vary.
+			// The route's header rules may have replaced the handler's Vary.
 			r.Fields = compression.AddVary(r.Fields)
 		}
 	}
@@ -158,7 +159,8 @@ func (v *visit) beginEncoding(coding compression.Coding, source *http1.Response)
 	}
 }
 
-// writeCompressed compresses and sends p, now or when it is v's turn at the encoder.
+// writeCompressed compresses and sends the body bytes p, or buffers them while the event loop's shared compressor is
+// busy.
 func (v *visit) writeCompressed(p []byte) {
 	if !v.postponeWrite(p) {
 		v.compress(p)
@@ -185,7 +187,8 @@ func (v *visit) compress(p []byte) {
 	}
 }
 
-// unframe appends the content in p to dst. It stops in front of the trailers, and returns them as rest.
+// unframe appends the body bytes in p to dst without their chunk framing. It stops at the trailers, and returns them as
+// rest.
 func (e *encoding) unframe(dst, p []byte) (content, rest []byte) {
 	for len(p) > 0 && !e.source.Done() && !e.source.Trailing() {
 		step := p
@@ -193,7 +196,7 @@ func (e *encoding) unframe(dst, p []byte) (content, rest []byte) {
 			step = p[:1]
 		}
 		data, n, err := e.source.Next(step)
-		if err != nil { // This cannot happen, because the site has validated the framing.
+		if err != nil { // This cannot happen, because the handler has validated the framing.
 			panic(err)
 		}
 		dst, p = append(dst, data...), p[n:]
@@ -201,8 +204,8 @@ func (e *encoding) unframe(dst, p []byte) (content, rest []byte) {
 	return dst, p
 }
 
-// endEncoding sends the last compressed bytes, the end of their stream, and then tail. It does not wait for End, which
-// in full duplex comes only after the request body.
+// endEncoding ends the compressed stream with the bytes in last, and then sends tail unchanged. It does not wait for
+// the handler to call End, which in full duplex happens only after the request body.
 func (v *visit) endEncoding(last, tail []byte) {
 	c := &v.w.compressor
 	c.out = v.encoding.stream.AppendEnd(last)
@@ -212,18 +215,18 @@ func (v *visit) endEncoding(last, tail []byte) {
 	v.wrote(len(c.out))
 }
 
-// flushEncoding sends the pending head and the backlog now, without waiting for v's turn at the encoder.
+// flushEncoding sends any held-back response headers and buffered writes now, even if the shared compressor is busy.
 func (v *visit) flushEncoding() {
 	v.releaseHead(compression.Beginning{})
 	if e := v.encoding; e != nil && !e.ended {
 		v.flushBacklog()
-		if v.encoding == nil { // The body has ended, so the compressor's queue will not wake the site.
+		if v.encoding == nil { // The body has ended, so the compressor's queue will not wake the handler.
 			v.wakeIn(0)
 		}
 	}
 }
 
-// finishBody completes a body whose site has announced neither a length nor chunks.
+// finishBody terminates a response body for which the handler has supplied neither a length nor chunk framing.
 func (v *visit) finishBody() {
 	v.releaseHead(compression.Beginning{Complete: true})
 	v.flushBacklog()
@@ -255,16 +258,17 @@ func (k *KeptEncoding) restore(v *visit) {
 	}
 }
 
-// Whether a body without a Content-Length is compressed depends on how it begins: see [compression.Beginning]. So its head waits
-// for the first write, but only within this turn of the loop: a client may need the head before the backend has more to say.
+// The first bytes of a body without a Content-Length decide whether it is compressed: see [compression.Beginning]. So
+// the response headers wait for the first write, but only during the current event loop iteration, because a client may
+// need them before the backend sends more.
 
 // A pendingHead is a response head that is held back until the first bytes of the body show whether to compress it.
 type pendingHead struct {
 	text    []byte // This is the head to send if the body stays uncompressed.
-	chunked bool   // The site writes the body in chunked encoding.
+	chunked bool   // The handler writes the body in chunked encoding.
 }
 
-// sendHead sends a response head, or holds it back until its coding is known.
+// sendHead sends the status line and headers, or holds them back until it is decided whether to compress the body.
 func (v *visit) sendHead(head []byte) {
 	e := v.encoding
 	if e == nil || e.head == nil {
@@ -279,7 +283,8 @@ func (v *visit) sendHead(head []byte) {
 	})
 }
 
-// beginningOf decodes the first write without consuming it.
+// beginningOf classifies p, the first bytes of a response body, for the decision whether to compress. It does not
+// consume p.
 func (v *visit) beginningOf(p []byte) compression.Beginning {
 	trial, c := encoding{source: v.encoding.source}, &v.w.compressor
 	c.content, _ = trial.unframe(c.content[:0], p)
@@ -290,7 +295,8 @@ func (v *visit) beginningOf(p []byte) compression.Beginning {
 	return b
 }
 
-// releaseHead decides on the coding, and sends the pending head, if there is one.
+// releaseHead sends the held-back response headers, if any. b describes the start of the body, and decides whether it
+// is compressed.
 func (v *visit) releaseHead(b compression.Beginning) {
 	e, c := v.encoding, &v.w.compressor
 	if e == nil || e.head == nil {

@@ -26,7 +26,7 @@ func (v *visit) data(p []byte) {
 	v.endCall()
 }
 
-// forwardBody gives the site the part of p that is request body, and returns the rest.
+// forwardBody gives the handler the part of p that is request body, and returns the rest.
 func (v *visit) forwardBody(p []byte) (rest []byte) {
 	x := v.x
 	if v.bodyDone {
@@ -79,8 +79,8 @@ func (x *exchange) Splice(fd int) int {
 // resetPoll is how often a paused client is checked for a TCP reset while its request is queued for a backend.
 const resetPoll = 200 * time.Millisecond
 
-// bodyTimeout bounds the wait for more of the request body. A paused client cannot send any, but is checked for a reset
-// while it waits for a backend. 0 stands for no timer.
+// bodyTimeout returns how long to wait for more of the request body, or 0 for no timer. While reading is paused and the
+// request waits for a backend, it returns the interval at which the client is checked for a TCP reset.
 func (v *visit) bodyTimeout() time.Duration {
 	switch {
 	case v.bodyDone:

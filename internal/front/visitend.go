@@ -19,7 +19,7 @@ func (v *visit) Cut() {
 	v.flushEncoding()
 	x, reset := v.x, v.framing == unframed
 	x.visit = nil
-	v.EndedBy(session.Gateway, nil) // This has no effect if the site has already recorded the backend as the cause.
+	v.EndedBy(session.Gateway, nil) // This has no effect if the handler has already recorded the backend as the cause.
 	v.logInterruption(session.ByFault)
 	v.recycle(session.ByFault)
 	x.abort(reset)
@@ -43,7 +43,7 @@ func (v *visit) logInterruption(why session.End) {
 	v.logAccess()
 }
 
-// cancel tells the site that the request is abandoned, and ends the client's connection with the response incomplete.
+// cancel tells the handler that the request is abandoned, and ends the client's connection with the response incomplete.
 func (v *visit) cancel(why session.End) {
 	x, reset := v.x, v.framing == unframed
 	x.abandonVisit(why)
@@ -64,8 +64,8 @@ func (v *visit) Close(code wsproto.Code, reason string) {
 	x.abort(reset)
 }
 
-// timeout handles the connection's timer. Before an upgrade it means that the request body has stalled, or the response
-// to a half-closed client, unless the client is paused: see [visit.bodyTimeout].
+// timeout handles the connection's timer. Before an upgrade, it fires when the request body or the response to a
+// half-closed client has stalled, or when a paused client is due to be checked for a TCP reset.
 func (v *visit) timeout() {
 	switch {
 	case v.Tunnels():

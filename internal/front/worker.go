@@ -32,13 +32,14 @@ type Options struct {
 	HeadTimeout time.Duration
 	// IdleTimeout bounds the wait for a request's first byte, at a port that sets no timeout.
 	IdleTimeout time.Duration
-	// DetachTimeout bounds the life of an emulated WebSocket without a downstream.
+	// DetachTimeout is how long a WebSocket that is emulated over HTTP survives while its client has no request open to
+	// receive messages.
 	DetachTimeout time.Duration
-	// Full reports that there is no room for another session. It is called
-	// on every loop; nil means that there always is.
+	// Full reports whether the gateway has no room for another session. All event loops call it. If it is nil, there is no
+	// limit.
 	Full func() bool
-	// Trusts reports false for a client whose certificate does not verify any more. It is called on every loop; nil trusts
-	// all.
+	// Trusts reports whether a client's TLS certificate is still trusted. All event loops call it. If it is nil, all
+	// clients are trusted.
 	Trusts func(Client) bool
 	// Current maps a route to its counterpart in the current configuration, or to nil if a reload has removed it. All
 	// event loops call it.
@@ -122,7 +123,7 @@ type Worker struct {
 	noHeartbeats atomic.Bool  // Proxied WebSockets get no heartbeats, ahead of a rollback. See RetireHeartbeats.
 }
 
-// scratch is the memory of a worker that is borrowed for the length of one call.
+// scratch holds a worker's reusable temporaries, which save allocations. Their contents are valid only during one call.
 type scratch struct {
 	req     http1.Request
 	query   Query
@@ -142,7 +143,7 @@ type scratch struct {
 	requestIDField []byte // This holds the name and value of the request ID header in req.
 	asking         subrequestScratch
 
-	calling session.Transport // This is the client whose site is being called, or nil. It is reset if the site panics.
+	calling session.Transport // This is the connection whose HTTP handler is running, or nil. It is reset if the handler panics.
 }
 
 // resetScratch clears the scratch memory after a panic, which may have left it inconsistent.

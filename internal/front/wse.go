@@ -175,7 +175,8 @@ func (x *exchange) redirectToTLS(req *request) outcome {
 	return answered
 }
 
-// stream starts a streaming downstream response, and hands the connection over to the session s.
+// stream starts the long-lived HTTP response that carries messages to the client of the emulated WebSocket s, and hands
+// the connection over to s.
 func (x *exchange) stream(s *emulation.WebSocket, req *request) outcome {
 	w, p := x.w, req.streamParams()
 	if req.via != httpxe.Plain {
@@ -212,8 +213,8 @@ func (x *exchange) longPoll(s *emulation.WebSocket, req *request) outcome {
 	return waits
 }
 
-// Resume implements [emulation.Pending] by responding to the poll. It saves and restores the worker's response, which
-// another request may be using.
+// Resume responds to the waiting long poll. It saves and restores the worker's shared response object, which another
+// request may be using.
 func (p *longPoll) Resume() {
 	x, w := p.x, p.x.w
 	x.poll = nil

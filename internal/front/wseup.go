@@ -47,7 +47,8 @@ func (x *exchange) upstream(req *request) outcome {
 	return x.receive(req.raw, req.headLen)
 }
 
-// enveloped serves an upstream request that was wrapped in the body of another request.
+// enveloped serves an upload of emulated WebSocket messages whose HTTP request was wrapped in the body of another
+// request.
 func (x *exchange) enveloped(req *request) outcome {
 	if err := x.beginUpload(req, http1.Body{Left: int64(len(req.body))}); err != nil {
 		return x.refuseWSE(err)
@@ -58,14 +59,15 @@ func (x *exchange) enveloped(req *request) outcome {
 	return then
 }
 
-// isBeyondLimit reports whether a wrapped upstream request has to be delayed, because its session is over its rate
-// limit.
+// isBeyondLimit reports whether the emulated WebSocket that req uploads to is over its rate limit, so that req has to
+// be delayed.
 func (w *Worker) isBeyondLimit(req *request) bool {
 	s := w.sessionOf(req)
 	return s != nil && s.DelaysEnvelope()
 }
 
-// beginUpload starts to read the content of an upstream request, unless its session refuses that.
+// beginUpload starts reading a request body that carries messages of an emulated WebSocket. It returns an error if the
+// session refuses the upload.
 func (x *exchange) beginUpload(req *request, b http1.Body) error {
 	s := x.w.sessionOf(req)
 	if s != nil {
@@ -118,7 +120,7 @@ func (x *exchange) endUpload() {
 	x.w.uploads.Put(u, u.mark)
 }
 
-// continueUpload handles what arrives while an upload is under way.
+// continueUpload handles p, further bytes from a client that is uploading messages of an emulated WebSocket.
 func (x *exchange) continueUpload(p []byte) {
 	if x.held != nil {
 		p = buffers.Append(x.held, p).B

@@ -126,8 +126,8 @@ func asksForBridge(query []byte) bool {
 	return bytes.HasPrefix(query, []byte(".kr=")) || bytes.Contains(query, []byte("&.kr="))
 }
 
-// servingRoute returns the route that would serve a handshake for path. It includes withdrawn routes, because their
-// existing sessions continue.
+// servingRoute returns the route that would serve a handshake for path. It includes routes that currently take no new
+// clients, because their existing sessions continue.
 func (t *Target[R]) servingRoute(path []byte, kind Kind) (R, MatchCriteria) {
 	var none R
 	if route, rest := t.routes.Route(t.Authority, path, kind); route != none {

@@ -55,8 +55,8 @@ const MaxOwners = 16
 
 var errAmbiguous = http1.NewStatusError(http.StatusBadRequest, errors.New("the host or the path can be read in too many ways"))
 
-// findOwners sets Owners to the other routes that the URL could match. It does so only for routes that pass the path
-// on.
+// findOwners sets t.Owners to the other routes that a backend could match the URL to, for example by ignoring case. It
+// does nothing unless the serving route passes the path on.
 func (t *Target[R]) findOwners() {
 	r := &t.traits
 	switch {

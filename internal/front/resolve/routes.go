@@ -28,7 +28,7 @@ type MatchCriteria struct {
 	ForwardsDots  bool // The route forwards paths with "." or ".." segments if they stay within its prefix.
 	TakesOdd      bool // The route accepts unknown methods and escaped slashes. See [http1.Request].Odd.
 	TakesOddReads bool // This is like TakesOdd, but only for GET and HEAD.
-	OnlyResumable bool // WebSockets that are not resumable go to the site with the same path.
+	OnlyResumable bool // The route takes only resumable WebSockets. Others go to the HTTP route with the same path.
 	HasWildcard   bool // The host of the accept URI has a wildcard.
 	NoEmulated    bool // WebSocket emulation is turned off.
 	NoConventions bool // The option kz:kaazing.conventions is off.
@@ -36,7 +36,8 @@ type MatchCriteria struct {
 	// Subpaths reports whether a balancer passes rest, a decoded path below its own, on to the member. If it is nil, no
 	// path is passed on.
 	Subpaths func(rest []byte) bool
-	// ServesRoot reports whether a request with that method for Path itself would be served; nil stands for true.
+	// ServesRoot reports whether the route serves a request with the given method for exactly Path. If it is nil, the route
+	// does.
 	ServesRoot func(method []byte) bool
 	// Mount identifies how an http.proxy route maps paths to backend URLs: routes with equal values map them alike. It is
 	// empty if that is unknown.
@@ -80,7 +81,7 @@ type Router[R Route] interface {
 type Routes[R Route] struct {
 	Router[R]
 	Bridge R // Bridge serves the cross-origin bridge pages of KAAZING's JavaScript client, if there are any.
-	// Policies are the access policy files by authority; "" is for those without their own.
+	// Policies maps each authority to its /clientaccesspolicy.xml. The key "" holds the default.
 	Policies map[string]AccessPolicy[R]
 	// Proof returns the response to the ACME HTTP-01 challenge at path, or nil for any other path. All event loops call
 	// it. It may be nil.
@@ -132,12 +133,12 @@ func (r *Routes[R]) Policy(authority []byte) AccessPolicy[R] {
 
 // A Client is the connection on which a request has arrived.
 type Client[R Route] interface {
-	// IsSecure reports whether the port is one for TLS.
+	// IsSecure reports whether the request has arrived at a port whose clients use TLS.
 	IsSecure() bool
 	// Proxied returns the client's original host and scheme from the forwarding headers. Each is nil unless route trusts
 	// the sender to set it.
 	Proxied(route R) (host, scheme []byte)
-	// IsTrusted reports whether a trusted proxy has sent the request, or IsRelayed holds.
+	// IsTrusted reports whether the request comes from a trusted proxy or another cluster member.
 	IsTrusted() bool
 	// IsRelayed reports whether the request carries a valid signature of the cluster member that has proxied it.
 	IsRelayed() bool
