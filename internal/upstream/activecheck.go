@@ -51,7 +51,8 @@ func (p *Pool) recordCheck(e *Endpoint, err error) {
 	}
 }
 
-// forgetChecks drops the results of active checks that a reload has switched off. A passive check decides instead.
+// forgetChecks drops the results of active health checks after a reload has switched them off. Each endpoint that was
+// failing gets one ordinary probe instead.
 func (p *Pool) forgetChecks() {
 	for _, e := range p.resolved.Load().all() {
 		e.untested.Store(false)

@@ -34,15 +34,15 @@ type Backend struct {
 	Addrs func() []netip.AddrPort
 	// Probe is the health check. Without one, endpoints are never marked down, since nothing would mark them up.
 	Probe     ProbeFunc
-	Datagrams bool // it speaks UDP, where a probe that succeeds proves nothing
-	HTTP      bool // it speaks HTTP, so its latency is the time to a response rather than to a connection
+	Datagrams bool // the backend speaks UDP, where a successful probe proves nothing
+	HTTP      bool // the backend speaks HTTP, so its latency is the time to a response rather than to a connection
 
 	*BackendState     // [New] looks it up by URI, unless it is set
 	Index         int // the position in [Pool.Backends]; set by [New]
 
 	pool    *Pool // nil for a broadcast source, which dials the gateway and so is in no pool
 	weight  float64
-	viewURI string // the backend's entry in View.URIs; "" if the pool has no View
+	viewURI string // the backend's URI in the internal WebSocket proxy that shares the pool; "" without such a proxy
 }
 
 // A BackendState is the part of a backend that outlasts reloads. It identifies the backend across configurations.

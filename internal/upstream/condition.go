@@ -22,20 +22,21 @@ type Health struct {
 // A ClientOutcome is what becomes of the clients that are sent to a backend which is down.
 type ClientOutcome uint8
 
-// The possible fates. Accepted and Served occur only at a backend that is down because it fails its active check.
+// The outcomes for clients. Accepted and Served occur only at a backend that is down because it fails its active health
+// check.
 const (
 	Rejected ClientOutcome = iota // clients cannot connect, or their connections break
 	Accepted                      // clients can connect, but most get errors, or none has come lately
 	Served                        // clients are served normally
 )
 
-// A history is the recent past of a backend or an endpoint.
+// A history holds the recent successes and failures of a backend or an endpoint, and the [Health] derived from them.
 type history struct {
 	mu              sync.Mutex           // guards what follows
 	window          outage.HealthHistory // the last minute's samples of the counters, from which the condition is derived
 	lastUsed        time.Time            // when a client or a probe was last seen; zero before the first evaluation
 	excusedUntil    time.Time
-	resolved        bool // its name has had an address
+	resolved        bool // the backend's host name has resolved at least once
 	unresolvedSince time.Time
 	health          Health
 
@@ -146,7 +147,7 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 	isOwnLimit := stats.Error == outage.ErrNoneFree.Error()
 	switch {
 	case h.window.Fails() && reproducible, // one failure may be transient, and the next client may be hours away
-		stats.ErrorAt.After(h.lastUsed) && !isOwnLimit, // it has closed connections, and no client has tried it since
+		stats.ErrorAt.After(h.lastUsed) && !isOwnLimit, // the backend has closed connections, and no client has tried it since
 		checker.probesWhenIdle() && now.Sub(h.lastUsed) >= idleInterval:
 		return checkHealth
 	case b.HTTP && h.window.Late(): // the server may be slow, or the requests long polls

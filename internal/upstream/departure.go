@@ -39,7 +39,8 @@ func (l *Lease) ClientClosed() (hasGivenUp bool) {
 	return true
 }
 
-// overdueWaits is the extra time that extendWait grants, as a multiple of the waiter's original timeout.
+// overdueWaits is how much longer the data of a closed TCP client may wait for a backend, as a multiple of the original
+// timeout.
 const overdueWaits = 4
 
 // extendWait gives an expired waiter more time, at the lowest priority, and reports whether it did. It does so once, for a

@@ -117,8 +117,9 @@ func leaseOf(client any) *Lease {
 	return nil
 }
 
-// MustLeave reports whether draining this backend's address addr (all addresses if zero) has to move client, a connection
-// handler: it uses that address, and has no sticky session that may stay. It must be called on the client's event loop.
+// MustLeave reports whether client has to be moved off this backend when an operator drains the address addr (all addresses
+// if zero). The result is true if the client uses that address, unless its sticky session is allowed to outlast the drain.
+// client is a connection's handler, and the call must run on that connection's event loop.
 func (b *BackendState) MustLeave(client any, addr netip.AddrPort) bool {
 	l := leaseOf(client)
 	if l == nil {

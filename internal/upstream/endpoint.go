@@ -23,26 +23,26 @@ type endpointState struct {
 	id uint64 // a hash of the address, the same on every member
 	*meter
 	relay   *relayState // nil unless the endpoint is reached through another member
-	adopted time.Time   // when Pool.Lookup made it for a client at an address that has left the DNS
+	adopted time.Time   // when the endpoint was created for a connection to an address that DNS no longer lists; else zero
 
 	leases    atomic.Int64  // the lease counts, packed as a [slots] value
 	idle      atomic.Int64  // the number of idle keep-alive connections
-	down      atomic.Bool   // it has failed, and has not worked since
-	responds  atomic.Bool   // it is reachable, and down only because it has rejected a handshake or announced its shutdown
-	turn      atomic.Uint64 // the lowest is next in round robin; each lease adds the inverse of the weight
+	down      atomic.Bool   // the endpoint has failed, and has not worked since
+	responds  atomic.Bool   // the server is reachable, and down only because it rejected a handshake or announced its shutdown
+	turn      atomic.Uint64 // the round-robin counter: the endpoint with the lowest is next, and each pick adds turnUnit/weight
 	slowStart atomic.Int64  // when its slow start began, in monotonic nanoseconds; 0 outside of one
 	nextLease atomic.Int64  // when the rate limit allows the next lease, in monotonic nanoseconds
 
-	nextViewLease atomic.Int64 // like nextLease, for a View with separate limits
+	nextViewLease atomic.Int64 // when the rate limit next admits a client of the internal WebSocket proxy, if limited separately
 
-	lastDrained atomic.Int64 // when it was last seen drained while DNS omitted it, in Unix nanoseconds
+	lastDrained atomic.Int64 // when the endpoint was last seen both drained and missing from DNS, in Unix nanoseconds
 
-	untested atomic.Bool                  // it is new, and awaits the result of its first active check
-	failure  atomic.Pointer[checkFailure] // nil unless it fails its active check
+	untested atomic.Bool                  // the endpoint is new, and awaits its first active health check
+	failure  atomic.Pointer[checkFailure] // why the endpoint fails its active health check, or nil
 
 	reachability
 	pacer   pacing.Pacer // limits connects and handshakes while the server is overloaded
-	waiters atomic.Int64 // the number of paced clients that are queued for this endpoint
+	waiters atomic.Int64 // the number of clients that wait for this endpoint because connects to it are throttled
 
 	requestErrors, handshakeErrors errorStreak
 
@@ -110,7 +110,7 @@ func (e *Endpoint) isIn(list []*Endpoint) bool {
 
 func (e *Endpoint) beginSlowStart() { e.slowStart.Store(monotonic.Now()) }
 
-// slowStartFactor returns the part of its weight that the endpoint has at present.
+// slowStartFactor returns the multiplier for the endpoint's load-balancing weight, which ramps up to 1 after a recovery.
 func (e *Endpoint) slowStartFactor() float64 {
 	began := e.slowStart.Load()
 	if began == 0 {
@@ -124,8 +124,8 @@ func (e *Endpoint) slowStartFactor() float64 {
 	return max(part, minSlowStart)
 }
 
-// advanceTurn moves the endpoint back in the rotation, as in start-time fair queuing. One that has missed turns, because
-// it was down, drained, full or unknown, joins the current round: it must not get every client until it has caught up.
+// advanceTurn moves e back in the weighted round robin after a pick, as in start-time fair queuing. round is the pool's
+// virtual time. An endpoint that has missed turns skips ahead to round, or it would get every client until it had caught up.
 func (e *Endpoint) advanceTurn(round *atomic.Uint64, weight float64) {
 	turn, current := e.turn.Load(), round.Load()
 	if turn < current {

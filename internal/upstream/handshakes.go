@@ -20,8 +20,8 @@ func (l *Lease) ExpectHandshake(client netip.Addr) {
 	r.isHandshake, r.client = true, client
 }
 
-// ExpectSubrequest says that the lease asks an authentication server about client. That is never a long poll, so it is
-// limited like a handshake.
+// ExpectSubrequest marks the lease as carrying a request to an authentication server on behalf of the IP address client.
+// Such a request is never a long poll, so the limit on unanswered handshakes applies to it too.
 func (l *Lease) ExpectSubrequest(client netip.Addr) {
 	if slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool { return e.pacer.Handshakes.Samples() }) {
 		l.ExpectHandshake(client)

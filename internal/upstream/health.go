@@ -17,8 +17,8 @@ const (
 	healthyInterval   = 5 * time.Second        // the least time between probes of an endpoint that is up
 	minBackoff        = time.Second            // the initial time between probes of an endpoint that is down; it doubles
 	defaultMaxBackoff = 15 * time.Second       // the default cap on that backoff
-	monitoredBackoff  = 2 * time.Second        // the cap in a pool that is monitored, relays, or refuses clients
-	waitersBackoff    = 250 * time.Millisecond // the cap while clients are waiting
+	monitoredBackoff  = 2 * time.Second        // the cap on the probe backoff while the pool is monitored, relays, or refuses clients
+	waitersBackoff    = 250 * time.Millisecond // the cap on the probe backoff while clients wait for a backend
 )
 
 // A healthChecker marks the endpoints of a service down and up, and schedules the probes of the active pool. Its
@@ -32,8 +32,8 @@ type healthChecker struct {
 	cancel      context.CancelFunc
 	wakeup      chan struct{}
 	running     bool
-	restored    bool // the previous process has said whether the pool is available
-	unavailable bool // as last reported to Options.OnAvailability
+	restored    bool // the pool's availability was restored after a binary upgrade
+	unavailable bool // all endpoints are down, as last reported to Options.OnAvailability
 }
 
 func (h *healthChecker) pool() *Pool { return h.state.active.Load() }
@@ -44,10 +44,10 @@ type probeState struct {
 	failures   int // the number of consecutive failed probes
 	upSince    time.Time
 	passed     time.Time // when a probe last succeeded
-	generation int       // raised by markDown, so that a probe which began earlier cannot mark it up
+	generation int       // incremented when the endpoint is marked down, so that an older probe cannot mark it up
 	requested  probeRequest
 	inFlight   bool
-	confirmed  bool // a probe has failed since it was marked down
+	confirmed  bool // a probe has failed since the endpoint was marked down
 }
 
 // A probeRequest is the reason for a probe outside the regular schedule; see [Backend.Evaluate].

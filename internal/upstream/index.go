@@ -32,7 +32,8 @@ func newIndex(r *resolution, policy Policy) *index {
 	return x
 }
 
-// searchByHash calls consider for each candidate that may be better for l than best, which consider updates.
+// searchByHash calls consider with the index of each endpoint that could beat best for the hash key of l. consider updates
+// best.
 //
 // All members and releases must agree on the result of rendezvous hashing, so every endpoint has to be hashed. But only
 // the few with a high hash can win, and only those are scored.

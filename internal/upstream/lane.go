@@ -10,7 +10,7 @@ import (
 // that a page does not wait behind a storm of WebSockets. Its methods need the lock of the queue.
 type lane struct {
 	waiters list.List // of *waiter
-	framed  int       // the number of waiters with Request.Framed
+	framed  int       // the number of waiters that come from a proxy service rather than an http.proxy
 }
 
 const (

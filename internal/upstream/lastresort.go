@@ -7,7 +7,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// retestTime is the least time between two runs of retestIfAllDown, and how long sticky clients wait for its probes.
+// After a total outage, all endpoints are probed again at most once per retestTime. Sticky clients stay with their endpoint
+// for that long.
 const retestTime = time.Second
 
 // onLastResort records that a client has connected to e although e is down.

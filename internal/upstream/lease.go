@@ -31,7 +31,7 @@ type Lease struct {
 	hasSlot    bool
 	hasConn    bool
 	lastResort bool // the endpoint was down when it was acquired
-	dequeued   bool // the slot came from the wait queue, which awaits the outcome of the attempt
+	dequeued   bool // the client has left the wait queue, and has yet to report to the queue whether its dial succeeded
 	rejected   bool // an endpoint has rejected the client, and would do so again
 }
 
@@ -43,7 +43,7 @@ type retryState struct {
 	deadline time.Time // set by the first wait; later waits do not extend it
 	waiter   *waiter   // non-nil while the lease is in the wait queue
 
-	promisedTo *waiter // the waiter to which Lease.PromiseSlot has promised this slot
+	promisedTo *waiter // the queued client for which this connection is being closed; see Lease.PromiseSlot
 
 	received      []*Endpoint // endpoints that may have received the request
 	relayFailures int
@@ -51,12 +51,12 @@ type retryState struct {
 	wasLost       bool // a connection that the server closed has been dialed again
 
 	bound      *Endpoint     // the only endpoint to use, if set by Lease.Bind
-	chosen     *Endpoint     // the policy's choice, which a paced lease keeps while it waits
+	chosen     *Endpoint     // the endpoint that was picked before the client's connect was throttled
 	pacedSince time.Time     // when the lease first met a full listen queue; zero if it has not
-	place      *pacing.Pacer // the pacer at which the next dial has reserved a place, or nil
+	place      *pacing.Pacer // the connect limiter at which the next dial has a reservation, or nil
 	placedAt   time.Time
-	awaits     *pacing.Pacer // set while the lease waits for the window of one particular endpoint
-	heldBy     *Endpoint     // set while a sticky client waits at its endpoint's limit on handshakes
+	awaits     *pacing.Pacer // the connect limiter for which the client waits, if only one endpoint will do
+	heldBy     *Endpoint     // the endpoint at whose handshake limit a sticky client waits, or nil
 
 	requestState
 }
@@ -65,7 +65,7 @@ type retryState struct {
 type requestState struct {
 	repeats   int  // how often the first bytes were dropped and sent again
 	hasClosed bool // the TCP client has sent a FIN after a long wait
-	isOverdue bool // waitQueue.extendWait has extended the deadline
+	isOverdue bool // the wait for a backend has timed out once, and was extended to deliver a closed client's data
 
 	// These fields serve the limit on unanswered handshakes; see handshakes.go.
 	client       netip.Addr
@@ -178,7 +178,7 @@ func (l *Lease) takeSlot() error {
 	}
 }
 
-// holdSlot records the slot that l has reserved at e.
+// holdSlot makes e the endpoint of l. The caller has already counted l against e's connection limit.
 func (l *Lease) holdSlot(e *Endpoint) {
 	e.rerank()
 	l.endpoint, l.hasSlot, l.lastResort = e, true, e.down.Load()
@@ -195,7 +195,7 @@ func (l *Lease) noEndpoint() error {
 	case len(endpoints) == 0:
 		return outage.ErrUnknownName
 	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.Drained() && !l.pool.refuses(e) }):
-		return outage.ErrNoneFree // it is down, and full as well
+		return outage.ErrNoneFree // the remaining endpoints are both down and full
 	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.Drained() }):
 		return ErrUnhealthy
 	}
@@ -295,7 +295,7 @@ func (l *Lease) Fail(err error) {
 	case exhausted:
 		r.skipped.add(l.endpoint)
 	case overloaded && l.IsSticky():
-		if r.err != nil { // it gets a second attempt, as it would at another endpoint
+		if r.err != nil { // a sticky client gets one retry at its own endpoint, and then fails
 			r.failed = SetOf(l.pool.current().candidates)
 		}
 	case overloaded:

@@ -25,7 +25,7 @@ func (l *Lease) slot() int64 {
 	return 1
 }
 
-// isAtMaximum reports whether the leases that share a limit with l have used it up.
+// isAtMaximum reports whether an endpoint with the connection counts s has reached the connection limit that applies to l.
 func (l *Lease) isAtMaximum(s slots) bool {
 	switch p := l.pool; {
 	case p.o.Maximum == 0:
@@ -62,7 +62,8 @@ func (e *Endpoint) isAtLimit(l *Lease) bool {
 	return o.Rate > 0 && e.rateClock(l).Load() > monotonic.Nanos(time.Now().Add(rateBurst))
 }
 
-// IsHeldByLimit reports whether an endpoint that is up is at its connection limit or its rate limit for l.
+// IsHeldByLimit reports whether a configured limit may be why the client has to wait: some healthy endpoint of the pool has
+// reached its maximum number of connections, or of new clients per second.
 func (l *Lease) IsHeldByLimit() bool {
 	return slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool { return !e.down.Load() && e.isAtLimit(l) })
 }

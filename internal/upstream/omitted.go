@@ -40,7 +40,8 @@ func (p *Pool) hasForgotten(o resolver.Omitted) bool {
 	return 0 < d && d < MaxDNSRetention && time.Since(o.Since) >= d
 }
 
-// addOmitted adds to r the endpoints of b that the latest DNS answer omits. It marks those that stay in use in placed.
+// addOmitted adds to r the addresses of b that earlier DNS answers had and the latest one lacks. known has the existing
+// endpoints, whose state is reused. placed is the set of endpoints already in r, and is updated.
 func (r *resolution) addOmitted(b *Backend, port uint16, omitted []resolver.Omitted, known map[endpointKey]*Endpoint, placed map[endpointKey]bool) {
 	s, seen := &r.byBackend[b.Index], make(map[netip.Addr]bool)
 	hasPins := b.pool.o.Policy == Hash && !b.pool.RoutesByHashOnly()
@@ -54,7 +55,7 @@ func (r *resolution) addOmitted(b *Backend, port uint16, omitted []resolver.Omit
 		switch e := b.endpointAt(addr, known); {
 		case e.hasFailed():
 			r.failed = append(r.failed, e)
-			if e.Drained() { // it was stopped on purpose, and its drain is about to lapse
+			if e.Drained() { // the server was stopped on purpose, so it must raise no alarm after its drain expires
 				e.lastDrained.Store(r.at.UnixNano())
 			} else if !o.Removed && r.at.Sub(o.Since) < deadTime && o.Since.UnixNano() > e.lastDrained.Load() {
 				s.retired, s.dead = append(s.retired, e), append(s.dead, e)

@@ -29,7 +29,7 @@ func (l *Lease) beginPacing(since time.Time) {
 		l.retryState().pacedSince = since
 		l.pool.queue.hasPaced.Store(true)
 	}
-	if policy := l.policy(); policy == RoundRobin || policy == LeastConnections { // the others repeat their choice by themselves
+	if policy := l.policy(); policy == RoundRobin || policy == LeastConnections { // other policies pick the same endpoint again anyway
 		l.retry.chosen = l.endpoint
 	}
 }
@@ -58,8 +58,8 @@ func (l *Lease) keptEndpoint() *Endpoint {
 	return e
 }
 
-// takeKeptSlot takes a slot at the endpoint that keptEndpoint has returned. It does not advance the round robin, which has
-// counted this client already.
+// takeKeptSlot assigns l to e, the endpoint that was picked before its connect was throttled, or returns [ErrBusy] if e is
+// full. It does not advance the round robin, which has counted this client already.
 func (l *Lease) takeKeptSlot(e *Endpoint) error {
 	if e.isFull(l) || !e.reserve(l) {
 		l.retry.awaits = &e.pacer
@@ -270,7 +270,8 @@ func (p *Pool) HasQueuedHandshakes() bool {
 	})
 }
 
-// rejects reports whether w may not wait, and if so gives it its error. Held lock: mu.
+// rejects reports whether the throttled client w must fail rather than wait, because [Pool.RejectPaced] is preparing a
+// rollback. If so, it sets w's error. Held lock: mu.
 func (q *waitQueue) rejects(w *waiter) bool {
 	waitsForPacer := w.lease.isPaced() || w.lease.isHeldBack()
 	if !q.rejectsPaced.Load() || !waitsForPacer || w.lease.healthyOnly {

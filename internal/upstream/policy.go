@@ -99,7 +99,7 @@ func (c *choice) consider(i int) {
 	case isDown && l.healthyOnly, l.avoidsSilent(e):
 		c.mayBeFreed = c.mayBeFreed || l.healthyOnly
 	case !l.healthyOnly && l.retry.hasFailed(e), !l.healthyOnly && l.retry.wouldRepeat(e), isDown && p.refuses(e):
-	case c.policy == Hash: // a sticky client waits for its own endpoint, so result checks the limits
+	case c.policy == Hash: // a sticky client waits for its own endpoint, so limits are checked only after the pick
 		c.best.keepBetter(rank(e, isDown, l, c.policy), i)
 	case e.isAtLimit(l), !l.awaitsWindow(c.policy) && e.isWindowFull(l), c.policy != InOrder && e.holdsBack(l):
 		c.someFull = c.someFull || !isDown

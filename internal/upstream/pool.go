@@ -21,7 +21,7 @@ type Options struct {
 	Rate    int    // new leases a second on one endpoint; 0 is unlimited
 	// Unpaced turns off the automatic limits on connects and handshakes to an overloaded endpoint.
 	Unpaced bool
-	// Handshakes limits the unanswered WebSocket handshakes at one endpoint; 0 leaves that to the pacer.
+	// Handshakes limits the unanswered WebSocket handshakes at one endpoint. With 0, only the automatic limit applies.
 	Handshakes int
 	// RetryStatus lists the statuses after which a request goes to another endpoint; see [Lease.RetryElsewhere].
 	RetryStatus []int
@@ -56,20 +56,20 @@ type Options struct {
 type Pool struct {
 	*State
 	o         Options
-	view      View // zero unless SetView was called
+	view      View // the internal WebSocket proxy that shares the pool; zero if there is none
 	log       *slog.Logger
 	backends  []*Backend
-	byURI     map[string]*Backend // also by the URIs of the view; nil for a single backend
+	byURI     map[string]*Backend // the backends by URI, including their URIs in p.view; nil for a single backend
 	created   time.Time
-	peers     Peers       // nil without relays
+	peers     Peers       // the cluster members that can relay connections to the backends, or nil
 	monitored atomic.Bool // endpoints are probed even while no clients come
 
 	connectTimeout time.Duration // how long a client waits for a connect
-	isReviewing    atomic.Bool   // true between AwaitReview and EndReview
+	isReviewing    atomic.Bool   // a reload is still checking whether this configuration admits the waiting clients
 
 	resolved      atomic.Pointer[resolution]
-	resolvedUntil atomic.Int64 // when resolved expires, in nanoseconds since created
-	resolving     sync.Mutex   // held while resolved is replaced, which never waits for DNS
+	resolvedUntil atomic.Int64 // when the cached endpoint list expires, in nanoseconds since the pool's creation
+	resolving     sync.Mutex   // held while the endpoint list is rebuilt, which never waits for DNS
 	awaitsLookup  atomic.Bool  // a DNS lookup that a failure has triggered is in progress
 }
 
@@ -131,7 +131,8 @@ func (p *Pool) backendsNotIn(other *Pool) []*Backend {
 	return slices.DeleteFunc(slices.Clone(p.backends), func(b *Backend) bool { return shared[b.BackendState] })
 }
 
-// backendAt returns the backend that the pool or its view knows by that URI, or nil.
+// backendAt returns the backend with the given URI, or nil. It also accepts the URIs of the internal WebSocket proxy that
+// may share the pool.
 func (p *Pool) backendAt(uri string) *Backend {
 	if len(p.backends) != 1 {
 		return p.byURI[uri]
@@ -171,7 +172,7 @@ func (p *Pool) Lookup(uri string, addr netip.AddrPort) *Endpoint {
 	return p.adopt(b, addr)
 }
 
-// maxAdopted caps how many addresses adopt tracks that are in use but no longer in DNS.
+// maxAdopted caps how many addresses a pool tracks that still have connections but are no longer in DNS.
 const maxAdopted = 1024
 
 // adopt returns an endpoint for addr, an address of b that is in use but not in DNS. It registers the endpoint if necessary,

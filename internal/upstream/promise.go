@@ -1,6 +1,6 @@
 package upstream
 
-// maxPromiseSearch bounds the waiters that [Lease.PromiseSlot] looks at.
+// maxPromiseSearch caps how many queued clients are examined to find one that closing a connection would unblock.
 const maxPromiseSearch = 1024
 
 // PromiseSlot reports whether closing the connection of l would unblock a client that is queued at the endpoint's connection
@@ -26,8 +26,8 @@ func (l *Lease) PromiseSlot() bool {
 	return false
 }
 
-// endPromise clears the mark that PromiseSlot has set, once the slot is released. If another client got the slot, the
-// waiter can then be promised a new one.
+// endPromise is called when l frees the connection slot that it has promised to a queued client. Another client may have
+// taken the slot, so the queued one becomes eligible for [Lease.PromiseSlot] again.
 func (l *Lease) endPromise() {
 	if l.retry == nil || l.retry.promisedTo == nil {
 		return

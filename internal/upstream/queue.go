@@ -28,18 +28,18 @@ import (
 type waitQueue struct {
 	state  *State
 	length atomic.Int64
-	framed atomic.Int64 // the number of waiters with Request.Framed
+	framed atomic.Int64 // the number of waiters that come from a proxy service rather than an http.proxy
 	isHeld atomic.Bool  // no waiter is served, because an upgrade is still restoring the queue
 
 	hasPaced     atomic.Bool
-	rejectsPaced atomic.Bool              // paced clients are rejected instead of queued; see Pool.RejectPaced
-	recovery     atomic.Pointer[recovery] // nil unless clients are deferred; see stall.go
+	rejectsPaced atomic.Bool              // throttled clients are rejected instead of queued; see Pool.RejectPaced
+	recovery     atomic.Pointer[recovery] // non-nil while clients are delayed because a frozen backend has just resumed
 
 	mu         sync.Mutex // guards what follows
 	lanes      [numLanes]lane
 	turn       int               // the lane that is served next
 	connecting int               // dequeued clients whose attempts have not ended
-	growth     int               // how far the limit on connecting has grown beyond initialWindow
+	growth     int               // how many dequeued clients may connect at once in addition to initialWindow
 	patience   overload.Patience // switches to newest-first order while clients give up
 	stall      stall
 	wastedAt   time.Time // when a backend last replied to a TCP client that had left
@@ -65,7 +65,7 @@ type waiter struct {
 	notify  func()        // called once, on any goroutine, unless the waiter is canceled first
 
 	chosen     *Endpoint // the endpoint whose count of waiters includes this one, or nil
-	notBefore  time.Time // the waiter is deferred until then; see recovery
+	notBefore  time.Time // the earliest time at which the client may dial a backend that is recovering from a freeze
 	isPromised bool      // another lease is about to free a slot for it; see Lease.PromiseSlot
 }
 
@@ -195,7 +195,7 @@ func (q *waitQueue) enqueue(w *waiter) {
 	q.mu.Unlock()
 }
 
-// cancel removes w and reports whether it was still waiting. If not, its notify is called.
+// cancel removes w from the queue, and reports whether it was still waiting. If not, w.notify has been or will be called.
 func (q *waitQueue) cancel(w *waiter) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -247,9 +247,9 @@ func (q *waitQueue) onTimer() {
 // A serving selects the waiters that serveAndUnlock tries to serve. The zero value selects all.
 type serving struct {
 	first   *waiter       // if set, only this waiter and those behind it in its lane are tried
-	isAlone bool          // only first is tried
+	isAlone bool          // only the waiter in the field first is tried, and none behind it
 	room    *pacing.Pacer // if set, only waiters that can use this pacer are tried, until its window is full
-	isTimer bool          // the oldest held-back handshakes are tried too, since time alone may let them pass
+	isTimer bool          // also try the oldest clients at a handshake limit, which a long wait lets them bypass
 }
 
 // cursor returns an iterator over the waiters of n that s selects. It runs oldest first, or newest first if the wait is long
@@ -352,7 +352,8 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 	return nil
 }
 
-// mayServeOthers reports whether a waiter behind blocked may get an endpoint that blocked cannot use.
+// mayServeOthers reports whether to keep scanning the queue past the waiter blocked, which got no endpoint: a later waiter
+// may be able to use an endpoint that this one cannot.
 func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	p := blocked.lease.pool
 	isRelaying := p.isRelayEngaged() && p.relays.since.Load() != nil

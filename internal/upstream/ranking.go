@@ -85,7 +85,8 @@ func (t *ranking) updateWinner(node int) {
 	}
 }
 
-// beats reports whether the bound of endpoint i comes before the given rank; see [candidate.isBetter].
+// beats reports whether the best possible rank of endpoint i is better (lower) than a rival's, comparing score, tieBreak and
+// index in that order.
 func (t *ranking) beats(i int32, score, tieBreak uint64, index int32) bool {
 	if own := t.bounds[i].score.Load(); own != score {
 		return own < score

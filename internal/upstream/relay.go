@@ -134,8 +134,8 @@ func (p *Pool) pickOrRelay(l *Lease, policy Policy) (best candidate, shouldWait 
 	return best, shouldWait
 }
 
-// failRelay records that a relay has failed, and releases the slot. It leaves the lease's error alone, so that a client
-// that no relay serves gets the same response as without relays.
+// failRelay records a failed connect through another cluster member, and releases the endpoint. It leaves the lease's error
+// alone, so that a client that no member can relay gets the same response as without a cluster.
 func (l *Lease) failRelay(err error) {
 	cost, penalty := 1, refusalPenalty
 	if outage.ResultOf(err) == outage.Timeout {

@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// A backend connection through another cluster member stays open when that route is withdrawn (retired). The relay table
-// remembers such a route while it has clients, for status reports, for drains, and to move the clients when that member
-// stops.
+// A gateway that cannot reach a backend may connect through another gateway of the cluster, which relays the bytes. Such a
+// path is called a route. A route is retired when it is no longer offered or needed: it gets no new clients, but its
+// connections stay open. This file tracks those connections, for status reports, for drains, and to move their clients when
+// the relaying gateway stops.
 
 // retiredMemory is the least time for which a withdrawn route through another cluster member is remembered. That member
 // withdraws an address as soon as it is drained there, which may be before the same drain reaches this gateway.
@@ -74,11 +75,11 @@ func (t *relayTable) each(visit func(*BackendState, *endpointState)) {
 
 // A RelayedAddress is an address of a backend that this member uses through other members, or has used lately.
 type RelayedAddress struct {
-	Clients, ViewClients int  // see [Endpoint.Leases] and [Endpoint.ViewLeases]
-	InUse                bool // it has a route or clients
+	Clients, ViewClients int  // all clients of the address, and those among them that come through a proxy service
+	InUse                bool // the address has clients, or new ones can be relayed to it
 	Drained              bool
 
-	KeepsSessions  bool // see [Endpoint.KeepsSessions]
+	KeepsSessions  bool // the address is drained, but still serves its sticky sessions
 	PinsEnd        time.Time
 	PinnedRequests uint64
 }
@@ -134,7 +135,8 @@ func CanGoDirect(client any, members []netip.AddrPort) bool {
 	return l != nil && l.pool.Healthy()
 }
 
-// retiredLease returns the lease of client if it uses a retired route through one of the members, and otherwise nil.
+// retiredLease returns the lease of client if its backend connection is relayed by one of the given cluster members, over a
+// path that takes no new clients. Otherwise it returns nil.
 func retiredLease(client any, members []netip.AddrPort) *Lease {
 	l := leaseOf(client)
 	if l == nil || !l.hasSlot {

@@ -22,9 +22,9 @@ const (
 // A relayTable holds a service's routes to its backends through other cluster members. New clients use them only while no
 // backend is directly reachable, and for a short hold-down time afterwards.
 type relayTable struct {
-	engaged atomic.Bool               // the pool is cut off, or in its hold-down
+	engaged atomic.Bool               // relaying is on: no backend is directly reachable, or one has only just recovered
 	since   atomic.Pointer[time.Time] // when the first connection of this outage was relayed; nil before that
-	list    atomic.Pointer[relayList] // nil if it is outdated
+	list    atomic.Pointer[relayList] // the cached best route to each backend address; nil if outdated
 	check   directCheck
 
 	connections, failures, retirements atomic.Uint64
@@ -34,7 +34,7 @@ type relayTable struct {
 	mu        sync.Mutex // held to replace list; guards what follows
 	endpoints map[routeKey]*Endpoint
 	retired   []retiredRelay
-	recovered time.Time // when the hold-down began
+	recovered time.Time // when a backend became directly reachable again; zero during the outage
 }
 
 type routeKey struct {
@@ -60,7 +60,7 @@ func (l *relayList) isFresh() bool {
 // A relayState is the extra state of an endpoint that is reached through another cluster member.
 type relayState struct {
 	Route
-	retired    atomic.Bool // it has left the table, so its connections are not reused
+	retired    atomic.Bool // the route is no longer offered or needed, so its connections are not reused
 	penaltyEnd time.Time   // guarded by relayTable.mu
 }
 

@@ -19,7 +19,7 @@ type resolution struct {
 	omitted    []*Endpoint // missing from answers that seem partial
 	removed    []*Endpoint // missing from a complete answer
 	failed     []*Endpoint // missing and down, so unused until DNS lists them again
-	candidates []*Endpoint // endpoints, omitted and removed, in this order
+	candidates []*Endpoint // the concatenation of the fields endpoints, omitted and removed
 
 	byBackend  []share
 	index      *index     // nil for a small pool
@@ -27,10 +27,10 @@ type resolution struct {
 	at         time.Time
 }
 
-// A share is the part of a resolution that belongs to one backend.
+// A share lists the endpoints of one backend, grouped by whether DNS still returns their addresses.
 type share struct {
 	endpoints, retired, omitted []*Endpoint
-	dead                        []*Endpoint // those of resolution.failed that probably still belong to the name
+	dead                        []*Endpoint // endpoints that are down, and missing from a DNS answer that seems incomplete
 }
 
 // of returns the endpoints that belong to b. There are none if b is not configured.
@@ -95,8 +95,8 @@ func (p *Pool) renew(old *resolution) *resolution {
 	return r
 }
 
-// resolve lists the current addresses of all backends. Endpoints that old has keep their state; old may be the
-// resolution of an earlier pool.
+// resolve builds the endpoint list from the current addresses of all backends. Endpoints keep their health and counters from
+// the previous list, old, which may date from before a reload.
 func (p *Pool) resolve(old *resolution) *resolution {
 	r := &resolution{at: time.Now(), byBackend: make([]share, len(p.backends))}
 	known, inUse := make(map[endpointKey]*Endpoint), make(map[*BackendState][]*Endpoint)

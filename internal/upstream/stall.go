@@ -8,16 +8,17 @@ import (
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
-// A frozen backend accepts nothing, and paced clients pile up in the queue. If they have a timeout, the oldest are about to
-// give up when it resumes. Passing them on would waste its work, make the others late too, and start a storm of retries.
-// Without pacing, the backoff of SYNs keeps most of them away. So the queue defers them, until they have left, or have
-// outwaited those that did, or the backend has shown that it is fast enough for all.
+// While a backend is frozen, clients pile up in the wait queue. When it resumes, the oldest are about to time out.
+// Connecting them would waste the backend's work, make the other clients late too, and start a storm of retries. So the
+// queue delays the oldest clients until they disconnect, or outlast the typical client timeout, or the backend proves fast
+// enough for all.
 
-// A stall is the time since a paced backend has last accepted a connection. It needs the lock of the queue.
+// A stall counts the queued clients that have given up since a throttled backend last accepted a connection. It is guarded
+// by waitQueue.mu.
 type stall struct {
 	began         time.Time
 	departures    int           // the clients that both arrived and gave up during this stall
-	waited        time.Duration // their total wait
+	waited        time.Duration // the total wait of the clients that gave up
 	lastDeparture time.Time
 }
 
@@ -70,7 +71,8 @@ func (r *recovery) deferral(w *waiter) time.Time {
 // The data of TCP clients that closed during a stall is delivered over at most closedSpread client timeouts.
 const closedSpread = 8
 
-// noteProgress ends the stall if the backend of p has accepted a connection. Held lock: mu.
+// noteProgress checks whether the backend that p throttles has accepted a connection since the last check. If so, and
+// clients were timing out meanwhile, it begins a [recovery] to delay those about to time out too. Held lock: mu.
 func (q *waitQueue) noteProgress(p *pacing.Pacer) {
 	at := p.ProgressAt()
 	if !at.After(q.stall.began) {

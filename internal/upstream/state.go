@@ -23,7 +23,7 @@ type State struct {
 	picks       atomic.Uint64 // leases that LeastConnections has given out
 	retestUntil atomic.Int64  // retestIfAllDown does nothing before this time, in monotonic nanoseconds
 
-	routingChanged atomic.Int64 // in monotonic nanoseconds; see Pool.RoutingChanged
+	routingChanged atomic.Int64 // when the mapping from hash keys to endpoints may last have changed, in monotonic nanoseconds
 
 	firstMessages pacing.FirstMessages
 
@@ -103,7 +103,8 @@ func (p *Pool) EndReview() {
 	p.queue.dispatch()
 }
 
-// nextPool returns the active pool if that replaces the pool of l and can serve it, and otherwise the pool of l.
+// nextPool returns the pool that l should use after a configuration reload: the newest pool if it can serve this client, and
+// otherwise l's present pool.
 func (l *Lease) nextPool() *Pool {
 	if l.retry != nil && l.retry.bound != nil { // its endpoint belongs to this pool
 		return l.pool
@@ -185,7 +186,7 @@ type strays struct {
 	unlisted meter         // shared by all endpoints that the pool does not list; never reported
 }
 
-// ensureStrays returns s.strays, which it creates on first use.
+// ensureStrays returns the statistics for connections to removed backends and unknown addresses, creating them on first use.
 func (s *State) ensureStrays() *strays {
 	if s.strays.Load() == nil {
 		created := &strays{removed: NewBackendState(s.active.Load().log, "a former backend")}

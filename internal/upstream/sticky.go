@@ -46,8 +46,8 @@ type Request struct {
 	NewSession bool   // the client has no session yet, and gets the endpoint with the fewest leases
 	// HealthyOnly has the client wait for an endpoint to recover rather than try one that is down.
 	HealthyOnly bool
-	// Framed is set for the clients of a proxy service, which decodes WebSocket frames, and not for those of an http.proxy. In
-	// a pool with a [View], it marks the view's leases.
+	// Framed is set for the clients of a proxy service, which decodes WebSocket frames, and not for those of an http.proxy. It
+	// tells the two apart when they share a pool; see [View].
 	Framed bool
 }
 
@@ -152,7 +152,7 @@ func parameter(query, name string) []byte {
 	return nil
 }
 
-// decoded returns text as it is if it has a malformed escape.
+// decoded returns text unescaped, or unchanged if it has a malformed escape.
 func decoded(text string, unescape func(string) (string, error)) string {
 	if plain, err := unescape(text); err == nil {
 		return plain

@@ -20,9 +20,9 @@ import (
 // A reachability records the results of recent connects to an endpoint. Times are in monotonic nanoseconds.
 type reachability struct {
 	connectedAt    atomic.Int64 // when a new connection last succeeded
-	suspectedUntil atomic.Int64 // while it is down, it keeps its sticky clients until then
+	suspectedUntil atomic.Int64 // until when the endpoint keeps its sticky clients although it is down
 	unanswered     atomic.Bool  // the latest connect has timed out, or is a test that is still pending
-	refusesAll     atomic.Bool  // it has refused all redials of a client, and has not worked since
+	refusesAll     atomic.Bool  // the endpoint has refused all redials of a client, and has not worked since
 }
 
 // SetConnectTimeout tells the pool the connect timeout of its clients, which is how long a silent endpoint keeps its

@@ -38,7 +38,7 @@ type meter struct {
 
 	// Guarded by history.mu.
 	samples []trafficSample // the changes within trafficWindow
-	before  Traffic         // the totals when that window began
+	before  Traffic         // the totals of one minute (trafficWindow) ago
 }
 
 // Traffic counts the responses, errors and waiting time of an endpoint over some period.
@@ -83,7 +83,7 @@ func (m *meter) totals() Traffic {
 	return t
 }
 
-// sample advances the window of LastMinute.
+// sample records the current traffic totals, and drops the samples that are older than a minute.
 func (m *meter) sample(now time.Time) {
 	m.history.mu.Lock()
 	defer m.history.mu.Unlock()
@@ -99,8 +99,8 @@ func (m *meter) sample(now time.Time) {
 	}
 }
 
-// connected counts a new connection. The connects of a [View] are counted in [BackendState.ViewStats] instead of the
-// backend's own statistics.
+// connected counts a new connection that took elapsed to establish. isInView says that it belongs to the internal WebSocket
+// proxy that shares the pool, whose connects are left out of the backend's own statistics.
 func (e *Endpoint) connected(elapsed time.Duration, isInView bool) {
 	if e.IsRelayed() { // the statistics describe the direct path, whose outage goes on
 		e.opened()

@@ -12,9 +12,9 @@ import (
 // over, passes them to an internal proxy service. That proxy shares the pool's health, drains, policy and wait queue. Its
 // leases have Request.Framed.
 type View struct {
-	Owner any      // the proxy service, which Lease.Owner returns for the view's leases
+	Owner any      // the WebSocket proxy service, which Lease.Owner returns for that proxy's clients
 	URIs  []string // the proxy's URI for each backend of the pool
-	// SeparateLimits applies Options.Maximum and Options.Rate to the view's leases separately from the others.
+	// SeparateLimits gives the WebSocket proxy its own connection and rate limits, of the same size as the http.proxy's.
 	SeparateLimits bool
 }
 
@@ -95,8 +95,9 @@ func (l *Lease) URI() string {
 	return l.Backend().URI
 }
 
-// ViewSnapshot saves the endpoints' health under the URIs of the internal WebSocket proxy that shares the pool. It serves a
-// rollback to release 1.3.0 or earlier, where that proxy has a pool of its own.
+// ViewSnapshot saves the endpoints' health for the pool's view: the internal WebSocket proxy that shares the pool, and knows
+// its backends under other URIs. A rollback to release 1.3.0 or earlier needs this second snapshot, because that proxy has a
+// pool of its own there.
 func (p *Pool) ViewSnapshot() *Snapshot {
 	s, _ := p.Snapshot()
 	s.Stats, s.Handshakes = nil, nil

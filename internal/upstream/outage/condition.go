@@ -11,8 +11,8 @@ type Condition string
 // The conditions of an unhealthy backend.
 const (
 	Down     Condition = "down"     // all attempts fail
-	Unsteady Condition = "unsteady" // it flaps between working and failing
-	Faulty   Condition = "faulty"   // it answers most requests with an error
+	Unsteady Condition = "unsteady" // the backend flaps between working and failing
+	Faulty   Condition = "faulty"   // the backend answers most requests with an error
 	Slow     Condition = "slow"     // most clients wait for LateTime or longer
 )
 
@@ -33,7 +33,7 @@ type Sample struct {
 	Worked uint64
 	Failed uint64
 	Timed  uint64 // the number of clients whose wait was measured
-	Late   uint64 // the number of those that waited for LateTime or longer
+	Late   uint64 // the number of clients that waited for LateTime or longer
 	Errors uint64 // the number of 5xx responses
 
 	Abandoned uint64 // the number of late clients that left without a response
@@ -59,9 +59,9 @@ type HealthHistory struct {
 
 // Totals are the counters of a backend since the process started.
 type Totals struct {
-	Worked, Failed, Lost uint64    // see [BackEnd.OutcomeCounts]
+	Worked, Failed, Lost uint64    // the numbers of successes, failures and broken connections
 	Probes               [2]uint64 // the numbers of failed and of successful probes
-	Timed, Late, Errors  uint64    // see [Sample]
+	Timed, Late, Errors  uint64    // the numbers of measured waits, slow waits and 5xx responses
 	Abandoned            uint64
 }
 

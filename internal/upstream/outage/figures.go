@@ -32,7 +32,7 @@ func (r Result) String() string { return [...]string{"ok", "refused", "timeout",
 // Figures is a copy of a backend's statistics at one moment.
 type Figures struct {
 	URI          string
-	Up           bool // it has not failed since it last worked
+	Up           bool // the backend has not failed since it last worked
 	Connections  int64
 	Connects     [numResults]uint64
 	Probes       [2]uint64 // the numbers of failed and of successful probes
@@ -65,7 +65,8 @@ type failure struct {
 	reproducible bool
 }
 
-// describe examines the error only once: status and alarms ask several times a second for each backend.
+// describe returns the failure's message for operators, its time, and whether a probe would fail the same way. The result is
+// cached, because status reports and alarms ask several times a second.
 func (f *failure) describe() (reason string, at time.Time, reproducible bool) {
 	f.described.Do(func() { f.reason, f.reproducible = Reason(f.err), isReproducible(f.err) })
 	return f.reason, f.at, f.reproducible

@@ -21,11 +21,11 @@ type KeptBackEnd struct {
 	Error   string
 	ErrorAt time.Time
 	Gone    bool      // the last probe failed
-	Trouble bool      // it has failed since it last worked
+	Trouble bool      // the backend has failed since it last worked
 	Since   time.Time // when the outage began
 	Said    bool      // the outage has been logged
 	Untold  bool      // Error has yet to be logged
-	Clients int       // the number of failed clients for that log line
+	Clients int       // the number of failed clients that have yet to be logged
 }
 
 // results returns pointers to the connect counters, indexed by Result.

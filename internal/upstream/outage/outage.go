@@ -30,7 +30,7 @@ const (
 type BackEnd struct {
 	uri      string
 	share    func() int  // returns the number of clients that share one backend connection; nil if each has its own
-	inOutage atomic.Bool // it has failed since it last worked
+	inOutage atomic.Bool // the backend has failed since it last worked
 	counts
 
 	parent *BackEnd // for the statistics of one address, those of its backend; otherwise nil

@@ -44,7 +44,8 @@ func tlsReason(err error) string {
 	return handshakeReason(err)
 }
 
-// handshakeReason is tlsReason without regard to pinned certificates.
+// handshakeReason explains a failed TLS handshake to operators, without advice on certificate pinning. It returns "" for an
+// error that it does not recognize.
 func handshakeReason(err error) string {
 	var (
 		record    tls.RecordHeaderError

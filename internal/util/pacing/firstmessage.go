@@ -11,7 +11,7 @@ import (
 type FirstMessages struct {
 	mu         sync.Mutex
 	timeout    time.Duration // the wait after which most clients leave
-	departures fadingCount   // a majority vote: those that left after timeout, minus the others
+	departures fadingCount   // clients that left after about f.timeout, minus those that left after another wait
 	status     Period
 }
 

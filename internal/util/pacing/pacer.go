@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// holdTime is how long pacing lasts after the last overflow, or the last client that found the window full.
+	// holdTime is how long connects stay throttled after the listen queue last overflowed, or a client last had to wait.
 	holdTime = 5 * time.Second
 
 	// overflowing is the share of dropped connects above which the cause is a full queue rather than packet loss. The share is
@@ -54,20 +54,20 @@ type Pacer struct {
 	mu          sync.Mutex
 	inFlight    int // connects that are not acknowledged, with or without pacing
 	window      window
-	blockers    int           // the number of stuck connections that block new connects; see blockAfter
-	until       time.Time     // the end of the pacing
-	hasDemand   bool          // the window was found full since the last OnRoom
+	blockers    int           // the number of connections awaiting a TCP retransmission, for which new connects pause
+	until       time.Time     // when the throttling of connects ends; zero while it is off
+	hasDemand   bool          // a client has had to wait for a connect since the last call of Queue.OnRoom
 	hasRTTProbe bool          // a connect is being kept open to measure the round trip; see Watch.keepAsRTTProbe
 	suspended   bool          // pacing is off until the server takes a connection again
 	rtt         time.Duration // 0 until a check has measured it
 	fastest     time.Duration // the fastest response so far, or 0; it stands in for an unknown rtt
 	dropShare   float64
-	overflowAt  time.Time // when a connect was last dropped while dropShare exceeded overflowing
+	overflowAt  time.Time // when a connect was last dropped while the drop rate indicated a full listen queue
 
 	progressAt   time.Time // when the server last acknowledged or responded
 	stalledSince time.Time // when the current run of drops began; zero after any progress
 	servedAt     time.Time // when the server last responded
-	refusedAt    time.Time // the first refusal after servedAt
+	refusedAt    time.Time // when the server first rejected a handshake after its last success
 	servedDial   time.Time // when the newest answered connection was dialed
 
 	status Status
@@ -274,10 +274,10 @@ func latest(a, b time.Time) time.Time {
 // acknowledged, and all but one then exist on our side only, which takes the kernel 200 ms to reveal. With one connect
 // at a time that cannot happen, and one is enough unless the server is distant or fast.
 //
-// So the window is what the server's rate needs. By Little's law, that is the sum of the times for which successful
-// connects have held their places, divided by the period. A gain on top lets the rate grow.
+// So the limit is only what the server's accept rate needs. By Little's law, that is the total duration of the successful
+// connects in a period, divided by the period. A gain on top lets the rate grow.
 type window struct {
-	held float64 // the sum of those times in seconds, decaying exponentially
+	held float64 // the total duration of recent successful connects in seconds, decaying exponentially
 	at   time.Time
 }
 

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// slowPoll is the least time between two checks of a connection while nothing is paced.
+	// slowPoll is the least time between two checks of a new connection's TCP state while connects are not throttled.
 	slowPoll = 100 * time.Millisecond
 	// fastPoll is the least time between checks during pacing, for a connection whose first bytes await their ACK.
 	fastPoll = 5 * time.Millisecond
@@ -41,7 +41,7 @@ const (
 // rather than fail.
 type DroppedError struct {
 	Dialed       time.Time
-	WasConnected bool // its first bytes were dropped
+	WasConnected bool // the TCP handshake succeeded, but the first data was dropped
 }
 
 // Error returns a fixed message that names the listen queue as the cause.
@@ -51,8 +51,8 @@ func (*DroppedError) Error() string { return "the server's listen queue has drop
 // limit.
 type Ticket struct {
 	pacer    *Pacer
-	taken    time.Time // when the place was reserved
-	observed *Pacer    // set instead of pacer for a dial that takes no place
+	taken    time.Time // when the dial was reserved with Pacer.Reserve; zero if it was not
+	observed *Pacer    // the server's pacer, if the dial does not count against its connect limit
 	// Waited is the part of the connect timeout that the client has used up: the time for which it has waited while the
 	// server has taken no connection from anyone.
 	Waited time.Duration
@@ -102,14 +102,14 @@ func (p *Pacer) Observe() Ticket { return Ticket{observed: p} }
 // A Watch monitors the TCP state of one dial, to detect whether the server's listen queue has dropped it. It belongs to one
 // goroutine.
 type Watch struct {
-	pacer    *Pacer        // nil once it has ended
-	taken    time.Time     // when its place in the window was taken
-	held     time.Duration // how long it held that place; set once it is connected
+	pacer    *Pacer        // nil once the monitoring has ended
+	taken    time.Time     // when the dial began to count against the limit on concurrent connects
+	held     time.Duration // how long the dial counted against the connect limit; set once it has connected
 	began    time.Time
 	deadline time.Time // the end of the connect timeout; zero for none
 	resentAt time.Time // when a check first saw that the kernel has repeated the SYN
-	isPaced  bool      // it began while the server was being paced
-	isStuck  bool      // it is counted as dropped, but has to wait for the kernel
+	isPaced  bool      // the dial began while connects to the server were throttled
+	isStuck  bool      // the connection is counted as dropped, but stays open for a TCP retransmission
 
 	mayRepeat, isOverdue, wasConnected, isBlocker, isRTTProbe bool
 }
@@ -162,7 +162,7 @@ func (w *Watch) FirstCheckDelay() time.Duration {
 type State struct {
 	Connected    bool          // the SYN is acknowledged, which a full queue does not rule out
 	Acknowledged bool          // the first bytes are acknowledged too, or none will be sent
-	Resent       bool          // the kernel has repeated what is unacknowledged
+	Resent       bool          // the kernel has retransmitted the unacknowledged SYN or data
 	SinceSent    time.Duration // the time since the kernel last sent bytes
 	RTT          time.Duration // 0 if unknown
 	// Repeatable says that the first bytes may be sent again on another connection.
@@ -240,7 +240,7 @@ func (w *Watch) CheckResent() error {
 // pacer.mu.
 func (w *Watch) noteConnected(s State, now time.Time) {
 	w.wasConnected, w.isStuck, w.held = true, false, now.Sub(w.taken)
-	if !w.isPaced { // it was not checked at once
+	if !w.isPaced { // an unthrottled dial is polled late, so the round trip is a better estimate
 		w.held = s.RTT
 	}
 	w.leaveWindow()
@@ -256,9 +256,9 @@ func (w *Watch) leaveWindow() {
 	}
 }
 
-// keepAsRTTProbe reports whether a connect that seems dropped should stay open, outside the window. While the server
-// acknowledges nothing, one connect at a time does. Otherwise, if the round trip has grown, every connect would be aborted
-// before its ACK. Held lock: pacer.mu.
+// keepAsRTTProbe reports whether a connect that seems dropped should stay open to measure the round trip, exempt from the
+// connect limit. One connect at a time stays open while the server acknowledges nothing. Otherwise, if the round trip has
+// grown, every connect would be aborted before its ACK. Held lock: pacer.mu.
 func (w *Watch) keepAsRTTProbe(now time.Time) bool {
 	p := w.pacer
 	isStalled := p.progressAt.Before(w.began) && now.Sub(w.began) < rttProbeTime
