@@ -24,7 +24,7 @@ type BackendUse struct {
 	Error  string // Error names the latest failure in one word.
 }
 
-// Add merges a later event into u. One without an address leaves the address and the time as they are.
+// Add merges a later connection attempt into u. If the later attempt has no address, u.Addr and u.Time do not change.
 func (u *BackendUse) Add(later BackendUse) {
 	if later.Addr.IsValid() {
 		u.Addr, u.Time = later.Addr, later.Time

@@ -22,8 +22,8 @@ type Dialed interface {
 	// IsUnconfirmed reports whether the connection is closing, and the backend may not yet have processed all that it was
 	// sent.
 	IsUnconfirmed() bool
-	// Rehome gives the channel a new receiver. d and to are how WebSockets to its backend are opened from now on; d is nil
-	// if the backend is not configured any more.
+	// Rehome makes recv receive all further events of the connection. d and to are the options and the address for future
+	// dials to the same backend. d is nil if the backend is no longer configured.
 	Rehome(recv Receiver, d *Dialing, to DialInfo)
 }
 
@@ -77,12 +77,12 @@ func RestoreBackendConn(w *Worker, kept any, d *Dialing, to DialInfo, recv Recei
 const (
 	// offerPause is how long compression is not offered at a path that has rejected the offer.
 	offerPause = time.Minute
-	// maxFailedOffers is the number of paths that are remembered for a backend.
+	// maxFailedOffers is how many request paths that rejected compression are remembered for each backend.
 	maxFailedOffers = 16
 )
 
-// failedOffers are the paths of one backend at which the offer has failed lately. Each path may be another WebSocket
-// server. All loops use them.
+// failedOffers records the request paths at which one backend has recently rejected permessage-deflate. Each path may lead
+// to a different WebSocket server. All event loops share the record.
 type failedOffers [maxFailedOffers]atomic.Pointer[failedOffer]
 
 type failedOffer struct {

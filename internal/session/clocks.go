@@ -15,7 +15,8 @@ import "time"
 const (
 	// MaxReadTime is how long a peer may take beyond the close timeout if it is silent, or if nobody waits for its answer.
 	MaxReadTime = 30 * time.Second
-	// MaxHeldTime is how long pauses and replies may prolong a closing handshake, since a peer can cause both.
+	// MaxHeldTime caps how long backpressure and a peer's replies may extend the close timeout, since a peer could keep up
+	// both forever.
 	MaxHeldTime = 10 * time.Minute
 	// MaxBytesInFlight is the number of bytes that can be ahead of a peer's answer: what the buffers of two kernels hold.
 	// A peer that sends more has not noticed the Close frame, so neither our pauses nor a long message delay its answer.
@@ -97,7 +98,7 @@ type CloseClock struct {
 	wasAwaited   bool
 	wasPaused    bool // Reading from the peer was paused at or since the last check.
 	wasReceiving bool // Data was still in flight to the peer at the last check.
-	hasReported  bool // NoteGatewayProgress has been called since the last check.
+	hasReported  bool // Since the last check, the peer (another gateway) has reported that it is still closing.
 }
 
 // Start begins the wait for the Close frame of p, or restarts it.
@@ -183,7 +184,8 @@ func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
 	return c.wasReceiving || wasReceiving || isHeldByPause
 }
 
-// bytesSinceStart returns how much the peer has sent. A count that includes a part of a message can shrink.
+// bytesSinceStart returns how many bytes the peer has sent since the close began. The underlying counter can decrease if
+// it included a partial message.
 func (c *CloseClock) bytesSinceStart(p *ClosingPeer) uint64 {
 	return p.Received.Bytes - min(c.first.Bytes, p.Received.Bytes)
 }
@@ -215,7 +217,7 @@ func (c *CloseClock) hasExpired(w *Worker, p *ClosingPeer, isAwaited bool) bool 
 	return isSilent && beyondTimeout(c.advanced) >= MaxReadTime
 }
 
-// extraTime returns how long the peer may take beyond the close timeout without being seen working.
+// extraTime returns how long to wait for the peer's Close frame beyond the close timeout while the peer shows no progress.
 func (c *CloseClock) extraTime(p *ClosingPeer, isAwaited, isSilent bool) time.Duration {
 	switch {
 	case p.IsInFrame:

@@ -30,7 +30,7 @@ type Session interface {
 	// Keep returns a snapshot of the session for a binary upgrade, without changing the session. It reports false if the
 	// new process cannot take the session over. kept is nil or a pointer to a type registered with columns.Register.
 	Keep(p Passage) (kept any, ok bool)
-	// Evict closes an open session that an upgrade cannot carry over.
+	// Evict closes an open session that cannot be passed to the new process in a binary upgrade.
 	Evict()
 	// Revoke closes a session whose client has lost its access. Nothing more of that client reaches a backend.
 	Revoke(code wsproto.Code, reason string)
@@ -50,7 +50,7 @@ type Session interface {
 	IsClosing() bool
 	// IsIncomplete reports whether messages of the session were discarded, or may not have arrived.
 	IsIncomplete() bool
-	// Route is where the session is counted. A reload may have retired it.
+	// Route returns the accept URI and service that the session belongs to. A reload may have replaced the route since.
 	Route() *Route
 	// Worker is the loop's worker, for dialling and timers.
 	Worker() *Worker

@@ -41,7 +41,7 @@ func (e *UnreachedError) Error() string { return fmt.Sprint(e.Err) }
 // Unwrap returns the underlying connection error.
 func (e *UnreachedError) Unwrap() error { return e.Err }
 
-// A Closed is a session that has ended. Its Route is nil, or it would keep an old configuration in memory.
+// A Closed describes a session that has ended. Its Route is nil, so that old configurations can be garbage collected.
 type Closed struct {
 	About
 	Service string

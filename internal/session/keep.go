@@ -16,7 +16,7 @@ type Kept struct {
 	ID           uint32
 	Age          time.Duration
 	In, Out      Volume
-	Done         Workload // Done estimates how much of Out the client has processed; see [Output.Done].
+	Done         Workload // Done estimates how long the client has spent processing what it was sent; see [Output.Done].
 	State        State
 	Arrival      Arrival
 	User         string
@@ -151,7 +151,7 @@ func (w *Worker) SnapshotCounters(number func(*Route) int) []KeptTally {
 	return list
 }
 
-// A tallyName identifies a tally by names that stay the same across a binary upgrade.
+// A tallyName identifies a set of session counters by names that stay the same across a binary upgrade.
 type tallyName struct {
 	service, accept string
 	by              Carrier
@@ -227,7 +227,7 @@ func ReserveIDs(last uint32) {
 	}
 }
 
-// Evict begins to close c, which an upgrade cannot carry over, unless it is closing already.
+// Evict begins to close a session that cannot survive a binary upgrade. It does nothing if c is already closing.
 func Evict(c Session) {
 	if c.entry().State == StateOpen {
 		c.Evict()

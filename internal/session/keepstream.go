@@ -20,7 +20,7 @@ type KeptStream struct {
 	Throttle  *KeptThrottle
 	Closing   *streamClosing
 	In, Out   Volume        // In and Out count the traffic of a backend. That of a client is in [Kept].
-	Done      Workload      // Done estimates how much of Out the backend has processed.
+	Done      Workload      // Done estimates how long the backend has spent processing what it was sent.
 	SinceSent time.Duration // SinceSent is the time since the last write to the backend.
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A quota is the number of clients that are to leave. All loops draw on it, so it is used up however many loops there
-// are and however the clients are spread over them. It is safe for any goroutine.
+// A quota counts how many more clients are to be disconnected or asked to reconnect. All event loops share the counter, so
+// the total does not depend on how clients are spread over the loops. It is safe for any goroutine.
 type quota struct{ left atomic.Int64 }
 
 func newQuota(n int) *quota {
@@ -20,7 +20,8 @@ func newQuota(n int) *quota {
 	return q
 }
 
-// spend calls leave unless the quota is used up, and counts one client if leave returns true. It reports whether it has.
+// spend calls leave to shed one client, unless the quota is used up. If leave succeeds, spend deducts one from the quota
+// and reports true.
 func (q *quota) spend(leave func() bool) bool {
 	remaining := q.left.Add(-1)
 	hasLeft := remaining >= 0 && leave()
@@ -44,7 +45,7 @@ func share(workers []*Worker, n int, job func(*Worker, *quota)) {
 	}
 }
 
-// canLeave reports whether c is open and no HTTP request, which is left to finish.
+// canLeave reports whether c may be closed to shed clients: c must be open, and not a plain HTTP request.
 func canLeave(c Session) bool { return c.entry().State == StateOpen && !IsRequest(c) }
 
 // CloseSome closes up to n open sessions, spread over several turns of the loop. HTTP requests in flight are left to
@@ -109,7 +110,7 @@ func (w *Worker) IsRecentRequest(c Session, age time.Duration) bool {
 	return IsRequest(c) && c.entry().Age()+Tick < age
 }
 
-// closeForDrain closes c, and reports false if that is in progress already.
+// closeForDrain closes c with code for a graceful shutdown. It reports false if c is already closing.
 func closeForDrain(c Session, code wsproto.Code) bool {
 	c.entry().Ends(ByDrain)
 	return CutStream(c, code, "") || c.Drain(code)
@@ -265,7 +266,8 @@ func SendBackNewest(ctx context.Context, workers []*Worker, n int, which func(Se
 	return err
 }
 
-// minDetachAge keeps a client whose load balancer sends it back to a draining member from reconnecting all the time.
+// minDetachAge is how old a connection must be before a drain makes its client resume elsewhere. The delay prevents a
+// tight reconnect loop if a load balancer keeps sending the client back to this gateway.
 const minDetachAge = time.Second
 
 // DetachSome disconnects up to n clients that can resume their sessions at a gateway behind this one. It is safe for

@@ -43,7 +43,8 @@ func MoveMatching(workers []*Worker, n int, which func(Session) bool) {
 	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, which, nil) })
 }
 
-// moveSome asks those clients to move until q is spent or all have been asked, and then calls done, which may be nil.
+// moveSome asks the clients that match which to switch to a new connection, until the quota q is used up or all have been
+// asked. It then calls done, which may be nil.
 func (w *Worker) moveSome(q *quota, which func(Session) bool, done func()) {
 	w.Walk(func(c Session) bool {
 		if e := c.entry(); w.movers[e] != asked && which(c) {
@@ -53,7 +54,8 @@ func (w *Worker) moveSome(q *quota, which func(Session) bool, done func()) {
 	}, done)
 }
 
-// ask asks the client of e to move. It reports false when that is not possible now.
+// ask tells the client of e to open a new connection and close its current one. It reports false if the request cannot be
+// sent now.
 func (w *Worker) ask(e *Entry) bool {
 	c := *w.conversations.at(int(e.index))
 	wasSent := c.SendSignal(append([]byte("\uf0ffM"), w.movers[e]...))

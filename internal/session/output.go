@@ -120,8 +120,9 @@ func (o *Output) Restore(w *Worker, to Side, v Volume, done Workload) {
 	o.messages.setLeft(now, uint64(left.Handling/time.Second))
 }
 
-// A meter has a count in its upper 48 bits, and in the lower 16 the second by which the slowest peer has worked through it.
-// Seconds wrap after 18 hours. A peer that was idle for so long seems busy again, which can only prolong a wait.
+// A meter packs two values. The upper 48 bits count the bytes or messages sent to a peer. The lower 16 hold the time, in
+// seconds, by which a very slow peer will have processed them. The time wraps after 18 hours, so a long-idle peer can seem
+// busy again, which only prolongs a timeout.
 type meter uint64
 
 const meterSecondBits = 16
@@ -151,7 +152,8 @@ func byteTime(n uint64) time.Duration {
 	return time.Duration(min(n, math.MaxUint32)) * time.Second / slowestBytesPerSecond
 }
 
-// A busyUntil is the tick by which the slowest peer has read what it has received.
+// A busyUntil is the estimated time, in [Worker.Ticks], at which a very slow peer will have read all the data that it has
+// received.
 type busyUntil uint32
 
 func (b busyUntil) left(now uint32) time.Duration {

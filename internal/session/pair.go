@@ -7,8 +7,9 @@ import (
 
 // A Forwarder passes pings, pongs and closes from one side of a proxied session to the other.
 type Forwarder interface {
-	// ForwardClose passes the close of from to the other side, after its messages, and reports whether it did. If so, the
-	// forwarder may keep sending to from, and must close it eventually.
+	// ForwardClose passes a Close frame or FIN received on the connection from to the other side, after the queued messages,
+	// and reports whether it did. If so, the forwarder may keep sending on the closing connection, and must close it
+	// eventually.
 	ForwardClose(from Channel, code wsproto.Code, reason []byte) bool
 	// PingPeer returns the session that gets the pings and pongs of from, or nil if there is none now.
 	PingPeer(from Channel) Channel
@@ -21,10 +22,10 @@ type Forwarder interface {
 type Pair interface {
 	Forwarder
 
-	// IsAwaited reports whether the other side is waiting for slow to answer a close.
+	// IsAwaited reports whether the other side of the session is waiting for the connection slow to answer a close.
 	IsAwaited(slow Channel) bool
-	// StillClosing tells the other side that slow is still within its time to answer a close. That side may be a gateway,
-	// whose [CloseClock] would otherwise expire.
+	// StillClosing tells the peer that began a close to keep waiting for the answer of the connection slow. The waiting peer
+	// may be another gateway, which would otherwise time out.
 	StillClosing(slow Channel)
 	// AnswerCloseFor answers the other side's close on behalf of slow, which was sent nothing or whose host has acknowledged
 	// everything.
@@ -34,7 +35,7 @@ type Pair interface {
 	// DiscardBuffered discards the messages that are buffered for a backend, and stops waiting for one. The caller then closes
 	// the client.
 	DiscardBuffered()
-	// OutlastsBackend reports whether the client is handed over when its backend connection is lost.
+	// OutlastsBackend reports whether the client stays connected and gets another backend if its backend connection is lost.
 	OutlastsBackend() bool
 
 	// ByteStream returns the pair's state for a TCP client, or nil if the pair carries messages.

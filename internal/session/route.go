@@ -30,7 +30,7 @@ type Route struct {
 	Unbound   atomic.Bool  // Unbound is set while the backend is gone. Upgrades get 503, and other requests ignore the route.
 
 	ownState     RouteState   // ownState is used if State is nil.
-	retiredRules atomic.Value // retiredRules holds the argument of [Route.Retire].
+	retiredRules atomic.Value // retiredRules holds the route's access rules once a reload has replaced or removed the route.
 }
 
 // Options are the accept options of a route that concern its sessions.
@@ -93,7 +93,7 @@ func (w *Worker) Identify(c Session, req *Request) {
 	w.logRequest(c, req)
 }
 
-// SetUser records who has logged in to c, which is listed.
+// SetUser records the name of the authenticated user of c. The session must be registered with w.
 func (w *Worker) SetUser(c Session, user string) {
 	if user != "" {
 		w.users[c.entry()] = user

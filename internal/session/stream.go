@@ -95,7 +95,7 @@ func (s *Stream) Follows() bool { return false }
 // Link returns nil, because no WebSocket underlies a raw stream.
 func (s *Stream) Link() Channel { return nil }
 
-// Describe implements [Session]. The bytes of a client still reach its backend after CloseWrite.
+// Describe clears a.Fenced for a half-closed stream, because the client's bytes still reach the backend after CloseWrite.
 func (s *Stream) Describe(a *About) { a.Fenced = a.Fenced && s.closing == nil }
 
 // HasBacklog reports whether outgoing bytes wait for a slow peer, or incoming TCP bytes for a rate limit.
@@ -139,7 +139,7 @@ func (s *Stream) Drained() {
 // SetTimeout arranges for [Pair].Timeout to be called once, after d.
 func (s *Stream) SetTimeout(d time.Duration) { s.t.SetTimeout(d) }
 
-// HasEOF reports whether the peer has ended its direction.
+// HasEOF reports whether the peer has finished sending, as by a FIN.
 func (s *Stream) HasEOF() bool { return s.t.HasEOF() }
 
 // ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.

@@ -16,10 +16,10 @@ const (
 	// replyTime is how long the replies of a backend are read after its last message, once its client has closed. A reply to
 	// a closed connection would provoke a reset, which destroys the messages that the backend has yet to read.
 	replyTime = 45 * time.Second
-	// shutdownReplyTime is how much of replyTime a shutdown waits for.
+	// shutdownReplyTime is how long a shutdown waits for a closing TCP backend to read the last data sent to it.
 	shutdownReplyTime = 15 * time.Second
-	// backlogTime is how long the answer to a Close frame waits for the backlog of the TCP side. It is short, because the
-	// backlog of a live feed never ends for a slow client.
+	// backlogTime is how long the answer to a client's Close frame is delayed to deliver pending data from its TCP backend.
+	// The delay is short, because a slow client never catches up with a live feed.
 	backlogTime = 2 * time.Second
 )
 
@@ -155,8 +155,8 @@ func (s *Stream) IsUnconfirmed() bool {
 	return s.closing != nil && !s.IsReported() && s.wasSentWithin(shutdownReplyTime)
 }
 
-// IsLingering reports whether the peer has ignored our FIN, although its host has everything: silently for the close timeout,
-// or else for [MaxReadTime].
+// IsLingering reports whether the peer has acknowledged all our data, but keeps its side open after our FIN. A silent peer
+// qualifies after the close timeout, and a peer that keeps sending after [MaxReadTime].
 func (s *Stream) IsLingering() bool {
 	c, w := s.closing, s.Worker()
 	if c == nil || !c.HasAll {
@@ -184,7 +184,7 @@ func (s *Stream) EOF() {
 	s.end(wsproto.CodeNormal, io.EOF)
 }
 
-// end tells the receiver, and closes the connection.
+// end reports the end of the stream to the service, and closes the connection.
 func (s *Stream) end(code wsproto.Code, cause error) {
 	s.cause = cause
 	s.finish(code)
@@ -194,7 +194,7 @@ func (s *Stream) end(code wsproto.Code, cause error) {
 	s.t.Close()
 }
 
-// noteRead records a read from s, and reports whether it is delivered.
+// noteRead records the time of a read on the closing stream s. It reports false if the bytes are to be discarded.
 func (c *streamClosing) noteRead(s *Stream) bool {
 	c.readAt = s.Worker().Ticks()
 	if c.Discards && c.clock.bytesSinceStart(c.peer(s)) > MaxDiscarded {
@@ -221,7 +221,8 @@ func (s *Stream) Timeout() {
 	}
 }
 
-// check polls for the peer's answer, since no event reports an acknowledgement.
+// check polls whether the peer has received all data and the close can finish, since no event reports TCP
+// acknowledgements.
 func (c *streamClosing) check(s *Stream) {
 	c.HasAll = !s.IsUndelivered() // This comes first, because it fails a tunnel's stream that has ended without a receipt.
 	peer := c.peer(s)
@@ -249,7 +250,8 @@ func (c *streamClosing) check(s *Stream) {
 	}
 }
 
-// hasReplyTime reports whether a backend is within its replyTime, which starts anew with each reply that reaches the client.
+// hasReplyTime reports whether to keep a closing backend connection open for further replies. The limit, replyTime,
+// restarts with each reply that reaches the client.
 func (c *streamClosing) hasReplyTime(s *Stream, peer *ClosingPeer) bool {
 	if peer.Side == ClientSide || !peer.IsAwaited() {
 		return false

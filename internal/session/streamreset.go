@@ -9,16 +9,18 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file has the ends of a byte stream that await no answer: failures, cuts, and the reset of a writer whose reader has gone.
+// This file ends TCP streams without waiting for the peer: after a failure, for a shutdown, or when a peer keeps sending
+// although the other side has disconnected.
 
 const (
-	// lingerTime is how long a writer whose reader has gone may go on before it is reset, if it was sent bytes within
-	// responseAge. Many clients read an early response only when they have finished their upload.
+	// lingerTime is how long a peer may keep sending after the other side has disconnected, before the peer is reset. It
+	// applies only if the peer was sent data within responseAge: many clients read an early response only after finishing
+	// their upload.
 	lingerTime  = 2 * time.Second
 	responseAge = time.Second
 )
 
-// A lingerState says whether the reset of a [Stream] waits for lingerTime.
+// A lingerState says whether a peer that keeps sending after the close gets a grace period before the TCP reset.
 type lingerState uint8
 
 const (
@@ -58,8 +60,8 @@ func hasLostOutput(s *Stream) bool {
 	return s.Failure() == WriteRefused && !s.wasLastWriteAlert
 }
 
-// isAlertSize reports whether n bytes may be an encrypted TLS alert. If TLS is passed through, one peer's close_notify
-// often finds the other gone, which is no loss for the access log.
+// isAlertSize reports whether a write of n bytes may be an encrypted TLS alert. With TLS passthrough, a close_notify often
+// arrives after its recipient has disconnected, and should not be logged as lost data.
 func isAlertSize(n int) bool {
 	const tls13, tls12GCM, tls12ChaCha = 24, 31, 23
 	return n == tls13 || n == tls12GCM || n == tls12ChaCha
@@ -84,8 +86,8 @@ func noteBulk(s *Stream, n int) {
 	}
 }
 
-// reset ends the connection of s with a reset. A backend that closes with unread input sends its reset right behind its
-// response, before any write of ours can fail. So a client's latest bulk of bytes counts as discarded.
+// reset closes s with a TCP reset. If s is a client that was recently uploading, its data is recorded as discarded: a
+// backend that closes with unread input resets right after its response, before a failed write could reveal the loss.
 func reset(s *Stream) {
 	hasRecentBulk := s.In.Bytes >= MinBacklogRead && since(s.Worker(), s.bulkAt) < responseAge
 	if s.Side() == ClientSide && hasRecentBulk {

@@ -41,11 +41,11 @@ type Throttle struct {
 
 // A MessageReader is a handler that decodes a WebSocket, and so knows where messages begin.
 type MessageReader interface {
-	// Cursor returns its position in the stream of frames.
+	// Cursor returns the decoder's position in the incoming WebSocket frames.
 	Cursor() wsproto.Cursor
 	// IsInflating reports whether the handler is still decompressing a message. It calls [Throttle.Wake] when it is done.
 	IsInflating() bool
-	// Discards reports whether it drops all messages.
+	// Discards reports whether the handler drops all incoming messages, as it does after Close.
 	Discards() bool
 	// NoteHeard restarts the client's inactivity timeout.
 	NoteHeard()
@@ -148,8 +148,9 @@ func (t *Throttle) Data(p []byte) {
 	}
 }
 
-// Postpone keeps the rest of a read of h, the handler of t, for a later turn of the loop. It returns the transport that h is to
-// use from now on.
+// Postpone delays rest, the unprocessed end of the current read from t, so that other connections can run. The handler h
+// receives the bytes again in a later iteration of the event loop. Postpone returns the [Throttle] that buffers the bytes,
+// which h must use in place of t.
 func (e *Entry) Postpone(t Transport, h Handler, rest []byte) Transport {
 	th, ok := t.(*Throttle)
 	if ok {
@@ -163,7 +164,7 @@ func (e *Entry) Postpone(t Transport, h Handler, rest []byte) Transport {
 	return th
 }
 
-// hold keeps rest, and pauses the connection for at least wait.
+// hold buffers a copy of the undelivered input rest, and pauses reading for at least the duration wait.
 func (t *Throttle) hold(rest []byte, wait time.Duration) {
 	t.held, t.waiting, t.stop = slices.Clone(rest), true, t.wakeIn(wait)
 	t.Transport.Pause()
@@ -282,7 +283,7 @@ func (t *Throttle) Closed(err error) {
 	t.Handler.Closed(err)
 }
 
-// drop forgets what is held, as the kernel does with unread bytes.
+// drop discards the buffered input, as the kernel discards unread bytes when a socket is closed.
 func (t *Throttle) drop() {
 	t.disarm()
 	t.held, t.waiting, t.closed = nil, false, true

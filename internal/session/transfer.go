@@ -56,7 +56,7 @@ func relist(c Session, r *Route) {
 	}
 }
 
-// recount moves an open session to the tally of r.
+// recount moves an open session from the counters of its current route to the counters of r.
 func (e *Entry) recount(r *Route) {
 	t := e.Tally
 	t.Opened--

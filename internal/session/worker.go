@@ -12,9 +12,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Worker is what the sessions of one loop share: scratch memory that is
-// borrowed for the length of one call, the coarse clock, and the list of them all. It
-// belongs to its loop.
+// A Worker holds the state that the sessions of one event loop share: scratch buffers, a coarse clock, and the list of
+// sessions. It may be used only on its own loop.
 type Worker struct {
 	Loop  Loop
 	Index int    // Index is the number of the loop.
@@ -49,13 +48,13 @@ type Worker struct {
 	targets map[*Entry]Target    // targets has the requested host and path, where they differ from the accept URI.
 	paused  map[*Entry]time.Time // paused has the time at which reading from a peer was paused.
 	full    map[*Entry]Transport // full has the connections whose send queue is above the high-water mark.
-	movers  map[*Entry]string    // movers has the move token of each client that can move, or [asked].
+	movers  map[*Entry]string    // movers has the token for asking each client to switch connections, or "" once the client was asked.
 	holding map[Pair]struct{}    // holding has the pairs that buffer messages of a client that has left.
 	// leaving counts the clients that have been asked to move and are still connected.
 	leaving int
 	// clients saves the remote addresses for Ended and RecordEnd, because a closed socket no longer reports its own.
 	clients  map[*Entry]netip.AddrPort
-	accesses map[*Entry]Access // accesses has the access log fields that Ended gets.
+	accesses map[*Entry]Access // accesses has each session's fields for the access log.
 	limits   clientLimits
 	endings  endings
 
@@ -172,7 +171,8 @@ func (w *Worker) Remove(c Session) {
 // Count is the number of sessions of the loop.
 func (w *Worker) Count() int { return w.conversations.n }
 
-// Unlisted returns the entry of a request at r that is counted, but is no session: no list, drain or reload sees it.
+// Unlisted returns an [Entry] that counts an HTTP request under the route r without registering a session, so drains and
+// reloads do not see the request.
 func (w *Worker) Unlisted(r *Route) Entry { return Entry{Tally: w.Tally(r, Requests), index: -1} }
 
 // Tick is the resolution of the loop's clock.

@@ -28,7 +28,7 @@ func newByteStream(p *pair) *byteStream {
 	return t.stream
 }
 
-// byteStream returns nil unless the pair carries a byte stream. t may be nil.
+// byteStream returns the state for proxying a raw TCP stream, or nil if the session carries messages. t may be nil.
 func (t *teardown) byteStream() *byteStream {
 	if t == nil {
 		return nil
@@ -77,8 +77,9 @@ func (s *byteStream) passClientFailure(near session.Channel, frame closeFrame) b
 	return true
 }
 
-// hasBackendFailed reports whether far, which has ended with frame, has failed. Some WebSocket servers, such as
-// websocketd, close their connection without a Close frame. A gateway does that only after a failure.
+// hasBackendFailed reports whether the backend connection far, which ended with the close status frame, was lost rather
+// than closed cleanly. A missing Close frame proves a failure only if the backend is a gateway, because some WebSocket
+// servers, such as websocketd, never send the frame.
 func (s *byteStream) hasBackendFailed(far session.Dialed, frame closeFrame) bool {
 	switch {
 	case isBytes(far):
@@ -123,7 +124,7 @@ func (s *byteStream) CheckTransfer() bool {
 	return s.traffic.isTransfer(now)
 }
 
-// hasBacklog reports whether bytes wait at the gateway, or the client's close waits for its answer.
+// hasBacklog reports whether bytes are queued at the gateway, or the client has closed and awaits an acknowledgement.
 func (s *byteStream) hasBacklog() bool {
 	p := s.p
 	switch {
@@ -159,7 +160,8 @@ func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 	return true
 }
 
-// endBoth closes both sides behind what is queued for them: in order if the stream is idle, and otherwise with a reset.
+// endBoth closes the client and backend connections after their queued data: cleanly if the stream is idle, and otherwise
+// with a reset.
 func (s *byteStream) endBoth(frame closeFrame) {
 	p := s.p
 	isIdle := s.traffic.isIdle(p.w.Ticks())
@@ -168,7 +170,8 @@ func (s *byteStream) endBoth(frame closeFrame) {
 	if s.hasBackend() {
 		sides = append(sides, p.far)
 	}
-	// A WebSocket can end during its Close, and would then close the other side in order. So TCP goes first.
+	// Close the TCP side first: closing a WebSocket can end the session at once, and the TCP side would then get a FIN even if
+	// a reset is due.
 	for _, side := range sides {
 		if isBytes(side) {
 			streamOf(side).Cut(!isIdle)

@@ -18,11 +18,13 @@ import (
 type Forwarding struct {
 	Client     bool // Client forwards the path, query and headers of the client's request.
 	PublicHost bool // PublicHost also forwards the client's Host header, instead of naming the backend.
-	// NoConventions passes on the query parameters and X-Origin of KAAZING's clients, which the gateway has then ignored.
+	// NoConventions treats the special query parameters and the X-Origin header of KAAZING's client libraries as ordinary
+	// data: the gateway ignores them, and forwards them to the backend.
 	NoConventions bool
 	// Hidden reports whether a cookie is withheld from backends; nil hides none.
 	Hidden func(name []byte) bool
-	// RequestIDHeader carries the ID of the client's request, also in a handshake of our own; "" for none.
+	// RequestIDHeader names the header that carries the request ID to the backend, even if nothing else is forwarded. If the
+	// name is empty, no ID is sent.
 	RequestIDHeader string
 }
 
@@ -115,8 +117,9 @@ func (f *Forwarding) fieldsOf(r *session.Request) (fields []http1.Field) {
 	})
 }
 
-// isGatewayField reports whether a header field says nothing to the backend: it belongs to the handshake, to a body or to
-// our own protocols. One with an underscore could pass for another header behind CGI or WSGI.
+// isGatewayField reports whether a request header is withheld from the backend because it belongs to the handshake, to a
+// body or to the gateway's own protocols. Names with an underscore are withheld too, since CGI and WSGI confuse "_" with
+// "-".
 func (f *Forwarding) isGatewayField(name []byte) bool {
 	for _, prefix := range [...]string{"Sec-WebSocket-", "X-WebSocket-", "Kz-", "Proxy-Connection"} {
 		if http1.HasPrefix(name, prefix) {
@@ -128,7 +131,7 @@ func (f *Forwarding) isGatewayField(name []byte) bool {
 		http1.IsOneOf(name, "Host", "Content-Type", "Expect", "X-Accept-Commands", "X-Sequence-No", "X-Next-Protocol")
 }
 
-// stripGatewayParams is a query without the parameters of our own protocols (protocol.md §0).
+// stripGatewayParams returns query without the parameters that are meant for the gateway itself (protocol.md §0).
 func (f *Forwarding) stripGatewayParams(query []byte) string {
 	if !bytes.HasPrefix(query, []byte(".k")) && !bytes.Contains(query, []byte("&.k")) {
 		return string(query)

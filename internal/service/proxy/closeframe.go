@@ -26,7 +26,7 @@ var (
 	resetFrame = closeFrame{wsproto.CodeAbnormal, "reset"}
 )
 
-// confirms reports whether f, the close status received from ch, acknowledges our Close frame, whose code was sent.
+// confirms reports whether f, the close status received from ch, acknowledges our Close frame. sent is our close code.
 // Libraries echo the code, or send 1000 or none. Some just close the connection.
 func (f closeFrame) confirms(sent wsproto.Code, ch session.Channel) bool {
 	if f.code == wsproto.CodeAbnormal {
@@ -38,12 +38,13 @@ func (f closeFrame) confirms(sent wsproto.Code, ch session.Channel) bool {
 	return isEcho && f.reason != session.KickReason
 }
 
-// isCut reports whether a gateway that closes with f has cut the stream, rather than passed on a peer's FIN.
+// isCut reports whether the close status f, sent by another gateway, means that a tunneled TCP stream was interrupted
+// rather than ended by a peer's FIN.
 func (f closeFrame) isCut() bool {
 	return f.code == wsproto.CodeGoingAway || f.code == wsproto.CodePolicyViolation || f.reason == session.KickReason
 }
 
-// isConfirmedBy reports whether frame, the end of far, answers the client's close.
+// isConfirmedBy reports whether frame, the close status of the backend connection far, acknowledges the client's close.
 func (t *teardown) isConfirmedBy(far session.Dialed, frame closeFrame) bool {
 	switch {
 	case t.p.confirmsAll(frame, far.Cause()):
@@ -82,8 +83,9 @@ func (t *teardown) reportFailure(frame closeFrame) {
 	}
 }
 
-// markForced returns the frame that the backend gets when the client near has ended with frame. If the gateway has made
-// the client close, a plain 1000 could pass for the answer to a Close frame of the backend that is still on its way.
+// markForced returns the Close frame to send to the backend after the client near has closed with frame. If the gateway
+// forced the client out, 1000 becomes 1001 or gains a reason. A backend that is closing at the same moment would mistake a
+// plain 1000 for a confirmation of delivery.
 func (t *teardown) markForced(near session.Channel, frame closeFrame) closeFrame {
 	isDrained := session.IsDrained(near) && t.up.state == open
 	isRemovedInBacklog := t.up.state == failed && t.p.farPaused && frame.reason != session.KickReason

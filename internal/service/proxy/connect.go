@@ -16,8 +16,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A backendState is how far a pair has come with its backend. A failed dial leads back to stateIdle and a handover to
-// stateQueued; any other end leaves the state as it is.
+// A backendState is the progress of connecting a client to a backend. A failed dial leads back to stateIdle, and a change
+// of backend to stateQueued. If the connection ends in any other way, the state does not change.
 type backendState uint8
 
 const (
@@ -77,8 +77,8 @@ func (p *pair) dial() { p.attempt().Start() }
 // A caller adapts a pair to [upstream.Caller], the callbacks by which the backend pool drives dialing and retries.
 type caller struct{ *pair }
 
-// OnAcquired is called after the pool has tried to select a backend. It switches to the configuration that made the
-// selection, which a reload may have changed, and reports false if that rejects the client.
+// OnAcquired is called after the pool has tried to select a backend. If a reload has happened meanwhile, OnAcquired moves
+// the session to the new configuration, and reports false if the new configuration rejects the client.
 func (p caller) OnAcquired(error) bool {
 	if !p.moveTo(serviceOf(&p.lease)) {
 		return false
@@ -147,7 +147,8 @@ func (p caller) OnUnserved(err error) {
 	}
 }
 
-// forClient adds whatever tells t who the client is: a PROXY protocol header, or the address for a tunnel.
+// forClient returns the dial parameters with the client's identity added for the backend t: a PROXY protocol header, or
+// the client's address for a tunnel.
 func (p *pair) forClient(t *Target, to session.DialInfo) session.DialInfo {
 	if p.head != nil {
 		to.Preamble = *p.head
@@ -158,7 +159,7 @@ func (p *pair) forClient(t *Target, to session.DialInfo) session.DialInfo {
 	return to
 }
 
-// clientAddr returns the zero value once the client has left.
+// clientAddr returns the client's remote address, or the zero value once the client has disconnected.
 func (p *pair) clientAddr() (addr netip.AddrPort) {
 	if p.near != nil {
 		return p.near.RemoteAddr()
@@ -266,7 +267,8 @@ func (p *pair) isServerFault(status int) bool {
 // apply.
 func (p *pair) IsQueued() bool { return p.lease.IsQueued(clock() - p.began) }
 
-// PromiseSlot calls [upstream.Lease.PromiseSlot] for a resumable session whose client is disconnected.
+// PromiseSlot reports whether ending this session would unblock a client that waits at the backend's connection limit. If
+// so, the caller must end the session soon. It is used for resumable sessions whose own clients are disconnected.
 func (p *pair) PromiseSlot() bool { return p.lease.PromiseSlot() }
 
 // countSend counts a failed handshake on ch if the backend's application may have seen it. A connection that was
@@ -287,7 +289,8 @@ func (p *pair) mayResend() bool {
 // logAttempt tells the access log of the dial that has just ended. err is nil unless it has failed.
 func (p *pair) logAttempt(err error) { p.logBackend(p.lease.LogEntry(clock()-p.began, err)) }
 
-// logBackend adds u to the client's line of the access log. It keeps u while the client waits for its handshake.
+// logBackend adds the connection attempt u to the client's access log entry. During the client's handshake there is no
+// entry yet, so the attempt is saved for later.
 func (p *pair) logBackend(u session.BackendUse) {
 	if p.awaitsResponse() {
 		p.handshake.backend.Add(u)

@@ -37,8 +37,9 @@ func (s *Service) endingFor(cause error, connected, vendor bool) closeFrame {
 	return backendLostFrame
 }
 
-// backendLostFrame also reports a backend's FIN, with which many protocols end a complete response. So a gateway in front of
-// this one turns it into a FIN again for a TCP client, unless [websocket.ReportFailure] has come first.
+// backendLostFrame is the Close frame that a client gets when its backend connection ends, even by a regular FIN. A
+// gateway in front of this gateway therefore translates the frame back into a FIN for its TCP client, unless
+// [websocket.ReportFailure] was called first.
 var backendLostFrame = closeFrame{wsproto.CodeServiceRestart, "back end lost"}
 
 // onBackendLost closes a client whose backend has ended without a Close frame, or could not be reached.
@@ -51,7 +52,8 @@ func (p *pair) onBackendLost(cause error, connected bool) {
 // minEmptyLifetime is how long a connection that has carried no data must last for its EOF to count as orderly.
 const minEmptyLifetime = time.Second
 
-// countLoss records that the backend was lost or not reached, and counts that against it if it is a failure.
+// countLoss records that the backend connection has ended or could not be opened. If cause is a failure, it counts against
+// the backend's health.
 func (p *pair) countLoss(cause error, connected bool) {
 	if connected {
 		session.BackendEnded(p.near, cause)
@@ -72,7 +74,7 @@ func (p *pair) countLoss(cause error, connected bool) {
 	}
 }
 
-// causeOf is why a dialed channel has ended.
+// causeOf returns the error that ended the backend connection ch, or [io.ErrUnexpectedEOF] if none was recorded.
 func causeOf(ch session.Dialed) error { return cmp.Or(ch.Cause(), io.ErrUnexpectedEOF) }
 
 // A balanced service tells the balancers whether its sessions start successfully; see package outcomes.

@@ -10,10 +10,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// Between two byte streams, a FIN ends one direction and asks for no answer. The other direction goes on.
+// This file handles TCP half-closes: a FIN is forwarded to the other side, while data keeps flowing in the opposite
+// direction.
 
-// halfClosedIdleTimeout is how long a client may stay silent after its backend has ended its direction. The backend may have
-// closed altogether, which looks the same, and the client holds one of its connection slots.
+// halfClosedIdleTimeout is how long a client may stay silent after its backend has sent a FIN. The backend may have closed
+// fully, which looks like a half-close, and the client still counts against the backend's connection limit.
 const halfClosedIdleTimeout = 30 * time.Second
 
 func isBytes(ch session.Channel) bool { return ch != nil && ch.Kind() == session.KindBytes }
@@ -86,8 +87,8 @@ func (p *pair) holdBackendFIN() bool {
 	return isBehind
 }
 
-// closeForBackendFIN passes the FIN of a TCP backend on as a Close frame, and reports whether it has. The backend may have
-// closed only its own direction, so it still gets the messages that the client sends before its answer.
+// closeForBackendFIN sends the client a Close frame for the FIN of its TCP backend, and reports whether it did. The
+// backend may only have half-closed, so client messages are forwarded until the client's own Close frame arrives.
 func (t *teardown) closeForBackendFIN() bool {
 	p := t.p
 	isPlain := p.hasControlFrames() && p.handover == nil && t.stream == nil
@@ -133,7 +134,8 @@ func isHalfClosed(p *pair, far session.Dialed) bool {
 	return wasPassedOn && isBytes(far) && far.Connection().HasEOF()
 }
 
-// isCutInMessage reports whether a WebSocket client has ended inside a message, which a FIN would pass to its TCP backend as complete.
+// isCutInMessage reports whether the WebSocket client near has disconnected in the middle of a message to the TCP backend
+// far. A FIN would make the truncated message look complete.
 func isCutInMessage(near, far session.Channel) bool {
 	ws := websocket.Of(near)
 	return isBytes(far) && ws != nil && ws.IsReceiving()

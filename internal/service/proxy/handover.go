@@ -37,7 +37,7 @@ type handover struct {
 	unauthorized bool // The next backend has rejected the client's credentials.
 }
 
-// A closeInfo is what the end of a backend connection says about a handover.
+// A closeInfo holds the details of a backend's close that are needed to move its client to another backend.
 type closeInfo struct {
 	graceful  bool // The backend has closed with 1012 or 1001.
 	hasCount  bool
@@ -84,13 +84,15 @@ func (p *pair) mayHandOver(code wsproto.Code, reason []byte) bool {
 	return covers(p.s.o.Handover, code, &info, p.handover.token != nil, nil)
 }
 
-// confirmsAll reports whether a backend that hands over has said that it has processed every message.
+// confirmsAll reports whether a backend that is shutting down has stated in its Close frame, answer, that it processed
+// every message of the client.
 func (p *pair) confirmsAll(answer closeFrame, cause error) bool {
 	info := parseCloseInfo(answer.code, []byte(answer.reason), cause)
 	return p.handover != nil && info.hasCount && info.processed >= p.handover.Count()
 }
 
-// tryHandover queues the client, whose backend has ended, for the next one. It reports whether the client goes on.
+// tryHandover queues the client for another backend after its backend connection has ended. It reports whether the session
+// continues.
 func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 	f, s := p.handover, p.s
 	if f == nil || p.isCutOff() {
@@ -186,14 +188,14 @@ func (f *handover) addToken(h *wsproto.Handshake) {
 	}
 }
 
-// onAccepted saves the token of a handshake response.
+// onAccepted saves the resume token from the backend's 101 response r, to be sent to the client's next backend.
 func (f *handover) onAccepted(r *http1.Response) {
 	if token, ok := r.Header(resumeHeader); ok {
 		f.token = bytes.Clone(token)
 	}
 }
 
-// onRejected records whether a client that has had a backend must log in again.
+// onRejected records whether r, the handshake response of a replacement backend, rejects the client's credentials.
 func (f *handover) onRejected(r *http1.Response) {
 	isDenied := r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden
 	f.unauthorized = f.moved && isDenied

@@ -43,7 +43,7 @@ type HandoverStats struct {
 	timer *time.Timer // timer logs the batch when it fires.
 }
 
-// A handoverBatch is what has happened since the last log lines.
+// A handoverBatch counts the moves of clients between backends that have not been logged yet.
 type handoverBatch struct {
 	begun      map[*upstream.BackendState]int // begun counts the handovers away from each backend.
 	results    [numResults]int

@@ -25,7 +25,7 @@ type handshake struct {
 	response       *session.HandshakeResponse       // response is the response for the client, or nil until there is one.
 	backend        session.BackendUse               // backend collects the connection attempts for the access log.
 
-	rewrite func(*upstream.Lease, *http1.Response) []http1.Field // rewrite is the result of Site.ResponseRewriter, or nil.
+	rewrite func(*upstream.Lease, *http1.Response) []http1.Field // rewrite applies the HTTP proxy's header rules to the response. It may be nil.
 
 	forwards bool // The backend gets the client's request, and the client its response.
 }
@@ -70,7 +70,8 @@ func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respon
 // subprotocolTimeout is how long a client's handshake waits for a backend that only has to choose the subprotocol.
 const subprotocolTimeout = time.Second
 
-// acceptFirstProtocol accepts a client that waits only for a subprotocol, with the first that it offers.
+// acceptFirstProtocol completes the client's handshake with the first subprotocol that the client offered, instead of
+// waiting for a backend to choose.
 func (p *pair) acceptFirstProtocol() {
 	if !p.awaitsResponse() {
 		return

@@ -35,16 +35,16 @@ type KeptPair struct {
 	Closing  bool                  // The gateway has begun to close the client.
 	Asked    bool                  // The client has half-closed.
 	Deflate  bool                  // The client has negotiated compression.
-	Close    *websocket.CloseFrame // Close is the client's Close frame, if that awaits its answer.
+	Close    *websocket.CloseFrame // Close is the client's Close frame if it is still unanswered, or nil.
 	Left     *KeptLeaver
 	Request  *KeptRequest      // Request is the forwarded request that the backend has yet to accept, or nil.
 	Key      uint64            // Key is the client's sticky pin if it has one, and otherwise its hash key.
-	Session  uint64            // Session is the client's hash key if Key holds a pin.
-	Trip     *HandoverSnapshot // Trip is the state for handovers, or nil if they are off.
+	Session  uint64            // Session is the load-balancing hash key if Key identifies a sticky backend.
+	Trip     *HandoverSnapshot // Trip is the state for moving the client to another backend, or nil if kz:handover is off.
 	Stream   *StreamSnapshot   // Stream is nil unless the client speaks TCP.
 
 	RelayedTo netip.AddrPort // RelayedTo is the backend's address if Far goes through another member.
-	WaitUntil time.Time      // WaitUntil is the deadline of the wait for a backend. It is unused if Trip is set.
+	WaitUntil time.Time      // WaitUntil is the deadline of the wait for a backend. It is unused if kz:handover is on.
 }
 
 // A KeptRequest saves, for a binary upgrade, the parts of a client's HTTP request that are forwarded to backends.
@@ -183,7 +183,7 @@ func (s *Service) restorePair(w *session.Worker, k *KeptPair) *pair {
 		p.handshake = &handshake{clientRequest: q.clientRequest()}
 	}
 	if s.o.Handover != mode.NoHandover && k.Trip != nil {
-		// Without Trip the number of messages sent is unknown, so the client cannot be handed over.
+		// If the snapshot lacks k.Trip, the number of messages sent is unknown, so the client cannot move to another backend.
 		p.handover = k.Trip.restore(s)
 		if p.handover.Len() > 0 {
 			p.listForSweep()

@@ -25,7 +25,7 @@ type HandoverSnapshot struct {
 	// to 1.7.0.
 	QueuedAt time.Time
 
-	Sent, From   uint64 // These are Count and First of a [replay.Snapshot].
+	Sent, From   uint64 // Sent counts the messages sent to the backend. From numbers the oldest message saved for replay.
 	Records      []byte
 	Open, Partly bool // These are InMessage and Truncated of a [replay.Snapshot].
 }

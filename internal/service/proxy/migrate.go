@@ -11,11 +11,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// After a reload, a pair reaches the new service in one of two ways. Normally the gateway calls Adopt for its session.
-// But a queued client may get a backend before that, or still be in its handshake. It then moves to the service that
-// has granted its lease.
+// This file moves proxied sessions to the new Service after a configuration reload. Normally the gateway calls Adopt for
+// each session. But a queued client may get a backend before the call, or still be in its handshake. Such a client moves
+// to the Service whose pool selected the backend.
 
-// IsWaiting implements [session.Receiver]. A pair stays with its old service until its dial has finished.
+// IsWaiting reports whether the backend is being dialed. A reload moves the session only after the dial has finished.
 func (p *pair) IsWaiting() bool { return p.state == stateDialing || p.state == stateRedialing }
 
 // Adopt moves the session of the client ch to s after a configuration reload, with its backend connection. It returns the
@@ -46,7 +46,8 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 // queued.
 func serviceOf(l *upstream.Lease) *Service { return l.Owner().(*Service) }
 
-// moveTo makes p a pair of s, which it may be already. If s cannot serve the client, moveTo turns it away and reports false.
+// moveTo makes s the service of this session, as after a reload. If s cannot serve the client, moveTo rejects the client
+// and reports false.
 func (p *pair) moveTo(s *Service) bool {
 	if p.s == s {
 		return true
@@ -128,7 +129,7 @@ func (p *pair) dialingTo(uri string) (d *session.Dialing, to session.DialInfo) {
 	return t.WebSocket, to
 }
 
-// resume applies the limits of the new service to the client of a pair that a reload or an upgrade has brought.
+// resume applies the current service's limits to the client ch after a configuration reload or a binary upgrade.
 func (p *pair) resume(ch session.Channel) {
 	ch.SetHighWater(p.s.o.MaxPending)
 	if p.far != nil && p.isConnected() {

@@ -24,10 +24,10 @@ type pair struct {
 	protocol   string
 	head       *[]byte    // head is the connection preamble from [Options.Head], or nil.
 	handshake  *handshake // handshake holds a forwarded request until a backend accepts it. Otherwise it is nil.
-	handover   *handover  // handover is nil unless kz:handover is on.
+	handover   *handover  // handover is the state for moving the client to another backend, or nil if kz:handover is off.
 	lease      upstream.Lease
 	began      time.Duration // began is when the dial started or, once connected, when it finished, by [clock].
-	end        *teardown     // end is nil while both directions are open, except for a byte stream.
+	end        *teardown     // end tracks the closing of both connections. It is nil until a close begins, unless the client speaks TCP.
 	state      backendState
 	sends      uint8 // sends counts the handshakes that reached a backend and failed, up to 2; see mayResend.
 	vendor     bool  // The client uses a library of KAAZING Gateway.
@@ -40,7 +40,7 @@ type pair struct {
 	hasGivenUp bool  // The client has probably left while it was queued.
 
 	ticket  outcomes.Ticket // ticket is used to report whether the session has started successfully.
-	earlyAt uint32          // earlyAt is when early last grew, or when the first reply came, by [clockMillis].
+	earlyAt uint32          // When client data was last buffered for the backend, by [clockMillis]. If the client seems to have left, when the first reply came.
 }
 
 // Pair returns p, which identifies this receiver as one that proxies to a backend.
@@ -96,8 +96,8 @@ func (p *pair) passDeflated(near session.Channel) {
 	}
 }
 
-// adopt makes a prepared connection the backend. What it has already sent goes
-// to the client first.
+// adopt uses the pre-opened connection r as the session's backend connection. Any greeting that the backend has already
+// sent goes to the client first.
 func (p *pair) adopt(r *spare) {
 	p.far, p.state, p.lease = r.ch, stateConnected, r.lease
 	r.ch.SetHighWater(p.s.o.MaxPending)
@@ -172,13 +172,12 @@ func (p *pair) pauseNearIfOver() {
 	}
 }
 
-// maxEarly bounds what is held for a backend that is not connected: the
-// messages of one read, which may have grown by decompression. One whole message of
-// the largest size comes on top, since it may have been gathered over many reads.
+// maxEarly limits the bytes of client messages that are buffered until the backend is connected. It allows for one read
+// after decompression. One message of the maximum size is allowed in addition, since a message may span many reads.
 const maxEarly = 1 << 20
 
-// bufferEarly holds what comes before the backend is connected. Reading stops at once, so this is at most one read,
-// unless readsEarly is true.
+// bufferEarly buffers the client's frame f until the backend is connected. It pauses the client, so that at most one read
+// is buffered, unless [pair.readsEarly] reports true.
 func (p *pair) bufferEarly(f *wsproto.Frame) {
 	if p.early == nil {
 		p.early = buffers.Get(0)
@@ -289,7 +288,8 @@ func (p *pair) release() {
 	p.s.forget(p)
 }
 
-// hasControlFrames reports whether the client speaks WebSocket, and not as one of KAAZING Gateway's libraries does.
+// hasControlFrames reports whether the client uses standard WebSocket pings and close codes. KAAZING's client libraries do
+// not.
 func (p *pair) hasControlFrames() bool {
 	return p.near != nil && p.near.Kind().HasControlFrames() && !p.vendor
 }

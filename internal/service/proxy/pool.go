@@ -17,7 +17,7 @@ type pool struct {
 	ready   []*spare
 	dialing int
 	retry   bool // A refill is scheduled.
-	stopped bool // Nothing is prepared any more.
+	stopped bool // No more connections are opened in advance.
 
 	leaving   map[*pair]struct{} // leaving has the pairs whose clients have left. It is allocated on first use.
 	replaying []*pair            // replaying has the pairs whose replay buffers are not empty.
@@ -26,7 +26,7 @@ type pool struct {
 // refillDelay is the pause before a pool tries a backend again that refused.
 const refillDelay = time.Second
 
-// postToPools runs job on each loop, if the service prepares connections.
+// postToPools runs job on each event loop, if the service is configured to open backend connections in advance.
 func (s *Service) postToPools(job func(*session.Worker)) {
 	if s.o.Strategy != mode.Prepared || s.o.Workers == nil {
 		return
@@ -36,9 +36,8 @@ func (s *Service) postToPools(job func(*session.Worker)) {
 	}
 }
 
-// take gives p a prepared connection, or dials when there is none; then it
-// fills the pool up again. Only raw streams are prepared: a
-// WebSocket's handshake names its client's subprotocol.
+// take gives the session p a pre-opened backend connection, or dials if none is idle, and then refills the pool. Only raw
+// streams are pre-opened, because a WebSocket handshake needs the client's subprotocol.
 func (s *Service) take(p *pair) {
 	w := p.near.Worker()
 	q := &s.pools[w.Index]
@@ -54,7 +53,7 @@ func (s *Service) take(p *pair) {
 	s.refill(w)
 }
 
-// share returns how many prepared connections the given loop holds, which is at least one.
+// share returns how many pre-opened backend connections the given event loop should hold, which is at least one.
 func (s *Service) share(loop int) int {
 	loops := len(s.pools)
 	n := s.o.Prepared / loops
@@ -86,7 +85,7 @@ func (s *Service) refill(w *session.Worker) {
 	}
 }
 
-// empty closes the loop's prepared connections for good.
+// empty closes the pre-opened backend connections of the event loop of w, and stops opening more.
 func (s *Service) empty(w *session.Worker) {
 	s.pools[w.Index].stopped = true
 	for _, r := range s.takeSpares(w.Index) {
@@ -177,8 +176,7 @@ func (r *spare) Connected(ch session.Channel) {
 	r.s.active.Load().addSpare(r)
 }
 
-// Frame implements [session.Receiver]. When a backend sends first, reading
-// stops until the client is there: this is at most one read.
+// Frame buffers a greeting that the backend sends on an unused connection, and pauses reading until a client arrives.
 func (r *spare) Frame(ch session.Channel, f *wsproto.Frame) {
 	r.greeting = append(r.greeting, f.Data...)
 	ch.Pause()

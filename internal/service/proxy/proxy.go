@@ -71,7 +71,7 @@ type Options struct {
 	Outcomes *outcomes.Recorder // Outcomes, if not nil, records for the balancers whether sessions start successfully.
 	// ForwardEmptyClose passes a Close frame without a code on as it is, instead of 1000.
 	ForwardEmptyClose bool
-	// BackendCompression offers a client's permessage-deflate to backends even with a handover.
+	// BackendCompression offers a client's permessage-deflate to backends even if clients may move between backends.
 	BackendCompression bool
 	// Upstream says how a client's backend is chosen.
 	Upstream upstream.Options
@@ -181,7 +181,7 @@ type State struct {
 	upstream  *upstream.State
 	handovers HandoverStats
 	pools     []pool       // pools is indexed by worker. Each pool is used only on its own loop.
-	prepared  atomic.Int64 // prepared counts the connections that wait for a client.
+	prepared  atomic.Int64 // prepared counts the idle, pre-opened backend connections.
 }
 
 // NewState returns the state of a new service on that many event loops.

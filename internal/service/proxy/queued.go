@@ -32,7 +32,7 @@ func (p *pair) readsEarly() bool {
 	return p.isQueuedStream() && len(p.early.B) <= maxQueuedInput && len(p.s.pools[p.w.Index].leaving) < maxLeaving
 }
 
-// beginWait marks the pair as queued. It resumes reading from a paused TCP client, to notice if that gives up.
+// beginWait marks the client as queued for a backend. It resumes reading from a paused TCP client, to notice a disconnect.
 func (p *pair) beginWait() {
 	p.state, p.hasWaited = stateQueued, true
 	if p.nearPaused && p.early != nil && p.isQueuedStream() && p.readsEarly() {
@@ -44,8 +44,8 @@ func (p *pair) beginWait() {
 // clockMillis is [clock] in a size that fits into the padding of a pair. It wraps around.
 func clockMillis() uint32 { return uint32(clock().Milliseconds()) }
 
-// silence returns the time since the queued client last sent data or, once that is recorded, since the backend's first
-// reply.
+// silence returns the time since the queued client last sent data. If the client seems to have left and the backend has
+// replied, it returns the time since the first reply.
 func (p *pair) silence() time.Duration {
 	return time.Duration(clockMillis()-p.earlyAt) * time.Millisecond
 }
@@ -75,12 +75,13 @@ func (p *pair) noteReply() {
 	}
 }
 
-// awaitsReset reports whether a reply is on its way to a client that has probably given up.
+// awaitsReset reports whether a reply was sent to a client that has probably disconnected, so that a TCP reset is
+// expected.
 func (p *pair) awaitsReset() bool {
 	return p.hasGivenUp && !p.hasWaited && p.near != nil && !p.isCutOff()
 }
 
-// maxResetWait is how long after the reply a reset is looked for.
+// maxResetWait is how long to watch for a TCP reset after replying to a client that has probably disconnected.
 const maxResetWait = time.Second
 
 // checkReset polls whether the client has reset the connection in response to the reply. It runs in each tick while

@@ -14,7 +14,7 @@ import (
 type replayBuffer struct {
 	replay.Buffer
 	stale  uint64 // stale is the number of messages that had been sent at the last sweep.
-	listed bool   // The pair is in pool.replaying.
+	listed bool   // The buffer is registered for periodic expiry, in pool.replaying.
 }
 
 // sweepInterval is the time between sweeps of the replay buffers. A message expires after one to two intervals.
@@ -46,7 +46,7 @@ func (b *replayBuffer) after(n uint64) (records *buffers.Buffer, messages uint64
 	return buffers.Clone(rest), b.Count() - n, true
 }
 
-// sweep drops what was there at the last sweep, and reports whether anything is left.
+// sweep drops the messages that were already buffered at the previous call, and reports whether any messages remain.
 func (b *replayBuffer) sweep() bool {
 	b.DropBefore(b.stale)
 	b.stale = b.Count()
@@ -59,7 +59,7 @@ func (b *replayBuffer) reset() {
 	*b = replayBuffer{listed: b.listed}
 }
 
-// recordForReplay adds f to the client's replay buffer, and has the loop sweep that from now on.
+// recordForReplay saves the client's frame f for resending to another backend, and schedules the expiry of old messages.
 func (p *pair) recordForReplay(f *wsproto.Frame) {
 	p.handover.add(f, p.s.o.Memory)
 	if !p.handover.listed {

@@ -67,7 +67,7 @@ func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user strin
 	abortIf(r.Context(), (&tcpExchange{backend: c}).run(ctx, flushWriter{w, control}, body, halfClosed))
 }
 
-// abortIf ends a response whose body has failed in such a way that the client can tell.
+// abortIf aborts the HTTP response if err is not nil, so that the client does not take a truncated body for complete.
 func abortIf(ctx context.Context, err error) {
 	if err != nil {
 		httpadapter.BackendFailed(ctx, err) // If the client has left, that has already been recorded as the cause.
@@ -75,7 +75,7 @@ func abortIf(ctx context.Context, err error) {
 	}
 }
 
-// acquireConn connects the backend that a client gets. Without an error, the caller must release the lease.
+// acquireConn selects a backend for the request r and connects to it. On success, the caller must release the lease.
 func (s *Service) acquireConn(r *http.Request, user string) (upstream.Lease, net.Conn, error) {
 	client, _ := netip.ParseAddrPort(r.RemoteAddr)
 	ctx, deadline := r.Context(), runclock.Now().Add(s.o.Wait)

@@ -47,7 +47,7 @@ func (s *Service) openPool() *upstream.Pool {
 
 func (s *Service) ownsPool() bool { return s.o.Site == nil }
 
-// followsSite reports whether the header rules of a site apply to handshakes.
+// followsSite reports whether WebSocket handshakes follow the header rules of the HTTP proxy that shares the backend pool.
 func (s *Service) followsSite() bool { return s.o.Site != nil && !s.o.Separate }
 
 // stats returns the statistics of the service's own connections, by target.
@@ -61,7 +61,8 @@ func (s *Service) stats() (list []*upstream.Stats) {
 	return list
 }
 
-// siteFields copies the fields that the site would send for r, without those that each handshake gets anew.
+// siteFields returns the headers that the HTTP proxy would forward for r, except those generated for each WebSocket
+// handshake.
 func (s *Service) siteFields(r *session.Request) []http1.Field {
 	fields := []http1.Field{} // The result must not be nil, which would mean that the request is not forwarded.
 	for _, f := range s.o.Site.RequestFields(r) {
@@ -100,11 +101,11 @@ func (p *pair) countResponse(status int) {
 	}
 }
 
-// handshakeRetry is the pause before a client with a handover tries the endpoints again that have failed its handshake.
+// handshakeRetry is the delay before backends that have failed a client's handshake are tried again, if kz:handover is on.
 const handshakeRetry = time.Second
 
-// retriesOwnEndpoint reports whether a sticky client whose handshake was lost dials its endpoint once more, as a request of
-// the site does. If the backend has died, it refuses that connection, and the client moves.
+// retriesOwnEndpoint reports whether to redial a sticky client's backend once after the backend dropped the handshake
+// without a response. A dead backend refuses the second connection, and only then does the client get another backend.
 func retriesOwnEndpoint(p *pair, err error) bool {
 	_, hasResponse := errors.AsType[*wsproto.DisagreedError](err)
 	if hasResponse || errors.Is(err, os.ErrDeadlineExceeded) {

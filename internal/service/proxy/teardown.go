@@ -19,11 +19,12 @@ type teardown struct {
 	p        *pair
 	up, down direction   // up leads from the client to the backend, and down leads back.
 	stream   *byteStream // nil unless the client speaks TCP
-	// isAbandoned says that the client has left without being told of a success, so nothing was promised to it.
+	// isAbandoned is set if the client disconnected before its close was acknowledged, and so cannot assume that its messages
+	// arrived.
 	isAbandoned bool
 }
 
-// A direction is one of the two streams of messages.
+// A direction is the closing state of one half of a proxied session: client to backend, or backend to client.
 type direction struct {
 	state directionState
 	frame closeFrame // The Close frame with which the sender has ended the direction. It is zero for a FIN.
@@ -46,7 +47,7 @@ func (p *pair) teardown() *teardown {
 	return p.end
 }
 
-// hasClientClosed reports whether the client has ended its direction, and is still there for the answer.
+// hasClientClosed reports whether the client has sent a Close frame or FIN, and is still connected to receive the answer.
 func (p *pair) hasClientClosed() bool {
 	return p.end != nil && p.end.up.state == ending && p.near != nil
 }
@@ -66,8 +67,9 @@ func (p *pair) ForwardClose(from session.Channel, code wsproto.Code, reason []by
 	return p.teardown().forwardBackendClose(code, reason)
 }
 
-// IsAwaited reports whether the other side depends on slow completing its close. That stays true for a backend after the
-// gateway has acknowledged the client's close on its behalf, because the client then assumes that its messages arrive.
+// IsAwaited reports whether the other side of the session depends on the connection slow completing its close. A backend
+// remains awaited after the gateway has acknowledged the client's close, because the client then assumes that its messages
+// arrive.
 func (p *pair) IsAwaited(slow session.Channel) bool {
 	switch t := p.end; {
 	case t == nil:
@@ -80,7 +82,8 @@ func (p *pair) IsAwaited(slow session.Channel) bool {
 	}
 }
 
-// StillClosing sends a Pong to the WebSocket that waits for slow to answer its Close frame, so that it does not time out.
+// StillClosing is called while the connection slow has yet to answer a forwarded Close frame. It sends a Pong to the
+// opposite WebSocket, to keep that peer from timing out.
 func (p *pair) StillClosing(slow session.Channel) {
 	other := p.near
 	if slow == p.near {
@@ -91,8 +94,8 @@ func (p *pair) StillClosing(slow session.Channel) {
 	}
 }
 
-// AnswerCloseFor acknowledges the other side's close on behalf of slow, which has not answered it. If data may still be
-// flowing, it tells that side to keep waiting instead.
+// AnswerCloseFor acknowledges a close on behalf of the connection slow, which has not answered. If data may still be
+// flowing, the peer that began the close is told to keep waiting instead.
 func (p *pair) AnswerCloseFor(slow session.Channel) {
 	switch t := p.teardown(); {
 	case slow != p.near:
@@ -187,7 +190,7 @@ func owesAnswer(far, near session.Channel) bool {
 	return true
 }
 
-// closeBackend passes the end of the client's direction to a connected backend.
+// closeBackend forwards the client's close to the connected backend.
 func (t *teardown) closeBackend() {
 	p, frame := t.p, t.up.frame
 	if isBytes(p.far) && frame != resetFrame { // A TCP backend gets a FIN even if its WebSocket client was lost.
@@ -280,7 +283,7 @@ func (t *teardown) answerBackend(near session.Channel, answer closeFrame) {
 	}
 }
 
-// onBackendClosed ends the client's side after far, which was connected, has ended with frame.
+// onBackendClosed closes the client after the established backend connection far has ended with the close status frame.
 func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 	p, cause := t.p, far.Cause()
 	isAnswer := p.hasClientClosed() && !p.passesFINs(far)

@@ -6,8 +6,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// These numbers decide how a drain ends a byte stream. They need not fit every protocol: a stream that is taken for a
-// transfer only delays the drain, and one that is not ends in a visible failure.
+// These thresholds tell a graceful shutdown whether a TCP stream is busy or idle. They need not fit every protocol: a
+// stream mistaken for a bulk transfer only delays the shutdown, and an undetected transfer ends in a visible failure.
 const (
 	// A stream carries a transfer if transferBytes pass within transferWindow.
 	transferBytes  = 64 << 10
@@ -24,7 +24,7 @@ type trafficMeter struct {
 	activeAt    uint32 // when bytes last passed
 	transferAt  uint32 // when the stream last qualified as a transfer
 	windowAt    uint32
-	windowBytes int32 // since windowAt
+	windowBytes int32 // bytes forwarded in the current measuring window
 	wasActive   bool
 	wasTransfer bool
 }

@@ -19,14 +19,15 @@ const (
 	// responseIdleTimeout is how long a backend may stay silent after the client has half-closed. It also bounds each
 	// write of the request body to a backend that has half-closed.
 	responseIdleTimeout = 90 * time.Second
-	// uploadPause is how long a request body may pause once the backend has ended its direction. The client may be
-	// waiting for the end of the response.
+	// uploadPause is how long a request body may stall after the backend has sent its FIN. The client may be waiting for the
+	// end of the response.
 	uploadPause = time.Second
-	// uploadPollInterval is how often the progress of such an upload is checked.
+	// uploadPollInterval is how often a request body is checked for progress after the backend's FIN.
 	uploadPollInterval = uploadPause / 4
 )
 
-// An upload is a request body that notes how far it has been read. It is safe for any goroutine.
+// An upload wraps a client's request body, and tracks when it was last read and whether reading failed. It is safe for any
+// goroutine.
 type upload struct {
 	io.ReadCloser
 	last    atomic.Pointer[time.Time] // last is when a Read last began or returned.
@@ -71,7 +72,7 @@ func (u *upload) cancelIfGone(ctx context.Context, cancel func(), halfClosed <-c
 	}
 }
 
-// await waits for done, the end of the upload, as long as that makes progress.
+// await blocks until done signals that the request body has been forwarded, or until the upload stalls.
 func (u *upload) await(done <-chan struct{}) {
 	for {
 		select {
@@ -87,7 +88,7 @@ func (u *upload) await(done <-chan struct{}) {
 	}
 }
 
-// A download is the response of an HTTP backend, and notes how long that has been silent.
+// A download wraps a backend's HTTP response, and tracks how long we have waited for its next bytes.
 type download struct {
 	body         io.Reader                 // body is nil until the header has arrived.
 	waitingSince atomic.Pointer[time.Time] // waitingSince is when the wait for the backend began. It is nil during a write to the client.
@@ -112,8 +113,7 @@ func (d *download) idle() time.Duration {
 	return 0
 }
 
-// cancelIfIdle cancels a request whose backend stays silent after the client has ended its direction, as the client may
-// be gone.
+// cancelIfIdle calls cancel if the backend stays silent after the client's FIN, since the client may have disconnected.
 func (d *download) cancelIfIdle(ctx context.Context, cancel func(), halfClosed <-chan struct{}) {
 	select {
 	case <-halfClosed:
@@ -131,8 +131,8 @@ func (d *download) cancelIfIdle(ctx context.Context, cancel func(), halfClosed <
 	cancel()
 }
 
-// A tcpExchange carries a request body to a TCP backend, and what that sends back as the response body. Either side may
-// end its direction while the other goes on.
+// A tcpExchange sends an HTTP request body to a TCP backend, and returns the backend's output as the response body. Either
+// side may half-close while the other keeps sending.
 type tcpExchange struct {
 	backend    net.Conn
 	halfClosed atomic.Bool // The client has half-closed its connection.
@@ -149,7 +149,7 @@ func (x *tcpExchange) run(ctx context.Context, w io.Writer, body *upload, halfCl
 	return err
 }
 
-// send passes on the request body, and then the end of the client's direction.
+// send copies the request body to the backend, and then forwards the client's half-close.
 func (x *tcpExchange) send(ctx context.Context, body io.Reader, uploaded chan<- struct{}, halfClosed <-chan struct{}) {
 	_, _ = io.Copy(x.backend, body)
 	close(uploaded)
@@ -164,7 +164,7 @@ func (x *tcpExchange) send(ctx context.Context, body io.Reader, uploaded chan<- 
 	}
 }
 
-// Read reads from the backend. Its silence is limited once the client has ended its direction, as the client may be gone.
+// Read reads from the backend. A timeout applies after the client's FIN, since the client may have disconnected.
 func (x *tcpExchange) Read(p []byte) (int, error) {
 	if x.halfClosed.Load() {
 		_ = x.backend.SetReadDeadline(time.Now().Add(responseIdleTimeout))

@@ -61,7 +61,7 @@ type Requester interface {
 	Write(p []byte)
 	// End completes the response.
 	End()
-	// Cut ends a response that is missing or incomplete. A client can tell that from how its connection ends.
+	// Cut aborts a missing or incomplete response, in a way that lets the client detect the failure.
 	Cut()
 
 	// SetVisitor makes v receive all further events.
@@ -72,8 +72,8 @@ type Requester interface {
 	// IsRetry reports whether the request is being served again.
 	IsRetry() bool
 
-	// Attach ties c to the client's connection, so that c is closed when that ends. It replaces any earlier companion.
-	// Attached returns the current one.
+	// Attach ties the resource c to the client's connection, so that both are closed together. It replaces any resource
+	// attached earlier. Attached returns the current resource.
 	Attach(c Companion)
 	Attached() Companion
 }
@@ -111,8 +111,8 @@ type Visit interface {
 	Over() bool
 	// IsWaitingForCompressor reports whether writing is held up only to let the loop's other connections run, and not by a slow client.
 	IsWaitingForCompressor() bool
-	// Room is the most bytes that should be written now: 0 while Over, and few if the route has a rate or the
-	// HTTP/2 connection is congested.
+	// Room returns how many bytes should be written now at most: 0 under backpressure, and few if the response is rate-limited
+	// or the HTTP/2 connection is congested.
 	Room() int
 	// Pause stops the delivery of the request body, and Resume continues it.
 	Pause()

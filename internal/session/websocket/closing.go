@@ -173,7 +173,8 @@ func (s *Conn) cutIfOrphaned() {
 	}
 }
 
-// advanceClosing sends our Close frame if that is due, and ends the session when both have passed.
+// advanceClosing sends our pending Close frame if possible, and ends the session once both sides have sent their Close
+// frames.
 func (s *Conn) advanceClosing() {
 	c := s.closing()
 	if s.State == session.StateOpen && c.Own.Code != 0 && !s.out.inFrame {
@@ -354,8 +355,8 @@ func HasClosedBetweenMessages(backend session.Channel) bool {
 	return s != nil && s.isBackend() && s.extra.dialed.hasBareEOF
 }
 
-// mayHaveBacklog reports whether the peer could need more than the close timeout for the messages before our Close frame.
-// A client's pace is too uncertain to confirm a delivery by, so all that it was ever sent counts.
+// mayHaveBacklog reports whether the peer could need longer than the close timeout to process the messages sent before our
+// Close frame. A client's reading speed is unknown, so all messages ever sent to a client count as unread.
 func (s *Conn) mayHaveBacklog() bool {
 	left := session.ClientSide.EstimateProcessingTime(s.Out.Volume())
 	if s.isBackend() {
@@ -364,7 +365,8 @@ func (s *Conn) mayHaveBacklog() bool {
 	return left.Total() > s.Worker().CloseTimeout
 }
 
-// lose tells the service that the connection is gone. That is no fault of a peer that has sent its Close frame.
+// lose tells the service that the connection is gone. The loss counts as an error only if the peer has sent no Close
+// frame.
 func (s *Conn) lose(cause error) {
 	var peer CloseFrame
 	if s.hasBegunClosing() && s.extra.closing.Peer.Code != 0 {

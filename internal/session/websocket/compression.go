@@ -69,7 +69,7 @@ func (c *compression) mayPass(s *Conn) bool {
 // even after an error. The buffer is nil if the message can be forwarded without being decompressed.
 func (c *compression) decode(s *Conn, op wsproto.Opcode, deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
 	if c.mayPass(s) && c.harmless(op, deflated, pause) && c.mayPass(s) {
-		// Check again, because the receiver may have changed while harmless yielded to the loop.
+		// The receiver is checked twice, because it may have changed while c.harmless yielded to the event loop.
 		return nil, nil
 	}
 	out, err := c.inflate(deflated, pause)

@@ -33,7 +33,7 @@ type extra struct {
 	marks   bool            // The client is sent position markers; see [session.Positions].
 
 	isGateway    bool     // The client's Pong has shown it to be another gateway; see Closing.IsGateway.
-	reportsPause bool     // The timer of reportPause is set.
+	reportsPause bool     // A timer is set to send progress reports while reading is paused.
 	closing      *Closing // closing is nil until a Close frame is sent or received.
 	reading      session.ReadProgress
 }
@@ -148,8 +148,8 @@ func (s *Conn) more() *extra {
 	return s.extra
 }
 
-// maxHeld is the largest frame that is gathered until it is whole. Larger
-// ones are passed on in chunks as they arrive.
+// maxHeld is the size in bytes of the largest incoming frame that is buffered until complete. Larger frames are delivered
+// in chunks as they arrive.
 const maxHeld = 64 << 10
 
 const maxControl = 125 // This is the largest payload of a control frame (RFC 6455 §5.5).

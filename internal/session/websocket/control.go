@@ -28,8 +28,8 @@ var (
 	errFragments   = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too many small fragments")}
 )
 
-// A controlRate has the count of the control frames of one second in its upper bits, and that second in the lower ones.
-// A negative count is a credit, which lasts until it is used.
+// A controlRate limits a peer's control frames per second. The upper bits count the frames, and the lower bits identify
+// the second being counted. A negative count is an extra allowance that does not expire.
 type controlRate int16
 
 const (
@@ -38,7 +38,7 @@ const (
 	secondMask     = 1<<secondBits - 1
 )
 
-// within reports whether one more control frame is within bounds.
+// within counts one received control frame, and reports whether the peer is still below [MaxControlRate].
 func (r *controlRate) within(w *session.Worker) bool {
 	count, second := *r>>secondBits, controlRate(w.Ticks()/ticksPerSecond&secondMask)
 	if second != *r&secondMask {
@@ -92,8 +92,8 @@ func (s *Conn) answered() {
 	}
 }
 
-// pong answers a Ping. While the peer has much to read, only the latest is answered (RFC 6455 §5.5.3): before the next
-// frame, or when the queue is short again.
+// pong answers the Ping f. While the send queue is full, only the latest Ping is answered (RFC 6455 §5.5.3): before the
+// next frame, or when the queue has room again.
 func (s *Conn) pong(f *wsproto.Frame) {
 	switch {
 	case s.State != session.StateOpen:

@@ -18,7 +18,7 @@ import (
 type dialed struct {
 	*session.Dialing
 	shake *wsproto.Handshake // shake is the handshake in progress. It is nil once the backend has accepted it.
-	to    *session.DialInfo  // to is kept during a handshake that offers compression, to redial without the offer.
+	to    *session.DialInfo  // The backend's address, saved in order to redial if the offer of compression is rejected.
 	cause error              // cause is why the connection has ended; see [session.Dialed].
 	mask  [4]byte            // mask is the masking key of the data frame that is being sent in chunks.
 	// deflates says that messages may be compressed, without context takeover.
@@ -28,7 +28,7 @@ type dialed struct {
 	hasFailedOffer bool // The handshake is repeated without compression.
 	isRedirected   bool
 
-	hasReportedFailure bool // The backend has sent the signOfFailure Pong.
+	hasReportedFailure bool // The backend, another gateway, has signaled that its Close frame stands for a failure.
 	hasBareEOF         bool // The backend has sent a FIN between messages, without a Close frame.
 }
 

@@ -15,10 +15,10 @@ type incoming struct {
 	held *buffers.Buffer // held buffers a partial frame or a backend's partial handshake response, or is nil.
 }
 
-// incomingPool supplies decoder states while a loop's spareIncoming is in use.
+// incomingPool supplies frame decoder states when the event loop's own reusable state is in use.
 var incomingPool = sync.Pool{New: func() any { return new(incoming) }}
 
-// borrowIncoming sets s.in, which must be nil.
+// borrowIncoming takes a reusable frame decoder state and stores it in s.in, which must be nil.
 func (s *Conn) borrowIncoming(l *loopState) {
 	s.in, l.spareIncoming = l.spareIncoming, nil
 	if s.in == nil {
@@ -26,7 +26,7 @@ func (s *Conn) borrowIncoming(l *loopState) {
 	}
 }
 
-// returnIncoming gives up s.in, unless a message is incomplete.
+// returnIncoming releases the frame decoder state s.in for reuse, unless a message is incomplete.
 func (s *Conn) returnIncoming(l *loopState) {
 	in := s.in
 	if in == nil || !in.dec.Idle() || in.held != nil {

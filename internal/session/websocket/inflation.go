@@ -27,8 +27,9 @@ type inflation struct {
 	err     error
 }
 
-// An inflationQueue has the inflations of a loop. Only the first one runs, so that only one holds inflated bytes. flate
-// cannot return in the middle of its input, so it runs in a coroutine, which ends when the WebSockets that used it have.
+// An inflationQueue holds the long messages that await decompression on one event loop. They are processed one at a time,
+// to bound memory. Package flate cannot return in the middle of its input, so it runs in a coroutine, which ends when the
+// WebSockets that used it have closed.
 type inflationQueue struct {
 	waiting  []*inflation
 	turn     func() // turn caches the method value loopState.continueInflation, to save allocations.
@@ -40,7 +41,7 @@ type inflationQueue struct {
 
 var errNotInflated = errors.New("the message was not inflated to its end")
 
-// inflateLater queues a complete message of s, and takes over its buffer.
+// inflateLater queues a complete compressed message for decompression in steps, and takes ownership of its buffer.
 func (s *Conn) inflateLater(op wsproto.Opcode, message *buffers.Buffer) {
 	l, c := s.loop(), s.extra.deflate
 	if c.job == nil {
@@ -52,7 +53,7 @@ func (s *Conn) inflateLater(op wsproto.Opcode, message *buffers.Buffer) {
 	l.scheduleInflation()
 }
 
-// pendingInflation returns nil unless a message of s is queued or being inflated.
+// pendingInflation returns the queued or running decompression job of s, or nil.
 func (s *Conn) pendingInflation() *inflation {
 	if x := s.extra; x != nil && x.deflate != nil && x.deflate.job != nil && x.deflate.job.message != nil {
 		return x.deflate.job
@@ -109,7 +110,8 @@ func (q *inflationQueue) step() bool {
 	return isPaused
 }
 
-// decodeAll is the coroutine. It yields true in the middle of a message, and false at its end.
+// decodeAll is the coroutine that decompresses the queued messages. It yields true in the middle of a message, and false
+// at the end of each.
 func (q *inflationQueue) decodeAll(yield func(isPaused bool) bool) {
 	pause := func() bool { return yield(true) }
 	for ok := true; ok; ok = yield(false) {
@@ -125,7 +127,8 @@ func (q *inflationQueue) halt() {
 	}
 }
 
-// cancel drops the message of job, if it has one, and ends the coroutine unless another message needs it.
+// cancel abandons a decompression job and frees its buffers. It also stops the decompressing coroutine, unless a different
+// job is first in the queue.
 func (q *inflationQueue) cancel(job *inflation) {
 	if len(q.waiting) == 0 || q.waiting[0] == job {
 		q.halt()
@@ -133,7 +136,8 @@ func (q *inflationQueue) cancel(job *inflation) {
 	q.remove(job).release()
 }
 
-// remove takes job off the queue, empties it, and returns what it had.
+// remove takes job off the queue and zeroes it for reuse. It returns a copy of the old value, whose buffers the caller
+// must release.
 func (q *inflationQueue) remove(job *inflation) (was inflation) {
 	q.waiting = slices.DeleteFunc(q.waiting, func(other *inflation) bool { return other == job })
 	was, *job = *job, inflation{}

@@ -43,7 +43,7 @@ type KeptWebSocket struct {
 
 	// These fields count the traffic of a backend. That of a client is in [session.Kept].
 	In, Out  session.Volume
-	Done     session.Workload // Done estimates how much of Out the backend has processed.
+	Done     session.Workload // Done estimates how long the backend has spent processing what it was sent.
 	Workload time.Duration    // Workload is the backend's remaining work. Release 1.6.0 has only this field.
 }
 

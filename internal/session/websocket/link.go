@@ -61,7 +61,7 @@ func (DiscardLink) ClientGone() {}
 // AbsentAfter returns 0, so an idle client never counts as absent.
 func (DiscardLink) AbsentAfter() time.Duration { return 0 }
 
-// linkReceiver returns the receiver of a link, and nil for any other WebSocket.
+// linkReceiver returns the receiver of s if s carries a resumable session, and nil otherwise.
 func (s *Conn) linkReceiver() LinkReceiver {
 	if !s.IsLink() {
 		return nil
@@ -108,7 +108,7 @@ func (s *Conn) ReassignLink(carried session.Session) {
 	}
 }
 
-// finishLink tells the receiver of a link that the connection has closed or failed.
+// finishLink tells a resumable session that s, its current connection, has closed or failed.
 func (s *Conn) finishLink(code wsproto.Code, reason []byte, cause error) {
 	s.Release()
 	delete(s.loop().pinged, &s.Entry)

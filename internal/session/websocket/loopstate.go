@@ -14,7 +14,7 @@ type loopState struct {
 	worker *session.Worker
 
 	reply         reply
-	maskKept      wsproto.Limits   // maskKept is scratch space for the result of keepingMask.
+	maskKept      wsproto.Limits   // maskKept is scratch space for decoder limits that leave the payload masked.
 	chunks        [2]wsproto.Frame // chunks is scratch space for the frames that an extension has unescaped.
 	spareIncoming *incoming        // spareIncoming is a reusable decoder state. It is nil while borrowed.
 	inflations    inflationQueue

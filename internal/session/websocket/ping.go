@@ -11,8 +11,8 @@ import (
 // if nobody else can: there is no peer, the peer has no pings, or it goes away before its Pong arrives. It also
 // answers for a resumable client that is late, whose session must outlast the timeout of a backend.
 
-// pongWait is how long the client of a link has for a Pong. It exceeds most round trips, and is half of the
-// shortest timeout that backends commonly use.
+// pongWait is how long a resumable client may take to answer a backend's Ping before the gateway answers instead. It
+// exceeds most round trips, and is half of the shortest timeout that backends commonly use.
 const pongWait = 500 * time.Millisecond
 
 // pendingPings are the pings that were forwarded to a WebSocket, and that it has not answered.
@@ -20,10 +20,10 @@ type pendingPings struct {
 	from   *Conn
 	latest string // latest is the payload of the last Ping, the only one that needs an answer (RFC 6455 §5.5.3).
 	count  int
-	stop   func() // stop cancels the timer of limitPongWait. It is nil if none is set.
+	stop   func() // stop cancels the timer that answers for a late client. It is nil if no timer is set.
 
 	isAnswered  bool // The gateway has answered for the peer. Late pongs still count as solicited.
-	isOvertaken bool // A Ping of our own has followed, and the peer may answer only that.
+	isOvertaken bool // The gateway has since sent its own Ping, and the peer may answer only the newest Ping.
 }
 
 // ownPingPrefix and a hop count of one byte are the payload of a gateway's own Ping where pings are forwarded. Each

@@ -85,7 +85,8 @@ func (s *Conn) reportUpload(n int) {
 	}
 }
 
-// reportPause sends signs of life for as long as we do not read from the client, whose heartbeat then waits behind its messages.
+// reportPause sends periodic progress reports while reading from the client is paused. The client's heartbeats go
+// unanswered during the pause, so the client would otherwise take the connection for dead.
 func (s *Conn) reportPause() {
 	if !s.HasProgress() || s.more().reportsPause {
 		return

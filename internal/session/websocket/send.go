@@ -55,7 +55,7 @@ func (s *Conn) afterFrame() {
 	}
 }
 
-// sendMasked sends the data frame f to a backend. It masks a copy of the payload unless it may overwrite that.
+// sendMasked masks the data frame f and sends it to a backend. The payload is masked in place only if overwrite is set.
 func (s *Conn) sendMasked(f *wsproto.Frame, overwrite bool) {
 	if !s.follow(f) {
 		return
@@ -102,7 +102,7 @@ func (s *Conn) writeFrame(f *wsproto.Frame) {
 	}
 }
 
-// smallWrite is the payload below which another copy costs less than another write.
+// smallWrite is the payload size in bytes below which an extra copy is cheaper than a separate write.
 const smallWrite = 512
 
 func (s *Conn) queueFrame(f *wsproto.Frame) {
@@ -153,7 +153,8 @@ func (s *Conn) SendShared(m *session.Shared) {
 	}
 }
 
-// burstFor returns the frames of m, compressed and with position markers as far as x calls for that.
+// burstFor returns the encoded frames of the broadcast m for a client with the options x, which may ask for compression
+// and feed position markers.
 func burstFor(m *session.Shared, x *extra) []byte {
 	deflates, marks := x.deflate != nil && !x.deflate.out.off, x.marks && m.Positions != nil
 	switch {
@@ -167,7 +168,7 @@ func burstFor(m *session.Shared, x *extra) []byte {
 	return m.Frames
 }
 
-// deflatedBurst is the burst with compressed messages.
+// deflatedBurst returns the messages of the broadcast m as compressed frames. The result is cached in m.
 func deflatedBurst(m *session.Shared) []byte {
 	return m.As(session.Framings, func(dst []byte, m *session.Shared) []byte {
 		for i := range m.Messages {
@@ -201,9 +202,8 @@ type outgoing struct {
 	inMessage bool // A message has been begun, but not finished.
 }
 
-// follow takes note that f is sent next, so that nothing comes between the header
-// of a frame and its last byte (RFC 6455 §5.4). A service that begins a frame inside
-// another loses the connection: the client could not read on.
+// follow updates the outgoing frame state for f, which is sent next. If f would corrupt the framing, as by starting a
+// frame inside another (RFC 6455 §5.4), follow aborts the connection and reports false.
 func (s *Conn) follow(f *wsproto.Frame) bool {
 	o := &s.out
 	switch {
@@ -278,7 +278,7 @@ func unmask(f *wsproto.Frame) {
 	}
 }
 
-// xor returns the mask that has the effect of both.
+// xor combines two masking keys into one that has the effect of applying both.
 func xor(a, b [4]byte) (both [4]byte) {
 	binary.LittleEndian.PutUint32(both[:], binary.LittleEndian.Uint32(a[:])^binary.LittleEndian.Uint32(b[:]))
 	return both

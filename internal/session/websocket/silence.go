@@ -67,7 +67,8 @@ func (s *silence) check(w *session.Worker, limit time.Duration) idleAction {
 	return idleWait
 }
 
-// pingedAfter records a Ping that was due after a silence of d. If it is late, the peer still has all its time to answer.
+// pingedAfter records that a Ping was sent, which was due after an idle time of d. It caps the recorded idle time at d, so
+// that a late Ping does not shorten the peer's time to answer.
 func (s *silence) pingedAfter(w *session.Worker, d time.Duration) {
 	s.shortenTo(w, d)
 	*s |= pinged
@@ -177,8 +178,8 @@ func (s *Conn) Timeout() {
 	s.arm()
 }
 
-// isReading reports whether the peer has worked on its backlog since the last call. It allocates state only if there
-// is a backlog.
+// isReading reports whether a slow peer has received more of its queued data since the last call. It allocates state only
+// if data is queued.
 func (s *Conn) isReading() bool {
 	if s.extra != nil {
 		return s.extra.reading.Look(s.Worker(), s.t)
@@ -193,8 +194,8 @@ func (s *Conn) isReading() bool {
 
 func (s *Conn) isBehind() bool { return s.extra != nil && s.extra.reading.IsBehind() }
 
-// signal sends a Ping or Pong in the way the peer understands. A peer that does not read
-// is pinged when it does.
+// signal sends a Ping or Pong, as a control frame or in the format of KAAZING's extension. If the send queue is full, a
+// Ping waits until there is room.
 func (s *Conn) signal(what wsx.Signal) {
 	switch {
 	case s.textPings():
@@ -226,7 +227,7 @@ func (s *Conn) Silence() time.Duration {
 	return s.silence.lasts(s.Worker())
 }
 
-// armLink sets the idle timer of a link according to [LinkReceiver].SilenceLimits.
+// armLink sets the idle timer of a resumable session's connection according to [LinkReceiver].SilenceLimits.
 func (s *Conn) armLink() {
 	limiter := s.linkReceiver()
 	if limiter == nil || s.State != session.StateOpen || s.hasBegunClosing() {
@@ -243,7 +244,8 @@ func (s *Conn) armLink() {
 	s.t.SetTimeout(max(next, session.Tick))
 }
 
-// checkLink handles the idle timer of a link: it pings the client, or reports that it is gone.
+// checkLink handles the idle timer of a resumable session's connection: it pings the client, or reports the client as
+// gone.
 func (s *Conn) checkLink() {
 	limiter := s.linkReceiver()
 	if limiter == nil {
