@@ -21,7 +21,7 @@ func (x *exchange) serveSite(req *request) outcome {
 		}
 	}
 	if req.route.Balanced && req.Head.IsUpgrade() {
-		// Only upgrades are reported, because plain requests would crowd out the clients that balancers have redirected here.
+		// Only upgrades are reported to the balancers. A report holds few arrivals, and plain requests would displace redirected clients.
 		x.w.reportArrival(x.t, req.Head)
 	}
 	req.form, req.purpose = formSite, forResponse

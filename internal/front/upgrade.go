@@ -108,7 +108,7 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 		w.Out = wsproto.AppendFrame(w.Out, wsproto.OpText, beat)
 	}
 	x.served(req.delivery, 101, 0, true)
-	x.t.Write(w.Out) // The 101 is only queued, so the service knows the client before it is sent, and the client misses no message.
+	x.t.Write(w.Out) // Write only queues the 101. The service registers the client before the flush, so the client misses no message.
 
 	req.Since = session.Position(head)
 	u := &w.upgrade // Fill it in place: a literal would be built on the stack and then copied.

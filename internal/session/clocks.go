@@ -13,7 +13,8 @@ import "time"
 // timeout.
 
 const (
-	// MaxReadTime is how long a peer may take beyond the close timeout if it is silent, or if nobody waits for its answer.
+	// MaxReadTime caps the extra wait for a peer's Close frame after the close timeout, if the peer is silent or the other
+	// side no longer awaits it.
 	MaxReadTime = 30 * time.Second
 	// MaxHeldTime caps how long backpressure and a peer's replies may extend the close timeout, since a peer could keep up
 	// both forever.

@@ -166,7 +166,8 @@ func CloseNow(c Session, code wsproto.Code) {
 	}
 }
 
-// Release sends clients back to the balancer, so that they find a less loaded member. It sends at most limit clients,
+// Release sends clients back to the balancer, so that they find a less loaded member. surplus is how many clients this
+// member has above its share. Release sends at most limit clients,
 // and at most surplus minus those that are already leaving. It picks only clients that came from a balancer and
 // reconnect through it by themselves, and no resumable session. It adds their number to sent. Release is safe for any
 // goroutine, and does not wait.

@@ -48,8 +48,8 @@ func (t *Target[R]) locateWithoutMethod() bool {
 	return true
 }
 
-// siteTakesMethod reports whether a request at a site may override its method with method. A cross-origin page may not
-// if the backend answers CORS preflights, because the backend has approved only the method on the wire.
+// siteTakesMethod reports whether an HTTP request may use a method override. A cross-origin request is refused one if the
+// backend handles CORS, because its preflight response has approved only the original method.
 func (t *Target[R]) siteTakesMethod(method []byte) bool {
 	page := origin.Request{Origin: t.originFor(method), Host: t.Authority, Secure: t.client.IsSecure()}
 	if t.traits.IsAdmin {
