@@ -58,16 +58,13 @@ func (p *port) publicOf(t session.Transport, route *front.Route, r *http1.Reques
 	}
 	chain := proxyChain{p.proxies, sender.RemoteAddr(), r}
 	fields := r.Headers()
-	host = chain.entryInFirstLine(fields, headers.ForwardedHost)
 	if !vouched {
 		var ignored []byte
 		if fields, ignored = route.Hosts.Filter(fields, nil); ignored != nil {
 			p.logIgnoredHost(sender, route, ignored)
-			if !route.Hosts.Accepts(host) {
-				host = chain.entryInFirstLine(fields, headers.ForwardedHost)
-			}
 		}
 	}
+	host, _ = http1.Find(fields, headers.ForwardedHost)
 	scheme = chain.entryInFirstLine(fields, headers.ForwardedProto)
 	if r.Count(headers.ForwardedFor) == 0 { // else the proxy may have passed Forwarded on as its client wrote it
 		element := chain.clientEntry(fields, headers.Forwarded)
