@@ -68,10 +68,20 @@ func TestReleasesCloseAsFastAs150(t *testing.T) {
 			t.Run("client is "+name+"/backend closes", closeTimer(asClient.timeBackendClose).compareWith150)
 			t.Run("backend is "+name+"/client closes", closeTimer(asBackend.timeClientClose).compareWith150)
 		}
-		if name != "idle" {
+		switch name {
+		case "idle":
+		case "TCP that never closes":
+			t.Run("backend is "+name+"/stop", closeTimer(asBackend.timeStopAfterReplyTime).compareWith150)
+		default:
 			t.Run("backend is "+name+"/stop", closeTimer(asBackend.timeStop).compareWith150)
 		}
 	}
+}
+
+// timeStopAfterReplyTime is timeStop without the 15 s that the TCP backend of a WebSocket has for its last message. The
+// gateway cannot tell a backend that never closes from one that has yet to read that message.
+func (s closeSetup) timeStopAfterReplyTime(t *testing.T, program string) time.Duration {
+	return max(s.timeStop(t, program)-15*time.Second, 0)
 }
 
 // A closePeer is a kind of client or backend.
