@@ -55,6 +55,7 @@ type account struct {
 	leftAt    time.Duration // when it closed its socket without waiting for an answer
 	restartAt time.Duration // while it waits for its first connection, or the one that follows a handover
 	verdict   verdict
+	reason    string // that came with the verdict
 	toldAt    time.Duration
 }
 

@@ -13,12 +13,15 @@ type dialect struct {
 	stallsAt      float64 // the share of the first message after which the sender stalls, or 0
 	deflates      bool    // it offers or accepts permessage-deflate
 	hasHeartbeats bool
+	reason        string // in its Close frame
 
 	// Of HTTP.
 	framing string // of the body that it sends; empty for chunked
 	length  int    // of that body
 	status  int    // of the response; 0 for 200
 	isHTTP2 bool
+
+	headStallsAt float64 // the share of the response head after which the backend stalls, or 0
 }
 
 // planDialects decides how the two ends use their carriers.
@@ -39,6 +42,11 @@ func (p *plan) planDialects(r *rand.Rand) {
 	backend.deflates = p.Is("compression", "backend", "both")
 	client.hasHeartbeats = p.Is("heartbeats", "on")
 	client.isHTTP2 = p.Is("http", "2")
+	client.reason = p.closeReason(p.client.name)
+	backend.reason = p.closeReason(p.backend.name)
+	if p.Is("head", "slow") {
+		backend.headStallsAt = []float64{0.1, 0.5, 0.99}[r.IntN(3)] // in the status line, in a header, or before the last byte
+	}
 }
 
 // direct returns the dialect of a client in the control. It lacks what only a gateway may speak.

@@ -70,13 +70,21 @@ func (p *peer) finishExchange() {
 // An exchange is a link over HTTP/1.1: a request body in one direction, and a response in the other.
 type exchange struct {
 	byteStream
-	framing string
-	head    string // of the response, until it has been sent
+	framing  string
+	head     string  // of the response, until it has been sent
+	stallsAt float64 // see dialect.headStallsAt
 }
 
 func (e *exchange) write(message []byte) error {
 	out := []byte(e.head)
 	e.head = ""
+	if n := int(e.stallsAt * float64(len(out))); n > 0 {
+		if err := e.byteStream.write(out[:n]); err != nil {
+			return err
+		}
+		time.Sleep(stallTime)
+		out = out[n:]
+	}
 	if e.framing == "length" || e.framing == "until-close" {
 		return e.byteStream.write(append(out, message...))
 	}

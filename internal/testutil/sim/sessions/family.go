@@ -48,10 +48,14 @@ var dimensions = []scenario.Dimension{
 	{Name: "compression", Values: []string{"off", "backend", "gateway", "both"}},
 	{Name: "payload", Values: []string{"text", "random", "mixed"}},
 	{Name: "heartbeats", Values: []string{"off", "on"}},
+	// The reason in the Close frames of both ends.
+	{Name: "reason", Values: []string{"none", "short", "longest"}},
 
 	// A long response outlasts kz:response.timeout. An early one begins during the upload, and the last two also end during it.
 	{Name: "response", Values: []string{"prompt", "long", "early", "ends-early", "rejects"}},
 	{Name: "framing", Values: []string{"chunked", "length", "until-close"}},
+	// A slow response head stops partway, for as long as a slow frame.
+	{Name: "head", Values: []string{"whole", "slow"}},
 	// Over HTTP/2, the client has a second stream on the same connection.
 	{Name: "http", Values: []string{"1.1", "2"}},
 }
@@ -96,6 +100,8 @@ var exclusions = []scenario.Exclusion{
 	{When: "compression=gateway,both path=http.proxy client=websocket", Reason: "http.proxy forwards the bytes of such a client"},
 	{When: "compression=off payload!=text", Reason: "only compression tells payloads apart"},
 	{When: "heartbeats=on client!=websocket", Reason: "the carrier has no heartbeats, or its library pings"},
+	{When: "reason!=none client!=websocket,resumable backend!=websocket", Reason: "the carriers have no Close frames"},
+	{When: "head=slow client!=request", Reason: "only a request has a response"},
 	{When: "response!=prompt client!=request", Reason: "only a request has a response"},
 	{When: "response=rejects other!=answers", Reason: "a backend that rejects a request leaves at once"},
 	{When: "response=rejects down!=none,few", Reason: "the reset that follows a rejection would cut a long one at the backend"},

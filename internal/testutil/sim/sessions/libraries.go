@@ -12,26 +12,31 @@ import (
 )
 
 // A resumable is the link of the Go client, which acknowledges messages and replaces a lost connection by itself.
-type resumable struct{ conn *client.Conn }
+type resumable struct {
+	conn           *client.Conn
+	reason         string // in its Close frame
+	receivedReason string
+}
 
-func (r resumable) read(int) (piece, verdict) {
+func (r *resumable) read(int) (piece, verdict) {
 	m, err := r.conn.Read(context.Background())
 	if err == nil {
 		return piece{m.Data, true}, untold
 	}
 	if end, ok := errors.AsType[*client.CloseError](err); ok {
+		r.receivedReason = end.Reason
 		return piece{}, verdict(end.Code)
 	}
 	return piece{}, broken
 }
 
-func (r resumable) write(message []byte) error {
+func (r *resumable) write(message []byte) error {
 	return r.conn.Write(context.Background(), client.Message{Data: message})
 }
 
-func (r resumable) close(code verdict) error { return r.conn.Close(wsproto.Code(code), "") }
+func (r *resumable) close(code verdict) error { return r.conn.Close(wsproto.Code(code), r.reason) }
 
-func (r resumable) finish() {}
+func (r *resumable) finish() {}
 
 // An emulated is the link of KAAZING's clients over WSE. It has no close codes, and discards messages once it has closed.
 type emulated struct {

@@ -48,7 +48,7 @@ func (e entrance) dial(w *wire) (link, error) {
 			DialContext: w.dial, TLS: e.tls, Header: http.Header{"Authorization": {credentials}}, CloseTimeout: time.Hour,
 			Compress: w.dialect.deflates,
 		})
-		return resumable{c}, err
+		return &resumable{conn: c, reason: w.dialect.reason}, err
 	case "emulated":
 		c, err := vendorclient.Dial(ctx, e.uri().String(), vendorclient.Options{
 			Kind: vendorclient.Java, NoNative: true, DialContext: w.dial, TLS: e.tls, Challenge: vendorclient.Basic(user, password),
@@ -178,7 +178,8 @@ func (s *server) shakeHands(conn net.Conn) (link, error) {
 			_, err = io.WriteString(conn, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
 			return nil, errors.Join(errProbe, err)
 		}
-		return &exchange{byteStream{conn: conn, in: r.Body}, s.wire.dialect.framing, s.wire.dialect.responseHead()}, nil
+		d := s.wire.dialect
+		return &exchange{byteStream{conn: conn, in: r.Body}, d.framing, d.responseHead(), d.headStallsAt}, nil
 	default:
 		return s.acceptWebSocket(conn)
 	}

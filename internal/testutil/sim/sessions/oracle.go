@@ -47,6 +47,7 @@ const (
 	masked       = "masked-failure"
 	cut          = "cut"
 	wrongCode    = "wrong-code"
+	wrongReason  = "wrong-reason"
 	late         = "late"
 	noPong       = "no-pong"
 )
@@ -57,6 +58,7 @@ var rules = []rule{
 	{masked, (*end).checkFailure},
 	{cut, (*end).checkSurvival},
 	{wrongCode, (*end).checkCode},
+	{wrongReason, (*end).checkReason},
 	{late, (*end).checkTime},
 	{noPong, (*end).checkPongs},
 }

@@ -184,6 +184,7 @@ func (p *peer) tell(v verdict) {
 		return
 	}
 	p.verdict, p.toldAt = v, p.stage.now()
+	p.reason = receivedReason(p.link)
 	p.stage.Notef("is told %v after %d bytes", v, p.handled)
 	p.stage.wake()
 }

@@ -29,6 +29,8 @@ type webSocket struct {
 	owesPong  bool
 	hasClosed bool
 
+	receivedReason string // in the other end's Close frame
+
 	first       ws.Header // of the message that is being read
 	isInMessage bool      // a further fragment must follow
 	inflater    io.ReadCloser
@@ -109,7 +111,8 @@ func (w *webSocket) readControl(h ws.Header) verdict {
 	case len(payload) == 0:
 		return orderly
 	default:
-		code, _ := ws.ParseCloseFrameData(payload)
+		code, reason := ws.ParseCloseFrameData(payload)
+		w.receivedReason = reason
 		return verdict(code)
 	}
 	return untold
@@ -125,7 +128,7 @@ func (w *webSocket) answerPing() {
 
 func (w *webSocket) ping() error { return w.writeFrame(ws.OpPing, []byte("ping")) }
 
-func (w *webSocket) close(code verdict) error { return w.closeWithReason(code, "") }
+func (w *webSocket) close(code verdict) error { return w.closeWithReason(code, w.dialect.reason) }
 
 func (w *webSocket) closeWithReason(code verdict, reason string) error {
 	if w.owesPong {
