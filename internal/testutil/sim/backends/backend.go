@@ -34,6 +34,10 @@ type backend struct {
 
 	lastTurn int // see noteTurn
 
+	probeDelay  time.Duration // before it responds to a probe
+	isUnready   bool          // it fails its probes, but would serve clients
+	isKnownDown bool          // the gateway has seen it fail a probe, and it has passed none since
+
 	isDraining bool      // from the command to drain it until just after the command that ends that
 	drainedAt  time.Time // when the gateway has confirmed the drain; zero from the command that ends it
 }
@@ -118,7 +122,8 @@ func (b *backend) isSerial() bool { return b.Is("workers", "serial") && !b.isOve
 
 // work waits for a worker, and for the time that the worker needs.
 func (b *backend) work(m marker) {
-	if m.id >= len(b.plan.clients) {
+	b.checkNotDown(m)
+	if m.isHeld {
 		b.hold(m.client)
 	}
 	if b.isOver {

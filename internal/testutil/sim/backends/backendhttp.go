@@ -71,9 +71,12 @@ func (c *serverConn) readRequest() (*http.Request, bool) {
 }
 
 func (c *serverConn) serveProbe() bool {
+	time.Sleep(c.probeDelay)
 	status := "200 OK"
-	if c.suffers("fails-fast", time.Now()) {
+	if c.isUnready || c.suffers("fails-fast", time.Now()) {
 		status = "503 Service Unavailable"
+	} else {
+		c.isKnownDown = false
 	}
 	fmt.Fprintf(c.conn, "HTTP/1.1 %s\r\nConnection: close\r\nContent-Length: 0\r\n\r\n", status)
 	return false

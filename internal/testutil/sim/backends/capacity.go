@@ -43,12 +43,13 @@ type complement struct {
 	random   *rand.Rand
 	size     int
 	interval time.Duration
+	holds    bool // the backends hold its next clients
 	running  sync.WaitGroup
 }
 
 // checkPool checks the limits and the policy after the traffic, when all backends are idle and have long been healthy.
 func (r *trial) checkPool() {
-	c := &complement{trial: r, random: rand.New(rand.NewPCG(r.Seed, 1))}
+	c := &complement{trial: r, random: rand.New(rand.NewPCG(r.Seed, 1)), holds: true}
 	c.size, c.interval = r.complementSize()
 	for range c.size {
 		c.send(r.chooseProtocol(c.random))
@@ -58,6 +59,7 @@ func (r *trial) checkPool() {
 		r.w.Failf("capacity-lost", "after the traffic, only %d of %d new clients reach the idle backends at once", len(r.held), c.size)
 	case r.Is("limit", "maximum"):
 		c.checkQueue()
+		c.checkUndrain()
 	case r.Is("replicas", "least-connections"):
 		c.refill(r.backends[1])
 	}
@@ -65,6 +67,7 @@ func (r *trial) checkPool() {
 		c.release(r.held[0])
 	}
 	c.running.Wait()
+	c.checkOutage()
 	for _, res := range r.results[len(r.plan.clients):] {
 		if res.err != nil {
 			r.w.Failf("capacity-lost", "after the traffic, a new client fails at idle backends: %v", res.err)
@@ -77,6 +80,7 @@ func (r *trial) checkPool() {
 func (c *complement) send(p protocol) *client {
 	next := c.newClient(c.random, len(c.clients))
 	next.protocol, next.host, next.pause = p, 0, 0
+	next.isHeld = c.holds
 	next.redirect = false // a second request would count against the rate
 	c.clients, c.results = append(c.clients, next), append(c.results, result{})
 	c.startClient(&c.running, next)

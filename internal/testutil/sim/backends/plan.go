@@ -63,6 +63,7 @@ type client struct {
 	resumable bool
 	chunked   bool
 	redirect  bool // a backend that redirects does so for this client
+	isHeld    bool // see heldClient
 
 	paddingBytes, requestBytes, responseBytes int
 
