@@ -12,5 +12,5 @@
 //
 // The timeline has the measures of each world every five seconds, and ends with a table and the figures of each oracle.
 //
-// [LargeFamily] is about membership: up to 50 members without clients start, crash, starve, split and merge.
+// [LargeFamily] is about membership: up to 50 members start, drain, crash, starve, split and merge.
 package fleets

@@ -29,6 +29,14 @@ var LargeFamily = scenario.Family{
 			"starvation",  // half of the members get the CPU only now and then
 			"slow-launch", // all members do so while they start
 			"stalls",      // half of the members are starved for so long that they may count as dead
+			"long-unplug", // for long enough that gossip forgets the member
+			"tcp-loss",    // one member's TCP packets to and from the others are lost for a moment, while gossip goes on
+			"tcp-reset",   // the same, but a firewall answers them with resets
+		}},
+		{Name: "change", Values: []string{ // of the last member's advert during the event; it is undone afterwards
+			"none",
+			"drain",
+			"reload", // takes its service out of the balancer
 		}},
 		{Name: "start", Values: []string{"in-turn", "at-once"}},
 		{Name: "seeds", Values: []string{
@@ -36,12 +44,15 @@ var LargeFamily = scenario.Family{
 			"all",
 			"refusing", // all members, and further hosts without a gateway, 50 in all
 			"silent",   // the same, but those hosts are switched off
+			"dead",     // one further member, which crashes for good before the event
+			"gone",     // the same, but it shuts down
 		}},
 		{Name: "profile", Values: []string{"fast", "lan"}},
 	},
 	Exclusions: []scenario.Exclusion{
 		{When: "event=slow-launch start=in-turn", Reason: "it is the crowd that starves a machine"},
-		{When: "members=20,50 event=partition", Reason: tooSlow},
+		{When: "members=20,50 event=partition,long-unplug,tcp-loss,tcp-reset", Reason: tooSlow},
+		{When: "members=20,50 change!=none", Reason: tooSlow},
 		{When: "members=50 event=none,unplug,half-crash", Reason: tooSlow},
 		{When: "members=50 start=in-turn", Reason: tooSlow},
 		{When: "members=50 seeds!=three", Reason: tooSlow},
@@ -54,10 +65,11 @@ var LargeFamily = scenario.Family{
 
 // The limits: what clustering.md promises, and a tolerance.
 const (
-	maxStartTime = 5 * time.Second
-	maxCrashTime = 500 * time.Millisecond // "within milliseconds"
-	maxSilence   = 2 * time.Second        // "after 1.25 s"
-	maxMergeTime = 5 * time.Second        // "about 4 s"
+	maxStartTime  = 5 * time.Second
+	maxCrashTime  = 500 * time.Millisecond // "within milliseconds"
+	maxSilence    = 2 * time.Second        // "after 1.25 s"
+	maxMergeTime  = 5 * time.Second        // "about 4 s"
+	maxAdvertTime = time.Second            // on a healthy network
 )
 
 // The longest pauses of a starved member. It owes a heartbeat every 0.5 s, and 1.25 s without one cannot be told from a death.
@@ -71,28 +83,33 @@ const (
 	outageTime     = 10 * time.Second
 	partitionTime  = 70 * time.Second
 	starvationTime = 10 * time.Second
+	maxBreakTime   = 3 * time.Second // TCP's next retransmission then comes within maxMergeTime
 )
 
 func (c *cluster) play() {
-	if c.Is("event", "slow-launch") {
-		c.starvedUntil = time.Now().Add(starvationTime)
-	}
-	c.start(c.members)
-	time.Sleep(time.Until(c.starvedUntil))
-	if !c.await("slow-start", "the start", maxStartTime, c.members) {
+	if !c.launch() {
 		return
 	}
 	time.Sleep(scenario.Between(c.w.Rand, time.Second, 3*time.Second))
 	half := len(c.members) / 2
 	switch c.Get("event") {
+	case "slow-launch":
+		c.changeAndAwait()
 	case "none":
+		c.changeAndAwait()
 		time.Sleep(outageTime)
 	case "crash":
 		c.crash(c.members[:1], c.members[1:])
 	case "half-crash":
 		c.crash(c.members[:half], c.members[half:])
 	case "unplug":
-		c.unplug(c.members[0], c.members[1:])
+		c.unplug(c.members[0], c.members[1:], 0)
+	case "long-unplug":
+		c.unplug(c.members[0], c.members[1:], partitionTime)
+	case "tcp-loss":
+		c.breakLinks(kernel.Verdict{Drop: true})
+	case "tcp-reset":
+		c.breakLinks(kernel.Verdict{Reject: true})
 	case "partition":
 		c.partition(c.members[:half], c.members[half:])
 	case "starvation":
@@ -104,6 +121,56 @@ func (c *cluster) play() {
 	if c.Is("event", "none", "starvation", "slow-launch") {
 		c.checkNoDeaths()
 	}
+	c.checkClients()
+	if c.changed != nil {
+		c.undoChange()
+		c.await("stale-advert", "the change was undone", maxAdvertTime, c.members)
+		c.checkClients()
+	}
+}
+
+// launch starts the cluster and ends its founder, if it has one. It reports whether the members agree.
+func (c *cluster) launch() bool {
+	if c.Is("event", "slow-launch") {
+		c.starvedUntil = time.Now().Add(starvationTime)
+	}
+	all := c.members
+	if c.founder != nil {
+		all = append([]*member{c.founder}, all...)
+	}
+	c.start(all)
+	time.Sleep(time.Until(c.starvedUntil))
+	if !c.await("slow-start", "the start", maxStartTime, all) {
+		return false
+	}
+	if c.founder == nil {
+		return true
+	}
+	time.Sleep(scenario.Between(c.w.Rand, time.Second, 3*time.Second))
+	if c.Is("seeds", "dead") {
+		c.founder.gateway.Kill()
+	} else {
+		c.founder.gateway.Terminate()
+	}
+	return c.await("slow-failover", "the seed has ended", maxCrashTime, c.members)
+}
+
+// breakLinks applies a verdict to the TCP packets of a random member for a short time.
+func (c *cluster) breakLinks(verdict kernel.Verdict) {
+	victim := c.members[c.w.Rand.IntN(len(c.members))]
+	c.w.Notef("the links of %s break", victim.name)
+	heal := c.w.Filter(func(p kernel.Packet) kernel.Verdict {
+		isOfVictim := p.From.Addr() == victim.host.Addr || p.To.Addr() == victim.host.Addr
+		isOfCluster := p.From.Port() == clusterPort || p.To.Port() == clusterPort
+		if isOfVictim && isOfCluster && !p.UDP {
+			return verdict
+		}
+		return kernel.Verdict{}
+	})
+	c.change()
+	time.Sleep(scenario.Between(c.w.Rand, 0, maxBreakTime))
+	heal()
+	c.await("slow-relink", "TCP has recovered", maxMergeTime, c.members)
 }
 
 func (c *cluster) crash(victims, survivors []*member) {
@@ -111,15 +178,17 @@ func (c *cluster) crash(victims, survivors []*member) {
 		m.gateway.Kill()
 	}
 	c.await("slow-failover", "the crash", maxCrashTime, survivors)
+	c.change()
 	time.Sleep(scenario.Between(c.w.Rand, 0, outageTime))
 	c.start(victims)
 	c.await("slow-rejoin", "the restart", maxStartTime, c.members)
 }
 
-func (c *cluster) unplug(victim *member, survivors []*member) {
+func (c *cluster) unplug(victim *member, survivors []*member, atLeast time.Duration) {
 	victim.host.Unplug()
 	c.await("slow-failover", "the host has vanished", maxSilence, survivors)
-	time.Sleep(scenario.Between(c.w.Rand, 0, outageTime))
+	c.change()
+	time.Sleep(atLeast + scenario.Between(c.w.Rand, 0, outageTime))
 	victim.host.Plug()
 	c.await("slow-merge", "the host has returned", maxMergeTime, c.members)
 }
@@ -133,6 +202,7 @@ func (c *cluster) partition(left, right []*member) {
 		return kernel.Verdict{Drop: isLeft[p.From.Addr()] != isLeft[p.To.Addr()]}
 	})
 	c.await("slow-failover", "the split", maxSilence, left, right)
+	c.change()
 	time.Sleep(partitionTime + scenario.Between(c.w.Rand, 0, outageTime))
 	heal()
 	c.await("slow-merge", "the network has recovered", maxMergeTime, c.members)
@@ -143,7 +213,8 @@ func (c *cluster) starve(victims []*member, pause time.Duration) {
 	for _, m := range victims {
 		go c.throttle(m, pause)
 	}
-	time.Sleep(starvationTime)
+	c.change()
+	time.Sleep(time.Until(c.starvedUntil))
 	c.await("slow-merge", "the starvation has ended", maxMergeTime, c.members)
 }
 
@@ -159,6 +230,9 @@ func (c *cluster) throttle(m *member, pause time.Duration) {
 
 // seedHosts returns the hosts that every member's configuration names.
 func (c *cluster) seedHosts() (hosts []*world.Host) {
+	if c.founder != nil {
+		return []*world.Host{c.founder.host}
+	}
 	for _, m := range c.members {
 		hosts = append(hosts, m.host)
 	}
