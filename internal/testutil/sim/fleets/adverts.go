@@ -32,6 +32,20 @@ func (c *cluster) changeAndAwait() {
 	c.await("stale-advert", "the change", maxAdvertTime, c.members)
 }
 
+// checkAdvertArrives requires that all members soon know of the change, even those whose links are not back yet.
+func (c *cluster) checkAdvertArrives() {
+	if c.changed == nil {
+		return
+	}
+	time.Sleep(maxAdvertTime)
+	for _, m := range c.members {
+		if state := c.targetStates(m)[targetOf(c.changed)]; state != c.stateOf(c.changed) {
+			c.w.Failf("stale-advert", "%v after TCP has recovered, %s still has the state %q for %s", maxAdvertTime, m.name, state, c.changed.name)
+			return
+		}
+	}
+}
+
 func (c *cluster) undoChange() {
 	m := c.changed
 	c.changed = nil

@@ -105,14 +105,7 @@ func (c *cluster) await(symptom, since string, limit time.Duration, groups ...[]
 
 // checkView returns an error unless m's balancer has the true state of each target of the group, and no other active target.
 func (c *cluster) checkView(m *member, group []*member) error {
-	var balancers api.List[api.BalancerURI]
-	c.get(m, "balancer?member=self", &balancers)
-	states := make(map[string]string)
-	for _, b := range balancers.Items {
-		for _, t := range b.Targets {
-			states[t.URI] = t.State
-		}
-	}
+	states := c.targetStates(m)
 	for _, other := range group {
 		if got, want := states[targetOf(other)], c.stateOf(other); got != want {
 			return fmt.Errorf("%s has the state %q for %s instead of %q", m.name, got, other.name, want)
@@ -125,6 +118,19 @@ func (c *cluster) checkView(m *member, group []*member) error {
 		}
 	}
 	return nil
+}
+
+// targetStates returns the states of the targets of m's balancer, by their URIs.
+func (c *cluster) targetStates(m *member) map[string]string {
+	var balancers api.List[api.BalancerURI]
+	c.get(m, "balancer?member=self", &balancers)
+	states := make(map[string]string)
+	for _, b := range balancers.Items {
+		for _, t := range b.Targets {
+			states[t.URI] = t.State
+		}
+	}
+	return states
 }
 
 // deaths returns the events in which any member has taken another for dead, apart from the founder.

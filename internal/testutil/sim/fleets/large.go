@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/sim/kernel"
@@ -32,6 +33,7 @@ var LargeFamily = scenario.Family{
 			"long-unplug", // for long enough that gossip forgets the member
 			"tcp-loss",    // one member's TCP packets to and from the others are lost for a moment, while gossip goes on
 			"tcp-reset",   // the same, but a firewall answers them with resets
+			"blip",        // the firewall rejects gossip too, but too briefly for a death
 		}},
 		{Name: "change", Values: []string{ // of the last member's advert during the event; it is undone afterwards
 			"none",
@@ -51,7 +53,7 @@ var LargeFamily = scenario.Family{
 	},
 	Exclusions: []scenario.Exclusion{
 		{When: "event=slow-launch start=in-turn", Reason: "it is the crowd that starves a machine"},
-		{When: "members=20,50 event=partition,long-unplug,tcp-loss,tcp-reset", Reason: tooSlow},
+		{When: "members=20,50 event=partition,long-unplug,tcp-loss,tcp-reset,blip", Reason: tooSlow},
 		{When: "members=20,50 change!=none", Reason: tooSlow},
 		{When: "members=50 event=none,unplug,half-crash", Reason: tooSlow},
 		{When: "members=50 start=in-turn", Reason: tooSlow},
@@ -69,7 +71,7 @@ const (
 	maxCrashTime  = 500 * time.Millisecond // "within milliseconds"
 	maxSilence    = 2 * time.Second        // "after 1.25 s"
 	maxMergeTime  = 5 * time.Second        // "about 4 s"
-	maxAdvertTime = time.Second            // on a healthy network
+	maxAdvertTime = time.Second            // once TCP works; a failed send is repeated within 0.75 s
 )
 
 // The longest pauses of a starved member. It owes a heartbeat every 0.5 s, and 1.25 s without one cannot be told from a death.
@@ -108,7 +110,7 @@ func (c *cluster) play() {
 		c.unplug(c.members[0], c.members[1:], partitionTime)
 	case "tcp-loss":
 		c.breakLinks(kernel.Verdict{Drop: true})
-	case "tcp-reset":
+	case "tcp-reset", "blip":
 		c.breakLinks(kernel.Verdict{Reject: true})
 	case "partition":
 		c.partition(c.members[:half], c.members[half:])
@@ -155,22 +157,35 @@ func (c *cluster) launch() bool {
 	return c.await("slow-failover", "the seed has ended", maxCrashTime, c.members)
 }
 
-// breakLinks applies a verdict to the TCP packets of a random member for a short time.
+// breakLinks applies a verdict to one member's cluster traffic for a short time. That is the member that changes, if any does.
 func (c *cluster) breakLinks(verdict kernel.Verdict) {
 	victim := c.members[c.w.Rand.IntN(len(c.members))]
+	if !c.Is("change", "none") {
+		victim = c.members[len(c.members)-1]
+	}
+	longest := maxBreakTime
+	if c.Is("event", "blip") {
+		longest = maxPause
+	}
 	c.w.Notef("the links of %s break", victim.name)
 	heal := c.w.Filter(func(p kernel.Packet) kernel.Verdict {
 		isOfVictim := p.From.Addr() == victim.host.Addr || p.To.Addr() == victim.host.Addr
 		isOfCluster := p.From.Port() == clusterPort || p.To.Port() == clusterPort
-		if isOfVictim && isOfCluster && !p.UDP {
+		isSpared := p.UDP && !c.Is("event", "blip")
+		if isOfVictim && isOfCluster && !isSpared {
 			return verdict
 		}
 		return kernel.Verdict{}
 	})
 	c.change()
-	time.Sleep(scenario.Between(c.w.Rand, 0, maxBreakTime))
+	time.Sleep(scenario.Between(c.w.Rand, longest/2, longest))
 	heal()
+	var checking sync.WaitGroup
+	if verdict.Reject { // After a loss, the advert also waits for TCP's next retransmission.
+		checking.Go(c.checkAdvertArrives)
+	}
 	c.await("slow-relink", "TCP has recovered", maxMergeTime, c.members)
+	checking.Wait()
 }
 
 func (c *cluster) crash(victims, survivors []*member) {
