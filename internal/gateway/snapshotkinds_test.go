@@ -514,8 +514,8 @@ func (g *generator) all() {
 	l.Uptime = *random[time.Duration](g.sample)
 	feed := g.feedLoop("tcp")
 	l.ServiceRows = []snapshot.ServiceState{
-		{"tcp", g.proxyLoop()}, {"feed", feed}, {"udp feed", g.feedLoop("udp")},
-		{"at " + g.meeting, g.tunnels(true)}, {"to " + g.backEndAt("ws"), g.tunnels(false)},
+		{Name: "tcp", What: g.proxyLoop()}, {Name: "feed", What: feed}, {Name: "udp feed", What: g.feedLoop("udp")},
+		{Name: "at " + g.meeting, What: g.tunnels(true)}, {Name: "to " + g.backEndAt("ws"), What: g.tunnels(false)},
 	}
 	g.conversation("echo", session.WebSockets, g.echoWebSocket(nil))
 	g.conversation("echo", session.WebSockets, g.echoWebSocket(g.inner()))
