@@ -56,6 +56,7 @@ var exceptions = []exception{
 	{delivery, "Behind another proxy over TCP, that is the proxy's host", []string{falseSuccess, masked}, (*end).isAnsweredByProxyHost},
 	{delivery, "A backend's later replies are read and discarded", []string{lost}, (*end).lacksOnlyLateBytes},
 	{delivery, "The answer waits up to 2 s for its backlog", []string{lost}, (*end).hasClosedOnBacklog},
+	{limits, "Lingering close", []string{lost}, (*end).hasOutlastedLinger},
 	{delivery, "The 1000 of a kick confirms nothing", []string{falseSuccess}, (*end).isToldOfKick},
 	{delivery, "nor does the 1000 for a removed client without close codes", []string{falseSuccess, masked}, (*end).hasCrossedRemoval},
 	{delivery, "They are answered at once", []string{lost, masked}, (*end).hasStoppedReading},

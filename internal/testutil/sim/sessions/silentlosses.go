@@ -59,6 +59,14 @@ func (e *end) lacksMessagesBehindPromptAnswer() bool {
 	return e.hasNothingToConfirm() && e.hasAllSentBefore(e.closedAt)
 }
 
+// hasOutlastedLinger reports whether our library had closed, and was still reading from its own socket when the lingering
+// close was over. Its next write then fails, and ends the session. The gateway cannot know how far it has read.
+func (e *end) hasOutlastedLinger() bool {
+	const lingerTime = 30 * time.Second
+	isCrawlingCloser := e.carrier == "resumable" && e.closedAt != 0 && e.script.pace.bytesPerSecond == crawlRate
+	return isCrawlingCloser && e.toldAt-e.closedAt >= lingerTime && e.missing() <= peerBufferBytes
+}
+
 // lacksOnlyLateBytes reports whether e lacks only what a TCP end has sent after e's close. The gateway cannot know
 // whether that end will reply, or will ever close.
 func (e *end) lacksOnlyLateBytes() bool {
