@@ -57,8 +57,12 @@ func (s *stream) send(typ frameType, payload []byte) {
 	}
 }
 
-// linkLost ends a stream whose link has closed. If all of the peer's data has arrived, a slow client may still read it.
+// linkLost ends a stream whose link has closed. A slow client may still read the data that has arrived, which ends in a
+// reset unless the peer had finished.
 func (s *stream) linkLost() {
+	if s.conn.Unread() > 0 {
+		s.conn.ReceiveReset()
+	}
 	if s.conn.HoldsEnd() {
 		s.peerClosed, s.link.orphans[s] = true, struct{}{}
 		s.conn.Writable()

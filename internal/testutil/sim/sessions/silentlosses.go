@@ -60,10 +60,10 @@ func (e *end) lacksMessagesBehindPromptAnswer() bool {
 }
 
 // hasOutlastedLinger reports whether our library had closed, and was still reading from its own socket when the lingering
-// close was over. Its next write then fails, and ends the session. The gateway cannot know how far it has read.
+// close was over. It reports no failure, since it has sent nothing. The gateway cannot know how far it has read.
 func (e *end) hasOutlastedLinger() bool {
 	const lingerTime = 30 * time.Second
-	isCrawlingCloser := e.carrier == "resumable" && e.closedAt != 0 && e.script.pace.bytesPerSecond == crawlRate
+	isCrawlingCloser := e.carrier == "resumable" && e.hasNothingToConfirm() && e.script.pace.bytesPerSecond == crawlRate
 	return isCrawlingCloser && e.toldAt-e.closedAt >= lingerTime && e.missing() <= peerBufferBytes
 }
 

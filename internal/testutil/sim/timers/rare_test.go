@@ -59,6 +59,8 @@ func TestRareScenarios(t *testing.T) {
 			"begins=at-once frames=fragments compression=gateway payload=random heartbeats=on",
 		"a tunnel passes a reset on as a failure": "sessions 36002356 backend=tcp tls=on path=tunnel option=local-pings up=steady down=many " +
 			"replies=on backend-pace=slow closes=later other=fails failure=resets begins=slow-handshake frames=slow-frame compression=gateway payload=random",
+		"a tunnel that closes still delivers what has crossed it": "sessions 848309845 client=request backend=http tls=on path=tunnel " +
+			"option=small-buffers event=stop up=steady client-pace=pauses backend-pace=busy attempt=retry begins=lost-syn response=ends-early",
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, s, err := scenario.Parse([]scenario.Family{sessions.Family, backends.Family, fleets.Family}, text)
