@@ -63,8 +63,9 @@ func TestForwardingHeadersAreLists(t *testing.T) {
 					lines := with(upgradeHeaders, "Origin: "+c.want) // a page of the site itself
 					for _, line := range c.lines {
 						written := linesOf(line)
-						isSingleLine := strings.HasPrefix(line, "X-Forwarded-Proto") || strings.HasPrefix(line, "X-Forwarded-Host")
-						if isSingleLine && len(written) > 1 {
+						isHost := strings.HasPrefix(line, "X-Forwarded-Host") // which is no list
+						isSplitScheme := strings.HasPrefix(line, "X-Forwarded-Proto") && len(written) > 1
+						if isHost || isSplitScheme {
 							written = []string{line}
 						}
 						lines = append(lines, written...)
