@@ -58,6 +58,7 @@ var exceptions = []exception{
 	{delivery, "The answer waits up to 2 s for its backlog", []string{lost}, (*end).hasClosedOnBacklog},
 	{limits, "Lingering close", []string{lost}, (*end).hasOutlastedLinger},
 	{delivery, "The 1000 of a kick confirms nothing", []string{falseSuccess}, (*end).isToldOfKick},
+	{delivery, "The 1000 of a kick confirms nothing", []string{falseSuccess}, (*end).hasCrossedKickAnswer},
 	{delivery, "nor does the 1000 for a removed client without close codes", []string{falseSuccess, masked}, (*end).hasCrossedRemoval},
 	{delivery, "They are answered at once", []string{lost, masked}, (*end).hasStoppedReading},
 	{delivery, "They are answered at once", []string{cut}, (*end).isAnsweredBehindDownload},
@@ -204,7 +205,7 @@ func (e *end) isRevokedBehindLastMessages() bool {
 
 // isRevokedInBothFrames reports whether a bridge had to end the upload inside a frame, so that its server never finished its own.
 func (e *end) isRevokedInBothFrames() bool {
-	return e.isClient() && e.wasRevoked() && e.Is("path", "relay", "http.proxy") && e.missing() > 0 && e.other.missing() > 0
+	return e.isClient() && e.wasRevoked() && e.Is("path", "relay", "http.proxy") && e.isInMessage() && e.other.isInMessage()
 }
 
 // hasSlowRevokedClient reports whether a gateway has given up on the answer of a removed client that is still reading.

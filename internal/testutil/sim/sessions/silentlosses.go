@@ -105,6 +105,16 @@ func (e *end) isBackendOfFailedWebSocket() bool {
 	return e.other.carrier != "websocket" || e.closedAt != 0 || !e.isInMessage()
 }
 
+// hasCrossedKickAnswer reports whether a backend's close has crossed the 1000 with which its client answered a kick at the
+// outer gateway. The inner one cannot tell that from an answer to the backend, unless it has the kick's reason. The outer
+// gateway adds that only if it has discarded messages, and the client has given no reason of its own.
+func (e *end) hasCrossedKickAnswer() bool {
+	client := e.other
+	isBehindKick := !e.isClient() && e.Is("path", "tiers", "tunnel") && e.Is("target", front) && client.isToldOfKick()
+	lacksReason := !e.Is("reason", "none") || client.handled >= e.sentBefore(client.toldAt)
+	return isBehindKick && lacksReason && e.closedAt >= e.subject.eventAt
+}
+
 // isAnsweredByHost reports whether the host of an end without close codes had acknowledged all that it has not handled.
 // The gateway cannot know that the application then fails, or is cut off.
 func (e *end) isAnsweredByHost() bool {
