@@ -2,7 +2,6 @@ package engine
 
 import (
 	"errors"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,7 +15,7 @@ const unsentPart = 8
 func boundKernel(fd int, o *Options) error {
 	var receiveErr, unsentErr error
 	if o.receive > 0 {
-		receiveErr = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, o.receive/2)
+		receiveErr = setOption(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, o.receive/2)
 	}
 	if o.KernelBuffer > 0 {
 		unsentErr = limitUnsent(fd, o.KernelBuffer/unsentPart)
@@ -35,15 +34,8 @@ func sendInBulk(fd, n int, o *Options, send func()) {
 	}
 }
 
-// limitUnsent makes a raw system call, which leaves the runtime's monitor thread asleep.
 func limitUnsent(fd, bytes int) error {
-	limit := int32(max(bytes, 1))
-	_, _, errno := unix.RawSyscall6(unix.SYS_SETSOCKOPT, uintptr(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT,
-		uintptr(unsafe.Pointer(&limit)), unsafe.Sizeof(limit), 0)
-	if errno != 0 {
-		return errno
-	}
-	return nil
+	return setOption(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, max(bytes, 1))
 }
 
 // grantedReceive returns how large a receive buffer the kernel grants of n bytes

@@ -118,7 +118,7 @@ func (s *Sources) Connect(fd int, to netip.AddrPort) error {
 		if err := BindSource(fd, from); err != nil {
 			return err
 		}
-		err := unix.Connect(fd, socketAddress(to))
+		err := sysConnect(fd, to)
 		if errors.Is(err, syscall.EINPROGRESS) || errors.Is(err, syscall.EINTR) {
 			return nil
 		}

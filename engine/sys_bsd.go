@@ -53,6 +53,8 @@ func sysAccept(fd int) (int, netip.AddrPort, syscall.Errno) {
 	return n, addrPort(peer), errnoOf(err)
 }
 
+func sysConnect(fd int, to netip.AddrPort) error { return unix.Connect(fd, socketAddress(to)) }
+
 func sysClose(fd int) { _ = unix.Close(fd) }
 
 // sysShutdown sends our FIN.

@@ -56,6 +56,28 @@ func sysAccept(fd int) (conn int, peer netip.AddrPort, errno syscall.Errno) {
 	return int(n), peer, 0
 }
 
+// sysConnect starts to connect a non-blocking socket.
+func sysConnect(fd int, to netip.AddrPort) error {
+	ip := to.Addr().Unmap()
+	if ip.Zone() != "" { // The interface has to be looked up.
+		return unix.Connect(fd, socketAddress(to))
+	}
+	var six unix.RawSockaddrInet6
+	size := unix.SizeofSockaddrInet6
+	if ip.Is4() {
+		four := (*unix.RawSockaddrInet4)(unsafe.Pointer(&six))
+		four.Family, four.Addr = unix.AF_INET, ip.As4()
+		size = unix.SizeofSockaddrInet4
+	} else {
+		six.Family, six.Addr = unix.AF_INET6, ip.As16()
+	}
+	binary.BigEndian.PutUint16((*[2]byte)(unsafe.Pointer(&six.Port))[:], to.Port())
+	if _, _, e := syscall.RawSyscall(unix.SYS_CONNECT, uintptr(fd), uintptr(unsafe.Pointer(&six)), uintptr(size)); e != 0 {
+		return e
+	}
+	return nil
+}
+
 // sysPeer is the address of the peer. [unix.Getpeername] asks the kernel twice and
 // allocates, which counts when an operator wants to see all clients.
 func sysPeer(fd int) netip.AddrPort {
