@@ -33,7 +33,7 @@ const (
 	flagBlocked                      // bytes are queued until the socket is writable
 	flagOver                         // the queue has been above HighWater, Drained is owed
 	flagPaused                       // Pause was called
-	flagReread                       // Resume was called: what came since Pause may have been reported
+	flagReread                       // an event was not acted on, so the poller has to report the socket again
 	flagReadLater                    // a turn to read in is posted
 	flagEOF                          // the peer's FIN was read
 	flagConnecting                   // dialled, not yet connected
@@ -163,7 +163,6 @@ func (c *Conn) Resume() {
 	}
 	c.flags &^= flagPaused
 	c.touch()
-	c.flags |= flagReread
 }
 
 // SetTimeout makes Timeout fire once after d, replacing an earlier setting; d <= 0

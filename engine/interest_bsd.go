@@ -30,10 +30,11 @@ func (l *Loop) setInterest(c *Conn, want flags) error {
 			err = p.ModRead(pa, edgeTriggered)
 		}
 	}
-	if c.flags&flagReread != 0 {
+	if c.flags&flagReread != 0 && want&flagReadOn != 0 {
+		c.flags &^= flagReread
 		l.readLater(c)
 	}
-	c.flags = c.flags&^(flagReadOn|flagWriteOn|flagReread) | have&flagReadOn | want&flagWriteOn
+	c.flags = c.flags&^(flagReadOn|flagWriteOn) | have&flagReadOn | want&flagWriteOn
 	return err
 }
 

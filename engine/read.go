@@ -74,6 +74,10 @@ func (l *Loop) readDeferred(c *Conn) {
 func (l *Loop) readOnce(c *Conn) int { return l.readUpTo(c, len(l.buf)) }
 
 func (l *Loop) readUpTo(c *Conn, size int) int {
+	if c.flags&flagNoRead == flagPaused {
+		c.flags |= flagReread
+		c.touch()
+	}
 	if c.flags&flagNoRead != 0 {
 		return 0
 	}

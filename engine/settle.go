@@ -89,7 +89,7 @@ func (c *Conn) settle(l *Loop) {
 		return
 	}
 	want := flags(0)
-	if c.flags&flagNoRead == 0 {
+	if c.flags&flagNoRead == 0 || c.isPausedWithoutInput() {
 		want |= flagReadOn
 	}
 	if c.flags&(flagBlocked|flagConnecting) != 0 {
@@ -98,6 +98,12 @@ func (c *Conn) settle(l *Loop) {
 	if err := l.setInterest(c, want); err != nil {
 		c.fail(err)
 	}
+}
+
+// isPausedWithoutInput reports whether c is paused, and the poller has reported no input since. Many pauses end before any
+// arrives, such as that of a new client whose backend is being dialed. Leaving them registered saves two system calls.
+func (c *Conn) isPausedWithoutInput() bool {
+	return c.flags&(flagNoRead|flagReadOn|flagReread) == flagPaused|flagReadOn
 }
 
 // recovered is deferred around everything that calls handlers or tasks.
