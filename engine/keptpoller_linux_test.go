@@ -23,8 +23,12 @@ func TestLoopContinuesKeptPoller(t *testing.T) {
 	var conns []*Kept
 	thaw, _ := from.Freeze(func(l *Loop) {
 		l.each(func(c *Conn) {
-			if c.RemoteAddr().String() == clients[2].LocalAddr().String() {
+			switch c.RemoteAddr().String() {
+			case clients[0].LocalAddr().String():
 				c.Pause()
+			case clients[2].LocalAddr().String():
+				c.Pause()
+				l.read(c, false) // as after an event, which takes it out of the poller
 			}
 		})
 		l.CatchUp()
