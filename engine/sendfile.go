@@ -84,7 +84,7 @@ func (c *Conn) sendFile(l *Loop, file int, offset int64, n int) (sent int, errno
 // may punish vmsplice too.
 func (c *Conn) mapIntoPipe(l *Loop, file int, offset int64, n int) (filled int) {
 	if content := memfile.Content(file); l.batch.ring != nil && minSplice <= n && n <= c.spliceLimit(l) && offset+int64(n) <= int64(len(content)) {
-		if room, _ := sysSendRoom(int(c.fd)); n <= room.bytes && l.splicePipe.open(l) {
+		if sysHasSendRoom(int(c.fd), n) && l.splicePipe.open(l) {
 			return sysVmsplice(l.splicePipe.w, content[offset:][:n])
 		}
 	}

@@ -13,3 +13,5 @@ func sysVmsplice(int, []byte) int                           { return 0 }
 func sysSplice(int, int, int) (int, syscall.Errno)          { return 0, syscall.ENOSYS }
 func sysSplicePipe(int) (r, w int, ok bool)                 { return 0, 0, false }
 func sysSendRoom(int) (sendRoom, syscall.Errno)             { return sendRoom{}, syscall.ENOSYS }
+
+func sysHasSendRoom(int, int) bool { return false }

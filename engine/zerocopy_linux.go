@@ -82,12 +82,29 @@ func sysSendRoom(fd int) (sendRoom, syscall.Errno) {
 	if errno != 0 || poll.Revents&unix.POLLOUT == 0 {
 		return sendRoom{}, errno
 	}
+	size, used, errno := sysSendBuffer(fd)
+	return sendRoom{writable: true, bytes: size - used, sawFIN: poll.Revents&unix.POLLRDHUP != 0}, errno
+}
+
+// sysHasSendRoom reports whether a socket would take n bytes now. One that holds no more than the head of a response is
+// writable, and need not be polled.
+func sysHasSendRoom(fd, n int) bool {
+	const headBytes = 4 << 10 // with the kernel's overhead
+	if size, used, _ := sysSendBuffer(fd); used <= headBytes {
+		return n <= size-used
+	}
+	room, _ := sysSendRoom(fd)
+	return n <= room.bytes
+}
+
+// sysSendBuffer returns the size of a socket's send buffer, and how much of it is in use. Both are 0 after an error.
+func sysSendBuffer(fd int) (size, used int, errno syscall.Errno) {
 	var info [unix.SK_MEMINFO_VARS]uint32
-	size := uint32(unsafe.Sizeof(info))
+	length := uint32(unsafe.Sizeof(info))
 	_, _, errno = syscall.RawSyscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.SOL_SOCKET, unix.SO_MEMINFO,
-		uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
-	used := max(info[unix.SK_MEMINFO_WMEM_QUEUED], info[unix.SK_MEMINFO_WMEM_ALLOC]) // of a TCP socket, and of a Unix socket
-	return sendRoom{writable: true, bytes: int(info[unix.SK_MEMINFO_SNDBUF]) - int(used), sawFIN: poll.Revents&unix.POLLRDHUP != 0}, errno
+		uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&length)), 0)
+	queued := max(info[unix.SK_MEMINFO_WMEM_QUEUED], info[unix.SK_MEMINFO_WMEM_ALLOC]) // of a TCP socket, and of a Unix socket
+	return int(info[unix.SK_MEMINFO_SNDBUF]), int(queued), errno
 }
 
 // result converts what a raw system call returns.
