@@ -118,6 +118,13 @@ func (l *Loop) finishConnect(c *Conn) {
 	}
 }
 
+// hasJustConnected reports whether c was dialed in this turn, and is connected already. That is usual for a server on this
+// host, and for a nearby one in a turn that dials many. Such a conn need not wait for the poller.
+func (c *Conn) hasJustConnected() bool {
+	isNewDial := c.flags&(flagConnecting|flagWriteOn) == flagConnecting
+	return isNewDial && c.fd >= 0 && sysPeer(int(c.fd)).IsValid()
+}
+
 // established tells the handler of a dialled conn, and sends what has waited.
 func (l *Loop) established(c *Conn) {
 	d := l.dials[c]
@@ -132,9 +139,22 @@ func (l *Loop) established(c *Conn) {
 		l.current = nil
 	}
 	if c.flags&flagDead == 0 && c.out != nil {
-		c.flush(l)
+		c.sendFirstBytes(l)
 	}
 	if d != nil && d.pacing.IsPaced() { // frees its place as early as possible, now that its first bytes have left
 		d.checkAfter(0)
 	}
+}
+
+// sendFirstBytes sends what was written while c was connecting. In a busy loop, a short request joins the batch.
+func (c *Conn) sendFirstBytes(l *Loop) {
+	o := c.out
+	isShort := len(o.chunks) == 1 && o.lent == 0 && o.n <= maxBatchedCopy
+	if !isShort || c.flags&flagBlocked == 0 || !l.batch.wants(c) {
+		c.flush(l)
+		return
+	}
+	c.flags &^= flagBlocked
+	l.engine.pending.Add(-int64(o.n))
+	l.addToBatch(c)
 }

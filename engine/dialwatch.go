@@ -37,9 +37,10 @@ type dialWatch struct {
 	timeout time.Duration // from began; 0 for none
 	pacing  pacing.Watch
 
-	round     int // of the latest timer for the pacing; earlier ones are void
-	isTiming  bool
-	isDropped bool
+	firstCheck *Timer // nil for a paced dial
+	round      int    // of the latest timer for the pacing; earlier ones are void
+	isTiming   bool
+	isDropped  bool
 }
 
 // watchDial begins to follow c, whose connect has returned err.
@@ -70,7 +71,19 @@ func (l *Loop) watchDial(c *Conn, addr netip.AddrPort, o *DialOptions, err error
 		d.checkAfter(d.pacing.FirstCheckDelay())
 	default:
 		l.dials[c] = d
-		l.After(d.pacing.FirstCheckDelay(), d.check) // most dials need no other timer
+		d.firstCheck = l.After(d.pacing.FirstCheckDelay(), d.check) // most dials need no other timer
+	}
+}
+
+// checkAnswered brings the first check of c forward, because the server has responded. The socket and the watch are still
+// in the processor's cache then, and the garbage collector never has to mark the watch.
+func (l *Loop) checkAnswered(c *Conn) {
+	d := l.dials[c]
+	if d == nil || d.firstCheck == nil {
+		return
+	}
+	if wasPending := d.firstCheck.Stop(); wasPending {
+		d.check()
 	}
 }
 

@@ -220,6 +220,7 @@ func (l *Loop) dispatch(fd int, ev netpoll.IOEvent, fl netpoll.IOFlags) {
 		if failed || hasEnded(ev, fl) {
 			l.readEnded(c)
 		} else {
+			l.checkAnswered(c)
 			l.read(c, false)
 		}
 	}

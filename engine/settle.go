@@ -49,6 +49,10 @@ func (l *Loop) settleSome() {
 
 // settle does what is due for c at the end of a turn.
 func (c *Conn) settle(l *Loop) {
+	if c.hasJustConnected() {
+		l.established(c) // which has c settled again
+		return
+	}
 	if c.flags&flagDead != 0 {
 		l.deliverClosed(c)
 		return
