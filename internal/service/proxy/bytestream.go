@@ -132,6 +132,8 @@ func (s *byteStream) hasBacklog() bool {
 		return true
 	case !s.hasBackend():
 		return false
+	case s.passesHalfClose() && session.WasSentNothing(p.far): // A mere FIN needs no acknowledgement.
+		return false
 	case p.hasClientClosed() && !p.passesFINs(p.far):
 		return true
 	}
@@ -140,7 +142,7 @@ func (s *byteStream) hasBacklog() bool {
 
 func (s *byteStream) hasBackend() bool { return s.p.far != nil && s.p.isConnected() }
 
-// Cut closes both the client and the backend connection. It resets them during a bulk transfer, so that truncated data
+// Cut closes both the client and the backend connection. It resets them unless the stream is idle, so that truncated data
 // does not look complete. It reports false if the client is already closed.
 func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 	if !s.isOpen() {
