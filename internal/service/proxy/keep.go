@@ -216,7 +216,7 @@ func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 		return false
 	}
 	p.state = stateConnected
-	if far := websocket.Of(p.far); far != nil && far.AwaitsAnswer() {
+	if far := websocket.Of(p.far); far != nil && far.HasForwardedClose() {
 		p.teardown().down = direction{ending, closeFrame{code: p.closeCode(far.PeerCode())}}
 	}
 	p.lease.RestoreRoute(k.BackEnd, p.far.RemoteAddr(), k.RelayedTo)

@@ -72,6 +72,9 @@ func (s *Conn) AwaitsAnswer() bool {
 	return s.State == session.StateOpen && s.hasBegunClosing() && s.extra.closing.Peer.Code != 0
 }
 
+// HasForwardedClose is like AwaitsAnswer, but false if our answer only waits for the end of an outgoing frame.
+func (s *Conn) HasForwardedClose() bool { return s.AwaitsAnswer() && s.closing().Own.Code == 0 }
+
 // PeerCode returns the code of the Close frame that awaits its answer.
 func (s *Conn) PeerCode() wsproto.Code { return s.closing().Peer.Code }
 
@@ -167,7 +170,7 @@ func (s *Conn) Confirm(string) {
 // cutIfOrphaned disconnects a peer whose Close frame was forwarded by a proxy service that has since been replaced by
 // another type of service. No answer would ever come.
 func (s *Conn) cutIfOrphaned() {
-	if s.forwarder() == nil && s.AwaitsAnswer() && s.closing().Own.Code == 0 {
+	if s.forwarder() == nil && s.HasForwardedClose() {
 		s.MarkIncomplete()
 		s.Close(wsproto.CodeAbnormal, "")
 	}

@@ -19,6 +19,8 @@ func TestRareSessions(t *testing.T) {
 		"nor does a shutdown of the inner gateway of that hop": "sessions 825110153 client=tcp backend=tcp path=hop " +
 			"option=local-pings event=stop down=few replies=on backend-pace=pauses other=mute attempt=retry begins=at-once " +
 			"target=back",
+		"an upgrade keeps a handover that waits for the end of a frame": "sessions 943991376 tls=on path=handover event=upgrade " +
+			"up=large replies=on client-pace=pauses closer=backend other=mute begins=lost-syn frames=slow-frame heartbeats=on",
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, s, err := scenario.Parse([]scenario.Family{sessions.Family}, text)
