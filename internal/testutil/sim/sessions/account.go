@@ -50,6 +50,10 @@ type account struct {
 	pongs     int
 	wasHeldUp bool // a write had to wait before it failed, so a part of that message was under way
 
+	blockedUntil         time.Duration // the end of the latest write that had to wait; the horizon during a write
+	isHandoverUnanswered bool          // its connection ended without an answer to the Close frame of its restart
+
+	beganAt   time.Duration // when it had its first connection, and began its script
 	closedAt  time.Duration // if it closed before it was told of an end
 	faultAt   time.Duration
 	leftAt    time.Duration // when it closed its socket without waiting for an answer
@@ -81,6 +85,14 @@ func (a *account) sentBefore(t time.Duration) (total int) {
 		}
 	}
 	return total
+}
+
+// endedAt returns when the end was told its verdict, or the horizon if it never was.
+func (a *account) endedAt() time.Duration {
+	if a.verdict == untold {
+		return horizon
+	}
+	return a.toldAt
 }
 
 func (a *account) String() string {

@@ -120,7 +120,7 @@ func (e *end) checkGoingAway(o *scenario.Outcome) {
 	if e.Is("backend", "tcp") && e.Is("target", back) {
 		hasCodesAllTheWay = e.Is("path", "relay") && e.isClient()
 	}
-	if !hasCodesAllTheWay || !e.isAttentive() || e.hasEndedBy(e.toldAt) || e.other.hasEndedBy(e.toldAt) {
+	if !hasCodesAllTheWay || !e.isAttentive() || e.hasEndedBy(e.endedAt()) || e.other.hasEndedBy(e.endedAt()) {
 		return
 	}
 	if !e.isClient() && !e.other.answersAtOnce() { // the backend gets the client's answer

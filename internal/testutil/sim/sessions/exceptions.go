@@ -36,14 +36,17 @@ var exceptions = []exception{
 	{delivery, "A TCP backend has 15 s from its last message to close", []string{lost, cut}, (*end).hasOutlastedStop},
 	{delivery, "An end that has sent no message has nothing to confirm", []string{masked, wrongCode}, (*end).hasNothingToConfirm},
 	{delivery, "What that end sends later is discarded", []string{lost}, (*end).lacksMessagesBehindPromptAnswer},
+	{delivery, "What that end sends later is discarded", []string{lost}, (*end).lacksUploadBehindInnerDrain},
 	{delivery, "What that end sends later is discarded", []string{cut}, (*end).isDiscardedByPromptAnswer},
 	{delivery, "Any other closing end sees 1006 if the other is lost or [times out]", []string{lost, cut}, (*end).hasTimedOut},
+	{delivery, "Any other closing end sees 1006 if the other is lost or [times out]", []string{lost}, (*end).hasHandedOverLostClient},
 	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{lost}, (*end).isOvertakenByDrain},
 	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{masked}, (*end).isToldOfDrain},
-	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{wrongCode}, (*end).wasDrained},
+	{delivery, "Later messages of the backend are discarded, and both ends get 1001", []string{wrongCode}, (*end).hasCodeOfDrain},
 	{delivery, "a TCP backend can get a reset instead", []string{cut}, (*end).isResetInDrain},
 	{delivery, "At the deadline, what is left is cut", []string{lost, cut}, (*end).isCutAtDeadline},
-	{delivery, "Nothing more passes in either direction", []string{lost, masked, wrongCode}, (*end).wasRevoked},
+	{delivery, "Nothing more passes in either direction", []string{lost}, (*end).lacksMessagesBehindRemoval},
+	{delivery, "Nothing more passes in either direction", []string{masked, wrongCode}, (*end).hasCodeOfRemoval},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedInMessage},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedWhileClosing},
 	{delivery, "Nothing more passes in either direction", []string{cut}, (*end).isRevokedBehindLastMessages},
@@ -129,6 +132,13 @@ func (e *end) hasTimedOut() bool {
 	return hasFailed(e) || hasFailed(e.other)
 }
 
+// hasHandedOverLostClient reports whether a backend has restarted after a drain had given up on the answer of its client.
+// It has seen 1006, and has itself discarded the messages that its host had received.
+func (e *end) hasHandedOverLostClient() bool {
+	hasTimedOut := e.wasDrained() && !e.other.answersAtOnce() && e.restartAt-e.subject.eventAt >= closeTimeout-time.Second
+	return hasTimedOut && e.isHandoverUnanswered && !e.other.isConfirmed()
+}
+
 // isToldOfKick reports whether e's 1000 is the code of a kick, and so no answer to its own close.
 func (e *end) isToldOfKick() bool {
 	return e.Is("event", "kick") && e.verdict == normal && e.toldAt >= e.subject.eventAt
@@ -157,6 +167,40 @@ func (e *end) isToldOfDrain() bool {
 	return e.wasDrained() && (e.verdict == goingAway || !e.hasCodes() || !e.other.hasCodes())
 }
 
+// hasCodeOfDrain reports whether e was told 1001, or the code with which the other end has crossed or answered that.
+func (e *end) hasCodeOfDrain() bool {
+	return e.wasDrained() && e.toldAt >= e.subject.eventAt && (e.verdict == goingAway || e.hasCodeSentByOther())
+}
+
+// hasCodeSentByOther reports whether the verdict of e is a code that the other end has chosen.
+func (e *end) hasCodeSentByOther() bool {
+	if e.other.script.manner == "other-code" {
+		return e.verdict == otherCode
+	}
+	return e.other.closedAt != 0 && e.verdict == e.other.script.code
+}
+
+// hasCodeOfRemoval is hasCodeOfDrain for a kick or a revocation, which may also end in 1000 or without a code.
+func (e *end) hasCodeOfRemoval() bool {
+	isGatewayCode := slices.Contains([]verdict{normal, goingAway, orderly}, e.verdict)
+	return e.wasRevoked() && e.toldAt >= e.subject.eventAt && (isGatewayCode || e.hasCodeSentByOther())
+}
+
+// lacksMessagesBehindRemoval reports whether e lacks only what had not passed the gateway when the client was removed.
+func (e *end) lacksMessagesBehindRemoval() bool {
+	if !e.wasRevoked() {
+		return false
+	}
+	hasSlowReader := e.script.pace != pace{} || e.other.script.pace != pace{}
+	hasLateBackend := e.delaysBackend() || e.Is("path", "handover")
+	hasStall := e.Is("frames", "slow-frame", "slow-fragments") || e.Is("head", "slow")
+	isBusyReplying := e.script.replies && e.subject.eventAt < time.Duration(len(e.other.sends))*replyTime+transitTime
+	if hasSlowReader || hasLateBackend || hasStall || isBusyReplying {
+		return e.other.sentBefore(e.subject.eventAt)-e.handled <= gatewayBytes
+	}
+	return e.hasAllSentBefore(e.subject.eventAt)
+}
+
 // isResetInDrain reports whether a backend has learned by a failure that its later bytes were discarded.
 func (e *end) isResetInDrain() bool {
 	hasNoCode := e.carrier == "tcp" || e.other.isAnsweredBehindDownload()
@@ -172,8 +216,10 @@ func (e *end) isCutAtDeadline() bool {
 func (e *end) isAnsweredByFIN() bool {
 	isOwnClose := !e.isClient() && e.other.carrier == "tcp" // which may cross that of e, as two Close frames may
 	// The gateway sees no backlog when it passes the FIN on, if a slow library holds its upload back itself, or if a client goes on
-	// sending because it has yet to read the Close frame.
-	isUnaware := e.isPacedLibrary() || e.isClient() && e.script.pace.pause > 0
+	// sending because it has yet to read the Close frame. Nor does the outer gateway of a tunnel see the backlog of the inner one.
+	isHiddenByTunnel := e.Is("path", "tunnel") && e.script.pace != pace{}
+	mayHideBacklog := e.isPacedLibrary() || e.script.pace.pause > 0 || isHiddenByTunnel
+	isUnaware := e.isClient() && mayHideBacklog && e.other.missing() <= gatewayBytes
 	hasCrossed := e.other.carrier == "tcp" && isUnaware && e.verdict == normal && e.other.faultAt < e.closedAt
 	return e.other.script.manner == "half-closes" && (e.other.missing() <= 2*peerBufferBytes || isOwnClose || hasCrossed)
 }

@@ -67,6 +67,7 @@ func (p *peer) run(l link) {
 		return
 	}
 	time.Sleep(-p.stage.now())
+	p.beganAt = p.stage.now()
 	p.wire.bytesPerSecond = p.pace.bytesPerSecond
 	if p.restartsAfter >= 0 && !p.restart() {
 		return
@@ -134,7 +135,7 @@ func (p *peer) send() bool {
 	}
 	from, size := p.sent(), p.size(len(p.sends))
 	p.sends = append(p.sends, send{p.stage.now(), from + size})
-	err := p.link.write(p.stream[from : from+size])
+	err := p.write(p.stream[from : from+size])
 	if err != nil {
 		p.wasHeldUp = p.stage.now() > p.sends[len(p.sends)-1].at
 		p.sends, p.isEnding = p.sends[:len(p.sends)-1], true
@@ -145,6 +146,18 @@ func (p *peer) send() bool {
 		}
 	}
 	return err == nil
+}
+
+// write sends a message, and records whether that had to wait.
+func (p *peer) write(message []byte) error {
+	began, earlier := p.stage.now(), p.blockedUntil
+	p.blockedUntil = horizon
+	err := p.link.write(message)
+	p.blockedUntil = earlier
+	if now := p.stage.now(); now > began {
+		p.blockedUntil = now
+	}
+	return err
 }
 
 func (p *peer) ping() {

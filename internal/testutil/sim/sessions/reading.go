@@ -154,7 +154,8 @@ func (p *peer) restart() bool {
 	p.stage.Notef("restarts after %d messages", p.messages)
 	p.restartAt, p.wire.acceptsAt, p.wire.bytesPerSecond = p.stage.now(), time.Now().Add(restartTime), 0
 	_ = w.closeWithReason(restart, fmt.Sprintf("#%d", p.messages)) // after a failure, no further connection comes
-	p.discardInput()
+	p.isHandoverUnanswered = discardUntilEnd(p.link) == broken
+	p.link.finish()
 	p.link = p.reopen()
 	p.restartAt, p.wire.bytesPerSecond = 0, p.pace.bytesPerSecond
 	p.stage.noteActivity()

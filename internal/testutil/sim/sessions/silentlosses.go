@@ -39,6 +39,9 @@ func (e *end) hasStoppedReading() bool {
 // hasAllSentBefore reports whether e has every message that could have reached the gateway by t.
 func (e *end) hasAllSentBefore(t time.Duration) bool {
 	sender := e.other
+	if e.isHopPausedAt(t) {
+		t = e.subject.eventAt
+	}
 	isStalled := sender.script.dialect.stallsAt > 0 && len(sender.sends) > 0 && t < sender.sends[0].at+stallTime+transitTime
 	if isStalled {
 		return true
@@ -50,6 +53,19 @@ func (e *end) hasAllSentBefore(t time.Duration) bool {
 	return e.handled >= due
 }
 
+// isHopPausedAt reports whether one of two gateways was paused at t, and so kept its input from the other.
+func (c *comparison) isHopPausedAt(t time.Duration) bool {
+	d := deployment{plan: c.plan}
+	since := t - c.subject.eventAt
+	return c.Is("event", "pause") && len(d.hosts()) > 1 && since >= 0 && since < d.pauseTime()+transitTime
+}
+
+// readAheadBytes returns how much the library of the resumable client e may have received beyond what its application has
+// handled. That is a window, and all that came while a write was blocked, since the backend might wait for its reader.
+func (e *end) readAheadBytes() int {
+	return e.other.outboxBytes() + max(e.other.sentBefore(e.blockedUntil)-e.handled, 0)
+}
+
 // outboxBytes returns how much of e's messages fits into a window, which always takes one whole message.
 func (e *end) outboxBytes() int { return windowBytes + slices.Max(append([]int{0}, e.script.sizes...)) }
 
@@ -57,6 +73,15 @@ func (e *end) outboxBytes() int { return windowBytes + slices.Max(append([]int{0
 // The gateway cannot know whether a peer that does not answer will send more.
 func (e *end) lacksMessagesBehindPromptAnswer() bool {
 	return e.hasNothingToConfirm() && e.hasAllSentBefore(e.closedAt)
+}
+
+// lacksUploadBehindInnerDrain reports whether the end with nothing to confirm was a draining inner gateway, while a slow library
+// had yet to get its first message out. The outer gateway cannot know that a silent client is about to send.
+func (e *end) lacksUploadBehindInnerDrain() bool {
+	client := e.other
+	isInnerDrain := e.wasDrained() && e.Is("target", back) && e.Is("path", "tiers", "tunnel")
+	wasSilent := e.handled == 0 && client.handled == 0
+	return isInnerDrain && wasSilent && client.isPacedLibrary() && !client.isConfirmed() && e.missing() <= client.outboxBytes()
 }
 
 // hasOutlastedLinger reports whether our library had closed, and was still reading from its own socket when the lingering
@@ -140,8 +165,8 @@ func (e *end) isAnsweredByLibrary() bool {
 	if !client.isClient() || !e.Is("client", "emulated", "resumable") || e.closedAt == 0 || !client.hasFailedLater() {
 		return false
 	}
-	if client.carrier == "resumable" { // Its library reads one window ahead of the application.
-		return client.missing() <= e.outboxBytes()
+	if client.carrier == "resumable" {
+		return client.missing() <= client.readAheadBytes()
 	}
 	receivesInPause := client.script.pace.pause > 0
 	return client.missing() <= hostBytes || receivesInPause
@@ -155,7 +180,7 @@ func (e *end) hasAbsentClient() bool {
 		return false
 	}
 	wasAbsent := client.faultAt != 0 && (e.verdict == untold || client.faultAt <= e.toldAt)
-	return (wasAbsent || client.hasNoWayBack()) && client.missing() <= e.outboxBytes()+2*hostBytes
+	return (wasAbsent || client.hasNoWayBack()) && client.missing() <= client.readAheadBytes()+2*hostBytes
 }
 
 // lacksOutbox reports whether a resumable client was told of the end while its library still held messages, which the

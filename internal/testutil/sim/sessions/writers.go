@@ -27,8 +27,8 @@ func (c *comparison) checkWriters(o *scenario.Outcome) {
 			continue
 		}
 		symptom := "writes-discarded-" + e.script.name
-		direct := e.direct.toldAt - e.other.direct.leftAt
-		took := e.toldAt - e.other.leftAt
+		direct := e.direct.toldAt - max(e.other.direct.leftAt, e.direct.beganAt)
+		took := e.toldAt - max(e.other.leftAt, e.beganAt)
 		limit := direct + e.writeErrorDelay()
 		switch {
 		case e.verdict != untold && took <= limit:
