@@ -126,6 +126,9 @@ func (e *end) checkGoingAway(o *scenario.Outcome) {
 	if !e.isClient() && !e.other.answersAtOnce() { // the backend gets the client's answer
 		return
 	}
+	if e.isResetAsTransfer() {
+		return
+	}
 	if e.verdict != goingAway {
 		o.Failf("not-going-away-"+e.script.name, "the %s did not close the %s with 1001; it %v", e.Get("event"), e.script.name, e.account)
 	}

@@ -63,7 +63,12 @@ func (c *comparison) isHopPausedAt(t time.Duration) bool {
 // readAheadBytes returns how much the library of the resumable client e may have received beyond what its application has
 // handled. That is a window, and all that came while a write was blocked, since the backend might wait for its reader.
 func (e *end) readAheadBytes() int {
-	return e.other.outboxBytes() + max(e.other.sentBefore(e.blockedUntil)-e.handled, 0)
+	const textRatio = 10 // by which compression shrinks a marked stream, at most
+	window := e.other.outboxBytes()
+	if e.other.script.dialect.deflates && !e.Is("payload", "random") { // The gateway counts the backend's compressed bytes.
+		window += (textRatio - 1) * windowBytes
+	}
+	return window + max(e.other.sentBefore(e.blockedUntil)-e.handled, 0)
 }
 
 // outboxBytes returns how much of e's messages fits into a window, which always takes one whole message.

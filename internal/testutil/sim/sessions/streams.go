@@ -15,6 +15,7 @@ const (
 	idleTime          = 5 * time.Second  // after which a drain gives a stream a FIN
 	transferPause     = 2 * time.Second  // that a drain tolerates in a transfer
 	shutdownReplyTime = 15 * time.Second // that a stop gives a TCP backend after its last message
+	transferBytes     = 64 << 10         // within a second, which make a stream a transfer
 	clockError        = 300 * time.Millisecond
 )
 
@@ -71,6 +72,13 @@ func (c *comparison) isStreamAtTarget() bool {
 func (e *end) isCutOpenly() bool {
 	isToldOpenly := !e.verdict.isSuccess() && e.verdict != untold
 	return e.isStreamAtTarget() && e.wasDrained() && isToldOpenly && e.toldAt >= e.subject.eventAt
+}
+
+// isResetAsTransfer reports whether e has lost its connection at the deadline, while a TCP stream was still in a transfer.
+func (e *end) isResetAsTransfer() bool {
+	total := func(t time.Duration) int { return e.sentBefore(t) + e.other.sentBefore(t) }
+	recent := total(e.toldAt) - total(e.deadline()-transferPause-time.Second-clockError)
+	return e.isStreamAtTarget() && e.verdict == broken && e.toldAt >= e.deadline()-time.Second && recent >= transferBytes
 }
 
 // isCutWhileIdle reports whether a drain has ended a TCP stream in a pause, and e has all that was sent before the drain.
