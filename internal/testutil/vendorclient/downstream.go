@@ -110,7 +110,11 @@ func (e *emulated) request(ctx context.Context, s *stream, seq int64, poll bool)
 	method, body := http.MethodGet, ""
 	if e.o.Kind == Java {
 		method, body = http.MethodPost, ">|<"
-	} else {
+	}
+	switch {
+	case e.o.DownstreamKiB > 0:
+		u = withToken(u, ".kb="+strconv.Itoa(e.o.DownstreamKiB))
+	case e.o.Kind != Java:
 		u = withToken(u, ".kb=4096")
 	}
 	if poll {

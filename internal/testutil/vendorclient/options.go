@@ -46,7 +46,9 @@ type Options struct {
 	// NoKeepAlive is a proxy on the way that closes after each answer: every
 	// request is a connection of its own.
 	NoKeepAlive bool
-	Timers      Timers
+	// DownstreamKiB is the size at which a downstream is to end. With 0, it is the library's own.
+	DownstreamKiB int
+	Timers        Timers
 	// DialContext connects; nil is a net.Dialer.
 	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
 	// TLS is for wss and https; nil trusts the system's roots.

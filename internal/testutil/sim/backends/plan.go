@@ -144,6 +144,9 @@ func (p *plan) newClient(r *rand.Rand, id int) *client {
 		redirect:     r.IntN(3) == 0,
 		paddingBytes: 1 + r.IntN(600), requestBytes: chooseSize(r), responseBytes: chooseSize(r),
 	}
+	if c.protocol == post && id%8 == 1 { // Without a body, nothing but its method keeps a request from being sent again.
+		c.requestBytes, c.chunked = 0, false
+	}
 	for i := range c.work {
 		c.work[i] = p.chooseWork(r)
 	}

@@ -181,6 +181,9 @@ func (d *deployment) newService(host string, r route, accepted, next string) ser
 func (d *deployment) faceClient(s service, r route) service {
 	if r.client == "resumable" {
 		s.properties = append(s.properties, "kz:client.grace", "5 s")
+		if d.Is("window", "small") {
+			s.properties = append(s.properties, "kz:client.window", fmt.Sprint(smallWindowBytes))
+		}
 	}
 	if d.Is("compression", "gateway", "both") && r.name == subjectService {
 		s.acceptOptions = append(s.acceptOptions, "kz:ws.compression", "enabled")

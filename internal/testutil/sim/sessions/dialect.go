@@ -6,8 +6,13 @@ import (
 	"math/rand/v2"
 )
 
+// smallWindowBytes is the least that Go's client of HTTP/2 takes.
+const smallWindowBytes = 64 << 10
+
 // A dialect is how one end uses its carrier. The zero value is the simplest way, which bystanders and first attempts take.
 type dialect struct {
+	hasSmallWindow bool
+
 	// Of a WebSocket.
 	fragments     int     // into which a message is cut, or 0
 	stallsAt      float64 // the share of the first message after which the sender stalls, or 0
@@ -42,6 +47,7 @@ func (p *plan) planDialects(r *rand.Rand) {
 	backend.deflates = p.Is("compression", "backend", "both")
 	client.hasHeartbeats = p.Is("heartbeats", "on")
 	client.isHTTP2 = p.Is("http", "2")
+	client.hasSmallWindow = p.Is("window", "small")
 	client.reason = p.closeReason(p.client.name)
 	backend.reason = p.closeReason(p.backend.name)
 	if p.Is("head", "slow") {

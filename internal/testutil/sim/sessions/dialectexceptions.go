@@ -78,3 +78,21 @@ func (e *end) waitsForWindowUpdates() bool {
 	isDuplex := !e.isClient() && e.Is("http", "2") && e.Is("response", "early")
 	return isDuplex && e.other.script.pace != pace{} && e.verdict != untold && e.handledAt <= e.other.handledAt+slack
 }
+
+// hasStalledForWindowUpdate reports whether such an upload has failed openly, because its client took longer to reach a window
+// update than a request body may stall. The gateway cannot know how far the client has read.
+func (e *end) hasStalledForWindowUpdate() bool {
+	const bodyStallTime = 30 * time.Second
+	client, backend := &e.subject.client, &e.subject.backend
+	isDuplex := e.Is("http", "2") && e.Is("response", "early") && e.Is("window", "small")
+	isFarBehind := e.Is("client-pace", "crawls") && backend.sent() >= crawlRate*int(bodyStallTime.Seconds())
+	return isDuplex && isFarBehind && client.verdict == broken && backend.toldAt >= bodyStallTime
+}
+
+// hasLostBackendBehindUpload reports whether a backend has vanished with a closed window, just before the end of an early response
+// that it has completed in the control. The gateway cannot tell it from a backend that reads slowly.
+func (e *end) hasLostBackendBehindUpload() bool {
+	backend := e.other
+	isIncomplete := backend.script.response == "ends-early" && backend.closedAt == 0 && backend.direct.closedAt != 0
+	return isIncomplete && backend.script.manner == "vanishes" && backend.missing() > hostBytes
+}

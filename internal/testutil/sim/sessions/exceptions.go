@@ -86,6 +86,8 @@ var exceptions = []exception{
 	{delivery, "KAAZING's libraries and emulated WebSockets", []string{lost, cut}, (*end).hasMissedDownstreamHead},
 	{protocol, "delivers a backend's early response", []string{masked}, (*end).hasCompleteResponse},
 	{delivery, "Congestion only delays", []string{late}, (*end).waitsForWindowUpdates},
+	{limits, "Stall in a request body", []string{lost, cut}, (*end).hasStalledForWindowUpdate},
+	{limits, "Send timeout: a client or backend reads nothing while data is waiting", []string{late}, (*end).hasLostBackendBehindUpload},
 	{"reloads.md", "Open requests get time to finish, and are then reset", []string{lost, cut, late}, (*end).isEndedByUpgrade},
 }
 

@@ -58,6 +58,8 @@ var dimensions = []scenario.Dimension{
 	{Name: "head", Values: []string{"whole", "slow"}},
 	// Over HTTP/2, the client has a second stream on the same connection.
 	{Name: "http", Values: []string{"1.1", "2"}},
+	// A small window runs out often: kz:client.window, the size of an emulated downstream, or that of a connection over HTTP/2.
+	{Name: "window", Values: []string{"default", "small"}},
 }
 
 var exclusions = []scenario.Exclusion{
@@ -108,6 +110,8 @@ var exclusions = []scenario.Exclusion{
 	{When: "framing!=chunked client!=request", Reason: "only a request has a response"},
 	{When: "http=2 client!=request,events", Reason: "the client speaks only HTTP/1.1"},
 	{When: "http=2 response=ends-early", Reason: "Go's client gives up its upload when the response ends"},
+	{When: "window=small client!=resumable,emulated http=1.1", Reason: "the carrier has no window but that of TCP"},
+	{When: "window=small http=2 client-pace=busy,pauses,stalls", Reason: "the client's unread bytes would hold up its own second stream"},
 }
 
 func run(s scenario.Scenario) scenario.Outcome {

@@ -29,6 +29,9 @@ func (e entrance) openHTTP2(conn net.Conn, w *wire) (l link, err error) {
 		DialContext: dial, DialTLSContext: dial, DisableCompression: true, Protocols: new(http.Protocols),
 		HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: peerBufferBytes},
 	}
+	if w.dialect.hasSmallWindow {
+		transport.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerConnection: smallWindowBytes}
+	}
 	transport.Protocols.SetHTTP2(true)
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	w.http2, err = transport.NewClientConn(context.Background(), scheme("http", e.tls != nil), e.address)

@@ -50,9 +50,13 @@ func (e entrance) dial(w *wire) (link, error) {
 		})
 		return &resumable{conn: c, reason: w.dialect.reason}, err
 	case "emulated":
-		c, err := vendorclient.Dial(ctx, e.uri().String(), vendorclient.Options{
+		o := vendorclient.Options{
 			Kind: vendorclient.Java, NoNative: true, DialContext: w.dial, TLS: e.tls, Challenge: vendorclient.Basic(user, password),
-		})
+		}
+		if w.dialect.hasSmallWindow {
+			o.DownstreamKiB = 4 * smallWindowBytes >> 10 // more than the sockets hold, so that a response ends under backpressure
+		}
+		c, err := vendorclient.Dial(ctx, e.uri().String(), o)
 		return &emulated{conn: c}, err
 	}
 	conn, err := w.dial(ctx, "tcp", e.address)
