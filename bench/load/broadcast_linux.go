@@ -137,7 +137,7 @@ func (f *fan) round(end time.Time, appendMessage func([]byte, uint32, uint32) []
 		_ = record.RecordValue(max(time.Since(sent).Nanoseconds(), 1))
 	}
 	if g.o.Next != nil {
-		g.result.Latency = latency(record)
+		g.storeLatency(record)
 	}
 	return f.count - before, nil
 }

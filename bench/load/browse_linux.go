@@ -118,7 +118,7 @@ func (b *browsers) probe() error {
 				return 0, err
 			}
 		}
-		g.result.Latency = latency(record)
+		g.storeLatency(record)
 		return b.count - before, nil
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/HdrHistogram/hdrhistogram-go"
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/bench/proc"
@@ -48,6 +49,9 @@ type generator struct {
 	result  *Result
 
 	lockstep *lockstep // nil unless the server takes turns; see takeTurns
+
+	pooled     *hdrhistogram.Histogram // latencies of all rounds; nil during the warm-up
+	afterRound func() error            // does what must not count; may be nil
 }
 
 // Run does what o says and returns what it found. With an error the result
@@ -92,6 +96,8 @@ func (g *generator) run() (err error) {
 		return g.idle()
 	case Redirect, Handshake:
 		return g.churn()
+	case Join:
+		return g.join()
 	case Overload:
 		return g.overload()
 	case Broadcast:
@@ -123,7 +129,7 @@ func (g *generator) run() (err error) {
 		}
 		return g.end(s, 0)
 	}
-	return fmt.Errorf("mode %q: want echo, idle, redirect, handshake, overload, broadcast, hold, stay, page, browse or events", g.o.Mode)
+	return fmt.Errorf("mode %q: want echo, idle, redirect, handshake, join, overload, broadcast, hold, stay, page, browse or events", g.o.Mode)
 }
 
 // arm prepares what connections need: the poller, the opening handshake and the
@@ -291,6 +297,11 @@ func (g *generator) begin() (s span, err error) {
 	if err := g.processes(); err != nil {
 		return s, err
 	}
+	return g.newSpan()
+}
+
+// newSpan is begin for processes that are known.
+func (g *generator) newSpan() (s span, err error) {
 	if s.server, err = proc.CPU(g.pids); err != nil {
 		return s, fmt.Errorf("server: %w", err)
 	}

@@ -18,6 +18,7 @@ const (
 	Idle      Mode = "idle"      // connections are opened and held; memory is measured
 	Redirect  Mode = "redirect"  // new connection, upgrade request, 302, close
 	Handshake Mode = "handshake" // new connection, upgrade request, 101, close
+	Join      Mode = "join"      // new connection, upgrade request, 101, one echo; the last Extra clients stay; in rounds
 	Broadcast Mode = "broadcast" // one publisher, all others subscribers
 	Hold      Mode = "hold"      // connections are opened and held for Duration
 	Stays     Mode = "stay"      // the same while Conns of them talk at Rate; those that end are counted
@@ -48,7 +49,7 @@ type Options struct {
 	Split   bool `json:"split"`   // echo: each write ends inside a frame, so that the server needs a buffer for every message
 	Count   int  `json:"count"`   // closed loop of echo or page: responses after which the run ends; 0 = after Duration
 	Rate    int  `json:"rate"`    // messages, or connections of redirect and handshake, a second in all, open loop; 0 = closed loop
-	Extra   int  `json:"extra"`   // further connections that stay idle (echo, stay)
+	Extra   int  `json:"extra"`   // further connections that stay idle (echo, stay, join)
 	Flood   int  `json:"flood"`   // strangers that come after a first measured interval and never finish a TLS handshake (open loop)
 
 	Kind  string `json:"kind"`  // echo, idle, hold, stay: "ws" (empty), "wse", or but for echo "sse"; page: "h2" for HTTP/2
@@ -99,7 +100,7 @@ func (o *Options) hasRounds() bool {
 	if o.Mode == Echo || o.Mode == Page || o.Mode == Hold {
 		return o.Kind == "ws" && !o.Deflate
 	}
-	return o.Mode == Broadcast || o.Mode == Browse || o.Mode == Events || (o.Mode == Redirect || o.Mode == Handshake) && o.Rate == 0
+	return o.Mode == Join || o.Mode == Broadcast || o.Mode == Browse || o.Mode == Events || (o.Mode == Redirect || o.Mode == Handshake) && o.Rate == 0
 }
 
 // hasTotal reports whether the run can end after Total operations.
@@ -172,6 +173,8 @@ func (o *Options) complete() (target, error) {
 		return t, fmt.Errorf("rate %d, patience %v: want 1 to %d clients waiting at once", o.Rate, o.Patience, maxConns)
 	case o.Next != nil && !o.hasRounds():
 		return t, fmt.Errorf("mode %q: rounds need plain WebSockets, pages over HTTP/1.1, or redirects or handshakes without a rate", o.Mode)
+	case o.Mode == Join && o.Next == nil, o.Mode == Join && o.Extra < o.Conns:
+		return t, fmt.Errorf("mode %q: want rounds, and at least as many extra clients as conns", o.Mode)
 	case o.Queued && (o.Mode != Redirect || o.Next == nil || o.PID <= 0):
 		return t, fmt.Errorf("mode %q, pid %d: queued clients need the mode redirect, rounds and the server's process", o.Mode, o.PID)
 	case o.Total != 0 && !o.hasTotal():

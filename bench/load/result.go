@@ -26,11 +26,24 @@ type Result struct {
 
 	Latency *Latency `json:"latency,omitempty"` // open loop, and broadcast in rounds
 	Calm    *Latency `json:"calm,omitempty"`    // the same before the flood
+	Pooled  *Latency `json:"pooled,omitempty"`  // in rounds: of all since the warm-up
 	Memory  *Memory  `json:"memory,omitempty"`  // idle only
 	Stay    *Stay    `json:"stay,omitempty"`    // stay only
 	Startup *Startup `json:"startup,omitempty"` // measured by whoever starts the server
 	Failed  int64    `json:"failed"`            // connections that broke in redirect and handshake mode
 	Error   string   `json:"error,omitempty"`   // why the run ended early
+}
+
+// Extend makes r, the result of a round, that of the rounds before it too.
+func (r *Result) Extend(earlier *Result) {
+	r.From = earlier.From
+	r.Messages += earlier.Messages
+	r.Elapsed += earlier.Elapsed
+	r.ServerCPU += earlier.ServerCPU
+	r.LoadCPU += earlier.LoadCPU
+	r.Wakeups += earlier.Wakeups
+	r.Handshakes += earlier.Handshakes
+	r.Latency = r.Pooled
 }
 
 // A Startup is what a configuration costs a server without load.

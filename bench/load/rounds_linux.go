@@ -1,47 +1,83 @@
 package load
 
 import (
+	"errors"
 	"runtime"
+	"runtime/metrics"
 	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"github.com/kzfast/kzfast/bench/proc"
 )
 
 // pause lies between connecting and the first round. A Go server that has never been idle is in a cheaper state
 // than one that has: its runtime's monitor thread still sleeps for long periods.
-const pause = 100 * time.Millisecond
+const pause = 30 * time.Millisecond
 
-// linger is how long the server's CPU time still counts after the last response of a round, so that
-// it includes closing connections and a garbage collection under way.
-const linger = 15 * time.Millisecond
-
-// rounds calls play for a warm-up round, and again for as long as Options.Next asks. A round begins and
-// ends with nothing in flight, so its CPU time belongs to exactly the messages that play counts.
+// rounds calls play for a warm-up round, and again for as long as Options.Next asks. A round begins and ends with
+// nothing in flight and the server at rest, so its CPU time belongs to exactly the messages that play counts.
 func (g *generator) rounds(play func(end time.Time) (int64, error)) error {
-	if err := g.sleep(pause); err != nil {
+	if err := errors.Join(g.sleep(pause), g.processes()); err != nil {
 		return err
 	}
-	for length := g.o.Warmup; ; length = g.o.Duration {
-		s, err := g.begin()
-		if err != nil {
+	if err := g.round(play, g.o.Warmup); err != nil {
+		return err
+	}
+	g.pooled = newRecord()
+	for g.o.Next(g.result) {
+		if err := g.round(play, g.o.Duration); err != nil {
 			return err
 		}
-		n, err := play(s.from.Add(length))
-		if err != nil {
-			return err
-		}
-		elapsed := time.Since(s.from)
-		if err := g.sleep(linger); err != nil {
-			return err
-		}
-		if err := g.end(s, n); err != nil {
-			return err
-		}
-		g.result.Options, g.result.Elapsed = g.o, elapsed
-		runtime.GC() // the collector is off during rounds
-		if !g.o.Next(g.result) {
-			return nil
-		}
+	}
+	return nil
+}
+
+// round stores the result of one call of play.
+func (g *generator) round(play func(end time.Time) (int64, error), length time.Duration) error {
+	s, err := g.newSpan()
+	if err != nil {
+		return err
+	}
+	n, err := play(s.from.Add(length))
+	if err != nil {
+		return err
+	}
+	elapsed := time.Since(s.from)
+	if err := errors.Join(g.awaitRest(), g.end(s, n)); err != nil {
+		return err
+	}
+	g.result.Options, g.result.Elapsed = g.o, elapsed
+	if g.afterRound != nil {
+		err = g.afterRound()
+	}
+	collectIfDue()
+	return err
+}
+
+// awaitRest serves the connections while the server finishes its work, such as a garbage collection.
+func (g *generator) awaitRest() error {
+	return proc.AwaitRest(g.pids, func(d time.Duration) error {
+		g.ep.await(d)
+		return g.turn(0)
+	})
+}
+
+// collectIfDue collects the generator's garbage once its heap has doubled. The collector is off during rounds.
+func collectIfDue() {
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"}}
+	metrics.Read(heap)
+	if heap[0].Value.Uint64() > 2*heap[1].Value.Uint64() {
+		runtime.GC()
+	}
+}
+
+// storeLatency stores the latency of a round, and that of all rounds since the warm-up.
+func (g *generator) storeLatency(record *hdrhistogram.Histogram) {
+	g.result.Latency = latency(record)
+	if g.pooled != nil {
+		g.pooled.Merge(record)
+		g.result.Pooled = latency(g.pooled)
 	}
 }
 
@@ -64,7 +100,7 @@ func (e *echoer) round(end time.Time) (int64, error) {
 		return 0, err
 	}
 	if e.record != nil {
-		e.g.result.Latency = latency(e.record)
+		e.g.storeLatency(e.record)
 	}
 	return e.count - before, e.endFlood()
 }

@@ -10,7 +10,7 @@ import (
 const floodRecovery = 200 * time.Millisecond
 
 // A schedule has the times at which the messages of one round are due. They are random, as those of independent
-// clients are, and the same for every server.
+// clients are. No two are the same, or servers that are measured at the same time would always wake in the same order.
 type schedule struct {
 	start   time.Time
 	first   int64 // number of the round's first message in the run
@@ -19,10 +19,9 @@ type schedule struct {
 
 func newSchedule(first int64, rate int, length time.Duration) *schedule {
 	length = max(length.Round(10*time.Millisecond), 10*time.Millisecond)
-	random := rand.New(rand.NewPCG(uint64(first), uint64(rate)))
 	offsets := make([]time.Duration, max(int(float64(rate)*length.Seconds()), 1))
 	for i := range offsets {
-		offsets[i] = time.Duration(random.Int64N(int64(length)))
+		offsets[i] = rand.N(length)
 	}
 	slices.Sort(offsets)
 	return &schedule{start: time.Now(), first: first, offsets: offsets}

@@ -5,24 +5,26 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kzfast/kzfast/bench/load"
 	"github.com/kzfast/kzfast/bench/proc"
 )
 
-// aloneTurns keeps a server stopped outside its turns. After a storm, a server works off its queue or collects garbage, which
+// aloneSide keeps a server stopped outside its turns. After a storm, a server works off its queue or collects garbage, which
 // would count as the latency of the next server on that core.
-func aloneTurns(p *player, server int) (t turn, stop func()) {
+func aloneSide(p *player, server int) *side {
 	pids, err := proc.Tree(server)
 	err = errors.Join(err, awaitIdle(pids), proc.Signal(pids, syscall.SIGSTOP))
-	t = func(s *Sample) error {
+	t := func() (*load.Result, error) {
+		var r *load.Result
 		if err = errors.Join(err, proc.Signal(pids, syscall.SIGCONT), awaitIdle(pids)); err == nil {
-			s.Result, err = p.play()
+			r, err = p.play()
 		}
-		return errors.Join(err, awaitIdle(pids), proc.Signal(pids, syscall.SIGSTOP))
+		return r, errors.Join(err, awaitIdle(pids), proc.Signal(pids, syscall.SIGSTOP))
 	}
-	return t, func() {
+	return &side{turn: t, stop: func() {
 		_ = proc.Signal(pids, syscall.SIGCONT)
 		p.stop()
-	}
+	}}
 }
 
 // awaitIdle waits until the processes use less than a tenth of a core.

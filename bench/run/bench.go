@@ -24,13 +24,15 @@ import (
 // A Bench is one run of all that was asked for. Its methods are for one
 // goroutine.
 type Bench struct {
-	Root string // repository
-	Base string // another checkout, whose kzfast is measured as the server "base"; empty for none
-	Out  string // directory for binaries, logs and results
+	Root     string            // repository
+	Base     string            // another checkout, whose kzfast is measured as the server "base"; empty for none
+	Binaries map[string]string // by server: builds of kzfast that need no compiling; see [Bench.UseBinaries]
+	Out      string            // directory for binaries, logs and results
 
 	Rounds    int
 	Warmup    time.Duration
 	Duration  time.Duration // measured, per cell
+	Turn      time.Duration // into which a paired measurement divides that
 	Settle    time.Duration // before each memory reading
 	Scale     int           // divides connections of the memory and gc workloads; 1 is the real thing
 	Procs     int           // GOMAXPROCS of the servers
@@ -46,6 +48,8 @@ type Bench struct {
 	Limit time.Duration // after which no cell is begun but those of the first round; 0 is none
 
 	OtherRounds int // at most, for the headline's rows other than leadingRows; 0 is no limit
+
+	Unaged bool // the headline's servers get no mixed traffic first
 
 	busyBefore float64 // set if AwaitQuiet gave up
 	pin        bool

@@ -61,10 +61,7 @@ func (b *Bench) broadcastTurns(ctx context.Context, e *entrant, o load.Options) 
 		e.unsubscribe()
 		e.subscribers, e.subscribedTo = b.startPlayer(ctx, o), o.URL
 	}
-	return func(s *Sample) (err error) {
-		s.Result, err = e.subscribers.playWith(burst)
-		return err
-	}
+	return func() (*load.Result, error) { return e.subscribers.playWith(burst) }
 }
 
 func (e *entrant) unsubscribe() {

@@ -54,7 +54,9 @@ func (b *Bench) buildOwn(ctx context.Context) error {
 			return err
 		}
 	}
-	b.attempt(ctx, "kzfast", b.Root, "go", "build", "-o", b.bin("kzfast"), "./cmd/kzfast")
+	if b.Binaries[own] == "" {
+		b.attempt(ctx, "kzfast", b.Root, "go", "build", "-o", b.bin("kzfast"), "./cmd/kzfast")
+	}
 	return nil
 }
 

@@ -15,7 +15,9 @@ type contest struct {
 	name   string
 	partOf string // the row for users that shows the worst ratio of its parts; empty if this is that row
 	setup  setup
-	load   load.Options // Page is the name of a file in [Bench.pages]; a Duration is the shortest turn that will do
+	load   load.Options // Page is the name of a file in [Bench.pages]; a Duration is the least time of a server in a round
+	pacing pacing
+	turn   time.Duration // the shortest that will do
 	peers  []string
 	second load.Options // for the peer secondLoad
 	rounds int          // at most; 0 is no limit
@@ -88,7 +90,7 @@ func contests() []contest {
 func messageContests() []contest {
 	busy := messages(proxiedWS, 1000, 125)
 	return []contest{
-		{name: "busy", load: busy, peers: allPeers, lines: cpuLine("message under load", 0.9, betterPeer)},
+		{name: "busy", load: busy, peers: allPeers, lines: cpuLine("message under load", 0.88, betterPeer)},
 		{name: "busy-no-ring", setup: withoutRing, load: busy, peers: defaultPeers, lines: cpuLine("message under load, without io_uring", 0.95, "nginx")},
 		{name: "busy-tls", load: messages(proxiedWSS, 1000, 125), peers: allPeers, lines: cpuLine("message under load, over TLS", 0.75, "nginx")},
 		{name: "message-64k", load: messages(proxiedWS, 20, 64<<10), peers: allPeers, lines: cpuLine("message of 64 KiB", 1, betterPeer)},
@@ -125,16 +127,15 @@ func httpContests() []contest {
 	compressed.Gzip = true
 	moved := requests(conf.Front, "moved", smallPage, 50)
 	moved.Location = redirectTarget
-	nginxOnly := []string{"nginx"} // files and redirects do not use the buffers that are tuned
 	return []contest{
 		{name: "page", load: page, peers: allPeers, lines: cpuLine("page of 2 kB", 0, "")},
 		{name: "page-log", setup: accessLog, load: page, peers: allPeers, lines: cpuLine("page of 2 kB, with an access log", 1, "nginx")},
 		{name: "page-gzip", setup: compression, load: compressed, peers: nginxPeers, lines: cpuLine("page of 50 kB, compressed by the proxy", 1, "nginx")},
 		{name: "download-http", load: requests(conf.Front, "origin", largeFile, 4), peers: allPeers, lines: cpuLine("download of 10 MB by HTTP", 1.2, tunedHAProxy)},
 		{name: "download-tcp", load: requests(conf.FrontTCP, "origin", largeFile, 4), peers: []string{"haproxy", tunedHAProxy}, lines: cpuLine("download of 10 MB by TCP", 1.2, tunedHAProxy)},
-		{name: "file", load: cached, peers: nginxOnly, lines: cpuLine("static file of 2 kB", 0, "")},
-		{name: "file-300k", load: requests(conf.Front, "file", mediumFile, 20), peers: nginxOnly, lines: cpuLine("static file of 300 kB", 1.1, "nginx")},
-		{name: "file-10m", load: requests(conf.Front, "file", largeFile, 4), peers: nginxOnly, lines: cpuLine("static file of 10 MB", 1.1, "nginx")},
+		{name: "file", load: cached, peers: nginxPeers, lines: cpuLine("static file of 2 kB", 0, "")},
+		{name: "file-300k", load: requests(conf.Front, "file", mediumFile, 20), peers: nginxPeers, lines: cpuLine("static file of 300 kB", 1.1, betterPeer)},
+		{name: "file-10m", load: requests(conf.Front, "file", largeFile, 4), peers: nginxPeers, lines: cpuLine("static file of 10 MB", 1.1, betterPeer)},
 		{name: "http-redirect", load: moved, second: cached, peers: []string{"nginx", secondLoad}, lines: cpuLine("response of `http.redirect`", 1, secondLoad)},
 	}
 }
@@ -150,7 +151,8 @@ func fleetContests() []contest {
 }
 
 func newClientContests() []contest {
-	full := load.Options{Mode: load.Handshake, URL: proxiedWSS, Conns: 64}
+	plain := load.Options{Mode: load.Join, URL: proxiedWS, Conns: 64, Extra: 1000}
+	full := load.Options{Mode: load.Join, URL: proxiedWSS, Conns: 32, Extra: 250}
 	resumed := full
 	resumed.Resume = true
 	redirect := load.Options{Mode: load.Redirect, URL: "ws://" + conf.Front + "/member", Conns: 64, Location: redirectTarget, Cookie: true}
@@ -164,14 +166,15 @@ func newClientContests() []contest {
 	sharedStorm := storm
 	sharedStorm.Rate = 1000
 	return []contest{
-		{name: "redirect", load: redirect, peers: balancers, lines: cpuLine("new client, redirected to a member", 0.65, betterPeer)},
-		{name: "redirect-queued", load: queued, peers: balancers, lines: cpuLine("redirect, with 500 clients waiting", 0.65, betterPeer)},
-		{name: "redirect-resumed", setup: handshakes, load: secure, peers: balancers, lines: cpuLine("redirect over TLS, resumed session", 0.95, betterPeer)},
-		{name: "tls-full", setup: handshakes, load: full, peers: defaultPeers, lines: cpuLine("new TLS client, full handshake", 1.05, "nginx")},
-		{name: "tls-resumed", setup: handshakes, load: resumed, peers: defaultPeers, lines: cpuLine("new TLS client, resumed session", 1, "nginx")},
-		{name: "storm", load: storm, peers: defaultPeers, lines: []headlineLine{{"p99 latency of established clients in a storm of handshakes", p99Ratio, goal{0.5, betterPeer}}}},
-		{name: "storm-two", setup: twoLoops, load: sharedStorm, peers: defaultPeers, lines: []headlineLine{{"p99 latency in that storm, two loops", p99Ratio, goal{0.5, betterPeer}}}},
-		{name: "overload", setup: overloaded, load: load.Options{Mode: load.Overload, URL: proxiedWSS, Conns: 16}, peers: defaultPeers, rounds: 3,
+		{name: "redirect", load: redirect, peers: balancers, lines: cpuLine("new client, redirected to a member", 0.9, betterPeer)},
+		{name: "redirect-queued", load: queued, peers: balancers, lines: cpuLine("redirect, with 500 clients waiting", 0.9, betterPeer)},
+		{name: "redirect-resumed", setup: handshakes, load: secure, peers: balancers, lines: cpuLine("redirect over TLS, resumed session", 1, betterPeer)},
+		{name: "new-websocket", load: plain, peers: allPeers, lines: cpuLine("new proxied WebSocket, until its first echo", 1, betterPeer)},
+		{name: "tls-full", setup: handshakes, load: full, peers: defaultPeers, lines: cpuLine("new proxied WebSocket, full TLS handshake", 1, betterPeer)},
+		{name: "tls-resumed", setup: handshakes, load: resumed, peers: defaultPeers, lines: cpuLine("new proxied WebSocket, resumed TLS session", 1, betterPeer)},
+		{name: "storm", pacing: oneByOne, load: storm, peers: defaultPeers, lines: []headlineLine{{"p99 latency of established clients in a storm of handshakes", p99Ratio, goal{0.5, betterPeer}}}},
+		{name: "storm-two", pacing: oneByOne, setup: twoLoops, load: sharedStorm, peers: defaultPeers, lines: []headlineLine{{"p99 latency in that storm, two loops", p99Ratio, goal{1.1, betterPeer}}}},
+		{name: "overload", pacing: oneByOne, setup: overloaded, load: load.Options{Mode: load.Overload, URL: proxiedWSS, Conns: 16}, peers: defaultPeers, rounds: 3,
 			lines: []headlineLine{{"clients admitted under overload, as a share of capacity", goodput, goal{limit: 80}}}},
 	}
 }
@@ -183,11 +186,11 @@ func idleContests() []contest {
 	held := load.Options{Mode: load.Hold, URL: proxiedWS, Conns: 200, Touch: true, Duration: time.Second}
 	upgrade := load.Options{Mode: load.Stays, URL: echoedWS, Conns: 10, Extra: 14990, Rate: 1000}
 	return []contest{
-		{name: "wakeups", setup: twoLoops, load: held, peers: defaultPeers, rounds: roundsPerProcess, lines: []headlineLine{{"wake-ups a second while idle, two loops", wakeups, goal{limit: 30}}}},
+		{name: "wakeups", setup: twoLoops, load: held, peers: defaultPeers, rounds: 3, pacing: together, lines: []headlineLine{{"wake-ups a second while idle, two loops", wakeups, goal{limit: 30}}}},
 		{name: "idle", setup: fresh, load: idle(echoedWS, 15000), peers: []string{"uwebsockets"}, lines: []headlineLine{{"memory per idle client, no backend", memory, goal{1, "uwebsockets"}}}},
 		{name: "idle-tls", setup: fresh, load: idle(echoedWSS, 10000), lines: []headlineLine{{"memory per idle TLS client, no backend", memory, goal{limit: 550}}}},
 		{name: "idle-proxy", setup: fresh, load: idle(proxiedWS, maxPairs), peers: defaultPeers, rounds: 1, lines: []headlineLine{{"memory per idle client, with its backend connection", memory, goal{}}}},
-		{name: "upgrade", setup: upgrading, load: upgrade, rounds: roundsPerProcess, lines: []headlineLine{{"stall in an upgrade, per connection", stall, goal{limit: 14}}}},
+		{name: "upgrade", setup: upgrading, load: upgrade, rounds: 3, pacing: oneByOne, lines: []headlineLine{{"stall in an upgrade, per connection", stall, goal{limit: 14}}}},
 	}
 }
 

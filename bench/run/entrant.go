@@ -18,7 +18,7 @@ import (
 )
 
 // headlineServers listen on headlinePort and the ports after it, in this order.
-var headlineServers = []string{own, otherCheckout, twin, "nginx", tunedNginx, "haproxy", tunedHAProxy, "uwebsockets", fewerRoutes, nchan, gnetServer}
+var headlineServers = []string{own, otherCheckout, twin, "nginx", tunedNginx, "haproxy", tunedHAProxy, "uwebsockets", fewerRoutes, nchan, gnetServer, otherBuilds[1], otherBuilds[2]}
 
 const headlinePort = 21040
 
@@ -37,7 +37,9 @@ type entrant struct {
 	subscribedTo string  // their URL
 }
 
-func (e *entrant) isKzfast() bool { return strings.HasPrefix(e.name, own) || e.name == otherCheckout }
+func (e *entrant) isKzfast() bool {
+	return strings.HasPrefix(e.name, own) || slices.Contains(otherBuilds, e.name)
+}
 
 // program is the name of the binary that e runs.
 func (e *entrant) program() string { return programOf(e.name) }
@@ -61,7 +63,9 @@ func (b *Bench) newEntrant(ctx context.Context, name string, s setup) *entrant {
 func (b *Bench) newEntrantAt(ctx context.Context, name string, s setup, port int) *entrant {
 	e := &entrant{name: name, setup: s, port: port}
 	servers := b.servers()
-	e.leftOut = b.missing(servers[slices.IndexFunc(servers, func(s Server) bool { return s.Name == e.program() })])
+	if i := slices.IndexFunc(servers, func(s Server) bool { return s.Name == e.program() }); i >= 0 {
+		e.leftOut = b.missing(servers[i])
+	}
 	switch {
 	case name == nchan:
 		e.args, e.leftOut = b.nchanCommand(e)
@@ -108,12 +112,6 @@ func (b *Bench) mixedKzfast(ctx context.Context, e *entrant) (args []string, rej
 		first = cmp.Or(regexp.MustCompile(`.* error: .*`).FindString(string(out)), first) // notes and warnings may precede it
 		first, _, _ = strings.Cut(first, ";")                                             // a list of all options may follow
 		return nil, "`kzfast check` rejects the configuration: " + strings.ReplaceAll(first, b.Out+"/", "")
-	}
-	if e.setup == upgrading {
-		if err := b.replaceCopy(e); err != nil {
-			return nil, err.Error()
-		}
-		program = b.copyOf(e)
 	}
 	args = slices.Concat([]string{program, "-config", config}, defines)
 	if e.setup == withoutRing {

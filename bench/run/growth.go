@@ -14,35 +14,35 @@ import (
 )
 
 // startup times a new process of e until its last route answers, and reads its memory. A kzfast then reloads with that route renamed.
-func (b *Bench) startup(ctx context.Context, e *entrant, s *Sample) (err error) {
+func (b *Bench) startup(ctx context.Context, e *entrant) (r *load.Result, err error) {
 	front, routes := atPort(e.port, conf.Front), e.routes()
 	last := "/" + routes[len(routes)-1].Name
 	if !awaitFree(front) {
-		return fmt.Errorf("something else serves %s already", front)
+		return nil, fmt.Errorf("something else serves %s already", front)
 	}
 	began := time.Now()
 	if e.process, err = b.launch(e.name+".mixed", b.ServerCPU, e.args, false); err != nil {
-		return err
+		return r, err
 	}
 	defer e.kill()
 	if err := e.process.awaitPage(ctx, "https://"+front+last); err != nil {
-		return err
+		return r, err
 	}
 	figures := &load.Startup{Start: time.Since(began)}
-	s.Result = &load.Result{Startup: figures}
+	r = &load.Result{Startup: figures}
 	if figures.Memory, err = e.process.largestResident(); err != nil || !e.isKzfast() {
-		return err
+		return r, err
 	}
 	config := file(b.bin(e.siteConfig()))
 	defer b.write(e.siteConfig(), config)
 	b.write(e.siteConfig(), strings.ReplaceAll(config, last+"<", "/renamed<"))
 	began = time.Now()
 	if err := e.process.reload(ctx); err != nil {
-		return err
+		return r, err
 	}
 	err = e.process.awaitPage(ctx, "https://"+front+"/renamed")
 	figures.Reload = time.Since(began)
-	return err
+	return r, err
 }
 
 // awaitPage waits up to a minute until url returns the backend's page.

@@ -63,7 +63,7 @@ func asH2load(o load.Options) load.Options {
 
 // h2loadTurns returns the turns of e. Each is one run of h2load with a fixed number of requests, so it begins and ends with
 // nothing in flight. The first runs warm e up, and find the number that lasts o.Duration.
-func (b *Bench) h2loadTurns(ctx context.Context, e *entrant, o load.Options) turn {
+func (b *Bench) h2loadSide(ctx context.Context, e *entrant, o load.Options) *side {
 	streams := o.Conns * max(o.Depth, 1)
 	count := streams
 	if o.Browser != nil {
@@ -77,12 +77,7 @@ func (b *Bench) h2loadTurns(ctx context.Context, e *entrant, o load.Options) tur
 		}
 		count = max(int(float64(count)*o.Duration.Seconds()/r.Elapsed.Seconds()), 2*streams)
 	}
-	return func(s *Sample) error {
-		if err == nil {
-			s.Result, err = b.runH2load(ctx, e, o, count)
-		}
-		return err
-	}
+	return &side{err: err, turn: func() (*load.Result, error) { return b.runH2load(ctx, e, o, count) }}
 }
 
 func (b *Bench) runH2load(ctx context.Context, e *entrant, o load.Options, count int) (*load.Result, error) {

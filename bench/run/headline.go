@@ -9,13 +9,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/bench/conf"
-	"github.com/kzfast/kzfast/bench/load"
 	"github.com/kzfast/kzfast/bench/proc"
 )
-
-// roundsPerProcess is less than all because a process keeps its luck: with one for 20 rounds, runs differed by 15%.
-// Six rounds are the fewest that bound a median with 95% confidence.
-const roundsPerProcess = 6
 
 // CheckHeadline reports a workload or server that was asked for and that the headline table does not have.
 func (b *Bench) CheckHeadline() error {
@@ -47,11 +42,17 @@ func (b *Bench) BuildHeadline(ctx context.Context) error {
 // serversOf lists the servers that were asked for in c. kzfast comes first, and always takes part.
 func (b *Bench) serversOf(c contest) []string {
 	names := []string{own}
-	if b.Base != "" && b.wanted(otherCheckout) && c.setup != cluster { // two clusters would need the same ports
-		names = append(names, otherCheckout)
+	if c.setup != cluster { // two clusters would need the same ports
+		names = append(names, twin)
+		for _, name := range otherBuilds {
+			if b.hasBuild(name) {
+				names = append(names, name)
+			}
+		}
 	}
 	for _, name := range c.peers {
-		if strings.HasPrefix(name, own) || b.wanted(name) {
+		isAskedFor := strings.HasPrefix(name, own) || b.wanted(name)
+		if isAskedFor && name != twin {
 			names = append(names, name)
 		}
 	}
@@ -79,21 +80,21 @@ func (b *Bench) RunHeadline(ctx context.Context) ([]Sample, error) {
 // runStages passes through all setups until the rounds are played. A stage that cannot start fails only its own rows.
 func (b *Bench) runStages(ctx context.Context) (all []Sample) {
 	start := time.Now()
-	for first := 0; first < b.Rounds; first += roundsPerProcess {
+	for round := range b.Rounds {
 		for _, s := range b.setups() {
-			if ctx.Err() != nil || first > 0 && b.Limit > 0 && time.Since(start) > b.Limit {
+			if ctx.Err() != nil || round > 0 && b.Limit > 0 && time.Since(start) > b.Limit {
 				return all
 			}
-			list := slices.DeleteFunc(b.contests(), func(c contest) bool { return c.setup != s || first >= b.endOfPass(c, first) })
+			list := slices.DeleteFunc(b.contests(), func(c contest) bool { return c.setup != s || round >= b.roundsOf(c) })
 			if len(list) == 0 {
 				continue
 			}
-			samples, err := b.runStage(ctx, s, list, first)
+			samples, err := b.runStage(ctx, s, list, round)
 			all = append(all, samples...)
 			if err != nil && ctx.Err() == nil {
 				for _, c := range list {
-					all = append(all, Sample{Workload: c.name, Server: own, Round: first + 1, Error: err.Error()})
-					b.say("%s", c.progress(all[len(all)-1]))
+					all = append(all, Sample{Workload: c.name, Server: own, Round: round + 1, Error: err.Error()})
+					b.say("%s", c.progress(all[len(all)-1:]))
 				}
 			}
 		}
@@ -115,25 +116,11 @@ func (b *Bench) roundsOf(c contest) int {
 	if c.rounds > 0 {
 		return min(c.rounds, b.Rounds)
 	}
-	if b.OtherRounds > 0 && !inFamily(c.name, leadingRows) {
-		return min(b.OtherRounds, b.Rounds)
-	}
 	return b.Rounds
 }
 
-// endOfPass is the round before which a pass that begins with first ends. Rounds of idle clients overlap, so the first pass has them all.
-func (b *Bench) endOfPass(c contest, first int) int {
-	switch {
-	case c.load.Mode != load.Idle:
-		return min(first+roundsPerProcess, b.roundsOf(c))
-	case first == 0:
-		return b.roundsOf(c)
-	}
-	return first
-}
-
-// runStage starts the servers of one setup, ages them, and plays roundsPerProcess rounds of each contest.
-func (b *Bench) runStage(ctx context.Context, s setup, list []contest, first int) (all []Sample, err error) {
+// runStage starts new servers for one setup, ages them, and plays one round of each contest.
+func (b *Bench) runStage(ctx context.Context, s setup, list []contest, round int) (all []Sample, err error) {
 	st, err := b.newStage(ctx, s, list)
 	if err != nil {
 		return nil, err
@@ -153,119 +140,9 @@ func (b *Bench) runStage(ctx context.Context, s setup, list []contest, first int
 			}
 		}
 		c.load.Hybrid = st.hybrid
-		all = append(all, b.runContest(ctx, c, present, first)...)
+		all = append(all, b.playRound(ctx, c, present, round)...)
 	}
 	return all, nil
-}
-
-// runContest has the entrants take turns, from the round numbered first.
-func (b *Bench) runContest(ctx context.Context, c contest, entrants []*entrant, first int) (all []Sample) {
-	options := make([]load.Options, len(entrants))
-	for i, e := range entrants {
-		options[i] = b.contestOptions(c, e)
-	}
-	var note string
-	if c.setup == compression {
-		note = matchCompression(ctx, entrants, options)
-	}
-	turns := make([]turn, len(entrants))
-	for i, e := range entrants {
-		var stop func()
-		turns[i], stop = b.turnOf(ctx, c, e, options[i])
-		defer stop()
-	}
-	others := watchOthers()
-	for round := first; round < b.endOfPass(c, first) && ctx.Err() == nil; round++ {
-		for _, i := range turnOrder(round, len(entrants)) {
-			s := Sample{Workload: c.name, Server: entrants[i].name, Round: round + 1, Note: note}
-			if err := turns[i](&s); err != nil {
-				s.Error = err.Error()
-			}
-			if ctx.Err() != nil { // an interrupted turn is no failure
-				break
-			}
-			b.say("%s", c.progress(s))
-			all = append(all, s)
-		}
-	}
-	busy := max(others(), b.busyBefore)
-	for i := range all {
-		all[i].Busy = busy
-	}
-	if c.setup == accessLog {
-		b.checkAccessLogs(ctx, entrants, all)
-	}
-	return all
-}
-
-// A turn measures one server once.
-type turn func(*Sample) error
-
-// turnOf prepares the turns of e. Most loads keep their connections until stop.
-func (b *Bench) turnOf(ctx context.Context, c contest, e *entrant, o load.Options) (t turn, stop func()) {
-	stop = func() {}
-	switch {
-	case e.err != nil:
-		return func(*Sample) error { return e.err }, stop
-	case e.setup == startingSite:
-		return func(s *Sample) error { return b.startup(ctx, e, s) }, stop
-	case o.Mode == h2loadMode:
-		return b.h2loadTurns(ctx, e, o), stop
-	case o.Mode == load.Overload:
-		return b.inNewProcess(ctx, e, o, b.overload), stop
-	case o.Mode == load.Idle:
-		return b.idleTurns(ctx, c, e), stop
-	case o.Mode == load.Broadcast:
-		return b.broadcastTurns(ctx, e, o), stop
-	case o.Mode == load.Stays:
-		return func(s *Sample) error { return b.upgrade(ctx, e, o, s) }, stop
-	}
-	p := b.startPlayer(ctx, o)
-	if o.Flood > 0 {
-		return aloneTurns(p, o.PID)
-	}
-	if e.setup == scrapedSite {
-		return func(s *Sample) error { return playDuringScrape(ctx, e, p, s) }, p.stop
-	}
-	return func(s *Sample) (err error) {
-		s.Result, err = p.play()
-		return err
-	}, p.stop
-}
-
-// inNewProcess gives each turn a process of its own.
-func (b *Bench) inNewProcess(ctx context.Context, e *entrant, o load.Options, measure func(context.Context, load.Options, *Sample) error) turn {
-	return func(s *Sample) error {
-		if err := b.enter(ctx, e); err != nil {
-			return err
-		}
-		defer e.kill()
-		o.PID = e.process.cmd.Process.Pid
-		return measure(ctx, o, s)
-	}
-}
-
-func (b *Bench) measureOnce(ctx context.Context, o load.Options, s *Sample) (err error) {
-	s.Result, err = b.drive(ctx, o)
-	return err
-}
-
-func (b *Bench) contestOptions(c contest, e *entrant) load.Options {
-	o := c.load
-	if e.name == secondLoad {
-		o = c.second
-	}
-	o.Warmup, o.Duration = b.Warmup, max(o.Duration, b.Duration)
-	if o.Flood > 0 { // the generator stalls while the kernel grows its descriptor table
-		o.Warmup = o.Duration
-	}
-	if e.isKzfast() { // the others give no memory back
-		o.Settle = b.Settle
-	}
-	if o.Mode == load.Idle || o.Mode == load.Broadcast {
-		o.Conns /= max(b.Scale, 1)
-	}
-	return b.aimedAt(e, o)
 }
 
 // turnOrder is the order of n servers in a round. It rotates and changes direction, so that none

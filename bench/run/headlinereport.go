@@ -13,11 +13,11 @@ import (
 var headlineMarks = marks{"<!-- headline:begin, written by make benchpublish -->", "<!-- headline:end -->"}
 
 // serverTitles are what a reader calls the servers.
-var serverTitles = map[string]string{own: "kzfast", otherCheckout: "base", twin: "an identical kzfast", "uwebsockets": "uWebSockets", nchan: "nchan", gnetServer: "gnet's server",
+var serverTitles = map[string]string{own: "kzfast", otherCheckout: "base", otherBuilds[1]: "base2", otherBuilds[2]: "base3", twin: "control", "uwebsockets": "uWebSockets", nchan: "nchan", gnetServer: "gnet's server",
 	"nginx": "nginx", tunedNginx: "tuned nginx", "haproxy": "HAProxy", tunedHAProxy: "tuned HAProxy", fewerRoutes: "kzfast with 1,000 routes", betterPeer: "the better peer"}
 
 // peerColumns are the servers with a column of their own. The remaining peers of a contest are in the column "other".
-var peerColumns = append([]string{otherCheckout}, allPeers...)
+var peerColumns = slices.Concat([]string{twin}, otherBuilds, allPeers)
 
 func (c contest) titleOf(server string) string {
 	switch {
@@ -31,13 +31,17 @@ func (c contest) titleOf(server string) string {
 	return "the 2 kB file"
 }
 
-// progress is a sample as a line of the log.
-func (c contest) progress(s Sample) string {
-	text := "FAILED: " + s.Error
-	if figure := c.lines[0].figure; s.Error == "" {
-		text = fmt.Sprintf("%.5g%s", figure.of(s.Result), figure.unit)
+// progress is the samples of a round as a line of the log.
+func (c contest) progress(samples []Sample) string {
+	var parts []string
+	for _, s := range samples {
+		text := "FAILED: " + s.Error
+		if figure := c.lines[0].figure; s.Error == "" {
+			text = fmt.Sprintf("%.4g%s", figure.of(s.Result), figure.unit)
+		}
+		parts = append(parts, s.Server+" "+text)
 	}
-	return fmt.Sprintf("%-18s round %-2d  %-14s %s", c.name, s.Round, s.Server, text)
+	return fmt.Sprintf("%-18s round %-2d  %s", c.name, samples[0].Round, strings.Join(parts, ", "))
 }
 
 func formatRatio(f float64) string { return fmt.Sprintf("%.2f", f) }
@@ -61,14 +65,16 @@ func (r *Report) cell(c contest, figure gauge, server string) string {
 			return "left out"
 		}
 	}
-	s, format, unit := r.series(c.name, server, figure.of), formatFigure, figure.unit
 	if server != own && figure.hasRatios() {
-		s, format, unit = r.series(c.name, own, figure.of).over(s), formatRatio, "×"
-	}
-	if len(s) == 0 {
+		if ratios := r.ratios(c.name, server, figure); len(ratios) > 0 {
+			return ratios.estimate().String()
+		}
 		return ""
 	}
-	return s.spread(format, unit)
+	if s := r.series(c.name, server, figure.of); len(s) > 0 {
+		return s.spread(formatFigure, figure.unit)
+	}
+	return ""
 }
 
 // goalCells are the goal of a line and the verdict.
@@ -137,8 +143,8 @@ func (r *Report) writeHeadline(w io.Writer, omitted ...string) {
 			}
 		}
 	}
-	fmt.Fprint(w, "A figure with × is kzfast's cost divided by that server's, so below 1 kzfast is ahead. Other figures are the server's own.\n"+
-		"All are medians of the rounds, with the quartiles in parentheses.\n\n")
+	_, _ = io.WriteString(w, "A figure with × is kzfast's cost divided by that server's, so below 1 kzfast is ahead. Other figures are the server's own.\n"+
+		"Ratios have their 95% confidence interval in parentheses, and other figures their quartiles. The control is a second copy of kzfast.\n\n")
 	align(w, lines)
 	if notes := r.conditions(); len(notes) > 0 {
 		fmt.Fprintf(w, "\n- %s\n", strings.Join(notes, "\n- "))
@@ -190,7 +196,7 @@ func (r *Report) keyExchanges() []string {
 	var offered bool
 	for _, server := range headlineServers {
 		i := slices.IndexFunc(r.Samples, func(s Sample) bool {
-			return s.Server == server && s.Error == "" && s.Result != nil && (s.Result.Options.Mode == load.Handshake || s.Result.Options.Mode == load.Overload)
+			return s.Server == server && s.Error == "" && s.Result != nil && (s.Result.Options.Mode == load.Join || s.Result.Options.Mode == load.Overload)
 		})
 		if i < 0 {
 			continue

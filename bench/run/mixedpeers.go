@@ -9,7 +9,7 @@ import (
 )
 
 // These are the configurations of nginx and HAProxy that correspond to mixed.xml. A tuned server has buffers of 64 kB;
-// nginx then buffers no bodies and closes the connection after a redirect, and HAProxy splices.
+// nginx then buffers no bodies, caches open files and closes the connection after a redirect, and HAProxy splices.
 
 // peerCookie is as long as the balancer's. It is a constant, whereas kzfast dates and signs its own.
 const peerCookie = `"gwha-00000000=1.00.00000000.000000000000.0000000000000000000000; Max-Age=86400; HttpOnly"`
@@ -20,6 +20,8 @@ var mixedNginx = template.Must(template.New("nginx").Parse(`	access_log {{if .Lo
 	proxy_request_buffering off;
 	proxy_buffer_size 64k;
 	proxy_buffers 8 64k;
+	open_file_cache max=1000;
+	open_file_cache_valid 1s;
 {{- end}}
 {{- if .Levels}}
 	gzip on;

@@ -15,17 +15,17 @@ const (
 )
 
 // overload measures the capacity of a server, then lets a multiple of it arrive.
-func (b *Bench) overload(ctx context.Context, o load.Options, s *Sample) error {
+func (b *Bench) overload(ctx context.Context, o load.Options) (*load.Result, error) {
 	o.Mode = load.Handshake
 	probe := b.startPlayer(ctx, o)
 	r, err := probe.play()
 	probe.stop()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	o.Mode, o.Rate, o.Patience = load.Overload, int(overloadFactor*1e6/r.PerMillion()), overloadPatience
 	o.Warmup, o.Duration = overloadWarmup, time.Second
-	return b.measureOnce(ctx, o, s)
+	return b.drive(ctx, o)
 }
 
 // capacity is the rate of new clients on a core that does nothing else, for a result of [Bench.overload].

@@ -8,7 +8,7 @@ var groups = []struct {
 	rows  []string
 }{
 	{"Lose a member: the failover storm", []string{"failover"}},
-	{"Redirect and connect new clients", []string{"redirect", "tls", "storm"}},
+	{"Redirect and connect new clients", []string{"redirect", "new-websocket", "tls", "storm"}},
 	{"Broadcast to 10,000 subscribers", []string{"broadcast"}},
 	{"Send messages", []string{"browser-message", "browser-event", "busy", "message", "echo", "browser-latency"}},
 	{"Hold many clients", []string{"browser-idle", "idle"}},

@@ -67,6 +67,11 @@ func (r *Report) series(workload, server string, figure func(*load.Result) float
 	return s
 }
 
+// ratios divides kzfast's figure by that of server, round by round.
+func (r *Report) ratios(row, server string, figure gauge) series {
+	return r.series(row, own, figure.of).over(r.series(row, server, figure.of))
+}
+
 // bestOf returns the peer against which kzfast does worst, and the median ratio to it. The name is empty if none was measured.
 func (r *Report) bestOf(c contest, figure gauge, peers []string) (best string, ratio float64) {
 	for _, peer := range peers {

@@ -189,4 +189,4 @@ func (b *Bench) fault(s Server) string {
 	return "it plays no role"
 }
 
-func (b *Bench) bin(name string) string { return filepath.Join(b.Out, name) }
+func (b *Bench) bin(name string) string { return cmp.Or(b.Binaries[name], filepath.Join(b.Out, name)) }

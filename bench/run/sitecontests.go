@@ -112,10 +112,10 @@ func siteSizeContests() []contest {
 	return []contest{
 		idle("browser-idle-h2", pageVisits("/app/items/*", load.Browser{Dest: "document"}), "memory per idle HTTP/2 client", 6900),
 		idle("browser-idle-ws", browserMessages(0), "memory per idle WebSocket over TLS", 3000),
-		{name: "growth", setup: startingSite, peers: []string{"nginx", "haproxy", fewerRoutes}, rounds: 3, lines: []headlineLine{
+		{name: "growth", pacing: oneByOne, setup: startingSite, peers: []string{"nginx", "haproxy", fewerRoutes}, rounds: 3, lines: []headlineLine{
 			{"time to start with 5,000 routes", startTime, goal{5.5, fewerRoutes}},
 			{"time to reload 5,000 routes", reloadTime, goal{5.5, fewerRoutes}},
 			{"memory with 5,000 routes", startMemory, goal{limit: 150}}}},
-		{name: "scrape", setup: scrapedSite, load: probe, lines: []headlineLine{{"longest wait of a client during a scrape with 5,000 routes", longestWait, goal{limit: 10}}}},
+		{name: "scrape", pacing: oneByOne, setup: scrapedSite, load: probe, lines: []headlineLine{{"longest wait of a client during a scrape with 5,000 routes", longestWait, goal{limit: 10}}}},
 	}
 }

@@ -79,6 +79,11 @@ func (b *Bench) newStage(ctx context.Context, s setup, list []contest) (*stage, 
 	if st.entrant(own).leftOut != "" {
 		return st, nil
 	}
+	for _, e := range st.entrants {
+		if i := slices.Index(e.args, b.bin(e.program())); i >= 0 && e.isKzfast() {
+			e.args[i], e.err = b.copyOf(e), b.renewCopy(e, "")
+		}
+	}
 	if s == manyBackends {
 		if err := b.startFleets(ctx, st); err != nil {
 			st.close()
@@ -89,16 +94,16 @@ func (b *Bench) newStage(ctx context.Context, s setup, list []contest) (*stage, 
 		return nil, err
 	}
 	st.hybrid = s.hasNewTLSClients() && b.hasHybrid(ctx, st.entrant("nginx"))
-	var ageing sync.WaitGroup
-	for _, e := range st.entrants {
-		if e.leftOut != "" || !s.isAged() {
-			continue
+	atOnce(len(st.entrants), func(i int) {
+		e := st.entrants[i]
+		if e.leftOut != "" || e.err != nil || !s.isAged() {
+			return
 		}
-		if e.err = b.enter(ctx, e); e.err == nil && !s.isSite() { // a site is aged by the requests that prime each load
-			ageing.Go(func() { e.err = b.age(ctx, e) })
+		e.err = b.enter(ctx, e)
+		if e.err == nil && !s.isSite() && !b.Unaged { // a site is aged by the requests that prime each load
+			e.err = b.age(ctx, e)
 		}
-	}
-	ageing.Wait()
+	})
 	return st, nil
 }
 

@@ -14,26 +14,10 @@ import (
 // upgradeMargin is how long clients talk before and after an upgrade.
 const upgradeMargin = 300 * time.Millisecond
 
-// copyOf is the binary of an entrant that is upgraded.
-func (b *Bench) copyOf(e *entrant) string { return b.bin(e.name + ".upgraded") }
-
-// replaceCopy puts a new binary there. Only the bytes appended to it differ from the last.
-func (b *Bench) replaceCopy(e *entrant) error {
-	code, err := os.ReadFile(b.bin(e.program()))
-	if err != nil {
-		return err
-	}
-	next := b.copyOf(e) + ".new"
-	if err := os.WriteFile(next, fmt.Append(code, time.Now().UnixNano()), 0o755); err != nil {
-		return err
-	}
-	return os.Rename(next, b.copyOf(e))
-}
-
 // upgrade replaces the binary of e while a few of its clients talk. Every client must have an echo afterwards.
-func (b *Bench) upgrade(ctx context.Context, e *entrant, o load.Options, s *Sample) error {
-	if err := b.replaceCopy(e); err != nil {
-		return err
+func (b *Bench) upgrade(ctx context.Context, e *entrant, o load.Options) (*load.Result, error) {
+	if err := b.renewCopy(e, time.Now().String()); err != nil {
+		return nil, err
 	}
 	talk, end := context.WithCancel(ctx)
 	defer end()
@@ -50,15 +34,15 @@ func (b *Bench) upgrade(ctx context.Context, e *entrant, o load.Options, s *Samp
 			time.Sleep(upgradeMargin)
 		})
 	}
-	err := b.measureOnce(talk, o, s)
+	r, err := b.drive(talk, o)
 	upgrading.Wait()
 	if err := errors.Join(failed, err); err != nil {
-		return err
+		return nil, err
 	}
-	if stay := s.Result.Stay; stay.Lost+stay.Missing > 0 {
-		return fmt.Errorf("the upgrade closed %d connections, and %d did not answer", stay.Lost, stay.Missing)
+	if stay := r.Stay; stay.Lost+stay.Missing > 0 {
+		return nil, fmt.Errorf("the upgrade closed %d connections, and %d did not answer", stay.Lost, stay.Missing)
 	}
-	return nil
+	return r, nil
 }
 
 // runs reports whether the process executes the file at path.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/kzfast/kzfast/bench/load"
 )
 
 // What somebody who watches a gateway asks it for.
@@ -61,20 +63,20 @@ func adminClient(log string) (*http.Client, error) {
 }
 
 // playDuringScrape plays a round of p, within which e is scraped once.
-func playDuringScrape(ctx context.Context, e *entrant, p *player, s *Sample) error {
+func playDuringScrape(ctx context.Context, e *entrant, p *player) (*load.Result, error) {
 	client, err := adminClient(e.process.log)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer client.CloseIdleConnections()
 	scraped := make(chan error, 1)
 	time.AfterFunc(50*time.Millisecond, func() { scraped <- (&watch{ctx: ctx, http: client}).read("/metrics") })
-	s.Result, err = p.play()
+	r, err := p.play()
 	select {
 	case failed := <-scraped:
-		return errors.Join(err, failed)
+		return r, errors.Join(err, failed)
 	default:
-		return errors.Join(err, <-scraped, errors.New("the scrape has outlasted the round"))
+		return r, errors.Join(err, <-scraped, errors.New("the scrape has outlasted the round"))
 	}
 }
 

@@ -36,10 +36,14 @@ func main() {
 func command() error {
 	b := &run.Bench{Log: os.Stderr}
 	var headline, summary, failover, tunnels, quick, list, update bool
-	var only, workloads, out, stored string
+	var only, workloads, out, stored, measured, beside string
 	build := true
 	flag.StringVar(&b.Root, "root", "..", "repository")
 	flag.StringVar(&b.Base, "base", "", "another checkout, whose kzfast takes turns as the server base")
+	flag.StringVar(&measured, "kzfast", "", "kzfast `program` to measure; empty: build it")
+	flag.StringVar(&beside, "beside", "", "with -headline: other kzfast `programs`, with commas, which take turns as base, base2 and base3")
+	flag.BoolVar(&b.Unaged, "unaged", false, "with -headline: save the time of the mixed traffic that ages each server")
+	flag.DurationVar(&b.Turn, "turn", 30*time.Millisecond, "with -headline: length of the turns into which -duration is divided")
 	flag.StringVar(&out, "out", "", "markdown `file` whose benchmark section is replaced; empty: print only")
 	flag.StringVar(&stored, "json", "", "`file` for all samples; empty: bench/out/results.json")
 	flag.BoolVar(&summary, "summary", false, "the same as -headline")
@@ -110,6 +114,9 @@ func command() error {
 		if b.Base, err = filepath.Abs(b.Base); err != nil {
 			return err
 		}
+	}
+	if err := b.UseBinaries(measured, names(beside)); err != nil {
+		return err
 	}
 	b.Out = filepath.Join(b.Root, "bench", "out")
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

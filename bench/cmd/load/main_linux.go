@@ -18,7 +18,7 @@ import (
 
 func main() {
 	var o load.Options
-	flag.Func("mode", "echo, idle, redirect, handshake, overload, broadcast, hold, stay, page, browse or events", func(s string) error { o.Mode = load.Mode(s); return nil })
+	flag.Func("mode", "echo, idle, redirect, handshake, join, overload, broadcast, hold, stay, page, browse or events", func(s string) error { o.Mode = load.Mode(s); return nil })
 	flag.StringVar(&o.URL, "url", "ws://127.0.0.1:21080/echo", "what to connect to; an address, no name")
 	flag.StringVar(&o.Doors, "doors", "", "`ADDR:PORT`, with commas: connections arrive there in turn, and the URL may have a name")
 	flag.StringVar(&o.Page, "page", "", "page: `file` with what the server must answer")
@@ -40,7 +40,7 @@ func main() {
 	flag.BoolVar(&o.Calm, "calm", false, "with -total: let the server rest after each event")
 	flag.BoolVar(&o.Gzip, "gzip", false, "page: ask for gzip, and accept nothing else")
 	flag.IntVar(&o.Rate, "rate", 0, "messages or new connections a second in all (open loop); 0 goes on when an answer came")
-	flag.IntVar(&o.Extra, "extra", 0, "echo, stay: further connections that stay idle")
+	flag.IntVar(&o.Extra, "extra", 0, "echo, stay, join: further connections that stay idle")
 	flag.IntVar(&o.Flood, "flood", 0, "echo with -rate over TLS: strangers that never finish a handshake, in a second interval")
 	flag.StringVar(&o.Kind, "kind", "ws", "echo, idle, hold, stay: ws, wse, or but for echo sse; page: h2 for HTTP/2")
 	flag.BoolVar(&o.Touch, "touch", false, "idle: one echo on each connection first")
