@@ -135,20 +135,22 @@ record: ## write what this release writes, for the tests of later ones: make rec
 	@test -n "$(RELEASE)" || { echo "record: say RELEASE=1.0.0"; exit 1; }
 	RECORD=$(RELEASE) $(GO) test ./... -run '^TestRecorded' -count=1
 
-bench: ## a load test that needs only Go, beside nginx and HAProxy if installed (two minutes after the build; less with SHORT=1); with ROW or BENCHFLAGS, the same as benchpublish
+bench: ## a load test that needs only Go, beside nginx and HAProxy if installed (three minutes after the build; less with SHORT=1); with ROW or BENCHFLAGS, the same as benchpublish
 ifeq ($(ROW)$(BENCHFLAGS),)
 	@$(GO) -C bench run ./cmd/loadtest $(if $(SHORT),-short)
 else
 bench: benchpublish
 endif
 
+WITHBASE = $(filter-out file,$(origin BASE))
 FAILOVER = $(GO) -C bench run ./cmd/bench -failover
-benchpublish: ## rewrite the tables of BENCHMARKS.md (40 minutes; the machine must be quiet); ROW=browser-page or ROW=failover only prints that row
+benchpublish: ## rewrite the tables of BENCHMARKS.md (half an hour; the machine must be quiet), with any BASE beside the peers; ROW=browser-page or ROW=failover only prints that row
 ifeq ($(ROW),failover)
 	$(FAILOVER) $(BENCHFLAGS)
 else
 	$(if $(ROW)$(filter -workloads% -only% -quick -update -tunnels -list -headline=false,$(BENCHFLAGS)),,$(FAILOVER) -update)
-	$(GO) -C bench run ./cmd/bench -headline $(if $(ROW)$(filter -workloads% -only% -quick,$(BENCHFLAGS)),,-out ../BENCHMARKS.md) $(ROWFLAGS) $(BENCHFLAGS)
+	$(if $(WITHBASE),$(CLONEBASE))
+	$(GO) -C bench run ./cmd/bench -headline $(if $(WITHBASE),-base ../bin/base) $(if $(ROW)$(filter -workloads% -only% -quick,$(BENCHFLAGS)),,-out ../BENCHMARKS.md) $(ROWFLAGS) $(BENCHFLAGS)
 endif
 
 benchall: ## every workload against floors and all peers, into bench/out/benchall.md (an hour; the machine must be quiet)
@@ -159,13 +161,12 @@ benchquick: ## does every benchmark work? (minutes)
 	$(GO) -C bench run ./cmd/bench -quick -headline $(BENCHFLAGS)
 
 CLONEBASE = rm -rf bin/base && git clone -q . bin/base && git -C bin/base checkout -q $$(git rev-parse $(BASE))
-benchcmp: ## this commit against BASE (main): the rows of make benchpublish, or ROW, with both taking turns; refuses a dirty tree
+benchcmp: ## this commit against BASE (main): the rows of make benchpublish, or ROW within a minute, in paired turns; refuses a dirty tree
 	@test -z "$$(git status --porcelain)" || { echo "benchcmp: commit or remove your changes first"; exit 1; }
 	$(CLONEBASE)
-	$(GO) -C bench run ./cmd/bench -headline -base ../bin/base -only base,kzfast -rounds 12 -json ../bin/benchcmp.json $(ROWFLAGS) $(BENCHFLAGS)
+	$(GO) -C bench run ./cmd/bench -headline -base ../bin/base -only base,kzfast -json ../bin/benchcmp.json $(if $(ROW),-workloads $(ROW) -unaged -rounds 40 -limit 50s,-rounds 6) $(BENCHFLAGS)
 	$(GO) $(TOOL) benchstat -col '/server@(base kzfast-plain kzfast)' bin/benchcmp.txt
 
-WITHBASE = $(filter-out file,$(origin BASE))
 count: ## instructions, system calls and allocations of one operation, beside nginx and any BASE: make count ROW=redirect COUNTFLAGS='-functions 30' (needs valgrind)
 	$(if $(WITHBASE),$(CLONEBASE))
 	$(GO) -C bench run ./cmd/count $(if $(WITHBASE),-base ../bin/base) $(if $(ROW),-operations $(ROW)) $(COUNTFLAGS)

@@ -51,7 +51,7 @@ const (
 // FleetPorts is the first of the 60 ports of the web servers for the rows with many backends.
 const FleetPorts = 21100
 
-// IdlePorts is the first of the ports of servers whose memory is measured side by side, one for each round.
+// IdlePorts is the first of the ports of servers whose memory is measured side by side, one for each sample.
 const IdlePorts = 21200
 
 // TunnelPorts is the first of the ports of tunnels, which have two each.

@@ -59,9 +59,9 @@ func TestFloodComesAgainInEveryRound(t *testing.T) {
 	}
 }
 
-func TestScheduleIsIrregularAndTheSameForEveryServer(t *testing.T) {
+func TestScheduleIsIrregularAndDiffersForEveryServer(t *testing.T) {
 	a, b := newSchedule(7, 200, time.Second-time.Microsecond), newSchedule(7, 200, time.Second-time.Millisecond)
-	if len(a.offsets) != 200 || !slices.Equal(a.offsets, b.offsets) || a.offsets[199] >= time.Second || a.offsets[1]-a.offsets[0] == a.offsets[2]-a.offsets[1] {
+	if len(a.offsets) != 200 || len(b.offsets) != 200 || slices.Equal(a.offsets, b.offsets) || a.offsets[199] >= time.Second || a.offsets[1]-a.offsets[0] == a.offsets[2]-a.offsets[1] {
 		t.Errorf("got %v and %v", a.offsets, b.offsets)
 	}
 }

@@ -45,11 +45,10 @@ type Bench struct {
 	Nginx, HAProxy string // programs; empty: the system's
 	HandshakeNginx string // program for the new TLS clients of the headline table; empty: Nginx
 
-	Limit time.Duration // after which no cell is begun but those of the first round; 0 is none
+	Limit time.Duration // after which no cell is begun but those of the first round, or the headline's leastRounds; 0 is none
 
-	OtherRounds int // at most, for the headline's rows other than leadingRows; 0 is no limit
-
-	Unaged bool // the headline's servers get no mixed traffic first
+	SavesTime bool // the headline gives no further rounds to precise rows and outclassed peers; see plan.go
+	Unaged    bool // the headline's servers get no mixed traffic first
 
 	busyBefore float64 // set if AwaitQuiet gave up
 	pin        bool

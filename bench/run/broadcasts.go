@@ -23,10 +23,12 @@ const (
 func broadcastContests() []contest {
 	row := func(name, url string, burst int, title string) contest {
 		return contest{name: name, setup: broadcasting, peers: []string{"uwebsockets", nchan},
-			load: load.Options{Mode: load.Broadcast, URL: url, Conns: 10000, Burst: burst, Duration: 700 * time.Millisecond},
+			load:   load.Options{Mode: load.Broadcast, URL: url, Conns: 10000, Burst: burst},
+			turn:   50 * time.Millisecond, // about one broadcast
+			rounds: 4,                     // connecting the subscribers takes long
 			lines: []headlineLine{
 				{title + ", per delivery", cpuTime, goal{0.8, betterPeer}},
-				{title + ", p99 to the last subscriber", p99Ratio, goal{0.9, betterPeer}},
+				{title + ", time to the last subscriber", roundTrip, goal{0.9, betterPeer}},
 			}}
 	}
 	const plain, secure = "ws://" + conf.Front + "/all", "wss://" + conf.FrontTLS + "/all"
@@ -71,13 +73,10 @@ func (e *entrant) unsubscribe() {
 	e.subscribers, e.subscribedTo = nil, ""
 }
 
-// broadcastConditions says how many samples a p99 has, and which nchan took part.
+// broadcastConditions says which nchan took part.
 func (r *Report) broadcastConditions() (notes []string) {
-	bursts := func(r *load.Result) float64 { return float64(r.Messages) / float64(r.Options.Conns*r.Options.Burst) }
-	for _, c := range broadcastContests() {
-		notes = append(notes, r.byServer(c.name, "samples behind each round's p99", bursts)...)
-	}
-	if version := r.Machine.releaseOf("nchan"); version != "" && len(notes) > 0 {
+	hasRun := slices.ContainsFunc(r.Samples, func(s Sample) bool { return s.Server == nchan && s.Result != nil })
+	if version := r.Machine.releaseOf("nchan"); version != "" && hasRun {
 		notes = append(notes, "nchan "+version+" ran in nginx "+cmp.Or(r.Machine.releaseOf(nchan), "of Debian")+".")
 	}
 	return notes

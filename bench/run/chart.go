@@ -19,7 +19,7 @@ const (
 	longestBar = 3 // doublings; the figure beside a longer bar is exact
 )
 
-var barColors = [...]string{won: "#1a7f64", tied: "#8c959f", unresolved: "#d0d7de", lost: "#cf5c1f"}
+var barColors = map[outcome]string{won: "#1a7f64", tied: "#8c959f", unresolved: "#d0d7de", lost: "#cf5c1f"}
 
 // chart draws the rows that compare kzfast with other products, as SVG.
 func chart(rows []ratioRow) []byte {
@@ -29,7 +29,7 @@ func chart(rows []ratioRow) []byte {
 	}
 	y, group := chartTop, -1
 	for _, row := range rows {
-		if row.IsSelf || row.Fault != "" {
+		if !row.counts() {
 			continue
 		}
 		if row.group() != group {
@@ -37,13 +37,13 @@ func chart(rows []ratioRow) []byte {
 			text(labelsEnd, y, `text-anchor="end" font-weight="bold"`, groups[group].title)
 		}
 		y += lineHeight
-		length := doubling * min(max(math.Log2(row.Ratio.Median), -longestBar), longestBar)
+		length := doubling * min(max(math.Log2(row.Ratio.Mean), -longestBar), longestBar)
 		text(labelsEnd, y, `text-anchor="end"`, strings.ReplaceAll(row.Title, "`", ""))
-		fmt.Fprintf(&bars, `<rect x="%.0f" y="%d" width="%.0f" height="12" fill="%s"/>`+"\n", parity+min(length, 0), y-10, max(math.Abs(length), 1), barColors[row.Ratio.outcome()])
+		fmt.Fprintf(&bars, `<rect x="%.0f" y="%d" width="%.0f" height="12" fill="%s"/>`+"\n", parity+min(length, 0), y-10, max(math.Abs(length), 1), barColors[row.Ratio.Outcome])
 		if length > 0 { // the figure stands on the side without a bar
-			text(parity-6, y, `text-anchor="end"`, formatRatio(row.Ratio.Median)+"× "+row.Peer)
+			text(parity-6, y, `text-anchor="end"`, formatRatio(row.Ratio.Mean)+"× "+row.Peer)
 		} else {
-			text(parity+6, y, `text-anchor="start"`, formatRatio(row.Ratio.Median)+"× "+row.Peer)
+			text(parity+6, y, `text-anchor="start"`, formatRatio(row.Ratio.Mean)+"× "+row.Peer)
 		}
 	}
 	text(parity-6, lineHeight, `text-anchor="end" font-weight="bold"`, "kzfast costs less")

@@ -40,7 +40,7 @@ type goal struct {
 // The servers of contests.
 const (
 	own          = "kzfast"
-	twin         = "kzfast-twin"   // an identical process: the ratio of the two is the method's own error
+	twin         = "kzfast-twin"   // the control, an identical process: the ratio of the two is the method's own error
 	secondLoad   = "kzfast-second" // the process of own, under the contest's second load
 	fewerRoutes  = "kzfast-small"  // with 1,000 routes in place of 5,000
 	betterPeer   = "better"        // in a goal: the peer against which kzfast does worst
@@ -83,8 +83,8 @@ func cpuLine(title string, limit float64, peer string) []headlineLine {
 
 // contests lists all, in the order of the table.
 func contests() []contest {
-	return withH2load(slices.Concat(proxiedSiteContests(), grpcContests(), staticSiteContests(), siteSizeContests(),
-		broadcastContests(), messageContests(), calmContests(), httpContests(), fleetContests(), newClientContests(), idleContests(), gnetContests(), checkContests()))
+	return withH2load(slices.Concat(newClientContests(), proxiedSiteContests(), grpcContests(), staticSiteContests(), siteSizeContests(),
+		broadcastContests(), messageContests(), calmContests(), httpContests(), fleetContests(), idleContests(), gnetContests(), checkContests()))
 }
 
 func messageContests() []contest {
@@ -109,10 +109,14 @@ func calmContests() (list []contest) {
 			limit     float64
 		}{{200, 1.3}, {1000, 1.2}, {5000, 1.1}} {
 			o := messages(proxiedWS, 200, 125)
-			o.Rate, o.Touch, o.Duration = rate.perSecond, true, 200*time.Second/time.Duration(rate.perSecond) // a message for each client
+			o.Rate, o.Touch = rate.perSecond, true
 			title := fmt.Sprintf("message at %s a second, %s", twoDigits(float64(o.Rate)), loops.title)
 			c := contest{name: fmt.Sprint("calm-", o.Rate, loops.suffix), setup: loops.setup, load: o, peers: defaultPeers, lines: cpuLine(title, rate.limit, "nginx")}
+			if o.Rate <= 1000 { // At a higher rate, the servers would get in each other's way.
+				c.pacing, c.load.Duration = together, time.Second
+			}
 			if c.name == "calm-5000" {
+				c.load.Duration = 600 * time.Millisecond
 				c.lines = append(c.lines, headlineLine{"p99 latency of a " + title, p99Ratio, goal{1.05, "nginx"}})
 			}
 			list = append(list, c)
@@ -142,7 +146,6 @@ func httpContests() []contest {
 
 func fleetContests() []contest {
 	plain, secure := requests(conf.Front, "fleet-http", smallPage, 50), requests(conf.Front, "fleet-https", smallPage, 50)
-	plain.Duration, secure.Duration = time.Second, time.Second // each turn uses every idle connection
 	title := fmt.Sprintf("page of 2 kB, %d loops and %d", fleetLoops, fleetSize)
 	return []contest{
 		{name: "backends-plain", setup: manyBackends, load: plain, peers: []string{"nginx"}, lines: cpuLine(title+" backends", 1, "nginx")},
@@ -169,12 +172,12 @@ func newClientContests() []contest {
 		{name: "redirect", load: redirect, peers: balancers, lines: cpuLine("new client, redirected to a member", 0.9, betterPeer)},
 		{name: "redirect-queued", load: queued, peers: balancers, lines: cpuLine("redirect, with 500 clients waiting", 0.9, betterPeer)},
 		{name: "redirect-resumed", setup: handshakes, load: secure, peers: balancers, lines: cpuLine("redirect over TLS, resumed session", 1, betterPeer)},
-		{name: "new-websocket", load: plain, peers: allPeers, lines: cpuLine("new proxied WebSocket, until its first echo", 1, betterPeer)},
+		{name: "new-websocket", load: plain, peers: balancers, lines: cpuLine("new proxied WebSocket, until its first echo", 1, betterPeer)},
 		{name: "tls-full", setup: handshakes, load: full, peers: defaultPeers, lines: cpuLine("new proxied WebSocket, full TLS handshake", 1, betterPeer)},
 		{name: "tls-resumed", setup: handshakes, load: resumed, peers: defaultPeers, lines: cpuLine("new proxied WebSocket, resumed TLS session", 1, betterPeer)},
 		{name: "storm", pacing: oneByOne, load: storm, peers: defaultPeers, lines: []headlineLine{{"p99 latency of established clients in a storm of handshakes", p99Ratio, goal{0.5, betterPeer}}}},
 		{name: "storm-two", pacing: oneByOne, setup: twoLoops, load: sharedStorm, peers: defaultPeers, lines: []headlineLine{{"p99 latency in that storm, two loops", p99Ratio, goal{1.1, betterPeer}}}},
-		{name: "overload", pacing: oneByOne, setup: overloaded, load: load.Options{Mode: load.Overload, URL: proxiedWSS, Conns: 16}, peers: defaultPeers, rounds: 3,
+		{name: "overload", pacing: oneByOne, setup: overloaded, load: load.Options{Mode: load.Overload, URL: proxiedWSS, Conns: 16}, peers: defaultPeers, rounds: 2,
 			lines: []headlineLine{{"clients admitted under overload, as a share of capacity", goodput, goal{limit: 80}}}},
 	}
 }
@@ -183,12 +186,12 @@ func idleContests() []contest {
 	idle := func(url string, conns int) load.Options {
 		return load.Options{Mode: load.Idle, URL: url, Conns: conns, Touch: true, Brief: true}
 	}
-	held := load.Options{Mode: load.Hold, URL: proxiedWS, Conns: 200, Touch: true, Duration: time.Second}
+	held := load.Options{Mode: load.Hold, URL: proxiedWS, Conns: 200, Touch: true, Warmup: 5 * time.Second, Duration: 2 * time.Second}
 	upgrade := load.Options{Mode: load.Stays, URL: echoedWS, Conns: 10, Extra: 14990, Rate: 1000}
 	return []contest{
-		{name: "wakeups", setup: twoLoops, load: held, peers: defaultPeers, rounds: 3, pacing: together, lines: []headlineLine{{"wake-ups a second while idle, two loops", wakeups, goal{limit: 30}}}},
-		{name: "idle", setup: fresh, load: idle(echoedWS, 15000), peers: []string{"uwebsockets"}, lines: []headlineLine{{"memory per idle client, no backend", memory, goal{1, "uwebsockets"}}}},
-		{name: "idle-tls", setup: fresh, load: idle(echoedWSS, 10000), lines: []headlineLine{{"memory per idle TLS client, no backend", memory, goal{limit: 550}}}},
+		{name: "wakeups", setup: twoLoops, load: held, peers: defaultPeers, rounds: 2, pacing: together, lines: []headlineLine{{"wake-ups a second while idle, two loops", wakeups, goal{limit: 30}}}},
+		{name: "idle", setup: fresh, rounds: 6, load: idle(echoedWS, 15000), peers: []string{"uwebsockets"}, lines: []headlineLine{{"memory per idle client, no backend", memory, goal{1, "uwebsockets"}}}},
+		{name: "idle-tls", setup: fresh, rounds: 1, load: idle(echoedWSS, 10000), lines: []headlineLine{{"memory per idle TLS client, no backend", memory, goal{limit: 550}}}},
 		{name: "idle-proxy", setup: fresh, load: idle(proxiedWS, maxPairs), peers: defaultPeers, rounds: 1, lines: []headlineLine{{"memory per idle client, with its backend connection", memory, goal{}}}},
 		{name: "upgrade", setup: upgrading, load: upgrade, rounds: 3, pacing: oneByOne, lines: []headlineLine{{"stall in an upgrade, per connection", stall, goal{limit: 14}}}},
 	}
@@ -197,13 +200,13 @@ func idleContests() []contest {
 // gnetContests compare kzfast's echo service with one on gnet's server. They have no goal.
 func gnetContests() []contest {
 	calm := messages(echoedWS, 200, 125)
-	calm.Rate, calm.Touch = 1000, true
+	calm.Rate, calm.Touch, calm.Duration = 1000, true, time.Second
 	idle := load.Options{Mode: load.Idle, URL: echoedWS, Conns: 15000, Touch: true, Brief: true}
 	peers := []string{gnetServer}
 	return []contest{
 		{name: "gnet-busy", load: messages(echoedWS, 1000, 125), peers: peers, lines: cpuLine("echo under load", 0, "")},
 		{name: "gnet-64k", load: messages(echoedWS, 20, 64<<10), peers: peers, lines: cpuLine("echo of 64 KiB", 0, "")},
-		{name: "gnet-calm", load: calm, peers: peers, lines: cpuLine("echo at 1,000 a second", 0, "")},
+		{name: "gnet-calm", pacing: together, load: calm, peers: peers, lines: cpuLine("echo at 1,000 a second", 0, "")},
 		{name: "gnet-idle", setup: fresh, load: idle, peers: peers, rounds: 1, lines: []headlineLine{{"memory per idle client of an echo", memory, goal{}}}},
 	}
 }
@@ -213,7 +216,6 @@ func checkContests() []contest {
 	public, direct := messages("ws://"+conf.Public+"/echo", 1000, 125), messages("ws://"+conf.Direct+"/echo", 1000, 125)
 	public.Doors, direct.Doors = conf.Front, conf.Front
 	return []contest{
-		{name: "control", load: messages(proxiedWS, 1000, 125), peers: []string{twin}, lines: []headlineLine{{"check of the method: message under load", sameCPUTime, goal{1, twin}}}},
 		{name: "public", setup: cluster, load: public, second: direct, peers: []string{secondLoad}, lines: []headlineLine{{"echo at a cluster's public address", sameCPUTime, goal{1, secondLoad}}}},
 	}
 }
@@ -221,12 +223,21 @@ func checkContests() []contest {
 // isNamed reports whether name is that of c, or of a family such as "calm" that is no contest itself. The name of a row
 // also selects its parts.
 func (c contest) isNamed(name string) bool {
+	if name == "control" { // Earlier releases had a control only for this load.
+		name = "busy"
+	}
 	isContest := func(c contest) bool { return c.name == name }
 	return isContest(c) || c.partOf == name || c.name == name+byH2load || strings.HasPrefix(c.name, name+"-") && !slices.ContainsFunc(contests(), isContest)
 }
 
-// leadingRows get all rounds of a run that limits the others to [Bench.OtherRounds]. A name also stands for its family.
-var leadingRows = []string{"redirect", "storm", "broadcast", "busy", "message", "idle", "browser-message", "browser-page", "browser-post", "file-300k", "file-10m", "calm-1000", "gnet"}
+// contestNamed returns a contest that must exist.
+func contestNamed(name string) contest {
+	all := contests()
+	return all[slices.IndexFunc(all, func(c contest) bool { return c.name == name })]
+}
+
+// products lists the peers that are not kzfast.
+func (c contest) products() []string { return slices.DeleteFunc(slices.Clone(c.peers), isKzfast) }
 
 // inFamily reports whether row has one of the names, with or without a suffix.
 func inFamily(row string, names []string) bool {

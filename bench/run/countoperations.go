@@ -20,8 +20,7 @@ type operation struct {
 // operations have the loads of the headline table, with other numbers of clients.
 func operations() []operation {
 	like := func(row string, conns int) load.Options {
-		all := contests()
-		o := all[slices.IndexFunc(all, func(c contest) bool { return c.name == row })].load
+		o := contestNamed(row).load
 		o.Conns = conns
 		return o
 	}

@@ -33,12 +33,16 @@ type entrant struct {
 	process *process // nil unless it runs
 	err     error    // of starting and ageing it
 
+	primedFor string // the row whose requests have last filled its caches
+
 	subscribers  *player // of a broadcast; nil for none
 	subscribedTo string  // their URL
 }
 
-func (e *entrant) isKzfast() bool {
-	return strings.HasPrefix(e.name, own) || slices.Contains(otherBuilds, e.name)
+func (e *entrant) isKzfast() bool { return isKzfast(e.name) }
+
+func isKzfast(server string) bool {
+	return strings.HasPrefix(server, own) || slices.Contains(otherBuilds, server)
 }
 
 // program is the name of the binary that e runs.
@@ -103,6 +107,9 @@ func (b *Bench) mixedKzfast(ctx context.Context, e *entrant) (args []string, rej
 	}
 	if e.setup == manyBackends {
 		text = []byte(withFleets(string(text)))
+	}
+	if e.setup == fresh {
+		text = []byte(strings.ReplaceAll(string(text), conf.BackWS, idleBackend(e.name)))
 	}
 	config := b.write(e.name+".mixed.xml", atPort(e.port, string(text)))
 	defines := []string{"-D", "store=" + b.store(), "-D", "pages=" + b.pages(), "-D", "log=" + b.accessLog(e)}

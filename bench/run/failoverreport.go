@@ -26,7 +26,7 @@ func (f *failover) rows() []ratioRow {
 	}
 	for i, prefix := range []string{"", "tuned "} {
 		best := f.bestPeer(prefix != "")
-		rows[i].Ratio, rows[i].Peer, rows[i].Fault = ratioOf(f.ratiosTo(best)), prefix+best.Name, ""
+		rows[i].Ratio, rows[i].Peer, rows[i].Fault = ratioOf(f.ratiosTo(best), nil), prefix+best.Name, ""
 	}
 	return rows
 }
@@ -73,7 +73,7 @@ func (f *failover) section() string {
 			setting = "`" + p.Setting + "`"
 		}
 		if i > 0 {
-			compared = ratioOf(f.ratiosTo(p)).String()
+			compared = ratioOf(f.ratiosTo(p), nil).String()
 		}
 		if median(times.sorted()) >= storms.Cutoff.Seconds() {
 			compared = "below " + compared

@@ -3,18 +3,15 @@ package run
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/bench/load"
-	"github.com/kzfast/kzfast/bench/proc"
 )
 
 // A ratio that only our own load generator shows would not survive a reader's check. So each row of requests runs a second
@@ -59,51 +56,6 @@ func asH2load(o load.Options) load.Options {
 		o.Conns, o.Depth = h2loadConns, h2loadStreams
 	}
 	return o
-}
-
-// h2loadTurns returns the turns of e. Each is one run of h2load with a fixed number of requests, so it begins and ends with
-// nothing in flight. The first runs warm e up, and find the number that lasts o.Duration.
-func (b *Bench) h2loadSide(ctx context.Context, e *entrant, o load.Options) *side {
-	streams := o.Conns * max(o.Depth, 1)
-	count := streams
-	if o.Browser != nil {
-		count = max(count, o.Browser.Prime)
-	}
-	var err error
-	for range 2 {
-		var r *load.Result
-		if r, err = b.runH2load(ctx, e, o, count); err != nil {
-			break
-		}
-		count = max(int(float64(count)*o.Duration.Seconds()/r.Elapsed.Seconds()), 2*streams)
-	}
-	return &side{err: err, turn: func() (*load.Result, error) { return b.runH2load(ctx, e, o, count) }}
-}
-
-func (b *Bench) runH2load(ctx context.Context, e *entrant, o load.Options, count int) (*load.Result, error) {
-	args, bodyBytes, err := b.h2loadArgs(e, o, count)
-	if err != nil {
-		return nil, err
-	}
-	pids, err := proc.Tree(o.PID)
-	if err != nil {
-		return nil, err
-	}
-	before, err := proc.CPU(pids)
-	if err != nil {
-		return nil, err
-	}
-	args = b.pinned(b.LoadCPU, args)
-	out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput()
-	if err != nil {
-		return nil, fmt.Errorf("h2load (apt-get install nghttp2-client): %w: %.200s", err, out)
-	}
-	after, err := proc.CPU(pids)
-	if err != nil {
-		return nil, err
-	}
-	elapsed, err := checkH2load(string(out), o, count, bodyBytes)
-	return &load.Result{Options: o, Messages: int64(count * max(o.Burst, 1)), ServerCPU: after - before, Elapsed: elapsed}, err
 }
 
 // h2loadArgs returns the command for count requests, and the length of each response body, or -1 if that is up to the server.

@@ -51,8 +51,7 @@ func (b *Bench) serversOf(c contest) []string {
 		}
 	}
 	for _, name := range c.peers {
-		isAskedFor := strings.HasPrefix(name, own) || b.wanted(name)
-		if isAskedFor && name != twin {
+		if isKzfast(name) || b.wanted(name) {
 			names = append(names, name)
 		}
 	}
@@ -77,46 +76,48 @@ func (b *Bench) RunHeadline(ctx context.Context) ([]Sample, error) {
 	return b.runStages(ctx), ctx.Err()
 }
 
-// runStages passes through all setups until the rounds are played. A stage that cannot start fails only its own rows.
-func (b *Bench) runStages(ctx context.Context) (all []Sample) {
+// runStages passes through all setups once for each round. A stage that cannot start fails only its own rows.
+func (b *Bench) runStages(ctx context.Context) []Sample {
 	start := time.Now()
+	var sofar Report
+	record := func(list []contest, round int, samples []Sample, err error) {
+		sofar.Samples = append(sofar.Samples, samples...)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		for _, c := range list {
+			failed := Sample{Workload: c.name, Server: own, Round: round + 1, Error: err.Error()}
+			sofar.Samples = append(sofar.Samples, failed)
+			b.say("%s", c.progress([]Sample{failed}))
+		}
+	}
+	if idle := slices.Concat(b.dueContests(freshSite, 0, &sofar), b.dueContests(fresh, 0, &sofar)); len(idle) > 0 {
+		samples, err := b.runIdle(ctx, idle)
+		record(idle, 0, samples, err)
+	}
 	for round := range b.Rounds {
 		for _, s := range b.setups() {
-			if ctx.Err() != nil || round > 0 && b.Limit > 0 && time.Since(start) > b.Limit {
-				return all
+			isOverLimit := round >= leastRounds && b.Limit > 0 && time.Since(start) > b.Limit
+			if ctx.Err() != nil || isOverLimit {
+				return sofar.Samples
 			}
-			list := slices.DeleteFunc(b.contests(), func(c contest) bool { return c.setup != s || round >= b.roundsOf(c) })
-			if len(list) == 0 {
-				continue
-			}
-			samples, err := b.runStage(ctx, s, list, round)
-			all = append(all, samples...)
-			if err != nil && ctx.Err() == nil {
-				for _, c := range list {
-					all = append(all, Sample{Workload: c.name, Server: own, Round: round + 1, Error: err.Error()})
-					b.say("%s", c.progress(all[len(all)-1:]))
-				}
+			if list := b.dueContests(s, round, &sofar); len(list) > 0 {
+				samples, err := b.runStage(ctx, s, list, round)
+				record(list, round, samples, err)
 			}
 		}
 	}
-	return all
+	return sofar.Samples
 }
 
-// setups lists those that the contests need, in the order of the table.
+// setups lists those that the contests need, in the order of the table, without those of [Bench.runIdle].
 func (b *Bench) setups() (list []setup) {
 	for _, c := range b.contests() {
-		if !slices.Contains(list, c.setup) {
+		if c.setup != fresh && c.setup != freshSite && !slices.Contains(list, c.setup) {
 			list = append(list, c.setup)
 		}
 	}
 	return list
-}
-
-func (b *Bench) roundsOf(c contest) int {
-	if c.rounds > 0 {
-		return min(c.rounds, b.Rounds)
-	}
-	return b.Rounds
 }
 
 // runStage starts new servers for one setup, ages them, and plays one round of each contest.
@@ -143,17 +144,4 @@ func (b *Bench) runStage(ctx context.Context, s setup, list []contest, round int
 		all = append(all, b.playRound(ctx, c, present, round)...)
 	}
 	return all, nil
-}
-
-// turnOrder is the order of n servers in a round. It rotates and changes direction, so that none
-// always comes first or after the same other one.
-func turnOrder(round, n int) []int {
-	order := make([]int, n)
-	for i := range order {
-		order[i] = (round + i) % n
-	}
-	if n > 2 && round/n%2 == 1 {
-		slices.Reverse(order)
-	}
-	return order
 }

@@ -47,16 +47,16 @@ func TestHeadlineComparesWithinRounds(t *testing.T) {
 			costing("busy-tls", own, round, machine*(0.66+float64(round)/100)), costing("busy-tls", "nginx", round, machine),
 			costing("message-64k", own, round, machine), costing("message-64k", "nginx", round, 2*machine), costing("message-64k", tunedNginx, round, machine/2),
 			costing("echo", own, round, machine*1.1), costing("echo", "uwebsockets", round, machine),
-			costing("control", own, round, machine*1.2), costing("control", twin, round, machine))
+			costing("public", own, round, machine*1.2), costing("public", secondLoad, round, machine))
 	}
 	samples = append(samples, Sample{Workload: "busy", Server: "haproxy", Error: "wrong echo"})
 	wantAll(t, headlineOf(samples),
 		"| **kzfast** | nginx | tuned nginx | HAProxy | other | goal | result |",
-		"| 0.78× (0.73–0.83) | | FAILED | | ≤ 0.9× the better peer | FAILED |",
-		"| 0.76× (0.71–0.81) | | | | ≤ 0.75× nginx | **missed**, within noise |",
-		"| 0.50× (0.50–0.50) | 2.00× (2.00–2.00) | | | ≤ 1× the better peer | **missed** |",
-		"| uWebSockets: 1.10× (1.10–1.10) | ≤ 0.95× uWebSockets | **missed** |",
-		"| an identical kzfast: 1.20× (1.20–1.20) | 1× ± 0.05 | **missed** |",
+		"| 0.778× (0.750–0.806) | | FAILED | | ≤ 0.88× the better peer | FAILED |",
+		"| 0.758× (0.730–0.786) | | | | ≤ 0.75× nginx | **missed**, within noise |",
+		"| 0.500× (0.500–0.500) | 2.000× (2.000–2.000) | | | ≤ 1× the better peer | **missed** |",
+		"| uWebSockets: 1.100× (1.100–1.100) | ≤ 0.95× uWebSockets | **missed** |",
+		"| the member's address: 1.200× (1.200–1.200) | 1× ± 0.03 | **missed** |",
 		"- FAILED: busy, haproxy: wrong echo")
 }
 
@@ -77,7 +77,7 @@ func TestEvictedProgramPagesDoNotHideMemory(t *testing.T) {
 
 func TestHeadlineComparesWithAnotherCheckout(t *testing.T) {
 	r := &Report{Samples: []Sample{costing("page", own, 1, 30), costing("page", otherCheckout, 1, 20)}}
-	wantAll(t, headlineOf(r.Samples), "| **kzfast** | base |", "| `page` | 30 µs | 1.50× |")
+	wantAll(t, headlineOf(r.Samples), "| **kzfast** | base |", "| `page` | 30 µs | 1.500× |")
 	path := filepath.Join(t.TempDir(), "r.txt")
 	if err := r.WriteHeadlineStat(path); err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func TestHeadlineComparesWithAnotherCheckout(t *testing.T) {
 }
 
 func TestRowsAreSelectedByNameOrFamily(t *testing.T) {
-	for name, want := range map[string]string{"busy": "busy", "page": "page page-h2load", "message": "message-64k message-64k-tls", "calm-200": "calm-200", "tls": "tls-full tls-resumed", "echo-16k": ""} {
+	for name, want := range map[string]string{"busy": "busy", "control": "busy", "page": "page page-h2load", "message": "message-64k message-64k-tls", "calm-200": "calm-200", "tls": "tls-full tls-resumed", "echo-16k": ""} {
 		b := &Bench{Workloads: []string{name}}
 		var got []string
 		for _, c := range b.contests() {
@@ -156,37 +156,11 @@ func TestServerThatDropsLogLinesFails(t *testing.T) {
 	}
 }
 
-func TestMedianIntervalFollowsTheSignTest(t *testing.T) {
-	for rounds, want := range map[int][2]float64{6: {1, 6}, 10: {2, 9}, 20: {6, 15}} {
-		s := series{}
-		for i := range rounds {
-			s[i] = float64(i + 1)
-		}
-		if low, high := s.interval(); [2]float64{low, high} != want {
-			t.Errorf("%d rounds: got ranks %v to %v, want %v", rounds, low, high, want)
-		}
-	}
-	if got := (series{1: 0.1, 2: 0.1}).verdict(1, relative); got != "met" {
-		t.Errorf("two rounds: got %q", got)
-	}
-}
-
 func TestGoodputCountsOnlyUnderFullLoad(t *testing.T) {
 	for arrived, want := range map[int64]string{1250: "| met |", 900: "| load too low |"} {
 		r := &load.Result{Options: load.Options{Mode: load.Overload, Rate: 1250, Hybrid: arrived == 1250}, KeyExchange: "X25519", Messages: 450, Arrived: arrived, Elapsed: time.Second}
 		exchange := map[bool]string{true: "clients: kzfast X25519.", false: "**Fallback**"}[r.Options.Hybrid]
 		wantAll(t, headlineOf([]Sample{{Workload: "overload", Server: own, Round: 1, Result: r}}), "| 90% | ≥ 80% "+want, "a second: kzfast 500 (", exchange)
-	}
-}
-
-func TestTurnOrderFavoursNoServer(t *testing.T) {
-	var seen [][]int
-	for round := range 6 {
-		order := turnOrder(round, 3)
-		if slices.ContainsFunc(seen, func(o []int) bool { return slices.Equal(o, order) }) {
-			t.Errorf("round %d repeats the order %v", round, order)
-		}
-		seen = append(seen, order)
 	}
 }
 

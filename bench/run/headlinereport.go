@@ -153,7 +153,7 @@ func (r *Report) writeHeadline(w io.Writer, omitted ...string) {
 
 // conditions is what the run found out about itself: key exchanges, the load reached, absences and failures.
 func (r *Report) conditions() []string {
-	notes := slices.Concat(r.keyExchanges(), r.capacities(), r.broadcastConditions())
+	notes := slices.Concat(r.controlNotes(), r.baseNotes(), r.keyExchanges(), r.capacities(), r.broadcastConditions())
 	for _, c := range contests() {
 		if c.load.Flood > 0 {
 			notes = append(notes, r.byServer(c.name, "handshakes answered in a round", func(r *load.Result) float64 { return float64(r.Handshakes) })...)
@@ -196,7 +196,7 @@ func (r *Report) keyExchanges() []string {
 	var offered bool
 	for _, server := range headlineServers {
 		i := slices.IndexFunc(r.Samples, func(s Sample) bool {
-			return s.Server == server && s.Error == "" && s.Result != nil && (s.Result.Options.Mode == load.Join || s.Result.Options.Mode == load.Overload)
+			return s.Server == server && s.Error == "" && s.Result != nil && contestNamed(s.Workload).setup.hasNewTLSClients()
 		})
 		if i < 0 {
 			continue

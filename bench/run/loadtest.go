@@ -9,9 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -40,7 +37,10 @@ type loadLine struct {
 // loadCases sizes the loads for a limit of open files. kzfast admits connections up to 80% of that limit.
 func loadCases(files, scale int) []loadCase {
 	direct, proxied := min(files*3/4, maxIdle/scale), min(files*7/20, maxPairs/scale)
-	active := min(1000/scale, proxied)
+	active := min(1000/scale, files/5) // four servers share the backend
+	joining := func(staying int) load.Options {
+		return load.Options{Mode: load.Join, Conns: min(32, staying), Extra: staying}
+	}
 	rate := func(title string) []loadLine { return []loadLine{{title, cpuTime, true}} }
 	idle := func(name string, role Role, clients int) loadCase {
 		return loadCase{name, role, load.Options{Mode: load.Idle, Conns: clients, Touch: true, Brief: true},
@@ -54,7 +54,8 @@ func loadCases(files, scale int) []loadCase {
 		idle("idle", Echo, direct),
 		idle("idle proxied", Proxy, proxied),
 		{"redirects", Redirect, load.Options{Mode: load.Redirect, Conns: 64}, rate("redirects")},
-		{"TLS", EchoTLS, load.Options{Mode: load.Handshake, Conns: 64}, rate("new TLS clients")},
+		{"new clients", Proxy, joining(active / 2), rate("new proxied WebSockets")},
+		{"TLS", EchoTLS, joining(active / 4), rate("new TLS clients")},
 	}
 }
 
@@ -74,13 +75,14 @@ func (b *Bench) LoadTest(ctx context.Context, build bool, w io.Writer) error {
 	defer backend.kill()
 	b.Nginx, b.HAProxy = findInstalled("nginx"), findInstalled("haproxy")
 	r := &loadReport{Report: Report{Machine: b.Describe(ctx)}, cases: loadCases(b.files, b.Scale), files: b.files, isShort: b.Scale > 1}
+	servers := append(r.servers(), twin)
 	b.say("measuring memory")
-	r.Samples = b.idleSamples(ctx, r.cases, r.servers())
+	r.Samples = b.idleSamples(ctx, r.cases, servers)
 	for ; r.rounds < b.Rounds && ctx.Err() == nil && (r.rounds == 0 || time.Since(began) < b.Limit); r.rounds++ {
 		b.say("round %d of %d", r.rounds+1, b.Rounds)
 		for _, c := range r.cases {
 			if c.load.Mode != load.Idle {
-				r.Samples = append(r.Samples, b.loadRound(ctx, c, r.servers(), r.rounds)...)
+				r.Samples = append(r.Samples, b.loadRound(ctx, c, servers, r.rounds, 0)...)
 			}
 		}
 		if err := b.clusterStorm(ctx, &r.failover); err != nil {
@@ -144,74 +146,4 @@ func findInstalled(program string) string {
 		path = cmp.Or(path, beside)
 	}
 	return path
-}
-
-// idleSamples measures the idle cases side by side: they mostly wait, and use different ports.
-func (b *Bench) idleSamples(ctx context.Context, cases []loadCase, servers []string) []Sample {
-	samples := make([][]Sample, len(cases))
-	var running sync.WaitGroup
-	for i, c := range cases {
-		if c.load.Mode == load.Idle {
-			running.Go(func() { samples[i] = b.loadRound(ctx, c, servers, 0) })
-		}
-	}
-	running.Wait()
-	return slices.Concat(samples...)
-}
-
-// loadRound gives each server that plays the role one turn, in a new process.
-func (b *Bench) loadRound(ctx context.Context, c loadCase, servers []string, round int) (samples []Sample) {
-	for _, i := range turnOrder(round, len(servers)) {
-		args, addr := b.loadServer(servers[i], c.role)
-		if args == nil || ctx.Err() != nil {
-			continue
-		}
-		s := Sample{Workload: c.name, Server: servers[i], Round: round + 1}
-		var err error
-		if s.Result, err = b.loadTurn(ctx, c, s.Server, addr, args); err != nil {
-			s.Error = strings.TrimSpace(err.Error())
-		}
-		samples = append(samples, s)
-	}
-	return samples
-}
-
-// loadServer returns the command of a server in a role, or nil, and the address for its clients.
-func (b *Bench) loadServer(server string, role Role) (args []string, addr string) {
-	switch {
-	case server == "nginx":
-		return nginx(b, role), conf.Front
-	case server == "haproxy":
-		return haproxy(b, role), conf.Front
-	case role == Redirect:
-		return b.localMember(0, false), conf.LocalMembers[0].Balancer
-	case role == Echo:
-		return b.localMember(1, false), conf.LocalMembers[1].Echo
-	}
-	return kzfast(own, "", map[Role]string{Proxy: "proxyws", EchoTLS: "proxytls", Broadcast: "broadcast"})(b, role), conf.Front
-}
-
-func (b *Bench) loadTurn(ctx context.Context, c loadCase, server, addr string, args []string) (*load.Result, error) {
-	p, err := b.start(ctx, server+"-"+string(c.role), b.ServerCPU, addr, args, false)
-	if err != nil {
-		return nil, err
-	}
-	defer p.killAndRelease(addr)
-	o := c.load
-	o.URL, o.PID, o.Warmup, o.Duration = "ws://"+addr+"/echo", p.cmd.Process.Pid, b.Warmup, b.Duration
-	if c.role.secure() {
-		o.URL, o.Cert = "wss://"+addr+"/echo", b.store()
-	}
-	if server == own { // the others give no memory back
-		o.Settle = b.Settle
-		if err := p.awaitLog(ctx, startedLine, 1); err != nil {
-			return nil, err
-		}
-	}
-	if o.Mode == load.Idle || o.Mode == load.Broadcast {
-		return b.drive(ctx, o)
-	}
-	player := b.startPlayer(ctx, o) // a round waits for its responses, however slow the machine is
-	defer player.stop()
-	return player.play()
 }

@@ -10,12 +10,12 @@ import (
 func TestLoadTestTable(t *testing.T) {
 	r := &loadReport{cases: loadCases(20000, 1), failover: sampleFailover().NoBackend}
 	r.Machine.Versions = []string{"nginx: nginx/1.2.3"}
-	r.Samples = []Sample{costing("messages", own, 1, 10), costing("messages", "nginx", 1, 20), {Workload: "TLS", Server: "nginx", Error: "no ssl module"}}
+	r.Samples = []Sample{costing("messages", own, 1, 10), costing("messages", "nginx", 1, 20), costing("messages", twin, 1, 9.8), {Workload: "TLS", Server: "nginx", Error: "no ssl module"}}
 	var out strings.Builder
 	if err := r.write(&out); err != nil {
 		t.Errorf("a peer's failure fails the run: %v", err)
 	}
-	wantAll(t, strings.Join(strings.Fields(out.String()), " "), "| kzfast | nginx 1.2.3 | |-", "20 µs (0.50×) |", "idle connection, of 15,000",
+	wantAll(t, strings.Join(strings.Fields(out.String()), " "), "| kzfast | nginx 1.2.3 | control | |-", "20 µs (0.50×) | 1.02× |", "idle connection, of 15,000",
 		"3,000 clients back in 0.80 s", "HAProxy is not installed", "FAILED: TLS, nginx: no ssl module")
 
 	r.failover, r.Samples = clusterStorms{}, []Sample{{Workload: "failover", Server: own, Error: "not back"}}

@@ -39,6 +39,7 @@ func (r *loadReport) write(w io.Writer) error {
 	align(w, r.table())
 	fmt.Fprintf(w, "\nMachine: %d x %s, up to %s open files. Rounds: %d; figures are medians.\n", r.Machine.CPUs, cmp.Or(r.Machine.CPU, "CPU"), withCommas(r.files), r.rounds)
 	fmt.Fprintln(w, "Each server uses one core. The load generator can limit a rate, so the server's CPU time per operation follows it.")
+	fmt.Fprintln(w, "The servers take short turns. The control is kzfast divided by a second copy of itself: its distance from 1 is noise.")
 	if len(r.servers()) > 1 {
 		fmt.Fprintln(w, "A ratio is kzfast's CPU time, latency or memory divided by the peer's in the same round: below 1, kzfast is ahead. A dash: the peer has no such service.")
 	}
@@ -56,7 +57,7 @@ func (r *loadReport) write(w io.Writer) error {
 		if cell := s.Workload + ", " + serverTitles[s.Server]; s.Error != "" && !reported[cell] {
 			reported[cell] = true
 			fmt.Fprintf(w, "FAILED: %s: %s\n", cell, s.Error)
-			if s.Server == own {
+			if isKzfast(s.Server) {
 				err = errors.New("kzfast failed a load test; its logs are in bench/out")
 			}
 		}
@@ -72,17 +73,17 @@ func (r *loadReport) table() [][]string {
 	for _, peer := range r.servers()[1:] {
 		head, failover = append(head, serverTitles[peer]+" "+r.Machine.releaseOf(peer)), append(failover, "-")
 	}
-	lines := [][]string{head}
+	lines := [][]string{append(head, serverTitles[twin])}
 	for _, c := range r.cases {
 		for _, l := range c.lines {
 			cells := []string{l.title}
-			for _, server := range r.servers() {
+			for _, server := range append(r.servers(), twin) {
 				cells = append(cells, r.loadCell(c.name, l, server))
 			}
 			lines = append(lines, cells)
 		}
 	}
-	return append(lines, failover)
+	return append(lines, append(failover, "-"))
 }
 
 func (r *loadReport) hasFailed(name, server string) bool {
@@ -97,12 +98,16 @@ func (r *loadReport) loadCell(name string, l loadLine, server string) string {
 	case len(costs) == 0:
 		return "-"
 	}
+	hasRatio := server != own && len(r.ratios(name, server, l.cost)) > 0
+	if hasRatio && server == twin {
+		return formatRatio(r.ratioTo(name, twin, l.cost).Mean) + "×"
+	}
 	text := formatFigure(median(costs.sorted())) + l.cost.unit
 	if l.hasRate {
 		text = twoDigits(median(r.series(name, server, (*load.Result).PerSecond).sorted())) + "/s, " + text
 	}
-	if ratios := r.series(name, own, l.cost.of).over(costs); server != own && len(ratios) > 0 {
-		text += " (" + ratioOf(ratios).String() + ")"
+	if hasRatio {
+		text += " (" + r.ratioTo(name, server, l.cost).String() + ")"
 	}
 	return text
 }

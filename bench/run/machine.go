@@ -24,7 +24,8 @@ type Machine struct {
 	Go       string    `json:"go"`
 	GCC      string    `json:"gcc"`
 	Commit   string    `json:"commit"`
-	Busy     string    `json:"busy"` // load averages at the start
+	Base     string    `json:"base,omitempty"` // what the server base runs
+	Busy     string    `json:"busy"`           // load averages at the start
 	Versions []string  `json:"versions"`
 }
 
@@ -46,6 +47,11 @@ func (b *Bench) Describe(ctx context.Context) Machine {
 	m.Commit = b.output(ctx, "git", "rev-parse", "--short=12", "HEAD")
 	if b.output(ctx, "git", "status", "--porcelain", "--untracked-files=no", "--", ":!"+ratiosPage, ":!"+detailsPage, ":!"+readmePage, ":!"+chartFile, ":!"+publishedFile) != "" { // an earlier run has written them
 		m.Commit += uncommitted
+	}
+	if b.Base != "" {
+		m.Base = "commit " + b.output(ctx, "git", "-C", b.Base, "rev-parse", "--short=12", "HEAD")
+	} else if b.hasBuild(otherCheckout) {
+		m.Base = b.output(ctx, b.bin(otherCheckout), "version")
 	}
 	for _, p := range peers {
 		m.Versions = append(m.Versions, p.name+": "+strings.Join(required(filepath.Join(b.Root, "bench", "peers", p.name, "go.mod")), ", "))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 
@@ -77,7 +78,7 @@ func (s *side) play() {
 func (s *side) sample(row, server string, round int) Sample {
 	sample := Sample{Workload: row, Server: server, Round: round + 1, Result: s.sum}
 	if s.err != nil {
-		sample.Error = s.err.Error()
+		sample.Error = strings.TrimSpace(s.err.Error())
 	}
 	return sample
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
 // publishedFile stores the publication, relative to the repository.
@@ -31,6 +32,7 @@ func updatePublished(root string, change func(*publication)) error {
 	}
 	change(&p)
 	rows := append(p.Failover.rows(), p.Rows...)
+	slices.SortStableFunc(rows, func(a, b ratioRow) int { return a.group() - b.group() })
 	return errors.Join(
 		writeJSON(in(publishedFile), p),
 		headlineMarks.write(in(ratiosPage), ratioTables(rows)+"\nThe failover rows have [their own machine and versions](#failover-storm). All other rows:"+p.Provenance),

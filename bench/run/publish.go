@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -42,15 +43,17 @@ func (r *Report) Publish(root, path string) error {
 // ErrUncommitted refuses figures that nobody could repeat.
 var ErrUncommitted = errors.New("no table written: the working tree has uncommitted changes. Commit them, then measure again")
 
-// ratioTables are the tables for users: the comparison with other products by groups, and that of kzfast with itself.
+// ratioTables are the tables for users: the comparison with other products by groups, and that with servers of ours.
 func ratioTables(rows []ratioRow) string {
-	lines, self := [][]string{ratioHead}, [][]string{{"kzfast compared with itself", "ratio", "to"}}
-	for i, row := range rows {
+	lines, self := [][]string{ratioHead}, [][]string{{"Against our own servers, not counted", "ratio", "to"}}
+	group := -1
+	for _, row := range rows {
 		if row.IsSelf {
 			self = append(self, row.cells())
 			continue
 		}
-		if i == 0 || rows[i-1].group() != row.group() {
+		if row.group() != group {
+			group = row.group()
 			lines = append(lines, []string{"**" + groups[row.group()].title + "**", "", ""})
 		}
 		lines = append(lines, row.cells())
@@ -67,10 +70,11 @@ func ratioTables(rows []ratioRow) string {
 
 var ratioHead = []string{"CPU time, unless named", "ratio", "to"}
 
-// readmeRows are fixed, so that no run can choose its best ones.
-var readmeRows = []string{"failover", "failover-tuned", "redirect", "broadcast", "browser-message", "message-64k", "calm-1000", "browser-idle-ws", "browser-page", "browser-post", "grpc-call", "file-300k", "tls-full"}
+// readmeRows stand for the mission: failover, new clients, messages, broadcast and memory. They are fixed, so that no run
+// can choose its best ones.
+var readmeRows = []string{"failover", "failover-tuned", "redirect", "new-websocket", "tls-full", "browser-message", "busy", "broadcast", "browser-idle-ws"}
 
-// readmeTable repeats a few rows, with the score of all.
+// readmeTable repeats the rows of the mission and the worst losses, with the score of all.
 func readmeTable(rows []ratioRow) string {
 	lines := [][]string{ratioHead}
 	for i, row := range rows {
@@ -78,19 +82,34 @@ func readmeTable(rows []ratioRow) string {
 			lines = append(lines, row.cells())
 		}
 	}
+	for i, row := range worstLosses(rows) {
+		if i == 0 {
+			lines = append(lines, []string{"**The worst losses of all rows**", "", ""})
+		}
+		lines = append(lines, row.cells())
+	}
 	var s strings.Builder
 	align(&s, lines)
 	return s.String() + "\n" + score(rows) + "\n"
 }
 
-// score counts the outcomes against other products.
+// worstLosses returns up to three rows, the worst first.
+func worstLosses(rows []ratioRow) []ratioRow {
+	losses := slices.DeleteFunc(slices.Clone(rows), func(row ratioRow) bool { return !row.counts() || row.Ratio.Outcome != lost })
+	slices.SortStableFunc(losses, func(a, b ratioRow) int { return cmp.Compare(b.Ratio.Mean, a.Ratio.Mean) })
+	return losses[:min(len(losses), 3)]
+}
+
+// score counts the outcomes against other products, and their controls.
 func score(rows []ratioRow) string {
-	var count [lost + 1]int
+	var ratios []ratio
+	count := map[outcome]int{}
 	for _, row := range rows {
-		if !row.IsSelf && row.Fault == "" {
-			count[row.Ratio.outcome()]++
+		if row.counts() {
+			ratios = append(ratios, row.Ratio)
+			count[row.Ratio.Outcome]++
 		}
 	}
-	return fmt.Sprintf("Of %d rows in all, kzfast wins %d, ties %d and loses %d. Noise leaves %d unresolved.",
-		count[won]+count[tied]+count[lost]+count[unresolved], count[won], count[tied], count[lost], count[unresolved])
+	return strings.TrimSpace(fmt.Sprintf("Of %d rows in all, kzfast wins %d, ties %d and loses %d. Noise leaves %d unresolved. %s",
+		len(ratios), count[won], count[tied], count[lost], count[unresolved], controlScore(ratios)))
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -48,12 +49,12 @@ func TestOneRunWritesThreePages(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantAll(t, pages[ratiosPage], "| **Proxy requests** | | | | page over HTTP/2 | **1.30×** | HAProxy |", "| POST of 2 kB | failed |", "| event over HTTP/2 | not measured |", "at most 3.0%")
-	wantAll(t, pages[readmePage], "| page over HTTP/2 | **1.30×** | HAProxy |", "as installed | 0.49× | HAProxy |", "Of 3 rows in all, kzfast wins 1, ties 1 and loses 1.")
-	wantAll(t, pages[chartFile], ">page over HTTP/2<", ">1.30× HAProxy<", ">0.49× HAProxy<")
+	wantAll(t, pages[readmePage], "| page over HTTP/2 | **1.30×** | HAProxy |", "as installed | 0.48× | HAProxy |", "Of 3 rows in all, kzfast wins 1, ties 1 and loses 1.")
+	wantAll(t, pages[chartFile], ">page over HTTP/2<", ">1.30× HAProxy<", ">0.48× HAProxy<")
 	if err := xml.Unmarshal([]byte(pages[chartFile]), new(struct{})); err != nil {
 		t.Errorf("the chart: %v", err)
 	}
-	wantAll(t, pages[detailsPage], "| 0.65× | 1.30× | 1 |", "| FAILED |")
+	wantAll(t, pages[detailsPage], "| 0.650× | 1.300× | 1 |", "| FAILED |")
 	if strings.Contains(pages[ratiosPage], "≤") {
 		t.Errorf("goals on the users' page: %s", pages[ratiosPage])
 	}
@@ -68,7 +69,7 @@ func TestPublishedRatioIsThatOfTheWorseLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	others, self, _ := strings.Cut(pages[ratiosPage], "kzfast compared with itself")
+	others, self, _ := strings.Cut(pages[ratiosPage], "Against our own servers")
 	wantAll(t, others, "| page over HTTP/2 | 1.00×, tie | nginx |", "| POST of 2 kB | not measured |", "wins 1, ties 2 and loses 0")
 	wantAll(t, self, "| compressed script of 900 kB | 1.20× | kzfast, precompressed |")
 }
@@ -95,7 +96,7 @@ func TestBusyRowBlocksThePagesUntilMeasuredAgain(t *testing.T) {
 	if pages, err := published(t, r); err == nil || !strings.HasSuffix(err.Error(), "ROW=browser-cookies,browser-cookies-h2load") || len(pages) > 0 {
 		t.Fatalf("got %v and %v, want a refusal that names the row", pages, err)
 	}
-	wantAll(t, headlineOf(r.Samples), "| 0.25× | 0.50× |", "**Busy machine**")
+	wantAll(t, headlineOf(r.Samples), "| 0.250× | 0.500× |", "**Busy machine**")
 	for _, commit := range []string{"second", "third"} {
 		path := filepath.Join(t.TempDir(), "table.json")
 		r.Update(&Report{Machine: Machine{Commit: commit}, Samples: againstBoth("browser-cookies", 9, 0)})
@@ -130,4 +131,30 @@ func TestPartsOfOneCommitMakeOneTable(t *testing.T) {
 		t.Fatalf("got %v, reruns %v and %s", err, r.Reruns, pages[ratiosPage])
 	}
 	wantAll(t, pages[ratiosPage], "| POST of 2 kB | **1.20×** | HAProxy |")
+}
+
+func TestPagesLeadWithTheMissionAndShowTheWorstLosses(t *testing.T) {
+	r := &Report{Samples: slices.Concat(
+		againstBoth("new-websocket", 9, 0)[:3], roundsAt("new-websocket", twin, 9),
+		againstBoth("calm-200", 14, 0)[:3], roundsAt("calm-200", twin, 15),
+		againstBoth("browser-page", 12, 0), againstBoth("page", 30, 0), againstBoth("page-log", 20, 0),
+		roundsAt("gnet-busy", own, 90), roundsAt("gnet-busy", twin, 90), roundsAt("gnet-busy", gnetServer, 10))}
+	pages, err := published(t, r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const score = "Of 7 rows in all, kzfast wins 2, ties 1 and loses 4. Noise leaves 0 unresolved. 1 of 2 controls are within 3% of 1."
+	wantAll(t, pages[readmePage], "| new proxied WebSocket, until its first echo | 0.90× |",
+		"losses of all rows** | | | | page of 2 kB | **3.00×** | HAProxy | | page of 2 kB, with an access log | **2.00×** | HAProxy | "+
+			"| message at 200 a second, one loop | **1.40×** | HAProxy | "+score)
+	rest := pages[ratiosPage]
+	for _, part := range []string{score, "**Lose a", "**Redirect", "**Send messages", "**Broadcast", "**Hold", "**Proxy", "not counted", "| 9.00× | gnet's"} {
+		var found bool
+		if _, rest, found = strings.Cut(rest, part); !found {
+			t.Fatalf("%q is missing or out of order in %s", part, pages[ratiosPage])
+		}
+	}
+	if strings.Contains(pages[chartFile], "gnet") {
+		t.Error("the chart shows our own server")
+	}
 }

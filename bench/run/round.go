@@ -1,8 +1,8 @@
 package run
 
 import (
-	"cmp"
 	"context"
+	"math/rand/v2"
 	"time"
 
 	"github.com/kzfast/kzfast/bench/load"
@@ -24,7 +24,11 @@ func (b *Bench) turnsOf(c contest) (turns int, length time.Duration) {
 		return 1, total
 	}
 	length = max(c.turn, b.Turn)
-	return max(int(total/length), 1), length
+	turns = max(int(total/length), 1)
+	if c.load.Mode == h2loadMode {
+		turns = max(turns/h2loadTurns, 1) * h2loadTurns
+	}
+	return turns, length
 }
 
 // playRound plays one round of c, and returns a sample for each entrant.
@@ -32,14 +36,17 @@ func (b *Bench) playRound(ctx context.Context, c contest, entrants []*entrant, r
 	options := make([]load.Options, len(entrants))
 	for i, e := range entrants {
 		options[i] = b.contestOptions(c, e)
+		if browser := options[i].Browser; browser != nil && c.name == e.primedFor+byH2load {
+			browser.Prime = 0
+		}
+		e.primedFor = c.name
 	}
 	var note string
 	if c.setup == compression {
 		note = matchCompression(ctx, entrants, options)
 	}
 	began, others := time.Now(), watchOthers()
-	sides := make([]*side, len(entrants))
-	atOnce(len(sides), func(i int) { sides[i] = b.sideOf(ctx, entrants[i], options[i]) })
+	sides := b.sidesOf(ctx, c, entrants, options)
 	defer stopAll(sides)
 	if c.pacing == inTurns {
 		attachMeters(sides, options)
@@ -66,6 +73,20 @@ func (b *Bench) playRound(ctx context.Context, c contest, entrants []*entrant, r
 	return samples
 }
 
+// sidesOf prepares all sides, at once unless the load depends on the timing of its warm-up.
+func (b *Bench) sidesOf(ctx context.Context, c contest, entrants []*entrant, options []load.Options) []*side {
+	sides := make([]*side, len(entrants))
+	prepare := func(i int) { sides[i] = b.sideOf(ctx, entrants[i], options[i]) }
+	if c.load.Mode != h2loadMode && c.load.Flood == 0 {
+		atOnce(len(sides), prepare)
+		return sides
+	}
+	for _, i := range rand.Perm(len(sides)) {
+		prepare(i)
+	}
+	return sides
+}
+
 // attachMeters gives each side the meter of its server. Two loads on one server share theirs.
 func attachMeters(sides []*side, options []load.Options) {
 	meters := map[int]*meter{}
@@ -88,8 +109,6 @@ func (b *Bench) sideOf(ctx context.Context, e *entrant, o load.Options) *side {
 		return b.h2loadSide(ctx, e, o)
 	case o.Mode == load.Overload:
 		return &side{turn: b.inNewProcess(ctx, e, o, b.overload)}
-	case o.Mode == load.Idle:
-		return &side{turn: b.inNewProcess(ctx, e, o, b.drive)}
 	case o.Mode == load.Broadcast:
 		return &side{turn: b.broadcastTurns(ctx, e, o)}
 	case o.Mode == load.Stays:
@@ -124,7 +143,7 @@ func (b *Bench) contestOptions(c contest, e *entrant) load.Options {
 		o = c.second
 	}
 	_, o.Duration = b.turnsOf(c)
-	o.Warmup = cmp.Or(o.Warmup, b.Warmup)
+	o.Warmup = max(o.Warmup, b.Warmup)
 	if o.Flood > 0 { // The generator stalls while the kernel grows its descriptor table.
 		o.Warmup = o.Duration
 	}

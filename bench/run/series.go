@@ -32,9 +32,6 @@ const (
 	share                     // the same, and more is better
 )
 
-// equalWithin is how far from 1 the ratio of two equal costs may be on a quiet machine.
-const equalWithin = 0.05
-
 var (
 	cpuTime     = gauge{(*load.Result).PerMillion, " µs", relative, statUnit{"cpu-ns/op", 1e3}}
 	sameCPUTime = gauge{(*load.Result).PerMillion, " µs", equal, cpuTime.stat}
@@ -51,6 +48,14 @@ var (
 )
 
 func (g gauge) hasRatios() bool { return g.kind == relative || g.kind == equal }
+
+// asCost returns a gauge of which less is better.
+func (g gauge) asCost() gauge {
+	if g.kind != share {
+		return g
+	}
+	return gauge{of: func(r *load.Result) float64 { return 1 / max(g.of(r), 1) }}
+}
 
 // A series is a figure by round.
 type series map[int]float64
@@ -72,11 +77,11 @@ func (r *Report) ratios(row, server string, figure gauge) series {
 	return r.series(row, own, figure.of).over(r.series(row, server, figure.of))
 }
 
-// bestOf returns the peer against which kzfast does worst, and the median ratio to it. The name is empty if none was measured.
+// bestOf returns the peer against which kzfast does worst, and the mean ratio to it. The name is empty if none was measured.
 func (r *Report) bestOf(c contest, figure gauge, peers []string) (best string, ratio float64) {
 	for _, peer := range peers {
-		if s := r.series(c.name, own, figure.of).over(r.series(c.name, peer, figure.of)); len(s) > 0 && median(s.sorted()) > ratio {
-			best, ratio = peer, median(s.sorted())
+		if s := r.ratios(c.name, peer, figure); len(s) > 0 && s.estimate().mean > ratio {
+			best, ratio = peer, s.estimate().mean
 		}
 	}
 	return best, ratio
@@ -121,27 +126,13 @@ func (s series) extremes(format func(float64) string, unit string) string {
 	return fmt.Sprintf("%s%s (%s–%s)", format(median(v)), unit, format(v[0]), format(v[len(v)-1]))
 }
 
-// interval returns bounds that contain the true median with a probability of at least 95%, whatever the
-// distribution (the sign test). Fewer than six rounds have none.
-func (s series) interval() (low, high float64) {
-	v := s.sorted()
-	n := len(v)
-	low, high = math.Inf(-1), math.Inf(1)
-	term := math.Pow(0.5, float64(n)) // probability that exactly k values are below the median
-	for k, tail := 0, term; k < n/2 && tail <= 0.025; k++ {
-		low, high = v[k], v[n-1-k]
-		term *= float64(n-k) / float64(k+1)
-		tail += term
-	}
-	return low, high
-}
-
-// verdict judges the median of s, and says if another run may well judge otherwise. That takes six rounds.
+// verdict judges the mean of s, and says if another run may well judge otherwise.
 func (s series) verdict(limit float64, kind gaugeKind) string {
 	if len(s) == 0 {
 		return "not measured"
 	}
-	m := median(s.sorted())
+	e := s.estimate()
+	m := e.mean
 	met := m <= limit
 	switch kind {
 	case equal:
@@ -153,7 +144,7 @@ func (s series) verdict(limit float64, kind gaugeKind) string {
 	if met {
 		text = "met"
 	}
-	if low, high := s.interval(); kind != equal && !math.IsInf(low, 0) && low <= limit && limit <= high {
+	if kind != equal && e.low <= limit && limit <= e.high {
 		text += ", within noise"
 	}
 	return text

@@ -77,7 +77,7 @@ func grpcContests() []contest {
 	}
 	return []contest{
 		{name: "grpc-call", setup: grpcSite, load: calls(h2loadConns, h2loadStreams, 1), peers: []string{"nginx"}, lines: cpuLine("unary gRPC call", 0.9, "nginx")},
-		{name: "grpc-message", setup: grpcSite, load: calls(50, 4, 100), peers: []string{"nginx"}, lines: cpuLine("streamed gRPC message", 0.9, "nginx")},
+		{name: "grpc-message", turn: 60 * time.Millisecond, setup: grpcSite, load: calls(50, 4, 100), peers: []string{"nginx"}, lines: cpuLine("streamed gRPC message", 0.9, "nginx")},
 	}
 }
 
@@ -90,7 +90,6 @@ func staticSiteContests() []contest {
 	}
 	deepLink := visits("/orders/*/details", siteIndex, load.Browser{Dest: "document", Paths: 1e6, Prime: 2000})
 	burst := assets("/scripts/*.js", siteScript, siteScripts/6, load.Browser{Dest: "script", Paths: siteScripts, Compressed: true, Prime: 5 * siteScripts, Probe: "/echo"})
-	burst.Duration = 500 * time.Millisecond
 	return []contest{
 		{name: "browser-file", setup: site, load: images(20), peers: nginxPeers, lines: cpuLine("static file over HTTP/2", 0.75, "nginx")},
 		{name: "browser-deep-link", setup: site, load: deepLink, peers: nginxPeers, lines: cpuLine("deep link of a single-page app", 0.8, "nginx")},
@@ -113,9 +112,9 @@ func siteSizeContests() []contest {
 		idle("browser-idle-h2", pageVisits("/app/items/*", load.Browser{Dest: "document"}), "memory per idle HTTP/2 client", 6900),
 		idle("browser-idle-ws", browserMessages(0), "memory per idle WebSocket over TLS", 3000),
 		{name: "growth", pacing: oneByOne, setup: startingSite, peers: []string{"nginx", "haproxy", fewerRoutes}, rounds: 3, lines: []headlineLine{
-			{"time to start with 5,000 routes", startTime, goal{5.5, fewerRoutes}},
+			{"time to start with 5,000 routes", startTime, goal{4, "nginx"}},
 			{"time to reload 5,000 routes", reloadTime, goal{5.5, fewerRoutes}},
-			{"memory with 5,000 routes", startMemory, goal{limit: 150}}}},
-		{name: "scrape", pacing: oneByOne, setup: scrapedSite, load: probe, lines: []headlineLine{{"longest wait of a client during a scrape with 5,000 routes", longestWait, goal{limit: 10}}}},
+			{"memory with 5,000 routes", startMemory, goal{2, "nginx"}}}},
+		{name: "scrape", rounds: 2, pacing: oneByOne, setup: scrapedSite, load: probe, lines: []headlineLine{{"longest wait of a client during a scrape with 5,000 routes", longestWait, goal{limit: 10}}}},
 	}
 }

@@ -137,7 +137,7 @@ func mixedTraffic() []load.Options {
 		return o
 	}
 	return []load.Options{
-		times(80000, messages(proxiedWS, 200, 125)),
+		times(50000, messages(proxiedWS, 200, 125)),
 		times(1000, messages(proxiedWS, 2, 4000)),
 		times(200, messages(proxiedWS, 1, 64<<10)),
 		times(1000, messages(proxiedWSS, 2, 1000)),
@@ -152,19 +152,23 @@ func (b *Bench) age(ctx context.Context, e *entrant) error {
 	if e.setup == broadcasting && !e.isKzfast() { // uWebSockets then has no echo
 		return nil
 	}
+	scale := 10
+	if e.isKzfast() && e.setup == oneLoop { // whose rows have the large messages that a calibrated pool could hurt
+		scale = max(b.Scale, 1)
+	}
 	traffic := mixedTraffic()
 	errs := make([]error, len(traffic))
 	var loads sync.WaitGroup
 	for i, o := range traffic {
 		if o.URL == proxiedWS || !e.onlyEchoes() && e.setup != cluster {
-			o.Count /= max(b.Scale, 1)
+			o.Count /= scale
 			loads.Go(func() { _, errs[i] = b.drive(ctx, b.aimedAt(e, o)) })
 		}
 	}
 	loads.Wait()
 	if e.setup == manyBackends { // or the first rounds would measure handshakes
 		for _, c := range fleetContests() {
-			c.load.Count, c.load.Duration = 20000/max(b.Scale, 1), 0
+			c.load.Count = 10000 / max(b.Scale, 1)
 			if _, err := b.drive(ctx, b.aimedAt(e, c.load)); err != nil {
 				return err
 			}

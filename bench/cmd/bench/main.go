@@ -47,7 +47,7 @@ func command() error {
 	flag.StringVar(&out, "out", "", "markdown `file` whose benchmark section is replaced; empty: print only")
 	flag.StringVar(&stored, "json", "", "`file` for all samples; empty: bench/out/results.json")
 	flag.BoolVar(&summary, "summary", false, "the same as -headline")
-	flag.BoolVar(&headline, "headline", false, "the table of make benchpublish, with aged servers and tuned peers: half an hour")
+	flag.BoolVar(&headline, "headline", false, "the table of make benchpublish, with aged servers and tuned peers: 20 minutes")
 	flag.BoolVar(&update, "update", false, "with -headline: measure -workloads again, if any, and rewrite the pages with the other rows of the last table")
 	flag.StringVar(&b.HandshakeNginx, "handshake-nginx", "", "nginx `program` with ML-KEM for the headline's new TLS clients; empty: as -nginx")
 	flag.StringVar(&b.Nginx, "nginx", "", "nginx `program`; empty: conda-forge's for -headline, by micromamba, or else the system's")
@@ -58,7 +58,7 @@ func command() error {
 	flag.StringVar(&only, "only", "", "`servers` to measure, with commas; empty: all")
 	flag.StringVar(&workloads, "workloads", "", "`workloads` to run, with commas; empty: all")
 	flag.IntVar(&b.Rounds, "rounds", 5, "rounds; take 10 for a claim")
-	flag.DurationVar(&b.Limit, "limit", 0, "time after which no cell begins, but those of the first round; 0 is none")
+	flag.DurationVar(&b.Limit, "limit", 0, "time after which no cell begins, but those of the first round, or the first three of -headline; 0 is none")
 	flag.DurationVar(&b.Duration, "duration", 3*time.Second, "measured time of a cell")
 	flag.DurationVar(&b.Warmup, "warmup", time.Second, "time before it")
 	flag.DurationVar(&b.Settle, "settle", 3*time.Second, "wait before each memory reading")
@@ -87,6 +87,10 @@ func command() error {
 	if update && !failover && (!headline || quick || only != "") {
 		return errors.New("-update takes rows of -headline, without -quick and -only")
 	}
+	writesPages := update || out != ""
+	if writesPages && measured != "" {
+		return errors.New("-kzfast only prints: a page names the commit that was measured, so leave out -out and -update")
+	}
 	if quick {
 		b.Scale = 10
 	}
@@ -95,10 +99,12 @@ func command() error {
 	case headline && quick:
 		err = preset(map[string]string{"rounds": "1", "duration": "300ms", "warmup": "100ms", "settle": "300ms"})
 	case headline: // kzfast returns the memory of a burst within three periods of 5 s
-		if !isSet("rounds") && (workloads == "" || out != "" || update) {
-			b.OtherRounds = 6
+		values := map[string]string{"rounds": "12", "duration": "300ms", "warmup": "200ms", "settle": "15s"}
+		b.SavesTime = !isSet("rounds")
+		if b.SavesTime {
+			values["limit"] = "19m"
 		}
-		err = preset(map[string]string{"rounds": "12", "duration": "300ms", "warmup": "200ms", "settle": "15s"})
+		err = preset(values)
 	case quick:
 		err = preset(map[string]string{"rounds": "1", "duration": "1s", "warmup": "200ms", "settle": "300ms"})
 	case tunnels:

@@ -34,7 +34,7 @@ func loadTest(short, build bool) error {
 	}
 	b := &run.Bench{
 		Root: root, Out: filepath.Join(root, "bench", "out"), Log: os.Stderr, Procs: 1, Scale: 1,
-		Rounds: 5, Warmup: 200 * time.Millisecond, Duration: 300 * time.Millisecond, Settle: 15 * time.Second,
+		Rounds: 6, Warmup: 100 * time.Millisecond, Turn: 30 * time.Millisecond, Duration: 300 * time.Millisecond, Settle: 15 * time.Second,
 		Limit: 210 * time.Second, // of five minutes; the rest is for compiling this command, and for the last round
 	}
 	if short {
