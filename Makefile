@@ -164,7 +164,7 @@ CLONEBASE = rm -rf bin/base && git clone -q . bin/base && git -C bin/base checko
 benchcmp: ## this commit against BASE (main): the rows of make benchpublish, or ROW within a minute, in paired turns; refuses a dirty tree
 	@test -z "$$(git status --porcelain)" || { echo "benchcmp: commit or remove your changes first"; exit 1; }
 	$(CLONEBASE)
-	$(GO) -C bench run ./cmd/bench -headline -base ../bin/base -only base,kzfast -json ../bin/benchcmp.json $(if $(ROW),-workloads $(ROW) -unaged -rounds 40 -limit 50s,-rounds 6) $(BENCHFLAGS)
+	$(GO) -C bench run ./cmd/bench -headline -base ../bin/base -only base,kzfast -json ../bin/benchcmp.json $(if $(ROW),-workloads $(ROW) -unaged -rounds 40 -limit 45s,-rounds 6) $(BENCHFLAGS)
 	$(GO) $(TOOL) benchstat -col '/server@(base kzfast-plain kzfast)' bin/benchcmp.txt
 
 count: ## instructions, system calls and allocations of one operation, beside nginx and any BASE: make count ROW=redirect COUNTFLAGS='-functions 30' (needs valgrind)
