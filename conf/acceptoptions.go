@@ -197,13 +197,16 @@ func (l *loader) keepalive(n *node, s settings, d, inactivity time.Duration) tim
 
 // binds gives the *.bind options by scheme, and warns of those that the service sets but does not use.
 func (l *loader) binds(n *node, s settings) map[string]Bind {
+	binds := make(map[string]Bind)
+	if len(s.nodes) == 0 {
+		return binds
+	}
 	var used []string
 	for _, a := range n.all("accept") {
 		if !s.has("kz:reverse") {
 			used = append(used, bindLayers[canonicalScheme(schemeOf(a.text))]...)
 		}
 	}
-	binds := make(map[string]Bind)
 	for _, tag := range slices.Sorted(maps.Keys(s.nodes)) {
 		scheme, isBind := strings.CutSuffix(tag, ".bind")
 		if !isBind {

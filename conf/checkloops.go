@@ -8,7 +8,7 @@ import (
 // checkLoops finds connects that lead back to their own service, directly or through others. Each client would then open
 // connections until none are left.
 func (l *loader) checkLoops() {
-	served := make(serviceIndex)
+	served := make(serviceIndex, len(l.cfg.Services))
 	for s, a := range l.cfg.Accepts {
 		if at := canonicalEndpoint(a.URI); s.Tolerated == "" && a.Bind.Pipe == "" && served[at] == nil {
 			served[at] = s

@@ -46,7 +46,8 @@ type Config struct {
 	fallbacks       []writtenPath
 
 	defaults       DefaultsVersion
-	defaultChanges []DefaultChange
+	rootPos        Pos // of the document element
+	defaultChanges []appliedDefault
 	balanced       map[URI][]*Service
 	hash           string
 	notes          []string

@@ -206,9 +206,14 @@ func shown(s string) string {
 	if len(s) > most {
 		s = strings.ToValidUTF8(s[:most], "") + "..."
 	}
+	if !strings.ContainsFunc(s, mayNeedEscape) {
+		return s
+	}
 	q := fmt.Sprintf("%q", s)
 	return q[1 : len(q)-1]
 }
+
+func mayNeedEscape(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' }
 
 func abs(path string) string {
 	if a, err := filepath.Abs(path); err == nil {

@@ -93,7 +93,7 @@ func (l *loader) rowOf(b *block, c *node) (*Entry, int) {
 		return nil, 0
 	}
 	for i, e := range b.rows {
-		if e.Name == c.tag() && (e.Until == 0 || l.ns <= e.Until) {
+		if c.hasTag(e.Name) && (e.Until == 0 || l.ns <= e.Until) {
 			return e, i
 		}
 	}

@@ -39,6 +39,9 @@ func (l *loader) hintStandbys(n *node, s *Service, p settings, u *Upstream) {
 // hintStrippedPath finds a connect that is written without a path, with which nginx and Caddy would keep the request's.
 // It quotes the connect with its parameters, so that the remedy can be pasted.
 func (l *loader) hintStrippedPath(n *node, s *Service) {
+	if !slices.ContainsFunc(s.Connects, func(u URI) bool { return u.Path == "/" }) {
+		return
+	}
 	for _, c := range n.all("connect") {
 		u, err := l.parseConnect(c.text, l.typeOf(n))
 		if err != nil || u.Path != "/" || u.Query != "" || u.IsGRPC() || s.reverses(u) || strings.HasSuffix(c.text, "/") {

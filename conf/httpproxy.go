@@ -105,6 +105,9 @@ func (l *loader) checkHTTPProxy(n *node, s *Service, p settings) {
 		}
 	}
 	for _, c := range n.all("connect") {
+		if !strings.Contains(c.text, "?") {
+			continue
+		}
 		if u, err := l.parseConnect(c.text, l.typeOf(n)); err == nil && slices.Contains(s.Connects, u) {
 			l.checkNoQuery(c.pos, n, "connect", u)
 		}

@@ -61,8 +61,27 @@ func (c DefaultChange) String() string {
 	return fmt.Sprintf("%s: %s", c.Pos, text)
 }
 
+// An appliedDefault is the compact form of a [DefaultChange]. A configuration has several for each service.
+type appliedDefault struct {
+	service *Service // nil for an option of the process
+	row     *Entry
+	value   string
+}
+
 // DefaultChanges lists the options whose values the configuration's version of the defaults has changed.
-func (c *Config) DefaultChanges() []DefaultChange { return c.defaultChanges }
+func (c *Config) DefaultChanges() (list []DefaultChange) {
+	for _, d := range c.defaultChanges {
+		change := DefaultChange{Pos: c.rootPos, Option: d.row.Name, Old: d.row.Default, New: d.value}
+		if d.row.syntax == nameOrNone {
+			change.Old = cmp.Or(d.row.Default, none)
+		}
+		if d.service != nil {
+			change.Pos, change.Service = d.service.Pos, d.service.Name
+		}
+		list = append(list, change)
+	}
+	return list
+}
 
 // PreviewDefaults loads a configuration with o.Defaults, even if it names another version, and lists what that changes.
 // It returns false if the configuration has errors.
@@ -72,13 +91,16 @@ func PreviewDefaults(path string, o Options) ([]DefaultChange, bool) {
 	if c == nil {
 		return nil, false
 	}
-	return c.defaultChanges, true
+	return c.DefaultChanges(), true
 }
 
 // applyNewDefaults updates a model that [settings.fill] has filled from o. n is the element of the service s, or the
 // document element if s is nil.
 func (l *loader) applyNewDefaults(n *node, s *Service, o settings, model any) {
 	for _, e := range o.block.rows {
+		if len(e.newDefaults) == 0 {
+			continue
+		}
 		value, ok := e.newDefaultFor(l.version, n, s)
 		if !ok || o.overrides(e.Name) {
 			continue
@@ -86,14 +108,7 @@ func (l *loader) applyNewDefaults(n *node, s *Service, o settings, model any) {
 		for _, f := range o.block.fields.byTag[e.Name] {
 			f.set(reflect.ValueOf(model).Elem(), value)
 		}
-		change := DefaultChange{Pos: n.pos, Option: e.Name, Old: e.Default, New: value}
-		if e.syntax == nameOrNone {
-			change.Old = cmp.Or(e.Default, none)
-		}
-		if s != nil {
-			change.Service = s.Name
-		}
-		l.cfg.defaultChanges = append(l.cfg.defaultChanges, change)
+		l.cfg.defaultChanges = append(l.cfg.defaultChanges, appliedDefault{s, e, value})
 	}
 }
 

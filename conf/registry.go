@@ -103,27 +103,35 @@ func (e Entry) each(fault func([]string, *Entry) string) Entry { e.items = fault
 type block struct {
 	name     string
 	rows     []*Entry
-	anyOrder bool    // children stand in any order (§2.1)
-	others   bool    // elements of any other name are taken too
-	note     string  // what is told about these; "" nothing
-	rule     string  // rule of an unknown element; "" E-1
-	fields   *fields // that have the values of rows
+	byName   map[string]*Entry // the first row with each name
+	anyOrder bool              // children stand in any order (§2.1)
+	others   bool              // elements of any other name are taken too
+	note     string            // what is told about these; "" nothing
+	rule     string            // rule of an unknown element; "" E-1
+	fields   *fields           // that have the values of rows
 }
 
-func blockOf(name string, rows ...Entry) *block { return (&block{name: name}).with(rows...) }
+func blockOf(name string, rows ...Entry) *block {
+	return (&block{name: name, byName: make(map[string]*Entry)}).with(rows...)
+}
 
 // with adds rows, and behind each the one of its other spelling.
 func (b *block) with(rows ...Entry) *block {
 	for _, e := range rows {
 		e.Parent, e.in = b.name, b
-		b.rows = append(b.rows, &e)
+		b.add(&e)
 		if e.also != "" {
 			alias := e.aliasOf(e.Name)
 			alias.Name = e.also
-			b.rows = append(b.rows, &alias)
+			b.add(&alias)
 		}
 	}
 	return b
+}
+
+func (b *block) add(e *Entry) {
+	b.rows = append(b.rows, e)
+	b.byName[e.Name] = cmp.Or(b.byName[e.Name], e)
 }
 
 func (b *block) inAnyOrder() *block               { b.anyOrder = true; return b }
@@ -131,14 +139,7 @@ func (b *block) withOthers(note string) *block    { b.others, b.note = true, not
 func (b *block) unknownBreaks(rule string) *block { b.rule = rule; return b }
 
 // row finds the row of a tag, nil when there is none.
-func (b *block) row(tag string) *Entry {
-	for _, e := range b.rows {
-		if e.Name == tag {
-			return e
-		}
-	}
-	return nil
-}
+func (b *block) row(tag string) *Entry { return b.byName[tag] }
 
 // blocks are all there are, each behind the one that holds it.
 var blocks = func() (all []*block) {

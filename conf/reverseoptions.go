@@ -67,7 +67,7 @@ func (l *loader) checkUnusedReverse(n *node, s settings, t Transports, all []URI
 		l.reversing[s.block] = true
 		return
 	}
-	if len(all) == 0 || l.unsure {
+	if len(all) == 0 || len(s.nodes) == 0 || l.unsure {
 		return
 	}
 	what, u := strings.TrimSuffix(s.block.name, "-options"), all[0]

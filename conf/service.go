@@ -240,13 +240,16 @@ func (l *loader) checkedURI(n, c *node, t *serviceType) (URI, bool) {
 	if c.bad {
 		return URI{}, false
 	}
-	if several.MatchString(c.text) && (c.name != "connect" || !strings.Contains(c.text, "?")) {
+	if hasSeveralURIs(c.text) && (c.name != "connect" || !strings.Contains(c.text, "?")) {
 		l.errorf(c.pos, "U-1", "%s: <%s> has several URIs: %s; write an element for each", l.service(n), c.name, shown(c.text))
 		return URI{}, false
 	}
-	u, err := ParsePattern(c.text)
+	var u URI
+	var err error
 	if c.name == "connect" {
 		u, err = l.parseConnect(c.text, t)
+	} else {
+		u, err = ParsePattern(c.text)
 	}
 	if fault, ok := errors.AsType[*uriError](err); ok {
 		l.errorf(c.pos, fault.rule, "%s: %s %v", l.service(n), c.name, err)
@@ -281,6 +284,10 @@ func (l *loader) checkedURI(n, c *node, t *serviceType) (URI, bool) {
 
 // several finds a second URI behind the first one.
 var several = regexp.MustCompile(`(?i)[,;\s]\s*(?:wss?|https?|grpcs?|sse|tcp|ssl|tls|udp|pipe)://`)
+
+func hasSeveralURIs(text string) bool {
+	return strings.ContainsAny(text, ",; \t\n\f\r") && several.MatchString(text)
+}
 
 func quotedName(n *node) string {
 	name, _ := n.value("name")

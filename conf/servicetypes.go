@@ -2,7 +2,6 @@ package conf
 
 import (
 	"reflect"
-	"slices"
 	"strings"
 )
 
@@ -110,7 +109,7 @@ var RenamedTypes = map[string]string{
 }
 
 // must reports whether a service needs a child of that tag.
-func (t *serviceType) must(tag string) bool { return slices.Contains(strings.Fields(t.needs), tag) }
+func (t *serviceType) must(tag string) bool { return hasWord(t.needs, tag) }
 
 // may reports whether a service takes children of that tag.
 func (t *serviceType) may(tag string) bool {
@@ -120,7 +119,16 @@ func (t *serviceType) may(tag string) bool {
 	case "authorization-constraint", "auth-constraint":
 		tag = "realm-name"
 	}
-	return t.must(tag) || slices.Contains(strings.Fields(t.takes), tag)
+	return t.must(tag) || hasWord(t.takes, tag)
+}
+
+func hasWord(text, word string) bool {
+	for w := range strings.FieldsSeq(text) {
+		if w == word {
+			return true
+		}
+	}
+	return false
 }
 
 // row is the type as an entry of the registry.

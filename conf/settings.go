@@ -6,20 +6,24 @@ import "strconv"
 // defaults of the registry.
 type settings struct {
 	block *block
-	nodes map[string]*node
+	nodes map[string]*node // nil if there are none
 }
 
 // settingsOf reads blocks in rising precedence; nil blocks are skipped.
 func settingsOf(b *block, from ...*node) settings {
-	s := settings{b, make(map[string]*node)}
+	s := settings{block: b}
 	for _, n := range from {
 		if n == nil {
 			continue
 		}
 		for _, c := range n.children {
-			if c.entry != nil && !c.bad {
-				s.nodes[c.entry.canonical()] = c
+			if c.entry == nil || c.bad {
+				continue
 			}
+			if s.nodes == nil {
+				s.nodes = make(map[string]*node)
+			}
+			s.nodes[c.entry.canonical()] = c
 		}
 	}
 	return s

@@ -63,6 +63,7 @@ func leavesBelow(list []leaf, n *node, path string) []leaf {
 // settings are the values of the file. They are listed when all that uses them has been read.
 func (l *loader) settings() (list []Setting) {
 	hidden := l.secretParameters()
+	list = slices.Grow(list, len(l.leaves))
 	for _, v := range l.leaves {
 		s := Setting{Path: v.path, Value: secrets.Hide(v.text), Line: v.pos.Line, File: v.pos.File}
 		if l.isSecret(v, hidden) {
@@ -191,7 +192,7 @@ const minSecret = 4
 func (c *Config) Hash() string { return c.hash }
 
 func hashOf(settings []Setting) string {
-	var lines []string
+	lines := make([]string, 0, len(settings))
 	for _, s := range settings {
 		if !s.PerHost {
 			lines = append(lines, s.Path+"="+s.Value)

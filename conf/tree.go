@@ -20,7 +20,7 @@ type node struct {
 	parent   *node
 	children []*node
 	attrs    []xml.Attr
-	pieces   []piece // its own text as read
+	pieces   []piece // its own text as read, without the indentation between its children
 	entry    *Entry  // its row of the registry; nil before the grammar check, and for free-form ones
 	bad      bool    // a fault of its value was reported: nobody looks at it again
 }
@@ -42,6 +42,15 @@ func (n *node) tag() string {
 	return n.name
 }
 
+// hasTag reports whether n.tag() is tag, without building that string.
+func (n *node) hasTag(tag string) bool {
+	if n.kz() {
+		name, ok := strings.CutPrefix(tag, "kz:")
+		return ok && name == n.name
+	}
+	return n.name == tag
+}
+
 // all gives the children of that tag, in order.
 func (n *node) all(tag string) []*node {
 	var out []*node
@@ -49,7 +58,7 @@ func (n *node) all(tag string) []*node {
 		return nil
 	}
 	for _, c := range n.children {
-		if c.tag() == tag {
+		if c.hasTag(tag) {
 			out = append(out, c)
 		}
 	}
@@ -62,7 +71,7 @@ func (n *node) one(tag string) *node {
 		return nil
 	}
 	for _, c := range n.children {
-		if c.tag() == tag {
+		if c.hasTag(tag) {
 			return c
 		}
 	}
@@ -82,6 +91,15 @@ func (n *node) value(tag string) (string, bool) {
 func (n *node) spoilt(tag string) bool {
 	c := n.one(tag)
 	return c != nil && c.bad
+}
+
+// isIndentedBlock reports whether n has children, and its text so far is one line break with white space.
+func (n *node) isIndentedBlock() bool {
+	if len(n.children) == 0 || len(n.pieces) != 1 {
+		return false
+	}
+	text := n.pieces[0].text
+	return strings.HasPrefix(text, "\n") && strings.TrimSpace(text) == ""
 }
 
 // holds reports whether a place is in the element.
@@ -175,6 +193,9 @@ func (b *treeBuilder) token(tok xml.Token, pos Pos, offset int64) *syntaxError {
 				return &syntaxError{pos: firstWord(pos, string(t)), text: "there is text outside the document element; a configuration is XML, with everything inside <gateway-config>"}
 			}
 			return nil
+		}
+		if b.open.isIndentedBlock() && len(bytes.TrimSpace(t)) == 0 {
+			return nil // more indentation
 		}
 		cdata := bytes.HasPrefix(b.src[offset:], []byte("<![CDATA["))
 		b.open.pieces = append(b.open.pieces, piece{string(t), cdata, pos})

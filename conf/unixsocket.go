@@ -24,9 +24,16 @@ var (
 	secondSocket = regexp.MustCompile(`(?i)[,;\s]unix$`)
 )
 
+// mentionsUnix spares most addresses the regular expressions for sockets.
+func mentionsUnix(address string) bool { return strings.Contains(strings.ToLower(address), "unix") }
+
 // SocketURI puts a scheme before a socket that has none, such as unix:/run/app.sock. It returns any other address as it is.
 func SocketURI(scheme, address string) string {
-	return bareSocket.ReplaceAllString(strings.TrimSpace(address), scheme+"://"+unixsock.Prefix+"$1$2")
+	address = strings.TrimSpace(address)
+	if !mentionsUnix(address) {
+		return address
+	}
+	return bareSocket.ReplaceAllString(address, scheme+"://"+unixsock.Prefix+"$1$2")
 }
 
 // ParseBackend is [ParseURI] for the URI of a backend, which may name a Unix socket. A relative path of a socket begins

@@ -47,11 +47,14 @@ func (u URI) Raw() bool {
 
 // Authority is host:port as a Host header carries it, the port always written; the name of a
 // pipe.
-func (u URI) Authority() string {
+func (u URI) Authority() string { return string(u.appendAuthority(make([]byte, 0, 64))) }
+
+func (u URI) appendAuthority(text []byte) []byte {
 	if u.Scheme == "pipe" {
-		return u.Host
+		return append(text, u.Host...)
 	}
-	return hostText(u.Host, u.Iface) + ":" + strconv.Itoa(u.Port)
+	text = append(text, hostText(u.Host, u.Iface)...)
+	return strconv.AppendInt(append(text, ':'), int64(u.Port), 10)
 }
 
 // Anywhere reports whether the host is 0.0.0.0 or [::]: a member listens on all of its addresses,
@@ -70,15 +73,17 @@ func (u URI) String() string {
 	if u.Emulated {
 		scheme = map[bool]string{false: "wse", true: "wse+ssl"}[u.Secure()]
 	}
-	authority := u.Authority()
+	text := append(make([]byte, 0, 128), scheme+"://"...)
 	if u.Socket != "" {
-		authority = u.socketAuthority()
+		text = append(text, u.socketAuthority()...)
+	} else {
+		text = u.appendAuthority(text)
 	}
-	s := scheme + "://" + authority + u.Path
+	text = append(text, u.Path...)
 	if u.Query != "" {
-		s += "?" + u.Query
+		text = append(text, "?"+u.Query...)
 	}
-	return s
+	return string(text)
 }
 
 // HTTP is the same URI with the http or https scheme that carries it on the

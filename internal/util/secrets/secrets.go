@@ -18,7 +18,7 @@ const Hidden = "(secret)"
 
 // Hide gives text with the login, the values of the query and the fragment of each URL hidden.
 func Hide(text string) string {
-	if !strings.Contains(text, "://") {
+	if !strings.Contains(text, "://") || !strings.ContainsAny(text, "@?#") {
 		return text
 	}
 	var b strings.Builder

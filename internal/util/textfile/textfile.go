@@ -33,7 +33,12 @@ func readUpTo(file string, n int64) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, n))
+	var content bytes.Buffer
+	if info, err := f.Stat(); err == nil {
+		content.Grow(int(min(info.Size(), n)) + bytes.MinRead)
+	}
+	_, err = content.ReadFrom(io.LimitReader(f, n))
+	return content.Bytes(), err
 }
 
 // Read returns a file's text in UTF-8 with \n line ends. A file of more than limit bytes is an error.
