@@ -71,7 +71,7 @@ func (h *healthChecker) start() {
 	if notify := h.pool().o.OnAvailability; isFirst && unavailable && notify != nil {
 		notify(false) // at once, or clients would be let in for a moment
 	}
-	h.wake()
+	h.wakeUnlessIdle()
 }
 
 func (h *healthChecker) stop() {
@@ -158,6 +158,25 @@ func (h *healthChecker) wake() {
 		default:
 		}
 	}
+}
+
+// wakeUnlessIdle is wake, but starts no goroutine that would end at once. A start or a reload may have thousands of pools.
+func (h *healthChecker) wakeUnlessIdle() {
+	if !h.isIdle() {
+		h.wake()
+	}
+}
+
+// isIdle reports whether the goroutine is not running, and would have nothing to probe or report.
+func (h *healthChecker) isIdle() bool {
+	r := h.pool().current()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	hasOmitted := len(r.candidates) > len(r.endpoints)
+	if h.running || hasOmitted || h.probesWhenIdle() || h.pool().o.ActiveChecks {
+		return false
+	}
+	return !slices.ContainsFunc(r.endpoints, func(e *Endpoint) bool { return h.needsProbe(e, false) })
 }
 
 func (h *healthChecker) run() {

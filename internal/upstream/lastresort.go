@@ -53,7 +53,7 @@ func (h *healthChecker) retest(now time.Time) {
 		}
 	}
 	h.mu.Unlock()
-	h.wake()
+	h.wakeUnlessIdle()
 }
 
 // waitsForLastResort reports whether l should wait for an endpoint that is both down and full, rather than fail.

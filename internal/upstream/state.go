@@ -63,7 +63,9 @@ func (p *Pool) activate() {
 		known = previous.resolved.Load()
 		hasNewBackend = len(p.backendsNotIn(previous)) > 0
 	}
-	p.renew(known)
+	if !p.IsActive() || !p.isUpToDate(known) { // New has activated the first pool already
+		p.renew(known)
+	}
 	p.active.Store(p)
 	p.updateStrays()
 	p.relays.onReload(p.peers != nil)
