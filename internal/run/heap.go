@@ -29,6 +29,18 @@ func limitGarbage() {
 	}
 }
 
+// startAllowance is how many bytes each step of a start may allocate before the collector runs again.
+const startAllowance = 128 << 20
+
+// deferCollection turns the collector off for one step of a start, unless GOGC is set or memory is short. Most of what
+// a step allocates lives until its end, so collections would only mark a growing heap again and again. collect ends the step.
+func deferCollection() (collect func()) {
+	if os.Getenv("GOGC") != "" {
+		return func() {}
+	}
+	return memory.Collector.Suspend(startAllowance, 0)
+}
+
 // tendHeap decides when the collector runs, unless GOGC does. At rest it gives back to
 // the system what a burst of connections has left behind: nothing is allocated then, so
 // Go alone would keep it for minutes. end stops that.

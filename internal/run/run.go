@@ -133,7 +133,9 @@ func (r *reloader) launch(ctx context.Context) error {
 	if err := r.profiles.open(ctx); err != nil {
 		return err
 	}
+	collect := deferCollection()
 	cfg, said := r.loadFirst()
+	collect()
 	if cfg == nil {
 		r.logs.Close()
 		lastWords(said + "Gateway failed to launch\n")
@@ -143,6 +145,8 @@ func (r *reloader) launch(ctx context.Context) error {
 	logNotes(r.log, check.Notes(cfg))
 	limitMemory(r.log)
 	limitGarbage()
+	collect = deferCollection()
+	defer collect()
 	g, err := r.start(ctx, cfg)
 	if err != nil {
 		return r.reportFailure(cfg, err)
