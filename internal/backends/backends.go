@@ -67,7 +67,8 @@ func (w *Monitor) Watch(s *Service, pool *upstream.Pool, list []*upstream.Backen
 		if at, ok := byText[b.URI]; ok {
 			uri = connects[at]
 		}
-		s.List = append(s.List, &BackEnd{Backend: b, all: w, service: s, uri: uri, carrier: s.Config.Carrier(uri).URI, reversed: s.Config.Carrier(uri).Reversed})
+		carrier := s.Config.Carrier(uri)
+		s.List = append(s.List, &BackEnd{Backend: b, all: w, service: s, uri: uri, carrier: carrier.URI, reversed: carrier.Reversed})
 	}
 	if !s.isView() {
 		w.all = append(w.all, s)

@@ -21,7 +21,7 @@ import (
 // sockets. When several services have the URI, its target is the first's.
 func (g builder) routeFor(c *conf.Service, a *conf.Accept) (*front.Route, error) {
 	s := g.services.byConf[c]
-	if r := s.byAccept[a]; r != nil {
+	if r := g.services.byAccept[a]; r != nil {
 		return r, nil
 	}
 	r, err := g.newRoute(s, a)
@@ -33,19 +33,19 @@ func (g builder) routeFor(c *conf.Service, a *conf.Accept) (*front.Route, error)
 			g.services.routeOf[uri] = r
 		}
 	}
-	s.byAccept[a] = r
+	g.services.byAccept[a] = r
 	s.routes = append(s.routes, r)
 	return r, nil
 }
 
 func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error) {
 	c := s.conf
-	o := c.AcceptOptions
+	o, uri := &c.AcceptOptions, a.URI.String()
 	isHTTP := s.site != nil && (s.ws == nil || balance.ClassOf(a.URI.Scheme) == balance.HTTP)
 	r := &front.Route{
 		Route: session.Route{
-			State: g.routeState(a), Balanced: len(c.Balances) > 0,
-			Accept: a.URI.String(), Name: c.Name, Path: a.URI.Path, Service: g.logins.WithTimeout(s.ws, c),
+			State: g.routeState(uri), Balanced: len(c.Balances) > 0,
+			Accept: uri, Name: c.Name, Path: a.URI.Path, Service: g.logins.WithTimeout(s.ws, c),
 			Options: session.Options{
 				Limits:         wsproto.Limits{MaxMessage: o.MaximumMessageSize, NoUTF8: !o.UTF8},
 				Inactivity:     o.InactivityTimeout,

@@ -47,6 +47,7 @@ type services struct {
 	centers     []*management.CommandCenter
 	list        []*service
 	byConf      map[*conf.Service]*service
+	byAccept    map[*conf.Accept]*front.Route
 	byName      map[string]*service
 	renamed     map[string]*service     // by its name in the previous configuration; nil for one that is gone
 	routeOf     map[string]*front.Route // by canonical accept URI
@@ -55,11 +56,12 @@ type services struct {
 }
 
 func newServices(g *Gateway) *services {
+	n := len(g.cfg.Services)
 	return &services{
 		shared: g.shared, cfg: g.cfg, log: g.log, members: g.members, listeners: g.listeners, traffic: g.traffic, refusals: g.refusals, tunnels: g.tunnels,
-		byConf: make(map[*conf.Service]*service), byName: make(map[string]*service), renamed: make(map[string]*service),
-		authServers: make(map[authServerKey]*httpproxy.Handler),
-		routeOf:     make(map[string]*front.Route), accepted: make(map[string]int), relayed: g.relayed, accepts: accept.NewIndex(g.cfg),
+		byConf: make(map[*conf.Service]*service, n), byName: make(map[string]*service, n), renamed: make(map[string]*service),
+		authServers: make(map[authServerKey]*httpproxy.Handler), byAccept: make(map[*conf.Accept]*front.Route, n),
+		routeOf: make(map[string]*front.Route, n), accepted: make(map[string]int, n), relayed: g.relayed, accepts: accept.NewIndex(g.cfg),
 	}
 }
 
@@ -80,7 +82,8 @@ func (l *services) newName(name string) string {
 }
 
 // drainable returns the backends that an operator can take out of rotation: those of proxy and http.proxy.
-func (l *services) drainable() (list []backenddrain.Backend) {
+func (l *services) drainable() []backenddrain.Backend {
+	list := make([]backenddrain.Backend, 0, len(l.list))
 	for _, s := range l.list {
 		run, ok := s.run.(interface{ CloseIdle() })
 		if !ok {
@@ -130,7 +133,8 @@ func (l *services) closedTo(r *front.Route, page string) []*conf.Service {
 		if s.conf == own || !linked(own, s.conf) && !linked(s.conf, own) {
 			continue
 		}
-		for a, to := range s.byAccept {
+		for _, a := range s.conf.Accepts {
+			to := l.byAccept[a]
 			if d := origin.Decide(to.Origins, &origin.Request{
 				Method: []byte("GET"), Origin: []byte(page), Host: []byte(a.URI.Authority()), Secure: a.URI.Secure(),
 			}); d.Verdict == origin.Refuse {
@@ -171,7 +175,6 @@ type service struct {
 	handshake session.HandshakeFunc                       // nil unless a backend responds to the handshakes of clients
 	isCenter  bool                                        // site is the Command Center
 	routes    []*front.Route
-	byAccept  map[*conf.Accept]*front.Route
 
 	*serviceState
 	forwardAuth *front.ForwardAuth // nil without kz:forward.auth

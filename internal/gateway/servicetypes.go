@@ -16,7 +16,6 @@ import (
 	"github.com/kzfast/kzfast/internal/backends/backendrelay"
 	"github.com/kzfast/kzfast/internal/backends/dial"
 	"github.com/kzfast/kzfast/internal/dialer"
-	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/listeners/accept"
 	"github.com/kzfast/kzfast/internal/reload/catalog"
@@ -159,9 +158,8 @@ func tokenMarker(c *conf.Service) string {
 
 // makeProbe returns the health check for a backend of c. A panic in it counts as a failure.
 func makeProbe(g *Gateway, c *conf.Service, u conf.URI, path *dialer.Path) upstream.ProbeFunc {
-	probe := g.dial.Probe(c, u, path)
 	return func(ctx context.Context, addr netip.AddrPort) error {
-		return g.panics.Run("health check of backend "+u.String(), func() error { return probe(ctx, addr) })
+		return g.panics.Run("health check of backend "+u.String(), func() error { return g.dial.Probe(c, u, path)(ctx, addr) })
 	}
 }
 
@@ -282,7 +280,11 @@ func (g builder) buildServices(previous *Gateway) error {
 	} else if g.before != nil {
 		old = catalog.IdentitiesOfRoutes(g.before.Routes)
 	}
-	l, former := g.services, catalog.FormerNames(old, catalog.IdentitiesOf(g.cfg))
+	var former map[string]string
+	if len(old) > 0 {
+		former = catalog.FormerNames(old, catalog.IdentitiesOf(g.cfg))
+	}
+	l := g.services
 	for _, o := range old {
 		l.renamed[o.Name] = nil
 	}
@@ -290,7 +292,7 @@ func (g builder) buildServices(previous *Gateway) error {
 		if c.Tolerated != "" {
 			continue // the findings of the configuration say it
 		}
-		s := &service{conf: c, serviceState: new(serviceState), byAccept: make(map[*conf.Accept]*front.Route)}
+		s := &service{conf: c, serviceState: new(serviceState)}
 		if name, ok := former[c.Name]; ok {
 			l.renamed[name] = s
 			if previous != nil {
@@ -341,9 +343,9 @@ type routeKey struct {
 	nth    int
 }
 
-// routeState returns the state for a new route of a. It follows the accept URI, as clients do, whichever service has that.
-func (g builder) routeState(a *conf.Accept) *session.RouteState {
-	key := routeKey{a.URI.String(), g.services.accepted[a.URI.String()]}
+// routeState returns the state for a new route. It follows the accept URI, as clients do, whichever service has that.
+func (g builder) routeState(uri string) *session.RouteState {
+	key := routeKey{uri, g.services.accepted[uri]}
 	g.services.accepted[key.accept]++
 	return registry.Lookup[session.RouteState](g.scope, key)
 }

@@ -89,8 +89,12 @@ func (f *Forwarding) Replaces(name []byte) bool {
 
 // Without returns f less the fields that e drops.
 func (f *Forwarding) Without(e *Edit) *Forwarding {
+	isDropped := func(name string) bool { return e.Drops([]byte(name)) }
+	if !slices.ContainsFunc(f.names, isDropped) {
+		return f
+	}
 	less := *f
-	less.names = slices.DeleteFunc(slices.Clone(f.names), func(name string) bool { return e.Drops([]byte(name)) })
+	less.names = slices.DeleteFunc(slices.Clone(f.names), isDropped)
 	return &less
 }
 

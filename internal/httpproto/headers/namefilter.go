@@ -1,5 +1,7 @@
 package headers
 
+import "strings"
+
 // A NameFilter rules out most field names that are not [Alike] one of a set, by their length and first character. The zero
 // value is the empty set.
 type NameFilter [32]uint64 // by length, with all longer names in the last; a bit for each first character
@@ -16,8 +18,9 @@ func (f *NameFilter) Add(names ...string) {
 // AddForwarding adds the names for which [ResemblesForwarding] holds.
 func (f *NameFilter) AddForwarding() {
 	f.Add(Forwarded)
-	for name := forwardedPrefix; len(name) < len(f); name += "-" {
-		f.Add(name)
+	longest := forwardedPrefix + strings.Repeat("-", len(f))
+	for n := len(forwardedPrefix); n < len(f); n++ {
+		f.Add(longest[:n])
 	}
 }
 

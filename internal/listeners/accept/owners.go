@@ -23,7 +23,10 @@ import (
 // OwnershipOf returns [front.Route].Ownership for r, the route of a. earlier are the routes that c has already.
 func OwnershipOf(r *front.Route, c *conf.Service, a *conf.Accept, earlier []*front.Route) *resolve.Ownership {
 	site, limits := cmp.Or(c.Site, c), r.Options.Clients
-	o := &resolve.Ownership{Service: cmp.Or(site.Name, site.Pos.String()), IsForSite: c.Site != nil, IsForAnyHost: a.URI.Anywhere()}
+	o := &resolve.Ownership{Service: site.Name, IsForSite: c.Site != nil, IsForAnyHost: a.URI.Anywhere()}
+	if site.Name == "" {
+		o.Service = site.Pos.String()
+	}
 	if len(earlier) > 0 {
 		o.Backends = earlier[0].Ownership.Backends
 	} else {

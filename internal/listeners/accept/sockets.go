@@ -137,7 +137,8 @@ func (ls *Listeners) Plan() error {
 	ls.anyPortOf, ls.socketAt = make(map[*front.Route]*port), make(map[socketKey]*socket)
 	ls.filtersAddresses = filtersAddresses(ls.Config)
 	ls.resolved = make(map[conf.Bind][]netip.AddrPort)
-	var all, below []spot
+	all := make([]spot, 0, len(ls.Config.Services))
+	var below []spot
 	names := conf.Remembered(ls.Config.Resolver())
 	for s := range ls.Config.Started {
 		for _, a := range s.Accepts {
