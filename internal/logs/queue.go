@@ -3,6 +3,7 @@ package logs
 import (
 	"bytes"
 	"io"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,6 +45,10 @@ const (
 	maxBytes = 1 << 20
 )
 
+// yieldEvery is the number of waiting lines after which their producer lets the writer run. On one processor, the list of
+// a few thousand routes would otherwise overflow the queue, and the line that reports the start would be lost.
+const yieldEvery = maxLines / 16
+
 func newQueue(out io.Writer, notice func(dropped int) []byte) *queue {
 	q := &queue{out: out, notice: notice, wake: make(chan struct{}, 1), delay: time.NewTimer(batchDelay), stages: newStages(), ended: make(chan struct{})}
 	q.delay.Stop()
@@ -55,8 +60,13 @@ func newQueue(out io.Writer, notice func(dropped int) []byte) *queue {
 // fails. It is safe for any goroutine.
 func (q *queue) Write(p []byte) (int, error) {
 	q.lock()
-	defer q.mu.Unlock()
+	before := q.lines
 	q.add(p, true)
+	isBurst := q.lines/yieldEvery > before/yieldEvery
+	q.mu.Unlock()
+	if isBurst {
+		runtime.Gosched()
+	}
 	return len(p), nil
 }
 
