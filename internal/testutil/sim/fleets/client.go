@@ -64,6 +64,8 @@ type attempt struct {
 
 	home   *member // that had last served the user, if the user has not failed since
 	server *member // whose backend has responded
+
+	wasHomeDown bool // the backend of home answered 503 when the client dialed
 }
 
 func (c *client) run() {
@@ -177,6 +179,7 @@ func (c *client) dial(ctx context.Context, network, address string) (net.Conn, e
 	c.f.dials = append(c.f.dials, c.f.now())
 	if a := c.latest(); a.entry == nil {
 		a.entry, a.hadRoom, a.isDoomed = m, c.f.hasRoom(m), m.isIll && c.f.shutsClientsOut()
+		a.wasHomeDown = a.home != nil && a.home.isDown
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {

@@ -145,6 +145,7 @@ func (j *judgment) checkAffinity() {
 		return j.hasLostItsAddress(c.attempts[0].home)
 	})
 	returning = j.withoutExcused("relayed-backend", returning, (*client).hasChangedMember, j.mayHaveUsedBackendRelay)
+	returning = j.withoutExcused("relay-retried", returning, (*client).hasChangedMember, j.wasRefusedAtHome)
 	j.limit("lost-affinity", "returning users that have not failed get another member", 0, returning, (*client).hasChangedMember)
 }
 
@@ -161,6 +162,13 @@ func (j *judgment) mayHaveUsedBackendRelay(c *client) bool {
 		return true
 	}
 	return isDuringRelay(c.attempts[0])
+}
+
+// wasRefusedAtHome reports whether c was relayed to its member while that answered 503. The client has failed there, although
+// it sees only the response of the next member that the relay tries (reference/balancer.md, "Exceptions").
+func (j *judgment) wasRefusedAtHome(c *client) bool {
+	a := c.attempts[0]
+	return !j.isRedirected() && a.wasHomeDown && a.entry != a.home
 }
 
 // hasLostItsAddress reports whether the other members have no URL at which they could reach m and no one else.

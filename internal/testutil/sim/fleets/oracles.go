@@ -20,6 +20,8 @@ const (
 	uselessMoveRate = 1    // of each resident in a minute, with rebalancing
 	blindMoveRate   = 8    // likewise, if chance has a part in where it ends up
 	maxDeviations   = 3.5  // standard deviations, which chance exceeds once in 4,000 times
+
+	rebalancingTrial = 16 // clients that a member sends away before it knows whether the others keep them (reference/draining.md)
 )
 
 // A judgment applies the oracles to a fleet that has played its plan.
@@ -91,7 +93,13 @@ func (j *judgment) mayBeHeld(c *client) bool {
 // checkBystanders requires that an illness leaves alone the residents whose connections it does not touch.
 func (j *judgment) checkBystanders() {
 	text := fmt.Sprintf("residents of healthy members are offline for over %v", maxOffline)
-	j.limit("disconnected", text, slack, j.bystanders(), func(c *client) bool { return c.offline > maxOffline })
+	isDisconnected := func(c *client) bool { return c.offline > maxOffline }
+	// Rebalancing tries a new member with a few residents. If the rule misses its illness, their one address leads them back there.
+	mayTrapTrial := j.isMissed() && j.hasOnePlace() && !j.Is("rebalance", "off")
+	if mayTrapTrial && count(j.bystanders(), isDisconnected) <= rebalancingTrial {
+		j.except("disconnected", "one-client-address")
+	}
+	j.limit("disconnected", text, slack, j.bystanders(), isDisconnected)
 }
 
 // checkRelays requires that a member with room serves its visitors itself, unless the operator has chosen a policy or an
