@@ -25,6 +25,12 @@ var mayBeWorse = []exception{
 		wait:     1500 * time.Millisecond,
 	},
 	{
+		// The same sentence covers a freeze, after which the responses come later than any client waits.
+		name:     "freeze-looks-like-overload",
+		when:     "client=websocket,forwarded-websocket,mixed behavior=all-retry traffic!=sparse workers=parallel latency!=drifting illness=freezes",
+		failures: 6,
+	},
+	{
 		// load-balancing.md: the rate limits "new connections per second", also those that the control's kernel repeats for free.
 		name:     "redials-count-against-rate",
 		when:     "illness=freezes listen-queue=short traffic!=sparse limit=rate",
