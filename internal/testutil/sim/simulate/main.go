@@ -93,7 +93,7 @@ func parseFlags(args []string, stderr io.Writer) (o options, ok bool) {
 	flags.DurationVar(&o.duration, "duration", 0, "start no scenario after this time (default: 1m, unless -count or -pairs is set)")
 	flags.IntVar(&o.count, "count", 0, "stop each family after this many scenarios")
 	flags.BoolVar(&o.pairs, "pairs", false, "stop each family when all its pairs of values are covered")
-	flags.StringVar(&o.until, "until", "", "stop at the first finding with this `symptom` that is not a known fault")
+	flags.StringVar(&o.until, "until", "", "stop at the first finding with this `symptom`, or with 'any', that is not a known fault")
 	flags.IntVar(&o.repeat, "repeat", 0, "run the -scenario, or -count generated ones, `n` more times, and compare the outcomes")
 	flags.IntVar(&o.workers, "workers", 1, "the number of scenarios that run at once")
 	flags.DurationVar(&o.timeout, "timeout", 5*time.Minute, "the real time after which a scenario counts as a hang")

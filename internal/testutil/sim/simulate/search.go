@@ -16,6 +16,9 @@ import (
 // maxUncoveredPairs is the number of uncovered pairs that the summary names.
 const maxUncoveredPairs = 5
 
+// anySymptom is the value of -until that matches every finding.
+const anySymptom = "any"
+
 // A search runs generated scenarios. One goroutine owns it; others only wait for a worker each.
 type search struct {
 	*simulation
@@ -96,11 +99,11 @@ func (j *job) run(ctx context.Context, done chan<- *job) {
 
 func (s *search) checkUntil(j *job) {
 	isWanted := func(f scenario.Finding) bool {
-		return f.Symptom == s.until && s.verdict(j.scenario, f.Symptom) == verdictFail
+		return (s.until == anySymptom || s.until == f.Symptom) && s.verdict(j.scenario, f.Symptom) == verdictFail
 	}
-	if !s.found && slices.ContainsFunc(j.result.Findings, isWanted) {
+	if i := slices.IndexFunc(j.result.Findings, isWanted); !s.found && i >= 0 {
 		s.found = true
-		s.console.printf("found %s in scenario %d of %s", s.until, j.source.finished, j.source.Name)
+		s.console.printf("found %s in scenario %d of %s", j.result.Findings[i].Symptom, j.source.finished, j.source.Name)
 	}
 }
 
