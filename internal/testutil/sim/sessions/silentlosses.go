@@ -41,6 +41,9 @@ func (e *end) hasAllSentBefore(t time.Duration) bool {
 	sender := e.other
 	if e.isHopPausedAt(t) {
 		t = e.subject.eventAt
+		if e.beganAt > t { // The paused gateway has the backlog that has built up while e was not connected.
+			return sender.sentBefore(t)-e.handled <= gatewayBytes
+		}
 	}
 	isStalled := sender.script.dialect.stallsAt > 0 && len(sender.sends) > 0 && t < sender.sends[0].at+stallTime+transitTime
 	if isStalled {
