@@ -15,6 +15,7 @@ var dimensions = []scenario.Dimension{
 	{Name: "backend", Values: []string{"websocket", "tcp", "http"}},
 	{Name: "tls", Values: []string{"off", "on"}},
 	{Name: "path", Values: []string{"proxy", "http.proxy", "relay", "tunnel", "tiers", "handover", "hop"}},
+	{Name: "handovers", Values: []string{"one", "two"}},
 	{Name: "option", Values: []string{"none", "local-pings", "small-buffers", "two-loops", "gradual"}},
 
 	// What the operator does during the first seconds of the traffic, and to which of two gateways.
@@ -75,6 +76,7 @@ var exclusions = []scenario.Exclusion{
 	{When: "path=hop client!=tcp", Reason: "a hop is a WebSocket between two gateways with TCP ends"},
 	{When: "path=hop backend!=tcp", Reason: "a hop is a WebSocket between two gateways with TCP ends"},
 	{When: "path=handover backend!=websocket", Reason: "the protocol of a handover needs Close frames"},
+	{When: "path!=handover handovers=two", Reason: "the backend never restarts"},
 	{When: "path=proxy,http.proxy,handover target=back", Reason: "the path has one gateway"},
 	{When: "event=none,revocation target=back", Reason: "the event has no target"},
 	{When: "event=revocation client=tcp", Reason: "a TCP client has no login"},

@@ -69,8 +69,10 @@ func (p *peer) run(l link) {
 	time.Sleep(-p.stage.now())
 	p.beganAt = p.stage.now()
 	p.wire.bytesPerSecond = p.pace.bytesPerSecond
-	if p.restartsAfter >= 0 && !p.restart() {
-		return
+	for _, messages := range p.restartsAfter {
+		if !p.restart(messages) {
+			return
+		}
 	}
 	if !p.respondsAtEnd() {
 		go p.speak()

@@ -47,7 +47,7 @@ type script struct {
 	pace          pace
 	replies       bool   // to each message, before it reads on
 	response      string // the value of that dimension for an HTTP backend, and otherwise empty
-	restartsAfter int    // messages; negative for never
+	restartsAfter []int  // for each restart, the messages that it has handled by then in all
 
 	isCloser   bool
 	closeDelay time.Duration
@@ -85,18 +85,22 @@ func newPlan(s scenario.Scenario) *plan {
 	return p
 }
 
-// planRestart has the backend handle some messages before it hands over, if it can count them and no reply can block it.
+// planRestart has the backend handle some messages before each handover, if it can count them and no reply can block it.
 // The gateway forms the messages of a TCP client itself, and replays none that has waited for long.
 func (p *plan) planRestart(r *rand.Rand) {
-	p.backend.restartsAfter = 0
+	messages := 0
 	mayBlock := p.backend.replies && p.Is("down", "large", "pings", "steady")
 	if p.Is("up", "few", "many") && !p.Is("client", "tcp") && !mayBlock {
-		p.backend.restartsAfter = r.IntN(3)
+		messages = r.IntN(3) // never all, or the restart would confirm the client's close
+	}
+	p.backend.restartsAfter = []int{messages}
+	if p.Is("handovers", "two") {
+		p.backend.restartsAfter = []int{messages / 2, messages}
 	}
 }
 
 func newScript(r *rand.Rand, s scenario.Scenario, name string) script {
-	sc := script{name: name, isCloser: s.Is("closer", name), manner: mannerOf(s, name), code: normal, restartsAfter: -1}
+	sc := script{name: name, isCloser: s.Is("closer", name), manner: mannerOf(s, name), code: normal}
 	if s.Is("closes", "later") {
 		sc.closeDelay = laterDelay
 	}

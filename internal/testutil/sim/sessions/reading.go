@@ -4,6 +4,7 @@ package sessions
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -37,7 +38,7 @@ func (p *peer) readWhile(condition func() bool) bool {
 }
 
 func (p *peer) pauseOnce() {
-	isRestartDue := p.messages < p.restartsAfter
+	isRestartDue := slices.ContainsFunc(p.restartsAfter, func(messages int) bool { return p.messages < messages })
 	if p.pace.pause == 0 || p.hasPaused || p.handled < p.pace.pauseAfter || isRestartDue {
 		return
 	}
@@ -139,10 +140,11 @@ func discardUntilEnd(l link) (v verdict) {
 	return v
 }
 
-// restart handles the first messages and hands the client over, as kz:handover resume describes. On a direct connection it
-// only takes as long. It reports whether the session is still open.
-func (p *peer) restart() bool {
-	if !p.readWhile(func() bool { return p.messages < p.restartsAfter }) {
+// restart handles messages until they are that many, and hands the client over, as kz:handover resume describes. On a direct
+// connection it only takes as long. It reports whether the session is still open.
+func (p *peer) restart(messages int) bool {
+	earlier := p.messages // Each connection counts its own.
+	if !p.readWhile(func() bool { return p.messages < messages }) {
 		return false
 	}
 	time.Sleep(100 * time.Millisecond)
@@ -153,7 +155,7 @@ func (p *peer) restart() bool {
 	}
 	p.stage.Notef("restarts after %d messages", p.messages)
 	p.restartAt, p.wire.acceptsAt, p.wire.bytesPerSecond = p.stage.now(), time.Now().Add(restartTime), 0
-	_ = w.closeWithReason(restart, fmt.Sprintf("#%d", p.messages)) // after a failure, no further connection comes
+	_ = w.closeWithReason(restart, fmt.Sprintf("#%d", p.messages-earlier)) // after a failure, no further connection comes
 	p.isHandoverUnanswered = discardUntilEnd(p.link) == broken
 	p.link.finish()
 	p.link = p.reopen()

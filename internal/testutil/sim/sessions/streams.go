@@ -70,8 +70,9 @@ func (c *comparison) isStreamAtTarget() bool {
 
 // isCutOpenly reports whether a drain has cut a TCP stream, and e was told of a failure. checkStream protects transfers.
 func (e *end) isCutOpenly() bool {
-	isToldOpenly := !e.verdict.isSuccess() && e.verdict != untold
-	return e.isStreamAtTarget() && e.wasDrained() && isToldOpenly && e.toldAt >= e.subject.eventAt
+	isToldOpenly := !e.verdict.isSuccess() && e.verdict != untold && e.toldAt >= e.subject.eventAt
+	isResetInRestart := e.isHandoverUnanswered && e.restartAt >= e.subject.eventAt && e.other.verdict == broken
+	return e.isStreamAtTarget() && e.wasDrained() && (isToldOpenly || isResetInRestart)
 }
 
 // isResetAsTransfer reports whether e has lost its connection at the deadline, while a TCP stream was still in a transfer.
