@@ -42,6 +42,18 @@ type backend struct {
 	drainedAt  time.Time // when the gateway has confirmed the drain; zero from the command that ends it
 }
 
+func (r *trial) startBackends() {
+	var hosts []*world.Host
+	for i := range r.replicas() {
+		b := r.startBackend(i)
+		r.backends, hosts = append(r.backends, b), append(hosts, b.host)
+	}
+	r.w.SetName(poolName, hosts...)
+	if r.Is("pool", "backup") {
+		r.backup = r.startBackend(r.replicas())
+	}
+}
+
 func (r *trial) startBackend(index int) *backend {
 	b := &backend{trial: r, index: index, host: r.w.Host(backendName(index))}
 	if r.Is("listen-queue", "short") {
@@ -55,7 +67,7 @@ func (b *backend) start() {
 	b.freeAt = make([]time.Time, b.workers())
 	var config *tls.Config
 	if b.Is("option", "tls") {
-		certificate, err := tls.LoadX509KeyPair(b.w.Certificate(time.Time{}, backendName(b.index)+".test"))
+		certificate, err := tls.LoadX509KeyPair(b.w.Certificate(time.Time{}, b.hostName()))
 		must(err)
 		config = &tls.Config{Certificates: []tls.Certificate{certificate}, CurvePreferences: []tls.CurveID{tls.X25519}}
 	}
@@ -123,6 +135,7 @@ func (b *backend) isSerial() bool { return b.Is("workers", "serial") && !b.isOve
 // work waits for a worker, and for the time that the worker needs.
 func (b *backend) work(m marker) {
 	b.checkNotDown(m)
+	b.checkBackup(m)
 	if m.isHeld {
 		b.hold(m.client)
 	}
@@ -132,7 +145,7 @@ func (b *backend) work(m marker) {
 	b.noteTurn()
 	b.checkSticky(m)
 	b.checkNotDrained(m)
-	b.results[m.id].noteReceived(m.attempt)
+	b.results[m.id].noteReceived(m.attempt, b)
 	b.results[m.id].isDiverted = b.relievesPrimary()
 	start, worker := time.Now(), 0
 	for i, at := range b.freeAt {

@@ -33,7 +33,7 @@ func (c *serverConn) serveRequest() bool {
 	if !ok {
 		return false
 	}
-	if request.URL.Path == "/health" || request.URL.Path == backendPath(c.index) {
+	if request.URL.Path == "/health" || request.URL.Path == c.path() {
 		return c.serveProbe()
 	}
 	m, ok := c.checkHead(request)
@@ -44,7 +44,7 @@ func (c *serverConn) serveRequest() bool {
 	case c.refuses(m):
 		return c.respondHTTP(m, "503 Service Unavailable", "", nil)
 	case c.Is("illness", "redirects") && m.protocol == get && m.redirect && !strings.Contains(request.URL.Path, movedPath):
-		return c.respondHTTP(m, "307 Temporary Redirect", "Location: "+backendPath(c.index)+movedPath+m.String()+"\r\n", nil)
+		return c.respondHTTP(m, "307 Temporary Redirect", "Location: "+c.path()+movedPath+m.String()+"\r\n", nil)
 	}
 	c.work(m)
 	if m.protocol == webSocket {
@@ -89,7 +89,7 @@ func (c *serverConn) checkHead(request *http.Request) (marker, bool) {
 	switch header := request.Header; {
 	case !ok || header.Get("X-Padding") != m.padding() || request.Method != m.method():
 		c.w.Failf("foreign-bytes", "%s %.60q has the padding %.40q", request.Method, request.RequestURI, header.Get("X-Padding"))
-	case strings.TrimSuffix(dir, movedPath) != backendPath(c.index):
+	case strings.TrimSuffix(dir, movedPath) != c.path():
 		c.w.Failf("wrong-rewrite", "%s is asked for %s", backendName(c.index), request.RequestURI)
 	case c.Is("option", "headers") && (len(header[addedHeader]) != 1 || header[removedHeader] != nil):
 		c.w.Failf("wrong-rewrite", "the header rules have not been applied once to %v: %q, %q", m, header[addedHeader], header[removedHeader])

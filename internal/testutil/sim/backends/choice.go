@@ -69,7 +69,7 @@ func (b *backend) missedRounds() int { return (b.turns - b.lastTurn) / b.replica
 
 // position returns the place of b in the final configuration; see trial.config.
 func (b *backend) position() int {
-	if b.index > 0 && b.Is("event", "reload") {
+	if b.index > 0 && b.Is("event", "reload") && !b.Is("pool", "one-name") {
 		return b.replicas() - b.index
 	}
 	return b.index
@@ -84,6 +84,14 @@ func (b *backend) checkSticky(m marker) {
 		b.w.Failf("lost-affinity", "%v reaches %s, but its address was at %s", m, backendName(b.index), backendName(home.index))
 	}
 	b.homes[m.host] = b
+}
+
+// checkBackup follows load-balancing.md: a backup is used only when the others are down. Being full is no reason.
+func (b *backend) checkBackup(m marker) {
+	mayAllBeOut := !b.isOver && (b.Is("event", "drain-all") || b.Is("listen-queue", "short"))
+	if b == b.backup && !mayAllBeOut {
+		b.w.Failf("needless-backup", "%v reaches the backup, although two replicas are healthy", m)
+	}
 }
 
 // checkNotDrained follows api.md: "A drained backend gets no new clients".

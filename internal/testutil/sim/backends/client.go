@@ -29,6 +29,7 @@ type result struct {
 	wasRefused, wasSpared bool
 
 	isAnsweredByFirst  bool // the backend that has the illness has begun a response
+	isAtOther          bool // its latest attempt has reached another backend than that one, which is also the one to be drained
 	beganBeforeIllness bool // its latest attempt did
 	mayBeCutByDrain    bool // it has failed during a drain with a deadline, which began after its attempt
 	wasDrainedOut      bool // the gateway has turned it away while all backends were drained
@@ -40,7 +41,11 @@ type result struct {
 // results has the result of each client, by id.
 type results []result
 
-func (r *result) noteReceived(attempt int) {
+// noteReceived records that b has read the request of an attempt.
+func (r *result) noteReceived(attempt int, b *backend) {
+	if attempt == r.attempts-1 {
+		r.isAtOther = b.index > 0
+	}
 	if r.prompt == attempt && time.Since(r.attemptAt) < promptDelay {
 		r.prompt++
 	}
@@ -73,6 +78,7 @@ func (r *trial) runClient(c *client) {
 		}
 		conn := &clientConn{marker: marker{c, attempt}, trial: r}
 		r.results[c.id].attemptAt, r.results[c.id].attempts = time.Now(), attempt+1
+		r.results[c.id].isAtOther = false
 		r.results[c.id].beganBeforeIllness = time.Since(r.began) < r.illnessAt
 		err := conn.run()
 		if r.results[c.id].err = err; err == nil {
@@ -80,7 +86,8 @@ func (r *trial) runClient(c *client) {
 			return
 		}
 		r.results[c.id].wait = time.Since(arrived)
-		r.results[c.id].mayBeCutByDrain = r.Is("event", "drain") && r.backends[0].isDrainedAfter(r.results[c.id].attemptAt)
+		mayBeAtDrained := r.Is("event", "drain") && !r.results[c.id].isAtOther
+		r.results[c.id].mayBeCutByDrain = mayBeAtDrained && r.backends[0].isDrainedAfter(r.results[c.id].attemptAt)
 		if r.isAllDrained() && !r.results[c.id].hasTimedOut() {
 			r.results[c.id].wasDrainedOut = true
 		}

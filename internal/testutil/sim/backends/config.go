@@ -12,6 +12,7 @@ import (
 const (
 	gatewayAddr, backendPort = "gateway.test:8000", ":9000"
 	publicPath               = "/app/"
+	poolName                 = "replicas.test" // of all backends, with pool=one-name
 
 	// The header rules add the first header, and remove the second.
 	addedHeader, removedHeader = "X-Added", "X-Removed"
@@ -27,8 +28,21 @@ const (
 
 func backendName(index int) string { return "backend" + strconv.Itoa(index) }
 
-// backendPath differs for each backend, so that the gateway has to rewrite a request that it sends elsewhere.
-func backendPath(index int) string { return "/replica" + strconv.Itoa(index) + "/" }
+// hostName returns the name by which the gateway knows b.
+func (b *backend) hostName() string {
+	if b.Is("pool", "one-name") {
+		return poolName
+	}
+	return backendName(b.index) + ".test"
+}
+
+// path differs for each connect, so that the gateway has to rewrite a request that it sends elsewhere.
+func (b *backend) path() string {
+	if b.Is("pool", "one-name") {
+		return "/replicas/"
+	}
+	return "/replica" + strconv.Itoa(b.index) + "/"
+}
 
 // scheme returns the scheme of the accept, and the type of the service.
 func (p *plan) scheme() (scheme, serviceType string) {
@@ -49,16 +63,43 @@ func (p *plan) acceptURI() string {
 	return scheme + "://" + gatewayAddr + publicPath
 }
 
-func (p *plan) connectURI(index int) string {
-	scheme, _ := p.scheme()
-	if p.Is("option", "tls") {
+// drainURI returns the URI by which an operator drains b alone.
+func (b *backend) drainURI() string {
+	if b.Is("pool", "one-name") {
+		return b.uriAt(b.host.Addr.String())
+	}
+	return b.uriAt(b.hostName())
+}
+
+func (b *backend) uriAt(host string) string {
+	scheme, _ := b.scheme()
+	if b.Is("option", "tls") {
 		scheme = map[string]string{"ws": "wss", "http": "https", "tcp": "ssl"}[scheme]
 	}
-	uri := scheme + "://" + backendName(index) + ".test" + backendPort
-	if p.Is("client", "tcp") {
+	uri := scheme + "://" + host + backendPort
+	if b.Is("client", "tcp") {
 		return uri
 	}
-	return uri + backendPath(index)
+	return uri + b.path()
+}
+
+// connects returns the elements that name the backends. A reload changes the order of all replicas but the first.
+func (r *trial) connects(isReloaded bool) string {
+	listed := slices.Clone(r.backends)
+	if isReloaded {
+		slices.Reverse(listed[1:])
+	}
+	switch r.Get("pool") {
+	case "one-name":
+		listed = listed[:1]
+	case "backup":
+		listed = append(listed, r.backup)
+	}
+	var elements strings.Builder
+	for _, b := range listed {
+		elements.WriteString(element("connect", b.uriAt(b.hostName())))
+	}
+	return elements.String()
 }
 
 // maximum returns kz:connect.maximum, which leaves room for the steady traffic.
@@ -80,15 +121,8 @@ func (p *plan) handshakes() int {
 	return 2 * p.workers()
 }
 
-// config returns the gateway's configuration. A reload changes the order of all backends but the first.
+// config returns the gateway's configuration.
 func (r *trial) config(isReloaded bool) string {
-	var connects []string
-	for i := range r.replicas() {
-		connects = append(connects, element("connect", r.connectURI(i)))
-	}
-	if isReloaded {
-		slices.Reverse(connects[1:])
-	}
 	gateway, security := element("kz:loops", 1+r.Seed%2), ""
 	if r.mode == passive {
 		gateway += element("kz:silence.timeout", 0)
@@ -97,7 +131,7 @@ func (r *trial) config(isReloaded bool) string {
 		security = element("security", element("truststore", element("file", r.w.CAFile())))
 	}
 	_, serviceType := r.scheme()
-	service := element("name", "app") + element("description", isReloaded) + element("accept", r.acceptURI()) + strings.Join(connects, "") +
+	service := element("name", "app") + element("description", isReloaded) + element("accept", r.acceptURI()) + r.connects(isReloaded) +
 		element("type", serviceType) + element("properties", r.properties()) + r.connectOptions()
 	return `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">` +
 		element("kz:gateway", gateway) + element("service", service) + security + "</gateway-config>"
@@ -115,6 +149,7 @@ func (r *trial) properties() string {
 	add(r.Is("limit", "rate"), "kz:connect.rate", r.rate())
 	add(r.Is("limit", "handshakes"), "kz:connect.handshakes", r.handshakes())
 	add(r.replicas() > 1, "kz:connect.policy", r.Get("replicas"))
+	add(r.Is("pool", "backup"), "kz:connect.weights", "1,1,1,0")
 	add(r.Is("resend", "status"), "kz:connect.retry.status", "502 503 504")
 	add(r.Is("option", "headers"), "kz:request.header.set", addedHeader+": yes")
 	add(r.Is("option", "headers"), "kz:request.header.remove", removedHeader)

@@ -47,9 +47,9 @@ func (r *trial) drainAll() {
 
 // drain takes a backend out of rotation for a while, even if it is the last one.
 func (r *trial) drain(index int, request map[string]any, duration time.Duration) {
-	uri := r.connectURI(index)
-	request["backEnd"], request["force"] = uri, true
 	b := r.backends[index]
+	uri := b.drainURI()
+	request["backEnd"], request["force"] = uri, true
 	b.isDraining = true
 	r.checkAccepted(r.gateway.Admin(http.MethodPost, "/api/v1/backends/drain", request, nil))
 	b.drainedAt = time.Now()

@@ -15,6 +15,8 @@ var Family = scenario.Family{
 
 		// The backends. Any value of replicas but the first is the policy for three of them, of which one has the illness.
 		{Name: "replicas", Values: []string{"one", "round-robin", "least-connections", "in-order", "hash"}},
+		// The replicas have a connect each, or are the addresses of one name. A backup is a fourth backend, with the weight 0.
+		{Name: "pool", Values: []string{"listed", "one-name", "backup"}},
 		{Name: "workers", Values: []string{"parallel", "serial", "pooled"}},
 		{Name: "latency", Values: []string{"constant", "random", "bimodal", "drifting"}},
 		{Name: "listen-queue", Values: []string{"long", "short"}},
@@ -28,6 +30,8 @@ var Family = scenario.Family{
 		{Name: "event", Values: []string{"none", "reload", "upgrade", "drain", "drain-all"}},
 	},
 	Exclusions: []scenario.Exclusion{
+		{When: "replicas=one pool!=listed", Reason: "one backend is no pool"},
+		{When: "replicas=in-order pool=backup", Reason: "the standbys are the backups of this policy"},
 		{When: "client=get,post,tcp limit=handshakes", Reason: "only WebSockets have handshakes"},
 		{When: "client=get,post,tcp session!=plain", Reason: "only WebSockets are resumed or handed over"},
 		{When: "client=tcp resend!=default", Reason: "TCP has no statuses"},

@@ -76,7 +76,7 @@ func (c *complement) checkUndrain() {
 	}
 	leaving := c.held[0]
 	b := leaving.backend
-	request := map[string]any{"backEnd": c.connectURI(b.index)}
+	request := map[string]any{"backEnd": b.drainURI()}
 	c.checkAccepted(c.gateway.Admin(http.MethodPost, "/api/v1/backends/drain", request, nil))
 	c.release(leaving)
 	waiting := c.send(c.chooseProtocol(c.random))

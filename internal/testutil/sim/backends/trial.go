@@ -37,7 +37,8 @@ type trial struct {
 
 	gateway     *world.Gateway
 	gatewayAddr *net.TCPAddr
-	backends    []*backend
+	backends    []*backend // the replicas
+	backup      *backend   // nil unless the pool has one
 	hosts       []*kernel.Process
 
 	began     time.Time
@@ -75,9 +76,7 @@ func (r *trial) start(w *world.World) {
 	r.w = w
 	r.homes = map[int]*backend{}
 	w.SetDelay(delay)
-	for i := range r.replicas() {
-		r.backends = append(r.backends, r.startBackend(i))
-	}
+	r.startBackends()
 	for i := range numHosts {
 		h := w.Host("client" + strconv.Itoa(i))
 		h.ReceiveBuffer = bufferBytes
