@@ -192,7 +192,12 @@ func (j *judgment) checkAttraction() {
 		j.except("attracted", "one-client-address") // the one address may lead to the ill member
 	}
 	visitors := j.visitorsSince(j.settledAt)
+	// A member's turn is its part of all new sessions, including those that a cookie has placed.
+	regulars := count(j.clients, func(c *client) bool { return c.role == regular && c.arrival > j.settledAt })
 	share, n := maxTurns/float64(j.size), float64(len(visitors))
+	if j.hasCookieAffinity() {
+		n += float64(regulars)
+	}
 	allowed := int(share*n + maxDeviations*math.Sqrt(n*share*(1-share)))
 	j.limit("attracted", "late visitors are given to the ill member", allowed, visitors, func(c *client) bool {
 		first := c.attempts[0]

@@ -78,7 +78,7 @@ func (c *verdictClock) tick(now time.Duration, isAvoided, looksLikeOutage bool) 
 // watchRejections records the seconds in which an apparent outage keeps the last member from being avoided, and those in
 // which it keeps the verdict younger than affinityGrace. After such an outage, balancers have learningTime for a new verdict.
 func (f *fleet) watchRejections() {
-	if !f.Is("visits", "rejected") || !f.hasIllBackend() || f.Is("who", "all") {
+	if !f.Is("visits", "rejected") || !f.showsInClients() || f.Is("who", "all") {
 		return
 	}
 	var clock verdictClock
