@@ -3,6 +3,7 @@ package session
 import (
 	"errors"
 	"hash/maphash"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -35,9 +36,9 @@ type Dialing struct {
 	Emulated   bool // Emulated selects a WebSocket that is emulated over HTTP requests.
 	// A ConnectTimeout replaces the default timeouts. ResponseTimeout then bounds the handshake; 0 is unlimited.
 	ConnectTimeout, ResponseTimeout time.Duration
-	// Redirected resolves the location to which a backend has redirected a handshake. It calls then on the loop of w with
-	// the next server to dial, or with a nil d if the location is unusable. If Redirected is nil, no redirect is followed.
-	Redirected func(w *Worker, location string, then func(to DialInfo, d *Dialing))
+	// Redirected resolves the location to which the backend at from has redirected a handshake. It calls then on the loop of w
+	// with the next server to dial, or with a nil d if the location is unusable. If Redirected is nil, no redirect is followed.
+	Redirected func(w *Worker, from netip.Addr, location string, then func(to DialInfo, d *Dialing))
 
 	FailedOffers failedOffers
 }

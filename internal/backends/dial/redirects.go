@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
@@ -19,6 +20,16 @@ func withoutTransports(c *conf.Service) *conf.Service {
 	own := *c
 	own.ConnectOptions.Transports = nil
 	return &own
+}
+
+// responderFirst returns the addresses of a redirect's target, beginning with the server that has sent the redirect if it is
+// among them. The other replicas of its name may be drained, and do not have the client's session.
+func responderFirst(addrs []netip.AddrPort, responder netip.Addr) []netip.AddrPort {
+	i := slices.IndexFunc(addrs, func(a netip.AddrPort) bool { return a.Addr() == responder })
+	if i <= 0 {
+		return addrs
+	}
+	return slices.Concat(addrs[i:], addrs[:i])
 }
 
 // Elsewhere connects to where an http back end of c redirects us.
@@ -42,7 +53,7 @@ func (d *Dialer) Elsewhere(c *conf.Service) func(context.Context, string, bool) 
 
 // redirected finds where a ws back end sends us, and how to speak there; nil when that is no
 // WebSocket or cannot be resolved. It may block.
-func (d *Dialer) redirected(from conf.URI, location string, c *conf.Service, redirects int) (to session.DialInfo, _ *session.Dialing) {
+func (d *Dialer) redirected(from conf.URI, responder netip.Addr, location string, c *conf.Service, redirects int) (to session.DialInfo, _ *session.Dialing) {
 	base, err := from.URL()
 	if err != nil {
 		return to, nil
@@ -68,7 +79,7 @@ func (d *Dialer) redirected(from conf.URI, location string, c *conf.Service, red
 	u.Emulated = from.Emulated
 	path, err := d.path(c, u, !away)
 	if addrs := d.resolve(c, u); err == nil && len(addrs) > 0 {
-		return session.DialInfo{Addr: addrs[0], Path: path}, d.Dialing(u, c, redirects)
+		return session.DialInfo{Addr: responderFirst(addrs, responder)[0], Path: path}, d.Dialing(u, c, redirects)
 	}
 	return to, nil
 }
@@ -85,8 +96,8 @@ func socketsAt(c *conf.Service, u conf.URI) (addrs []netip.AddrPort) {
 }
 
 // PageElsewhere finds how to reach where an http.proxy's back end redirects us.
-func (d *Dialer) PageElsewhere(c *conf.Service) func(*session.Worker, *url.URL, func([]netip.AddrPort, session.Path, error)) {
-	return func(w *session.Worker, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
+func (d *Dialer) PageElsewhere(c *conf.Service) func(*session.Worker, netip.Addr, *url.URL, func([]netip.AddrPort, session.Path, error)) {
+	return func(w *session.Worker, responder netip.Addr, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
 		at := to.String()
 		d.Tasks.Go(func() {
 			var addrs []netip.AddrPort
@@ -99,7 +110,7 @@ func (d *Dialer) PageElsewhere(c *conf.Service) func(*session.Worker, *url.URL, 
 				path, err = d.path(own, u, false)
 				addrs = d.resolve(own, u)
 			}
-			w.Loop.Post(func() { then(addrs, path, err) })
+			w.Loop.Post(func() { then(responderFirst(addrs, responder), path, err) })
 		})
 	}
 }

@@ -20,6 +20,7 @@ var schemes = map[string]string{"http": "http", "https": "https", "ws": "http", 
 // A redirect is one that is followed for a client.
 type redirect struct {
 	to    *url.URL
+	from  netip.Addr       // the server that has sent it; zero after an upgrade
 	count int              // with those before it
 	addrs []netip.AddrPort // the one that is dialed, then those not yet tried
 	path  session.Path
@@ -48,7 +49,7 @@ func (c *connection) followRedirect(r *http1.Response) bool {
 	next := &connection{h: c.h, pool: c.pool, w: c.w, backend: c.backend, lease: c.h.upstreams.NewLease(upstream.Request{})}
 	next.exchange = exchange{
 		v: c.v, visit: c.visit, site: c.site, host: c.host, public: c.public, req: c.req, requestSent: c.requestSent,
-		redirect: &redirect{to: to, count: count + 1}, requestHead: c.redirectedHead(to), early: buffers.Get(0),
+		redirect: &redirect{to: to, from: c.serverAddr(), count: count + 1}, requestHead: c.redirectedHead(to), early: buffers.Get(0),
 	}
 	c.close()
 	next.v.SetVisitor(visitor{next})
@@ -56,9 +57,20 @@ func (c *connection) followRedirect(r *http1.Response) bool {
 	return true
 }
 
+// serverAddr returns the address of the server that has the request in flight, or zero if that is not known.
+func (c *connection) serverAddr() netip.Addr {
+	switch {
+	case c.redirect == nil:
+		return c.lease.Endpoint().Addr.Addr()
+	case len(c.redirect.addrs) > 0:
+		return c.redirect.addrs[0].Addr()
+	}
+	return netip.Addr{}
+}
+
 // resolveRedirect looks up where the redirect leads, and sends the request there.
 func (c *connection) resolveRedirect() {
-	c.h.o.Elsewhere(c.w, c.redirect.to, func(addrs []netip.AddrPort, path session.Path, err error) {
+	c.h.o.Elsewhere(c.w, c.redirect.from, c.redirect.to, func(addrs []netip.AddrPort, path session.Path, err error) {
 		switch {
 		case c.v == nil: // the client has gone
 		case err != nil || len(addrs) == 0:

@@ -61,6 +61,15 @@ func TestRareScenarios(t *testing.T) {
 			"replies=on backend-pace=slow closes=later other=fails failure=resets begins=slow-handshake frames=slow-frame compression=gateway payload=random",
 		"a tunnel that closes still delivers what has crossed it": "sessions 848309845 client=request backend=http tls=on path=tunnel " +
 			"option=small-buffers event=stop up=steady client-pace=pauses backend-pace=busy attempt=retry begins=lost-syn response=ends-early",
+		"a shutdown does not wait for the answer to a mere FIN on a hop": "sessions 825110153 client=tcp backend=tcp path=hop " +
+			"option=local-pings event=stop down=few replies=on backend-pace=pauses other=mute attempt=retry begins=at-once",
+		"nor does a shutdown of the inner gateway of that hop": "sessions 825110153 client=tcp backend=tcp path=hop " +
+			"option=local-pings event=stop down=few replies=on backend-pace=pauses other=mute attempt=retry begins=at-once " +
+			"target=back",
+		"an upgrade keeps a handover that waits for the end of a frame": "sessions 943991376 tls=on path=handover event=upgrade " +
+			"up=large replies=on client-pace=pauses closer=backend other=mute begins=lost-syn frames=slow-frame heartbeats=on",
+		"a redirect to its own name leads to no drained replica": "backends 294441507 client=get traffic=steady replicas=hash pool=one-name " +
+			"workers=pooled illness=redirects resend=redirects event=drain",
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, s, err := scenario.Parse([]scenario.Family{sessions.Family, backends.Family, fleets.Family}, text)
