@@ -88,7 +88,8 @@ func (b *backend) checkSticky(m marker) {
 
 // checkBackup follows load-balancing.md: a backup is used only when the others are down. Being full is no reason.
 func (b *backend) checkBackup(m marker) {
-	mayAllBeOut := !b.isOver && (b.Is("event", "drain-all") || b.Is("listen-queue", "short"))
+	mayAllTimeOut := b.Is("listen-queue", "short") || b.Is("workers", "serial") && b.Is("option", "probe")
+	mayAllBeOut := !b.isOver && (b.Is("event", "drain-all") || mayAllTimeOut)
 	if b == b.backup && !mayAllBeOut {
 		b.w.Failf("needless-backup", "%v reaches the backup, although two replicas are healthy", m)
 	}

@@ -35,6 +35,8 @@ const (
 	maxTrialWait    = 40 * time.Second
 	verdictLifetime = 50 * time.Second // without a failure
 	loadWindow      = time.Minute      // over which maxTurns holds
+
+	deployFailureTime = 10 * time.Second // from the start of a verdict; failures within it release no client
 )
 
 // victims returns the clients that the cluster has failed since the illness began, in the order of their first failures.
@@ -108,6 +110,8 @@ func (j *judgment) checkRelease() {
 				first = a
 			case j.outrunsTheNews(first, a):
 				j.out.Excuse("retry-outruns-the-news")
+			case j.precedesFirstLateReport(a):
+				j.out.Excuse("only-early-failures-known")
 			case j.extendedGrace.includes(first), j.extendedGrace.includes(a):
 				j.out.Excuse(apparentOutage)
 				first = a
@@ -117,6 +121,15 @@ func (j *judgment) checkRelease() {
 		}
 		return false
 	})
+}
+
+// precedesFirstLateReport reports whether a balancer may have known only of failures from the start of the verdict when a began.
+// Those release no client, since they may be those of a deploy.
+func (j *judgment) precedesFirstLateReport(a *attempt) bool {
+	isReported := func(other *attempt) bool {
+		return other.isAvoidableFailure() && other.began > j.verdictAt+deployFailureTime && other.began < a.began-successTime
+	}
+	return !slices.ContainsFunc(j.wantedClients(), func(c *client) bool { return slices.ContainsFunc(c.attempts, isReported) })
 }
 
 // outrunsTheNews reports whether the second of two attempts comes before its balancer can know that the first has failed, and
