@@ -88,9 +88,13 @@ func noteBulk(s *Stream, n int) {
 
 // reset closes s with a TCP reset. If s is a client that was recently uploading, its data is recorded as discarded: a
 // backend that closes with unread input resets right after its response, before a failed write could reveal the loss.
+// A backend whose bytes have all been delivered does not linger for a greeting that crosses the reset.
 func reset(s *Stream) {
 	hasRecentBulk := s.In.Bytes >= MinBacklogRead && since(s.Worker(), s.bulkAt) < responseAge
-	if s.Side() == ClientSide && hasRecentBulk {
+	switch {
+	case s.Side() == BackendSide && s.linger == lingerUndecided:
+		s.linger = lingerOff
+	case s.Side() == ClientSide && hasRecentBulk:
 		s.Discarded(0)
 	}
 	s.t.CloseWithReset()

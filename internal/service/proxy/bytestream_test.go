@@ -225,6 +225,21 @@ func TestResetBehindAnEarlyResponseLingers(t *testing.T) {
 	}
 }
 
+// The backend would keep its slot without learning that its client has gone.
+func TestResetDuringADialDoesNotLingerForAGreeting(t *testing.T) {
+	r := newRig(t, Options{})
+	near, far := r.acceptTCP(""), r.last(1)
+	near.Says("request")
+	near.Handler.Closed(syscall.ECONNRESET)
+	far.Connect()
+	wantEnd(t, "backend", far, "reset")
+	backend := far.Handler.(*session.Stream)
+	backend.Discarded(len("220 ready\r\n"))
+	if linger, _ := backend.LingerTime(); linger != 0 {
+		t.Errorf("the reset waits for %v", linger)
+	}
+}
+
 // innerEnd returns the two sides of a gateway whose client is another gateway with a TCP client.
 func innerEnd(t *testing.T) (r *rig, near frameWire, far *looptest.Conn) {
 	r = newRig(t, Options{})
