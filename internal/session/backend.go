@@ -38,7 +38,7 @@ type Dialing struct {
 	ConnectTimeout, ResponseTimeout time.Duration
 	// Redirected resolves the location to which the backend at from has redirected a handshake. It calls then on the loop of w
 	// with the next server to dial, or with a nil d if the location is unusable. If Redirected is nil, no redirect is followed.
-	Redirected func(w *Worker, from netip.Addr, location string, then func(to DialInfo, d *Dialing))
+	Redirected func(w *Worker, from netip.AddrPort, location string, then func(to DialInfo, d *Dialing))
 
 	FailedOffers failedOffers
 }

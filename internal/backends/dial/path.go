@@ -96,7 +96,7 @@ func (d *Dialer) Dialing(u conf.URI, c *conf.Service, redirects int) *session.Di
 	}
 	how := &session.Dialing{Host: u.Authority(), Target: target, Inactivity: c.ConnectOptions.InactivityTimeout, Emulated: u.Emulated}
 	if redirects > 0 && !c.ConnectOptions.ProxyProtocol { // the next one would miss its head
-		how.Redirected = func(w *session.Worker, responder netip.Addr, location string, then func(session.DialInfo, *session.Dialing)) {
+		how.Redirected = func(w *session.Worker, responder netip.AddrPort, location string, then func(session.DialInfo, *session.Dialing)) {
 			d.Tasks.Go(func() {
 				to, next := d.redirected(u, responder, location, c, redirects-1)
 				w.Loop.Post(func() { then(to, next) })

@@ -23,9 +23,10 @@ func withoutTransports(c *conf.Service) *conf.Service {
 }
 
 // responderFirst returns the addresses of a redirect's target, beginning with the server that has sent the redirect if it is
-// among them. The other replicas of its name may be drained, and do not have the client's session.
-func responderFirst(addrs []netip.AddrPort, responder netip.Addr) []netip.AddrPort {
-	i := slices.IndexFunc(addrs, func(a netip.AddrPort) bool { return a.Addr() == responder })
+// among them. The other replicas of its name may be drained, and do not have the client's session. responder is zero for a
+// redirect to the request's own URL, which can only mean another server.
+func responderFirst(addrs []netip.AddrPort, responder netip.AddrPort) []netip.AddrPort {
+	i := slices.Index(addrs, responder)
 	if i <= 0 {
 		return addrs
 	}
@@ -53,7 +54,7 @@ func (d *Dialer) Elsewhere(c *conf.Service) func(context.Context, string, bool) 
 
 // redirected finds where a ws back end sends us, and how to speak there; nil when that is no
 // WebSocket or cannot be resolved. It may block.
-func (d *Dialer) redirected(from conf.URI, responder netip.Addr, location string, c *conf.Service, redirects int) (to session.DialInfo, _ *session.Dialing) {
+func (d *Dialer) redirected(from conf.URI, responder netip.AddrPort, location string, c *conf.Service, redirects int) (to session.DialInfo, _ *session.Dialing) {
 	base, err := from.URL()
 	if err != nil {
 		return to, nil
@@ -77,6 +78,9 @@ func (d *Dialer) redirected(from conf.URI, responder netip.Addr, location string
 		u.Socket = from.Socket
 	}
 	u.Emulated = from.Emulated
+	if u == from {
+		responder = netip.AddrPort{}
+	}
 	path, err := d.path(c, u, !away)
 	if addrs := d.resolve(c, u); err == nil && len(addrs) > 0 {
 		return session.DialInfo{Addr: responderFirst(addrs, responder)[0], Path: path}, d.Dialing(u, c, redirects)
@@ -96,8 +100,8 @@ func socketsAt(c *conf.Service, u conf.URI) (addrs []netip.AddrPort) {
 }
 
 // PageElsewhere finds how to reach where an http.proxy's back end redirects us.
-func (d *Dialer) PageElsewhere(c *conf.Service) func(*session.Worker, netip.Addr, *url.URL, func([]netip.AddrPort, session.Path, error)) {
-	return func(w *session.Worker, responder netip.Addr, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
+func (d *Dialer) PageElsewhere(c *conf.Service) func(*session.Worker, netip.AddrPort, *url.URL, func([]netip.AddrPort, session.Path, error)) {
+	return func(w *session.Worker, responder netip.AddrPort, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
 		at := to.String()
 		d.Tasks.Go(func() {
 			var addrs []netip.AddrPort

@@ -109,7 +109,7 @@ func (e *Conn) redirected(r *http1.Response) bool {
 	}
 	to = strings.Replace(to, string(wse.AppendCreateSuffix(nil, wse.BinaryMixed)), "", 1)
 	e.leave(session.Transport.Close)
-	e.Redirected(e.Worker(), e.to.Addr.Addr(), to, func(to session.DialInfo, next *session.Dialing) {
+	e.Redirected(e.Worker(), e.to.Addr, to, func(to session.DialInfo, next *session.Dialing) {
 		switch {
 		case e.State == session.StateEnded:
 		case next == nil:

@@ -228,7 +228,7 @@ func TestEmulatedRedirected(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := dialEmulated(t)
 			var found func(session.DialInfo, *session.Dialing)
-			r.e.Redirected = func(_ *session.Worker, _ netip.Addr, location string, then func(session.DialInfo, *session.Dialing)) {
+			r.e.Redirected = func(_ *session.Worker, _ netip.AddrPort, location string, then func(session.DialInfo, *session.Dialing)) {
 				if location != "http://second/b?x" {
 					t.Errorf("sent to %q", location)
 				}

@@ -102,7 +102,7 @@ type Options struct {
 	// Redirects is how many redirects of the back end are followed for one request; 0 passes
 	// them all on. Elsewhere finds how to reach where one from the server at from leads, and calls then on the loop of w.
 	Redirects int
-	Elsewhere func(w *session.Worker, from netip.Addr, to *url.URL, then func(addrs []netip.AddrPort, path session.Path, err error))
+	Elsewhere func(w *session.Worker, from netip.AddrPort, to *url.URL, then func(addrs []netip.AddrPort, path session.Path, err error))
 
 	// CompatErrors answers 504 whenever the back end fails
 	// (http.proxy.errors=compat). Otherwise that is for timeouts, 503 for want of a

@@ -20,7 +20,7 @@ var schemes = map[string]string{"http": "http", "https": "https", "ws": "http", 
 // A redirect is one that is followed for a client.
 type redirect struct {
 	to    *url.URL
-	from  netip.Addr       // the server that has sent it; zero after an upgrade
+	from  netip.AddrPort   // the server that has sent it, and is tried first if to names it; may be zero
 	count int              // with those before it
 	addrs []netip.AddrPort // the one that is dialed, then those not yet tried
 	path  session.Path
@@ -49,7 +49,10 @@ func (c *connection) followRedirect(r *http1.Response) bool {
 	next := &connection{h: c.h, pool: c.pool, w: c.w, backend: c.backend, lease: c.h.upstreams.NewLease(upstream.Request{})}
 	next.exchange = exchange{
 		v: c.v, visit: c.visit, site: c.site, host: c.host, public: c.public, req: c.req, requestSent: c.requestSent,
-		redirect: &redirect{to: to, from: c.serverAddr(), count: count + 1}, requestHead: c.redirectedHead(to), early: buffers.Get(0),
+		redirect: &redirect{to: to, count: count + 1}, requestHead: c.redirectedHead(to), early: buffers.Get(0),
+	}
+	if to.String() != from.String() {
+		next.redirect.from = c.serverAddr()
 	}
 	c.close()
 	next.v.SetVisitor(visitor{next})
@@ -58,14 +61,14 @@ func (c *connection) followRedirect(r *http1.Response) bool {
 }
 
 // serverAddr returns the address of the server that has the request in flight, or zero if that is not known.
-func (c *connection) serverAddr() netip.Addr {
+func (c *connection) serverAddr() netip.AddrPort {
 	switch {
 	case c.redirect == nil:
-		return c.lease.Endpoint().Addr.Addr()
+		return c.lease.Endpoint().Addr
 	case len(c.redirect.addrs) > 0:
-		return c.redirect.addrs[0].Addr()
+		return c.redirect.addrs[0]
 	}
-	return netip.Addr{}
+	return netip.AddrPort{}
 }
 
 // resolveRedirect looks up where the redirect leads, and sends the request there.

@@ -120,7 +120,7 @@ func serveAs(t testing.TB, back string, o Options, u *user) (*rig, string) {
 		o.Targets = []Target{target(t, back)}
 	}
 	o.ConnectTimeout, o.KeepAliveTimeout = cmp.Or(o.ConnectTimeout, 10*time.Second), cmp.Or(o.KeepAliveTimeout, 4*time.Second)
-	o.Elsewhere = func(w *session.Worker, _ netip.Addr, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
+	o.Elsewhere = func(w *session.Worker, _ netip.AddrPort, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
 		at := netip.MustParseAddrPort(strings.Replace(to.Host, "localhost", "127.0.0.1", 1))
 		w.Loop.Post(func() { then([]netip.AddrPort{at}, nil, nil) })
 	}

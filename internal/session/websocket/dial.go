@@ -258,7 +258,7 @@ func (h handshake) redirected(r *http1.Response) bool {
 	d.isRedirected = true
 	s.t.SetHandler(leaving{s})
 	s.t.Pause()
-	d.Redirected(s.Worker(), s.t.RemoteAddr().Addr(), to, func(to session.DialInfo, next *session.Dialing) {
+	d.Redirected(s.Worker(), s.t.RemoteAddr(), to, func(to session.DialInfo, next *session.Dialing) {
 		switch {
 		case s.State == session.StateEnded:
 		case next == nil:

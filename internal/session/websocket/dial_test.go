@@ -21,7 +21,7 @@ func TestRedirected(t *testing.T) {
 			w, l := sessiontest.NewWorker()
 			h := &holder{}
 			var found func(session.DialInfo, *session.Dialing)
-			s := Dial(w, session.DialInfo{Addr: first}, &session.Dialing{Host: "first", Target: "/a", Redirected: func(_ *session.Worker, _ netip.Addr, location string, then func(session.DialInfo, *session.Dialing)) {
+			s := Dial(w, session.DialInfo{Addr: first}, &session.Dialing{Host: "first", Target: "/a", Redirected: func(_ *session.Worker, _ netip.AddrPort, location string, then func(session.DialInfo, *session.Dialing)) {
 				if location != "/b" {
 					t.Errorf("sent to %q", location)
 				}
