@@ -58,6 +58,7 @@ func (r *trial) checkPool() {
 	case len(r.held) < c.size:
 		r.w.Failf("capacity-lost", "after the traffic, only %d of %d new clients reach the idle backends at once", len(r.held), c.size)
 	case r.Is("limit", "maximum"):
+		c.upgradeWhileFull()
 		c.checkQueue()
 		c.checkUndrain()
 	case r.Is("replicas", "least-connections"):
@@ -93,6 +94,14 @@ func (c *complement) release(h *heldClient) {
 	c.held = slices.DeleteFunc(c.held, func(other *heldClient) bool { return other == h })
 	close(h.released)
 	time.Sleep(promptDelay)
+}
+
+// upgradeWhileFull repeats the scenario's upgrade, after which the held clients must still count against the maximum. It
+// leaves out WebSockets, whose unanswered handshakes the new process would send again.
+func (c *complement) upgradeWhileFull() {
+	if c.Is("event", "upgrade") && c.Is("client", "get", "post", "tcp") {
+		c.checkAccepted(c.gateway.Upgrade())
+	}
 }
 
 // checkQueue checks that clients beyond the maximum get the slots that become free, "in order of arrival" (backend-selection.md).
