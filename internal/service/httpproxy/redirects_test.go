@@ -174,8 +174,8 @@ func TestClientReadsWhileRedirected(t *testing.T) {
 	h, addr := serve(t, back, Options{Redirects: 1})
 	found, redirected := h.o.Elsewhere, make(chan func(), 1)
 	h.on(func() {
-		h.o.Elsewhere = func(w *session.Worker, _ netip.AddrPort, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
-			redirected <- func() { found(w, to, then) }
+		h.o.Elsewhere = func(w *session.Worker, from netip.AddrPort, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
+			redirected <- func() { found(w, from, to, then) }
 		}
 	})
 	c, r := dial(t, addr)
