@@ -4,6 +4,7 @@ package timers
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"slices"
@@ -62,7 +63,7 @@ func (c illness) play(r *rig) {
 	if viewer.series("gateway_balancer_member_success_ratio{") != nil || viewer.sees(ill).Success != nil {
 		r.errorf("a member without clients has a share")
 	}
-	go sendVisitors(publicURI)
+	go r.sendVisitors(publicURI)
 	viewer.awaitSum(3, "gateway_balancer_member_success_ratio")
 
 	isIll = true
@@ -109,17 +110,18 @@ func closeWithError(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// sendVisitors starts five clients a second for five minutes. Each follows redirects, and stays for up to a second.
-func sendVisitors(uri string) {
-	for range 1500 {
+// sendVisitors starts five clients a second for five minutes. Each follows redirects, and stays for up to a second. Each has
+// an address of its own, since a balancer sends an address that has missed a member elsewhere, which delays the verdict.
+func (r *rig) sendVisitors(uri string) {
+	for i := range 1500 {
 		time.Sleep(200 * time.Millisecond)
-		go func() {
+		r.Host(fmt.Sprint("visitor", i)).Start("visitor", func() {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
 			if c, err := client.Dial(ctx, uri, client.Options{Ping: -1, NoResume: true, DialContext: new(net.Dialer).DialContext}); err == nil {
 				c.Read(ctx)
 				c.Close(wsproto.CodeNormal, "")
 			}
-		}()
+		})
 	}
 }
