@@ -20,7 +20,10 @@ func (j *judgment) checkEvenness() {
 		j.except("uneven", "deploy") // the clients of the next backend go to the others while a repaired member waits for its trial
 	}
 	got, mean := j.excessLoad()
-	want, _ := j.control.excessLoad()
+	want, controlMean := j.control.excessLoad()
+	if mean > controlMean && controlMean > 0 {
+		want *= mean / controlMean // the final periods can begin at different times, and then only one of them may have a burst
+	}
 	deviations := partedDeviations
 	if j.hasNoFailures() {
 		deviations = alikeDeviations

@@ -94,8 +94,8 @@ func (j *judgment) mayBeHeld(c *client) bool {
 func (j *judgment) checkBystanders() {
 	text := fmt.Sprintf("residents of healthy members are offline for over %v", maxOffline)
 	isDisconnected := func(c *client) bool { return c.offline > maxOffline }
-	// Rebalancing tries a new member with a few residents. If the rule misses its illness, their one address leads them back there.
-	mayTrapTrial := j.isMissed() && j.hasOnePlace() && !j.Is("rebalance", "off")
+	// Rebalancing tries a new member with a few residents. Until it is avoided, their one address leads them back there.
+	mayTrapTrial := !j.Is("illness", "none") && j.hasOnePlace() && !j.Is("rebalance", "off")
 	if mayTrapTrial && count(j.bystanders(), isDisconnected) <= rebalancingTrial {
 		j.except("disconnected", "one-client-address")
 	}
