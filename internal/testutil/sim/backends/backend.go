@@ -140,6 +140,7 @@ func (b *backend) work(m marker) {
 		b.hold(m.client)
 	}
 	if b.isOver {
+		b.busyUntil = max(b.busyUntil, time.Since(b.began))
 		return
 	}
 	b.noteTurn()

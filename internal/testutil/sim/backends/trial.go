@@ -62,8 +62,7 @@ func play(p *plan, m mode) (results, scenario.Outcome) {
 		if r.playTraffic(); m == passive {
 			return
 		}
-		r.sleepUntil(r.busyUntil)
-		time.Sleep(settleTime)
+		r.awaitQuiet()
 		r.checkPool()
 		time.Sleep(time.Second)
 		r.gateway.AwaitIdle(retransmitTime)
@@ -105,6 +104,15 @@ func (r *trial) playTraffic() {
 	all.Wait()
 	r.w.Notef("the last of %d clients has left; %d have failed", len(r.clients), r.failures)
 	r.isOver = true
+}
+
+// awaitQuiet returns when the backends have had no work for settleTime. What TCP clients sent before they closed may still be
+// queued at the gateway, which delivers it at the configured rate.
+func (r *trial) awaitQuiet() {
+	time.Sleep(settleTime)
+	for time.Since(r.began) < r.busyUntil+settleTime {
+		r.sleepUntil(r.busyUntil + settleTime)
+	}
 }
 
 func (r *trial) sleepUntil(at time.Duration) { time.Sleep(time.Until(r.began.Add(at))) }
