@@ -32,7 +32,8 @@ type backend struct {
 	freeAt  []time.Time // when each worker has done all that is queued for it
 	isIll   bool
 
-	lastTurn int // see noteTurn
+	lastTurn    time.Time // see noteTurn
+	missedTurns int
 
 	probeDelay  time.Duration // before it responds to a probe
 	isUnready   bool          // it fails its probes, but would serve clients
@@ -107,7 +108,7 @@ func (b *backend) refuses(m marker) bool {
 	isAffected := b.suffers("fails-fast", r.attemptAt)
 	r.wasRefused, r.wasSpared = isAffected && b.isIll, isAffected && !b.isIll
 	if r.wasRefused {
-		b.noteTurn()
+		b.noteTurn(time.Now())
 	}
 	return r.wasRefused
 }
@@ -143,7 +144,7 @@ func (b *backend) work(m marker) {
 		b.busyUntil = max(b.busyUntil, time.Since(b.began))
 		return
 	}
-	b.noteTurn()
+	b.noteTurn(b.results[m.id].attemptAt)
 	b.checkSticky(m)
 	b.checkNotDrained(m)
 	b.results[m.id].noteReceived(m.attempt, b)

@@ -22,7 +22,7 @@ type heldClient struct {
 func (b *backend) hold(c *client) {
 	h := &heldClient{client: c, backend: b, released: make(chan struct{})}
 	b.checkChoice()
-	b.noteTurn()
+	b.noteTurn(time.Now())
 	b.held = append(b.held, h)
 	<-h.released
 }

@@ -2,6 +2,8 @@
 
 package backends
 
+import "time"
+
 // checkChoice checks that b is the right backend for the next client of a complement (load-balancing.md, "Policies").
 // That includes using the first backend again after its illness or its drain.
 func (b *backend) checkChoice() {
@@ -58,14 +60,19 @@ func (b *backend) mayOweTurns() bool {
 	return b.Is("replicas", "round-robin") && b.missedRounds() <= maxRounds
 }
 
-// noteTurn records that b has got a client.
-func (b *backend) noteTurn() {
-	b.turns++
-	b.lastTurn = b.turns
+// noteTurn records that b has got a client, whose attempt began at that time. A client that has waited in a listen queue since
+// before the latest turn of another backend is no turn that the other has missed.
+func (b *backend) noteTurn(began time.Time) {
+	for _, other := range b.backends {
+		if !began.Before(other.lastTurn) {
+			other.missedTurns++
+		}
+	}
+	b.lastTurn, b.missedTurns = began, 0
 }
 
 // missedRounds returns how many rounds of the pool have passed since the latest client of b.
-func (b *backend) missedRounds() int { return (b.turns - b.lastTurn) / b.replicas() }
+func (b *backend) missedRounds() int { return b.missedTurns / b.replicas() }
 
 // position returns the place of b in the final configuration; see trial.config.
 func (b *backend) position() int {

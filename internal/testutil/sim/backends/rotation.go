@@ -51,7 +51,7 @@ func (c *complement) favorite() *backend {
 	if !c.Is("replicas", "hash") {
 		return c.backends[0]
 	}
-	return slices.MaxFunc(c.backends, func(a, b *backend) int { return a.lastTurn - b.lastTurn })
+	return slices.MaxFunc(c.backends, func(a, b *backend) int { return b.missedTurns - a.missedTurns })
 }
 
 // sendRounds sends two clients for each backend, and waits until they have left.

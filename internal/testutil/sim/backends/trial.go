@@ -50,7 +50,6 @@ type trial struct {
 	isOver    bool             // the plan has been played, and the backends are healthy and parallel
 	held      []*heldClient    // see checkPool
 	homes     map[int]*backend // by client host; see checkSticky
-	turns     int              // see noteTurn
 	excuses   scenario.Outcome // only its exceptions are used
 }
 
