@@ -151,7 +151,17 @@ func (e *end) hasCrossedKickAnswer() bool {
 // isAnsweredByHost reports whether the host of an end without close codes had acknowledged all that it has not handled.
 // The gateway cannot know that the application then fails, or is cut off.
 func (e *end) isAnsweredByHost() bool {
-	return e.hasClosedOnTCP() && e.other.hasFailedLater() && e.other.missing() <= hostBytes
+	return e.hasClosedOnTCP() && e.other.hasFailedLater() && e.other.missing() <= e.other.acknowledgeableBytes()
+}
+
+// acknowledgeableBytes returns how much e's host can acknowledge while the application does not read. Go's HTTP/2 client
+// also takes the window of its connection, which it adds to the initial one.
+func (e *end) acknowledgeableBytes() int {
+	const initialWindowBytes = 64 << 10
+	if e.isClient() && e.Is("http", "2") && e.Is("window", "small") {
+		return hostBytes + initialWindowBytes + smallWindowBytes
+	}
+	return hostBytes
 }
 
 // hasFailedLater reports whether e was there at the start, and has then stopped working or was cut off by an operator.
