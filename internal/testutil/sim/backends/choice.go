@@ -95,7 +95,8 @@ func (b *backend) checkSticky(m marker) {
 
 // checkBackup follows load-balancing.md: a backup is used only when the others are down. Being full is no reason.
 func (b *backend) checkBackup(m marker) {
-	mayAllTimeOut := b.Is("listen-queue", "short") || b.Is("workers", "serial") && b.Is("option", "probe")
+	waitsInListenQueue := b.Is("workers", "serial") && b.Is("option", "probe", "tls") // a probe, or a TLS handshake
+	mayAllTimeOut := b.Is("listen-queue", "short") || waitsInListenQueue
 	mayAllBeOut := !b.isOver && (b.Is("event", "drain-all") || mayAllTimeOut)
 	if b == b.backup && !mayAllBeOut {
 		b.w.Failf("needless-backup", "%v reaches the backup, although two replicas are healthy", m)
