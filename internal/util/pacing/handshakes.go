@@ -126,7 +126,8 @@ func (s *Handshakes) Begin(client netip.Addr, limit Limit) *Handshake {
 	if s.MayThrottle() && limit.Waited >= s.adaptive.maxWait {
 		h.isExempt = true
 		s.exempt++
-	} else {
+	}
+	if !h.isExempt || limit.Fixed > 0 { // Nobody is exempt from the fixed limit.
 		s.admittedAt = now
 	}
 	return h

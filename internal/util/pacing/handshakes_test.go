@@ -52,3 +52,24 @@ func TestOnlyRepeatedTimeoutsOfFirstMessagesAreReported(t *testing.T) {
 		})
 	}
 }
+
+func TestFixedLimitHoldsForClientsThatHaveOutwaitedTheAdaptiveOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s Handshakes
+		client := netip.MustParseAddr("192.0.2.1")
+		limit := Limit{Fixed: 2, Adaptive: true, HasWaited: true, Waited: time.Minute}
+		s.evidence.mean = 100 * time.Millisecond
+		s.Begin(client, limit)
+		s.Begin(client, limit)
+		time.Sleep(5 * time.Second)
+		s.adaptive = newAdaptiveLimit(time.Now(), &s.evidence)
+		s.isLimited.Store(true)
+
+		for range 20 {
+			s.Begin(client, limit)
+		}
+		if _, pending := s.Status(); pending != 3 {
+			t.Errorf("%d handshakes are pending, want the limit of 2 and one more in case those hang", pending)
+		}
+	})
+}
