@@ -216,8 +216,8 @@ func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 		return false
 	}
 	p.state = stateConnected
-	if far := websocket.Of(p.far); far != nil && far.HasForwardedClose() {
-		p.teardown().down = direction{ending, closeFrame{code: p.closeCode(far.PeerCode())}}
+	if far := websocket.Of(p.far); far != nil && far.ForwardedCode() != 0 {
+		p.teardown().down = direction{ending, closeFrame{code: p.closeCode(far.ForwardedCode())}}
 	}
 	p.lease.RestoreRoute(k.BackEnd, p.far.RemoteAddr(), k.RelayedTo)
 	p.far.SetHighWater(p.s.o.MaxPending)

@@ -72,11 +72,14 @@ func (s *Conn) AwaitsAnswer() bool {
 	return s.State == session.StateOpen && s.hasBegunClosing() && s.extra.closing.Peer.Code != 0
 }
 
-// HasForwardedClose is like AwaitsAnswer, but false if our answer only waits for the end of an outgoing frame.
-func (s *Conn) HasForwardedClose() bool { return s.AwaitsAnswer() && s.closing().Own.Code == 0 }
-
-// PeerCode returns the code of the Close frame that awaits its answer.
-func (s *Conn) PeerCode() wsproto.Code { return s.closing().Peer.Code }
+// ForwardedCode returns the code of the peer's Close frame while the service has yet to answer it, and otherwise 0. An answer
+// that only waits for the end of an outgoing frame counts as given.
+func (s *Conn) ForwardedCode() wsproto.Code {
+	if !s.AwaitsAnswer() || s.closing().Own.Code != 0 {
+		return 0
+	}
+	return s.closing().Peer.Code
+}
 
 // IsUnconfirmed reports whether the peer was sent messages, and has yet to confirm them by answering our Close frame.
 func (s *Conn) IsUnconfirmed() bool { return s.State == session.StateClosing && !s.Out.IsEmpty() }
@@ -170,7 +173,7 @@ func (s *Conn) Confirm(string) {
 // cutIfOrphaned disconnects a peer whose Close frame was forwarded by a proxy service that has since been replaced by
 // another type of service. No answer would ever come.
 func (s *Conn) cutIfOrphaned() {
-	if s.forwarder() == nil && s.HasForwardedClose() {
+	if s.forwarder() == nil && s.ForwardedCode() != 0 {
 		s.MarkIncomplete()
 		s.Close(wsproto.CodeAbnormal, "")
 	}
