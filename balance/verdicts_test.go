@@ -226,6 +226,7 @@ func TestLoadGivesAnIllMemberAtMostOneAndAHalfTurns(t *testing.T) {
 		"relays":          func(_ *fleet, m *fleetMember) { m.failsAfter = 7 * time.Second },
 		"redirects":       func(f *fleet, m *fleetMember) { f.follows, m.failsAfter = true, 7*time.Second },
 		"sole entry":      func(f *fleet, m *fleetMember) { f.entries, m.failsAfter = 1, 7*time.Second },
+		"very late":       func(f *fleet, m *fleetMember) { f.entries, m.failsAfter = 1, 20*time.Second },
 		"serves a few":    func(_ *fleet, m *fleetMember) { m.failsAfter, m.spares = step, 0.5 },
 		"plain requests":  func(f *fleet, m *fleetMember) { f.follows, f.isPlain, m.isFirewalled = true, true, true },
 		"earlier release": func(f *fleet, m *fleetMember) { f.follows, f.entries, m.isSilent, m.failsAfter = true, 2, true, step },
@@ -245,13 +246,17 @@ func TestLoadGivesAnIllMemberAtMostOneAndAHalfTurns(t *testing.T) {
 	}
 }
 
-func TestEmptyHealthyMemberIsPreferred(t *testing.T) {
+func TestEmptyHealthyMemberFillsWithoutABound(t *testing.T) {
 	for _, follows := range []bool{false, true} {
-		f := newFleet(1, 3)
-		f.policy, f.follows, f.stay = LeastConnections, follows, time.Hour
-		f.members[0].conns, f.members[1].conns = 1000, 1000
-		if n := f.count(time.Minute, 20); float64(3*n.atLast) < 1.25*float64(n.attempts) {
-			t.Errorf("with redirects %t, the empty member gets %d of %d clients", follows, n.atLast, n.attempts)
+		for _, entries := range []int{1, 3} {
+			for _, rate := range []float64{1, 20} {
+				f := newFleet(1, 3)
+				f.policy, f.follows, f.entries, f.stay = LeastConnections, follows, entries, time.Hour
+				f.members[0].conns, f.members[1].conns = 2000, 2000
+				if n := f.count(time.Minute, rate); float64(3*n.atLast) < 1.7*float64(n.attempts) {
+					t.Errorf("redirects %t, %d entries, %v clients/s: the empty member gets %d of %d clients", follows, entries, rate, n.atLast, n.attempts)
+				}
+			}
 		}
 	}
 }

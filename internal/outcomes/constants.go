@@ -41,6 +41,8 @@ const (
 	// maxTurns is how many times its turn a member gets before load stops preferring it. The manual promises 1.5, which
 	// leaves room for the delay of reports.
 	maxTurns = 1.3
+	// minKept is the share of its new clients that a member must keep to be free of the bound.
+	minKept = 0.5
 	// turnDecay is the weight that earlier clients keep with each tick that has clients, for a memory of 30 such ticks.
 	turnDecay = 29.0 / 30
 )

@@ -6,6 +6,7 @@ package outcomes
 // turns counts a member's recent clients. Older clients count less.
 type turns struct {
 	attempts, entered float64 // as the member reports them
+	growth            float64 // of its load
 	sent, served      float64 // by this balancer
 
 	last totals // at the last tick
@@ -15,9 +16,13 @@ type turns struct {
 type totals struct {
 	attempts, entered uint16
 	sent, served      uint64
+	conns             uint64 // those that are still there
 }
 
-func (m *Evidence) totals() totals { return totals{m.Attempts, m.Entered, m.Sent, m.Served} }
+func (m *Evidence) totals() totals { return totals{m.Attempts, m.Entered, m.Sent, m.Served, m.Conns} }
+
+// isFilling reports whether the member keeps its new clients, as a healthy one does after a restart.
+func (t *turns) isFilling() bool { return t.growth > minKept*t.attempts }
 
 // countTurns adds the clients of the last tick to list, which has the assessments of members.
 func countTurns(list []Assessment, members []Evidence) {
@@ -38,6 +43,7 @@ func countTurns(list []Assessment, members []Evidence) {
 		if last.attempts != 0 { // otherwise this may be the first report of a member that has run for long
 			t.attempts = reportedDecay*before.attempts + float64(max(int16(now.attempts-last.attempts), 0))
 			t.entered = reportedDecay*before.entered + float64(max(int16(now.entered-last.entered), 0))
+			t.growth = reportedDecay*before.growth + float64(now.conns) - float64(last.conns)
 		}
 		if last.sent+last.served != 0 { // likewise, since these counts outlast a restart of the member
 			t.sent = placedDecay*before.sent + float64(now.sent-min(now.sent, last.sent))
@@ -64,6 +70,6 @@ func boundTurns(list []Assessment, members []Evidence) {
 		entered := t.entered / max(attempts, 1)
 		share := entered + (1-entered)*t.sent/max(placed, 1)
 		isEmptier := n*float64(members[i].Conns) < conns
-		list[i].HasHadItsTurns = isEmptier && n*share > maxTurns && !list[i].IsAvoided
+		list[i].HasHadItsTurns = isEmptier && !t.isFilling() && n*share > maxTurns && !list[i].IsAvoided
 	}
 }
