@@ -2,7 +2,10 @@
 
 package backends
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // checkChoice checks that b is the right backend for the next client of a complement (load-balancing.md, "Policies").
 // That includes using the first backend again after its illness or its drain.
@@ -96,7 +99,7 @@ func (b *backend) checkSticky(m marker) {
 // checkBackup follows load-balancing.md: a backup is used only when the others are down. Being full is no reason.
 func (b *backend) checkBackup(m marker) {
 	waitsInListenQueue := b.Is("workers", "serial") && b.Is("option", "probe", "tls") // a probe, or a TLS handshake
-	mayAllTimeOut := b.Is("listen-queue", "short") || waitsInListenQueue
+	mayAllTimeOut := (b.Is("listen-queue", "short") || waitsInListenQueue) && slices.ContainsFunc(b.results, result.wasDelayed)
 	mayAllBeOut := !b.isOver && (b.Is("event", "drain-all") || mayAllTimeOut)
 	if b == b.backup && !mayAllBeOut {
 		b.w.Failf("needless-backup", "%v reaches the backup, although two replicas are healthy", m)

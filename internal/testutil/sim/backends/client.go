@@ -51,6 +51,12 @@ func (r *result) noteReceived(attempt int, b *backend) {
 	}
 }
 
+// wasDelayed reports whether one of the client's attempts has not been read at once.
+func (r result) wasDelayed() bool {
+	unread := r.attempts - r.prompt
+	return unread > 1 || unread == 1 && time.Since(r.attemptAt) >= promptDelay
+}
+
 func (r result) hasBrokenOff() bool { return errors.Is(r.err, errBrokenOff) }
 func (r result) hasTimedOut() bool  { return errors.Is(r.err, os.ErrDeadlineExceeded) }
 

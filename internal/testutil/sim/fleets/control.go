@@ -21,7 +21,7 @@ func (j *judgment) checkEvenness() {
 	}
 	got, mean := j.excessLoad()
 	want, controlMean := j.control.excessLoad()
-	if mean > controlMean && controlMean > 0 {
+	if j.Is("traffic", "bursty") && mean > controlMean && controlMean > 0 {
 		want *= mean / controlMean // the final periods can begin at different times, and then only one of them may have a burst
 	}
 	deviations := partedDeviations
@@ -34,10 +34,10 @@ func (j *judgment) checkEvenness() {
 }
 
 // excessLoad returns the sessions of the fullest member above the mean, and that mean, on average over the final period.
-// It leaves out a member that has started late, because that may fill more slowly than in the control.
+// Unless visits are long, it leaves out a member that has started late, because that may fill more slowly than in the control.
 func (f *fleet) excessLoad() (excess, mean float64) {
 	for _, sessions := range f.loads {
-		if f.Is("who", "newcomer", "restarted") {
+		if f.Is("who", "newcomer", "restarted") && !f.Is("visits", "long") {
 			sessions = sessions[:f.size-1]
 		}
 		total := 0
