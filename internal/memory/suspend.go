@@ -26,6 +26,24 @@ func (p *Pacer) Suspend(allowance int64, sockets int) (resume func()) {
 	return p.suspend(allowance, usage.Free())
 }
 
+// SuspendAfter is [Pacer.Suspend] for a process without sockets, but begins only once threshold more bytes are allocated.
+// A collection that ends during a suspension makes the runtime keep its metadata in huge pages from then on, which costs 2 MiB.
+func (p *Pacer) SuspendAfter(threshold, allowance int64) (resume func()) {
+	limit, done := allocated()+uint64(threshold), make(chan struct{})
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		awaitAllocated(limit, done)
+		if allocated() >= limit {
+			defer p.Suspend(allowance, 0)()
+			<-done
+		}
+	})
+	return func() {
+		close(done)
+		watcher.Wait()
+	}
+}
+
 func (p *Pacer) suspend(allowance, free int64) (resume func()) {
 	if free < 2*allowance {
 		return func() {}

@@ -62,3 +62,19 @@ func TestSuspensionEndsWhenItsAllowanceIsSpent(t *testing.T) {
 		wantGOGC(t, "beyond the allowance", usualPercent)
 	})
 }
+
+func TestSuspensionWaitsForItsThreshold(t *testing.T) {
+	const threshold = 4 << 20
+	defer debug.SetGCPercent(debug.SetGCPercent(usualPercent))
+	synctest.Test(t, func(t *testing.T) {
+		resume := newPacer().SuspendAfter(threshold, threshold)
+		synctest.Wait()
+		wantGOGC(t, "below the threshold", usualPercent)
+		runtime.KeepAlive(make([]byte, threshold))
+		<-time.After(allowanceInterval)
+		synctest.Wait()
+		wantGOGC(t, "beyond the threshold", collectorOff)
+		resume()
+		wantGOGC(t, "afterwards", usualPercent)
+	})
+}

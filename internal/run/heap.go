@@ -29,16 +29,19 @@ func limitGarbage() {
 	}
 }
 
-// startAllowance is how many bytes each step of a start may allocate before the collector runs again.
-const startAllowance = 128 << 20
+// A step of a start is large once it has allocated largeStep bytes. It may then allocate startAllowance more without a collection.
+const (
+	largeStep      = 8 << 20
+	startAllowance = 128 << 20
+)
 
-// deferCollection turns the collector off for one step of a start, unless GOGC is set or memory is short. Most of what
+// deferCollection turns the collector off for a large step of a start, unless GOGC is set or memory is short. Most of what
 // a step allocates lives until its end, so collections would only mark a growing heap again and again. collect ends the step.
 func deferCollection() (collect func()) {
 	if os.Getenv("GOGC") != "" {
 		return func() {}
 	}
-	return memory.Collector.Suspend(startAllowance, 0)
+	return memory.Collector.SuspendAfter(largeStep, startAllowance)
 }
 
 // tendHeap decides when the collector runs, unless GOGC does. At rest it gives back to
