@@ -4,7 +4,9 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -28,12 +30,28 @@ type h2loadRun struct {
 	bodyBytes int64
 }
 
-// h2loadSide returns the side of e. The number of its turns must be a multiple of h2loadTurns.
-func (b *Bench) h2loadSide(ctx context.Context, e *entrant, o load.Options) *side {
-	count, err := b.h2loadCount(ctx, e, o)
-	if err != nil {
-		return &side{err: err}
+// h2loadSides warms the entrants up, one after the other, and returns their sides. All get as many requests as the fastest
+// needs, because the handshakes of a run count too, and must weigh the same for each.
+func (b *Bench) h2loadSides(ctx context.Context, entrants []*entrant, options []load.Options) []*side {
+	counts, errs := make([]int, len(entrants)), make([]error, len(entrants))
+	for _, i := range rand.Perm(len(entrants)) {
+		if errs[i] = entrants[i].err; errs[i] == nil {
+			counts[i], errs[i] = b.h2loadCount(ctx, entrants[i], options[i])
+		}
 	}
+	sides := make([]*side, len(entrants))
+	for i, e := range entrants {
+		if errs[i] != nil {
+			sides[i] = &side{err: errs[i]}
+			continue
+		}
+		sides[i] = b.h2loadSide(ctx, e, options[i], slices.Max(counts))
+	}
+	return sides
+}
+
+// h2loadSide returns the side of e, whose h2load makes count requests. The number of its turns must be a multiple of h2loadTurns.
+func (b *Bench) h2loadSide(ctx context.Context, e *entrant, o load.Options, count int) *side {
 	pids, err := proc.Tree(o.PID)
 	if err != nil {
 		return &side{err: err}
@@ -90,7 +108,7 @@ func (b *Bench) h2loadCount(ctx context.Context, e *entrant, o load.Options) (in
 		// A run can wait 40 ms for a delayed acknowledgment, which says nothing about its rate.
 		state := run.cmd.ProcessState
 		elapsed = min(elapsed, max(after-before, state.UserTime()+state.SystemTime()))
-		if elapsed >= o.Duration {
+		if elapsed >= 2*o.Duration { // A shorter run is mostly the start of h2load.
 			perTurn := int(float64(count) * o.Duration.Seconds() / elapsed.Seconds())
 			return h2loadTurns * max(perTurn, least/h2loadTurns+1), nil
 		}

@@ -75,9 +75,12 @@ func (b *Bench) playRound(ctx context.Context, c contest, entrants []*entrant, r
 
 // sidesOf prepares all sides, at once unless the load depends on the timing of its warm-up.
 func (b *Bench) sidesOf(ctx context.Context, c contest, entrants []*entrant, options []load.Options) []*side {
+	if c.load.Mode == h2loadMode {
+		return b.h2loadSides(ctx, entrants, options)
+	}
 	sides := make([]*side, len(entrants))
 	prepare := func(i int) { sides[i] = b.sideOf(ctx, entrants[i], options[i]) }
-	if c.load.Mode != h2loadMode && c.load.Flood == 0 {
+	if c.load.Flood == 0 {
 		atOnce(len(sides), prepare)
 		return sides
 	}
@@ -105,8 +108,6 @@ func (b *Bench) sideOf(ctx context.Context, e *entrant, o load.Options) *side {
 		return &side{err: e.err}
 	case e.setup == startingSite:
 		return &side{turn: func() (*load.Result, error) { return b.startup(ctx, e) }}
-	case o.Mode == h2loadMode:
-		return b.h2loadSide(ctx, e, o)
 	case o.Mode == load.Overload:
 		return &side{turn: b.inNewProcess(ctx, e, o, b.overload)}
 	case o.Mode == load.Broadcast:
