@@ -58,6 +58,7 @@ type account struct {
 	faultAt   time.Duration
 	leftAt    time.Duration // when it closed its socket without waiting for an answer
 	restartAt time.Duration // while it waits for its first connection, or the one that follows a handover
+	resumedAt time.Duration // when it got the connection that followed its latest restart
 	verdict   verdict
 	reason    string // that came with the verdict
 	toldAt    time.Duration

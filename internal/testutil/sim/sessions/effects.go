@@ -89,6 +89,9 @@ func (e *end) checkEnded(o *scenario.Outcome, symptom string, due time.Duration)
 	if e.Is("event", "drain") && e.hasCodes() && e.hasEndedBy(due) { // a drain lets a closing handshake take its time
 		return
 	}
+	if e.Is("event", "drain") { // a drain still hands the last messages over to a backend that was restarting
+		due = max(due, e.resumedAt+effectTime)
+	}
 	if e.other.carrier == "websocket" && e.other.script.manner == "vanishes" && e.isInMessage() { // that frame never ends
 		due += silenceTimeout
 	}

@@ -160,6 +160,7 @@ func (p *peer) restart(messages int) bool {
 	p.link.finish()
 	p.link = p.reopen()
 	p.restartAt, p.wire.bytesPerSecond = 0, p.pace.bytesPerSecond
+	p.resumedAt = p.stage.now()
 	p.stage.noteActivity()
 	return true
 }
