@@ -84,7 +84,7 @@ func (e *end) waitsForWindowUpdates() bool {
 func (e *end) hasStalledForWindowUpdate() bool {
 	const bodyStallTime = 30 * time.Second
 	client, backend := &e.subject.client, &e.subject.backend
-	isDuplex := e.Is("http", "2") && e.Is("response", "early") && e.Is("window", "small")
+	isDuplex := e.Is("http", "2") && e.Is("response", "early")
 	isFarBehind := e.Is("client-pace", "crawls") && backend.sent() >= crawlRate*int(bodyStallTime.Seconds())
 	return isDuplex && isFarBehind && client.verdict == broken && backend.toldAt >= bodyStallTime
 }
