@@ -89,7 +89,8 @@ func (f *fleet) watchRejections() {
 			learnsUntil = now + learningTime
 		}
 		isAvoided := f.isAvoidedByAll(f.last())
-		if !isAvoided && now <= learnsUntil {
+		isLastResort := isAvoided && f.areHealthyMembersAvoided()
+		if (!isAvoided || isLastResort) && now <= learnsUntil {
 			f.withoutVerdict = append(f.withoutVerdict, now)
 			f.w.Notef("rejections at the healthy members keep %s from being avoided", f.last().name)
 		}
@@ -102,6 +103,15 @@ func (f *fleet) watchRejections() {
 			f.w.Notef("rejections at the healthy members have kept the verdict's age at %v", clock.age)
 		}
 	}
+}
+
+// areHealthyMembersAvoided reports whether rejections have left no better member than the ill one. That happens to one of two
+// members if nobody reaches the other, which then fails no client itself.
+func (f *fleet) areHealthyMembersAvoided() bool {
+	return !slices.ContainsFunc(f.members, func(m *member) bool {
+		_, isAvoided := f.avoids(m, m)
+		return !m.isIll && !isAvoided
+	})
 }
 
 func (f *fleet) isAvoidedByAll(m *member) bool {

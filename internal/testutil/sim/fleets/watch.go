@@ -131,8 +131,10 @@ func (f *fleet) checkAddressAlarms() {
 // needsAddressAlarm reports whether members are certain to notice a fault of an address: they learn of most by relaying clients.
 func (p *plan) needsAddressAlarm() bool {
 	relaysInTurn := p.Is("policy", "round-robin", "weighted") && (p.Is("client", "ordinary", "browser") || p.Is("mode", "relay"))
-	isResolved := p.Is("illness", "wrong-dns") && p.Is("who", "newcomer") // otherwise members may have the old record in their caches
-	return p.Is("course", "lasting") && (p.Is("illness", "clone") || relaysInTurn && (p.Is("illness", "closed-port") || isResolved))
+	isResolved := p.Is("illness", "wrong-dns") && p.Is("who", "newcomer")        // otherwise members may have the old record in their caches
+	hasFewVisitors := p.Is("members", "10") && p.Is("traffic", "sparse", "rare") // no balancer completes a turn
+	isRelayedTo := relaysInTurn && !hasFewVisitors
+	return p.Is("course", "lasting") && (p.Is("illness", "clone") || isRelayedTo && (p.Is("illness", "closed-port") || isResolved))
 }
 
 // alarmsOf returns the alarms that a healthy member has raised.
