@@ -10,7 +10,7 @@ import (
 
 // toolsChecked is a commit at which every test that calls [ChecksTool] has run and passed. After a change to a tool, name a
 // later one.
-const toolsChecked = "54d755f0"
+const toolsChecked = "f330e379"
 
 var checksAllTools = flag.Bool("tools", false, "check the test tools against old releases, even if they have not changed")
 
