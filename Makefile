@@ -144,7 +144,7 @@ endif
 
 WITHBASE = $(filter-out file,$(origin BASE))
 FAILOVER = $(GO) -C bench run ./cmd/bench -failover
-benchpublish: ## rewrite the tables of BENCHMARKS.md (half an hour; the machine must be quiet), with any BASE beside the peers; ROW=browser-page or ROW=failover only prints that row
+benchpublish: ## rewrite the tables of BENCHMARKS.md (35 minutes; the machine must be quiet), with any BASE beside the peers; ROW=browser-page or ROW=failover only prints that row
 ifeq ($(ROW),failover)
 	$(FAILOVER) $(BENCHFLAGS)
 else

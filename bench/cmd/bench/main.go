@@ -47,7 +47,7 @@ func command() error {
 	flag.StringVar(&out, "out", "", "markdown `file` whose benchmark section is replaced; empty: print only")
 	flag.StringVar(&stored, "json", "", "`file` for all samples; empty: bench/out/results.json")
 	flag.BoolVar(&summary, "summary", false, "the same as -headline")
-	flag.BoolVar(&headline, "headline", false, "the table of make benchpublish, with aged servers and tuned peers: 20 minutes")
+	flag.BoolVar(&headline, "headline", false, "the table of make benchpublish, with aged servers and tuned peers: 30 minutes")
 	flag.BoolVar(&update, "update", false, "with -headline: measure -workloads again, if any, and rewrite the pages with the other rows of the last table")
 	flag.StringVar(&b.HandshakeNginx, "handshake-nginx", "", "nginx `program` with ML-KEM for the headline's new TLS clients; empty: as -nginx")
 	flag.StringVar(&b.Nginx, "nginx", "", "nginx `program`; empty: conda-forge's for -headline, by micromamba, or else the system's")
@@ -102,7 +102,7 @@ func command() error {
 		values := map[string]string{"rounds": "12", "duration": "300ms", "warmup": "200ms", "settle": "15s"}
 		b.SavesTime = !isSet("rounds")
 		if b.SavesTime {
-			values["limit"] = "19m"
+			values["limit"] = "30m"
 		}
 		err = preset(values)
 	case quick:
