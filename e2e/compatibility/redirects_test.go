@@ -31,6 +31,7 @@ func TestReleasesScriptReadsLocation(t *testing.T) {
 		{harness.Release140, "follow, always"},
 		{harness.Release150, "follow, always"},
 		{harness.Release160, "follow, always"},
+		{harness.Release170, "follow, always"},
 		{harness.Latest, "follow, always"},
 	} {
 		for name, program := range map[string]string{"its gateway": c.writtenFor.Program(t), "our gateway": harness.Kzfast(t)} {

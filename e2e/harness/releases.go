@@ -28,7 +28,9 @@ type Release struct {
 var (
 	// Latest is the release that a cluster is upgraded from, and goes back to. Whoever makes a
 	// release names its commit here.
-	Latest = Release170
+	Latest = Release180
+	// Release180 is 1.8.0, which keeps its ports open during a shutdown while a TCP stream is busy.
+	Release180 = newRelease("ab42cde1")
 	// Release170 is 1.7.0, whose rules for ill members hurt some healthy fleets.
 	Release170 = newRelease("51652309")
 	// Release160 is 1.6.0, whose new rules hurt some healthy setups.
@@ -46,7 +48,7 @@ var (
 	// Release100 is 1.0.0, which has no tunnels, no handover and no drain of back ends.
 	Release100 = newRelease("4add6fd7")
 	// Releases are all: programs that were written for any of them go on.
-	Releases = []*Release{newRelease("f95c439"), newRelease("eb2d651"), Release100, Release110, Release120, Release130, Release140, Release150, Release160, Release170}
+	Releases = []*Release{newRelease("f95c439"), newRelease("eb2d651"), Release100, Release110, Release120, Release130, Release140, Release150, Release160, Release170, Release180}
 	// Operated are those that have more than a gateway and its client: an API, metrics, and commands
 	// that write configurations.
 	Operated = Releases[1:]
