@@ -1,0 +1,113 @@
+//go:build linux
+
+package restarts
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+// An entrance is the way in which clients find a gateway.
+type entrance int
+
+const (
+	firstGateway    entrance = iota // clients know only its address
+	tcpChecks                       // HAProxy, which checks each port by connecting to it
+	readyChecks                     // HAProxy, which polls /ready
+	roundRobinDNS                   // clients try the addresses in turn until one accepts, as browsers, Go and Node do
+	floatingAddress                 // it leads to one gateway at a time
+)
+
+// publicAddresses stands for the DNS records of the public host, or for the route to its floating address.
+type publicAddresses struct {
+	mu    sync.Mutex
+	ips   []string
+	turn  int
+	epoch context.Context // ends when the addresses change
+	end   context.CancelFunc
+}
+
+func (r *run) openEntrance() {
+	r.addresses = new(publicAddresses)
+	switch e := r.deployment.entrance; e {
+	case firstGateway:
+		r.addresses.set(r.rig.Members[0].IP)
+	case tcpChecks, readyChecks:
+		r.addresses.set(r.startLoadBalancer(e == readyChecks))
+	case roundRobinDNS:
+		var ips []string
+		for _, m := range r.rig.Members {
+			ips = append(ips, m.IP)
+		}
+		r.addresses.set(ips...)
+	case floatingAddress:
+		r.floatAddress()
+	}
+}
+
+// set replaces the addresses. Like a floating address that moves, this breaks the connections to the previous ones.
+func (a *publicAddresses) set(ips ...string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.end != nil {
+		a.end()
+	}
+	a.ips = ips
+	a.epoch, a.end = context.WithCancel(context.Background())
+}
+
+// lookup returns the addresses, rotated by one since the previous call, and a context that ends when they change.
+func (a *publicAddresses) lookup() ([]string, context.Context) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.turn++
+	first := a.turn % len(a.ips)
+	return slices.Concat(a.ips[first:], a.ips[:first]), a.epoch
+}
+
+// dial connects to a port of the public host.
+func (a *publicAddresses) dial(from harness.Dialer, port string) (c net.Conn, err error) {
+	ips, epoch := a.lookup()
+	for _, ip := range ips {
+		if c, err = from(net.JoinHostPort(ip, port)); err == nil {
+			context.AfterFunc(epoch, func() { c.Close() })
+			return c, nil
+		}
+	}
+	return nil, err
+}
+
+// floatAddress does what keepalived does in the manual's recipe. It checks /serving every second, and after two failures
+// moves the address to a gateway that passes. The address does not move back.
+func (r *run) floatAddress() {
+	const fall = 2
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 6 * time.Second}
+	isServing := func(m *harness.Member) bool {
+		response, err := client.Get("http://" + hostPort(m.IP, r.suite.ports.probe) + "/serving")
+		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+	}
+	holder, failures := r.rig.Members[0], 0
+	r.addresses.set(holder.IP)
+	r.every(time.Second, func() {
+		if failures++; isServing(holder) {
+			failures = 0
+		}
+		if failures < fall {
+			return
+		}
+		// The last gateway takes over, so that a rolling restart does not move the address to the next one to stop.
+		for _, m := range slices.Backward(r.rig.But(holder)) {
+			if isServing(m) {
+				holder, failures = m, 0
+				r.addresses.set(m.IP)
+				return
+			}
+		}
+	})
+}

@@ -1,0 +1,54 @@
+//go:build linux
+
+// Package restarts watches a whole service while a part of it restarts. A story is a deployment, an operation and a
+// steady crowd of ordinary clients. It runs through the working tree, the latest release and further controls, and fails
+// where the working tree does worse.
+package restarts
+
+import (
+	"flag"
+	"testing"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+var (
+	sample  = flag.Bool("sample", false, "run only the stories of the gate")
+	width   = flag.Int("width", 24, "the `number` of runs at a time")
+	minRuns = flag.Int("runs", 1, "judge the medians of at least this `number` of runs")
+)
+
+func TestMain(m *testing.M) { harness.Main(m.Run) }
+
+// A suite has what all runs share.
+type suite struct {
+	ports   ports
+	brokers *brokers
+	slots   chan struct{} // has an element for each run in progress
+}
+
+// ports are the same in all runs, each of which has its own loopback network.
+type ports struct{ pages, sockets, tcp, stream, probe int }
+
+func newSuite(t *testing.T) *suite {
+	harness.Installed(t, "haproxy", "haproxy")
+	harness.Installed(t, "node", "nodejs")
+	harness.Need(t, harness.NodeModules)
+
+	// The builds come first, so that no story competes with the compiler.
+	for _, c := range []contender{workingTree, latestRelease, release180, release170} {
+		c.program(t)
+	}
+	return &suite{
+		ports:   ports{harness.FreePort(), harness.FreePort(), harness.FreePort(), harness.FreePort(), harness.FreePort()},
+		brokers: startBrokers(t),
+		slots:   make(chan struct{}, *width),
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
