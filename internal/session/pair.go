@@ -57,13 +57,13 @@ type Pair interface {
 
 // A ByteStream is the part of a [Pair] whose client speaks TCP, to this gateway or to one in front of it.
 type ByteStream interface {
-	// CheckTransfer reports whether the stream has a backlog, or is in the middle of a transfer.
+	// CheckTransfer reports whether the stream is in the middle of a transfer, or waits for the reply to one.
 	CheckTransfer() bool
-	// Cut ends both directions: with a FIN if the stream is idle, and otherwise with a reset. A side that is a WebSocket
+	// Cut ends both directions: with a reset if a FIN could make the data look complete. A side that is a WebSocket
 	// gets the code. Cut reports false if the stream is ending already.
 	Cut(code wsproto.Code, reason string) bool
-	// CountBytes records n bytes of traffic, from which CheckTransfer and Cut tell whether the stream is idle.
-	CountBytes(n int)
+	// CountBytes records n bytes that the side from has sent. CheckTransfer and Cut judge the stream by them.
+	CountBytes(from Channel, n int)
 	// MarkChainedToTCP records that the backend is a gateway whose own backend speaks TCP.
 	MarkChainedToTCP()
 	// IsChainedToTCP reports whether the backend is another gateway, which forwards the stream to a TCP server.
@@ -98,7 +98,7 @@ func checkTransfer(c Session) bool {
 	return stream != nil && stream.CheckTransfer()
 }
 
-// CutStream closes both sides of the proxied TCP stream that c carries, with a reset unless it is idle. code and reason
+// CutStream closes both sides of the proxied TCP stream that c carries, as [ByteStream.Cut] does. code and reason
 // are for a WebSocket side. It reports false if there is no such stream, or if it is already ending.
 func CutStream(c Session, code wsproto.Code, reason string) bool {
 	stream := ByteStreamOf(c)

@@ -24,7 +24,7 @@ func (s *Stream) Splice(fd int) int {
 		to.CountOut(message, 1)
 		noteBulk(s, moved)
 		to.sentAt = s.Worker().Ticks()
-		r.ByteStream().CountBytes(moved)
+		r.ByteStream().CountBytes(s, moved)
 	}
 	r.Forwarded(s)
 	return moved

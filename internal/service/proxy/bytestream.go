@@ -15,6 +15,8 @@ import (
 type byteStream struct {
 	p       *pair
 	traffic trafficMeter
+	// hasClosedInTransfer says that the client has closed during a transfer, whose rest may be queued at another gateway.
+	hasClosedInTransfer bool
 	// isBackendGateway says that the backend has named itself a gateway in its WebSocket handshake.
 	isBackendGateway bool
 	// isBackendHop says that the backend is a gateway whose own backend speaks TCP.
@@ -44,8 +46,10 @@ func (p *pair) ByteStream() session.ByteStream {
 	return nil
 }
 
-// CountBytes records n forwarded bytes, so that a graceful shutdown can distinguish busy streams from idle ones.
-func (s *byteStream) CountBytes(n int) { s.traffic.add(s.p.w.Ticks(), n) }
+// CountBytes records n bytes that were read from the side from, so that a drain can tell the [streamState].
+func (s *byteStream) CountBytes(from session.Channel, n int) {
+	s.traffic.add(s.p.w.Ticks(), n, from == s.p.near)
+}
 
 func (s *byteStream) isOpen() bool { return s.p.near != nil && !s.p.isCutOff() }
 
@@ -96,7 +100,7 @@ func (s *byteStream) hasBackendFailed(far session.Dialed, frame closeFrame) bool
 func (s *byteStream) passBackendEnd(far session.Dialed, frame closeFrame) {
 	switch near := s.p.near; {
 	case !s.isOpen():
-	case !isBytes(near) && near.IsClosing() && s.CheckTransfer():
+	case !isBytes(near) && near.IsClosing() && s.isTransferring():
 		// The outer gateway has the backend's Close frame, and would let its client finish an upload that nobody reads.
 		if t := near.Connection(); t != nil {
 			t.CloseWithReset()
@@ -111,39 +115,10 @@ func (s *byteStream) passBackendEnd(far session.Dialed, frame closeFrame) {
 	}
 }
 
-// CheckTransfer reports whether a bulk transfer is in progress, which a graceful shutdown should wait for. Queued bytes
-// count as one until transferPause after they were last seen. s may be nil.
-func (s *byteStream) CheckTransfer() bool {
-	if s == nil || !s.isOpen() {
-		return false
-	}
-	now := s.p.w.Ticks()
-	if s.hasBacklog() {
-		s.traffic.markTransfer(now)
-	}
-	return s.traffic.isTransfer(now)
-}
-
-// hasBacklog reports whether bytes are queued at the gateway, or the client has closed and awaits an acknowledgement.
-func (s *byteStream) hasBacklog() bool {
-	p := s.p
-	switch {
-	case p.early != nil, p.near.HasBacklog():
-		return true
-	case !s.hasBackend():
-		return false
-	case s.passesHalfClose() && session.WasSentNothing(p.far): // A mere FIN needs no acknowledgement.
-		return false
-	case p.hasClientClosed() && !p.passesFINs(p.far):
-		return true
-	}
-	return p.far.HasBacklog()
-}
-
 func (s *byteStream) hasBackend() bool { return s.p.far != nil && s.p.isConnected() }
 
-// Cut closes both the client and the backend connection. It resets them unless the stream is idle, so that truncated data
-// does not look complete. It reports false if the client is already closed.
+// Cut closes both the client and the backend connection, as their [streamState] requires. It reports false if the client
+// is already closed.
 func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 	if !s.isOpen() {
 		return false
@@ -162,11 +137,11 @@ func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 	return true
 }
 
-// endBoth closes the client and backend connections after their queued data: cleanly if the stream is idle, and otherwise
-// with a reset.
+// endBoth closes the client and backend connections after their queued data: with a FIN if the stream is at rest, and
+// otherwise with a reset.
 func (s *byteStream) endBoth(frame closeFrame) {
 	p := s.p
-	isIdle := s.traffic.isIdle(p.w.Ticks())
+	needsReset := s.checkState() != streamAtRest
 	p.DiscardBuffered()
 	sides := []session.Channel{p.near}
 	if s.hasBackend() {
@@ -176,7 +151,7 @@ func (s *byteStream) endBoth(frame closeFrame) {
 	// a reset is due.
 	for _, side := range sides {
 		if isBytes(side) {
-			streamOf(side).Cut(!isIdle)
+			streamOf(side).Cut(needsReset)
 		}
 	}
 	for _, side := range sides {
@@ -188,7 +163,7 @@ func (s *byteStream) endBoth(frame closeFrame) {
 
 func (s *byteStream) endWebSocket(side session.Channel, frame closeFrame) {
 	switch {
-	case frame == resetFrame:
+	case frame == resetFrame, side.IsClosing() && s.isBackendHop: // A hop that has had its Close frame cannot get another.
 		s.resetWebSocket(side)
 	case s.isGateway(side) && !frame.isCut():
 		side.Close(wsproto.CodeGoingAway, frame.reason)
@@ -200,7 +175,8 @@ func (s *byteStream) endWebSocket(side session.Channel, frame closeFrame) {
 // A StreamSnapshot saves the state of a proxied TCP stream for a binary upgrade. It has no timestamps, so the idle time
 // restarts in the new process.
 type StreamSnapshot struct {
-	IsActive, IsTransfer           bool
+	IsActive                       bool // A drain would reset the stream.
+	IsTransfer                     bool // A drain would wait for it.
 	IsBackendGateway, IsBackendHop bool
 }
 
@@ -209,8 +185,9 @@ func (s *byteStream) snapshot() *StreamSnapshot {
 		return nil
 	}
 	now := s.p.w.Ticks()
+	isTransfer := s.traffic.isTransfer(now) || s.traffic.awaitsReply(now) || s.hasClosedInTransfer
 	return &StreamSnapshot{
-		IsActive: !s.traffic.isIdle(now), IsTransfer: s.traffic.isTransfer(now),
+		IsActive: isTransfer || s.traffic.isOneWay(now), IsTransfer: isTransfer,
 		IsBackendGateway: s.isBackendGateway, IsBackendHop: s.isBackendHop,
 	}
 }
@@ -218,10 +195,11 @@ func (s *byteStream) snapshot() *StreamSnapshot {
 func (k *StreamSnapshot) restore(p *pair) {
 	s := newByteStream(p)
 	s.isBackendGateway, s.isBackendHop = k.IsBackendGateway, k.IsBackendHop
-	switch {
-	case k.IsTransfer:
+	if k.IsActive {
+		s.traffic.markOneWay(p.w.Ticks())
+	}
+	if k.IsTransfer {
 		s.traffic.markTransfer(p.w.Ticks())
-	case k.IsActive:
-		s.traffic.add(p.w.Ticks(), 0)
+		s.hasClosedInTransfer = p.end.up.state == ending
 	}
 }

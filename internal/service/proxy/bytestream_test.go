@@ -44,57 +44,6 @@ func connectedStream(t *testing.T) (r *rig, near, far *looptest.Conn) {
 	return r, near, far
 }
 
-// drainAfter lets d pass, and then has the schedule of a drain reach one client.
-func (r *rig) drainAfter(d time.Duration) {
-	r.l.Advance(d)
-	r.w.CloseSome(1, wsproto.CodeGoingAway)
-	r.l.Settle()
-}
-
-func TestDrainEndsAStreamByItsTraffic(t *testing.T) {
-	for name, tt := range map[string]struct {
-		bytes   int
-		silence time.Duration
-		want    string
-	}{
-		"unused":             {0, 0, "FIN"},
-		"idle":               {transferBytes, idleTime, "FIN"},
-		"chatty":             {100, 0, "reset"},
-		"almost idle":        {100, idleTime - time.Second, "reset"},
-		"a transfer":         {transferBytes, time.Second, "open"},
-		"a stalled transfer": {transferBytes, transferPause, "reset"},
-	} {
-		for _, direction := range []string{"up", "down"} {
-			t.Run(name+"/"+direction, func(t *testing.T) {
-				r, near, far := connectedStream(t)
-				if tt.bytes > 0 {
-					map[string]*looptest.Conn{"up": near, "down": far}[direction].Says(strings.Repeat("x", tt.bytes))
-				}
-				near.Drain()
-				far.Drain()
-				r.drainAfter(tt.silence)
-				wantEnd(t, "client", near, tt.want)
-				wantEnd(t, "backend", far, tt.want)
-				if session.AwaitsBackend(far.Handler) {
-					t.Error("a shutdown waits for the backend")
-				}
-			})
-		}
-	}
-}
-
-func TestDrainWaitsForABacklogAndItsReply(t *testing.T) {
-	r, near, far := connectedStream(t)
-	near.Says("request")
-	far.Queued = 1
-	r.drainAfter(time.Minute)
-	far.Queued = 0
-	r.drainAfter(time.Second)
-	wantEnd(t, "client", near, "open")
-	r.drainAfter(transferPause)
-	wantEnd(t, "client", near, "reset")
-}
-
 func TestCutUploadIsNotCompleted(t *testing.T) {
 	for name, cut := range map[string]func(session.Session){
 		"a deadline": func(c session.Session) { session.CloseNow(c, wsproto.CodeGoingAway) },
@@ -186,15 +135,6 @@ func TestEOFOfAWebSocketBackend(t *testing.T) {
 	}
 }
 
-func TestDrainOfTheInnerGatewayResetsAnActiveClient(t *testing.T) {
-	r := newWebSocketRig(t)
-	near, far := r.acceptTCP("request"), frameWire{r.last(1), t, false}
-	far.acceptHandshake()
-	far.send(wsproto.OpPong, streamPong)
-	far.send(wsproto.OpClose, goingAwayClose)
-	wantEnd(t, "client", near, "reset")
-}
-
 func TestHalfCloseAtOnceWaitsForTheInnerGateway(t *testing.T) {
 	r := newWebSocketRig(t)
 	near, far := r.acceptTCP(""), frameWire{r.last(1), t, false}
@@ -259,7 +199,7 @@ func TestInnerGatewayPassesTheEndOfAStreamOn(t *testing.T) {
 		want string
 	}{
 		"a FIN":   {func(near frameWire) { near.send(wsproto.OpClose, normalClose) }, "FIN"},
-		"a drain": {func(near frameWire) { near.send(wsproto.OpClose, goingAwayClose) }, "reset"},
+		"a drain": {func(near frameWire) { near.send(wsproto.OpClose, goingAwayClose) }, "FIN"},
 		"a reset": {func(near frameWire) { near.Handler.EOF() }, "reset"},
 		"a reset behind a FIN": {func(near frameWire) {
 			near.send(wsproto.OpClose, normalClose)

@@ -7,7 +7,7 @@ import (
 )
 
 func TestManualOnEndsIsShort(t *testing.T) {
-	const maxRuleWords, maxCellWords = 150, 60
+	const maxRuleWords, maxCellWords = 170, 60
 	page, err := os.ReadFile("../../../docs/reference/websocket-proxying.md")
 	if err != nil {
 		t.Fatal(err)

@@ -109,7 +109,7 @@ func (p *pair) AnswerCloseFor(slow session.Channel) {
 		if far := streamOf(slow); far != nil && far.IsLingering() {
 			p.lease.Idle()
 		}
-	case t.stream.CheckTransfer():
+	case t.stream.isTransferring():
 		p.StillClosing(slow)
 	case t.down.frame.code == wsproto.CodeGoingAway && p.sawData: // A draining gateway accepts what the client is still sending.
 		p.sawData = false
@@ -161,6 +161,9 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 			p.near.Confirm("")
 		}
 		return false
+	}
+	if t.stream.isTransferring() {
+		t.stream.hasClosedInTransfer = true
 	}
 	t.up = direction{ending, frame}
 	if p.isConnected() {

@@ -6,50 +6,103 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// These thresholds tell a graceful shutdown whether a TCP stream is busy or idle. They need not fit every protocol: a
-// stream mistaken for a bulk transfer only delays the shutdown, and an undetected transfer ends in a visible failure.
+// These thresholds tell a graceful shutdown what a TCP stream is doing. They need not fit every protocol: a stream
+// mistaken for a bulk transfer only delays the shutdown, and an undetected transfer ends in a visible failure.
 const (
 	// A stream carries a transfer if transferBytes pass within transferWindow.
 	transferBytes  = 64 << 10
 	transferWindow = time.Second
 	// transferPause is the longest pause within a transfer. It covers senders that write once a second, and a retransmission.
 	transferPause = 2 * time.Second
-	// idleTime is the silence after which a stream is idle.
-	idleTime = 5 * time.Second
+	// replyTime is how long a drain waits for the reply to an upload, or to a client's close.
+	replyTime = 5 * time.Second
+	// oneWayTime is how long one end must keep sending, without an answer, for the stream to count as one-way. A request or
+	// a reply in several packets takes less.
+	oneWayTime = 500 * time.Millisecond
+	// idleTime is the silence after which a one-way stream is idle. It outlasts replyTime, so that an upload is still reset
+	// when the wait for its reply has ended.
+	idleTime = 10 * time.Second
 )
 
-// A trafficMeter measures the recent traffic of a byte stream, in both directions together. Times are in the ticks of
-// the worker. The zero value stands for a stream that has carried nothing.
+// A trafficMeter measures the recent traffic of a byte stream. Times are in the ticks of the worker. The zero value stands
+// for a stream that has carried nothing.
 type trafficMeter struct {
-	activeAt    uint32 // when bytes last passed
-	transferAt  uint32 // when the stream last qualified as a transfer
+	turn        turn
+	transfer    moment // when the stream last qualified as a transfer
 	windowAt    uint32
-	windowBytes int32 // bytes forwarded in the current measuring window
-	wasActive   bool
-	wasTransfer bool
+	windowBytes int32 // bytes forwarded in both directions since windowAt
+}
+
+// A turn is what one end has sent since the other end last sent anything.
+type turn struct {
+	beganAt    uint32
+	last       moment // when its latest bytes passed
+	upload     moment // when it last was part of a transfer; unset in a turn of the backend
+	fromClient bool
+}
+
+// A moment is the time of an event. The zero value means that the event has not happened.
+type moment struct {
+	tick  uint32
+	isSet bool
+}
+
+func momentAt(tick uint32) moment { return moment{tick, true} }
+
+func (m moment) isWithin(d time.Duration, now uint32) bool {
+	return m.isSet && session.DurationOf(now-m.tick) < d
 }
 
 // add counts n bytes that pass now.
-func (m *trafficMeter) add(now uint32, n int) {
-	m.activeAt, m.wasActive = now, true
+func (m *trafficMeter) add(now uint32, n int, fromClient bool) {
+	if !m.turn.last.isSet || fromClient != m.turn.fromClient {
+		m.beginTurn(now, fromClient)
+	}
+	m.turn.last = momentAt(now)
 	if session.DurationOf(now-m.windowAt) > transferWindow {
 		m.windowAt, m.windowBytes = now, 0
 	}
 	m.windowBytes += int32(min(n, transferBytes))
-	if m.windowBytes >= transferBytes {
+	switch {
+	case m.windowBytes >= transferBytes:
 		m.markTransfer(now)
+	case m.turn.upload.isSet && m.isTransfer(now): // The wait for a reply starts after the tail of the upload.
+		m.turn.upload = momentAt(now)
 	}
+}
+
+func (m *trafficMeter) beginTurn(now uint32, fromClient bool) {
+	if m.awaitsReply(now) { // The reply may come in pieces, so it continues the transfer.
+		m.transfer = momentAt(now)
+	}
+	m.turn = turn{beganAt: now, fromClient: fromClient}
 }
 
 // markTransfer records that the stream carries a transfer now.
 func (m *trafficMeter) markTransfer(now uint32) {
-	*m = trafficMeter{activeAt: now, transferAt: now, windowAt: now, wasActive: true, wasTransfer: true}
+	m.transfer, m.turn.last = momentAt(now), momentAt(now)
+	m.windowAt, m.windowBytes = now, 0
+	if m.turn.fromClient {
+		m.turn.upload = momentAt(now)
+	}
 }
 
-func (m *trafficMeter) isTransfer(now uint32) bool {
-	return m.wasTransfer && session.DurationOf(now-m.transferAt) < transferPause
+// markOneWay records that the backend has been sending until now, without an answer.
+func (m *trafficMeter) markOneWay(now uint32) {
+	m.turn = turn{beganAt: now - session.TicksOf(oneWayTime), last: momentAt(now)}
 }
 
-func (m *trafficMeter) isIdle(now uint32) bool {
-	return !m.wasActive || session.DurationOf(now-m.activeAt) >= idleTime
+func (m *trafficMeter) isTransfer(now uint32) bool { return m.transfer.isWithin(transferPause, now) }
+
+// awaitsReply reports whether the client has just uploaded something, and has received nothing since.
+func (m *trafficMeter) awaitsReply(now uint32) bool { return m.turn.upload.isWithin(replyTime, now) }
+
+func (m *trafficMeter) wasActiveWithin(d time.Duration, now uint32) bool {
+	return m.turn.last.isWithin(d, now)
+}
+
+// isOneWay reports whether the stream has lately carried a flow or an upload that the other end has not answered.
+func (m *trafficMeter) isOneWay(now uint32) bool {
+	isFlow := session.DurationOf(m.turn.last.tick-m.turn.beganAt) >= oneWayTime
+	return m.wasActiveWithin(idleTime, now) && (isFlow || m.turn.upload.isSet)
 }

@@ -1,0 +1,61 @@
+package proxy
+
+// A streamState says how a drain ends a TCP stream. The states are the rows of the table "TCP streams" in
+// docs/reference/websocket-proxying.md.
+type streamState uint8
+
+const (
+	// A busy stream is in a transfer, or waits for the reply to one. It goes on, and is reset at the deadline.
+	streamBusy streamState = iota
+	// A one-way stream is reset, because its reader might take a FIN for the end of the data.
+	streamOneWay
+	// Any other stream is idle, or carries requests and replies, and gets a FIN. Such protocols frame their messages, so
+	// a FIN cannot make a cut look complete.
+	streamAtRest
+)
+
+// checkState returns the state of the stream now.
+func (s *byteStream) checkState() streamState {
+	switch now := s.p.w.Ticks(); {
+	case s.isTransferring(), s.isOpen() && s.awaitsReply(now):
+		return streamBusy
+	case s.traffic.isOneWay(now), s.p.hasClientClosed():
+		return streamOneWay
+	}
+	return streamAtRest
+}
+
+// CheckTransfer reports whether a drain should wait for the stream.
+func (s *byteStream) CheckTransfer() bool { return s.checkState() == streamBusy }
+
+// isTransferring reports whether a bulk transfer is in progress. Queued bytes count as one until transferPause after they
+// were last seen. s may be nil.
+func (s *byteStream) isTransferring() bool {
+	if s == nil || !s.isOpen() {
+		return false
+	}
+	now := s.p.w.Ticks()
+	if s.hasBacklog() {
+		s.traffic.markTransfer(now)
+	}
+	return s.traffic.isTransfer(now)
+}
+
+// hasBacklog reports whether bytes are queued at this gateway, or may be at the other end of a WebSocket.
+func (s *byteStream) hasBacklog() bool {
+	p := s.p
+	if p.early != nil || p.near.HasBacklog() {
+		return true
+	}
+	return s.hasBackend() && (p.far.HasBacklog() || s.hasClosedInTransfer && s.isCloseUnanswered())
+}
+
+// awaitsReply reports whether the backend may be about to answer an upload, or a close.
+func (s *byteStream) awaitsReply(now uint32) bool {
+	return s.traffic.awaitsReply(now) || s.isCloseUnanswered() && s.traffic.wasActiveWithin(replyTime, now)
+}
+
+// isCloseUnanswered reports whether the client's close crosses a WebSocket, and the backend has yet to answer it.
+func (s *byteStream) isCloseUnanswered() bool {
+	return s.hasBackend() && s.p.hasClientClosed() && !s.p.passesFINs(s.p.far)
+}

@@ -1,0 +1,176 @@
+package proxy
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// drainAfter lets d pass, and then has the schedule of a drain reach one client.
+func (r *rig) drainAfter(d time.Duration) {
+	r.l.Advance(d)
+	r.w.CloseSome(1, wsproto.CodeGoingAway)
+	r.l.Settle()
+}
+
+// The steps of a stream's history, beside pauses.
+type (
+	clientSends  int // bytes
+	backendSends int
+	clientCloses struct{}
+)
+
+func (r *rig) playStream(near, far *looptest.Conn, steps []any) {
+	for _, step := range steps {
+		switch step := step.(type) {
+		case clientSends:
+			near.Says(strings.Repeat("x", int(step)))
+		case backendSends:
+			far.Says(strings.Repeat("x", int(step)))
+		case clientCloses:
+			near.Handler.EOF()
+		case time.Duration:
+			r.l.Advance(step)
+		}
+		near.Drain()
+		far.Drain()
+	}
+}
+
+func TestDrainEndsAStreamByItsTraffic(t *testing.T) {
+	const (
+		s                = time.Second
+		query, row       = clientSends(100), backendSends(100)
+		upload, download = clientSends(transferBytes), backendSends(transferBytes)
+	)
+	for name, tt := range map[string]struct {
+		history []any
+		want    string
+	}{
+		"a download":                    {[]any{query, download, s}, "open"},
+		"an upload":                     {[]any{upload, s}, "open"},
+		"an unanswered upload":          {[]any{upload, 4 * s}, "open"},
+		"the tail of an upload":         {[]any{upload, s, query, 4 * s}, "open"},
+		"a reply to an upload":          {[]any{upload, 4 * s, row, s}, "open"},
+		"an upload that gets no reply":  {[]any{upload, replyTime}, "reset"},
+		"a trickle after an upload":     {[]any{upload, s, query, 2 * s, query, 2 * s, query, s}, "reset"},
+		"a slow download":               {[]any{query, row, s, row}, "reset"},
+		"a slow upload":                 {[]any{query, s, query}, "reset"},
+		"a stalled download":            {[]any{download, s, download, transferPause}, "reset"},
+		"a slow download in a pause":    {[]any{row, s, row, idleTime - s}, "reset"},
+		"a half-closed client":          {[]any{query, clientCloses{}}, "reset"},
+		"a long half-closed client":     {[]any{query, clientCloses{}, 2 * idleTime}, "reset"},
+		"unused":                        {nil, "FIN"},
+		"idle after a download":         {[]any{download, s, download, idleTime}, "FIN"},
+		"idle after an upload":          {[]any{upload, idleTime}, "FIN"},
+		"between two queries":           {[]any{query, row, s, query, row}, "FIN"},
+		"in a query":                    {[]any{query, row, s, query}, "FIN"},
+		"after a slow query":            {[]any{query, 3 * s, row, row}, "FIN"},
+		"after one large result":        {[]any{query, download, transferPause}, "FIN"},
+		"after an answered upload":      {[]any{upload, row, transferPause}, "FIN"},
+		"a query after a slow download": {[]any{row, s, row, query}, "FIN"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, near, far := connectedStream(t)
+			r.playStream(near, far, tt.history)
+			hasPassedFIN := far.SaidAll
+			r.drainAfter(0)
+			wantEnd(t, "client", near, tt.want)
+			if hasPassedFIN {
+				tt.want = "FIN, " + tt.want
+			}
+			wantEnd(t, "backend", far, tt.want)
+			if session.AwaitsBackend(far.Handler) {
+				t.Error("a shutdown waits for the backend")
+			}
+		})
+	}
+}
+
+func TestDrainWaitsForABacklogAndItsReply(t *testing.T) {
+	r, near, far := connectedStream(t)
+	near.Says("request")
+	far.Queued = 1
+	r.drainAfter(time.Minute)
+	far.Queued = 0
+	r.drainAfter(replyTime - time.Second)
+	wantEnd(t, "client", near, "open")
+	r.drainAfter(time.Second)
+	wantEnd(t, "client", near, "reset")
+}
+
+func TestDeadlineResetsAnUnansweredUpload(t *testing.T) {
+	r, near, far := connectedStream(t)
+	r.playStream(near, far, []any{clientSends(transferBytes), 3 * time.Second})
+	session.CloseNow(near.Handler.(*session.Stream), wsproto.CodeGoingAway)
+	wantEnd(t, "client", near, "reset")
+	wantEnd(t, "backend", far, "reset")
+}
+
+// outerEnd returns the two sides of a gateway whose backend is another gateway with a TCP backend.
+func outerEnd(t *testing.T) (r *rig, near *looptest.Conn, far frameWire) {
+	r = newWebSocketRig(t)
+	near, far = r.acceptTCP("request"), frameWire{r.last(1), t, false}
+	far.acceptHandshake()
+	far.send(wsproto.OpPong, streamPong)
+	return r, near, far
+}
+
+func TestDrainWaitsForTheAnswerToACloseAcrossAWebSocket(t *testing.T) {
+	for name, tt := range map[string]struct {
+		bytes   int
+		silence time.Duration
+		want    string
+	}{
+		"soon after a request": {1, replyTime - time.Second, "open"},
+		"long after a request": {1, replyTime, "reset"},
+		"behind an upload":     {transferBytes, 2 * idleTime, "open"},
+	} {
+		t.Run(name+"/outer", func(t *testing.T) {
+			r, near, far := outerEnd(t)
+			r.playStream(near, far.Conn, []any{clientSends(tt.bytes), clientCloses{}})
+			r.drainAfter(tt.silence)
+			wantEnd(t, "client", near, tt.want)
+			if far.Resets != (tt.want == "reset") {
+				t.Errorf("the inner gateway sees %q", endOf(far.Conn))
+			}
+		})
+		t.Run(name+"/inner", func(t *testing.T) {
+			r, near, far := innerEnd(t)
+			near.send(wsproto.OpBinary, strings.Repeat("x", tt.bytes))
+			far.Drain()
+			near.send(wsproto.OpClose, normalClose)
+			r.drainAfter(tt.silence)
+			wantEnd(t, "backend", far, map[string]string{"open": "FIN", "reset": "FIN, reset"}[tt.want])
+		})
+	}
+}
+
+func TestDrainOfTheInnerGatewayEndsTheClientByItsTraffic(t *testing.T) {
+	for want, history := range map[string][]any{"FIN": nil, "reset": {time.Second, clientSends(1)}} {
+		r, near, far := outerEnd(t)
+		r.playStream(near, far.Conn, history)
+		far.send(wsproto.OpClose, goingAwayClose)
+		wantEnd(t, "client", near, want)
+	}
+}
+
+func TestSnapshotKeepsTheStateOfAStream(t *testing.T) {
+	for want, history := range map[streamState][]any{
+		streamBusy:   {clientSends(transferBytes), 3 * time.Second},
+		streamOneWay: {backendSends(1), time.Second, backendSends(1)},
+		streamAtRest: {clientSends(1), backendSends(1)},
+	} {
+		r, near, far := connectedStream(t)
+		r.playStream(near, far, history)
+		p := session.PairOf(near.Handler.(*session.Stream)).(*pair)
+		p.end.stream.snapshot().restore(p)
+		if got := p.end.stream.checkState(); got != want {
+			t.Errorf("after %v: state %d, want %d", history, got, want)
+		}
+	}
+}
