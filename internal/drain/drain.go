@@ -73,10 +73,9 @@ func New(target Target, o Options) *Drainer { return &Drainer{target: target, o:
 // Shutdown is the graceful part of a shutdown. The member withdraws from the balancers, refuses new sessions and closes
 // idle connections. Its clients leave in batches, so that they do not all reach the other members at once.
 //
-// It keeps listening until only HTTP requests are left, because a WebSocket that is emulated over HTTP may need a new
-// connection to receive its close, and its own balancers still redirect. Then it closes the listeners and lets the
-// requests finish. The ports close earlier if only a refused connection makes clients try another member, as with DNS
-// round robin.
+// Ports that could only turn clients away close after the linger. The others stay open until only HTTP requests are left,
+// because they still serve pages or redirect. They close earlier if only a refused connection makes clients try another
+// member, as with DNS round robin.
 //
 // At the drain timeout, the remaining sessions get the close code and the remaining requests are aborted. Shutdown returns
 // when nothing is left, lastFlush after the timeout, or when ctx ends.
@@ -89,10 +88,19 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 	linger, timeout := d.ShutdownLinger(drained)
 	// The ports stay open behind a load balancer that polls readiness.
 	onlyRefusalHelps := d.LetsCallsFinish() && !g.Members.Own.Probes.IsPolled()
+	if d.target.IsRefusing() { // An operator's drain is past its linger, and may have left ports open.
+		d.retirePorts(ctx)
+	}
 	tasks.Pause(ctx, linger)
 	if timeout > 0 && d.LetsCallsFinish() {
 		d.closePorts(ctx, onlyRefusalHelps)
 	}
+	lingeredUntil := time.Now()
+	hasClosed, hasSpared := d.retirePorts(ctx) // This precedes the refusal, which would drop the clients that still arrive.
+	if hasClosed && timeout > 0 {
+		d.awaitNewcomers(ctx, min(handshakeTime, timeout/2))
+	}
+	timeout -= time.Since(lingeredUntil)
 	d.RefuseNewSessions(ctx)
 	d.CloseIdle(ctx)
 	progress.StopsServices()
@@ -110,14 +118,27 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 		}
 		return onlyRequests
 	}
+	waiting, endWaiting := context.WithCancel(ctx)
+	var helpers sync.WaitGroup
+	helpers.Go(func() { d.runGuarded(func() { d.reportWaiting(waiting, deadline) }) })
+	if hasSpared {
+		helpers.Go(func() { d.runGuarded(func() { d.retireSparedPorts(waiting) }) })
+	}
 	d.sendAway(ctx, deadline, done)
 	if time.Now().Before(deadline) {
 		g.Listeners.Close()
 		d.finishRequests(ctx, deadline)
 	}
+	endWaiting()
+	helpers.Wait()
 	late := d.target.OpenSessions()
 	d.closeRest(ctx, 0)
 	g.Listeners.Close()
 	d.o.Log.Info("drained", "sessions", sessions, "closed", max(0, sessions-late), "late", late, "left", d.target.OpenSessions())
 	d.o.Relays.Finish(ctx, deadline)
+}
+
+// runGuarded runs a step in the background of a shutdown, which must go on if the step panics.
+func (d *Drainer) runGuarded(step func()) {
+	_ = d.o.Panics.Run("drain", func() error { step(); return nil })
 }

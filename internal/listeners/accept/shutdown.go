@@ -84,9 +84,9 @@ func (p ClientPorts) Apply() {
 	}
 }
 
-// isWithdrawn reports whether k has to be closed for now, for its service or for a drain.
+// isWithdrawn reports whether k has to be closed: for its service, a drain or a shutdown.
 func (k *socket) isWithdrawn(ls *Listeners) bool {
-	return k.raw != nil && k.raw.Unbound.Load() || k.isDrained(ls)
+	return k.raw != nil && k.raw.Unbound.Load() || k.isDrained(ls) || k.retired.Load()
 }
 
 func (k *socket) isDrained(ls *Listeners) bool { return ls.drained.Load() && k.isClientPort() }

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
@@ -44,7 +45,9 @@ type socket struct {
 	datagrams *datagrams.Socket // instead, for udp
 	inherited *datagrams.Socket // what datagrams will be, if a reload has left it open
 	counts    *socketCounts
-	shut      bool // closed while it is withdrawn; guarded by listeners.binding
+	shut      bool           // closed while it is withdrawn; guarded by listeners.binding
+	routes    []*front.Route // those that are reached by HTTP
+	retired   atomic.Bool    // a shutdown has closed it for good
 }
 
 // kind is the transport that clients speak to k.
@@ -237,8 +240,8 @@ func (ls *Listeners) place(x placed, addr netip.AddrPort) error {
 		return fmt.Errorf("%s: [T-7] error: service %q: %s and %s of service %q share %s but differ in %s: %q / %q; make them equal or use different ports",
 			a.Pos, s.Name, a.URI, sock.accept.URI, sock.owner.Name, addr, option, y, x)
 	}
-	if r, err := ls.RouteFor(s, a); err == nil && r.Admin {
-		sock.hasAdmin = true
+	if r, err := ls.RouteFor(s, a); err == nil {
+		sock.routes, sock.hasAdmin = append(sock.routes, r), sock.hasAdmin || r.Admin
 	}
 	return ls.bindTo(p, x)
 }

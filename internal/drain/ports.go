@@ -1,0 +1,49 @@
+package drain
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/drain/draining"
+	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+)
+
+func (d *Drainer) clientPorts() accept.ClientPorts {
+	return accept.ClientPorts{Listeners: d.target.Running().Listeners}
+}
+
+// retirePorts closes the ports at which a shutdown could only turn clients away. It spares those whose sessions depend on
+// new connections.
+func (d *Drainer) retirePorts(ctx context.Context) (hasClosed, hasSpared bool) {
+	routes, err := session.RoutesWithReturningClients(ctx, d.target.Workers())
+	closed, hasSpared := d.clientPorts().Retire(func(r *session.Route) bool { return err != nil || routes[r] })
+	if len(closed) > 0 {
+		d.o.Log.Info("listeners closed", "addr", strings.Join(closed, " "), "reason", "they could only reject new clients")
+	}
+	return len(closed) > 0, hasSpared
+}
+
+// retireSparedPorts closes each port that retirePorts has spared, once its sessions no longer need it. It returns when
+// none is left, or when ctx ends.
+func (d *Drainer) retireSparedPorts(ctx context.Context) {
+	for hasSpared := true; hasSpared && ctx.Err() == nil; {
+		tasks.Pause(ctx, draining.Interval)
+		_, hasSpared = d.retirePorts(ctx)
+	}
+}
+
+// awaitNewcomers gives the clients that have connected just before their port closed the time for a handshake, and for a
+// short exchange over TCP. It returns as soon as there is no such client, and at the latest after limit.
+func (d *Drainer) awaitNewcomers(ctx context.Context, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	// Handshakes are checked first, because one that ends between the two checks becomes a new stream.
+	for d.clientPorts().HasHandshakes(ctx) || session.HasNewStreams(ctx, d.target.Workers(), handshakeTime) {
+		if tasks.Pause(ctx, flushPoll); ctx.Err() != nil {
+			return
+		}
+	}
+}
