@@ -30,8 +30,8 @@ const (
 )
 
 var exceptions = []exception{
-	{delivery, "| Any other | Are reset |", []string{lost, cut}, (*end).isCutOpenly},
-	{delivery, "A stream that waits for a slow reply looks idle", []string{lost}, (*end).isCutWhileIdle},
+	{delivery, "with no 10 s of silence since | Are reset |", []string{lost, cut}, (*end).isCutOpenly},
+	{delivery, "| Any other | Get a FIN |", []string{lost}, (*end).isCutAtRest},
 	{protocol, "| An EOF between two messages | A FIN", []string{masked}, (*end).hasBareEOF},
 	{delivery, "A TCP backend has 15 s from its last message to close", []string{lost, cut}, (*end).hasOutlastedStop},
 	{delivery, "An end that has sent no message has nothing to confirm", []string{masked, wrongCode}, (*end).hasNothingToConfirm},
