@@ -65,7 +65,7 @@ func TestGateSelectsStagesByChangedPaths(t *testing.T) {
 	t.Parallel()
 	const (
 		documents = "install build bare pages docs touched must-run"
-		common    = "install build bare lint cross docs cost race skipped touched simulation must-run"
+		common    = "install build bare lint cross docs cost race skipped restarts touched simulation must-run"
 		fixed     = common + " latest"
 		commit    = " && git add -A && git commit -qm change"
 	)

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/gobwas/ws"
 	"github.com/gobwas/ws/wsutil"
@@ -32,8 +33,9 @@ const (
 // A backend is a server of the application. It has pages, sessions in memory and WebSockets on one port, and TCP clients
 // on another. It greets each client with its name.
 type backend struct {
-	r        *run
-	name, ip string
+	r         *run
+	name, ip  string
+	startedAt time.Time
 
 	checksToFail atomic.Int32 // the next health checks
 	checks       atomic.Int32 // that it has received
@@ -42,7 +44,7 @@ type backend struct {
 	http     *http.Server // nil while it is stopped
 	tcp      net.Listener
 	sessions map[string]bool
-	sockets  map[net.Conn]bool
+	sockets  map[net.Conn]time.Time // when each was opened
 }
 
 func (r *run) startBackends() {
@@ -50,7 +52,7 @@ func (r *run) startBackends() {
 	var ips []string
 	for i := range u.size() {
 		ips = append(ips, r.ip(101+i))
-		r.backends = append(r.backends, &backend{r: r, name: fmt.Sprint("backend-", i+1), ip: ips[i], sockets: make(map[net.Conn]bool)})
+		r.backends = append(r.backends, &backend{r: r, name: fmt.Sprint("backend-", i+1), ip: ips[i], sockets: make(map[net.Conn]time.Time)})
 	}
 	if u.isTLS {
 		r.keystore, r.authority = harness.MakeCertificate(r.t, ips...)
@@ -78,6 +80,7 @@ func (b *backend) start() {
 	b.mu.Lock()
 	b.http, b.tcp, b.sessions = server, tcp, make(map[string]bool)
 	b.mu.Unlock()
+	b.startedAt = time.Now()
 	go server.Serve(pages)
 	go b.serveTCP(tcp)
 	if b.r.zone != nil {
@@ -121,12 +124,14 @@ func (b *backend) stop() {
 	}
 }
 
-// socketSources returns the address of the gateway of each open WebSocket.
+// socketSources returns the address of the gateway of each open WebSocket, apart from those that a newcomer has just opened.
 func (b *backend) socketSources() (ips []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for c := range b.sockets {
-		ips = append(ips, c.RemoteAddr().(*net.TCPAddr).IP.String())
+	for c, opened := range b.sockets {
+		if time.Since(opened) > aftermath/2 {
+			ips = append(ips, c.RemoteAddr().(*net.TCPAddr).IP.String())
+		}
 	}
 	return ips
 }
@@ -185,7 +190,7 @@ func (b *backend) addSocket(c net.Conn) (isRunning bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.http != nil {
-		b.sockets[c] = true
+		b.sockets[c] = time.Now()
 	}
 	return b.http != nil
 }

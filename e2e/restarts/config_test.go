@@ -23,7 +23,7 @@ func (r *run) memberConfig(i int, clusterKey string) string {
 	}
 	parts = append(parts, service{
 		name: "tcp", kind: "proxy", accept: "tcp://" + hostPort(m.IP, ports.tcp), connects: r.connects("tcp", ports.tcp, ""),
-		properties: r.deployment.upstream.balancing(),
+		properties: append(r.deployment.upstream.balancing(), r.retries()...),
 	}.String())
 	if r.stream != noStream {
 		parts = append(parts, service{
@@ -100,7 +100,14 @@ func (r *run) applicationProperties(isSticky bool) []string {
 	if r.contender.isWorkingTree() {
 		properties = append(properties, u.newOptions...)
 	}
-	return properties
+	return append(properties, r.retries()...)
+}
+
+func (r *run) retries() []string {
+	if r.deployment.upstream.holdsClients && r.contender.isWorkingTree() {
+		return []string{"kz:connect.retry.duration", "3 s"}
+	}
+	return nil
 }
 
 func (u upstream) balancing() []string {

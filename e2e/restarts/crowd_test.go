@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/gobwas/ws"
@@ -165,7 +166,7 @@ func (u *user) askOverTCP() {
 		u.note(dropped, err.Error())
 		return
 	}
-	u.conclude(backend, err)
+	u.conclude(strings.TrimSpace(backend), err)
 }
 
 // openSocket opens a WebSocket, and closes it after the backend's greeting.

@@ -53,12 +53,16 @@ type upstream struct {
 	isNamed     bool // the backends are the addresses of one DNS name
 	startsLate  bool // they do not run before the operation starts them
 
+	// holdsClients gives the working tree a kz:connect.retry.duration as long as HAProxy's retries.
+	holdsClients bool
 	// newOptions alternates between the names and values of further properties of the services for pages and WebSockets.
 	// Only the working tree gets them.
 	newOptions []string
 }
 
 func (u upstream) size() int { return cmp.Or(u.count, 3) }
+
+func (u upstream) isBackup(i int) bool { return u.weights != nil && u.weights[i] == 0 }
 
 func (d deployment) withoutBalancer() deployment {
 	d.name, d.hasBalancer = d.name+"-no-balancer", false

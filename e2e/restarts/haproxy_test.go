@@ -108,11 +108,9 @@ func (r *run) servers(port int) []string {
 	}
 	for i, b := range r.backends {
 		line := fmt.Sprintf("server %s %s check", b.name, hostPort(b.ip, port))
-		switch {
-		case u.weights == nil:
-		case u.weights[i] == 0:
+		if u.isBackup(i) {
 			line += " backup"
-		default:
+		} else if u.weights != nil {
 			line += fmt.Sprint(" weight ", u.weights[i])
 		}
 		lines = append(lines, line)

@@ -7,6 +7,7 @@ package restarts
 
 import (
 	"flag"
+	"sync/atomic"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
@@ -25,6 +26,7 @@ type suite struct {
 	ports   ports
 	brokers *brokers
 	slots   chan struct{} // has an element for each run in progress
+	stalls  *atomic.Int64
 }
 
 // ports are the same in all runs, each of which has its own loopback network.
@@ -43,6 +45,7 @@ func newSuite(t *testing.T) *suite {
 		ports:   ports{harness.FreePort(), harness.FreePort(), harness.FreePort(), harness.FreePort(), harness.FreePort()},
 		brokers: startBrokers(t),
 		slots:   make(chan struct{}, *width),
+		stalls:  harness.CountStalls(t.Context(), thinkTime),
 	}
 }
 

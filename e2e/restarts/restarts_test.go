@@ -12,6 +12,7 @@ import (
 func allStories() []story {
 	return slices.Concat(
 		gatewayStories(),
+		backendStories(),
 	)
 }
 
@@ -72,11 +73,20 @@ func (s *suite) playAll(t *testing.T, story story, r results, runs int) {
 	all.Wait()
 }
 
-// play runs a story once. The subtest owns the processes of the run. There is no outcome if it is skipped or gives up.
+// play runs a story once, or up to three times if the machine stalls. A subtest owns the processes of each attempt.
+// There is no outcome if it is skipped or gives up.
 func (s *suite) play(t *testing.T, story story, c contender, n int) (got outcome) {
 	s.slots <- struct{}{}
 	defer func() { <-s.slots }()
 
-	t.Run(fmt.Sprintf("%s.%d", c.name, n), func(t *testing.T) { got = newRun(t, s, story, c).play() })
+	for range 3 {
+		stalls := s.stalls.Load()
+		got = nil
+		t.Run(fmt.Sprintf("%s.%d", c.name, n), func(t *testing.T) { got = newRun(t, s, story, c).play() })
+		if got == nil || s.stalls.Load() == stalls {
+			break
+		}
+		t.Logf("%s, %s: the machine has stalled", story.name, c.name)
+	}
 	return got
 }

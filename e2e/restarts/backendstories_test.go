@@ -1,0 +1,183 @@
+//go:build linux
+
+package restarts
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// unusedTime is the longest time in seconds from a backend's start to its first client.
+var unusedTime = measure{"until in use (s)", 0.5, 0}
+
+// A backendOperation is something that happens to the backends of a deployment.
+type backendOperation struct {
+	name    string
+	sockets int // the number of WebSockets that are open meanwhile
+	operate func(*run)
+	prepare func(*upstream)
+}
+
+var (
+	jointRestart   = backendOperation{name: "all", sockets: 60, operate: restartAllBackends}
+	rollingRestart = backendOperation{name: "rolling", sockets: 30, operate: restartBackendsInTurn}
+	drainedRestart = backendOperation{name: "drained", sockets: 30, operate: restartDrainedBackends}
+	lateStart      = backendOperation{"late", 30, startBackends(300 * time.Millisecond), func(u *upstream) { u.startsLate = true }}
+	joiningName    = backendOperation{"dns", 30, startBackends(1500 * time.Millisecond), func(u *upstream) { u.startsLate, u.isNamed = true, true }}
+)
+
+func restartAllBackends(r *run) {
+	for _, b := range r.backends {
+		b.stop()
+	}
+	r.pause(4 * time.Second)
+	startBackends(300 * time.Millisecond)(r)
+}
+
+func startBackends(apart time.Duration) func(*run) {
+	return func(r *run) {
+		for _, b := range r.backends {
+			b.start()
+			r.pause(apart)
+		}
+		r.recordUnusedTimes()
+	}
+}
+
+// deployGap is the time between the return of one backend and the stop of the next.
+const deployGap = 3 * time.Second
+
+func restartBackendsInTurn(r *run) {
+	for _, b := range r.backends {
+		b.stop()
+		r.pause(10 * time.Second)
+		b.start()
+		r.pause(deployGap)
+	}
+	r.recordUnusedTimes()
+}
+
+// restartDrainedBackends follows the manual. HAProxy has no such command line, and just sees each backend stop.
+func restartDrainedBackends(r *run) {
+	for _, b := range r.backends {
+		uri := "ws://" + hostPort(b.ip, r.suite.ports.pages) + socketPath
+		if r.deployment.socketsVia == httpProxy {
+			uri = "http://" + hostPort(b.ip, r.suite.ports.pages) + "/"
+		}
+		command := func(args ...string) {
+			if r.contender != haproxy {
+				r.member(0).command(append(args, "--backend", uri)...)
+			}
+		}
+		command("drain", "--deadline", "2s", "--wait")
+		b.stop()
+		r.pause(downtime)
+		b.start()
+		command("undrain")
+		r.pause(deployGap)
+	}
+}
+
+// recordUnusedTimes waits until each backend but a backup has served a client since its start, for returnTime at most.
+func (r *run) recordUnusedTimes() {
+	for i, b := range r.backends {
+		if r.deployment.upstream.isBackup(i) {
+			continue
+		}
+		isServedByIt := func(e event) bool { return e.Kind == served && e.Detail == b.name }
+		for time.Since(b.startedAt) < returnTime && !slices.ContainsFunc(r.ledger.since(b.startedAt), isServedByIt) {
+			r.pause(thinkTime)
+		}
+		unused, events := returnTime, r.ledger.since(b.startedAt)
+		if first := slices.IndexFunc(events, isServedByIt); first >= 0 {
+			unused = events[first].at.Sub(b.startedAt)
+		}
+		r.record(unusedTime, unused.Seconds())
+	}
+}
+
+// backendStories has each operation for both service types, with and without a health check, and two operations in
+// further variants.
+func backendStories() (stories []story) {
+	for _, d := range serviceVariants() {
+		for _, o := range []backendOperation{jointRestart, rollingRestart, drainedRestart, lateStart, joiningName} {
+			stories = append(stories, spreadStory(d, o))
+		}
+		stories = append(stories, shortOutageStory(d))
+	}
+	cluster := behindDNS
+	cluster.name = "cluster"
+	for _, d := range []deployment{
+		{name: "weights", gateways: 1, upstream: upstream{weights: []int{2, 1, 1}}},
+		{name: "backup", gateways: 1, upstream: upstream{weights: []int{1, 1, 0}}},
+		{name: "tls", gateways: 1, upstream: upstream{isTLS: true}},
+		{name: "handover", gateways: 1, upstream: upstream{hasHandover: true}},
+		cluster,
+	} {
+		stories = append(stories, spreadStory(d, jointRestart), spreadStory(d, rollingRestart))
+	}
+	return append(stories, failedCheckStory())
+}
+
+func serviceVariants() []deployment {
+	return []deployment{
+		{name: "proxy", gateways: 1},
+		{name: "proxy-probe", gateways: 1, upstream: upstream{hasProbe: true}},
+		{name: "http-proxy", gateways: 1, socketsVia: httpProxy},
+		{name: "http-proxy-probe", gateways: 1, socketsVia: httpProxy, upstream: upstream{hasProbe: true}},
+	}
+}
+
+// spreadStory asks where the WebSockets are after an operation.
+func spreadStory(d deployment, o backendOperation) story {
+	if o.prepare != nil {
+		o.prepare(&d.upstream)
+	}
+	s := story{
+		name: "backend." + d.name + "." + o.name, deployment: d, operate: o.operate,
+		crowd: []group{residents("socket", o.sockets, (*user).keepSocketOpen), newcomers("new-socket", 10, (*user).openSocket)},
+		goals: []goal{atMostTimes(1.25, haproxy, fullestBackend), atMost(unusedTime, 1)},
+	}
+	s.inGate = strings.HasPrefix(s.name, "backend.proxy.all")
+	return s
+}
+
+// shortOutageStory stops the only backend for two seconds, which HAProxy's retries bridge.
+func shortOutageStory(d deployment) story {
+	d.upstream.count, d.upstream.holdsClients = 1, true
+	return story{
+		name: "backend." + d.name + ".short-outage", deployment: d,
+		crowd: []group{
+			newcomers("request", 10, (*user).getPage),
+			newcomers("new-socket", 5, (*user).openSocket),
+			newcomers("tcp", 5, (*user).askOverTCP),
+		},
+		operate: func(r *run) {
+			r.backends[0].stop()
+			r.pause(2 * time.Second)
+			r.backends[0].start()
+		},
+		goals:       []goal{atMostTimes(1, haproxy, failedClients)},
+		prices:      []price{{longestWait, latestRelease, "the option holds clients that failed at once"}},
+		faultsOf180: []measure{failedClients},
+	}
+}
+
+// failedCheckStory lets a working backend fail one health check.
+func failedCheckStory() story {
+	d := deployment{gateways: 1, socketsVia: httpProxy}
+	d.upstream = upstream{hasProbe: true, isSticky: true, newOptions: []string{"kz:connect.probe.failures", "3"}}
+	return story{
+		name: "backend.failed-check", deployment: d, crowd: []group{residents("session", 30, (*user).keepSession)},
+		operate: func(r *run) {
+			b := r.backends[0]
+			before := b.checks.Load()
+			b.checksToFail.Store(1)
+			r.await("a health check after the failed one", func() bool { return b.checks.Load() >= before+2 })
+		},
+		goals:       []goal{atMostTimes(1, haproxy, lostSessions)},
+		faultsOf180: []measure{lostSessions},
+		inGate:      true,
+	}
+}
