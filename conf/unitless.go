@@ -3,7 +3,7 @@ package conf
 import "slices"
 
 // longIntervals are the options for which hours are usual, also when they are written in seconds.
-var longIntervals = []string{"session-timeout", "authorization-timeout", "kz:affinity.ttl", "kz:connect.dns.retention"}
+var longIntervals = []string{"session-timeout", "authorization-timeout", "kz:affinity.ttl", "kz:connect.cookie.ttl", "kz:connect.dns.retention"}
 
 // checkUnit warns of an interval without a unit that looks like milliseconds, but counts as seconds. Whole minutes and
 // hours in seconds, such as 1800 or 3600, are rarely multiples of 500.

@@ -32,6 +32,8 @@ type Upstream struct {
 	DrainKeepsSessions bool          `conf:"kz:connect.drain.sessions"`
 	DNSRetention       time.Duration `conf:"kz:connect.dns.retention"` // 0: sessions follow each DNS answer
 
+	Cookie StickyCookie
+
 	Relay bool `conf:"kz:connect.relay"`
 }
 
@@ -90,9 +92,9 @@ var handshakingBackends = scope{
 }
 
 var hashingClients = scope{
-	name: "services with the policy `hash`", warning: " without <kz:connect.policy> hash; add that, or remove it",
+	name: "services with the policy `hash` or with `kz:connect.cookie`", warning: " without <kz:connect.policy> hash; add that, or remove it",
 	includes: func(s *Service) bool {
-		return s.Proxy != nil && s.Proxy.Upstream.Policy == upstream.Hash || s.HTTPProxy != nil && s.HTTPProxy.Upstream.Policy == upstream.Hash
+		return s.Upstream().IsSticky()
 	},
 }
 
@@ -110,10 +112,10 @@ var sendsRequests = condition{"for an `http.proxy`, and a `proxy` with a WebSock
 	return s.HTTPProxy != nil || slices.ContainsFunc(s.Connects, func(u URI) bool { return strings.HasPrefix(u.Scheme, "ws") })
 }}
 
-var pinnedSessions = condition{"with the `kz:connect.hash` `cookie:NAME` or `session-header:NAME`", func(n *node, _ *Service) bool {
+var pinnedSessions = condition{"with `kz:connect.cookie`, or the `kz:connect.hash` `cookie:NAME` or `session-header:NAME`", func(n *node, _ *Service) bool {
 	key, _ := n.one("properties").value("kz:connect.hash")
 	by, _ := parseHashKey(key)
-	return by.Cookie+by.SessionHeader != ""
+	return by.Cookie+by.SessionHeader != "" || n.one("properties").one("kz:connect.cookie") != nil
 }}
 
 const maxWeight = 65535
@@ -165,6 +167,7 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 		}
 	}
 	l.checkProbe(n, s, p, u.Probe)
+	l.checkCookie(n, s, p, u)
 	l.checkRelay(n, s, p, u)
 	l.hintStandbys(n, s, p, u)
 	l.hintStrippedPath(n, s)

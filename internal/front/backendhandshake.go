@@ -12,17 +12,18 @@ import (
 )
 
 // negotiateProtocol chooses among the subprotocols that a WebSocket client has offered, and returns the response for
-// its handshake. The backend is asked first if the route forwards handshakes or there are several candidates, and the
-// request is served again once the backend has responded. The response is nil during that wait and after a refusal; the
-// outcome says which.
+// its handshake. The backend is asked first if the route forwards handshakes, sets a sticky cookie or has several
+// candidates, and the request is served again once the backend has responded. The response is nil during that wait and
+// after a refusal; the outcome says which.
 func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.HandshakeResponse, then outcome) {
 	route, known := req.route, true
 	backendMayChoose := route.Handshake != nil && !route.Forwards && bytes.IndexByte(offered, ',') >= 0
-	if route.Forwards || backendMayChoose {
+	awaitsBackend := route.Forwards || route.Sticky.SetsCookie
+	if awaitsBackend || backendMayChoose {
 		req.Protocols, known = route.Subprotocols.offer(offered)
 	}
 	a = &x.w.agreed
-	if !route.Forwards && len(req.Protocols) < 2 { // There is nothing for the backend to choose.
+	if !awaitsBackend && len(req.Protocols) < 2 { // There is nothing for the backend to choose.
 		a.Protocol, known = route.Subprotocols.choose(offered)
 	} else if known && x.w.dry == nil {
 		a, then = x.backendResponse(req)
@@ -196,6 +197,9 @@ func appendCookies(a *session.HandshakeResponse, to [][]byte) [][]byte {
 		if http1.EqualFold(f.Name, "Set-Cookie") {
 			to = append(to, f.Value)
 		}
+	}
+	if a.Cookie != nil {
+		to = append(to, a.Cookie)
 	}
 	return to
 }

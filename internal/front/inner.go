@@ -94,7 +94,7 @@ func (x *exchange) extend(req *request, a *Answer) outcome {
 	if route.ForwardAuth != nil {
 		i.outer.authID, i.outer.user = route.ForwardAuth.ID, req.Principal
 	}
-	if route.Forwards || route.Hashes || req.ID != "" {
+	if route.Forwards || route.Sticky.ReadsRequest || req.ID != "" {
 		target := req.CloneTarget()
 		i.outer.request = &target
 	}

@@ -60,7 +60,7 @@ func (i *inner) followReloads() bool {
 	if next == nil || next.Site != nil || next.Events || (next.Balancer == nil) != (i.route.Balancer == nil) {
 		return false
 	}
-	needsOuterRequest := next.Forwards || next.Hashes
+	needsOuterRequest := next.Forwards || next.Sticky.ReadsRequest
 	lacksOuterRequest := needsOuterRequest && i.outer.request == nil
 	if lacksOuterRequest || len(i.w.OwnersAt(i.ws, &next.Route)) > 0 { // Overlapping routes would have to check the outer request too.
 		return false

@@ -79,7 +79,7 @@ type Route struct {
 	Handshake session.HandshakeFunc // Handshake forwards a client's handshake to the backend. It is nil if the service cannot do that.
 	// Forwards (kz:connect.request) sends every handshake to Handshake, including those for paths below the route's.
 	Forwards  bool
-	Hashes    bool   // Hashes is set if Service chooses a backend by hashing a part of the request.
+	Sticky    Stickiness
 	SecureURL string // SecureURL is the https URL of the same service, or empty if it has none.
 	Guard     Guard  // Guard authenticates clients. It is nil if the route has no realm.
 	// ForwardAuth is nil unless an authentication server judges each request.
@@ -143,6 +143,12 @@ func (r *Route) MatchCriteria() resolve.MatchCriteria {
 // extensions returns the KAAZING WebSocket extensions that r supports.
 func (r *Route) extensions() wsx.Extensions {
 	return wsx.Extensions{PingPong: true, Idle: r.Options.Inactivity}
+}
+
+// A Stickiness says whether a service chooses its backends by a part of the request.
+type Stickiness struct {
+	ReadsRequest bool
+	SetsCookie   bool // Every handshake goes to Route.Handshake, because its response names the backend in a cookie.
 }
 
 // handshakeFields returns the headers of a 101: the backend's, edited by the route's rules, plus the gateway's own. It

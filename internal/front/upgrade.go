@@ -96,6 +96,9 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 		Protocol: route.Subprotocols.selected(req.Protocol, offered), Extensions: granted.Lines(),
 		Headers: req.withRenewed(route.handshakeFields(agreed.Fields, own)), SetCookie: req.cookie, Server: w.server(route), Date: w.Date(),
 	}
+	if agreed.Cookie != nil {
+		a.Headers = append(slices.Clip(a.Headers), http1.Field{Name: []byte("Set-Cookie"), Value: agreed.Cookie})
+	}
 	if deflate {
 		a.Extensions = append(a.Extensions, extension)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/httpsite"
-	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -60,7 +59,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		Handshake:    s.handshake,
 		ForwardAuth:  s.forwardAuth,
 		Forwards:     s.handshake != nil && c.ConnectOptions.ClientRequest,
-		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Policy == upstream.Hash,
+		Sticky:       stickiness(s),
 		TakesOdd:     c.Redirect != nil && c.Redirect.KeepPath || c.FixedResponse != nil,
 		Redirects:    c.Redirect != nil,
 		MaxBody:      o.BodyMax,

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -42,7 +41,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		RewriteCookieDomain: p.RewriteCookieDomain, CookieDomainMappings: mappings(p.CookieDomains),
 		RewriteCookiePath: p.RewriteCookiePath, CookiePathMappings: mappings(p.CookiePaths),
 		Request: requestEdit(&p.Headers), Response: responseEdit(g.cfg, c), TokenMarker: tokenMarker(c),
-		Relayed: front.RelayedClient, Hidden: access.IsPass, Reserved: c.ForwardAuth.Headers,
+		Relayed: front.RelayedClient, Hidden: hiddenCookies(c), Reserved: c.ForwardAuth.Headers,
 		CompatErrors: p.CompatErrors, ConnectTimeout: p.ConnectTimeout, ResponseTimeout: p.ResponseTimeout,
 		Redirects: c.ConnectOptions.MaximumRedirects, Elsewhere: g.dial.PageElsewhere(c), Identity: c.ForwardAuth.Headers,
 		NoKeepAlive: !c.ConnectOptions.Keepalive, KeepAliveTimeout: c.ConnectOptions.KeepaliveTimeout, MaxAge: g.cfg.Gateway.BackendMaxAge,

@@ -11,7 +11,6 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/backends"
 	"github.com/kzfast/kzfast/internal/backends/backendrelay"
 	"github.com/kzfast/kzfast/internal/backends/dial"
@@ -88,6 +87,7 @@ func upstreamOptions(c *conf.Service, u *conf.Upstream, g *Gateway) upstream.Opt
 		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.Probe != "", Accepts: catalog.IdentityOf(c).Accepts,
 		Handshakes: u.Handshakes, RetryStatus: u.RetryStatus, Redials: g.cfg.Gateway.BackendRedials,
 		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, ResendOnce: u.ResendOnce, Resolver: g.names, Hosts: hosts,
+		Cookie:       stickyCookie(&u.Cookie),
 		SilentFor:    func(addr netip.AddrPort) time.Duration { return g.process.Engine.SilentFor(addr) },
 		DNSRetention: max(u.DNSRetention, time.Nanosecond), // the pool takes 0 for the longest
 	}
@@ -207,7 +207,7 @@ func makeProxy(g *Gateway, s *service) error {
 	if c.ConnectOptions.ProxyProtocol {
 		o.Head, o.RequestHead = dial.ProxyHead, dial.RequestHead
 	}
-	o.Forwarding = proxy.Forwarding{Client: c.ConnectOptions.ClientRequest, PublicHost: c.ConnectOptions.PublicHost, Hidden: access.IsPass}
+	o.Forwarding = proxy.Forwarding{Client: c.ConnectOptions.ClientRequest, PublicHost: c.ConnectOptions.PublicHost, Hidden: hiddenCookies(c)}
 	o.Forwarding.RequestIDHeader, o.Forwarding.NoConventions = g.cfg.Gateway.RequestIDHeader, c.AcceptOptions.NoConventions
 	s.pass = true
 	if c.Type == "amqp.proxy" && c.AcceptOptions.Protocols == nil {
@@ -218,7 +218,7 @@ func makeProxy(g *Gateway, s *service) error {
 	}
 	p := proxy.New(o)
 	s.ws, s.site, s.run = p, always(p.Site()), p
-	if (o.Forwarding.Client || o.Strategy == mode.Immediate && o.Head == nil) && p.CanForwardHandshake() {
+	if (o.Forwarding.Client || o.Strategy == mode.Immediate && o.Head == nil) && p.CanForwardHandshake() || o.Upstream.Cookie != nil {
 		s.handshake = p.ForwardHandshake
 	}
 	return nil

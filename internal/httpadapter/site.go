@@ -67,7 +67,7 @@ func (s *Site) VisitWithLayout(v httpsite.Visit, layout http1.Layout) httpsite.V
 	c := newCall(s, v)
 	c.layout = layout
 	if !s.options.NoClient {
-		c.client = Client{v.RemoteAddr(), v.LocalAddr(), v.Request().Principal, v.Request().Accept}
+		c.client = Client{v.RemoteAddr(), v.LocalAddr(), v.Request().Principal, v.Request().Accept, v.Request().Secure}
 	}
 	go c.run(s.requestOf(c, v))
 	return c
@@ -115,6 +115,7 @@ type Client struct {
 	Local  netip.AddrPort // where it has connected
 	User   string         // "" if nobody has logged in
 	Accept string         // the path of the accept URI that it has come to
+	Secure bool           // it uses TLS, with the gateway or with a trusted proxy
 }
 
 func callOf(ctx context.Context) (*call, bool) {

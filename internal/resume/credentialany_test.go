@@ -47,6 +47,10 @@ func TestReturnRepeatsAnyOneValue(t *testing.T) {
 		"a balancer's cookie": {first: "Cookie: sid=+", setCookie: "SERVERID=+|flash=; Max-Age=0", refused: list{"Cookie: SERVERID=+", "Cookie: flash="}},
 		"an MCP session":      {first: "Mcp-Session-Id: 1+", refused: list{"", "Mcp-Session-Id: 2+"}},
 		"one with a token":    {first: "Mcp-Session-Id: 1+|X-Api-Key: ann", refused: list{"Mcp-Session-Id: 1+"}},
+		"the gateway's sticky cookie": {
+			first:   "Cookie: sid=+; route=kz1.0f1e2d3c4b5a69788796a5b4c3d2e1f0",
+			refused: list{"Cookie: route=kz1.0f1e2d3c4b5a69788796a5b4c3d2e1f0"},
+		},
 		"a renewed login": {
 			first: "X-Api-Key: 1|Cookie: a=1+", setCookie: "a=2+|b=3+|cart=1|c=deleted+; Max-Age=0",
 			admitted: list{"X-Api-Key: 1|Cookie: a=2+"},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 // Credentials are digests of the headers, cookies and query parameters that identify a client to its backend. A return
@@ -68,7 +69,7 @@ func eachPart(head *http1.Request, fn func(at place, name, value []byte)) {
 			if cookies++; cookies > maxCookies {
 				return false
 			}
-			if name, value := splitPair(pair); len(name) > 0 {
+			if name, value := splitPair(pair); len(name) > 0 && !session.IsStickyCookie(value) {
 				fn(inCookie, name, value)
 			}
 		}

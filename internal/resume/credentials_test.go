@@ -48,6 +48,11 @@ func TestWhatAReturnMustRepeat(t *testing.T) {
 			admitted: list{"Cookie: langfuse=1; prefect=1; golang_app=1"},
 			refused:  list{"Cookie: prefect=1; golang_app=1", "Cookie: langfuse=1; golang_app=1", "Cookie: langfuse=1; prefect=1"},
 		},
+		"the gateway's sticky cookie": {
+			first:    "Cookie: who=ann; route=kz1.0f1e2d3c4b5a69788796a5b4c3d2e1f0",
+			admitted: list{"Cookie: who=ann; route=kz1.f01e2d3c4b5a69788796a5b4c3d2e10f"},
+			refused:  list{"Cookie: route=kz1.0f1e2d3c4b5a69788796a5b4c3d2e1f0"},
+		},
 		"a renamed cookie": {
 			first: "Cookie: sid=1; jwt=ann", setCookie: "sid=; Max-Age=0|session.0=2|session.1=3|cart=1",
 			admitted: list{"Cookie: session.0=2; session.1=3; jwt=ann"},

@@ -96,6 +96,7 @@ type HandshakeResponse struct {
 	Status   int           // Status is the HTTP status code. 101 starts the session.
 	Reason   string        // Reason is the reason phrase of the status line.
 	Fields   []http1.Field // Fields are the header fields to send to the client.
+	Cookie   []byte        // Cookie is the Set-Cookie value of the gateway's own sticky cookie in a 101, or nil.
 	Body     []byte
 	Protocol string     // Protocol is the subprotocol that the backend has chosen.
 	Deflate  bool       // The backend has agreed to permessage-deflate.

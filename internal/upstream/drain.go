@@ -80,7 +80,7 @@ func (e *Endpoint) Drained() bool {
 // time is zero without a deadline.
 func (e *Endpoint) KeepsSessions() (until time.Time, ok bool) {
 	p := e.Backend.pool
-	if !p.o.DrainKeepsSessions || p.o.Policy != Hash || p.RoutesByHashOnly() || !e.Drained() || e.hasFailed() {
+	if !p.o.DrainKeepsSessions || !p.pinsSessions() || !e.Drained() || e.hasFailed() {
 		return time.Time{}, false
 	}
 	drains := e.Backend.currentDrains()

@@ -109,7 +109,7 @@ func (h *healthChecker) markUp(e *Endpoint) {
 	if !e.down.Load() {
 		return
 	}
-	if p := h.pool(); p.o.Policy == Hash {
+	if p := h.pool(); p.hasStickyClients() {
 		p.retestIfAllDown()
 	}
 	h.mu.Lock()

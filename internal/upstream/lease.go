@@ -165,13 +165,15 @@ func (l *Lease) takeSlot() error {
 			return l.retry.err
 		case !c.endpoint.reserve(l):
 			continue
+		case c.isPinned(): // it takes no turn from new clients
+			if c.endpoint.Drained() {
+				c.endpoint.pinnedRequests.Add(1)
+			}
 		case policy == LeastConnections:
 			c.endpoint.streakOf(l).notePick(&p.picks)
 			fallthrough
 		case policy == RoundRobin:
 			c.endpoint.advanceTurn(&p.round, c.weight)
-		case c.endpoint.Drained():
-			c.endpoint.pinnedRequests.Add(1)
 		}
 		l.holdSlot(c.endpoint)
 		return nil

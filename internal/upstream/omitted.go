@@ -44,7 +44,7 @@ func (p *Pool) hasForgotten(o resolver.Omitted) bool {
 // endpoints, whose state is reused. placed is the set of endpoints already in r, and is updated.
 func (r *resolution) addOmitted(b *Backend, port uint16, omitted []resolver.Omitted, known map[endpointKey]*Endpoint, placed map[endpointKey]bool) {
 	s, seen := &r.byBackend[b.Index], make(map[netip.Addr]bool)
-	hasPins := b.pool.o.Policy == Hash && !b.pool.RoutesByHashOnly()
+	hasPins := b.pool.pinsSessions()
 	for _, o := range omitted {
 		addr := netip.AddrPortFrom(o.Addr, port)
 		isUnneeded := o.Removed && !hasPins

@@ -51,6 +51,11 @@ func (c *candidate) isBetter(than *candidate) bool {
 // pick returns the best endpoint of r that l may try, if there is one. Otherwise shouldWait reports whether one may become
 // available. A client waits for a healthy endpoint that is full rather than use one of a lower tier.
 func (p *Pool) pick(r *resolution, l *Lease, policy Policy) (best candidate, shouldWait bool) {
+	if policy != Hash && l.hasCookie() {
+		if c, stays := p.searchPinned(r, l); stays {
+			return c.result()
+		}
+	}
 	c := choice{pool: p, from: r, lease: *l, policy: policy}
 	c.search()
 	return c.result()

@@ -15,10 +15,11 @@ import (
 // Options configure a [Pool]. The zero value sends every client to the first healthy endpoint.
 type Options struct {
 	Policy  Policy
-	Sticky  Sticky // how the policy Hash recognizes a client
-	Weights []int  // by backend, nil for equal weights; 0 marks a backup
-	Maximum int    // the most leases on one endpoint; 0 is unlimited
-	Rate    int    // new leases a second on one endpoint; 0 is unlimited
+	Sticky  Sticky  // how the policy Hash recognizes a client
+	Cookie  *Cookie // the gateway's own sticky cookie, or nil
+	Weights []int   // by backend, nil for equal weights; 0 marks a backup
+	Maximum int     // the most leases on one endpoint; 0 is unlimited
+	Rate    int     // new leases a second on one endpoint; 0 is unlimited
 	// Unpaced turns off the automatic limits on connects and handshakes to an overloaded endpoint.
 	Unpaced bool
 	// Handshakes limits the unanswered WebSocket handshakes at one endpoint. With 0, only the automatic limit applies.

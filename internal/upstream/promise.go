@@ -43,10 +43,10 @@ func (l *Lease) needsSlotOf(holder *Lease) bool {
 	switch {
 	case !l.isAtMaximum(slots(e.leases.Load())), p.view.SeparateLimits && l.framed != holder.framed:
 		return false
-	case p.o.Policy == Hash && !l.newSession:
-		c := choice{pool: p, from: p.current(), lease: *l, policy: Hash}
-		c.search()
-		return c.best.endpoint == e
+	case l.IsSticky():
+		if c, stays := p.searchPinned(p.current(), l); stays || p.o.Policy == Hash {
+			return c.best.endpoint == e
+		}
 	}
 	return !e.down.Load() && !e.Drained() && !l.retry.hasSkipped(e)
 }

@@ -188,7 +188,7 @@ func (q *waitQueue) enqueue(w *waiter) {
 		q.serveAndUnlock(serving{first: w, isAlone: true})
 		return
 	}
-	if ahead := waiterAt(w.element.Prev()); ahead == nil || ahead.chosen != nil || q.state.active.Load().o.Policy == Hash || w.lane.isMixed() {
+	if ahead := waiterAt(w.element.Prev()); ahead == nil || ahead.chosen != nil || q.state.active.Load().hasStickyClients() || w.lane.isMixed() {
 		q.serveAndUnlock(serving{first: w})
 		return
 	}
@@ -358,10 +358,10 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	p := blocked.lease.pool
 	isRelaying := p.isRelayEngaged() && p.relays.since.Load() != nil
 	switch {
-	case !p.IsActive(), isRelaying && p.o.Policy == Hash, isRelaying && p.hasView(): // the others may wait for other endpoints
+	case !p.IsActive(), isRelaying && p.hasStickyClients(), isRelaying && p.hasView(): // the others may wait for other endpoints
 		return true
 	}
-	if p.o.Policy != Hash && len(blocked.lease.retry.skipped.list) == 0 && blocked.lease.retry.bound == nil && blocked.lease.retry.awaits == nil {
+	if !p.hasStickyClients() && len(blocked.lease.retry.skipped.list) == 0 && blocked.lease.retry.bound == nil && blocked.lease.retry.awaits == nil {
 		return false
 	}
 	lastResort := blocked.lease.waitsForLastResort() && !p.Healthy()

@@ -52,7 +52,7 @@ func (p *Pool) HasRelay() bool { return p.peers != nil && p.peers.Offer() }
 func (p *Pool) Reachable() []*Endpoint {
 	r := p.current()
 	endpoints := slices.Clone(r.endpoints)
-	if p.o.Policy == Hash {
+	if p.hasStickyClients() {
 		endpoints = append(endpoints, r.omitted...)
 	}
 	return slices.DeleteFunc(endpoints, func(e *Endpoint) bool {

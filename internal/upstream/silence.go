@@ -48,7 +48,7 @@ func (p *Pool) RelaysThrough(addr netip.AddrPort) bool {
 func (p *Pool) ShouldFailOver(e *Endpoint) bool {
 	r := p.current()
 	inUse, isDown := r.endpoints, e.down.Load()
-	if p.o.Policy == Hash {
+	if p.hasStickyClients() {
 		// Going through another gateway leads to the same server, so sticky clients may do so before e's failure is confirmed.
 		canRelay := isDown && p.isCutOff() && p.HasRelay()
 		inUse, isDown = r.candidates, e.hasFailed() || canRelay

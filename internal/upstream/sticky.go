@@ -39,7 +39,7 @@ const (
 	failoverSuffix = "-to"
 )
 
-// A Request holds what the choice of an endpoint depends on. Only the policy Hash uses the first three fields.
+// A Request holds what the choice of an endpoint depends on. Only the policy Hash uses Key and NewSession.
 type Request struct {
 	Key        uint64 // a hash of what identifies the client, the same on every member
 	Pin        uint64 // the endpoint that has the client's session; 0 if unknown
@@ -55,14 +55,12 @@ type Request struct {
 // its sticky cookie or session header names, if any.
 func (s Sticky) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
 	value, fields := s.valueOf(c), c.Fields
-	h := fnv.New64a()
 	if len(value) > 0 {
-		_, _ = h.Write(value)
+		r.Key = hashKey(value)
 	} else {
 		ip := addr.Unmap().As16()
-		_, _ = h.Write(ip[:])
+		r.Key = hashKey(ip[:])
 	}
-	r.Key = h.Sum64()
 	if s.SessionHeader != "" {
 		r.Pin, _ = cutPin(value)
 		r.NewSession = len(value) == 0
@@ -77,6 +75,12 @@ func (s Sticky) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
 	}
 	r.Pin = parseHex(pin)
 	return r
+}
+
+func hashKey(value []byte) uint64 {
+	h := fnv.New64a()
+	_, _ = h.Write(value)
+	return h.Sum64()
 }
 
 // valueOf returns what identifies c, or nil. Paths and parameters are decoded, because clients differ in what they escape.
@@ -100,6 +104,30 @@ func (l *Lease) AffinityCookie() string {
 	return l.pool.o.Sticky.Cookie + affinitySuffix + "=" + strconv.FormatUint(l.endpoint.id, 16)
 }
 
+// AffinityCookieFor returns the Set-Cookie value that pins the client to the leased endpoint if the backend's setCookie
+// sets the session cookie, and otherwise nil. It copies the attributes, so that both have the same scope and lifetime:
+//
+//	Set-Cookie: JSESSIONID-at=9e3779b97f4a7c15; Path=/shop; Secure; HttpOnly
+//	Set-Cookie: JSESSIONID=8F3A0C; Path=/shop; Secure; HttpOnly
+func (l *Lease) AffinityCookieFor(setCookie []byte) []byte {
+	o := &l.pool.o
+	if o.Policy != Hash || o.Sticky.Cookie == "" {
+		return nil
+	}
+	name, _, attributes := splitSetCookie(setCookie)
+	if string(name) != o.Sticky.Cookie {
+		return nil
+	}
+	return append([]byte(l.AffinityCookie()), attributes...)
+}
+
+// RenewsForeignSession reports whether setCookie only repeats the value that the client has sent, and no affinity
+// cookie ties that session to the leased endpoint. Its hash has led the client there, or another service has pinned it.
+func (l *Lease) RenewsForeignSession(setCookie []byte) bool {
+	_, value, _ := splitSetCookie(setCookie)
+	return hashKey(value) == l.key && l.pin != l.endpoint.id
+}
+
 // FailoverCookie returns the name=value that keeps an existing session on the leased endpoint, or "" if the client is
 // pinned there already or has no session.
 func (l *Lease) FailoverCookie() string {
@@ -111,7 +139,7 @@ func (l *Lease) FailoverCookie() string {
 }
 
 // IsSticky reports whether the client has a session that only one endpoint knows.
-func (l *Lease) IsSticky() bool { return l.pool.o.Policy == Hash && !l.newSession }
+func (l *Lease) IsSticky() bool { return l.pool.o.Policy == Hash && !l.newSession || l.hasCookie() }
 
 // sessionTag tells the sessions of one browser apart, and is too short to reveal a session's ID.
 func sessionTag(key uint64) uint64 { return key & (1<<24 - 1) }
@@ -233,9 +261,9 @@ func cutPin(value []byte) (endpoint uint64, id []byte) {
 // clients with the same key, which splits a chat room in two.
 
 // RoutesByHashOnly reports whether the pool places clients by the hash of their key alone. That is not so for sessions that a
-// backend issues by cookie or header, which stay where they were created.
+// cookie or a header pins, which stay where they were created.
 func (p *Pool) RoutesByHashOnly() bool {
-	return p.o.Policy == Hash && p.o.Sticky.Cookie == "" && p.o.Sticky.SessionHeader == ""
+	return p.o.Policy == Hash && p.o.Sticky.Cookie == "" && p.o.Sticky.SessionHeader == "" && p.o.Cookie == nil
 }
 
 // RoutingChanged returns when the mapping from keys to endpoints may last have changed.

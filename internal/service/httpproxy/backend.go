@@ -52,8 +52,8 @@ func (h *Handler) Pool() *upstream.Pool { return h.upstreams }
 // newLease returns the lease for the request of v, which holds nothing yet.
 func (s *site) newLease(v httpsite.Requester, isSubrequest bool) upstream.Lease {
 	var r upstream.Request
-	if o := &s.h.o.Upstream; o.Policy == upstream.Hash {
-		r = o.Sticky.RequestOf(v.RemoteAddr().Addr(), v.Request())
+	if o := &s.h.o.Upstream; o.Policy == upstream.Hash || o.Cookie != nil {
+		r = s.h.upstreams.RequestOf(v.RemoteAddr().Addr(), v.Request())
 	}
 	l := s.h.upstreams.NewLease(r)
 	if head := v.Request().Head; head.IsUpgrade() && !head.HasBody() {

@@ -24,6 +24,8 @@ type redirect struct {
 	count int              // with those before it
 	addrs []netip.AddrPort // the one that is dialed, then those not yet tried
 	path  session.Path
+
+	cookie []byte // the Set-Cookie value of the gateway's own sticky cookie, or nil
 }
 
 // followRedirect follows r if it is a redirect, and reports whether it has. The client gets a redirect that exceeds the
@@ -51,6 +53,7 @@ func (c *connection) followRedirect(r *http1.Response) bool {
 		v: c.v, visit: c.visit, site: c.site, host: c.host, public: c.public, req: c.req, requestSent: c.requestSent,
 		redirect: &redirect{to: to, count: count + 1}, requestHead: c.redirectedHead(to), early: buffers.Get(0),
 	}
+	next.redirect.cookie = c.issueCookie()
 	if to.String() != from.String() {
 		next.redirect.from = c.serverAddr()
 	}

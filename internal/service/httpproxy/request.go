@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // A requestInfo is what the proxy needs to know of a request in order to handle its response.
@@ -26,8 +27,9 @@ type requestInfo struct {
 	upgrade         string    // the list of protocols that the backend may switch to, "" = none
 	key             string    // Sec-WebSocket-Key, "" unless there is exactly one
 
-	hints LocationHints
-	login headers.Login // set if the request names its user, or is unsent: a reload may then have it do so
+	cookie upstream.CookieRequest
+	hints  LocationHints
+	login  headers.Login // set if the request names its user, or is unsent: a reload may then have it do so
 }
 
 // waited returns how long the client has waited for the backend, without the time of its own upload.
@@ -44,6 +46,9 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 	req := v.Request()
 	*a = requestInfo{at: v.Worker().Loop.Now(), head: string(req.Method) == "HEAD", http10: r.Minor == 0, expectsContinue: r.Expect100, noRetry: !req.CanRetry()}
 	a.hints = s.hintsOf(req, r)
+	if h.o.Upstream.Cookie != nil {
+		a.cookie = h.upstreams.CookieRequestOf(req)
+	}
 	dst = append(append(dst, req.Method...), ' ')
 	dst = b.appendPath(dst, &s.accept, req.Below)
 	if i := bytes.IndexByte(r.Target, '?'); i >= 0 {

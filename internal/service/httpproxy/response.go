@@ -85,6 +85,9 @@ func (s *site) responseFields(c *connection, r *http1.Response) []http1.Field {
 		fields = append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: failover})
 	}
 	c.pool.fields = c.editResponse(r, fields)
+	if c.h.o.Upstream.Cookie != nil {
+		c.pool.fields = c.withStickyCookie(r.Status, c.pool.fields)
+	}
 	if c.req.hints.Root {
 		s.watchRoot(c, r.Status, c.pool.fields)
 	}

@@ -3,28 +3,21 @@ package httpproxy
 import (
 	"bytes"
 	"cmp"
+	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // affinityCookie returns the Set-Cookie value that pins the client to this connection's endpoint if setCookie starts a
-// session, and otherwise nil. It copies the attributes, so that both cookies have the same scope and lifetime:
-//
-//	Set-Cookie: JSESSIONID-at=9e3779b97f4a7c15; Path=/shop; Secure; HttpOnly
-//	Set-Cookie: JSESSIONID=8F3A0C; Path=/shop; Secure; HttpOnly
+// session, and otherwise nil.
 func (c *connection) affinityCookie(setCookie []byte) []byte {
-	o := &c.h.o.Upstream
-	if o.Policy != upstream.Hash || o.Sticky.Cookie == "" || c.redirect != nil {
+	if c.redirect != nil {
 		return nil
 	}
-	pair, _, _ := bytes.Cut(setCookie, []byte{';'})
-	name, _, _ := bytes.Cut(pair, []byte{'='})
-	if string(bytes.TrimSpace(name)) != o.Sticky.Cookie {
-		return nil
-	}
-	return append([]byte(c.lease.AffinityCookie()), setCookie[len(pair):]...)
+	return c.lease.AffinityCookieFor(setCookie)
 }
 
 // failoverCookie returns the Set-Cookie value that keeps a client on this connection's endpoint after it has moved
@@ -58,4 +51,54 @@ func (c *connection) pinSession(fields []http1.Field) {
 	for i, f := range fields {
 		fields[i].Value = sticky.ForClient(f, addr)
 	}
+}
+
+// issueCookie returns the Set-Cookie value of the gateway's own sticky cookie, or nil if the client needs none. After a
+// redirect, it names the backend that got the client's request.
+func (c *connection) issueCookie() []byte {
+	if c.redirect != nil {
+		return c.redirect.cookie
+	}
+	r := c.req.cookie
+	r.OverTLS = r.OverTLS || c.site.accept.scheme == "https" // an upgrade's snapshot does not have r
+	return c.lease.IssueCookie(r)
+}
+
+// withStickyCookie adds the gateway's own sticky cookie to the fields of a response, if the client needs it.
+func (c *connection) withStickyCookie(status int, fields []http1.Field) []http1.Field {
+	fields = slices.DeleteFunc(fields, c.h.o.Upstream.Cookie.IsSetBy)
+	isInterim := status < http.StatusOK && status != http.StatusSwitchingProtocols
+	if isInterim || c.visit == nil { // without a visit, package proxy serves the handshake and sets the cookie
+		return fields
+	}
+	cookie := c.issueCookie()
+	if cookie == nil {
+		return fields
+	}
+	if status != http.StatusSwitchingProtocols {
+		fields = keepFromSharedCaches(fields)
+	}
+	return append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: cookie})
+}
+
+// sharedCacheFields are the headers that CDNs and caching proxies obey in preference to Cache-Control.
+var sharedCacheFields = []string{"CDN-Cache-Control", "Cloudflare-CDN-Cache-Control", "Surrogate-Control", "X-Accel-Expires"}
+
+// cacheDirective matches one directive of Cache-Control, whose quoted argument may contain commas (RFC 9111 §5.2).
+var cacheDirective = regexp.MustCompile(`(?:[^\s,"]|"[^"]*")+`)
+
+// keepFromSharedCaches makes a response private, or a cache would pin all its clients to one backend. Directives for
+// browsers stay.
+func keepFromSharedCaches(fields []http1.Field) []http1.Field {
+	control := []byte("private")
+	for _, directive := range cacheDirective.FindAll(http1.JoinLines(fields, "Cache-Control"), -1) {
+		name, _, _ := bytes.Cut(directive, []byte("="))
+		if !http1.IsOneOf(name, "public", "private", "s-maxage") {
+			control = append(append(control, ", "...), directive...)
+		}
+	}
+	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {
+		return http1.EqualFold(f.Name, "Cache-Control") || http1.IsOneOf(f.Name, sharedCacheFields...)
+	})
+	return append(fields, http1.Field{Name: []byte("Cache-Control"), Value: control})
 }

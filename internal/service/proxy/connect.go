@@ -30,13 +30,11 @@ const (
 
 func (p *pair) isConnected() bool { return p.state == stateConnected }
 
-// requestOf returns what the pool needs to choose a backend for a client. Only an http.proxy sets sticky cookies, so
-// elsewhere a client without one is hashed by its address.
+// requestOf returns what the pool needs to choose a backend for a client. Only an http.proxy sends a client without a
+// session to the least busy backend. Elsewhere it is hashed by its address, since its backend may never set a cookie.
 func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream.Request) {
-	if s.o.Upstream.Policy == upstream.Hash {
-		r = s.o.Upstream.Sticky.RequestOf(client, req)
-		r.NewSession = r.NewSession && s.followsSite()
-	}
+	r = s.upstreams.RequestOf(client, req)
+	r.NewSession = r.NewSession && s.followsSite()
 	r.Framed = true
 	return r
 }

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -27,6 +28,7 @@ type handshake struct {
 
 	rewrite func(*upstream.Lease, *http1.Response) []http1.Field // rewrite applies the HTTP proxy's header rules to the response. It may be nil.
 
+	cookie   upstream.CookieRequest
 	forwards bool // The backend gets the client's request, and the client its response.
 }
 
@@ -38,7 +40,8 @@ func haveHandshakes(targets []Target) bool {
 }
 
 // ForwardHandshake is a [session.HandshakeFunc] that tries each backend until one responds. Unless the client's request is
-// forwarded, the backend only chooses the subprotocol, and the client learns of a rejection by a close code.
+// forwarded, the backend only chooses the subprotocol, and the client learns of a rejection by a close code. With the
+// gateway's own sticky cookie, which names the backend, the client waits for backends of any kind.
 func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse)) (cancel func()) {
 	client := r.Client.RemoteAddr()
 	q := &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols, client: client, respond: respond, forwards: s.o.Forwarding.Client}
@@ -50,7 +53,12 @@ func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respon
 		q.rewrite = s.o.Site.ResponseRewriter(w, r)
 	}
 	p := &pair{s: s, w: w, deflate: r.Deflate, handshake: q}
-	if !q.forwards {
+	if !s.hasHandshakes {
+		p.protocol, q.protocols = q.firstProtocol(), nil
+	}
+	if s.o.Upstream.Cookie != nil {
+		q.cookie = s.upstreams.CookieRequestOf(r)
+	} else if !q.forwards {
 		w.Loop.After(subprotocolTimeout, p.acceptFirstProtocol)
 	}
 	p.init(q.client, r)
@@ -77,11 +85,33 @@ func (p *pair) acceptFirstProtocol() {
 		return
 	}
 	request := p.handshake.clientRequest
-	p.handshake.response = &session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: p.handshake.protocols[0], Begun: p}
+	p.handshake.response = p.handshake.ownResponse(p)
 	hasBegun := p.respond()
 	if hasBegun && request != nil {
 		p.handshake = &handshake{clientRequest: request} // Keep the request, in case another backend has to be dialed.
 	}
+}
+
+// firstProtocol returns the subprotocol that the client prefers, or "".
+func (h *handshake) firstProtocol() string {
+	if len(h.protocols) == 0 {
+		return ""
+	}
+	return h.protocols[0]
+}
+
+// ownResponse returns a 101 in which no backend has had a say.
+func (h *handshake) ownResponse(p *pair) *session.HandshakeResponse {
+	protocol := cmp.Or(p.protocol, h.firstProtocol())
+	return &session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: protocol, Begun: p}
+}
+
+// accept completes the response for the client of p, whose backend has connected.
+func (h *handshake) accept(p *pair) {
+	if h.response == nil { // The backend has no WebSocket handshake.
+		h.response = h.ownResponse(p)
+	}
+	h.response.Cookie = p.lease.IssueCookie(h.cookie)
 }
 
 // cancelHandshake abandons the handshake of a client that has left or has been rejected.
@@ -124,7 +154,7 @@ func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 	if p.handshake.forwards {
 		a.Fields = p.responseFields(r)
 	} else if protocol == "" {
-		a.Protocol = p.handshake.protocols[0] // Browsers fail the connection if none of their subprotocols is chosen.
+		a.Protocol = p.handshake.firstProtocol() // Browsers fail the connection if none of their subprotocols is chosen.
 	}
 	p.handshake.response = a
 }
@@ -171,19 +201,36 @@ func decodeBody(r *http1.Response, p []byte) (body []byte, complete bool) {
 func (p *pair) responseFields(r *http1.Response) (fields []http1.Field) {
 	listed := http1.ConnectionOptions(r.Headers())
 	received, sticky := r.Headers(), p.s.o.Upstream.Sticky
-	if rewrite := p.handshake.rewrite; rewrite != nil {
+	rewrite := p.handshake.rewrite
+	if rewrite != nil {
 		received, sticky = rewrite(&p.lease, r), upstream.Sticky{} // The site's rewriter has already handled the sticky cookie.
 	}
 	for _, f := range received {
 		switch {
 		case http1.HasPrefix(f.Name, "Sec-WebSocket-") && !http1.EqualFold(f.Name, "Sec-WebSocket-Version"), http1.EqualFold(f.Name, resumeHeader):
 		case headers.HandshakeResponseHop.Ends(f.Name, listed), http1.IsOneOf(f.Name, "Date", "Server"):
+		case p.s.o.Upstream.Cookie.IsSetBy(f):
 		default:
+			if rewrite == nil {
+				fields = appendAffinityCookie(fields, f, &p.lease)
+			}
 			value := sticky.ForClient(f, p.lease.Endpoint().Addr)
 			fields = append(fields, http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(value)})
 		}
 	}
 	return fields
+}
+
+// appendAffinityCookie pins the client to its backend if the response header f starts a session there.
+func appendAffinityCookie(fields []http1.Field, f http1.Field, lease *upstream.Lease) []http1.Field {
+	if !http1.EqualFold(f.Name, "Set-Cookie") {
+		return fields
+	}
+	cookie := lease.AffinityCookieFor(f.Value)
+	if cookie == nil || lease.RenewsForeignSession(f.Value) {
+		return fields
+	}
+	return append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: cookie})
 }
 
 // respond gives the client the backend's response. It reports whether the session begins.

@@ -71,7 +71,7 @@ func (p *pair) moveTo(s *Service) bool {
 	switch {
 	case !p.updateHead(p.near):
 		p.reject(wsproto.CodePolicyViolation, http.StatusForbidden)
-	case p.awaitsResponse() && !s.CanForwardHandshake():
+	case p.awaitsResponse() && !s.CanForwardHandshake() && (p.handshake.forwards || p.handshake.protocols != nil):
 		p.reject(wsproto.CodeServiceRestart, http.StatusServiceUnavailable)
 	default:
 		return true

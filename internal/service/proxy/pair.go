@@ -65,6 +65,7 @@ func (p *pair) Connected(session.Channel) {
 	}
 	p.far.SetHighWater(p.s.o.MaxPending)
 	if p.awaitsResponse() {
+		p.handshake.accept(p)
 		hasBegun := p.respond()
 		if !hasBegun {
 			p.far.Abort()

@@ -54,6 +54,7 @@ func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user strin
 	defer lease.Release()
 	defer c.Close()
 	defer context.AfterFunc(r.Context(), func() { c.Close() })()
+	s.setCookie(w, r, &lease)
 	control := http.NewResponseController(w)
 	_ = control.EnableFullDuplex() // Without full duplex, an early response closes the connection.
 	if s.o.Targets[lease.Backend().Index].HTTP != nil {
@@ -65,6 +66,19 @@ func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user strin
 	}
 	w.Header()["Content-Type"] = nil // The type is unknown, and must not be guessed.
 	abortIf(r.Context(), (&tcpExchange{backend: c}).run(ctx, flushWriter{w, control}, body, halfClosed))
+}
+
+// setCookie adds the gateway's own sticky cookie to the response, if the client needs it.
+func (s *Service) setCookie(w http.ResponseWriter, r *http.Request, lease *upstream.Lease) {
+	if s.o.Upstream.Cookie == nil {
+		return
+	}
+	client, _ := httpadapter.ClientOf(r.Context())
+	request := s.upstreams.CookieRequestOf(&session.Request{Fields: fieldsOf(r.Header), Secure: client.Secure})
+	if cookie := lease.IssueCookie(request); cookie != nil {
+		w.Header().Add("Set-Cookie", string(cookie))
+		w.Header().Set("Cache-Control", "private")
+	}
 }
 
 // abortIf aborts the HTTP response if err is not nil, so that the client does not take a truncated body for complete.

@@ -1,0 +1,175 @@
+package upstream
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"iter"
+	"net/http"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// CookieOptions configure the sticky cookie that the gateway sets itself.
+type CookieOptions struct {
+	Name        string        // "" turns the cookie off
+	Path        string        // "" means /
+	Domain      string        // "" makes a host-only cookie
+	TTL         time.Duration // 0 makes a session cookie
+	Secure      CookieSecurity
+	HTTPOnly    bool
+	SameSite    http.SameSite // 0 means None for a Secure cookie, and otherwise no attribute
+	Partitioned bool
+	// Keys are secrets, newest first. The first encrypts, and all decrypt. Without any, the name serves as the key.
+	Keys [][]byte
+}
+
+// A CookieSecurity says when a cookie has the attribute Secure.
+type CookieSecurity uint8
+
+// The values of CookieSecurity.
+const (
+	SecureOverTLS CookieSecurity = iota // for clients that use TLS, with the gateway or with a trusted proxy
+	AlwaysSecure
+	NeverSecure
+)
+
+// A Cookie reads and writes the gateway's own sticky cookie. It is immutable, and a nil Cookie matches no name.
+//
+// Behind [session.StickyCookiePrefix], the value has one AES block in hexadecimal:
+//
+//	endpoint ID (8 bytes) | Unix time of issue (4 bytes) | zeros (4 bytes)
+//
+// The zeros reveal a wrong key or a forgery. The cipher's key depends only on the cookie's name and the secret, so all
+// services, members and releases that share those read the same value.
+type Cookie struct {
+	o       CookieOptions
+	ciphers []cipher.Block
+}
+
+// A cookieValue is the content of a cookie.
+type cookieValue struct {
+	endpoint  uint64
+	issued    uint32 // Unix seconds
+	hasOldKey bool
+}
+
+// maxCookieValues limits how many cookies of the same name are decrypted for one request.
+const maxCookieValues = 8
+
+// NewCookie returns the cookie that o describes, or nil if o has no name.
+func NewCookie(o CookieOptions) *Cookie {
+	if o.Name == "" {
+		return nil
+	}
+	c, secrets := &Cookie{o: o}, o.Keys
+	if len(secrets) == 0 {
+		secrets = [][]byte{nil}
+	}
+	for _, secret := range secrets {
+		mac := hmac.New(sha256.New, secret)
+		mac.Write([]byte("kz-sticky-cookie-1 " + o.Name))
+		block, _ := aes.NewCipher(mac.Sum(nil)) // it fails only for other key sizes
+		c.ciphers = append(c.ciphers, block)
+	}
+	return c
+}
+
+// HasName reports whether name is that of c.
+func (c *Cookie) HasName(name []byte) bool { return c != nil && string(name) == c.o.Name }
+
+// IsSetBy reports whether the response header f sets a cookie with the name of c, which would overwrite it.
+func (c *Cookie) IsSetBy(f http1.Field) bool {
+	if c == nil || !http1.EqualFold(f.Name, "Set-Cookie") {
+		return false
+	}
+	name, _, _ := splitSetCookie(f.Value)
+	return c.HasName(name)
+}
+
+// header returns the value of a Set-Cookie header with v.
+func (c *Cookie) header(v cookieValue, overTLS bool) []byte {
+	o := &c.o
+	cookie := http.Cookie{
+		Name: o.Name, Value: c.seal(v), Path: cmp.Or(o.Path, "/"), Domain: o.Domain, MaxAge: int(o.TTL / time.Second),
+		HttpOnly: o.HTTPOnly, SameSite: o.SameSite, Partitioned: o.Partitioned,
+		Secure: o.Secure == AlwaysSecure || o.Secure == SecureOverTLS && overTLS,
+	}
+	if cookie.Secure && cookie.SameSite == 0 {
+		cookie.SameSite = http.SameSiteNoneMode
+	}
+	return []byte(cookie.String())
+}
+
+func (c *Cookie) seal(v cookieValue) string {
+	block := make([]byte, aes.BlockSize)
+	binary.BigEndian.PutUint64(block, v.endpoint)
+	binary.BigEndian.PutUint32(block[8:], v.issued)
+	c.ciphers[0].Encrypt(block, block)
+	return session.StickyCookiePrefix + hex.EncodeToString(block)
+}
+
+// open reports false unless text was sealed with one of the keys.
+func (c *Cookie) open(text []byte) (v cookieValue, ok bool) {
+	if !session.IsStickyCookie(text) {
+		return v, false
+	}
+	block := make([]byte, aes.BlockSize)
+	for i, key := range c.ciphers {
+		if _, err := hex.Decode(block, text[len(session.StickyCookiePrefix):]); err != nil {
+			break
+		}
+		key.Decrypt(block, block)
+		if binary.BigEndian.Uint32(block[12:]) == 0 {
+			return cookieValue{binary.BigEndian.Uint64(block), binary.BigEndian.Uint32(block[8:]), i > 0}, true
+		}
+	}
+	return v, false
+}
+
+// values yields the valid cookies among the header fields of a request. A browser sends several if they differ in Path
+// or Domain.
+func (c *Cookie) values(fields []http1.Field) iter.Seq[cookieValue] {
+	return func(yield func(cookieValue) bool) {
+		seen := 0
+		for _, f := range fields {
+			if !http1.EqualFold(f.Name, "Cookie") {
+				continue
+			}
+			for pair := range http1.Items(f.Value, ';') {
+				name, text, _ := bytes.Cut(pair, []byte("="))
+				if !c.HasName(http1.TrimBlanks(name)) {
+					continue
+				}
+				if seen++; seen > maxCookieValues {
+					return
+				}
+				if v, ok := c.open(http1.TrimBlanks(text)); ok && !yield(v) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// canAge reports whether a valid cookie may have to be set again although its backend is the same.
+func (c *Cookie) canAge() bool { return c != nil && (c.o.TTL > 0 || len(c.ciphers) > 1) }
+
+// isDue reports whether v has to be set again, because its key is being retired or half its lifetime has passed.
+func (c *Cookie) isDue(v cookieValue) bool {
+	return v.hasOldKey || c.o.TTL > 0 && time.Since(time.Unix(int64(v.issued), 0)) > c.o.TTL/2
+}
+
+// splitSetCookie splits the value of a Set-Cookie header. attributes is empty, or starts with a semicolon.
+func splitSetCookie(setCookie []byte) (name, value, attributes []byte) {
+	pair, _, _ := bytes.Cut(setCookie, []byte(";"))
+	name, value, _ = bytes.Cut(pair, []byte("="))
+	return bytes.TrimSpace(name), bytes.TrimSpace(value), setCookie[len(pair):]
+}
