@@ -29,7 +29,7 @@ type Name struct {
 	holders int  // see [Resolver.Hold]
 	used    bool // by a caller that does not hold it
 
-	retry  *retry  // while one of its addresses is unreachable
+	retry  *retry  // after a failure
 	denial *denial // while DNS says that it does not exist
 }
 
@@ -168,6 +168,9 @@ func (n *Name) finish(found answer, err error) {
 	r := n.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if err == nil && n.holders > 0 && n.wasMissing() {
+		n.startRetrying(netip.Addr{})
+	}
 	n.err, n.settled, n.expires = err, true, time.Now().Add(minInterval)
 	if err == nil {
 		n.omitted = n.omittedBy(found)

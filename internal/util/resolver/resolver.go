@@ -7,6 +7,7 @@
 //   - A name that DNS says does not exist loses its addresses after 10 s.
 //   - An answer may be partial, so the addresses that it omits are remembered; see [Resolver.Omitted].
 //   - When an address cannot be reached, its names are looked up once a second; see [Resolver.Unreachable].
+//     So is the name of a backend that was missing, for 30 s after it has appeared.
 package resolver
 
 import (

@@ -149,7 +149,7 @@ func TestUnreachableAddressIsLookedUpOnceASecond(t *testing.T) {
 		<-time.After(minInterval + time.Millisecond)
 		wantAddr(t, backend.Addrs(), newAddr)
 		before := dns.count()
-		if <-time.After(time.Hour); dns.count() != before {
+		if <-time.After(time.Hour); dns.count()-before != int(retryTime/minInterval)-1 {
 			t.Errorf("%d more lookups after the address was replaced", dns.count()-before)
 		}
 	})

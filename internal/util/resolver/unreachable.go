@@ -12,19 +12,21 @@ const (
 	// SlowConnect is how long a connection attempt may take before its address counts as unreachable. The address of a
 	// container that is gone often refuses nothing, and an attempt fails only at its timeout.
 	SlowConnect = 500 * time.Millisecond
-	// retryTime is how long lookups are repeated after the latest failure. It outlasts the backoff of health checks.
+	// retryTime is how long lookups are repeated after the latest failure. It outlasts the backoff of health checks,
+	// and replicas that start together join a name within it.
 	retryTime = 30 * time.Second
 )
 
-// A retry repeats the lookup of a name until DNS has replaced an unreachable address.
+// A retry repeats the lookup of a name after a failure. It goes on after the answer has changed, since further replicas
+// may follow the first.
 type retry struct {
-	addr  netip.Addr
+	addr  netip.Addr // the unreachable one; zero if the name itself was missing
 	until time.Time
 	timer *time.Timer
 }
 
 // Unreachable reports that a connection to addr has failed or is slow. The names that have this address are looked up
-// once a second, until they lose it or the failures stop. It does not block. If a lookup has just begun, the result is
+// once a second, until 30 s after the last failure. It does not block. If a lookup has just begun, the result is
 // closed at its end, and is worth waiting for during [Grace]; otherwise it is nil.
 func (r *Resolver) Unreachable(addr netip.Addr) (lookedUp <-chan struct{}) {
 	addr = addr.Unmap()
@@ -34,10 +36,7 @@ func (r *Resolver) Unreachable(addr netip.Addr) (lookedUp <-chan struct{}) {
 		if n.host == "localhost" || !slices.Contains(n.addrs, addr) { // localhost never moves, and often refuses at [::1]
 			continue
 		}
-		if n.retry == nil {
-			n.retry = &retry{timer: time.AfterFunc(minInterval, n.onRetry)}
-		}
-		n.retry.addr, n.retry.until = addr, time.Now().Add(retryTime)
+		n.startRetrying(addr)
 		n.startIfAllowed()
 		if n.pending != nil && time.Since(n.asked) < Grace {
 			lookedUp = n.pending.done
@@ -45,6 +44,27 @@ func (r *Resolver) Unreachable(addr netip.Addr) (lookedUp <-chan struct{}) {
 	}
 	return lookedUp
 }
+
+// startRetrying repeats the lookup for retryTime from now. Held lock: mu.
+func (n *Name) startRetrying(unreachable netip.Addr) {
+	if n.retry == nil {
+		n.retry = &retry{timer: time.AfterFunc(minInterval, n.onRetry)}
+	}
+	n.retry.addr, n.retry.until = unreachable, time.Now().Add(retryTime)
+}
+
+// isRetryOver reports whether the lookups after a failure should end. A name whose answers vary takes many queries for each
+// lookup, and its answer changes anyway, so it rests as soon as it has lost the unreachable address.
+func (n *Name) isRetryOver() bool {
+	if n.retry == nil || time.Now().After(n.retry.until) {
+		return true
+	}
+	return len(n.others) > 0 && !slices.Contains(n.addrs, n.retry.addr)
+}
+
+// wasMissing reports whether an earlier lookup has left the name without an address, or has denied that it exists. A name
+// server's failure for a name with addresses does not count, or a server that is overloaded would get more queries.
+func (n *Name) wasMissing() bool { return n.settled && len(n.addrs) == 0 || n.denial != nil }
 
 func (n *Name) startIfAllowed() {
 	if time.Since(n.asked) >= minInterval {
@@ -55,7 +75,7 @@ func (n *Name) startIfAllowed() {
 func (n *Name) onRetry() {
 	n.r.mu.Lock()
 	defer n.r.mu.Unlock()
-	if n.retry == nil || time.Now().After(n.retry.until) || !slices.Contains(n.addrs, n.retry.addr) {
+	if n.isRetryOver() {
 		n.stopRetrying()
 		return
 	}
