@@ -75,7 +75,7 @@ var httpProxyType = &serviceType{
 			means("refuse", false), means("forward", true)),
 		oneOf("kz:handover.websockets", "separate", "Whether [WebSockets with handover](../zero-downtime.md#handover-with-httpproxy) share `kz:connect.maximum`, `kz:connect.rate`, `use-forwarded` and the rewriting of responses with requests",
 			means("separate", false), means("shared", true)).on(handingOver).since(Defaults14, "shared", always),
-	).with(headerRows...).with(upstreamRows...).with(cookieRows...).with(handoverRows...).with(resumeRows...).with(controlFramesRow, eventIDsRow).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
+	).with(headerRows...).with(upstreamRows...).with(healthCheckRows...).with(cookieRows...).with(handoverRows...).with(resumeRows...).with(controlFramesRow, eventIDsRow).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
 	check: (*loader).checkHTTPProxy,
 }
 

@@ -63,7 +63,7 @@ var proxyRows = slices.Concat([]Entry{
 		means("any-end", mode.AnyEnd), means("failure", mode.Failure), means("never", mode.Never)).on(sessionAccepts),
 	controlFramesRow,
 	row("internal.maximum.transferred.bytes", Size, "", "Internal to KAAZING Gateway").as(Ignored, "it is internal to KAAZING Gateway"),
-}, headerRows, handoverRows, resumeRows, upstreamRows, cookieRows)
+}, headerRows, handoverRows, resumeRows, upstreamRows, healthCheckRows, cookieRows)
 
 // checkProxySchemes finds accepts and connects of a proxy that have nothing to say to each other.
 // A plain HTTP request carries its body to a stream, or to another HTTP server, and back.

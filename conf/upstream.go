@@ -21,9 +21,12 @@ type Upstream struct {
 	Rate    int             `conf:"kz:connect.rate"`    // new connections per second to each back end; 0 is unlimited
 	Unpaced bool            `conf:"kz:connect.pacing"`
 	Probe   string          `conf:"kz:connect.probe"` // health check path, which must respond with 2xx; if "", a successful connect suffices
+	Check   HealthCheck
 
 	Handshakes  int   `conf:"kz:connect.handshakes"` // unanswered ones at each address; 0 leaves the limit to pacing
 	RetryStatus []int `conf:"kz:connect.retry.status"`
+
+	RetryDuration time.Duration `conf:"kz:connect.retry.duration"` // how long a client is held while every backend refuses connections
 
 	RefuseUnhealthy bool `conf:"kz:connect.unhealthy"`
 	Rehome          bool `conf:"kz:connect.rehome"`
@@ -51,7 +54,7 @@ var upstreamRows = []Entry{
 		reading(countUpTo(1<<31 - 1)).on(handshakingBackends),
 	row("kz:connect.retry.status", Name, "", "Statuses after which a WebSocket handshake or an idempotent request [tries another backend](backend-selection.md#backends-that-fail-fast): any of `502 503 504`").
 		unset("none").reading(retryStatuses).on(handshakingBackends),
-	row("kz:connect.probe", Name, "", "Path for active [health checks](../load-balancing.md#health-checks), such as `/health`. A backend gets clients while it responds with 2xx. For gRPC backends, `grpc.health.v1` or `grpc.health.v1:SERVICE`").unset("only backends that have failed are checked"),
+	row("kz:connect.probe", Name, "", "Path for active [health checks](../load-balancing.md#health-checks), such as `/health`. For gRPC backends, `grpc.health.v1` or `grpc.health.v1:SERVICE`").unset("only backends that have failed are checked"),
 	oneOf("kz:connect.unhealthy", "serve", "While every backend fails its `kz:connect.probe`: `serve` still forwards clients, `refuse` responds with 503 or close code 1013", means("serve", false), means("refuse", true)),
 	oneOf("kz:connect.resend", "repeatedly", "How often a request or WebSocket handshake that a backend may have received is [sent again](../load-balancing.md#retries): `once`, or `repeatedly`, which is twice for a request and to every backend for a handshake",
 		means("once", true), means("repeatedly", false)).since(Defaults15, "once", sendsRequests),
@@ -167,11 +170,12 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 		}
 	}
 	l.checkProbe(n, s, p, u.Probe)
+	l.checkHealthCheck(n, s, p, u)
 	l.checkCookie(n, s, p, u)
 	l.checkRelay(n, s, p, u)
 	l.hintStandbys(n, s, p, u)
 	l.hintStrippedPath(n, s)
-	if u.RefuseUnhealthy && u.Probe == "" && !n.one("properties").spoilt("kz:connect.probe") {
+	if u.RefuseUnhealthy && lacksActiveCheck(n, u) {
 		l.errorf(p.pos("kz:connect.unhealthy"), "KZ-16", "%s: <kz:connect.unhealthy> refuse needs a health check; add <kz:connect.probe>/health</kz:connect.probe>, or remove <kz:connect.unhealthy>", l.service(n))
 	}
 	if u.DrainKeepsSessions && !pinnedSessions.holds(n, s) {

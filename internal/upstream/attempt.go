@@ -138,9 +138,10 @@ func (l *Lease) DialInfo(direct session.Path) session.DialInfo {
 // A DialFunc connects the endpoint of a lease for a goroutine that may block.
 type DialFunc func(ctx context.Context, l *Lease) (net.Conn, error)
 
-// Connect blocks until it has connected to a backend. It picks an endpoint, waiting until the deadline if none is free,
-// calls dial, and tries the next endpoint after a failure. After a success, the caller must release the lease.
+// Connect blocks until it has connected an HTTP request to a backend. It picks an endpoint, waiting until the deadline if
+// none is free, calls dial, and tries the next endpoint after a failure. After a success, the caller must release the lease.
 func (l *Lease) Connect(ctx context.Context, deadline time.Time, dial DialFunc) (net.Conn, error) {
+	l.retryState().isRequest = true
 	for {
 		if err := l.AcquireContext(ctx, deadline); err != nil {
 			return nil, err

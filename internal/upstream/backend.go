@@ -62,7 +62,7 @@ func (b *Backend) endpoints() []*Endpoint { return b.pool.current().of(b).endpoi
 
 // InRotation reports whether any address of the backend is not marked down.
 func (b *Backend) InRotation() bool {
-	return b.pool != nil && slices.ContainsFunc(b.endpoints(), func(e *Endpoint) bool { return !e.down.Load() })
+	return b.pool != nil && slices.ContainsFunc(b.endpoints(), func(e *Endpoint) bool { return !e.isDown() })
 }
 
 // Leases yields each address of the backend, with the number of clients that use it or are connecting to it.
@@ -167,7 +167,7 @@ func (h *healthChecker) probeNow(endpoints []*Endpoint) <-chan error {
 	}
 	results := make(chan error, len(endpoints))
 	for _, e := range endpoints {
-		e.probe.inFlight = true
+		e.probe.inFlight, e.probe.began = true, time.Now()
 		generation := e.probe.generation
 		h.tasks.Go(func() { results <- h.probe(e, generation, checkHealth) })
 	}

@@ -203,7 +203,7 @@ func (b *Backend) recordProbe(e *Endpoint, err error, why probeRequest, elapsed 
 		if err != nil {
 			return
 		}
-		isVisibleToProbes := e.down.Load() && stats.Figures().Reproducible
+		isVisibleToProbes := e.isDown() && stats.Figures().Reproducible
 		if why == checkHealth || e.failure.Load() != nil || isVisibleToProbes {
 			stats.Works()
 		}

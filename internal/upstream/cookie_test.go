@@ -107,7 +107,7 @@ func TestCookieHoldsWhileAllBackendsAreDown(t *testing.T) {
 		users[i].visit(r)
 	}
 	for _, e := range r.Endpoints() {
-		r.health.markDown(e, 0)
+		r.health.markDown(e, connectionFailed, 0)
 	}
 	for i := range slices.Backward(users) {
 		if at := users[i].visit(r); at != i {

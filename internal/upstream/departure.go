@@ -48,7 +48,7 @@ const overdueWaits = 4
 // must not be lost. Held lock: mu.
 func (q *waitQueue) extendWait(w *waiter) bool {
 	r := w.lease.retry
-	if !r.hasClosed || r.isOverdue || q.wastedAt.Before(w.since) {
+	if !r.hasClosed || r.isOverdue || r.isOnHold || q.wastedAt.Before(w.since) {
 		return false
 	}
 	w.lane.remove(w)

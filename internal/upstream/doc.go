@@ -10,7 +10,7 @@
 //
 // An endpoint goes down when a connection attempt or a probe fails, and comes up when either succeeds; with active
 // checks, only a probe brings it up, and an endpoint that joins a pool is untested until its first probe. Clients avoid
-// endpoints that are untested or down, and try them only when no other is left. An endpoint that returns gets a slow start.
+// endpoints that are untested or down, and try them only when no other is left.
 //
 // A pool is configuration. Health, statistics, lease counts and the wait queue are in the service's [State], which the
 // pools of all its configurations share, so a reload copies nothing:
@@ -37,7 +37,11 @@
 //	pacing.go      how connections are limited to what a listen queue takes
 //	handshakes.go  how handshakes are limited to what a backend answers in time
 //	status.go      what follows from a 5xx response, and when a request is sent again
-//	health.go      which endpoints are probed, and when
+//	healthstate.go the states of an endpoint, and their transitions
+//	health.go      which endpoints are probed; schedule.go: when; probe.go: what follows from the result
+//	thresholds.go  how many active checks in a row change a state
+//	slowstart.go   how an endpoint that returns gets its share of the requests
+//	hold.go        clients that wait while every endpoint refuses connections
 //	activecheck.go the result of an active check, which both routing and operators see
 //	redial.go      why one refusal behind a virtual IP is no failure
 //	resolution.go  which addresses the backends have, and how a client follows one that moves
@@ -54,5 +58,6 @@
 // Every gateway of a cluster (a member) has its own pools. They share no state, but hash clients alike.
 //
 // The package opens no connections itself: callers dial, and supply the probe. Acquiring and releasing a lease neither
-// locks nor allocates unless it is for a handshake, an attempt fails or clients are waiting.
+// locks nor allocates unless it is for a handshake, an attempt fails, clients are waiting, or the client is the first
+// after an idle time.
 package upstream

@@ -82,7 +82,7 @@ func compareChoices(t *testing.T, policy Policy, rng *rand.Rand) {
 		case n == 0:
 			p = reload()
 		case n < 10:
-			p.health.markDown(e, 0)
+			p.health.markDown(e, connectionFailed, 0)
 		case n < 40:
 			p.recordCheck(e, nil)
 			p.health.markUp(e)
@@ -127,7 +127,7 @@ func TestChoiceAmongTenTimesTheEndpoints(t *testing.T) {
 	steps := func(p *Pool) (n int) {
 		for _, e := range p.Endpoints()[:len(p.Endpoints())/4] {
 			if p.o.Policy != Hash || e.id%16 == 0 {
-				p.health.markDown(e, 0)
+				p.health.markDown(e, connectionFailed, 0)
 			}
 		}
 		leases := make([]Lease, 2*len(p.Endpoints()))
@@ -203,7 +203,7 @@ func TestOnlyEndpointIsProbedWhenDNSAddsAnother(t *testing.T) {
 		p := largePool(t, 1, 1, Options{})
 		first := p.Endpoints()[0]
 		p.Start()
-		p.health.markDown(first, 0)
+		p.health.markDown(first, connectionFailed, 0)
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		first.Backend.Addrs = func() []netip.AddrPort { return []netip.AddrPort{first.Addr, addrOf(0, 1)} }

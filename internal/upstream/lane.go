@@ -18,12 +18,15 @@ const (
 	handshakeLane        // WebSocket handshakes
 	heldBackLane         // WebSockets that have met a limit on unanswered handshakes, which may not apply to the others
 	handoverLane         // established sessions that need a new backend; they cannot retry, so new clients must not overtake them
+	onHoldLane           // clients that every endpoint has refused
 	overdueLane          // the data of closed clients, which is served when no other client waits
 	numLanes
 )
 
 func (q *waitQueue) laneOf(l *Lease) *lane {
 	switch {
+	case l.retry.isOnHold:
+		return &q.lanes[onHoldLane]
 	case l.retry.isOverdue:
 		return &q.lanes[overdueLane]
 	case l.retry.isHandover:

@@ -31,7 +31,7 @@ func (p *Pool) retestIfAllDown() {
 		return
 	}
 	for _, e := range p.Endpoints() {
-		if e.hasFailed() && !e.responds.Load() {
+		if e.hasFailed() && !e.state.load().isDeclining() {
 			e.suspectedUntil.Store(until)
 		}
 	}
@@ -45,10 +45,10 @@ func (h *healthChecker) retest(now time.Time) {
 	h.mu.Lock()
 	for _, e := range endpoints {
 		switch {
-		case !e.down.Load():
-		case e.unanswered.Load():
+		case !e.isDown():
+		case e.lastConnect.load() == unanswered:
 			e.probe.next, e.probe.inFlight = now, false
-		case e.probe.confirmed:
+		case e.state.load().isConfirmed():
 			e.probe.next = now
 		}
 	}

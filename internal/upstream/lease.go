@@ -66,6 +66,10 @@ type requestState struct {
 	repeats   int  // how often the first bytes were dropped and sent again
 	hasClosed bool // the TCP client has sent a FIN after a long wait
 	isOverdue bool // the wait for a backend has timed out once, and was extended to deliver a closed client's data
+	isRequest bool // the lease of a proxy service is for an HTTP request
+
+	isOnHold  bool      // the client waits for an endpoint to accept connections; see hold.go
+	holdUntil time.Time // when it fails instead, on the clock of package runclock; zero if it was never on hold
 
 	// These fields serve the limit on unanswered handshakes; see handshakes.go.
 	client       netip.Addr
@@ -124,6 +128,7 @@ func (l *Lease) Err() error {
 // [ErrBusy] if the client should [Lease.Wait]. Any other error is final, and is that of the last attempt if there was one.
 func (l *Lease) Acquire() error {
 	l.Release()
+	l.pool.health.noteClient()
 	if l.retry.hasAttempted() && !l.followReload() {
 		return ErrBusy
 	}
@@ -137,16 +142,23 @@ func (l *Lease) Acquire() error {
 }
 
 func (l *Lease) policy() Policy {
-	if l.pool.o.Policy == Hash && l.newSession {
+	switch policy := l.pool.o.Policy; {
+	case policy == Hash && l.newSession:
 		return LeastConnections
+	case policy == RoundRobin && l.needsOwnRound():
+		return longLivedRoundRobin
+	default:
+		return policy
 	}
-	return l.pool.o.Policy
 }
 
 // takeSlot picks an endpoint and reserves a slot there, without regard to the wait queue. The lease must hold nothing.
 func (l *Lease) takeSlot() error {
-	if l.retry != nil && l.retry.bound != nil {
-		return l.takeBoundSlot()
+	if r := l.retry; r != nil {
+		r.isOnHold = false
+		if r.bound != nil {
+			return l.takeBoundSlot()
+		}
 	}
 	if e := l.keptEndpoint(); e != nil {
 		return l.takeKeptSlot(e)
@@ -156,7 +168,7 @@ func (l *Lease) takeSlot() error {
 		awaitedLookup := p.awaitsLookup.Load()
 		c, shouldWait := p.pickOrRelay(l, policy)
 		switch {
-		case shouldWait, c.endpoint == nil && l.waitsForLookup():
+		case shouldWait, c.endpoint == nil && (l.putOnHold() || l.waitsForLookup()):
 			return ErrBusy
 		case c.endpoint == nil && awaitedLookup && !p.awaitsLookup.Load(): // a DNS lookup has finished during the pick
 			continue
@@ -171,9 +183,14 @@ func (l *Lease) takeSlot() error {
 			}
 		case policy == LeastConnections:
 			c.endpoint.streakOf(l).notePick(&p.picks)
-			fallthrough
+			advanceTurn(&c.endpoint.turn, &p.round, c.weight)
 		case policy == RoundRobin:
-			c.endpoint.advanceTurn(&p.round, c.weight)
+			advanceTurn(&c.endpoint.turn, &p.round, c.weight)
+			if c.weight < c.endpoint.Backend.weight {
+				p.noteSlowTurn()
+			}
+		case policy == longLivedRoundRobin:
+			advanceTurn(&c.endpoint.longLivedTurn, &p.longLivedRound, c.weight)
 		}
 		l.holdSlot(c.endpoint)
 		return nil
@@ -183,7 +200,7 @@ func (l *Lease) takeSlot() error {
 // holdSlot makes e the endpoint of l. The caller has already counted l against e's connection limit.
 func (l *Lease) holdSlot(e *Endpoint) {
 	e.rerank()
-	l.endpoint, l.hasSlot, l.lastResort = e, true, e.down.Load()
+	l.endpoint, l.hasSlot, l.lastResort = e, true, e.isDown()
 	if l.retry != nil {
 		l.retry.chosen = nil
 	}
@@ -305,10 +322,13 @@ func (l *Lease) Fail(err error) {
 	default:
 		r.failed.add(l.endpoint)
 		l.endpoint.suspectedUntil.Store(0)
-		l.endpoint.unanswered.Store(isConnectTimeout(err))
-		l.endpoint.responds.Store(l.endpoint.isIn(r.received))
+		l.endpoint.lastConnect.store(connectResultOf(err))
+		event := connectionFailed
+		if l.endpoint.isIn(r.received) {
+			event = clientDeclined
+		}
 		l.pool.lookUpAgain(l.endpoint)
-		l.pool.health.markDown(l.endpoint, 0)
+		l.pool.health.markDown(l.endpoint, event, 0)
 	}
 	r.err = err
 	l.endAttempt(failed)
@@ -328,9 +348,8 @@ func (l *Lease) Skip(err error) {
 // MarkStopping marks the endpoint down because it has announced its shutdown. It may still accept connections, so it is
 // not probed at once.
 func (l *Lease) MarkStopping() {
-	l.endpoint.responds.Store(true)
 	l.endpoint.suspectedUntil.Store(0)
-	l.pool.health.markDown(l.endpoint, minBackoff)
+	l.pool.health.markDown(l.endpoint, clientDeclined, minBackoff)
 }
 
 // Idle releases the slot but keeps the connection, as for HTTP keep-alive. Another lease may [Lease.Reuse] it.

@@ -65,7 +65,7 @@ func (e *Endpoint) isAtLimit(l *Lease) bool {
 // IsHeldByLimit reports whether a configured limit may be why the client has to wait: some healthy endpoint of the pool has
 // reached its maximum number of connections, or of new clients per second.
 func (l *Lease) IsHeldByLimit() bool {
-	return slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool { return !e.down.Load() && e.isAtLimit(l) })
+	return slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool { return !e.isDown() && e.isAtLimit(l) })
 }
 
 // reserve counts l against the limits. It fails if another goroutine has taken the last slot.

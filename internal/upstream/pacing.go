@@ -29,7 +29,7 @@ func (l *Lease) beginPacing(since time.Time) {
 		l.retryState().pacedSince = since
 		l.pool.queue.hasPaced.Store(true)
 	}
-	if policy := l.policy(); policy == RoundRobin || policy == LeastConnections { // other policies pick the same endpoint again anyway
+	if policy := l.policy(); policy != InOrder && policy != Hash { // those pick the same endpoint again anyway
 		l.retry.chosen = l.endpoint
 	}
 }

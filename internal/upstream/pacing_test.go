@@ -36,7 +36,7 @@ func TestPacedClientKeepsItsEndpoint(t *testing.T) {
 	}{
 		"while it is busy":          {func(*Endpoint) { time.Sleep(4 * time.Second) }, 0},
 		"until the connect timeout": {func(*Endpoint) { time.Sleep(5 * time.Second) }, 1},
-		"until it is down":          {func(e *Endpoint) { e.setDown(true) }, 1},
+		"until it is down":          {func(e *Endpoint) { e.apply(connectionFailed) }, 1},
 		"until it is full":          {func(e *Endpoint) { e.addLeases(1) }, 1},
 		"until no backend fails": {func(e *Endpoint) {
 			fillWindow(e)

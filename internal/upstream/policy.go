@@ -11,6 +11,9 @@ const (
 	LeastConnections               // the one with the fewest leases for its weight
 	RoundRobin                     // each in turn, by weight
 	Hash                           // the same one for the same client; see Sticky
+
+	// longLivedRoundRobin is RoundRobin with counters that no slow start affects; see [State.noteSlowTurn].
+	longLivedRoundRobin
 )
 
 // A tier groups endpoints by preference. The policy only decides within a tier.
@@ -79,7 +82,7 @@ func (c *choice) search() {
 	switch r := c.from; {
 	case c.policy == Hash:
 		r.searchByHash(&c.lease, &c.best, c.consider)
-	case r.index != nil && c.pool.IsActive() && r.index.ranking.hasPrimary():
+	case r.index != nil && c.policy != longLivedRoundRobin && c.pool.IsActive() && r.index.ranking.hasPrimary():
 		r.index.ranking.search(c, 1)
 	default:
 		for i, e := range r.endpoints {
@@ -95,7 +98,7 @@ func (c *choice) search() {
 func (c *choice) consider(i int) {
 	p, l, e := c.pool, &c.lease, c.from.candidates[i]
 	c.considered++
-	isDown := e.down.Load()
+	isDown := e.isDown()
 	if isDown && c.policy == Hash {
 		isDown = e.hasFailed() || p.refuses(e)
 	}
@@ -104,6 +107,7 @@ func (c *choice) consider(i int) {
 	case isDown && l.healthyOnly, l.avoidsSilent(e):
 		c.mayBeFreed = c.mayBeFreed || l.healthyOnly
 	case !l.healthyOnly && l.retry.hasFailed(e), !l.healthyOnly && l.retry.wouldRepeat(e), isDown && p.refuses(e):
+	case isDown && l.holdsOutFor(e):
 	case c.policy == Hash: // a sticky client waits for its own endpoint, so limits are checked only after the pick
 		c.best.keepBetter(rank(e, isDown, l, c.policy), i)
 	case e.isAtLimit(l), !l.awaitsWindow(c.policy) && e.isWindowFull(l), c.policy != InOrder && e.holdsBack(l):
@@ -172,8 +176,10 @@ func rank(e *Endpoint, isDown bool, l *Lease, policy Policy) candidate {
 	case InOrder: // all scores are equal, so the first wins
 	case Hash:
 		c.score = rendezvous(e.id, l.key) / c.weight
+	case longLivedRoundRobin:
+		c.score = float64(e.longLivedTurn.Load())
 	case RoundRobin, LeastConnections:
-		c.weight *= e.slowStartFactor()
+		c.weight *= e.slowStartFactor(l)
 		c.score, c.tieBreak = e.scores(policy, c.weight)
 		if policy == LeastConnections { // clients that pacing has queued for e count as its connections
 			c.score += float64(e.waiters.Load()) / c.weight
@@ -236,6 +242,6 @@ func (l *Lease) Preview() Preview {
 	case c.endpoint == nil:
 		return Preview{Err: trial.noEndpoint()}
 	default:
-		return Preview{Backend: c.endpoint.Backend.Index, Endpoint: c.endpoint, IsDown: c.endpoint.down.Load()}
+		return Preview{Backend: c.endpoint.Backend.Index, Endpoint: c.endpoint, IsDown: c.endpoint.isDown()}
 	}
 }

@@ -235,7 +235,7 @@ func TestReturn(t *testing.T) {
 			}
 			wants(t, "one is down", r.shares(1000), 0, 1000)
 			r.off[0].Store(false)
-			for r.Endpoints()[0].down.Load() {
+			for r.Endpoints()[0].isDown() {
 				time.Sleep(time.Millisecond)
 			}
 			if got := r.shares(100); got[0] > 80 && policy == RoundRobin || got[0] == 0 {
@@ -288,7 +288,7 @@ func TestSilentEndpoint(t *testing.T) {
 		}}}, Options{OnAvailability: func(bool) {}}, discard)
 		p.Start()
 		defer p.Stop()
-		time.Sleep(probeTimeout - time.Second)
+		time.Sleep(defaultProbeTimeout - time.Second)
 		if sleep := p.health.startProbes(); sleep < time.Second || probes.Load() != 1 {
 			t.Errorf("%d probes; the checker sleeps for %v", probes.Load(), sleep)
 		}
@@ -313,7 +313,7 @@ func TestStickyClientTriesItsOwnServerWhenAllAreDown(t *testing.T) {
 	r := newRig(t, 4, Options{Policy: Hash})
 	for key := range uint64(40) {
 		for _, e := range r.Endpoints() {
-			e.down.Store(true)
+			e.apply(connectionFailed)
 		}
 		own := r.Endpoints()[key%4]
 		if got := r.connect(Request{Key: key, Pin: own.id}).Endpoint(); got != own {
@@ -327,8 +327,8 @@ func TestLackOfPortsMovesNoStickyClient(t *testing.T) {
 	l := r.NewLease(Request{Key: 1})
 	_ = l.Acquire()
 	l.Fail(syscall.EADDRNOTAVAIL)
-	if err := l.Acquire(); !errors.Is(err, syscall.EADDRNOTAVAIL) || l.Endpoint().down.Load() {
-		t.Errorf("the next attempt: %v; down: %v", err, l.Endpoint().down.Load())
+	if err := l.Acquire(); !errors.Is(err, syscall.EADDRNOTAVAIL) || l.Endpoint().isDown() {
+		t.Errorf("the next attempt: %v; down: %v", err, l.Endpoint().isDown())
 	}
 }
 

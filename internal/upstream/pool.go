@@ -34,8 +34,15 @@ type Options struct {
 	ResendOnce bool
 	// Redials is how often a refused connection is dialed again before its endpoint counts as down; see redial.go.
 	Redials int
+	// RetryDuration is how long a client is held while every endpoint refuses connections; see hold.go.
+	RetryDuration time.Duration
 
 	ActiveChecks bool // healthy endpoints are probed too, and must respond
+	// ProbeInterval is the time between probes of an endpoint that is up, and caps the backoff. 0 means 5 s, and no cap.
+	ProbeInterval time.Duration
+	ProbeTimeout  time.Duration // 0 means 10 s
+	// ProbeFailures and ProbePasses are the active checks in a row that take an endpoint out and bring it back. 0 means 1.
+	ProbeFailures, ProbePasses int
 	// RefuseUnhealthy keeps clients from endpoints that fail their active check even if no other is left.
 	RefuseUnhealthy bool
 	MaxBackoff      time.Duration // the longest time between probes of an endpoint that is down; 0 means 15 s
@@ -202,7 +209,7 @@ func (p *Pool) adopt(b *Backend, addr netip.AddrPort) *Endpoint {
 func (p *Pool) Healthy() bool {
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
 		b := e.Backend
-		if e.Drained() || e.down.Load() {
+		if e.Drained() || e.isDown() {
 			return false
 		}
 		return b.Probe != nil || b.Up()

@@ -48,5 +48,5 @@ func (l *Lease) needsSlotOf(holder *Lease) bool {
 			return c.best.endpoint == e
 		}
 	}
-	return !e.down.Load() && !e.Drained() && !l.retry.hasSkipped(e)
+	return !e.isDown() && !e.Drained() && !l.retry.hasSkipped(e)
 }

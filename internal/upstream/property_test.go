@@ -180,7 +180,7 @@ func (w *world) checkSticky(c *client) {
 		return
 	}
 	own := find(w.Endpoints(), u.backend, u.server)
-	if slices.Contains(w.healthy, own) && !u.backend.Drained() && !own.down.Load() && !c.lease.retry.hasFailed(own) {
+	if slices.Contains(w.healthy, own) && !u.backend.Drained() && !own.isDown() && !c.lease.retry.hasFailed(own) {
 		w.t.Fatalf("a user of %v was sent to %v", u.server, c.lease.Endpoint().Addr)
 	}
 }
@@ -233,7 +233,7 @@ func (w *world) settle() {
 		w.loop.Turn()
 	}
 	w.clients = slices.DeleteFunc(w.clients, func(c *client) bool { return c.state == gone })
-	w.healthy = slices.DeleteFunc(slices.Clone(endpoints), func(e *Endpoint) bool { return e.down.Load() })
+	w.healthy = slices.DeleteFunc(slices.Clone(endpoints), func(e *Endpoint) bool { return e.isDown() })
 }
 
 // checkCounts compares the pool's counters with what the clients hold.

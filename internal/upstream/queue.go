@@ -70,7 +70,23 @@ type waiter struct {
 }
 
 // deadline returns when the wait times out, on the clock of package runclock.
-func (w *waiter) deadline() time.Time { return w.lease.retry.deadline }
+func (w *waiter) deadline() time.Time {
+	if r := w.lease.retry; r.isOnHold || r.holdUntil.After(r.deadline) {
+		return r.holdUntil
+	}
+	return w.lease.retry.deadline
+}
+
+// timeoutError returns the error of a waiter whose deadline has passed.
+func (w *waiter) timeoutError() error {
+	switch l := &w.lease; {
+	case l.retry.isOnHold:
+		return l.Err()
+	case l.isPaced(), l.isHeldBack():
+		return outage.ErrBackedUp
+	}
+	return outage.ErrNoneFree
+}
 
 // timeFrom returns the time from t, which derives from [time.Now], until the deadline.
 func (w *waiter) timeFrom(t time.Time) time.Duration { return w.deadline().Sub(runclock.FromReal(t)) }
@@ -172,7 +188,7 @@ func (q *waitQueue) count(w *waiter, delta int64) {
 
 func (q *waitQueue) enqueue(w *waiter) {
 	q.mu.Lock()
-	if q.rejects(w) {
+	if q.rejects(w) || q.hasNoRoomOnHold(w) {
 		q.mu.Unlock()
 		w.notify()
 		return
@@ -298,10 +314,7 @@ func (q *waitQueue) serveAndUnlock(s serving) {
 			if q.extendWait(w) {
 				continue
 			}
-			w.err = outage.ErrNoneFree
-			if w.lease.isPaced() || w.lease.isHeldBack() {
-				w.err = outage.ErrBackedUp
-			}
+			w.err = w.timeoutError()
 			w.lease.retry.err = w.err
 			q.remove(w)
 			served = append(served, w)
@@ -360,6 +373,8 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	switch {
 	case !p.IsActive(), isRelaying && p.hasStickyClients(), isRelaying && p.hasView(): // the others may wait for other endpoints
 		return true
+	case blocked.lease.retry.isOnHold:
+		return false
 	}
 	if !p.hasStickyClients() && len(blocked.lease.retry.skipped.list) == 0 && blocked.lease.retry.bound == nil && blocked.lease.retry.awaits == nil {
 		return false
@@ -367,7 +382,7 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	lastResort := blocked.lease.waitsForLastResort() && !p.Healthy()
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
 		_, keepsSessions := e.KeepsSessions()
-		isUsable := lastResort || !e.down.Load()
+		isUsable := lastResort || !e.isDown()
 		takesClients := keepsSessions || !e.Drained()
 		return isUsable && takesClients && !e.isFull(&blocked.lease)
 	})

@@ -111,7 +111,7 @@ func TestRecoveredServerIsNotOverrun(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		r.off[0].Store(false)
-		time.Sleep(waitersBackoff)
+		time.Sleep(fastInterval)
 		synctest.Wait()
 		for _, want := range []int{initialWindow, 2 * initialWindow, 4 * initialWindow} {
 			lp.Settle()

@@ -65,7 +65,7 @@ func (t *ranking) updateBound(i int) (changed bool) {
 func (t *ranking) boundOf(e *Endpoint) (score, tieBreak uint64) {
 	b := e.Backend
 	isFull := b.pool.o.Maximum > 0 && e.Leases() >= b.pool.o.Maximum && !b.pool.view.SeparateLimits
-	if isFull || b.weight == 0 || e.down.Load() || e.untested.Load() || e.Drained() {
+	if isFull || b.weight == 0 || e.isDown() || e.untested.Load() || e.Drained() {
 		return unavailable, 0
 	}
 	x, y := e.scores(t.policy, b.weight)

@@ -56,7 +56,7 @@ func TestRecheckOvertakesAHangingProbe(t *testing.T) {
 		if err := b.Recheck(t.Context()); err != nil {
 			t.Errorf("restarted: %v", err)
 		}
-		time.Sleep(probeTimeout - time.Second)
+		time.Sleep(defaultProbeTimeout - time.Second)
 		synctest.Wait()
 		if !b.Up() || r.comes(0) != 0 {
 			t.Error("the earlier probe has marked the backend down")

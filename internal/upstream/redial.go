@@ -18,7 +18,7 @@ func (p *Pool) MayBeVirtualIP() bool { return p.o.Redials > 0 }
 // takeRedial reports whether l, whose dial has ended with err, should dial its endpoint again, and counts that.
 func (l *Lease) takeRedial(f Failure, err error) bool {
 	e := l.endpoint
-	if !l.pool.MayBeVirtualIP() || e.IsRelayed() || e.refusesAll.Load() {
+	if !l.pool.MayBeVirtualIP() || e.IsRelayed() || e.lastConnect.load() == refused { // then all redials have been refused before
 		return false
 	}
 	switch r := l.retryState(); {
@@ -28,7 +28,6 @@ func (l *Lease) takeRedial(f Failure, err error) bool {
 			return true
 		}
 		r.redials = 0
-		e.refusesAll.Store(true)
 	case isLost(err) && !r.wasLost && !r.hasAttempted() && len(l.pool.Endpoints()) == 1:
 		// The server may have received the handshake, so it is resent only once. With a single endpoint, it has to go to the same
 		// address.

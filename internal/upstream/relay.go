@@ -73,7 +73,10 @@ func (e *Endpoint) isSameServer(other *Endpoint) bool {
 
 // isUnreachable reports whether e is down because a connect or probe has failed, and not just because it has rejected a
 // client or announced its shutdown.
-func (e *Endpoint) isUnreachable() bool { return e.down.Load() && !e.responds.Load() }
+func (e *Endpoint) isUnreachable() bool {
+	state := e.state.load()
+	return state != stateUp && !state.isDeclining()
+}
 
 // isCutOff reports whether the pool can reach none of the endpoints in rotation. Its names may have no address.
 func (p *Pool) isCutOff() bool { return p.isCutOffWithout((*Endpoint).Drained) }
@@ -118,7 +121,7 @@ func (p *Pool) pickOrRelay(l *Lease, policy Policy) (best candidate, shouldWait 
 	best, shouldWait = p.pick(p.current(), l, policy)
 	switch {
 	case p.peers == nil:
-	case !p.relays.engaged.Load() && best.endpoint != nil && !best.endpoint.down.Load():
+	case !p.relays.engaged.Load() && best.endpoint != nil && !best.endpoint.isDown():
 	case !p.relays.engaged.Load() && !p.isCutOff():
 	case l.retry != nil && l.retry.relayFailures >= relayAttempts && !l.healthyOnly:
 	default:

@@ -180,11 +180,15 @@ func (t *relayTable) addRoutes(b *Backend, previous map[routeKey]*Endpoint, now 
 			e = &Endpoint{Backend: b, Addr: r.Addr, endpointState: e.endpointState}
 		}
 		t.endpoints[key] = e
-		e.down.Store(now.Before(e.relay.penaltyEnd))
+		if now.Before(e.relay.penaltyEnd) {
+			e.apply(connectionFailed)
+		} else {
+			e.apply(recovered)
+		}
 		switch last := len(best) - 1; {
 		case last < 0 || best[last].Addr != r.Addr:
 			best = append(best, e)
-		case best[last].down.Load() && e.relay.penaltyEnd.Before(best[last].relay.penaltyEnd):
+		case best[last].isDown() && e.relay.penaltyEnd.Before(best[last].relay.penaltyEnd):
 			best[last] = e
 		}
 	}

@@ -59,16 +59,30 @@ func (b *Backend) Replicas() []*Endpoint {
 	return replicas
 }
 
+// isInUnusedFamily reports whether the backend has worked, but at no address of the family of e. A server on localhost
+// often listens in only one.
+func (e *Endpoint) isInUnusedFamily() bool {
+	if e.hasWorked() {
+		return false
+	}
+	all := e.Backend.endpoints()
+	worksIn := func(is4 bool) bool {
+		return slices.ContainsFunc(all, func(other *Endpoint) bool { return other.Addr.Addr().Is4() == is4 && other.hasWorked() })
+	}
+	is4 := e.Addr.Addr().Is4()
+	return worksIn(!is4) && !worksIn(is4)
+}
+
 func (e *Endpoint) hasWorked() bool {
 	f := e.stats.Figures()
 	return f.Connections > 0 || f.Connects[outage.OK] > 0 || f.Probes[1] > 0
 }
 
 // Up reports whether the endpoint is not marked down, and has not failed since it last worked. A drained endpoint can be up.
-func (e *Endpoint) Up() bool { return !e.down.Load() && e.stats.Up() }
+func (e *Endpoint) Up() bool { return !e.isDown() && e.stats.Up() }
 
 // InRotation reports whether the endpoint is not marked down.
-func (e *Endpoint) InRotation() bool { return !e.down.Load() }
+func (e *Endpoint) InRotation() bool { return !e.isDown() }
 
 // Untested reports whether the endpoint is kept from clients until its first active check has passed.
 func (e *Endpoint) Untested() bool { return e.untested.Load() }

@@ -47,7 +47,7 @@ func (p *Pool) RelaysThrough(addr netip.AddrPort) bool {
 // ShouldFailOver reports whether e is down or has left the pool, and its clients can use another endpoint or a relay instead.
 func (p *Pool) ShouldFailOver(e *Endpoint) bool {
 	r := p.current()
-	inUse, isDown := r.endpoints, e.down.Load()
+	inUse, isDown := r.endpoints, e.isDown()
 	if p.hasStickyClients() {
 		// Going through another gateway leads to the same server, so sticky clients may do so before e's failure is confirmed.
 		canRelay := isDown && p.isCutOff() && p.HasRelay()
@@ -91,7 +91,10 @@ func (p *Pool) MarkDownIfSilent(ctx context.Context, e *Endpoint, silentFor func
 // connect counts: a server that is slow to respond is not silent.
 func (p *Pool) markIfUnreachable(ctx context.Context, e *Endpoint, silentFor func(netip.AddrPort) time.Duration) bool {
 	respondedWithin := func(d time.Duration) bool { return silentFor(e.Addr) < d || e.connectedWithin(d) }
-	if e.Backend.Probe == nil || e.down.Load() || respondedWithin(confirmTimeout) || e.unanswered.Swap(true) {
+	if e.Backend.Probe == nil || e.isDown() || respondedWithin(confirmTimeout) {
+		return false
+	}
+	if e.lastConnect.swap(unanswered) == unanswered { // another test is pending
 		return false
 	}
 	began := time.Now()
@@ -101,14 +104,14 @@ func (p *Pool) markIfUnreachable(ctx context.Context, e *Endpoint, silentFor fun
 	timedOut := isConnectTimeout(err)
 	isOnlyBusy := timedOut && respondedWithin(confirmTimeout+sampleDelay)
 	if !isDialError(err) || outage.Exhausted(err) || ctx.Err() != nil || isOnlyBusy {
-		e.unanswered.Store(false)
+		e.lastConnect.compareAndSwap(unanswered, accepted)
 		return false
 	}
-	e.unanswered.Store(timedOut)
+	e.lastConnect.store(connectResultOf(err))
 	if timedOut {
 		p.suspect(e, began)
 	}
 	e.Backend.recordProbe(e, err, checkHealth, 0)
-	p.health.markDown(e, 0)
+	p.health.markDown(e, connectionFailed, 0)
 	return true
 }

@@ -54,7 +54,7 @@ func (p *Pool) Snapshot() (s *Snapshot, unavailable bool) {
 		if learned, ok := e.pacer.Handshakes.Snapshot(); ok {
 			s.Handshakes = append(s.Handshakes, EndpointHandshakes{EndpointSnapshot{e.Backend.URI, e.Addr}, learned})
 		}
-		if e.down.Load() {
+		if e.isDown() {
 			s.Places = append(s.Places, EndpointSnapshot{e.Backend.URI, e.Addr})
 		}
 		if p.o.ActiveChecks && !e.untested.Load() {
@@ -84,12 +84,14 @@ func (p *Pool) Restore(s *Snapshot) {
 		outage.Restore([]*Stats{e.stats}, stats[name])
 		switch {
 		case down[name]:
-			e.down.Store(true)
+			e.apply(connectionFailed)
 			if p.o.ActiveChecks { // until the first probe gives the reason
 				e.failure.Store(&checkFailure{BadResponse("it failed its last health check"), time.Now()})
 			}
 		case p.o.ActiveChecks && len(s.Tested) > 0 && !tested[name]:
 			e.untested.Store(true)
+		case p.o.ActiveChecks:
+			p.health.notePassed(e)
 		}
 	}
 	p.restoreHandshakes(s.Handshakes)
@@ -119,8 +121,7 @@ func (p *Pool) RestoreAvailability(unavailable bool) {
 		return
 	}
 	for _, e := range endpoints {
-		e.probe.confirmed = true
-		e.setDown(true)
+		e.apply(probeFailed)
 	}
 }
 

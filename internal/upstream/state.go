@@ -16,12 +16,14 @@ import (
 type State struct {
 	active atomic.Pointer[Pool]
 
-	queue       waitQueue
-	health      healthChecker
-	relays      relayTable
-	round       atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
-	picks       atomic.Uint64 // leases that LeastConnections has given out
-	retestUntil atomic.Int64  // retestIfAllDown does nothing before this time, in monotonic nanoseconds
+	queue          waitQueue
+	health         healthChecker
+	relays         relayTable
+	round          atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
+	longLivedRound atomic.Uint64 // the same for longLivedRoundRobin
+	slowTurnsUntil atomic.Int64  // until when that policy is needed, in monotonic nanoseconds; 0 if it is not
+	picks          atomic.Uint64 // leases that LeastConnections has given out
+	retestUntil    atomic.Int64  // retestIfAllDown does nothing before this time, in monotonic nanoseconds
 
 	routingChanged atomic.Int64 // when the mapping from hash keys to endpoints may last have changed, in monotonic nanoseconds
 
@@ -58,10 +60,11 @@ func (p *Pool) Activate() {
 }
 
 func (p *Pool) activate() {
-	known, hasNewBackend := new(resolution), false
+	known, hasNewBackend, probesSooner := new(resolution), false, false
 	if previous := p.active.Load(); previous != nil {
 		known = previous.resolved.Load()
 		hasNewBackend = len(p.backendsNotIn(previous)) > 0
+		probesSooner = p.probeInterval() < previous.probeInterval()
 	}
 	if !p.IsActive() || !p.isUpToDate(known) { // New has activated the first pool already
 		p.renew(known)
@@ -76,6 +79,9 @@ func (p *Pool) activate() {
 	p.resolved.Load().rerankAll()
 	if hasNewBackend || p.o.OnAvailability == nil {
 		p.health.resetAvailability()
+	}
+	if probesSooner {
+		p.health.shortenIntervals()
 	}
 	p.health.retest(time.Now()) // the reload may have corrected the probe
 	p.queue.dispatch()

@@ -34,7 +34,7 @@ func (l *Lease) Responded(status int) {
 // Sticky clients are never moved.
 func (l *Lease) RetryElsewhere(status int) bool {
 	isAlternative := func(e *Endpoint) bool {
-		return !e.isSameServer(l.endpoint) && !e.down.Load() && !e.Drained() && !l.retry.hasSkipped(e)
+		return !e.isSameServer(l.endpoint) && !e.isDown() && !e.Drained() && !l.retry.hasSkipped(e)
 	}
 	if !slices.Contains(l.pool.o.RetryStatus, status) || l.IsSticky() || l.endpoint.IsRelayed() || !slices.ContainsFunc(l.pool.Endpoints(), isAlternative) {
 		return false

@@ -287,7 +287,7 @@ func (p *Pool) RebalanceTarget(client any) *Backend {
 	r := p.current()
 	r.searchByHash(l, &home, func(i int) {
 		e := r.candidates[i]
-		takesClients := !e.down.Load() && !e.untested.Load() && !e.Drained()
+		takesClients := !e.isDown() && !e.untested.Load() && !e.Drained()
 		if takesClients || e.isSameServer(l.endpoint) {
 			home.keepBetter(rank(e, false, l, Hash), i)
 		}

@@ -21,8 +21,7 @@ import (
 type reachability struct {
 	connectedAt    atomic.Int64 // when a new connection last succeeded
 	suspectedUntil atomic.Int64 // until when the endpoint keeps its sticky clients although it is down
-	unanswered     atomic.Bool  // the latest connect has timed out, or is a test that is still pending
-	refusesAll     atomic.Bool  // the endpoint has refused all redials of a client, and has not worked since
+	lastConnect    atomicEnum[connectResult]
 }
 
 // SetConnectTimeout tells the pool the connect timeout of its clients, which is how long a silent endpoint keeps its
@@ -31,8 +30,7 @@ func (p *Pool) SetConnectTimeout(d time.Duration) { p.connectTimeout = d }
 
 func (r *reachability) noteConnected() {
 	r.connectedAt.Store(monotonic.Now())
-	r.unanswered.Store(false)
-	r.refusesAll.Store(false)
+	r.lastConnect.store(accepted)
 }
 
 func (r *reachability) connectedWithin(d time.Duration) bool {
@@ -41,15 +39,15 @@ func (r *reachability) connectedWithin(d time.Duration) bool {
 
 // suspect lets e, which is about to be marked down, keep its sticky clients until one connect timeout after began.
 func (p *Pool) suspect(e *Endpoint, began time.Time) {
-	if !e.down.Load() {
+	if !e.isDown() {
 		e.suspectedUntil.Store(monotonic.Nanos(began.Add(p.connectTimeout)))
 	}
 }
 
-// hasFailed reports whether e is down, and the grace period in which it keeps its sticky clients is over. It reads down
-// twice, because markUp may clear the flag and then the grace period between two reads.
+// hasFailed reports whether e is down, and the grace period in which it keeps its sticky clients is over. It reads the
+// state twice, because markUp may change it and then clear the grace period between two reads.
 func (e *Endpoint) hasFailed() bool {
-	return e.down.Load() && monotonic.Now() >= e.suspectedUntil.Load() && e.down.Load()
+	return e.isDown() && monotonic.Now() >= e.suspectedUntil.Load() && e.isDown()
 }
 
 // isOverloaded reports whether err is a timeout at an endpoint to which other clients still connect. Only the second half
@@ -76,12 +74,12 @@ func (l *Lease) avoidsSilent(e *Endpoint) bool {
 	if l.retry == nil || !l.IsSticky() {
 		return false
 	}
-	return e.unanswered.Load() && isConnectTimeout(l.retry.err) && !e.isSuspected()
+	return e.lastConnect.load() == unanswered && isConnectTimeout(l.retry.err) && !e.isSuspected()
 }
 
 // isSuspected reports whether e is down, but still keeps its sticky clients.
 func (e *Endpoint) isSuspected() bool {
-	return !e.hasFailed() && e.down.Load()
+	return !e.hasFailed() && e.isDown()
 }
 
 // isDialError reports whether a probe has failed in its TCP connect.

@@ -189,11 +189,11 @@ func TestProbeThatLosesToClientsIsInconclusive(t *testing.T) {
 			go r.MarkDownIfSilent(t.Context(), e, neverHeard)
 			go e.Recheck(t.Context())
 			go func() {
-				if failures, err := e.Backend.Check(t.Context(), probeTimeout); err != nil || len(failures) > 0 {
+				if failures, err := e.Backend.Check(t.Context(), defaultProbeTimeout); err != nil || len(failures) > 0 {
 					t.Errorf("doctor: %v, %v", failures, err)
 				}
 			}()
-			r.connectEachSecond(e, 3*probeTimeout)
+			r.connectEachSecond(e, 3*defaultProbeTimeout)
 			if failed := e.Figures().Probes[0]; failed > 0 || !e.Up() {
 				t.Errorf("active checks %v: %d probes count as failed; up: %v", active, failed, e.Up())
 			}

@@ -131,7 +131,7 @@ func (q *waitQueue) mayServeOtherKind(blocked *waiter) bool {
 	other, takesDown := Lease{pool: p, framed: !blocked.lease.framed}, blocked.lease.healthyOnly && !p.Healthy()
 	other.retry = blocked.lease.retry // pacing applies to both kinds alike
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
-		isUsable := takesDown || !e.down.Load()
+		isUsable := takesDown || !e.isDown()
 		return isUsable && !e.Drained() && !e.isFull(&other)
 	})
 }

@@ -32,12 +32,13 @@ const dropTime = 300 * time.Millisecond
 // Probe returns the health check for a backend of c. It connects as for a client, and then expects
 //
 //   - of a gRPC backend, a response to grpc.health.v1; see checkGRPC;
-//   - with kz:connect.probe, a 2xx response for that path;
+//   - with kz:connect.probe, a response for that path with an accepted status;
+//   - with only kz:connect.probe.interval, the same as of a TCP backend, since no path is known to respond in time;
 //   - of another backend that speaks HTTP, any response for its own path, since the kernel accepts connections for a
 //     process that hangs;
 //   - of a TCP backend, that the connection stays open for a moment.
 func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.ProbeFunc {
-	healthPath := c.Upstream().Probe
+	o := c.Upstream()
 	hasHandover := c.HTTPProxy != nil && c.HTTPProxy.Handover != mode.NoHandover
 	var preamble []byte
 	if c.ConnectOptions.ProxyProtocol {
@@ -63,10 +64,15 @@ func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.
 		switch {
 		case u.IsGRPC():
 			return run(ctx, addr, func(conn net.Conn) error { return checkGRPC(ctx, conn, c, u) })
-		case healthPath != "":
-			return run(ctx, addr, func(conn net.Conn) error { return expectSuccess(conn, probeRequest(c, u, healthPath), healthPath) })
+		case o.Probe != "":
+			return run(ctx, addr, func(conn net.Conn) error { return expectSuccess(conn, probeRequest(c, u, o.Probe), o) })
 		case c.Carrier(u).URI.Scheme == "udp":
 			return run(ctx, addr, func(net.Conn) error { return nil })
+		case o.HasActiveCheck():
+			if err := run(ctx, addr, expectOpen); !errors.Is(err, upstream.ErrNoResponse) {
+				return err
+			}
+			return nil // the connection has stayed open for a timeout that is shorter than dropTime
 		case u.Raw():
 			return run(ctx, addr, expectOpen)
 		}
@@ -168,11 +174,11 @@ func expectResponse(conn net.Conn, request string) error {
 	return err
 }
 
-// expectSuccess sends a request for path and fails unless the final response has a 2xx status.
-func expectSuccess(conn net.Conn, request, path string) error {
+// expectSuccess sends a request for the health check of o, and fails unless that accepts the final response.
+func expectSuccess(conn net.Conn, request string, o *conf.Upstream) error {
 	status, err := fetchStatus(conn, request)
-	if err == nil && status/100 != 2 {
-		return upstream.BadResponse(fmt.Sprintf("it responded to %s with %d %s", path, status, http.StatusText(status)))
+	if err == nil && !o.Check.Accepts(status) {
+		return upstream.BadResponse(fmt.Sprintf("it responded to %s with %d %s", o.Probe, status, http.StatusText(status)))
 	}
 	return err
 }

@@ -1,0 +1,121 @@
+package upstream
+
+import (
+	"cmp"
+	"errors"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/runclock"
+)
+
+// A probeRequest is the reason for a probe outside the regular schedule; see [Backend.Evaluate].
+type probeRequest uint8
+
+const (
+	noRequest    probeRequest = iota
+	checkLatency              // measure how long the probe takes, and ignore its result
+	checkHealth
+)
+
+// A probeResult is one finished probe.
+type probeResult struct {
+	why        probeRequest
+	generation int // the endpoint's at the start; if it has failed again meanwhile, a success does not mark it up
+	began      time.Time
+	err        error
+}
+
+// probe runs one health check of e, and records and returns the result. generation is e.probe.generation at its start.
+func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) error {
+	r := probeResult{why: why, generation: generation, began: time.Now()}
+	r.err = h.callProbe(e, cmp.Or(h.pool().o.ProbeTimeout, defaultProbeTimeout))
+	if h.ctx.Err() != nil {
+		return r.err
+	}
+	return h.record(e, r)
+}
+
+// probeBeside runs a short probe of e beside one whose connect seems to hang. The kernel repeats a SYN ever more rarely,
+// so that one may miss a host's return by seconds. A failure does not count, since the backend may only be slow.
+func (h *healthChecker) probeBeside(e *Endpoint, generation int) {
+	r := probeResult{generation: generation, began: time.Now()}
+	switch err := h.callProbe(e, min(cmp.Or(h.pool().o.ProbeTimeout, minBackoff), minBackoff)); {
+	case h.ctx.Err() != nil:
+	case err == nil:
+		_ = h.record(e, r)
+	case errors.Is(err, ErrNoResponse): // the server listens, and further probes would only add to its work
+		e.lastConnect.store(accepted)
+	}
+}
+
+func (h *healthChecker) callProbe(e *Endpoint, timeout time.Duration) error {
+	ctx, cancel := runclock.WithTimeout(h.ctx, timeout)
+	defer cancel()
+	return e.Backend.Probe(ctx, e.Addr)
+}
+
+// record applies the result of a probe to the state, the statistics and the schedule of e. It returns why e has not passed.
+func (h *healthChecker) record(e *Endpoint, r probeResult) error {
+	defer h.changed()
+	p, s, err := h.pool(), &e.probe, r.err
+	h.mu.Lock()
+	overtaken := err != nil && r.began.Before(s.passed) // a later probe has succeeded; see Backend.Recheck
+	if err == nil {
+		s.passed = time.Now()
+	}
+	h.mu.Unlock()
+	inconclusive := overtaken || outage.Exhausted(err) || e.isCrowdedOut(err, r.began)
+	if !inconclusive {
+		if streak := h.countStreak(e, err); streak > 0 {
+			return h.recordBelowThreshold(e, r, streak)
+		}
+		e.Backend.recordProbe(e, err, r.why, time.Since(r.began))
+	}
+	if err != nil && !inconclusive && p.o.ActiveChecks && p.o.Resolver != nil {
+		p.o.Resolver.Unreachable(e.Addr.Addr()) // another server may have got the address
+	}
+	// Only the URL of an active check has to respond in time. Any other URL may be a long poll.
+	mayBeLongPoll := errors.Is(err, ErrNoResponse) && !p.o.ActiveChecks
+	reachable := err == nil || mayBeLongPoll || p.toleratesProbe(e, err)
+	// Latency probes do not back off, or the alarm for a slow backend would expire between them.
+	isLatencyProbe := reachable && r.why == checkLatency
+	isUnused := !reachable && e.isInUnusedFamily()
+
+	h.mu.Lock()
+	isCurrent := s.finish(r)
+	switch {
+	case err != nil && !isLatencyProbe:
+		s.next = s.last.Add(p.backoffAfter(s.failures))
+		s.failures++
+	case isCurrent && p.isRelayEngaged(): // probe often, to learn whether the direct path is stable again
+		s.failures, s.next = 0, s.last.Add(min(minBackoff, p.probeInterval()))
+	case isCurrent:
+		s.failures, s.next = 0, s.last.Add(p.probeInterval())
+	}
+	s.isUnused = isUnused
+	if !reachable && !inconclusive {
+		result := connectResultOf(err)
+		e.lastConnect.store(result)
+		if result == unanswered && !p.o.ActiveChecks {
+			p.suspect(e, r.began)
+		}
+		e.apply(probeFailed)
+	}
+	h.mu.Unlock()
+
+	if p := h.pool(); p.o.ActiveChecks && !inconclusive { // a reload may have switched them off meanwhile
+		p.recordCheck(e, err)
+	}
+	if reachable && isCurrent {
+		h.markUp(e)
+	}
+	return err
+}
+
+// finish notes the end of a probe. It reports false if a client has failed meanwhile, so that markDown has scheduled the
+// next one. Held lock: healthChecker.mu.
+func (s *probeState) finish(r probeResult) (isCurrent bool) {
+	s.inFlight, s.requested, s.last = false, noRequest, time.Now()
+	return s.generation == r.generation
+}

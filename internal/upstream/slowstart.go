@@ -1,0 +1,64 @@
+package upstream
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/util/monotonic"
+)
+
+// An endpoint that returns gets its share of the HTTP requests gradually. Long-lived connections go by the policy alone,
+// because the share that an endpoint misses is never made up for. Pacing protects it from them instead.
+
+const (
+	// slowStartTime is how long the weight of an endpoint that has returned takes to grow from minSlowStart to its
+	// full value. The server may have to fill its caches.
+	slowStartTime = 10 * time.Second
+	// minSlowStart is above 0 so that the endpoint warms up, and one pick sets it back by 20 turns at most.
+	minSlowStart = 0.05
+)
+
+// isLongLived reports whether l is for a WebSocket or another connection that lasts, rather than for an HTTP request.
+func (l *Lease) isLongLived() bool {
+	if l.retry == nil {
+		return l.framed
+	}
+	return !l.retry.isRequest && !l.retry.isSubrequest && (l.framed || l.retry.isHandshake)
+}
+
+func (l *Lease) skipsSlowStart() bool { return l.isLongLived() && !l.pool.o.Unpaced }
+
+func (e *Endpoint) beginSlowStart() { e.slowStart.Store(monotonic.Now()) }
+
+// slowStartFactor returns the multiplier of the endpoint's weight for l, which ramps up to 1 after a recovery.
+func (e *Endpoint) slowStartFactor(l *Lease) float64 {
+	began := e.slowStart.Load()
+	if began == 0 {
+		return 1
+	}
+	part := float64(monotonic.Now()-began) / float64(slowStartTime)
+	switch {
+	case part >= 1:
+		e.slowStart.CompareAndSwap(began, 0)
+		return 1
+	case l.skipsSlowStart():
+		return 1
+	}
+	return max(part, minSlowStart)
+}
+
+// noteSlowTurn is called when a slow start has set an endpoint back in the round robin. That would keep long-lived
+// connections from it too, so they get a round robin of their own for a while.
+func (s *State) noteSlowTurn() { s.slowTurnsUntil.Store(monotonic.Now() + int64(slowStartTime)) }
+
+// needsOwnRound reports whether l must use [longLivedRoundRobin] in place of [RoundRobin].
+func (l *Lease) needsOwnRound() bool {
+	until := l.pool.slowTurnsUntil.Load()
+	if until == 0 || !l.skipsSlowStart() {
+		return false
+	}
+	if monotonic.Now() < until {
+		return true
+	}
+	l.pool.slowTurnsUntil.CompareAndSwap(until, 0)
+	return false
+}
