@@ -116,8 +116,9 @@ func (s *service) waiting(pool *upstream.Pool) int {
 
 // measureQueue has series only for a service whose clients have a reason to wait, since there may be thousands of services.
 func (s *service) measureQueue(e metrics.Emitter) {
-	pool, site := s.pool(), s.conf.HTTPProxy
-	if pool == nil || s.handovers() == nil && (site == nil || site.Upstream.Maximum == 0 && site.Upstream.Rate == 0) && !pool.HasPaced() {
+	pool, u := s.pool(), s.conf.Upstream()
+	mayWait := u.Maximum > 0 || u.Rate > 0 || u.RetryDuration > 0
+	if pool == nil || s.handovers() == nil && !mayWait && !pool.HasPaced() {
 		return
 	}
 	e.Value(metrics.UpstreamWaiting, float64(s.waiting(pool)), s.conf.Name)
