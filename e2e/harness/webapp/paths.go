@@ -87,17 +87,4 @@ func (s *Server) Run(ctx context.Context, runtime Runtime, w Workload, rate Rate
 const minStall = 500 * time.Millisecond
 
 // stallCounter counts the stalls of this process, from its first call to the end of the process.
-var stallCounter = sync.OnceValue(func() *atomic.Int64 {
-	stalls := new(atomic.Int64)
-	go countStalls(stalls)
-	return stalls
-})
-
-func countStalls(stalls *atomic.Int64) {
-	for {
-		start := time.Now()
-		if time.Sleep(minStall / 5); time.Since(start) > minStall {
-			stalls.Add(1)
-		}
-	}
-}
+var stallCounter = sync.OnceValue(func() *atomic.Int64 { return harness.CountStalls(context.Background(), minStall) })
