@@ -57,9 +57,6 @@ func (r *run) startBackends() {
 	if u.isTLS {
 		r.keystore, r.authority = harness.MakeCertificate(r.t, ips...)
 	}
-	if u.isNamed {
-		r.zone = r.rig.UseDNS("timeout:1")
-	}
 	for _, b := range r.backends {
 		r.t.Cleanup(b.stop)
 		if !u.startsLate {
@@ -83,7 +80,7 @@ func (b *backend) start() {
 	b.startedAt = time.Now()
 	go server.Serve(pages)
 	go b.serveTCP(tcp)
-	if b.r.zone != nil {
+	if b.r.deployment.upstream.isNamed {
 		b.r.publishBackends()
 	}
 }

@@ -41,13 +41,27 @@ func (r *run) openEntrance() {
 	case tcpChecks, readyChecks:
 		r.addresses.set(r.startLoadBalancer(e == readyChecks))
 	case roundRobinDNS:
-		var ips []string
-		for _, m := range r.rig.Members {
-			ips = append(ips, m.IP)
-		}
-		r.addresses.set(ips...)
+		r.addresses.set(r.gatewayIPs()...)
 	case floatingAddress:
 		r.floatAddress()
+	}
+}
+
+func (r *run) gatewayIPs() (ips []string) {
+	for _, m := range r.rig.Members {
+		ips = append(ips, m.IP)
+	}
+	return ips
+}
+
+// startNameServer lets the gateways look up their backends, and see that their public host has several addresses.
+func (r *run) startNameServer() {
+	isRoundRobin := r.deployment.entrance == roundRobinDNS
+	if isRoundRobin || r.deployment.upstream.isNamed {
+		r.zone = r.rig.UseDNS("timeout:1")
+	}
+	if isRoundRobin {
+		r.zone.Set(publicHost, r.gatewayIPs()...)
 	}
 }
 

@@ -84,10 +84,25 @@ func gatewayStory(d deployment, o gatewayOperation, s stream) story {
 		story.goals = append(story.goals, atMost(droppedClients, 0))
 	}
 	if o.isStop && (s == bulkStream || s == databaseStream) {
-		story.faultsOf180 = []measure{droppedClients}
+		story.prices = pricesOfAnEndlessFeed(d)
+		if d.entrance == tcpChecks && d.socketsVia == ownPort {
+			story.faultsOf180 = []measure{failedClients, droppedClients}
+		}
 	}
 	story.inGate = slices.Contains(gatewaySample, story.name)
 	return story
+}
+
+// pricesOfAnEndlessFeed returns the limits of a shutdown that the manual names. 1.7.0 did not have them, since it cut
+// transfers.
+func pricesOfAnEndlessFeed(d deployment) []price {
+	switch {
+	case d.entrance == firstGateway, d.entrance == floatingAddress:
+		return []price{{failedClients, release170, "the only gateway at the public address is down while a transfer holds its stop"}}
+	case d.socketsVia == pagesPort && !d.isCluster:
+		return []price{{failedClients, release170, "a port that also serves pages stays open, and answers WebSockets with 503"}}
+	}
+	return nil
 }
 
 var gatewaySample = []string{

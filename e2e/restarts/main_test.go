@@ -9,6 +9,7 @@ import (
 	"flag"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 )
@@ -17,6 +18,7 @@ var (
 	sample  = flag.Bool("sample", false, "run only the stories of the gate")
 	width   = flag.Int("width", 24, "the `number` of runs at a time")
 	minRuns = flag.Int("runs", 1, "judge the medians of at least this `number` of runs")
+	maxRuns = flag.Int("max-runs", 5, "the `number` of runs whose medians have to confirm a finding")
 )
 
 func TestMain(m *testing.M) { harness.Main(m.Run) }
@@ -25,7 +27,8 @@ func TestMain(m *testing.M) { harness.Main(m.Run) }
 type suite struct {
 	ports   ports
 	brokers *brokers
-	slots   chan struct{} // has an element for each run in progress
+	slots   chan struct{}    // has an element for each run in progress
+	turns   <-chan time.Time // spaces the starts of the runs, which would otherwise stall each other
 	stalls  *atomic.Int64
 }
 
@@ -45,6 +48,7 @@ func newSuite(t *testing.T) *suite {
 		ports:   ports{harness.FreePort(), harness.FreePort(), harness.FreePort(), harness.FreePort(), harness.FreePort()},
 		brokers: startBrokers(t),
 		slots:   make(chan struct{}, *width),
+		turns:   time.Tick(250 * time.Millisecond),
 		stalls:  harness.CountStalls(t.Context(), thinkTime),
 	}
 }

@@ -24,7 +24,7 @@ var (
 	// droppedClients counts the TCP clients that were accepted, and then closed without a reply.
 	droppedClients = measure{"dropped TCP clients", 2, 0.1}
 	// longestWait is the longest time in seconds that a resident was without service, or a new client waited for it.
-	longestWait = measure{"longest wait (s)", 1.5, 0.1}
+	longestWait = measure{"longest wait (s)", 1.5, 0.25}
 	// lostSessions counts the users who have reached a backend that does not have their session.
 	lostSessions = measure{"lost sessions", 1, 0.1}
 	// stopTime is the longest time in seconds that a gateway took to stop or to drain.

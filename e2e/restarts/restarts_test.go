@@ -31,9 +31,6 @@ func TestRestarts(t *testing.T) {
 	}
 }
 
-// maxRuns is the number of runs whose medians have to confirm a finding.
-const maxRuns = 5
-
 // compare runs a story through all its contenders. While there is a finding, it adds two runs of each, and judges again.
 func (s *suite) compare(t *testing.T, story story) {
 	r := make(results)
@@ -42,10 +39,10 @@ func (s *suite) compare(t *testing.T, story story) {
 		if s.playAll(t, story, r, runs); !r.isComplete() {
 			t.Skip("a run has no outcome") // If that run has failed, so has the story.
 		}
-		if findings = story.judge(r); len(findings) == 0 || runs >= maxRuns {
+		if findings = story.judge(r); len(findings) == 0 || runs >= *maxRuns {
 			break
 		}
-		t.Logf("unconfirmed after %d of %d runs: %q", runs, maxRuns, findings)
+		t.Logf("unconfirmed after %d of %d runs: %q", runs, *maxRuns, findings)
 	}
 	t.Logf("%s\n%s", story.name, r.table(story.contenders()))
 	for _, p := range story.prices {
@@ -80,10 +77,13 @@ func (s *suite) play(t *testing.T, story story, c contender, n int) (got outcome
 	defer func() { <-s.slots }()
 
 	for range 3 {
-		stalls := s.stalls.Load()
-		got = nil
-		t.Run(fmt.Sprintf("%s.%d", c.name, n), func(t *testing.T) { got = newRun(t, s, story, c).play() })
-		if got == nil || s.stalls.Load() == stalls {
+		<-s.turns
+		var hasStalled bool
+		t.Run(fmt.Sprintf("%s.%d", c.name, n), func(t *testing.T) {
+			got = nil
+			got, hasStalled = newRun(t, s, story, c).play()
+		})
+		if !hasStalled {
 			break
 		}
 		t.Logf("%s, %s: the machine has stalled", story.name, c.name)

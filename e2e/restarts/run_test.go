@@ -31,7 +31,7 @@ type run struct {
 	rig       *harness.Rig
 
 	backends  []*backend
-	zone      *harness.Zone // if the backends have a name
+	zone      *harness.Zone // if the gateways look up a name
 	keystore  string        // of the backends, if they have TLS
 	authority string        // the CA of that keystore
 	gateways  []gateway
@@ -51,18 +51,21 @@ func newRun(t *testing.T, suite *suite, s story, c contender) *run {
 }
 
 // play starts the deployment and the crowd, performs the operation, and returns the figures.
-func (r *run) play() outcome {
+// They mean little if the machine has stalled during the operation.
+func (r *run) play() (figures outcome, hasStalled bool) {
 	ctx, endClients := context.WithCancel(r.rig.Ctx)
 	r.ctx = ctx
 	defer r.clients.Wait()
 	defer endClients()
 
+	r.startNameServer()
 	r.startBackends()
 	r.startGateways()
 	r.openEntrance()
 	r.startStreams()
 	r.startCrowd()
 
+	stalls := r.suite.stalls.Load()
 	r.ledger.begin()
 	r.operate(r)
 	r.awaitReturns()
@@ -75,7 +78,7 @@ func (r *run) play() outcome {
 	if notes := slices.Concat(slices.Sorted(maps.Keys(r.alarms)), r.ledger.causes()); len(notes) > 0 {
 		r.t.Logf("%s, %s: %s", r.name, r.contender.name, strings.Join(notes, "; "))
 	}
-	return r.outcome
+	return r.outcome, r.suite.stalls.Load() > stalls
 }
 
 // record sets a figure of the run, unless it is higher already.
