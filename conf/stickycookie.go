@@ -145,7 +145,7 @@ func (l *loader) checkCookieScope(n *node, s *Service, p settings, c *StickyCook
 	for _, a := range s.Accepts {
 		if !a.URI.Raw() && !pathsOverlap(c.Path, a.URI.Path) {
 			l.warnf(p.pos("kz:connect.cookie.path"), "KZ-16", "%s: browsers do not send a cookie for the path %s to %s; "+
-				"write a prefix of the accept's path, unless a proxy in front changes paths", l.service(n), c.Path, a.URI)
+				"write a prefix of the accept's path", l.service(n), c.Path, a.URI)
 			return
 		}
 	}

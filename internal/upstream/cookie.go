@@ -159,8 +159,15 @@ func (c *Cookie) values(fields []http1.Field) iter.Seq[cookieValue] {
 	}
 }
 
+// coversPath reports whether browsers send the cookie with a request for path (RFC 6265 §5.1.4).
+func (c *Cookie) coversPath(path []byte) bool {
+	own := c.o.Path
+	rest, hasPrefix := bytes.CutPrefix(path, []byte(own))
+	return own == "" || hasPrefix && (len(rest) == 0 || rest[0] == '/' || own[len(own)-1] == '/')
+}
+
 // canAge reports whether a valid cookie may have to be set again although its backend is the same.
-func (c *Cookie) canAge() bool { return c != nil && (c.o.TTL > 0 || len(c.ciphers) > 1) }
+func (c *Cookie) canAge() bool { return c.o.TTL > 0 || len(c.ciphers) > 1 }
 
 // isDue reports whether v has to be set again, because its key is being retired or half its lifetime has passed.
 func (c *Cookie) isDue(v cookieValue) bool {

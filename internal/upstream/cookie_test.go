@@ -238,6 +238,22 @@ func TestCookieAttributes(t *testing.T) {
 	}
 }
 
+func TestCookieIsSetOnlyWithinItsPath(t *testing.T) {
+	for own, paths := range map[string]map[string]bool{
+		"":     {"/": true, "/a": true},
+		"/ws":  {"/ws": true, "/ws/a": true, "/wsx": false, "/": false},
+		"/ws/": {"/ws/": true, "/ws/a": true, "/ws": false},
+	} {
+		r := newRig(t, 1, Options{Cookie: NewCookie(CookieOptions{Name: "route", Path: own})})
+		for path, want := range paths {
+			request := r.CookieRequestOf(&session.Request{Path: []byte(path)})
+			if got := r.connect(Request{}).IssueCookie(request) != nil; got != want {
+				t.Errorf("Path=%s, request for %s: set %v, want %v", own, path, got, want)
+			}
+		}
+	}
+}
+
 func FuzzCookie(f *testing.F) {
 	f.Add("a=b; route=kz1.00; route", uint64(1), uint32(2))
 	f.Add("route="+routeCookie.seal(cookieValue{endpoint: 7}), uint64(0), uint32(0))
@@ -253,4 +269,21 @@ func FuzzCookie(f *testing.F) {
 			t.Errorf("read %+v, want %+v first", got, want)
 		}
 	})
+}
+
+type holderOf struct{ lease *Lease }
+
+func (h holderOf) Lease() *Lease { return h.lease }
+
+// A WebSocket that gets its cookie in the 101 is as pinned as one that has brought it along.
+func TestDrainKeepsAClientFromItsFirstCookieOn(t *testing.T) {
+	r := newRig(t, 2, Options{Cookie: routeCookie, DrainKeepsSessions: true})
+	new(cookieUser).visit(r)
+	r.connect(Request{})
+	r.backends[0].SetDrained(true)
+	for i, want := range []bool{false, true} {
+		if got := r.backends[0].MustLeave(holderOf{r.held[i]}, netip.AddrPort{}); got != want {
+			t.Errorf("client %d must leave: %v, want %v", i, got, want)
+		}
+	}
 }

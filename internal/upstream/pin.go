@@ -41,18 +41,25 @@ func (p *Pool) hasEndpoint(id uint64) bool {
 type CookieRequest struct {
 	OverTLS bool
 	IsDue   bool // the client's cookie is set again even if its backend stays the same
+	// IsOutsidePath says that a browser has withheld the cookie if it has one, so a new one could move its session.
+	IsOutsidePath bool
 }
 
-// CookieRequestOf returns what to remember of c until its response.
+// CookieRequestOf returns what to remember of c until its response. The pool must have a cookie.
 func (p *Pool) CookieRequestOf(c *session.Request) CookieRequest {
-	return CookieRequest{OverTLS: c.Secure, IsDue: p.o.Cookie.canAge() && p.o.Cookie.isDue(p.cookieOf(c))}
+	cookie := p.o.Cookie
+	return CookieRequest{
+		OverTLS:       c.Secure,
+		IsDue:         cookie.canAge() && cookie.isDue(p.cookieOf(c)),
+		IsOutsidePath: !cookie.coversPath(c.Path),
+	}
 }
 
 // IssueCookie pins the client to the leased endpoint, and returns the value of the Set-Cookie header that says so. It
-// returns nil if the pool has no cookie, or if the client has the right one already.
+// returns nil if the pool has no cookie, or if the request needs none.
 func (l *Lease) IssueCookie(r CookieRequest) []byte {
 	c := l.pool.o.Cookie
-	if c == nil || l.pin == l.endpoint.id && !r.IsDue {
+	if c == nil || r.IsOutsidePath || l.pin == l.endpoint.id && !r.IsDue {
 		return nil
 	}
 	l.pin = l.endpoint.id

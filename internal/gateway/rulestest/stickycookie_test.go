@@ -197,6 +197,7 @@ func TestOwnCookieOnEveryPath(t *testing.T) {
 	for name, check := range map[string]func(*cookieCell){
 		"spread": spreadsAndPins, "members": honorsCookieAtEveryMember, "failover": repinsAfterFailure,
 		"removal": repinsAfterRemoval, "drain": followsDrainRules, "hidden": keepsCookieFromBackend,
+		"path": setsCookieWithinItsPath,
 	} {
 		for _, path := range cookiePaths {
 			t.Run(name+"/"+path.name, func(t *testing.T) {
@@ -258,6 +259,15 @@ func followsDrainRules(c *cookieCell) {
 	}
 	c.reload(c.service(ownCookie + element("kz:connect.drain.sessions", "move")))
 	c.wantPinned(c.pin(header))
+}
+
+func setsCookieWithinItsPath(c *cookieCell) {
+	c.start(ownCookie + element("kz:connect.cookie.path", "/app"))
+	c.pin()
+	c.reload(c.service(ownCookie + element("kz:connect.cookie.path", "/app/below")))
+	if got := c.visit().cookies; got != nil {
+		c.t.Errorf("a request outside the cookie's path got %q", got)
+	}
 }
 
 func keepsCookieFromBackend(c *cookieCell) {

@@ -74,8 +74,8 @@ func (s *Service) setCookie(w http.ResponseWriter, r *http.Request, lease *upstr
 		return
 	}
 	client, _ := httpadapter.ClientOf(r.Context())
-	request := s.upstreams.CookieRequestOf(&session.Request{Fields: fieldsOf(r.Header), Secure: client.Secure})
-	if cookie := lease.IssueCookie(request); cookie != nil {
+	request := &session.Request{Path: []byte(r.URL.EscapedPath()), Fields: fieldsOf(r.Header), Secure: client.Secure}
+	if cookie := lease.IssueCookie(s.upstreams.CookieRequestOf(request)); cookie != nil {
 		w.Header().Add("Set-Cookie", string(cookie))
 		w.Header().Set("Cache-Control", "private")
 	}
