@@ -105,6 +105,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 	asked := !f.firewall && !f.floating && !slices.ContainsFunc(planFlags, func(name string) bool { return name != "firewall" && cmd.Flags().Changed(name) })
 	asRun := file == "-" // which shows what 'kzfast run' uses
 	plan := &draft.Plan{Firewall: f.firewall, Floating: f.floating, Defaults: defaults, Portable: true, KeepForwarded: asRun, Reachable: !asRun}
+	plan.IsForFile = !asRun
 	var err error
 	if asked {
 		d := newDialog(cmd.InOrStdin(), cmd.ErrOrStderr())

@@ -17,7 +17,7 @@ type newFlags struct {
 	handover, grace                                            string
 	probeListen, accessLog, accessLogFormat, healthCheck       string
 	credentials, pageMethods                                   []string
-	locationPaths, dnsRetention, conventions                   string
+	locationPaths, dnsRetention, conventions, stickyCookie     string
 	forwardAuth, forwardAuthPath                               string
 	forwardAuthHeaders                                         []string
 	acme                                                       draft.ACME
@@ -32,7 +32,7 @@ var (
 	extraFlags = []string{
 		"probe-listen", "access-log", "access-log-format", "health-check", "compression", "acme-directory", "acme-email", "acme-ca-file",
 		"grace-credentials", "pages-methods", "location-paths", "dns-retention", "forward-auth", "forward-auth-path", "forward-auth-headers",
-		"kaazing-conventions",
+		"kaazing-conventions", "sticky-cookie",
 	}
 	// planFlags are the names of all flags that describe a gateway.
 	planFlags = slices.Concat(basicFlags, extraFlags)
@@ -51,6 +51,7 @@ func (f *newFlags) add(cmd *cobra.Command) {
 	p.StringVar(&f.handover, "handover", "", "keep WebSocket clients connected while a backend restarts; `mode` is resume, restart or any-end")
 	p.StringVar(&f.grace, "grace", "", "let a client that loses its connection resume its event stream or WebSocket within this `duration`, such as 30s")
 	p.BoolVar(&f.sticky, "sticky", false, "keep each client IP address on one backend, as Socket.IO needs")
+	p.StringVar(&f.stickyCookie, "sticky-cookie", "", "keep each client on one backend by a cookie with this `name`, which the gateway sets")
 	p.StringArrayVar(&f.proxies, "trusted-proxies", nil, "`networks` of the proxies in front that may name the client's IP address, such as 10.0.0.0/8")
 	p.BoolVar(&f.noRedirect, "no-redirect", false, "do not redirect port 80 to a front with TLS on port 443")
 	p.StringVar(&f.probeListen, "probe-listen", "", "serve /health, /ready and /metrics without authentication at this `address`, such as :9001")
@@ -61,7 +62,7 @@ func (f *newFlags) add(cmd *cobra.Command) {
 	p.StringArrayVar(&f.credentials, "grace-credentials", nil, "`credentials` that a client must repeat to resume: any, auto, none, or a list such as cookie:sid,header:Authorization (default auto)")
 	p.StringArrayVar(&f.pageMethods, "pages-methods", nil, "`methods` that the origins of --pages may use, such as GET,POST (default: all)")
 	p.StringVar(&f.locationPaths, "location-paths", "", "`mode` for an ambiguous redirect of an HTTP backend: back-end adds the stripped prefix, public does not, auto decides by the request")
-	p.StringVar(&f.dnsRetention, "dns-retention", "", "keep --sticky clients on an address that partial DNS answers omit for this `duration`, from 0 to 10m (default 10m)")
+	p.StringVar(&f.dnsRetention, "dns-retention", "", "keep sticky clients on an address that partial DNS answers omit for this `duration`, from 0 to 10m (default 10m)")
 	p.StringVar(&f.conventions, "kaazing-conventions", "", "`mode` for the paths, query parameters and headers of KAAZING Gateway's clients: on interprets them, off forwards them untouched (default on)")
 	p.StringVar(&f.forwardAuth, "forward-auth", "", "single sign-on: admit only the requests for which the server at this `URL` responds with 2xx, such as http://127.0.0.1:4180/")
 	p.StringVar(&f.forwardAuthPath, "forward-auth-path", "", "`path` that goes to that server unchecked, for its login pages, such as /oauth2/")
@@ -125,6 +126,7 @@ func (f *newFlags) complete(p *draft.Plan) error {
 		{"grace", f.grace, p.Grace},
 		{"grace-credentials", strings.Join(f.credentials, ","), p.SetCredentials},
 		{"location-paths", f.locationPaths, p.SetLocationPaths},
+		{"sticky-cookie", f.stickyCookie, p.SetStickyCookie},
 		{"dns-retention", f.dnsRetention, p.SetDNSRetention},
 		{"kaazing-conventions", f.conventions, p.SetConventions},
 		{"trusted-proxies", strings.Join(f.proxies, ","), p.TrustProxies},

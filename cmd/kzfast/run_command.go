@@ -24,9 +24,9 @@ const aboutRun = `Run a gateway in the foreground, from a configuration file or 
   kzfast run --config member.xml
 
 An http:// backend gets all requests and WebSockets. Several backends are balanced; --sticky
-keeps each client on one. A front of :PORT listens on all addresses for any host name, as a
-container needs. 'kzfast new -' with the same flags prints the configuration, as a starting
-point for further settings.
+or --sticky-cookie keeps each client on one. A front of :PORT listens on all addresses for any
+host name, as a container needs. 'kzfast new -' with the same flags prints the configuration,
+as a starting point for further settings.
 
 --files serves a directory, with index.html for the routes of a single-page app. A backend
 with paths in front, /api,/ws=URI, gets only those and their subpaths. They reach it

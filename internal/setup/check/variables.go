@@ -50,6 +50,8 @@ var variables = map[string]variable{
 	"KZFAST_PAGES_METHODS":        {"1.5.0", []string{"*"}},
 
 	"KZFAST_KAAZING_CONVENTIONS": {"1.5.1", []string{"on"}},
+
+	"KZFAST_STICKY_COOKIE": {"1.9.0", nil},
 }
 
 // RollbackVariables returns an error if a release would ignore an environment variable that has an effect now: one of

@@ -79,8 +79,8 @@ func (p *Plan) LocationPaths() string {
 
 // SetDNSRetention takes the value of kz:connect.dns.retention, or nothing.
 func (p *Plan) SetDNSRetention(value string) error {
-	if value != "" && !p.Sticky {
-		return errors.New("only sticky sessions stay on an address that DNS no longer lists; add --sticky")
+	if value != "" && !p.Sticky && p.stickyCookie == "" {
+		return errors.New("only sticky sessions stay on an address that DNS no longer lists; add --sticky or --sticky-cookie")
 	}
 	return setOption(&p.dnsRetention, "kz:connect.dns.retention", value)
 }

@@ -158,6 +158,10 @@
       <!-- A backend gets clients while it {{if $.Back.GRPC}}reports SERVING: grpc.md{{else}}responds at this path with 2xx: load-balancing.md{{end}} -->
       <kz:connect.probe>{{literal .}}</kz:connect.probe>
 {{- end}}
+{{- if .ToleratesFailedChecks}}
+      <!-- One or two failed checks do not cost a backend its sticky sessions. -->
+      <kz:connect.probe.failures>3</kz:connect.probe.failures>
+{{- end}}
 {{- if and .KeepForwarded (not .TrustedProxies) (not .Versioned)}}
       <kz:forwarded.keep>private</kz:forwarded.keep>
 {{- end}}
@@ -166,13 +170,17 @@
       <!-- Keeps each client IP address on one server, the same at every member. For cookies and other keys: load-balancing.md -->
       <kz:connect.policy>hash</kz:connect.policy>
       <kz:connect.hash>address</kz:connect.hash>
-{{- with .DNSRetention}}
-      <!-- How long clients stay on an address that DNS no longer lists: reference/dns.md -->
-      <kz:connect.dns.retention>{{x .}}</kz:connect.dns.retention>
-{{- end}}
 {{- else if .ConnectPolicy}}
       <!-- Spreads clients over the servers. For sticky sessions and health checks: load-balancing.md -->
       <kz:connect.policy>{{.ConnectPolicy}}</kz:connect.policy>
+{{- end}}
+{{- with .StickyCookie}}
+      <!-- The gateway sets this cookie, which keeps each client on one server, the same at every member: load-balancing.md -->
+      <kz:connect.cookie>{{literal .}}</kz:connect.cookie>
+{{- end}}
+{{- if and .DNSRetention (or .StickyCookie (eq .ConnectPolicy "hash"))}}
+      <!-- How long clients stay on an address that DNS no longer lists: reference/dns.md -->
+      <kz:connect.dns.retention>{{x .DNSRetention}}</kz:connect.dns.retention>
 {{- end}}
 {{- if .HandoverMode}}
       <!-- WebSocket clients stay connected while a server restarts: zero-downtime.md -->

@@ -26,6 +26,8 @@ type Plan struct {
 	Floating bool
 	// Sticky keeps each client on one backend.
 	Sticky bool
+	// IsForFile allows options that would change what 'kzfast run' does with the same flags.
+	IsForFile bool
 	// NoRedirect leaves port 80 closed beside port 443.
 	NoRedirect bool
 	// KeepForwarded lets private peers set the forwarding headers, unless there are trusted proxies or versioned defaults.
@@ -59,6 +61,7 @@ type Plan struct {
 	locationPaths string // kz:location.paths
 	dnsRetention  string // kz:connect.dns.retention
 	conventions   string // kz:kaazing.conventions
+	stickyCookie  string // kz:connect.cookie
 }
 
 // KeyFile is the cluster key's name, beside the configuration of several hosts.

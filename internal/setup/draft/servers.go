@@ -109,7 +109,7 @@ func (p *Plan) ConnectPolicy() string {
 	switch {
 	case p.Sticky && p.back.Connect != "":
 		return "hash"
-	case len(p.back.Others) == 0:
+	case len(p.back.Others) == 0 && p.StickyCookie() == "":
 		return ""
 	case p.back.HTTP():
 		return "round-robin"
