@@ -23,7 +23,8 @@ class RotatingAgent extends Agent {
 
 for (let session = 0; session < 20; session++) {
   const agent = new RotatingAgent({ localAddress: `127.0.0.${10 + session}` });
-  const socket = io(members[0].href, { agent, auth: { token: 'right' }, forceNew: true, reconnection: false });
+  const options = { agent, auth: { token: 'right' }, forceNew: true, reconnection: false, withCredentials: true };
+  const socket = io(members[0].href, options);
   socket.on('connect_error', (e) => { throw new Error(`session ${session}: ${e.message} ${e.description ?? ''}`); });
   await once(socket, 'connect');
   const { engine } = socket.io;

@@ -57,6 +57,10 @@ func (r *run) startBackends() {
 	if u.isTLS {
 		r.keystore, r.authority = harness.MakeCertificate(r.t, ips...)
 	}
+	if u.isSocketIO {
+		r.startSocketIO()
+		return
+	}
 	for _, b := range r.backends {
 		r.t.Cleanup(b.stop)
 		if !u.startsLate {
@@ -168,7 +172,10 @@ func (b *backend) continueSession(response http.Header, r *http.Request) {
 
 // serveSocket answers each message with the backend's name.
 func (b *backend) serveSocket(w http.ResponseWriter, r *http.Request) {
-	c, _, _, err := ws.UpgradeHTTP(r, w)
+	if b.r.deployment.upstream.hasSocketSessions {
+		b.continueSession(w.Header(), r)
+	}
+	c, _, _, err := ws.HTTPUpgrader{Header: w.Header()}.Upgrade(r, w)
 	if c != nil {
 		defer c.Close()
 	}

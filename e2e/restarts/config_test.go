@@ -4,6 +4,7 @@ package restarts
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -93,6 +94,9 @@ func (r *run) applicationProperties(isSticky bool) []string {
 	properties := u.balancing()
 	if isSticky {
 		properties = []string{"kz:connect.policy", "hash", "kz:connect.hash", "cookie:" + sessionCookie}
+	}
+	if u.policy != nil {
+		properties = slices.Clone(u.policy)
 	}
 	if u.hasProbe {
 		properties = append(properties, "kz:connect.probe", healthPath)

@@ -53,6 +53,11 @@ type upstream struct {
 	isNamed     bool // the backends are the addresses of one DNS name
 	startsLate  bool // they do not run before the operation starts them
 
+	isSocketIO        bool // the backends are Socket.IO servers
+	hasSocketSessions bool // they start or continue a session in each WebSocket handshake
+	// policy has the properties that replace least connections for pages and WebSockets, and haproxyPolicy the lines.
+	policy, haproxyPolicy []string
+
 	// holdsClients gives the working tree a kz:connect.retry.duration as long as HAProxy's retries.
 	holdsClients bool
 	// newOptions alternates between the names and values of further properties of the services for pages and WebSockets.

@@ -4,6 +4,7 @@ package restarts
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -96,7 +97,7 @@ func (r *run) applicationServers(m *harness.Member, isSticky bool) []string {
 	if u.isTLS {
 		lines = append(lines, "default-server ssl ca-file "+r.authority)
 	}
-	return append(lines, r.servers(r.suite.ports.pages)...)
+	return slices.Concat(lines, r.servers(r.suite.ports.pages), u.haproxyPolicy) // the last balance counts
 }
 
 // servers returns the lines that list the backends. They have HAProxy's default checks: every 2 s, with fall 3 and rise 2.

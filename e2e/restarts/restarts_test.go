@@ -13,6 +13,7 @@ func allStories() []story {
 	return slices.Concat(
 		gatewayStories(),
 		backendStories(),
+		stickyStories(),
 	)
 }
 

@@ -31,9 +31,10 @@ type run struct {
 	rig       *harness.Rig
 
 	backends  []*backend
-	zone      *harness.Zone // if the gateways look up a name
-	keystore  string        // of the backends, if they have TLS
-	authority string        // the CA of that keystore
+	socketIO  *socketIOServers // if they take the place of the backends
+	zone      *harness.Zone    // if the gateways look up a name
+	keystore  string           // of the backends, if they have TLS
+	authority string           // the CA of that keystore
 	gateways  []gateway
 	addresses *publicAddresses
 
