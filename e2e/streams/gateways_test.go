@@ -18,6 +18,8 @@ func (r *run) kzfast() string {
 	switch r.via {
 	case release170:
 		return harness.Release170.Program(r.t)
+	case release180:
+		return harness.Release180.Program(r.t)
 	case latestRelease:
 		return harness.Latest.Program(r.t)
 	}
@@ -139,7 +141,7 @@ func (r *run) observeGateways() {
 		stoppedAt := awaitResult(r, "the gateway's exit", r.stoppedAt)
 		r.outcome.shutdown = stoppedAt.Sub(r.eventAt)
 		if r.client != nil && r.client.Ended() {
-			r.outcome.afterCut = stoppedAt.Sub(<-r.client.exitedAt)
+			r.outcome.afterCut = min(stoppedAt.Sub(<-r.client.exitedAt), r.outcome.shutdown)
 		}
 	}
 	isMarked := func() bool { return strings.Contains(r.readAccessLogs(), "delivery=incomplete") }

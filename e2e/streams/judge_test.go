@@ -38,7 +38,7 @@ type outcome struct {
 	lateWrites int           // that were accepted after the reader had gone, one every chatInterval
 	isMarked   bool          // an access log has delivery=incomplete
 	shutdown   time.Duration // from SIGTERM to the gateway's exit
-	afterCut   time.Duration // from the client's exit to the gateway's
+	afterCut   time.Duration // the part of the shutdown after the client's exit
 	hasStalled bool          // the machine stalled during the run
 	logs       string        // the last lines of the client's output and of the access logs
 }
@@ -66,7 +66,7 @@ type controls struct{ direct, haproxy, release outcome }
 type exception int
 
 const (
-	// A stream that waits for a slow reply looks idle, so a drain ends it with a FIN.
+	// A drain ends a stream that waits for a slow reply, or a download that has paused after one piece, with a FIN.
 	slowReply exception = iota + 1
 	// A WebSocket has no half-close, so a reply that follows one does not arrive.
 	halfClose
@@ -96,7 +96,7 @@ const (
 	acceptsWrites   fault = "too many writes are accepted after the reader has gone"
 	hidesDiscard    fault = "no access log marks what was discarded"
 	stopsSlowly     fault = "the shutdown takes longer than in the release"
-	cutsAndWaits    fault = "the gateway cuts its client and then waits"
+	cutsAndWaits    fault = "the gateway goes on waiting after its client has gone"
 )
 
 // isDishonest reports whether a peer was misinformed, which a busy machine does not excuse.

@@ -27,12 +27,15 @@ func TestMain(m *testing.M) { harness.Main(m.Run) }
 // debianPackages names the package of each program, apart from those of PostgreSQL.
 var debianPackages = map[string]string{
 	"curl":          "curl",
+	"git":           "git",
 	"haproxy":       "haproxy",
 	"logger":        "bsdutils",
+	"mariadbd":      "mariadb-server-core",
 	"mosquitto":     "mosquitto",
 	"mosquitto_pub": "mosquitto-clients",
 	"mosquitto_sub": "mosquitto-clients",
 	"nc.openbsd":    "netcat-openbsd",
+	"node":          "nodejs",
 	"redis-cli":     "redis-tools",
 	"redis-server":  "redis-server",
 	"scp":           "openssh-client",
@@ -46,6 +49,7 @@ var debianPackages = map[string]string{
 type suite struct {
 	paths     map[string]string // of the programs, by name
 	postgres  *postgres
+	mariaDB   string // its address
 	tunnelKey string
 	slots     chan struct{} // has an element for each run in progress
 	stalls    atomic.Int64
@@ -53,14 +57,17 @@ type suite struct {
 
 func newSuite(t *testing.T) *suite {
 	s := &suite{paths: findPrograms(t), slots: make(chan struct{}, *width)}
+	harness.Need(t, harness.NodeModules)
 
 	// The builds come first, so that no story competes with the compiler.
 	harness.Latest.Program(t)
 	harness.Release170.Program(t)
+	harness.Release180.Program(t)
 	harness.Kzfast(t)
 
 	s.tunnelKey = harness.ClusterKey(t)
 	s.postgres = startPostgres(t, s.paths)
+	s.mariaDB = startMariaDB(t, s.paths)
 	go s.countStalls(t.Context())
 	return s
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 )
@@ -15,6 +16,7 @@ var (
 	psqlImport = program{name: "psql-import", play: playImport}
 	psqlExport = program{name: "psql-export", play: playExport}
 	psqlSleep  = program{name: "psql-sleep", play: playSlowQuery}
+	psqlKilled = program{name: "psql-killed", play: playAbandonedQuery, isEndless: true}
 	psqlPool   = program{name: "psql-pool", play: playPool, isEndless: true}
 )
 
@@ -83,6 +85,17 @@ func playSlowQuery(r *run) {
 	r.causeEvent()
 	result := r.client.output()
 	r.conclude(strings.HasSuffix(result, "awake"), "output %q", result)
+}
+
+// playAbandonedQuery kills the client in a long statement, well before the event. The server does not notice that until
+// the statement ends.
+func playAbandonedQuery(r *run) {
+	r.usePostgres()
+	r.startPsql("--command", "select pg_sleep(16)")
+	r.await("the query", func() bool { return r.countSessions("wait_event = 'PgSleep'") == 1 })
+	r.client.Kill()
+	time.Sleep(8 * time.Second)
+	r.causeEvent()
 }
 
 // playPool holds connections that have been used once. Like a pool, psql does not watch them, and so answers no FIN.

@@ -23,6 +23,7 @@ const (
 	direct        proxy = "direct"
 	haproxy       proxy = "haproxy"
 	release170    proxy = "1.7.0"
+	release180    proxy = "1.8.0"
 	latestRelease proxy = "release"
 	workingTree   proxy = "tree"
 )

@@ -8,17 +8,22 @@ import (
 
 var stories = []story{
 	// The faults of 1.7.0.
-	{program: logger, traffic: chatty, event: serverRestarted, faultOf170: acceptsWrites, inGate: true},
-	{program: psqlExport, traffic: chatty, event: clientKilled, faultOf170: acceptsWrites},
-	{program: curlDownload, traffic: senderPaced, event: sigterm, faultOf170: hidesCut, inGate: true},
-	{program: curlDownload, traffic: senderPaced, event: drainDeadline, faultOf170: hidesCut, inGate: true},
-	{program: scpUpload, traffic: senderPaced, event: sigterm, faultOf170: doesNotComplete},
-	{program: psqlImport, traffic: senderPaced, event: sigterm, faultOf170: hidesCompletion, inGate: true},
-	{program: psqlSleep, traffic: waiting, event: sigterm, exception: slowStream, faultOf170: cutsAndWaits, inGate: true},
-	{program: curlToWebsocketd, traffic: waiting, event: ordinaryEnd, connect: webSocket, mustComplete: true, faultOf170: doesNotComplete, inGate: true},
-	{program: ncToWebsocketd, traffic: receiverPaced, event: ordinaryEnd, connect: webSocket, mustComplete: true, faultOf170: doesNotComplete},
-	{program: fiveMessages(8 * time.Second), traffic: waiting, event: sigterm, accept: webSocket, faultOf170: hidesCut},
-	{program: fiveMessages(33 * time.Second), traffic: waiting, event: ordinaryEnd, accept: webSocket, faultOf170: hidesCut},
+	{program: logger, traffic: chatty, event: serverRestarted, finds: in170(acceptsWrites), inGate: true},
+	{program: psqlExport, traffic: chatty, event: clientKilled, finds: in170(acceptsWrites)},
+	{program: curlDownload, traffic: senderPaced, event: sigterm, finds: in170(hidesCut), inGate: true},
+	{program: curlDownload, traffic: senderPaced, event: drainDeadline, finds: in170(hidesCut), inGate: true},
+	{program: scpUpload, traffic: senderPaced, event: sigterm, finds: in170(doesNotComplete)},
+	{program: psqlImport, traffic: senderPaced, event: sigterm, finds: in170(hidesCompletion), inGate: true},
+	{program: psqlSleep, traffic: waiting, event: sigterm, exception: slowStream, finds: in170(cutsAndWaits), inGate: true},
+	{program: curlToWebsocketd, traffic: waiting, event: ordinaryEnd, connect: webSocket, mustComplete: true, finds: in170(doesNotComplete), inGate: true},
+	{program: ncToWebsocketd, traffic: receiverPaced, event: ordinaryEnd, connect: webSocket, mustComplete: true, finds: in170(doesNotComplete)},
+	{program: fiveMessages(8 * time.Second), traffic: waiting, event: sigterm, accept: webSocket, finds: in170(hidesCut)},
+	{program: fiveMessages(33 * time.Second), traffic: waiting, event: ordinaryEnd, accept: webSocket, finds: in170(hidesCut)},
+
+	// The faults of 1.8.0.
+	{program: mysqlQueries, traffic: chatty, event: sigterm, finds: in180(doesNotComplete, oneProxy), inGate: true},
+	{program: psqlKilled, traffic: waiting, event: sigterm, finds: in180(cutsAndWaits, pair)},
+	{program: gitPush, traffic: waiting, event: sigterm, finds: in180(hidesCompletion, oneProxy)},
 
 	// Ordinary ends.
 	{program: curlDownload, traffic: receiverPaced, event: ordinaryEnd},
