@@ -3,7 +3,6 @@
 package sessions
 
 import (
-	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
@@ -64,10 +63,15 @@ func (e *end) oneWayFlowAt(t time.Duration) time.Duration {
 			unanswered = append(unanswered, s.at)
 		}
 	}
-	if len(unanswered) == 0 || t-slices.Max(unanswered) >= idleTime-clockError {
+	if len(unanswered) == 0 {
 		return 0
 	}
-	return slices.Max(unanswered) - slices.Min(unanswered)
+	first, last := unanswered[0], unanswered[len(unanswered)-1]
+	hasLateAnswer := e.handledAt > last // A backlog passes the gateway when e reads it, long after it was sent.
+	if hasLateAnswer || t-last >= idleTime-clockError {
+		return 0
+	}
+	return last - first
 }
 
 // isResetAtRest reports whether a drain has reset a stream that only carried small requests and prompt replies. A message
