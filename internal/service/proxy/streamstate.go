@@ -1,5 +1,7 @@
 package proxy
 
+import "github.com/kzfast/kzfast/internal/session"
+
 // A streamState says how a drain ends a TCP stream. The states are the rows of the table "TCP streams" in
 // docs/reference/websocket-proxying.md.
 type streamState uint8
@@ -56,6 +58,11 @@ func (s *byteStream) awaitsReply(now uint32) bool {
 }
 
 // isCloseUnanswered reports whether the client's close crosses a WebSocket, and the backend has yet to answer it.
+// A half-close that follows no data has nothing to deliver, and needs no answer.
 func (s *byteStream) isCloseUnanswered() bool {
-	return s.hasBackend() && s.p.hasClientClosed() && !s.p.passesFINs(s.p.far)
+	p := s.p
+	if !s.hasBackend() || !p.hasClientClosed() || p.passesFINs(p.far) {
+		return false
+	}
+	return !s.passesHalfClose() || !session.WasSentNothing(p.far)
 }

@@ -150,6 +150,18 @@ func TestDrainWaitsForTheAnswerToACloseAcrossAWebSocket(t *testing.T) {
 	}
 }
 
+func TestDrainDoesNotWaitForAFeedWhoseClientHasOnlyHalfClosed(t *testing.T) {
+	r := newWebSocketRig(t)
+	near, far := r.acceptTCP(""), frameWire{r.last(1), t, false}
+	far.acceptHandshake()
+	far.send(wsproto.OpPong, streamPong)
+	near.Handler.EOF()
+	far.send(wsproto.OpBinary, "tick")
+	near.Drain()
+	r.drainAfter(0)
+	wantEnd(t, "client", near, "reset")
+}
+
 func TestDrainOfTheInnerGatewayEndsTheClientByItsTraffic(t *testing.T) {
 	for want, history := range map[string][]any{"FIN": nil, "reset": {time.Second, clientSends(1)}} {
 		r, near, far := outerEnd(t)
