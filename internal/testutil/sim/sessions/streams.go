@@ -3,6 +3,7 @@
 package sessions
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
@@ -45,8 +46,9 @@ func (e *end) takesCutForEnd() bool {
 }
 
 // mayHaveBeenAtRest reports whether, at some time between the event and e's verdict, the stream did not flow one way.
+// The verdict of the other end counts if e has none.
 func (e *end) mayHaveBeenAtRest() bool {
-	for t := e.subject.eventAt; t <= e.toldAt; t += transitTime {
+	for t := e.subject.eventAt; t <= cmp.Or(e.toldAt, e.other.toldAt); t += transitTime {
 		if max(e.oneWayFlowAt(t), e.other.oneWayFlowAt(t)) < oneWayTime+clockError {
 			return true
 		}
@@ -107,8 +109,15 @@ func (c *comparison) isStreamAtTarget() bool {
 // isCutOpenly reports whether a drain has cut a TCP stream, and e was told of a failure. checkStream protects transfers.
 func (e *end) isCutOpenly() bool {
 	isToldOpenly := !e.verdict.isSuccess() && e.verdict != untold && e.toldAt >= e.subject.eventAt
-	isResetInRestart := e.isHandoverUnanswered && e.restartAt >= e.subject.eventAt && e.other.verdict == broken
+	lacksNextConnection := e.isHandoverUnanswered || e.restartsAfterCut()
+	isResetInRestart := lacksNextConnection && e.restartAt >= e.subject.eventAt && e.other.verdict == broken
 	return e.isStreamAtTarget() && e.wasDrained() && (isToldOpenly || isResetInRestart)
+}
+
+// restartsAfterCut reports whether the backend e has begun a handover when its client had already been cut. It leaves
+// unhandled what it has received, and gets no further connection.
+func (e *end) restartsAfterCut() bool {
+	return e.verdict == untold && e.other.verdict != untold && e.restartAt >= e.other.toldAt
 }
 
 // isResetAsTransfer reports whether e has lost its connection at the deadline, while a TCP stream was still in a transfer.
@@ -121,7 +130,7 @@ func (e *end) isResetAsTransfer() bool {
 // isCutAtRest reports whether a drain has ended a TCP stream that was at rest, and e has all that was sent before the drain.
 // The gateway cannot know that more was to come.
 func (e *end) isCutAtRest() bool {
-	hasEarlierBytes := e.handled >= e.other.sentBefore(e.subject.eventAt-transitTime)
+	hasEarlierBytes := e.handled >= e.other.sentBefore(e.subject.eventAt-transitTime) || e.restartsAfterCut()
 	return e.isStreamAtTarget() && e.wasDrained() && hasEarlierBytes && e.mayHaveBeenAtRest()
 }
 
