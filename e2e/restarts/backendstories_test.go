@@ -3,8 +3,8 @@
 package restarts
 
 import (
+	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -31,7 +31,9 @@ func restartAllBackends(r *run) {
 	for _, b := range r.backends {
 		b.stop()
 	}
-	r.pause(4 * time.Second)
+	// HAProxy is at its best in an outage that its checks do not notice. The random part keeps its end from always
+	// meeting the same attempt of the clients.
+	r.pause(downtime + rand.N(time.Second))
 	startBackends(300 * time.Millisecond)(r)
 }
 
@@ -134,13 +136,23 @@ func spreadStory(d deployment, o backendOperation) story {
 	if o.prepare != nil {
 		o.prepare(&d.upstream)
 	}
+	inUse := atMost(unusedTime, 1)
+	if d.upstream.isNamed {
+		inUse.constant += unusedTime.noise // The next lookup alone can take a second.
+	}
 	s := story{
 		name: "backend." + d.name + "." + o.name, deployment: d, operate: o.operate,
-		crowd: []group{residents("socket", o.sockets, (*user).keepSocketOpen), newcomers("new-socket", 10, (*user).openSocket)},
-		goals: []goal{atMostTimes(1.25, haproxy, fullestBackend), atMost(unusedTime, 1)},
+		crowd: []group{residents("socket", o.sockets, reconnectAfterASecond), newcomers("new-socket", 10, (*user).openSocket)},
+		goals: []goal{atMostTimes(1.25, haproxy, fullestBackend), inUse},
 	}
-	s.inGate = strings.HasPrefix(s.name, "backend.proxy.all")
+	s.inGate = s.name == "backend.proxy.rolling"
 	return s
+}
+
+// reconnectAfterASecond doubles a resident's pause, to the 0.5 to 1.5 s of Socket.IO's first attempt.
+func reconnectAfterASecond(u *user) {
+	u.keepSocketOpen()
+	u.r.think()
 }
 
 // shortOutageStory stops the only backend for two seconds, which HAProxy's retries bridge.

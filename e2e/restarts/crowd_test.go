@@ -70,13 +70,16 @@ func residents(kind string, n int, attempt func(*user)) group {
 			r.ledger.addResident(u.name)
 			r.clients.Go(func() {
 				defer u.http.CloseIdleConnections()
-				for r.pause(thinkTime/2 + rand.N(thinkTime)) {
+				for r.think() {
 					attempt(u)
 				}
 			})
 		}
 	}
 }
+
+// think pauses for about thinkTime, and reports whether the run still goes on.
+func (r *run) think() bool { return r.pause(thinkTime/2 + rand.N(thinkTime)) }
 
 // newcomers returns clients that arrive at a fixed rate, however the earlier ones fare. Each makes one attempt.
 func newcomers(kind string, perSecond int, attempt func(*user)) group {
