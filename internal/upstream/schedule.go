@@ -32,6 +32,10 @@ const (
 	// refuses connections, which costs its server nothing. Clients reconnect within a second or two, so with one probe a
 	// second most of them land on the first backend that is back.
 	fastInterval = 250 * time.Millisecond
+	// rushInterval replaces fastInterval for rushTime after a total outage has ended. All clients of the service return
+	// within about a second then, so each fastInterval would give the first backend a quarter of them.
+	rushInterval = 25 * time.Millisecond
+	rushTime     = 2 * time.Second
 	// restartWindow covers the restart of a slow application or the reboot of a host. It is also how long a service
 	// counts as having clients after the last has left or failed, which outlasts their reconnect backoff.
 	restartWindow = 2 * time.Minute
@@ -94,6 +98,8 @@ func (h *healthChecker) dueAt(e *Endpoint, isAwaited bool) time.Time {
 	switch {
 	case !e.state.load().isConfirmed(), s.streak > 0: // markDown has set the time, or the endpoint is passing its checks
 		return s.next
+	case isAwaited && e.lastConnect.load() == refused && monotonic.Nanos(s.last)-h.outageEnded < int64(rushTime):
+		return earlier(s.next, s.last.Add(rushInterval))
 	case h.pool().Waiting() > 0, isAwaited && e.lastConnect.load() == refused:
 		return earlier(s.next, s.last.Add(fastInterval))
 	case isAwaited:

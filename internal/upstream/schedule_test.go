@@ -246,6 +246,47 @@ func TestWebSocketsSpreadAfterAllBackendsRestart(t *testing.T) {
 	}
 }
 
+// The clients do not wait for the last backend: they return within a second, one after another.
+func TestWebSocketsSpreadWhileBackendsReturn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 3, Options{Policy: LeastConnections})
+		r.failWith(1, errOff)
+		r.failWith(2, errOff)
+		r.Start()
+		r.openWebSockets(60)
+		lost := r.stop(0) + r.stop(1) + r.stop(2)
+		r.seconds(3, func() { r.openWebSockets(1) })
+		for i := range lost {
+			if i%18 == 0 && i/18 < 3 { // 0.3 s apart
+				r.off[i/18].Store(false)
+			}
+			r.openWebSockets(1)
+			pass(time.Second / 60)
+		}
+		if loads := r.loads(); slices.Max(loads) > 22 {
+			t.Errorf("the backends have %v clients, want about 20 each", loads)
+		}
+	})
+}
+
+func TestRushOfProbesEndsAfterTwoSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 2, Options{})
+		probes := r.failWith(1, errOff)
+		r.Start()
+		r.stop(0)
+		r.stop(1)
+		r.seconds(3, func() { r.openWebSockets(1) })
+		r.off[0].Store(false)
+		r.openWebSockets(1)
+		pass(rushTime + fastInterval)
+		probes.Store(0)
+		if pass(10 * time.Second); probes.Load() != 40 {
+			t.Errorf("%d probes in 10 s, want 40", probes.Load())
+		}
+	})
+}
+
 func TestWebSocketsSpreadInARollingRestart(t *testing.T) {
 	forEachBalancedPool(t, func(t *testing.T, r *rig) {
 		r.openWebSockets(60)
