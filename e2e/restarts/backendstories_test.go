@@ -13,19 +13,23 @@ var unusedTime = measure{"until in use (s)", 0.5, 0}
 
 // A backendOperation is something that happens to the backends of a deployment.
 type backendOperation struct {
-	name    string
-	sockets int // the number of WebSockets that are open meanwhile
-	operate func(*run)
-	prepare func(*upstream)
+	name       string
+	sockets    int // the number of WebSockets that are open meanwhile
+	operate    func(*run)
+	faultOf180 measure
+	prepare    func(*upstream)
 }
 
 var (
-	jointRestart   = backendOperation{name: "all", sockets: 60, operate: restartAllBackends}
-	rollingRestart = backendOperation{name: "rolling", sockets: 30, operate: restartBackendsInTurn}
-	drainedRestart = backendOperation{name: "drained", sockets: 30, operate: restartDrainedBackends}
-	lateStart      = backendOperation{"late", 30, startBackends(300 * time.Millisecond), func(u *upstream) { u.startsLate = true }}
-	joiningName    = backendOperation{"dns", 30, startBackends(1500 * time.Millisecond), func(u *upstream) { u.startsLate, u.isNamed = true, true }}
+	jointRestart   = backendOperation{"all", 60, restartAllBackends, fullestBackend, nil}
+	rollingRestart = backendOperation{"rolling", 30, restartBackendsInTurn, fullestBackend, nil}
+	drainedRestart = backendOperation{"drained", 30, restartDrainedBackends, fullestBackend, nil}
+	lateStart      = backendOperation{"late", 30, startBackends(300 * time.Millisecond), fullestBackend, startLate}
+	joiningName    = backendOperation{"dns", 30, startBackends(1500 * time.Millisecond), unusedTime, joinNameLate}
 )
+
+func startLate(u *upstream)    { u.startsLate = true }
+func joinNameLate(u *upstream) { u.startsLate, u.isNamed = true, true }
 
 func restartAllBackends(r *run) {
 	for _, b := range r.backends {
@@ -144,6 +148,11 @@ func spreadStory(d deployment, o backendOperation) story {
 		name: "backend." + d.name + "." + o.name, deployment: d, operate: o.operate,
 		crowd: []group{residents("socket", o.sockets, reconnectAfterASecond), newcomers("new-socket", 10, (*user).openSocket)},
 		goals: []goal{atMostTimes(1.25, haproxy, fullestBackend), inUse},
+	}
+	if d.upstream.hasHandover && o.name == jointRestart.name {
+		s.prices = []price{{fullestBackend, haproxy, "clients that wait in a handover all go to the first backend that returns"}}
+	} else if d.upstream.weights == nil {
+		s.faultsOf180 = []measure{o.faultOf180}
 	}
 	s.inGate = s.name == "backend.proxy.rolling"
 	return s
