@@ -15,12 +15,11 @@ const maxOnHold = 10_000
 // isClosed reports whether e is down, and has not accepted its latest connection.
 func (e *Endpoint) isClosed() bool { return e.isDown() && e.lastConnect.load() != accepted }
 
+func (l *Lease) wasOnHold() bool { return l.retry != nil && !l.retry.holdUntil.IsZero() }
+
 // holdsOutFor reports whether l has been put on hold, and must not dial e until that accepts connections again.
 func (l *Lease) holdsOutFor(e *Endpoint) bool {
-	if l.retry == nil || l.retry.holdUntil.IsZero() {
-		return false
-	}
-	return l.pool.o.RetryDuration > 0 && e.isClosed()
+	return l.wasOnHold() && l.pool.o.RetryDuration > 0 && e.isClosed()
 }
 
 // putOnHold is called when no endpoint is left for l. It reports whether l should wait for one to accept connections.
@@ -29,7 +28,7 @@ func (l *Lease) putOnHold() bool {
 		return false
 	}
 	r, now := l.retryState(), runclock.Now()
-	isFirst := r.holdUntil.IsZero()
+	isFirst := !l.wasOnHold()
 	switch result := connectResultOf(r.err); {
 	case !isFirst && !now.Before(r.holdUntil):
 		return false

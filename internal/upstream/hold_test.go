@@ -64,6 +64,23 @@ func TestClientIsHeldUntilABackendListens(t *testing.T) {
 	}
 }
 
+func TestHeldClientsKeepWaitingAtTheRateLimitOfABackendThatIsStillDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := stoppedRig(t, 1, Options{ActiveChecks: true, ProbePasses: 3, Rate: 5})
+		var clients sync.WaitGroup
+		for range 5 {
+			clients.Go(func() {
+				if _, took, err := r.dial(t.Context(), errOff); err != nil {
+					t.Errorf("got %v after %v", err, took)
+				}
+			})
+			pass(300 * time.Millisecond)
+		}
+		r.off[0].Store(false)
+		clients.Wait()
+	})
+}
+
 func TestHoldEndsWithTheRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if _, _, err := stoppedRig(t, 2, Options{}).dial(t.Context(), errOff); !errors.Is(err, errOff) {

@@ -8,7 +8,7 @@ import (
 )
 
 // After a total outage, all endpoints are probed again at most once per retestTime. Sticky clients stay with their endpoint
-// for that long.
+// for that long, which covers a probe with a TLS handshake, or the 300 ms of a TCP probe.
 const retestTime = time.Second
 
 // onLastResort records that a client has connected to e although e is down.
@@ -62,6 +62,9 @@ func (l *Lease) waitsForLastResort() bool {
 		return false
 	}
 	if l.isPaced() || l.isHeldBack() { // the pacer fills up only while the backend takes connections
+		return true
+	}
+	if l.wasOnHold() { // it considers only endpoints that accept connections again
 		return true
 	}
 	// Waiting helps only with active health checks, where an endpoint that is down may still serve clients and free their slots.
