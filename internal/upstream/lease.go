@@ -187,7 +187,7 @@ func (l *Lease) takeSlot() error {
 		case policy == RoundRobin:
 			advanceTurn(&c.endpoint.turn, &p.round, c.weight)
 			if c.weight < c.endpoint.Backend.weight {
-				p.noteSlowTurn()
+				p.noteSlowTurn(c.endpoint)
 			}
 		case policy == longLivedRoundRobin:
 			advanceTurn(&c.endpoint.longLivedTurn, &p.longLivedRound, c.weight)

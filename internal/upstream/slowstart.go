@@ -46,19 +46,15 @@ func (e *Endpoint) slowStartFactor(l *Lease) float64 {
 	return max(part, minSlowStart)
 }
 
-// noteSlowTurn is called when a slow start has set an endpoint back in the round robin. That would keep long-lived
-// connections from it too, so they get a round robin of their own for a while.
-func (s *State) noteSlowTurn() { s.slowTurnsUntil.Store(monotonic.Now() + int64(slowStartTime)) }
+// noteSlowTurn is called when a slow start has set e back in the round robin, by up to 20 turns. That would keep
+// long-lived connections from it too, so they get a round robin of their own until the others have caught up.
+func (s *State) noteSlowTurn(e *Endpoint) {
+	if turn := e.turn.Load(); turn > s.slowTurnsUntil.Load() {
+		s.slowTurnsUntil.Store(turn)
+	}
+}
 
 // needsOwnRound reports whether l must use [longLivedRoundRobin] in place of [RoundRobin].
 func (l *Lease) needsOwnRound() bool {
-	until := l.pool.slowTurnsUntil.Load()
-	if until == 0 || !l.skipsSlowStart() {
-		return false
-	}
-	if monotonic.Now() < until {
-		return true
-	}
-	l.pool.slowTurnsUntil.CompareAndSwap(until, 0)
-	return false
+	return l.skipsSlowStart() && l.pool.round.Load() < l.pool.slowTurnsUntil.Load()
 }

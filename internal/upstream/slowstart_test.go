@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // undrain gives the first backend a slow start.
@@ -62,4 +63,15 @@ func TestSlowStartOfRequestsLeavesTheWebSocketsOfTheirPoolAlone(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestOneRequestInASlowStartCostsNoLaterWebSocket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 2, Options{Policy: RoundRobin})
+		r.undrain()
+		r.connect(Request{}).Release()
+		pass(time.Hour)
+		r.openWebSockets(20)
+		wants(t, "an hour later", r.loads(), 10, 10)
+	})
 }

@@ -21,7 +21,7 @@ type State struct {
 	relays         relayTable
 	round          atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
 	longLivedRound atomic.Uint64 // the same for longLivedRoundRobin
-	slowTurnsUntil atomic.Int64  // until when that policy is needed, in monotonic nanoseconds; 0 if it is not
+	slowTurnsUntil atomic.Uint64 // the value of round up to which that policy is needed
 	picks          atomic.Uint64 // leases that LeastConnections has given out
 	retestUntil    atomic.Int64  // retestIfAllDown does nothing before this time, in monotonic nanoseconds
 
