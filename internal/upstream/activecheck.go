@@ -43,7 +43,7 @@ func (p *Pool) recordCheck(e *Endpoint, err error) {
 		p.log.Warn("health check failed", append(about, "reason", outage.Reason(err))...)
 	case before != nil:
 		e.failure.Store(nil)
-		p.log.Info("health check passed", append(about, "after", time.Since(before.since).Round(time.Second/10).String())...)
+		p.log.Info("health check passed", append(about, "after", outage.Lasted(before.since))...)
 	}
 	if e.untested.Swap(false) {
 		e.rerank()

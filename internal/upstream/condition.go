@@ -46,7 +46,8 @@ type history struct {
 	superseded    bool
 }
 
-// idleInterval is how long a backend may go without a client before it is probed; see probesWhenIdle.
+// idleInterval is how long a backend may go without a client before it is probed; see probesWhenIdle. Its failure
+// then still raises an alarm within 15 s.
 const idleInterval = 10 * time.Second
 
 // Health returns whether the backend is down, flapping, failing or slow, and why, as of the latest [Backend.Evaluate].

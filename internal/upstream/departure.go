@@ -40,7 +40,7 @@ func (l *Lease) ClientClosed() (hasGivenUp bool) {
 }
 
 // overdueWaits is how much longer the data of a closed TCP client may wait for a backend, as a multiple of the original
-// timeout.
+// timeout. That lets a backend work off an overload, and still frees the memory in the end.
 const overdueWaits = 4
 
 // extendWait gives an expired waiter more time, at the lowest priority, and reports whether it did. It does so once, for a

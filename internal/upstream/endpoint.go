@@ -50,9 +50,10 @@ type endpointState struct {
 }
 
 const (
-	// rateBurst is how far leases may run ahead of the rate limit.
+	// rateBurst is how far leases may run ahead of the rate limit. It makes up for timers that fire late.
 	rateBurst = 100 * time.Millisecond
-	// turnUnit is how far each pick advances the round-robin counter (turn) of an endpoint of weight 1.
+	// turnUnit is how far each pick advances the round-robin counter (turn) of an endpoint of weight 1. It is
+	// large enough for the highest weight to advance the counter too.
 	turnUnit = 1 << 20
 )
 

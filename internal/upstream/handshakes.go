@@ -101,6 +101,9 @@ func (l *Lease) endHandshake() {
 	}
 }
 
+// Abandoned handshakes linger only while an endpoint is at half of its maximum or less, so that a burst still finds slots.
+const lingerSlotsDivisor = 2
+
 // Abandon records that the client has disconnected after its request was sent. It reports whether the backend connection
 // should stay open until the response, to track the backend's load. If so, the caller must
 // pass the connection to [Lease.Linger].
@@ -114,7 +117,7 @@ func (l *Lease) Abandon() (lingers bool) {
 	}
 	l.endAttempt(abandoned)
 	maximum := l.pool.o.Maximum // scarce slots are for clients that are still there
-	hasSpareSlots := maximum == 0 || 2*l.endpoint.Leases() <= maximum
+	hasSpareSlots := maximum == 0 || lingerSlotsDivisor*l.endpoint.Leases() <= maximum
 	lingers = h.Abandon()
 	return lingers && hasSpareSlots
 }
@@ -158,12 +161,16 @@ type abandonedHandshake struct {
 	head  []byte
 }
 
+// lingerInterval is how often an abandoned handshake checks that a response is still likely. Nobody waits for it, so a
+// coarse timer will do.
+const lingerInterval = time.Second
+
 // Linger keeps the backend connection t open after its client has left, until the backend answers the WebSocket handshake or
 // is no longer expected to. It takes ownership of t and of the lease, and resets l. head is the part of the response that
 // has arrived.
 func (l *Lease) Linger(t session.Transport, head []byte) {
 	t.SetHandler(&abandonedHandshake{t: t, lease: *l, head: head})
-	t.SetTimeout(time.Second)
+	t.SetTimeout(lingerInterval)
 	*l = l.pool.NewLease(l.Request())
 }
 
@@ -184,7 +191,7 @@ func (a *abandonedHandshake) Data(p []byte) {
 // Timeout waits another second if the backend is still likely to respond, and otherwise aborts the connection.
 func (a *abandonedHandshake) Timeout() {
 	if a.lease.awaitsResponse() {
-		a.t.SetTimeout(time.Second)
+		a.t.SetTimeout(lingerInterval)
 	} else {
 		a.end()
 	}

@@ -12,6 +12,7 @@ import (
 // high 32 bits. One compare-and-swap can then enforce either a shared or a separate maximum.
 type slots int64
 
+// framedShift is the position of the second count.
 const framedShift = 32
 
 func (s slots) all() int    { return int(int32(s)) }

@@ -15,7 +15,7 @@ import (
 // A client that is pinned to an omitted address may always use it, since its session is there. A client whose key only
 // hashes to it may be new, and uses it only while the DNS answers seem to be partial.
 
-// MaxDNSRetention is how long the resolver remembers an omitted address.
+// MaxDNSRetention is how long the resolver remembers an omitted address. A live address is in some answer by then.
 const MaxDNSRetention = 10 * time.Minute
 
 // deadTime is how long an address that is down keeps its alarm while it is missing from DNS answers that seem incomplete.

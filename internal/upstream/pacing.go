@@ -169,7 +169,8 @@ func (l *Lease) releaseIfDropped(err error) bool {
 	return ok
 }
 
-// A host counts as alive if it has acknowledged a packet within aliveWithin.
+// A host counts as alive if it has acknowledged a packet within aliveWithin. Keepalive probes go out once a second,
+// so that allows for a lost one and a late sample.
 const aliveWithin = 3 * time.Second
 
 // isStalled reports whether err is the connect timeout of a paced client at a backend whose host is alive: its process is
@@ -264,7 +265,7 @@ func (p *Pool) RejectPaced() (undo func()) {
 
 // HasQueuedHandshakes reports whether some clients have no connection yet to an endpoint whose listen queue has just overflowed.
 func (p *Pool) HasQueuedHandshakes() bool {
-	const recently = 10 * time.Second
+	const recently = 10 * time.Second // a dial that the overflow has delayed has timed out by then
 	return p.HasPaced() && slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
 		return time.Since(e.Pacing().Until) < recently && int64(e.Leases()) > e.Figures().Connections
 	})

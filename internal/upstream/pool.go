@@ -180,7 +180,8 @@ func (p *Pool) Lookup(uri string, addr netip.AddrPort) *Endpoint {
 	return p.adopt(b, addr)
 }
 
-// maxAdopted caps how many addresses a pool tracks that still have connections but are no longer in DNS.
+// maxAdopted caps how many addresses a pool tracks that still have connections but are no longer in DNS. It bounds
+// the memory and the status report of a name that rotates quickly.
 const maxAdopted = 1024
 
 // adopt returns an endpoint for addr, an address of b that is in use but not in DNS. It registers the endpoint if necessary,

@@ -1,6 +1,7 @@
 package upstream
 
-// maxPromiseSearch caps how many queued clients are examined to find one that closing a connection would unblock.
+// maxPromiseSearch caps how many queued clients are examined to find one that closing a connection would unblock. The
+// search runs on an event loop, under the lock of the queue.
 const maxPromiseSearch = 1024
 
 // PromiseSlot reports whether closing the connection of l would unblock a client that is queued at the endpoint's connection

@@ -48,8 +48,13 @@ type waitQueue struct {
 }
 
 const (
-	// initialWindow is how many queued clients may connect at once. Each success lets one more start.
+	// initialWindow is how many queued clients may connect at once. Each success lets one more start. It is the
+	// traditional length of a listen queue (SOMAXCONN).
 	initialWindow = 128
+	// minTimerDelay keeps a high rate limit from firing the timer for every client.
+	minTimerDelay = time.Millisecond
+	// rateTimerDelay has the timer fire twice in each rateBurst, so that a late one loses none of the rate.
+	rateTimerDelay = rateBurst / 2
 	// waveInterval is how long throttled WebSocket handshakes are served newest first after a client has timed out. It is long,
 	// because the clients of a reconnect storm arrive and time out in waves.
 	waveInterval = 15 * time.Second
@@ -400,7 +405,7 @@ func (q *waitQueue) armTimer() {
 		}
 	}
 	if rate := q.state.active.Load().o.Rate; rate > 0 {
-		delay = min(delay, max(min(time.Second/time.Duration(rate), rateBurst/2), time.Millisecond))
+		delay = min(delay, max(min(time.Second/time.Duration(rate), rateTimerDelay), minTimerDelay))
 	}
 	now := time.Now()
 	due := now.Add(delay)

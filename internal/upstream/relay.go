@@ -37,8 +37,12 @@ type Route struct {
 // ErrRelay is in the error of a relayed connection that has failed before anything was sent to the backend.
 var ErrRelay = errors.New("relay through another member")
 
-// relayAttempts is how many relays may fail for one client. A timeout counts twice.
-const relayAttempts = 3
+const (
+	// relayAttempts is how many relays may fail for one client. If that many members fail, the backend is the likely cause.
+	relayAttempts = 3
+	// relayTimeoutCost is what a timeout counts against that, so that a client waits for two at most.
+	relayTimeoutCost = 2
+)
 
 // SetPeers lets the pool connect through other gateways of the cluster when it can reach no backend directly. It must be
 // called before the pool is used.
@@ -142,7 +146,7 @@ func (p *Pool) pickOrRelay(l *Lease, policy Policy) (best candidate, shouldWait 
 func (l *Lease) failRelay(err error) {
 	cost, penalty := 1, refusalPenalty
 	if outage.ResultOf(err) == outage.Timeout {
-		cost, penalty = 2, timeoutPenalty
+		cost, penalty = relayTimeoutCost, timeoutPenalty
 	}
 	l.retryState().relayFailures += cost
 	l.pool.relays.failures.Add(1)

@@ -9,10 +9,12 @@ import (
 )
 
 const (
-	// routeInterval is how long the list of routes through other cluster members is cached.
+	// routeInterval is how long the list of routes through other cluster members is cached, so that a storm of clients
+	// does not rebuild it for each.
 	routeInterval = 100 * time.Millisecond
-	// How long other routes are preferred to one that has failed.
+	// refusalPenalty is how long other routes are preferred to one that was refused. Trying it again costs a round trip.
 	refusalPenalty = time.Second
+	// timeoutPenalty is the same after a timeout, where trying again costs a client seconds.
 	timeoutPenalty = 10 * time.Second
 	// maxHoldDown caps the hold-down, the time for which relaying continues after the direct path has recovered. The hold-down
 	// is as long as the outage was, so that a flapping path gets no clients.

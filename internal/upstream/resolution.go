@@ -44,7 +44,8 @@ func (r *resolution) of(b *Backend) share {
 // all returns every endpoint whose state the pool remembers. One may occur twice.
 func (r *resolution) all() []*Endpoint { return slices.Concat(r.endpoints, r.retired, r.failed) }
 
-// resolveInterval is how long a resolution is cached.
+// resolveInterval is how long a resolution is cached. It keeps the lock of the resolver out of most picks, and adds
+// little to the second between two lookups.
 const resolveInterval = 250 * time.Millisecond
 
 // current returns the cached resolution, and rebuilds it first if it has expired.

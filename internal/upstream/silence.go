@@ -14,9 +14,11 @@ import (
 const (
 	// confirmTimeout is how long the probe of a silent endpoint may take to connect. It allows for one lost packet.
 	confirmTimeout = 2 * time.Second
-	// sampleDelay is how late the event loops may notice a TCP acknowledgment from a backend.
+	// sampleDelay is how late the event loops may notice a TCP acknowledgment from a backend. They read TCP_INFO once a
+	// second.
 	sampleDelay = time.Second
 	// testUnusedAfter is how long MarkDownIfSilent waits for its probe before it also probes the endpoints without clients.
+	// A host that is alive has responded by then.
 	testUnusedAfter = 500 * time.Millisecond
 )
 

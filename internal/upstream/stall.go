@@ -49,16 +49,28 @@ type recovery struct {
 	responses    int
 }
 
+// These divide the typical client timeout, or the time that a waiter has left.
+const (
+	// freshDivisor gives the wait after which a client is at risk. A younger one has two thirds left for its response.
+	freshDivisor = 3
+	// patientDivisor gives the margin beyond the timeout, which is only a mean.
+	patientDivisor = 4
+	// deferralDivisor leaves a deferred client half of its remaining wait for the connect.
+	deferralDivisor = 2
+)
+
 // isFresh reports whether w had waited for less than a third of the typical client timeout when the backend resumed.
-func (r *recovery) isFresh(w *waiter) bool { return r.began.Sub(w.since) < r.timeout/3 }
+func (r *recovery) isFresh(w *waiter) bool { return r.began.Sub(w.since) < r.timeout/freshDivisor }
 
 // patientAt returns when w will have waited a quarter longer than the typical client timeout, and so is unlikely to
 // disconnect.
-func (r *recovery) patientAt(w *waiter) time.Time { return w.since.Add(r.timeout + r.timeout/4) }
+func (r *recovery) patientAt(w *waiter) time.Time {
+	return w.since.Add(r.timeout + r.timeout/patientDivisor)
+}
 
 // deferral returns the earliest time at which w may dial the recovering backend. It is at most halfway to w's deadline.
 func (r *recovery) deferral(w *waiter) time.Time {
-	limit := max(w.timeFrom(r.began)/2, 1)
+	limit := max(w.timeFrom(r.began)/deferralDivisor, 1)
 	switch {
 	case w.lease.retry.hasClosed: // a closed TCP client's data must still be delivered, so it gets a random delay
 		return r.began.Add(rand.N(min(limit, closedSpread*r.timeout)))
@@ -68,7 +80,8 @@ func (r *recovery) deferral(w *waiter) time.Time {
 	return r.began.Add(min(limit, r.patientAt(w).Sub(r.began)))
 }
 
-// The data of TCP clients that closed during a stall is delivered over at most closedSpread client timeouts.
+// The data of TCP clients that closed during a stall is delivered over at most closedSpread client timeouts, so that it
+// takes only a small part of the backend from the clients that still wait.
 const closedSpread = 8
 
 // noteProgress checks whether the backend that p throttles has accepted a connection since the last check. If so, and
@@ -124,7 +137,7 @@ func (q *waitQueue) noteResponse(p *pacing.Pacer) {
 	q.mu.Lock()
 	r.responses++
 	backlog := time.Since(r.began) / time.Duration(r.responses) * time.Duration(q.length.Load())
-	if isFast := r.responses >= r.passed && backlog < r.timeout/3; !isFast && time.Now().Before(r.until) {
+	if isFast := r.responses >= r.passed && backlog < r.timeout/freshDivisor; !isFast && time.Now().Before(r.until) {
 		q.mu.Unlock()
 		return
 	}

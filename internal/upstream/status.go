@@ -52,6 +52,7 @@ type errorStreak struct {
 }
 
 const (
+	// maxSkippedRounds bounds how long an endpoint sits out, since only a client can show that it has recovered.
 	maxSkippedRounds = 16
 	// failingPenalty is added to the score of an endpoint that is skipped for its errors. If all are, their order is
 	// unchanged.

@@ -50,10 +50,13 @@ func (e *Endpoint) hasFailed() bool {
 	return e.isDown() && monotonic.Now() >= e.suspectedUntil.Load() && e.isDown()
 }
 
+// overloadDivisor gives the last part of the connect timeout, in which another client must have connected.
+const overloadDivisor = 2
+
 // isOverloaded reports whether err is a timeout at an endpoint to which other clients still connect. Only the second half
 // of the timeout counts, since even a hung server's kernel accepts connections until its listen queue is full.
 func (p *Pool) isOverloaded(e *Endpoint, err error) bool {
-	return outage.ResultOf(err) == outage.Timeout && e.connectedWithin(p.connectTimeout/2) && !p.ShouldFailOver(e)
+	return outage.ResultOf(err) == outage.Timeout && e.connectedWithin(p.connectTimeout/overloadDivisor) && !p.ShouldFailOver(e)
 }
 
 // isCrowdedOut reports whether a health probe, started at began, has timed out with err only because e is busy: clients have

@@ -54,6 +54,7 @@ type trafficSample struct {
 	totals Traffic
 }
 
+// trafficWindow is the period that the figures of an address cover. It matches the history from which alarms are derived.
 const trafficWindow = time.Minute
 
 // Latency returns how long clients have waited for a response head or, without HTTP, for a connection, as

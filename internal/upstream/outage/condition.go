@@ -17,14 +17,15 @@ const (
 )
 
 const (
-	historyWindow   = time.Minute      // how long samples are kept
-	confirmGap      = 2 * time.Second  // failures this far apart, with no success between them, mean Down
+	historyWindow   = time.Minute      // how long samples are kept: the "last minute" that operators are shown
+	confirmGap      = 2 * time.Second  // failures this far apart, with no success between, mean Down rather than a blip
 	minFlapGap      = 3 * time.Second  // flaps closer than this count as one, since a restart under load causes several
-	minFlaps        = 3                // the number of flaps that means Unsteady
-	minServerErrors = 3                // the least number of 5xx responses for Faulty
-	calmTime        = 20 * time.Second // Unsteady and Slow end this long after the last flap or slow probe
-	failureExpiry   = 2 * time.Minute  // a failure that has not recurred for this long is forgotten
-	rareFailures    = 20               // a backend is not Unsteady if less than one in this many attempts fails
+	minFlaps        = 3                // the number of flaps that means Unsteady; a deploy and its rollback cause two
+	minServerErrors = 3                // the least number of 5xx responses for Faulty, since a client can provoke one
+	minLateClients  = 2                // the least number of late clients for Slow, since one may have asked for a lot
+	calmTime        = 20 * time.Second // Unsteady and Slow outlast their cause by this, so that the alarm does not flap
+	failureExpiry   = 2 * time.Minute  // a failure that has not recurred for this long says nothing about the present
+	rareFailures    = 20               // less than one failed attempt in this many is normal under load, not Unsteady
 )
 
 // A Sample holds what a backend's counters have gained between two readings.
@@ -142,7 +143,7 @@ func (k *HealthHistory) Latest(since time.Time) Sample {
 // Late reports whether most clients of the last minute, and at least two, have waited for [LateTime] or longer.
 func (k *HealthHistory) Late() bool {
 	all := k.sum()
-	return all.Late >= 2 && 2*all.Late > all.Timed
+	return all.Late >= minLateClients && 2*all.Late > all.Timed
 }
 
 func (k *HealthHistory) sum() (all Sample) {

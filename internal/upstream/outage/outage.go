@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	firstLogDelay = time.Second // lets the first log line count the clients that fail together
-	logInterval   = time.Minute // the time between log lines during an outage
+	firstLogDelay = time.Second      // lets the first log line count the clients that fail together
+	logInterval   = time.Minute      // the time between log lines during an outage, so that a long one floods no log
+	logPrecision  = time.Second / 10 // probes do not time a recovery more exactly
 )
 
 // A BackEnd holds the statistics and the outage log of one backend. Its methods are safe for any goroutine, including
@@ -155,9 +156,12 @@ func (b *BackEnd) logFailures() {
 }
 
 func (b *BackEnd) logRecovery() {
-	b.logger().Info("back end works again", "backend", b.uri, "after", time.Since(b.since).Round(time.Second/10).String())
+	b.logger().Info("back end works again", "backend", b.uri, "after", Lasted(b.since))
 	b.isLogged = false
 }
+
+// Lasted returns the time since an outage began, for a log line.
+func Lasted(since time.Time) string { return time.Since(since).Round(logPrecision).String() }
 
 // An Impact says what [BackEnd.Record] does with a failure.
 type Impact uint8
