@@ -34,10 +34,14 @@ type backend struct {
 
 	lastTurn    time.Time // see noteTurn
 	missedTurns int
+	served      int // clients after the traffic
+	admitted    int // those of them that are long-lived; see checkSpread
 
 	probeDelay  time.Duration // before it responds to a probe
 	isUnready   bool          // it fails its probes, but would serve clients
-	isKnownDown bool          // the gateway has seen it fail a probe, and it has passed none since
+	isKnownDown bool          // the gateway has seen it fail its check, and it has not passed enough probes since
+	passed      int           // the probes that it has passed in a row
+	blips       int           // how many of its next probes it fails
 
 	isDraining bool      // from the command to drain it until just after the command that ends that
 	drainedAt  time.Time // when the gateway has confirmed the drain; zero from the command that ends it
@@ -141,6 +145,9 @@ func (b *backend) work(m marker) {
 		b.hold(m.client)
 	}
 	if b.isOver {
+		if b.served++; m.protocol == webSocket || m.protocol == tcp {
+			b.admitted++
+		}
 		b.busyUntil = max(b.busyUntil, time.Since(b.began))
 		return
 	}

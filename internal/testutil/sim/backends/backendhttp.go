@@ -73,9 +73,12 @@ func (c *serverConn) readRequest() (*http.Request, bool) {
 func (c *serverConn) serveProbe() bool {
 	time.Sleep(c.probeDelay)
 	status := "200 OK"
-	if c.isUnready || c.suffers("fails-fast", time.Now()) {
-		status = "503 Service Unavailable"
-	} else {
+	if c.Is("checks", "tuned") {
+		status = "401 Unauthorized"
+	}
+	if c.isUnready || c.blips > 0 || c.suffers("fails-fast", time.Now()) {
+		status, c.passed, c.blips = "503 Service Unavailable", 0, max(c.blips-1, 0)
+	} else if c.passed++; c.passed >= c.checksInARow() {
 		c.isKnownDown = false
 	}
 	fmt.Fprintf(c.conn, "HTTP/1.1 %s\r\nConnection: close\r\nContent-Length: 0\r\n\r\n", status)

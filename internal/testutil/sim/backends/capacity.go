@@ -43,7 +43,8 @@ type complement struct {
 	random   *rand.Rand
 	size     int
 	interval time.Duration
-	holds    bool // the backends hold its next clients
+	holds    bool          // the backends hold its next clients
+	stay     time.Duration // for how long its next WebSockets and TCP clients stay connected
 	running  sync.WaitGroup
 }
 
@@ -75,12 +76,13 @@ func (r *trial) checkPool() {
 			return
 		}
 	}
+	c.checkDeploy()
 }
 
 // send starts a client, and gives it the time to reach a backend.
 func (c *complement) send(p protocol) *client {
 	next := c.newClient(c.random, len(c.clients))
-	next.protocol, next.host, next.pause = p, 0, 0
+	next.protocol, next.host, next.pause = p, 0, c.stay
 	next.isHeld = c.holds
 	next.redirect = false // a second request would count against the rate
 	c.clients, c.results = append(c.clients, next), append(c.results, result{})

@@ -28,6 +28,12 @@ var Family = scenario.Family{
 		{Name: "option", Values: []string{"none", "headers", "probe", "tls", "buffer"}},
 		{Name: "session", Values: []string{"plain", "grace", "handover"}},
 		{Name: "event", Values: []string{"none", "reload", "upgrade", "drain", "drain-all"}},
+		// tuned sets all options of kz:connect.probe, and connect-only sets just an interval. hold is kz:connect.retry.duration.
+		{Name: "checks", Values: []string{"default", "tuned", "connect-only"}},
+		{Name: "hold", Values: []string{"off", "on"}},
+
+		// How the backends restart after the traffic.
+		{Name: "deploy", Values: []string{"none", "together", "rolling"}},
 	},
 	Exclusions: []scenario.Exclusion{
 		{When: "replicas=one pool!=listed", Reason: "one backend is no pool"},
@@ -40,6 +46,10 @@ var Family = scenario.Family{
 		{When: "client!=get,mixed illness=redirects", Reason: "the backends redirect only GET requests"},
 		{When: "client!=get,post,mixed illness=closes-idle", Reason: "only requests leave idle connections"},
 		{When: "client!=post,mixed option=buffer", Reason: "only request bodies are buffered"},
+		{When: "checks=tuned option!=probe", Reason: "these options need a path to check"},
+		{When: "checks=connect-only option=probe", Reason: "a check with a path sends a request"},
+		{When: "client=websocket session=handover hold=on", Reason: "a handover has a wait of its own"},
+		{When: "replicas=one deploy=rolling", Reason: "one backend cannot restart in turns"},
 	},
 	Run: run,
 }

@@ -27,6 +27,9 @@ const (
 
 	patientTimeout = 25 * time.Second
 	maxAttempts    = 4
+
+	// holdTime is kz:connect.retry.duration. It outlasts an illness and the outage of a deploy.
+	holdTime = 15 * time.Second
 )
 
 // A protocol is what a client speaks.

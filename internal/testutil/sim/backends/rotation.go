@@ -10,12 +10,24 @@ import (
 
 // This file takes a backend out of rotation after the traffic, when nothing else can explain where a client goes.
 
-const (
-	// probeInterval is the time between two active checks of a healthy backend (load-balancing.md).
-	probeInterval = 5 * time.Second
-	// slowProbeTime is how long a slow probe takes. A prompt one would at once repair what the gateway has forgotten.
-	slowProbeTime = time.Second
-)
+// slowProbeTime is how long a slow probe takes. A prompt one would at once repair what the gateway has forgotten.
+const slowProbeTime = time.Second
+
+// probeInterval returns the time between two active checks of a healthy backend (load-balancing.md).
+func (p *plan) probeInterval() time.Duration {
+	if p.Is("checks", "tuned") {
+		return 2 * time.Second
+	}
+	return 5 * time.Second
+}
+
+// checksInARow returns how many failed checks take a backend out, and how many passed ones bring it back.
+func (p *plan) checksInARow() int {
+	if p.Is("checks", "tuned") {
+		return 2
+	}
+	return 1
+}
 
 // checkOutage follows backend-selection.md: "A backend that is down counts as up again only after a successful probe."
 // Clients come before and after the scenario's reload or upgrade, and between the recovery and the next probe.
@@ -25,9 +37,10 @@ func (c *complement) checkOutage() {
 	}
 	c.holds = false
 	b := c.favorite()
+	c.checkBlip(b)
 	c.w.Notef("%s fails its probes", backendName(b.index))
 	b.isUnready = true
-	time.Sleep(probeInterval + slowProbeTime)
+	time.Sleep(time.Duration(c.checksInARow())*c.probeInterval() + slowProbeTime)
 	b.isKnownDown = true
 	b.probeDelay = slowProbeTime
 	c.sendRounds()
@@ -44,6 +57,23 @@ func (c *complement) checkOutage() {
 	b.isUnready = false
 	c.sendRounds()
 	b.probeDelay = 0
+}
+
+// checkBlip checks that b keeps its clients after one failed check, which is below kz:connect.probe.failures.
+func (c *complement) checkBlip(b *backend) {
+	mayBeInSlowStart := b.mayOweTurns() || c.Is("limit", "maximum") // see checkUndrain
+	if !c.Is("checks", "tuned") || mayBeInSlowStart || b.maySitOut() {
+		return
+	}
+	c.w.Notef("%s fails one probe", backendName(b.index))
+	for b.blips = 1; b.blips > 0; {
+		time.Sleep(promptDelay)
+	}
+	time.Sleep(promptDelay)
+	before := b.served
+	if c.sendRounds(); b.served == before {
+		c.w.Failf("threshold-ignored", "%s gets no client after one failed check", backendName(b.index))
+	}
 }
 
 // favorite returns a backend to which the policy would give some of the next clients.

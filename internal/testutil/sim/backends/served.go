@@ -25,9 +25,10 @@ func checkServed(o *scenario.Outcome, p *plan, rs results) {
 	}
 }
 
-// checkFailover checks that the other backends serve the clients of one that has died (load-balancing.md, "Retries").
+// checkFailover checks that the other backends serve the clients of one that has died (load-balancing.md, "Retries"). The
+// clients of an only backend are served if they are held until it is back.
 func checkFailover(o *scenario.Outcome, p *plan, rs results) {
-	if !p.Is("illness", "restarts") || p.replicas() == 1 {
+	if !p.Is("illness", "restarts") || p.replicas() == 1 && p.Is("hold", "off") {
 		return
 	}
 	o.Count("failover-required")
@@ -35,11 +36,11 @@ func checkFailover(o *scenario.Outcome, p *plan, rs results) {
 		c := p.clients[id]
 		isSentOnce := c.protocol == post || c.protocol == tcp
 		cannotMove := isSentOnce || r.isAnsweredByFirst
-		if r.beganBeforeIllness && cannotMove {
+		if r.beganBeforeIllness && (cannotMove || p.replicas() == 1) {
 			continue
 		}
 		if rs.isUnserved(o, p, id) {
-			o.Failf("no-failover", "client %d fails after %v although two backends are healthy: %v", id, r.wait, r.err)
+			o.Failf("no-failover", "client %d fails after %v although it could wait or use another backend: %v", id, r.wait, r.err)
 			return
 		}
 	}
