@@ -287,3 +287,15 @@ func TestDrainKeepsAClientFromItsFirstCookieOn(t *testing.T) {
 		}
 	}
 }
+
+func TestCookieHoldsThroughARelay(t *testing.T) {
+	withRelays(t, 3, Options{Policy: RoundRobin, Cookie: routeCookie}, func(t *testing.T, r *relayRig) {
+		r.setCutOff(true)
+		home := r.Endpoints()[1]
+		for range 4 {
+			if e, path := r.serve(Request{Pin: home.id}); path != "a" || e.id != home.id {
+				t.Fatalf("the client got %v by way of %s", e, path)
+			}
+		}
+	})
+}
