@@ -1,7 +1,9 @@
 package balance
 
 import (
+	"encoding/binary"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/outcomes"
@@ -11,6 +13,7 @@ import (
 // This file applies the results of passive health checking (verdicts.go) to a pick. An unhealthy target is avoided,
 // which means that it gets no new clients. Three kinds of clients still reach it: those whose affinity cookie names
 // it, trial clients that test whether it has recovered, and those that have failed to connect to the healthy targets.
+// Before a verdict, a few of its clients may be sent elsewhere as controls.
 
 // recordFor returns the health record that decides whether t is avoided. near is true if this member serves or relays
 // the client instead of redirecting it. Such a client need not reach t by itself, so lost redirects do not count
@@ -56,7 +59,7 @@ func (d *Directory) claimTrial(g *group, q *Query, near bool) *Target {
 		isInconclusive := q.MayNotArrive && r == t.arrived
 		// If the affinity cookie names t, this pick has already decided against following it. A trial must not undo that.
 		isLeavingTarget := q.Cookie.Outcome(t) == Hit
-		return r.verdict.Load().IsTrialDue && r.nextTrial.Load() <= now && !isInconclusive && !isLeavingTarget
+		return r.isTrialDue(now) && !isInconclusive && !isLeavingTarget
 	}
 	if q.IsMoving || !slices.ContainsFunc(g.avoided, awaitsTrial) {
 		return nil
@@ -68,7 +71,7 @@ func (d *Directory) claimTrial(g *group, q *Query, near bool) *Target {
 	if q.Preview > 0 {
 		return t
 	}
-	dueAt := t.recordFor(near).nextTrial.Swap(now + int64(outcomes.TrialTime))
+	dueAt := t.recordFor(near).nextTrial.Swap(now + int64(t.verdict(near).TrialInterval))
 	if dueAt > now {
 		// Another event loop has claimed this trial first.
 		return nil
@@ -76,18 +79,65 @@ func (d *Directory) claimTrial(g *group, q *Query, near bool) *Target {
 	return t
 }
 
+// isTrialDue reports whether this balancer may send a trial client at now, which is in monotonic nanoseconds.
+func (r *healthRecord) isTrialDue(now int64) bool {
+	return r.verdict.Load().IsAvoided && r.nextTrial.Load() <= now
+}
+
+// claimControl reports whether the client that would go to t is to be sent elsewhere as a control. That shows whether
+// other members would serve the clients that t fails.
+func (q *Query) claimControl(t *Target, near bool) bool {
+	r := t.sessions
+	if !near && !q.MayNotArrive && t.arrived.isControlDue.Load() {
+		r = t.arrived
+	}
+	if !r.isControlDue.Load() || q.Counted {
+		return false
+	}
+	mayLeave := q.Cookie.Outcome(t) != Hit || r.verdict.Load().Control == outcomes.ControlWithAnyClient
+	return mayLeave && r.isControlDue.Swap(false)
+}
+
 // isAffinityReleased reports whether a sticky client may be sent elsewhere, although its cookie names the unhealthy
 // target t, whose health state is v. That is the case once t has been avoided for longer than a deploy takes, and the
-// client has tried t during that period.
+// client has tried t during that period. The timestamp in its cookie shows that to all balancers, and an attempt bit to
+// this one.
 //
 // A web page makes many requests at once, so a plain HTTP client is released only if t was still failing backSoon
 // seconds after the timestamp in its cookie.
 func (q *Query) isAffinityReleased(t *Target, v *outcomes.Verdict) bool {
-	date := q.Cookie.date(&t.ids)
-	if !v.ReleasesAffinity || date.Before(v.Since) {
+	if !v.ReleasesAffinity {
 		return false
 	}
+	date := q.Cookie.date(&t.ids)
+	if date.Before(v.Since) {
+		word, bit := q.attemptBit(t)
+		return !q.IsPlain && word.Load()&bit != 0
+	}
 	return !q.IsPlain || !date.Add(backSoon*time.Second).After(v.LastFailure)
+}
+
+// noteAttempt remembers a client that is served at or relayed to t, if t is avoided and the client's cookie names it.
+// Chromium stores no cookie from a refused handshake, so the timestamp would never show that attempt.
+func (q *Query) noteAttempt(t *Target) {
+	if t.verdict(true).IsAvoided && q.Cookie.Outcome(t) == Hit {
+		word, bit := q.attemptBit(t)
+		word.Or(bit)
+	}
+}
+
+// attemptBit returns the bit in [healthRecord.attempts] for the client's address and cookie. Clients share bits, which
+// matters only once hundreds have been sent to t without a success.
+func (q *Query) attemptBit(t *Target) (word *atomic.Uint64, bit uint64) {
+	var buf [16]byte
+	key := binary.BigEndian.AppendUint64(appendPrefix(buf[:0], q.Client), uint64(q.Cookie.date(&t.ids).Unix()))
+	hash, words := int(shortHash(key)), &t.sessions.attempts
+	return &words[hash/64%len(words)], 1 << (hash % 64)
+}
+
+// NeedsAddress reports whether a pick for q needs [Query.Client], which may take a system call to find out.
+func (d *Directory) NeedsAddress(q *Query) bool {
+	return q.Affinity == ByCookieOrAddress || q.Cookie.n > 0 && d.table.Load().hasFailing
 }
 
 // NeedsNewTimestamp reports whether the affinity cookie c needs a new timestamp: it names the avoided target t, and dates from

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/kzfast/kzfast/internal/outcomes"
 )
 
 // A stickyFleet has three members with affinity, of which the last is avoided.
@@ -29,7 +27,7 @@ func newStickyFleet(t *testing.T, fallIll func(*fleetMember)) *stickyFleet {
 	f.run(10*time.Second, 20)
 	fallIll(f.ill)
 	for i := 0; !f.members[0].Avoids(f.ill.id); i++ {
-		if f.run(time.Second, 20); i > 10 {
+		if f.run(time.Second, 20); i > 20 {
 			t.Fatal("the ill member is not avoided")
 		}
 	}
@@ -88,6 +86,60 @@ func TestOnlyItsOwnFailureReleasesAClient(t *testing.T) {
 	f.check("the second request of a page", Query{Cookie: f.cookie(), IsPlain: true}, true, "the client stays")
 }
 
+// Chromium stores no cookie from a refused handshake.
+func TestBalancerRemembersAnAttemptWithAnOldCookie(t *testing.T) {
+	f := newStickyFleet(t, illnesses["fails at once"])
+	staysAt := func(entry int, addr string, cookie Cookie) bool {
+		d, q := f.members[entry], &Query{Balancer: echo, Policy: Auto, Cookie: cookie}
+		if d.NeedsAddress(q) {
+			q.Client = netip.MustParseAddr(addr)
+		}
+		got, _ := d.PickNear(q)
+		return got.Member == f.ill.id
+	}
+	const page = "192.0.2.1"
+	if !staysAt(0, page, f.old) || !staysAt(0, page, f.old) {
+		t.Error("a young verdict has released the page")
+	}
+	f.keepFailing(32)
+	if staysAt(0, page, f.old) {
+		t.Error("the page is not released")
+	}
+	if !staysAt(1, page, f.old) || staysAt(1, page, f.old) {
+		t.Error("another balancer does not release the page after exactly one attempt")
+	}
+	if !staysAt(0, "192.0.2.2", f.old) || !staysAt(0, page, f.cookieOf(f.began.Add(-time.Minute))) {
+		t.Error("the page has released a client with another address or cookie")
+	}
+
+	f.ill.failsAfter = 0
+	f.run(40*time.Second, 20)
+	if f.members[0].NeedsAddress(&Query{Cookie: f.old}) {
+		t.Error("a pick needs the client's address while no member is avoided")
+	}
+	f.ill.failsAfter = step
+	f.run(15*time.Second, 20)
+	if f.keepFailing(32); !f.releasesAffinity() || !staysAt(0, page, f.old) {
+		t.Error("an attempt counts beyond its verdict")
+	}
+}
+
+func TestTrialSchedule(t *testing.T) {
+	f := newStickyFleet(t, illnesses["fails at once"])
+	since := f.target().verdict(false).Since
+	var seconds []int
+	for range 100 {
+		f.serve(f.ill, f.newClient()) // the failures of sticky clients postpone no trial
+		f.run(time.Second, 0)
+		for range f.trials(Query{}) {
+			seconds = append(seconds, int(f.now().Sub(since)/time.Second))
+		}
+	}
+	if want := []int{5, 10, 15, 20, 25, 30, 60, 90}; !slices.Equal(seconds, want) {
+		t.Errorf("the trials come after %v s, want %v", seconds, want)
+	}
+}
+
 func TestReleasedClientIsNoTrial(t *testing.T) {
 	f := newStickyFleet(t, illnesses["fails at once"])
 	f.keepFailing(32)
@@ -120,7 +172,7 @@ func TestWhoIsATrial(t *testing.T) {
 	if n := f.trials(Query{MayNotArrive: true}); n != 1 {
 		t.Errorf("%d of 100 clients at once are trials, want 1", n)
 	}
-	f.run(outcomes.TrialTime, 0)
+	f.run(5*time.Second, 0)
 	if n := f.trials(Query{}); n != 1 {
 		t.Errorf("%d trials follow one without an outcome, want 1", n)
 	}

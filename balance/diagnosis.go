@@ -15,8 +15,8 @@ type Diagnosis struct {
 	// Illness is [Failing] if a service fails its clients, [Unreached] if redirected clients do not arrive, and [Active]
 	// if the member is healthy.
 	Illness Standing
-	// IsAvoided is true if balancers keep new clients away. An unhealthy member is not avoided if half of the members
-	// already are, or if balancers are configured only to observe.
+	// IsAvoided is true if balancers keep new clients away. An unhealthy member is not avoided if balancers are
+	// configured only to observe, or if it takes no clients anyway.
 	IsAvoided bool
 	// Streak is the number of consecutive clients that have failed. It is 0 while the member is healthy.
 	Streak int

@@ -113,6 +113,8 @@ type fleetClient struct {
 	isBad bool
 }
 
+func (c fleetClient) origin() netip.Addr { return c.addr }
+
 func (f *fleet) newClient() fleetClient {
 	f.clients++
 	n := f.rand.IntN(1 << 24)
@@ -152,10 +154,10 @@ func (f *fleet) serve(m *fleetMember, c fleetClient) (succeeded bool) {
 	if f.follows {
 		m.arrivals.Add(VisitorAt(c.addr))
 	}
-	ticket, stay := m.recorder.Start(), time.Duration(f.rand.ExpFloat64()*float64(f.stay))
+	ticket, stay := m.recorder.Start(c.origin), time.Duration(f.rand.ExpFloat64()*float64(f.stay))
 	if succeeded = (m.failsAfter == 0 || m.spares > 0 && f.rand.Float64() < m.spares) && !c.isBad; !succeeded {
 		stay = m.failsAfter
-		f.after(stay, func() { m.recorder.End(ticket, cmp.Or(m.closeCode, 1011), stay) })
+		f.after(stay, func() { m.recorder.End(ticket, c.origin, cmp.Or(m.closeCode, 1011), stay) })
 	}
 	m.conns++
 	f.after(stay, func() { m.conns-- })

@@ -46,7 +46,7 @@ type Query struct {
 	Policy       Policy
 	Affinity     AffinityMode
 	Cookie       Cookie     // what [Affinity.Read] found
-	Client       netip.Addr // for ByCookieOrAddress; the zero value means unknown
+	Client       netip.Addr // see [Directory.NeedsAddress]; the zero value means unknown
 	Avoid        []string   // members to pass over while there is another
 	Visitor      Visitor    // of a client that will be redirected; 0: unknown
 	IsPlain      bool       // an HTTP request, whose cookie is not renewed each time
@@ -75,6 +75,12 @@ func (d *Directory) pick(q *Query, near bool) (t *Target, ok bool) {
 	}
 	since := d.picks.begin()
 	t = d.choose(g, q, near)
+	if q.claimControl(t, near) {
+		t = d.scan(g, q, t)
+	}
+	if near {
+		q.noteAttempt(t)
+	}
 	d.picks.end(since)
 	if !q.Counted || !t.Local {
 		t.load.drawn.Add(1)

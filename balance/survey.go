@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
 // A Prospect is a target with all that decides whether clients are sent there.
@@ -75,7 +77,7 @@ func (d *Directory) Why(q *Query, x *Prospect, near bool, chosen *Target) string
 		}
 	}
 	switch {
-	case isAvoided && x.verdict(near).IsTrialDue:
+	case isAvoided && x.recordFor(near).isTrialDue(monotonic.Nanos(d.o.now())):
 		return avoided + ", but the next client that its policy sends there is a trial"
 	case isAvoided && isChosen:
 		return avoided + ", but the client has tried all other members"

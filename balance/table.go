@@ -7,7 +7,8 @@ import (
 
 // A table is one immutable answer to every Pick until the next change.
 type table struct {
-	pools map[string]*pool
+	pools      map[string]*pool
+	hasFailing bool // some target is avoided because it fails its clients
 }
 
 // A pool holds the targets of one balancer URI.
@@ -135,6 +136,7 @@ func (d *Directory) swap() {
 		m := d.members[id]
 		for _, tg := range m.targets {
 			p, ref, st := t.pool(d, tg.balancer), reference{tg.balancer, tg.URI}, m.standing(tg)
+			t.hasFailing = t.hasFailing || st == Failing
 			if tg.Local {
 				p.own = append(p.own, ranked{tg, st})
 			}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/outcomes"
+	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
 // This file implements passive health checking, also known as outlier detection. A running member can fail clients in
@@ -27,6 +28,10 @@ type healthRecord struct {
 	// nextTrial is the earliest time, in monotonic nanoseconds, at which this balancer may send another client to test
 	// whether the member has recovered.
 	nextTrial atomic.Int64
+	// isControlDue is true if this balancer is to send one of the member's clients elsewhere; see [outcomes.Control].
+	isControlDue atomic.Bool
+	// attempts has a bit for each sticky client that this balancer has sent to the member during its verdict.
+	attempts [64]atomic.Uint64
 	// isReported is true if the member sends health reports for the service. Releases before 1.7.0 send none.
 	isReported atomic.Bool
 }
@@ -130,20 +135,36 @@ func (c *comparison) assess(enforces bool, now time.Time) (changed bool) {
 	for i, a := range outcomes.Assess(c.evidence, enforces, now) {
 		r := c.records[i]
 		old := r.assessment.Verdict
-		r.assessment = a
-		if a.Verdict != old {
-			verdict := a.Verdict
-			r.verdict.Store(&verdict)
-		}
+		r.update(a, now)
 		changed = changed || a.IsIll != old.IsIll || a.IsAvoided != old.IsAvoided || isShownAsDisabled(a.Verdict) != isShownAsDisabled(old)
 	}
 	return changed
 }
 
+// update replaces the assessment of r, and publishes it to picks. The caller must hold Directory.mu.
+func (r *healthRecord) update(a outcomes.Assessment, now time.Time) {
+	old := r.assessment
+	r.assessment = a
+	if a.IsAvoided && !old.IsAvoided {
+		r.nextTrial.Store(monotonic.Nanos(now.Add(a.TrialInterval)))
+		for i := range r.attempts {
+			r.attempts[i].Store(0)
+		}
+	}
+	if a.Verdict != old.Verdict {
+		verdict := a.Verdict
+		r.verdict.Store(&verdict)
+	}
+	// Each control takes a new failure, so they stop as soon as a shared outage does.
+	if needsControl := a.Control != outcomes.NoControl; !needsControl || a.Streak() > old.Streak() {
+		r.isControlDue.Store(needsControl)
+	}
+}
+
 // isShownAsDisabled reports whether a target in health state v is advertised as disabled to members of release 1.7.0
 // and earlier. Those send a disabled target no clients at all, not even sticky ones. So a target is disabled only once
 // its sticky clients may go elsewhere, and not while it needs a client to test its recovery.
-func isShownAsDisabled(v outcomes.Verdict) bool { return v.ReleasesAffinity && !v.IsTrialDue }
+func isShownAsDisabled(v outcomes.Verdict) bool { return v.ReleasesAffinity && !v.IsQuiet }
 
 // MarkAvoided sets [Entry.IsAvoided] on the unhealthy services in own, the list of services that this member announces
 // to the cluster. The flag makes members of older releases stop sending clients there. It returns the number of marked

@@ -83,11 +83,12 @@ func checkIllness(t *testing.T, f *fleet, rate float64, fallIll func(*fleetMembe
 	ill, period := f.members[len(f.members)-1], time.Duration(max(400/rate, 15))*time.Second
 	f.run(30*time.Second, rate)
 	fallIll(ill)
-	lost := f.count(10*time.Second, rate).failures
+	lost := f.count(20*time.Second, rate).failures
 	for i := 0; lost < 20 && f.avoided() == "" && i < 1000; i++ {
 		lost += f.count(time.Second, rate).failures
 	}
-	trials := 3 + int(period/(30*time.Second))
+	early := min(period, 30*time.Second)
+	trials := f.entries * int(early/(5*time.Second)+(period-early)/(30*time.Second))
 	if n := f.count(period, rate); 100*(n.failures-trials) > 3*n.attempts {
 		t.Errorf("after the first %d, %d of %d clients fail", lost, n.failures, n.attempts)
 	}
@@ -130,7 +131,7 @@ func TestRestartEndsTheVerdict(t *testing.T) {
 		f.follows = true
 		ill := f.members[2]
 		fallIll(ill)
-		if f.run(12*time.Second, 20); f.avoided() != ill.id {
+		if f.run(20*time.Second, 20); f.avoided() != ill.id {
 			t.Fatalf("a member that %s is not avoided", name)
 		}
 		*ill = fleetMember{Directory: cluster(Options{SelfID: ill.id, now: f.now}, 3), id: ill.id}
@@ -146,7 +147,7 @@ func TestOperatorEndsTheVerdictAtAllMembers(t *testing.T) {
 		f.follows = true
 		ill := f.members[2]
 		fallIll(ill)
-		f.run(12*time.Second, 20)
+		f.run(20*time.Second, 20)
 		if f.run(6*time.Second, 0); f.avoided() != ill.id {
 			t.Fatalf("a member that %s is not avoided", name)
 		}
@@ -211,14 +212,6 @@ func TestVerdictEndsWhenAllFailAlike(t *testing.T) {
 	}
 }
 
-func TestIdleMemberServesAsAComparison(t *testing.T) {
-	f := newFleet(1, 3)
-	f.entries, f.members[0].failsAfter = 1, step
-	if f.run(15*time.Second, 20); f.avoided() != f.members[0].id {
-		t.Error("the member that gets all clients, and fails them, is not avoided")
-	}
-}
-
 // The member closes its clients too late for a verdict, or plain requests do not reach it, or its release reports nothing.
 func TestLoadGivesAnIllMemberAtMostOneAndAHalfTurns(t *testing.T) {
 	testkit.Slow(t)
@@ -266,8 +259,8 @@ func TestVisitsAtItsOwnURLCostAMemberNoClients(t *testing.T) {
 	f.policy, f.entries, f.stay = LeastConnections, 1, 24*time.Hour
 	visited := f.members[2]
 	for range 90 {
-		visited.recorder.Respond(200)
-		visited.recorder.Respond(200)
+		visited.recorder.Respond(fleetClient{}.origin, 200)
+		visited.recorder.Respond(fleetClient{}.origin, 200)
 		f.run(time.Second, 1)
 	}
 	if total := f.members[0].conns + f.members[1].conns + visited.conns; 4*visited.conns < total {
@@ -318,6 +311,9 @@ func TestEarlierReleasesTakeAnAvoidedTargetForDisabled(t *testing.T) {
 	}
 	if n := ill.MarkAvoided(advert); n != 1 {
 		t.Fatalf("%d entries are marked, want 1", n)
+	}
+	if f.run(32*time.Second, 0); ill.MarkAvoided(offer(ill.id)) > 0 || !ill.Avoids(ill.id) {
+		t.Error("earlier releases cannot send a trial to a member that has been quiet for 30 s")
 	}
 	want := advert.Entries[0].Targets
 	if now, err := DecodeAdvert(advert.Append(nil)); err != nil || !slices.Equal(now.Entries[0].Targets, want) || len(now.Entries[0].Disabled) > 0 {

@@ -52,8 +52,8 @@ func TestIllMemberIsAvoidedAndReadmitted(t *testing.T) {
 // wantAvoided waits for the verdict, and checks that only trials fail from then on.
 func wantAvoided(t *testing.T, c *illness.Cluster, traffic *illness.Traffic) {
 	t.Helper()
-	c.AwaitVerdict()
-	if failed := traffic.Next(illSample).Failed(); !failed.IsAtMost(maxTrialPercent) {
-		t.Errorf("%v of the clients fail while the ill member is avoided, want only its trials", failed)
+	verdict := c.AwaitVerdict()
+	if failed := traffic.Next(illSample).BesidesTrials(verdict, 1).Failed(); !failed.IsAtMost(maxTrialPercent) {
+		t.Errorf("%v of the clients fail while the ill member is avoided, besides the trials", failed)
 	}
 }

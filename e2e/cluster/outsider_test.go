@@ -15,7 +15,7 @@ import (
 // A misbehavior is one visit that makes the healthy member illness.Ill look ill.
 type misbehavior func(c *illness.Cluster, turn int) error
 
-// An outsider can get a quiet, healthy member avoided. That is harmless, because clients with affinity still go there.
+// An outsider with several addresses can get a quiet, healthy member avoided. That is harmless, because clients with affinity still go there.
 //
 //ci:slow
 func TestOutsiderCostsNobodyItsAffinity(t *testing.T) {
@@ -38,7 +38,7 @@ func testOutsider(t *testing.T, misbehave misbehavior) {
 	c.ClientIPs = c.ClientIPs[:2*groupSize]
 	bystanders := c.NewRegulars(0, groupSize)
 	regulars := slices.Concat(c.NewRegulars(illness.Ill, groupSize), bystanders)
-	misbehaveUntilAvoided(t, c, misbehave)
+	misbehaveUntilAvoided(t, c, misbehave, bystanders[:1])
 
 	// The second return shows a cookie from the time of the verdict.
 	for _, nth := range []string{"first", "second"} {
@@ -52,7 +52,8 @@ func testOutsider(t *testing.T, misbehave misbehavior) {
 	harness.Eventually(t, harness.Patience/2, func() bool { return c.Avoiding() == 0 }, "their successes do not end the verdict")
 }
 
-func misbehaveUntilAvoided(t *testing.T, c *illness.Cluster, misbehave misbehavior) {
+// misbehaveUntilAvoided also has controls visit their own member, whose successes the verdict needs.
+func misbehaveUntilAvoided(t *testing.T, c *illness.Cluster, misbehave misbehavior, controls illness.Regulars) {
 	t.Helper()
 	const visitsPerPoll = 2 * illness.Members
 	tick := time.NewTicker(time.Second / illRate)
@@ -64,6 +65,7 @@ func misbehaveUntilAvoided(t *testing.T, c *illness.Cluster, misbehave misbehavi
 			}
 			<-tick.C
 		}
+		controls.Return()
 		return c.Avoiding() == illness.Members
 	}, "the outsider does not get the member avoided, so the test shows nothing")
 }

@@ -4,6 +4,7 @@ package compatibility
 
 import (
 	"testing"
+	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/illness"
@@ -18,7 +19,7 @@ const (
 	minServedPercent = 15
 )
 
-// A mixedCluster has a member each of 1.6.0, 1.7.0 and the working tree.
+// A mixedCluster has a member of the working tree, and one each of two releases.
 type mixedCluster struct {
 	*illness.Cluster
 	t       *testing.T
@@ -31,7 +32,8 @@ type mixedCluster struct {
 //ci:not-latest
 func TestReleasesBesideAnIllMember(t *testing.T) {
 	t.Parallel()
-	v160, v170, tree := harness.Release160.Program(t), harness.Release170.Program(t), ""
+	v160, v170, v180 := harness.Release160.Program(t), harness.Release170.Program(t), harness.Release180.Program(t)
+	const tree = ""
 	for _, tc := range []struct {
 		name     string
 		programs [illness.Members]string // the last one falls ill
@@ -41,6 +43,9 @@ func TestReleasesBesideAnIllMember(t *testing.T) {
 		{"ill-1.6.0", [...]string{tree, v170, v160}, 0, (*mixedCluster).wantBoundedByNewest},
 		{"ill-1.7.0", [...]string{tree, v160, v170}, 0, (*mixedCluster).wantAvoidedByNewest},
 		{"ill-tree", [...]string{v160, v170, tree}, illness.Ill, (*mixedCluster).wantAvoidedByAll},
+		{"ill-1.8.0", [...]string{tree, v170, v180}, 0, (*mixedCluster).wantAvoidedByNewest},
+		{"ill-1.7.0-beside-1.8.0", [...]string{tree, v180, v170}, 0, (*mixedCluster).wantAvoidedByNewest},
+		{"ill-tree-beside-1.8.0", [...]string{v170, v180, tree}, illness.Ill, (*mixedCluster).wantAvoidedByAll},
 	} {
 		for _, policy := range []string{"auto", "least-connections"} {
 			t.Run(tc.name+"/"+policy, func(t *testing.T) {
@@ -99,8 +104,9 @@ func (c *mixedCluster) wantBoundedByNewest() {
 
 func (c *mixedCluster) wantAvoidedByNewest() {
 	harness.Eventually(c.t, harness.Patience, func() bool { return c.IsAvoidedAt(c.newest) }, "the newest member does not avoid the ill one")
-	if failed := c.traffic.Next(mixedSample).At(c.newest).Failed(); !failed.IsAtMost(maxTrialPercent) {
-		c.t.Errorf("%v of the newest member's clients fail, want only its trials", failed)
+	verdict := time.Now()
+	if failed := c.traffic.Next(mixedSample).At(c.newest).BesidesTrials(verdict, 1).Failed(); !failed.IsAtMost(maxTrialPercent) {
+		c.t.Errorf("%v of the newest member's clients fail besides the trials", failed)
 	}
 }
 

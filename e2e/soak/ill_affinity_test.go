@@ -10,9 +10,6 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness/illness"
 )
 
-// illStayTime is the age of a verdict until which clients with affinity stay.
-const illStayTime = 30 * time.Second
-
 // illAffinity counts the clients that lose their affinity. All clients share one address. Those of a healthy member, and half of
 // those of the ill one, return every few seconds. The other half return just after the repair, while the verdict still holds.
 func illAffinity(t *testing.T, c illCell) []illFigure {

@@ -13,7 +13,7 @@ import (
 
 const (
 	clientsPerLibrary = 3
-	// maxLateAttempts is how many attempts a client with affinity may need once the verdict is illStayTime old.
+	// maxLateAttempts is how many attempts a client with affinity may need once the verdict is illness.StayTime old.
 	maxLateAttempts = 2
 	// longestBackoff is the longest wait of our libraries between two attempts.
 	longestBackoff = 30 * time.Second
@@ -48,7 +48,7 @@ func (libraries illLibraries) run(t *testing.T, c illCell) []illFigure {
 	cluster.SetIll(true)
 	cluster.DisconnectIllMember()
 	cluster.StartTraffic(c.rate, c.Illness.Kinds()...)
-	released := awaitIllVerdict(t, cluster).Add(illStayTime)
+	released := awaitIllVerdict(t, cluster).Add(illness.StayTime)
 
 	isLate := func(h illness.History) bool { return !h.IsServed || h.AttemptsSince(released) > maxLateAttempts }
 	isUndecided := func(h illness.History) bool { return !h.IsServed && h.AttemptsSince(released) <= maxLateAttempts }

@@ -4,6 +4,7 @@ package soak
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -13,18 +14,11 @@ import (
 
 // The goals for clients without affinity.
 const (
-	illGraceTime     = 10 * time.Second // clients count from then on,
+	illGraceTime     = 20 * time.Second // clients count from then on,
 	illGraceClients  = 20               // or once so many have met the member
 	maxFailedPercent = 3
-	maxDeployReturn  = 15 * time.Second
+	maxDeployReturn  = 10 * time.Second
 	maxLongReturn    = 50 * time.Second
-)
-
-// The waits between trials, as the manual gives them.
-const (
-	trialInterval    = 7 * time.Second // of one balancer
-	firstTrialWait   = 5 * time.Second
-	longestTrialWait = 40 * time.Second
 )
 
 const (
@@ -54,15 +48,15 @@ func awaitIllVerdict(t *testing.T, c *illness.Cluster) time.Time {
 	return time.Now()
 }
 
-// illLong repairs the member at the worst moment: the wait between trials is at its longest, and a round of them has just failed.
+// illLong repairs the member at the worst moment: trials are as rare as they get, and a round of them has just failed.
 func illLong(t *testing.T, c illCell) []illFigure {
 	cluster := illness.StartCluster(t, c.Options)
 	run := startIllRun(t, cluster.Site, c.rate, c.Illness.Kinds()...)
 	verdict := awaitIllVerdict(t, cluster)
-	run.awaitFailedTrials(verdict.Add(longestTrialWait - firstTrialWait))
+	run.awaitFailedTrials(verdict.Add(illness.StayTime))
 	visits := run.traffic.Visits()
-	counted, trials := run.afterGrace(visits, verdict), trialsAmong(visits, verdict)
-	besidesTrials := counted.Where(func(v illness.Visit) bool { return !trials[v.Began] }).Failed()
+	from := run.endOfGrace(visits, verdict)
+	counted, besidesTrials := visits.Since(from), visits.BesidesTrials(verdict, max(c.NumIll, 1)).Since(from).Failed()
 	return []illFigure{
 		{what: "avoided after", figure: illSeconds(verdict.Sub(run.fellIll))},
 		{what: "fail", figure: counted.Failed().String()},
@@ -108,14 +102,14 @@ func (r *illRun) sampleAfterGrace(rate int) illness.Visits {
 	return r.traffic.Visits().Since(r.fellIll.Add(illGraceTime))
 }
 
-// afterGrace returns the clients that count. With sparse traffic, the twentieth client to meet the member would be a trial minutes
-// after the verdict. The count then begins with the verdict, which is stricter than the goal.
-func (r *illRun) afterGrace(visits illness.Visits, verdict time.Time) illness.Visits {
+// endOfGrace returns the time from which clients count. With sparse traffic, the twentieth client to meet the member would be a
+// trial minutes after the verdict. The count then begins with the verdict, which is stricter than the goal.
+func (r *illRun) endOfGrace(visits illness.Visits, verdict time.Time) time.Time {
 	from := verdict
 	if met := visits.Where(illness.Visit.HasMetIllness); len(met) >= illGraceClients && met[illGraceClients-1].Began.Before(from) {
 		from = met[illGraceClients-1].Began
 	}
-	return visits.Since(from).Since(r.fellIll.Add(illGraceTime))
+	return slices.MaxFunc([]time.Time{from, r.fellIll.Add(illGraceTime)}, time.Time.Compare)
 }
 
 // repair ends the illness, and measures the time until the member serves a client. If sparse traffic has brought it none within
@@ -136,26 +130,6 @@ func (r *illRun) repair(members int, limit time.Duration) illFigure {
 		}
 	}
 	return f
-}
-
-// trialsAmong returns the start times of the failed visits that the rule explains as trials. A round of trials begins after a whole
-// wait without a failure, and has at most one client of each balancer.
-func trialsAmong(visits illness.Visits, verdict time.Time) map[time.Time]bool {
-	const clockError = 2 * time.Second // members date failures and verdicts by ticks of a second
-	trials, hasTried := make(map[time.Time]bool), make(map[int]bool)
-	var round, lastFailure time.Time
-	for _, v := range visits.Where(illness.Visit.HasMetIllness) {
-		wait := min(firstTrialWait+max(lastFailure.Sub(verdict), 0), longestTrialWait)
-		if v.Began.After(verdict) && v.Began.Sub(lastFailure) >= wait-clockError {
-			round = v.Began
-			clear(hasTried)
-		}
-		if v.Began.Sub(round) < trialInterval && !hasTried[v.Entrance] {
-			trials[v.Began], hasTried[v.Entrance] = true, true
-		}
-		lastFailure = v.Began
-	}
-	return trials
 }
 
 func illSeconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }

@@ -97,6 +97,7 @@ func illCells(libraries *illLibraries) (cells []illCell) {
 	roundRobin, leastConn := illness.Options{Policy: "roundrobin"}, illness.Options{Policy: "leastconn"}
 	add("kzfast", "long", illLong, auto, illness.Failing, illness.Unreachable)
 	add("kzfast", "long", illLong, leastConnections, illness.Failing)
+	add("kzfast", "two-ill", illLong, illness.Options{Policy: "auto", NumIll: 2}, illness.Failing)
 	add("kzfast", "libraries", runLibraries, auto, illness.Failing, illness.Unreachable)
 	add("kzfast", "unnoticed", illUnnoticed, leastConnections, illness.Quitting)
 	add("kzfast", "affinity", illAffinity, auto, illness.Failing)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/splice"
 	"github.com/kzfast/kzfast/wsproto"
@@ -242,7 +243,7 @@ func (s bridgedServer) recordStart() {
 	if v.visitor == nil {
 		return
 	}
-	if ticket := v.visitor.Outcomes().Start(); v.frames.state == passOpen {
+	if ticket := v.visitor.Outcomes().Start(httpsite.OriginOf(v)); v.frames.state == passOpen {
 		v.frames.ticket = ticket
 	}
 }
@@ -255,7 +256,7 @@ func (s bridgedServer) recordEnd(code wsproto.Code) {
 		return
 	}
 	if !v.hasClientClosed() && !v.client.SawEOF && !v.frames.closing() {
-		v.visitor.Outcomes().End(v.frames.ticket, uint16(code), v.Age())
+		v.visitor.Outcomes().End(v.frames.ticket, httpsite.OriginOf(v), uint16(code), v.Age())
 	}
 	v.frames.ticket = 0
 }

@@ -234,6 +234,9 @@ func (s *subrequest) Worker() *session.Worker { return s.x.w.Worker }
 // RemoteAddr returns the address of the client that is being authorized.
 func (s *subrequest) RemoteAddr() netip.AddrPort { return s.x.remoteAddr() }
 
+// Connection returns the connection of the client that is being authorized.
+func (s *subrequest) Connection() session.Transport { return s.x.t }
+
 // LocalAddr returns the address that the client has connected to.
 func (s *subrequest) LocalAddr() netip.AddrPort { return s.x.localAddr() }
 

@@ -31,7 +31,7 @@ func (v Verdicts) alarm(x *balance.Diagnosis) api.Alarm {
 	case v.Config.Gateway.ObservesIllMembers:
 		a.Text = fmt.Sprintf("member %s is ill: %s; it still gets clients, because <kz:ill.members> is observe", name, x.Symptom())
 	default:
-		a.Text = fmt.Sprintf("member %s is ill: %s; at most half of the members that take clients are avoided, and it is not", name, x.Symptom())
+		a.Text = fmt.Sprintf("member %s is ill: %s", name, x.Symptom())
 	}
 	if x.Illness == balance.Unreached {
 		a.Name, a.Remedy = "member_unreached", v.unreachedRemedy(x.Member)

@@ -29,10 +29,10 @@ func play(enforces bool, stories ...string) []string {
 	return verdicts
 }
 
+// letter returns 'A' for an avoided member, 'R' if its affinity is released too, and 'i' for one that is only ill.
+// It returns 'c' if a client without a cookie may be its control, and 'C' if any may.
 func letter(v Verdict) string {
 	switch {
-	case v.IsTrialDue:
-		return "T"
 	case v.ReleasesAffinity:
 		return "R"
 	case v.IsAvoided:
@@ -40,7 +40,7 @@ func letter(v Verdict) string {
 	case v.IsIll:
 		return "i"
 	}
-	return "-"
+	return [...]string{NoControl: "-", ControlWithoutCookie: "c", ControlWithAnyClient: "C"}[v.Control]
 }
 
 func TestAssess(t *testing.T) {
@@ -49,30 +49,30 @@ func TestAssess(t *testing.T) {
 		"fails alone":                   {"ssfffff", "sssssss", "----AAA"},
 		"eleven failures":               {"sf1....", "sssssss", "-------"},
 		"twelve failures":               {"sf1.1..", "sssssss", "----AAA"},
+		"no failure after the control":  {"sfff....", "....ssss", "--------"},
+		"a failure after the control":   {"sfff..1.", "....s...", "------AA"},
+		"a success from before":         {"..fff", "sss..", "-----"},
 		"a success ends the verdict":    {"ffffsff", "sssssss", "--AA---"},
-		"the other is idle":             {"ssfffff", ".......", "----AAA"},
-		"the idle one fails too":        {"ffffffff", ".....1..", "--AAA---"},
-		"the other has failed long ago": {"ff" + "s" + times(".", 50) + "fff", "ff" + times(".", 54), times("-", 55) + "A"},
+		"a short outage beside an idle": {"sffffsss", "........", "--------"},
+		"the other is idle":             {times("f", 32), times(".", 32), "-----" + times("c", 25) + "CC"},
+		"the control is served":         {"ffffffffff", "......s...", "-----c-AAA"},
+		"the control fails":             {"ffffffffff", "......1...", "-----c----"},
+		"that failure lapses":           {times("f", 52), "1" + times(".", 51), times("-", 50) + "CC"},
 		"all fail":                      {"ssfffff", "ssfffff", "-------"},
 		"the other reports late":        {"ssfffff", "ssssfff", "-------"},
-		"the other recovers first":      {"fffffffs", "fffffsss", "--------"},
+		"the other serves now and then": {"ffffffff", "1s1s1s1s", "--------"},
+		"the other recovers first":      {"ffffffss", "fffffsss", "--------"},
 		"is idle after a shared outage": {"ffff.......", "ffffsssssss", "-----------"},
-		"fails on after that":           {"ffffffff", "ffffssss", "------AA"},
+		"fails on after that":           {"ffffffff", "ffffssss", "-----AAA"},
 		"a shared outage ends it":       {"ffffffff", "ssssffff", "--AAA---"},
 		"a bad client does not end it":  {"ffffffff", "ssss11ss", "--AAAAAA"},
-		"the first trial":               {"ff" + times(".", 7), times("s", 9), "--AAAATTT"},
-		"a failed trial doubles the wait": {
-			"fff....1" + times(".", 11), times("s", 19), "--AAAAAA" + times("A", 9) + "TT",
-		},
-		"a quiet verdict lapses, and returns with the next failure": {
-			"ff" + times(".", 51) + "1", times("s", 54), "--AAAA" + times("T", 45) + "--R",
+		"an idle control keeps it":      {"ffffffff", "sss.....", "--AAAAAA"},
+		"a quiet verdict lapses, and needs a new control": {
+			"fff" + times(".", 50) + "111", times("s", 56), "--" + times("A", 50) + "---A",
 		},
 		"affinity is released after 30 s": {times("f", 34), times("s", 34), "--" + times("A", 30) + "RR"},
-		"seconds do not count while the other fails": {
-			times("f", 40), "ssss" + times("1", 6) + times("s", 30), "--" + times("A", 36) + "RR",
-		},
-		"the longest wait": {
-			times("f", 60) + times(".", 41), times("s", 101), "--" + times("A", 30) + times("R", 67) + "TT",
+		"the failures of a deploy release nobody": {
+			times("f", 12) + times(".", 22) + "1", times("s", 35), "--" + times("A", 32) + "R",
 		},
 	} {
 		got := play(true, c.own, c.other)
@@ -85,15 +85,21 @@ func TestAssess(t *testing.T) {
 	}
 }
 
-func TestAtMostHalfOfTheMembersAreAvoided(t *testing.T) {
+func TestAllButTheControlCanBeAvoided(t *testing.T) {
 	got := play(true, "sffffffff", "fffffssss", "sssssssss")
-	if want := "---iiAAAA --AAA---- ---------"; strings.Join(got, " ") != want {
+	if want := "---AAAAAA --AAA---- ---------"; strings.Join(got, " ") != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
+func TestControlsGoOnUntilEachOtherMemberHasFailed(t *testing.T) {
+	if got := play(true, "ffffffffff", "......1...", "........1.")[0]; got != "-----ccc--" {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestObservingOnlyNamesTheIllMember(t *testing.T) {
-	if got := play(false, "fffff", "sssss")[0]; got != "--iii" {
+	if got := play(false, "ffffffffff", ".......s..")[0]; got != "--------ii" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -102,8 +108,10 @@ func TestMemberThatTakesNoClientsIsNoComparison(t *testing.T) {
 	members := []Evidence{{IsServing: true}, {}}
 	for second := range 10 {
 		members[0].Add(Batch{At: at(second), Failures: 10})
-		if members[0].Previous = Assess(members, true, at(second))[0]; members[0].Previous.IsIll {
-			t.Fatal("the only member that serves is ill")
+		members[1].Add(Batch{At: at(second), Successes: 10})
+		members[0].Previous = Assess(members, true, at(second))[0]
+		if v := members[0].Previous.Verdict; v != (Verdict{}) {
+			t.Fatalf("the only member that serves has the verdict %+v", v)
 		}
 	}
 }

@@ -12,8 +12,6 @@ const (
 	SettleTime = (settleTicks + 1) * Tick
 	// ArrivalTicks is how long a redirected client has to arrive, and its member to report that.
 	ArrivalTicks = 3
-	// reportTime is how much later than a member's own report that of another member can arrive.
-	reportTime = 2 * Tick
 	// shareDecay is the weight that earlier outcomes keep in [Estimate.Share] with each tick that has clients.
 	shareDecay = 15.0 / 16
 )
@@ -22,17 +20,17 @@ const (
 const (
 	// minStreak is how many clients in a row an ill member has failed.
 	minStreak = 12
+	// minAddresses is from how many addresses those clients have come, unless the member has never seen that many.
+	minAddresses = 3
 	// affinityTime is how long a verdict leaves affinity alone. It outlasts a deploy.
 	affinityTime = 30 * time.Second
 	// lastingTime is the age of a verdict after which its member must have failed again, for affinity to be released. A
 	// member that is only quiet has probably recovered.
 	lastingTime = 10 * time.Second
-	// firstWait and maxWait bound the time from a member's latest failure to its next trial.
-	firstWait = 5 * time.Second
-	maxWait   = 40 * time.Second
-	// TrialTime is how long a balancer awaits the outcome of its trial before it sends another.
-	TrialTime = SettleTime + reportTime
-	// quietTime is how long a verdict lasts without a failure. It leaves time for the report of a trial after maxWait.
+	// earlyTrialInterval lies between the trials of one balancer during affinityTime, and lateTrialInterval after it.
+	earlyTrialInterval = 5 * time.Second
+	lateTrialInterval  = 30 * time.Second
+	// quietTime is how long a verdict lasts without a failure. It leaves time for a late trial and its report.
 	quietTime = 50 * time.Second
 )
 

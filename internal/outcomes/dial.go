@@ -7,12 +7,14 @@ package outcomes
 type Dial uint32
 
 // BeginDial records that a client waits for a connection.
-func (r *Recorder) BeginDial() Dial {
+func (r *Recorder) BeginDial(client Client) Dial {
 	if r == nil {
 		return 0
 	}
 	tick := r.tick.Load()
-	r.buckets[tick%numBuckets].dialing.Add(1)
+	b := &r.buckets[tick%numBuckets]
+	b.dialers.add(client)
+	b.dialing.Add(1)
 	return Dial(tick + 1)
 }
 
@@ -24,15 +26,15 @@ func (r *Recorder) EndDial(d Dial) {
 }
 
 // GiveUp is [Recorder.EndDial] for a client that has left. It has failed if it has waited for a whole [Tick].
-func (r *Recorder) GiveUp(d Dial) {
+func (r *Recorder) GiveUp(d Dial, client Client) {
 	defer r.EndDial(d)
 	switch b, age := r.bucketOf(d); {
 	case age <= 1:
 	case b == nil:
-		r.Refuse()
+		r.Refuse(client)
 	default:
 		r.attempts.Add(1)
-		b.failed.Add(1)
+		b.fail(client)
 	}
 }
 

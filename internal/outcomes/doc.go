@@ -6,5 +6,5 @@
 // Once a [Tick], each member passes the estimates of all members to [Assess], which applies the rule of "Ill members" in
 // docs/reference/balancer.md. All numbers of that rule are in constants.go.
 //
-// The package reads no clock, and knows nothing about a client but its outcome.
+// The package reads no clock, and knows nothing about a client but its outcome and its address, which is never reported.
 package outcomes

@@ -8,7 +8,7 @@ type Estimate struct {
 	Attempts                 uint16  // all clients so far, settled or not; it wraps around
 	Entered                  uint16  // those of them that the member's own balancer has kept there; a [Recorder] leaves it 0
 	LastSuccess, LastFailure time.Time
-	Streak                   int // the failures since the last success
+	Streak                   int // the failures since the last success; see [Recorder.Settle]
 }
 
 // A Batch is the settled outcomes of the clients that began within about a second.

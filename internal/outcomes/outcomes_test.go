@@ -12,21 +12,21 @@ func at(second int) time.Time { return epoch.Add(time.Duration(second) * time.Se
 
 func TestRecorderSettlesInOrder(t *testing.T) {
 	var r Recorder
-	r.Refuse()
+	r.Refuse(anyone)
 	if e := r.Settle(at(1)); e.Streak != 1 {
 		t.Fatalf("a second without a success has not settled at once: %+v", e)
 	}
-	survivor := r.Start()
+	survivor := r.Start(anyone)
 	r.Settle(at(2))
-	late := r.Start()
+	late := r.Start(anyone)
 	for second := 3; second <= 5; second++ {
 		if e := r.Settle(at(second)); e.Successes > 0 || e.Attempts != 3 {
 			t.Fatalf("after %d s: %+v", second, e)
 		}
 	}
-	r.End(late, 1011, 3*Tick)
+	r.End(late, anyone, 1011, 3*Tick)
 	r.Settle(at(6))
-	r.End(survivor, 1011, SettleTime) // too late to be a failure
+	r.End(survivor, anyone, 1011, SettleTime) // too late to be a failure
 	for second := 7; second < 20; second++ {
 		if e := r.Settle(at(second)); e.Streak != 1 || e.LastSuccess != at(1) || e.LastFailure != at(2) {
 			t.Fatalf("after %d s: %+v", second, e)
@@ -36,12 +36,12 @@ func TestRecorderSettlesInOrder(t *testing.T) {
 
 func TestCertainSuccessEndsAStreakAtOnce(t *testing.T) {
 	for name, succeed := range map[string]func(*Recorder){
-		"response":       func(r *Recorder) { r.Respond(200) },
-		"orderly close":  func(r *Recorder) { r.End(r.Start(), 1000, 0) },
+		"response":       func(r *Recorder) { r.Respond(anyone, 200) },
+		"orderly close":  func(r *Recorder) { r.End(r.Start(anyone), anyone, 1000, 0) },
 		"operator's say": (*Recorder).EndStreak,
 	} {
 		var r Recorder
-		r.Refuse()
+		r.Refuse(anyone)
 		r.Settle(at(1))
 		succeed(&r)
 		if e := r.Settle(at(2)); e.Streak > 0 || e.LastFailure.After(e.LastSuccess) {
@@ -52,15 +52,15 @@ func TestCertainSuccessEndsAStreakAtOnce(t *testing.T) {
 
 func TestLatestFailureIsReportedBeforeOpenSessionsSettle(t *testing.T) {
 	var r Recorder
-	r.Start()
+	r.Start(anyone)
 	r.Settle(at(1))
-	r.Refuse()
+	r.Refuse(anyone)
 	for second := 2; second <= 3; second++ {
 		if e := r.Settle(at(second)); e.LastFailure != at(1) || e.Streak > 0 {
 			t.Errorf("after %d s: %+v", second, e)
 		}
 	}
-	r.Start()
+	r.Start(anyone)
 	if e := r.Settle(at(4)); !e.LastFailure.IsZero() {
 		t.Errorf("with a later client that may succeed: %+v", e)
 	}
@@ -70,7 +70,7 @@ func TestOnlyADialWithoutAResultFails(t *testing.T) {
 	for ticks, want := range map[int]int{0: 0, settleTicks: 0, settleTicks + 1: 1, numBuckets: 1} {
 		var r Recorder
 		var e Estimate
-		d := r.BeginDial()
+		d := r.BeginDial(anyone)
 		for second := range 3 * numBuckets {
 			if second == ticks {
 				r.EndDial(d)
@@ -86,12 +86,12 @@ func TestOnlyADialWithoutAResultFails(t *testing.T) {
 func TestClientThatGivesUpFailsWhenItBegan(t *testing.T) {
 	for ticks, want := range map[int]int{1: 0, 2: 1} {
 		var r Recorder
-		d := r.BeginDial()
+		d := r.BeginDial(anyone)
 		for second := range ticks {
 			r.Settle(at(second + 1))
 		}
-		r.BeginDial() // it holds back the present tick
-		r.GiveUp(d)
+		r.BeginDial(anyone) // it holds back the present tick
+		r.GiveUp(d, anyone)
 		if s := r.Settle(at(ticks + 1)).Streak; s != want {
 			t.Errorf("after %d ticks: %+v", ticks, s)
 		}
@@ -100,11 +100,11 @@ func TestClientThatGivesUpFailsWhenItBegan(t *testing.T) {
 
 func TestLateEndIsNoFailure(t *testing.T) {
 	var r Recorder
-	ticket := r.Start()
+	ticket := r.Start(anyone)
 	for second := range numBuckets { // the ticket's bucket is in use again
 		r.Settle(at(second))
 	}
-	r.End(ticket, 1011, numBuckets*Tick)
+	r.End(ticket, anyone, 1011, numBuckets*Tick)
 	if e := r.Settle(at(numBuckets)); e.Failures > 0 {
 		t.Errorf("%+v", e)
 	}
@@ -114,7 +114,7 @@ func TestRejectionsOnlyLowerTheShare(t *testing.T) {
 	var r Recorder
 	var e Estimate
 	for second, status := range []int{502, 403, 403, 502} {
-		r.Respond(status)
+		r.Respond(anyone, status)
 		e = r.Settle(at(second))
 	}
 	if share, isKnown := e.Share(); e.Streak != 2 || e.Failures < 3 || share != 0 || !isKnown {

@@ -16,25 +16,35 @@ type Recorder struct {
 	tick     atomic.Uint32
 	attempts atomic.Uint32      // since the last tick
 	buckets  [numBuckets]bucket // by the tick in which a client began
+	seen     addressSet         // of all clients so far
 
 	mu       sync.Mutex
 	settled  uint32 // the first tick that has not settled
 	estimate Estimate
+	victims  addressSet // of the clients in the estimate's streak
 }
 
 // A bucket counts the clients that began in one tick. Those that are dialing or open have no outcome yet.
 type bucket struct {
 	dialing, open, succeeded, failed, rejected atomic.Int64
+
+	dialers, victims addressSet // of the clients that have dialed, and of those that have failed
+}
+
+func (b *bucket) fail(client Client) {
+	b.victims.add(client)
+	b.failed.Add(1)
 }
 
 // A Ticket stands for a session whose outcome is open. The zero value stands for none.
 type Ticket uint8
 
 // Start records that a client has got its backend. It counts as a success unless [Recorder.End] follows within [SettleTime].
-func (r *Recorder) Start() Ticket {
+func (r *Recorder) Start(client Client) Ticket {
 	if r == nil {
 		return 0
 	}
+	r.seen.add(client)
 	r.attempts.Add(1)
 	i := r.tick.Load() % numBuckets
 	r.buckets[i].open.Add(1)
@@ -42,7 +52,7 @@ func (r *Recorder) Start() Ticket {
 }
 
 // End records that the backend has ended the WebSocket of t at the given age with a close code, which is 1006 if it has sent none.
-func (r *Recorder) End(t Ticket, code uint16, age time.Duration) {
+func (r *Recorder) End(t Ticket, client Client, code uint16, age time.Duration) {
 	if r == nil || t == 0 || age > SettleTime || (r.tick.Load()-uint32(t-1))%numBuckets > settleTicks {
 		return
 	}
@@ -51,7 +61,7 @@ func (r *Recorder) End(t Ticket, code uint16, age time.Duration) {
 	case code <= 1001, code == 1005:
 		b.succeeded.Add(1)
 	case IsServerFault(code):
-		b.failed.Add(1)
+		b.fail(client)
 	default: // 1008 and the codes of applications probably blame the client
 		b.rejected.Add(1)
 	}
@@ -62,15 +72,16 @@ func (r *Recorder) End(t Ticket, code uint16, age time.Duration) {
 func IsServerFault(code uint16) bool { return code == 1006 || code >= 1011 && code <= 1014 }
 
 // Respond records a client that has got a final HTTP status.
-func (r *Recorder) Respond(status int) {
+func (r *Recorder) Respond(client Client, status int) {
 	if r == nil {
 		return
 	}
+	r.seen.add(client)
 	r.attempts.Add(1)
 	b := &r.buckets[r.tick.Load()%numBuckets]
 	switch {
 	case status >= http.StatusInternalServerError:
-		b.failed.Add(1)
+		b.fail(client)
 	case status >= http.StatusBadRequest:
 		b.rejected.Add(1)
 	default:
@@ -79,7 +90,7 @@ func (r *Recorder) Respond(status int) {
 }
 
 // Refuse records that a client has got no backend.
-func (r *Recorder) Refuse() { r.Respond(http.StatusBadGateway) }
+func (r *Recorder) Refuse(client Client) { r.Respond(client, http.StatusBadGateway) }
 
 // EndStreak forgets the failures that have settled since the last success, which ends a verdict at every member.
 func (r *Recorder) EndStreak() {
@@ -89,10 +100,11 @@ func (r *Recorder) EndStreak() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.estimate.Streak, r.estimate.LastFailure = 0, time.Time{}
+	r.victims.clear()
 }
 
 // Settle begins the next tick, and returns the estimate. Clients settle in the order of their starts, as soon as all
-// clients of their tick have an outcome.
+// clients of their tick have an outcome. A streak stays below minStreak while it comes from too few addresses.
 func (r *Recorder) Settle(now time.Time) Estimate {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -102,12 +114,12 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 		if age <= settleTicks && b.open.Load()+b.dialing.Load() > 0 {
 			break
 		}
-		r.estimate.Add(b.take(now.Add(-time.Duration(age) * Tick)))
+		r.estimate.Add(b.take(now.Add(-time.Duration(age)*Tick), &r.victims))
 	}
 	r.estimate.Attempts += uint16(r.attempts.Swap(0))
 
 	// If the latest clients have failed, that is reported before the open sessions ahead of them have settled. Otherwise a
-	// busy member would seem to succeed for the first seconds of an outage that it shares with an idle one.
+	// busy member would pass for a control in the first seconds of a shared outage.
 	e := r.estimate
 	for age := uint32(1); age <= tick-r.settled; age++ {
 		b := &r.buckets[(tick-age)%numBuckets]
@@ -119,11 +131,15 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 			break
 		}
 	}
+	if r.seen.isFull() && !r.victims.isFull() {
+		e.Streak = min(e.Streak, minStreak-1) // enough to stop rebalancing, but too short for a verdict at any member
+	}
 	return e
 }
 
 // take empties b. Open sessions have succeeded by now. Clients that still dial have failed, but beside a success they are only slow.
-func (b *bucket) take(at time.Time) Batch {
+// take also updates victims, the addresses of the streak that the batch prolongs or ends.
+func (b *bucket) take(at time.Time, victims *addressSet) Batch {
 	batch := Batch{
 		At:         at,
 		Successes:  int(max(b.open.Swap(0), 0) + b.succeeded.Swap(0)),
@@ -131,8 +147,15 @@ func (b *bucket) take(at time.Time) Batch {
 		Rejections: int(b.rejected.Swap(0)),
 	}
 	dialing := int(max(b.dialing.Swap(0), 0))
-	if batch.Successes == 0 {
+	if dialing > 0 && batch.Successes == 0 {
 		batch.Failures += dialing
+		victims.addAll(&b.dialers)
 	}
+	victims.addAll(&b.victims)
+	if batch.Successes > 0 {
+		victims.clear()
+	}
+	b.dialers.clear()
+	b.victims.clear()
 	return batch
 }

@@ -18,6 +18,10 @@ type Peer struct {
 	Chain, TLSChain []*x509.Certificate
 }
 
+// IsUnvouchedRelay reports whether another member relays the client without proof of who that is, as in a cluster
+// without a key. The client then has the address of that member.
+func (p Peer) IsUnvouchedRelay() bool { return p.NamedBy == Header && !p.Trusted }
+
 // A Source is what has named the client of a connection.
 type Source uint8
 

@@ -18,6 +18,7 @@ import (
 type Options struct {
 	Size     int             // the number of members; 0 is [Members]
 	Illness  Illness         // empty is [Failing]
+	NumIll   int             // how many of the members up to [Ill] fall ill, unless they are [Unreachable]; 0 is one
 	Policy   string          // kz:balancer.policy, or HAProxy's algorithm
 	Mode     Mode            // kz:ill.members
 	Programs [Members]string // of the first members; empty for the program under test

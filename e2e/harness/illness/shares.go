@@ -8,6 +8,15 @@ import (
 	"time"
 )
 
+// The times of the rule, as the manual gives them.
+const (
+	// StayTime is the age of a verdict until which clients with affinity stay.
+	StayTime = 30 * time.Second
+	// earlyTrialInterval lies between two trials of a balancer until then, and lateTrialInterval afterwards.
+	earlyTrialInterval = 5 * time.Second
+	lateTrialInterval  = 30 * time.Second
+)
+
 // Visits are in the order in which they began.
 type Visits []Visit
 
@@ -24,6 +33,31 @@ func (vs Visits) Since(t time.Time) Visits {
 // At returns the visits that have arrived at an entrance.
 func (vs Visits) At(entrance int) Visits {
 	return vs.Where(func(v Visit) bool { return v.Entrance == entrance })
+}
+
+// BesidesTrials returns the visits without the failures that the trials after a verdict explain. Each balancer has a timer
+// for each ill member.
+func (vs Visits) BesidesTrials(verdict time.Time, illMembers int) Visits {
+	// Members reach a verdict within a tick of each other, and a client takes some time to reach its balancer.
+	const verdictError, delay = 2 * time.Second, time.Second / 2
+	type timer struct{ entrance, member int }
+	dueAt := make(map[timer]time.Time)
+	return vs.Where(func(v Visit) bool {
+		if !v.HasMetIllness() || v.Began.Before(verdict) {
+			return true
+		}
+		interval := earlyTrialInterval
+		if v.Began.Sub(verdict) > StayTime+verdictError {
+			interval = lateTrialInterval
+		}
+		for member := range illMembers {
+			if t := (timer{v.Entrance, member}); !v.Began.Before(dueAt[t]) {
+				dueAt[t] = v.Began.Add(interval - delay)
+				return false
+			}
+		}
+		return true
+	})
 }
 
 // Failed returns the share of the visits that have got no reply, for whatever reason.

@@ -52,6 +52,7 @@ type Site struct {
 
 	t         *testing.T
 	illness   Illness
+	numIll    int
 	uri       string
 	addresses []string // ip:port of the URI's host, by member
 	backends  []*backend
@@ -62,7 +63,7 @@ type Site struct {
 // newSite starts the backends in network, each on the address of its member.
 func newSite(t *testing.T, network string, o Options) *Site {
 	const clientNetworks, hostsPerNetwork = 4, 250
-	s := &Site{t: t, illness: cmp.Or(o.Illness, Failing)}
+	s := &Site{t: t, illness: cmp.Or(o.Illness, Failing), numIll: max(o.NumIll, 1)}
 	for i := range o.size() {
 		s.backends = append(s.backends, startBackend(t, fmt.Sprintf("%s.%d", network, i+1), i))
 	}
@@ -91,17 +92,19 @@ func (s *Site) addFirewall() {
 
 // SetIll begins or ends the illness. It affects new connections only.
 func (s *Site) SetIll(isIll bool) {
-	switch backend := s.backends[Ill]; {
+	var code uint32
+	switch {
 	case s.firewall != nil:
 		s.firewall.set(isIll)
 	case s.illness == Unreachable:
-		backend.setListening(!isIll)
-	case !isIll:
-		backend.closeCode.Store(0)
-	case s.illness == Quitting:
-		backend.closeCode.Store(codeNormal)
-	default:
-		backend.closeCode.Store(codeFailure)
+		s.backends[Ill].setListening(!isIll)
+	case isIll && s.illness == Quitting:
+		code = codeNormal
+	case isIll:
+		code = codeFailure
+	}
+	for i := range s.numIll {
+		s.backends[Ill-i].closeCode.Store(code)
 	}
 }
 

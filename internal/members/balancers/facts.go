@@ -41,7 +41,7 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 			return true
 		})
 	}
-	if b.affinity == balance.ByCookieOrAddress {
+	if b.all.Table.NeedsAddress(&f.query) {
 		f.query.Client = sq.Transport.RemoteAddr().Addr()
 	}
 	if sq.Admitted { // its login or its backend connection has been made here

@@ -200,7 +200,7 @@ func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 	if c.lease.Responded(r.Status); c.retryElsewhere(r.Status) {
 		return
 	}
-	c.h.o.Outcomes.Respond(r.Status)
+	c.h.o.Outcomes.Respond(httpsite.OriginOf(c.v), r.Status)
 	c.t.SetTimeout(0)
 	c.responding, c.body = true, r.Body()
 	if c.req.head {

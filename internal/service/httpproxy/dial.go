@@ -9,6 +9,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/buffers"
@@ -86,7 +87,7 @@ func (c *connection) Dial() {
 // beginDial starts the time in which the client has to get a connection, by any number of attempts.
 func (c *connection) beginDial() {
 	if c.dial == 0 && c.visit != nil {
-		c.dial = c.h.o.Outcomes.BeginDial()
+		c.dial = c.h.o.Outcomes.BeginDial(httpsite.OriginOf(c.v))
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // fail fills in the response for a backend that has failed with err.
 func (h *Handler) fail(v httpsite.Visit, err error) {
 	r, status := v.Reply(), outage.Status(err)
-	h.o.Outcomes.Respond(status)
+	h.o.Outcomes.Respond(httpsite.OriginOf(v), status)
 	if h.o.CompatErrors {
 		status = http.StatusGatewayTimeout
 	}

@@ -37,7 +37,7 @@ func (c visitor) Left() {
 // Abandoned implements [httpsite.Visitor].
 func (c visitor) Abandoned(session.Session) {
 	if c.v != nil {
-		c.h.o.Outcomes.GiveUp(c.dial)
+		c.h.o.Outcomes.GiveUp(c.dial, httpsite.OriginOf(c.v))
 		c.dial = 0
 	}
 	if c.t == nil || c.v == nil || c.responding { // queued or answered

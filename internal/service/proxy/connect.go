@@ -44,6 +44,7 @@ func (p *pair) init(client netip.AddrPort, req *session.Request) {
 	detectStream(p, req)
 	agent, _ := http1.Find(req.Fields, "User-Agent")
 	p.isGateway = string(agent) == http1.Agent
+	p.isUnvouched = p.s.o.Outcomes != nil && req.Client != nil && req.Client.Peer().IsUnvouchedRelay()
 	r := p.s.requestOf(client.Addr(), req)
 	r.HealthyOnly = p.s.o.Handover != mode.NoHandover
 	p.lease = p.s.upstreams.NewLease(r)
@@ -234,9 +235,9 @@ func (p *pair) countUnserved(err error) {
 	var rejected *wsproto.DisagreedError
 	if !errors.As(err, &rejected) || !p.forwardsRequest() || p.isServerFault(rejected.Status) {
 		p.lease.CountUnserved(err)
-		p.s.o.Outcomes.Refuse()
+		p.s.o.Outcomes.Refuse(originOf(p))
 	} else {
-		p.s.o.Outcomes.Respond(rejected.Status)
+		p.s.o.Outcomes.Respond(originOf(p), rejected.Status)
 	}
 }
 

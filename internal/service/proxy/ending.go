@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"net/netip"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/outcomes"
@@ -79,10 +80,20 @@ func causeOf(ch session.Dialed) error { return cmp.Or(ch.Cause(), io.ErrUnexpect
 
 // A balanced service tells the balancers whether its sessions start successfully; see package outcomes.
 
+// originOf returns the client of p for its outcome. All clients that members relay without a voucher count as one.
+func originOf(p *pair) outcomes.Client {
+	return func() netip.Addr {
+		if p.isUnvouched {
+			return netip.Addr{}
+		}
+		return p.clientAddr().Addr()
+	}
+}
+
 // recordStart records that a new client has been connected to its first backend.
 func (p *pair) recordStart() {
 	if p.handover == nil || !p.handover.moved {
-		p.ticket = p.s.o.Outcomes.Start()
+		p.ticket = p.s.o.Outcomes.Start(originOf(p))
 	}
 }
 
@@ -98,7 +109,7 @@ func (p *pair) recordEnd(code wsproto.Code, cause error) {
 	if cause != nil && !hasReplied {
 		code = wsproto.CodeAbnormal
 	}
-	p.s.o.Outcomes.End(ticket, uint16(code), clock()-p.began)
+	p.s.o.Outcomes.End(ticket, originOf(p), uint16(code), clock()-p.began)
 }
 
 // recordDeparture counts a client as refused if it leaves after waiting for a backend, since it has probably given up.
@@ -108,6 +119,6 @@ func (p *pair) recordDeparture() {
 		return
 	}
 	if p.hasWaited || clock()-p.began >= outcomes.Tick {
-		p.s.o.Outcomes.Refuse()
+		p.s.o.Outcomes.Refuse(originOf(p))
 	}
 }

@@ -269,7 +269,7 @@ func (p *pair) onRejected() {
 		p.dial()
 		return
 	}
-	p.s.o.Outcomes.Respond(status)
+	p.s.o.Outcomes.Respond(originOf(p), status)
 	p.lease.Release()
 	p.respond()
 }

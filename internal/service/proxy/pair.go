@@ -39,6 +39,8 @@ type pair struct {
 	hasWaited  bool  // The client has been queued, and has had no reply since.
 	hasGivenUp bool  // The client has probably left while it was queued.
 
+	isUnvouched bool // Another member relays the client, whose own address is unknown. Only a balanced service sets it.
+
 	ticket  outcomes.Ticket // ticket is used to report whether the session has started successfully.
 	earlyAt uint32          // When client data was last buffered for the backend, by [clockMillis]. If the client seems to have left, when the first reply came.
 }

@@ -29,6 +29,9 @@ func (Responded) Request() *session.Request { return nil }
 // RemoteAddr returns the zero address.
 func (Responded) RemoteAddr() netip.AddrPort { return netip.AddrPort{} }
 
+// Connection returns nil.
+func (Responded) Connection() session.Transport { return nil }
+
 // LocalAddr returns the zero address.
 func (Responded) LocalAddr() netip.AddrPort { return netip.AddrPort{} }
 

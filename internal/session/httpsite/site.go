@@ -50,6 +50,8 @@ type Requester interface {
 	Request() *session.Request
 	Worker() *session.Worker
 	RemoteAddr() netip.AddrPort
+	// Connection returns the client's connection. It may be called only while RemoteAddr is valid.
+	Connection() session.Transport
 	// LocalAddr is where the client has connected; zero if that is not known.
 	LocalAddr() netip.AddrPort
 
@@ -76,6 +78,16 @@ type Requester interface {
 	// attached earlier. Attached returns the current resource.
 	Attach(c Companion)
 	Attached() Companion
+}
+
+// OriginOf returns the client of r for its outcome. All clients that members relay without a voucher count as one.
+func OriginOf(r Requester) outcomes.Client {
+	return func() netip.Addr {
+		if addr := r.RemoteAddr().Addr(); addr.IsValid() && !r.Connection().Peer().IsUnvouchedRelay() {
+			return addr
+		}
+		return netip.Addr{}
+	}
 }
 
 // A Visit is one HTTP request of a connected client, with the means to respond. To [Requester] it adds a request body,

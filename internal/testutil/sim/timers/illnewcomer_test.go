@@ -21,7 +21,7 @@ import (
 // The clients cannot move, and are closed with 1012. So only the gateway protects them, as it has to for released libraries.
 func TestIllNewcomerCostsFewConnections(t *testing.T) {
 	simulate(t, func(r *rig) {
-		const clients, maxClosed = 60, 4
+		const clients, maxClosed = 60, 6 // rebalancing repeats its trials until the verdict
 		illAddress, isIll := r.Host("gw3").Addr.String()+":", true
 		r.serve("chat", func(w http.ResponseWriter, req *http.Request) {
 			if !isIll || !strings.HasPrefix(req.RemoteAddr, illAddress) {
@@ -41,7 +41,7 @@ func TestIllNewcomerCostsFewConnections(t *testing.T) {
 
 		newcomer.start()
 		r.SetName("balancer.test", members[0].host, members[1].host, newcomer.host)
-		time.Sleep(10 * time.Second)
+		time.Sleep(time.Minute) // no new client comes, so the verdict waits 30 s for a control with a cookie
 		r.eventually("the verdict releases the cookies of those that were moved", func() bool { return len(open) == clients })
 		if len(closed) > maxClosed {
 			r.errorf("%d of %d clients were closed, want at most %d", len(closed), clients, maxClosed)

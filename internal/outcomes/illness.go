@@ -1,0 +1,74 @@
+package outcomes
+
+import (
+	"slices"
+	"time"
+)
+
+// An illness follows one streak of a member through the three steps to a verdict. Each time is the one at which this
+// balancer learned of the step, or zero before that. The zero value is that of a member that is not failing.
+type illness struct {
+	streak int // as last reported
+
+	began      time.Time // The member has failed a client.
+	controlled time.Time // Another member, the control, has served a later client.
+	confirmed  time.Time // The member has failed a still later client, and at least minStreak in a row.
+}
+
+// isFailing reports whether the latest client of m has failed, and not long ago.
+func (m *Evidence) isFailing(now time.Time) bool {
+	return m.LastFailure.After(m.LastSuccess) && now.Sub(m.LastFailure) < quietTime
+}
+
+// next returns the illness of m, which is one of members, a tick later.
+func (v illness) next(m *Evidence, members []Evidence, now time.Time) illness {
+	if !m.isFailing(now) {
+		return illness{}
+	}
+	isNewStreak := v.began.IsZero() || m.Streak < v.streak || m.LastSuccess.After(v.began)
+	if isNewStreak {
+		v = illness{began: now}
+	}
+	v.streak = m.Streak
+
+	// One failure at the control delays a verdict, since a shared outage may be beginning. Only a streak there ends one.
+	isControl := func(o Evidence) bool {
+		return o.IsServing && o.LastSuccess.After(v.began) && o.Streak < minStreak && (v.isIll() || !o.isFailing(now))
+	}
+	hasFailedAgain := !m.LastFailure.Before(v.controlled.Add(-Tick / 2)) // a failure has the time at which its tick began
+	switch {
+	case !slices.ContainsFunc(members, isControl):
+		v.controlled, v.confirmed = time.Time{}, time.Time{}
+	case v.controlled.IsZero():
+		v.controlled = now
+	case !v.isIll() && hasFailedAgain && m.Streak >= minStreak:
+		v.confirmed = now
+	}
+	return v
+}
+
+func (v illness) isIll() bool { return !v.confirmed.IsZero() }
+
+// avoid returns the verdict on the ill member m.
+func (v illness) avoid(m *Evidence, now time.Time) Verdict {
+	verdict := Verdict{IsIll: true, IsAvoided: true, Since: v.confirmed, LastFailure: m.LastFailure}
+	verdict.TrialInterval = earlyTrialInterval
+	if now.Sub(v.confirmed) >= affinityTime {
+		verdict.TrialInterval = lateTrialInterval
+		verdict.ReleasesAffinity = m.LastFailure.Sub(v.confirmed) >= lastingTime
+	}
+	verdict.IsQuiet = now.Sub(m.LastFailure) >= verdict.TrialInterval
+	return verdict
+}
+
+// control returns which clients of m, if any, may be sent elsewhere to provide the control that its verdict lacks.
+func (v illness) control(m *Evidence, members []Evidence, now time.Time) Control {
+	mayServe := func(o Evidence) bool { return o.IsServing && !o.isFailing(now) }
+	switch failingFor := m.LastFailure.Sub(v.began); {
+	case v.streak < minStreak, failingFor < SettleTime, !v.controlled.IsZero(), !slices.ContainsFunc(members, mayServe):
+		return NoControl
+	case failingFor < affinityTime:
+		return ControlWithoutCookie
+	}
+	return ControlWithAnyClient
+}
