@@ -62,3 +62,17 @@ func (j *judgment) checkPlacement() {
 	allowed := want + slack + int(maxDeviations*math.Sqrt(float64(want)))
 	j.report("misplaced", got > allowed, "users without cookies change members %d times, and %d times in the control (limit %d)", got, want, allowed)
 }
+
+// checkDisplacement requires that an outage of all backends leaves no more residents away from the member that they have
+// reached than in the control, apart from those that were sent elsewhere as the control of a verdict.
+func (j *judgment) checkDisplacement() {
+	isEntryBackFirst := j.Is("incident", "outage") && j.Is("entry", "first")
+	if !isEntryBackFirst && !j.Is("incident", "short-outage", "failing-user") {
+		return
+	}
+	isDisplaced := func(c *client) bool { return c.role == resident && c.lastServer != c.latest().entry }
+	got, want := count(j.clients, isDisplaced), count(j.control.clients, isDisplaced)
+	allowed := want + slack + int(maxDeviations*math.Sqrt(float64(want)))
+	j.report("displaced", got > allowed, "%d residents end at another member than they have reached, and %d in the control (limit %d)",
+		got, want, allowed)
+}

@@ -1,7 +1,7 @@
 // Package fleets has two families of simulated scenarios with whole clusters.
 //
 // [Family] is about the balancer. Clients arrive through DNS round robin while members fall ill, or while a healthy fleet goes
-// through a deploy, an outage or an error page. A fleet with an ill member must meet the goals in goals.go. A healthy fleet must
+// through a deploy, an outage, an error page or the failures of one user. A fleet with an ill member must meet the goals in goals.go. A healthy fleet must
 // also behave like its control: the same cluster with kz:ill.members set to observe.
 //
 //	0 s    the members have started; residents connect and stay to the end, and regulars begin to come and go

@@ -40,6 +40,8 @@ var Family = scenario.Family{
 			"deploy",                        // each member's backend drops its connections and answers 503 for 8 s, in turn
 			"outage",                        // all do so at once, and they recover one after the other
 			"error-page-9", "error-page-40", // the 12 pictures of a page return 500, and its member is left alone for that many seconds
+			"short-outage", // all backends are down for the same 3 s
+			"failing-user", // one user keeps failing with 1011 or 500 at a member that has no other clients
 		}},
 		{Name: "who", Values: []string{"one", "newcomer", "restarted", "all"}},
 		{Name: "course", Values: []string{

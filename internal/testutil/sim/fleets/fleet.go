@@ -46,8 +46,7 @@ type fleet struct {
 	isComplete bool          // the plan was played to its end
 
 	hasRejectedTrial bool   // see checkNotAvoided
-	extendedGrace    period // see watchRejections
-	withoutVerdict   period // likewise
+	withoutVerdict   period // see watchRejections
 }
 
 // A member is one gateway of a fleet, across its restarts.

@@ -52,8 +52,8 @@ func TestRejectedTrialExcusesOnlyTheWaitForTheNext(t *testing.T) {
 		isExcused      bool
 	}{
 		"no rejection":             {},
-		"just before the visitors": {[]time.Duration{60 * time.Second}, true},
-		"long before them":         {[]time.Duration{50 * time.Second}, false},
+		"just before the visitors": {[]time.Duration{70 * time.Second}, true},
+		"long before them":         {[]time.Duration{60 * time.Second}, false},
 		"after them":               {[]time.Duration{101 * time.Second}, false},
 	} {
 		repaired := &member{rejectedTrials: c.rejectedTrials}

@@ -12,17 +12,22 @@ import (
 
 // The goals for a fleet with an ill member.
 const (
-	// From learningTime on, or once learningVictims clients have met the member if that is later, this share of the clients
-	// without affinity may fail, besides the trials.
+	// From learningTime on, or once learningVictims clients have met the member if that is later, and after the time for a
+	// control, this share of the clients without affinity may fail, besides the trials.
 	failedShare     = 0.03
 	learningTime    = 10 * time.Second
 	learningVictims = 20
+
+	// A verdict waits for a success at another member. That takes longer if balancers have to send it a client first, or if
+	// the next clients come only with the next burst.
+	controlTime     = 3 * time.Second
+	slowControlTime = 13 * time.Second
 
 	// Once a verdict is this old, a client with affinity to the member gets in elsewhere by its second attempt.
 	affinityGrace = 30 * time.Second
 
 	// A repaired member serves again within these times, or with its next client.
-	maxReturnAfterDeploy  = 15 * time.Second
+	maxReturnAfterDeploy  = 10 * time.Second
 	maxReturnAfterIllness = 50 * time.Second
 
 	// A member whose illness the rule misses gets at most this many times its turn of the new clients.
@@ -31,10 +36,11 @@ const (
 
 // What the manual says about the rule (reference/balancer.md).
 const (
-	firstTrialWait  = 5 * time.Second // after the latest failure; it doubles with each failed trial
-	maxTrialWait    = 40 * time.Second
-	verdictLifetime = 50 * time.Second // without a failure
-	loadWindow      = time.Minute      // over which maxTurns holds
+	earlyTrialInterval = 5 * time.Second // of each balancer, during affinityGrace
+	lateTrialInterval  = 30 * time.Second
+	minAddresses       = 3
+	verdictLifetime    = 50 * time.Second // without a failure
+	loadWindow         = time.Minute      // over which maxTurns holds
 
 	deployFailureTime = 10 * time.Second // from the start of a verdict; failures within it release no client
 )
@@ -55,17 +61,41 @@ func (f *fleet) victims() []*client {
 
 func (a *attempt) isAvoidableFailure() bool { return a.isFailure && !a.isDoomed }
 
+// controlDelay returns how long a verdict may wait for its control.
+func (p *plan) controlDelay() time.Duration {
+	switch {
+	case p.Is("traffic", "bursty") || !p.spreadsVisitors():
+		return slowControlTime
+	case p.Is("illness", "backend-silent"):
+		return controlTime + plainTimeout // until the client after the control has failed
+	}
+	return controlTime
+}
+
+// learnedAt returns the time from which failures count, given the first victims. The time for a control ends with the verdict.
+func (f *fleet) learnedAt(victims []*client) time.Duration {
+	earliest := f.illSince() + learningTime
+	latest := earliest + f.controlDelay()
+	if len(victims) == learningVictims {
+		latest = max(latest, victims[learningVictims-1].arrival+f.controlDelay())
+	}
+	if f.verdictAt == 0 {
+		return latest
+	}
+	return min(max(f.verdictAt+newsTime, earliest), latest)
+}
+
 // checkFailures requires that few visitors fail or wait once the cluster has had time to learn.
 func (j *judgment) checkFailures() {
-	since, trials := j.settledAt, 0
+	since := j.settledAt
 	var forgiven []*client
 	if j.Is("course", "lasting") && j.showsInClients() {
 		victims := j.victims()
-		forgiven = victims[:min(learningVictims, len(victims))]
-		since, trials = j.illSince()+learningTime, j.maxTrials()
+		victims = victims[:min(learningVictims, len(victims))]
+		since, forgiven = j.learnedAt(victims), slices.Concat(victims, j.trials())
 	}
 	late := only(j.visitorsSince(since), func(c *client) bool { return !slices.Contains(forgiven, c) })
-	allowed := trials + int(math.Ceil(failedShare*float64(len(late))))
+	allowed := int(math.Ceil(failedShare * float64(len(late))))
 	if count(late, (*client).hasFailedFirst) > allowed {
 		late = j.withoutExcused(apparentOutage, late, (*client).hasFailedFirst, j.arrivedWithoutVerdict)
 	}
@@ -73,22 +103,24 @@ func (j *judgment) checkFailures() {
 	j.limit("more-failures", text, allowed, late, (*client).hasFailedFirst)
 }
 
-// maxTrials returns how many trials can fail between the verdict and the end. When a wait is over, each balancer may send one
-// until it hears of a failure, but together they send no more than the member's turn of the visitors meanwhile.
-func (j *judgment) maxTrials() int {
+// trials returns the failed visitors that the timers of their balancers explain.
+func (j *judgment) trials() []*client {
 	if j.verdictAt == 0 {
-		return 0
+		return nil
 	}
-	waits := 0
-	for at, wait := j.verdictAt-newsTime+firstTrialWait, firstTrialWait; at < j.end; at += wait {
-		waits++
-		wait = min(2*wait, maxTrialWait)
-	}
-	visitors := float64(successTime+newsTime) / float64(j.meanGap)
-	if j.Is("traffic", "bursty") {
-		visitors = burstSize
-	}
-	return waits * min(j.size, 1+int(visitors)/j.size)
+	dueAt := make(map[*member]time.Duration)
+	return only(j.visitorsSince(j.verdictAt-newsTime+earlyTrialInterval), func(c *client) bool {
+		first := c.attempts[0]
+		if !first.isFailure || first.began < dueAt[first.entry] {
+			return false
+		}
+		interval := earlyTrialInterval
+		if first.began > j.verdictAt+affinityGrace+newsTime {
+			interval = lateTrialInterval
+		}
+		dueAt[first.entry] = first.began + interval - maxWait // the way to the balancer takes some time
+		return true
+	})
 }
 
 // checkRelease requires that a client with affinity to an avoided member fails at most once after the grace period.
@@ -112,9 +144,6 @@ func (j *judgment) checkRelease() {
 				j.out.Excuse("retry-outruns-the-news")
 			case j.precedesFirstLateReport(a):
 				j.out.Excuse("only-early-failures-known")
-			case j.extendedGrace.includes(first), j.extendedGrace.includes(a):
-				j.out.Excuse(apparentOutage)
-				first = a
 			default:
 				return true
 			}

@@ -16,6 +16,11 @@ const (
 	outageLength  = 15 * time.Second
 	outageStagger = time.Second // between the recoveries of two backends
 
+	shortOutageLength = 3 * time.Second
+
+	failingUserTime  = 20 * time.Second
+	failingUserPause = time.Second / 2
+
 	pictures       = 12
 	pictureQuery   = "/chat?picture"
 	pictureRequest = "GET " + pictureQuery
@@ -46,6 +51,17 @@ func (f *fleet) playIncident() {
 			repairs.Go(func() { f.checkReadmission(m, maxReturnAfterDeploy) })
 			time.Sleep(outageStagger)
 		}
+	case "short-outage":
+		for _, m := range f.members {
+			f.takeDown(m)
+		}
+		time.Sleep(shortOutageLength)
+		for _, m := range f.members {
+			f.bringUp(m)
+			repairs.Go(func() { f.checkReadmission(m, maxReturnAfterDeploy) })
+		}
+	case "failing-user":
+		f.playFailingUser()
 	case "error-page-9":
 		f.playErrorPage(9 * time.Second)
 	case "error-page-40":
@@ -74,16 +90,35 @@ func (f *fleet) playErrorPage(quiet time.Duration) {
 	f.pace = quietPace
 	time.Sleep(successTime + time.Second)
 	f.w.Notef("%d pictures fail at %s", pictures, f.last().name)
-	f.hostOf("reader").Start("reader", nil).Do(func() { f.loadPictures(f.last()) })
+	f.hostOf("reader").Start("reader", nil).Do(func() { f.loadPictures(f.last(), pictures) })
 	time.AfterFunc(quiet, func() { f.pace = usual })
 	f.checkReadmission(f.last(), max(quiet, maxReturnAfterDeploy))
 }
 
+// playFailingUser has one user fail again and again at the last member, whose other users stay away meanwhile.
+func (f *fleet) playFailingUser() {
+	usual := f.pace
+	f.pace = quietPace
+	time.Sleep(successTime + time.Second)
+	f.w.Notef("one user keeps failing at %s", f.last().name)
+	f.hostOf("unlucky").Start("unlucky", nil).Do(func() {
+		for until := f.now() + failingUserTime; f.now() < until; time.Sleep(failingUserPause) {
+			if f.isPlainHTTP() {
+				f.loadPictures(f.last(), 1)
+			} else {
+				f.sendOneMessage(f.last(), rejectedPrefix)
+			}
+		}
+	})
+	f.pace = usual
+	f.checkReadmission(f.last(), maxReturnAfterDeploy)
+}
+
 // loadPictures asks m at its own URL, as a page does that has come from there.
-func (f *fleet) loadPictures(m *member) {
+func (f *fleet) loadPictures(m *member, count int) {
 	browser := &http.Client{Timeout: plainTimeout, Transport: &http.Transport{DialContext: new(net.Dialer).DialContext}}
 	defer browser.CloseIdleConnections()
-	for i := range pictures {
+	for i := range count {
 		response, err := browser.Get(fmt.Sprint("http://", m.domain(), pictureQuery, "=", i))
 		if err != nil {
 			f.w.Failf("no-error-page", "%v", err)

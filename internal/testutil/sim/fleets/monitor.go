@@ -22,19 +22,20 @@ func (f *fleet) startMonitor() {
 	}
 	f.w.Host(monitorName).Start(monitorName, func() {
 		for ; !f.isOver(); time.Sleep(monitorInterval) {
-			f.monitor(f.last())
+			f.sendOneMessage(f.last(), monitorName)
 		}
 	})
 }
 
-func (f *fleet) monitor(m *member) {
+// sendOneMessage opens a WebSocket at the own URL of m, and closes it after the response.
+func (f *fleet) sendOneMessage(m *member, message string) {
 	conn, _, _, err := ws.Dialer{Timeout: plainTimeout}.Dial(context.Background(), f.url(m.domain()))
 	if err != nil {
 		return
 	}
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(plainTimeout))
-	if wsutil.WriteClientText(conn, []byte(monitorName)) == nil {
+	if wsutil.WriteClientText(conn, []byte(message)) == nil {
 		_, _ = wsutil.ReadServerText(conn)
 		_ = wsutil.WriteClientMessage(conn, ws.OpClose, ws.NewCloseFrameBody(ws.StatusNormalClosure, ""))
 	}

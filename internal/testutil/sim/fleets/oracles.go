@@ -55,6 +55,7 @@ func judge(subject, control *fleet) scenario.Outcome {
 	if control != nil {
 		j.checkEvenness()
 		j.checkPlacement()
+		j.checkDisplacement()
 	}
 	return j.out
 }
@@ -86,7 +87,7 @@ func (j *judgment) mayBeHeld(c *client) bool {
 	isBound := j.Is("course", "lasting") && j.showsInClients() && j.hasCookieAffinity()
 	const lateAttempts = 2
 	thirdLast := c.attempts[max(len(c.attempts)-1-lateAttempts, 0)]
-	isInGrace := j.verdictAt == 0 || thirdLast.began < j.verdictAt+affinityGrace || j.extendedGrace.includes(thirdLast)
+	isInGrace := j.verdictAt == 0 || thirdLast.began < j.verdictAt+affinityGrace
 	return isBound && isInGrace
 }
 
@@ -98,6 +99,11 @@ func (j *judgment) checkBystanders() {
 	mayTrapTrial := !j.Is("illness", "none") && j.hasOnePlace() && !j.Is("rebalance", "off")
 	if mayTrapTrial && count(j.bystanders(), isDisconnected) <= rebalancingTrial {
 		j.except("disconnected", "one-client-address")
+	}
+	// A proxy that does not forward handshakes accepts them, and their cookies lead them back there (reference/draining.md).
+	acceptsTrial := j.Is("illness", "backend-silent") && j.Is("defaults", "none") && j.Is("service", "proxy")
+	if acceptsTrial && j.hasCookieAffinity() && !j.Is("rebalance", "off") && count(j.bystanders(), isDisconnected) <= rebalancingTrial {
+		j.except("disconnected", "moved-to-silent-backend")
 	}
 	j.limit("disconnected", text, slack, j.bystanders(), isDisconnected)
 }

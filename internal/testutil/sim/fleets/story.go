@@ -42,6 +42,8 @@ func (f *fleet) awaitLearning() {
 		isHarmless := f.visitors-visitorsThen > maxMissedTurns*f.size
 		return f.verdictAt > 0 || victims >= learningVictims || isHarmless
 	})
+	deadline := f.now() + f.controlDelay()
+	f.await(func() bool { return f.verdictAt > 0 || f.now() >= deadline })
 }
 
 // playRepair ends the illness, and gives the cluster its time to take the member back. Little traffic meanwhile saves real time.

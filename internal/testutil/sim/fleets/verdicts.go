@@ -35,17 +35,27 @@ func (f *fleet) watchVerdict() {
 	}
 }
 
-// watchFalseVerdicts requires that the first member avoids nobody in a fleet without failures.
+// watchFalseVerdicts requires that the first member avoids nobody in a fleet whose failures, if any, deserve no verdict.
 func (f *fleet) watchFalseVerdicts() {
-	if !f.hasNoFailures() {
+	isHarmlessIncident := f.Is("incident", "short-outage", "failing-user") && !f.Is("visits", "rejected")
+	if !f.hasNoFailures() && !isHarmlessIncident {
 		return
 	}
 	for f.sleepUntil(onset); !f.isOver(); time.Sleep(progressInterval / 2) {
+		if f.Is("incident", "failing-user") && !f.hasSeenEnoughAddresses(f.last()) {
+			return // one user can cause a verdict there (reference/balancer.md)
+		}
 		if suspects := f.suspectsOf(f.members[0]); len(suspects) > 0 {
-			f.w.Failf("false-verdict", "%s is avoided although no client has failed: %s", suspects[0].URI, suspects[0].Reason)
+			f.w.Failf("false-verdict", "%s is avoided although it is healthy: %s", suspects[0].URI, suspects[0].Reason)
 			return
 		}
 	}
+}
+
+// hasSeenEnoughAddresses reports whether m has served residents from so many addresses that one user cannot get it avoided.
+func (f *fleet) hasSeenEnoughAddresses(m *member) bool {
+	isItsResident := func(c *client) bool { return c.role == resident && c.firstServer == m }
+	return f.Is("addresses", "own") && count(f.clients, isItsResident) >= minAddresses
 }
 
 // checkReadmission requires that m, which has just been repaired, serves again within limit or with its next client, and that
@@ -110,7 +120,7 @@ func (f *fleet) recordRejection(m *member) {
 // with 1011, as a broken backend does, so the verdict lasts until the next trial is due and its success is known.
 func (m *member) followsRejectedTrial(c *client) bool {
 	return slices.ContainsFunc(m.rejectedTrials, func(at time.Duration) bool {
-		return at < c.arrival && c.arrival < at+maxTrialWait+successTime+newsTime
+		return at < c.arrival && c.arrival < at+lateTrialInterval+successTime+newsTime
 	})
 }
 
