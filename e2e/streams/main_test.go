@@ -5,14 +5,12 @@
 package streams
 
 import (
-	"context"
 	"flag"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 )
@@ -52,7 +50,7 @@ type suite struct {
 	mariaDB   string // its address
 	tunnelKey string
 	slots     chan struct{} // has an element for each run in progress
-	stalls    atomic.Int64
+	stalls    *atomic.Int64 // the times when the machine was too busy to keep the pace of a chatty peer
 }
 
 func newSuite(t *testing.T) *suite {
@@ -68,7 +66,7 @@ func newSuite(t *testing.T) *suite {
 	s.tunnelKey = harness.ClusterKey(t)
 	s.postgres = startPostgres(t, s.paths)
 	s.mariaDB = startMariaDB(t, s.paths)
-	go s.countStalls(t.Context())
+	s.stalls = harness.CountStalls(t.Context(), chatInterval)
 	return s
 }
 
@@ -96,15 +94,4 @@ func findPrograms(t *testing.T) map[string]string {
 		t.Skipf("programs are not installed: apt install %s", strings.Join(slices.Compact(missing), " "))
 	}
 	return paths
-}
-
-// countStalls counts the times when the machine is too busy to keep the pace of a chatty peer.
-func (s *suite) countStalls(ctx context.Context) {
-	for ctx.Err() == nil {
-		began := time.Now()
-		time.Sleep(transferInterval)
-		if time.Since(began) > chatInterval {
-			s.stalls.Add(1)
-		}
-	}
 }
