@@ -22,7 +22,7 @@ const (
 	transferInterval = 50 * time.Millisecond
 	chatInterval     = 200 * time.Millisecond
 	// idleTime is longer than the silence after which a gateway takes a stream for idle.
-	idleTime = 11 * time.Second
+	idleTime = 6 * time.Second
 )
 
 var errCorrupt = errors.New("wrong bytes have arrived")

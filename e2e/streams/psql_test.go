@@ -91,8 +91,9 @@ func playSlowQuery(r *run) {
 // the statement ends.
 func playAbandonedQuery(r *run) {
 	r.usePostgres()
-	r.startPsql("--command", "select pg_sleep(16)")
+	r.startPsql("--command", "select pg_sleep(17)")
 	r.await("the query", func() bool { return r.countSessions("wait_event = 'PgSleep'") == 1 })
+	time.Sleep(time.Second) // A close right after the statement would look like its end, as with nc -N.
 	r.client.Kill()
 	time.Sleep(8 * time.Second)
 	r.causeEvent()

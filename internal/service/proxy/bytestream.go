@@ -15,8 +15,9 @@ import (
 type byteStream struct {
 	p       *pair
 	traffic trafficMeter
-	// hasClosedInTransfer says that the client has closed during a transfer, whose rest may be queued at another gateway.
-	hasClosedInTransfer bool
+	// closeEndsRequest says that the client has closed during a transfer, or right after its last bytes as "nc -N" does.
+	// The rest may be queued at another gateway, and the reply may take long. A client that closes later has probably died.
+	closeEndsRequest bool
 	// isBackendGateway says that the backend has named itself a gateway in its WebSocket handshake.
 	isBackendGateway bool
 	// isBackendHop says that the backend is a gateway whose own backend speaks TCP.
@@ -185,7 +186,7 @@ func (s *byteStream) snapshot() *StreamSnapshot {
 		return nil
 	}
 	now := s.p.w.Ticks()
-	isTransfer := s.traffic.isTransfer(now) || s.traffic.awaitsReply(now) || s.hasClosedInTransfer
+	isTransfer := s.traffic.isTransfer(now) || s.traffic.awaitsReply(now) || s.closeEndsRequest
 	return &StreamSnapshot{
 		IsActive: isTransfer || s.traffic.isOneWay(now), IsTransfer: isTransfer,
 		IsBackendGateway: s.isBackendGateway, IsBackendHop: s.isBackendHop,
@@ -200,6 +201,6 @@ func (k *StreamSnapshot) restore(p *pair) {
 	}
 	if k.IsTransfer {
 		s.traffic.markTransfer(p.w.Ticks())
-		s.hasClosedInTransfer = p.end.up.state == ending
+		s.closeEndsRequest = p.end.up.state == ending
 	}
 }

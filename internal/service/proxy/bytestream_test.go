@@ -199,7 +199,7 @@ func TestInnerGatewayPassesTheEndOfAStreamOn(t *testing.T) {
 		want string
 	}{
 		"a FIN":   {func(near frameWire) { near.send(wsproto.OpClose, normalClose) }, "FIN"},
-		"a drain": {func(near frameWire) { near.send(wsproto.OpClose, goingAwayClose) }, "FIN"},
+		"a drain": {func(near frameWire) { near.send(wsproto.OpClose, goingAwayClose) }, "reset"},
 		"a reset": {func(near frameWire) { near.Handler.EOF() }, "reset"},
 		"a reset behind a FIN": {func(near frameWire) {
 			near.send(wsproto.OpClose, normalClose)

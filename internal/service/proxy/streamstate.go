@@ -12,7 +12,7 @@ const (
 	// A one-way stream is reset, because its reader might take a FIN for the end of the data.
 	streamOneWay
 	// Any other stream is idle, or carries requests and replies, and gets a FIN. Such protocols frame their messages, so
-	// a FIN cannot make a cut look complete.
+	// a FIN does not make a cut message look complete.
 	streamAtRest
 )
 
@@ -29,6 +29,13 @@ func (s *byteStream) checkState() streamState {
 
 // CheckTransfer reports whether a drain should wait for the stream.
 func (s *byteStream) CheckTransfer() bool { return s.checkState() == streamBusy }
+
+// noteClientClose records whether the client's close ends a request. s may be nil.
+func (s *byteStream) noteClientClose() {
+	if s != nil && (s.isTransferring() || s.traffic.isInRequest(s.p.w.Ticks())) {
+		s.closeEndsRequest = true
+	}
+}
 
 // isTransferring reports whether a bulk transfer is in progress. Queued bytes count as one until transferPause after they
 // were last seen. s may be nil.
@@ -49,7 +56,7 @@ func (s *byteStream) hasBacklog() bool {
 	if p.early != nil || p.near.HasBacklog() {
 		return true
 	}
-	return s.hasBackend() && (p.far.HasBacklog() || s.hasClosedInTransfer && s.isCloseUnanswered())
+	return s.hasBackend() && (p.far.HasBacklog() || s.closeEndsRequest && s.isCloseUnanswered())
 }
 
 // awaitsReply reports whether the backend may be about to answer an upload, or a close.

@@ -66,7 +66,10 @@ func TestDrainEndsAStreamByItsTraffic(t *testing.T) {
 		"a long half-closed client":     {[]any{query, clientCloses{}, 2 * idleTime}, "reset"},
 		"unused":                        {nil, "FIN"},
 		"idle after a download":         {[]any{download, s, download, idleTime}, "FIN"},
-		"idle after an upload":          {[]any{upload, idleTime}, "FIN"},
+		"idle after an upload":          {[]any{upload, replyTime + idleTime}, "FIN"},
+		"uploads in batches":            {[]any{upload, 3 * s, upload, transferPause}, "reset"},
+		"one burst of a logger":         {[]any{query, s}, "reset"},
+		"idle after one burst":          {[]any{query, idleTime}, "FIN"},
 		"between two queries":           {[]any{query, row, s, query, row}, "FIN"},
 		"in a query":                    {[]any{query, row, s, query}, "FIN"},
 		"after a slow query":            {[]any{query, 3 * s, row, row}, "FIN"},
@@ -122,17 +125,18 @@ func outerEnd(t *testing.T) (r *rig, near *looptest.Conn, far frameWire) {
 
 func TestDrainWaitsForTheAnswerToACloseAcrossAWebSocket(t *testing.T) {
 	for name, tt := range map[string]struct {
-		bytes   int
-		silence time.Duration
-		want    string
+		bytes          int
+		pause, silence time.Duration // before and after the close
+		want           string
 	}{
-		"soon after a request": {1, replyTime - time.Second, "open"},
-		"long after a request": {1, replyTime, "reset"},
-		"behind an upload":     {transferBytes, 2 * idleTime, "open"},
+		"soon after a request":    {1, time.Second, replyTime - 2*time.Second, "open"},
+		"long after a request":    {1, time.Second, replyTime, "reset"},
+		"as the end of a request": {1, 0, time.Minute, "open"},
+		"behind an upload":        {transferBytes, time.Second, time.Minute, "open"},
 	} {
 		t.Run(name+"/outer", func(t *testing.T) {
 			r, near, far := outerEnd(t)
-			r.playStream(near, far.Conn, []any{clientSends(tt.bytes), clientCloses{}})
+			r.playStream(near, far.Conn, []any{clientSends(tt.bytes), tt.pause, clientCloses{}})
 			r.drainAfter(tt.silence)
 			wantEnd(t, "client", near, tt.want)
 			if far.Resets != (tt.want == "reset") {
@@ -143,6 +147,7 @@ func TestDrainWaitsForTheAnswerToACloseAcrossAWebSocket(t *testing.T) {
 			r, near, far := innerEnd(t)
 			near.send(wsproto.OpBinary, strings.Repeat("x", tt.bytes))
 			far.Drain()
+			r.l.Advance(tt.pause)
 			near.send(wsproto.OpClose, normalClose)
 			r.drainAfter(tt.silence)
 			wantEnd(t, "backend", far, map[string]string{"open": "FIN", "reset": "FIN, reset"}[tt.want])
@@ -163,8 +168,9 @@ func TestDrainDoesNotWaitForAFeedWhoseClientHasOnlyHalfClosed(t *testing.T) {
 }
 
 func TestDrainOfTheInnerGatewayEndsTheClientByItsTraffic(t *testing.T) {
-	for want, history := range map[string][]any{"FIN": nil, "reset": {time.Second, clientSends(1)}} {
+	for want, history := range map[string][]any{"FIN": {clientSends(1)}, "reset": {clientSends(1), time.Second, clientSends(1)}} {
 		r, near, far := outerEnd(t)
+		far.send(wsproto.OpBinary, "reply")
 		r.playStream(near, far.Conn, history)
 		far.send(wsproto.OpClose, goingAwayClose)
 		wantEnd(t, "client", near, want)

@@ -162,9 +162,7 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 		}
 		return false
 	}
-	if t.stream.isTransferring() {
-		t.stream.hasClosedInTransfer = true
-	}
+	t.stream.noteClientClose()
 	t.up = direction{ending, frame}
 	if p.isConnected() {
 		t.closeBackend()

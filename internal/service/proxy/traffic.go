@@ -19,9 +19,10 @@ const (
 	// oneWayTime is how long one end must keep sending, without an answer, for the stream to count as one-way. A request or
 	// a reply in several packets takes less.
 	oneWayTime = 500 * time.Millisecond
-	// idleTime is the silence after which a one-way stream is idle. It outlasts replyTime, so that an upload is still reset
-	// when the wait for its reply has ended.
-	idleTime = 10 * time.Second
+	// requestEndTime is how soon a close must follow a request to be its end. It allows for one tick of the loop's clock.
+	requestEndTime = 200 * time.Millisecond
+	// idleTime is the silence after which a one-way stream is idle. After an upload it begins when replyTime has ended.
+	idleTime = 5 * time.Second
 )
 
 // A trafficMeter measures the recent traffic of a byte stream. Times are in the ticks of the worker. The zero value stands
@@ -39,6 +40,8 @@ type turn struct {
 	last       moment // when its latest bytes passed
 	upload     moment // when it last was part of a transfer; unset in a turn of the backend
 	fromClient bool
+	isAnswer   bool // the other end has sent something before
+	isBatch    bool // the client has resumed an upload after a pause, so it does not wait for replies
 }
 
 // A moment is the time of an event. The zero value means that the event has not happened.
@@ -58,6 +61,9 @@ func (m *trafficMeter) add(now uint32, n int, fromClient bool) {
 	if !m.turn.last.isSet || fromClient != m.turn.fromClient {
 		m.beginTurn(now, fromClient)
 	}
+	if m.turn.upload.isSet && !m.wasActiveWithin(transferPause, now) {
+		m.turn.isBatch = true
+	}
 	m.turn.last = momentAt(now)
 	if session.DurationOf(now-m.windowAt) > transferWindow {
 		m.windowAt, m.windowBytes = now, 0
@@ -75,7 +81,7 @@ func (m *trafficMeter) beginTurn(now uint32, fromClient bool) {
 	if m.awaitsReply(now) { // The reply may come in pieces, so it continues the transfer.
 		m.transfer = momentAt(now)
 	}
-	m.turn = turn{beganAt: now, fromClient: fromClient}
+	m.turn = turn{beganAt: now, fromClient: fromClient, isAnswer: m.turn.last.isSet}
 }
 
 // markTransfer records that the stream carries a transfer now.
@@ -95,14 +101,22 @@ func (m *trafficMeter) markOneWay(now uint32) {
 func (m *trafficMeter) isTransfer(now uint32) bool { return m.transfer.isWithin(transferPause, now) }
 
 // awaitsReply reports whether the client has just uploaded something, and has received nothing since.
-func (m *trafficMeter) awaitsReply(now uint32) bool { return m.turn.upload.isWithin(replyTime, now) }
+func (m *trafficMeter) awaitsReply(now uint32) bool {
+	return m.turn.upload.isWithin(replyTime, now) && !m.turn.isBatch
+}
+
+// isInRequest reports whether the client has sent the latest bytes, only just now.
+func (m *trafficMeter) isInRequest(now uint32) bool {
+	return m.turn.fromClient && m.wasActiveWithin(requestEndTime, now)
+}
 
 func (m *trafficMeter) wasActiveWithin(d time.Duration, now uint32) bool {
 	return m.turn.last.isWithin(d, now)
 }
 
-// isOneWay reports whether the stream has lately carried a flow or an upload that the other end has not answered.
+// isOneWay reports whether the stream has lately carried a flow or an upload that the other end has not answered,
+// or the only bytes that it has ever carried.
 func (m *trafficMeter) isOneWay(now uint32) bool {
 	isFlow := session.DurationOf(m.turn.last.tick-m.turn.beganAt) >= oneWayTime
-	return m.wasActiveWithin(idleTime, now) && (isFlow || m.turn.upload.isSet)
+	return m.wasActiveWithin(idleTime, now) && (isFlow || !m.turn.isAnswer) || m.turn.upload.isWithin(replyTime+idleTime, now)
 }

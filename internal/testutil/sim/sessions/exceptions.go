@@ -30,7 +30,7 @@ const (
 )
 
 var exceptions = []exception{
-	{delivery, "with no 10 s of silence since | Are reset |", []string{lost, cut}, (*end).isCutOpenly},
+	{delivery, "in the last 5 s | Are reset |", []string{lost, cut}, (*end).isCutOpenly},
 	{delivery, "| Any other | Get a FIN |", []string{lost}, (*end).isCutAtRest},
 	{protocol, "| An EOF between two messages | A FIN", []string{masked}, (*end).hasBareEOF},
 	{delivery, "A TCP backend has 15 s from its last message to close", []string{lost, cut}, (*end).hasOutlastedStop},

@@ -14,7 +14,7 @@ import (
 
 const (
 	oneWayTime        = 500 * time.Millisecond // of sending without an answer, after which a drain resets a stream
-	idleTime          = 10 * time.Second       // after which a drain gives that stream a FIN
+	idleTime          = 5 * time.Second        // after which a drain gives that stream a FIN
 	transferPause     = 2 * time.Second        // that a drain tolerates in a transfer
 	shutdownReplyTime = 15 * time.Second       // that a stop gives a TCP backend after its last message
 	transferBytes     = 64 << 10               // within a second, which make a stream a transfer
