@@ -35,7 +35,8 @@ const (
 	// rushInterval replaces fastInterval for rushTime after a total outage has ended. All clients of the service return
 	// within about a second then, so each fastInterval would give the first backend a quarter of them.
 	rushInterval = 25 * time.Millisecond
-	rushTime     = 2 * time.Second
+	// rushTime covers the first attempt of each client to reconnect.
+	rushTime = 2 * time.Second
 	// restartWindow covers the restart of a slow application or the reboot of a host. It is also how long a service
 	// counts as having clients after the last has left or failed, which outlasts their reconnect backoff.
 	restartWindow = 2 * time.Minute
