@@ -69,16 +69,17 @@ const (
 )
 
 var cookieName = &syntax{
-	forms: "write only the cookie's name, such as route, without spaces or separators",
+	forms: "write only the cookie's name, such as route, without spaces or separators; for no cookie, remove the element",
 	parse: func(text string) (any, bool) {
-		return text, httpguts.ValidHeaderFieldName(text) && len(text) <= maxCookieText
+		isSwitch := slices.Contains([]string{"on", "off", "none", "true", "false", "enabled", "disabled"}, strings.ToLower(text))
+		return text, httpguts.ValidHeaderFieldName(text) && len(text) <= maxCookieText && !isSwitch
 	},
 }
 
 var cookiePath = &syntax{
-	forms: "write a path such as /app, and escape spaces, semicolons and non-ASCII characters as in a URL",
+	forms: "write a prefix such as /app, without *, and escape spaces, semicolons and non-ASCII characters as in a URL",
 	parse: func(text string) (any, bool) {
-		isInvalid := func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(";?#", r) }
+		isInvalid := func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(";?#*", r) }
 		return text, strings.HasPrefix(text, "/") && len(text) <= maxCookieText && !strings.ContainsFunc(text, isInvalid)
 	},
 }

@@ -25,7 +25,9 @@ func cookieService(name, backends string, properties ...string) string {
 func TestBadStickyCookieIsExplained(t *testing.T) {
 	for want, properties := range map[string][]string{
 		"write only the cookie's name":        {"~", "serverid insert"},
-		"write a path such as /app":           {"~", "r", "~.path", "/a; Secure"},
+		"write a prefix such as /app":         {"~", "r", "~.path", "/a; Secure"},
+		"without *":                           {"~", "r", "~.path", "/app/*"},
+		"for no cookie, remove the element":   {"~", "off"},
 		"write one such as example.com":       {"~", "r", "~.domain", "example.com; Secure"},
 		"at least two labels":                 {"~", "r", "~.domain", "com"},
 		"or 0 for a session cookie":           {"~", "r", "~.ttl", "500 ms"},
