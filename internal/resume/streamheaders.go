@@ -17,13 +17,10 @@ var (
 	varyBySession = http1.Field{Name: []byte("Vary"), Value: []byte(Header)}
 )
 
-// cacheOverrides are the fields that a CDN or a caching proxy obeys in place of Cache-Control.
-var cacheOverrides = []string{"Surrogate-Control", "CDN-Cache-Control", "Cloudflare-CDN-Cache-Control", "X-Accel-Expires"}
-
 // forbidCaching keeps caches from reusing the first response of a stream, which has its secret. Varnish and others store a
 // response that says nothing.
 func forbidCaching(fields []http1.Field) []http1.Field {
-	fields = slices.DeleteFunc(fields, func(f http1.Field) bool { return http1.IsOneOf(f.Name, cacheOverrides...) })
+	fields = slices.DeleteFunc(fields, http1.OverridesCacheControl)
 	if hasDirective(fields, "no-store") || hasDirective(fields, "no-cache") && !isCacheable(fields) {
 		return fields
 	}

@@ -81,9 +81,6 @@ func (c *connection) withStickyCookie(status int, fields []http1.Field) []http1.
 	return append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: cookie})
 }
 
-// sharedCacheFields are the headers that CDNs and caching proxies obey in preference to Cache-Control.
-var sharedCacheFields = []string{"CDN-Cache-Control", "Cloudflare-CDN-Cache-Control", "Surrogate-Control", "X-Accel-Expires"}
-
 // cacheDirective matches one directive of Cache-Control, whose quoted argument may contain commas (RFC 9111 §5.2).
 var cacheDirective = regexp.MustCompile(`(?:[^\s,"]|"[^"]*")+`)
 
@@ -98,7 +95,7 @@ func keepFromSharedCaches(fields []http1.Field) []http1.Field {
 		}
 	}
 	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {
-		return http1.EqualFold(f.Name, "Cache-Control") || http1.IsOneOf(f.Name, sharedCacheFields...)
+		return http1.EqualFold(f.Name, "Cache-Control") || http1.OverridesCacheControl(f)
 	})
 	return append(fields, http1.Field{Name: []byte("Cache-Control"), Value: control})
 }
