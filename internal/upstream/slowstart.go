@@ -8,6 +8,7 @@ import (
 
 // An endpoint that returns gets its share of the HTTP requests gradually. Long-lived connections go by the policy alone,
 // because the share that an endpoint misses is never made up for. Pacing protects it from them instead.
+// Where the other endpoints hold hardly any connections, those are as short as requests, and get the slow start too.
 
 const (
 	// slowStartTime is how long the weight of an endpoint that has returned takes to grow from minSlowStart to its
@@ -25,9 +26,34 @@ func (l *Lease) isLongLived() bool {
 	return !l.retry.isRequest && !l.retry.isSubrequest && (l.framed || l.retry.isHandshake)
 }
 
-func (l *Lease) skipsSlowStart() bool { return l.isLongLived() && !l.pool.o.Unpaced }
+func (l *Lease) skipsSlowStart() bool {
+	return l.isLongLived() && !l.pool.o.Unpaced && monotonic.Now() >= l.pool.shortConnectionsUntil.Load()
+}
 
-func (e *Endpoint) beginSlowStart() { e.slowStart.Store(monotonic.Now()) }
+// beginSlowStart is called just before e returns to the rotation.
+func (p *Pool) beginSlowStart(e *Endpoint) {
+	now := monotonic.Now()
+	var until int64
+	if p.hasShortConnections(now) {
+		until = now + int64(slowStartTime)
+	}
+	p.shortConnectionsUntil.Store(until)
+	e.slowStart.Store(now)
+}
+
+// hasShortConnections reports whether the endpoints hold no more than one connection each, although some have been in
+// rotation for a while. After a total outage they are empty for another reason.
+func (p *Pool) hasShortConnections(now int64) bool {
+	var settled, leases int
+	for _, e := range p.Endpoints() {
+		began := e.slowStart.Load()
+		if !e.isDown() && !e.Drained() && (began == 0 || now-began >= int64(slowStartTime)) {
+			settled++
+		}
+		leases += e.Leases()
+	}
+	return settled > 0 && leases <= settled
+}
 
 // slowStartFactor returns the multiplier of the endpoint's weight for l, which ramps up to 1 after a recovery.
 func (e *Endpoint) slowStartFactor(l *Lease) float64 {
@@ -56,5 +82,5 @@ func (s *State) noteSlowTurn(e *Endpoint) {
 
 // needsOwnRound reports whether l must use [longLivedRoundRobin] in place of [RoundRobin].
 func (l *Lease) needsOwnRound() bool {
-	return l.skipsSlowStart() && l.pool.round.Load() < l.pool.slowTurnsUntil.Load()
+	return l.pool.round.Load() < l.pool.slowTurnsUntil.Load() && l.skipsSlowStart()
 }

@@ -7,10 +7,39 @@ import (
 	"time"
 )
 
-// undrain gives the first backend a slow start.
+// undrain gives the first backend a slow start, while the others hold connections.
 func (r *rig) undrain() {
 	r.Backends()[0].SetDrained(true)
+	for _, e := range r.Endpoints()[1:] {
+		e.addLeases(2)
+		defer e.addLeases(-2)
+	}
 	r.Backends()[0].SetDrained(false)
+}
+
+// A Redis that is still loading its data listens, and rejects each of its short connections.
+func TestShortConnectionsGetASlowStart(t *testing.T) {
+	for _, policy := range []Policy{RoundRobin, LeastConnections} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t, 2, Options{Policy: policy})
+			shares := func() []int {
+				got := make([]int, 2)
+				for range 420 {
+					l := r.connect(Request{Framed: true})
+					got[l.Backend().Index]++
+					l.Release()
+				}
+				return got
+			}
+			r.Backends()[0].SetDrained(true)
+			r.Backends()[0].SetDrained(false)
+			wants(t, "at first", shares(), 20, 400)
+			pass(slowStartTime)
+			if got := shares(); got[0] < 200 {
+				t.Errorf("after the slow start, the backends get %v", got)
+			}
+		})
+	}
 }
 
 func TestOnlyRequestsGetASlowStart(t *testing.T) {
