@@ -44,7 +44,7 @@ var upstreamRows = []Entry{
 	oneOf("kz:connect.policy", "in-order", "[Load balancing policy](../load-balancing.md#policies). `in-order` uses the first reachable backend",
 		means("in-order", upstream.InOrder), means("least-connections", upstream.LeastConnections), means("round-robin", upstream.RoundRobin), means("hash", upstream.Hash)).
 		since(Defaults14, "round-robin", namedReplicas),
-	row("kz:connect.hash", Name, "address", "Key for the `hash` policy ([sticky sessions](../load-balancing.md#sticky-sessions)): `address`, `cookie:NAME`, `header:NAME`, [`session-header:NAME`](../load-balancing.md#session-ids-in-a-header-mcp), or for [rooms](../load-balancing.md#same-room-same-backend) `path`, [`path:DEPTH`](../load-balancing.md#session-ids-in-the-path-sockjs), `query:NAME` or `user`"),
+	row("kz:connect.hash", Name, "address", "Key for the `hash` policy ([sticky sessions](../load-balancing.md#sticky-sessions)): `address`, `cookie:NAME`, `session-cookie:NAME`, `header:NAME`, [`session-header:NAME`](../load-balancing.md#session-ids-in-a-header-mcp), or for [rooms](../load-balancing.md#same-room-same-backend) `path`, [`path:DEPTH`](../load-balancing.md#session-ids-in-the-path-sockjs), `query:NAME` or `user`"),
 	row("kz:connect.weights", CSV, "", "Weights in the order of the connects, such as `2,1,0`. 0 marks a backup").unset("1 each").each(weightsFault),
 	row("kz:connect.maximum", Integer, "0", "Maximum connections per backend and member (`http.proxy`: requests in flight). 0 is unlimited").reading(countUpTo(1<<31 - 1)),
 	row("kz:connect.rate", Integer, "0", "Maximum new connections per second and backend (`http.proxy`: requests). 0 is unlimited").reading(countUpTo(1<<31 - 1)),
@@ -115,7 +115,7 @@ var sendsRequests = condition{"for an `http.proxy`, and a `proxy` with a WebSock
 	return s.HTTPProxy != nil || slices.ContainsFunc(s.Connects, func(u URI) bool { return strings.HasPrefix(u.Scheme, "ws") })
 }}
 
-var pinnedSessions = condition{"with `kz:connect.cookie`, or the `kz:connect.hash` `cookie:NAME` or `session-header:NAME`", func(n *node, _ *Service) bool {
+var pinnedSessions = condition{"with `kz:connect.cookie`, or the `kz:connect.hash` `cookie`, `session-cookie` or `session-header`", func(n *node, _ *Service) bool {
 	key, _ := n.one("properties").value("kz:connect.hash")
 	by, _ := parseHashKey(key)
 	return by.Cookie+by.SessionHeader != "" || n.one("properties").one("kz:connect.cookie") != nil
@@ -126,7 +126,7 @@ const maxWeight = 65535
 // maxHashDepth is the most segments that the hash key path:DEPTH takes.
 const maxHashDepth = 100
 
-const hashKeys = "address, path, path:DEPTH, user, query:NAME, cookie:NAME, header:NAME or session-header:NAME"
+const hashKeys = "address, path, path:DEPTH, user, query:NAME, cookie:NAME, session-cookie:NAME, header:NAME or session-header:NAME"
 
 func weightsFault(items []string, e *Entry) string {
 	sum := 0
@@ -211,8 +211,8 @@ func parseHashKey(text string) (by upstream.Sticky, ok bool) {
 		return upstream.Sticky{User: true}, !named
 	case "query":
 		return upstream.Sticky{Query: name}, name != "" && !strings.ContainsAny(name, "?&=# ")
-	case "cookie":
-		return upstream.Sticky{Cookie: name}, httpguts.ValidHeaderFieldName(name)
+	case "cookie", "session-cookie":
+		return upstream.Sticky{Cookie: name, IsSetIn101: kind == "session-cookie"}, httpguts.ValidHeaderFieldName(name)
 	case "header":
 		return upstream.Sticky{Header: name}, httpguts.ValidHeaderFieldName(name)
 	case "session-header":
@@ -230,6 +230,9 @@ func (l *loader) checkHashKey(n *node, s *Service, p settings, by upstream.Stick
 		l.warnf(at, "KZ-16", "%s: <kz:connect.hash> falls back to the address, because clients of %s send no request; write address", l.service(n), s.Accepts[0].URI)
 	case by.Path && s.Proxy != nil && !s.ConnectOptions.ClientRequest:
 		l.errorf(at, "KZ-16", "%s: <kz:connect.hash> path needs a WebSocket backend that gets the client's path; add <kz:connect.request>client</kz:connect.request>, or write query:NAME", l.service(n))
+	case by.IsSetIn101 && s.Proxy != nil && !s.ConnectOptions.ClientRequest:
+		l.errorf(at, "KZ-16", "%s: <kz:connect.hash> session-cookie needs a WebSocket backend whose response reaches the client; "+
+			"add <kz:connect.request>client</kz:connect.request>, or use <kz:connect.cookie>", l.service(n))
 	case by.SessionHeader != "" && s.Proxy != nil && !s.ConnectOptions.ClientRequest:
 		l.errorf(at, "KZ-16", "%s: <kz:connect.hash> session-header needs a backend that gets the client's headers; use http.proxy, or add <kz:connect.request>client</kz:connect.request>", l.service(n))
 	}

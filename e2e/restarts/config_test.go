@@ -98,6 +98,9 @@ func (r *run) applicationProperties(isSticky bool) []string {
 	if u.policy != nil {
 		properties = slices.Clone(u.policy)
 	}
+	if u.newPolicy != nil && r.contender.isWorkingTree() {
+		properties = slices.Clone(u.newPolicy)
+	}
 	if u.hasProbe {
 		properties = append(properties, "kz:connect.probe", healthPath)
 	}

@@ -56,7 +56,8 @@ type upstream struct {
 	isSocketIO        bool // the backends are Socket.IO servers
 	hasSocketSessions bool // they start or continue a session in each WebSocket handshake
 	// policy has the properties that replace least connections for pages and WebSockets, and haproxyPolicy the lines.
-	policy, haproxyPolicy []string
+	// The working tree gets newPolicy instead, if there is one.
+	policy, newPolicy, haproxyPolicy []string
 
 	// holdsClients gives the working tree a kz:connect.retry.duration as long as HAProxy's retries.
 	holdsClients bool

@@ -37,6 +37,7 @@ func handshakeSessionStory() story {
 	d := deployment{gateways: 1, upstream: upstream{
 		hasSocketSessions: true,
 		policy:            []string{"kz:connect.policy", "hash", "kz:connect.hash", "cookie:" + sessionCookie},
+		newPolicy:         []string{"kz:connect.policy", "hash", "kz:connect.hash", "session-cookie:" + sessionCookie},
 		haproxyPolicy:     haproxyCookie,
 	}}
 	return story{

@@ -31,7 +31,8 @@ type Sticky struct {
 	SessionHeader  string // the name of a header in which the backend issues an ID; see [Sticky.ForClient]
 	Query          string // the name of a parameter
 	Path, User     bool
-	Depth          int // how many leading segments of the path count; 0 for all
+	IsSetIn101     bool // a WebSocket backend sets Cookie in its handshake, so a proxy service pins its clients too
+	Depth          int  // how many leading segments of the path count; 0 for all
 }
 
 const (
@@ -119,13 +120,6 @@ func (l *Lease) AffinityCookieFor(setCookie []byte) []byte {
 		return nil
 	}
 	return append([]byte(l.AffinityCookie()), attributes...)
-}
-
-// RenewsForeignSession reports whether setCookie only repeats the value that the client has sent, and no affinity
-// cookie ties that session to the leased endpoint. Its hash has led the client there, or another service has pinned it.
-func (l *Lease) RenewsForeignSession(setCookie []byte) bool {
-	_, value, _ := splitSetCookie(setCookie)
-	return hashKey(value) == l.key && l.pin != l.endpoint.id
 }
 
 // FailoverCookie returns the name=value that keeps an existing session on the leased endpoint, or "" if the client is

@@ -365,7 +365,9 @@ func TestQueuedClientGetsOwnCookieAfterReload(t *testing.T) {
 	}
 }
 
-var hashesSID = element("kz:connect.policy", "hash") + element("kz:connect.hash", "cookie:sid")
+func hashesBy(key string) string {
+	return element("kz:connect.policy", "hash") + element("kz:connect.hash", key)
+}
 
 func TestSessionCookieOfA101PinsTheClient(t *testing.T) {
 	t.Parallel()
@@ -376,7 +378,7 @@ func TestSessionCookieOfA101PinsTheClient(t *testing.T) {
 		t.Run(path.name, func(t *testing.T) {
 			t.Parallel()
 			c := newCookieCell(t, path)
-			c.start(hashesSID)
+			c.start(hashesBy("session-cookie:sid"))
 			for i := range 12 {
 				first := c.visit(fmt.Sprintf("Set-Me: sid=%d; Path=/app", i))
 				if set := first.res.Cookies(); len(set) != 2 || set[0].Name != "sid-at" || set[0].Path != "/app" {
@@ -388,20 +390,26 @@ func TestSessionCookieOfA101PinsTheClient(t *testing.T) {
 	}
 }
 
-func TestProxyPinsOnlySessionsThatItsBackendStarts(t *testing.T) {
+// The backends of another service may own the pin, or all may share their sessions.
+func TestProxyThatOnlyHashesACookieSetsNoPin(t *testing.T) {
 	t.Parallel()
 	c := newCookieCell(t, socketPath)
-	c.start(hashesSID)
-	byAddress := c.visit().backend
-	c.wantPinned(byAddress, "Cookie: other=1")
-	for _, sent := range []string{"Cookie: sid=1", "Cookie: sid=1; sid-at=123"} {
-		if got := c.visit(sent, "Set-Me: sid=1; Max-Age=60").cookies; len(got) != 1 {
-			t.Errorf("%s: renewing a session of another service sets %q", sent, got)
-		}
+	c.start(hashesBy("cookie:sid"))
+	c.wantPinned(c.visit().backend, "Cookie: other=1")
+	if got := c.visit("Cookie: sid=1; sid-at=123", "Set-Me: sid=2").cookies; len(got) != 1 {
+		t.Errorf("got the cookies %q, want only the backend's", got)
 	}
-	own := c.visit("Cookie: sid=1; sid-at=123", "Set-Me: sid=2").cookies
-	renewed := c.visit("Cookie: "+strings.Join(own, "; "), "Set-Me: sid=2; Max-Age=60").cookies
-	if len(own) != 2 || !slices.Equal(renewed, own) {
-		t.Errorf("a new session sets %q, and its renewal %q", own, renewed)
+}
+
+func TestSessionCookieSpreadsTheUsersOfOneAddress(t *testing.T) {
+	t.Parallel()
+	c := newCookieCell(t, socketPath)
+	c.start(hashesBy("session-cookie:sid"))
+	used := make(map[any]bool)
+	for range 12 {
+		used[c.visit().backend] = true
+	}
+	if len(used) < 2 {
+		t.Errorf("new users reach only %v", used)
 	}
 }

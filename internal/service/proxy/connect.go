@@ -30,11 +30,11 @@ const (
 
 func (p *pair) isConnected() bool { return p.state == stateConnected }
 
-// requestOf returns what the pool needs to choose a backend for a client. Only an http.proxy sends a client without a
-// session to the least busy backend. Elsewhere it is hashed by its address, since its backend may never set a cookie.
+// requestOf returns what the pool needs to choose a backend for a client. A client without a session goes to the least
+// busy backend only if that backend is known to start one. Otherwise it is hashed by its address.
 func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream.Request) {
 	r = s.upstreams.RequestOf(client, req)
-	r.NewSession = r.NewSession && s.followsSite()
+	r.NewSession = r.NewSession && (s.followsSite() || s.o.Upstream.Sticky.IsSetIn101)
 	r.Framed = true
 	return r
 }

@@ -211,7 +211,7 @@ func (p *pair) responseFields(r *http1.Response) (fields []http1.Field) {
 		case headers.HandshakeResponseHop.Ends(f.Name, listed), http1.IsOneOf(f.Name, "Date", "Server"):
 		case p.s.o.Upstream.Cookie.IsSetBy(f):
 		default:
-			if rewrite == nil {
+			if sticky.IsSetIn101 {
 				fields = appendAffinityCookie(fields, f, &p.lease)
 			}
 			value := sticky.ForClient(f, p.lease.Endpoint().Addr)
@@ -227,7 +227,7 @@ func appendAffinityCookie(fields []http1.Field, f http1.Field, lease *upstream.L
 		return fields
 	}
 	cookie := lease.AffinityCookieFor(f.Value)
-	if cookie == nil || lease.RenewsForeignSession(f.Value) {
+	if cookie == nil {
 		return fields
 	}
 	return append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: cookie})
