@@ -86,13 +86,13 @@ func illHAProxy(t *testing.T, c illCell) []illFigure {
 	return figures
 }
 
-// awaitFailedTrials returns when a round of trials after since has failed, and all balancers have heard of that.
+// awaitFailedTrials returns when a trial after since has failed, and the other balancers have had the time for theirs.
 func (r *illRun) awaitFailedTrials(since time.Time) {
-	const reportTime = 2 * time.Second
+	const roundTime = 6 * time.Second
 	if _, ok := r.traffic.Await(since, illPatience, illness.Visit.HasMetIllness); !ok {
 		r.t.Fatal("the ill member gets no trial")
 	}
-	time.Sleep(reportTime)
+	time.Sleep(roundTime)
 }
 
 // sampleAfterGrace returns the clients of 5 s after the grace time, or of as long as it takes 100 to come.
