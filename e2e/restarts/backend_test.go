@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	mathrand "math/rand/v2"
 	"net"
 	"net/http"
 	"sync"
@@ -26,6 +27,7 @@ const (
 	sessionPath   = "/session"
 	socketPath    = "/chat"
 	sessionCookie = "sid"
+	brokenQuery   = "broken" // makes a WebSocket handshake fail with 500
 	// lostSessionHeader is in the response to a request whose session the backend does not have.
 	lostSessionHeader = "Session-Lost"
 )
@@ -39,6 +41,7 @@ type backend struct {
 
 	checksToFail atomic.Int32 // the next health checks
 	checks       atomic.Int32 // that it has received
+	fault        atomic.Pointer[fault]
 
 	mu       sync.Mutex
 	http     *http.Server // nil while it is stopped
@@ -46,6 +49,9 @@ type backend struct {
 	sessions map[string]bool
 	sockets  map[net.Conn]time.Time // when each was opened
 }
+
+// A fault makes a backend respond with status to a share of the WebSocket handshakes.
+type fault struct{ status, percent int }
 
 func (r *run) startBackends() {
 	u := r.deployment.upstream
@@ -172,6 +178,14 @@ func (b *backend) continueSession(response http.Header, r *http.Request) {
 
 // serveSocket answers each message with the backend's name.
 func (b *backend) serveSocket(w http.ResponseWriter, r *http.Request) {
+	if f := b.fault.Load(); f != nil && mathrand.N(100) < f.percent {
+		w.WriteHeader(f.status)
+		return
+	}
+	if r.URL.RawQuery == brokenQuery {
+		w.WriteHeader(http.StatusInternalServerError)
+		return
+	}
 	if b.r.deployment.upstream.hasSocketSessions {
 		b.continueSession(w.Header(), r)
 	}

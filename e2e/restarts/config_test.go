@@ -85,6 +85,13 @@ func (r *run) socketServices(m *harness.Member) []string {
 	}
 	public.name, public.kind = "balancer", "balancer"
 	proxy.accept, proxy.balance, proxy.acceptOptions = "ws://"+addr+socketPath, public.accept, nil
+	if u.isPerGateway {
+		i := slices.Index(r.rig.Members, m)
+		proxy.connects = proxy.connects[i : i+1]
+	}
+	if r.deployment.affinity != "" {
+		public.properties = []string{"kz:balancer.affinity", r.deployment.affinity}
+	}
 	return []string{public.String(), proxy.String()}
 }
 

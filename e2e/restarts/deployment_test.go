@@ -16,7 +16,8 @@ type deployment struct {
 	gateways    int
 	entrance    entrance
 	isCluster   bool
-	hasBalancer bool // for the WebSockets
+	hasBalancer bool   // for the WebSockets
+	affinity    string // of that balancer; empty for the default
 	socketsVia  socketService
 	upstream    upstream
 }
@@ -59,6 +60,8 @@ type upstream struct {
 	// The working tree gets newPolicy instead, if there is one.
 	policy, newPolicy, haproxyPolicy []string
 
+	// isPerGateway gives each gateway a backend of its own for the WebSockets.
+	isPerGateway bool
 	// holdsClients gives the working tree a kz:connect.retry.duration as long as HAProxy's retries.
 	holdsClients bool
 	// newOptions alternates between the names and values of further properties of the services for pages and WebSockets.

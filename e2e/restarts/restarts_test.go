@@ -14,6 +14,7 @@ func allStories() []story {
 		gatewayStories(),
 		backendStories(),
 		stickyStories(),
+		illStories(),
 	)
 }
 

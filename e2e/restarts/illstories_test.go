@@ -1,0 +1,110 @@
+//go:build linux
+
+package restarts
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+// observe is the working tree with balancers that send no client elsewhere.
+var observe = contender{name: "observe", settings: harness.Elements("kz:ill.members", "observe")}
+
+var (
+	// movedUsers counts the regulars whom another backend has served than at their first visit.
+	movedUsers = measure{"users who lose their backend", 0, 0}
+	// lateFailures is the share of the new clients that fail from learningTime on, besides the trials.
+	lateFailures = measure{"late failures (%)", 3, 0}
+	// pageWait is the time in seconds for which a page in Chromium has no WebSocket.
+	pageWait = measure{"page's wait (s)", 5, 0.1}
+	// readmissionTime is the time in seconds from the repair of a backend to its first client. Its noise is a trial's interval.
+	readmissionTime = measure{"until it serves again (s)", 5, 0}
+)
+
+// illMemberPrices are what an ill member costs more than in 1.8.0.
+var illMemberPrices = []price{
+	{failedClients, release180, "a verdict waits for a control, and each balancer sends its own trials"},
+	{relayedClients, release180, "every ill member is avoided, so the clients that reach one are relayed"},
+}
+
+// illStories has healthy clusters that must be left alone, and clusters with a member that must be avoided.
+func illStories() []story {
+	stories := slices.Concat(healthyFleetStories(), illMemberStories())
+	for i := range stories {
+		stories[i].name = "ill." + stories[i].name
+		stories[i].controls = append(stories[i].controls, observe)
+	}
+	return stories
+}
+
+func healthyFleetStories() []story {
+	const maxControls = 5 // one a second, from the repair until the first success is known
+	sockets := []group{residents("socket", 60, reconnectWithBackoff)}
+	// Without affinity, only a verdict or a control relays a client, and no cookie keeps it from that.
+	floating, shedding := behindFloating, behindDNS
+	floating.affinity, shedding.affinity = "none", "none"
+	floating.upstream.count, shedding.upstream.count = 1, 1
+	staysAtEntry := []price{{fullestGateway, release180, "clients stay at the member that they reach, which is the only entry"}}
+	return []story{{
+		name: "one-failing-user", deployment: withOwnBackends(behindDNS), operate: failBesideRegulars(1, 2),
+		goals:       []goal{atMostTimes(1, observe, movedUsers)},
+		faultsOf180: []measure{movedUsers},
+	}, {
+		// These failures bring a verdict, which must release only the clients that it has met.
+		name: "broken-page", deployment: withOwnBackends(behindDNS), operate: failBesideRegulars(3, 1),
+		goals: []goal{atMostTimes(1, observe, movedUsers)},
+	}, {
+		name: "short-shared-outage", deployment: floating, crowd: sockets, operate: failAllBackendsFor(3 * time.Second),
+		goals:       []goal{{relayedClients, observe, 1, maxControls}},
+		prices:      staysAtEntry,
+		faultsOf180: []measure{relayedClients},
+		inGate:      true,
+	}, {
+		name: "long-shared-outage", deployment: floating, crowd: sockets, operate: failAllBackendsFor(55 * time.Second),
+		goals:  []goal{{relayedClients, observe, 1, maxControls}},
+		prices: staysAtEntry,
+	}, {
+		name: "shedding-backend", deployment: shedding, crowd: sockets, operate: shedMostClients,
+		goals: []goal{{relayedClients, observe, 1, maxControls}},
+	}}
+}
+
+func illMemberStories() []story {
+	const maxLateFailures, maxPageWait, maxReadmissionTime = 3, 50, 10
+	crowd := []group{newcomers("new-socket", 20, (*user).openSocket)}
+	oneAddress := deployment{name: "tcp-checks", gateways: 3, entrance: tcpChecks, isCluster: true, hasBalancer: true}
+	stories := []story{{
+		name: "one-of-three", deployment: behindDNS, crowd: crowd, operate: failBackends(1),
+		goals: []goal{atMost(lateFailures, maxLateFailures)},
+	}, {
+		name: "two-of-three", deployment: behindDNS, crowd: crowd, operate: failBackends(2),
+		goals:       []goal{atMost(lateFailures, maxLateFailures)},
+		faultsOf180: []measure{lateFailures},
+	}, {
+		name: "one-client-address", deployment: oneAddress, crowd: crowd, operate: failBackends(1),
+		goals: []goal{atMost(lateFailures, maxLateFailures)},
+	}, {
+		name: "only-entry", deployment: behindFloating, crowd: crowd, operate: failBackends(1),
+		goals: []goal{atMost(lateFailures, maxLateFailures)},
+	}, {
+		name: "chromium", deployment: behindDNS, crowd: append([]group{chromiumUser}, crowd...), operate: failBackendOfPage,
+		goals:       []goal{atMost(pageWait, maxPageWait)},
+		faultsOf180: []measure{pageWait},
+	}, {
+		name: "deploy", deployment: behindDNS, crowd: crowd, operate: deployToFirstBackend,
+		goals: []goal{atMost(readmissionTime, maxReadmissionTime)},
+	}}
+	for i := range stories {
+		stories[i].deployment = withOwnBackends(stories[i].deployment)
+		stories[i].prices = illMemberPrices
+	}
+	return stories
+}
+
+// withOwnBackends gives each member a backend of its own for its WebSockets, to which the affinity cookie leads.
+func withOwnBackends(d deployment) deployment {
+	d.upstream.isPerGateway, d.upstream.isSticky, d.affinity = true, true, "cookie"
+	return d
+}
