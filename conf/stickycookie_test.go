@@ -40,6 +40,7 @@ func TestBadStickyCookieIsExplained(t *testing.T) {
 		"<connect.strategy> deferred":         {"~", "r", "connect.strategy", "deferred"},
 		"<connect.strategy> prepared":         {"~", "r", "prepared.connection.count", "2"},
 		"<kz:connect.hash> cookie:sid, which": {"~", "r", "kz:connect.policy", "hash", "kz:connect.hash", "cookie:sid"},
+		"or use <kz:connect.cookie>":          {"kz:connect.policy", "hash", "kz:connect.hash", "session-cookie:sid"},
 		"remove <kz:connect.rehome>":          {"~", "r", "kz:connect.policy", "hash", "kz:connect.rehome", "on"},
 	} {
 		_, found := Parse("a.xml", []byte(document(cookieService("s", "tcp://b:1", properties...))), Options{})
