@@ -55,14 +55,16 @@ type manualScenario struct {
 	size, numIll, illness int
 	seconds, repairedFor  int // from the onset to the repair, and from then to the question; 0 if there is no repair
 	observes, hasFailed   bool
+	isShared              bool // all members fall ill at once instead
 }
 
 func newManualScenario(seed uint64) manualScenario {
-	r := rand.New(rand.NewPCG(seed, 110))
+	r := rand.New(rand.NewPCG(seed, 122))
 	draw := func(values ...int) int { return values[r.IntN(len(values))] }
 	return manualScenario{
 		seed: seed, size: draw(2, 3, 3, 4, 10), numIll: draw(1, 1, 2), illness: draw(0, 0, 0, 1, 1, 2, 3, 4),
 		seconds: draw(25, 60, 120), repairedFor: draw(0, 0, 0, 0, 60), observes: draw(0, 0, 0, 0, 1) == 1, hasFailed: draw(0, 1, 1) == 1,
+		isShared: draw(0, 0, 0, 1) == 1,
 	}
 }
 
@@ -72,7 +74,9 @@ func (s manualScenario) String() string {
 		text += " kz:ill.members is observe."
 	}
 	text += fmt.Sprintf(" At 0 s member A falls ill: %s.", manualIllnesses[s.illness].text)
-	if s.numIll > 1 {
+	if s.isShared {
+		text += " So do all other members, in the same instant."
+	} else if s.numIll > 1 {
 		text += " At 10 s member B falls ill in the same way."
 	}
 	text += " A client has a cookie for A from before 0 s."
@@ -95,6 +99,9 @@ func (s manualScenario) play(t *testing.T) string {
 	}
 	cookie := f.cookie()
 	f.run(20*time.Second, 20)
+	for i := 0; s.isShared && i < s.size; i++ {
+		manualIllnesses[s.illness].begin(f.members[i])
+	}
 	for i := range 2 {
 		if i < s.numIll {
 			manualIllnesses[s.illness].begin(f.members[s.size-1-i])
