@@ -89,7 +89,7 @@ func (h *healthChecker) markUp(e *Endpoint) {
 		h.outageEnded = monotonic.Now()
 	}
 	h.mu.Unlock()
-	p.beginSlowStart(e)
+	e.beginSlowStart()
 	e.apply(recovered)
 	e.suspectedUntil.Store(0)
 	if e.lastConnect.swap(accepted) == unanswered { // the dials that still hang may time out before the kernel repeats their SYN

@@ -8,7 +8,7 @@ import (
 
 // An endpoint that returns gets its share of the HTTP requests gradually. Long-lived connections go by the policy alone,
 // because the share that an endpoint misses is never made up for. Pacing protects it from them instead.
-// Where the other endpoints hold hardly any connections, those are as short as requests, and get the slow start too.
+// While the endpoints hold hardly any connections, those are as short as requests, and get the slow start too.
 
 const (
 	// slowStartTime is how long the weight of an endpoint that has returned takes to grow from minSlowStart to its
@@ -27,33 +27,29 @@ func (l *Lease) isLongLived() bool {
 }
 
 func (l *Lease) skipsSlowStart() bool {
-	return l.isLongLived() && !l.pool.o.Unpaced && monotonic.Now() >= l.pool.shortConnectionsUntil.Load()
+	return l.isLongLived() && !l.pool.o.Unpaced && !l.pool.hasShortConnections()
 }
 
-// beginSlowStart is called just before e returns to the rotation.
-func (p *Pool) beginSlowStart(e *Endpoint) {
-	now := monotonic.Now()
-	var until int64
-	if p.hasShortConnections(now) {
-		until = now + int64(slowStartTime)
-	}
-	p.shortConnectionsUntil.Store(until)
-	e.slowStart.Store(now)
-}
-
-// hasShortConnections reports whether the endpoints hold no more than one connection each, although some have been in
-// rotation for a while. After a total outage they are empty for another reason.
-func (p *Pool) hasShortConnections(now int64) bool {
-	var settled, leases int
-	for _, e := range p.Endpoints() {
-		began := e.slowStart.Load()
-		if !e.isDown() && !e.Drained() && (began == 0 || now-began >= int64(slowStartTime)) {
+// hasShortConnections reports whether a slow start is in progress, and the pool holds no more than one connection for each
+// endpoint that is in rotation without one. Connections that last soon make that false.
+func (p *Pool) hasShortConnections() bool {
+	endpoints, now := p.Endpoints(), monotonic.Now()
+	var leases, starting, settled int
+	for _, e := range endpoints {
+		if leases += e.Leases(); leases >= len(endpoints) {
+			return false
+		}
+		switch began := e.slowStart.Load(); {
+		case began != 0 && now-began < int64(slowStartTime):
+			starting++
+		case !e.isDown() && !e.Drained():
 			settled++
 		}
-		leases += e.Leases()
 	}
-	return settled > 0 && leases <= settled
+	return starting > 0 && settled > 0 && leases <= settled
 }
+
+func (e *Endpoint) beginSlowStart() { e.slowStart.Store(monotonic.Now()) }
 
 // slowStartFactor returns the multiplier of the endpoint's weight for l, which ramps up to 1 after a recovery.
 func (e *Endpoint) slowStartFactor(l *Lease) float64 {

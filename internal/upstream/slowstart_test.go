@@ -7,13 +7,9 @@ import (
 	"time"
 )
 
-// undrain gives the first backend a slow start, while the others hold connections.
+// undrain gives the first backend a slow start.
 func (r *rig) undrain() {
 	r.Backends()[0].SetDrained(true)
-	for _, e := range r.Endpoints()[1:] {
-		e.addLeases(2)
-		defer e.addLeases(-2)
-	}
 	r.Backends()[0].SetDrained(false)
 }
 
@@ -31,8 +27,7 @@ func TestShortConnectionsGetASlowStart(t *testing.T) {
 				}
 				return got
 			}
-			r.Backends()[0].SetDrained(true)
-			r.Backends()[0].SetDrained(false)
+			r.undrain()
 			wants(t, "at first", shares(), 20, 400)
 			pass(slowStartTime)
 			if got := shares(); got[0] < 200 {

@@ -22,12 +22,8 @@ type State struct {
 	round          atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
 	longLivedRound atomic.Uint64 // the same for longLivedRoundRobin
 	slowTurnsUntil atomic.Uint64 // the value of round up to which that policy is needed
-
-	// shortConnectionsUntil is when connections stop getting a slow start like requests, in monotonic nanoseconds.
-	shortConnectionsUntil atomic.Int64
-
-	picks       atomic.Uint64 // leases that LeastConnections has given out
-	retestUntil atomic.Int64  // retestIfAllDown does nothing before this time, in monotonic nanoseconds
+	picks          atomic.Uint64 // leases that LeastConnections has given out
+	retestUntil    atomic.Int64  // retestIfAllDown does nothing before this time, in monotonic nanoseconds
 
 	routingChanged atomic.Int64 // when the mapping from hash keys to endpoints may last have changed, in monotonic nanoseconds
 

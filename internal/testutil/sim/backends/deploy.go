@@ -8,7 +8,7 @@ import (
 )
 
 // This file restarts the backends after the traffic. It follows load-balancing.md: a backend that returns is in use within a
-// second, and gets "its share of WebSockets and TCP connections at once".
+// second, and gets "its share of lasting WebSockets and TCP connections at once".
 
 const (
 	// outageSeconds is how long a backend is gone. A plain backoff has then just begun a pause of 8 s.
@@ -105,8 +105,8 @@ func (c *complement) checkSpread() {
 		shares = append(shares, b.admitted)
 	}
 	tolerance := 2 // the crowd may begin and end in the middle of a round
-	if c.Is("client", "mixed") {
-		tolerance *= 2 // so may the separate round robin that WebSockets get beside a slow start
+	if c.Is("client", "mixed") || c.Is("replicas", "round-robin") {
+		tolerance *= 2 // so may the separate round robin that WebSockets get once they are seen to last
 	}
 	switch {
 	case slices.Max(shares)-slices.Min(shares) <= tolerance && slices.Min(shares) > 0:
