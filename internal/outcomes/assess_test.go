@@ -71,6 +71,9 @@ func TestAssess(t *testing.T) {
 			"fff" + times(".", 50) + "111", times("s", 56), "--" + times("A", 50) + "---A",
 		},
 		"affinity is released after 30 s": {times("f", 34), times("s", 34), "--" + times("A", 30) + "RR"},
+		"users who fail everywhere delay that": {
+			times("f", 44), "sss" + times("1s", 10) + times("s", 21), "--" + times("A", 40) + "RR",
+		},
 		"the failures of a deploy release nobody": {
 			times("f", 12) + times(".", 22) + "1", times("s", 35), "--" + times("A", 32) + "R",
 		},

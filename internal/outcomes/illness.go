@@ -13,6 +13,9 @@ type illness struct {
 	began      time.Time // The member has failed a client.
 	controlled time.Time // Another member, the control, has served a later client.
 	confirmed  time.Time // The member has failed a still later client, and at least minStreak in a row.
+
+	// age is the time since then in which a control's latest client had not failed. Users who fail everywhere slow it down.
+	age time.Duration
 }
 
 // isFailing reports whether the latest client of m has failed, and not long ago.
@@ -38,11 +41,13 @@ func (v illness) next(m *Evidence, members []Evidence, now time.Time) illness {
 	hasFailedAgain := !m.LastFailure.Before(v.controlled.Add(-Tick / 2)) // a failure has the time at which its tick began
 	switch {
 	case !slices.ContainsFunc(members, isControl):
-		v.controlled, v.confirmed = time.Time{}, time.Time{}
+		v.controlled, v.confirmed, v.age = time.Time{}, time.Time{}, 0
 	case v.controlled.IsZero():
 		v.controlled = now
 	case !v.isIll() && hasFailedAgain && m.Streak >= minStreak:
 		v.confirmed = now
+	case v.isIll() && slices.ContainsFunc(members, func(o Evidence) bool { return isControl(o) && !o.isFailing(now) }):
+		v.age += Tick
 	}
 	return v
 }
@@ -55,7 +60,7 @@ func (v illness) avoid(m *Evidence, now time.Time) Verdict {
 	verdict.TrialInterval = earlyTrialInterval
 	if now.Sub(v.confirmed) >= affinityTime {
 		verdict.TrialInterval = lateTrialInterval
-		verdict.ReleasesAffinity = m.LastFailure.Sub(v.confirmed) >= lastingTime
+		verdict.ReleasesAffinity = v.age >= affinityTime && m.LastFailure.Sub(v.confirmed) >= lastingTime
 	}
 	verdict.IsQuiet = now.Sub(m.LastFailure) >= verdict.TrialInterval
 	return verdict
