@@ -24,8 +24,8 @@ var (
 	jointRestart   = backendOperation{"all", 60, restartAllBackends, fullestBackend, nil}
 	rollingRestart = backendOperation{"rolling", 30, restartBackendsInTurn, fullestBackend, nil}
 	drainedRestart = backendOperation{"drained", 30, restartDrainedBackends, fullestBackend, nil}
-	lateStart      = backendOperation{"late", 30, startBackends(300 * time.Millisecond), fullestBackend, startLate}
-	joiningName    = backendOperation{"dns", 30, startBackends(1500 * time.Millisecond), unusedTime, joinNameLate}
+	lateStart      = backendOperation{"late", 30, startAllBackends, fullestBackend, startLate}
+	joiningName    = backendOperation{"dns", 30, joinName, unusedTime, joinNameLate}
 )
 
 func startLate(u *upstream)    { u.startsLate = true }
@@ -38,17 +38,28 @@ func restartAllBackends(r *run) {
 	// HAProxy is at its best in an outage that its checks do not notice. The random part keeps its end from always
 	// meeting the same attempt of the clients.
 	r.pause(downtime + rand.N(time.Second))
-	startBackends(300 * time.Millisecond)(r)
+	startAllBackends(r)
 }
 
-func startBackends(apart time.Duration) func(*run) {
-	return func(r *run) {
-		for _, b := range r.backends {
-			b.start()
-			r.pause(apart)
-		}
-		r.recordUnusedTimes()
+func startAllBackends(r *run) {
+	for _, b := range r.backends {
+		b.start()
+		r.pause(300 * time.Millisecond)
 	}
+	r.recordUnusedTimes()
+}
+
+// joinName starts the replicas of a name 1.5 s apart. The measures of the crowd begin with the second, because chance decides
+// how many clients fail before the next lookup finds the first.
+func joinName(r *run) {
+	for i, b := range r.backends {
+		if i == 1 {
+			r.ledger.begin()
+		}
+		b.start()
+		r.pause(1500 * time.Millisecond)
+	}
+	r.recordUnusedTimes()
 }
 
 // deployGap is the time between the return of one backend and the stop of the next.
@@ -76,7 +87,7 @@ func restartDrainedBackends(r *run) {
 				r.member(0).command(append(args, "--backend", uri)...)
 			}
 		}
-		command("drain", "--deadline", "2s", "--wait")
+		command("drain", "--deadline", "1s", "--wait")
 		b.stop()
 		r.pause(downtime)
 		b.start()
