@@ -119,8 +119,11 @@ func (q *Query) isAffinityReleased(t *Target, v *outcomes.Verdict) bool {
 
 // noteAttempt remembers a client that is served at or relayed to t, if t is avoided and the client's cookie names it.
 // Chromium stores no cookie from a refused handshake, so the timestamp would never show that attempt.
+//
+// Neighbors at one address whose cookies date from the same second share a bit. So the first seconds of a verdict do not
+// count: they are when all other clients use their old cookie for the last time.
 func (q *Query) noteAttempt(t *Target) {
-	if t.verdict(true).IsAvoided && q.Cookie.Outcome(t) == Hit {
+	if t.verdict(true).IsLasting && q.Cookie.Outcome(t) == Hit {
 		word, bit := q.attemptBit(t)
 		word.Or(bit)
 	}

@@ -21,6 +21,7 @@ type Verdict struct {
 	// These are set only for an avoided member.
 	TrialInterval    time.Duration // between two trials of one balancer
 	IsQuiet          bool          // it has failed no client for a whole TrialInterval
+	IsLasting        bool          // it has still failed a client some seconds after the verdict
 	ReleasesAffinity bool          // a client that has been sent there since the verdict goes elsewhere
 	Since            time.Time     // when the verdict fell
 	LastFailure      time.Time

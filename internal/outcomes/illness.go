@@ -58,9 +58,10 @@ func (v illness) isIll() bool { return !v.confirmed.IsZero() }
 func (v illness) avoid(m *Evidence, now time.Time) Verdict {
 	verdict := Verdict{IsIll: true, IsAvoided: true, Since: v.confirmed, LastFailure: m.LastFailure}
 	verdict.TrialInterval = earlyTrialInterval
+	verdict.IsLasting = m.LastFailure.Sub(v.confirmed) >= lastingTime
 	if now.Sub(v.confirmed) >= affinityTime {
 		verdict.TrialInterval = lateTrialInterval
-		verdict.ReleasesAffinity = v.age >= affinityTime && m.LastFailure.Sub(v.confirmed) >= lastingTime
+		verdict.ReleasesAffinity = v.age >= affinityTime && verdict.IsLasting
 	}
 	verdict.IsQuiet = now.Sub(m.LastFailure) >= verdict.TrialInterval
 	return verdict
