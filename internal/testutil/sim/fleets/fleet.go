@@ -46,7 +46,8 @@ type fleet struct {
 	isComplete bool          // the plan was played to its end
 
 	hasRejectedTrial bool   // see checkNotAvoided
-	withoutVerdict   period // see watchRejections
+	extendedGrace    period // see watchRejections
+	withoutVerdict   period // likewise
 }
 
 // A member is one gateway of a fleet, across its restarts.

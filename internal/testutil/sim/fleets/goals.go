@@ -144,6 +144,9 @@ func (j *judgment) checkRelease() {
 				j.out.Excuse("retry-outruns-the-news")
 			case j.precedesFirstLateReport(a):
 				j.out.Excuse("only-early-failures-known")
+			case j.extendedGrace.includes(first), j.extendedGrace.includes(a):
+				j.out.Excuse(apparentOutage)
+				first = a
 			default:
 				return true
 			}

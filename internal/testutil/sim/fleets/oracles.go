@@ -87,7 +87,7 @@ func (j *judgment) mayBeHeld(c *client) bool {
 	isBound := j.Is("course", "lasting") && j.showsInClients() && j.hasCookieAffinity()
 	const lateAttempts = 2
 	thirdLast := c.attempts[max(len(c.attempts)-1-lateAttempts, 0)]
-	isInGrace := j.verdictAt == 0 || thirdLast.began < j.verdictAt+affinityGrace
+	isInGrace := j.verdictAt == 0 || thirdLast.began < j.verdictAt+affinityGrace || j.extendedGrace.includes(thirdLast)
 	return isBound && isInGrace
 }
 

@@ -9,7 +9,7 @@ import (
 
 // The application rejects unwanted clients with 1011, as a broken backend does. So while the latest client of every healthy
 // member is a rejected one, a gateway cannot tell the fleet from one in a shared outage. The manual says that a verdict does
-// not begin then, and that it can end. This file finds those seconds in the backends' records.
+// not begin or age then, and that it can end. This file finds those seconds in the backends' records.
 
 // apparentOutage names the exception for the clients that fail in those seconds.
 const apparentOutage = "rejections-look-like-shared-outage"
@@ -52,21 +52,54 @@ func (f *fleet) looksLikeOutage() bool {
 	})
 }
 
-// watchRejections records the seconds in which an apparent outage keeps the last member from being avoided. After such an
-// outage, balancers have learningTime for a verdict.
+// A verdictClock measures the age of a verdict as the manual defines it.
+type verdictClock struct {
+	age         time.Duration
+	outageUntil time.Duration // until when a balancer may still act on the latest apparent outage
+	hasEnded    bool          // an apparent outage has ended the verdict, and no new one has begun
+}
+
+// tick advances the clock by the second that ends at now. The clock restarts when an apparent outage ends the verdict, and
+// again with the next verdict. It runs between the two, so a verdict that never returns is still a finding.
+func (c *verdictClock) tick(now time.Duration, isAvoided, looksLikeOutage bool) {
+	if looksLikeOutage {
+		c.outageUntil = now + newsTime
+	} else {
+		c.age += time.Second
+	}
+	switch {
+	case c.hasEnded && isAvoided:
+		c.age, c.hasEnded = 0, false
+	case !c.hasEnded && !isAvoided && now <= c.outageUntil:
+		c.age, c.hasEnded = 0, true
+	}
+}
+
+// watchRejections records the seconds in which an apparent outage keeps the last member from being avoided, and those in
+// which it keeps the verdict younger than affinityGrace. After such an outage, balancers have learningTime for a new verdict.
 func (f *fleet) watchRejections() {
 	if !f.Is("visits", "rejected") || !f.showsInClients() || f.Is("who", "all") {
 		return
 	}
+	var clock verdictClock
 	var learnsUntil time.Duration
 	for time.Sleep(time.Second); f.last().isIll; time.Sleep(time.Second) {
-		now := f.now()
-		if f.looksLikeOutage() {
+		now, looksLikeOutage := f.now(), f.looksLikeOutage()
+		if looksLikeOutage {
 			learnsUntil = now + learningTime
 		}
-		if !f.isAvoidedByAll(f.last()) && now <= learnsUntil {
+		isAvoided := f.isAvoidedByAll(f.last())
+		if !isAvoided && now <= learnsUntil {
 			f.withoutVerdict = append(f.withoutVerdict, now)
 			f.w.Notef("rejections at the healthy members keep %s from being avoided", f.last().name)
+		}
+		if f.verdictAt == 0 || now <= f.verdictAt {
+			continue
+		}
+		clock.tick(now, isAvoided, looksLikeOutage)
+		if clock.age < affinityGrace && now >= f.verdictAt+affinityGrace {
+			f.extendedGrace = append(f.extendedGrace, now)
+			f.w.Notef("rejections at the healthy members have kept the verdict's age at %v", clock.age)
 		}
 	}
 }

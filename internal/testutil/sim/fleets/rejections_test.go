@@ -20,6 +20,28 @@ func TestRejectionCountsUntilASuccessSettlesOrItLapses(t *testing.T) {
 	}
 }
 
+// Each letter is a second: 'A' if the member is avoided, and 'O' if the fleet looks like one in an outage.
+func TestVerdictClock(t *testing.T) {
+	for name, c := range map[string]struct {
+		avoided, outage string
+		age             time.Duration
+	}{
+		"no outage":                        {"AAAAAA", "......", 6 * time.Second},
+		"an outage pauses it":              {"AAAAAA", ".OO...", 4 * time.Second},
+		"a new verdict restarts it":        {"AA..AA", ".OO...", time.Second},
+		"it runs while a verdict is due":   {"AA....", ".OO...", 3 * time.Second},
+		"a verdict ends without an outage": {"AAAA.A", "O.....", 5 * time.Second},
+	} {
+		var clock verdictClock
+		for i := range c.avoided {
+			clock.tick(time.Duration(i+1)*time.Second, c.avoided[i] == 'A', c.outage[i] == 'O')
+		}
+		if clock.age != c.age {
+			t.Errorf("%s: the age is %v, want %v", name, clock.age, c.age)
+		}
+	}
+}
+
 func TestRejectionsThatLookLikeAnOutage(t *testing.T) {
 	kernel.Need(t)
 	for name, text := range map[string]string{
