@@ -100,8 +100,10 @@ func TestBalancerRemembersAnAttemptWithAnOldCookie(t *testing.T) {
 	const page = "192.0.2.1"
 	staysAt(0, "192.0.2.2", f.old) // a neighbor of the client below, which then stores its new cookie
 	f.keepFailing(15)
-	if !staysAt(0, page, f.old) || !staysAt(0, page, f.old) {
-		t.Error("a young verdict has released the page")
+	for range 2 {
+		if !staysAt(0, page, f.old) {
+			t.Error("a young verdict has released the page")
+		}
 	}
 	f.keepFailing(17)
 	if staysAt(0, page, f.old) {

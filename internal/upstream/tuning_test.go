@@ -35,8 +35,7 @@ func isMagic(n ast.Node) bool {
 func TestTuningNumbersHaveANameAndAComment(t *testing.T) {
 	files := token.NewFileSet()
 	var inFunction bool
-	var check func(n ast.Node) bool
-	check = func(n ast.Node) bool {
+	check := func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.CallExpr: // a base and a size are arguments of strconv
 			callee, _ := n.Fun.(*ast.SelectorExpr)
