@@ -3,8 +3,10 @@
 package cluster
 
 import (
+	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/illness"
@@ -45,7 +47,10 @@ func TestIllMemberIsAvoidedAndReadmitted(t *testing.T) {
 		harness.Eventually(t, 2*harness.Patience, func() bool { return c.Avoiding() == 0 }, "the repaired member is not readmitted")
 		harness.Eventually(t, harness.Patience, func() bool { return traffic.Next(illSample / 3).ServedBy(illness.Ill).IsAtLeast(minTurnPercent) },
 			"the readmitted member does not get its turn")
-		c.Fleet.Members[0].WantNoAlarm(t, illAlarms[ill])
+		// member_unreached also counts a missing client for a minute from its return to a balancer, which may follow the repair.
+		isRaised := func(a harness.Alarm) bool { return a.Name == illAlarms[ill] }
+		isCleared := func() bool { return !slices.ContainsFunc(c.Fleet.Members[0].Alarms(t), isRaised) }
+		harness.Eventually(t, 4*time.Minute, isCleared, "%s is still raised", illAlarms[ill])
 	})
 }
 
