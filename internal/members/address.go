@@ -9,7 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/listeners/hostwatch"
 )
 
-// Listeners describes the cluster's accepts to the watcher of the host's network.
+// Listeners describes the cluster's listening addresses to package hostwatch, which detects changes of the host's
+// network.
 func (m *Members) Listeners() (list []hostwatch.Listener) {
 	if m.Joined == nil {
 		return nil
@@ -33,10 +34,10 @@ func (m *Members) Listeners() (list []hostwatch.Listener) {
 	return list
 }
 
-// A Port is the cluster port that a configuration asks for.
+// A Port describes the cluster port of a configuration.
 type Port struct{ *Members }
 
-// Binds returns its addresses, or none without a cluster.
+// Binds returns the addresses to which the cluster port binds, or none if there is no cluster.
 func (m Port) Binds() (list []netip.AddrPort) {
 	if bind := m.joining.Bind; bind.IsValid() {
 		list = append(list, bind)
@@ -47,7 +48,7 @@ func (m Port) Binds() (list []netip.AddrPort) {
 	return list
 }
 
-// CheckAddress fails if the member has no address to advertise but the one that its host has lost.
+// CheckAddress returns an error if the host has lost the member's advertised address and has no other to advertise.
 func (m Port) CheckAddress() error {
 	if lost := m.joining.LostAddress(); lost.IsValid() {
 		return fmt.Errorf("%s: this host no longer has the address %s, and no other to advertise; restore it", m.Config.Cluster.Pos, lost)

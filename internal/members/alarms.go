@@ -11,8 +11,9 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/formats"
 )
 
-// Troubles has an alarm for each member that takes clients, and that those who are redirected there do
-// not reach, as members see no fault in it: they have another way to one another. Others are about releases.
+// Troubles returns the alarms about cluster members: those that redirected clients cannot reach, faulty or shared
+// client ports, a loopback cluster address, seeds that never joined, and incompatible releases. Gossip cannot detect
+// the first kind, because members and clients use different network paths.
 func (m *Members) Troubles(now time.Time) (list []api.Trouble) {
 	for _, u := range m.Table.Unreached() {
 		whose := "some clients redirected there cannot reach it"
@@ -28,7 +29,7 @@ func (m *Members) Troubles(now time.Time) (list []api.Trouble) {
 	return slices.Concat(list, doorAlarms{m}.faults(), doorAlarms{m}.clones(), m.loopbackAlarm(), Discovery{m}.unmetSeeds(), m.releaseAlarms(now))
 }
 
-// nameOf is how operators know a member.
+// nameOf returns the name of another member, or id if the member is unknown.
 func (m *Members) nameOf(id string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -38,7 +39,7 @@ func (m *Members) nameOf(id string) string {
 	return id
 }
 
-// unreachedRemedy says what to do about a member at which redirected clients do not arrive. It may be this member.
+// unreachedRemedy returns the advice for a member that redirected clients do not reach. id may be this member's.
 func (m *Members) unreachedRemedy(id string) string {
 	var addresses []string
 	uris, targets := m.Table.Survey()
@@ -75,7 +76,8 @@ func (m *Members) LeftOut(now time.Time) []api.Trouble {
 
 const releaseRemedy = "run the same release on all members, or two consecutive releases (docs/zero-downtime.md)"
 
-// releaseAlarms returns an alarm for each member with an incompatible release, and for each that lacks a link for any reason.
+// releaseAlarms returns an alarm for each member with an incompatible release, and for each online member to which this
+// one has no TCP link, whatever the cause.
 func (m *Members) releaseAlarms(now time.Time) (list []api.Trouble) {
 	if m.Joined == nil {
 		return nil

@@ -15,7 +15,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
-// CheckUDP finds members that are reached by TCP only.
+// CheckUDP reports the members that are reachable over TCP but not UDP.
 func (m *Members) CheckUDP(context.Context) (list []api.Finding) {
 	if m.Joined == nil {
 		return nil
@@ -28,7 +28,7 @@ func (m *Members) CheckUDP(context.Context) (list []api.Finding) {
 	return list
 }
 
-// CheckMemberNames finds members that clients cannot tell apart.
+// CheckMemberNames reports members that share a name or a cluster address.
 func (m *Members) CheckMemberNames(context.Context) (list []api.Finding) {
 	name, _ := m.Own.Told()
 	byName := map[string]string{name: m.ID}
@@ -47,8 +47,8 @@ func (m *Members) CheckMemberNames(context.Context) (list []api.Finding) {
 	return list
 }
 
-// checkFloating finds the public addresses of an accept that this host has, but does not listen on. It connects to each,
-// because a load balancer on the same host may listen there.
+// checkFloating reports the public addresses of an accept that belong to this host but refuse connections. It connects
+// to each address that the member has not bound, because a load balancer on the same host may listen there.
 func checkFloating(ctx context.Context, a *conf.Accept, public, bound []netip.Addr) (list []api.Finding) {
 	for _, addr := range HostAddresses() {
 		if addr.IsLoopback() || a.Bind.Port != a.URI.Port || !slices.Contains(public, addr) || slices.Contains(bound, addr) {
@@ -65,8 +65,8 @@ func checkFloating(ctx context.Context, a *conf.Accept, public, bound []netip.Ad
 	return list
 }
 
-// HasRoundRobinBalancers reports whether a configuration has balancers, and DNS gives their clients another address to try
-// for each of them. It waits for name servers for a second at most.
+// HasRoundRobinBalancers reports whether c has balancers, and the host name of each resolves to several hosts (DNS
+// round robin). It waits at most a second for DNS.
 func HasRoundRobinBalancers(ctx context.Context, c *conf.Config, names *resolver.Resolver) (found bool) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -87,7 +87,8 @@ func HasRoundRobinBalancers(ctx context.Context, c *conf.Config, names *resolver
 	return found
 }
 
-// areSeveralHosts takes one IPv4 and one IPv6 address for a single host.
+// areSeveralHosts reports whether addrs belong to more than one host. One IPv4 and one IPv6 address count as a single
+// dual-stack host.
 func areSeveralHosts(addrs []netip.Addr) bool {
 	return len(addrs) > 2 || len(addrs) == 2 && addrs[0].Is4() == addrs[1].Is4()
 }

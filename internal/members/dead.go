@@ -6,7 +6,7 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 )
 
-// gone takes a dead member out of all that clients are sent by.
+// gone removes a member that has failed or left from the balancer table and from the ACME manager.
 func (m *Members) gone(e cluster.Event) {
 	id := e.Member.ID
 	m.Table.Drop(id)
@@ -26,8 +26,9 @@ func (m *Members) gone(e cluster.Event) {
 	m.forgetOldAddresses(e.Member.Instance)
 }
 
-// forgetReplaced forgets the members that are gone and have returned under the given name at another address, as the
-// pods of a StatefulSet do. The successor may come before the failure is noticed, and may be this member. Held lock: mu.
+// forgetReplaced forgets offline members with the given name if a newer member has that name at another address, as
+// happens with the pods of a StatefulSet. The successor may join before the failure is detected, and may be this
+// member. The caller must hold m.mu.
 func (m *Members) forgetReplaced(name string) {
 	if m.Joined == nil {
 		return
@@ -42,7 +43,7 @@ func (m *Members) forgetReplaced(name string) {
 		}
 	}
 	for _, old := range namesakes {
-		// A member that was there first is no successor: the two were given the same name by mistake.
+		// A member that started earlier is not a successor: the two were given the same name by mistake.
 		i := slices.IndexFunc(namesakes, func(o cluster.Other) bool { return o.Online && o.Started.After(old.Started) })
 		if !old.Online && i >= 0 && m.Joined.Forget(old.ID) == nil {
 			m.Log.Info("member moved", "name", name, "from", old.ID, "member", namesakes[i].ID)
@@ -50,7 +51,8 @@ func (m *Members) forgetReplaced(name string) {
 	}
 }
 
-// forgetOldAddresses forgets the failures of a process that is online at a new address. Held lock: mu.
+// forgetOldAddresses forgets the failed entries of a process that is now online at a new address. The caller must hold
+// m.mu.
 func (m *Members) forgetOldAddresses(instance uint64) {
 	if m.Joined == nil {
 		return

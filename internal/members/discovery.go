@@ -26,7 +26,7 @@ const (
 // Discovery explains why members have not found each other.
 type Discovery struct{ *Members }
 
-// seedsToFind returns the tcp connects, without those that are the name of this member or of one that is online.
+// seedsToFind returns the tcp:// URIs in <connect>, except those that name this member or an online member.
 func (m Discovery) seedsToFind() []conf.URI {
 	if m.Joined == nil {
 		return nil
@@ -58,7 +58,7 @@ func (m Discovery) CheckSeeds(context.Context) (list []api.Finding) {
 	return slices.Compact(list)
 }
 
-// absent says why no member has joined from an address.
+// absent connects to the seed address a, to diagnose why no member has joined from there.
 func (m Discovery) absent(u conf.URI, a netip.AddrPort) api.Finding {
 	c, err := net.DialTimeout("tcp", a.String(), doorTimeout)
 	_, literal := u.Addr()
@@ -86,8 +86,8 @@ func (m Discovery) absent(u conf.URI, a netip.AddrPort) api.Finding {
 	return report.Finding(api.Critical, "check that a member of this cluster listens there, and read its log", "a process listens at %s but does not join", u)
 }
 
-// unmetSeeds returns an alarm for each member that <connect> names and that has never been online. That is a fault only if a
-// gateway runs there, because a file may list spare hosts.
+// unmetSeeds returns an alarm for each member that <connect> names and that has never been online. The alarm is a
+// warning only if a gateway runs there, because a configuration may list standby hosts.
 func (m Discovery) unmetSeeds() (list []api.Trouble) {
 	for _, u := range m.seedsToFind() {
 		if !m.Joined.HasNeverMet(u.Authority()) {
@@ -105,7 +105,7 @@ func (m Discovery) unmetSeeds() (list []api.Trouble) {
 	return list
 }
 
-// CheckMulticast judges by the announcements of the last seconds.
+// CheckMulticast diagnoses multicast discovery from the announcements of the last few seconds.
 func (m Discovery) CheckMulticast(context.Context) []api.Finding {
 	if m.Joined == nil || !m.joining.Multicast.IsValid() {
 		return []api.Finding{{Text: "multicast is not in use"}}
@@ -118,8 +118,9 @@ func (m Discovery) CheckMulticast(context.Context) []api.Finding {
 	}.judge()
 }
 
-// announcers returns the gateways that were recently heard. Once this member knows the hosts of its partners, a gateway with
-// another key or name on any other host belongs to a cluster that merely shares the group.
+// announcers returns the gateways of the given kind that recently sent an announcement. Once this member knows other
+// members, it ignores gateways with another key or cluster name on unknown hosts: they belong to a different cluster
+// that shares the multicast group.
 func (m Discovery) announcers(kind multicast.Sender) []netip.AddrPort {
 	list, partners := m.Joined.Announcers(kind), m.Joined.Others()
 	if len(partners) == 0 || kind == multicast.Self || kind == multicast.Member {
@@ -132,9 +133,9 @@ func (m Discovery) announcers(kind multicast.Sender) []netip.AddrPort {
 
 type multicastFacts struct {
 	group                       netip.AddrPort
-	heard                       func(multicast.Sender) []netip.AddrPort // recently
+	heard                       func(multicast.Sender) []netip.AddrPort // returns the recent senders of one kind
 	hasKey, isAlone, isIPv6Only bool
-	hasMet, hasHeard            bool // another member, at any time
+	hasMet, hasHeard            bool // whether another member has ever joined, or announced itself
 }
 
 func (f multicastFacts) judge() []api.Finding {
@@ -156,7 +157,7 @@ func (f multicastFacts) judge() []api.Finding {
 	case len(f.heard(multicast.Self)) == 0:
 		return found(api.Critical, "set the interface in <kz:multicast.interface>, or "+useSeeds,
 			"this member does not receive its own announcements at %s: multicast does not work on its interface", f.group)
-	case f.isAlone && f.hasMet: // alarms say what has become of them
+	case f.isAlone && f.hasMet: // alarms already report the missing members
 		return found(api.Info, "", "no other member announces itself at %s", f.group)
 	case f.isAlone, f.hasHeard:
 		return found(api.Warning, "check that the other members use the same group and network (<kz:multicast.interface>); if the network drops multicast, "+useSeeds,

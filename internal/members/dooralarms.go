@@ -12,13 +12,14 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// doorAlarmDelay outlasts the time in which the port of a dead member is closed, and its death not yet known.
+// doorAlarmDelay is how long a port fault must last to raise an alarm. It covers the time in which a dead member's port
+// is closed but its death has not been detected.
 const doorAlarmDelay = 5 * time.Second
 
-// doorAlarms are those about the client ports of other members.
+// doorAlarms builds the alarms about the client ports of other members.
 type doorAlarms struct{ *Members }
 
-// faults has an alarm for each member to which this one cannot relay.
+// faults returns an alarm for each member to which this one cannot relay clients.
 func (m doorAlarms) faults() (list []api.Trouble) {
 	all := m.Table.DoorFaults()
 	for _, id := range slices.Sorted(maps.Keys(all)) {
@@ -45,7 +46,7 @@ func (m doorAlarms) fault(id string, f balance.DoorFault) api.Alarm {
 	}
 }
 
-// clones has an alarm for each host that members seem to share by mistake.
+// clones returns an alarm for each host name that several members seem to share by mistake.
 func (m doorAlarms) clones() (list []api.Trouble) {
 	for _, s := range m.Table.SharedTargets() {
 		isListed := slices.ContainsFunc(list, func(t api.Trouble) bool { return t.About == s.Host })
@@ -65,7 +66,7 @@ func (m doorAlarms) clones() (list []api.Trouble) {
 	return list
 }
 
-// leadsToOne reports whether the host of a shared target has the cluster address of exactly one of its members.
+// leadsToOne reports whether the host of s resolves to the cluster address of exactly one of the members that share it.
 func (m doorAlarms) leadsToOne(s balance.SharedTarget) bool {
 	if m.Joined == nil {
 		return false
@@ -85,7 +86,7 @@ func (m doorAlarms) leadsToOne(s balance.SharedTarget) bool {
 	return owners == 1
 }
 
-// displayName is how an alarm calls a member, which may be this one.
+// displayName returns the name of a member for use in an alarm. id may be this member's.
 func displayName(m *Members, id string) string {
 	name := m.nameOf(id)
 	if c := m.Config.Cluster; id == m.ID && c != nil && c.MemberName != "" {

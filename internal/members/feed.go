@@ -9,20 +9,22 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// yieldAfter is for how many samples in a row another member must have the feed, beyond the delay between two dials.
-// When the feed itself fails or returns, that gives all members the time to notice.
+// yieldAfter is the number of consecutive samples, in addition to the redial delay, in which only other members must
+// have the feed before this one yields. It gives all members time to notice when the feed's source itself fails or
+// recovers.
 const yieldAfter = 3
 
-// A Feed decides whether a broadcast is a target of its balancers. One that has lost its feed yields to members that have it.
-// If none has, all stay targets, and clients wait for the feed as they do without a cluster. The zero value has its feed.
-// Safe for any goroutine.
+// A Feed tracks whether a broadcast service is connected to its feed, and decides whether balancers send it clients. A
+// service that has lost its feed yields to members that still have it. If no member has it, all remain targets, and
+// clients wait for the feed as they do without a cluster. The zero value counts as connected. A Feed is safe for
+// concurrent use.
 type Feed struct {
 	lost   atomic.Bool
 	yields atomic.Bool
-	behind atomic.Int64 // samples in a row in which only others had the feed
+	behind atomic.Int64 // consecutive samples in which only other members had the feed
 }
 
-// Sample records the present state once a second, and reports whether the advert has to change.
+// Sample records the current state of the feed, and reports whether the advert has to change. Call it once a second.
 func (f *Feed) Sample(lost, othersHaveIt bool, redialDelay time.Duration) (changed bool) {
 	yielded := f.Yields()
 	if lost && othersHaveIt {
@@ -34,13 +36,14 @@ func (f *Feed) Sample(lost, othersHaveIt bool, redialDelay time.Duration) (chang
 	return f.lost.Swap(lost) != lost || f.Yields() != yielded
 }
 
-// IsLost reports whether the latest sample was without the feed.
+// IsLost reports whether the feed was disconnected at the latest sample.
 func (f *Feed) IsLost() bool { return f.lost.Load() }
 
 // Yields reports whether the service leaves its clients to other members.
 func (f *Feed) Yields() bool { return f.yields.Load() }
 
-// OthersHaveFeed reports whether each balancer has a target with a feed at another member that takes clients.
+// OthersHaveFeed reports whether each of the balancers has a target with a connected feed on another member that
+// accepts clients.
 func (s *State) OthersHaveFeed(balancers []conf.URI) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

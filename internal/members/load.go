@@ -11,12 +11,12 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// loadPeriod is how often a member tells the others how many sessions it has,
-// when that has changed. balance believes a sample for five of them.
+// loadPeriod is how often a member sends its load sample to the others. Package balance trusts a sample for five
+// periods.
 const loadPeriod = time.Second
 
-// Run keeps the others informed until the generation ends, and finds out how they do. Without a cluster it only
-// watches whether the member is full, which decides its readiness.
+// Run starts the goroutines that report this member's load and rebalance its clients, and returns at once. Without a
+// cluster it only watches whether the member is full, which affects its readiness.
 func (m *Members) Run(l Load, r Room) {
 	m.Tasks.Go(func() { m.watchRoom(r) })
 	if m.Joined == nil {
@@ -29,7 +29,8 @@ func (m *Members) Run(l Load, r Room) {
 	}
 }
 
-// Arrived counts a client of ours. A relayed one does not show that clients can reach this member.
+// Arrived records that a client has arrived at this member. A relayed client is counted separately, because it does not
+// prove that clients can reach this member directly.
 func (m *Members) Arrived(c front.Client, isRelayed bool) {
 	if isRelayed {
 		m.Table.NoteRelay()
@@ -38,17 +39,17 @@ func (m *Members) Arrived(c front.Client, isRelayed bool) {
 	m.Arrivals.Add(balance.VisitorAt(c.RemoteAddr().Addr()))
 }
 
-// A Load says what the members tell each other about their clients.
+// A Load holds the sources of the load samples that a member sends to the others.
 type Load struct {
-	Sessions func() int                    // of our own services: those that balancers tunnel to other members count there
-	Workers  []*session.Worker             // have the clients that rebalancing sends away
-	Sample   func()                        // is called before each sample; may be nil
-	Outcomes map[string]*outcomes.Recorder // of the balanced services, by name
+	Sessions func() int                    // counts local sessions; a relayed session counts at the member that serves it
+	Workers  []*session.Worker             // own the sessions that rebalancing closes
+	Sample   func()                        // called before each sample; may be nil
+	Outcomes map[string]*outcomes.Recorder // the recorders of the balanced services, by service name
 }
 
-// tellLoad runs until the gateway stops. A sample is the number of sessions
-// as a varint, which the next one corrects, who has arrived since the last (see [balance.Arrivals]), a [Share], and
-// an [outcomes.Report].
+// tellLoad sends a load sample to the other members every loadPeriod, until the generation ends. A sample consists of
+// the session count as a varint, the clients that have arrived since the previous sample (see [balance.Arrivals]), a
+// [Share], and an [outcomes.Report].
 func (m *Members) tellLoad(l Load) {
 	t := time.NewTicker(loadPeriod)
 	defer t.Stop()
@@ -76,7 +77,7 @@ func (m *Members) tellLoad(l Load) {
 	}
 }
 
-// settle returns the estimates of the balanced services.
+// settle advances each balanced service's recorder by one tick, and returns the estimates by service name.
 func (l Load) settle() map[string]outcomes.Estimate {
 	estimates := make(map[string]outcomes.Estimate, len(l.Outcomes))
 	for name, r := range l.Outcomes {
@@ -85,7 +86,7 @@ func (l Load) settle() map[string]outcomes.Estimate {
 	return estimates
 }
 
-// onLoad takes another member's sample.
+// onLoad applies the load sample b of another member.
 func (m *Members) onLoad(id string, b []byte) {
 	n, size := binary.Uvarint(b)
 	o := m.others[id]
@@ -101,7 +102,7 @@ func (m *Members) onLoad(id string, b []byte) {
 	m.Table.ApplyHealthReport(id, report)
 }
 
-// A Room tells whether the member can take another client.
+// A Room reports whether the member has capacity for another client.
 type Room interface {
 	HasRoom() bool
 	// AtLimit delivers a value whenever HasRoom may be false.
@@ -111,14 +112,13 @@ type Room interface {
 // roomPeriod is how often a member at its limit checks whether it is full.
 const roomPeriod = 100 * time.Millisecond
 
-// roomAgain is how long there must be room for a full member to say so: each
-// change of mind is an advert to everybody.
+// roomAgain is how long a full member must have free capacity before it advertises that. The delay prevents flapping,
+// since each change sends an advert to every member.
 const roomAgain = time.Second
 
-// watchRoom tells everybody when the member has become full and when it has room
-// again, until the gateway stops.
+// watchRoom advertises when the member becomes full and when it has capacity again. It runs until the generation ends.
 func (m *Members) watchRoom(r Room) {
-	var last time.Time // when there was no room
+	var last time.Time // when the member was last at its limit
 	for m.Tasks.Pause(roomPeriod); m.Tasks.Ctx.Err() == nil; m.Tasks.Pause(roomPeriod) {
 		if !r.HasRoom() {
 			last = time.Now()

@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 )
 
-// An eventLog logs changes of membership: with KAAZING Gateway's sequence of lines (management.md §1), or in a plain log
-// with one line, which keeps the words that scripts wait for.
+// An eventLog logs membership changes. It writes KAAZING Gateway's sequence of lines (management.md §1), or in the
+// plain log format one line per event, which still contains the phrases that scripts wait for.
 type eventLog struct{ *Members }
 
 func (m eventLog) joinFailed(err error) {
@@ -31,7 +31,7 @@ func (m eventLog) started(self cluster.Member) {
 
 func (m eventLog) memberUp(e cluster.Event, restarted bool) {
 	id, isNews := e.Member.ID, m.news(e)
-	if !isNews && !m.Report.Plain.Load() { // a plain log has no banner that lists the member already
+	if !isNews && !m.Report.Plain.Load() { // the plain log has no startup banner that already lists the member
 		return
 	}
 	m.Listing.members(e.Members)
@@ -48,7 +48,7 @@ func (m eventLog) memberUp(e cluster.Event, restarted bool) {
 	m.Listing.Print()
 }
 
-// memberDown is given the last advert of the member, or nil.
+// memberDown logs that a member has left or failed. last is the member's latest advert, or nil.
 func (m eventLog) memberDown(e cluster.Event, last *balance.Advert) {
 	id, isNews := e.Member.ID, m.news(e)
 	if !isNews && !m.Report.Plain.Load() {
@@ -71,7 +71,7 @@ func (m eventLog) memberDown(e cluster.Event, last *balance.Advert) {
 	m.Report.Say("Member Removed")
 }
 
-// departure tells a member that said goodbye from one that died, even if its next process is back already.
+// departure returns the log level and the reason for a member's departure: left, restarted or failed.
 func departure(e cluster.Event) (slog.Level, string) {
 	switch {
 	case e.Left:
@@ -82,7 +82,7 @@ func departure(e cluster.Event) (slog.Level, string) {
 	return slog.LevelWarn, "failed"
 }
 
-// left is for this member itself. In a plain log, the end of the server says as much.
+// left logs that this member has left the cluster. The plain log omits this, because its shutdown line implies it.
 func (m eventLog) left() {
 	if !m.Report.Plain.Load() {
 		m.Report.Say("Member Removed")

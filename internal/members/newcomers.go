@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// newcomers tracks the members that have not received the feeds for long enough to resolve the positions of clients.
+// newcomers tracks the members that joined recently. They have not received the feeds for long enough to find the
+// positions from which clients resume.
 type newcomers struct {
 	latest atomic.Int64 // time of the latest join, in Unix ns
 

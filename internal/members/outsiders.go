@@ -10,8 +10,8 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 )
 
-// outsiders are members that contact this one but are not admitted to the cluster. Any host that reaches the port can be among
-// them. The zero value is ready to use.
+// outsiders is a bounded set of gateways that contact this member but are not admitted to the cluster. Any host that
+// can reach the cluster port may appear in it. The zero value is ready to use.
 type outsiders struct {
 	mu   sync.Mutex
 	list map[string]outsider // by id
@@ -20,11 +20,11 @@ type outsiders struct {
 type outsider struct {
 	cluster.Member
 	reason   string
-	lastSeen time.Time // last contact
+	lastSeen time.Time
 }
 
 const (
-	outsiderTTL  = 2 * time.Minute // from the last contact; the cluster reports one at most once a minute
+	outsiderTTL  = 2 * time.Minute // since the last contact; the cluster reports each outsider at most once a minute
 	maxOutsiders = 16
 )
 

@@ -7,18 +7,18 @@ import (
 	"github.com/kzfast/kzfast/balance"
 )
 
-// portStates holds those doors of one member at which a probe has lately failed.
+// portStates holds the client ports of one member that have recently failed a probe.
 type portStates map[balance.Door]*portState
 
 type portState struct {
-	failures int    // probes in a row without a response
-	leadsTo  string // the wrong member that has answered, or ""
-	passes   int    // good probes since then; a name may have several addresses
+	failures int    // consecutive probes without a response
+	leadsTo  string // the ID of the wrong member that responded, or ""
+	passes   int    // successful probes since then; one is not enough, since a host name may have several addresses
 }
 
 func (p *portState) isFaulty() bool { return p.failures >= doorFailures || p.leadsTo != "" }
 
-// isUndecided reports whether a few more probes will change what is known of a door.
+// isUndecided reports whether a port is between healthy and faulty, so that a few more probes will decide.
 func (s portStates) isUndecided() bool {
 	for _, p := range s {
 		if !p.isFaulty() || p.passes > 0 {
@@ -28,13 +28,13 @@ func (s portStates) isUndecided() bool {
 	return false
 }
 
-// keepOnly forgets the doors that the member no longer has.
+// keepOnly forgets the state of all ports that are not in doors.
 func (e *doorState) keepOnly(doors []balance.Door) {
 	maps.DeleteFunc(e.ports, func(d balance.Door, _ *portState) bool { return !slices.Contains(doors, d) })
 	maps.DeleteFunc(e.open, func(d balance.Door, _ bool) bool { return !slices.Contains(doors, d) })
 }
 
-// record takes the result of a probe, and reports whether the door has a fault.
+// record applies the result of a probe, and reports whether the port is now faulty.
 func (s portStates) record(r probeResult) (isFaulty bool) {
 	p := s[r.door]
 	if p == nil {
@@ -72,8 +72,8 @@ func (k *doorWatch) judgePort(e *doorState, r probeResult) {
 	}
 }
 
-// faults lists the doors that get no relays. One that is closed to members may be so on purpose, unless it was open, or
-// relays were sent to a member that has no other.
+// faults returns the member's ports to which no clients are relayed. A port may be closed to other members on purpose,
+// so its fault matters only if the port used to be open, or if clients were relayed to a member without any open port.
 func (e *doorState) faults() (list []balance.DoorFault) {
 	for _, d := range e.Doors {
 		if p := e.ports[d]; p != nil && p.isFaulty() {

@@ -22,17 +22,17 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// maxProbeResponse bounds the bytes that are read of a response.
+// maxProbeResponse is the maximum number of bytes that a probe reads of a response.
 const maxProbeResponse = 1024
 
-// A probeResult is how the probe of one door has ended.
+// A probeResult is the result of probing one client port.
 type probeResult struct {
 	door    balance.Door
-	leadsTo string // the wrong member that has answered, or ""
+	leadsTo string // the ID of the wrong member that responded, or ""
 	err     error
 }
 
-// tryDoors probes each door of a member.
+// tryDoors probes each client port of a member.
 func (r *reach) tryDoors(c balance.Contact) answer {
 	a := answer{member: c.Member}
 	for i := range c.Doors {
@@ -46,8 +46,8 @@ func (r *reach) tryDoors(c balance.Contact) answer {
 	return a
 }
 
-// probe finds out who answers at the door of c with index i. If that is another member, it asks again with the path of a
-// target: a load balancer may route by that, or the two members may share the target.
+// probe checks which member responds at port number i in c's list. If it is the wrong member, probe repeats the request
+// with the path of a target, because a load balancer may route by path, or the two members may share the target.
 func (r *reach) probe(c balance.Contact, i int) probeResult {
 	p := probeResult{door: c.Doors[i]}
 	addr, err := r.addressOf(p.door)
@@ -65,7 +65,7 @@ func (r *reach) probe(c balance.Contact, i int) probeResult {
 	return p
 }
 
-// Try probes a door, whoever answers there.
+// Try probes a client port. A response from any member counts as success.
 func (r *reach) Try(d balance.Door) error {
 	addr, err := r.addressOf(d)
 	if err == nil {
@@ -82,10 +82,12 @@ func (r *reach) addressOf(d balance.Door) (netip.AddrPort, error) {
 	return addr, nil
 }
 
-// ask sends OPTIONS to a door, and returns the [front.MemberHeader] of the response, if any. It waits for a response, because
-// the kernel goes on accepting for a process that is stopped. Over TLS the first byte of the handshake will do: a busy
-// member takes longer for the rest, and still serves its clients. So will a refusal: the
-// member may want a certificate, and nothing is said that needs one of its own.
+// ask sends an OPTIONS request to a client port, and returns the [front.MemberHeader] of the response, if any. It waits
+// for a response, because the kernel keeps accepting connections for a stopped process.
+//
+// Over TLS, the first byte of the handshake counts as a response, since a busy member may be slow with the rest and
+// still serve its clients. So does a rejected handshake, since the member may require a client certificate. The
+// server's certificate is not verified, because the probe sends nothing secret.
 func (r *reach) ask(addr netip.AddrPort, d balance.Door, path string) (tag string, err error) {
 	c, err := r.connect(addr)
 	if err != nil {
@@ -115,7 +117,7 @@ func readMemberTag(c net.Conn) (string, error) {
 	return header.Get(front.MemberHeader), err
 }
 
-// memberWithTag returns the ID of the member with a [front.MemberTag], or "".
+// memberWithTag returns the ID of the member whose [front.MemberTag] is tag, or "" if there is none.
 func (s *State) memberWithTag(tag string) string {
 	if s.Joined == nil || tag == "" {
 		return ""
@@ -137,12 +139,12 @@ func (r *reach) connect(addr netip.AddrPort) (net.Conn, error) {
 	return r.dial.Names.Dial(ctx, new(net.Dialer), "tcp", addr)
 }
 
-// A probeConn notes whether the member has sent anything. Its timeout starts with the first read, so that the time
-// which this member takes for its own part is not held against the other.
+// A probeConn records whether the probed member has sent any data. Its timeout starts at the first read, so that delays
+// in this process do not count against the probed member.
 type probeConn struct {
 	net.Conn
 	responded bool
-	deadline  time.Time // by package runclock
+	deadline  time.Time // in runclock time
 }
 
 func (c *probeConn) Read(p []byte) (int, error) {
@@ -159,7 +161,7 @@ func (c *probeConn) Read(p []byte) (int, error) {
 	}
 }
 
-// Check connects to where clients of the other members arrive, for [admin.Doctor].
+// Check probes the client ports of all other members, and reports the unreachable ones to [admin.Doctor].
 func (r *reach) Check(context.Context) []api.Finding {
 	var (
 		mu    sync.Mutex

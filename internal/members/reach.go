@@ -18,39 +18,38 @@ import (
 )
 
 const (
-	// doorPeriod is the time between two tries of the doors of a member to which
-	// clients are being sent, or that took none the last time. In a large cluster it is longer,
-	// as each member tries each other one: there is a try every doorPace. Only one that refuses
-	// connections is tried again as soon as in a small one: a slow answer may be that of a busy
-	// member, to which more tries are one more burden.
+	// doorPeriod is the minimum interval between probes of a member that is being sent clients, or whose last probe
+	// failed. Every member probes every other, so in a large cluster the interval grows to doorPace per member. A
+	// member that refuses connections is still probed every doorPeriod. One that times out is not, because it may be
+	// busy, and more probes would add to its load.
 	doorPeriod = 150 * time.Millisecond
 	doorPace   = 50 * time.Millisecond
-	// It is looked doorLooks times in a period which are due.
+	// doorLooks is how many times per period the watcher checks for probes that are due.
 	doorLooks = 3
-	// doorIdlePeriod is the time between two looks while no member needs tries.
+	// doorIdlePeriod is the interval between those checks while no member needs probing.
 	doorIdlePeriod = 250 * time.Millisecond
-	// doorTimeout bounds a try.
+	// doorTimeout is how long a probe waits for a connection, and then for a response.
 	doorTimeout = 500 * time.Millisecond
-	// doorInterest is how long after the last client was sent there a member's doors
-	// are tried: as long as its return says something against the member.
+	// doorInterest is how long a member is probed after a client was last sent to it. For the same time, a client that
+	// comes back to the balancer counts as evidence against that member.
 	doorInterest = 5 * time.Second
-	// doorFailures is how many tries in a row must fail.
+	// doorFailures is the number of consecutive failed probes after which a port or a member is considered down.
 	doorFailures = 3
-	// doorRecheck is the least time between two tries that only look for the end of a fault.
+	// doorRecheck is the minimum interval between probes that only check whether a known fault has ended.
 	doorRecheck = 2 * time.Second
-	// doorMemory is how long the state of a member's doors awaits its return.
+	// doorMemory is how long the probe state of a departed member is retained, in case the member returns.
 	doorMemory = 10 * time.Minute
 )
 
-// reach finds out whether clients get in at the other members.
+// reach probes the client ports of the other members.
 type reach struct {
 	log     *slog.Logger
 	tasks   *tasks.Group
 	panics  *panics.Catcher
 	dial    *dial.Dialer
 	table   *balance.Directory
-	tickets tls.ClientSessionCache // makes the next try of a TLS door cheap
-	sent    chan struct{}          // asks for an early look; see wake
+	tickets tls.ClientSessionCache // lets repeated probes of a TLS port resume the TLS session
+	sent    chan struct{}          // requests an early check for due probes; see wake
 
 	identify func(tag string) string // see [State.memberWithTag]
 
@@ -64,53 +63,52 @@ func newReach(d *dial.Dialer, table *balance.Directory, p *panics.Catcher) *reac
 	}
 }
 
-// A doorWatch finds out whether clients get in at the other members, by
-// asking where they would. A member that took connections and ceases to
-// receives no more clients, although it lives for all other purposes. One that
-// never did only loses our relays: clients may have another way to it than we have.
-// It belongs to one goroutine.
+// A doorWatch runs the health checks of the other members' client ports. A member that used to accept connections and
+// stops doing so gets no more clients, although it remains in the cluster. A member that never accepted a probe only
+// gets no relayed clients, because redirected clients may reach it by another network path. A doorWatch belongs to one
+// goroutine.
 type doorWatch struct {
 	*reach
 	members map[string]*doorState
 	answers chan answer
 	tries   sync.WaitGroup
 
-	present   int       // members that take clients
+	present   int       // the number of members that accept clients
 	picks     uint32    // see [balance.Directory.Picks]
-	busyUntil time.Time // doorInterest after this balancer's last client
+	busyUntil time.Time // doorInterest after this balancer last picked a target
 }
 
-// An answer is how one try ended.
+// An answer is the result of probing all client ports of one member.
 type answer struct {
 	member  string
-	any     bool  // a door took the connection
-	err     error // of one that did not
+	any     bool  // at least one port responded
+	err     error // the error of a port that did not respond
 	results []probeResult
 }
 
-// A doorState is what is known of the doors of one member.
+// A doorState holds the probe state of one member's client ports.
 type doorState struct {
-	balance.Contact           // at the last look that found the member
-	seen            time.Time // that look
+	balance.Contact           // the member's latest entry in the balancer table
+	seen            time.Time // when the member was last found in the table
 
 	ports    portStates
-	open     map[balance.Door]bool // those that have ever answered
+	open     map[balance.Door]bool // the ports that have ever responded
 	tried    time.Time
-	until    time.Time // the end of doorInterest
-	reached  bool      // clients could get in at some time
-	failures int       // tries that failed since
-	refused  bool      // the last of them at once
-	present  bool      // the member still takes part
-	trying   bool      // the answer of a try is to come
-	isDue    bool      // one try is wanted at once
-	// isInherited says that the failures began before the member was away.
+	until    time.Time // doorInterest after a client was last sent to the member
+	reached  bool      // a probe has succeeded at some time
+	failures int       // consecutive failed probes since the last success
+	refused  bool      // the last probe failed at once, rather than by timeout
+	present  bool      // the member is still in the balancer table
+	trying   bool      // a probe is in flight
+	isDue    bool      // the member must be probed immediately
+	// isInherited is set if the failures began before the member left and rejoined.
 	isInherited bool
 }
 
-// wake asks for an early look at the members. Safe for any goroutine.
+// wake makes the watcher check for due probes now. Safe for any goroutine.
 func (r *reach) wake() { coalesce.Signal(r.sent) }
 
-// watch runs until the gateway stops.
+// watch probes the members' client ports as they become due, until the gateway stops.
 func (r *reach) watch() {
 	k := &doorWatch{reach: r, members: make(map[string]*doorState), answers: make(chan answer)}
 	due := k.nextLook()
@@ -144,19 +142,19 @@ func (k *doorWatch) nextLook() <-chan time.Time {
 	return coalesce.After(doorIdlePeriod)
 }
 
-// needsTries reports whether clients were lately sent to the member, or there are doubts about it.
+// needsTries reports whether the member needs probing: clients were recently sent to it, or its health is in doubt.
 func (e *doorState) needsTries(now time.Time) bool {
 	return e.present && (e.isDue || now.Before(e.until) || e.failures > 0 || e.ports.isUndecided())
 }
 
-// needsRecheck reports whether it is time to see if a fault has ended. One that may be intended is left alone while there are
-// no clients.
+// needsRecheck reports whether it is time to check if a port's fault has ended. A port that may be closed on purpose is
+// rechecked only while this balancer has clients.
 func (k *doorWatch) needsRecheck(e *doorState, now time.Time) bool {
 	return e.present && now.Sub(e.tried) >= doorRecheck &&
 		slices.ContainsFunc(e.faults(), func(f balance.DoorFault) bool { return f.Matters || now.Before(k.busyUntil) })
 }
 
-// look brings the list of members up to date.
+// look updates the watched members from the balancer table.
 func (k *doorWatch) look(now time.Time) {
 	if picks := k.table.Picks(); picks != k.picks {
 		k.picks, k.busyUntil = picks, now.Add(doorInterest)
@@ -188,7 +186,8 @@ func (k *doorWatch) look(now time.Time) {
 	}
 }
 
-// doubtSharers asks for a try of the members that have a door of one that is gone, as its clone would.
+// doubtSharers schedules a probe of each member that shares a client port with a departed member, as a cloned machine
+// does.
 func (k *doorWatch) doubtSharers(gone *doorState) {
 	for _, e := range k.members {
 		e.isDue = e.isDue || e != gone && e.hasAnyOf(gone.Doors)
@@ -199,12 +198,12 @@ func (e *doorState) hasAnyOf(doors []balance.Door) bool {
 	return slices.ContainsFunc(doors, func(d balance.Door) bool { return slices.Contains(e.Doors, d) })
 }
 
-// update takes what the table now says of the member.
+// update applies c, the member's current entry in the balancer table.
 func (e *doorState) update(c balance.Contact, now time.Time) {
 	if c.Sent > 0 && c.Sent != e.Sent {
 		e.until = now.Add(doorInterest)
 	}
-	if !e.hasAnyOf(c.Doors) { // nothing is known of the new ones
+	if !e.hasAnyOf(c.Doors) { // all ports have changed, so earlier results do not apply
 		e.isDue = e.failures > 0 || len(e.ports) > 0
 		e.reached, e.failures = false, 0
 	}
@@ -212,7 +211,7 @@ func (e *doorState) update(c balance.Contact, now time.Time) {
 	hasChanged := hasReturned || !slices.Equal(c.Doors, e.Doors)
 	e.isDue = e.isDue || hasChanged && (e.failures > 0 || len(e.ports) > 0) || c.Hints > e.Hints && len(e.ports) == 0
 	e.isInherited = e.failures > 0 && (e.isInherited || hasReturned)
-	if e.isInherited && c.HasArrivals { // clients have another way to the new process
+	if e.isInherited && c.HasArrivals { // clients reach the new process by another network path
 		e.reached, e.failures, e.isInherited, e.isDue = false, 0, false, true
 		clear(e.open)
 	}
@@ -220,14 +219,14 @@ func (e *doorState) update(c balance.Contact, now time.Time) {
 	e.Contact, e.seen = c, now
 }
 
-// publish tells the table what speaks against a member.
+// publish stores the probe results of a member in the balancer table.
 func (k *doorWatch) publish(e *doorState) {
 	k.table.SetProbeFailed(e.Member, e.failures > 0)
 	k.table.SetSuspect(e.Member, e.failures >= doorFailures)
 	k.table.SetDoorFaults(e.Member, e.faults())
 }
 
-// period is the time between two tries of a member.
+// period returns the interval between two probes of a member.
 func (k *doorWatch) period(e *doorState) time.Duration {
 	if e.closed() {
 		return doorPeriod
@@ -235,21 +234,20 @@ func (k *doorWatch) period(e *doorState) time.Duration {
 	return k.pace()
 }
 
-// pace is the usual one.
+// pace returns the normal probe interval, which grows with the number of members.
 func (k *doorWatch) pace() time.Duration {
 	return max(doorPeriod, time.Duration(k.present)*doorPace)
 }
 
-// closed reports whether a member has begun to refuse connections.
+// closed reports whether the member has begun to refuse connections, but is not yet considered down.
 func (e *doorState) closed() bool { return e.refused && 0 < e.failures && e.failures < doorFailures }
 
-// isDue reports whether it is time for the next try of a member.
+// isDue reports whether it is time to probe a member.
 func (k *doorWatch) isDue(e *doorState, now time.Time) bool {
 	return e.present && e.isDue || now.Sub(e.tried) >= k.period(e) && (e.needsTries(now) || k.needsRecheck(e, now))
 }
 
-// try connects to the doors that are due. A member that is slow to answer holds
-// up no other.
+// try starts the probes that are due. Each member is probed in its own goroutine, so a slow one delays no other.
 func (k *doorWatch) try() {
 	now := time.Now()
 	for _, e := range k.members {
@@ -268,7 +266,7 @@ func (k *doorWatch) try() {
 	}
 }
 
-// judge draws the conclusions from an answer.
+// judge updates a member's state with the results of its probes, and publishes that state.
 func (k *doorWatch) judge(a answer) {
 	id, e := a.member, k.members[a.member]
 	if e == nil {
@@ -297,7 +295,8 @@ func (k *doorWatch) judge(a answer) {
 	}
 }
 
-// wasOpen reports whether one of doors has answered for any member. A clone has the doors of its original.
+// wasOpen reports whether one of the given ports has ever responded, for any member. A cloned machine advertises the
+// same ports as its original.
 func (k *doorWatch) wasOpen(doors []balance.Door) bool {
 	for _, e := range k.members {
 		if e.reached && slices.ContainsFunc(doors, func(d balance.Door) bool { return e.open[d] }) {

@@ -15,17 +15,18 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// A rebalancer carries out the plan of package rebalance. It outlasts reloads, so that they neither start nor repeat one.
+// A rebalancer closes the clients that package rebalance decides to move. It survives configuration reloads, so that a
+// reload neither starts nor repeats a rebalancing.
 type rebalancer struct {
 	once     sync.Once
 	isActive atomic.Bool
-	released atomic.Int64 // followers that the pacer has not been told of
+	released atomic.Int64 // released clients that have not yet been reported to the pacer
 
 	mu    sync.Mutex // two generations overlap during a reload
 	pacer rebalance.Pacer
 }
 
-// start runs the rebalancer from the first generation that needs it.
+// start starts the rebalancer's goroutine if m's configuration enables it and it is not already running.
 func (r *rebalancer) start(m *Members, workers []*session.Worker) {
 	isOn := m.Config.Gateway.RebalancesAll
 	m.Table.NoLoadRelays.Store(isOn) // relaying a closed client would not relieve this member
@@ -39,7 +40,7 @@ func (r *rebalancer) start(m *Members, workers []*session.Worker) {
 }
 
 func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*session.Worker) {
-	tasks.Pause(ctx, 3*rebalance.Tick) // after an upgrade, the other members must see this one join, as its new planner does
+	tasks.Pause(ctx, 3*rebalance.Tick) // after an upgrade, the other members must see this one as newly joined, as its new planner does
 	planner := rebalance.Planner{Self: s.ID, Report: func(e rebalance.Event) { log.Info(string(e)) }}
 	for ; ctx.Err() == nil; tasks.Pause(ctx, rebalance.Tick) {
 		s.mu.Lock()
@@ -63,8 +64,9 @@ func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*sess
 	}
 }
 
-// allowForVerdicts keeps rebalancing from filling an avoided member. One that has lost most of its clients is left out, so that
-// its readmission counts as a join. Any other counts as full: a verdict alone must not lead to closing anybody.
+// allowForVerdicts adjusts the list of members so that rebalancing moves no clients to an avoided member. An avoided
+// member that has lost most of its clients is removed, so that its readmission counts as a join. Any other is marked as
+// full, because a verdict alone must not cause clients to be closed.
 func allowForVerdicts(all []rebalance.Member, isAvoided func(id string) bool) (list []rebalance.Member) {
 	total := 0
 	for _, m := range all {
@@ -82,7 +84,7 @@ func allowForVerdicts(all []rebalance.Member, isAvoided func(id string) bool) (l
 	return list
 }
 
-// memberWeight is the highest kz:weight if a balancer goes by weights, and otherwise 1.
+// memberWeight returns the highest kz:weight in c if a balancer uses the weighted policy, and otherwise 1.
 func memberWeight(c *conf.Config) int {
 	weight := 1
 	if slices.ContainsFunc(c.Services, func(s *conf.Service) bool { return s.Type == "balancer" && s.Balancer.Policy == balance.Weighted }) {
@@ -93,7 +95,8 @@ func memberWeight(c *conf.Config) int {
 	return weight
 }
 
-// releaseFollowers sends clients that follow redirects back to the balancers, unless the rebalancer is using the rate.
+// releaseFollowers sends surplus clients that follow redirects back to the balancers. It sends none while the
+// rebalancer is active, because both draw on the same rate limit.
 func (r *rebalancer) releaseFollowers(m *Members, workers []*session.Worker) {
 	rate, surplus := m.Config.Gateway.RebalanceRate, 0
 	if rate <= 0 {
@@ -105,7 +108,7 @@ func (r *rebalancer) releaseFollowers(m *Members, workers []*session.Worker) {
 	session.Release(workers, surplus, min(r.pace(m, surplus), rate), &r.released)
 }
 
-// pace returns how many followers may be released now.
+// pace returns how many clients that follow redirects may be released now.
 func (r *rebalancer) pace(m *Members, surplus int) int {
 	var list []rebalance.Member
 	for _, p := range m.Table.Peers() {

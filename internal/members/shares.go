@@ -8,11 +8,11 @@ import (
 	"github.com/kzfast/kzfast/internal/members/rebalance"
 )
 
-// A Share is what a member reports for rebalancing, as two varints in its load sample. Unlike the sample's
-// count of sessions, it leaves out HTTP requests, which come and go.
+// A Share is what a member reports for rebalancing, as two varints in its load sample. Unlike the sample's session
+// count, it excludes HTTP requests, which are short-lived.
 type Share struct {
 	WebSockets int
-	Weight     int // 0: the member takes no part
+	Weight     int // 0 if the member does not take part in rebalancing
 }
 
 func (s *State) appendShare(sample []byte) []byte {
@@ -21,7 +21,8 @@ func (s *State) appendShare(sample []byte) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(sample, uint64(s.share.WebSockets)), uint64(s.share.Weight))
 }
 
-// parseShare returns nil for the sample of a release that reports none. rest is what follows.
+// parseShare decodes the Share at the start of b, and returns the remaining bytes. It returns nil for a sample from a
+// release that sends no Share.
 func parseShare(b []byte) (_ *Share, rest []byte) {
 	n, size := binary.Uvarint(b)
 	if size <= 0 || n > math.MaxInt32 {
@@ -35,7 +36,8 @@ func parseShare(b []byte) (_ *Share, rest []byte) {
 	return &Share{int(n), int(weight)}, b[size:]
 }
 
-// exchangeShares reports own from now on, and returns the arguments for [rebalance.Planner.Step].
+// exchangeShares stores own for this member's next load samples, and returns the arguments for
+// [rebalance.Planner.Step].
 func (s *State) exchangeShares(own Share) (list []rebalance.Member, isSteady bool) {
 	state, _, isFull, _ := s.Own.Snapshot()
 	if isSteady = state == balance.Up && own.Weight > 0; isSteady {
@@ -46,13 +48,13 @@ func (s *State) exchangeShares(own Share) (list []rebalance.Member, isSteady boo
 	s.share = own
 	for id, o := range s.others {
 		switch {
-		case o.advert == nil: // gone
+		case o.advert == nil: // the member has left or failed
 		case o.share == nil:
 			isSteady = false
 		case o.state != balance.Up && o.state != balance.Full:
 			isSteady = isSteady && o.share.WebSockets == 0
 		case o.share.Weight > 0:
-			isSteady = isSteady && !o.unlinked // it stays listed, or the return of its link would count as a join
+			isSteady = isSteady && !o.unlinked // an unlinked member stays listed, or reconnecting would count as a join
 			list = append(list, rebalance.Member{ID: id, Clients: o.share.WebSockets, Weight: o.share.Weight, IsFull: o.state == balance.Full})
 		}
 	}

@@ -8,15 +8,15 @@ import (
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
-// KeptMembers is what this member knows of the others besides what package cluster does.
+// KeptMembers is the snapshot of what this member knows about the others, apart from the state of package cluster.
 type KeptMembers struct {
 	Lives  []keptOther
-	Names  []resolver.KeptName // of backends, and by which clients reach members
+	Names  []resolver.KeptName // resolved host names of backends and of the members' client ports
 	Claims []resolver.KeptName
-	Open   []string // unused; releases up to 1.7.0 list the members that let clients in
+	Open   []string // unused; releases up to 1.7.0 list the members with an open client port here
 }
 
-// A keptOther is an [other].
+// A keptOther is the snapshot of an [other].
 type keptOther struct {
 	ID       string
 	Instance uint64
@@ -26,7 +26,7 @@ type keptOther struct {
 	Unlinked bool
 }
 
-// Snapshot fills in all of k but the Names.
+// Snapshot fills in k, except for k.Names.
 func (m *Members) Snapshot(k *KeptMembers) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -38,7 +38,7 @@ func (m *Members) Snapshot(k *KeptMembers) {
 	}
 }
 
-// Restore takes over what Snapshot has filled in, so that the first client of a balancer finds the targets of all members.
+// Restore applies a snapshot, so that a balancer knows the targets of all members before its first client arrives.
 func (m *Members) Restore(k *KeptMembers) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -49,5 +49,5 @@ func (m *Members) Restore(k *KeptMembers) {
 		m.others[l.ID] = &other{instance: l.Instance, name: cmp.Or(l.Name, l.ID), state: l.State, since: l.Since, unlinked: l.Unlinked}
 	}
 	m.replayAdverts()
-	m.forgetReplaced(m.Config.Cluster.MemberName) // an earlier release has kept this member's predecessor
+	m.forgetReplaced(m.Config.Cluster.MemberName) // the snapshot of an earlier release may still list this member's predecessor
 }

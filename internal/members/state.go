@@ -10,11 +10,11 @@ import (
 	"github.com/kzfast/kzfast/internal/backends/dial"
 )
 
-// A State is what the process knows of its cluster. It outlasts reloads. Each configuration has a [Members] of its own on
-// top of it, and one of them is active.
+// A State holds what the process knows about its cluster, and survives configuration reloads. Each configuration has
+// its own [Members] that embeds the State, and one of those is active at a time.
 type State struct {
-	ID       string           // of this member
-	Joined   *cluster.Cluster // nil: standalone
+	ID       string           // this member's ID
+	Joined   *cluster.Cluster // nil for a standalone gateway
 	Table    *balance.Directory
 	Own      *Advert
 	Reach    *reach
@@ -22,17 +22,17 @@ type State struct {
 	Arrivals balance.Arrivals
 
 	settled      chan struct{} // closed when Joined is set; events wait for it
-	incompatible outsiders     // their release is not understood here
-	leftOut      outsiders     // no connect names them
+	incompatible outsiders     // gateways refused because of an incompatible release
+	leftOut      outsiders     // gateways refused because no <connect> lists them
 	newcomers    newcomers
 	rebalancer   rebalancer
 
-	mu     sync.Mutex // held for each event; guards what follows
+	mu     sync.Mutex // held while an event is handled; guards the fields below
 	active *Members
-	share  Share   // of this member
-	claims *claims // nil: every target counts
-	// banner are the members of the first banner until the events have come
-	// that far; then nil.
+	share  Share   // this member's share
+	claims *claims // verifies the targets of other members; nil if all are trusted
+	// banner holds the members that the startup banner lists. It becomes nil once the cluster's events have caught up
+	// with that list.
 	banner []cluster.Member
 	others map[string]*other
 }
@@ -48,7 +48,7 @@ func newState(id string, o *Options) *State {
 	return s
 }
 
-// deliver gives an event of the cluster to the active configuration.
+// deliver passes a cluster event to the active configuration.
 func (s *State) deliver(e cluster.Event) {
 	<-s.settled
 	if s.Joined == nil {
@@ -59,17 +59,17 @@ func (s *State) deliver(e cluster.Event) {
 	s.active.onEvent(e)
 }
 
-// Obstacle says which change from old to m needs a new process, or returns "".
+// Obstacle describes the change from old to m that requires a new process. It returns "" if there is none.
 func Obstacle(old, m *Members) string {
 	before, now := old.Config.Cluster, m.Config.Cluster
 	membership := func(o cluster.Options) cluster.Options {
 		o.Logger, o.Events, o.Before = nil, nil, nil
 		return o
 	}
-	moved := old.Joined != nil && old.Joined.Elsewhere().IsValid() // also tells the next process where to
+	moved := old.Joined != nil && old.Joined.Elsewhere().IsValid() // also records the new address for the next process
 	switch {
 	case before != nil && now != nil && conf.Changed(conf.NewProcess, before, now) != "",
-		!reflect.DeepEqual(membership(old.joining), membership(m.joining)): // which also depends on what names resolve to
+		!reflect.DeepEqual(membership(old.joining), membership(m.joining)): // these options also depend on DNS results
 		return "<cluster> has changed"
 	case moved:
 		return "the other members reach this one at another address"
@@ -77,8 +77,9 @@ func Obstacle(old, m *Members) string {
 	return ""
 }
 
-// Activate has m handle the events of the cluster, and makes its services the ones that this member offers. The other
-// members hear of that with the next [Advert.Publish], and see no member come or go. offers reports whether m has a target.
+// Activate makes m handle the cluster's events, and makes its services the ones that this member offers. The other
+// members learn of the change with the next [Advert.Publish], and see no change of membership. offers reports whether
+// m's configuration has the given target for the given balancer.
 func (m *Members) Activate(offers func(balancer, target string) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -92,7 +93,8 @@ func (m *Members) Activate(offers func(balancer, target string) bool) {
 	}
 }
 
-// updateClaims starts or stops judging what other members offer, and reports whether it has. Held lock: mu.
+// updateClaims turns the verification of other members' targets on or off to match the configuration, and reports
+// whether that changed anything. The caller must hold m.mu.
 func (m *Members) updateClaims() (changed bool) {
 	wanted := m.Joined.Open() && !m.Config.Cluster.Insecure
 	switch {
@@ -109,7 +111,7 @@ func (m *Members) updateClaims() (changed bool) {
 	return true
 }
 
-// replayAdverts applies the configuration to what the other members have said so far. Held lock: mu.
+// replayAdverts processes the other members' current adverts again, under m's configuration. The caller must hold m.mu.
 func (m *Members) replayAdverts() {
 	if m.ACME != nil {
 		m.expectChallenges()

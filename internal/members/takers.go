@@ -9,9 +9,9 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// Takers counts the other members to which the clients of this one can go. ready are those that are up and linked, and
-// that offer a balancer's target if this member uses a balancer. delayed are the others that are up: they may be ready in a moment,
-// when their link, tunnel or backend is back. Members of every release advertise what this needs.
+// Takers counts the other members that can take over this member's clients. A member is ready if it is up and linked
+// and, if this member uses a balancer, offers a balancer target. Any other member that is up is delayed: it may become
+// ready as soon as its link, reverse tunnel or backend recovers. The adverts of every release contain this information.
 func (s *State) Takers() (ready, delayed int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -37,12 +37,14 @@ func UsesBalancer(c *conf.Config) bool {
 	return slices.ContainsFunc(c.Services, func(s *conf.Service) bool { return s.Type == "balancer" || len(s.Balances) > 0 })
 }
 
-// templateHashVariable has the label pod-template-hash if the member is a pod of a Kubernetes Deployment. The hash is
-// part of the name of each pod with the same template. It is no option, because pods of all revisions read one file.
+// templateHashVariable names the environment variable that holds the label pod-template-hash if the member is a pod of
+// a Kubernetes Deployment. The hash is part of the name of each pod with the same template. It cannot be a
+// configuration option, because pods of all revisions read the same file.
 const templateHashVariable = "KZFAST_POD_TEMPLATE_HASH"
 
-// IsRollingOut reports whether a Service leads both to pods of this member's revision and to others, so that a client
-// that moves now may arrive at a pod that stops next. A draining pod gets clients until its linger is over.
+// IsRollingOut reports whether a Kubernetes Service routes both to pods of this member's revision and to pods of
+// another, so that a client that moves now may arrive at the pod that stops next. A draining pod counts until its
+// linger is over.
 func (m *Members) IsRollingOut(linger time.Duration) bool {
 	if m.templateHash == "" {
 		return false

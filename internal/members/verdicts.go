@@ -9,10 +9,11 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// Verdicts tells operators which members are ill, and why.
+// Verdicts reports to operators which members keep failing their clients ("ill" members), and why.
 type Verdicts struct{ *Members }
 
-// Troubles has one alarm for each ill member. Its subject is that member, so the cluster lists it once.
+// Troubles returns one alarm for each ill member. The alarm's subject is the ill member, so the cluster lists it only
+// once.
 func (v Verdicts) Troubles(time.Time) (list []api.Trouble) {
 	for _, x := range v.Table.Diagnoses() {
 		if x.Illness != balance.Active {

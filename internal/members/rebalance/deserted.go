@@ -4,14 +4,14 @@ import "slices"
 
 const (
 	desertedDivisor = 8 // a deserted member has less than an eighth of its share
-	recoveryTicks   = 5 // for which it has to keep more clients
+	recoveryTicks   = 5 // how long a deserted member must hold more clients to count as recovered
 )
 
-// deserted are the members that kept almost nobody when an attempt gave up. If one begins to keep the new clients that reach
-// it, it has recovered from whatever was wrong, and another attempt is worthwhile.
+// deserted tracks the members that had almost no clients when a rebalancing attempt gave up. If one of them begins to
+// retain new clients, it has recovered, and another attempt is worthwhile.
 type deserted struct {
-	clients map[string]int // by ID, at that time
-	ticks   int            // in a row in which one of them has had more than twice as many
+	clients map[string]int // their client counts when the attempt gave up, by member ID
+	ticks   int            // consecutive ticks in which one of them has had more than twice that count
 }
 
 func findDeserted(members []Member) deserted {
@@ -24,7 +24,8 @@ func findDeserted(members []Member) deserted {
 	return d
 }
 
-// haveRecovered counts a tick. It reports a recovery once.
+// haveRecovered advances d by one tick, and reports whether a deserted member has recovered. It resets d when it
+// returns true.
 func (d *deserted) haveRecovered(members []Member) bool {
 	hasGained := slices.ContainsFunc(members, func(m Member) bool {
 		before, isDeserted := d.clients[m.ID]

@@ -5,35 +5,36 @@ import (
 	"slices"
 )
 
-// tolerance is the fraction of its share by which a member of an even cluster may deviate.
+// tolerance is the fraction of its fair share by which a member may deviate while the cluster still counts as balanced.
 const tolerance = 0.1
 
-// A Member takes part in rebalancing.
+// A Member holds the load of one cluster member that takes part in rebalancing.
 type Member struct {
 	ID      string
 	Clients int
 	Weight  int // at least 1
 	IsFull  bool
 
-	// For a [Pacer].
-	IsUnproven bool // its clients may be waiting for a backend in vain, so they are no gain yet
+	// Only a [Pacer] uses the following fields.
+	IsUnproven bool // its clients may still be waiting for a backend, so they do not count as a gain yet
 	IsFailing  bool // its latest clients have failed
 }
 
 func (m Member) isSame(other Member) bool { return m.ID == other.ID && m.Weight == other.Weight }
 
-// A distribution compares the members' clients with their shares.
+// A distribution compares each member's client count with its fair share.
 type distribution struct {
-	surplus map[string]int // by ID, for the members above their share
-	deficit map[string]int // and for those below it
+	surplus map[string]int // clients above the share, by member ID
+	deficit map[string]int // clients below the share, by member ID
 	isEven  bool
 }
 
-// measure divides the clients by weight. If there are fewer than expected, the shares include the missing ones.
+// measure computes each member's fair share in proportion to its weight, and its deviation from that share. If there
+// are fewer clients than expected, the shares include the missing ones.
 func measure(members []Member, expected int) distribution {
 	missing := max(expected-total(members), 0)
 	unit := perWeight(members, missing)
-	members = slices.DeleteFunc(slices.Clone(members), func(m Member) bool { // it cannot take its share
+	members = slices.DeleteFunc(slices.Clone(members), func(m Member) bool { // a full member cannot take its share
 		return m.IsFull && float64(m.Clients) < unit*float64(m.Weight)
 	})
 	unit = perWeight(members, missing)

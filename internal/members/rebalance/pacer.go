@@ -10,32 +10,34 @@ const (
 	minTrial = 2
 	maxTrial = 16
 
-	// Each member with a surplus sees the same gain. So this is enough even if chance decides where a client reconnects.
+	// creditPerGain is how many clients may be released for each client that the emptiest members gain. Every member
+	// with a surplus sees the same gain, so this suffices even if clients reconnect to random members.
 	creditPerGain = 4
 
-	// The wait between two trials doubles twice, which leaves a member that has recovered two trials within a minute.
+	// The wait between trials starts at trialTicks and doubles at most twice, so a member that has recovered gets two
+	// trials within a minute.
 	trialTicks   = 6
 	maxDoublings = 2
 )
 
-// A Pacer limits how many clients that follow redirects a member releases. It begins with a trial of a few, and allows more
-// only for the clients that the emptiest members gain and keep. Without a gain, it repeats the trial with backoff.
-// It is not safe for concurrent use.
+// A Pacer limits the rate at which a member releases clients that follow redirects. It begins with a trial of a few
+// clients, and allows more only as the emptiest members gain and retain clients. Without a gain, it repeats the trial
+// with backoff. It is not safe for concurrent use.
 type Pacer struct {
 	Self string // the ID of this member
 
-	levels      map[string]level // by ID
+	levels      map[string]level // by member ID
 	credit      int              // clients that may be released
 	idle        int              // ticks since the last release
 	failures    int              // trials since the last gain
-	hasReleased bool             // since the last trial or gain
+	hasReleased bool             // a client has been released since the last trial or gain
 }
 
-// A level follows the clients of one member.
+// A level tracks the client count of one member.
 type level struct {
-	last int // its previous count
-	kept int // the lower of its last two counts, which leaves out clients that were closed at once
-	peak int // the highest kept since the last trial
+	last int // the count at the previous tick
+	kept int // the lower of the last two counts, which excludes clients that were closed at once
+	peak int // the highest value of kept since the last trial
 }
 
 // Step returns how many clients may be released now. members are those that share clients with this one, itself included.
@@ -61,7 +63,8 @@ func (p *Pacer) Step(members []Member, surplus, released int) int {
 	return min(p.credit, surplus)
 }
 
-// emptiest returns the members that were at least half as far below this one as the emptiest, before their latest gains.
+// emptiest returns the members that should receive released clients: those at least half as far below this member as
+// the emptiest one. It uses their counts from before their latest gains.
 func (p *Pacer) emptiest(members []Member) []Member {
 	own, least := 0, math.MaxInt32
 	before := func(m Member) int { return min(m.Clients, p.levels[m.ID].kept) }
@@ -73,7 +76,7 @@ func (p *Pacer) emptiest(members []Member) []Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.ID == p.Self || 2*before(m) > own+least })
 }
 
-// observe takes the counts, and reports whether a member is new.
+// observe records the members' client counts, and reports whether a member has joined.
 func (p *Pacer) observe(members []Member) (hasJoined bool) {
 	levels := make(map[string]level, len(members))
 	for _, m := range members {
@@ -88,7 +91,7 @@ func (p *Pacer) observe(members []Member) (hasJoined bool) {
 	return hasJoined
 }
 
-// takeGain raises the peaks, and returns by how much those of the receivers have risen.
+// takeGain updates the peak of each member, and returns the total increase of the receivers' peaks.
 func (p *Pacer) takeGain(members, receivers []Member) (gain int) {
 	for _, m := range members {
 		if l := p.levels[m.ID]; l.kept > l.peak && !m.IsUnproven {
@@ -102,7 +105,8 @@ func (p *Pacer) takeGain(members, receivers []Member) (gain int) {
 	return gain
 }
 
-// tryTrial starts a trial if it is time. If the receivers are known to fail their clients, it risks as little as possible.
+// tryTrial starts a trial if the backoff has expired. If all receivers are failing their clients, it uses the longest
+// backoff and releases only one client.
 func (p *Pacer) tryTrial(surplus int, areFailing bool) {
 	if p.idle < trialTicks<<min(p.failures, maxDoublings) || areFailing && p.idle < trialTicks<<maxDoublings {
 		return

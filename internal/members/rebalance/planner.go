@@ -19,18 +19,19 @@ import (
 const Tick = time.Second
 
 const (
-	settleTicks = 10 // for load balancers to notice a change of members, and for the clients of a stopped one to return
+	settleTicks = 10 // time for load balancers to notice a membership change, and for a stopped member's clients to reconnect
 	roundTicks  = 10 // the longest time for which a round closes clients
-	reportTicks = 3  // for the members to count and report
-	returnTicks = 30 // for closed clients to reconnect
-	retryTicks  = 60 // for a slow load balancer to notice; the second retry waits twice as long
+	reportTicks = 3  // time for the members to count their clients and report
+	returnTicks = 30 // time for closed clients to reconnect
+	retryTicks  = 60 // wait before a retry, for a slow load balancer; the second retry waits twice as long
 	maxAttempts = 3
 
 	firstDivisor = 8 // the first round closes an eighth of the surplus
-	minMissing   = 4 // fewer clients may have left by chance, or have been counted twice during a move
+	minMissing   = 4 // fewer missing clients may have left by chance, or have been counted twice during a move
 
-	// Among n members, a load balancer that ignores load needs n closes to move one client. A move pays for three times
-	// as many, and an attempt ends at a debt of 10n, which bad luck alone rarely reaches.
+	// Among n members, a load balancer that ignores load needs n closes on average to move one client. Each close adds
+	// 1 to an attempt's debt, and each moved client subtracts 3n. The attempt ends at a debt of 10n, which bad luck
+	// alone rarely reaches.
 	creditPerMove = 3
 	maxDebt       = 10
 )
@@ -38,7 +39,7 @@ const (
 // An Event is a change of the plan that operators should know of. Its value is the log message.
 type Event string
 
-// The events.
+// The events that a [Planner] reports.
 const (
 	Started  Event = "rebalancing started"
 	Finished Event = "rebalancing finished"
@@ -46,39 +47,39 @@ const (
 	NoReturn Event = "rebalancing stopped: closed clients do not reconnect"
 )
 
-// A Planner is one member's copy of the plan. It is not safe for concurrent use.
+// A Planner decides how many clients one member closes in each tick. It is not safe for concurrent use.
 type Planner struct {
 	Self   string // the ID of this member
 	Report func(Event)
 
 	known      []Member
-	hasStarted bool     // the last event is Started
-	attempts   int      // left until another member joins
+	hasStarted bool     // the last event reported was Started
+	attempts   int      // attempts left; reset when a member joins
 	delay      int      // ticks until the next attempt
 	attempt    *attempt // nil between attempts
 	deserted   deserted
 }
 
-// An attempt is a series of rounds.
+// An attempt is one try at balancing the cluster, in a series of rounds.
 type attempt struct {
-	peak    int            // the most clients that the cluster has had; those that are missing may be reconnecting
-	deficit map[string]int // the lowest so far, of each member that began with one
-	debt    int            // closes that no move has paid for
+	peak    int            // the cluster's highest client count; missing clients may be reconnecting
+	deficit map[string]int // the lowest deficit so far of each member that began with one
+	debt    int            // closes that moved clients have not made up for; see creditPerMove
 	divisor int
 
-	// Of the current round.
+	// The state of the current round.
 	quota  int // clients that this member has yet to close
 	closes int // clients that all members close
-	before int // clients in the cluster at its start
-	waited int // ticks since the last close; negative before that
+	before int // clients in the cluster at the start of the round
+	waited int // ticks since the round's last close; negative until then
 }
 
 // IsActive reports whether an attempt is under way.
 func (p *Planner) IsActive() bool { return p.attempt != nil }
 
-// Step returns how many clients to close now, at most rate. It keeps members. isSteady is false while clients are moving
-// for another reason, or the counts are incomplete. A readmitted member starts an attempt only if it has under a quarter
-// of the mean. A full or avoided member only gives up clients.
+// Step returns how many clients to close now, at most rate. It retains the slice members. isSteady is false while
+// clients are moving for another reason, or the counts are incomplete. A readmitted member starts an attempt only if it
+// has under a quarter of the mean. A full or avoided member only gives up clients.
 func (p *Planner) Step(members []Member, isSteady bool, rate int) int {
 	hasJoined := slices.ContainsFunc(members, func(m Member) bool { return !slices.ContainsFunc(p.known, m.isSame) })
 	if hasJoined {
@@ -134,7 +135,8 @@ func (p *Planner) startRound(d distribution, rate int) {
 	}
 }
 
-// advance counts a tick, and reports whether the round is over: most of its clients are back, or have had their time.
+// advance counts a tick, and reports whether the round is over: most of the closed clients have reconnected, or
+// returnTicks have passed.
 func (a *attempt) advance(clients int) bool {
 	a.waited++
 	a.peak = max(a.peak, clients)
@@ -149,7 +151,7 @@ func (p *Planner) endRound(rate int) {
 		gain += max(lowest-d.deficit[id], 0)
 	}
 	debt := max(a.debt+a.closes-creditPerMove*len(p.known)*gain, -a.closes)
-	if (present.isEven || debt > 0) && clients < a.peak && a.waited < returnTicks { // the last returns may change the verdict
+	if (present.isEven || debt > 0) && clients < a.peak && a.waited < returnTicks { // late reconnects may still change the result
 		return
 	}
 	for id, lowest := range a.deficit {

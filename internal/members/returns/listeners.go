@@ -18,15 +18,15 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A request that opens the GET stream of an MCP session does not say which member may hold an earlier one, so all are
-// asked. The questions go out in rounds, which bounds the connections that clients can cause.
+// A request that opens the GET stream of an MCP session does not say which member may hold an earlier stream, so all
+// members are queried. Queries are sent in batches, which bounds the number of connections that clients can cause.
 const (
-	maxQuestions = 256 // that wait for the next round
+	maxQuestions = 256 // the most queries that can wait for the next batch
 	roundGap     = 50 * time.Millisecond
 	roundTimeout = time.Second
 )
 
-// A question asks the other members to end the GET stream of a session if its client is absent.
+// A question asks the other members to end the GET stream of an MCP session if the stream's client is disconnected.
 type question struct {
 	session resume.MCPSession
 	done    func(hasEnded bool)
@@ -46,7 +46,7 @@ func (o *Owners) DisplaceListener(s resume.MCPSession, done func(hasEnded bool))
 	}
 }
 
-// Run asks the other members for [Owners.DisplaceListener] until ctx ends. It must follow Start.
+// Run sends the queries of [Owners.DisplaceListener] to the other members until ctx ends. Call Start first.
 func (o *Owners) Run(ctx context.Context) {
 	m := o.membership.Load()
 	for {
@@ -67,7 +67,8 @@ func (o *Owners) Run(ctx context.Context) {
 	}
 }
 
-// askAll reports whether any member has ended a stream. One that does not respond is taken to have none.
+// askAll sends a batch of queries to all other members, and reports whether any of them ended a stream. A member that
+// does not respond is assumed to have none.
 func (m *membership) askAll(ctx context.Context, round []question) bool {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
@@ -91,7 +92,7 @@ func (m *membership) askAll(ctx context.Context, round []question) bool {
 	return hasEnded.Load()
 }
 
-// ask sends the list of sessions to the cluster port of a member, as a relay.
+// ask sends the list of sessions to a member's cluster port over a relay connection, and returns the response's status.
 func (m *membership) ask(ctx context.Context, member cluster.Member, sessions string) (status int, err error) {
 	conn, err := dialer.DialContext(ctx, m.loop, session.DialInfo{Addr: member.Addr, Path: m.pathTo(member), IsProbe: true})
 	if err != nil {

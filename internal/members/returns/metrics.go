@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
-// Measure emits the counts of the resumable ones among routes.
+// Measure emits the resumption metrics of the routes that have resumable sessions.
 func Measure(routes []*front.Route, e metrics.Emitter) {
 	for _, r := range routes {
 		if r.Resumption == nil {
@@ -30,7 +30,7 @@ func Measure(routes []*front.Route, e metrics.Emitter) {
 	}
 }
 
-// Snapshot returns the counts for an upgrade, by the index of the route.
+// Snapshot returns the resumption counters for a binary upgrade, keyed by index in routes.
 func Snapshot(routes []*front.Route) map[int]resume.StatsSnapshot {
 	all := make(map[int]resume.StatsSnapshot)
 	for i, r := range routes {
@@ -41,7 +41,8 @@ func Snapshot(routes []*front.Route) map[int]resume.StatsSnapshot {
 	return all
 }
 
-// Restore adds the counts of a snapshot. routes replace those of the snapshot, and are nil for services that are gone.
+// Restore adds the counters of a snapshot to routes. routes[i] is the successor of the snapshot's route i, or nil if
+// that service has been removed.
 func Restore(all map[int]resume.StatsSnapshot, routes []*front.Route) {
 	for i, counts := range all {
 		if i < len(routes) && routes[i] != nil && routes[i].Resumption != nil {

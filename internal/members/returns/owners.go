@@ -14,30 +14,32 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// joinTime is how long a member that has just started may not know all the others.
+// joinTime is how long after its start a member may still be unaware of the other members.
 const joinTime = 5 * time.Second
 
-// silenceTolerance is how long returns are still relayed to an owner that gossip has declared dead. If it is only frozen,
-// they time out and their clients try again. If its process is gone, its host refuses them, which ends the session at once.
+// silenceTolerance is how long resume requests are still relayed to a session's owner after gossip has declared it
+// dead. If the owner is only frozen, the requests time out and the clients retry. If its process is gone, its host
+// refuses the connection, which ends the session at once.
 const silenceTolerance = 10 * time.Second
 
-// Owners implements [front.SessionOwners]. Until Start it knows no member.
+// Owners finds the member that owns a resumable session. It implements [front.SessionOwners], and knows no member until
+// Start is called.
 type Owners struct{ membership atomic.Pointer[membership] }
 
 type membership struct {
 	cluster   *cluster.Cluster
-	loop      *engine.Loop // dials for questions
+	loop      *engine.Loop // the loop that dials other members for queries
 	vouchers  login.Vouchers
-	settled   time.Time // when this member knows all the others
+	settled   time.Time // the time by which this member should know all the others
 	questions chan question
 }
 
-// pathTo returns the path of a relay to the cluster port of a member.
+// pathTo returns the dial path for a relay connection to the cluster port of a member.
 func (m *membership) pathTo(member cluster.Member) *dialer.Path {
 	return dialer.ToMember(m.cluster.RelaySource(), cluster.RelayByte, m.cluster.RelayClientTLS(member))
 }
 
-// Start gives o the cluster. isNew is false after an upgrade, which keeps the list of members.
+// Start connects o to the cluster. isNew is false after a binary upgrade, which preserves the list of members.
 func (o *Owners) Start(c *cluster.Cluster, l *engine.Loop, vouchers login.Vouchers, isNew bool) {
 	m := &membership{cluster: c, loop: l, vouchers: vouchers, questions: make(chan question, maxQuestions)}
 	if isNew {
@@ -55,7 +57,7 @@ func (o *Owners) Find(instance uint64) front.OwnerState {
 	if _, ok := m.cluster.FindInstance(instance, silenceTolerance); ok {
 		return front.OwnerOnline
 	}
-	if time.Now().Before(m.settled) && len(m.cluster.Members()) == 1 { // whoever has joined has the whole list
+	if time.Now().Before(m.settled) && len(m.cluster.Members()) == 1 { // a member that has joined any other knows them all
 		return front.OwnerUnknown
 	}
 	return front.OwnerGone

@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/resume"
 )
 
-// Configure gives r, a route of s, what resumption needs of the configuration.
+// Configure sets the resumption options of r, a route of the service s.
 func Configure(r *front.Route, s *conf.Service, scope *registry.Scope) {
 	if o := s.ResumeOptions(); o.Grace > 0 {
 		r.Resumption = &resume.Options{Grace: o.Grace, Silence: o.Silence, Window: int(o.Window), Credentials: o.Credentials, Stats: registry.Lookup[resume.Stats](scope, r.State)}
