@@ -10,7 +10,7 @@ import (
 // if it needs the address, which may take a system call, and does not retain it.
 type Client func() netip.Addr
 
-// An addressSet holds the first minAddresses different addresses that were added. An IPv6 address stands for its /64
+// An addressSet holds the first minAddresses distinct addresses that were added. An IPv6 address counts as its /64
 // network. The zero value is empty, and all methods are safe for any goroutine.
 type addressSet [minAddresses]atomic.Uint64
 

@@ -6,56 +6,60 @@ import "time"
 type Evidence struct {
 	Estimate
 	Previous  Assessment // the result of the last tick; zero at first
-	IsServing bool       // it could take clients, but for a verdict
+	IsServing bool       // the member can take clients, unless a verdict prevents it
 
-	Conns  uint64 // its load
-	Sent   uint64 // the clients that this balancer has ever redirected or relayed there
-	Served uint64 // those that this balancer has ever served itself, if the member is its own
+	Conns  uint64 // the member's open sessions
+	Sent   uint64 // total clients that this balancer has redirected or relayed to the member
+	Served uint64 // total clients that this balancer has served locally, if it runs on the member
 }
 
-// A Verdict is all that a balancer needs to know about a member to place a client. The zero value is that of a healthy member.
+// A Verdict is the result of passive health checking for one member, which a balancer uses to pick a target. The zero
+// value describes a healthy member.
 type Verdict struct {
-	IsIll     bool // it keeps failing its clients, while another member serves them
-	IsAvoided bool // it gets no new clients; an ill member is not avoided if balancers only observe
+	IsIll     bool // the member keeps failing its clients, while another member serves them
+	IsAvoided bool // the member gets no new clients; never set if balancers only observe
 
-	// These are set only for an avoided member.
-	TrialInterval    time.Duration // between two trials of one balancer
+	// The following fields are set only for an avoided member.
+	TrialInterval    time.Duration // the interval at which each balancer sends it a trial client
 	IsQuiet          bool          // it has failed no client for a whole TrialInterval
-	IsLasting        bool          // it has still failed a client some seconds after the verdict
-	ReleasesAffinity bool          // a client that has been sent there since the verdict goes elsewhere
-	Since            time.Time     // when the verdict fell
+	IsLasting        bool          // it has failed a client at least lastingTime after the verdict
+	ReleasesAffinity bool          // a sticky client that has been sent there since the verdict goes elsewhere
+	Since            time.Time     // when the verdict was reached
 	LastFailure      time.Time
 
-	// Control is set for a member that keeps failing, while no client shows whether the others would fail too.
+	// Control is set for a member that keeps failing, as long as there is no evidence of whether other members would
+	// fail too.
 	Control Control
 
-	// HasHadItsTurns is set while a member stays emptier than the others although it gets far more clients. It may be losing
-	// them, so load must not prefer it.
+	// HasHadItsTurns is set while a member has less load than the others although it gets far more new clients. It may
+	// be dropping them, so balancing by load must not prefer it.
 	HasHadItsTurns bool
 }
 
-// A Control says which clients of a failing member a balancer may send elsewhere, to see whether they are served there.
+// A Control says which clients of a failing member a balancer may send to other members as a control group, to see
+// whether they are served there.
 type Control uint8
 
 // The values of [Verdict.Control].
 const (
 	NoControl            Control = iota
-	ControlWithoutCookie         // those whose affinity cookie does not name the member
+	ControlWithoutCookie         // clients whose affinity cookie does not name the member
 	ControlWithAnyClient
 )
 
-// An Assessment is a verdict with the history that the next one needs.
+// An Assessment is a verdict together with the state that the next call of [Assess] needs.
 type Assessment struct {
 	Verdict
 	illness illness
 	turns   turns
 }
 
-// Streak returns the failures in a row on which the verdict rests.
+// Streak returns the number of consecutive failures on which the verdict is based.
 func (a *Assessment) Streak() int { return a.illness.streak }
 
-// Assess returns the assessment of each of the members that share some clients. Call it once in each [Tick]. Unless enforces
-// is set, a verdict has only IsIll. The result depends on the arguments alone, and they are not changed.
+// Assess returns an assessment for each of members, which are the members that serve the same clients. Call it once per
+// [Tick]. If enforces is false, a verdict has only IsIll set. Assess is a pure function, and does not modify its
+// arguments.
 func Assess(members []Evidence, enforces bool, now time.Time) []Assessment {
 	list := make([]Assessment, len(members))
 	for i := range members {

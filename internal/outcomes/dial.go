@@ -1,9 +1,10 @@
 package outcomes
 
-// A backend that drops all packets fails a patient client only at the connect timeout, which can be long. So a client that has
-// no connection within [SettleTime] counts as a failure of the tick in which it began to wait.
+// If a backend drops all packets, a waiting client fails only at the connect timeout, which can be long. So a client
+// that has no connection within [SettleTime] counts as a failure in the tick in which it began to wait.
 
-// A Dial stands for a client's wait for a backend connection, over any number of attempts. The zero value stands for none.
+// A Dial identifies a client's wait for a backend connection, over any number of attempts. The zero value means no
+// wait.
 type Dial uint32
 
 // BeginDial records that a client waits for a connection.
@@ -25,7 +26,8 @@ func (r *Recorder) EndDial(d Dial) {
 	}
 }
 
-// GiveUp is [Recorder.EndDial] for a client that has left. It has failed if it has waited for a whole [Tick].
+// GiveUp is [Recorder.EndDial] for a client that has disconnected. The client counts as failed if it waited for at
+// least a whole [Tick].
 func (r *Recorder) GiveUp(d Dial, client Client) {
 	defer r.EndDial(d)
 	switch b, age := r.bucketOf(d); {
@@ -38,7 +40,7 @@ func (r *Recorder) GiveUp(d Dial, client Client) {
 	}
 }
 
-// bucketOf returns the age of d in ticks, and its bucket unless that has settled.
+// bucketOf returns the bucket of d and its age in ticks. The bucket is nil if it has already settled.
 func (r *Recorder) bucketOf(d Dial) (b *bucket, age uint32) {
 	if r == nil || d == 0 {
 		return nil, 0

@@ -2,23 +2,23 @@ package outcomes
 
 import "time"
 
-// An Estimate is what is known about the recent clients of one member. The zero value knows of none.
+// An Estimate summarizes the outcomes of one member's recent clients. The zero value means that there were none.
 type Estimate struct {
-	Successes, Failures      float64 // older outcomes count less
+	Successes, Failures      float64 // counts with exponential decay; see shareDecay
 	Attempts                 uint16  // all clients so far, settled or not; it wraps around
-	Entered                  uint16  // those of them that the member's own balancer has kept there; a [Recorder] leaves it 0
+	Entered                  uint16  // those that the member's own balancer served locally; a [Recorder] leaves it 0
 	LastSuccess, LastFailure time.Time
 	Streak                   int // the failures since the last success; see [Recorder.Settle]
 }
 
-// A Batch is the settled outcomes of the clients that began within about a second.
+// A Batch holds the settled outcomes of the clients that began within about one second.
 type Batch struct {
 	At                  time.Time
 	Successes, Failures int
-	Rejections          int // lower the share of successes, but neither end nor prolong a streak
+	Rejections          int // failures blamed on the client; they lower the success rate, but neither end nor prolong a streak
 }
 
-// Add adds a batch. One success in it ends the streak.
+// Add adds a batch to e. Any success in the batch ends the streak of failures.
 func (e *Estimate) Add(b Batch) {
 	if b.Successes+b.Failures+b.Rejections == 0 {
 		return

@@ -5,25 +5,27 @@ import (
 	"time"
 )
 
-// An illness follows one streak of a member through the three steps to a verdict. Each time is the one at which this
-// balancer learned of the step, or zero before that. The zero value is that of a member that is not failing.
+// An illness tracks a member's streak of failures through the three steps that lead to a verdict. Each timestamp says
+// when this balancer learned of the step, and is zero until then. The zero value describes a member that is not
+// failing.
 type illness struct {
-	streak int // as last reported
+	streak int // consecutive failures, as last reported
 
 	began      time.Time // The member has failed a client.
 	controlled time.Time // Another member, the control, has served a later client.
 	confirmed  time.Time // The member has failed a still later client, and at least minStreak in a row.
 
-	// age is the time since then in which a control's latest client had not failed. Users who fail everywhere slow it down.
+	// age is the time since confirmed, counting only the ticks in which a control's latest client had not failed.
+	// Clients that fail on every member therefore slow it down.
 	age time.Duration
 }
 
-// isFailing reports whether the latest client of m has failed, and not long ago.
+// isFailing reports whether the latest client of m failed, less than quietTime ago.
 func (m *Evidence) isFailing(now time.Time) bool {
 	return m.LastFailure.After(m.LastSuccess) && now.Sub(m.LastFailure) < quietTime
 }
 
-// next returns the illness of m, which is one of members, a tick later.
+// next returns the state that follows v after one tick. m is the member that v describes, and is an element of members.
 func (v illness) next(m *Evidence, members []Evidence, now time.Time) illness {
 	if !m.isFailing(now) {
 		return illness{}
@@ -34,11 +36,12 @@ func (v illness) next(m *Evidence, members []Evidence, now time.Time) illness {
 	}
 	v.streak = m.Streak
 
-	// One failure at the control delays a verdict, since a shared outage may be beginning. Only a streak there ends one.
+	// One failure at the control delays a verdict, since a shared outage may be beginning. Only a streak of failures at
+	// the control ends a verdict.
 	isControl := func(o Evidence) bool {
 		return o.IsServing && o.LastSuccess.After(v.began) && o.Streak < minStreak && (v.isIll() || !o.isFailing(now))
 	}
-	hasFailedAgain := !m.LastFailure.Before(v.controlled.Add(-Tick / 2)) // a failure has the time at which its tick began
+	hasFailedAgain := !m.LastFailure.Before(v.controlled.Add(-Tick / 2)) // a failure is dated to the start of its tick
 	switch {
 	case !slices.ContainsFunc(members, isControl):
 		v.controlled, v.confirmed, v.age = time.Time{}, time.Time{}, 0
@@ -67,7 +70,8 @@ func (v illness) avoid(m *Evidence, now time.Time) Verdict {
 	return verdict
 }
 
-// control returns which clients of m, if any, may be sent elsewhere to provide the control that its verdict lacks.
+// control returns which clients of the failing member m, if any, may be sent to other members to find out whether they
+// fail there too.
 func (v illness) control(m *Evidence, members []Evidence, now time.Time) Control {
 	mayServe := func(o Evidence) bool { return o.IsServing && !o.isFailing(now) }
 	switch failingFor := m.LastFailure.Sub(v.began); {

@@ -10,25 +10,26 @@ import (
 // numBuckets is a power of two above settleTicks, so that a bucket has settled before it is used again.
 const numBuckets = 8
 
-// A Recorder settles the outcomes of the clients of one service. It keeps no memory for a session: successes are the starts
-// that no failure has followed. It is safe for any goroutine, and recording takes no lock. A nil Recorder records nothing.
+// A Recorder counts the successes and failures of one service's clients. It stores nothing per session: a success is a
+// start that no failure follows. It is safe for any goroutine, and recording takes no lock. A nil Recorder records
+// nothing.
 type Recorder struct {
 	tick     atomic.Uint32
-	attempts atomic.Uint32      // since the last tick
+	attempts atomic.Uint32      // clients since the last tick
 	buckets  [numBuckets]bucket // by the tick in which a client began
-	seen     addressSet         // of all clients so far
+	seen     addressSet         // addresses of all clients so far
 
 	mu       sync.Mutex
 	settled  uint32 // the first tick that has not settled
 	estimate Estimate
-	victims  addressSet // of the clients in the estimate's streak
+	victims  addressSet // addresses of the clients in the estimate's streak of failures
 }
 
 // A bucket counts the clients that began in one tick. Those that are dialing or open have no outcome yet.
 type bucket struct {
 	dialing, open, succeeded, failed, rejected atomic.Int64
 
-	dialers, victims addressSet // of the clients that have dialed, and of those that have failed
+	dialers, victims addressSet // addresses of the clients that have dialed, and of those that have failed
 }
 
 func (b *bucket) fail(client Client) {
@@ -36,10 +37,11 @@ func (b *bucket) fail(client Client) {
 	b.failed.Add(1)
 }
 
-// A Ticket stands for a session whose outcome is open. The zero value stands for none.
+// A Ticket identifies a session whose outcome is still open. The zero value means no session.
 type Ticket uint8
 
-// Start records that a client has got its backend. It counts as a success unless [Recorder.End] follows within [SettleTime].
+// Start records that a client is connected to its backend. The client counts as a success unless [Recorder.End] reports
+// otherwise within [SettleTime].
 func (r *Recorder) Start(client Client) Ticket {
 	if r == nil {
 		return 0
@@ -51,7 +53,8 @@ func (r *Recorder) Start(client Client) Ticket {
 	return Ticket(i + 1)
 }
 
-// End records that the backend has ended the WebSocket of t at the given age with a close code, which is 1006 if it has sent none.
+// End records that the backend has closed the WebSocket of t. age is the age of the session, and code is the close
+// code, or 1006 if the backend sent none.
 func (r *Recorder) End(t Ticket, client Client, code uint16, age time.Duration) {
 	if r == nil || t == 0 || age > SettleTime || (r.tick.Load()-uint32(t-1))%numBuckets > settleTicks {
 		return
@@ -62,7 +65,7 @@ func (r *Recorder) End(t Ticket, client Client, code uint16, age time.Duration) 
 		b.succeeded.Add(1)
 	case IsServerFault(code):
 		b.fail(client)
-	default: // 1008 and the codes of applications probably blame the client
+	default: // 1008 and application-defined codes probably blame the client
 		b.rejected.Add(1)
 	}
 	b.open.Add(-1)
@@ -71,7 +74,7 @@ func (r *Recorder) End(t Ticket, client Client, code uint16, age time.Duration) 
 // IsServerFault reports whether a backend's WebSocket close code blames the server: 1006, and 1011 to 1014.
 func IsServerFault(code uint16) bool { return code == 1006 || code >= 1011 && code <= 1014 }
 
-// Respond records a client that has got a final HTTP status.
+// Respond records the final HTTP status that a client received.
 func (r *Recorder) Respond(client Client, status int) {
 	if r == nil {
 		return
@@ -89,10 +92,11 @@ func (r *Recorder) Respond(client Client, status int) {
 	}
 }
 
-// Refuse records that a client has got no backend.
+// Refuse records that no backend was available for a client.
 func (r *Recorder) Refuse(client Client) { r.Respond(client, http.StatusBadGateway) }
 
-// EndStreak forgets the failures that have settled since the last success, which ends a verdict at every member.
+// EndStreak forgets the failures that have settled since the last success. That ends the verdict on this member
+// throughout the cluster.
 func (r *Recorder) EndStreak() {
 	if r == nil {
 		return
@@ -118,8 +122,8 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 	}
 	r.estimate.Attempts += uint16(r.attempts.Swap(0))
 
-	// If the latest clients have failed, that is reported before the open sessions ahead of them have settled. Otherwise a
-	// busy member would pass for a control in the first seconds of a shared outage.
+	// If the latest clients have failed, report that without waiting for older open sessions to settle. Otherwise a
+	// busy member would look like a healthy control in the first seconds of a shared outage.
 	e := r.estimate
 	for age := uint32(1); age <= tick-r.settled; age++ {
 		b := &r.buckets[(tick-age)%numBuckets]
@@ -137,8 +141,9 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 	return e
 }
 
-// take empties b. Open sessions have succeeded by now. Clients that still dial have failed, but beside a success they are only slow.
-// take also updates victims, the addresses of the streak that the batch prolongs or ends.
+// take empties b, and returns its outcomes. Sessions that are still open count as successes. Clients that are still
+// dialing count as failures, unless the bucket has a success, which shows that they are only slow. take also updates
+// victims, the addresses in the current streak of failures.
 func (b *bucket) take(at time.Time, victims *addressSet) Batch {
 	batch := Batch{
 		At:         at,

@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// A report is a sequence of records. Each is its length in one byte, and then varints: its kind, its key, and its fields.
-// A reader skips unknown kinds and further fields. Times are ages in tenths of a second plus one, or 0 for none, so clocks
-// need not agree. Release 1.7.0 has fields about addresses and late losses, which are written as 0 and skipped.
+// A report is a sequence of records. A record is a length byte followed by varints: its kind, its key, and its fields.
+// A reader skips unknown kinds and extra fields. Times are sent as ages in tenths of a second plus one, or 0 for none,
+// so clocks need not agree. The fields that release 1.7.0 used for addresses and late losses are written as 0 and
+// skipped.
 
 const (
 	kindEstimate = 1
@@ -16,15 +17,15 @@ const (
 	kindBlocked  = 3
 
 	ageUnit = 100 * time.Millisecond
-	// weightScale is the precision of Estimate.Successes and Estimate.Failures.
+	// weightScale is the fixed-point scale with which Estimate.Successes and Estimate.Failures are encoded.
 	weightScale = 8
 )
 
 // A Report is what a member tells the others about outcomes. Its keys are short hashes.
 type Report struct {
-	Estimates []Keyed[Estimate] // by the name of its own service
-	Misses    []Keyed[Batch]    // by the member at which clients that it has redirected have not arrived
-	Blocked   []uint16          // members whose client ports it does not reach
+	Estimates []Keyed[Estimate] // keyed by the name of the sender's service
+	Misses    []Keyed[Batch]    // redirected clients that never arrived, keyed by their target member
+	Blocked   []uint16          // the members whose client ports the sender cannot reach
 }
 
 // A Keyed is a record of a [Report].
@@ -33,7 +34,8 @@ type Keyed[T any] struct {
 	Value T
 }
 
-// AppendReport appends the records of r that fit in limit bytes, and returns how many of its estimates those are.
+// AppendReport appends to dst the records of r that fit in limit bytes. It also returns the number of estimates that it
+// wrote.
 func AppendReport(dst []byte, r Report, limit int, now time.Time) (_ []byte, estimates int) {
 	end := len(dst) + limit
 	for _, m := range r.Misses {
@@ -68,7 +70,7 @@ func appendRecord(dst []byte, end int, fields ...uint64) (_ []byte, fits bool) {
 	return dst, true
 }
 
-// ParseReport reads a report up to its first damaged record.
+// ParseReport decodes a report. It stops at the first malformed record.
 func ParseReport(b []byte, now time.Time) (r Report) {
 	for len(b) > 0 && int(b[0]) < len(b) {
 		end := 1 + int(b[0])
@@ -97,7 +99,7 @@ func ageOf(t, now time.Time) uint64 {
 	return uint64(max(now.Sub(t), 0)/ageUnit) + 1
 }
 
-// fields reads the varints of a record. Those that are missing are 0.
+// fields reads the varints of a record. Missing fields read as 0.
 type fields struct {
 	rest []byte
 	now  time.Time

@@ -1,22 +1,23 @@
 package outcomes
 
-// A member that loses its clients stays empty, which load takes for room. A verdict ends that, but late failures and a
-// member that still serves a few clients get none. For those, a bound keeps load from making the illness much worse.
+// A member that drops its clients stays empty, so balancing by load keeps sending it more. A verdict stops that, but
+// there is none if sessions fail late, or if the member still serves a few clients. For those cases, this file limits
+// the share of new clients that a member gets for its low load.
 
 // turns counts a member's recent clients. Older clients count less.
 type turns struct {
 	attempts, entered float64 // as the member reports them
-	growth            float64 // of its load
-	sent, served      float64 // by this balancer
+	growth            float64 // the increase in its open sessions
+	sent, served      float64 // clients that this balancer has sent there, or served locally
 
-	last totals // at the last tick
+	last totals // the totals at the previous tick
 }
 
-// totals count all clients so far.
+// totals holds a member's cumulative client counts.
 type totals struct {
 	attempts, entered uint16
 	sent, served      uint64
-	conns             uint64 // those that are still there
+	conns             uint64 // sessions that are still open
 }
 
 func (m *Evidence) totals() totals { return totals{m.Attempts, m.Entered, m.Sent, m.Served, m.Conns} }
@@ -24,7 +25,7 @@ func (m *Evidence) totals() totals { return totals{m.Attempts, m.Entered, m.Sent
 // isFilling reports whether the member keeps its new clients, as a healthy one does after a restart.
 func (t *turns) isFilling() bool { return t.growth > minKept*t.attempts }
 
-// countTurns adds the clients of the last tick to list, which has the assessments of members.
+// countTurns adds the clients of the last tick to the counts in list. list[i] is the assessment of members[i].
 func countTurns(list []Assessment, members []Evidence) {
 	reportedDecay, placedDecay := 1.0, 1.0
 	for i := range members {
@@ -40,7 +41,7 @@ func countTurns(list []Assessment, members []Evidence) {
 		before := &members[i].Previous.turns
 		now, last := members[i].totals(), before.last
 		t := turns{last: now}
-		if last.attempts != 0 { // otherwise this may be the first report of a member that has run for long
+		if last.attempts != 0 { // otherwise this may be the first report of a long-running member
 			t.attempts = reportedDecay*before.attempts + float64(max(int16(now.attempts-last.attempts), 0))
 			t.entered = reportedDecay*before.entered + float64(max(int16(now.entered-last.entered), 0))
 			t.growth = reportedDecay*before.growth + float64(now.conns) - float64(last.conns)
@@ -53,8 +54,9 @@ func countTurns(list []Assessment, members []Evidence) {
 	}
 }
 
-// boundTurns sets HasHadItsTurns in list. A member's share of the new clients consists of those that enter there and stay,
-// and of its part of the rest, for which this balancer's own clients are the sample. Visits at its own URL do not count.
+// boundTurns sets HasHadItsTurns in list. A member's share of new clients has two parts: the clients that its own
+// balancer serves locally, and its fraction of the rest, which is estimated from this balancer's picks. Clients that
+// connect to the member's own URL directly do not count.
 func boundTurns(list []Assessment, members []Evidence) {
 	var n, conns, attempts, placed float64
 	for i := range members {
