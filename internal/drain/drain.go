@@ -88,7 +88,7 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 	linger, timeout := d.ShutdownLinger(drained)
 	// The ports stay open behind a load balancer that polls readiness.
 	onlyRefusalHelps := d.LetsCallsFinish() && !g.Members.Own.Probes.IsPolled()
-	if d.target.IsRefusing() { // An operator's drain is past its linger, and may have left ports open.
+	if d.target.IsRefusing() { // A manual drain is past its linger, and may have left ports open.
 		d.retirePorts(ctx)
 	}
 	tasks.Pause(ctx, linger)
@@ -96,7 +96,7 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 		d.closePorts(ctx, onlyRefusalHelps)
 	}
 	lingeredUntil := time.Now()
-	hasClosed, hasSpared := d.retirePorts(ctx) // This precedes the refusal, which would drop the clients that still arrive.
+	hasClosed, hasSpared := d.retirePorts(ctx) // This comes before refusing sessions, which would drop the clients that still arrive.
 	if hasClosed && timeout > 0 {
 		d.awaitNewcomers(ctx, min(handshakeTime, timeout/2))
 	}

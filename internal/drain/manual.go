@@ -75,8 +75,8 @@ func (d *Drainer) Drain(deadline time.Duration, force bool) error {
 func (d *Drainer) LetsCallsFinish() bool { return d.target.Running().Config.Gateway.DrainFinishes }
 
 // carryOut runs a manual drain. It waits for load balancers to notice, refuses new sessions, and closes the open ones
-// by order.Until. Without that deadline, it only asks clients to reconnect elsewhere, if they support that. following
-// tracks a goroutine that it may start, which runs until ctx ends.
+// by order.Until. Without that deadline, it only asks the clients that support it to reconnect elsewhere. It may add a
+// goroutine to following, which runs until ctx ends.
 func (d *Drainer) carryOut(ctx context.Context, order wire.Drain, following *sync.WaitGroup) {
 	tasks.Pause(ctx, time.Until(order.LingersUntil))
 	if order.MayClosePorts && ctx.Err() == nil {

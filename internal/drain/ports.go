@@ -15,8 +15,8 @@ func (d *Drainer) clientPorts() accept.ClientPorts {
 	return accept.ClientPorts{Listeners: d.target.Running().Listeners}
 }
 
-// retirePorts closes the ports at which a shutdown could only turn clients away. It spares those whose sessions depend on
-// new connections.
+// retirePorts closes the ports that could only reject clients during a shutdown. It leaves open those whose sessions
+// depend on new connections, and reports that as hasSpared.
 func (d *Drainer) retirePorts(ctx context.Context) (hasClosed, hasSpared bool) {
 	routes, err := session.RoutesWithReturningClients(ctx, d.target.Workers())
 	closed, hasSpared := d.clientPorts().Retire(func(r *session.Route) bool { return err != nil || routes[r] })
@@ -26,8 +26,8 @@ func (d *Drainer) retirePorts(ctx context.Context) (hasClosed, hasSpared bool) {
 	return len(closed) > 0, hasSpared
 }
 
-// retireSparedPorts closes each port that retirePorts has spared, once its sessions no longer need it. It returns when
-// none is left, or when ctx ends.
+// retireSparedPorts closes each port that retirePorts left open, once its sessions no longer need it. It returns when
+// no such port is left, or when ctx ends.
 func (d *Drainer) retireSparedPorts(ctx context.Context) {
 	for hasSpared := true; hasSpared && ctx.Err() == nil; {
 		tasks.Pause(ctx, draining.Interval)
@@ -35,8 +35,8 @@ func (d *Drainer) retireSparedPorts(ctx context.Context) {
 	}
 }
 
-// awaitNewcomers gives the clients that have connected just before their port closed the time for a handshake, and for a
-// short exchange over TCP. It returns as soon as there is no such client, and at the latest after limit.
+// awaitNewcomers waits for the clients that connected just before their port closed to complete a handshake or a short
+// TCP exchange. It returns as soon as there is no such client, or after limit.
 func (d *Drainer) awaitNewcomers(ctx context.Context, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -191,8 +191,8 @@ func (d *Drainer) finishRequests(ctx context.Context, deadline time.Time) {
 	}
 }
 
-// moveAway asks clients to reconnect to other members, at the rate that those can take, and closes none. A client in the
-// middle of a message is asked later. It returns when no session is left.
+// moveAway asks clients to reconnect to other members, at the rate that those can take, and closes none. A client in
+// the middle of a message is asked later. It returns when no session is left, or when ctx ends.
 func (d *Drainer) moveAway(ctx context.Context, move func([]*session.Worker, int)) {
 	for d.target.OpenSessions() > 0 && ctx.Err() == nil {
 		ready, _ := d.AvailableMembers()
@@ -201,8 +201,8 @@ func (d *Drainer) moveAway(ctx context.Context, move func([]*session.Worker, int
 	}
 }
 
-// dismissBatch closes about n sessions, except the spared ones. If move is set, clients that can move to another member
-// are asked to instead.
+// dismissBatch closes about n sessions, except those that match spared. If move is set, clients that can move to
+// another member are asked to do so instead.
 func (d *Drainer) dismissBatch(n int, move bool, spared session.Filter) {
 	code := wsproto.Code(d.target.Running().Config.Gateway.DrainCloseCode)
 	if move {
@@ -230,8 +230,8 @@ func (d *Drainer) AvailableMembers() (ready, delayed int) {
 	return ready, delayed
 }
 
-// closeRest closes whatever is open at the deadline, except requests younger than minAge, and then waits for lastFlush
-// at most.
+// closeRest closes the sessions that are still open at the deadline, except requests younger than minAge. It then waits
+// at most lastFlush for them to end.
 func (d *Drainer) closeRest(ctx context.Context, minAge time.Duration) {
 	if ctx.Err() != nil || d.target.OpenSessions() == 0 {
 		return

@@ -17,7 +17,7 @@ const (
 	// A shutdown logs what it is waiting for after firstWaitReport, and then once per waitReportInterval.
 	firstWaitReport    = time.Second
 	waitReportInterval = 10 * time.Second
-	// maxReportedGroups bounds the length of that line.
+	// maxReportedGroups is the maximum number of session groups that the "shutdown waiting" log line lists.
 	maxReportedGroups = 8
 )
 
