@@ -15,7 +15,7 @@ import (
 // A Peer describes the connection of an inner gateway.
 type Peer struct {
 	Addr      netip.AddrPort
-	Certified bool     // it presented a trusted certificate
+	Certified bool     // the inner gateway presented a trusted certificate
 	Names     []string // the common name and DNS names of that certificate
 }
 
@@ -55,7 +55,7 @@ func (k *Key) appendProof(proofs [][]byte, role string, nonce []byte) [][]byte {
 // A Refusal is the reason why an outer gateway refuses to bind a name.
 type Refusal uint8
 
-// The reasons.
+// The reasons for refusing a bind.
 const (
 	authorized Refusal = iota
 	UnknownName
@@ -73,7 +73,7 @@ func (r Refusal) String() string {
 
 const keyPrefix = "key:" // see [OuterName.From]
 
-// authorize decides whether p, which has proved the given keys of the name, may bind it.
+// authorize decides whether the peer p may bind the name. keys are those of the name's keys that p has proved to hold.
 func (n *OuterName) authorize(p *Peer, keys []Key) Refusal {
 	listsKeys := slices.ContainsFunc(n.From, func(entry string) bool { return strings.HasPrefix(entry, keyPrefix) })
 	listed := slices.ContainsFunc(n.From, func(entry string) bool {
@@ -85,7 +85,7 @@ func (n *OuterName) authorize(p *Peer, keys []Key) Refusal {
 	switch {
 	case n.Certificate && !p.Certified:
 		return NoCertificate
-	case listed && listsKeys: // in such a list, a certificate or a key is enough
+	case listed && listsKeys: // if the list includes keys, a listed certificate or a listed key is enough
 		return authorized
 	case len(n.Keys) > 0 && len(keys) == 0:
 		return NoKey

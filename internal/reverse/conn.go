@@ -29,11 +29,11 @@ type tunnelConn struct {
 	webSocket    bool
 	client       bool // this side dialed, and masks its frames
 	writeClosed  bool
-	hadClient    bool // it was a dedicated tunnel, whose client has closed
+	hadClient    bool // the connection was a dedicated tunnel whose client has closed
 	endOfMessage bool // the bytes being passed to the handler end a WebSocket message
 	decoder      wsproto.Decoder
 	control      []byte // payload of an incomplete control frame
-	err          error  // the first argument of fail
+	err          error  // the first error passed to fail
 
 	afterMove func() // see moveTo
 }
@@ -179,7 +179,7 @@ func (c *tunnelConn) Moved(*engine.Loop) {
 	done()
 }
 
-// inTransit is the handler of a connection between two loops.
+// inTransit is the handler of a connection while it moves from one loop to another.
 type inTransit struct {
 	session.Ignore
 	conn *tunnelConn

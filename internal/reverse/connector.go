@@ -20,26 +20,26 @@ type connector struct {
 	loop      *engine.Loop
 	started   bool
 	endpoints map[Endpoint]*endpointState
-	outers    map[string]*outerGateway // by instance
-	members   []Member                 // of the outer cluster, from the last bind reply
-	cursor    int                      // of the round robin over shards
-	lastErr   error                    // of the last failed dial; nil once a name has been bound or a link resumed since
+	outers    map[string]*outerGateway // by instance ID
+	members   []Member                 // the members of the outer cluster, from the last bind reply
+	cursor    int                      // the round-robin position in the shards
+	lastErr   error                    // the error of the last failed dial; reset when a name is bound or a link resumes
 
-	peak   int // of len(outers), within peakMemory
+	peak   int // the highest len(outers) within peakMemory
 	peakAt time.Time
 }
 
 const (
 	peakMemory = 10 * time.Minute // how long a lost outer gateway is searched for urgently
 	maxOuters  = 256
-	maxLoops   = 1024 // of an outer gateway
+	maxLoops   = 1024 // the most event loops of one outer gateway that get a link
 )
 
 // An outerGateway is the connector's record of a gateway to which it has links.
 type outerGateway struct {
 	Gateway
 	loops     int
-	endpoint  Endpoint // through which it was last reached
+	endpoint  Endpoint // the endpoint through which it was last reached
 	since     time.Time
 	clustered bool // it has reported other members
 	opened    bool // it has bound a name
@@ -73,8 +73,8 @@ func (g *outerGateway) unlinkedLoops() (loops []int) {
 	return loops
 }
 
-// closeSurplusLinks closes the second link to a loop of g as soon as it carries no client. A reload that reduces the loops
-// of g leaves such links.
+// closeSurplusLinks closes a duplicate link to a loop of g once the link carries no client. Duplicates remain when a
+// reload reduces the number of g's loops.
 func (g *outerGateway) closeSurplusLinks() {
 	for i, ref := range g.links {
 		replaces := func(r *linkRef) bool { return r.outerLoop == ref.outerLoop && !r.needsConn && len(r.results) > 0 }
@@ -110,7 +110,7 @@ func (c *connector) refresh() {
 		}
 	}
 	for _, g := range c.outers {
-		c.endpoint(g.endpoint) // after a reload, a link may use one that does not resolve
+		c.endpoint(g.endpoint) // after a reload, a link may use an endpoint that DNS no longer returns
 		g.closeSurplusLinks()
 	}
 	c.inner.redundant.Store(len(c.outers) > 0 && !c.hasOuter((*outerGateway).dependsOnUs))
@@ -230,7 +230,7 @@ func (c *connector) assignLink(conn *tunnelConn, e Endpoint, w *welcome) bool {
 	return true
 }
 
-// recordBindReply takes a reply that the link has verified, and logs what has changed.
+// recordBindReply applies a bind reply that the link has verified, and logs what has changed.
 func (c *connector) recordBindReply(ref *linkRef, reply *bindReply) {
 	g, log := ref.outer, &c.inner.log
 	g.loops, g.clustered = min(max(reply.Loops, 1), maxLoops), len(reply.Members) > 0
@@ -295,7 +295,8 @@ func (c *connector) removeLink(ref *linkRef, age time.Duration, err error) {
 	}
 }
 
-// dialFailed records and logs a failure. It is a warning only if no address works: localhost, for one, has two.
+// dialFailed records and logs a failed dial. It logs a warning only if no endpoint works, because a host such as
+// localhost has several addresses.
 func (c *connector) dialFailed(key Endpoint, err error) {
 	if e := c.endpoints[key]; e != nil {
 		e.recordFailure()

@@ -19,12 +19,13 @@ type dedicatedTunnel struct {
 	pinger
 	shard   *shard
 	name    *Name
-	peer    Peer // at the outer gateway
+	peer    Peer // set only at the outer gateway
 	client  *engine.Carried
 	in, out []byte // incomplete datagrams
 }
 
-// The optional methods of the carriers. A stream is no ExtendedCarrier, because it can outlive the socket of its link.
+// The optional interfaces that the carriers implement. A stream is not an ExtendedCarrier, because it can outlive the
+// socket of its link.
 var (
 	_ = []engine.SendingCarrier{(*dedicatedTunnel)(nil), (*stream)(nil)}
 	_ = []engine.ExtendedCarrier{(*dedicatedTunnel)(nil)}
@@ -32,7 +33,7 @@ var (
 	_ = []engine.NamingCarrier{(*waiter)(nil)}
 )
 
-// A shard has what [outerShard] and [innerShard] have in common. Only its loop may use it.
+// A shard holds the per-loop state that [outerShard] and [innerShard] have in common. Only its loop may use it.
 type shard struct {
 	loop       *engine.Loop
 	inactivity time.Duration
@@ -48,7 +49,7 @@ func newShard(l *engine.Loop, inactivity time.Duration) shard {
 // firewalls from dropping the connection.
 func (sh *shard) idleTimeout() time.Duration { return cmp.Or(sh.inactivity, 50*time.Second) }
 
-// newDedicated takes over c. The caller sets the tunnel's client.
+// newDedicated turns c into a dedicated tunnel. The caller must set the tunnel's client.
 func (sh *shard) newDedicated(c *tunnelConn, name *Name, peer Peer) *dedicatedTunnel {
 	t := &dedicatedTunnel{shard: sh, name: name, peer: peer}
 	t.attach(c, t, sh.inactivity)
@@ -81,7 +82,7 @@ func (t *dedicatedTunnel) Data(p []byte) {
 	}
 }
 
-// EOF implements [session.Handler]. A WebSocket ends in order only with a Close frame.
+// EOF implements [session.Handler]. A WebSocket that ends without a Close frame counts as reset.
 func (t *dedicatedTunnel) EOF() {
 	if t.conn.webSocket && t.conn.HasEOF() {
 		t.client.ReceiveReset()
@@ -90,8 +91,8 @@ func (t *dedicatedTunnel) EOF() {
 	t.client.ReceiveEnd()
 }
 
-// LingerTime implements [engine.Lingerer]: a peer that writes to a client that has gone is reset. The delay lets it
-// answer our Close frame.
+// LingerTime implements [engine.Lingerer], so that a peer that keeps writing to a closed client gets a reset. The delay
+// gives the peer time to respond to the Close frame.
 func (c *tunnelConn) LingerTime() (time.Duration, bool) { return 500 * time.Millisecond, c.hadClient }
 
 // Drained and Closed implement [session.Handler].
@@ -151,14 +152,14 @@ func (t *dedicatedTunnel) End()                 { t.conn.halfClose() }
 func (t *dedicatedTunnel) Addr() netip.AddrPort { return t.name.Addr }
 func (t *dedicatedTunnel) Lasts() bool          { return t.conn.survivesReload() }
 
-// Sending reports whether the peer has yet to receive something.
+// Sending reports whether the connection has data that the peer has not received yet.
 func (t *dedicatedTunnel) Sending() bool { return t.conn.Sending() }
 
 // A pinger pings a WebSocket that has been silent for half of its timeout, and fails it after the other half.
 type pinger struct {
 	session.Ignore
 	conn       *tunnelConn
-	timeout    time.Duration // 0: none
+	timeout    time.Duration // 0 means no timeout
 	awaitsPong bool          // the next Timeout fails the connection
 }
 

@@ -28,31 +28,31 @@ type endpointState struct {
 	resolved bool // the rendezvous, or a missing member, currently resolves to it
 
 	dialing  map[*innerHandshake]struct{}
-	parked   []*innerHandshake // see park
+	parked   []*innerHandshake // unneeded connections that stay open; see park
 	lastDial time.Time         // when the last handshake ended
 	failures int               // consecutive failed dials
 	misses   int               // consecutive dials that reached a gateway which needed no connection
 
-	dedicated bool // it leads to a gateway that has only dedicated tunnels
+	dedicated bool // the endpoint leads to a gateway that supports only dedicated tunnels
 	pools     map[*InnerName]*idlePool
 }
 
 // An idlePool counts the idle connections for one name at one endpoint.
 type idlePool struct {
 	size     int
-	extra    int       // wanted beyond IdleConns, during a burst of clients
+	extra    int       // connections needed beyond IdleConns during a burst of clients
 	extraAt  time.Time // when extra last grew
 	bound    bool      // the last BIND succeeded
-	refused  string    // why it did not
-	refusals int       // consecutive
+	refused  string    // why the last BIND failed
+	refusals int       // consecutive refusals
 	retryAt  time.Time
 }
 
-// A demand is what the connector wants from an endpoint.
+// A demand describes the connections that the connector needs at an endpoint.
 type demand struct {
 	resume   int  // connections for links that have lost theirs, and whose clients are stalled
 	open     int  // connections for new tunnels
-	discover bool // there may be unknown outer gateways behind it
+	discover bool // there may be unknown outer gateways behind the endpoint
 	urgent   bool // some outer gateway is known to be missing
 }
 
@@ -61,10 +61,11 @@ const (
 	maxParked  = 64
 
 	minBackoff          = 100 * time.Millisecond
-	maxUrgentBackoff    = 2 * time.Second  // between dials in search of a missing outer gateway
-	maxDiscoveryBackoff = 30 * time.Second // between dials in search of unknown ones
-	// After staleAge, a pending dial may have been black-holed and does not hold back another, an idle connection counts
-	// as having worked, and a burst of clients is over.
+	maxUrgentBackoff    = 2 * time.Second  // the longest wait between dials in search of a missing outer gateway
+	maxDiscoveryBackoff = 30 * time.Second // the longest wait between dials in search of unknown outer gateways
+	// staleAge is used for three thresholds. A dial that has been pending this long may be black-holed, and does not
+	// block another. An idle connection that has lasted this long counts as a success. A pause this long ends a burst
+	// of clients.
 	staleAge = time.Second
 )
 

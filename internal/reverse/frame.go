@@ -22,7 +22,7 @@ const (
 	typeHello                           // inner to outer: a [hello]
 	typeHelloReply                      // outer to inner: a [helloReply]
 	typeAck                             // 8 bytes: the total length of the reliable frames received; then sendsReceipts
-	typeBye                             // the link is closed for good
+	typeBye                             // the link is closed permanently
 )
 
 // Reliable frames arrive exactly once and in order, across reconnects.
@@ -42,7 +42,8 @@ const (
 	typeReceipt                              // inner to outer: all data has reached the backend
 )
 
-// sendsReceipts is the ninth byte of an ack. Release 1.6.0 has none, so a rollback to it cancels all offers.
+// sendsReceipts is the ninth byte of an ack, and says that the sender supports receipts. Release 1.6.0 omits it, so a
+// rollback to that release cancels all receipt offers.
 const sendsReceipts = 1
 
 const (
@@ -118,7 +119,7 @@ type hello struct {
 	Link     string `json:"link"`               // random ID, known only to the two gateways
 	Loop     int    `json:"loop"`               // the outer gateway's loop that is to own the link
 	Again    bool   `json:"again,omitempty"`    // the link is being resumed
-	Received uint64 `json:"received,omitempty"` // as in an ack
+	Received uint64 `json:"received,omitempty"` // the total length of the reliable frames received, as in an ack
 	Nonce    []byte `json:"nonce,omitempty"`    // challenge for the outer gateway's keys
 }
 
@@ -129,18 +130,18 @@ type helloReply struct {
 
 // A bindRequest lists all names of an inner gateway, and replaces the previous request.
 type bindRequest struct {
-	Proofs [][]byte   `json:"proofs,omitempty"` // one for each of its keys
+	Proofs [][]byte   `json:"proofs,omitempty"` // one for each key of the inner gateway
 	Names  []bindName `json:"names"`
 }
 
 type bindName struct {
 	Name   string `json:"name"`
-	Closed bool   `json:"closed,omitempty"` // to new clients
+	Closed bool   `json:"closed,omitempty"` // the name accepts no new clients
 }
 
-// A bindReply answers a bindRequest, and is sent again whenever its content changes.
+// A bindReply is the response to a bindRequest. It is sent again whenever its value changes.
 type bindReply struct {
-	Loop    int          `json:"loop"` // that owns the link
+	Loop    int          `json:"loop"` // the loop that owns the link
 	Loops   int          `json:"loops"`
 	Proofs  [][]byte     `json:"proofs,omitempty"` // one for each key that both gateways have
 	Names   []bindResult `json:"names"`

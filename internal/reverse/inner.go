@@ -13,15 +13,15 @@ import (
 // InnerOptions configure a rendezvous that this gateway dials.
 type InnerOptions struct {
 	Self   Gateway
-	URI    string // of the rendezvous, for logs
-	Host   string // its host:port
-	Target string // its path and query if it is a WebSocket; empty for tcp
+	URI    string // the rendezvous URI, for logs
+	Host   string // the host:port of the URI
+	Target string // the path and query of a WebSocket URI; empty for tcp
 	Secure bool
 	Names  []*InnerName
 
 	FollowMembers bool          // also dial the addresses that outer gateways give for the other members of their cluster
-	MaxBackoff    time.Duration // after failures
-	IdleConns     int           // to keep open for each name, at an outer gateway that has only dedicated tunnels
+	MaxBackoff    time.Duration // the longest wait before redialing after failures
+	IdleConns     int           // idle connections per name, at an outer gateway that supports only dedicated tunnels
 	Inactivity    time.Duration // as in [OuterOptions]
 	Log           *slog.Logger
 

@@ -17,7 +17,7 @@ type innerIdleConn struct {
 	shard    *innerShard
 	name     *InnerName
 	endpoint Endpoint
-	boundAt  time.Time // of the first reply; zero before
+	boundAt  time.Time // when the first reply arrived; zero until then
 }
 
 const (
@@ -63,7 +63,7 @@ func (ic *innerIdleConn) start(conn *tunnelConn) {
 	}
 }
 
-// leavePool has the connector uncount the connection, and then run fn.
+// leavePool makes the connector remove the connection from its pool's count, and then run fn.
 func (ic *innerIdleConn) leavePool(fn func(*connector, *endpointState, *idlePool)) {
 	ic.shard.inner.notify(func(c *connector) {
 		e := c.endpoint(ic.endpoint)

@@ -23,28 +23,28 @@ type innerLink struct {
 
 	resumable bool                // the outer gateway has answered a hello, and so knows the link
 	needsConn bool                // as last reported to the connector
-	refusing  []bool              // by index of the name: the outer gateway has been told that it accepts no clients
+	refusing  []bool              // by name index: the outer gateway has been told that the name accepts no clients
 	lastReply []byte              // payload of the last bind reply
 	verified  map[*InnerName]bool // the name is bound, and the outer gateway has proved its key if it has one
 
-	helloTicks int // spent waiting for a hello reply, however many connections that takes
+	helloTicks int // ticks spent waiting for a hello reply, over any number of connections
 
 	resumes int    // consecutive attempts to resume, each within staleAge of the previous one
 	helloAt uint32 // the tick of the last hello
 }
 
 const (
-	// How long a link waits to be resumed: longer than the outer gateway does.
+	// These timeouts bound how long a link waits to be resumed. They are longer than those of the outer gateway.
 	innerDownTimeout    = 3 * time.Second
 	innerSilenceTimeout = 20 * time.Second
 
-	helloTimeout = 2 * time.Second // after which another connection is tried
+	helloTimeout = 2 * time.Second // the wait for a hello reply before another connection is tried
 	maxStreams   = 1 << 20
 
-	maxResumeBackoff = 200 * time.Millisecond // so that attempts continue until just before outerDownTimeout
+	maxResumeBackoff = 200 * time.Millisecond // short, so that attempts continue until just before outerDownTimeout
 )
 
-// unprovenKey is the refusal of a name whose key the outer gateway has not proved.
+// unprovenKey is the reason for refusing a name if the outer gateway has not proved that it holds the name's key.
 const unprovenKey = "the outer gateway has none of the keys in <kz:reverse.key>; give both gateways the same file"
 
 func (sh *innerShard) newLink(ref *linkRef) *innerLink {

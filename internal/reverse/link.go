@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A link is a multiplexed tunnel that survives the loss of its connection. This type has what both gateways do alike;
-// [outerLink] and [innerLink] embed it. It belongs to one loop, and is the handler of its connection.
+// A link is a multiplexed tunnel that survives the loss of its connection. This type holds the logic that both gateways
+// share; [outerLink] and [innerLink] embed it. It belongs to one loop, and is the handler of its connection.
 type link struct {
 	id         string
 	loop       *engine.Loop
@@ -29,8 +29,8 @@ type link struct {
 	lacksReceipts bool // the peer's last ack came without sendsReceipts
 
 	replay   replayBuffer
-	received uint64 // bytes of reliable frames
-	ackSent  uint64 // received, as of the last ack
+	received uint64 // total bytes of reliable frames received
+	ackSent  uint64 // the value of received in the last ack
 	rtt      rttEstimator
 
 	lastFlush  time.Time
@@ -40,13 +40,13 @@ type link struct {
 	streams map[uint32]*stream
 	clients map[*Name]int // number of streams by name
 	blocked []*stream     // FIFO of the streams that wait until canSend
-	orphans streamSet     // the shard's
+	orphans streamSet     // shared with the shard; see shard.orphans
 
 	// Timeouts count ticks rather than time, so that a loop which was stalled itself does not blame the peer.
 	ticks       uint32
-	silentTicks int   // since the last input
-	downTicks   int   // since the connection closed, counted from 1; 0 unless it has
-	downErr     error // why it closed
+	silentTicks int   // ticks since the last input
+	downTicks   int   // ticks since the connection closed, counted from 1; 0 while it is open
+	downErr     error // why the connection closed
 }
 
 type linkState uint8
@@ -69,8 +69,8 @@ type linkSide interface {
 }
 
 const (
-	suspectTicks = 5                     // of silence, after which the connection is presumed dead
-	burstGap     = 50 * time.Microsecond // between the frames of a burst
+	suspectTicks = 5                     // ticks of silence after which the connection is presumed dead
+	burstGap     = 50 * time.Microsecond // the longest gap between the frames of a burst
 	ackThreshold = 128 << 10             // received bytes that are acknowledged without waiting for a tick
 	// Streams block while maxUnacked bytes are unacknowledged. Control frames cannot wait, so the link is closed if they
 	// grow the replay buffer to four times that.
@@ -303,7 +303,7 @@ func (k *link) Closed(err error) {
 	k.side.stateChanged()
 }
 
-// close ends the link and its streams for good.
+// close permanently ends the link and its streams.
 func (k *link) close(err error) {
 	if k.state == linkClosed {
 		return
@@ -312,7 +312,7 @@ func (k *link) close(err error) {
 	c := k.conn
 	k.state, k.conn = linkClosed, nil
 	if c != nil {
-		c.writeFrame(wsproto.OpBinary, frame{typ: typeBye}.append(nil), c.Send) // at once: the engine may stop in this turn
+		c.writeFrame(wsproto.OpBinary, frame{typ: typeBye}.append(nil), c.Send) // sent at once, because the engine may stop in this turn
 		c.shutdown()
 	}
 	k.side.linkClosed(err)
@@ -320,7 +320,8 @@ func (k *link) close(err error) {
 	k.replay, k.blocked = replayBuffer{acked: k.replay.acked}, nil
 }
 
-// endStreams ends one turn's share of the streams of a closed link, and posts itself for the rest.
+// endStreams ends as many streams of a closed link as the loop's budget for one turn allows, and posts itself to end
+// the rest.
 func (k *link) endStreams() {
 	n := k.loop.Budget()
 	for id, s := range k.streams {

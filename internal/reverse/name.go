@@ -27,19 +27,19 @@ type Name struct {
 // An OuterName is a name at the outer gateway. Its methods are safe for any goroutine.
 type OuterName struct {
 	Name
-	From         []string      // certificate names and "key:ID" entries that may bind it; nil: any
+	From         []string      // certificate names and "key:ID" entries that may bind the name; nil allows any
 	Certificate  bool          // binding requires a trusted certificate
 	Timeout      time.Duration // how long a client waits for a tunnel
 	Alternatives []*OuterName  // clients fail over instead of waiting while one of these has a tunnel
 
-	index    int          // in OuterOptions.Names
-	tunnels  atomic.Int64 // that accept clients
+	index    int          // the index in OuterOptions.Names
+	tunnels  atomic.Int64 // the number of tunnels that accept clients
 	waiting  atomic.Int64 // clients that are queued or offered
 	perLoop  []loopCounts
 	lastLoss atomic.Pointer[tunnelLoss]
 
 	retries, timedOut, turnedAway atomic.Uint64
-	totalWait                     atomic.Int64 // of the clients served, in nanoseconds
+	totalWait                     atomic.Int64 // the total waiting time of served clients, in nanoseconds
 }
 
 // loopCounts publishes the lengths of a [waitQueue] to the other loops.

@@ -15,9 +15,9 @@ import (
 // OuterOptions configure a rendezvous at which this gateway listens.
 type OuterOptions struct {
 	Self       Gateway
-	URI        string // of the rendezvous, for logs
+	URI        string // the rendezvous URI, for logs
 	Names      []*OuterName
-	Inactivity time.Duration // closes a dedicated tunnel whose peer is silent; 0: only while the tunnel is idle
+	Inactivity time.Duration // how long the peer of a dedicated tunnel may be silent; if 0, only idle tunnels time out
 	Log        *slog.Logger
 	// Canonical converts the URI in a SOCKS BIND to a [Name.URI].
 	Canonical func(raw string) string
@@ -31,7 +31,7 @@ type Outer struct {
 	opts       OuterOptions
 	log        logger
 	names      map[string]*OuterName // by URI
-	maxPayload int                   // of a frame from an inner gateway
+	maxPayload int                   // the largest frame payload accepted from an inner gateway
 	shards     []*outerShard         // by loop
 	members    atomic.Pointer[[]Member]
 	stopped    atomic.Bool
@@ -55,8 +55,8 @@ type outerShard struct {
 type waitQueue struct {
 	waiters  list.List // of *waiter, oldest first
 	patience overload.Patience
-	links    []*outerLink // that accept clients
-	cursor   int          // of the round robin over links
+	links    []*outerLink // the links that accept clients
+	cursor   int          // the round-robin position in links
 	idle     []*outerIdleConn
 }
 

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// Bounds of the work that one bind request causes.
+// These limits bound the work that one bind request can cause.
 const (
 	maxNames      = 1000
 	maxProofs     = 8 * maxNames
-	maxCandidates = 1000 // compared with the first unknown name for a suggestion; later names get fewer
+	maxCandidates = 1000 // names compared to suggest a correction for the first unknown name; later ones get fewer
 )
 
 // applyBind authorizes the last bind request, replies to it, and resets the streams of names that the peer may not bind.
@@ -65,8 +65,8 @@ func (r *bindRequest) covers(parent, name string) bool {
 	return strings.HasPrefix(name, parent+"/") && slices.ContainsFunc(r.Names, func(other bindName) bool { return other.Name == parent })
 }
 
-// authorizeAll returns the decision for each name of the gateway, by index, and the URIs that the peer may bind. It
-// answers each valid proof with one in k.proofs.
+// authorizeAll returns the decision for each name of the gateway, by index, and the URIs that the peer may bind. For
+// each key that the peer has proved, it adds this gateway's own proof to k.proofs.
 func (k *outerLink) authorizeAll(proofs [][]byte) (refusals []Refusal, allowed []string) {
 	for _, n := range k.shard.outer.opts.Names {
 		keys := k.provenKeys(n, proofs)

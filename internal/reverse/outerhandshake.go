@@ -68,7 +68,7 @@ func (h *outerHandshake) readGreeting(p []byte) (int, error) {
 	return n, err
 }
 
-// readBind answers the SOCKS request for a dedicated tunnel.
+// readBind handles the SOCKS request for a dedicated tunnel.
 func (h *outerHandshake) readBind(p []byte) (int, error) {
 	m, n, err := parseSOCKS(p)
 	if n == 0 {

@@ -19,7 +19,7 @@ type outerIdleConn struct {
 }
 
 const (
-	maxIdleConns = 1024 // for one name on one loop
+	maxIdleConns = 1024 // per name and loop
 	// offerTimeout bounds the wait for the Pong that confirms an offer. It doubles with each retry of a client, in case
 	// the round trip is merely long.
 	offerTimeout = 600 * time.Millisecond
@@ -64,7 +64,8 @@ func (q *waitQueue) newestIdle() *outerIdleConn {
 	return nil
 }
 
-// rebalanceIdle sends idle connections to the loops that have waiting clients, and asks for some if this loop has.
+// rebalanceIdle moves idle connections to the loops that have waiting clients. If this loop has waiting clients, it
+// asks the other loops for idle connections.
 func (sh *outerShard) rebalanceIdle(n *OuterName) {
 	q := &sh.queues[n.index]
 	if q.waiters.Len() == 0 && len(q.idle) == 0 {
@@ -89,8 +90,8 @@ func (sh *outerShard) rebalanceIdle(n *OuterName) {
 	}
 }
 
-// offer announces a client. SOCKS has no acknowledgement for that, so on a WebSocket a Ping stands in for one. On a raw
-// connection the offer counts as accepted.
+// offer announces a client to the inner gateway. SOCKS does not acknowledge the announcement, so on a WebSocket the
+// Pong for a Ping serves as the acknowledgement. On a raw connection the offer counts as accepted at once.
 func (c *outerIdleConn) offer(w *waiter) {
 	c.dequeue()
 	c.shard.loop.After(refillGrace, c.uncount)

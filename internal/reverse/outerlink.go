@@ -21,17 +21,17 @@ type outerLink struct {
 
 	lastBind  []byte              // payload of the last bind request
 	lastReply []byte              // payload of the last bind reply
-	proofs    [][]byte            // for the reply
-	results   []bindResult        // for the reply
+	proofs    [][]byte            // this gateway's key proofs, for the bind reply
+	results   []bindResult        // the result for each requested name, for the bind reply
 	bound     map[*OuterName]bool // the bound names; true if the inner gateway accepts clients for one
 	serving   map[*OuterName]bool // the names whose waitQueue lists this link
 
 	lastStreamID uint32
-	offered      map[*stream]struct{} // not yet accepted
+	offered      map[*stream]struct{} // the streams that the inner gateway has not accepted yet
 }
 
-// How long a link waits to be resumed after its connection has closed or fallen silent. It gives up sooner if its
-// clients can reconnect through another inner gateway.
+// These timeouts bound how long a link waits to be resumed after its connection has closed or fallen silent. The longer
+// ones apply if its clients cannot reconnect through another inner gateway.
 const (
 	outerDownTimeout, outerDownTimeoutAlone       = time.Second, 2 * time.Second
 	outerSilenceTimeout, outerSilenceTimeoutAlone = 3 * time.Second, 15 * time.Second

@@ -32,27 +32,27 @@ type Snapshot struct {
 type linkSnapshot struct {
 	ID       string
 	Wire     *connSnapshot // nil if the link is disconnected, or its connection cannot be transferred
-	Open     bool          // established
+	Open     bool          // the link is established
 	Part     []byte        // link.partial
 	Log      []byte        // the replay buffer
 	Acked    uint64
 	Received uint64
 	Streams  []streamSnapshot
 
-	Gateway      Gateway // the peer
+	Gateway      Gateway // the gateway at the other end
 	Ours, Theirs []byte  // nonce, peerNonce
 	News         []byte  // the last bind reply
 	Age          time.Duration
 
-	// Of an outerLink.
+	// The following fields are set only for an outerLink.
 	Peer    peerSnapshot
 	Binding []byte // the last bind request
 	Next    uint32 // the last stream ID
 
-	// Of an innerLink.
-	Door        Endpoint // that was dialed
+	// The following fields are set only for an innerLink.
+	Door        Endpoint // the endpoint that was dialed
 	Loop, Loops int
-	Begun       bool // resumable
+	Begun       bool // innerLink.resumable
 }
 
 type streamSnapshot struct {
@@ -60,7 +60,7 @@ type streamSnapshot struct {
 	Name                      string
 	Conn                      engine.KeptCarried
 	Credit, Room, Window      int32 // sendWindow, recvWindow, windowSize
-	Gone                      bool  // peerClosed
+	Gone                      bool  // stream.peerClosed
 	OwesReceipt, WantsReceipt bool
 }
 
@@ -70,8 +70,8 @@ type dedicatedSnapshot struct {
 	Wire    connSnapshot
 	Conn    *engine.KeptCarried
 	In, Out []byte       // incomplete datagrams; In of an idle connection is an incomplete SOCKS reply
-	Peer    peerSnapshot // at the outer gateway
-	Door    Endpoint     // at the inner gateway
+	Peer    peerSnapshot // set at the outer gateway
+	Door    Endpoint     // the dialed endpoint; set at the inner gateway
 	Bound   bool
 }
 
@@ -111,13 +111,13 @@ func (c *tunnelConn) survivesReload() bool {
 	return ok
 }
 
-// IsExtended is for [engine.Kept.IsExtended].
+// IsExtended returns [engine.Kept.IsExtended] for the snapshot of the tunnel's socket.
 func (t *dedicatedTunnel) IsExtended() bool {
 	k, _ := t.conn.Socket.Keep()
 	return k.IsExtended()
 }
 
-// snapshot returns nil if the connection cannot be transferred.
+// snapshot saves the connection in p and returns its state, or nil if the connection cannot be transferred.
 func (c *tunnelConn) snapshot(p session.Passage) *connSnapshot {
 	n, ok := p.Keep(c.Socket)
 	if !ok {
@@ -126,7 +126,7 @@ func (c *tunnelConn) snapshot(p session.Passage) *connSnapshot {
 	return &connSnapshot{n, c.webSocket, c.client, c.writeClosed, c.decoder.Keep(), slices.Clone(c.control)}
 }
 
-// restore calls use with the connection, if it has reached this process.
+// restore recreates the connection and passes it to use. It does nothing if the socket has not reached this process.
 func (s *connSnapshot) restore(p Passage, use func(*tunnelConn)) {
 	p.Continue(s.Transport, func(t session.Transport) session.Handler {
 		c := &tunnelConn{Socket: t.(Socket), handler: session.Ignore{}, webSocket: s.WebSocket, client: s.Client, writeClosed: s.Ending, control: s.Control}
@@ -209,7 +209,8 @@ func restoreCarried(l *engine.Loop, carrier engine.Carrier, snap *engine.KeptCar
 // A nameTable finds names by URI during a restore.
 type nameTable map[string]*Name
 
-// get makes up a name that the new configuration lacks, so that its clients can stay connected.
+// get returns the name with the given URI. If the new configuration lacks the name, get creates a placeholder, so that
+// its clients can stay connected.
 func (t nameTable) get(uri string) *Name {
 	if t[uri] == nil {
 		t[uri] = &Name{URI: uri}
@@ -283,8 +284,8 @@ func (o *Outer) Restore(l *engine.Loop, snap *Snapshot, p Passage) {
 	}
 }
 
-// CountUnauthorized returns, by the URI of their name, how many clients of l a reload to the names next would close
-// because their inner gateway is not authorized there. It must be called on l.
+// CountUnauthorized returns how many clients on l a reload would close because their inner gateway may not bind their
+// name any more, by name URI. next holds the names of the new configuration. It must be called on l.
 func (o *Outer) CountUnauthorized(l *engine.Loop, next []*OuterName) map[string]int {
 	sh, counts := o.shards[l.Index()], make(map[string]int)
 	for _, k := range sh.links {

@@ -30,7 +30,7 @@ const (
 	addressURI    = 0xFE // an extension of KAAZING Gateway
 )
 
-// maxURI bounds a name, in bytes.
+// maxURI is the maximum length of a name, in bytes.
 const maxURI = 4096
 
 // greeting opens every connection of an inner gateway, and offers both kinds of tunnel.

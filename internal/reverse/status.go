@@ -15,36 +15,36 @@ import (
 // A Status describes one rendezvous. Its counters start from zero after a reload.
 type Status struct {
 	Names      []NameStatus
-	Reconnects uint64 // of links
+	Reconnects uint64 // how often links have been resumed
 
-	// At the outer gateway.
+	// The following fields are set only at the outer gateway.
 	Refusals       map[Refusal]uint64
 	LastRefusal    *RefusedBind
-	ActiveRefusals []RefusedBind // to peers that stay connected for other names; At is when they connected
+	ActiveRefusals []RefusedBind // refusals to peers that stay connected for other names; At is when they connected
 
-	// At the inner gateway.
-	Err      error    // of the last failed dial; nil once a name has been bound since
-	Rejected string   // why all names were refused, if that is what Err says
-	Missing  []Member // of the outer cluster, without a link
+	// The following fields are set only at the inner gateway.
+	Err      error    // the error of the last failed dial; reset when a name is bound
+	Rejected string   // the reason, if Err says that all names were refused
+	Missing  []Member // the members of the outer cluster that have no link
 }
 
 // A NameStatus describes one name.
 type NameStatus struct {
 	Name    string
 	Peers   []PeerStatus
-	Clients int    // connected now
-	Served  uint64 // in total
-	Closed  bool   // at the inner gateway: it accepts no new clients
+	Clients int    // clients that are connected now
+	Served  uint64 // clients served in total
+	Closed  bool   // the name accepts no new clients; set only at the inner gateway
 
-	// At the outer gateway.
+	// The following fields are set only at the outer gateway.
 	Waiting     int           // clients that are queued or offered
-	LongestWait time.Duration // of the queued clients
-	TotalWait   time.Duration // of the served clients
-	Retries     uint64        // offers after a client's first
+	LongestWait time.Duration // how long the oldest queued client has waited
+	TotalWait   time.Duration // the sum of the served clients' waiting times
+	Retries     uint64        // repeated offers of a client
 	TimedOut    uint64
-	TurnedAway  uint64     // because the queue was full
+	TurnedAway  uint64     // clients rejected because the queue was full
 	Missing     string     // why the name has no tunnel; empty if it has one
-	LastPeer    netip.Addr // of the last tunnel, if the name has lost it
+	LastPeer    netip.Addr // the peer of the last tunnel, if the name has none now
 	LostAt      time.Time
 }
 
@@ -52,12 +52,12 @@ type NameStatus struct {
 type PeerStatus struct {
 	Gateway
 	Addr        netip.Addr
-	Certificate string // its first name, at the outer gateway
+	Certificate string // the first name in the peer's certificate; set at the outer gateway
 	Multiplexed bool   // the tunnels are links
-	State       State  // of the best tunnel
-	Refused     string // the reason, at the inner gateway
+	State       State  // the best state among the tunnels
+	Refused     string // why the name was refused; set at the inner gateway
 	Tunnels     int
-	Clients     int       // the inner gateway counts only those of links
+	Clients     int       // at the inner gateway, only the clients of links are counted
 	Since       time.Time // zero for dedicated tunnels
 }
 

@@ -20,16 +20,16 @@ type stream struct {
 	id         uint32
 	sendWindow int32  // bytes that this side may still send
 	recvWindow int32  // bytes that the peer may still send
-	windowSize int32  // bound of recvWindow plus the bytes that the service has not read
+	windowSize int32  // the limit on recvWindow plus the bytes that the service has not read
 	epochStart uint32 // the link's tick at the last tuneWindow
-	epochBytes int32  // read by the service since then
+	epochBytes int32  // bytes that the service has read since epochStart
 	sentUpTo   uint64 // the link's offset after this stream's last frame
 
 	blocked      bool // the stream is in link.blocked
-	hasTurn      bool // wakeBlocked is running it
+	hasTurn      bool // wakeBlocked is currently letting this stream write
 	peerClosed   bool // the peer has forgotten the stream, so nothing more is sent
-	owesReceipt  bool // the peer has offered one, and not sent it
-	wantsReceipt bool // the peer has requested one
+	owesReceipt  bool // the peer has offered a receipt, and has not sent it yet
+	wantsReceipt bool // the peer has requested a receipt
 }
 
 type streamSet map[*stream]struct{}
@@ -195,8 +195,8 @@ func (s *stream) Release(reset bool) {
 	}
 }
 
-// closedByReset is the payload of a typeClose whose stream has broken off. A typeReset would drop the data that the peer
-// holds. Release 1.3.0 ignores the payload.
+// closedByReset is the payload of a typeClose for a stream that was aborted. Unlike a typeReset, it lets the peer
+// deliver the data that it has buffered. Release 1.3.0 ignores the payload.
 const closedByReset = 1
 
 var _ engine.ResettingCarrier = (*stream)(nil)

@@ -23,8 +23,8 @@ type waiter struct {
 	started time.Time
 	timer   *engine.Timer // nil once the wait is over
 
-	element   *list.Element // while queued
-	offer     offer         // while offered
+	element   *list.Element // the entry in the wait queue; nil unless queued
+	offer     offer         // the pending offer; nil unless offered
 	sentEarly int           // bytes sent with the offer
 	offers    int
 }
@@ -32,7 +32,7 @@ type waiter struct {
 // An offer is a stream or an idle connection on which a client has been announced.
 type offer interface{ cancelOffer() }
 
-const maxWaiters = 10_000 // for one name
+const maxWaiters = 10_000 // per name
 
 func (sh *outerShard) dial(n *OuterName, open func(*engine.Conn) engine.Handler) {
 	w := &waiter{shard: sh, name: n, started: time.Now()}
@@ -119,7 +119,8 @@ func (w *waiter) Release(bool) {
 	}
 }
 
-// The rest of [engine.Carrier]. A connecting conn transfers nothing, and its service dials again after a reload.
+// These methods complete [engine.Carrier]. A connecting conn transfers nothing, and its service dials again after a
+// reload.
 func (w *waiter) Addr() netip.AddrPort    { return w.name.Addr }
 func (w *waiter) Lasts() bool             { return false }
 func (w *waiter) Take([]byte) (int, bool) { return 0, true }
