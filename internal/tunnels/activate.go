@@ -7,7 +7,8 @@ import (
 	"github.com/kzfast/kzfast/internal/reverse"
 )
 
-// Obstacle says which change from the previous generation needs a new process, or returns "".
+// Obstacle describes the change from the previous generation that requires a new process. It returns "" if there is
+// none.
 func (t *Tunnels) Obstacle(old *Tunnels) string {
 	for _, before := range old.outers {
 		if o := t.outerLike(before); o == nil || differ(before.conf, o.conf) || !slices.EqualFunc(before.names, o.names, sameAlternatives) {
@@ -36,7 +37,7 @@ func (t *Tunnels) innerLike(other *inner) *inner {
 	return nil
 }
 
-// differ reports whether two versions of an endpoint differ in what running tunnels have been given.
+// differ reports whether two configurations of a rendezvous differ in a setting that running tunnels cannot change.
 func differ(old, next *conf.Meeting) bool {
 	same := func(a, b *conf.Reversed) bool { return conf.Changed(conf.NewProcessForTunnels, a, b) == "" }
 	return conf.Changed(conf.NewProcessForTunnels, old, next) != "" || !slices.EqualFunc(old.Names, next.Names, same)
@@ -46,7 +47,8 @@ func sameAlternatives(old, next *reverse.OuterName) bool {
 	return slices.EqualFunc(old.Alternatives, next.Alternatives, func(a, b *reverse.OuterName) bool { return a.Addr == b.Addr })
 }
 
-// Activate is Run for a generation that has a predecessor, whose tunnels go on as they are. There must be no Obstacle.
+// Activate takes over the running tunnels of the previous generation old, and then calls Run. [Tunnels.Obstacle] must
+// have returned "".
 func (t *Tunnels) Activate(old *Tunnels) {
 	t.changed = old.changed
 	running := make(map[*reverse.OuterName]*reverse.OuterName)

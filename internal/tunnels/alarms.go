@@ -19,9 +19,10 @@ import (
 const (
 	// restartGrace is how long a tunnel may be missing without an alarm. It covers a restart and the dial backoff.
 	restartGrace = 10 * time.Second
-	// discoveryGrace is the same for a member of the outer cluster, which a load balancer picks only by chance.
+	// discoveryGrace is how long the tunnel to a member of the outer cluster may be missing without an alarm. It is
+	// longer, because a load balancer picks that member only by chance.
 	discoveryGrace = 30 * time.Second
-	maxListed      = 5 // names or members in one alarm
+	maxListed      = 5 // the most names or members that one alarm lists
 )
 
 // A diagnosis is the state of a name. Unless the name is up, it has a reason and perhaps a remedy.
@@ -111,7 +112,8 @@ func trouble(name string, severity api.Severity, about, text, remedy string) api
 	return api.Trouble{Alarm: api.Alarm{Name: name, Severity: severity, About: about, Text: text, Remedy: remedy}, Lasts: restartGrace}
 }
 
-// outerTroubles returns a trouble for each name without a tunnel, and one for refusals that concern no such name.
+// outerTroubles returns an alarm for each name without a tunnel, and one for the refused binds that concern no such
+// name.
 func (v *View) outerTroubles(p *rendezvous, now time.Time) (list []api.Trouble) {
 	refused := slices.Clone(p.status.ActiveRefusals)
 	if last := p.status.LastRefusal; last != nil && p.refusals.isOngoing(now) {
@@ -123,7 +125,7 @@ func (v *View) outerTroubles(p *rendezvous, now time.Time) (list []api.Trouble) 
 		if d.state == api.TunnelUp {
 			continue
 		}
-		concerns := func(b reverse.RefusedBind) bool { return p.index(b.Name) == i || strings.HasSuffix(b.Text, " "+r.Name) } // a misspelling of it
+		concerns := func(b reverse.RefusedBind) bool { return p.index(b.Name) == i || strings.HasSuffix(b.Text, " "+r.Name) } // the name, or a misspelling of it
 		if k := slices.IndexFunc(refused, concerns); k >= 0 {
 			d.reason = describeRefusal(&refused[k])
 			d.remedy = refusedRemedy(r.Pos)
@@ -184,7 +186,7 @@ func (t *Tunnels) servedElsewhere(s *conf.Service) bool {
 	})
 }
 
-// innerTroubles returns a trouble for refused names or an unreachable rendezvous, and one for unreachable members.
+// innerTroubles returns an alarm for refused names or an unreachable rendezvous, and one for unreachable members.
 func (v *View) innerTroubles(p *rendezvous) (list []api.Trouble) {
 	place := p.conf.Place.String()
 	var refused []string
@@ -253,7 +255,8 @@ func joinFirst(list []string, separator string) string {
 	return strings.Join(list, separator)
 }
 
-// Check is for kzfast doctor, which lists the alarms itself. It reports only a status that could not be collected.
+// Check reports to 'kzfast doctor' each rendezvous whose status could not be collected. Other faults are alarms, which
+// the doctor lists itself.
 func (v *View) Check(context.Context) (list []api.Finding) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -269,7 +272,7 @@ func (v *View) Check(context.Context) (list []api.Finding) {
 // A refusalStreak detects an inner gateway that keeps retrying a refused bind.
 type refusalStreak struct {
 	last  time.Time
-	pause time.Duration // between the last two refusals
+	pause time.Duration // the time between the last two refusals
 	count int
 }
 

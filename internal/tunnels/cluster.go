@@ -82,7 +82,8 @@ func (t *Tunnels) ownHost(m *conf.Meeting) string {
 	return ""
 }
 
-// membersAt returns the members that have a rendezvous with the scheme and path of ours. Among several, the port decides.
+// membersAt returns the members that have a rendezvous with the same scheme and path as ours. If a member has several,
+// the one with the same port is preferred.
 func membersAt(ours conf.URI, others map[string][]balance.Meeting) (list []reverse.Member) {
 	for _, id := range slices.Sorted(maps.Keys(others)) {
 		var found reverse.Member

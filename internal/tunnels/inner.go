@@ -18,9 +18,9 @@ type inner struct {
 	*reverse.Inner // nil before Run
 	conf           *conf.Meeting
 	dialer         *dial.Meeting
-	inlets         []*accept.Inlet        // by name
-	current        *atomic.Pointer[inner] // of the running generation: the tunnels outlive this one
-	started        bool                   // by an earlier generation
+	inlets         []*accept.Inlet        // one for each name, in the order of conf.Names
+	current        *atomic.Pointer[inner] // points to the running generation's inner, because tunnels outlive a generation
+	started        bool                   // an earlier generation has already started the tunnels
 }
 
 func (in *inner) run(t *Tunnels, e *engine.Engine, self reverse.Gateway) {

@@ -12,7 +12,7 @@ import (
 // maxPeerSeries bounds the cardinality of the peer label, whose values the peers choose.
 const maxPeerSeries = 32
 
-// Measure is a [metrics.Source].
+// Measure emits the tunnel metrics. It implements [metrics.Source].
 func (v *View) Measure(e metrics.Emitter) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

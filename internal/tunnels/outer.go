@@ -92,7 +92,8 @@ func (o *outer) Meet(t session.Transport) session.Handler {
 	return o.Accept(socket, !o.conf.Place.Raw(), p)
 }
 
-// Reaches reports false if all backends of a service are names without a tunnel, so that it should not be advertised.
+// Reaches reports whether a service should be advertised. It is false only if all of its backends are reverse tunnel
+// names that have no tunnel.
 func (t *Tunnels) Reaches(s *conf.Service) bool {
 	if len(t.outers) == 0 || !t.settled.Load() {
 		return true

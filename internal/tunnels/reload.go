@@ -53,7 +53,7 @@ func (t *Tunnels) RestoreLoopState(l *engine.Loop, key string, snapshot any, p r
 type Plan struct {
 	Place string
 	Outer bool
-	Names []NamePlan // of an outer gateway
+	Names []NamePlan // set only for an outer gateway
 }
 
 // A NamePlan says who may bind a name.
@@ -81,12 +81,13 @@ func (t *Tunnels) Plan() (list []Plan) {
 
 // A Cut counts the clients of one name on one loop that a reload would close.
 type Cut struct {
-	Clients int // at most
+	Clients int // an upper bound
 	Outer   bool
 	Reason  string
 }
 
-// Cuts forecasts a reload to next, by the pipe of each name. It must be called on l.
+// Cuts returns the clients on l that a reload to next would close, keyed by the pipe of their name. It must be called
+// on l.
 func (t *Tunnels) Cuts(l *engine.Loop, next []Plan) map[string]*Cut {
 	cuts := make(map[string]*Cut)
 	successor := func(m *conf.Meeting, outer bool) *Plan {

@@ -43,7 +43,8 @@ type Tunnels struct {
 	settled atomic.Bool                  // false after a reload until the tunnels are restored
 }
 
-// New must be called before the services that use tunnels are built. It connects nothing.
+// New builds the tunnels of a configuration, without connecting any. Call it before building the services that use
+// tunnels.
 func New(o Options) (*Tunnels, error) {
 	t := &Tunnels{Options: o, names: make(map[netip.AddrPort]outerName), changed: make(chan struct{}, 1)}
 	t.settled.Store(!o.Listeners.Continued)

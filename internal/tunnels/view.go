@@ -19,14 +19,14 @@ import (
 )
 
 const (
-	pollTimeout = 300 * time.Millisecond // for collecting the status from the loops
-	cacheTTL    = 200 * time.Millisecond // of the collected status
+	pollTimeout = 300 * time.Millisecond // the time limit for collecting the status from the loops
+	cacheTTL    = 200 * time.Millisecond // how long the collected status is reused
 )
 
 // A View presents the status of a member's tunnels to operators. Its methods wait for the loops, so a loop must not call them.
 type View struct {
 	member          string
-	servedElsewhere func(*conf.Service) bool // balancers have other members for its clients
+	servedElsewhere func(*conf.Service) bool // reports whether balancers have other members for a service's clients
 	isReachable     func(*conf.Service, conf.URI) bool
 
 	mu       sync.Mutex // guards what follows, and is held while the loops are polled
@@ -44,14 +44,14 @@ type source interface {
 type rendezvous struct {
 	source
 	conf    *conf.Meeting
-	indexOf map[string]int  // by name
+	indexOf map[string]int  // the index in conf.Names, by name
 	status  *reverse.Status // from the last successful poll
-	err     error           // of the last poll
+	err     error           // the error of the last poll
 
-	lastMissing []time.Time   // by name: when it was last seen without a tunnel
-	refusals    refusalStreak // at the outer gateway
+	lastMissing []time.Time   // by name index: when the name was last seen without a tunnel
+	refusals    refusalStreak // used only at the outer gateway
 
-	// At the inner gateway.
+	// The following fields are used only at the inner gateway.
 	unboundSince time.Time // zero while any name is bound
 	rejected     string    // why all names were last refused
 	rejectedAt   time.Time
@@ -229,7 +229,8 @@ func (p *rendezvous) recentRefusals(now time.Time) []reverse.RefusedBind {
 	return append(slices.Clone(list), *last)
 }
 
-// missingMembers returns the members of the outer cluster without a tunnel. With no tunnel at all, they are unknown.
+// missingMembers returns the members of the outer cluster that have no tunnel. It returns nil while no name is bound,
+// because the list of members is then unknown.
 func (p *rendezvous) missingMembers() []reverse.Member {
 	if !p.unboundSince.IsZero() {
 		return nil
@@ -324,10 +325,10 @@ func sanitize(text string) string {
 	}, text)
 }
 
-// maxNameBytes is as much of a peer's name as fits into a table or a label.
+// maxNameBytes is the length to which a peer's name is truncated for a table or a metric label.
 const maxNameBytes = 100
 
-// sanitizeName also shortens the text.
+// sanitizeName is like sanitize, but also truncates the text to maxNameBytes.
 func sanitizeName(text string) string {
 	if len(text) > maxNameBytes {
 		text = text[:maxNameBytes] + "..."
