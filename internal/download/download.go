@@ -27,8 +27,8 @@ const (
 	pieceBytes = 64 << 10
 	// turnBytes is the most that is sent in one turn of the loop, so that a fast client does not hold up the others.
 	turnBytes = 2 << 20
-	// The window doubles while the client keeps up. Each one costs two switches between goroutines, and a client that
-	// leaves has had one read from the disk for nothing.
+	// The prefetch window doubles while the client keeps up. A small window costs more goroutine switches (two per
+	// window); a large one wastes more disk reads if the client disconnects.
 	minWindow, maxWindow = 2 << 20, 16 << 20
 	// windowLife is how long a prefetched window is assumed to stay in the page cache.
 	windowLife = 2 * time.Second
@@ -37,19 +37,19 @@ const (
 // A Download is the [httpsite.Visitor] that sends the file. It owns a descriptor of the file until it ends.
 type Download struct {
 	httpsite.NoVisitor                // a request body is dropped
-	visit              httpsite.Visit // nil before Start, and once the response has ended
+	visit              httpsite.Visit // the request; nil before Start and once the response has ended
 	file               *os.File
-	shared             *Shared // nil unless the download is of one
-	offset, left       int64   // of what is still to be sent
+	shared             *Shared // nil unless the download comes from [Shared.Download]
+	offset, left       int64   // the range of the file that remains to be sent
 	busy               bool    // a goroutine is reading, or the next turn is posted
 
 	window int64  // size of the next prefetch; 0 if the loop must not read the file
-	cached extent // what was prefetched last
-	bounce []byte // for the goroutine's reads if window is 0
-	copies bool   // the connection has no sendfile
+	cached extent // the range that was prefetched last
+	bounce []byte // buffer for the goroutine's reads if window is 0
+	copies bool   // the connection does not support sendfile
 }
 
-// New prepares to send length bytes of f from offset. The caller keeps f. New may wait for the disk.
+// New prepares to send length bytes of f from offset. The caller still owns f. New may block on the disk.
 func New(f *os.File, offset, length int64) (*Download, error) {
 	own, err := duplicate(f)
 	if err != nil {
@@ -60,7 +60,8 @@ func New(f *os.File, offset, length int64) (*Download, error) {
 	return d, nil
 }
 
-// Start makes d the visitor of v, whose head has been written, and begins to send. It may end v.
+// Start takes over the request v, whose response head has been written, and begins to send the body. It may complete
+// the response before it returns.
 func (d *Download) Start(v httpsite.Visit) {
 	d.visit = v
 	v.SetVisitor(d)
@@ -93,7 +94,7 @@ func (d *Download) Drained() {
 			if err != nil {
 				d.cut()
 			}
-			if n == 0 { // Drained or Left follows
+			if n == 0 { // the socket is full or has failed: Drained or Left will be called
 				return
 			}
 			d.offset, d.left, budget = d.offset+n, d.left-n, budget-n
@@ -158,7 +159,8 @@ func (d *Download) prefetch(loop session.Loop) {
 	})
 }
 
-// prefetched notes that e is in the page cache. If it is empty, a read finds out why.
+// prefetched records that e is in the page cache. If e is empty, the download falls back to plain reads, which report
+// any error.
 func (d *Download) prefetched(e extent) {
 	switch {
 	case e.from == e.to:
@@ -190,7 +192,7 @@ func (d *Download) read(loop session.Loop, n int64) {
 	})
 }
 
-// cut ends the response of a file that has shrunk or cannot be read, so that the client can tell.
+// cut aborts the response because the file has shrunk or cannot be read, so that the client sees that it is incomplete.
 func (d *Download) cut() {
 	v := d.visit
 	d.Left()

@@ -9,8 +9,8 @@ import (
 // maxPrefetches is how many downloads of a shared file may wait for the disk at a time. Each holds a thread meanwhile.
 const maxPrefetches = 8
 
-// A Shared is an open file whose downloads start on a loop, and skip the prefetch of what another has just prefetched.
-// It is safe for any goroutine.
+// A Shared is an open file for many downloads. They can be started on an event loop, and skip prefetching a range that
+// another has just prefetched. It is safe for any goroutine.
 type Shared struct {
 	file       *os.File
 	slots      chan struct{}
@@ -28,7 +28,7 @@ func (e *extent) has(offset int64) bool { return e.from <= offset && offset < e.
 
 func (e *extent) isFresh() bool { return time.Since(e.at) <= windowLife }
 
-// Share returns f as a shared file. The caller keeps f.
+// Share returns a Shared for f. The caller still owns f.
 func Share(f *os.File) (*Shared, error) {
 	own, err := duplicate(f)
 	if err != nil {
@@ -39,7 +39,7 @@ func Share(f *os.File) (*Shared, error) {
 	return s, nil
 }
 
-// Download is [New] without a wait for the disk. It fails after Close.
+// Download is like [New], but never blocks on the disk. It fails after Close.
 func (s *Shared) Download(offset, length int64) (*Download, error) {
 	own, err := duplicate(s.file)
 	if err != nil {
@@ -48,10 +48,11 @@ func (s *Shared) Download(offset, length int64) (*Download, error) {
 	return &Download{file: own, shared: s, offset: offset, left: length, window: minWindow}, nil
 }
 
-// Close closes the file. Its downloads go on.
+// Close closes the file. Downloads in progress continue.
 func (s *Shared) Close() error { return s.file.Close() }
 
-// prefetch is the function of that name for f, which is a download's descriptor of s.
+// prefetch brings up to n bytes from offset into the page cache, and records the range for other downloads. f is the
+// calling download's descriptor of the shared file.
 func (s *Shared) prefetch(f *os.File, offset, n int64) extent {
 	s.slots <- struct{}{}
 	defer func() { <-s.slots }()
@@ -65,7 +66,7 @@ func (s *Shared) prefetch(f *os.File, offset, n int64) extent {
 	return e
 }
 
-// prefetchExtent is prefetch with a note of the time.
+// prefetchExtent calls prefetch and returns the cached range with the current time.
 func prefetchExtent(f *os.File, offset, n int64) extent {
 	to := offset + prefetch(f, offset, n)
 	return extent{offset, to, time.Now()}
