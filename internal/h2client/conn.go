@@ -12,26 +12,27 @@ import (
 const (
 	// maxHead limits the headers of a response, and its trailers, in bytes.
 	maxHead = 256 << 10
-	// maxStreamID is the last stream that a connection can carry (RFC 9113 §5.1.1).
+	// maxStreamID is the highest stream ID (RFC 9113 §5.1.1).
 	maxStreamID = 1<<31 - 1
 )
 
-// A Handler gets the events of a [Conn]. Closed also stands for EOF, and for the server's GOAWAY between two calls.
+// A Handler receives the events of a [Conn]. Closed is also called for EOF, and for a GOAWAY between two calls.
 type Handler interface {
 	session.Handler
-	// Connected says that the server has sent its SETTINGS. Nothing may be written before, so a connection that ends
-	// earlier has carried no request.
+	// Connected is called when the server's SETTINGS have arrived. Nothing may be written earlier, so a connection that
+	// ends before Connected has carried no request.
 	Connected()
-	// StreamReset says that the server has ended the call before its response was complete. The connection lives on.
+	// StreamReset is called when the server resets the call before its response is complete. The connection stays open.
 	StreamReset(code http2.Code)
-	// Refused takes the place of Closed if the server has not processed the call, which may thus be repeated
-	// (RFC 9113 §8.7). It lends all that was written of the request, or nil if that was more than maxReplay.
+	// Refused is called instead of Closed if the server has not processed the call, so it is safe to retry (RFC 9113
+	// §8.7). request holds everything written so far, or is nil if that exceeded maxReplay. It is valid only until
+	// Refused returns.
 	Refused(request []byte)
 	// CanRetry reports whether the connection can be given up without loss.
 	CanRetry() bool
 }
 
-// ignore is the handler of a connection that nobody uses any more.
+// ignore is a Handler that discards all events, for a connection that is no longer in use.
 type ignore struct{ session.Ignore }
 
 func (ignore) Connected()             {}
@@ -43,7 +44,7 @@ func (ignore) CanRetry() bool         { return true }
 type Scratch struct {
 	frames   []byte
 	response http2.Response
-	growth   int // of the windows of all calls; see maxGrowth
+	growth   int // bytes by which the receive windows of all calls have grown; see maxGrowth
 
 	minPingInterval time.Duration // raised when a server complains of too many pings
 }
@@ -53,14 +54,14 @@ type Options struct {
 	Loop    session.Loop
 	Scratch *Scratch
 	Secure  bool          // the :scheme of requests is https
-	Timeout time.Duration // for the server's SETTINGS, once the transport is connected; 0 is none
+	Timeout time.Duration // limit on the wait for the server's SETTINGS after connecting; 0 is none
 
-	PingInterval time.Duration // of silence during a call, after which the server gets a PING; 0 sends none
-	PingTimeout  time.Duration // for any frame after that PING
+	PingInterval time.Duration // how long the server may be silent during a call before it gets a PING; 0 sends none
+	PingTimeout  time.Duration // limit on the wait for any frame after that PING
 }
 
-// A Conn is an HTTP/2 connection to a server, and belongs to its loop. It is a [session.Transport] that takes an HTTP/1.1
-// request and delivers an HTTP/1.1 response, after which [Conn.EndCall] makes room for the next.
+// A Conn is an HTTP/2 connection to a server, and belongs to its loop. It is a [session.Transport] that accepts an
+// HTTP/1.1 request and delivers an HTTP/1.1 response. [Conn.EndCall] then prepares it for the next request.
 type Conn struct {
 	transport.Filter
 	o Options
@@ -69,31 +70,31 @@ type Conn struct {
 	call   call
 	nextID uint32
 
-	// What we send.
-	window        int64 // of the connection, in bytes
-	initialWindow int64 // of a new stream
+	// Sending side.
+	window        int64 // the connection's send window, in bytes
+	initialWindow int64 // the send window of a new stream
 	noTable       bool  // the next header block begins with [http2.NoTable]
 	ack           pingAck
 	keepalive     keepalive
 
-	// What we receive.
-	partial *buffers.Buffer // the beginning of a frame; nil without
-	heading http2.Header    // of the header block whose end is to come; Stream 0 if there is none
-	block   []byte          // of that block so far
+	// Receiving side.
+	partial *buffers.Buffer // an incomplete frame, or nil
+	heading http2.Header    // the HEADERS frame that awaits CONTINUATION; its Stream is 0 if there is none
+	block   []byte          // the incomplete header block
 	fields  http2.Decoder
 	spent   int // bytes of the connection's window that no WINDOW_UPDATE has returned yet
 
 	dialed     time.Time
 	handshake  time.Duration // from the dial to the server's SETTINGS
-	lastGrowth int           // of the latest window that was reopened; the next large response continues from there
+	lastGrowth int           // growth of the last reopened window, with which the next large response starts
 
-	hasSettings bool // the server's first frame has come
-	isConnected bool // and the handler knows
+	hasSettings bool // the server's first SETTINGS frame has arrived
+	isConnected bool // the handler's Connected has been called
 	isLeaving   bool // no further call may begin
 	isClosed    bool
 }
 
-// A call is the state of one stream. The zero value stands for none.
+// A call is the state of one request and its response. The zero value means that no call is in progress.
 type call struct {
 	id uint32
 	request
@@ -163,7 +164,7 @@ func (c *Conn) Abort() {
 	c.Transport.Abort()
 }
 
-// goAway sends the last frame.
+// goAway sends GOAWAY and marks the connection as closed.
 func (c *Conn) goAway(code http2.Code) {
 	c.send(http2.AppendGoAway(c.frames(), 0, code))
 	c.markClosed()

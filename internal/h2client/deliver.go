@@ -3,14 +3,16 @@ package h2client
 import "github.com/kzfast/kzfast/internal/util/buffers"
 
 const (
-	// maxPiece is the most bytes that the handler gets at once, so that it can pause as it would on a socket. It has room for
-	// one read and the frame that the read completes.
+	// maxPiece is the most bytes delivered to the handler at once, so that it can pause as it would on a socket. It is
+	// large enough for one read plus the partial frame that the read completes.
 	maxPiece = 84 << 10
-	// maxTail is the size up to which the rest of a complete response does not wait for a paused handler. That frees the connection.
+	// maxTail is the largest remainder of a complete response that is delivered even to a paused handler, so that the
+	// connection becomes free for another call.
 	maxTail = 32 << 10
 )
 
-// deliver gives the handler as much as it takes, and reopens the window once it has taken half of that.
+// deliver passes buffered response data to the handler until it pauses, and reopens the receive window once half of the
+// window is consumed.
 func (c *Conn) deliver() {
 	k := &c.call
 	for k.text != nil && (!k.isPaused || k.isComplete && len(k.text.B)-k.delivered <= maxTail) {
@@ -21,7 +23,8 @@ func (c *Conn) deliver() {
 	}
 }
 
-// deliverAll gives the handler all that waits, even if it has paused. It precedes the last event of a call.
+// deliverAll passes all buffered response data to the handler, even if it is paused. It runs before a call's last
+// event.
 func (c *Conn) deliverAll() {
 	for c.call.text != nil {
 		c.deliverPiece()

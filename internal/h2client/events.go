@@ -10,13 +10,13 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// ErrGoAway ends a connection without a call whose server takes no more.
+// ErrGoAway is the error for a connection whose server accepts no more calls, and has none in progress.
 var ErrGoAway = errors.New("it is shutting down (GOAWAY)")
 
-// events is a connection as the handler of its transport.
+// events adapts a Conn to be the handler of its underlying transport.
 type events struct{ c *Conn }
 
-// Connected is called by the transport.
+// Connected starts the timeout for the server's SETTINGS once the transport has connected.
 func (e events) Connected() { e.c.SetTimeout(e.c.o.Timeout) }
 
 // Data implements [session.Handler], as the following methods do.
@@ -58,11 +58,12 @@ func (e events) CanRepeat() bool { return !e.c.isConnected }
 // CanRetry tells the transport whether the connection can be given up when its server is silent.
 func (e events) CanRetry() bool { return e.c.h.CanRetry() }
 
-// ReadsToEnd has the transport deliver a response or a GOAWAY even if the server has closed without reading.
+// ReadsToEnd asks the transport to deliver a response or a GOAWAY even if the server closed without reading the
+// request.
 func (events) ReadsToEnd() {}
 
-// notify tells the handler what the frames of one read have brought. In each of its methods, the handler may end the call,
-// begin the next one or close the connection.
+// notify delivers the events of one read to the handler. In any of its methods, the handler may end the call, begin the
+// next one or close the connection.
 func (c *Conn) notify() {
 	k := &c.call
 	if k.isReset && !k.isComplete {
@@ -86,7 +87,7 @@ func (c *Conn) notify() {
 	}
 }
 
-// end closes the connection. The handler gets what has arrived of the response, and then its last event.
+// end closes the connection. The handler receives the buffered part of the response, and then Refused or Closed.
 func (c *Conn) end(err error) {
 	k := &c.call
 	c.isLeaving = true

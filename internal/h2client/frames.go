@@ -50,7 +50,7 @@ func (c *Conn) read(p []byte) error {
 	return nil
 }
 
-// frameLen returns the length of the frame at the front of p, or that of its header while p lacks a part of that.
+// frameLen returns the length of the frame at the front of p, or the length of a frame header if p is shorter than one.
 func frameLen(p []byte) int {
 	if len(p) < http2.HeaderLen {
 		return http2.HeaderLen
@@ -83,7 +83,7 @@ func (c *Conn) onFrame(h http2.Header, p []byte) error {
 	return nil
 }
 
-// checkStream fails unless a frame of that type may come on that stream now.
+// checkStream returns an error unless a frame of h's type is allowed on h's stream in the current state.
 func (c *Conn) checkStream(h http2.Header) error {
 	isForConn := h.Type == http2.Settings || h.Type == http2.Ping || h.Type == http2.GoAway
 	switch {
@@ -129,7 +129,8 @@ func (c *Conn) onReset(h http2.Header, p []byte) error {
 	return nil
 }
 
-// reset notes that the server has closed the stream. It cannot refuse one that it has responded to.
+// reset records that the server has reset the stream. REFUSED_STREAM after a response head counts as INTERNAL_ERROR,
+// since the server has evidently processed the request.
 func (k *call) reset(code http2.Code) {
 	if code == http2.RefusedStream && (k.hasHead || k.interim > 0) {
 		code = http2.InternalError
@@ -181,7 +182,7 @@ func (c *Conn) onSettings(h http2.Header, p []byte) error {
 	return nil
 }
 
-// onGoAway lets the call finish if the server has taken it.
+// onGoAway handles GOAWAY. The current call continues if the server has accepted it, and is refused otherwise.
 func (c *Conn) onGoAway(p []byte) error {
 	if len(p) < 8 {
 		return errFrameSize

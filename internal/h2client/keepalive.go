@@ -16,7 +16,8 @@ import (
 const (
 	// permittedPingInterval is the shortest interval that gRPC servers permit by default.
 	permittedPingInterval = 5 * time.Minute
-	// pingChecks is the number of timers that make up the timeout. A stall of our own loop uses up only one.
+	// pingChecks is the number of consecutive timers into which the ping timeout is split, so that a stall of our own
+	// loop uses up only one of them.
 	pingChecks = 4
 )
 
@@ -28,11 +29,11 @@ var (
 
 // keepalive is the state of our own pings.
 type keepalive struct {
-	stopTimer  func()        // nil while no timer is set
+	stopTimer  func()        // cancels the keepalive timer; nil while none is set
 	readAt     time.Time     // when the server last sent anything
-	interval   time.Duration // that preceded the latest PING
-	checksLeft int           // 0 unless the server has been silent since a PING
-	mark       int64         // of the transport's backlog at the latest check
+	interval   time.Duration // the ping interval in effect when the latest PING was sent
+	checksLeft int           // timers left until the PING times out; 0 if none is outstanding
+	mark       int64         // the transport's Backlog mark at the latest check
 }
 
 func (k *keepalive) stop() {
@@ -44,7 +45,7 @@ func (k *keepalive) stop() {
 
 func (k *keepalive) isUnanswered() bool { return k.checksLeft > 0 }
 
-// noteAlive takes anything from the server for the answer to a PING.
+// noteAlive records that the server has sent data. Any data counts as the response to an outstanding PING.
 func (c *Conn) noteAlive() {
 	k := &c.keepalive
 	if k.readAt = c.o.Loop.RunTime(); k.isUnanswered() {
@@ -58,12 +59,12 @@ func (c *Conn) pingInterval() time.Duration {
 	return max(c.o.PingInterval, c.o.Scratch.minPingInterval)
 }
 
-// untilPing adds a tick, by which the loop's clock may have been late.
+// untilPing returns the time until the next PING is due. It adds one tick, since the loop's clock may lag by that much.
 func (c *Conn) untilPing() time.Duration {
 	return c.pingInterval() + session.Tick - c.o.Loop.RunTime().Sub(c.keepalive.readAt)
 }
 
-// startKeepalive sets the timer for the next PING. It outlasts the call, so most calls find it set.
+// startKeepalive sets the timer for the next PING. The timer outlives the call, so most calls need not set one.
 func (c *Conn) startKeepalive() {
 	if c.o.PingInterval > 0 && c.keepalive.stopTimer == nil {
 		c.keepalive.stopTimer = c.o.Loop.After(max(c.untilPing(), session.Tick), c.onKeepaliveTimer)
@@ -98,7 +99,7 @@ func (c *Conn) awaitPingAck() {
 		return
 	}
 	c.isClosed = true
-	c.Transport.Abort() // unlike c.Abort, it keeps what the handler has yet to get
+	c.Transport.Abort() // unlike c.Abort, this keeps the undelivered part of the response
 	c.end(ErrPingTimeout)
 }
 

@@ -13,22 +13,22 @@ const (
 	maxReplay = 256 << 10
 	// maxData is the payload with which a DATA frame fills a TLS record.
 	maxData = http2.MinFrame - http2.HeaderLen
-	// maxWrite is the number of bytes from which frames leave the scratch buffer.
+	// maxWrite is the number of batched bytes at which the scratch buffer is flushed to the transport.
 	maxWrite = 48 << 10
 )
 
-// A request is the direction of a call from the handler to the server.
+// A request is the sending half of a call.
 type request struct {
-	body       http1.Body      // finds the content in what the handler writes
-	queue      bytes.Buffer    // content that waits for a window
+	body       http1.Body      // decodes the body framing in what the handler writes
+	queue      bytes.Buffer    // body data blocked by flow control
 	sendWindow int64           // in bytes; a SETTINGS frame can make it negative
-	replay     *buffers.Buffer // all that was written; nil once it is too long, or the response has begun
+	replay     *buffers.Buffer // a copy of the request for a retry; nil once it is too long or the response has begun
 	isHead     bool            // the method is HEAD
-	isSent     bool            // END_STREAM has left
+	isSent     bool            // END_STREAM has been sent
 }
 
-// Write implements [session.Transport]. The first write of a call holds the whole head of its request, and the body must
-// be well framed. Its trailers are dropped.
+// Write implements [session.Transport]. The first write of a call must hold the whole request head, and the body must
+// be correctly framed. Request trailers are dropped.
 func (c *Conn) Write(p []byte) {
 	if c.isClosed || len(p) == 0 {
 		return
@@ -42,17 +42,17 @@ func (c *Conn) Write(p []byte) {
 	default:
 		k.forgetReplay()
 	}
-	var last []byte // leaves with END_STREAM if the body ends in p
+	var last []byte // held back so that it can carry END_STREAM if the body ends in p
 	for data := range k.body.Decode(p) {
 		out, last = c.appendOrQueue(out, last, false), data
 	}
 	c.send(c.appendOrQueue(out, last, k.body.Done()))
 }
 
-// Send is Write.
+// Send implements [session.Transport]. It is the same as Write.
 func (c *Conn) Send(p []byte) { c.Write(p) }
 
-// Lend is Write.
+// Lend implements [session.Transport]. It is the same as Write.
 func (c *Conn) Lend(p []byte) { c.Write(p) }
 
 // Pending implements [session.Transport].
@@ -61,7 +61,8 @@ func (c *Conn) Pending() int { return c.call.queue.Len() + c.Transport.Pending()
 // Over implements [session.Transport].
 func (c *Conn) Over() bool { return c.call.queue.Len() > 0 || c.Transport.Over() }
 
-// beginCall opens a stream for the request at the front of p. It appends its headers, and returns what follows them in p.
+// beginCall opens a stream for the request at the front of p. It appends the request's header block to out, and also
+// returns the part of p after the head.
 func (c *Conn) beginCall(out, p []byte) (_, rest []byte) {
 	k := &c.call
 	k.id, k.sendWindow = c.nextID, c.initialWindow
@@ -95,7 +96,8 @@ func (c *Conn) appendOrQueue(out, data []byte, isLast bool) []byte {
 	return out
 }
 
-// appendData appends the frames for the first n bytes of data, and ends the stream behind the last one if isLast is set.
+// appendData appends DATA frames for as much of data as the windows admit, and returns that number of bytes. If isLast
+// is set and all of data fits, the last frame has END_STREAM.
 func (c *Conn) appendData(out, data []byte, isLast bool) (_ []byte, n int) {
 	for k := &c.call; !k.isSent; {
 		size := int(max(min(int64(len(data)-n), k.sendWindow, c.window, maxData), 0))

@@ -8,34 +8,38 @@ import (
 // maxInterim is how many 1xx responses may precede the final one. Flow control does not bound them.
 const maxInterim = 8
 
-// sizeLine begins a chunk whose size is not known yet. Its digits are enough for maxStreamWindow.
+// sizeLine is the placeholder for the size line of a chunk that is still growing. It has enough digits for
+// maxStreamWindow.
 const sizeLine = "000000\r\n"
 
-// errLength is for a malformed response (RFC 9113 §8.1.1). Its client gets no length, and so could not notice.
+// errLength reports a malformed response (RFC 9113 §8.1.1). The check must happen here, because the response is passed
+// on chunked and the client could not detect the mismatch.
 var errLength = protocolError("a response body that does not match its content-length")
 
-// A response is the direction of a call from the server to the handler.
+// A response is the receiving half of a call.
 type response struct {
-	text      *buffers.Buffer // the HTTP/1.1 that waits for the handler; nil without
-	delivered int             // bytes at the front of text that the handler has got
+	text      *buffers.Buffer // the response as HTTP/1.1, not yet delivered to the handler; nil if empty
+	delivered int             // bytes at the front of text that have been delivered
 	chunk     int             // the size of the open chunk at the end of text, which the next DATA frame extends; 0 if there is none
 	recv      recvWindow
-	bodyLeft  int64 // bytes that content-length still promises, or -1
+	bodyLeft  int64 // body bytes still expected according to content-length, or -1
 	interim   int
-	code      http2.Code // of the reset
+	code      http2.Code // the error code, if isReset
 
-	hasHead    bool // the final head has come
-	isComplete bool // END_STREAM has come
-	isReset    bool // by RST_STREAM, or by a GOAWAY that excludes the stream
+	hasHead    bool // the final response head has arrived
+	isComplete bool // END_STREAM has arrived
+	isReset    bool // the server sent RST_STREAM, or a GOAWAY that excludes the stream
 	isPaused   bool
 }
 
-// isReceiving reports whether frames of a stream belong to the current response. Others have crossed our reset.
+// isReceiving reports whether stream is that of the response being received. Frames for other streams were in flight
+// when those streams were reset.
 func (c *Conn) isReceiving(stream uint32) bool {
 	return stream == c.call.id && !c.call.isComplete && !c.call.isReset
 }
 
-// onHeaderBlock takes a head or trailers. Whatever its stream, the block has to be decoded: later ones refer to it.
+// onHeaderBlock handles response headers or trailers. The block must be decoded even if its stream is over, because it
+// updates the HPACK table.
 func (c *Conn) onHeaderBlock(h http2.Header, block []byte) error {
 	k, r, isEnd := &c.call, &c.o.Scratch.response, h.Has(http2.EndStream)
 	if !c.isReceiving(h.Stream) {
@@ -100,7 +104,7 @@ func (c *Conn) onData(h http2.Header, p []byte) error {
 	return nil
 }
 
-// appendContent adds p to the open chunk. The frames of one read thus reach the client as one.
+// appendContent adds p to the open chunk, so that the DATA frames of one read reach the client as one chunk.
 func (r *response) appendContent(p []byte) {
 	if len(p) == 0 {
 		return

@@ -11,9 +11,10 @@ import (
 // took at least two round trips. If a busy machine has prolonged it, that costs memory within maxGrowth, and nothing else.
 
 const (
-	// streamWindow is the first and smallest window of a call, in bytes.
+	// streamWindow is the initial and minimum receive window of a call, in bytes.
 	streamWindow = 256 << 10
-	// maxStreamWindow is the largest. It is below the limit of a client's queue, which gets all that waits if the server closes.
+	// maxStreamWindow is the maximum receive window of a call. It is below the limit of a client's send queue, because
+	// all buffered data moves to that queue if the server closes.
 	maxStreamWindow = 8 << 20
 	// maxGrowth is by how many bytes the windows of all calls that share a [Scratch] may exceed streamWindow.
 	maxGrowth = 64 << 20
@@ -23,11 +24,11 @@ const (
 	shrinkAfter = 8
 )
 
-// A recvWindow is the flow control of a response.
+// A recvWindow is the flow-control state of a response.
 type recvWindow struct {
 	used     int       // bytes that have arrived and no WINDOW_UPDATE has returned yet
 	growth   int       // bytes by which the size exceeds streamWindow
-	openedAt time.Time // of the latest WINDOW_UPDATE; zero before the first
+	openedAt time.Time // when the latest WINDOW_UPDATE was sent; zero before the first
 }
 
 func (w *recvWindow) size() int { return streamWindow + w.growth }
@@ -39,7 +40,7 @@ func (c *Conn) reopenWindow() {
 	w, change := &c.call.recv, 0
 	now := time.Now() // the loop's clock is too coarse
 	switch elapsed := now.Sub(w.openedAt); {
-	case w.openedAt.IsZero(): // not sooner, so that small and quiet responses take nothing of the budget
+	case w.openedAt.IsZero(): // growth starts only now, so that small or idle responses use none of maxGrowth
 		change = c.lastGrowth
 	case elapsed < growWithin*c.handshake:
 		change = min(w.size(), maxStreamWindow-w.size())
