@@ -20,8 +20,8 @@ var errQueueFull = fmt.Errorf("the HTTP/2 connection has more than %d MiB of unr
 
 func (c *Conn) isCongested() bool { return c.queued > queueBudget }
 
-// highWaterMark is the length of the queue above which Over reports true. A handler's own mark always applies, since it
-// may drop messages there.
+// highWaterMark returns the queue length above which Over reports true. A mark set by the handler always applies, since
+// the handler may drop messages at that length.
 func (s *Stream) highWaterMark() int {
 	if s.c.isCongested() {
 		return cmp.Or(s.highWater, mostContent/2)

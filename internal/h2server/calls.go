@@ -2,8 +2,8 @@ package h2server
 
 import "slices"
 
-// ExpectsCalls counts the connections with GOAWAY on which a gRPC call is running, or may still arrive because the client
-// has not confirmed the GOAWAY. Its client would not repeat a call that a shutdown cuts off.
+// ExpectsCalls counts the connections that have been sent GOAWAY but still have a gRPC call running, or may receive one
+// because the client has not confirmed the GOAWAY. gRPC clients do not retry a call that a shutdown cuts off.
 func (w *Worker) ExpectsCalls() (n int) {
 	for c := range w.leaving {
 		if c.options.GRPC && (c.parting == asked || slices.ContainsFunc(c.streams, (*Stream).isRunningCall)) {

@@ -1,10 +1,11 @@
 package h2server
 
-// The streams of a connection share one socket, which tells only whether the client's host has everything. Beside a busy
-// stream that may never be so. A ping then shows that the frames of another stream have arrived, since it follows them.
+// The streams of a connection share one socket, which can only report whether the client's host has received
+// everything. Next to a busy stream that may never happen. A quiet stream therefore sends a PING after its frames: the
+// acknowledgment proves that those frames have arrived.
 
-// Sending reports whether the client may have yet to receive bytes that were written, also after the end of the response.
-// It sends a ping if only that can settle the question for a later call.
+// Sending reports whether bytes written to the stream may not have reached the client yet, even after the response has
+// ended. If only a PING can tell, Sending sends one, and a later call uses the acknowledgment.
 func (s *Stream) Sending() bool {
 	c := s.c
 	switch {
@@ -25,7 +26,8 @@ func (s *Stream) Sending() bool {
 	return true
 }
 
-// isSending reports whether the client's host lacks any frame, including those that the event at hand has gathered.
+// isSending reports whether any frame has yet to reach the client's host, including frames batched by the current
+// event.
 func (c *Conn) isSending() bool {
 	hasGathered := c.w.busy == c && len(c.w.frames) > 0
 	return hasGathered || c.t.Sending()

@@ -6,7 +6,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 )
 
-// finish ends a stream whose response is sent. The rest of its request is of no use (RFC 9113 §8.1).
+// finish ends a stream whose response has been sent. The rest of the request is discarded (RFC 9113 §8.1).
 func (s *Stream) finish() {
 	if s.request == requestOpen {
 		s.linger()
@@ -26,14 +26,14 @@ func (s *Stream) reset(code http2.Code) {
 	s.end(s.closeErr)
 }
 
-// sendReset writes RST_STREAM. A whole window of DATA may be on its way, and has to be discarded however long it takes
-// (RFC 9113 §5.1). That is done for all closed streams up to this one, which needs no memory for each.
+// sendReset writes RST_STREAM. A whole window of DATA may be in flight, and must be discarded however late it arrives
+// (RFC 9113 §5.1). To avoid per-stream state, DATA is discarded for every closed stream with an ID up to this one.
 func (c *Conn) sendReset(stream uint32, code http2.Code) {
 	c.lastReset = max(c.lastReset, stream)
 	c.wrote(http2.AppendWord(c.buffer(), http2.ResetStream, stream, uint32(code)))
 }
 
-// end frees what the stream holds, without a frame to the client. The handler gets Closed(err) later.
+// end frees the stream's resources without sending a frame. The handler gets Closed(err) later.
 func (s *Stream) end(err error) {
 	if s.hasEnded() {
 		return
@@ -52,7 +52,7 @@ func (s *Stream) end(err error) {
 	s.c.touch(s)
 }
 
-// markSent makes room for another stream of the client.
+// markSent records that the response is over, so that the stream no longer counts against maxStreams.
 func (s *Stream) markSent() {
 	if s.response != responseSent {
 		s.response = responseSent
@@ -60,7 +60,7 @@ func (s *Stream) markSent() {
 	}
 }
 
-// notify gives the handler the events that it is owed, once the call that caused them has returned.
+// notify delivers the stream's pending events to its handler. It runs after the call that caused them has returned.
 func (s *Stream) notify() {
 	if s.backlog == backlogDrained && !s.hasEnded() {
 		s.backlog = backlogLow

@@ -26,8 +26,8 @@ const (
 	grpcUnauthenticated   grpcCode = 16
 )
 
-// grpcCodeOf follows gRPC's "HTTP to gRPC Status Code Mapping", and adds the statuses that this leaves unknown although
-// their meaning is plain.
+// grpcCodeOf follows gRPC's "HTTP to gRPC Status Code Mapping". It also maps some statuses with an obvious equivalent
+// that the mapping leaves as UNKNOWN.
 func grpcCodeOf(status int) grpcCode {
 	switch status {
 	case http.StatusBadRequest, http.StatusInternalServerError:
@@ -53,7 +53,8 @@ func isGRPCRequest(head []byte) bool {
 	return found && len(rest) > 0 && bytes.IndexByte([]byte("\r+;"), rest[0]) >= 0
 }
 
-// translateError sends r, the head of an HTTP error, as a gRPC status, and reports whether it has. The body is dropped.
+// translateError sends the HTTP error response r as a gRPC status and drops its body. It reports false, and sends
+// nothing, if r is not an error or already has a grpc-status.
 func (s *Stream) translateError(r *http1.Response) bool {
 	if r.Status <= http.StatusOK {
 		return false
@@ -88,8 +89,8 @@ func (s *Stream) errorMessage(status int) string {
 	return message
 }
 
-// endInterruptedCall completes the response to a gRPC call that its handler has given up. The status follows the messages
-// that are queued, and tells the client that it may try again, which a reset would not.
+// endInterruptedCall completes a gRPC response that the handler has abandoned. It sends UNAVAILABLE after the queued
+// messages. Unlike a stream reset, that status tells the client that it may retry.
 func (s *Stream) endInterruptedCall() {
 	if !s.isGRPC || !s.isOpen() || s.response > responseStreaming {
 		return

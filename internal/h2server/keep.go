@@ -8,8 +8,8 @@ import (
 
 var errReload = errors.New("the gateway reloads")
 
-// Evict ends all connections, none of which a reload can carry over. Unfinished streams get RST_STREAM, and what has been
-// written of the others is delivered.
+// Evict closes all connections, because HTTP/2 connections cannot survive a binary upgrade. Unfinished streams get
+// RST_STREAM. Data already written for finished streams is still delivered.
 func (w *Worker) Evict() {
 	for c := range w.staying {
 		c.evict()
@@ -24,7 +24,7 @@ func (c *Conn) evict() {
 	defer c.settle()
 	for _, s := range c.streams {
 		if s.isDeferred() {
-			s.reset(http2.RefusedStream) // which tells the client that it can repeat the request
+			s.reset(http2.RefusedStream) // REFUSED_STREAM tells the client that it may retry
 		}
 		s.Abort()
 	}

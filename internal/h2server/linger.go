@@ -21,7 +21,7 @@ type lingering struct {
 	resetAt time.Time
 }
 
-// linger ends a stream whose response is sent, and puts its reset off.
+// linger ends a stream whose response has been sent, and delays its RST_STREAM by lingerTime.
 func (s *Stream) linger() {
 	c := s.c
 	if s.hasEnded() || c.ended || len(c.lingering) >= maxStreams {
@@ -34,7 +34,8 @@ func (s *Stream) linger() {
 	s.end(s.closeErr)
 }
 
-// discard reports whether a frame belongs to a lingering stream, and forgets a stream that the frame ends.
+// discard reports whether a frame belongs to a lingering stream. If the frame ends that stream, the stream stops
+// lingering.
 func (c *Conn) discard(h http2.Header) bool {
 	i := slices.IndexFunc(c.lingering, func(l lingering) bool { return l.id == h.Stream })
 	if i >= 0 && (h.Type != http2.Data || h.Has(http2.EndStream)) {

@@ -8,38 +8,41 @@ import (
 )
 
 const (
-	// abandonBurst is how many requests a client may abandon at once.
+	// abandonBurst is how many requests a client may abandon in one burst.
 	abandonBurst = 1000
-	// abandonInterval is the time after which it may abandon one more: 100 a second.
+	// abandonInterval is how often a client earns the right to abandon one more request: 100 per second.
 	abandonInterval = 10 * time.Millisecond
-	// abandonsPerResponse is how many more it may abandon for each response. A proxy in front shares one connection among
-	// many users, of whom some always leave.
+	// abandonsPerResponse is how many more requests a client may abandon for each response it receives. A proxy in
+	// front shares one connection among many users, some of whom always cancel.
 	abandonsPerResponse = 3
-	// minAbandonInterval bounds that, since some responses cost a client nothing: 500 a second in all.
+	// minAbandonInterval caps the total rate at 500 abandoned requests per second, since some responses cost a client
+	// nothing to obtain.
 	minAbandonInterval = 2 * time.Millisecond
-	// oldestInterval is how often a token goes to the oldest waiting request: half of those that need no response.
+	// oldestInterval is how often a token goes to the oldest waiting request. This is half of the base refill rate.
 	oldestInterval = 2 * abandonInterval
 )
 
-// A pacer limits how fast one connection abandons requests. An abandoned request frees its stream at once while its
-// backend may go on working, so the limit on concurrent streams does not protect the backend (CVE-2023-44487).
+// A pacer limits the rate at which one connection abandons requests. An abandoned request frees its stream at once
+// while the backend may keep working, so the limit on concurrent streams does not protect the backend (CVE-2023-44487).
 //
-// A client has many ways to end a stream: a reset, any stream error, or a body that the handler rejects. So the pacer
-// counts none of them. Every request takes a token before it reaches its handler, and only a response returns it.
-// Without a token a request waits, and costs nothing if it is abandoned meanwhile. The connection stays open, since a
-// browser that shows a map abandons requests just as fast.
+// A client has many ways to end a stream: a reset, any stream error, or a body that the handler rejects. The pacer
+// therefore counts none of them. Instead, every request takes a token before it reaches its handler, and only a
+// response returns the token. A request without a token waits, and costs nothing if it is abandoned meanwhile. The
+// connection stays open, because a browser that scrolls a map abandons requests as fast as an attacker.
 //
-// Requests wait only if their client is giving up, so the newest go first (see package overload). The oldest would expire
-// before their responses, and earn no tokens. They still get a fixed share, or that map would starve a patient request.
+// Requests wait only when their client is cancelling many, so the newest are served first (see package overload). The
+// oldest would time out before their responses and earn no tokens. They still get a fixed share of tokens, so that a
+// flood of short-lived requests cannot starve a long-lived one.
 type pacer struct {
-	// How long after at its two token buckets will be full again. Responses add to the first one.
+	// allowance and ceiling are two token buckets, each stored as the time from at until it is full again. A response
+	// refunds extra tokens to allowance only.
 	allowance, ceiling time.Duration
-	// The same for the share of the oldest requests, which holds one tick's worth.
+	// oldestShare is the token bucket of the oldest requests, stored the same way. It holds one tick's worth of tokens.
 	oldestShare time.Duration
-	at          time.Time // of the latest call of take
+	at          time.Time // when take was last called
 }
 
-// take takes a token from both buckets, and reports whether they had one.
+// take takes one token from each bucket, and reports whether both had one.
 func (p *pacer) take(now time.Time) bool {
 	passed := min(now.Sub(p.at), time.Hour)
 	*p = pacer{max(p.allowance-passed, 0), max(p.ceiling-passed, 0), max(p.oldestShare-passed, 0), now}
@@ -66,7 +69,7 @@ func (p *pacer) refund() {
 	p.ceiling -= minAbandonInterval
 }
 
-// deferRequest has a new stream wait for a token. Its body is held as for a paused handler.
+// deferRequest makes a new stream wait for a token. Its body is buffered as it would be for a paused handler.
 func (c *Conn) deferRequest(s *Stream, head []byte) {
 	s.deferredHead, s.state, s.held = int32(len(head)), streamPaused, append([]byte(nil), head...)
 	c.deferred++
@@ -77,7 +80,7 @@ func (c *Conn) deferRequest(s *Stream, head []byte) {
 	c.startDeferred(c.w.loop.RunTime()) // a short deadline would pass before the next tick
 }
 
-// startDeferred gives the waiting requests their handlers, as far as there are tokens.
+// startDeferred starts the handlers of waiting requests while tokens are available.
 func (c *Conn) startDeferred(now time.Time) {
 	for c.deferred > 0 {
 		if !c.pacer.take(now) {

@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	// connWindow is how much content a client may send before it has to wait, for all streams.
+	// connWindow is the connection's receive window: the body bytes that a client may have in flight on all streams.
 	connWindow = 1 << 20
-	// maxStreamWindow is the window of a stream that has taken as much as fast as it came.
+	// maxStreamWindow is the size to which a stream's receive window grows if its handler keeps up.
 	maxStreamWindow = 512 << 10
-	// maxGrowth is by how much the windows of all streams together may exceed their first size.
+	// maxGrowth is the total number of bytes by which a connection's stream windows may exceed their initial size.
 	maxGrowth = 2 << 20
 )
 
@@ -46,11 +46,11 @@ func (c *Conn) continuation(h http2.Header, p []byte) error {
 	return c.strained(1)
 }
 
-// fieldBlock serves a request, or ends one by its trailers. Whatever becomes of the stream, the
-// block has to be read: later ones refer to it.
+// fieldBlock handles a complete header block, which either starts a request or holds its trailers. The block must be
+// decoded even if the stream is refused, because it updates the HPACK table.
 func (c *Conn) fieldBlock(h http2.Header, block []byte) error {
 	if len(c.streams) >= 2*maxStreams {
-		c.notifyStreams() // frees those that this read has ended
+		c.notifyStreams() // releases the streams that have ended during this read
 	}
 	r, s := &c.w.request, c.stream(h.Stream)
 	r.Begin(c.options.Head)
@@ -116,7 +116,7 @@ func (c *Conn) open(h http2.Header, r *http2.Request) {
 	}
 }
 
-// start opens the handler of the stream and gives it the head of the request, or refuses the stream.
+// start creates the stream's handler and passes it the request head. If there is no handler, it refuses the stream.
 func (s *Stream) start(head []byte) {
 	if s.h = s.c.options.Open(s); s.h == nil {
 		s.reset(http2.RefusedStream)
@@ -125,7 +125,7 @@ func (s *Stream) start(head []byte) {
 	}
 }
 
-// content takes a frame of Data.
+// content handles a DATA frame.
 func (c *Conn) content(h http2.Header, frame []byte) error {
 	p, err := h.Content(frame[http2.HeaderLen:])
 	if err != nil {
@@ -153,7 +153,7 @@ func (c *Conn) content(h http2.Header, frame []byte) error {
 	return err
 }
 
-// giveRoom opens the window of the connection again.
+// giveRoom reopens the connection's receive window once half of it is used.
 func (c *Conn) giveRoom() {
 	if c.spent >= connWindow/2 && !c.ended {
 		c.wrote(http2.AppendWord(c.buffer(), http2.WindowUpdate, 0, uint32(c.spent)))
@@ -161,7 +161,7 @@ func (c *Conn) giveRoom() {
 	}
 }
 
-// receiveData takes a DATA frame, whose payload without padding is p.
+// receiveData handles a DATA frame of this stream. p is the payload without padding.
 func (s *Stream) receiveData(h http2.Header, frame, p []byte) {
 	s.recvWindow -= h.Length
 	end, isSized := h.Has(http2.EndStream), s.bodyLeft >= 0
@@ -192,8 +192,8 @@ func (s *Stream) receiveData(h http2.Header, frame, p []byte) {
 	}
 }
 
-// chunk returns p as a chunk, whose first line takes the place of the frame's header. The end of the
-// chunk before stands in front of it.
+// chunk returns p framed as an HTTP/1.1 chunk, without copying p: the chunk-size line, preceded by the CRLF that ends
+// the previous chunk, overwrites the frame header.
 func (s *Stream) chunk(h http2.Header, frame, p []byte) []byte {
 	var space [http2.HeaderLen]byte
 	line := space[:0]
@@ -210,7 +210,7 @@ func (s *Stream) chunk(h http2.Header, frame, p []byte) []byte {
 	return frame[start-len(line) : start+len(p)]
 }
 
-// lastChunk ends chunked content. trailers are lines and the blank one.
+// lastChunk ends a chunked request body. trailers holds the trailer lines and the final empty line.
 func (s *Stream) lastChunk(trailers string) {
 	text := s.c.w.text[:0]
 	if s.chunks > 0 {
@@ -220,7 +220,7 @@ func (s *Stream) lastChunk(trailers string) {
 	s.deliver(s.c.w.text, 0)
 }
 
-// receiveTrailers takes the header block that ends a request.
+// receiveTrailers handles the trailers of a request.
 func (s *Stream) receiveTrailers(h http2.Header, r *http2.Request) error {
 	err := r.EndTrailers()
 	switch {
@@ -231,7 +231,7 @@ func (s *Stream) receiveTrailers(h http2.Header, r *http2.Request) error {
 	case s.bodyLeft < 0:
 		s.request = requestComplete
 		s.lastChunk(string(r.Text))
-	default: // content with a length has no place for them
+	default: // an HTTP/1.1 body with a Content-Length cannot carry trailers
 		s.request = requestComplete
 	}
 	return nil
@@ -240,8 +240,9 @@ func (s *Stream) receiveTrailers(h http2.Header, r *http2.Request) error {
 // smallData is the length below which copying the payload of a DATA frame is cheaper than a call of the handler.
 const smallData = 1 << 10
 
-// deliver gives a part of the body to the handler, or keeps a copy while that has paused. It took cost bytes of the
-// window. Of the small parts in one read, all but the first are delivered together at its end.
+// deliver passes part of the request body to the handler, or buffers a copy while the handler is paused. cost is the
+// number of receive-window bytes that p used. Of the small parts in one read, all but the first are delivered together
+// at the end of the read.
 func (s *Stream) deliver(p []byte, cost int) {
 	if !s.isOpen() {
 		return
@@ -267,10 +268,10 @@ func (s *Stream) handleBody(p []byte, cost int) {
 	s.consume(cost)
 }
 
-// maxReusedHeld is the size up to which a gRPC stream keeps that memory for its next messages.
+// maxReusedHeld is the largest held buffer, in bytes, that a gRPC stream reuses for its next messages.
 const maxReusedHeld = 8 << 10
 
-// deliverHeld delivers what was held while the handler had paused.
+// deliverHeld passes the buffered part of the request body to the handler, unless the handler is still paused.
 func (s *Stream) deliverHeld() {
 	if s.state == streamPaused || s.hasEnded() {
 		return
@@ -283,8 +284,8 @@ func (s *Stream) deliverHeld() {
 	}
 }
 
-// consume notes that the handler has taken cost bytes of the receive window. Once that is half used, it is opened again,
-// and wider, unless the handler has paused.
+// consume records that the handler has consumed cost bytes of the receive window. Once half of the window is consumed,
+// it reopens and enlarges the window, unless the handler is paused.
 func (s *Stream) consume(cost int) {
 	if s.consumed += cost; s.request == requestComplete || s.state == streamPaused || s.hasEnded() || s.consumed < s.recvWindowSize/2 {
 		return

@@ -9,10 +9,10 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 )
 
-// mostContent is what a frame carries, so that it fills a record of TLS.
+// mostContent is the largest DATA payload that the server sends. With its header, such a frame fills one TLS record.
 const mostContent = http2.MinFrame - http2.HeaderLen
 
-// writeResponse takes a part of an HTTP/1.1 response.
+// writeResponse translates the next bytes of an HTTP/1.1 response into frames.
 func (s *Stream) writeResponse(p []byte) {
 	for len(p) > 0 && s.response == responseAwaited {
 		if len(s.partialHead) > 0 {
@@ -20,7 +20,7 @@ func (s *Stream) writeResponse(p []byte) {
 			p = s.partialHead
 		}
 		r := &s.c.w.response
-		n, err := r.ParseLoose(p) // what clients over HTTP/1.1 get as it came is read as they do
+		n, err := r.ParseLoose(p) // as lenient as HTTP/1.1 clients, which get the same head verbatim
 		switch {
 		case err != nil:
 			s.reset(http2.InternalError)
@@ -39,7 +39,8 @@ func (s *Stream) writeResponse(p []byte) {
 	}
 }
 
-// WriteHead is Write for a response head that has not been made into text. If it reports false, the caller has to do that.
+// WriteHead sends a response head without formatting it as HTTP/1.1 text first. If it reports false, the caller must
+// format the head and use Write.
 func (s *Stream) WriteHead(status int, fields []http1.Field) bool {
 	r := &s.c.w.response
 	if !s.isOpen() || s.response != responseAwaited || len(s.partialHead) > 0 || !r.Set(status, fields) {
@@ -49,18 +50,18 @@ func (s *Stream) WriteHead(status int, fields []http1.Field) bool {
 	return true
 }
 
-// respond sends a response head, or what stands for it in HTTP/2.
+// respond sends the response head r. If r cannot be expressed in HTTP/2 or gRPC, it sends a reset or a gRPC status.
 func (s *Stream) respond(r *http1.Response) {
 	switch {
-	case r.Status == 101, // no client can ask for it
-		r.Status == 401 && r.LogsInConnection("WWW-Authenticate"): // a stream is no connection
+	case r.Status == 101, // HTTP/2 has no Upgrade
+		r.Status == 401 && r.LogsInConnection("WWW-Authenticate"): // NTLM and the like authenticate a whole connection
 		s.reset(http2.HTTP11Required)
 	case !s.isGRPC || !s.translateError(r):
 		s.sendHead(r)
 	}
 }
 
-// sendHead sends the head of the response, or of an interim one.
+// sendHead sends the head of a final or interim response.
 func (s *Stream) sendHead(r *http1.Response) {
 	if r.Status >= 200 {
 		s.response = responseStreaming
@@ -80,8 +81,8 @@ func (s *Stream) sendHead(r *http1.Response) {
 	}
 }
 
-// writeBody takes what follows the head of the response. The last content in p leaves together with
-// the end of the stream, if that is in p.
+// writeBody decodes the next bytes of the response body and sends them. If p completes the body, its last data is sent
+// in the same frame as END_STREAM.
 func (s *Stream) writeBody(p []byte) {
 	var last []byte
 	for len(p) > 0 && !s.body.Done() {
@@ -104,8 +105,8 @@ func (s *Stream) writeBody(p []byte) {
 	s.sendBody(last, s.body.Done())
 }
 
-// trailersIn returns the header block of the trailers in ending, what stands behind the last content
-// in chunks; nil without.
+// trailersIn returns the trailers of a chunked body as a header block, or nil if there are none. ending is everything
+// after the data of the last chunk.
 func trailersIn(ending []byte) []byte {
 	ending = bytes.TrimPrefix(ending, []byte("\r\n"))
 	_, lines, _ := bytes.Cut(ending, []byte("\n"))
@@ -115,7 +116,7 @@ func trailersIn(ending []byte) []byte {
 	return http2.AppendTrailers(nil, lines)
 }
 
-// sendBody sends content, or queues what the client does not take yet. end says that it is the last.
+// sendBody sends body data, and queues what flow control does not admit yet. end marks the last data of the response.
 func (s *Stream) sendBody(p []byte, end bool) {
 	if s.hasEnded() || len(p) == 0 && !end {
 		return
@@ -146,8 +147,8 @@ func (s *Stream) sendBody(p []byte, end bool) {
 	s.c.send()
 }
 
-// sendFrames sends up to most bytes of p, as far as the windows reach, and the end of the response behind
-// the last of them. It returns how many.
+// sendFrames sends as much of p as the flow-control windows allow, up to most bytes, and returns the number sent. If
+// that completes the response, it also ends the stream.
 func (s *Stream) sendFrames(p []byte, most int) (sent int) {
 	for c := s.c; !c.t.Over() && s.response != responseSent; {
 		n := int(min(int64(len(p)-sent), int64(most-sent), s.sendWindow, c.window, mostContent))
@@ -173,7 +174,7 @@ func (s *Stream) sendFrames(p []byte, most int) (sent int) {
 		s.confirmingProbe = c.probesSent + 1
 		s.sendWindow -= int64(n)
 		c.window -= int64(n)
-		c.strain = max(c.strain-2, 0) // for the windows that the client will open again
+		c.strain = max(c.strain-2, 0) // allows for the WINDOW_UPDATE frames that this data will cause
 		if end {
 			s.onResponseSent()
 		}
@@ -181,7 +182,7 @@ func (s *Stream) sendFrames(p []byte, most int) (sent int) {
 	return sent
 }
 
-// onResponseSent is called when END_STREAM has left.
+// onResponseSent is called when END_STREAM has been written.
 func (s *Stream) onResponseSent() {
 	s.c.strain = max(s.c.strain-1, 0)
 	s.markSent()
@@ -190,7 +191,7 @@ func (s *Stream) onResponseSent() {
 	}
 }
 
-// schedule has the stream wait for its turn if it may send something.
+// schedule adds the stream to the connection's send queue if it has something that it may send.
 func (s *Stream) schedule() {
 	hasData, hasOnlyEnd := s.out.len() > 0 && s.sendWindow > 0, s.out.len() == 0 && s.response == responseWritten
 	if !s.isScheduled && (hasData || hasOnlyEnd) {
@@ -199,7 +200,7 @@ func (s *Stream) schedule() {
 	}
 }
 
-// send gives each stream that waits a frame in turn, as long as the client takes them.
+// send sends one frame for each waiting stream, round-robin, until the connection's window or socket is full.
 func (c *Conn) send() {
 	for len(c.waiting) > 0 && !c.ended && !c.t.Over() {
 		s := c.waiting[0]

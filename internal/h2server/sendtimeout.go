@@ -7,21 +7,21 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 )
 
-// The send timeout is for a client that does not read a stream. On a slow link a stream may get nowhere for much longer,
-// through no fault of its reader: it waits for its turn at the connection's window, or its own window stays shut because
-// its last frames are still in a buffer on the way. A ping tells the latter from a reader that has stopped, since its
-// acknowledgment proves that all earlier frames have arrived.
+// The send timeout detects a client that has stopped reading a stream. On a slow link, a stream may make no progress
+// for much longer although its reader is healthy: it waits for its share of the connection's window, or its own window
+// stays closed because its last frames are still in a network buffer. A PING distinguishes the second case from a
+// stopped reader, since its acknowledgment proves that all earlier frames have arrived.
 
 // A sendProbe is the ping that a stream has sent to find out whether its frames have arrived.
 type sendProbe struct {
-	ping    uint32 // its number; 0 before it is sent
-	wasLate bool   // it was not acknowledged in time, so the frames may have only just arrived
+	ping    uint32 // sequence number of the PING; 0 before it is sent
+	wasLate bool   // the acknowledgment was late, so the frames may have only just arrived
 }
 
-// probePrefix begins the payload of such a ping, and its number follows.
+// probePrefix starts the payload of a [sendProbe]. The sequence number follows it.
 const probePrefix = "sent"
 
-// restartSendTimeout gives the client the whole send timeout to take more of what is queued.
+// restartSendTimeout gives the client a full send timeout to read more of the queued data.
 func (s *Stream) restartSendTimeout() {
 	s.probe = sendProbe{}
 	s.armSendTimeout(s.c.options.SendTimeout)
@@ -35,8 +35,8 @@ func (s *Stream) armSendTimeout(d time.Duration) {
 	}
 }
 
-// sendTimedOut resets a stream whose client keeps its window shut. While the socket is the bottleneck, the socket's own
-// send timeout decides.
+// sendTimedOut resets a stream whose client keeps its window closed. While the socket is the bottleneck, the socket's
+// own send timeout applies instead.
 func (s *Stream) sendTimedOut() {
 	c, timeout := s.c, s.c.options.SendTimeout
 	isMoving := c.w.loop.RunTime().Sub(c.creditAt) < timeout || c.t.Over() || c.t.Sending()
@@ -69,7 +69,7 @@ func (c *Conn) sendProbe() uint32 {
 	return c.probesSent
 }
 
-// onPingAck takes the payload of an acknowledged ping.
+// onPingAck handles the payload of a PING acknowledgment.
 func (c *Conn) onPingAck(payload []byte) {
 	if n := binary.BigEndian.Uint32(payload[len(probePrefix):]); string(payload[:len(probePrefix)]) == probePrefix && n <= c.probesSent && n > c.probesAcked {
 		c.probesAcked, c.creditAt = n, c.w.loop.RunTime()

@@ -22,16 +22,16 @@ type Stream struct {
 	isHead bool // The method is HEAD, so the response has no body whatever its headers say.
 	isGRPC bool // The request is a gRPC call on a port with [Options.GRPC].
 
-	lacksPort bool // The :authority of that call has no port.
+	lacksPort bool // The gRPC call's :authority has no port.
 
 	state    streamState
 	request  requestState
 	response responseState
 	backlog  backlogState
 
-	isScheduled bool // The stream is in Conn.waiting, and has a turn to send coming.
+	isScheduled bool // The stream is in Conn.waiting, the queue of streams with data to send.
 	isTouched   bool // The stream is in Conn.touched, and its handler is about to be notified.
-	isInBody    bool // The handler is being given a part of the request body.
+	isInBody    bool // The handler's Data is running with a part of the request body.
 
 	// deferredHead is the length of the head at the front of held while the request waits for the pacer, and otherwise 0.
 	// Such a stream is paused, and has no handler yet.
@@ -42,12 +42,13 @@ type Stream struct {
 	// sendDeadline is when the send timeout expires. It is zero while nothing is queued.
 	sendDeadline time.Time
 	probe        sendProbe
-	// confirmingProbe is the number of the first ping behind the latest DATA frame, or 0 if that frame is known to have arrived.
+	// confirmingProbe is the number of the first PING after the latest DATA frame, or 0 if that frame is known to have
+	// arrived.
 	confirmingProbe uint32
-	// closeErr is the error that the handler's Closed gets.
+	// closeErr is the error to pass to the handler's Closed.
 	closeErr error
 
-	// held is the part of the request body that the handler has yet to get.
+	// held is the part of the request body that has not been delivered to the handler yet.
 	held []byte
 	// heldCost is the number of bytes of the receive window that held has used, padding included.
 	heldCost int
@@ -55,12 +56,12 @@ type Stream struct {
 	recvWindow int
 	// recvWindowSize is the size of the receive window when it is fully open. It grows while the handler keeps up.
 	recvWindowSize int
-	// consumed is the number of bytes that the handler has taken and no WINDOW_UPDATE has returned yet.
+	// consumed is the number of bytes delivered to the handler that no WINDOW_UPDATE has credited back yet.
 	consumed int
-	// bodyLeft is the number of bytes that content-length still promises. It is -1 for a body of unknown length, which the
-	// handler gets in chunks.
+	// bodyLeft is the number of request body bytes still expected according to content-length. It is -1 for a body of
+	// unknown length, which the handler receives chunked.
 	bodyLeft int64
-	// chunks is the number of chunks that have been made of the request body.
+	// chunks counts the HTTP/1.1 chunks of the request body produced so far.
 	chunks int64
 
 	// partialHead collects a response head that the handler writes in several pieces.
@@ -87,15 +88,16 @@ var (
 )
 
 const (
-	// These equal the engine's defaults, so that a handler is paused and cut alike over HTTP/1.1 and HTTP/2.
+	// These equal the engine's defaults, so that a handler meets the same limits over HTTP/1.1 and HTTP/2.
 	defaultHighWater = 64 << 10
 	defaultLimit     = 16 << 20
 )
 
-// Under is the connection of the stream.
+// Under returns the transport of the connection that carries the stream.
 func (s *Stream) Under() session.Transport { return s.c.t }
 
-// LinesOf returns the header lines of p if that is the request head, as the handler is being given it. It may return none.
+// LinesOf returns the already parsed header lines of p, if p is the request head that is being passed to the handler.
+// Otherwise the result is empty, and the caller must parse p itself.
 func (s *Stream) LinesOf(p []byte) []http1.Line { return s.c.w.request.LinesOf(p) }
 
 // Write implements [session.Transport]. p is part of an HTTP/1.1 response.
@@ -105,10 +107,10 @@ func (s *Stream) Write(p []byte) {
 	}
 }
 
-// Send is Write.
+// Send implements [session.Transport]. It is the same as Write.
 func (s *Stream) Send(p []byte) { s.Write(p) }
 
-// Lend is Write.
+// Lend implements [session.Transport]. It is the same as Write.
 func (s *Stream) Lend(p []byte) { s.Write(p) }
 
 // Pending implements [session.Transport].
@@ -158,7 +160,7 @@ func (s *Stream) Close() {
 	}
 }
 
-// CloseWrite ends a response that has neither a length nor chunks. The request body is still delivered.
+// CloseWrite ends a response that has no Content-Length and is not chunked. The request body is still delivered.
 func (s *Stream) CloseWrite() bool {
 	if s.response == responseStreaming && s.body.Endless() {
 		s.sendBody(nil, true)
@@ -166,7 +168,7 @@ func (s *Stream) CloseWrite() bool {
 	return true
 }
 
-// CloseFast is Close.
+// CloseFast implements [session.Transport]. It is the same as Close.
 func (s *Stream) CloseFast() { s.Close() }
 
 // Abort implements [session.Transport].
@@ -193,14 +195,14 @@ func (s *Stream) SetTimeout(d time.Duration) {
 	}
 }
 
-// Backlog implements [session.Transport]. Only the connection shows what the client has received.
+// Backlog implements [session.Transport]. The mark is the connection's, since delivery is not known per stream.
 func (s *Stream) Backlog() (mark int64, isBehind bool) {
 	mark, isBehind = s.c.t.Backlog()
 	return mark, isBehind || s.Pending() > 0
 }
 
-// isInSocket reports whether the last bytes of s have yet to reach the client. Once another stream has written behind
-// them that is unknown, and a busy connection must not keep a stalled stream alive.
+// isInSocket reports whether the last bytes of s are still in the socket's send queue. Once another stream has written
+// after them that is unknown, and it reports false: a busy connection must not keep a stalled stream alive.
 func (s *Stream) isInSocket() bool {
 	return s.c.lastWriter == s.id && s.c.t.Sending()
 }
@@ -208,7 +210,7 @@ func (s *Stream) isInSocket() bool {
 // SetHandler implements [session.Transport].
 func (s *Stream) SetHandler(h session.Handler) { s.h = h }
 
-// LocalAddr implements [session.Transport]. It asks the transport once for all streams, since that takes a system call.
+// LocalAddr implements [session.Transport]. The address is cached per connection, since getting it takes a system call.
 func (s *Stream) LocalAddr() netip.AddrPort {
 	if !s.c.local.IsValid() {
 		s.c.local = s.c.t.LocalAddr()

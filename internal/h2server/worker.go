@@ -10,23 +10,23 @@ import (
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
-// Options of the connections of a port. They do not change.
+// Options configure the connections of one port. They must not change once in use.
 type Options struct {
-	// Open makes the handler of a new stream, whose request follows. nil refuses it.
+	// Open returns the handler for a new stream, which then receives the request. A nil result refuses the stream.
 	Open func(*Stream) session.Handler
-	// Head bounds the head of a request, in bytes.
+	// Head is the maximum size of a request head, in bytes.
 	Head int
 	// GRPC makes every gRPC call end with a gRPC status; see grpcstatus.go.
 	GRPC bool
-	// Idle bounds the time without a request.
+	// Idle is how long a connection may stay open without a request.
 	Idle time.Duration
-	// SendTimeout is how long a client may keep the window of a stream shut while a response waits; 0 is no limit.
+	// SendTimeout is how long a client may keep a stream's window closed while response data is queued; 0 is no limit.
 	SendTimeout time.Duration
-	// OnSendTimeout is called before such a stream is reset; it may be nil.
+	// OnSendTimeout, if not nil, is called before a stream is reset for exceeding SendTimeout.
 	OnSendTimeout func(client session.Transport)
 	// OnPaced is called, at most once a second, while requests wait because their client abandons too many; it may be nil.
 	OnPaced func(client session.Transport)
-	// Broken is told of a client that breaks the protocol or exceeds maxQueued, and why.
+	// Broken is called with the cause when a client violates the protocol or exceeds maxQueued.
 	Broken func(client session.Transport, err error)
 }
 
@@ -34,28 +34,28 @@ type Options struct {
 type Worker struct {
 	loop       session.Loop
 	reuse      *reuse.Guard
-	staying    map[*Conn]struct{} // the connections that have had no GOAWAY
-	leaving    map[*Conn]struct{} // and the others
-	asking     bool               // Leave goes on in a later turn
-	count      atomic.Int32       // of all connections
+	staying    map[*Conn]struct{} // connections that have not been sent GOAWAY
+	leaving    map[*Conn]struct{} // connections that have been sent GOAWAY
+	asking     bool               // Leave has posted its continuation to the loop
+	count      atomic.Int32       // number of open connections
 	unfinished atomic.Int32       // see Unfinished
 	silent     atomic.Int32       // see Silent
 
 	scratch
 }
 
-// scratch is the memory of a worker that is borrowed for the length of one call.
+// scratch holds a worker's reusable buffers. Their contents are valid only during one call.
 type scratch struct {
 	request  http2.Request
 	response http1.Response
 	text     []byte
-	busy     *Conn  // whose event is being handled
-	frames   []byte // that it has gathered
-	alone    []byte // one that belongs to no event
-	work     int    // that the current read has caused; see workPerTurn
+	busy     *Conn  // the connection whose event is being handled
+	frames   []byte // frames that busy has batched during this event
+	alone    []byte // buffer for a frame written outside of its connection's event
+	work     int    // work caused by the current read; see workPerTurn
 }
 
-// NewWorker makes the worker of l.
+// NewWorker returns a Worker for the loop l.
 func NewWorker(l session.Loop) *Worker {
 	w := &Worker{loop: l, reuse: reuse.Of(l), staying: make(map[*Conn]struct{}), leaving: make(map[*Conn]struct{})}
 	w.reuse.OnPanic(func() { w.scratch = scratch{} })
@@ -66,16 +66,15 @@ func NewWorker(l session.Loop) *Worker {
 // Count is the number of connections. It is safe for any goroutine.
 func (w *Worker) Count() int { return int(w.count.Load()) }
 
-// Silent is the number of connections that have not brought a request yet. It is safe for any
-// goroutine.
+// Silent returns the number of connections that have not sent a request yet. It is safe for any goroutine.
 func (w *Worker) Silent() int { return int(w.silent.Load()) }
 
-// Unfinished is the number of streams whose response is complete, and waits for the client to take it. It is safe for any
-// goroutine.
+// Unfinished returns the number of streams whose response is complete but still queued for the client. It is safe for
+// any goroutine.
 func (w *Worker) Unfinished() int { return int(w.unfinished.Load()) }
 
-// Leave asks all clients to go on with new connections, [session.PerTurn] of them in each turn of the loop. Requests under
-// way are answered. It returns how many are left for later turns.
+// Leave sends GOAWAY to all connections, [session.PerTurn] of them per loop iteration. Requests in progress still get
+// their responses. It returns the number of connections left for later iterations.
 func (w *Worker) Leave() int {
 	if w.asking {
 		return len(w.staying)
@@ -94,7 +93,7 @@ func (w *Worker) Leave() int {
 	return len(w.staying)
 }
 
-// Open serves a new connection whose client has chosen HTTP/2. o.Open finds t by [Stream.Under].
+// Open serves a new connection whose client has chosen HTTP/2. o.Open can get t from [Stream.Under].
 func (w *Worker) Open(t session.Transport, o *Options) session.Handler {
 	c := &Conn{
 		w: w, t: t, options: o, remote: t.RemoteAddr(),
@@ -112,7 +111,7 @@ func (w *Worker) Open(t session.Transport, o *Options) session.Handler {
 }
 
 const (
-	maxStreams = 250 // at once
+	maxStreams = 250 // concurrent streams per connection
 
 	prefaceTimeout = 5 * time.Second
 )

@@ -1,11 +1,12 @@
 package h2server
 
-// A few bytes of HPACK can stand for a head of 64 kB, and one read can hold thousands of them. So a connection counts the
-// work that a read causes, in bytes of request heads, and lets the loop's other connections go first once that is enough.
+// A few bytes of HPACK can expand to a 64 kB request head, and one read can hold thousands of them. A connection
+// therefore counts the work that a read causes, measured in bytes of request head, and yields to the loop's other
+// connections once it reaches workPerTurn.
 const (
 	workPerTurn = 256 << 10
-	requestWork = 512 // for each header block, besides its bytes
-	frameWork   = 64  // for each frame that is written, and each stream that a setting changes
+	requestWork = 512 // cost of a header block, in addition to its bytes
+	frameWork   = 64  // cost of each frame written, and of each stream that a SETTINGS frame changes
 )
 
 // yield stops reading until the next turn of the loop. The frames that have arrived wait in c.in.
@@ -19,7 +20,7 @@ func (c *Conn) yield() {
 	})
 }
 
-// resumeReading reads from the transport again, unless a reason to pause is left.
+// resumeReading resumes reads from the transport, unless the connection is still paused for another reason.
 func (c *Conn) resumeReading() {
 	if !c.full && !c.yielded && !c.ended {
 		c.t.Resume()
