@@ -25,13 +25,13 @@ type body struct {
 	call    *call
 	length  int64         // Content-Length; -1 for chunks
 	framing http1.Body    // owned by the loop
-	arrived chan struct{} // has a value when a reader should look again
+	arrived chan struct{} // signals a blocked Read to check again
 
-	mu        sync.Mutex // held to copy only
+	mu        sync.Mutex // guards the fields below; never held while blocking
 	buffer    bytes.Buffer
 	complete  bool
-	paused    bool // the client, because the buffer is full
-	expect100 bool // the client waits to be asked for the body
+	paused    bool // reading from the client is paused because the buffer is full
+	expect100 bool // the client is waiting for 100 Continue
 	deadline  time.Time
 }
 

@@ -14,7 +14,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// A call is one request at a handler. It is the [httpsite.Visitor] that passes the handler's output on to the client.
+// A call is the state of one request to an [http.Handler]. It is the [httpsite.Visitor] that passes the handler's
+// output to the client.
 type call struct {
 	httpsite.NoVisitor
 	// Set before the goroutine starts.
@@ -24,34 +25,34 @@ type call struct {
 	layout     http1.Layout
 	body       *body // nil if the request has none
 	cancel     context.CancelFunc
-	gone       chan struct{} // closed when the visit is over
+	gone       chan struct{} // closed when the request has ended
 	halfClosed chan struct{}
-	written    chan struct{} // tells the goroutine that its part has left, and that there is room for more
+	written    chan struct{} // signals the goroutine that its part was written and the client has room for more
 
 	forwarding atomic.Bool // see BeginForwarding
 	backendErr error       // see BackendFailed; the loop reads it with the last part
 
 	// Owned by the loop.
-	visit   httpsite.Visit // nil once it is over
-	pending *part          // that waits for the client to read; nil for none
+	visit   httpsite.Visit // nil once the request has ended
+	pending *part          // the part that is waiting for the client to read, or nil
 }
 
-// A part is what the goroutine hands to the loop in one step.
+// A part is a piece of the response that the handler's goroutine passes to the loop in one step.
 type part struct {
 	head *head // nil in all but the first part
 	data []byte
 	end  ending
-	file *download.Download // with endFile
+	file *download.Download // set if end is endFile
 }
 
 // An ending says what follows the data of a part.
 type ending uint8
 
 const (
-	endNotYet   ending = iota // another part
-	endComplete               // nothing
-	endFile                   // the rest of the body, from a file
-	endAborted                // nothing, although the response is incomplete
+	endNotYet   ending = iota // another part follows
+	endComplete               // the response is complete
+	endFile                   // the rest of the body comes from a file
+	endAborted                // the response is cut short
 )
 
 // A head is the status and the header of a response.
@@ -71,7 +72,7 @@ func newCall(s *Site, v httpsite.Visit) *call {
 	}
 }
 
-// run is the goroutine of the handler.
+// run calls the handler. It runs on the request's own goroutine.
 func (c *call) run(r *http.Request) {
 	defer c.cancel()
 	w := &responseWriter{call: c, header: make(http.Header), isHead: r.Method == http.MethodHead}
@@ -106,7 +107,8 @@ func (c *call) send(p *part) {
 	c.Drained()
 }
 
-// respond sends the head of p, and reports whether a body has to follow. A short, complete response leaves in one piece.
+// respond sends the response head in p, and reports whether the caller must still write the body. A short, complete
+// response is sent in a single write.
 func (c *call) respond(p *part) bool {
 	v, h := c.visit, p.head
 	reply := v.Reply()
@@ -139,7 +141,7 @@ func (c *call) respond(p *part) bool {
 	return true
 }
 
-// DownloadLayout returns the layout of the head of a [download.Download] at a site whose layout is l.
+// DownloadLayout returns the header layout for a [download.Download] response of a handler whose usual layout is l.
 func DownloadLayout(l http1.Layout) http1.Layout {
 	if l == http1.LayoutSorted {
 		return http1.LayoutCloseLast
@@ -147,7 +149,7 @@ func DownloadLayout(l http1.Layout) http1.Layout {
 	return l
 }
 
-// ReasonPhrase returns the phrase of any status. Some clients cannot parse a status line without one.
+// ReasonPhrase returns a non-empty reason phrase for any status. Some clients cannot parse a status line without one.
 func ReasonPhrase(status int) string {
 	if reason := cmp.Or(http1.ReasonPhrase(status), http.StatusText(status)); reason != "" {
 		return reason
@@ -219,7 +221,7 @@ func (c *call) Left() {
 	close(c.gone)
 }
 
-// post runs fn on the loop, unless the visit is over by then.
+// post runs fn on the loop, unless the request has ended by then.
 func (c *call) post(fn func(httpsite.Visit)) {
 	c.loop.Post(func() {
 		if c.visit != nil {

@@ -7,7 +7,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// Preview runs h on the caller's goroutine, and returns the head of its response to the request of v. Both bodies are omitted.
+// Preview runs h on the caller's goroutine with the request v, and returns the status and header of the response. The
+// request and response bodies are omitted.
 func Preview(h http.Handler, v httpsite.Visit) (status int, header http.Header) {
 	s := New(h, Options{})
 	c, w := newCall(s, v), &headRecorder{header: make(http.Header)}

@@ -23,16 +23,16 @@ type responseWriter struct {
 	isHead  bool
 	duplex  bool
 	status  int   // 0 until WriteHeader
-	length  int64 // Content-Length as of WriteHeader; -1 without
+	length  int64 // Content-Length at the time of WriteHeader; -1 if not set
 	written int64 // bytes of the body so far
-	next    part  // what the loop does not have yet
-	err     error // why nothing more can be written
+	next    part  // output not yet passed to the loop
+	err     error // once set, all further writes fail with it
 }
 
 // Header implements [http.ResponseWriter].
 func (w *responseWriter) Header() http.Header { return w.header }
 
-// WriteHeader implements [http.ResponseWriter]. Date and the framing of the body are the loop's business.
+// WriteHeader implements [http.ResponseWriter]. The loop, not the handler, writes Date and the framing headers.
 func (w *responseWriter) WriteHeader(status int) {
 	if w.status != 0 || status < http.StatusOK {
 		return
@@ -53,7 +53,8 @@ func (w *responseWriter) WriteHeader(status int) {
 	w.next.head = h
 }
 
-// Fail is [http.Error] for an error of the gateway's own, whose body a configured error page may replace.
+// Fail is like [http.Error], but marks the error as the gateway's own, so that a configured error page may replace the
+// body.
 func Fail(w http.ResponseWriter, status int) {
 	http.Error(w, http.StatusText(status), status)
 	if own, ok := w.(*responseWriter); ok && own.next.head != nil {
@@ -61,8 +62,8 @@ func Fail(w http.ResponseWriter, status int) {
 	}
 }
 
-// Write implements [http.ResponseWriter]. It waits for the client only if the buffer was full before, so a handler
-// that writes its body at once never does.
+// Write implements [http.ResponseWriter]. It blocks only if the buffer is already full, so a handler that writes its
+// whole body in one call never waits for the client.
 func (w *responseWriter) Write(p []byte) (int, error) {
 	w.WriteHeader(http.StatusOK)
 	if len(w.next.data) >= bufferBytes {
@@ -79,8 +80,8 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// ReadFrom implements [io.ReaderFrom]. A long body that is a part of a file is left to the loop, so that the
-// handler can return and the download survives an upgrade.
+// ReadFrom implements [io.ReaderFrom]. If a long body comes from a file, the loop sends it, so that the handler can
+// return and the download survives a binary upgrade.
 func (w *responseWriter) ReadFrom(r io.Reader) (int64, error) {
 	w.WriteHeader(http.StatusOK)
 	limited, _ := r.(*io.LimitedReader)
@@ -109,7 +110,7 @@ func (w *responseWriter) ReadFrom(r io.Reader) (int64, error) {
 }
 
 // Flush implements [http.Flusher].
-func (w *responseWriter) Flush() { _ = w.FlushError() } // the next Write has the error
+func (w *responseWriter) Flush() { _ = w.FlushError() } // the next Write returns the error
 
 // FlushError is for [http.ResponseController]. It returns when the client has room for more.
 func (w *responseWriter) FlushError() error {
@@ -161,7 +162,7 @@ func (w *responseWriter) finish(panicked bool) {
 	}
 }
 
-// handOver posts the collected part to the loop, and reports false if that has stopped.
+// handOver posts the buffered part of the response to the loop. It reports false if the loop has stopped.
 func (w *responseWriter) handOver(end ending) bool {
 	p := w.next
 	p.end, w.next = end, part{}

@@ -24,31 +24,31 @@ import (
 	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
-// Options of a [Site].
+// Options configure a [Site].
 type Options struct {
-	// MaxConcurrent is how many requests the handler gets at a time; the others wait. 0 is no limit.
+	// MaxConcurrent limits the requests that the handler serves at once; further requests wait. 0 is no limit.
 	MaxConcurrent int
-	// HalfClose keeps the context of a request alive when its client half-closes the connection. The handler learns of
-	// that from [HalfClosed].
+	// HalfClose keeps a request's context alive when the client half-closes the connection. The handler can detect the
+	// half-close with [HalfClosed].
 	HalfClose bool
 	// Forwards says that the handler passes requests on to a backend, and calls [BeginForwarding] before it does.
 	Forwards bool
-	// Header reports whether the handler needs a request header. nil gives it all.
+	// Header reports whether the handler needs the request header with that name. If nil, the handler gets all headers.
 	Header func(name []byte) bool
-	// Layout is that of the response heads.
+	// Layout is the order and format of the response headers.
 	Layout http1.Layout
-	// NoClient says that the handler does not care who its client is, which saves two system calls.
+	// NoClient says that the handler does not need the client's identity or addresses, which saves two system calls.
 	NoClient bool
 }
 
-// A Site is the [httpsite.Site] of a handler.
+// A Site adapts an [http.Handler] to [httpsite.Site].
 type Site struct {
 	handler http.Handler
 	options Options
-	slots   *overload.Semaphore // one for each request that the handler has; nil without a limit
+	slots   *overload.Semaphore // enforces MaxConcurrent; nil without a limit
 }
 
-// New returns the site of h.
+// New returns a Site that serves requests with h.
 func New(h http.Handler, o Options) *Site {
 	s := &Site{handler: h, options: o}
 	if o.MaxConcurrent > 0 {
@@ -62,7 +62,7 @@ func (s *Site) Visit(v httpsite.Visit) httpsite.Visitor {
 	return s.VisitWithLayout(v, s.options.Layout)
 }
 
-// VisitWithLayout is Visit for a response whose layout is not that of the options.
+// VisitWithLayout is like Visit, but overrides [Options.Layout] for this response.
 func (s *Site) VisitWithLayout(v httpsite.Visit, layout http1.Layout) httpsite.Visitor {
 	c := newCall(s, v)
 	c.layout = layout
@@ -73,7 +73,7 @@ func (s *Site) VisitWithLayout(v httpsite.Visit, layout http1.Layout) httpsite.V
 	return c
 }
 
-// requestOf copies the request of v for the goroutine.
+// requestOf copies v into an [http.Request] that the handler's goroutine can own.
 func (s *Site) requestOf(c *call, v httpsite.Visit) *http.Request {
 	req := v.Request()
 	head := req.Head
@@ -111,11 +111,11 @@ type callKey struct{}
 
 // A Client is the sender of a request.
 type Client struct {
-	Addr   netip.AddrPort // also behind a trusted proxy or another member
-	Local  netip.AddrPort // where it has connected
-	User   string         // "" if nobody has logged in
-	Accept string         // the path of the accept URI that it has come to
-	Secure bool           // it uses TLS, with the gateway or with a trusted proxy
+	Addr   netip.AddrPort // the original client's address, even behind a trusted proxy or another member
+	Local  netip.AddrPort // the address that the client connected to
+	User   string         // the authenticated user, or ""
+	Accept string         // the path of the accept URI that matched the request
+	Secure bool           // the client uses TLS, to the gateway or to a trusted proxy
 }
 
 func callOf(ctx context.Context) (*call, bool) {
@@ -123,7 +123,7 @@ func callOf(ctx context.Context) (*call, bool) {
 	return c, ok
 }
 
-// LogBackend adds u to the access log's line for the request to which ctx belongs.
+// LogBackend adds u to the access log entry of the request that ctx belongs to.
 func LogBackend(ctx context.Context, u session.BackendUse) {
 	if c, ok := callOf(ctx); ok {
 		c.loop.Post(func() {
@@ -134,7 +134,7 @@ func LogBackend(ctx context.Context, u session.BackendUse) {
 	}
 }
 
-// ClientOf returns the client of the request to which ctx belongs, and false if it belongs to none.
+// ClientOf returns the client of the request that ctx belongs to, or false if ctx is not a request's context.
 func ClientOf(ctx context.Context) (Client, bool) {
 	c, ok := callOf(ctx)
 	if !ok {
@@ -143,8 +143,8 @@ func ClientOf(ctx context.Context) (Client, bool) {
 	return c.client, true
 }
 
-// HalfClosed returns a channel that is closed when the client of the request to which ctx belongs half-closes its
-// connection behind that request. It is nil if ctx belongs to none.
+// HalfClosed returns a channel that is closed when the client half-closes its connection after sending the request that
+// ctx belongs to. It returns nil if ctx is not a request's context.
 func HalfClosed(ctx context.Context) <-chan struct{} {
 	if c, ok := callOf(ctx); ok {
 		return c.halfClosed
@@ -152,16 +152,16 @@ func HalfClosed(ctx context.Context) <-chan struct{} {
 	return nil
 }
 
-// BeginForwarding says that the request to which ctx belongs has got a backend. Until then the server may refuse it after
-// all, and end ctx.
+// BeginForwarding records that the request that ctx belongs to has been assigned a backend. Until then the server may
+// still refuse the request and cancel ctx.
 func BeginForwarding(ctx context.Context) {
 	if c, ok := callOf(ctx); ok {
 		c.forwarding.Store(true)
 	}
 }
 
-// BackendFailed tells operators why the handler of the request with ctx aborts its response next. It must be called on the
-// handler's goroutine.
+// BackendFailed records err, for logs and metrics, as the reason why the handler is about to abort the response to the
+// request that ctx belongs to. It must be called on the handler's goroutine.
 func BackendFailed(ctx context.Context, err error) {
 	if c, ok := callOf(ctx); ok {
 		c.backendErr = err
