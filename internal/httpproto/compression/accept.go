@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A Coding is a content coding. Snapshots hold its number.
+// A Coding is a content coding. Snapshots store its numeric value.
 type Coding uint8
 
 // The codings, in rising order of preference.
@@ -33,7 +33,7 @@ func (c Coding) Field() http1.Field {
 
 var codingValues = [...][]byte{Gzip: []byte(Gzip.String()), Zstd: []byte(Zstd.String()), Brotli: []byte(Brotli.String())}
 
-// Accepted lists the codings that a client accepts, the best first. The unused places are Identity.
+// Accepted lists the codings that a client accepts, best first. Unused elements are Identity.
 type Accepted [3]Coding
 
 // Accept reads the Accept-Encoding headers of a request (RFC 9110 §12.5.3). A coding that the client likes less than
@@ -60,7 +60,7 @@ func Accept(request []http1.Field) Accepted {
 }
 
 func weigh(request []http1.Field) Accepted {
-	var last [len(codingNames)][]byte // the item that counts for each coding
+	var last [len(codingNames)][]byte // the last list item that names each coding
 	var wildcard []byte
 	for item := range items(request, "Accept-Encoding") {
 		switch name := nameOf(item); {
@@ -102,7 +102,7 @@ func weigh(request []http1.Field) Accepted {
 	return list
 }
 
-// encodable returns the best coding that an [Encoder] has.
+// encodable returns the best accepted coding that an [Encoder] can produce.
 func (a Accepted) encodable() Coding {
 	if a[0] == Brotli {
 		return a[1]
@@ -131,8 +131,8 @@ func nameOf(item []byte) []byte {
 // maxWeightLen is how many characters of a weight are read. RFC 9110 §12.4.2 allows five.
 const maxWeightLen = 16
 
-// weightOf returns the weight in "gzip;q=0.5". That of no item or a malformed one is 0, since an uncompressed response is
-// never wrong. An exponent is malformed: the extreme ones take thousands of steps to round.
+// weightOf returns the weight in "gzip;q=0.5". A nil or malformed item has weight 0, since an uncompressed response is
+// always acceptable. Exponents count as malformed, because extreme ones are very slow to parse.
 func weightOf(item []byte) float64 {
 	_, parameter, found := bytes.Cut(item, []byte{';'})
 	if !found && item != nil {

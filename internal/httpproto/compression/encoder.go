@@ -14,7 +14,7 @@ import (
 const (
 	// PieceBytes is the most that is compressed at once. It takes about half a millisecond, and is the size of a zstd block.
 	PieceBytes = 64 << 10
-	// gzipLevel is the last one that is cheap: higher levels take much more time for a few percent.
+	// gzipLevel is the highest cheap level: higher ones take much more time to save a few percent.
 	gzipLevel = 4
 )
 
@@ -25,11 +25,11 @@ const (
 	zstdLast   = "\x01\x00\x00"                             // §3.1.1.2: an empty last block
 )
 
-// A Stream is the state of one compressed body between its pieces. Snapshots hold it.
+// A Stream is the state of one compressed body between its pieces. It is stored in snapshots.
 type Stream struct {
 	Coding    Coding // Gzip or Zstd
 	Started   bool   // the header has been written
-	CRC, Size uint32 // of the content so far, for gzip's trailer
+	CRC, Size uint32 // checksum and size of the uncompressed body so far, for gzip's trailer
 }
 
 func (s *Stream) appendHeader(dst []byte) []byte {
@@ -56,11 +56,12 @@ func (s *Stream) AppendEnd(dst []byte) []byte {
 type Encoder struct {
 	flate      *flate.Writer
 	shortFlate *flate.Writer // for pieces with a History
-	out        appender      // of both
+	out        appender      // the output of flate and shortFlate
 	zstd       *zstd.Encoder
 }
 
-// Append appends the next content of s, compressed so that a client can decode all of it at once.
+// Append compresses the next part of the body s and appends it to dst, flushed so that the client can decode all of it
+// immediately.
 func (e *Encoder) Append(dst []byte, s *Stream, content []byte) []byte {
 	if checked.Enabled {
 		checked.Inspect(content)
@@ -78,7 +79,7 @@ func (e *Encoder) Append(dst []byte, s *Stream, content []byte) []byte {
 	return dst
 }
 
-// appendDeflate has w compress piece, which may refer to the content right before it.
+// appendDeflate compresses piece with w. before is the data that directly precedes piece, and serves as the dictionary.
 func (e *Encoder) appendDeflate(dst []byte, s *Stream, w *flate.Writer, before, piece []byte) []byte {
 	s.CRC, s.Size = crc32.Update(s.CRC, crc32.IEEETable, piece), s.Size+uint32(len(piece))
 	e.out = dst
@@ -104,7 +105,7 @@ func (e *Encoder) appendZstd(dst, piece []byte) []byte {
 	return append(dst[:start], block...)
 }
 
-// must is for calls that fail only if this package is wrong.
+// must returns v, and panics if err is not nil. It is for calls that fail only through a bug in this package.
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// tagEnds are the ends of the entity tags that markTag returns.
+// tagEnds are the suffixes that markTag adds to entity tags, by coding.
 var tagEnds = [...][]byte{Gzip: []byte(`-kz-gzip"`), Zstd: []byte(`-kz-zstd"`)}
 
 var weakStart = []byte(`W/"`)

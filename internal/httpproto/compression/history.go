@@ -9,9 +9,10 @@ import (
 const (
 	// shortPiece is the size in bytes of the longest piece that uses a History. Longer text shrinks without one.
 	shortPiece = 512
-	// historyBytes is the memory of a History. It is less than the response's connections take.
+	// historyBytes is the capacity of a History. It is less than the memory that the response's connections use.
 	historyBytes = 2 << 10
-	// historyLevel is the lowest at which the library looks for matches in fewer than 128 bytes. A piece takes about 20 µs.
+	// historyLevel is the lowest deflate level at which the library looks for matches in inputs under 128 bytes. A
+	// piece takes about 20 µs.
 	historyLevel = 7
 )
 
@@ -27,8 +28,8 @@ func (h *History) add(piece []byte) {
 	h.recent = append(append(h.recent[:0], h.recent[excess:]...), piece...)
 }
 
-// AppendNext is Append for a body that may come in short writes. Once h is in use, all content of s has to pass through here.
-// Only gzip uses h.
+// AppendNext is like Append, for a body that may arrive in short writes. Once h is in use, all further data of s must
+// go through AppendNext. Only gzip uses h.
 func (e *Encoder) AppendNext(dst []byte, s *Stream, h *History, content []byte) []byte {
 	if checked.Enabled {
 		checked.Inspect(content)

@@ -19,10 +19,11 @@ var (
 	digests = []string{"Content-Digest", "Repr-Digest", "Digest", "Content-MD5"}
 )
 
-// An Offer is what a response has to know of its request. The zero value leaves every response alone.
+// An Offer holds the facts about a request that decide how its response is compressed. The zero value disables
+// compression.
 type Offer struct {
 	Enabled     bool
-	Coding      Coding // Identity if the client accepts none that an Encoder has
+	Coding      Coding // Identity if the client accepts no coding that an Encoder can produce
 	Revalidates bool   // If-None-Match names a response that was compressed with Coding
 
 	AmbiguousRange bool // If-Range may stem from a compressed response: see [Offer.RejectsRange]
@@ -52,8 +53,8 @@ func Negotiate(request []http1.Field, isHTTP10 bool) Offer {
 	return o
 }
 
-// Respond decides on the coding of a response, and returns its fields, which it changes in place. length is the size of
-// the body in bytes, or negative if that is unknown. With any coding but Identity the caller has to frame the body: the
+// Respond chooses the coding of a response, and returns its header fields, which it changes in place. length is the
+// size of the body in bytes, or negative if unknown. With any coding but Identity the caller must frame the body: the
 // fields have neither Content-Length nor Transfer-Encoding.
 func (o Offer) Respond(status int, fields []http1.Field, length int64) ([]http1.Field, Coding) {
 	coding, varies := o.Choose(status, fields, length)
@@ -68,12 +69,13 @@ func (o Offer) Respond(status int, fields []http1.Field, length int64) ([]http1.
 	return AddVary(fields), Identity
 }
 
-// Choose is the decision of Respond alone. varies reports whether the response depends on Accept-Encoding.
+// Choose returns the coding that Respond would choose, without changing fields. varies reports whether the response
+// depends on Accept-Encoding.
 func (o Offer) Choose(status int, fields []http1.Field, length int64) (coding Coding, varies bool) {
 	switch {
 	case !o.Enabled, status == 204, status == 205, !isTransformable(fields):
 		return Identity, false
-	case status == 304: // which need not tell the media type
+	case status == 304: // a 304 need not have a Content-Type
 		return Identity, true
 	case !IsCompressible(contentType(fields)):
 		return Identity, false
@@ -85,7 +87,8 @@ func (o Offer) Choose(status int, fields []http1.Field, length int64) (coding Co
 	return o.Coding, true
 }
 
-// describe rewrites the fields that hold only for the uncompressed bytes.
+// describe marks the ETag as that of a compressed response, and removes the fields that apply only to the uncompressed
+// body.
 func (o Offer) describe(fields []http1.Field) []http1.Field {
 	for i := range fields {
 		if f := &fields[i]; http1.EqualFold(f.Name, "ETag") {

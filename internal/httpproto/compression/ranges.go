@@ -6,10 +6,10 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A range counts uncompressed bytes, so it cannot continue a compressed response. Only a strong entity tag in If-Range shows
-// that the client has the original. With a date or any other tag, the media type of the response has to tell.
+// A range counts uncompressed bytes, so it cannot resume a compressed response. Only a strong entity tag in If-Range
+// proves that the client has the uncompressed body. With a date or any other tag, the response's media type decides.
 
-// neverMatches is an If-Range that gets the whole response (RFC 9110 §13.1.5).
+// neverMatches is an If-Range value that never matches, so the server sends the whole response (RFC 9110 §13.1.5).
 var neverMatches = []byte(`W/"kz"`)
 
 func isAmbiguousIfRange(f *http1.Field) bool {

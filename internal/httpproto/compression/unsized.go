@@ -7,22 +7,23 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// Flushing a piece costs about 6 bytes. A record saves more than that by its [History], but a bare token does not.
+// Flushing a piece costs about 6 bytes. In a streamed response, a JSON record saves more than that through its
+// [History], but a single word of generated text (a token) does not.
 const (
 	minRecordBytes = 64      // two such records also pay for the header and trailer of gzip
 	bulkBytes      = 2 << 10 // a first write of this size is not a token
 )
 
-// A Beginning is what has arrived together with the head of a body without a Content-Length.
+// A Beginning is the part of a body without Content-Length that arrived together with the response head.
 type Beginning struct {
 	Content  []byte
-	Pending  int64 // the bytes that its last chunk still lacks
-	Complete bool  // there is no more
+	Pending  int64 // bytes still missing from the current chunk
+	Complete bool  // Content is the whole body
 }
 
-// RespondUnsized is Respond for a body that begins with b, and for which Choose has returned a coding. An unfinished body gets
-// gzip if possible, because any may go on in short writes. Its entity tag is still marked with o.Coding, which is what
-// Negotiate restores.
+// RespondUnsized is like Respond, for a body that begins with b and for which Choose has returned a coding. An
+// unfinished body gets gzip if the client accepts it, because the rest may arrive in short writes. The entity tag is
+// still marked with o.Coding, since that is the mark that Negotiate removes.
 func (o Offer) RespondUnsized(fields []http1.Field, b Beginning) ([]http1.Field, Coding) {
 	coding := o.Coding
 	if !b.Complete && o.acceptsGzip {
@@ -55,7 +56,7 @@ func (b Beginning) isWorthCompressing(media []byte, c Coding) bool {
 		return true
 	case http1.EqualFold(subtype, "html"): // the type that some frameworks give to any stream
 		return text[0] == '<'
-	case http1.EqualFold(suffixOf(subtype), "json"): // behind a whole value, mostly just the last chunk is missing
+	case http1.EqualFold(suffixOf(subtype), "json"): // after a complete JSON value, usually only the last chunk follows
 		return size >= MinLength || (text[0] == '[' || text[0] == '{') && !json.Valid(text)
 	}
 	return true

@@ -15,7 +15,7 @@ type resettableWriter interface {
 	Reset(io.Writer)
 }
 
-// thorough has the encoders of [Whole]. They take several megabytes, which the pools give back when nothing is compressed.
+// thorough pools the encoders of [Whole], by coding. Each takes several megabytes, which an unused pool releases.
 var thorough = [...]sync.Pool{
 	Gzip: {New: func() any { return must(gzip.NewWriterLevel(nil, 7)) }},
 	Zstd: {New: func() any {

@@ -1,9 +1,9 @@
-// Package headers decides which header fields a proxy passes on, and writes those that it adds.
+// Package headers decides which header fields a proxy forwards, and writes the fields that it adds.
 //
-// A [Hop] knows the hop-by-hop fields, and a [Forwarding] writes Forwarded and X-Forwarded-*. Each has one value for each
-// kind of proxy, so their differences stand side by side. [Hosts] removes the forwarded hosts that a service does not
-// accept. An [Edit] sets and removes the fields that a service has configured, and names the user, the client IP and the prefix.
-// [CutToken] takes a login token out of a list of subprotocols.
+// A [Hop] lists the hop-by-hop fields, and a [Forwarding] writes Forwarded and X-Forwarded-*. Both types have one
+// predefined value per kind of proxy, so the differences are easy to compare. [Hosts] removes the forwarded hosts that
+// a service does not accept. An [Edit] sets and removes the fields that a service has configured, and adds those for
+// the user, the client IP and the path prefix. [CutToken] takes a login token out of a list of subprotocols.
 package headers
 
 import (
@@ -16,20 +16,21 @@ import (
 // An Edit is what a service changes in the fields of each request, or of each response. It is immutable, and a nil *Edit
 // changes nothing.
 type Edit struct {
-	Set    []http1.Field // replace all fields with their names
+	Set    []http1.Field // fields to add, replacing all fields with the same names
 	Remove []string
 	// User and Roles name the fields for a [Login]; "" for none. The sender's fields with these names are always removed.
 	User, Roles string
-	// ClientIP and Prefix do the same for a [Source]. With KeepPrivate, a sender on a private or loopback address is taken for
-	// a proxy, whose values replace ours.
+	// ClientIP and Prefix name the fields for a [Source]; "" for none. The sender's fields with these names are
+	// removed, unless KeepPrivate is set and the sender has a private or loopback address. Such a sender is treated as
+	// a proxy, and its values replace the gateway's.
 	ClientIP, Prefix string
 	KeepPrivate      bool
 }
 
-// A Login is an authenticated user, as the values of two fields. The zero value is nobody.
+// A Login holds the header values that describe an authenticated user. The zero value means that no user is logged in.
 type Login struct{ User, Roles string }
 
-// LoginOf omits a name or role that the receiver would read as another one.
+// LoginOf returns the Login for a user and roles. It omits a name or role that a header cannot carry unambiguously.
 func LoginOf(user string, roles []string) (l Login) {
 	if isVerbatim(user) {
 		l.User = user
@@ -61,7 +62,7 @@ func (e *Edit) Drops(name []byte) bool {
 	return Alike(name, e.User) || Alike(name, e.Roles) || e.IsSource(name)
 }
 
-// Filter removes from fields, in place, those that e drops.
+// Filter removes the fields that e drops. It modifies fields in place.
 func (e *Edit) Filter(fields []http1.Field) []http1.Field {
 	if e == nil {
 		return fields
@@ -94,8 +95,8 @@ func isVerbatim(value string) bool {
 	return value != "" && value == strings.TrimSpace(value) && http1.IsValue(value)
 }
 
-// Alike reports whether two field names may become one variable, as with CGI and its successors: they ignore case, and
-// take an underscore for each character that is neither letter nor digit.
+// Alike reports whether two field names map to the same variable in CGI and its successors, which ignore case and
+// replace every character other than a letter or digit with an underscore.
 func Alike[A, B string | []byte](a A, b B) bool {
 	if len(a) != len(b) {
 		return false
@@ -108,7 +109,8 @@ func Alike[A, B string | []byte](a A, b B) bool {
 	return true
 }
 
-// variable maps each byte of a field name to that of its variable. A table keeps [Alike] small enough to be inlined.
+// variable maps each byte of a field name to its form in a CGI variable name. Using a table keeps [Alike] small enough
+// to be inlined.
 var variable = func() (table [256]byte) {
 	for c := range table {
 		switch {

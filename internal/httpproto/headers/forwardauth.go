@@ -15,7 +15,7 @@ type AuthRequest struct {
 	Secure       bool
 	Addr         netip.Addr
 	Received     []http1.Field
-	Identity     []string // the fields by which the server vouches for a client
+	Identity     []string // the fields in which the authentication server returns the client's identity
 }
 
 var (
@@ -49,7 +49,8 @@ func (r *AuthRequest) AppendFields(dst []http1.Field, text []byte) ([]http1.Fiel
 	return dst, text
 }
 
-// claimsIdentity reports whether a server that echoes the field would vouch for what the client has made up.
+// claimsIdentity reports whether name is one of r.Identity and not a credential. An authentication server that echoed
+// such a field would confirm an identity that the client made up.
 func (r *AuthRequest) claimsIdentity(name []byte) bool {
 	for _, own := range r.Identity {
 		if Alike(name, own) {
@@ -59,8 +60,8 @@ func (r *AuthRequest) claimsIdentity(name []byte) bool {
 	return false
 }
 
-// describesRequest reports whether an authentication server may take the field for a proxy's word on what is requested,
-// or by whom. Authelia and Authentik read X-Original-URL, and oauth2-proxy reads X-Real-IP.
+// describesRequest reports whether an authentication server may trust the field as the proxy's description of the
+// request or its client. Authelia and Authentik read X-Original-URL, and oauth2-proxy reads X-Real-IP.
 func describesRequest(name []byte) bool {
 	const original = "X-Original-"
 	return ResemblesForwarding(name) || Alike(name, nameRealIP) || len(name) >= len(original) && Alike(name[:len(original)], original)
@@ -75,8 +76,9 @@ func isForOriginServer(name []byte) bool {
 // IsCredential reports whether a client proves its identity by the field with that name.
 func IsCredential(name string) bool { return Alike(name, "Authorization") || Alike(name, "Cookie") }
 
-// Replace removes the fields called name in any spelling, and appends those among trusted that have this name. It also
-// takes name out of Connection, by which the sender could have a later step remove them. It overwrites fields.
+// Replace removes the fields that are [Alike] name, and appends the fields of trusted that have this name. It also
+// removes name from Connection, so that the sender cannot get the new fields stripped as hop-by-hop. It overwrites
+// fields.
 func Replace(fields []http1.Field, name string, trusted []http1.Field) []http1.Field {
 	fields = slices.DeleteFunc(fields, func(f http1.Field) bool { return Alike(f.Name, name) })
 	for i := range fields {

@@ -32,8 +32,8 @@ func ResemblesForwarding(name []byte) bool {
 // A Client is what the forwarding fields say about the client of one request. Its slices are borrowed.
 type Client struct {
 	Addr   netip.Addr
-	Local  netip.Addr // that the client has connected to; unspecified behind a pipe or a tunnel
-	Host   []byte     // that the client has asked for; empty if it has named none, as HTTP/1.0 allows
+	Local  netip.Addr // the address that the client connected to; unspecified behind a pipe or a tunnel
+	Host   []byte     // the host that the client requested; empty if it named none, as HTTP/1.0 allows
 	Secure bool       // the client speaks TLS, with this gateway or with a proxy in front
 	// Relayed says that another member has passed the request on, and has written Addr into its X-Forwarded-For.
 	Relayed bool
@@ -43,23 +43,24 @@ type Client struct {
 
 // A Forwarding is one way to describe a client to the next hop. It is immutable.
 type Forwarding struct {
-	names       []string // of the fields that it writes, in their order on the wire
+	names       []string // the fields to write, in their order on the wire
 	chain       chain
-	omitsNoHost bool // X-Forwarded-Host is left out, not empty, for a client that has named no host
+	omitsNoHost bool // omit X-Forwarded-Host, rather than leave it empty, if the client named no host
 }
 
-// A chain says what becomes of the addresses in a received X-Forwarded-For.
+// A chain says how the client's address is combined with the addresses in a received X-Forwarded-For.
 type chain uint8
 
 const (
-	chainExtended  chain = iota // the client's address follows them
-	chainCompleted              // the same, unless it is the last of them already
-	chainReplaced               // the client's address stands alone
+	chainExtended  chain = iota // append the client's address
+	chainCompleted              // append the client's address, unless it is already the last
+	chainReplaced               // send only the client's address
 )
 
 var (
-	// Injected is for http.proxy with use-forwarded inject. It has the five fields that KAAZING Gateway writes.
-	// It adds an address behind a trusted proxy too: a backend that counts hops would otherwise reach the client's own claim.
+	// Injected is for http.proxy with use-forwarded inject. It has the five fields that KAAZING Gateway writes. It
+	// appends an address even behind a trusted proxy, because a backend that counts hops would otherwise read an
+	// address that the client supplied.
 	Injected = &Forwarding{
 		names: []string{ForwardedHost, ForwardedProto, ForwardedFor, ForwardedServer, Forwarded}, chain: chainExtended, omitsNoHost: true,
 	}
@@ -69,7 +70,8 @@ var (
 	}
 	// InHandshake is for a proxy that forwards a WebSocket handshake.
 	InHandshake = &Forwarding{names: []string{ForwardedFor, ForwardedProto, ForwardedHost}, chain: chainCompleted}
-	// InRelay is for a request to another member. That member may trust this one, so nothing that the client claims goes on.
+	// InRelay is for a request relayed to another member. That member may trust this one, so no value supplied by the
+	// client is forwarded.
 	InRelay = &Forwarding{names: []string{ForwardedFor, ForwardedHost, ForwardedProto}, chain: chainReplaced}
 )
 
@@ -81,13 +83,13 @@ func InjectedBy(omitsForwarded bool) *Forwarding {
 	return Injected
 }
 
-// Replaces reports whether a received field with that name must not be passed on as it is. Forwarded never is: where f does
-// not extend it, it would contradict X-Forwarded-For.
+// Replaces reports whether a received field with that name must not be forwarded unchanged. That is always true of
+// Forwarded: if f did not extend it, it would contradict X-Forwarded-For.
 func (f *Forwarding) Replaces(name []byte) bool {
 	return MayNameHost(name) || http1.IsOneOf(name, f.names...)
 }
 
-// Without returns f less the fields that e drops.
+// Without returns a Forwarding like f that omits the fields that e drops.
 func (f *Forwarding) Without(e *Edit) *Forwarding {
 	isDropped := func(name string) bool { return e.Drops([]byte(name)) }
 	if !slices.ContainsFunc(f.names, isDropped) {
@@ -98,7 +100,7 @@ func (f *Forwarding) Without(e *Edit) *Forwarding {
 	return &less
 }
 
-// A description is a client with the text of its addresses, which several fields repeat. That of an unknown one is empty.
+// A description is a Client with its addresses formatted once for use in several fields. An unknown address is empty.
 type description struct {
 	*Client
 	addr, local []byte
@@ -144,7 +146,8 @@ func (f *Forwarding) writes(name string, c *Client) bool {
 	return len(c.Host) > 0 || name != ForwardedHost || !f.omitsNoHost
 }
 
-// appendValue writes the value of one field. Host and protocol are no lists, since applications believe the first entry.
+// appendValue appends the value of one field. Host and protocol are single values, not lists, because applications
+// trust the first entry.
 func (f *Forwarding) appendValue(dst []byte, name string, d *description) []byte {
 	switch name {
 	case ForwardedHost:
@@ -208,5 +211,5 @@ func (c *Client) proto() string {
 	return "http"
 }
 
-// bare returns a without what only this host understands.
+// bare returns a without IPv4-in-IPv6 mapping and without its zone, which has meaning only on this host.
 func bare(a netip.Addr) netip.Addr { return a.Unmap().WithZone("") }

@@ -2,11 +2,12 @@ package headers
 
 import "github.com/kzfast/kzfast/internal/httpproto/http1"
 
-// A Hop says which fields of one kind of message end at the gateway (RFC 9110 §7.6.1). It is immutable.
+// A Hop lists the hop-by-hop fields of one kind of message, which the gateway does not forward (RFC 9110 §7.6.1). It is
+// immutable.
 type Hop struct {
-	// ending are the fields that end here.
+	// ending are the names of the hop-by-hop fields.
 	ending []string
-	filter NameFilter // of ending
+	filter NameFilter // a fast pre-check for ending
 	// protected are the fields that pass even if Connection names them. Otherwise a sender could have the gateway remove
 	// what the receiver relies on.
 	protected []string
@@ -25,8 +26,8 @@ var (
 		protected: []string{"Content-Length", "Transfer-Encoding"},
 	})
 
-	// HandshakeHop and HandshakeResponseHop are for a proxy that forwards a WebSocket handshake. It writes each message anew,
-	// so the framing ends here too.
+	// HandshakeHop and HandshakeResponseHop are for a proxy that forwards a WebSocket handshake. That proxy rebuilds
+	// each message, so it drops the framing fields too.
 	HandshakeHop = newHop(Hop{
 		ending:    []string{"HTTP2-Settings", "TE", "Trailer", "Transfer-Encoding", "Content-Length"},
 		protected: credentials,
@@ -37,14 +38,14 @@ var (
 	})
 )
 
-// newHop completes h with the fields that end in every message.
+// newHop completes h with the fields that are hop-by-hop in every message.
 func newHop(h Hop) *Hop {
 	h.ending = append(h.ending, "Connection", "Upgrade", "Keep-Alive", "Proxy-Connection")
 	h.filter.Add(h.ending...)
 	return &h
 }
 
-// Names lists the fields that end here even if Connection does not name them. The caller must not modify the list.
+// Names lists the fields that are dropped even if Connection does not name them. The caller must not modify the list.
 func (h *Hop) Names() []string { return h.ending }
 
 // credentials are the fields by which a backend decides whether to admit a client.

@@ -7,12 +7,12 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// Hosts are the host names that a service accepts, and so the only ones that count as a forwarded host. Many proxies pass on
-// a client's X-Forwarded-Host, and a backend that builds links from it would send its users to a host of the client's choice.
-// The zero value accepts none.
+// Hosts are the host names that a service accepts, and so the only valid forwarded hosts. Many proxies pass on a
+// client's X-Forwarded-Host, and a backend that builds links from it would send its users to a host of the client's
+// choice. The zero value accepts none.
 type Hosts struct {
 	Names   []string // in lower case, without a port; an IPv6 address in brackets and in its shortest form
-	Domains []string // of wildcard hosts: example.com for *.example.com
+	Domains []string // the domains of wildcard hosts: example.com for *.example.com
 	Any     bool     // the service accepts every host
 }
 
@@ -34,8 +34,8 @@ func (h *Hosts) Accepts(authority []byte) bool {
 	return http1.IsOneOf(name, h.Names...)
 }
 
-// From returns the hosts that count in the request of one sender. A wildcard counts only for a trusted proxy or another
-// member: its other hosts are other tenants, or have services and logins of their own.
+// From returns the hosts that a sender may name as forwarded hosts. Only a trusted proxy or another member may use a
+// wildcard, because the other hosts under it may belong to other tenants, or have their own services and logins.
 func (h *Hosts) From(isTrusted bool) Hosts {
 	if isTrusted {
 		return *h
@@ -43,9 +43,10 @@ func (h *Hosts) From(isTrusted bool) Hosts {
 	return Hosts{Names: h.Names, Any: h.Any}
 }
 
-// Filter returns fields without the forwarded hosts that h does not accept, in X-Forwarded-Host and in Forwarded, and one of
-// the hosts that it has removed. public, the host that is known to be the client's, is accepted too. Filter does not modify
-// fields, and allocates only if it removes something. It also removes what precedes the last [maxEntries] entries.
+// Filter removes the hosts that h does not accept from X-Forwarded-Host and Forwarded. It returns the remaining fields
+// and one of the removed hosts, if any. public, the host that the client is known to have requested, is always
+// accepted. Entries before the last [maxEntries] are removed too. Filter does not modify fields, and allocates only if
+// it removes something.
 func (h *Hosts) Filter(fields []http1.Field, public []byte) (kept []http1.Field, removed []byte) {
 	if h.Any || !mayNameHosts(fields) {
 		return fields, nil
@@ -71,8 +72,8 @@ func (h *Hosts) Filter(fields []http1.Field, public []byte) (kept []http1.Field,
 // adds about five, and only the client can have written more.
 const maxEntries = 256
 
-// lastEntries returns fields with at most maxEntries entries in the lists that may name a host, and a part of what it has
-// removed; nil for nothing. It keeps the last entries, which are those of the proxies.
+// lastEntries trims the fields that may name a host to their last maxEntries entries, which are those added by proxies.
+// It also returns a sample of the removed text, or nil if it removed nothing.
 func lastEntries(fields []http1.Field) (kept []http1.Field, removed []byte) {
 	count := func(list []byte) int { return 1 + bytes.Count(list, []byte{','}) + bytes.Count(list, []byte{';'}) }
 	total := 0
@@ -119,13 +120,13 @@ func mayNameHosts(fields []http1.Field) bool {
 	return false
 }
 
-// A hostCheck judges the forwarded hosts of one request.
+// A hostCheck validates the forwarded hosts of one request.
 type hostCheck struct {
 	hosts  *Hosts
 	public []byte
 }
 
-// filter returns the value of f without foreign hosts, and one of these; nil if there is none.
+// filter returns the value of f without unaccepted hosts, and one of the removed hosts, or nil if there is none.
 func (c hostCheck) filter(f http1.Field) (value, foreign []byte) {
 	if !MayNameHost(f.Name) {
 		return f.Value, nil
@@ -179,8 +180,9 @@ func (c hostCheck) isForeign(host []byte) bool {
 	return len(host) > 0 && !bytes.Equal(host, c.public) && !c.hosts.Accepts(host)
 }
 
-// hostIn returns the host that a parameter of Forwarded names, or all of a parameter that hides one. No host needs an escape,
-// and a backend that leaves the backslash in a link has browsers end the host there.
+// hostIn returns the host that a parameter of Forwarded names. If the parameter contains "host=" in any other form, it
+// returns the whole parameter. That includes a host with a backslash: no valid host needs an escape, and if a backend
+// copies the backslash into a link, browsers end the host there.
 func hostIn(param []byte) []byte {
 	if name, value := splitParam(param); http1.EqualFold(name, "host") && bytes.IndexByte(param, '\\') < 0 {
 		return value

@@ -10,22 +10,22 @@ import (
 // changes nothing.
 type Rules struct {
 	Edit              *Edit
-	FiltersForwarding bool        // the client's Forwarded and X-Forwarded-* do not pass as they are
-	Injected          *Forwarding // replaces them; nil for none
-	UserFields        []string    // name the user, by Edit or from an authentication server
+	FiltersForwarding bool        // the client's Forwarded and X-Forwarded-* are not forwarded unchanged
+	Injected          *Forwarding // the forwarding fields written in their place, or nil
+	UserFields        []string    // the fields that name the user, set by Edit or by an authentication server
 }
 
-// An Owner is a service whose rules hold for a request that another service forwards.
+// An Owner is a service whose header rules also apply to a request that another service forwards.
 type Owner struct {
 	Rules
-	Login Login // of the request at the owner
+	Login Login // the user who is logged in at the owner service
 	// SharesBackend says that both services lead to one backend. No other backend gets the owner's fixed values, which may be
 	// secrets.
 	SharesBackend bool
 }
 
-// ApplyOwners returns the fields of a request after the rules of its owners, the last of which prevails. The service with
-// the rules r forwards the result, and prevails over all. ApplyOwners may overwrite c.Received.
+// ApplyOwners applies the rules of owners to a request, and returns its fields. Later owners override earlier ones. r,
+// the rules of the service that forwards the request, overrides all owners. ApplyOwners may overwrite c.Received.
 func (r *Rules) ApplyOwners(owners []Owner, c *Client) (fields []http1.Field) {
 	var added []http1.Field
 	var reserved []string
@@ -94,7 +94,8 @@ func (r *Rules) withholds(name []byte) bool {
 	return ResemblesForwarding(name) && (r.Injected == nil || !IsForwarding(name) || r.Injected.Replaces(name))
 }
 
-// Reserved lists the fields that e does not take from the sender of s. For the zero Source, those are all that it drops.
+// Reserved lists the fields that e drops when the sender is s. For the zero Source, it lists all fields that e can
+// drop.
 func (e *Edit) Reserved(s Source) []string {
 	if e == nil {
 		return nil

@@ -15,7 +15,8 @@ type PassedHosts struct {
 	inForwardedHost, inForwarded bool
 }
 
-// PassedHosts returns what a service passes on if it applies r, and removes the hosts that are not among hosts.
+// PassedHosts returns the forwarded hosts that can reach the backend of a service that applies r and accepts only
+// hosts.
 func (r *Rules) PassedHosts(hosts Hosts) PassedHosts {
 	extendsForwarded := r.Injected != nil && slices.Contains(r.Injected.names, Forwarded)
 	return PassedHosts{
@@ -28,7 +29,8 @@ func (r *Rules) PassedHosts(hosts Hosts) PassedHosts {
 // IsEmpty reports whether no request can name a host to the backend.
 func (p *PassedHosts) IsEmpty() bool { return !p.inForwardedHost && !p.inForwarded }
 
-// In yields what the backend may read as a forwarded host, if a request has fields. isTrusted is as for [Hosts.From].
+// In yields every value in the request fields that the backend may read as a forwarded host. isTrusted is as for
+// [Hosts.From].
 func (p *PassedHosts) In(fields []http1.Field, isTrusted bool) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		accepted := p.hosts.From(isTrusted)
@@ -48,7 +50,7 @@ func (p *PassedHosts) In(fields []http1.Field, isTrusted bool) iter.Seq[[]byte] 
 	}
 }
 
-// delimiters end a host for some backend.
+// delimiters are the characters at which at least one backend ends a host.
 const delimiters = `,;="\` + blanks
 
 func isDelimiter(r rune) bool { return strings.ContainsRune(delimiters, r) }
@@ -62,8 +64,8 @@ func yieldWords(list []byte, yield func([]byte) bool) (more bool) {
 	return true
 }
 
-// yieldHostParams yields the word behind each "host=" in a value of Forwarded. Some backends only search for that text, so it
-// also counts at the end of another name and inside quotes.
+// yieldHostParams yields the word after each "host=" in a value of Forwarded. Some backends only search for that text,
+// so it also counts at the end of another name and inside quotes.
 func yieldHostParams(list []byte, yield func([]byte) bool) (more bool) {
 	for {
 		name, rest, found := bytes.Cut(list, []byte{'='})

@@ -22,7 +22,7 @@ func (d *description) appendElement(dst []byte) []byte {
 	return dst
 }
 
-// appendNode writes the text of an address as RFC 7239 §6 does.
+// appendNode appends an address in the node syntax of RFC 7239 §6.
 func appendNode(dst, addr []byte) []byte {
 	switch {
 	case len(addr) == 0:
@@ -52,8 +52,8 @@ func appendQuoted(dst, value []byte) []byte {
 
 const blanks = " \t"
 
-// CutLastElement cuts the last element off a list, at a comma outside quoted strings. A list of proxies is read from its end
-// because a client has written its front, where an open quote could swallow what the proxies have added.
+// CutLastElement cuts the last element off a list, at a comma outside quoted strings. A list of proxies is parsed from
+// its end because the client controls its beginning, where an unclosed quote could swallow the proxies' elements.
 func CutLastElement(list []byte) (rest, element []byte) {
 	quoted := false
 	for i := len(list) - 1; i >= 0; i-- {
@@ -76,7 +76,8 @@ func trimEmptyElements(list []byte) []byte {
 	return list[:n]
 }
 
-// wellFormedEnd returns the elements of Forwarded behind the last malformed one, whose open quote would swallow ours.
+// wellFormedEnd returns the elements of Forwarded that follow the last malformed one. An unclosed quote in a malformed
+// element would swallow the element that the gateway appends.
 func wellFormedEnd(list []byte) []byte {
 	for unread := trimEmptyElements(list); len(unread) > 0; {
 		rest, element := CutLastElement(unread)
@@ -122,8 +123,8 @@ func isEscaped(text []byte, i int) bool {
 	return (i-len(bytes.TrimRight(text[:i], `\`)))%2 == 1
 }
 
-// Param returns the value of a parameter in an element of Forwarded, and how often the element has it: at most once,
-// if it is valid.
+// Param returns the value of a parameter in an element of Forwarded, and the number of times that the parameter occurs.
+// A valid element has it at most once.
 func Param(element []byte, name string) (value []byte, count int) {
 	for rest := element; len(rest) > 0; {
 		var param []byte
@@ -150,8 +151,8 @@ func params(element []byte) iter.Seq[[]byte] {
 	}
 }
 
-// cutParam cuts the first parameter off an element, at a semicolon outside quoted strings. It skips those of fewer than
-// shortest bytes, blanks included.
+// cutParam cuts the first parameter off an element, at a semicolon outside quoted strings. It skips parameters of fewer
+// than shortest bytes, including whitespace.
 func cutParam(element []byte, shortest int) (param, rest []byte) {
 	start, quoted := 0, false
 	for i := 0; i < len(element); i++ {

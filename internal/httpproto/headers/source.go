@@ -8,18 +8,19 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// RelayedClient is the field by which a member tells another member who its client is.
+// RelayedClient is the field in which a member that relays a request identifies the client to the other member.
 const RelayedClient = "Kz-Relayed-Client"
 
 // A Source is where a request comes from, for the fields [Edit].ClientIP and [Edit].Prefix. Its slice is borrowed.
 type Source struct {
-	Addr     netip.Addr    // of the client; unspecified behind a pipe
+	Addr     netip.Addr    // the client's address; unspecified behind a pipe
 	Prefix   string        // see [StrippedPrefix]
 	Received []http1.Field // the fields of the request
 }
 
-// StrippedPrefix returns what a backend has to put in front of its own paths to get those of its clients, given the paths
-// of the accept and connect URIs. It has no trailing slash, and is "" if the paths are equal or no prefix makes them so.
+// StrippedPrefix returns the prefix that a backend must add to its own paths to get the paths that clients use, given
+// the paths of the accept and connect URIs. It has no trailing slash, and is "" if the paths are equal or no prefix
+// makes them so.
 func StrippedPrefix(accept, connect string) string {
 	prefix, ok := strings.CutSuffix(strings.TrimSuffix(accept, "/"), strings.TrimSuffix(connect, "/"))
 	if !ok {
@@ -31,10 +32,10 @@ func StrippedPrefix(accept, connect string) string {
 // NeedsSource reports whether e adds fields that depend on a [Source].
 func (e *Edit) NeedsSource() bool { return e != nil && (e.ClientIP != "" || e.Prefix != "") }
 
-// IsSource reports whether name is one of those fields.
+// IsSource reports whether name is the field that e.ClientIP or e.Prefix names.
 func (e *Edit) IsSource(name []byte) bool { return Alike(name, e.ClientIP) || Alike(name, e.Prefix) }
 
-// Keeps reports whether the sender of s may set those fields itself.
+// Keeps reports whether the sender of s may set the fields e.ClientIP and e.Prefix itself.
 func (e *Edit) Keeps(s Source) bool {
 	if e == nil || !e.KeepPrivate || !isPrivate(s.Addr) {
 		return false
@@ -80,7 +81,7 @@ func (e *Edit) SourceFields(s Source) (fields []http1.Field) {
 	return fields
 }
 
-// appendSourceValue appends nothing if the field is to be left out.
+// appendSourceValue appends the value of the field name for s, or nothing if the field is to be omitted.
 func (e *Edit) appendSourceValue(dst []byte, name string, s Source) []byte {
 	switch addr := bare(s.Addr); {
 	case name == "":
@@ -99,7 +100,7 @@ func (s Source) has(name string) bool {
 	return slices.ContainsFunc(s.Received, func(f http1.Field) bool { return http1.EqualFold(f.Name, name) })
 }
 
-// sharedSpace is that of RFC 6598, where Tailscale and many Kubernetes clusters have their proxies.
+// sharedSpace is the shared address space of RFC 6598, where Tailscale and many Kubernetes clusters have their proxies.
 var sharedSpace = netip.MustParsePrefix("100.64.0.0/10")
 
 // isPrivate reports whether a is a loopback address, or one that the internet does not route.

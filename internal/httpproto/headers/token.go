@@ -6,17 +6,19 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// Protocol is the field in which a WebSocket client offers subprotocols, and the only one that a page can set.
+// Protocol is the field in which a WebSocket client offers subprotocols. It is the only handshake field that a web page
+// can set.
 const Protocol = "Sec-WebSocket-Protocol"
 
 // Offered returns the subprotocols of a request as one list, over all its lines (RFC 6455 §11.3.4).
 func Offered(r *http1.Request) []byte { return http1.JoinLines(r.Headers(), Protocol) }
 
-// CutToken takes each marker, and the token that follows it, out of a list of subprotocols:
+// CutToken removes each marker, and the token that follows it, from a list of subprotocols:
 //
 //	chat, access_token, eyJhbGci…  →  chat
 //
-// found reports whether the list has the marker. token is nil unless there is exactly one. An empty marker is in no list.
+// found reports whether the list contains the marker. token is nil unless the marker occurs exactly once. An empty
+// marker never matches.
 func CutToken(list []byte, marker string) (rest, token []byte, found bool) {
 	if marker == "" || !bytes.Contains(list, []byte(marker)) {
 		return list, nil, false

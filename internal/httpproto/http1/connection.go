@@ -6,13 +6,14 @@ import (
 	"slices"
 )
 
-// maxUnsortedOptions is the length in bytes up to which a list of connection options is searched from its start.
+// maxUnsortedOptions is the length in bytes up to which a list of connection options is searched linearly.
 const maxUnsortedOptions = 64
 
-// ConnectionOptions lists what h names in Connection, the headers for one hop among it (RFC 9110 §7.6.1);
-// nil when that is only whether the connection lasts, as in nearly all messages.
+// ConnectionOptions returns the options in the Connection header of h, which include the names of hop-by-hop headers
+// (RFC 9110 §7.6.1). It returns nil if there is only "keep-alive" or "close", as in nearly all messages.
 //
-// Every field is looked up in the result, so a long list is reduced to the names that h has, and sorted for [HasOption].
+// Every field is looked up in the result, so a long list is reduced to the names that h has, and sorted for
+// [HasOption].
 func ConnectionOptions(h []Field) (list []byte) {
 	for i := range h {
 		if h[i].is("Connection") && !IsOneOf(h[i].Value, "", "keep-alive", "close") {
@@ -31,7 +32,7 @@ func ConnectionOptions(h []Field) (list []byte) {
 	return bytes.Join(names, []byte{','})
 }
 
-// ConnectionOptions is the function [ConnectionOptions] for a parsed head.
+// ConnectionOptions calls the function [ConnectionOptions] with the parsed header fields.
 func (h *fields) ConnectionOptions() []byte { return ConnectionOptions(h.candidates("Connection")) }
 
 // HasOption reports whether a result of [ConnectionOptions] has name.
@@ -45,7 +46,7 @@ func HasOption(options, name []byte) bool {
 		return false
 	}
 	for len(options) > 0 {
-		// A binary search, which reads no more of an option than it takes to see that it is longer than name.
+		// Binary search. Of each option, it reads only enough to see whether the option is longer than name.
 		middle := len(options) / 2
 		from, to := max(middle-len(name)-1, 0), min(middle+len(name)+1, len(options))
 		start, end := from+bytes.LastIndexByte(options[from:middle], ',')+1, indexFrom(options[:to], middle, ',')
@@ -54,7 +55,7 @@ func HasOption(options, name []byte) bool {
 			return true
 		case order < 0:
 			options = options[min(end+1, len(options)):]
-		case start == from && from > 0: // its start is out of sight; what stays of it is still longer than name
+		case start == from && from > 0: // the option starts before from; the part that remains is still longer than name
 			options = options[:middle]
 		default:
 			options = options[:max(start-1, 0)]

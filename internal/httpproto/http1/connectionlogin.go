@@ -2,8 +2,8 @@ package http1
 
 import "bytes"
 
-// LogsInConnection reports whether one of a message's header lines with these names is about a login of the
-// connection that it comes by, and not of a request (RFC 4559 §6).
+// LogsInConnection reports whether a header with one of these names uses an authentication scheme that authenticates
+// the connection rather than the request, such as NTLM or Negotiate (RFC 4559 §6).
 func (h *fields) LogsInConnection(names ...string) (found bool) {
 	for _, name := range names {
 		h.Each(name, func(value []byte) bool {
@@ -14,7 +14,8 @@ func (h *fields) LogsInConnection(names ...string) (found bool) {
 	return found
 }
 
-// HeadLogsInConnection is LogsInConnection for the credentials in the request head at the front of p, whose lines end with CRLF.
+// HeadLogsInConnection is like LogsInConnection, for the credentials in the unparsed request head at the front of p.
+// Its lines must end with CRLF.
 func HeadLogsInConnection(p []byte) bool {
 	for {
 		end := bytes.IndexByte(p, '\n')
@@ -27,7 +28,8 @@ func HeadLogsInConnection(p []byte) bool {
 	}
 }
 
-// isConnectionLogin examines the header line at the front of p.
+// isConnectionLogin reports whether the header line at the front of p holds credentials that authenticate the
+// connection.
 func isConnectionLogin(p []byte) bool {
 	for _, name := range [...]string{"Authorization", "Proxy-Authorization"} {
 		if n := len(name); n < len(p) && p[n] == ':' && EqualFold(p[:n], name) {

@@ -9,8 +9,8 @@ import (
 // ErrDotSegment is the cause of a [StatusError] for a path with a dot segment.
 var ErrDotSegment = errors.New(`"." or ".." segment in the path`)
 
-// FixedPrefix returns the front of a decoded path that stays as it is, however a server resolves the dot segments: what
-// precedes the first of them, less one segment for each "..". It reports false if the path may lead above the root.
+// FixedPrefix returns the prefix of a decoded path that is unchanged however a server resolves dot segments: the part
+// before the first dot segment, minus one segment for each "..". It reports false if the path may lead above the root.
 //
 //	/bucket/a/./b        /bucket/a
 //	/bucket/a/../b       /bucket

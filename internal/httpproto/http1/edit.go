@@ -7,18 +7,18 @@ import (
 
 // These methods change a parsed request, but not the bytes that it was parsed from.
 
-// DeleteHeader removes all lines of a header that has no bearing on the framing.
+// DeleteHeader removes all lines of a header, which must not be one that affects framing.
 func (r *Request) DeleteHeader(name string) {
 	r.list = slices.DeleteFunc(r.list, func(f Field) bool { return EqualFold(f.Name, name) })
 }
 
-// ReplaceHeaders removes the lines that match, which must have no bearing on the framing, and adds f behind the others.
+// ReplaceHeaders removes the header lines that match, and appends f. The removed lines must not affect framing.
 func (r *Request) ReplaceHeaders(match func(Field) bool, f Field) {
 	r.list = slices.DeleteFunc(r.list, match)
 	r.add(f.Name, f.Value)
 }
 
-// DeleteToken removes an element from a header that is a list, and the header if nothing is left of it.
+// DeleteToken removes token from a comma-separated header, and removes the header if it becomes empty.
 func (r *Request) DeleteToken(name, token string) {
 	for i := range r.list {
 		if f := &r.list[i]; EqualFold(f.Name, name) {

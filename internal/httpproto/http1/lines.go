@@ -2,9 +2,10 @@ package http1
 
 import "github.com/kzfast/kzfast/internal/util/checked"
 
-// HTTP/2 has the fields of a head apart from each other. This file spares it the search for them in the text.
+// HTTP/2 has already split a request head into fields. The functions in this file let it skip parsing the text again.
 
-// A Line measures a header line of the form "Name: value\r\n", in bytes. Its name is a token, and its value [IsPlainValue].
+// A Line holds the byte lengths of a header line of the form "Name: value\r\n". The name must be a token, and the value
+// must satisfy [IsPlainValue].
 type Line struct{ NameLen, Len uint32 }
 
 // IsPlainValue reports whether a parser reads a header value exactly as it was written: it is valid, and has no blanks around it.
@@ -12,8 +13,8 @@ func IsPlainValue(value []byte) bool {
 	return len(value) == 0 || value[0] > ' ' && value[len(value)-1] > ' ' && textEnd(value, 0) == len(value)
 }
 
-// ParseLines is [Request.Parse] for a head that consists of a request line, these header lines, and the blank line. It reports
-// false for a head that has a fault or reaches a limit, which is left to Parse.
+// ParseLines is a faster [Request.Parse] for a head that consists of a request line, these header lines, and the empty
+// line. It reports false if the head is invalid or reaches a limit, and the caller must then use Parse.
 func (r *Request) ParseLines(head []byte, lines []Line, lim Limits) bool {
 	if checked.Enabled {
 		checked.InspectInput(head)
@@ -35,8 +36,8 @@ func (r *Request) ParseLines(head []byte, lines []Line, lim Limits) bool {
 	return string(rest) == "\r\n" && r.finish() == nil
 }
 
-// Set makes r what [Response.ParseLoose] reads from a head with that status and these fields, whose bytes it borrows. It reports
-// false if ParseLoose would change or refuse any of them.
+// Set fills r as if [Response.ParseLoose] had parsed a head with that status and these fields, whose bytes r borrows.
+// It reports false if ParseLoose would change or reject any of them.
 func (r *Response) Set(status int, fields []Field) bool {
 	r.reset()
 	r.Status, r.Reason, r.Minor, r.ContentLength, r.Chunked = status, nil, 1, -1, false

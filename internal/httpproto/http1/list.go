@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// ListHas reports whether a comma-separated list has token, without case. token has no comma and no blank.
+// ListHas reports whether a comma-separated list contains token, ignoring case. token must have no comma or whitespace.
 func ListHas(list []byte, token string) bool {
 	if len(list) <= len(token) { // there is no room for a second element
 		return len(list) > 0 && (string(list) == token || EqualFold(list, token))
@@ -65,8 +65,8 @@ func appendLine(list, line []byte) []byte {
 	return append(append(list, ','), line...)
 }
 
-// Listed returns those of tokens that a comma-separated list has, without case and in their own order. It takes one pass over
-// each, where [ListHas] would take a pass over the list for every token.
+// Listed returns the tokens that occur in a comma-separated list, ignoring case, in the order of tokens. It takes
+// linear time, whereas calling [ListHas] would scan the list once for every token.
 func Listed(list []byte, tokens [][]byte) (listed [][]byte) {
 	found := make(map[string]bool, len(tokens))
 	var key []byte
@@ -87,8 +87,8 @@ func Listed(list []byte, tokens [][]byte) (listed [][]byte) {
 	return listed
 }
 
-// without returns list less the elements that drops selects, with all others as they are. It copies only if it removes one.
-// Empty elements always stay.
+// without returns list minus the elements for which drops reports true. Other elements, including empty ones, are
+// unchanged. It copies only if it removes an element.
 func without(list []byte, separator byte, drops func(element []byte) bool) []byte {
 	var kept []byte
 	copied := 0
@@ -108,7 +108,7 @@ func without(list []byte, separator byte, drops func(element []byte) bool) []byt
 	switch {
 	case kept == nil:
 		return list
-	case copied > len(list): // the last element takes the separator before it along
+	case copied > len(list): // removing the last element also removes the separator before it
 		return kept[:max(len(kept)-1, 0)]
 	}
 	return append(kept, list[copied:]...)

@@ -1,10 +1,9 @@
 package http1
 
-// A nameFilter answers most lookups of an absent header without a search. It has a bit for each header name that was
-// added, which other names may share.
+// A nameFilter is a small Bloom filter of header names. It answers most lookups of an absent header without a search.
 type nameFilter [8]uint32
 
-// nameBit depends on the length of a name that is not empty, and on its first and last byte without their case.
+// nameBit returns the filter position of a non-empty name, from its length and its first and last byte, ignoring case.
 func nameBit(length int, first, last byte) (word uint, bit uint32) {
 	return uint(length) % 8, 1 << ((first + last) % 32)
 }

@@ -5,16 +5,16 @@ import "bytes"
 // A Progress records how much of an incomplete request head has been checked, so that a head that arrives in many pieces
 // costs no more than a few passes. The zero value is the start of a head.
 type Progress struct {
-	checked int32  // bytes that have no fault
+	checked int32  // number of bytes known to be valid
 	line    int32  // offset of the incomplete line; 0 while that is the request line
 	fields  uint16 // header fields before that line
-	run     uint8  // the class of bytes that extend the line without deciding anything; 0 for none
+	run     uint8  // the class of bytes that can extend that line without a new parse; 0 for none
 }
 
 // IsStarted reports whether any part of the head has been checked.
 func (p *Progress) IsStarted() bool { return p.checked > 0 }
 
-// extends reports whether the new bytes of b only lengthen the target, name or value under way.
+// extends reports whether the new bytes of b only lengthen the incomplete target, header name or header value.
 func (p *Progress) extends(b []byte, lim *Limits) bool {
 	added := b[p.checked:]
 	switch p.run {
@@ -26,7 +26,8 @@ func (p *Progress) extends(b []byte, lim *Limits) bool {
 	return consistsOf(added, p.run)
 }
 
-// advance notes that b, with that many complete header fields, has no fault. Its request line begins at start.
+// advance records that b is a valid prefix of a head, with that many complete header fields. Its request line begins at
+// start.
 func (p *Progress) advance(b []byte, start, fields int) {
 	from := max(int(p.line), start)
 	line := from + bytes.LastIndexByte(b[from:], '\n') + 1
@@ -45,8 +46,8 @@ func (p *Progress) advance(b []byte, start, fields int) {
 	}
 }
 
-// parseRest continues with the head in b, whose request line begins at start. It parses the whole head only once that is
-// complete. n does not count the bytes before start.
+// parseRest resumes parsing the head in b, whose request line begins at start. It parses the head from the beginning
+// only once the head is complete. n does not count the bytes before start.
 func (r *Request) parseRest(b []byte, start int, p *Progress, lim *Limits) (n int, err *StatusError) {
 	if p.line > 0 {
 		r.reset()

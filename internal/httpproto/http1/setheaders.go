@@ -9,8 +9,8 @@ func (r *Request) SetHeaders(list []Field) {
 	}
 }
 
-// WithoutToken returns a comma-separated list less the elements that equal token, without case. It copies only if it
-// removes one.
+// WithoutToken returns a comma-separated list minus the elements that equal token, ignoring case. It copies only if it
+// removes an element.
 func WithoutToken(list []byte, token string) []byte {
 	return TrimBlanks(without(list, ',', func(element []byte) bool { return EqualFold(TrimBlanks(element), token) }))
 }

@@ -2,7 +2,8 @@ package http1
 
 import "bytes"
 
-// WithoutCookies is the list of a Cookie header less the cookies that hidden names. Most have none.
+// WithoutCookies returns the value of a Cookie header minus the cookies for whose names hidden reports true. It copies
+// only if it removes a cookie.
 func WithoutCookies(list []byte, hidden func(name []byte) bool) []byte {
 	rest := without(list, ';', func(pair []byte) bool {
 		return hidden(bytes.TrimSpace(pair[:indexFrom(pair, 0, '=')]))

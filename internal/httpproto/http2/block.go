@@ -2,8 +2,8 @@ package http2
 
 import "bytes"
 
-// BeginBlock appends the place for the header of a HEADERS frame, which is at start. If *noTable is set, it clears that and
-// begins the block with [NoTable].
+// BeginBlock reserves space in out for the frame header of a HEADERS frame, and returns its offset as start. If
+// *noTable is set, it clears the flag and begins the header block with [NoTable].
 func BeginBlock(out []byte, noTable *bool) (_ []byte, start int) {
 	start = len(out)
 	out = append(out, make([]byte, HeaderLen)...)
@@ -14,7 +14,8 @@ func BeginBlock(out []byte, noTable *bool) (_ []byte, start int) {
 	return out, start
 }
 
-// FinishBlock makes frames of the header block that has been appended since [BeginBlock]. end sets END_STREAM.
+// FinishBlock frames the header block appended since [BeginBlock], as HEADERS and any CONTINUATION frames that it
+// needs. end sets END_STREAM.
 func FinishBlock(out []byte, start int, stream uint32, end bool) []byte {
 	h := Header{Length: len(out) - start - HeaderLen, Type: Headers, Flags: EndHeaders, Stream: stream}
 	if end {

@@ -69,7 +69,7 @@ func cutLine(p []byte) (line, rest []byte) {
 	return p[:end-1], p[end+1:]
 }
 
-// cutField returns the field in the first line of p. That of the blank line has no name.
+// cutField returns the field in the first line of p. For an empty line, the field has no name.
 func cutField(p []byte) (f http1.Field, rest []byte) {
 	line, rest := cutLine(p)
 	if colon := bytes.IndexByte(line, ':'); colon > 0 {

@@ -7,16 +7,17 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A Response holds a header block from a server: the head of a response, or its trailers. It is used again and again.
+// A Response holds a decoded header block from a server: response headers or trailers. It can be reused.
 type Response struct {
 	Status int    // 0 in trailers
-	Length int64  // what content-length announces, or -1
-	Lines  []byte // the fields in the syntax of HTTP/1.1, without those that frame a body or concern the connection
+	Length int64  // the value of content-length, or -1
+	Lines  []byte // the fields as HTTP/1.1 lines, without framing and connection-specific fields
 
 	scratch []byte
 }
 
-// DecodeResponse decodes a complete header block into r. An error ends the connection, and so do fields of more than limit bytes.
+// DecodeResponse decodes a complete header block into r. It fails if the fields exceed limit bytes. Any error is a
+// connection error.
 func (d *Decoder) DecodeResponse(r *Response, block []byte, limit int) error {
 	r.Status, r.Length, r.Lines = 0, -1, r.Lines[:0]
 	size := 0
@@ -28,7 +29,7 @@ func (d *Decoder) DecodeResponse(r *Response, block []byte, limit int) error {
 	})
 }
 
-// Skip decodes a block that nobody wants, since later blocks may refer to its fields. It uses the memory of r.
+// Skip decodes a header block and discards its fields, to keep the HPACK table in sync. It uses r as scratch space.
 func (d *Decoder) Skip(r *Response, block []byte) error {
 	return d.eachField(block, &r.scratch, maxTableSize, func(field) error { return nil })
 }
@@ -53,7 +54,7 @@ func (d *Decoder) eachField(block []byte, scratch *[]byte, allowance int, add fu
 	return err
 }
 
-// add takes the next field.
+// add validates the next field and adds it to r.
 func (r *Response) add(f field) error {
 	switch {
 	case f.kind == invalidName, f.valueKind == invalidValue:
@@ -76,13 +77,13 @@ func (r *Response) add(f field) error {
 	return nil
 }
 
-// AllowsBody reports whether content may follow r. isHead says that the request's method was HEAD.
+// AllowsBody reports whether a body may follow r. isHead says that the request's method was HEAD.
 func (r *Response) AllowsBody(isHead bool) bool {
 	return !isHead && r.Status >= 200 && r.Status != 204 && r.Status != 304
 }
 
-// AppendHead appends r as the head of an HTTP/1.1 response. A body is announced in chunks, which leave room for trailers.
-// isEnd says that none follows, and isHead that the request's method was HEAD.
+// AppendHead appends r as the head of an HTTP/1.1 response. A body is always chunked, so that it can have trailers.
+// isEnd says that no body follows, and isHead that the request's method was HEAD.
 func (r *Response) AppendHead(dst []byte, isEnd, isHead bool) []byte {
 	dst = strconv.AppendInt(append(dst, "HTTP/1.1 "...), int64(r.Status), 10)
 	dst = append(append(dst, " \r\n"...), r.Lines...)

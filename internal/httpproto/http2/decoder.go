@@ -11,7 +11,7 @@ var (
 	errExpansion error = Error{EnhanceYourCalm, "a header block repeats long names far beyond the size limit of a request"}
 )
 
-// The first bits of a representation, besides indexed (RFC 7541 §6), and of a string.
+// The leading bits of HPACK's field representations (RFC 7541 §6) and of a Huffman-encoded string. See also indexed.
 const (
 	withIndexing   = 0x40
 	sizeUpdate     = 0x20
@@ -21,17 +21,17 @@ const (
 // A Decoder reads the header blocks of one connection (RFC 7541). The zero value is ready to use.
 type Decoder struct{ table dynamicTable }
 
-// maxExpansion bounds the bytes that the literals of a block may decode to, beyond the size limit of the request, for each
-// byte of the block. Huffman coding reaches 1.6. Two bytes can also stand for a name of 4 kB, which has to be copied into the
-// table even if the request is refused.
+// maxExpansion is the number of bytes, for each byte of a header block, by which its decoded literals may exceed the
+// request's size limit. Huffman coding expands by at most 1.6. But two bytes can also refer to a 4 kB name, which must
+// be copied into the table even if the request is refused.
 const maxExpansion = 4
 
-// Decode adds the fields of a complete header block to r. An error ends the connection.
+// Decode adds the fields of a complete header block to r. Any error is a connection error.
 func (d *Decoder) Decode(r *Request, block []byte) error {
 	allowed := r.limit + maxExpansion*len(block)
 	block, err := d.readSizeUpdates(block)
 	for err == nil && len(block) > 0 {
-		if f, found := d.table.at(int(block[0]) - indexed); found && block[0] != 0xFF { // most, after a connection's first request
+		if f, found := d.table.at(int(block[0]) - indexed); found && block[0] != 0xFF { // fast path: after the first request, most fields are one-byte indexes
 			block = block[1:]
 			r.add(f)
 			continue
@@ -63,7 +63,7 @@ func (d *Decoder) readSizeUpdates(p []byte) ([]byte, error) {
 	return p, nil
 }
 
-// readField reads the first field of p, which is valid until the next call.
+// readField decodes the first field of p. The field is valid until the next call.
 func (d *Decoder) readField(p []byte, scratch *[]byte) (f field, rest []byte, err error) {
 	first, indexBits := p[0], 4
 	switch {

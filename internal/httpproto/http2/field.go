@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A fieldKind is what the name of a header field means for a request.
+// A fieldKind classifies a header field by its name.
 type fieldKind uint8
 
 const (
@@ -25,13 +25,13 @@ const (
 	contentLength
 )
 
-// A valueKind says how a value may pass into HTTP/1.1.
+// A valueKind says whether a header value can be copied into HTTP/1.1.
 type valueKind uint8
 
 const (
-	plainValue   valueKind = iota // as it is
-	oddValue                      // it has a control character, or whitespace around it as gRPC libraries leave in metadata
-	invalidValue                  // not at all (RFC 9113 §8.2.1)
+	plainValue   valueKind = iota // can be copied unchanged
+	oddValue                      // has a control character, or surrounding whitespace as gRPC libraries leave in metadata
+	invalidValue                  // must be rejected (RFC 9113 §8.2.1)
 )
 
 // A field is a header field as a line of HTTP/1.1. It is validated once, however often a client refers to it.
@@ -45,7 +45,7 @@ type field struct {
 func (f field) name() []byte  { return f.line[:f.nameLen] }
 func (f field) value() []byte { return f.line[f.nameLen+2 : len(f.line)-2] }
 
-// newField begins a field in the buffer that holds its name. The value and a call of end follow.
+// newField starts a field in the buffer that holds its name. The caller appends the value and then calls end.
 func newField(name []byte) field {
 	kind := kindOf(name)
 	if kind == regular || kind == te || kind == host || kind == contentLength {

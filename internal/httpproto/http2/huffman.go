@@ -30,7 +30,7 @@ type huffmanTable struct {
 	steps   [1 << windowBits]uint8 // symbols<<6 | bits; 0 if the first code is longer than the window
 	symbols [1 << windowBits][2]byte
 	codes   [256]huffmanCode
-	long    []huffmanCode // those that exceed the window, in ascending order
+	long    []huffmanCode // the codes longer than windowBits, in ascending order
 }
 
 // huffman builds the table from the codes of x/net's encoder.
@@ -100,7 +100,7 @@ func (t *huffmanTable) appendDecoded(dst, src []byte) ([]byte, bool) {
 	n, at, end := uint(len(dst)), uint(0), uint(len(src))*8
 	for {
 		n, at = t.decodeShort(out, src, n, at)
-		word := [8]byte{0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF} // like the padding
+		word := [8]byte{0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF} // preset to all ones, like HPACK's padding
 		copy(word[:], src[at/8:])
 		bits := binary.BigEndian.Uint64(word[:]) << (at % 8)
 		for last := at + 64 - 7 - longestCode; at <= last; n++ {

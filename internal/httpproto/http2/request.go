@@ -9,25 +9,25 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A Request makes the head of an HTTP/1.1 request, or the trailers of one, from the fields of a
-// header block. It is used again and again: Begin, [Decoder.Decode], then End or EndTrailers.
+// A Request builds the head or the trailers of an HTTP/1.1 request from the fields of a header block. It can be reused:
+// call Begin, [Decoder.Decode], then End or EndTrailers.
 //
-// What RFC 9113 §8 forbids is a fault of End. What HTTP/1.1 forbids as well is left to the
-// reader of the head, who has an answer for it.
+// End returns an error for a request that RFC 9113 §8 calls malformed. Errors that also exist in HTTP/1.1 are left to
+// the HTTP/1.1 parser, which responds to them with a status.
 type Request struct {
 	Text   []byte // the head, valid until Begin
-	Length int64  // of the content, as Content-Length says; -1: it does not
+	Length int64  // the value of Content-Length, or -1
 	IsHead bool   // the method is HEAD
 
 	limit  int
 	fault  string
-	pseudo [4][]byte // by fieldKind; parts of values
-	has    uint8     // bits of pseudo
+	pseudo [4][]byte // the pseudo-header values, by fieldKind; slices of values
+	has    uint8     // one bit for each pseudo-header received
 	began  bool      // the request line is written
-	cookie []byte    // all of them, joined
+	cookie []byte    // all cookie fields, joined
 
 	lines      []http1.Line // the header lines of Text
-	needsParse bool         // lines are not all that a parser would find
+	needsParse bool         // lines may differ from what a parser would find in Text
 
 	omitted  int // bytes of fields that count against the limit without being written
 	literals int // bytes that the literal fields have decoded to
@@ -35,7 +35,8 @@ type Request struct {
 	values, scratch []byte
 }
 
-// Begin starts a head. Nothing is added to one of more than limit bytes, which then has no end.
+// Begin starts a request head. Once the head exceeds limit bytes, further fields are dropped and it is left
+// unterminated.
 func (r *Request) Begin(limit int) {
 	*r = Request{Text: r.Text[:0], cookie: r.cookie[:0], lines: r.lines[:0], values: r.values[:0], scratch: r.scratch, Length: -1, limit: limit}
 }
@@ -46,7 +47,8 @@ func (r *Request) BeginTrailers(limit int) {
 	r.began = true
 }
 
-// HasPseudo reports whether a pseudo header was added, which tells a head from trailers (RFC 9113 §8.1).
+// HasPseudo reports whether a pseudo-header was added, which distinguishes request headers from trailers (RFC 9113
+// §8.1).
 func (r *Request) HasPseudo() bool { return r.has != 0 }
 
 // LacksPort reports whether :authority names a host without a port.
@@ -55,8 +57,8 @@ func (r *Request) LacksPort() bool {
 	return len(a) > 0 && len(http1.TrimPort(a)) == len(a)
 }
 
-// LinesOf returns the header lines of p for [http1.Request.ParseLines], if p is the memory of Text after End. Otherwise, or if
-// the head needs a parser's judgment, it returns none.
+// LinesOf returns the header lines of p for [http1.Request.ParseLines], if p is the same slice as Text after End. It
+// returns nil for any other p, or if the head needs a full parse.
 func (r *Request) LinesOf(p []byte) []http1.Line {
 	if r.needsParse || len(p) == 0 || len(p) != len(r.Text) || &p[0] != &r.Text[0] {
 		return nil
@@ -77,10 +79,10 @@ func (r *Request) full() bool { return r.size() >= r.limit }
 // the header block.
 func (r *Request) Work() int { return r.size() + r.literals }
 
-// quote returns the beginning of a client's text, for an error message.
+// quote returns the first 64 bytes of a peer's text, quoted for an error message.
 func quote(text []byte) string { return fmt.Sprintf("%q", text[:min(len(text), 64)]) }
 
-// add takes the next field.
+// add validates the next field and adds it to r.
 func (r *Request) add(f field) {
 	switch {
 	case r.fault != "" || r.full():
@@ -137,8 +139,8 @@ func (r *Request) requestLine() bool {
 	return true
 }
 
-// addField writes a field without the whitespace around its value, so that rules and backends see the same. The fields
-// that route or frame the request must have none.
+// addField writes a field with its value trimmed, so that the gateway's rules and the backend see the same value.
+// Fields that route or frame the request must not have surrounding whitespace.
 func (r *Request) addField(f field) {
 	value := f.value()
 	if f.valueKind != plainValue {
@@ -196,16 +198,16 @@ func (r *Request) write(name string, value []byte) {
 	r.lines = append(r.lines, http1.Line{NameLen: uint32(len(name)), Len: uint32(len(name) + len(value) + len(": \r\n"))})
 }
 
-// End writes the end of the head. ended says that no content follows. The client is told
-// nothing of HTTP/1.1's connection, which carries this one request.
+// End completes the head. ended says that no body follows. End adds "Connection: close", since each stream carries one
+// request; the client never sees that header.
 func (r *Request) End(ended bool) error {
 	if r.fault == "" && !r.began {
 		r.requestLine()
 	}
 	if len(r.cookie) > 0 {
 		r.write("Cookie", r.cookie)
-		r.needsParse = r.needsParse || r.cookie[len(r.cookie)-1] == ' ' // behind an empty one
-		r.cookie = r.cookie[:0]                                         // or full would count it twice
+		r.needsParse = r.needsParse || r.cookie[len(r.cookie)-1] == ' ' // the last cookie field was empty
+		r.cookie = r.cookie[:0]                                         // otherwise full would count the cookies twice
 	}
 	switch {
 	case r.fault != "":
@@ -226,7 +228,7 @@ func (r *Request) End(ended bool) error {
 	return nil
 }
 
-// pad fills the head up to the limit in place of the omitted fields, so that its reader responds with 431.
+// pad extends the head to the size limit in place of the omitted fields, so that the HTTP/1.1 parser responds with 431.
 func (r *Request) pad() {
 	const name = "Omitted: "
 	if missing := r.limit - len(r.Text); missing > 0 {
@@ -237,7 +239,7 @@ func (r *Request) pad() {
 	}
 }
 
-// EndTrailers ends the trailers, whose blank line belongs to chunked content.
+// EndTrailers completes the trailers with the empty line that ends a chunked body.
 func (r *Request) EndTrailers() error {
 	if r.fault == "" && !r.full() {
 		r.Text = append(r.Text, "\r\n"...)
@@ -246,7 +248,7 @@ func (r *Request) EndTrailers() error {
 	return Error{ProtocolError, "trailers: " + r.fault}
 }
 
-// unbroken reports whether s is one word of a request line.
+// unbroken reports whether s has no space or control character, so that it is a single word in a request line.
 func unbroken(s []byte) bool {
 	for i := range len(s) {
 		if s[i] <= ' ' || s[i] == 0x7F {

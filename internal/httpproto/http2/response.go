@@ -7,10 +7,10 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// Header blocks of ours name what the static table of HPACK has (RFC 7541 appendix A) and write out
-// the rest. So they depend on nothing that was sent before, and a connection keeps no table for them.
+// The encoder uses only HPACK's static table (RFC 7541 appendix A) and writes everything else as literals. Header
+// blocks therefore do not depend on earlier ones, and a connection needs no encoder state.
 
-// indexedStatuses follow each other in the static table, from the index status on.
+// indexedStatuses are the statuses in the static table, in its order, starting at the index status.
 var indexedStatuses = [...]int{200, 204, 206, 304, 400, 404, 500}
 
 // indexedNames has the indexes of the names that our header blocks refer to, by the length of the name.
@@ -25,16 +25,17 @@ var indexedNames = func() (byLength [32][]uint8) {
 const (
 	indexed      = 0x80
 	neverIndexed = 0x10
-	status       = 8  // of the name in the static table
-	setCookie    = 55 // likewise
+	status       = 8  // index of ":status" in the static table
+	setCookie    = 55 // index of "set-cookie"
 
-	// NoTable tells the peer that we use no table, which it has to hear after it has set the size of ours.
+	// NoTable is a dynamic table size update to 0. The next header block must begin with it after the peer has sent
+	// SETTINGS_HEADER_TABLE_SIZE.
 	NoTable = 0x20
 )
 
-// AppendResponse appends the header block of r, without the fields for which a client would reset the stream as malformed:
-// those of HTTP/1.1's connection, and the length of a response that cannot have content (RFC 9113 §8.1.1). A gRPC status
-// has no length either, which its client would take for metadata.
+// AppendResponse appends the header block of r. It omits the fields that would make the response malformed (RFC 9113
+// §8.1.1): connection-specific fields, and Content-Length in a response that cannot have a body. It also omits
+// Content-Length from a trailers-only gRPC response, where clients would take it for metadata.
 func AppendResponse(dst []byte, r *http1.Response) []byte {
 	if i := slices.Index(indexedStatuses[:], r.Status); i >= 0 {
 		dst = append(dst, indexed|byte(status+i))
@@ -51,7 +52,7 @@ func AppendResponse(dst []byte, r *http1.Response) []byte {
 	return dst
 }
 
-// AppendTrailers appends the header block of lines, the trailers of chunked content.
+// AppendTrailers appends the header block for lines, the trailer lines of a chunked body.
 func AppendTrailers(dst, lines []byte) []byte {
 	for line := range bytes.Lines(lines) {
 		name, value, ok := bytes.Cut(line, []byte{':'})
@@ -62,7 +63,7 @@ func AppendTrailers(dst, lines []byte) []byte {
 	return dst
 }
 
-// appendField leaves out the fields of the connection, among them those that the Connection header has listed.
+// appendField appends f, unless it is connection-specific or in listed, the options of the Connection header.
 func appendField(dst []byte, f http1.Field, listed []byte) []byte {
 	if len(listed) >= len(f.Name) && http1.ListHas(listed, string(f.Name)) {
 		return dst
@@ -92,7 +93,8 @@ func indexOf(name []byte) int {
 	return 0
 }
 
-// appendNumber appends n, of which the first byte has so many bits behind first (RFC 7541 §5.1).
+// appendNumber appends n as an HPACK integer with a prefix of that many bits (RFC 7541 §5.1). first holds the other
+// bits of the first byte.
 func appendNumber(dst []byte, first byte, bits, n int) []byte {
 	most := 1<<bits - 1
 	if n < most {

@@ -2,13 +2,13 @@ package http2
 
 import "encoding/binary"
 
-// A Setting is one that a peer tells of itself (RFC 9113 §6.5.2).
+// A Setting is one parameter of a SETTINGS frame (RFC 9113 §6.5.2).
 type Setting struct {
 	ID    uint16
 	Value uint32
 }
 
-// The settings.
+// The identifiers of the settings.
 const (
 	HeaderTableSize uint16 = iota + 1
 	EnablePush
@@ -28,15 +28,16 @@ func AppendSettings(dst []byte, list ...Setting) []byte {
 	return dst
 }
 
-// PeerSettings is what a SETTINGS frame changes for its receiver, which sends no frame above [MinFrame] and indexes no field.
+// PeerSettings holds the effects of a received SETTINGS frame. Other settings do not matter, because we never send a
+// frame above [MinFrame] or add a field to the dynamic table.
 type PeerSettings struct {
 	InitialWindow int64 // the send window of a new stream
 	HasTableSize  bool  // the next header block must begin with [NoTable]
 
-	previous, largest int64 // initial windows: before the frame, and at any point in it
+	previous, largest int64 // the initial window before the frame, and the largest value set in it
 }
 
-// ParseSettings parses the payload of a SETTINGS frame. initialWindow is the value before it.
+// ParseSettings parses the payload of a SETTINGS frame. initialWindow is the initial window size before this frame.
 func ParseSettings(p []byte, initialWindow int64) (PeerSettings, error) {
 	all := PeerSettings{InitialWindow: initialWindow, previous: initialWindow, largest: initialWindow}
 	for len(p) > 0 {

@@ -5,7 +5,7 @@ import "golang.org/x/net/http2/hpack"
 const (
 	// maxTableSize is HPACK's default, which our settings leave alone.
 	maxTableSize = 4096
-	// entryOverhead is what an entry counts beyond its line (RFC 7541 §4.1).
+	// entryOverhead is the number of bytes that a table entry counts in addition to its line (RFC 7541 §4.1).
 	entryOverhead = 32 - len(": \r\n")
 )
 
@@ -20,11 +20,11 @@ var staticTable = func() (table [61]field) {
 	return table
 }()
 
-// A dynamicTable holds the fields that a client may refer to. It grows with its content, and then allocates no more.
+// A dynamicTable is HPACK's dynamic table for decoding. Its memory grows on demand and is then reused.
 type dynamicTable struct {
 	lines   []byte
 	entries []tableEntry // oldest first
-	evicted int          // entries at the front, which stay until their space is needed
+	evicted int          // number of evicted entries at the front, which stay until their space is needed
 	size    int
 	waived  int // how far the client has set the limit below maxTableSize
 }

@@ -2,23 +2,25 @@ package origin
 
 import "bytes"
 
-// Evidence is what a request shows about its page beyond a [Request]. Callers gather it only when [Decide] has refused:
-// behind a proxy, or at an accept for any host, the connection alone does not identify a site's own pages.
+// Evidence holds further facts about the web page that sent a [Request]. Callers gather it only after [Decide] has
+// refused the request: behind a proxy, or with an accept URI for any host, the connection alone does not show whether
+// the page belongs to the service.
 type Evidence struct {
 	ProxyHost  []byte // the public host according to a trusted proxy; nil if none has named it
 	ProxyTLS   bool   // a trusted proxy says that its client uses https
 	SameOrigin bool   // the request has Sec-Fetch-Site: same-origin, which no page can forge
-	// CrossOrigin says that Sec-Fetch-Site denies it. That outweighs ProxyHost, which a proxy may have copied from the page.
+	// CrossOrigin says that Sec-Fetch-Site reports another origin. That overrides ProxyHost, which a proxy may have
+	// copied from a header set by the page.
 	CrossOrigin bool
-	// Read marks a GET or HEAD that is no upgrade. A page can send those to its own host without an Origin,
-	// so refusing them would not stop DNS rebinding.
+	// Read is set for a GET or HEAD that is not an upgrade. A page can send these to its own host without an Origin, so
+	// refusing them would not stop DNS rebinding.
 	Read bool
 	// Listed says that a constraint names the origin, so its host name is not an attacker's.
 	Listed bool
 }
 
-// IsOwnPage reports whether r comes from a page of the site that it is for, and DNS rebinding gains nothing by it.
-// Rebinding cannot produce an https page, for which the site would need a certificate with the attacker's name.
+// IsOwnPage reports whether r comes from a page on the host that r is addressed to, in a way that DNS rebinding cannot
+// exploit. Rebinding cannot produce an https page, since the server would need a certificate for the attacker's name.
 // Nor can it produce Sec-Fetch-Site, which browsers send only to https and loopback URLs.
 func (r *Request) IsOwnPage(e Evidence) bool {
 	if e.CrossOrigin || r.speaksForAnother() {
@@ -43,7 +45,8 @@ func (r *Request) IsOwnPage(e Evidence) bool {
 	return isPlain && !r.Secure && !e.ProxyTLS && (e.Read || e.Listed) && isAuthorityOf(authority, host, "80")
 }
 
-// speaksForAnother reports whether the page makes the request on behalf of another one, as the bridge does.
+// speaksForAnother reports whether the page makes the request on behalf of another origin, as KAAZING's cross-origin
+// bridge does.
 func (r *Request) speaksForAnother() bool {
 	return r.XOrigin != nil && !bytes.Equal(r.XOrigin, r.Origin) || r.Param != nil && !bytes.Equal(r.Param, r.Origin)
 }

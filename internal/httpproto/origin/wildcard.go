@@ -33,6 +33,6 @@ func (p *Policy) isBalancerPage(o []byte) bool {
 	return slices.ContainsFunc(p.Balance, func(balancer string) bool { return balancer == string(o) || matchesWildcard(balancer, o) })
 }
 
-// CoversPage reports whether the accept has a wildcard host that covers a canonical origin. That page is the service's own
-// only in requests for its own host.
+// CoversPage reports whether the accept URI has a wildcard host that matches the canonical origin page. Such a page
+// counts as the service's own only in requests to the page's own host.
 func (p *Policy) CoversPage(page string) bool { return matchesWildcard(p.Accept, []byte(page)) }

@@ -1,14 +1,15 @@
-// Package readings follows the ways in which servers read a URL path.
+// Package readings matches a URL path under all the ways in which servers interpret paths. A reading is one such
+// interpretation.
 //
-// Servers do not agree about which paths are the same: to some, /ADMIN/, //admin;v=1/ and /admin%2F are /admin/. A proxy does
-// not know how its backend reads, so it has to follow all readings at once.
+// Servers disagree about which paths are the same: to some, /ADMIN/, //admin;v=1/ and /admin%2F are /admin/. A proxy
+// does not know how its backend normalizes paths, so it must consider all readings at once.
 //
-// Most of what servers do only makes two names one: they decode once more, ignore letter case, or drop parameters and what
-// Windows ignores. The loosest form of a name is the result of all these steps, and is equal for two names that any server takes
-// for one.
+// Most normalization steps only merge names: servers decode a second time, ignore letter case, or drop parameters and
+// the trailing characters that Windows ignores. The loosest form of a name is the result of all these steps. Two names
+// that any server treats as equal have the same loosest form.
 //
-// The order of the steps matters in one place, the end of a parameter. Tomcat drops /;a%2Fb/ as a whole, whereas a server that
-// decodes first finds the segment b in it. A [Tree] follows both.
+// The order of the steps matters only for the end of a parameter. Tomcat drops /;a%2Fb/ as a whole, whereas a server
+// that decodes first finds the segment b in it. A [Tree] considers both.
 //
-// Paths are decoded as in [http1.Request]. No reading goes back a segment, so the caller has to deal with "." and "..".
+// Paths are decoded as in [http1.Request]. Dot segments are not resolved, so the caller must handle "." and "..".
 package readings

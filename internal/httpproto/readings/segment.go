@@ -10,17 +10,19 @@ import (
 // A Segment is a part of a decoded path between two characters that some server takes for a slash.
 type Segment struct {
 	hasParameter bool
-	EndsPath     bool // for some servers. The others find a character in the name that no accept has
-	// IsInDoubt says that its parameter may end the path, or may include the next segment.
+	EndsPath     bool // some servers end the path here; for the others, the name matches no accept URI
+	// IsInDoubt says that servers disagree about the segment's parameter: it may end the path, or include the next
+	// segment.
 	IsInDoubt bool
-	// isClosed says that a plain slash or the end of the path follows it, and ends any parameter for all servers.
+	// isClosed says that a plain slash or the end of the path follows the segment, which ends a parameter for all
+	// servers.
 	isClosed bool
 }
 
 // cutSegment cuts the first segment and its separator off path. It appends the name to buf, in its loosest form, which may be empty.
 func cutSegment(buf, path []byte) (name []byte, s Segment, rest []byte) {
 	plain := 0
-	for plain < len(path) && path[plain]-'a' <= 'z'-'a' { // as most names are
+	for plain < len(path) && path[plain]-'a' <= 'z'-'a' { // fast path for lower-case letters
 		plain++
 	}
 	buf, path = append(buf, path[:plain]...), path[plain:]
@@ -58,8 +60,8 @@ scan:
 	return name, s, path
 }
 
-// AppendLoosest appends a decoded path as the server would read it that tells the fewest paths apart. It has no final slash.
-// It ends where readings begin to differ in more than their names, so all of them lie at or below the result.
+// AppendLoosest appends a decoded path in its most normalized form, without a trailing slash. It stops at the first
+// segment where servers disagree about the structure of the path, so every interpretation lies at or below the result.
 func AppendLoosest(dst, path []byte) []byte {
 	var buf [64]byte
 	for len(path) > 0 {
@@ -82,7 +84,7 @@ func trimName(b []byte) []byte {
 	return b
 }
 
-// foldLetters gives all letters that differ in case only one form, in place: the shortest.
+// foldLetters case-folds b in place, mapping each letter to the shortest of its forms.
 func foldLetters(b []byte) []byte {
 	out := b[:0]
 	for len(b) > 0 {
@@ -94,7 +96,7 @@ func foldLetters(b []byte) []byte {
 		}
 		b = b[n:]
 		least := r
-		if r == 'İ' || r == 'ı' { // which have no simple folding, but the ASCII letter as their other case
+		if r == 'İ' || r == 'ı' { // these have no simple folding, but their other case is an ASCII letter
 			least = 'i'
 		}
 		for f := unicode.SimpleFold(r); f != r; f = unicode.SimpleFold(f) {

@@ -5,13 +5,14 @@ import (
 	"strings"
 )
 
-// A Tree finds the paths below which a request's path lies in any reading. The zero value is empty.
+// A Tree maps path prefixes to values, and finds the prefixes that a request path matches in any server's
+// interpretation. The zero value is empty.
 type Tree[T any] struct {
 	children map[string]*Tree[T] // by the loosest name of a segment
 	values   []T
 }
 
-// Add stores value under a path in its loosest reading. The root holds nothing, since every path lies below it as written.
+// Add stores value under a path as [AppendLoosest] returns it. It ignores the root, which every path matches anyway.
 func (t *Tree[T]) Add(loosest string, value T) {
 	if loosest == "" {
 		return
@@ -30,18 +31,19 @@ func (t *Tree[T]) Add(loosest string, value T) {
 
 func (t *Tree[T]) IsEmpty() bool { return t.children == nil }
 
-// maxReadings bounds the readings that are followed at a time, and with them the work for each byte of a path. A second one
-// takes a parameter with an escaped slash, followed by the name of an accept.
+// maxReadings bounds the number of interpretations that Walk tracks at once, and so the work per byte of a path. A
+// second interpretation arises only from a parameter with an escaped slash, followed by the name of an accept path.
 const maxReadings = 8
 
-// A cursor is how far one way to read a path has come.
+// A cursor is the position of one interpretation of a path in the tree.
 type cursor[T any] struct {
 	node        *Tree[T]
-	inParameter bool // it may drop the following segments, up to a plain slash
+	inParameter bool // the following segments, up to a plain slash, may belong to a parameter
 }
 
-// Walk calls visit whenever a reading of path arrives at values, by the segment s that rest follows. It reports false if visit
-// does, or if there are too many readings.
+// Walk calls visit for each node with values that some interpretation of path reaches. s is the segment that matched,
+// and rest is the remainder of path. Walk reports false if visit does, or if there are more than maxReadings
+// interpretations.
 func (t *Tree[T]) Walk(path []byte, visit func(values []T, s Segment, rest []byte) bool) bool {
 	var buf [64]byte
 	var arrays [2][2 * maxReadings]cursor[T]
@@ -74,7 +76,7 @@ func (t *Tree[T]) Walk(path []byte, visit func(values []T, s Segment, rest []byt
 	return true
 }
 
-// appendCursor merges the readings that have come equally far.
+// appendCursor adds a cursor at node to all, merging it with one that is already at that node.
 func appendCursor[T any](all []cursor[T], node *Tree[T], inParameter bool) []cursor[T] {
 	if i := slices.IndexFunc(all, func(r cursor[T]) bool { return r.node == node }); i >= 0 {
 		all[i].inParameter = all[i].inParameter || inParameter

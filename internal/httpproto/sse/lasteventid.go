@@ -7,8 +7,8 @@ const lastEventIDHeader = "Last-Event-ID"
 // lastEventIDParams are used by polyfills, and by pages that open a new EventSource, which cannot set a header.
 var lastEventIDParams = [...]string{"lastEventId", "evs_last_event_id"}
 
-// LastEventID returns the ID with which a client returns to an event stream. The header wins over the query, because a
-// browser reconnects with the URL that it began with.
+// LastEventID returns the ID from which a client resumes an event stream. The header takes precedence over the query,
+// because a browser reconnects with its original URL.
 func LastEventID(r *http1.Request) []byte {
 	if id, _ := r.Header(lastEventIDHeader); len(id) > 0 {
 		return id
@@ -21,7 +21,7 @@ func LastEventID(r *http1.Request) []byte {
 	return nil
 }
 
-// DeleteLastEventID makes r the request of a client that has seen no event.
+// DeleteLastEventID removes the last event ID from the header and query of r, so that r starts a new event stream.
 func DeleteLastEventID(r *http1.Request) {
 	r.DeleteHeader(lastEventIDHeader)
 	for _, name := range lastEventIDParams {
