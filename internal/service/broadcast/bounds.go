@@ -5,11 +5,11 @@ import (
 	"fmt"
 )
 
-// Bounds describe how a raw back end delimits its messages. Delimiters and length prefixes stay in the messages, so that
-// concatenating the messages yields the original stream. With zero Bounds, each read is one message.
+// Bounds describe how a raw TCP backend delimits its messages. Delimiters and length prefixes stay in the messages, so
+// that concatenating the messages yields the original stream. With zero Bounds, each read is one message.
 type Bounds struct {
-	End    string // the delimiter that ends each message,
-	Length int    // or the size in bytes of a big-endian length prefix, which does not count itself
+	End    string // the delimiter that ends each message
+	Length int    // if End is empty, the size in bytes of a big-endian length prefix, which does not count itself
 }
 
 func (b Bounds) none() bool { return b == Bounds{} }
@@ -39,7 +39,7 @@ func (c *splitter) split(b Bounds, p []byte, maxSize int, f func(message []byte)
 	}
 	c.searched = max(len(p)-len(b.End)+1, 0)
 	if len(p) == 0 {
-		c.rest = nil // an idle back end holds no memory
+		c.rest = nil // an idle backend holds no memory
 		return nil
 	}
 	c.rest = append(c.rest[:0], p...)
@@ -64,7 +64,7 @@ func (b Bounds) size(p []byte, searched int) int {
 	return n + b.Length
 }
 
-// A tearDetector detects that reads from a back end without Bounds end in the middle of messages.
+// A tearDetector detects that reads from a backend without Bounds end in the middle of messages.
 type tearDetector struct {
 	reads, torn int
 	whole       [len(commonDelimiters)]int

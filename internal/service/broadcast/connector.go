@@ -20,9 +20,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A connector keeps one connection to one of the back ends, on the first
-// loop. Each message of a WebSocket back end is one; those of a TCP back end have [Bounds]. When the connection is lost or fails, the next address is tried,
-// and after the last one, when the delay has passed, the first again.
+// A connector maintains one connection to one of the backends, on the first loop. A WebSocket backend's messages are
+// broadcast as they are, and a TCP backend's stream is split by [Bounds]. If a dial fails, the connector tries the next
+// address. After the last address, or when a connection is lost, it waits for the reconnect delay and starts over.
 type connector struct {
 	session.Terminal
 	gatherer
@@ -31,14 +31,14 @@ type connector struct {
 	stopped  atomic.Bool
 
 	lease upstream.Lease
-	known int // the back end whose connection was logged last, counted from 1
+	known int // 1-based index of the backend whose connection was logged last
 
 	ch       session.Dialed // nil between connections
 	up       bool
 	began    time.Time // when the dial began
 	said     assembly
 	splitter splitter
-	fault    error // of what the back end has said; nil for none
+	fault    error // the error in splitting the backend's stream, or nil
 
 	tears tearDetector
 }
@@ -47,14 +47,14 @@ func newConnector(s *Service, list []BackEnd) *connector {
 	c := &connector{gatherer: gatherer{s: s}, backEnds: list}
 	var backends []*upstream.Backend
 	for _, b := range list {
-		backends = append(backends, s.follow(b)) // without a probe: each round begins with the first
+		backends = append(backends, s.follow(b)) // no health check: each round of attempts starts with the first backend
 	}
 	s.pool = upstream.New(backends, upstream.Options{}, s.o.Logger)
 	c.lease = s.pool.NewLease(upstream.Request{})
 	return c
 }
 
-// backEnd is the one that is connected, or being dialed.
+// backEnd returns the backend that is connected or being dialed.
 func (c *connector) backEnd() *BackEnd { return &c.backEnds[c.lease.Backend().Index] }
 
 func (c *connector) worker() *session.Worker { return c.s.o.Workers()[0] }
@@ -81,8 +81,8 @@ func (c *connector) stop() {
 	})
 }
 
-// dial connects to the next address, unless the old process has done so; after
-// the last one it waits.
+// dial starts connecting to a backend, unless the connector is stopped, is already waiting for one, or has a
+// connection, for example one inherited in a binary upgrade.
 func (c *connector) dial() {
 	if !c.stopped.Load() && c.ch == nil && !c.lease.IsWaiting() {
 		c.attempt().Start()
@@ -125,7 +125,7 @@ func (c *connector) OnUnserved(error) {
 	c.dialLater()
 }
 
-// dialLater begins again with the first back end after the delay, or as soon as DNS has a new address.
+// dialLater starts over with the first backend after the reconnect delay, or as soon as DNS has a new address.
 func (c *connector) dialLater() {
 	c.lease = c.s.pool.NewLease(upstream.Request{})
 	redial := sync.OnceFunc(c.dial)
@@ -133,10 +133,10 @@ func (c *connector) dialLater() {
 	c.awaitNewAddress(c.addresses(), c.s.o.ReconnectDelay, redial)
 }
 
-// addressPoll is how often a connector without a feed looks into the resolver's cache.
+// addressPoll is how often a disconnected connector checks the resolver's cache for new addresses.
 const addressPoll = 250 * time.Millisecond
 
-// awaitNewAddress calls then if a back end gets an address that is not known, within the time that is left.
+// awaitNewAddress calls then if a backend gets an address that is not in known before the duration left has passed.
 func (c *connector) awaitNewAddress(known []netip.AddrPort, left time.Duration, then func()) {
 	if left <= addressPoll || c.stopped.Load() {
 		return
@@ -189,9 +189,8 @@ func (c *connector) Frame(ch session.Channel, f *wsproto.Frame) {
 // Drained implements [session.Receiver].
 func (c *connector) Drained(session.Channel) {}
 
-// Closed implements [session.Receiver]: the back end is gone, or never came.
-// Clients stay. A back end that was lost is given the delay before it is
-// tried again.
+// Closed implements [session.Receiver]: the connection was lost, or the dial failed. Clients stay connected. After a
+// lost connection, the connector waits for the reconnect delay before it dials again.
 func (c *connector) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	c.gone(ch)
 	cause := cmp.Or(c.fault, causeOf(c.ch))
@@ -211,8 +210,8 @@ func (c *connector) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	c.dialLater()
 }
 
-// causeOf returns why the connection to a back end has ended. Every end is a
-// failure, since the connection is meant to last.
+// causeOf returns why the connection to a backend has ended. Even a clean close is a failure, since the connection is
+// meant to stay open.
 func causeOf(ch session.Dialed) error {
 	cause := ch.Cause()
 	if cause == nil || errors.Is(cause, io.EOF) {

@@ -5,23 +5,23 @@ import (
 	"github.com/kzfast/kzfast/internal/util/paged"
 )
 
-// A hub is the subscribers of one loop. It belongs to that loop.
+// A hub holds the subscribers on one loop, and belongs to that loop.
 type hub struct {
 	subs paged.List[*subscriber]
-	from gatherer // messages of its clients, when these are broadcast
+	from gatherer // collects the clients' messages, if those are broadcast
 
-	late   backlog // empty unless some are behind
-	behind int     // subscribers that are
-	needed uint64  // number of the first burst that one of them has needed
-	window int     // bytes that late may hold
-	keeps  int     // bytes of late that stay for clients that come back
+	late   backlog // bursts held for subscribers that are behind, and for resuming
+	behind int     // number of subscribers that are behind
+	needed uint64  // number of the earliest burst that one of those subscribers has needed
+	window int     // the size limit of late, in bytes
+	keeps  int     // bytes of late that are retained for clients that resume
 
-	seen uint64 // number of the next message
-	pos  string // behind the last one
+	seen uint64 // sequence number of the next message
+	pos  string // the position after the latest message
 
-	before *backlog // in which the subscribers of the old process have their positions
+	before *backlog // the backlog that the positions of subscribers restored from a snapshot refer to
 
-	queue    []*parcel // bursts that not all subscribers have got; the first are those of pass
+	queue    []*parcel // bursts not yet delivered to all subscribers; the first ones are those of pass
 	pass     pass
 	nextTurn func() // h.deliverSlice, bound once
 }
@@ -40,14 +40,14 @@ func (h *hub) configure(s *Service) {
 	h.window, h.keeps = max(s.o.MaxPending-s.mark(), s.o.Resume.Bytes), s.o.Resume.Bytes
 }
 
-// add subscribes s. Its first message is the one after the pass under way.
+// add subscribes s. Its first message is the one after the pass in progress.
 func (h *hub) add(s *subscriber) {
 	s.index, s.pass = h.subs.Len(), h.pass.number
 	h.subs.Append(s)
 	s.service().subscribers.Add(1)
 }
 
-// remove unsubscribes s, and fills its place so that the pass under way skips nobody.
+// remove unsubscribes s, and fills its slot in such a way that the pass in progress skips no subscriber.
 func (h *hub) remove(s *subscriber) {
 	s.service().subscribers.Add(-1)
 	gap := s.index
@@ -66,14 +66,15 @@ func (h *hub) remove(s *subscriber) {
 	h.subs.Pop()
 }
 
-// waits says that one more subscriber needs the backlog, from burst number next on.
+// waits records that a subscriber has fallen behind, and needs the backlog from burst number next on.
 func (h *hub) waits(next uint64) {
 	if h.behind++; h.behind == 1 || next < h.needed {
 		h.needed = next
 	}
 }
 
-// caughtUp says that one subscriber less needs the backlog.
+// caughtUp records that a subscriber no longer needs the backlog. After the last one, it frees the backlog's memory,
+// except for what resuming needs.
 func (h *hub) caughtUp() {
 	switch h.behind--; {
 	case h.behind > 0:
@@ -81,7 +82,7 @@ func (h *hub) caughtUp() {
 		h.dropBacklog()
 	default:
 		end := h.late.end()
-		if h.pass.burst != nil { // the last one may be on its way
+		if h.pass.burst != nil { // the last burst may still be being delivered
 			end--
 		}
 		for n := max(h.needed, h.late.first); n < end; n++ {

@@ -28,7 +28,7 @@ type Resume struct {
 type feedIndex struct {
 	o        Resume
 	token    string // see session.Positions
-	restored bool   // token is that of the old process
+	restored bool   // token was restored from a snapshot
 
 	// mu guards the fields below. It is held while a burst is posted to the loops, so that all see the same order.
 	mu        sync.Mutex
@@ -37,7 +37,7 @@ type feedIndex struct {
 	retained  []span    // the bursts in the replay buffer
 	size      int       // their total size in bytes
 	began     int64     // Unix ms since which retained is complete; 0 after the first eviction
-	downSince time.Time // when the back end disconnected; zero while it is connected
+	downSince time.Time // when the backend disconnected; zero while it is connected
 	text      []byte    // scratch buffer for a burst's ids
 	ends      []int     // end offset of each id in text
 

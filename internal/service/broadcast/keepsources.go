@@ -10,7 +10,7 @@ import (
 
 func (c *connector) keep(k *KeptService, p session.Passage) {
 	if !c.up {
-		return // it is dialled again
+		return // the new process dials again
 	}
 	far, ok := c.ch.Keep(p)
 	if ok {
@@ -19,10 +19,10 @@ func (c *connector) keep(k *KeptService, p session.Passage) {
 	}
 }
 
-// resume goes on with the connection, unless it leads to what is no back end any more.
+// resume restores the backend connection from a snapshot, unless its backend is no longer configured.
 func (c *connector) resume(k *KeptService, p session.Passage) {
 	defer func() {
-		if !c.up { // what it says until it is connected again is missing
+		if !c.up { // messages sent before the reconnect are lost
 			c.s.index.markDown()
 		}
 	}()
@@ -45,15 +45,15 @@ func (c *connector) resume(k *KeptService, p session.Passage) {
 	c.lease.Restore(conn.BackEnd, c.ch.RemoteAddr())
 }
 
-// indexFor returns the index of the back end with which a connection to uri can continue, or -1. A raw connection cannot
-// if its messages had other bounds: nobody knows where the next one begins.
+// indexFor returns the index of the backend that can take over a connection to uri, or -1. A raw connection cannot be
+// taken over if the Bounds have changed, since the start of its next message would be unknown.
 func (c *connector) indexFor(uri string, bounds Bounds) int {
 	return slices.IndexFunc(c.backEnds, func(b BackEnd) bool {
 		return b.URI == uri && (b.WebSocket != nil || c.s.o.Bounds == bounds)
 	})
 }
 
-// hold has no socket opened, closed or read until goOn is called.
+// hold prevents the listener from opening, closing or reading its socket until goOn is called.
 func (l *listener) hold() (goOn func()) {
 	l.opening.Lock()
 	if l.socket == nil {
@@ -81,7 +81,7 @@ func (l *listener) resume(k *KeptService, _ session.Passage) {
 	k.Sockets = slices.Delete(k.Sockets, i, i+1)
 	socket, err := udp.Inherit(kept.FD)
 	if err != nil {
-		return // it is opened anew
+		return // the listener opens a new socket
 	}
 	var group netip.Addr
 	if addrs := l.addrs(); len(addrs) > 0 {

@@ -6,20 +6,20 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A pass takes one or more bursts to every subscriber of a hub, in as many turns of the loop as that needs.
+// A pass delivers one or more bursts to every subscriber of a hub, over as many loop iterations as it needs.
 type pass struct {
-	burst   *session.Shared // the parcels joined; nil between passes
-	parcels int             // at the front of the hub's queue
+	burst   *session.Shared // the pass's parcels joined into one burst; nil between passes
+	parcels int             // how many parcels at the front of the hub's queue the pass covers
 	number  uint32
 	at      int    // index of the next subscriber
-	stored  bool   // the backlog has the parcels,
-	first   uint64 // from this number on
+	stored  bool   // the parcels have been added to the backlog
+	first   uint64 // the backlog's number for the first parcel, if stored
 }
 
 // writeUnit is the number of bytes that take about as long to send as the system call itself.
 const writeUnit = 16 << 10
 
-// deliver queues p for all subscribers, and begins at once unless a pass is under way.
+// deliver queues p for all subscribers, and starts delivering it at once unless a pass is in progress.
 func (h *hub) deliver(p *parcel) {
 	h.queue = append(h.queue, p)
 	if len(h.queue) == 1 {
@@ -27,7 +27,8 @@ func (h *hub) deliver(p *parcel) {
 	}
 }
 
-// deliverSlice does one turn's share of the deliveries and posts the next. A panic costs one subscriber its burst.
+// deliverSlice makes as many deliveries as one loop iteration allows, and posts itself again if more remain. After a
+// panic, only the subscriber that caused it misses the burst.
 func (h *hub) deliverSlice() {
 	defer func() {
 		if len(h.queue) > 0 {
@@ -92,7 +93,8 @@ func (h *hub) store(limit int) {
 	}
 }
 
-// keep leaves the bursts of the pass in the backlog for one more subscriber, and returns the number of the first.
+// keep holds the bursts of the current pass in the backlog for a subscriber that has fallen behind, and returns the
+// number of the first.
 func (h *hub) keep() uint64 {
 	if !h.pass.stored {
 		h.store(h.window)

@@ -128,7 +128,7 @@ func (h *hub) payload(number uint64) (p []byte, ok bool) {
 	return late[i].Messages[number-late[i].Positions.First].Payload, true
 }
 
-// markGap is called when the back end connects, and records a gap in the feed if it had been disconnected.
+// markGap is called when the backend connects, and records a gap in the feed if the backend had been disconnected.
 func (s *Service) markGap(from *flow) {
 	r := s.index
 	if r == nil {
@@ -149,7 +149,7 @@ func (s *Service) markGap(from *flow) {
 	r.downSince = time.Time{}
 }
 
-// markDown records that the back end has disconnected. r may be nil.
+// markDown records that the backend has disconnected. r may be nil.
 func (r *feedIndex) markDown() {
 	if r != nil {
 		r.mu.Lock()

@@ -14,16 +14,16 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A State is the part of a broadcast service that outlasts reloads. Each configuration has a [Service] of its own on top of
-// it, and one of them is active.
+// A State is the part of a broadcast service that survives reloads. Each configuration has its own [Service] that
+// shares the State, and one of them is active.
 type State struct {
 	active atomic.Pointer[Service]
 
-	hubs        []hub        // by worker index; each touched on its loop only
-	subscribers atomic.Int32 // of all hubs
+	hubs        []hub        // by worker index; each is accessed only on its own loop
+	subscribers atomic.Int32 // total over all hubs
 
 	dropped atomic.Int64 // bursts that a slow subscriber missed
-	cut     atomic.Int64 // subscribers cut as too slow
+	cut     atomic.Int64 // subscribers disconnected for being too slow
 }
 
 // NewState returns the state of a new service on that many event loops.
@@ -39,7 +39,7 @@ func (s *State) backend(uri string, log *slog.Logger) *upstream.BackendState {
 	return &upstream.BackendState{Stats: outage.NewShared(log, uri, func() int { return int(s.subscribers.Load()) })}
 }
 
-// closeBackends ends the logging of the backends of s, except for those that another service that is active still has.
+// closeBackends stops the outage logging of the backends of s, except for those that a newer active service shares.
 func (s *Service) closeBackends() {
 	active := s.active.Load()
 	for _, b := range s.backends {
@@ -49,9 +49,9 @@ func (s *Service) closeBackends() {
 	}
 }
 
-// Activate has s take the place of the service that has used its [State] so far, with that service's replay buffer and
-// the sources that both have. The loops are parked meanwhile, and the old service is on [Service.Hold]. The caller then
-// releases the hold, stops the old service and starts s.
+// Activate makes s the active service of its [State]. s takes over the replay buffer of the previous service, and the
+// sources that both have configured. The loops must be parked, and the old service held by [Service.Hold]. The caller
+// then releases the hold, stops the old service and starts s.
 func (s *Service) Activate() {
 	old := s.active.Swap(s)
 	if old == s {
@@ -93,8 +93,8 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 	return sub
 }
 
-// suspendFollowers keeps the markers of a new index from the clients that would take them for feed data. The feed goes on
-// before [Service.Adopt] closes their connections.
+// suspendFollowers stops deliveries to clients that do not know the new index's token, and would take its position
+// markers for feed data. It is needed because the feed resumes before [Service.Adopt] closes their connections.
 func (s *Service) suspendFollowers() {
 	for i := range s.hubs {
 		subs := &s.hubs[i].subs
@@ -106,7 +106,8 @@ func (s *Service) suspendFollowers() {
 	}
 }
 
-// takeIndex continues the numbering of the feed, and its positions unless they are derived in another way. r may be nil.
+// takeIndex continues the message numbering of the previous index r, which may be nil. Position ids stay valid too,
+// unless the options from which they are derived have changed.
 func (s *Service) takeIndex(r *feedIndex) {
 	switch {
 	case s.index == nil:
@@ -126,7 +127,8 @@ func (s *Service) takeIndex(r *feedIndex) {
 	}
 }
 
-// activate returns the connector of old in place of c if its connection can continue. Stopping old then leaves it alone.
+// activate returns old's connector in place of c if its connection can be reused. It removes that connector from old,
+// so that stopping old does not close the connection.
 func (c *connector) activate(old *Service) source {
 	for at, src := range old.sources {
 		before, ok := src.(*connector)
@@ -147,8 +149,8 @@ func (c *connector) activate(old *Service) source {
 	return c
 }
 
-// activate duplicates the socket of old's listener for the same address, which reads it until it is stopped. If that
-// fails, l opens a socket of its own.
+// activate duplicates the socket of old's listener for the same address. The old listener keeps reading until it is
+// stopped. If duplicating fails, l opens a socket of its own.
 func (l *listener) activate(old *Service) source {
 	for _, src := range old.sources {
 		if before, ok := src.(*listener); ok && before.uri == l.uri && before.socket != nil && old.o.Interface == l.s.o.Interface {
