@@ -7,7 +7,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// Site responds to each HTTP request with its own body, as that arrives. Browsers never take the response for a page.
+// Site responds to each HTTP request with the request's body, streamed as it arrives. The response headers keep
+// browsers from rendering it as a page.
 type Site struct{}
 
 // maxUnchunked is the longest body, in bytes, that is echoed with a Content-Length, as with net/http.
@@ -69,7 +70,8 @@ func (e *bodyEcho) Content(p []byte, whole bool) {
 	}
 }
 
-// responseLength is the length of the body if p has all of a short one, else -1.
+// responseLength returns the length of the body if p holds all of it and it is at most maxUnchunked bytes, and
+// otherwise -1.
 func (e *bodyEcho) responseLength(p []byte, whole bool) (n int64) {
 	body := e.body
 	for data := range body.Decode(p) {
