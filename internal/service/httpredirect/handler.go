@@ -1,8 +1,8 @@
-// Package httpredirect answers every request with one configured redirect
-// (protocol.md §8.6, config.md §12.1 row "http.redirect").
+// Package httpredirect responds to every request with one configured redirect (protocol.md §8.6, config.md §12.1 row
+// "http.redirect").
 //
-// It answers on the event loops. A request can add its path and query to the location. It changes the host only where the
-// location has an asterisk.
+// It runs on the event loops. The request's path and query can be appended to the location. The request affects the
+// host only where the location has an asterisk.
 //
 //	h, err := httpredirect.New(httpredirect.Options{Location: "https://www.example.com/"})
 package httpredirect
@@ -20,19 +20,20 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// Options says what the answer is.
+// Options describe the redirect.
 type Options struct {
 	// Location is the URI reference clients are sent to, required and copied
 	// as it is.
 	Location string
 
-	// KeepPath appends the path and the query of each request to Location, which then needs a host or an absolute path. If
-	// Location has a path, that replaces Accept, the path of the accept URI.
+	// KeepPath appends the path and the query of each request to Location, which then needs a host or an absolute path.
+	// If Location has a path, it replaces the prefix Accept, which is the path of the accept URI.
 	KeepPath bool
 	Accept   string
 
-	// Host is that of the accept URI. If it is a wildcard, and so is the host of Location, the labels that it matches in a
-	// request replace the asterisk in Location. If the host of Location is only an asterisk, the request's host replaces it.
+	// Host is the host of the accept URI. If both it and the host of Location are wildcards, the labels that it matches
+	// in a request replace the asterisk in Location. If the host of Location is only an asterisk, the request's host
+	// replaces it.
 	Host string
 
 	// Status is 300 to 399.
@@ -47,7 +48,7 @@ type Options struct {
 type Handler struct {
 	fields   []http1.Field // Location is the last
 	target   *target       // nil unless the path is kept
-	domain   string        // of the accept's wildcard; "" unless the location has one too
+	domain   string        // the domain of the accept URI's wildcard; "" unless the location has a wildcard too
 	anyHost  bool          // the location's host is only an asterisk
 	status   int
 	reason   string
@@ -112,7 +113,7 @@ func (h *Handler) location(authority, path, query []byte) []byte {
 	return bytes.Replace(to, []byte{'*'}, labels, 1)
 }
 
-// printable reports whether s is visible ASCII and blanks.
+// printable reports whether s consists of visible ASCII characters and spaces.
 func printable(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
 }
@@ -138,7 +139,7 @@ func (h *Handler) Visit(v httpsite.Visit) httpsite.Visitor {
 	return nil
 }
 
-// ServeHTTP is Visit for a request with a body.
+// ServeHTTP redirects a request that has a body. Visit handles all others directly.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	to := h.location([]byte(r.Host), []byte(r.URL.RawPath), []byte(r.URL.RawQuery))
 	if to == nil {

@@ -8,15 +8,15 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A target is a location, cut where the path and the query of a request go in.
+// A target is a redirect location, split at the points where a request's path and query are inserted.
 type target struct {
 	base     string // up to the end of the path
 	query    string // with its question mark; "" for none
 	fragment string // with its hash sign; "" for none
-	replaced string // what base stands for at the front of a request's path
+	replaced string // the prefix of a request's path that base replaces
 }
 
-// newTarget takes a location that [url.Parse] accepts.
+// newTarget splits location, which [url.Parse] must accept. accept is the path of the accept URI.
 func newTarget(location, accept string) *target {
 	t := &target{base: location, replaced: accept}
 	if i := strings.IndexByte(t.base, '#'); i >= 0 {
