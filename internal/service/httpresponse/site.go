@@ -1,8 +1,9 @@
-// Package httpresponse answers every request with one configured response, such as robots.txt or a maintenance page.
+// Package httpresponse responds to every request with one configured response, such as robots.txt or a maintenance
+// page.
 //
-// It answers on the event loops, and never reads a request body or repeats any part of a request.
+// It runs on the event loops, and never reads a request body or echoes any part of a request.
 //
-//	site := httpresponse.New(503, "text/html", page)
+//	handler := httpresponse.New(503, "text/html", page)
 package httpresponse
 
 import (
@@ -20,7 +21,8 @@ type Site struct {
 	body   []byte
 }
 
-// New returns the site for a status from 200 to 599. An empty contentType omits that header. The site keeps body.
+// New returns a Site that responds with status, from 200 to 599, and body, which it retains. An empty contentType omits
+// that header.
 func New(status int, contentType string, body []byte) *Site {
 	s := &Site{status: status, reason: http.StatusText(status), body: body}
 	if contentType != "" {
