@@ -1,8 +1,8 @@
-// Package mode has the enumerations in the options of services. It stands apart from them so that conf, which also builds
-// for Windows, can name the constants.
+// Package mode defines the enumerations used in service options. It is separate from the services so that conf, which
+// also builds for Windows, can use the constants.
 package mode
 
-// Strategy says when the back end is connected.
+// Strategy says when the gateway connects to the backend.
 type Strategy uint8
 
 // The strategies of property connect.strategy.
@@ -12,38 +12,38 @@ const (
 	Deferred                  // with the client's first message
 )
 
-// An Outage says which close code a WebSocket client gets when its back end
-// ends: 1000, the normal end of a conversation, after which clients stay away,
-// or a code for an outage, after which they connect again:
+// An Outage says which close code a WebSocket client gets when its backend connection ends: either 1000, a normal
+// closure, after which clients do not reconnect, or a code for an outage, after which they do:
 //
-//	1011  the back end broke the protocol
-//	1012  the connection to it was lost, or closed in order
-//	1013  it was not reached, did not answer in time, or there is no port or file
-//	      descriptor free for a connection to it
+//	1011  the backend violated the protocol
+//	1012  the backend connection was lost or closed cleanly
+//	1013  the backend was unreachable or timed out, or no port or file
+//	      descriptor was free for the connection
 //	1000  none of these, or the client is KAAZING Gateway's
 //
-// The reasons are in docs/dev/decisions.md, "A lost backend is not a normal closure".
-// 1014 would fit too, but some libraries take it for a fault of ours. The code
-// and reason of a WebSocket back end's own Close frame are passed on.
+// The reasons are in docs/dev/decisions.md, "A lost backend is not a normal closure". 1014 would fit too, but some
+// libraries treat it as a protocol error. If a WebSocket backend sends a Close frame, its code and reason are
+// forwarded.
 type Outage uint8
 
-// The ends that count as outages.
+// The values of Outage say which ends of a backend connection count as outages.
 const (
-	AnyEnd  Outage = iota // also that a tcp back end closes in order, as it does when it is stopped
-	Failure               // a tcp back end that closes in order has ended the conversation
-	Never                 // always 1000
+	AnyEnd  Outage = iota // every end, including the clean close of a tcp backend that is being stopped
+	Failure               // only failures: a clean close of a tcp backend ends the session normally
+	Never                 // none: the close code is always 1000
 )
 
-// A Handover says which ends of its WebSocket backend a client survives. It then fails over to another backend, which
-// gets the same handshake and the resume token that the last one has left (docs/zero-downtime.md).
+// A Handover says in which cases a client stays connected when its WebSocket backend closes. The session then fails
+// over to another backend, which gets the same handshake and the previous backend's resume token
+// (docs/zero-downtime.md).
 type Handover uint8
 
 // The values of kz:handover.
 const (
 	NoHandover Handover = iota
 	OnResume            // the backend closes with 1012, and has given a message count or a token
-	OnRestart           // it closes with 1012
-	OnAnyEnd            // it closes with 1012 or 1001, or is lost
+	OnRestart           // the backend closes with 1012
+	OnAnyEnd            // the backend closes with 1012 or 1001, or the connection is lost
 )
 
 // Compression says who compresses the WebSocket messages that a client gets.
@@ -52,7 +52,7 @@ type Compression uint8
 // The values of kz:ws.compression.
 const (
 	NoCompression      Compression = iota
-	GatewayCompression             // the gateway, unless the backend has
+	GatewayCompression             // the gateway, unless the backend has already compressed them
 	BackendCompression             // only the backend, which also decides whether the client may compress
 )
 
@@ -66,12 +66,13 @@ const (
 	Inject                   // passed through with our own values appended
 )
 
-// LocationPaths says whose path an http.proxy expects in an absolute Location that could have either.
+// LocationPaths says how an http.proxy interprets the path of an absolute Location that could be either a backend path
+// or a public one.
 type LocationPaths uint8
 
 // The values of kz:location.paths.
 const (
 	AutoPaths    LocationPaths = iota // decided for each request
-	BackendPaths                      // the backend's, which is mapped to the accept URI
-	PublicPaths                       // the client's, which stays
+	BackendPaths                      // a backend path, which is mapped to the accept URI
+	PublicPaths                       // a public path, which is left unchanged
 )

@@ -6,7 +6,7 @@ type EventIDs uint8
 // The values of kz:client.event.ids.
 const (
 	IDsForAll   EventIDs = iota
-	IDsByAccept          // those that ask for text/event-stream, or return with such an ID
+	IDsByAccept          // clients that accept text/event-stream, or resume with such an ID
 	NoIDs
 )
 
