@@ -29,13 +29,11 @@ func (t *Target) recordFor(near bool) *healthRecord {
 func (t *Target) verdict(near bool) *outcomes.Verdict { return t.recordFor(near).verdict.Load() }
 
 // placeAvoiding chooses a target in a group where some targets are avoided as unhealthy. It returns a healthy one,
-// unless the client is a recovery trial, has failed to connect to the healthy ones, or is already assigned to this
-// member.
+// unless the client is a recovery trial, or has failed to connect to the healthy ones.
 func (d *Directory) placeAvoiding(g *group, q *Query, near bool) *Target {
 	// A client that keeps coming back from a healthy member may be able to reach only an avoided one, as through a VPN.
 	keepsReturning := slices.ContainsFunc(g.targets, func(t *Target) bool { return q.Cookie.returned(&t.ids) > maxReturns })
-	isAssignedHere := q.Counted
-	if isAssignedHere || keepsReturning {
+	if keepsReturning {
 		return d.place(g.all, q, near)
 	}
 	trial := d.claimTrial(g, q, near)
@@ -91,7 +89,7 @@ func (q *Query) claimControl(t *Target, near bool) bool {
 	if !near && !q.MayNotArrive && t.arrived.isControlDue.Load() {
 		r = t.arrived
 	}
-	if !r.isControlDue.Load() || q.Counted {
+	if !r.isControlDue.Load() {
 		return false
 	}
 	mayLeave := q.Cookie.Outcome(t) != Hit || r.verdict.Load().Control == outcomes.ControlWithAnyClient

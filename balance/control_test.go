@@ -83,7 +83,6 @@ func TestWhoIsAControl(t *testing.T) {
 	}{
 		{"before the twelfth failure", 11, Query{}, 0},
 		{"clients with a cookie", 2, Query{Cookie: cookie}, 0},
-		{"clients that are already there", 0, Query{Counted: true}, 0},
 		{"previews", 0, Query{Preview: 1}, 0},
 		{"new clients", 0, Query{}, 1},
 		{"without a further failure", 0, Query{}, 0},

@@ -192,19 +192,51 @@ func (d *Directory) PickLocal(q *Query) (t *Target, ok bool) {
 			return nil, false
 		}
 	}
+	healthy, avoided := make([]*Target, 0, 8), make([]*Target, 0, 8)
 	for _, r := range p.own {
 		t := r.target
-		isEligible := t.exact && r.standing <= MemberFull
-		matchesProtocol := t.class == q.Class && t.Secure == q.Secure
-		if isEligible && matchesProtocol && !slices.Contains(q.Avoid, t.Member) {
-			if !q.Counted && q.Preview == 0 {
-				t.load.drawn.Add(1)
-			}
-			return t, true
+		switch {
+		case !r.takesLocalClients(), t.class != q.Class, t.Secure != q.Secure, slices.Contains(q.Avoid, t.Member):
+		case t.verdict(true).IsAvoided:
+			avoided = append(avoided, t)
+		default:
+			healthy = append(healthy, t)
 		}
 	}
-	return nil, false
+	candidates := healthy
+	if len(healthy) == 0 {
+		candidates = avoided
+	}
+	if len(candidates) == 0 {
+		return nil, false
+	}
+	t = candidates[0]
+	if q.Policy == Weighted {
+		t = d.byWeight(candidates)
+	}
+	if q.Preview == 0 {
+		t.load.drawn.Add(1)
+	}
+	return t, true
 }
+
+// LocalTarget returns this member's target with the given URI under a balancer URI, or nil if it is gone, disabled or
+// draining. It is for a client that an earlier pick has given to that target, so it counts nothing and ignores verdicts.
+func (d *Directory) LocalTarget(balancer, uri string) *Target {
+	p := d.table.Load().pools[balancer]
+	if p == nil {
+		return nil
+	}
+	for _, r := range p.own {
+		if r.target.URI == uri && r.takesLocalClients() {
+			return r.target
+		}
+	}
+	return nil
+}
+
+// takesLocalClients reports whether a target of this member may serve a client that has already connected to the member.
+func (r ranked) takesLocalClients() bool { return r.target.exact && r.standing <= MemberFull }
 
 // A member knows its own load at once, but that of the others only from periodic samples, so during a burst it seems
 // busier than they are. [group.busier] corrects for this by assuming that the others have gained clients too. That

@@ -52,7 +52,6 @@ type Query struct {
 	IsPlain      bool       // an HTTP request, whose cookie is not renewed each time
 	MayNotArrive bool       // it may follow no redirect, or its member reports no arrival, so it is not awaited there
 	IsMoving     bool       // it still has its old connection
-	Counted      bool       // an earlier pick has given the client to this member
 
 	// Preview is 0 for a client. Else it only shows where the Preview-th one from now would be
 	// sent: nothing is counted, no turn is taken.
@@ -82,9 +81,7 @@ func (d *Directory) pick(q *Query, near bool) (t *Target, ok bool) {
 		q.noteAttempt(t)
 	}
 	d.picks.end(since)
-	if !q.Counted || !t.Local {
-		t.load.drawn.Add(1)
-	}
+	t.load.drawn.Add(1)
 	return t, true
 }
 
@@ -138,9 +135,9 @@ func (d *Directory) byCookie(g *group, q *Query, near bool) *Target {
 	}
 	for i := range q.Cookie.n {
 		// An avoided target is chosen only if its member has no other.
-		t := d.ofMember(g, &q.Cookie.found[i])
+		t := d.ofMember(g, q, &q.Cookie.found[i])
 		if t == nil && g.all != nil {
-			t = d.ofMember(g.all, &q.Cookie.found[i])
+			t = d.ofMember(g.all, q, &q.Cookie.found[i])
 		}
 		if t != nil && d.whyNotByCookie(g, q, t, near) == "" {
 			return t
@@ -149,13 +146,28 @@ func (d *Directory) byCookie(g *group, q *Query, near bool) *Target {
 	return nil
 }
 
-// ofMember returns any of g's targets on the member with the given cookie id, or nil.
-func (d *Directory) ofMember(g *group, id *cookieID) *Target {
+// ofMember returns one of g's targets on the member with the given cookie id, or nil.
+func (d *Directory) ofMember(g *group, q *Query, id *cookieID) *Target {
 	lo, hi := g.find(id)
 	if lo == hi {
 		return nil
 	}
+	if q.Policy == Weighted {
+		return d.byWeight(g.targets[lo:hi])
+	}
 	return g.targets[lo+d.intn(hi-lo)]
+}
+
+// byWeight draws one of the targets of a single member in proportion to their weights.
+func (d *Directory) byWeight(targets []*Target) *Target {
+	chosen, sum := targets[0], int(targets[0].weight)
+	for _, t := range targets[1:] {
+		sum += int(t.weight)
+		if d.intn(sum) < int(t.weight) {
+			chosen = t
+		}
+	}
+	return chosen
 }
 
 // whyNotByCookie says why the client's cookie does not lead to t, whose member it names. It is empty if the cookie does.

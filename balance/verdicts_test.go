@@ -194,13 +194,12 @@ func TestPreviewAtAnAvoidedMemberNamesAnother(t *testing.T) {
 
 func TestNobodyIsRefusedOnAnEstimate(t *testing.T) {
 	f, ill := illFleet(t)
-	for name, q := range map[string]*Query{
-		"has tried the others": {Balancer: echo, Avoid: []string{f.members[0].id, f.members[1].id}},
-		"is there already":     {Balancer: echo, Policy: Local, Counted: true},
-	} {
-		if got, _ := ill.PickNear(q); got.Member != ill.id {
-			t.Errorf("a client that %s is sent to %s", name, got.Member)
-		}
+	got, _ := ill.PickNear(&Query{Balancer: echo, Avoid: []string{f.members[0].id, f.members[1].id}})
+	if got.Member != ill.id {
+		t.Fatalf("a client that has tried the others is sent to %s", got.Member)
+	}
+	if ill.LocalTarget(echo, got.URI) != got {
+		t.Error("a client that is there already cannot stay")
 	}
 }
 

@@ -36,7 +36,7 @@ type admission struct {
 	charged           []string // The request has already been counted against the handshake rate limits of these services.
 	logins            []routeLogin
 	subrequests       *subrequest // This is the list of requests to authentication servers, oldest first.
-	waitedAt          *Route      // This is the last route at which the request waited for a login or a backend.
+	chosen            *Answer     // A balancer has given the request to a route of this member, where it has had to wait.
 	ownerRefused      bool        // The cluster member that holds the session to be resumed has refused our connection.
 	returnFailed      bool        // The request has failed to resume its session, and the metrics have counted the failure.
 	streamLost        bool        // The member that holds the stream to be resumed has no client connection for it.

@@ -90,7 +90,7 @@ func (x *exchange) startBackendHandshake(req *request) {
 	w, route := x.w, req.route
 	h := &backendHandshake{delivery: *req.delivery, x: x}
 	h.own()
-	x.handshake, x.state, x.admission.waitedAt = h, stateAwaitingBackend, route
+	x.handshake, x.state = h, stateAwaitingBackend
 	x.t.SetTimeout(0)
 	if x.admission.backendAskedAt == 0 {
 		x.admission.backendAskedAt = time.Since(epoch)
@@ -117,6 +117,11 @@ func (x *exchange) cancelBackendHandshake() {
 		h.unlist()
 		h.cancel()
 	}
+}
+
+// hasReachedBackend reports whether a backend has accepted or refused the handshake. h may be nil.
+func (h *backendHandshake) hasReachedBackend() bool {
+	return h != nil && h.response != nil && (h.response.Status == 101 || h.response.FromBackend)
 }
 
 func (h *backendHandshake) unlist() {

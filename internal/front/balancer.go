@@ -1,6 +1,7 @@
 package front
 
 import (
+	"bytes"
 	"net/http"
 	"net/netip"
 
@@ -29,8 +30,9 @@ type Query struct {
 	Subpath   []byte   // Subpath is appended to the member's accept path. It is still escaped, and is empty or starts with a slash.
 	Transport Client   // Transport provides the client's address on demand.
 	Avoid     []string // Avoid lists the members that have already failed or refused this request.
-	// Admitted is set if the balancer chose this member before, and the request has since waited for its login or backend.
-	Admitted bool
+	// Chosen is the balancer's earlier answer, if the request has since waited on this member for a login or a backend.
+	// The balancer repeats that answer, unless its target has stopped taking clients.
+	Chosen *Answer
 }
 
 // A ClientKind says how a client can be redirected. The letters are the client classes of protocol.md §4.3.
@@ -64,6 +66,7 @@ type Answer struct {
 	Location          []byte
 	SetCookie         []byte         // SetCookie is the value of a Set-Cookie header for the client, or empty.
 	Local             *Route         // Local is the route that serves the client with ActionServe.
+	Target            string         // Target is the URI by which the balancer knows Local.
 	Member            string         // Member names the member to relay to, as in Query.Avoid.
 	Dial              netip.AddrPort // Dial is the address that the relay connects to.
 	DialPath          session.Path   // DialPath adds layers such as TLS to the relay's connection. It is nil for plain TCP.
@@ -90,7 +93,7 @@ func (x *exchange) balance(req *request) outcome {
 	a := x.queryBalancer(req, kind, nil)
 	switch {
 	case a.Action == ActionServe:
-		return x.serveHere(req, a)
+		return x.keepChoice(a, x.serveHere(req, a))
 	case a.Action == ActionRelay:
 		return x.relay(req, a)
 	case req.form == formOuter:
@@ -99,6 +102,22 @@ func (x *exchange) balance(req *request) outcome {
 		return x.redirectInBand(req, a)
 	}
 	return x.redirect(nameInUpgrade, a)
+}
+
+// keepChoice saves the balancer's answer a if the request has to wait at a.Local, so that it continues there. then is the
+// outcome of serving the request, and is returned.
+func (x *exchange) keepChoice(a *Answer, then outcome) outcome {
+	if then == waits {
+		x.admission.chosen = a.clone()
+	}
+	return then
+}
+
+// clone returns a copy of an answer with [ActionServe] that outlasts the worker's next query.
+func (a *Answer) clone() *Answer {
+	c := *a
+	c.Location, c.SetCookie = bytes.Clone(a.Location), bytes.Clone(a.SetCookie)
+	return &c
 }
 
 // serveHere starts the session on this member, as if the client had connected to the service's own accept URI. The
@@ -181,12 +200,16 @@ func (x *exchange) redirect(name []byte, a *Answer) outcome {
 	return x.unavailable()
 }
 
-// queryBalancer returns the balancer's decision about req, which is valid until the worker's next query.
+// queryBalancer returns the balancer's decision about req, which is valid until the worker's next query. The decision is
+// final once a backend has responded to the handshake, unless the route itself would now refuse the client.
 func (x *exchange) queryBalancer(req *request, kind ClientKind, suffix []byte) *Answer {
-	w, waitedAt := x.w, x.admission.waitedAt
+	w, chosen := x.w, x.admission.chosen
+	if chosen != nil && x.handshake.hasReachedBackend() && !chosen.Local.Draining.Load() && !chosen.Local.Unbound.Load() {
+		return chosen
+	}
 	w.query = Query{
 		Request: req.Head, Client: kind, Secure: x.port.Secure, Suffix: suffix, Path: req.target.Path, Subpath: req.target.Subpath(), Transport: x.t, Avoid: x.tried,
-		Admitted: waitedAt != nil && waitedAt != req.route,
+		Chosen: chosen,
 	}
 	return w.askBalancer(req.route)
 }

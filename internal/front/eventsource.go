@@ -93,7 +93,7 @@ func (x *exchange) balanceEvents(req *request) outcome {
 	}
 	switch a := x.queryBalancer(req, ClientEvents, nil); a.Action {
 	case ActionServe:
-		return x.eventsHere(req, a)
+		return x.keepChoice(a, x.eventsHere(req, a))
 	case ActionRelay:
 		return x.relay(req, a)
 	default:
@@ -156,6 +156,9 @@ func EventSourceRefusal(request []byte) []byte {
 // events answers the request for an event stream (protocol.md §7).
 func (x *exchange) events(req *request) outcome {
 	req.form, req.purpose = formEvents, forSession
+	if req.relayed { // Without keepalives, the relay would take a slow backend for a frozen member, and try another.
+		x.notePending(req.Head)
+	}
 	req.Since = lastEventID(req.Head, req.header("Last-Event-ID"))
 	var known *emulation.EventStream
 	if req.target.Events.Session {

@@ -62,7 +62,6 @@ func checkForwardAuth(_ *Worker, req *request) verdict {
 	case s.state == subrequestFailed:
 		return req.refuse(Refusal{Reason: LoginPutOff, Denial: authServerDown, Status: http.StatusServiceUnavailable})
 	case s.state != subrequestAnswered:
-		req.admission.waitedAt = req.route
 		return pending
 	case !s.admits():
 		return req.refuse(s.refusal())

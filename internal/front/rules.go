@@ -257,7 +257,6 @@ func checkLogin(w *Worker, req *request) verdict {
 		}
 		l, now := w.askGuard(req, credentials, later)
 		if !now {
-			a.waitedAt = route
 			return pending
 		}
 		i, a.logins = len(a.logins), append(a.logins, routeLogin{route, l})

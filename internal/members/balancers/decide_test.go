@@ -89,7 +89,10 @@ func (s situation) build(t testing.TB) (*balancer, *front.Query) {
 	if s.has("login") {
 		b.Route.Guard = struct{ front.Guard }{}
 	}
-	q := &front.Query{Request: new(http1.Request), Client: c.kind, Secure: s.has("TLS"), Admitted: s.has("admitted"), Transport: imagined{}}
+	q := &front.Query{Request: new(http1.Request), Client: c.kind, Secure: s.has("TLS"), Transport: imagined{}}
+	if s.has("chosen") {
+		q.Chosen = &front.Answer{Action: front.ActionServe, Target: c.scheme + "://127.0.0.1:80/"}
+	}
 	if s.has("tried there") {
 		q.Avoid = []string{"there"}
 	}
@@ -173,7 +176,8 @@ func TestExceptions(t *testing.T) {
 		{"ordinary", auto, balance.RoundRobin, "full"}:                              "serve",
 		{"ordinary", auto, balance.Auto, "full, over the limit"}:                    "503",
 		{"ordinary", auto, balance.Auto, "full, draining here"}:                     "503",
-		{"ordinary", auto, balance.RoundRobin, "admitted"}:                          "serve",
+		{"ordinary", auto, balance.RoundRobin, "chosen, draining here"}:             "relay",
+		{"ordinary", auto, balance.RoundRobin, "chosen"}:                            "serve",
 		{"ordinary", auto, balance.RoundRobin, "tried there"}:                       "serve",
 		{"ordinary", auto, balance.Auto, "draining here, tried there"}:              "503",
 		{"ordinary", auto, balance.RoundRobin, "TLS"}:                               "serve",
@@ -182,7 +186,7 @@ func TestExceptions(t *testing.T) {
 		{"extended", conf.RelayAll, balance.Auto, "login, draining here"}:           "redirect",
 		{"ordinary", conf.RelayAll, balance.Auto, "login, draining here"}:           "relay",
 		{"moving", auto, balance.Local, "rebalancing, busy here"}:                   "503",
-		{"moving", auto, balance.Local, "rebalancing, busy here, admitted"}:         "serve",
+		{"moving", auto, balance.Local, "rebalancing, busy here, chosen"}:           "serve",
 		{"relayed", auto, balance.RoundRobin, ""}:                                   "serve",
 		{"relayed", conf.RelayAll, balance.LeastConnections, "busy here"}:           "serve",
 		{"relayed", auto, balance.Auto, "draining here"}:                            "503",

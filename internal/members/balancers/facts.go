@@ -24,7 +24,7 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	// A site redirects every upgrade, also that of a browser, which follows no redirect.
 	mayNotFollow := sq.Client == front.ClientEmulated || (sq.Client == front.ClientPlain && !f.follows)
 	f.query.MayNotArrive = f.query.IsPlain || (isSite && mayNotFollow)
-	f.query.IsMoving = !sq.Admitted && wishes.IsMoving
+	f.query.IsMoving = wishes.IsMoving
 	f.canRetry = f.query.IsMoving && b.policy == balance.Local
 	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && wishes.IsOptional
 	if redirects, _ := f.redirects(); !redirects || f.optional { // reads the counters of all loops, which a redirect can do without
@@ -43,9 +43,6 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	}
 	if b.all.Table.NeedsAddress(&f.query) {
 		f.query.Client = sq.Transport.RemoteAddr().Addr()
-	}
-	if sq.Admitted { // its login or its backend connection has been made here
-		f.query.Policy, f.query.Affinity, f.query.Counted = balance.Local, balance.NoAffinity, true
 	}
 	return f
 }

@@ -16,16 +16,17 @@ import (
 
 // Balance implements [front.Balancer]. It carries out what [decide] returns.
 func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
+	if sq.Chosen != nil && b.repeat(sq, a) {
+		return
+	}
 	now := time.Now()
 	f := b.facts(sq, now)
 	d := decide(&f, clientTable{b, sq.Transport})
 	b.answer(d, sq, a, now)
 	switch {
 	case d.target != nil:
-		if !sq.Admitted || d.action != front.ActionServe { // otherwise it was counted before it had to wait
-			f.query.Visitor = d.visitor
-			b.count(&f.query, d.target, sq.Client, d.action)
-		}
+		f.query.Visitor = d.visitor
+		b.count(&f.query, d.target, sq.Client, d.action)
 		b.remember(&f.query, d.target, sq.Client, a, now)
 	case d.reason == reasonSurplus: // the client is still connected, so there is no refusal to report
 	case d.reason == reasonFull:
@@ -41,6 +42,20 @@ func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
 	}
 }
 
+// repeat fills a with the answer that the client got before it had to wait, and reports whether that target still takes
+// clients. It looks the route up again, because a reload may have replaced it.
+func (b *balancer) repeat(sq *front.Query, a *front.Answer) bool {
+	chosen := sq.Chosen
+	t := b.all.Table.LocalTarget(b.uri, chosen.Target)
+	if t == nil || !(clientTable{b, sq.Transport}).canServe(t) {
+		return false
+	}
+	a.Action, a.Local, a.Target = front.ActionServe, b.all.RouteOf[t.URI], t.URI
+	a.Location = append(a.Location[:0], chosen.Location...)
+	a.SetCookie, a.AlwaysSetsCookie = append(a.SetCookie[:0], chosen.SetCookie...), chosen.AlwaysSetsCookie
+	return true
+}
+
 // answer fills a from d, except for the cookie.
 func (b *balancer) answer(d decision, sq *front.Query, a *front.Answer, now time.Time) {
 	a.Location, a.SetCookie, a.Action, a.NoneStatus = a.Location[:0], a.SetCookie[:0], d.action, b.none
@@ -54,7 +69,7 @@ func (b *balancer) answer(d decision, sq *front.Query, a *front.Answer, now time
 	}
 	switch {
 	case d.action == front.ActionServe:
-		a.Local = b.all.RouteOf[t.URI]
+		a.Local, a.Target = b.all.RouteOf[t.URI], t.URI
 	case d.action == front.ActionRelay:
 		a.Member, a.Dial, a.Authority, a.Path = t.Member, d.addr, t.Authority(), t.Path
 		if len(sq.Subpath) > 0 {
