@@ -93,7 +93,7 @@ func (x *exchange) balance(req *request) outcome {
 	a := x.queryBalancer(req, kind, nil)
 	switch {
 	case a.Action == ActionServe:
-		return x.keepChoice(a, x.serveHere(req, a))
+		return x.admission.keepChoice(a, x.serveHere(req, a))
 	case a.Action == ActionRelay:
 		return x.relay(req, a)
 	case req.form == formOuter:
@@ -104,11 +104,11 @@ func (x *exchange) balance(req *request) outcome {
 	return x.redirect(nameInUpgrade, a)
 }
 
-// keepChoice saves the balancer's answer a if the request has to wait at a.Local, so that it continues there. then is the
-// outcome of serving the request, and is returned.
-func (x *exchange) keepChoice(a *Answer, then outcome) outcome {
+// keepChoice saves the balancer's answer if the request has to wait at choice.Local, so that it continues there. It
+// returns then, the outcome of serving the request.
+func (a *admission) keepChoice(choice *Answer, then outcome) outcome {
 	if then == waits {
-		x.admission.chosen = a.clone()
+		a.chosen = choice.clone()
 	}
 	return then
 }

@@ -93,7 +93,7 @@ func (x *exchange) balanceEvents(req *request) outcome {
 	}
 	switch a := x.queryBalancer(req, ClientEvents, nil); a.Action {
 	case ActionServe:
-		return x.keepChoice(a, x.eventsHere(req, a))
+		return x.admission.keepChoice(a, x.eventsHere(req, a))
 	case ActionRelay:
 		return x.relay(req, a)
 	default:
