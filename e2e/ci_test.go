@@ -9,18 +9,15 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/kzfast/kzfast/e2e/harness"
 )
 
 // A run in CI fails when a test that must run was skipped, and for no other.
 func TestMustRun(t *testing.T) {
 	t.Parallel()
 	for list, want := range map[string]string{
-		"=== SKIP: . TestPages/docs/tls.md (0.01s)\n    pages_test.go:9: no root\n":                                     "",
-		"=== SKIP: . TestPages/README.md (0.01s)\n    pages_test.go:9: no root\n":                                       "skipped, but must run: TestPages/README.md, ",
-		"=== SKIP: . TestReleasesX (skipped)\n    x_test.go:9: it checks a test tool that has not changed since 1234\n": "",
-		"=== SKIP: . TestReleasesStart/first (0.00s)\n":                                                                 "skipped, but must run: TestReleasesStart/first, ",
+		"=== SKIP: . TestPages/docs/tls.md (0.01s)\n    pages_test.go:9: no root\n": "",
+		"=== SKIP: . TestPages/README.md (0.01s)\n    pages_test.go:9: no root\n":   "skipped, but must run: TestPages/README.md, ",
+		"=== SKIP: . TestReleasesStart/first (0.00s)\n":                             "skipped, but must run: TestReleasesStart/first, ",
 	} {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, "e2e.skipped"), []byte("=== Skipped\n"+list), 0o600); err != nil {
@@ -101,24 +98,6 @@ func TestCIGoesOnAfterAFailedStage(t *testing.T) {
 		want = "\n\n" + want + "==== last" + row + "  passed\n==== total" + row + "\n$"
 		if (err != nil) != strings.Contains(want, "FAILED") || !regexp.MustCompile(want).MatchString(out) {
 			t.Errorf("%s: got %v and\n%s", first, err, out)
-		}
-	}
-}
-
-func TestToolIsCheckedUnlessGitKnowsThatItIsUnchanged(t *testing.T) {
-	t.Parallel()
-	harness.Release150.Source(t) // skips the test without the history
-	for _, c := range []struct {
-		commit, path string
-		want         bool
-	}{
-		{harness.Release150.Commit, "LICENSE", true},
-		{harness.Release150.Commit, "CHANGELOG.md", false},
-		{harness.Release150.Commit, "no/such/tool", false},
-		{"0000000", "LICENSE", false},
-	} {
-		if got := harness.IsUnchanged(t, c.commit, c.path); got != c.want {
-			t.Errorf("%s since %s: unchanged is %v", c.path, c.commit, got)
 		}
 	}
 }

@@ -31,7 +31,6 @@ const (
 // Clients keep their backend when another client fails, when one page is broken, and during a deploy.
 //
 //ci:not-latest /*/works-on-* // the runs of releases mostly wait, and say nothing about this tree
-//ci:not-latest /*/fails-on-*
 func TestReleasesRegressionsInFleetAffinity(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,

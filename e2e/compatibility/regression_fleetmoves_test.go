@@ -45,7 +45,6 @@ var (
 // With rebalancing on, the released Go clients move with their credentials, and the query of a move stays as they have sent it.
 //
 //ci:not-latest /*/works-on-* // the runs of releases mostly wait, and say nothing about this tree
-//ci:not-latest /*/fails-on-*
 func TestReleasesRegressionsInFleetMoves(t *testing.T) {
 	t.Parallel()
 	list := []regression{

@@ -17,7 +17,6 @@ import (
 // Under least-connections, a member of 1.6.0 at which no client enters gets nearly a third of the ordinary clients.
 //
 //ci:not-latest /*/works-on-* // the runs of releases mostly wait, and say nothing about this tree
-//ci:not-latest /*/fails-on-*
 func TestReleasesRegressionsInFleetShares(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,

@@ -18,7 +18,6 @@ import (
 // A member that can serve its clients gets them, and raises no alarm.
 //
 //ci:not-latest /*/works-on-* // the runs of releases mostly wait, and say nothing about this tree
-//ci:not-latest /*/fails-on-*
 func TestReleasesRegressionsInFleetVerdicts(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,

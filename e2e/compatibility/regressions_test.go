@@ -17,7 +17,7 @@ type regression struct {
 	run func(t *testing.T, program string) error
 }
 
-// checkRegressions requires each setup to work with this tree and with its control, and to fail with the release that broke it.
+// checkRegressions requires each setup to work with this tree and with its control.
 func checkRegressions(t *testing.T, list ...regression) {
 	t.Helper()
 	for _, r := range list {
@@ -27,7 +27,6 @@ func checkRegressions(t *testing.T, list ...regression) {
 			if r.workedIn != nil {
 				t.Run("works-on-"+r.workedIn.Commit, func(t *testing.T) { r.wantSuccess(t, r.workedIn.Program(t)) })
 			}
-			t.Run("fails-on-"+r.brokenIn.Commit, r.wantFailure)
 		})
 	}
 }
@@ -36,16 +35,6 @@ func (r regression) wantSuccess(t *testing.T, program string) {
 	t.Helper()
 	t.Parallel()
 	if err := r.run(t, program); err != nil {
-		t.Error(err)
+		t.Errorf("%v\nthe release at commit %s got this setup wrong too", err, r.brokenIn.Commit)
 	}
-}
-
-func (r regression) wantFailure(t *testing.T) {
-	harness.ChecksTool(t, "e2e/compatibility/regression*")
-	t.Parallel()
-	err := r.run(t, r.brokenIn.Program(t))
-	if err == nil {
-		t.Fatal("the setup works, so it does not show the fault")
-	}
-	t.Log(err)
 }

@@ -19,8 +19,7 @@ const (
 
 // A runner plays scripts.
 type runner struct {
-	program string // of the gateways; empty for this tree's
-	width   int    // batches that run side by side
+	width int // batches that run side by side
 	// report gets each ledger, with the test of its batch and its findings. Calls do not overlap.
 	report func(*testing.T, *ledger, []finding)
 
@@ -53,7 +52,7 @@ func (r *runner) run(t *testing.T, scripts []*script) {
 // attempt plays a batch, and returns the scripts to repeat because a stall of the machine may explain their findings.
 func (r *runner) attempt(t *testing.T, batch []*script, isLast bool) (repeat []*script) {
 	t.Run(fmt.Sprintf("from-%d", batch[0].number), func(t *testing.T) {
-		ledgers, stall := playBatch(t, batch, r.program)
+		ledgers, stall := playBatch(t, batch)
 		mayRepeat := stall > maxStall && !isLast
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -87,13 +86,13 @@ func isTimeless(f finding) bool {
 }
 
 // playBatch plays scripts that share a deployment. It also returns the longest stall of the machine meanwhile.
-func playBatch(t *testing.T, batch []*script, program string) ([]*ledger, time.Duration) {
+func playBatch(t *testing.T, batch []*script) ([]*ledger, time.Duration) {
 	var players, opened sync.WaitGroup
 	defer players.Wait()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 
-	at := newSite(t, batch[0].deployment, program)
+	at := newSite(t, batch[0].deployment)
 	var connections []*connection
 	for _, s := range batch {
 		c, err := listen(ctx, s, at)

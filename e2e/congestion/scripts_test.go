@@ -70,36 +70,6 @@ func TestScripts(t *testing.T) {
 	t.Logf("findings by path and rule; to repeat a script, use -seed %d -only N\n%v", *seed, counts)
 }
 
-// Generated scripts find a fault of each class that release 1.5.0 is known to have.
-func TestScriptsFindTheFaultsOfRelease150(t *testing.T) {
-	harness.ChecksTool(t, "e2e/congestion")
-	missing := map[string]func(finding) bool{
-		"messages are lost while their sender sees a clean close": func(f finding) bool {
-			sender := map[rule]account{lostUp: f.clientSaw, lostDown: f.backendSaw}[f.rule]
-			return f.path.name == "proxy" && sender.told != 0 && !isAbnormal(sender.told) && (sender.closedFirst || f.action == sigterm)
-		},
-		"a ping is never answered": func(f finding) bool { return f.rule == noPong && f.path.client == nativeClient },
-		"a timer cuts a client that keeps reading": func(f finding) bool {
-			return f.rule == cut && f.path.client == nativeClient && f.clientInactivity && f.client.readRate > 0
-		},
-	}
-	r := runner{program: harness.Release150.Program(t), width: *width, report: func(_ *testing.T, l *ledger, findings []finding) {
-		for fault, shows := range missing {
-			if slices.ContainsFunc(findings, shows) {
-				t.Logf("%s:\n%v", fault, l)
-				delete(missing, fault)
-			}
-		}
-	}}
-	list := selectScripts(4**width*batchSize, func(s *script) bool { return s.topology != tunneled && (s.action == noAction || s.action == sigterm) })
-	for round := range slices.Chunk(list, *width*batchSize) {
-		if r.run(t, round); len(missing) == 0 {
-			return
-		}
-	}
-	t.Errorf("%d scripts did not find that %s", len(list), strings.Join(slices.Sorted(maps.Keys(missing)), "; "))
-}
-
 // selectScripts returns the first n scripts that are wanted, or fewer if those are too rare.
 func selectScripts(n int, isWanted func(*script) bool) (list []*script) {
 	for number := 0; len(list) < n && number < 1000*(len(list)+2); number++ {

@@ -25,14 +25,12 @@ type site struct {
 	tls              *tls.Config // of backends and clients
 }
 
-// newSite prepares gateways that run program, or this tree's if that is empty.
-func newSite(t *testing.T, d deployment, program string) *site {
+func newSite(t *testing.T, d deployment) *site {
 	members := 1
 	if d.topology == relayed || d.topology == tunneled {
 		members = 2
 	}
 	s := &site{Rig: harness.NewRig(t, members), deployment: d, securePort: harness.FreePort()}
-	s.Spec.Program = program
 	if members > 1 {
 		s.key = harness.ClusterKey(t)
 	}

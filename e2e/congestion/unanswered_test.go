@@ -23,7 +23,7 @@ func TestEndpointsThatNeverAnswer(t *testing.T) {
 		for _, a := range []action{noAction, upgrade, drain, kick} {
 			d := deployment{topology: top, action: a, actsOnBack: top == relayed && a != noAction}
 			tests[fmt.Sprintf("topology %d/%s", top, a)] = func(t *testing.T) {
-				ledgers, _ := playBatch(t, unansweredScripts(d), "")
+				ledgers, _ := playBatch(t, unansweredScripts(d))
 				for _, l := range ledgers {
 					if err := l.checkUnanswered(); err != nil {
 						t.Errorf("%v\n%v", err, l)

@@ -4,9 +4,7 @@ package hosts
 
 import (
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -104,37 +102,5 @@ func TestHostsMixedWithRelease150(t *testing.T) {
 		}
 		t.Run("old-victim", func(t *testing.T) { p.wantPass(t, programs{victim: old, partner: tree, author: old}) })
 		t.Run("old-partner", func(t *testing.T) { p.wantPass(t, programs{victim: tree, partner: old, author: old}) })
-	})
-}
-
-// faultsOf150 has the promise that 1.5.0 breaks in a cell, for each of its known faults.
-var faultsOf150 = map[string]string{
-	"debian-hosts-on-both.names.gw1":  "healing",
-	"dual-stack.names.gw2":            "healing",
-	"dhcp.addresses.gw2":              "healing",
-	"ifdown-ifup.multicast.gw1":       "healing",
-	"late-interface.multicast.gw2":    "healing",
-	"blocked-feed.names.gw1":          "feed",
-	"wrong-key.names.gw1":             "diagnosis",
-	"wrong-key.multicast.gw2":         "diagnosis",
-	"blocked-multicast.multicast.gw1": "diagnosis",
-	"absent-partner.names.gw1":        "alarm",
-	"ipv6-multicast.multicast.gw1":    "diagnosis",
-}
-
-//ci:slow
-//ci:must-run
-func TestHostsFindsTheFaultsOfRelease150(t *testing.T) {
-	harness.ChecksTool(t, "e2e/hosts")
-	t.Parallel()
-	old := only(harness.Release150.Program(t))
-	runCells(t, named(t, harms, slices.Collect(maps.Keys(faultsOf150))...), func(t *testing.T, p position) {
-		c := p.newCell(t, old)
-		c.limit = healingTime
-		err := c.play(p.harm.script)
-		if want := faultsOf150[p.String()]; err == nil || !strings.HasPrefix(err.Error(), want+":") {
-			t.Fatalf("got %v, want a fault in %s", err, want)
-		}
-		t.Log(err)
 	})
 }

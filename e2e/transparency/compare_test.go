@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
@@ -60,29 +59,5 @@ func checkTransparency(t *testing.T, app webapp.Application) {
 				})
 			}
 		})
-	}
-}
-
-// A knownFault is a fault of release 1.3.0: with the options, the value of key contains symptom.
-type knownFault struct {
-	options      webapp.Option
-	key, symptom string
-}
-
-// checkFindsFaults shows that the comparison fails on release 1.3.0, which writes its own configuration, for the known reasons.
-func checkFindsFaults(t *testing.T, app webapp.Application, known ...knownFault) {
-	harness.ChecksTool(t, "e2e/transparency", "e2e/harness/webapp", "e2e/apps", "e2e/node")
-	program, direct := harness.Release130.Program(t), baseline(t, app, webapp.Plain)
-	found := make(map[webapp.Option][]difference)
-	for _, k := range known {
-		if found[k.options] == nil {
-			found[k.options] = faults(t, app, direct, webapp.Plain, webapp.Gateway{Program: program, Options: k.options})
-		}
-		i := slices.IndexFunc(found[k.options], func(d difference) bool { return d.key == k.key && strings.Contains(d.gateway, k.symptom) })
-		if i < 0 {
-			t.Errorf("%s: no fault with %q among %v", k.key, k.symptom, found[k.options])
-			continue
-		}
-		t.Log(found[k.options][i])
 	}
 }

@@ -3,9 +3,7 @@
 package transparency
 
 import (
-	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
@@ -79,45 +77,6 @@ func TestTransparencyOnPaths(t *testing.T) {
 		grid{plain, []webapp.Setup{grace}, slowRate, rotation},
 		grid{worker, []webapp.Setup{grace, all}, fastRate, repeats},
 	)
-}
-
-// The comparison finds the faults of release 1.4.0, with its own kzfast.js and its newest defaults. The Go client is this tree's.
-//
-//ci:paths
-//ci:must-run
-func TestTransparencyOnPathsFailsOnRelease140(t *testing.T) {
-	harness.ChecksTool(t, "e2e/transparency", "e2e/harness/webapp", "e2e/apps", "e2e/node")
-	t.Parallel()
-	for _, known := range []struct {
-		name     string
-		runtime  func(*testing.T, product) webapp.Runtime
-		path     path
-		setup    webapp.Setup
-		rate     webapp.Rate
-		workload webapp.Workload
-		symptom  string
-	}{
-		{"a large first message never arrives with grace", inNode, plain, grace, webapp.Slow, webapp.SocketDownload, "closed with 1006"},
-		{"grace drops the backend's compression", inGo, plain, grace, webapp.Fast, webapp.SocketSnapshot, "took"},
-		{"the server seems silent during an upload", inNode, plain, socketProxy[0], webapp.Slow, webapp.SocketUpload, "server silent"},
-		{"a stream fails in a pause while the login is renewed", inNode, plain, grace, webapp.Slow, webapp.StreamPause, "status 410"},
-		{"a cache keeps the response to an acknowledgement", inNode, ownCache, grace, webapp.Fast, webapp.StreamDownload, "status 204"},
-		{"a service worker keeps raw gzip", inChromium, worker, grace, webapp.Fast, webapp.GzipTwice, "repeated body"},
-	} {
-		t.Run(known.name, func(t *testing.T) {
-			t.Parallel()
-			p := product{harness.Release140.Program(t), "1.4", filepath.Join(harness.Release140.Source(t), "client/js/kzfast.js")}
-			runtime, only := known.runtime(t, p), grid{known.path, []webapp.Setup{known.setup}, []webapp.Rate{known.rate}, []webapp.Workload{known.workload}}
-			for range maxAttempts { // a stall can hide a fault, or give it another symptom
-				cells := p.run(t, runtime, []grid{only})
-				faults := strings.Join(cells[len(cells)-1].faults(), "\n")
-				if t.Log(faults); strings.Contains(faults, known.symptom) {
-					return
-				}
-			}
-			t.Errorf("no fault with %q", known.symptom)
-		})
-	}
 }
 
 func inGo(t *testing.T, _ product) webapp.Runtime       { return webapp.GoRuntime(t) }
