@@ -7,26 +7,26 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A Budget is the member's account of memory for slow clients, and of connections. It is safe for any goroutine.
+// A Budget accounts for the member's send queue memory and its connection count. It is safe for any goroutine.
 type Budget interface {
-	// ReserveBytes adds n bytes to those of the send queues; n may be negative.
+	// ReserveBytes adds n to the total size of the send queues; n may be negative.
 	ReserveBytes(n int)
-	// QueuedBytes returns the sum, and the limit at which a connection that needs more is reset.
+	// QueuedBytes returns that total, and the limit above which a connection that needs more is reset.
 	QueuedBytes() (used, limit int64)
-	// ReserveConns counts n clients without a connection as connections; n may be negative.
+	// ReserveConns adds n absent clients to the connection count; n may be negative.
 	ReserveConns(n int)
-	// Overbooked reports whether those keep the member above its connection limit.
+	// Overbooked reports whether absent clients keep the member above its connection limit.
 	Overbooked() bool
 }
 
-// A pressure is how much of the budget is spent. Resumption gives way before the limit, so that it never costs a
-// connected client its connection.
+// A pressure says how much of the memory budget is in use. Resumable sessions free memory before the limit is reached,
+// so that they never cause a connected client to be reset.
 type pressure uint8
 
 const (
 	relaxed   pressure = iota
-	halfSpent          // streams keep less history
-	scarce             // above three quarters, waiting sessions are evicted
+	halfSpent          // above one half; streams keep less history
+	scarce             // above three quarters; waiting sessions are evicted
 	spent
 )
 
@@ -42,7 +42,7 @@ func (r *Registry) pressure() pressure {
 	return relaxed
 }
 
-// charge sets the bytes of the budget that c holds. It reports whether they have grown.
+// charge sets the number of bytes that c holds of the memory budget. It reports whether that number has grown.
 func (c *core) charge(bytes int) (grown bool) {
 	delta := bytes - int(c.charged)
 	if delta == 0 {
@@ -55,8 +55,8 @@ func (c *core) charge(bytes int) (grown bool) {
 	return delta > 0
 }
 
-// account charges s with bytes, and makes room for them. That may end s itself: as the longest absent session, or
-// because nothing else is left to evict.
+// account charges bytes to s, and evicts waiting sessions to make room. That may end s itself, if it has been absent
+// longest or nothing else is left to evict.
 func account(s Session, bytes int) {
 	c := s.common()
 	if !c.charge(bytes) {
@@ -73,7 +73,7 @@ func (t *Table) shed() {
 	for p := t.registry.pressure(); p >= scarce; p = t.registry.pressure() {
 		if other := t.registry.tableWithOldest(); other != t {
 			other.postShed()
-			if p != spent { // else there is no time to wait for the other loop
+			if p != spent { // above the limit, there is no time to wait for the other loop
 				return
 			}
 		}
@@ -112,8 +112,8 @@ func evict(s Session) {
 // noRank is the rank of a table that has nothing to evict.
 const noRank = math.MaxInt64
 
-// rank orders waits for eviction: the longest first, but sessions that are over before all others, since most of their
-// clients have everything.
+// rank returns the eviction order of w; the lowest rank is evicted first. Sessions that have ended come first, since
+// most of their clients have received everything. Within each group, the longest wait comes first.
 func (w *wait) rank() int64 {
 	if w.kind == lingering {
 		return w.since.UnixNano() - math.MaxInt64
@@ -121,7 +121,7 @@ func (w *wait) rank() int64 {
 	return w.since.UnixNano()
 }
 
-// rank makes c evictable if it waits and holds memory, and only then.
+// rank updates the eviction heap so that it contains c exactly if c is waiting and holds memory.
 func (t *Table) rank(c *core) {
 	switch w := c.wait; {
 	case w == nil:
@@ -145,7 +145,7 @@ func (t *Table) unrank(w *wait) {
 	}
 }
 
-// An evictionHeap implements [heap.Interface].
+// An evictionHeap orders waiting sessions by rank. It implements [heap.Interface].
 type evictionHeap []*wait
 
 func (h evictionHeap) Len() int           { return len(h) }

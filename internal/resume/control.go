@@ -7,32 +7,33 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A control message is a text frame of controlMark, a letter, a tag and fields behind blanks. The tag is the secret, or
-// the client's word for as long as the client has not been shown or asked for the secret. A backend knows neither.
+// controlMark starts every control message. A control message is a text frame that consists of controlMark, a letter, a
+// tag, and fields separated by spaces. The tag is the session's secret, or [Request.Word] until the client has been
+// sent the secret or has proved it. A backend knows neither, so it cannot forge a control message.
 const controlMark = "\uf0ff"
 
-// The letters of control messages.
+// The letters that identify control messages, each with its fields.
 const (
 	letterGreeting = 'S' // SECRET ID WINDOW GRACE_MS
-	letterPrompt   = 'R' // [SILENCE_MS]; asks a returning client for its secret
-	letterContinue = 'C' // ATTEMPT COUNT from the client; COUNT from us
-	letterAck      = 'A' // COUNT, and from us [NEXT_BYTES]
-	letterQuery    = 'Q' // COUNT, and asks for an acknowledgement
+	letterPrompt   = 'R' // [SILENCE_MS]; asks a resuming client for its secret
+	letterContinue = 'C' // ATTEMPT COUNT from the client; COUNT from the gateway
+	letterAck      = 'A' // COUNT; the gateway may add NEXT_BYTES
+	letterQuery    = 'Q' // COUNT; also requests an acknowledgement
 	letterEnd      = 'E' // CODE REASON; counted and resent like a message
 	letterLost     = 'X' // CODE REASON
 )
 
-// maxControl bounds a control message. The longest has a close reason of 123 bytes.
+// maxControl is the maximum size of a control message, in bytes. The longest one has a close reason of 123 bytes.
 const maxControl = 256
 
-// A control is a control message of a client.
+// A control is a parsed control message from a client.
 type control struct {
 	letter byte
 	secret Secret
 	fields []byte
 }
 
-// parseControl reports false if f does not look like a control message. The caller checks the secret.
+// parseControl parses f as a control message, and reports false if it is not one. The caller must check the secret.
 func parseControl(f *wsproto.Frame) (c control, ok bool) {
 	const tagAt = len(controlMark) + 1
 	p := f.Data
@@ -44,7 +45,7 @@ func parseControl(f *wsproto.Frame) (c control, ok bool) {
 	return c, ok && string(p[:len(controlMark)]) == controlMark && p[tagAt+tokenLen] == ' '
 }
 
-// counts reads the fields of a client's C.
+// counts parses the fields of a client's continue message (C).
 func (c *control) counts() (attempt, count uint64, ok bool) {
 	first, second, _ := bytes.Cut(c.fields, []byte{' '})
 	attempt, hasAttempt := parseCount(first)
@@ -52,13 +53,13 @@ func (c *control) counts() (attempt, count uint64, ok bool) {
 	return attempt, count, ok && hasAttempt
 }
 
-// firstApplicationCode is the lowest close code that RFC 6455 §7.4.2 leaves to others.
+// firstApplicationCode is the lowest close code that RFC 6455 §7.4.2 leaves to libraries and applications.
 const firstApplicationCode = 3000
 
-// maxReason is the room for a reason in a Close frame (RFC 6455 §5.5).
+// maxReason is the maximum length of the reason in a Close frame, in bytes (RFC 6455 §5.5).
 const maxReason = 123
 
-// closeCode reads the fields of an E. A code that no Close frame may carry counts as none.
+// closeCode parses the fields of an end message (E). It returns 1005 (no status) if a Close frame could not carry them.
 func (c *control) closeCode() (wsproto.Code, []byte) {
 	number, reason, _ := bytes.Cut(c.fields, []byte{' '})
 	n, err := strconv.ParseUint(string(number), 10, 16)
@@ -86,7 +87,7 @@ func textFrame(p []byte) wsproto.Frame {
 	return wsproto.Frame{Op: wsproto.OpText, Fin: true, Len: int64(len(p)), Data: p}
 }
 
-// frameCode is the code of the Close frame that goes with an E or X.
+// frameCode returns the code for the Close frame that accompanies an end (E) or lost (X) message.
 func frameCode(code wsproto.Code) wsproto.Code {
 	if code.Sendable() {
 		return code

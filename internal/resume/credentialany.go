@@ -8,21 +8,21 @@ import (
 	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
-// With kz:client.credentials any, a return repeats the login headers of the first request, and any one of its cookies that
-// look random, whatever their names. Each such cookie makes an alternative of its own, so release 1.4.0 enforces the same
-// rule after a rollback.
+// With kz:client.credentials set to "any", a resume request must repeat the login headers of the first request, and any
+// one of its cookies whose value looks random, whatever its name. Each such cookie is stored as a separate alternative,
+// so release 1.4.0 enforces the same rule after a rollback.
 
 const (
-	maxLoginHeaders = 8 // of one request
-	// maxAnyLen is the length of [Credentials] from which a response adds nothing to them.
+	maxLoginHeaders = 8 // per request
+	// maxAnyLen is the length of [Credentials] at which a response stops adding alternatives.
 	maxAnyLen = 16 * maxCredentials * digestLen
 
-	minRandomLen = 12 // characters of a word that looks random
-	minSwitches  = 4  // in such a word; see isSwitch
+	minRandomLen = 12 // the minimum length of a word that looks random
+	minSwitches  = 4  // the minimum number of character class changes in such a word; see isSwitch
 )
 
-// appendAny fills c, which is empty. If neither Authorization nor a random cookie stands out as the login, only the
-// names are left to go by, as with auto.
+// appendAny appends the credentials for the rule "any" to c, which must be empty. If the request has neither an
+// Authorization header nor a random-looking cookie, it selects cookies by name, as the rule "auto" does.
 func (c Credentials) appendAny(head *http1.Request) Credentials {
 	hasLogin := false
 	for _, f := range head.Headers() {
@@ -55,12 +55,12 @@ func (c Credentials) appendAny(head *http1.Request) Credentials {
 
 func (c Credentials) and(d digest) Credentials { return append(c, d[:]...) }
 
-// looksRandom reports whether value has a word like those of hex, base64 and UUIDs, and unlike those of a language.
+// looksRandom reports whether value contains a word that looks like hex, base64 or a UUID rather than natural language.
 func looksRandom(value []byte) bool {
 	length, switches := 0, 0
 	for i := 0; i < len(value); i++ {
 		switch c := value[i]; {
-		case c == '%': // the digits of an escape say nothing
+		case c == '%': // the hex digits of a percent escape do not count
 			i += len("%00") - 1
 			length, switches = 0, 0
 		case isDigit(c) || isLower(c) || isUpper(c) || c == '-' || c == '_' || c == '+' || c == '/':
@@ -77,7 +77,8 @@ func looksRandom(value []byte) bool {
 	return false
 }
 
-// isSwitch reports whether a letter and a digit meet, or a capital follows a small letter.
+// isSwitch reports whether the adjacent characters a and b are a letter and a digit, in either order, or a lower-case
+// letter followed by an upper-case one.
 func isSwitch(a, b byte) bool {
 	return isDigit(a) && (isLower(b) || isUpper(b)) || isDigit(b) && (isLower(a) || isUpper(a)) || isLower(a) && isUpper(b)
 }
@@ -86,8 +87,9 @@ func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 func isLower(c byte) bool { return 'a' <= c && c <= 'z' }
 func isUpper(c byte) bool { return 'A' <= c && c <= 'Z' }
 
-// WithResponse follows what the first response does to the cookies that rule has bound. With any, a cookie that it sets counts
-// only in place of a bound one: of the same name, or of one that it deletes, if the new one looks random.
+// WithResponse returns c updated for the Set-Cookie headers of the first response. With the rule "any", a new cookie
+// counts only as a replacement for a bound one: it must have the same name, or look random while the response deletes a
+// bound cookie.
 func (c Credentials) WithResponse(response []http1.Field, rule *mode.Credentials) Credentials {
 	if !rule.Any {
 		return c.WithCookiesOf(response)
@@ -114,7 +116,7 @@ func (c Credentials) WithResponse(response []http1.Field, rule *mode.Credentials
 	return c
 }
 
-// withReplaced adds a copy of each alternative that has a name of old, with the digest d in place of those names.
+// withReplaced adds a copy of each alternative that contains a name in old, with the digest d in place of those names.
 func (c Credentials) withReplaced(old, d Credentials) Credentials {
 	for set := range bytes.SplitSeq(c, alternative) {
 		var kept Credentials

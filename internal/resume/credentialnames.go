@@ -8,7 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
-// The names by which kz:client.credentials auto decides. docs/reference/event-streams.md refers to these lists.
+// The header and cookie names by which kz:client.credentials "auto" recognizes a login. docs/reference/event-streams.md
+// refers to these lists.
 var (
 	loginHeaders = []string{"Authorization", "X-Api-Key", "Api-Key", "X-Goog-Api-Key", "X-Auth-Token", "Mcp-Session-Id"}
 
@@ -18,10 +19,10 @@ var (
 	// Analytics, load balancers and forgery protection change their cookies at any time, and may use a login word.
 	volatilePrefixes = []string{"_ga_", "_gat_", "_gcl_", "_hj", "_uet", "_pk_", "_dd_", "__cf", "__stripe", "ph_", "mp_", "amp_", "ajs_", "intercom-", "awsalb"}
 	volatileNames    = []string{"_ga", "_gat", "_gid", "_fbp", "_clck", "_clsk", "ai_session"}
-	volatileWords    = []string{"csrf", "xsrf", "gwha-"} // the last is our balancer's
+	volatileWords    = []string{"csrf", "xsrf", "gwha-"} // "gwha-" is the cookie of kzfast's balancer
 
 	preferenceWords   = []string{"theme", "locale", "language", "consent", "prefer", "sidebar"}
-	preferenceEndings = []string{"lang", "pref", "prefs"} // elsewhere they may be a part of a product's name
+	preferenceEndings = []string{"lang", "pref", "prefs"} // suffixes only, since they can also occur inside a product's name
 )
 
 // A cookieClass is how likely a cookie is to hold a login, going by its name.
@@ -33,7 +34,8 @@ const (
 	loginCookie
 )
 
-// classOf judges a cookie by its name, in any case. A volatile name wins over a login word, and that over a preference.
+// classOf classifies a cookie by its name, ignoring case. A volatile name takes precedence over a login word, and a
+// login word over a preference.
 func classOf(cookie []byte) cookieClass {
 	var buf [maxNameLen]byte
 	name := appendLower(buf[:0], cookie)
@@ -51,8 +53,8 @@ func classOf(cookie []byte) cookieClass {
 	return unknownCookie
 }
 
-// leastBoundCookie returns the lowest class of the cookies that count as credentials. If a request has no login that we
-// recognize, any unknown cookie may be one.
+// leastBoundCookie returns the lowest class of cookie that counts as a credential in this request. If the request has
+// no recognizable login, any unknown cookie may be one.
 func leastBoundCookie(head *http1.Request) cookieClass {
 	least := unknownCookie
 	eachPart(head, func(at place, name, _ []byte) {

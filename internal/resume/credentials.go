@@ -12,26 +12,26 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// Credentials are digests of the headers, cookies and query parameters that identify a client to its backend. A return
-// must repeat each name with one of its values. That takes no configuration, so a reload cannot change what a session
-// demands. The digests are part of the upgrade snapshot.
+// Credentials are digests of the headers, cookies and query parameters that identify a client to its backend. A resume
+// request must repeat each name with one of its values. The check does not depend on the configuration, so a reload
+// cannot change what a session requires. The digests are part of the upgrade snapshot.
 type Credentials []byte
 
-// alternative separates two sets of digests, of which a return must repeat one.
+// alternative separates sets of digests in [Credentials]. A resume request must match one of the sets.
 var alternative = Credentials("or alternatively")
 
-// A digest has the hash of a credential's place and name, and then that of its value.
+// A digest is the hash of a credential's location and name, followed by the hash of its value.
 type digest [digestLen]byte
 
 const (
 	nameHashLen    = 4
 	digestLen      = nameHashLen + 12
-	maxCredentials = 64  // of one request
-	maxNameLen     = 256 // that is looked at
-	maxCookies     = 512 // of one request that are looked at; browsers keep at most 180 for a site
+	maxCredentials = 64  // per request
+	maxNameLen     = 256 // bytes of a name that are examined
+	maxCookies     = 512 // cookies examined per request; browsers keep at most 180 for a site
 )
 
-// A place is where a request has a credential.
+// A place is the part of a request that carries a credential.
 type place uint8
 
 const (
@@ -82,8 +82,9 @@ func splitPair(pair []byte) (name, value []byte) {
 	return bytes.TrimSpace(name), bytes.TrimSpace(value)
 }
 
-// Append adds the credentials that rule selects from a request. user is the one that a realm has logged in, if any:
-// [Session.Verify] compares that, so the client is free to refresh its token.
+// Append appends the credentials that rule selects from a request. user is the user that a realm has logged in, or "".
+// For such a user only explicitly configured credentials are bound: [Session.Verify] compares the user instead, so the
+// client is free to refresh its token.
 func (c Credentials) Append(head *http1.Request, user string, rule *mode.Credentials) Credentials {
 	if !rule.Explicit && user != "" {
 		return c
@@ -100,8 +101,9 @@ func (c Credentials) Append(head *http1.Request, user string, rule *mode.Credent
 	return c
 }
 
-// WithCookiesOf follows what the first response does to bound cookies. A new value counts beside the old one. A deleted
-// cookie cannot be repeated, so the login cookies that the response sets may take its place. Without any, it is a logout.
+// WithCookiesOf returns c updated for the Set-Cookie headers of the first response. If a bound cookie gets a new value,
+// both values are accepted. If a bound cookie is deleted, the login cookies that the response sets may replace it. If
+// the response sets none, it counts as a logout.
 func (c Credentials) WithCookiesOf(response []http1.Field) Credentials {
 	var deleted, logins Credentials
 	for _, f := range response {
@@ -138,11 +140,11 @@ func (c Credentials) WithCookiesOf(response []http1.Field) Credentials {
 
 // hasExpired reports whether the attributes of a Set-Cookie delete the cookie.
 func hasExpired(attributes []byte) bool {
-	c, err := http.ParseSetCookie("a=b;" + string(attributes)) // net/http rejects some names and values that browsers take
+	c, err := http.ParseSetCookie("a=b;" + string(attributes)) // net/http rejects some names and values that browsers accept
 	return err == nil && (c.MaxAge < 0 || c.MaxAge == 0 && !c.Expires.IsZero() && c.Expires.Before(time.Now()))
 }
 
-// has reports whether a digest begins with prefix.
+// has reports whether any digest in c begins with prefix.
 func (c Credentials) has(prefix []byte) bool {
 	for d := range slices.Chunk(c, digestLen) {
 		if bytes.HasPrefix(d, prefix) {
@@ -178,7 +180,7 @@ func (c Credentials) areIn(head *http1.Request) bool {
 	return false
 }
 
-// areAmong reports whether found has each name of c with one of its values in c.
+// areAmong reports whether found contains, for each name in c, one of the values that c has for that name.
 func (c Credentials) areAmong(found Credentials) bool {
 	var repeated Credentials
 	for d := range slices.Chunk(found, digestLen) {
@@ -194,14 +196,15 @@ func (c Credentials) areAmong(found Credentials) bool {
 	return true
 }
 
-// Bind demands the credentials of every return. The session keeps the slice.
+// Bind requires every resume request to repeat credentials. The session retains the slice.
 func (c *core) Bind(credentials Credentials) {
-	if t := c.table; len(credentials) > 0 && t.Find(c.id()) != nil { // its service may have ended it at once
+	if t := c.table; len(credentials) > 0 && t.Find(c.id()) != nil { // the service may already have ended the session
 		t.credentials[c.key] = credentials
 	}
 }
 
-// Authorize is [Session.Verify] for a return that must also be signed, or repeat the session's credentials.
+// Authorize is like [Session.Verify], but also requires the resume request to be signed or to repeat the session's
+// credentials.
 func Authorize(s Session, r *Request, head *http1.Request, user string) Result {
 	if !s.common().table.isFromClient(r, head) {
 		return Denied

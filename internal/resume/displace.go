@@ -10,14 +10,14 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// An absent session holds its place at every connection limit only until another client needs that. Without resumption
-// the place would be free.
+// A session whose client is absent counts toward the connection limits, but gives up its slot when another client needs
+// it. Without resumption, that slot would be free.
 
-// AnyClient is the key for [Registry.Displace] under which every absent session counts.
+// AnyClient is the key for [Registry.Displace] that matches every absent session.
 const AnyClient = 1
 
-// reviewInterval is how often an absent session looks for a client that waits for its backend. That client is only
-// delayed, so a short interruption costs no session.
+// reviewInterval is how often an absent session checks whether a queued client needs its backend connection. The queued
+// client is only delayed by the interval, and a short disconnect does not lose the session.
 const reviewInterval = 2 * time.Second
 
 // A SlotHolder is the service's side of a session that counts toward kz:connect.maximum.
@@ -26,21 +26,24 @@ type SlotHolder interface {
 	PromiseSlot() bool
 }
 
-// An absenceIndex lists the absent sessions of all loops by the limits that count them, the longest absent first.
+// An absenceIndex lists the absent sessions of all loops under the key of each limit that counts them, longest absent
+// first.
 type absenceIndex struct {
-	mu    sync.Mutex // a leaf
+	mu    sync.Mutex // no other lock is acquired while it is held
 	byKey map[uint64]*list.List
 }
 
-// absenceKeys are AnyClient, and the keys of the address, the user and the [MCPSession]; 0 for none.
+// absenceKeys holds the keys under which an absent session is listed: AnyClient, its address, its user and its
+// [MCPSession]. An unused key is 0.
 type absenceKeys [4]uint64
 
-// An absence is one session in the index.
+// An absence is the entry of one session in the [absenceIndex].
 type absence struct {
 	session    Session
 	stopReview func()
 
-	// Guarded by absenceIndex.mu, except that the session's loop, which alone writes keys, may read them.
+	// The following fields are guarded by absenceIndex.mu. The session's loop is the only writer of keys, and may read
+	// that field without the lock.
 	keys        absenceKeys
 	elements    [len(absenceKeys{})]*list.Element
 	isDisplaced bool
@@ -52,7 +55,7 @@ func beginAbsence(s Session) *absence {
 	return a
 }
 
-// refresh lists the session under its present limits, which a reload may change.
+// refresh lists the session under its current limits, which a reload may have changed, and schedules the next review.
 func (a *absence) refresh() {
 	c := a.session.common()
 	client := c.Route().Options.Clients.Keys(c.RemoteAddr().Addr(), userOf(a.session))
@@ -76,7 +79,7 @@ func (a *absence) end() {
 
 var errDisplaced = errors.New("absent, and another client needed its place at a connection limit")
 
-// displace ends the session even if its client has just returned, since its place is taken.
+// displace ends the session, even if its client has just resumed, because its slot has been given away.
 func (a *absence) displace() {
 	if c := a.session.common(); c.State != session.StateEnded {
 		c.options.Stats.Displaced.Add(1)
@@ -85,8 +88,8 @@ func (a *absence) displace() {
 	}
 }
 
-// Displace ends the longest absent session of each key, and reports whether it has. It ends none unless every key has
-// one. It is safe for any goroutine; the sessions end soon, on their loops.
+// Displace ends the longest absent session under each of the keys, and reports whether it did. It ends none unless
+// every key has an absent session. It is safe for any goroutine; the sessions end asynchronously, on their loops.
 func (r *Registry) Displace(keys ...uint64) bool {
 	taken := r.absences.take(keys)
 	for _, a := range taken {
@@ -95,7 +98,7 @@ func (r *Registry) Displace(keys ...uint64) bool {
 	return len(taken) > 0
 }
 
-// MakeRoom displaces a session if the absent ones keep the member above kz:maximum.connections.
+// MakeRoom ends the longest absent session if absent sessions keep the member above kz:maximum.connections.
 func (r *Registry) MakeRoom() {
 	if r.Budget != nil && r.Budget.Overbooked() {
 		r.Displace(AnyClient)
@@ -138,7 +141,7 @@ func (x *absenceIndex) setKeys(a *absence, keys absenceKeys) {
 	}
 }
 
-// unlist is called with mu held.
+// unlist removes a from all lists. The caller must hold x.mu.
 func (x *absenceIndex) unlist(a *absence) {
 	for i, e := range a.elements {
 		if e == nil {

@@ -8,17 +8,17 @@ import "bytes"
 // Its fields are exported for the upgrade snapshot, and their names and values are part of it.
 type eventParser struct {
 	Line    lineState
-	Name    [len("data")]byte // the beginning of the line
+	Name    [len("data")]byte // the first bytes of the line's field name
 	NameLen uint8
 	BOM     uint8    // bytes of the byte order mark that have been seen, or len(bom) once the stream has begun
-	AfterCR lineKind // of the line that a CR has just ended, whose LF may follow; noLine otherwise
-	CRLF    bool     // the last line ended in both
+	AfterCR lineKind // the kind of the line that a CR has just ended, in case an LF follows; otherwise noLine
+	CRLF    bool     // the last line ended in CR LF
 
-	// Of the block of lines since the last blank one.
+	// HasField and HasData describe the block of lines since the last blank line.
 	HasField, HasData bool
 
-	SentID    bool // the client has been sent an ID of ours
-	BackendID bool // the backend has sent an ID, and gets none of ours from then on
+	SentID    bool // the client has been sent an event ID made by the gateway
+	BackendID bool // the backend has sent an event ID, so the gateway adds no more
 	Reader    Reader
 }
 
@@ -28,33 +28,33 @@ type lineState uint8
 const (
 	atLineStart lineState = iota
 	inFieldName
-	inFieldValue // or in a comment inside an event
-	inKeepAlive  // a comment between events
+	inFieldValue // also in a comment inside an event
+	inKeepAlive  // in a comment between events
 )
 
-// A lineKind says what becomes of the bytes of a line.
+// A lineKind says how the bytes of a line are handled.
 type lineKind uint8
 
 const (
 	noLine        lineKind = iota
-	eventLine              // sent, and kept for a return
-	keepAliveLine          // only sent
+	eventLine              // sent, and stored for replay
+	keepAliveLine          // sent, but not stored
 	droppedLine            // a blank line that is replaced, or left out
 )
 
-// An eventSink gets the output of an [eventParser].
+// An eventSink receives the output of an [eventParser].
 type eventSink interface {
-	// writeEvent gets a part of a block; last says that it ends the block.
+	// writeEvent receives part of a block of lines. last is set if p ends the block.
 	writeEvent(p []byte, last bool)
-	// writeKeepAlive gets a part of a comment between events; first says that it begins the line.
+	// writeKeepAlive receives part of a comment between events. first is set if p begins the line.
 	writeKeepAlive(p []byte, first bool)
-	// endWithID ends the block with a line that has its ID, and a blank line.
+	// endWithID ends the block with an "id" line and a blank line.
 	endWithID(eol string)
 }
 
 const bom = "\xef\xbb\xbf"
 
-// parse passes in on to out.
+// parse parses the next piece of the body, and writes the result to out.
 func (p *eventParser) parse(in []byte, out eventSink) {
 	run := 0 // in[:run] belongs to the block, and has not been passed on
 	flush := func(last bool) {
@@ -78,7 +78,7 @@ func (p *eventParser) parse(in []byte, out eventSink) {
 			}
 			in = in[1:]
 		case p.skipsBOM(c):
-			if p.SentID { // behind a priming event, it would be a part of a field's name
+			if p.SentID { // after a priming event, the BOM would become part of a field name
 				in = in[1:]
 			} else {
 				run++
@@ -103,7 +103,7 @@ func (p *eventParser) parse(in []byte, out eventSink) {
 			out.endWithID(p.eol())
 			p.SentID, in = true, in[1:]
 			p.endBlock(c, droppedLine)
-		case p.addsIDs() && !p.HasField: // some clients take an empty block behind an ID for an event without data
+		case p.addsIDs() && !p.HasField: // some clients treat an empty block after an ID as an event without data
 			flush(false)
 			in = in[1:]
 			p.endBlock(c, droppedLine)
@@ -116,7 +116,8 @@ func (p *eventParser) parse(in []byte, out eventSink) {
 	flush(false)
 }
 
-// addsIDs reports whether the stream is ours to resume. Until then, and afterwards, it passes unchanged.
+// addsIDs reports whether the gateway is responsible for resuming the stream: it has sent an ID, and the backend has
+// not. Otherwise comments and blank lines pass unchanged.
 func (p *eventParser) addsIDs() bool { return p.SentID && !p.BackendID }
 
 func (p *eventParser) eol() string {
@@ -134,14 +135,14 @@ func (p *eventParser) skipsBOM(c byte) bool {
 	case c == bom[p.BOM]:
 		p.BOM++
 		return true
-	case p.BOM > 0: // it was the name of an unknown field
+	case p.BOM > 0: // the partial BOM was the start of an unknown field's name
 		p.Line, p.HasField = inFieldValue, true
 	}
 	p.BOM = uint8(len(bom))
 	return false
 }
 
-// scanField takes bytes from the front of in, which is inside a line or begins one, and returns their number.
+// scanField consumes bytes of the current line from the start of in, and returns how many it consumed.
 func (p *eventParser) scanField(in []byte) int {
 	switch c := in[0]; {
 	case p.Line == inFieldValue:
@@ -167,7 +168,7 @@ func (p *eventParser) endName() {
 	p.Line = inFieldValue
 }
 
-// endLine follows the CR or LF that ends a line of that kind.
+// endLine updates the state after c, the CR or LF that ends a line of the given kind.
 func (p *eventParser) endLine(c byte, kind lineKind) {
 	p.Line, p.NameLen, p.CRLF = atLineStart, 0, false
 	if c == '\r' {
@@ -182,7 +183,7 @@ func (p *eventParser) endBlock(c byte, kind lineKind) {
 
 // lineEnd returns the index of the first CR or LF, or len(in).
 func lineEnd(in []byte) int {
-	const span = 256 // or each line of a stream that has only one of the two would search all the rest for the other
+	const span = 256 // without spans, a stream with only CRs would be searched to its end for an LF at each line
 	for at := 0; at < len(in); at += span {
 		part := in[at:min(at+span, len(in))]
 		lf := bytes.IndexByte(part, '\n')

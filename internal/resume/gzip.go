@@ -7,14 +7,16 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A runtime decodes a Content-Encoding before a client library sees the bytes, and cannot continue that on another
-// connection. So a library that decodes gzip itself gets a backend's compressed body under another label, and counts the
-// compressed bytes. Our own compression needs none of this: it starts anew with each return.
+// An HTTP runtime decodes Content-Encoding before a client library sees the bytes, and cannot continue decoding on
+// another connection. So a library that decodes gzip itself gets the backend's compressed body with the coding moved
+// into Content-Type, and counts compressed bytes. The gateway's own compression does not need this, because it restarts
+// with each resume request.
 
-// DecodesHeader lists what the client of a [BeginBytes] handles itself: "gzip", and "location" for [HideRedirect].
+// DecodesHeader is the request header in which a [BeginBytes] client lists what it handles itself: "gzip", and
+// "location" for [HideRedirect].
 const DecodesHeader = "Kz-Decodes"
 
-// gzipSuffix goes into Content-Type, which a page can read whatever a proxy does to the CORS headers.
+// gzipSuffix marks a gzip body in Content-Type, which a page can read no matter what a proxy does to the CORS headers.
 const gzipSuffix = "; kz-coding=gzip"
 
 func decodesGzip(head *http1.Request) bool {
@@ -23,7 +25,7 @@ func decodesGzip(head *http1.Request) bool {
 
 var gzipOnly = []byte("gzip")
 
-// PreferGzip keeps a backend from choosing another coding, if the request accepts gzip.
+// PreferGzip reduces Accept-Encoding to gzip if the request accepts gzip, so that the backend chooses no other coding.
 func PreferGzip(head *http1.Request) {
 	fields := head.Headers()
 	for i, f := range fields {
@@ -33,7 +35,8 @@ func PreferGzip(head *http1.Request) {
 	}
 }
 
-// relabelGzip moves the coding of a qualified response into its Content-Type, and forbids storing or compressing the result.
+// relabelGzip moves the gzip coding of a resumable response from Content-Encoding into Content-Type, and forbids caches
+// and proxies to store or transform the response.
 func relabelGzip(fields []http1.Field) []http1.Field {
 	if contentCoding(fields) == nil {
 		return fields

@@ -7,10 +7,10 @@ import (
 	"encoding/binary"
 )
 
-// An ID names a session. It may appear in URLs and logs.
+// An ID identifies a session. It is not secret, and may appear in URLs and logs.
 type ID struct {
-	Owner uint64 // the instance of the member; 0 without a cluster
-	Key   uint64 // a shard, which names the loop, and a random number
+	Owner uint64 // the instance number of the owning member; 0 without a cluster
+	Key   uint64 // the shard, which identifies the loop, in the high 32 bits; the rest is random
 }
 
 func shardOf(key uint64) uint32 { return uint32(key >> 32) }
@@ -28,7 +28,7 @@ func newSecret() (s Secret) {
 	return s
 }
 
-// String keeps a secret out of logs.
+// String returns a placeholder, so that a secret never appears in logs.
 func (Secret) String() string { return "[secret]" }
 
 func (s *Secret) append(dst []byte) []byte { return encoding.AppendEncode(dst, s[:]) }

@@ -9,25 +9,26 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file has the way of messages from the client of a [Socket]. The link is read even while the service is paused,
-// because acknowledgements travel on it too; the window bounds what arrives meanwhile.
+// This file handles the messages that the client of a [Socket] sends. The link is read even while the service is
+// paused, because it also carries acknowledgements. The window bounds how much can arrive meanwhile.
 
 const (
-	// messageOverhead is added to the payload in the cost of a message, so that the window bounds empty ones too.
+	// messageOverhead is added to the payload size in the cost of a message, so that the window also bounds empty
+	// messages.
 	messageOverhead = 16
-	// ackDelay is how long an acknowledgement waits at most for more messages to cover.
+	// ackDelay is the longest time for which an acknowledgement is delayed, so that it covers more messages.
 	ackDelay = 4 * time.Second
 )
 
-// An inbox holds what the service has not been given yet. A message is collected before any of it is delivered, since
-// half a message cannot be taken back.
+// An inbox buffers the client's messages that the service has not received yet. A message is buffered completely before
+// any of it is delivered, because a partial delivery could not be undone if the connection were lost.
 //
 //	delivered │ rest of the message being delivered │ complete messages │ incomplete message
 //	         head                                 waiting             whole
 type inbox struct {
 	records              *buffers.Buffer
 	head, waiting, whole int
-	cost                 int // of the messages from waiting on
+	cost                 int // the total cost of the messages from the offset waiting on
 }
 
 func (in *inbox) size() int {
@@ -45,7 +46,7 @@ func costOf(f *wsproto.Frame) int {
 	return len(f.Data)
 }
 
-// receive handles an application frame, or an E.
+// receive handles an application frame, or the client's end message (E).
 func (s *Socket) receive(f *wsproto.Frame, isEnd bool) {
 	whole := f.Op != wsproto.OpContinuation && f.Start() && f.Last()
 	if s.Discards() || whole && s.in == nil && !s.is(paused) {
@@ -57,7 +58,7 @@ func (s *Socket) receive(f *wsproto.Frame, isEnd bool) {
 	}
 	in := s.in
 	in.cost += costOf(f)
-	overflows := in.cost > s.options.Window && in.whole > in.waiting && !isEnd // a single message may be larger
+	overflows := in.cost > s.options.Window && in.whole > in.waiting && !isEnd // a single message may exceed the window
 	if overflows && !s.is(opening) {
 		s.fail(errWindow)
 		return
@@ -73,7 +74,7 @@ func (s *Socket) receive(f *wsproto.Frame, isEnd bool) {
 	s.deliver()
 }
 
-// deliver gives the service what it takes of the complete messages in the inbox.
+// deliver passes the complete messages in the inbox to the service, until the service pauses.
 func (s *Socket) deliver() {
 	var f wsproto.Frame
 	in := s.in
@@ -92,7 +93,7 @@ func (s *Socket) deliver() {
 	}
 }
 
-// beginMessage moves the first complete message out of those that wait.
+// beginMessage advances in.waiting past the first complete message, which is about to be delivered.
 func (in *inbox) beginMessage() {
 	rest := replay.Records(in.records.B[in.waiting:in.whole])
 	for f := (wsproto.Frame{}); !f.Last(); {
@@ -102,7 +103,8 @@ func (in *inbox) beginMessage() {
 	in.waiting = in.whole - len(rest)
 }
 
-// compactInbox frees what has been delivered, and lets the client go on when that is everything.
+// compactInbox frees the records that have been delivered. Once all complete messages are delivered, it resumes reading
+// from the link and sends a requested acknowledgement.
 func (s *Socket) compactInbox() {
 	in := s.in
 	isDrained := in.head == in.whole
@@ -130,14 +132,14 @@ func (s *Socket) resumeLink() {
 	}
 }
 
-// dropInbox leaves the records to the garbage collector, since the service may be looking at one. A link that the inbox has
-// paused is read again, or the end of its client would go unnoticed.
+// dropInbox discards the inbox. Its buffer is left to the garbage collector, since the service may still be reading a
+// record. If the inbox had paused the link, reading resumes, or a disconnect would go unnoticed.
 func (s *Socket) dropInbox() {
 	s.in = nil
 	s.resumeLink()
 }
 
-// cutInbox drops what follows offset, which is inbox.waiting or inbox.whole.
+// cutInbox drops the records from offset on. offset is inbox.waiting or inbox.whole.
 func (s *Socket) cutInbox(offset int) {
 	in := s.in
 	replay.Records(in.records.B[offset:]).Each(func(f *wsproto.Frame) { in.cost -= costOf(f) })
@@ -147,9 +149,10 @@ func (s *Socket) cutInbox(offset int) {
 	}
 }
 
-// take gives f to the service. A message counts as taken from its first frame on, because the rest is safe in the inbox.
+// take delivers f to the service. A message counts as delivered from its first frame on, because the rest is already in
+// the inbox.
 func (s *Socket) take(f *wsproto.Frame) {
-	if s.awaitsLastReplies() { // nothing follows an E
+	if s.awaitsLastReplies() { // no message may follow the client's end message
 		return
 	}
 	cost := costOf(f)
@@ -177,16 +180,16 @@ func (s *Socket) take(f *wsproto.Frame) {
 	}
 }
 
-// controlIn reports whether f is a control message of this session.
+// controlIn parses f as a control message, and reports whether it is one with this session's secret.
 func (s *Socket) controlIn(f *wsproto.Frame) (control, bool) {
 	c, ok := parseControl(f)
 	return c, ok && c.secret.equal(&s.secret)
 }
 
-// acknowledge tells the client how many of its messages have been taken.
+// acknowledge tells the client how many of its messages have been delivered to the service.
 func (s *Socket) acknowledge() {
 	switch s.owed = 0; {
-	case s.link == nil: // its return is told
+	case s.link == nil: // the client gets the count when it resumes
 	case s.is(linkMidway):
 		s.flags |= ackDue
 	default:
@@ -195,7 +198,7 @@ func (s *Socket) acknowledge() {
 	}
 }
 
-// acknowledgeLater puts s on the one timer that the sockets of a loop share.
+// acknowledgeLater schedules an acknowledgement for s, on a timer that all sockets of the loop share.
 func (t *Table) acknowledgeLater(s *Socket) {
 	s.flags |= ackTimed
 	if t.owingAcks = append(t.owingAcks, s); len(t.owingAcks) == 1 {
@@ -203,7 +206,7 @@ func (t *Table) acknowledgeLater(s *Socket) {
 	}
 }
 
-// flushAcks sends the acknowledgements that are owed, a slice in each turn of the loop.
+// flushAcks sends the pending acknowledgements, in batches of session.PerTurn per turn of the loop.
 func (t *Table) flushAcks() {
 	owing := t.owingAcks
 	t.owingAcks = nil
@@ -228,7 +231,8 @@ func (s *Socket) Pause() {
 	s.Pauses()
 }
 
-// Resume implements [session.Channel]. Delivery goes on in a later call, because the service is the caller.
+// Resume implements [session.Channel]. Delivery continues in a posted call, so that the calling service is not
+// reentered.
 func (s *Socket) Resume() {
 	s.flags &^= paused
 	s.Resumes()
@@ -238,7 +242,7 @@ func (s *Socket) Resume() {
 	s.flags |= drainPosted
 	s.Worker().Loop.Post(func() {
 		if s.flags &^= drainPosted; s.isEndAcknowledged() {
-			s.awaitClient() // the time that the service takes does not count
+			s.awaitClient() // restart the timeout, so that the service's delay does not count
 		}
 		s.deliver()
 	})

@@ -5,8 +5,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// onClientEnd handles the client's E, behind all of its messages. As on a direct connection, the client still gets what
-// the backend sends before its own Close frame.
+// onClientEnd handles the client's end message (E), which follows all of its messages. As on a direct connection, the
+// client still gets whatever the backend sends before the backend's Close frame.
 func (s *Socket) onClientEnd(code wsproto.Code, reason []byte) {
 	s.Ends(session.ByClient)
 	if s.is(opening) {
@@ -24,24 +24,25 @@ func (s *Socket) onClientEnd(code wsproto.Code, reason []byte) {
 	s.confirmEnd(code, reason)
 }
 
-// awaitsLastReplies reports whether the client has ended the session, and the backend has not. Such a client does not
-// return.
+// awaitsLastReplies reports whether the client has ended the session, but the backend has not yet. Such a client will
+// not resume.
 func (s *Socket) awaitsLastReplies() bool {
 	return s.State == session.StateOpen && s.code != 0 && !s.is(endDue)
 }
 
-// transmitAll sends the messages that wait for the window, to a client that will acknowledge no more.
+// transmitAll sends all unsent messages regardless of the window, because the client will send no more
+// acknowledgements.
 func (s *Socket) transmitAll() {
 	for s.unsent > 0 && s.link != nil && s.State != session.StateEnded {
 		s.transmitNext()
 	}
 }
 
-// confirmEnd answers the client's E with a Close frame, behind all messages.
+// confirmEnd responds to the client's end message with a Close frame, after all pending messages.
 func (s *Socket) confirmEnd(code wsproto.Code, reason []byte) {
 	s.transmitAll()
 	switch s.end(code, reason); {
-	case s.link == nil && s.In.Messages > 0 && s.recv.Pair() != nil: // a return must not confirm what the backend has not
+	case s.link == nil && s.In.Messages > 0 && s.recv.Pair() != nil: // a resuming client must not get a confirmation that the backend never gave
 		s.code = wsproto.CodeAbnormal
 	case s.link == nil:
 	case s.is(opening):

@@ -8,14 +8,15 @@ import (
 	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
-// This file has the signs of life of a [Socket], in both directions.
+// This file handles the keepalives and timeouts of a [Socket], in both directions.
 
 const (
-	// slowestLink is the rate in bytes a second at which a client is assumed to receive a message.
+	// slowestLink is the lowest rate at which a client is assumed to receive a message, in bytes per second.
 	slowestLink = 4 << 10
 	// clientAckTime is the time in which a client acknowledges a message that it has received.
 	clientAckTime = 5 * time.Second
-	// maxExtensions gives a closing client that shows no progress 10 minutes.
+	// maxExtensions limits how often the wait for a closing client without visible progress is extended by noticeTime.
+	// It amounts to 10 minutes.
 	maxExtensions = 20
 
 	never time.Duration = math.MaxInt64
@@ -28,8 +29,8 @@ func (l *socketLink) ReportProgress(next int64) {
 	s.sendControl(websocket.AppendNextMessageSize(appendNumber(appendSecretTag(s.table.scratch[:0], letterAck, &s.secret), s.taken), next))
 }
 
-// SilenceLimits implements [websocket.LinkReceiver]. The grace period of a silent client runs while its link stays in use,
-// so any byte ends it.
+// SilenceLimits implements [websocket.LinkReceiver]. A silent client keeps its link during the grace period, so any
+// byte from the client ends that period.
 func (l *socketLink) SilenceLimits(link *websocket.Conn) (ping, limit time.Duration) {
 	s := (*Socket)(l)
 	ping, limit = s.options.Silence*3/4, s.options.Silence+s.options.Grace
@@ -40,24 +41,25 @@ func (l *socketLink) SilenceLimits(link *websocket.Conn) (ping, limit time.Durat
 		return ping, limit
 	}
 	busy := s.busyLimit(limit)
-	if unanswered := link.Connection().Unanswered(); unanswered > 0 { // no message is moving, so the silence began with the last packet
+	if unanswered := link.Connection().Unanswered(); unanswered > 0 { // TCP is making no progress, so count the silence from the last packet
 		return ping, min(busy, limit+max(link.Silence()-unanswered, 0))
 	}
 	return ping, busy
 }
 
-// busyLimit extends the limit for a client whose Ping waits behind messages. Such a client acknowledges them as they
-// arrive, so only the longest can keep it silent, however many there are.
+// busyLimit returns the silence limit for a client whose Ping is queued behind messages. The client acknowledges
+// messages as they arrive, so the limit only has to allow for the transfer of the longest one.
 func (s *Socket) busyLimit(limit time.Duration) time.Duration {
-	if s.acked < s.out.First() || s.is(linkMidway) && s.out.PartialLen() == 0 { // the size of an oversized message is not kept
+	if s.acked < s.out.First() || s.is(linkMidway) && s.out.PartialLen() == 0 { // the size of an oversized message is unknown
 		return never
 	}
 	inFlight := s.out.Records()[:s.out.Len()-int(s.unsent)]
 	return max(limit, clientAckTime) + time.Duration(inFlight.Longest())*time.Second/slowestLink
 }
 
-// isReading implements [Session]. The send timeout bounds a backlog of ours. Buffers further on hide a client's progress in
-// a long message, so its signs of life count for a limited time.
+// isReading implements [Session]. A backlog in the gateway's own send queue counts, because the send timeout bounds it.
+// Buffers further downstream hide a client's progress through a long message, so recent input from the client also
+// counts, up to maxExtensions times.
 func (s *Socket) isReading() bool {
 	isHeard := s.link != nil && s.link.Silence() < noticeTime && s.wait.extensions < maxExtensions
 	return session.IsBehind(s.Connection()) || isHeard && s.State == session.StateClosing && s.acked+1 < s.out.Count()
@@ -66,8 +68,9 @@ func (s *Socket) isReading() bool {
 // ClientGone implements [websocket.LinkReceiver].
 func (l *socketLink) ClientGone() { expire((*Socket)(l)) }
 
-// appendSilence appends to a prompt for how many milliseconds the present link has been silent, or a long time if there
-// is none. A browser that waits for a long message learns from it whether its connection lives.
+// appendSilence appends to a prompt (R) the number of milliseconds for which the current link has been silent, or a
+// large number if there is no link. A browser that is waiting for a long message learns from this whether its old
+// connection still works.
 func (s *Socket) appendSilence(prompt []byte) []byte {
 	silence := s.options.Grace + noticeTime
 	if s.link != nil {

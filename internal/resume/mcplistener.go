@@ -9,15 +9,17 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// An MCP server may allow a session only one GET stream, and respond to a second with 409. A client that comes back
-// without our event ID opens such a second stream, so the one that waits for it has to end first.
+// An MCP server may allow only one GET stream per session, and respond to a second with 409. A client that reconnects
+// without the gateway's event ID opens such a second stream, so the stream that is waiting for that client has to end
+// first.
 
-// An MCPSession is the digest of an Mcp-Session-Id, or 0 for none. Members exchange it and snapshots hold it, so the
-// digest is a format. It leaves the service out, because several may lead to one backend, and session IDs are unique.
+// An MCPSession is the digest of an Mcp-Session-Id, or 0 for none. Members exchange it and snapshots store it, so its
+// computation must not change. It does not include the service, because several services may lead to one backend, and
+// session IDs are unique.
 type MCPSession uint64
 
-// MCPSessionOf returns the session whose GET stream a request opens, if that stream would wait for an absent client. o is
-// nil at a service without resumption.
+// MCPSessionOf returns the MCP session whose GET stream the request opens, or 0 if the request opens no resumable one.
+// o is nil for a service without resumption.
 func MCPSessionOf(head *http1.Request, intent Intent, o *Options) MCPSession {
 	if o == nil || string(head.Method) != "GET" {
 		return 0
@@ -26,7 +28,7 @@ func MCPSessionOf(head *http1.Request, intent Intent, o *Options) MCPSession {
 	if !ok {
 		return 0
 	}
-	opensByteStream := intent == BeginBytes && len(sse.LastEventID(head)) == 0 // with an ID, the backend resumes one
+	opensByteStream := intent == BeginBytes && len(sse.LastEventID(head)) == 0 // with an event ID, the backend resumes an existing stream
 	if !opensByteStream && !readerOf(head, intent, o.EventIDs).isMCPListener() {
 		return 0
 	}
@@ -36,13 +38,13 @@ func MCPSessionOf(head *http1.Request, intent Intent, o *Options) MCPSession {
 
 // bindMCPSession lets [Registry.DisplaceListener] find the stream while its client is absent.
 func (c *core) bindMCPSession(m MCPSession) {
-	if t := c.table; m != 0 && t.Find(c.id()) != nil { // its service may have ended it at once
+	if t := c.table; m != 0 && t.Find(c.id()) != nil { // the service may already have ended the session
 		t.mcpSessions[c.key] = m
 	}
 }
 
-// DisplaceListener ends the GET stream of an MCP session if its client is absent, and reports whether it has. It is safe
-// for any goroutine; the stream ends soon, on its loop.
+// DisplaceListener ends the GET stream of an MCP session if its client is absent, and reports whether it did. It is
+// safe for any goroutine; the stream ends asynchronously, on its loop.
 func (r *Registry) DisplaceListener(m MCPSession) bool {
 	if m <= AnyClient {
 		return false

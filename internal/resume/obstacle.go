@@ -11,15 +11,15 @@ import (
 // An Obstacle is the reason why a streamed response is not resumable.
 type Obstacle uint8
 
-// The obstacles. Their order is part of the upgrade snapshot.
+// The reasons why a response is not resumable. Their order is part of the upgrade snapshot.
 const (
-	PassiveClient Obstacle = iota // it shows no sign of resuming this response
+	PassiveClient Obstacle = iota // the request does not show that the client can resume
 	WrongStatus
-	OpenUpload // the response has begun before the end of the request body
-	Encoded    // in a content coding that the client does not decode itself
+	OpenUpload // the response began before the end of the request body
+	Encoded    // the body has a content coding that the client does not decode itself
 	HasTrailers
 	Cacheable  // a cache would store the secret
-	BackendIDs // the backend numbers its events, so their resumption is up to it
+	BackendIDs // the backend sends its own event IDs, so it is responsible for resumption
 	NumObstacles
 )
 
@@ -34,12 +34,13 @@ type Candidate struct {
 	Fields []http1.Field
 
 	GetsIDs     bool // see [Terms.GetsIDs]
-	CountsBytes bool // the client has asked by [BeginBytes]
+	CountsBytes bool // the request has the intent [BeginBytes]
 	DecodesGzip bool // see [Request]
 	IsUploading bool
 }
 
-// Qualifies reports whether the response can become a [Stream]. If it is streamed and cannot, stats count the reason.
+// Qualifies reports whether the response can become a [Stream]. If it is a streamed response that cannot, the reason is
+// counted in stats.
 func (c *Candidate) Qualifies(stats *Stats) bool {
 	contentType, _ := http1.Find(c.Fields, "Content-Type")
 	isEvents := http1.IsMediaType(contentType, "text/event-stream")
@@ -67,7 +68,7 @@ func (c *Candidate) Qualifies(stats *Stats) bool {
 	return false
 }
 
-// recordTypes are the media types, other than that of events, which exist for streaming.
+// recordTypes are the media types, besides text/event-stream, that are meant for streaming.
 var recordTypes = []string{"application/x-ndjson", "application/ndjson", "application/jsonl", "application/json-seq", "application/stream+json"}
 
 // isStreamed reports whether the response has no length, and either its type or its client suggests a stream.
@@ -85,13 +86,14 @@ func hasField(fields []http1.Field, name string) bool {
 	return ok
 }
 
-// isGRPC reports whether the response ends in trailers that it need not announce. gRPC-Web has them in the body.
+// isGRPC reports whether contentType is gRPC, whose responses end in trailers without announcing them. gRPC-Web does
+// not count, because it carries them in the body.
 func isGRPC(contentType []byte) bool {
 	name, _, _ := bytes.Cut(contentType, []byte{'+'})
 	return http1.IsMediaType(name, "application/grpc")
 }
 
-// contentCoding returns the list of codings, or nil for none.
+// contentCoding returns the comma-separated content codings of a response, or nil if it has none besides identity.
 func contentCoding(fields []http1.Field) (list []byte) {
 	for _, f := range fields {
 		switch {

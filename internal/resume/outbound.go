@@ -5,12 +5,12 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file has the way of messages to the client of a [Socket]:
+// This file handles the messages that a [Socket] sends to its client:
 //
-//	acknowledged │ in flight: sent, and kept │ unsent: the window is full, or the client is absent
+//	acknowledged │ in flight: sent, and still buffered │ unsent: the window is full, or the client is absent
 //
-// A message begins only while less than the window is in flight, and is then sent to its end, so that no control message
-// waits behind half a message for an acknowledgement.
+// A message starts only while less than a window is in flight, and is then sent to its end. That way, no control
+// message is stuck behind a partial message that is waiting for an acknowledgement.
 
 // SendFrame implements [session.Channel].
 func (s *Socket) SendFrame(f *wsproto.Frame) {
@@ -53,14 +53,14 @@ func (s *Socket) enqueue(f *wsproto.Frame) {
 	}
 }
 
-// maySend reports whether the link may be given the next frame.
+// maySend reports whether the next frame may be written to the link.
 func (s *Socket) maySend() bool {
 	switch {
 	case s.link == nil:
 		return false
 	case s.is(linkMidway):
 		return true
-	case s.is(linkPaused), s.is(opening) && s.link.AwaitsAnswer(): // no acknowledgement can come, so the client is served as an ordinary one
+	case s.is(linkPaused), s.is(opening) && s.link.AwaitsAnswer(): // no acknowledgement can arrive, so the window does not apply
 		s.out.Trim(s.options.Window + int(s.unsent))
 		return true
 	}
@@ -88,15 +88,15 @@ func (s *Socket) transmitNext() {
 	s.transmit(f)
 }
 
-// dropOversized stops keeping a message that is larger than the window. The session is lost if the connection is, before
-// the client has that message.
+// dropOversized stops buffering a message that is larger than the window. If the connection is lost before the client
+// has received that message, the session cannot be resumed.
 func (s *Socket) dropOversized() {
 	if s.is(linkMidway) && s.out.PartialLen() > s.options.Window {
 		s.out.Truncate()
 	}
 }
 
-// flush sends what the window allows of the unsent messages, and lets the service go on.
+// flush sends as many unsent messages as the window allows, and tells the service if it may write again.
 func (s *Socket) flush() {
 	for s.unsent > 0 && s.maySend() {
 		s.transmitNext()
@@ -108,7 +108,7 @@ func (s *Socket) flush() {
 	}
 }
 
-// onAck handles the client's count of the messages that it has.
+// onAck handles an acknowledgement. count is the number of messages that the client has received.
 func (s *Socket) onAck(count uint64) {
 	if count < s.acked || count > s.out.Count() {
 		s.fail(errCount)
@@ -116,7 +116,7 @@ func (s *Socket) onAck(count uint64) {
 	}
 	progressed := count > s.acked
 	s.acked = count
-	if s.out.DropBefore(count); s.out.Len() < int(s.unsent) { // it claims messages that it was never sent
+	if s.out.DropBefore(count); s.out.Len() < int(s.unsent) { // the client acknowledges messages that were never sent
 		s.fail(errCount)
 		return
 	}
@@ -124,7 +124,7 @@ func (s *Socket) onAck(count uint64) {
 	case s.finishCloseIfDone():
 		return
 	case s.State == session.StateClosing && progressed:
-		s.awaitClient() // a slow client is not cut off
+		s.awaitClient() // restart the timeout, so that a slow client is not cut off
 	}
 	s.flush()
 }
@@ -137,7 +137,7 @@ func (s *Socket) Over() bool {
 	return (s.link == nil || s.unsent > 0) && s.out.Len() >= s.options.Window
 }
 
-// SetHighWater implements [session.Channel]. The window takes the place of that mark.
+// SetHighWater implements [session.Channel]. It does nothing, because the window serves as the high-water mark.
 func (s *Socket) SetHighWater(int) {}
 
 // SendSignal implements [session.Session].
@@ -149,7 +149,8 @@ func (s *Socket) SendSignal(text []byte) bool {
 	return true
 }
 
-// sendControl sends a message that is not counted. text may be the table's scratch.
+// sendControl sends a control message, which is neither counted nor replayed. text may alias the table's scratch
+// buffer.
 func (s *Socket) sendControl(text []byte) {
 	w := s.Worker()
 	w.Out = wsproto.AppendFrame(w.Out[:0], wsproto.OpText, text)

@@ -6,13 +6,13 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// Pings and pongs travel on the link, outside of the window: they are neither counted nor kept for a return.
+// Pings and pongs travel on the link, outside the window: they are neither counted nor replayed.
 
 // AbsentAfter implements [websocket.LinkReceiver].
 func (l *socketLink) AbsentAfter() time.Duration { return l.options.Silence }
 
-// PingPeer implements [session.Forwarder]. The link is read while the service is paused, so backpressure cannot hold
-// its pings back, and the gateway answers them.
+// PingPeer implements [session.Forwarder]. While the service is paused, the gateway responds to pings itself, because
+// the link is still read and backpressure cannot hold them back.
 func (l *socketLink) PingPeer(session.Channel) session.Channel {
 	s := (*Socket)(l)
 	if service := s.recv.Pair(); service != nil && s.State == session.StateOpen && !s.is(paused) {

@@ -10,16 +10,17 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// A Reader is what a request shows of how its client treats event IDs. The values are part of the upgrade snapshot.
+// A Reader classifies a client by how it handles event IDs, as far as its request shows. The values are part of the
+// upgrade snapshot.
 type Reader uint8
 
 const (
-	standardReader    Reader = iota // returns with the last ID that it has seen, as EventSource does
+	standardReader    Reader = iota // reconnects with the last ID that it has seen, as EventSource does
 	passiveReader                   // gets no IDs
-	mcpCaller                       // awaits the response to a POST, and returns by GET
-	primedMCPCaller                 // the same, and accepts an event without data
+	mcpCaller                       // awaits the response to a POST, and resumes it with a GET
+	primedMCPCaller                 // like mcpCaller, and accepts an event without data
 	primedMCPListener               // reads the only GET stream of its MCP session, and accepts an event without data
-	mcpListener                     // the same, but fails on an event without data. Release 1.4.0 takes it for a standardReader
+	mcpListener                     // like primedMCPListener, but fails on an event without data; release 1.4.0 treats it as standardReader
 )
 
 func (r Reader) isMCPListener() bool { return r == mcpListener || r == primedMCPListener }
@@ -32,8 +33,8 @@ const (
 	mcpWithoutResumption = "2026-07-28" // closing the stream cancels the call
 )
 
-// Terms are what a [Stream] must know of its first request, which is gone when the response begins. The field names are
-// part of the upgrade snapshot.
+// Terms holds what a [Stream] needs to know about its first request, whose header block is no longer available when the
+// response begins. The field names are part of the upgrade snapshot.
 type Terms struct {
 	Reader      Reader
 	Credentials Credentials
@@ -43,7 +44,7 @@ type Terms struct {
 	FollowsRedirect bool // see [Request]; release 1.4.0 has none
 }
 
-// Read sets the terms for a request by user, and reuses their memory. o is nil at a service without resumption.
+// Read fills in t from a request of the given user, reusing t's memory. o is nil for a service without resumption.
 func (t *Terms) Read(head *http1.Request, intent Intent, user string, o *Options) {
 	if t.Reader, t.Credentials, t.MCPSession = passiveReader, t.Credentials[:0], 0; o == nil {
 		return
@@ -54,12 +55,12 @@ func (t *Terms) Read(head *http1.Request, intent Intent, user string, o *Options
 	}
 }
 
-// Clone returns a copy with memory of its own.
+// Clone returns a deep copy of t.
 func (t *Terms) Clone() Terms {
 	return Terms{t.Reader, bytes.Clone(t.Credentials), t.DecodesGzip, t.MCPSession, t.FollowsRedirect}
 }
 
-// GetsIDs reports whether the events of the response are to get IDs of ours.
+// GetsIDs reports whether the gateway adds its own IDs to the events of the response.
 func (t *Terms) GetsIDs() bool { return t.Reader != passiveReader }
 
 func readerOf(head *http1.Request, intent Intent, policy mode.EventIDs) Reader {
@@ -68,7 +69,7 @@ func readerOf(head *http1.Request, intent Intent, policy mode.EventIDs) Reader {
 		return passiveReader
 	case intent == None && policy == mode.IDsByAccept && !acceptsEvents(head):
 		return passiveReader
-	case intent == None && len(sse.LastEventID(head)) > 0: // an ID of ours would overwrite the client's cursor at the backend
+	case intent == None && len(sse.LastEventID(head)) > 0: // a gateway ID would overwrite the backend's ID, which the client uses as its cursor
 		return passiveReader
 	}
 	revision, hasRevision := head.Header("Mcp-Protocol-Version")
@@ -103,20 +104,20 @@ func acceptsEvents(head *http1.Request) (accepts bool) {
 	return accepts
 }
 
-// Apply puts the terms into effect for the stream of which [Table.BeginStream] has returned link, once the head of the
-// response has been sent.
+// Apply applies t to a stream. link is the value that [Table.BeginStream] returned for the stream. Call Apply after the
+// response's header block has been sent.
 func (t *Terms) Apply(link httpsite.Visitor) {
 	s := (*Stream)(link.(*streamLink))
 	s.Bind(t.Credentials)
 	s.bindMCPSession(t.MCPSession)
 	t.Credentials = nil
-	if s.parser.Reader = t.Reader; t.Reader == primedMCPCaller { // whose first event may be its result
+	if s.parser.Reader = t.Reader; t.Reader == primedMCPCaller { // the first real event may already be the call's result
 		s.prime(0)
 	}
 }
 
-// prime gives an MCP client the ID of its position in an event without data. A return needs that too, because the
-// TypeScript SDK forgets its last ID with each new connection.
+// prime sends an MCP client an event without data, whose ID holds the client's position. A resumed response needs one
+// too, because the TypeScript SDK forgets its last ID with each new connection.
 func (s *Stream) prime(position uint64) {
 	if r := s.parser.Reader; r != primedMCPCaller && r != primedMCPListener {
 		return
@@ -131,12 +132,12 @@ func (s *Stream) appendIDField(dst []byte, position uint64) []byte {
 	return appendEventID(append(dst, "id: "...), s.id(), &s.secret, position, s.parser.Reader.isMCPCaller())
 }
 
-// awaitsReturn reports whether a client that loses its connection now may return here. One that has been sent an ID of the
-// backend's returns to the backend instead.
+// awaitsReturn reports whether a client that loses its connection now can resume at the gateway. A client that has
+// received an event ID from the backend resumes at the backend instead.
 func (s *Stream) awaitsReturn() bool { return s.canResume() && !s.parser.BackendID }
 
-// abandon cancels the backend's request for a client that is not awaited. Any history lingers, because the backend's first
-// ID may have been lost in transit.
+// abandon cancels the backend request of a client that is not expected to resume. The history is retained for a while,
+// because the backend's first event ID may have been lost in transit.
 func (s *Stream) abandon() {
 	if s.outcome == running {
 		s.outcome = broken
@@ -146,11 +147,11 @@ func (s *Stream) abandon() {
 	s.linger()
 }
 
-// Refused follows a return that could not continue the stream. If that shows that the absent client starts over at the
-// backend, the stream ends, because a backend may allow a client only one. So does a finished stream that the
-// client has shown to have received.
+// Refused is called after the resume request r was refused. It ends the stream if the absent client will now start over
+// at the backend, which may allow only one stream per client. It also discards a finished stream that the client has
+// shown to have received completely.
 func (s *Stream) Refused(r *Request, why Result) {
-	startsOver := why == TooOld || s.parser.Reader.isMCPListener() && !s.options.Credentials.Any // which distrusts the secret alone
+	startsOver := why == TooOld || s.parser.Reader.isMCPListener() && !s.options.Credentials.Any // with "any", the secret alone proves nothing
 	isNeedless := startsOver && s.isWaiting(absent) || why == Unknown && s.isWaiting(lingering)
 	if isNeedless && r.Intent == ResumeEvents && r.secret.equal(&s.secret) {
 		s.discard(session.ByClient)

@@ -9,49 +9,50 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// Where a request speaks of resumption. Pages use the query, because they cannot add a header to a handshake, and would
-// need a preflight for one in a request.
+// Header and Param are the header and the query parameter with which a request asks for resumption. Web pages use the
+// query, because they cannot add a header to a WebSocket handshake, and a header on another request would need a CORS
+// preflight.
 const (
 	Header = "Kz-Session"
 	Param  = ".kresume"
 )
 
-// An Intent is what a request wants of this package.
+// An Intent is the resumption operation that a request asks for.
 type Intent uint8
 
-// The intents.
+// The values of Intent.
 const (
 	None         Intent = iota
 	BeginSocket         // a handshake asks for a [Socket]
 	BeginBytes          // a request asks for a [Stream] that continues by byte offset
-	ResumeSocket        // the secret follows inside the WebSocket
-	ResumeEvents        // by Last-Event-ID
+	ResumeSocket        // a handshake resumes a [Socket]; the secret follows inside the WebSocket
+	ResumeEvents        // a request resumes an event stream by Last-Event-ID
 	ResumeBytes
-	Cancel      // the client has no use for the rest of its stream
+	Cancel      // the client does not need the rest of its stream
 	Acknowledge // the client has received its stream up to a position
 )
 
-// IsReturn reports whether the request is for an existing session.
+// IsReturn reports whether the request refers to an existing session.
 func (i Intent) IsReturn() bool { return i >= ResumeSocket }
 
-// A Request is what an HTTP request says about resumption.
+// A Request holds the resumption parameters of an HTTP request.
 type Request struct {
 	Intent   Intent
-	Word     []byte // tags the first message to a WebSocket client; it aliases the request
+	Word     []byte // a token chosen by a WebSocket client, which tags the first message to it; aliases the request
 	ID       ID
 	secret   Secret
-	position uint64 // the events or bytes that the client has
+	position uint64 // the number of events or bytes that the client has received
 	proof    proof
 
-	// ForCall says that the event ID is from the response to an MCP call, which a new request cannot replace.
+	// ForCall is set if the event ID is from the response to an MCP call, which a new request cannot replace.
 	ForCall bool
-	// DecodesGzip says that the client of a [BeginBytes] decodes gzip itself.
+	// DecodesGzip is set if a [BeginBytes] client decodes gzip itself.
 	DecodesGzip bool
-	// FollowsRedirect says that the client of a [BeginBytes] understands [HideRedirect].
+	// FollowsRedirect is set if a [BeginBytes] client understands [HideRedirect].
 	FollowsRedirect bool
 }
 
-// ParseHandshake reads a WebSocket handshake.
+// ParseHandshake returns the resumption parameters of a WebSocket handshake.
 func ParseHandshake(head *http1.Request) Request {
 	value, ok := head.Header(Header)
 	if !ok {
@@ -70,8 +71,8 @@ func ParseHandshake(head *http1.Request) Request {
 	return Request{}
 }
 
-// ParseRequest reads a plain HTTP request. One that names an ID in its query is a return even without a secret, as its
-// preflight is, and so never reaches a backend.
+// ParseRequest returns the resumption parameters of a plain HTTP request. A request with a session ID in its query
+// counts as a resume request even without a secret, so neither it nor its CORS preflight ever reaches a backend.
 func ParseRequest(head *http1.Request) Request {
 	header, _ := head.Header(Header)
 	param, _ := head.QueryParam(Param)
@@ -86,8 +87,8 @@ func ParseRequest(head *http1.Request) Request {
 	return parseEventID(sse.LastEventID(head))
 }
 
-// parseByteReturn reads SECRET and then "OFFSET", "ack OFFSET", "ack end" or "cancel".
-// Anything else leaves the secret zero, which opens no session.
+// parseByteReturn parses the [Header] of a byte stream's resume request: the secret, followed by "OFFSET", "ack
+// OFFSET", "ack end" or "cancel". For anything else the secret stays zero, which matches no session.
 func parseByteReturn(id ID, header []byte) Request {
 	r := Request{Intent: ResumeBytes, ID: id}
 	secret, offset, _ := bytes.Cut(header, []byte{' '})
@@ -110,8 +111,8 @@ func parseByteReturn(id ID, header []byte) Request {
 
 const eventIDPrefix = "kz."
 
-// appendEventID appends the ID of the event after which a client has count of them. A leading zero in the count,
-// which release 1.3.0 reads too, stands for [Request.ForCall].
+// appendEventID appends the event ID for a client that has received count events. A leading zero in the count encodes
+// [Request.ForCall], in a form that release 1.3.0 can still parse.
 func appendEventID(dst []byte, id ID, secret *Secret, count uint64, forCall bool) []byte {
 	dst = append(id.append(append(dst, eventIDPrefix...)), '.')
 	if dst = append(secret.append(dst), '.'); forCall {
@@ -120,7 +121,7 @@ func appendEventID(dst []byte, id ID, secret *Secret, count uint64, forCall bool
 	return strconv.AppendUint(dst, count, 10)
 }
 
-// IsEventID reports whether a gateway has made this ID of an event.
+// IsEventID reports whether text is an event ID made by a gateway.
 func IsEventID(text []byte) bool { return bytes.HasPrefix(text, []byte(eventIDPrefix)) }
 
 func parseEventID(text []byte) Request {

@@ -10,24 +10,25 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// A Session is a [*Socket] or a [*Stream]. A return has to pass the rules of its Route.
+// A Session is a [*Socket] or a [*Stream]. A resume request has to pass the admission rules of the session's Route.
 type Session interface {
 	session.Session
-	// Verify reports whether user may continue the session by r: [Resumed] if so. It changes nothing.
+	// Verify returns [Resumed] if user may resume the session with r, and otherwise the reason why not. It has no side
+	// effects.
 	Verify(r *Request, user string) Result
 
 	common() *core
-	// isReading reports whether the client of a closing session is still busy with what precedes the end.
+	// isReading reports whether the client of a closing session is still receiving the messages before the end.
 	isReading() bool
 	// discard ends the session and forgets it at once, because its grace period is over or its memory is needed.
 	discard(why session.End)
 }
 
-// noticeTime is how long a client may take to notice that its connection is dead. What was sent to a client that seems
-// connected is kept for this long beyond the grace period.
+// noticeTime is how long a client may take to notice that its connection is dead. Data sent to a client that seems
+// connected is retained for this long beyond the grace period.
 const noticeTime = 30 * time.Second
 
-// A core is what sockets and streams have in common.
+// A core holds the state that [Socket] and [Stream] have in common.
 type core struct {
 	session.Entry
 	table   *Table
@@ -35,34 +36,34 @@ type core struct {
 	wait    *wait // nil while the session is open and its client connected
 	key     uint64
 	secret  Secret
-	charged int32 // bytes of the budget
+	charged int32 // bytes charged to the memory budget
 
-	// The client's last address, which a netip.AddrPort would keep in twice the space.
+	// clientPort and clientIP are the client's latest address. A netip.AddrPort would take twice the space.
 	clientPort uint16
 	clientIP   [16]byte
 }
 
-// A wait is the time in which a session expects its client to return.
+// A wait is the state of a session that is waiting for its client, with a timeout.
 type wait struct {
 	session  Session
 	kind     waitKind
 	since    time.Time
-	deadline time.Time // by package runclock
-	stop     func()    // of the timer
-	index    int       // in Table.evictable; -1 if the session holds no memory
-	user     string    // of a session that is not listed any more
-	absence  *absence  // of the kind absent
+	deadline time.Time // in runclock time
+	stop     func()    // stops the timer
+	index    int       // the index in Table.evictable; -1 if the session holds no memory
+	user     string    // the user, saved for when the session has left its worker's list
+	absence  *absence  // set only if kind is absent
 
-	extensions int // beyond the deadline, of noticeTime each
+	extensions int // how often the deadline has been extended by noticeTime
 }
 
 // A waitKind says why a session waits.
 type waitKind uint8
 
 const (
-	absent    waitKind = iota // its client has no connection
-	closing                   // it has sent its end to a client that seems connected, and awaits the acknowledgement
-	lingering                 // it is over and not listed any more, but its client may have missed the end
+	absent    waitKind = iota // the client has no connection
+	closing                   // the end message has been sent to a client that seems connected, and is not yet acknowledged
+	lingering                 // the session has ended and left its worker's list, but the client may have missed the end
 )
 
 func (c *core) common() *core { return c }
@@ -106,7 +107,7 @@ func userOf(s Session) string {
 
 var errExpired = errors.New("no return within kz:client.grace")
 
-// startWait has s discarded after d, unless its client returns. It replaces an earlier wait.
+// startWait starts a timer that discards s after d, unless its client resumes. It replaces any earlier wait.
 func startWait(s Session, kind waitKind, d time.Duration) {
 	c, user, now := s.common(), userOf(s), time.Now()
 	c.stopWait()
@@ -159,8 +160,8 @@ func (c *core) countAbsent(n int) {
 	c.table.registry.Budget.ReserveConns(n)
 }
 
-// noteReturn counts a return that has been verified, and ends the wait for it. A client that returns from another
-// address counts toward the limits of that one.
+// noteReturn counts a verified resume request, and stops the session's wait. A client that resumes from a new address
+// counts toward the limits of that address.
 func noteReturn(s Session, from netip.AddrPort) {
 	c := s.common()
 	gap, _ := c.AbsentFor()

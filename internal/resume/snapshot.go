@@ -17,18 +17,19 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file has the sessions across an upgrade, which version 3 of the snapshot has added. A connection that cannot be
-// kept, as one of HTTP/2, is left out: its client returns. Field names are part of the saved state.
+// This file saves and restores sessions across a binary upgrade, which snapshots support since version 3. A connection
+// that cannot be transferred, such as one over HTTP/2, is left out, and its client resumes. Field names are part of the
+// snapshot format.
 
 func init() {
 	columns.Register("resumable socket", new(SocketSnapshot))
 	columns.Register("resumable stream", new(StreamSnapshot))
 }
 
-// snapshotVersion is the first version of the snapshot that has resumable sessions.
+// snapshotVersion is the first snapshot version that supports resumable sessions.
 const snapshotVersion = 3
 
-// A CoreSnapshot is what sockets and streams have in common.
+// A CoreSnapshot is the snapshot of a [core].
 type CoreSnapshot struct {
 	Key    uint64
 	Secret []byte
@@ -36,7 +37,7 @@ type CoreSnapshot struct {
 	Grace  time.Duration
 	Window int
 
-	Credentials Credentials // release 1.3.0 has none
+	Credentials Credentials // absent from snapshots of release 1.3.0
 
 	Waits        bool
 	Waited, Left time.Duration
@@ -51,7 +52,8 @@ func (c *core) snapshot() CoreSnapshot {
 	return k
 }
 
-// restore puts s into the table. current are the options of its route, or nil.
+// restore restores the core of s from k, and adds s to the table. current holds the options of the session's route, or
+// is nil if the route has no resumption any more.
 func (t *Table) restore(s Session, k *CoreSnapshot, current *Options) {
 	c := s.common()
 	c.table, c.key, c.options = t, k.Key, current
@@ -67,7 +69,7 @@ func (t *Table) restore(s Session, k *CoreSnapshot, current *Options) {
 	t.registry.shards.LoadOrStore(shardOf(c.key), t)
 }
 
-// restoreWait starts a wait that lasts d, unless it continues one of the old process.
+// restoreWait continues the wait that k has saved, or starts a wait of duration d if k has none.
 func (k *CoreSnapshot) restoreWait(s Session, kind waitKind, d time.Duration) {
 	if k.Waits {
 		d = k.Left
@@ -77,7 +79,7 @@ func (k *CoreSnapshot) restoreWait(s Session, kind waitKind, d time.Duration) {
 	w.since = w.since.Add(-k.Waited)
 }
 
-// A SocketSnapshot is a [Socket].
+// A SocketSnapshot is the snapshot of a [Socket].
 type SocketSnapshot struct {
 	Core     CoreSnapshot
 	Link     *websocket.KeptWebSocket // nil if the client is absent
@@ -121,13 +123,14 @@ func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
 	return k, ok
 }
 
-// Busy is for [session.Kept].Busy: a service of another type cannot go on in the middle of a message.
+// Busy reports whether a message is partly transferred, in which case a service of another type cannot take over. See
+// [session.Kept].Busy.
 func (k *SocketSnapshot) Busy() bool { return k.Out.InMessage || k.InboxWaiting > 0 }
 
-// Evict implements [session.Session]: the next program knows no returns, so the session ends for good.
+// Evict implements [session.Session]. The next binary cannot resume the session, so it ends permanently.
 func (s *Socket) Evict() { s.terminate(wsproto.CodeServiceRestart, "") }
 
-// RestoreSocket continues a socket as a conversation of r.
+// RestoreSocket restores a socket from its snapshot, as a session of the route r.
 func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session.Route, current *Options, p session.Passage) {
 	s := &Socket{
 		recv: session.Discard{}, protocol: unique.Make(k.Protocol), out: k.Out.Restore(), acked: k.Acked, taken: k.Taken,
@@ -168,10 +171,10 @@ func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session
 	}
 }
 
-// A StreamSnapshot is a [Stream].
+// A StreamSnapshot is the snapshot of a [Stream].
 type StreamSnapshot struct {
 	Core   CoreSnapshot
-	Visit  any // of the client's request; nil if the client is absent
+	Visit  any // the snapshot of the client's request; nil if the client is absent
 	Source any // a [httpsite.KeptVisitor]; nil if the response has ended
 	Header string
 
@@ -183,8 +186,8 @@ type StreamSnapshot struct {
 	MissedLineStart bool
 	Acknowledges    bool
 	Unacked         uint32
-	MCPSession      MCPSession // release 1.4.0 has none
-	Signer          signer     // the same
+	MCPSession      MCPSession // absent from snapshots of release 1.4.0
+	Signer          signer     // absent from snapshots of release 1.4.0
 }
 
 // Keep implements [session.Session].
@@ -225,14 +228,15 @@ func (s *Stream) snapshotAlone() *StreamSnapshot {
 	return k
 }
 
-// Keep implements [session.Session]. The stream has all the state.
+// Keep implements [session.Session]. It saves nothing, because the stream's snapshot holds all the state.
 func (l *streamLink) Keep(session.Passage) (any, bool) { return nil, true }
 
-// Busy is for [session.Kept].Busy: a service of another type cannot complete the response.
+// Busy reports whether the response is unfinished, in which case a service of another type cannot take over. See
+// [session.Kept].Busy.
 func (k *StreamSnapshot) Busy() bool { return k.Source != nil }
 
-// Lingering describes the streams that are over and not listed any more, each with its route, if the next program can
-// continue them.
+// Lingering yields the snapshot and the route of each stream that has ended but can still be resumed. It yields nothing
+// if the next binary cannot restore streams.
 func (t *Table) Lingering(p session.Passage) iter.Seq2[*session.Kept, *session.Route] {
 	return func(yield func(*session.Kept, *session.Route) bool) {
 		if !session.Reads(p, snapshotVersion) {
@@ -250,8 +254,9 @@ func (t *Table) Lingering(p session.Passage) iter.Seq2[*session.Kept, *session.R
 	}
 }
 
-// RestoreStream continues a stream as a conversation of r, whose site is given. restoreVisit continues k.Visit for a
-// visitor, and returns nil if the connection is not there.
+// RestoreStream restores a stream from its snapshot, as a session of the route r with the given HTTP handler.
+// restoreVisit restores the client's request from k.Visit and attaches its argument to it. It returns nil if the
+// connection was not transferred.
 func (t *Table) RestoreStream(
 	k *StreamSnapshot, about *session.Kept, r *session.Route, site httpsite.Site, current *Options, p session.Passage,
 	restoreVisit func(httpsite.Visitor) ClientVisit,
@@ -297,7 +302,7 @@ func (t *Table) RestoreStream(
 			r.Lost.Add(1)
 			s.finish(broken)
 		} else {
-			s.resumeSource() // a connection that was left out may have paused it
+			s.resumeSource() // a connection that was not transferred may have paused the source
 		}
 	}
 	return s

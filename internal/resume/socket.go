@@ -11,8 +11,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Socket is a WebSocket that outlives its connections. To its service it is a [session.Channel] like any other.
-// outbound.go has the way to the client, inbound.go the way from it, and socketlink.go the change of connections.
+// A Socket is a WebSocket session that outlives its connections. Its service sees an ordinary [session.Channel].
+// outbound.go handles messages to the client, inbound.go messages from it, and socketlink.go the change of connection.
+// E is the end message; see control.go.
 //
 //	open ──Close──▶ closing ──E acknowledged──▶ forgotten
 //	  └──the client's E, Revoke, a fault──▶ ended ──Close frame, or the grace period──▶ forgotten
@@ -23,14 +24,14 @@ type Socket struct {
 	protocol unique.Handle[string]
 
 	out    replay.Buffer // messages that the client has not acknowledged
-	acked  uint64        // how many it has
-	in     *inbox        // nil unless messages of the client wait for the service
-	taken  uint64        // messages that the service has been given
-	unsent int32         // bytes at the end of out that the link has not been given
-	owed   int32         // cost of the taken messages that we have not acknowledged
+	acked  uint64        // the number of messages that the client has acknowledged
+	in     *inbox        // nil unless messages from the client are waiting for the service
+	taken  uint64        // the number of messages delivered to the service
+	unsent int32         // bytes at the end of out that have not been written to the link
+	owed   int32         // the cost of the delivered messages that are not yet acknowledged
 
-	attempt uint32       // of the latest return
-	code    wsproto.Code // with which the session closes or has ended; see also awaitsLastReplies
+	attempt uint32       // the attempt number of the latest resume request
+	code    wsproto.Code // the close code, once the session is closing or has ended; see also awaitsLastReplies
 	flags   socketFlags
 }
 
@@ -38,24 +39,24 @@ type Socket struct {
 type socketFlags uint16
 
 const (
-	opening     socketFlags = 1 << iota // the client has not answered the greeting, and may not know of the window yet
-	paused                              // the service takes no messages
-	linkPaused                          // we do not read the link, which happens only while opening
-	linkMidway                          // the link has been given a part of a message
+	opening     socketFlags = 1 << iota // the client has not responded to the greeting, and may not know about the window yet
+	paused                              // the service accepts no messages
+	linkPaused                          // the link is not being read, which happens only while opening
+	linkMidway                          // part of a message has been written to the link
 	ackDue                              // an acknowledgement waits for the end of that message
-	ackOnDrain                          // the client has asked for one that covers what is in the inbox
+	ackOnDrain                          // the client has requested an acknowledgement that covers the inbox
 	ackTimed                            // the socket is in Table.owingAcks
 	drainPosted                         // a call of deliver has been posted
 	deflated                            // the backend compresses, so out may hold compressed messages
-	endDue                              // our E waits for the end of the message under way
-	takesLast                           // the service gets the client's messages although our E is on its way
-	revoked                             // the client has been removed, and nothing passes but the rest of a frame
+	endDue                              // the gateway's end message waits for the end of the current message
+	takesLast                           // the service still gets the client's messages after the gateway has sent its end message
+	revoked                             // the client has been revoked; only the rest of the current frame is sent
 )
 
 func (s *Socket) is(f socketFlags) bool { return s.flags&f != 0 }
 
-// AcceptSocket begins the session of a client whose handshake has asked for one by r, and is complete. It returns the
-// session, and the handler for what the client has sent behind its handshake.
+// AcceptSocket starts a resumable session after the WebSocket handshake r has completed. It returns the session, and
+// the handler for any data that the client sent after its handshake.
 func (t *Table) AcceptSocket(conn session.Transport, route *session.Route, o *Options, r *Request, u *session.Upgrade) (*Socket, session.Handler) {
 	s := &Socket{recv: session.Discard{}, protocol: unique.Make(u.Protocol), flags: opening}
 	if u.Deflate {
@@ -77,7 +78,7 @@ func (t *Table) AcceptSocket(conn session.Transport, route *session.Route, o *Op
 	return s, link.HandlerFor(link)
 }
 
-// Protocol returns the subprotocol that was agreed on.
+// Protocol returns the negotiated subprotocol.
 func (s *Socket) Protocol() string { return s.protocol.Value() }
 
 // IsDeflated reports whether each connection of the session has to agree to permessage-deflate.
@@ -105,7 +106,7 @@ func (s *Socket) Describe(a *session.About) {
 	a.Fenced = s.Discards()
 }
 
-// Connection returns the client's, or nil while it has none.
+// Connection returns the client's connection, or nil while the client is absent.
 func (s *Socket) Connection() session.Transport {
 	if s.link == nil {
 		return nil
@@ -127,7 +128,8 @@ func (s *Socket) Abort() {
 	s.terminate(wsproto.CodeAbnormal, lostReason)
 }
 
-// Revoke implements [session.Session]. A pair goes on to the end of the frame under way, so that the X can follow.
+// Revoke implements [session.Session]. A proxied session first finishes the current frame, so that the lost message (X)
+// can follow it.
 func (s *Socket) Revoke(code wsproto.Code, reason string) {
 	session.DiscardBuffered(s.recv)
 	s.code = code
@@ -146,13 +148,14 @@ var (
 	errCount  = &wsproto.CloseError{Code: wsproto.CodeProtocolError, Err: errors.New("acknowledgement out of range")}
 )
 
-// fail ends the session for a fault of its client.
+// fail ends the session because its client has violated the protocol or a limit.
 func (s *Socket) fail(err *wsproto.CloseError) {
 	s.Fails(err)
 	s.terminate(err.Code, err.Err.Error())
 }
 
-// terminate ends the session without delivering what it holds. A client that misses the X gets it when it returns.
+// terminate ends the session without delivering buffered messages. A client that misses the lost message (X) gets it
+// when it tries to resume.
 func (s *Socket) terminate(code wsproto.Code, reason string) {
 	if s.State == session.StateEnded {
 		return
@@ -165,27 +168,29 @@ func (s *Socket) terminate(code wsproto.Code, reason string) {
 	}
 	s.sendLost(code, reason)
 	switch s.end(code, nil); {
-	case s.is(linkMidway): // without the X, a Close frame could pass for a confirmation
+	case s.is(linkMidway): // without the lost message, a Close frame could be mistaken for a confirmation
 		s.link.Close(wsproto.CodeAbnormal, "")
 	case s.link != nil:
 		s.link.Close(frameCode(code), reason)
 	}
 }
 
-// sendLost sends an X, if the link can take a message.
+// sendLost sends a lost message (X), unless there is no link or the link is in the middle of a message.
 func (s *Socket) sendLost(code wsproto.Code, reason string) {
 	if s.link != nil && !s.is(linkMidway) {
 		s.sendControl(appendCloseCode(appendSecretTag(s.table.scratch[:0], letterLost, &s.secret), code, reason))
 	}
 }
 
-// lingerCost is charged for a session that is over, so that the budget bounds their number.
+// lingerCost is the number of bytes charged for a session that has ended but lingers, so that the memory budget bounds
+// the number of such sessions.
 const lingerCost = 512
 
 // lateReturnTime is how long the slowest client takes to read two default windows.
 const lateReturnTime = 2 * time.Minute
 
-// end takes the session off the list. It lingers until the client's Close frame shows that the client knows.
+// end removes the session from its worker's list. The session lingers until the client's Close frame shows that the
+// client has seen the end.
 func (s *Socket) end(code wsproto.Code, reason []byte) {
 	if s.in != nil && s.in.head < len(s.in.records.B) || s.acked < s.out.Count() && code == wsproto.CodeAbnormal {
 		s.MarkIncomplete()
@@ -194,7 +199,7 @@ func (s *Socket) end(code wsproto.Code, reason []byte) {
 		s.releaseService(code, reason)
 	}
 	linger := s.options.Grace
-	if s.is(revoked) && (s.acked < s.out.Count() || s.is(linkMidway)) { // a slow client returns late, and 1006 would bring it back
+	if s.is(revoked) && (s.acked < s.out.Count() || s.is(linkMidway)) { // a slow client resumes late, and would reconnect if it got 1006
 		linger += lateReturnTime
 	}
 	s.flags &^= takesLast
@@ -207,7 +212,8 @@ func (s *Socket) end(code wsproto.Code, reason []byte) {
 	s.charge(lingerCost)
 }
 
-// releaseService tells the service that the session is over. That is posted, because the service may be the caller.
+// releaseService tells the service that the session has ended. The call is posted, so that a calling service is not
+// reentered.
 func (s *Socket) releaseService(code wsproto.Code, reason []byte) {
 	text := string(reason)
 	s.Worker().Loop.Post(func() {
@@ -226,7 +232,8 @@ func (s *Socket) discard(why session.End) {
 	s.forget()
 }
 
-// awaitClient starts the wait that goes with the state of the session, unless its client is absent already.
+// awaitClient starts the timeout that fits the session's state. It does not restart the grace period of a client that
+// is already absent.
 func (s *Socket) awaitClient() {
 	if s.link == nil && s.is(takesLast) && s.in == nil { // the backend does not wait for an absent client's last messages
 		s.stopTaking(s.code)
@@ -234,7 +241,7 @@ func (s *Socket) awaitClient() {
 	switch {
 	case s.is(revoked):
 		s.Abort()
-	case s.isEndAcknowledged(): // only the service is waited for
+	case s.isEndAcknowledged(): // only delivery to the service remains
 		startWait(s, closing, s.options.Grace+noticeTime)
 	case s.State == session.StateEnded, s.link == nil && s.isWaiting(absent):
 	case s.link == nil && s.awaitsLastReplies():

@@ -5,11 +5,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file has the end of a [Socket] that the gateway or the backend begins. Our E stands for a Close frame, and the
-// client's acknowledgement of it for the answer.
+// This file handles the closing of a [Socket] by the gateway or the backend. The gateway's end message (E) takes the
+// place of a Close frame, and the client's acknowledgement takes the place of the Close frame in response.
 
-// CloseWrite implements [session.Channel]. A client that is absent has nothing under way, and a message of a backend that has
-// closed would never end.
+// CloseWrite implements [session.Channel]. It closes both directions if the client is absent, since no message from the
+// client is in transit then, or if an outgoing message is incomplete, since a closed backend will never finish it.
 func (s *Socket) CloseWrite(code wsproto.Code, reason string) bool {
 	switch {
 	case s.State != session.StateOpen || s.code != 0:
@@ -23,7 +23,7 @@ func (s *Socket) CloseWrite(code wsproto.Code, reason string) bool {
 	return true
 }
 
-// Drain implements [session.Session]. Our E waits for the end of the message under way.
+// Drain implements [session.Session]. The end message (E) waits for the end of the current message.
 func (s *Socket) Drain(code wsproto.Code) bool {
 	if s.State != session.StateOpen || s.code != 0 || s.link == nil || !s.out.InMessage() {
 		return s.CloseWrite(code, "")
@@ -43,14 +43,15 @@ func (s *Socket) Confirm(reason string) {
 // Discards reports whether the client's messages are dropped.
 func (s *Socket) Discards() bool { return s.State != session.StateOpen && !s.is(takesLast) }
 
-// Close implements [session.Channel]. The client gets the code behind all complete messages, also if it is absent.
+// Close implements [session.Channel]. The client gets the close code after all complete messages, even if it is absent
+// now.
 func (s *Socket) Close(code wsproto.Code, reason string) {
 	switch {
-	case s.awaitsLastReplies(), s.is(revoked): // released libraries take any Close frame for a confirmation, so this needs an X
+	case s.awaitsLastReplies(), s.is(revoked): // released client libraries treat any Close frame as a confirmation, so send a lost message
 		s.transmitAll()
 		s.terminate(code, reason)
 	case s.State == session.StateOpen:
-		if s.is(linkMidway) { // nothing can follow on this connection; the client drops the part, and returns
+		if s.is(linkMidway) { // nothing can follow a partial message; the client drops it and resumes
 			s.dropLink().Close(wsproto.CodeAbnormal, "")
 		}
 		s.unsent = max(s.unsent-int32(s.out.PartialLen()), 0)
@@ -63,7 +64,7 @@ func (s *Socket) Close(code wsproto.Code, reason string) {
 	}
 }
 
-// stopTaking ends the delivery of the client's messages, and tells the service.
+// stopTaking stops delivering the client's messages, and tells the service that the session has ended.
 func (s *Socket) stopTaking(code wsproto.Code) {
 	if s.in != nil {
 		s.MarkIncomplete()
@@ -73,7 +74,7 @@ func (s *Socket) stopTaking(code wsproto.Code) {
 	s.releaseService(code, nil)
 }
 
-// sendEnd queues our E.
+// sendEnd queues the gateway's end message (E).
 func (s *Socket) sendEnd(code wsproto.Code, reason string) {
 	s.Ends(session.ByServer)
 	s.State, s.code = session.StateClosing, code
@@ -83,8 +84,9 @@ func (s *Socket) sendEnd(code wsproto.Code, reason string) {
 	s.awaitClient()
 }
 
-// limitLastMessages has the service wait for the client's answer only as long as for any other client's. The session itself
-// stays for its grace period, since the client may yet return. A new wait, as after an acknowledgement, gets a new clock.
+// limitLastMessages makes the service wait for the client's close response only as long as for an ordinary client. The
+// session itself stays for its grace period, since the client may still resume. Each new wait, as after an
+// acknowledgement, restarts the clock.
 func (s *Socket) limitLastMessages() {
 	if !s.is(takesLast) {
 		return
@@ -97,7 +99,7 @@ func (s *Socket) limitLastMessages() {
 		case s.wait != wait || !s.is(takesLast) || s.isEndAcknowledged():
 		case !clock.Look(w, s.closingPeer()):
 			w.Loop.After(clock.Interval(), look)
-		case s.acked+1 < s.out.Count() && s.closingPeer().IsAwaited(): // an answer would confirm more than the E
+		case s.acked+1 < s.out.Count() && s.closingPeer().IsAwaited(): // the client has not received all messages, so a clean close would confirm too much
 			s.stopTaking(wsproto.CodeAbnormal)
 		default:
 			s.stopTaking(s.code)
@@ -106,12 +108,13 @@ func (s *Socket) limitLastMessages() {
 	w.Loop.After(clock.Interval(), look)
 }
 
-// closingPeer counts an E that waits for the window as a pause: the client cannot answer yet.
+// closingPeer describes the client for a [session.CloseClock]. An end message that is still waiting for the window
+// counts as a pause, because the client cannot respond yet.
 func (s *Socket) closingPeer() *session.ClosingPeer {
 	p := &session.ClosingPeer{
 		Side: session.ClientSide, Channel: s, Pair: s.recv.Pair(), Transport: s.Connection(), Sent: &s.Out, Received: s.In, IsPaused: s.is(paused) || s.unsent > 0,
 	}
-	if s.link != nil { // which counts a message before it is whole
+	if s.link != nil { // the link also counts the bytes of an incomplete message
 		p.Received.Bytes, p.IsInMessage = s.link.In.Bytes, s.link.IsReceiving()
 	}
 	return p
@@ -121,7 +124,8 @@ func (s *Socket) isEndAcknowledged() bool {
 	return s.State == session.StateClosing && s.acked == s.out.Count()
 }
 
-// finishCloseIfDone forgets a session whose client has acknowledged its end, once the service has the client's messages.
+// finishCloseIfDone removes the session once the client has acknowledged the end message and the service has received
+// all of the client's messages. It reports whether it did.
 func (s *Socket) finishCloseIfDone() bool {
 	if !s.isEndAcknowledged() || s.in != nil && s.in.head < s.in.whole {
 		return false

@@ -11,13 +11,13 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A socketLink is a [Socket] as the receiver of its present connection.
+// A socketLink is a [Socket] in its role as the receiver of its current connection.
 type socketLink Socket
 
 // Frame implements [websocket.LinkReceiver].
 func (l *socketLink) Frame(_ session.Channel, f *wsproto.Frame) {
 	s := (*Socket)(l)
-	if s.State == session.StateEnded || s.is(revoked) || s.isEndAcknowledged() { // the last stands for a Close frame
+	if s.State == session.StateEnded || s.is(revoked) || s.isEndAcknowledged() { // an acknowledged end message counts as a Close frame
 		return
 	}
 	c, isControl := s.controlIn(f)
@@ -36,7 +36,7 @@ func (l *socketLink) Frame(_ session.Channel, f *wsproto.Frame) {
 		s.fail(errControl)
 		return
 	}
-	if c.letter == letterQuery && !s.link.Over() { // a client that does not read gets no answers to pile up
+	if c.letter == letterQuery && !s.link.Over() { // responses must not pile up for a client that does not read
 		s.acknowledge()
 	}
 	if c.letter == letterQuery && s.in != nil {
@@ -56,8 +56,8 @@ func (l *socketLink) Drained(session.Channel) {
 	s.flush()
 }
 
-// ForwardClose implements [session.Forwarder]. The Close frame of a client that may not know yet that it has a session
-// stands for its E.
+// ForwardClose implements [session.Forwarder]. If the client may not know yet that its session is resumable, its Close
+// frame counts as an end message (E).
 func (l *socketLink) ForwardClose(_ session.Channel, code wsproto.Code, reason []byte) bool {
 	s := (*Socket)(l)
 	if !s.is(opening) || s.is(revoked) || s.State != session.StateOpen {
@@ -72,26 +72,30 @@ func (l *socketLink) ForwardClose(_ session.Channel, code wsproto.Code, reason [
 	return true
 }
 
-// Connected implements [session.Receiver], as the following methods do. The socket speaks for its link.
+// Connected implements [session.Receiver], as the following methods do. They are stubs, because the Socket handles
+// these calls for its link.
 func (*socketLink) Connected(session.Channel)        {}
 func (*socketLink) Pair() session.Pair               { return nil }
 func (*socketLink) IsWaiting() bool                  { return false }
 func (*socketLink) Keep(session.Passage) (any, bool) { return nil, false }
 
-// Closed implements [websocket.LinkReceiver]. Any other Close frame ends no session, because proxies invent them.
+// Closed implements [websocket.LinkReceiver]. A Close frame alone ends only the connection, not the session, because
+// proxies generate their own Close frames.
 func (l *socketLink) Closed(session.Channel, wsproto.Code, []byte) {
 	s := (*Socket)(l)
-	if s.dropLink(); s.State == session.StateEnded && !s.is(revoked) { // the client knows, unless a kick has hit its relay too
+	if s.dropLink(); s.State == session.StateEnded && !s.is(revoked) { // the client has seen the end, unless it was revoked: that may have closed its relay too
 		s.forget()
 	} else {
 		s.awaitClient()
 	}
 }
 
-// ReportFault implements [websocket.LinkReceiver]. To the client, a Close frame alone ends only the connection.
+// ReportFault implements [websocket.LinkReceiver]. It sends a lost message (X), because the client would resume after a
+// Close frame alone.
 func (l *socketLink) ReportFault(code wsproto.Code) { (*Socket)(l).sendLost(code, "") }
 
-// Failed implements [websocket.LinkReceiver]. A client that has broken the protocol or a limit would do so again.
+// Failed implements [websocket.LinkReceiver]. A protocol or limit violation ends the session, because the client would
+// repeat it after resuming.
 func (l *socketLink) Failed(_ session.Channel, err error) {
 	s := (*Socket)(l)
 	s.dropLink()
@@ -102,7 +106,7 @@ func (l *socketLink) Failed(_ session.Channel, err error) {
 	s.awaitClient()
 }
 
-// dropLink fences the present connection: nothing that arrives on it counts any more. It returns that connection.
+// dropLink detaches the current connection and returns it. Anything that still arrives on it is discarded.
 func (s *Socket) dropLink() *websocket.Conn {
 	link := s.link
 	link.SetLinkReceiver(websocket.DiscardLink{})
@@ -126,23 +130,24 @@ func (s *Socket) Verify(r *Request, user string) Result {
 	return Resumed
 }
 
-// proofTimeout is how long a returning client has to show its secret.
+// proofTimeout is how long a resuming client has to send its secret.
 const proofTimeout = 5 * time.Second
 
-// A candidate is the connection of a return until its first message. The session knows nothing of it.
+// A candidate is the connection of a resuming client until the client has proved its secret. The session is not
+// affected before that.
 type candidate struct {
 	websocket.DiscardLink
 	socket *Socket
 	link   *websocket.Conn
 	word   []byte
 	mover  string
-	stop   func() // of the timer
+	stop   func() // stops the timer
 
 	deflates bool
 }
 
-// Return asks a client whose handshake r is complete for its secret. It returns the handler for what the client has sent
-// behind its handshake.
+// Return asks a resuming client for its secret, after the WebSocket handshake r has completed. It returns the handler
+// for any data that the client sent after its handshake.
 func (s *Socket) Return(conn session.Transport, route *session.Route, r *Request, u *session.Upgrade) session.Handler {
 	w := s.Worker()
 	c := &candidate{socket: s, word: append([]byte(nil), r.Word...), mover: u.Mover, deflates: u.LinkDeflate}
@@ -169,7 +174,7 @@ func (c *candidate) Frame(_ session.Channel, f *wsproto.Frame) {
 	case s.State == session.StateEnded, s.is(revoked):
 		s.Abort()
 		c.refuse(Unknown, s.codeForReturn(count))
-	case uint32(attempt) <= s.attempt: // it was delayed, and its count is outdated
+	case uint32(attempt) <= s.attempt: // a delayed older attempt, whose count is outdated
 		c.link.Close(wsproto.CodeNormal, "")
 	case count < s.acked || count > s.out.Count():
 		s.fail(errCount)
@@ -180,8 +185,8 @@ func (c *candidate) Frame(_ session.Channel, f *wsproto.Frame) {
 	}
 }
 
-// codeForReturn is the code of an ended session for a client with count messages. A regular one would hide that the last
-// replies are missing.
+// codeForReturn returns the close code of an ended session, for a client that has received count messages. If the
+// client has missed messages, 1006 replaces a normal code, which would hide the loss.
 func (s *Socket) codeForReturn(count uint64) wsproto.Code {
 	isRegular := s.code == wsproto.CodeNormal || s.code == wsproto.CodeNoStatus || s.code >= firstApplicationCode
 	if isRegular && count < s.out.Count() && !s.is(revoked) {
@@ -190,7 +195,7 @@ func (s *Socket) codeForReturn(count uint64) wsproto.Code {
 	return s.code
 }
 
-// refuse tells the client that it has no session.
+// refuse counts the failed resume request, tells the client that its session is lost, and closes the connection.
 func (c *candidate) refuse(why Result, code wsproto.Code) {
 	c.socket.options.Stats.Returns[why].Add(1)
 	reason := ""
@@ -207,7 +212,7 @@ func (c *candidate) Closed(session.Channel, wsproto.Code, []byte) { c.stop() }
 // Failed implements [websocket.LinkReceiver].
 func (c *candidate) Failed(session.Channel, error) { c.stop() }
 
-// attach continues the session on the connection of c, whose client has count messages.
+// attach continues the session on the connection of c, whose client has received count messages.
 func (s *Socket) attach(c *candidate, count uint64) {
 	if s.link != nil {
 		s.dropLink().Abort()
@@ -218,10 +223,10 @@ func (s *Socket) attach(c *candidate, count uint64) {
 		c.refuse(TooOld, wsproto.CodeAbnormal)
 		return
 	}
-	if s.in != nil { // the client sends them again
+	if s.in != nil { // the client resends the messages that have not been delivered
 		s.cutInbox(s.in.waiting)
 	}
-	if s.is(takesLast) { // or keeps them for its next session
+	if s.is(takesLast) { // the client keeps its undelivered messages for its next session
 		s.stopTaking(s.code)
 	}
 	s.link, s.unsent, s.owed = c.link, int32(len(missed)), 0
@@ -235,8 +240,9 @@ func (s *Socket) attach(c *candidate, count uint64) {
 	s.onAck(count)
 }
 
-// sendContinue accepts a return. A leading zero in the count says that the service has closed, so that the client keeps its
-// messages for the next session. The Go client of release 1.3.0 would refuse a further field.
+// sendContinue accepts a resume request. A leading zero in the count says that the service has closed, so that the
+// client keeps its messages for the next session. An extra field is not possible, because the Go client of release
+// 1.3.0 would reject it.
 func (s *Socket) sendContinue() {
 	text := append(appendSecretTag(s.table.scratch[:0], letterContinue, &s.secret), ' ')
 	if s.State == session.StateClosing {

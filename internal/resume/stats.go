@@ -6,18 +6,18 @@ import (
 	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
-// A Result is what has become of a return.
+// A Result is the outcome of a resume request.
 type Result uint8
 
-// The results. Their order is part of the upgrade snapshot.
+// The values of Result. Their order is part of the upgrade snapshot.
 const (
 	Resumed     Result = iota
-	Relayed            // to the owner, which counts its result
+	Relayed            // relayed to the owner, which counts the final result
 	Unknown            // the session has ended, or has never existed
 	Denied             // wrong secret, user or service
-	TooOld             // what the client lacks is not kept any more
+	TooOld             // the data that the client has missed is no longer buffered
 	OwnerGone          // the owner has died or restarted
-	OwnerSilent        // it is a member, but does not respond; the client may try again
+	OwnerSilent        // the owner is a member but does not respond; the client may retry
 	NumResults
 )
 
@@ -26,20 +26,21 @@ func (r Result) String() string {
 	return [NumResults]string{"resumed", "relayed", "unknown", "denied", "too_old", "owner_gone", "owner_unreachable"}[r]
 }
 
-// Stats are the counts of one service. They outlast reloads, and are safe for any goroutine.
+// Stats holds the resumption counters of one service. It survives reloads, and is safe for any goroutine.
 type Stats struct {
 	Absent    atomic.Int64  // sessions that wait for their client
-	KeptBytes atomic.Int64  // memory of their buffers, and of those of connected clients
-	Expired   atomic.Uint64 // sessions whose client did not return in time
+	KeptBytes atomic.Int64  // buffer memory of all resumable sessions, absent or connected
+	Expired   atomic.Uint64 // sessions whose client did not resume in time
 	Evicted   atomic.Uint64 // sessions that ended because the memory budget was spent
-	Displaced atomic.Uint64 // absent sessions that gave way at a connection limit
+	Displaced atomic.Uint64 // absent sessions that were ended to free a slot at a connection limit
 	Returns   [NumResults]atomic.Uint64
-	Gaps      latency.Histogram // from the noticed loss of a connection to the return; see latency.GapScale
+	Gaps      latency.Histogram // time from detecting a lost connection to the resume; see latency.GapScale
 
-	Unresumable [NumObstacles]atomic.Uint64 // streamed responses
+	Unresumable [NumObstacles]atomic.Uint64 // streamed responses that could not be made resumable, by reason
 }
 
-// A StatsSnapshot has the counters of [Stats] across an upgrade. Its field names are part of the saved state.
+// A StatsSnapshot carries the counters of [Stats] across a binary upgrade. Its field names are part of the snapshot
+// format.
 type StatsSnapshot struct {
 	Expired, Evicted uint64
 	Displaced        uint64

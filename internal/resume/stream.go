@@ -14,19 +14,20 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Stream is a streamed response that outlives the request that began it. It takes the body from its
-// site, and gives it to the visit of the client's latest request: see streamlink.go.
+// A Stream is a streamed response that outlives the request that began it. It receives the body from the service's HTTP
+// handler, and writes it to the client's latest request; see streamlink.go.
 //
-// The stream keeps its recent past: at most the window, for the grace period and noticeTime, or until the client has
-// acknowledged it (streamack.go). While the client is absent nothing is dropped, and a full window pauses the backend.
+// The stream buffers recent data for replay: at most one window, for the grace period plus noticeTime, or until the
+// client has acknowledged it (streamack.go). While the client is absent nothing is dropped, and a full window pauses
+// the backend.
 type Stream struct {
 	core
-	source  httpsite.Visitor // nil once the response has ended
+	source  httpsite.Visitor // produces the body; nil once the response has ended
 	link    ClientVisit      // nil while the client is absent
-	target  session.Target   // of the first request; empty after an upgrade, when the worker has it
+	target  session.Target   // the target of the first request; empty after an upgrade, when the worker stores it
 	header  unique.Handle[string]
-	history replay.History // a message for each event, or for each write if the client counts bytes
-	end     uint64         // the position of a client that has everything so far
+	history replay.History // one message per event, or per write if the client counts bytes
+	end     uint64         // the position of a client that has received everything so far
 	login   *loginExpiry   // nil if the login does not expire
 	parser  eventParser
 
@@ -41,8 +42,8 @@ type streamFlags uint8
 
 const (
 	sweepScheduled  streamFlags = 1 << iota
-	missedLineStart             // the client has returned in the middle of a keep-alive comment
-	acknowledges                // the client's acknowledgements get through
+	missedLineStart             // the client may have resumed in the middle of a keep-alive comment
+	acknowledges                // the client's acknowledgements reach the gateway
 	pauseWatched
 )
 
@@ -65,7 +66,7 @@ const (
 	broken // the backend has failed
 )
 
-// A loginExpiry ends a stream with the login of its client.
+// A loginExpiry is the timer that ends a stream when its client's login expires.
 type loginExpiry struct {
 	at   time.Time
 	stop func()
@@ -78,9 +79,9 @@ func IsResumable(status int, fields []http1.Field) bool {
 	return status == 200 && http1.IsMediaType(contentType, "text/event-stream") && (!isCoded || http1.EqualFold(coding, "identity"))
 }
 
-// BeginStream takes over a response with these fields from source, and the place of v among the conversations.
-// countsBytes says that the client has asked by [BeginBytes], and until is the end of its login, or zero. The caller gives v the returned visitor, and responds
-// with the returned fields.
+// BeginStream makes the response that source produces resumable, and replaces v with the new stream in the worker's
+// list of sessions. fields are the response's headers. countsBytes is set for the intent [BeginBytes]. until is when
+// the client's login expires, or zero. The caller must attach the first result to v, and send the returned headers.
 func (t *Table) BeginStream(v ClientVisit, source httpsite.Proxy, o *Options, countsBytes bool, fields []http1.Field, until time.Time) (httpsite.Visitor, []http1.Field) {
 	fields = relabelGzip(fields)
 	s := &Stream{source: source, link: v, target: v.TakeTarget(), header: repeatedHeader(fields)}
@@ -107,10 +108,10 @@ func (s *Stream) expireAt(at time.Time) {
 	}
 }
 
-// Body returns the visit to which the site writes the rest of the response.
+// Body returns the writer to which the HTTP handler writes the rest of the response.
 func (s *Stream) Body() httpsite.Visit { return streamBody{stream: s} }
 
-// A streamBody is a [Stream] as its site sees it.
+// A streamBody is a [Stream] in its role as the HTTP handler's response writer.
 type streamBody struct {
 	httpsite.Responded
 	stream *Stream
@@ -122,14 +123,14 @@ func (b streamBody) Over() bool              { return b.stream.isOver() }
 func (b streamBody) End()                    { b.stream.finish(complete) }
 func (b streamBody) Cut()                    { b.stream.finish(broken) }
 
-// EndedBy is for [session.BackendEnded].
+// EndedBy records who ended the response; see [session.BackendEnded].
 func (b streamBody) EndedBy(who session.Party, err error) { b.stream.EndedBy(who, err) }
 
-// minRead is the size of the reads that fill the last of a window.
+// minRead is the smallest read from the backend, in bytes. It applies when the window is nearly full.
 const minRead = 128
 
-// maxGrowth is the history that one byte from the backend can cost. The shortest event gains an ID and the head of a
-// record, and the shortest chunk only the head.
+// maxGrowth is the most bytes of history that one byte from the backend can take up, by unit. The shortest event grows
+// by an ID and a record header, and the shortest chunk by a record header only.
 var maxGrowth = [...]int{inEvents: 16, inBytes: 4}
 
 // ReadSize limits the next read from the backend. While no history may be dropped, a read has to fit the window.
@@ -172,10 +173,11 @@ func (s *Stream) record(p []byte, last bool) {
 	s.history.Append(&wsproto.Frame{Op: wsproto.OpBinary, Fin: last, Len: int64(len(p)), Data: p})
 }
 
-// A streamSink is a [Stream] as the [eventSink] of its parser. What is for the client collects in the table's scratch.
+// A streamSink is a [Stream] in its role as the [eventSink] of its parser. It collects the output for the client in the
+// table's scratch buffer.
 type streamSink Stream
 
-// flush adds what has collected of the present event to the history. Most events then take a single record.
+// flush adds the collected part of the current event to the history. Most events therefore take a single record.
 func (k *streamSink) flush(last bool) {
 	if t := k.table; t.unrecorded < len(t.scratch) {
 		(*Stream)(k).record(t.scratch[t.unrecorded:], last)
@@ -187,7 +189,7 @@ func (k *streamSink) writeEvent(p []byte, last bool) {
 	if k.table.scratch = append(k.table.scratch, p...); last {
 		k.flush(true)
 	}
-	if k.parser.BackendID { // a client that had this event would not return by our ID
+	if k.parser.BackendID { // a client that has received this event does not resume with a gateway ID
 		k.end = k.history.Count()
 	}
 }
@@ -209,10 +211,10 @@ func (k *streamSink) endWithID(eol string) {
 	k.end = k.history.Count()
 }
 
-// canResume reports whether the client has been told how to return.
+// canResume reports whether the client has been sent what it needs to resume.
 func (s *Stream) canResume() bool { return s.unit == inBytes || s.parser.SentID }
 
-// smallHistory is what a connected client keeps while memory is short.
+// smallHistory is the number of bytes of history that a connected client's stream retains while memory is short.
 const smallHistory = 16 << 10
 
 // trim drops the oldest part of the history of a connected client.
@@ -259,7 +261,8 @@ func (s *Stream) isOver() bool {
 	return s.awaitsAck() || s.history.Len() >= s.options.Window
 }
 
-// finish is the end of the response. An absent client keeps its place until it has fetched the rest.
+// finish handles the end of the backend's response. If the client is absent, the session stays open until the client
+// has fetched the rest.
 func (s *Stream) finish(how outcome) {
 	if s.source = nil; s.State != session.StateOpen {
 		return
@@ -272,7 +275,8 @@ func (s *Stream) finish(how outcome) {
 	}
 }
 
-// linger takes a stream whose end has been sent off the list. It stays for a client that has missed that.
+// linger removes a stream whose end has been sent from its worker's list. The stream stays in the table for a client
+// that has missed the end.
 func (s *Stream) linger() {
 	if s.State != session.StateOpen {
 		return
@@ -304,7 +308,7 @@ func (s *Stream) discard(why session.End) {
 		s.unlist()
 	}
 	if s.source != nil {
-		s.Worker().Loop.Post(s.releaseSource) // the site may be the caller
+		s.Worker().Loop.Post(s.releaseSource) // posted, because the HTTP handler may be the caller
 	}
 	if s.link != nil {
 		s.dropLink().Cut()
@@ -321,13 +325,14 @@ func (s *Stream) releaseSource() {
 	}
 }
 
-// Close implements [session.Session]. The response is cut, and cannot be resumed.
+// Close implements [session.Session]. The response is aborted, and cannot be resumed.
 func (s *Stream) Close(wsproto.Code, string) { s.discard(session.ByServer) }
 
-// Target returns what the first request has asked the router for.
+// Target returns the routing target of the first request.
 func (s *Stream) Target() session.Target { return cmp.Or(s.target, session.TargetOf(s)) }
 
-// Kind implements [session.Session], as the following methods do. The old site finishes the response after a reload.
+// Kind implements [session.Session], as the following methods do. After a reload, the old HTTP handler finishes the
+// response.
 func (s *Stream) Kind() session.Kind                           { return session.KindRequest }
 func (s *Stream) Served() any                                  { return s.source }
 func (s *Stream) HasBacklog() bool                             { return session.IsBehind(s.Connection()) }

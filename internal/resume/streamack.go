@@ -9,10 +9,11 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A client that counts bytes may acknowledge them in requests of their own. A full window then pauses the backend, so no
-// silent connection outruns it. That begins with the first acknowledgement, which proves that they get through.
+// A client that counts bytes may acknowledge them in separate requests. A full window then pauses the backend, so that
+// a dead connection cannot lose more than the window holds. This starts with the first acknowledgement, which proves
+// that acknowledgements reach the gateway.
 
-// ackHeader tells a client the bytes between two acknowledgements.
+// ackHeader is the response header that tells a client after how many bytes to send each acknowledgement.
 const ackHeader = "Kz-Ack"
 
 // wholeBody is the position of a client that has seen the end of the response.
@@ -27,7 +28,8 @@ func (s *Stream) offerAcks(fields []http1.Field) []http1.Field {
 	return withExposed(fields, ackHeader, strconv.AppendInt(nil, int64(s.ackStep()), 10))
 }
 
-// Acknowledge applies a request that has passed [Table.AuthorizeAck], and reports whether its secret and position are valid.
+// Acknowledge applies an acknowledgement that has passed [Table.AuthorizeAck], and reports whether its secret and
+// position are valid.
 func (t *Table) Acknowledge(r *Request) bool {
 	s := t.streams[r.ID.Key]
 	switch {
@@ -49,8 +51,8 @@ func (t *Table) Acknowledge(r *Request) bool {
 	return true
 }
 
-// isWorthDropping reports whether an acknowledgement has come far enough to pay for a pass over the history: to its end, or
-// into another quarter of a step. Otherwise a client could have that pass made for every byte.
+// isWorthDropping reports whether an acknowledgement has advanced far enough to justify a pass over the history: to the
+// end, or into the next quarter of an ackStep. Otherwise a client could cause a pass for every byte.
 func (s *Stream) isWorthDropping(position uint64) bool {
 	quarter := uint64(max(s.ackStep()/4, 1))
 	return position == s.end || position/quarter > (s.end-uint64(s.unacked))/quarter
@@ -60,7 +62,7 @@ func (s *Stream) noteReceived(position uint64) {
 	s.unacked = uint32(min(uint64(s.unacked), s.end-position))
 }
 
-// dropReceived frees the writes before position, if the client acknowledges.
+// dropReceived frees the history before position, if the client sends acknowledgements.
 func (s *Stream) dropReceived(position uint64) {
 	if !s.is(acknowledges) {
 		return
@@ -80,7 +82,7 @@ func (s *Stream) overhead() int {
 // expectsAck reports whether the client owes an acknowledgement.
 func (s *Stream) expectsAck() bool { return int(s.unacked) >= s.ackStep() && s.getsAcks() }
 
-// getsAcks reports whether acknowledgements can be relied on. They may not reach a member that is leaving, or a
+// getsAcks reports whether acknowledgements can be relied on. They may not reach a member that is draining, or a
 // service that has been removed.
 func (s *Stream) getsAcks() bool {
 	if !s.is(acknowledges) {
@@ -91,7 +93,8 @@ func (s *Stream) getsAcks() bool {
 	return !isRemoved && !route.Leaving.Load()
 }
 
-// awaitsAck reports whether the backend has to pause. It leaves a step of the window for the read that fills it.
+// awaitsAck reports whether the backend has to pause until an acknowledgement arrives. It pauses one ackStep before the
+// window is full, to leave room for the last read.
 func (s *Stream) awaitsAck() bool {
 	return s.history.Len() >= s.options.Window-s.ackStep() && s.expectsAck()
 }
@@ -104,8 +107,8 @@ func (s *Stream) watchPause() {
 	}
 }
 
-// pollPause stops relying on acknowledgements if none arrives in the time left. The client of a silent connection would
-// have returned by then, so something on the way must be rejecting them.
+// pollPause stops relying on acknowledgements if none arrives within left. A client with a dead connection would have
+// resumed by then, so an intermediary must be rejecting them.
 func (s *Stream) pollPause(left time.Duration) {
 	end, unacked := s.end, s.unacked
 	s.Worker().Loop.After(ackPoll, func() {
@@ -121,7 +124,7 @@ func (s *Stream) pollPause(left time.Duration) {
 	})
 }
 
-// resumeSource lets the site write again, if there is room.
+// resumeSource lets the HTTP handler write again, if there is room.
 func (s *Stream) resumeSource() {
 	switch {
 	case s.State != session.StateOpen || s.source == nil:

@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// Uncacheable are the fields of every response to a return. All requests of a stream share one URL, and the Cache API of
-// service workers honors only Vary.
+// Uncacheable holds the headers that every response to a resume request gets. All requests of a stream share one URL,
+// and the Cache API of service workers honors only Vary.
 var Uncacheable = []http1.Field{noStore, varyBySession}
 
 var (
@@ -17,8 +17,8 @@ var (
 	varyBySession = http1.Field{Name: []byte("Vary"), Value: []byte(Header)}
 )
 
-// forbidCaching keeps caches from reusing the first response of a stream, which has its secret. Varnish and others store a
-// response that says nothing.
+// forbidCaching keeps caches from reusing the first response of a stream, which contains its secret. Varnish and others
+// store a response that has no caching headers.
 func forbidCaching(fields []http1.Field) []http1.Field {
 	fields = slices.DeleteFunc(fields, http1.OverridesCacheControl)
 	if hasDirective(fields, "no-store") || hasDirective(fields, "no-cache") && !isCacheable(fields) {
@@ -39,28 +39,29 @@ func hasDirective(fields []http1.Field, directive string) bool {
 	})
 }
 
-// withExposed adds a header of ours, and lets pages read it.
+// withExposed adds a header to fields, and exposes it to cross-origin pages.
 func withExposed(fields []http1.Field, name string, value []byte) []http1.Field {
 	return append(slices.Clip(fields),
 		http1.Field{Name: []byte(name), Value: value},
 		http1.Field{Name: []byte("Access-Control-Expose-Headers"), Value: []byte(name)})
 }
 
-// LostFields go into the 410 for a stream that [Table.IsLost].
+// LostFields holds the headers of the 410 response for a stream for which [Table.IsLost] is true.
 var LostFields = withExposed(nil, Header, []byte("lost"))
 
-// SaysLost reports whether the head of another member's response has [LostFields].
+// SaysLost reports whether the header block of another member's response contains [LostFields].
 func SaysLost(head []byte) bool { return bytes.Contains(head, []byte("\r\n"+Header+": lost\r\n")) }
 
-// IsLost reports whether the stream of a refused return has no connection left. Any other refusal leaves open whether
-// the client's old connection works.
+// IsLost reports whether the stream of a refused resume request is gone or has no connection. After any other refusal,
+// the client's old connection may still work.
 func (t *Table) IsLost(r *Request) bool {
 	s := t.streams[r.ID.Key]
 	return r.Intent == ResumeBytes && (s == nil || r.secret.equal(&s.secret) && s.isWaiting(absent))
 }
 
-// HideRedirect renames the Location of a redirect that turns a POST into a GET, if it may lead to another origin. A browser
-// would take [Header] along, which needs a preflight there. The client library follows Kz-Location without it.
+// HideRedirect renames the Location header of a 301, 302 or 303 response to Kz-Location, if it may lead to another
+// origin. A browser that followed the redirect would send [Header] there, which needs a CORS preflight. The client
+// library follows Kz-Location without that header.
 func HideRedirect(status int, fields []http1.Field) {
 	if status < http.StatusMovedPermanently || status > http.StatusSeeOther {
 		return

@@ -14,21 +14,22 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A ClientVisit is a request of the client of a [Stream].
+// A ClientVisit is the HTTP request, with its response writer, through which a client currently receives a [Stream].
 type ClientVisit interface {
 	httpsite.Visit
 	session.Session
-	// TakeTarget returns the target of the request, which the visit then forgets.
+	// TakeTarget returns the routing target of the request, and clears it.
 	TakeTarget() session.Target
-	// RespondUnsized is Respond for a body that the visit has to frame.
+	// RespondUnsized is like Respond, for a body of unknown length that the response writer has to frame.
 	RespondUnsized(status int, reason []byte, fields []http1.Field)
 }
 
-// A streamLink is a [Stream] as the [httpsite.Visitor] of the request that it writes to. A displaced request cannot reach
-// it, because a visit that has been cut never calls its visitor.
+// A streamLink is a [Stream] in its role as the [httpsite.Visitor] of the client's current request. A replaced request
+// cannot reach the stream, because an aborted request makes no more callbacks.
 type streamLink Stream
 
-// Content implements [httpsite.Visitor]. A return may repeat the body of the first request, which nobody needs.
+// Content implements [httpsite.Visitor]. It discards the body of a resume request, which may repeat that of the first
+// request.
 func (l *streamLink) Content([]byte, bool)         {}
 func (l *streamLink) Abandoned(session.Session)    {}
 func (l *streamLink) HalfClosed()                  {}
@@ -56,17 +57,18 @@ func (l *streamLink) Left() {
 		return
 	}
 	startWait(s, absent, s.options.Grace)
-	s.resumeSource() // the old connection may have paused the site
+	s.resumeSource() // the old connection may have paused the HTTP handler
 }
 
-// dropLink detaches the present request, and returns its visit, which must end.
+// dropLink detaches the client's current request and returns it. The caller must end that request.
 func (s *Stream) dropLink() ClientVisit {
 	v := s.link
 	s.link = nil
 	return v
 }
 
-// endLink ends the response to the present request as the backend has ended its own.
+// endLink ends the response to the client's current request: normally if the backend's response was complete, and
+// otherwise by aborting it.
 func (s *Stream) endLink() {
 	v := s.dropLink()
 	if s.linger(); s.outcome == complete {
@@ -95,7 +97,8 @@ func (s *Stream) Verify(r *Request, user string) Result {
 	return Resumed
 }
 
-// after returns the records that a client at position lacks, of which it has the first skip bytes of data.
+// after returns the records that a client at position has missed. The client already has the first skip bytes of their
+// data. ok is false if position is outside the history.
 func (s *Stream) after(position uint64) (missed replay.Records, skip int, ok bool) {
 	if s.unit == inEvents {
 		missed, ok = s.history.After(position)
@@ -117,11 +120,11 @@ func (s *Stream) after(position uint64) (missed replay.Records, skip int, ok boo
 	return missed, int(position - start), true
 }
 
-// Cancel ends the stream for a verified request of its client.
+// Cancel ends the stream at the request of its client, which must have been verified.
 func (s *Stream) Cancel() { s.discard(session.ByClient) }
 
-// Return continues the response for the verified request r, which displaces the client's last one. It returns the visitor
-// of v.
+// Return continues the response on v, which replaces the client's previous request. r must have been verified. The
+// caller must attach the result to v.
 func (s *Stream) Return(v ClientVisit, r *Request) httpsite.Visitor {
 	if s.link != nil {
 		s.dropLink().Cut()
@@ -132,13 +135,13 @@ func (s *Stream) Return(v ClientVisit, r *Request) httpsite.Visitor {
 	return &returnLink{streamLink: (*streamLink)(s), position: r.position}
 }
 
-// A returnLink is the visitor of a return until its response begins.
+// A returnLink receives the callbacks of a resume request until its response begins.
 type returnLink struct {
 	*streamLink
-	position uint64 // from which the response continues
+	position uint64 // the position from which the response continues
 }
 
-// Content implements [httpsite.Visitor]. The call says that the visit is ready for its response.
+// Content implements [httpsite.Visitor]. The first call signals that the request is ready for its response.
 func (l *returnLink) Content([]byte, bool) {
 	l.link.SetVisitor(l.streamLink)
 	(*Stream)(l.streamLink).replayFrom(l.position)
@@ -164,8 +167,8 @@ func (s *Stream) replayFrom(position uint64) {
 	}
 }
 
-// repeatedHeader returns the lines of a response that the responses to its returns need too. Few streams differ in those,
-// so they share the memory.
+// repeatedHeader returns the headers of the first response that resumed responses must repeat. The result is interned,
+// because most streams have the same ones.
 func repeatedHeader(fields []http1.Field) unique.Handle[string] {
 	var text strings.Builder
 	for _, f := range fields {
@@ -186,7 +189,7 @@ func parseHeader(text string) (fields []http1.Field) {
 	return append(fields, noStore)
 }
 
-// Connection returns the client's, or nil while it has none.
+// Connection returns the client's connection, or nil while the client is absent.
 func (s *Stream) Connection() session.Transport {
 	if s.link == nil {
 		return nil

@@ -10,24 +10,25 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// With kz:client.credentials any, the client of a byte stream gets a key in the first response, and signs each later request
-// with it. The key never travels again and a signed return works once, so a logged request is useless. Such a client
-// need not repeat any cookie.
+// With kz:client.credentials set to "any", the client of a byte stream gets a key in the first response, and signs each
+// later request with it. The key is never sent again and a signed resume request works only once, so a logged request
+// cannot be replayed. Such a client need not repeat any cookie.
 
 const (
-	keyHeader   = "Kz-Key"   // of the first response
-	proofHeader = "Kz-Proof" // of a request: "COUNTER MAC"
+	keyHeader   = "Kz-Key"   // in the first response
+	proofHeader = "Kz-Proof" // in later requests: "COUNTER MAC"
 	macLen      = 16
 )
 
-// A signer is what a stream knows of its client's signatures. The field names are part of the upgrade snapshot.
+// A signer holds the state for verifying the signed requests of a stream's client. The field names are part of the
+// upgrade snapshot.
 type signer struct {
-	Key       []byte // as it was sent; empty if the stream has none
-	Counter   uint64 // of the latest return
-	HasSigned bool   // the secret alone is refused from then on
+	Key       []byte // the key as sent to the client; empty if the stream has none
+	Counter   uint64 // the highest counter of a signed request so far
+	HasSigned bool   // the client has signed a request, so unsigned ones are refused
 }
 
-// A proof is what a request says in proofHeader. It aliases the request.
+// A proof is the parsed proofHeader of a request. It aliases the request.
 type proof struct {
 	counter uint64
 	mac     []byte // in hexadecimal
@@ -37,7 +38,7 @@ type proof struct {
 func parseProof(head *http1.Request, session []byte) (p proof) {
 	text, _ := head.Header(proofHeader)
 	counter, mac, _ := bytes.Cut(text, []byte{' '})
-	p.counter, _ = parseCount(counter) // a malformed one fails the MAC
+	p.counter, _ = parseCount(counter) // a malformed counter fails the MAC check
 	_, p.command, _ = bytes.Cut(session, []byte{' '})
 	p.mac = mac
 	return p
@@ -60,19 +61,19 @@ func (s *Stream) offerKey(fields []http1.Field) []http1.Field {
 	return withExposed(fields, keyHeader, key)
 }
 
-// IsReplay reports whether r is a signed return that is not newer than the latest one. A proxy or a runtime may have
-// repeated it, so the client must be told to try again.
+// IsReplay reports whether r is a signed resume request whose counter is not higher than the latest one. A proxy or an
+// HTTP runtime may have repeated the request, so the client must be told to retry.
 func (t *Table) IsReplay(r *Request) bool {
 	k := t.signers[r.ID.Key]
 	return k != nil && r.Intent == ResumeBytes && r.proof.counter <= k.Counter && r.proof.isSignedWith(k.Key)
 }
 
-// isFromClient reports whether r is signed, or repeats the credentials of a client that does not sign. It uses up a signed
-// return.
+// isFromClient reports whether r is signed, or repeats the credentials of a client that does not sign. It records the
+// counter of a signed request, so that the request cannot be replayed.
 func (t *Table) isFromClient(r *Request, head *http1.Request) bool {
 	k := t.signers[r.ID.Key]
 	switch {
-	case k == nil && (r.Intent == Cancel || r.Intent == Acknowledge): // they disclose nothing, and may follow a logout
+	case k == nil && (r.Intent == Cancel || r.Intent == Acknowledge): // these requests disclose nothing, and may follow a logout
 		return true
 	case k != nil && r.proof.isSignedWith(k.Key) && !t.IsReplay(r):
 		k.Counter, k.HasSigned = max(k.Counter, r.proof.counter), true

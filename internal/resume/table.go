@@ -10,33 +10,34 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// Options are those of one service. A session keeps the ones with which it began, because its client has been told them.
+// Options holds the resumption settings of one service. A session keeps the options with which it began, because its
+// client has been told their values.
 type Options struct {
 	Grace  time.Duration // how long a session waits for its client
-	Window int           // bytes that are kept in each direction
+	Window int           // bytes buffered for replay in each direction
 	Stats  *Stats
 
-	Silence time.Duration // of a connected WebSocket client, after which its grace period begins; 0 for never
+	Silence time.Duration // how long a connected WebSocket client may be silent before its grace period begins; 0 for no limit
 
-	// These apply only when a session begins.
+	// EventIDs and Credentials apply only when a session begins.
 	EventIDs    mode.EventIDs
 	Credentials mode.Credentials
 }
 
-// A Registry knows which loop of the process has a session.
+// A Registry finds the loop that owns a session.
 type Registry struct {
 	Owner  uint64 // see [ID]; set before the first session
-	Budget Budget // the same
+	Budget Budget // set before the first session
 
-	orphans Stats    // of sessions whose service has lost kz:client.grace in an upgrade
-	shards  sync.Map // *Table by shard. After an upgrade a table also has the shards of the loops that it continues
+	orphans Stats    // counters for sessions whose service lost kz:client.grace in an upgrade
+	shards  sync.Map // *Table by shard; after an upgrade, a table also has the shards of the sessions that it restored
 	tables  atomic.Pointer[[]*Table]
 
 	absences absenceIndex
 }
 
-// Locate returns the index of the loop that has the session, if any has. It reports false if the ID is not of this
-// process or of one that it has replaced.
+// Locate returns the index of the loop that would own the session id. It reports false if the ID was issued neither by
+// this process nor by one that it has replaced.
 func (r *Registry) Locate(id ID) (loop int, ok bool) {
 	t, ok := r.shards.Load(shardOf(id.Key))
 	if !ok {
@@ -45,27 +46,27 @@ func (r *Registry) Locate(id ID) (loop int, ok bool) {
 	return t.(*Table).w.Index, true
 }
 
-// A Table has the sessions of one loop.
+// A Table holds the resumable sessions of one loop.
 type Table struct {
 	registry *Registry
 	w        *session.Worker
 	shard    uint32
 
-	// By ID.Key. A single map of interface values would take half as much again.
+	// The maps are keyed by ID.Key. A single map of interface values would take 50% more memory.
 	sockets map[uint64]*Socket
 	streams map[uint64]*Stream
 
-	credentials map[uint64]Credentials // of the sessions that have any
-	mcpSessions map[uint64]MCPSession  // of the GET streams of MCP sessions
-	signers     map[uint64]*signer     // of the streams that have a key
+	credentials map[uint64]Credentials // only for sessions that have credentials
+	mcpSessions map[uint64]MCPSession  // only for the GET streams of MCP sessions
+	signers     map[uint64]*signer     // only for streams that have a signing key
 
-	owingAcks  []*Socket // whose client is owed an acknowledgement when ackDelay is over
+	owingAcks  []*Socket // sockets that send an acknowledgement when ackDelay has passed
 	scratch    []byte
-	unrecorded int // where the part of scratch begins that a stream has yet to add to its history
+	unrecorded int // the offset in scratch of the data that a stream has not yet added to its history
 	frame      wsproto.Frame
 
 	evictable  evictionHeap
-	oldest     atomic.Int64 // rank of the first in evictable, for other loops
+	oldest     atomic.Int64 // the lowest rank in evictable; read by other loops
 	isShedding atomic.Bool  // another loop has posted a call of shed
 }
 
@@ -92,13 +93,13 @@ func (r *Registry) NewTable(w *session.Worker) *Table {
 	}
 }
 
-// Registry returns that of the process.
+// Registry returns the registry to which t belongs.
 func (t *Table) Registry() *Registry { return t.registry }
 
-// Len returns the number of sessions, those that linger included.
+// Len returns the number of sessions, including those that have ended but still linger.
 func (t *Table) Len() int { return len(t.sockets) + len(t.streams) }
 
-// Find returns nil if the table has no such session.
+// Find returns the session with the given ID, or nil if the table has none.
 func (t *Table) Find(id ID) Session {
 	if s, ok := t.sockets[id.Key]; ok {
 		return s
@@ -109,7 +110,7 @@ func (t *Table) Find(id ID) Session {
 	return nil
 }
 
-// add gives s an ID and a secret.
+// add gives s an ID and a secret, and adds it to the table.
 func (t *Table) add(s Session, o *Options) {
 	c := s.common()
 	c.table, c.options, c.secret = t, o, newSecret()
