@@ -1,7 +1,7 @@
-// Package replay keeps the latest messages that were sent to a peer, so that they can be sent again to a connection that
-// replaces the peer's. It serves the backend handover and the resumption of clients, which decide what to drop and when.
+// Package replay buffers the latest messages sent to a peer, so that they can be resent on a replacement connection.
+// Backend handover and client resumption use it, and decide what to drop and when.
 //
-//	dropped        held             under way
+//	dropped        held             incomplete
 //	0 ......... First() ......... Count() ....
 package replay
 
@@ -12,21 +12,21 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Buffer holds a run of numbered messages, of which the last may be incomplete. The zero value is empty. An empty
+// A Buffer holds consecutive numbered messages, of which the last may be incomplete. The zero value is empty. An empty
 // Buffer holds no memory.
 type Buffer struct {
 	data        *buffers.Buffer
 	first, next uint64 // the complete messages in [first, next) are held
 	head        int32  // bytes at the front of data that have been dropped
-	partial     int32  // bytes at its end that belong to the message under way
+	partial     int32  // bytes at the end of data that belong to the incomplete message
 	state       state
 }
 
-// A state says what has become of the message under way.
+// A state says whether there is an incomplete message, and how much of it is held.
 type state uint8
 
 const (
-	between   state = iota // there is none
+	between   state = iota // there is no incomplete message
 	recording              // all of it is held
 	truncated              // its beginning was dropped, so the rest is only counted
 )
@@ -60,13 +60,13 @@ func (b *Buffer) First() uint64 { return b.first }
 // Count returns the number of complete messages, dropped ones included.
 func (b *Buffer) Count() uint64 { return b.next }
 
-// InMessage reports whether a message is under way.
+// InMessage reports whether the last message is incomplete.
 func (b *Buffer) InMessage() bool { return b.state != between }
 
-// PartialLen returns the bytes that are held of the message under way.
+// PartialLen returns the number of bytes held of the incomplete message.
 func (b *Buffer) PartialLen() int { return int(b.partial) }
 
-// Len returns the bytes that are held, with a header for each frame.
+// Len returns the number of bytes held, including a header for each frame.
 func (b *Buffer) Len() int { return len(b.Records()) }
 
 // Cap returns the bytes of memory that b holds.
@@ -77,7 +77,7 @@ func (b *Buffer) Cap() int {
 	return cap(b.data.B)
 }
 
-// Records returns all that is held. They are valid until b changes.
+// Records returns all records that b holds. They are valid until b changes.
 func (b *Buffer) Records() Records {
 	if b.data == nil {
 		return nil
@@ -98,7 +98,7 @@ func (b *Buffer) After(n uint64) (_ Records, ok bool) {
 	return rest, true
 }
 
-// DropBefore drops what is held of the first n messages.
+// DropBefore drops those of the first n messages that are still held.
 func (b *Buffer) DropBefore(n uint64) {
 	rest := b.Records()
 	for ; b.first < min(n, b.next); b.first++ {
@@ -116,7 +116,7 @@ func (b *Buffer) Trim(limit int) {
 	b.keep(len(rest))
 }
 
-// keep drops all but the last n bytes. What is left of a burst moves into a smaller buffer.
+// keep drops all but the last n bytes. If little remains, it moves the rest into a smaller buffer.
 func (b *Buffer) keep(n int) {
 	switch old := b.data; {
 	case old == nil:
@@ -131,7 +131,7 @@ func (b *Buffer) keep(n int) {
 	}
 }
 
-// Truncate drops everything. The rest of a message that is under way is only counted.
+// Truncate drops everything. The rest of an incomplete message will be counted, but not stored.
 func (b *Buffer) Truncate() {
 	b.keep(0)
 	if b.first, b.partial = b.next, 0; b.state == recording {
@@ -139,14 +139,14 @@ func (b *Buffer) Truncate() {
 	}
 }
 
-// Skip counts f in place of holding it, and drops everything before it.
+// Skip counts f without storing it, and drops everything before it.
 func (b *Buffer) Skip(f *wsproto.Frame) {
 	b.Truncate()
 	b.state = truncated
 	b.Append(f)
 }
 
-// DropPartial forgets the message under way, as if it had never begun.
+// DropPartial discards the incomplete message, as if it had never begun.
 func (b *Buffer) DropPartial() {
 	if b.data != nil {
 		b.data.B = b.data.B[:len(b.data.B)-int(b.partial)]
@@ -155,7 +155,7 @@ func (b *Buffer) DropPartial() {
 	b.state, b.partial = between, 0
 }
 
-// A Snapshot is a [Buffer] across an upgrade. Its field names are part of the saved state.
+// A Snapshot carries a [Buffer] across a binary upgrade. Its field names are part of the snapshot format.
 type Snapshot struct {
 	First, Count         uint64
 	Records              []byte
@@ -172,7 +172,7 @@ func (s *Snapshot) Restore() Buffer {
 	b := Buffer{first: s.First}
 	b.next = b.first
 	Records(s.Records).Each(b.Append)
-	if b.next != s.Count { // release 1.2.0 leaves First behind when it holds nothing
+	if b.next != s.Count { // release 1.2.0 does not advance First while its buffer is empty
 		b.first, b.next = s.Count-(b.next-b.first), s.Count
 	}
 	if s.Truncated || s.InMessage && b.state == between {

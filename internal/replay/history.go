@@ -20,9 +20,9 @@ const (
 // A History is a [Buffer] for messages that are rarely read again. It keeps them in small blocks, so that its memory stays
 // close to their size and dropping copies nothing. Reading copies instead. The zero value is empty.
 type History struct {
-	newest      *block // of a ring, in which the oldest follows it; nil if nothing is held
+	newest      *block // blocks form a ring, so newest.next is the oldest; nil if nothing is held
 	first, next uint64 // as in a Buffer
-	size        int32  // bytes of the records
+	size        int32  // the total size of the records, in bytes
 	memory      int32
 	partial     int32
 	state       state
@@ -107,19 +107,20 @@ func (h *History) dropMessage() {
 	h.first++
 }
 
-// First is [Buffer.First].
+// First returns the number of messages that have been dropped.
 func (h *History) First() uint64 { return h.first }
 
-// Count is [Buffer.Count].
+// Count returns the number of complete messages, including dropped ones.
 func (h *History) Count() uint64 { return h.next }
 
-// PartialLen is [Buffer.PartialLen].
+// PartialLen returns the number of bytes held of the incomplete message.
 func (h *History) PartialLen() int { return int(h.partial) }
 
-// Len is [Buffer.Len], but at most maxSlack less than Cap, so that a limit on it bounds the memory too.
+// Len returns the number of bytes held, but no less than Cap minus maxSlack, so that a limit on Len also bounds the
+// memory.
 func (h *History) Len() int { return int(max(h.size, h.memory-maxSlack)) }
 
-// Cap is [Buffer.Cap].
+// Cap returns the bytes of memory that h holds.
 func (h *History) Cap() int { return int(h.memory) }
 
 // Records returns a copy of all that is held.
@@ -134,20 +135,20 @@ func (h *History) Records() Records {
 	return all
 }
 
-// After is [Buffer.After], but returns a copy.
+// After is like [Buffer.After], but returns a copy.
 func (h *History) After(n uint64) (_ Records, ok bool) {
 	flat := Buffer{data: &buffers.Buffer{B: h.Records()}, first: h.first, next: h.next, state: h.state}
 	return flat.After(n)
 }
 
-// DropBefore is [Buffer.DropBefore].
+// DropBefore drops those of the first n messages that are still held.
 func (h *History) DropBefore(n uint64) {
 	for h.first < min(n, h.next) {
 		h.dropMessage()
 	}
 }
 
-// KeepLast drops the messages that have none of the last n bytes of payload.
+// KeepLast drops the messages that lie entirely before the last n bytes of payload.
 func (h *History) KeepLast(n uint64) {
 	var behind uint64
 	for f := range h.frames {
@@ -174,14 +175,14 @@ func (h *History) frames(yield func(wsproto.Frame) bool) {
 	}
 }
 
-// Trim is [Buffer.Trim].
+// Trim drops the oldest complete messages until Len is at most limit, or none is left.
 func (h *History) Trim(limit int) {
 	for h.Len() > limit && h.first < h.next {
 		h.dropMessage()
 	}
 }
 
-// Truncate is [Buffer.Truncate].
+// Truncate drops everything. The rest of an incomplete message will be counted, but not stored.
 func (h *History) Truncate() {
 	for h.newest != nil {
 		h.dropBlock()
@@ -191,7 +192,7 @@ func (h *History) Truncate() {
 	}
 }
 
-// Snapshot is [Buffer.Snapshot].
+// Snapshot returns a copy of what h holds.
 func (h *History) Snapshot() Snapshot {
 	return Snapshot{h.first, h.next, h.Records(), h.state != between, h.state == truncated}
 }

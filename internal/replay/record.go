@@ -36,7 +36,8 @@ func AppendRecord(b *buffers.Buffer, f *wsproto.Frame) *buffers.Buffer {
 	return b
 }
 
-// Next decodes the first record into f, whose Data then aliases r, and returns the others. r must not be empty.
+// Next decodes the first record into f, whose Data then aliases r, and returns the remaining records. r must not be
+// empty.
 func (r Records) Next(f *wsproto.Frame) (rest Records) {
 	end := headSize + int(binary.BigEndian.Uint32(r[17:]))
 	*f = wsproto.Frame{
@@ -55,7 +56,7 @@ func (r Records) Each(fn func(*wsproto.Frame)) {
 	}
 }
 
-// Longest returns the bytes that r has of its longest message, with a header for each frame.
+// Longest returns the size in bytes of the longest message in r, including a header for each frame.
 func (r Records) Longest() (longest int) {
 	var f wsproto.Frame
 	for start := len(r); len(r) > 0; {
