@@ -40,7 +40,7 @@ const (
 // Options must be the same for all receivers.
 type Options struct {
 	Skew   time.Duration  // maximum delay between two receivers of one message, including clock skew
-	Ignore *regexp.Regexp // parts that differ between receivers; a message with nothing else is skipped. May be nil
+	Ignore *regexp.Regexp // matches parts that differ between receivers, or nil; a message that it matches entirely is skipped
 }
 
 // An ID identifies a message.
@@ -76,7 +76,7 @@ type Track struct {
 	hashes   [window]uint64
 	window   uint64
 	sum      uint64
-	began    int64 // since when no message has been missed
+	began    int64 // the time since which no message has been missed
 	last     int64 // arrival of the latest message, or began
 	full     int64 // when the first window was complete
 	anchor   uint64
@@ -218,7 +218,7 @@ func power(n uint64) uint64 {
 // A Verdict is the result of Find.
 type Verdict uint8
 
-// The verdicts.
+// The results of [Track.Find].
 const (
 	Gap     Verdict = iota // the receiver missed the message, has dropped it, or received a different feed
 	Found                  // the message was found
