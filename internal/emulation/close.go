@@ -20,9 +20,8 @@ func (s *WebSocket) Discards() bool {
 	return s.State == session.StateEnded || s.State == session.StateClosing && !s.is(modeTakesLast)
 }
 
-// CloseWrite implements [session.Channel]: the downstream under way, or else the next one,
-// carries our CLOSE, and the client's is awaited (protocol.md §6.7). A
-// code cannot be told.
+// CloseWrite implements [session.Channel]. It sends CLOSE on the current downstream, or on the next one, and waits for
+// the client's CLOSE (protocol.md §6.7). The protocol cannot carry a close code.
 func (s *WebSocket) CloseWrite(wsproto.Code, string) bool {
 	if s.State != session.StateOpen {
 		return false
@@ -43,15 +42,16 @@ func (s *WebSocket) CloseWrite(wsproto.Code, string) bool {
 	return true
 }
 
-// awaitAnswer starts the clock for the client's CLOSE.
+// awaitAnswer starts the timeout for the client's CLOSE.
 func (s *WebSocket) awaitAnswer() {
 	s.clock, s.lastWrite = new(session.CloseClock), s.w.Ticks()
 	s.clock.Start(s.w.Worker, s.closingPeer())
 	s.after(s.clock.Interval())
 }
 
-// isAnswerOverdue looks at the clock, which reports the client's progress to the service. While our CLOSE waits for a
-// downstream, the client has the time to come for that instead.
+// isAnswerOverdue reports whether the wait for the client's CLOSE has timed out. Checking the clock also reports the
+// client's progress to the service. While the gateway's CLOSE is still queued, the limit is DetachTimeout for the next
+// downstream request instead.
 func (s *WebSocket) isAnswerOverdue() bool {
 	hasExpired := s.clock.Look(s.w.Worker, s.closingPeer())
 	if len(s.queued()) == 0 {
@@ -63,7 +63,7 @@ func (s *WebSocket) isAnswerOverdue() bool {
 	return s.since(s.lastWrite) >= s.w.DetachTimeout
 }
 
-// sayClose queues or sends our CLOSE, behind which nothing follows.
+// sayClose sends or queues CLOSE as the last frame. If the queue is full, it aborts the session and returns false.
 func (s *WebSocket) sayClose() bool {
 	s.out.Release()
 	s.w.Out = wse.AppendClose(s.w.Out[:0])
@@ -79,7 +79,8 @@ func (s *WebSocket) sayClose() bool {
 // closeFrameBytes is the size of CLOSE in a downstream.
 const closeFrameBytes = 4
 
-// peerClosed is told of the client's CLOSE. That answers ours, unless messages ahead of ours have yet to leave.
+// peerClosed handles the client's CLOSE. It counts as the response to the gateway's CLOSE, unless messages ahead of
+// that one are still unsent.
 func (s *WebSocket) peerClosed() {
 	s.set(modePeerClosed, true)
 	s.set(modeTakesLast, false)
@@ -90,7 +91,7 @@ func (s *WebSocket) peerClosed() {
 		if !s.sayClose() {
 			return
 		}
-	} else if t := s.unreceived(); len(s.queued()) > closeFrameBytes || t != nil && t.Pending() > queueHigh { // less may be framing
+	} else if t := s.unreceived(); len(s.queued()) > closeFrameBytes || t != nil && t.Pending() > queueHigh { // smaller amounts may be only framing
 		code = wsproto.CodeAbnormal
 	}
 	s.finish(code)
@@ -104,7 +105,7 @@ func (s *WebSocket) peerClosed() {
 	}
 }
 
-// Abort implements [session.Channel]. The service is told later, as by a connection.
+// Abort implements [session.Channel]. As with a real connection, the service is notified asynchronously.
 func (s *WebSocket) Abort() {
 	if s.State != session.StateEnded {
 		s.Ends(session.ByServer)
@@ -114,8 +115,8 @@ func (s *WebSocket) Abort() {
 	}
 }
 
-// reset ends the session at once: the client has broken a rule, or is gone. Its downstream
-// ends as that of any other (protocol.md §6.4).
+// reset ends the session at once, because the client has violated the protocol or is gone. The downstream still ends
+// normally, with CLOSE and RECONNECT (protocol.md §6.4).
 func (s *WebSocket) reset() {
 	if s.w.sockets[s.ID] != s {
 		return
@@ -134,7 +135,7 @@ func (s *WebSocket) reset() {
 	s.remove()
 }
 
-// remove makes the session unknown.
+// remove deletes the session from the table, and frees its resources.
 func (s *WebSocket) remove() {
 	if s.w.sockets[s.ID] != s {
 		return
@@ -145,7 +146,7 @@ func (s *WebSocket) remove() {
 	s.w.Remove(s)
 }
 
-// finish tells the service, once, that the conversation is over.
+// finish tells the service that the session has ended, unless it has already been told.
 func (s *WebSocket) finish(code wsproto.Code) {
 	if !s.IsReported() {
 		s.w.Over(s, code)

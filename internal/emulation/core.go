@@ -8,11 +8,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// A core is what a [WebSocket] and an [EventStream] have in common.
+// A core holds the state that [WebSocket] and [EventStream] have in common.
 type core struct {
 	session.Entry
 	outlet
-	ID     wse.ID // stands in its URLs
+	ID     wse.ID // appears in the session's URLs
 	recv   session.Receiver
 	out    session.Assembler
 	remote netip.AddrPort // where the first request came from
@@ -30,10 +30,11 @@ func (s *core) SendSignal([]byte) bool     { return false }
 func (s *core) Detach(wsproto.Code) bool   { return false }
 func (s *core) Link() session.Channel      { return nil }
 
-// Data implements [session.Handler]: a client has nothing to say behind its request.
+// Data implements [session.Handler]. It discards anything that a client sends after its request.
 func (s *core) Data([]byte) {}
 
-// assemble returns the message that f completes. It aborts ch, whose core s is, if an incomplete one exceeds limit.
+// assemble buffers the frame f, and returns the whole message once f completes it. ch is the session that embeds s, and
+// is aborted if an incomplete message exceeds limit bytes.
 func (s *core) assemble(ch session.Channel, f *wsproto.Frame, limit int) (payload []byte, op wsproto.Opcode, ok bool) {
 	if f.Op.Control() {
 		return nil, 0, false

@@ -10,12 +10,12 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// idle is the silence after which the client gives us up. A heartbeat leaves
-// in good time before.
+// idle returns the idle timeout after which the client considers the connection dead. Heartbeats are sent well before
+// it.
 func (s *core) idle() time.Duration { return wse.IdleTimeout(s.Route().Options.Inactivity) }
 
-// Supersede ends the downstream under way in favour of a new one, whose client wishes for that heartbeat, or for none
-// if it is 0. The heartbeat comes in time for all that the client was promised.
+// Supersede ends the current downstream because a new one has been requested. heartbeat is the interval that the client
+// asks for, or 0. The interval in effect is also short enough for any idle timeout that the client was granted.
 func (s *WebSocket) Supersede(heartbeat time.Duration) {
 	s.reconnect()
 	s.disarm()
@@ -36,7 +36,7 @@ func (s *WebSocket) Supersede(heartbeat time.Duration) {
 	}
 }
 
-// StreamHead fills in the head of a streaming downstream.
+// StreamHead fills in the status and headers of a streaming downstream response.
 func (s *WebSocket) StreamHead(r *http1.Reply, p *wse.Params) {
 	wse.DownstreamHead(r, s.enc, p, s.idle(), false)
 	if p.BlockPadding > 0 {
@@ -44,8 +44,9 @@ func (s *WebSocket) StreamHead(r *http1.Reply, p *wse.Params) {
 	}
 }
 
-// Stream takes over conn for a response that lasts, whose head stands in the worker's Out. A strict response does not begin
-// with a NOP. onSent gets the size of the body so far, before the session can end the response.
+// Stream takes over conn for a streaming response, whose header block is in the worker's Out buffer. The body begins
+// with a NOP unless isStrict is set. onSent is called with the size of the body so far, before the session can end the
+// response.
 func (s *WebSocket) Stream(conn session.Transport, p *wse.Params, isStrict bool, onSent func(n int)) {
 	w, t := s.w, conn
 	if p.BlockPadding > 0 {
@@ -77,7 +78,7 @@ func (s *WebSocket) Stream(conn session.Transport, p *wse.Params, isStrict bool,
 	s.flushed()
 }
 
-// flushed follows a response that has taken all that was queued.
+// flushed is called after the whole queue has been written to the response.
 func (s *WebSocket) flushed() {
 	drained := s.emptied()
 	switch {
@@ -91,8 +92,7 @@ func (s *WebSocket) flushed() {
 	}
 }
 
-// reconnect ends the downstream under way; the session goes on with another,
-// unless it is closing.
+// reconnect ends the current downstream with RECONNECT. The session continues on the next one, unless it is closing.
 func (s *WebSocket) reconnect() {
 	switch {
 	case s.poll != nil:
@@ -109,7 +109,7 @@ func (s *WebSocket) reconnect() {
 	}
 }
 
-// responded follows the end of a downstream.
+// responded is called after a downstream has ended. It starts the next timeout, or removes a closed session.
 func (s *WebSocket) responded() {
 	switch {
 	case s.State == session.StateOpen:
@@ -121,21 +121,20 @@ func (s *WebSocket) responded() {
 	}
 }
 
-// A padded is the transport of a downstream whose client sees nothing before a
-// block of some kilobytes has come: gzip, and padding behind each write
-// (protocol.md §6.5, ".kbp").
+// A padded is the transport of a downstream whose client sees nothing until a block of several kilobytes has arrived.
+// It encodes the body as gzip, and adds padding after each write (protocol.md §6.5, ".kbp").
 type padded struct {
 	transport.Filter
 	gzip  wse.Gzip
-	block int // bytes of padding
+	block int // bytes of padding per write
 
-	outlet *outlet // writes to it
+	outlet *outlet // the session output that writes to this transport
 	burst  int     // bytes of padding since the last call of catchUp
-	isOwed bool    // catchUp is posted
+	isOwed bool    // a call of catchUp has been posted
 }
 
-// maxPaddingBurst is the number of bytes of padding from which the writes of one turn of the loop share a block.
-// Otherwise each echo of a message of two bytes would cost as much padding as its client has asked for.
+// maxPaddingBurst is the number of padding bytes after which the remaining writes of one loop turn share a single
+// block. Otherwise each echo of a two-byte message would cost as much padding as its client has asked for.
 const maxPaddingBurst = 64 << 10
 
 // Write implements [session.Transport].
@@ -144,7 +143,7 @@ func (t *padded) Write(p []byte) { t.pass(p, t.Transport.Write) }
 // Send implements [session.Transport].
 func (t *padded) Send(p []byte) { t.pass(p, t.Transport.Send) }
 
-// Lend implements [session.Transport]; what goes out is this client's own.
+// Lend implements [session.Transport]. It is the same as Send, because the encoded bytes differ for each client.
 func (t *padded) Lend(p []byte) { t.Send(p) }
 
 // Close implements [session.Transport].
@@ -169,7 +168,7 @@ func (t *padded) pass(p []byte, write func([]byte)) {
 	buffers.Put(b)
 }
 
-// catchUp sends one block for all the writes that have had none.
+// catchUp sends one block of padding for all the writes that were sent without one.
 func (t *padded) catchUp() {
 	t.burst, t.isOwed = 0, false
 	if t.outlet.t == session.Transport(t) {

@@ -10,19 +10,18 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// An EventStream is a conversation with an EventSource client, to which a
-// service can only write (protocol.md §7). It belongs to the loop that
-// its ID names and, for KAAZING Gateway's client, survives the loss of its response for a minute.
+// An EventStream is a server-sent events session, to which a service can only write (protocol.md §7). It belongs to the
+// loop that its ID selects. For KAAZING's client library, it survives the loss of its response for a minute.
 type EventStream struct {
 	core
-	closeCode wsproto.Code // that CloseWrite was given
-	cut       sse.Cut      // of what a back end says that has no messages, but a stream of bytes
-	source    bool         // the client is an EventSource, which never returns to a stream
+	closeCode wsproto.Code // the code passed to CloseWrite
+	cut       sse.Cut      // an incomplete UTF-8 character at the end of the last piece of a byte stream
+	source    bool         // the client is a native EventSource, which never reconnects to an existing stream
 	once      bool         // each response ends with the first event
 	block     bool         // each event is followed by padding
 }
 
-// NewEventStream lists a new stream of r. [EventStream.Stream] and Open have to follow.
+// NewEventStream creates a stream on the route r. The caller must then call [EventStream.Stream] and Open.
 func (w *Table) NewEventStream(r *session.Route, remote netip.AddrPort, isEventSource bool) *EventStream {
 	s := &EventStream{core: w.newCore(w.newID(), remote, eventsBound), source: isEventSource}
 	w.streams[s.ID] = s
@@ -31,7 +30,7 @@ func (w *Table) NewEventStream(r *session.Route, remote netip.AddrPort, isEventS
 	return s
 }
 
-// Open gives the stream to its service.
+// Open passes the stream to its service.
 func (s *EventStream) Open(req *session.Request) { s.recv = s.Route().Open(s, req) }
 
 // Reassign moves the stream to r, a route of the next generation.
@@ -55,11 +54,11 @@ func (s *EventStream) Revoke(code wsproto.Code, reason string) {
 
 func (s *EventStream) Drain(code wsproto.Code) bool { return s.CloseWrite(code, "") }
 
-// eventsKeepAlive is the silence after which a stream gets a comment.
+// eventsKeepAlive is the idle time after which a keep-alive comment is sent.
 const eventsKeepAlive = 30 * time.Second
 
-// eventsBound is what is kept for a client that has lost its response. Most
-// never come back for it, because they do not know the stream's own URL.
+// eventsBound is the number of bytes that may be queued for a client that has lost its response. It is small because
+// most clients never reconnect, as they do not know the stream's own URL.
 const eventsBound = 64 << 10
 
 // SendFrame implements [session.Channel].
@@ -78,7 +77,8 @@ func (s *EventStream) SendFrame(f *wsproto.Frame) {
 	}
 }
 
-// characters is payload with whole characters: bytes may be the piece of a stream.
+// characters returns payload adjusted to whole UTF-8 characters. A binary payload may be a piece of a byte stream, so
+// an incomplete character at its end is held back for the next call.
 func (s *EventStream) characters(payload []byte, op wsproto.Opcode) []byte {
 	if !s.cut.Empty() {
 		s.w.text = append(append(s.w.text[:0], s.cut.Bytes()...), payload...)
@@ -116,7 +116,7 @@ func cutsCharacter(m *session.Shared) bool {
 	return false
 }
 
-// asEvents is a burst as server-sent events.
+// asEvents returns the messages of m encoded as server-sent events.
 func asEvents(m *session.Shared) []byte {
 	return m.As(framingEvents, func(dst []byte, m *session.Shared) []byte {
 		p := m.Positions
@@ -129,7 +129,7 @@ func asEvents(m *session.Shared) []byte {
 			}
 			dst = sse.AppendData(dst, m.Messages[i].Payload)
 		}
-		if len(m.Messages) == 0 && p != nil { // an event without data is none, but its id counts
+		if len(m.Messages) == 0 && p != nil { // an event without data is not dispatched, but it updates the last event ID
 			dst = append(sse.AppendID(dst, p.IDs[0]), '\n')
 		}
 		return dst
@@ -153,7 +153,7 @@ func (s *EventStream) afterWrite(ok bool) {
 	}
 }
 
-// Pause implements [session.Channel]: a client says nothing.
+// Pause implements [session.Channel]. It does nothing, because the client sends no messages.
 func (s *EventStream) Pause() {}
 
 // Resume implements [session.Channel].
@@ -188,7 +188,8 @@ func (s *EventStream) Timeout() {
 	s.arm()
 }
 
-// SendHeartbeatEarlier brings the next heartbeat forward by a pause of the process, during which the client's timeout went on.
+// SendHeartbeatEarlier moves the next heartbeat forward by pause, a time for which the process was suspended while the
+// client's timeout kept running.
 func (s *EventStream) SendHeartbeatEarlier(pause time.Duration) {
 	if s.State == session.StateOpen && !s.held && s.t != nil {
 		s.lastWrite -= session.TicksOf(pause)

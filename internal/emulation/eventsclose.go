@@ -10,11 +10,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// closingPoll is how often a closing stream checks whether the client's host has everything.
+// closingPoll is how often a closing stream checks whether the client's host has acknowledged all data.
 const closingPoll = 500 * time.Millisecond
 
-// CloseWrite implements [session.Channel]. The client has no answer, so its host's acknowledgement of all events stands for one.
-// The send timeout bounds the wait for that.
+// CloseWrite implements [session.Channel]. The protocol has no closing handshake, so the TCP acknowledgement of all
+// events takes its place. The send timeout bounds the wait for that acknowledgement.
 func (s *EventStream) CloseWrite(code wsproto.Code, _ string) bool {
 	switch {
 	case s.State != session.StateOpen:
@@ -41,10 +41,11 @@ func (s *EventStream) checkClosing() {
 	}
 }
 
-// Close implements [session.Channel]. The client comes back after the time that it is told.
+// Close implements [session.Channel]. The response ends with a retry field, which tells the client when to reconnect.
 func (s *EventStream) Close(code wsproto.Code, _ string) { s.end(code, wsproto.CodeNormal) }
 
-// Evict implements [session.Session]. If events may not have arrived, the service is told 1001, since 1000 could confirm them.
+// Evict implements [session.Session]. If events may not have arrived, the service gets the code 1001, since 1000 could
+// be taken as confirming them.
 func (s *EventStream) Evict() {
 	serviceCode := wsproto.CodeNormal
 	if s.t != nil && !s.Out.IsEmpty() && s.t.Sending() {
@@ -53,7 +54,7 @@ func (s *EventStream) Evict() {
 	s.end(wsproto.CodeServiceRestart, serviceCode)
 }
 
-// end ends the response. code decides when the client returns, and the service is told serviceCode.
+// end ends the response. code determines the client's reconnection delay, and the service gets serviceCode.
 func (s *EventStream) end(code, serviceCode wsproto.Code) {
 	if s.State == session.StateEnded {
 		return
@@ -73,7 +74,7 @@ func (s *EventStream) end(code, serviceCode wsproto.Code) {
 	s.w.Loop.Post(func() { s.remove(wsproto.CodeNormal, serviceCode) })
 }
 
-// Abort implements [session.Channel]. The service is told later, as by a connection.
+// Abort implements [session.Channel]. As with a real connection, the service is notified asynchronously.
 func (s *EventStream) Abort() {
 	if s.State == session.StateEnded {
 		return
@@ -89,7 +90,7 @@ func (s *EventStream) Abort() {
 	s.w.Loop.Post(func() { s.remove(wsproto.CodeAbnormal, wsproto.CodeAbnormal) })
 }
 
-// EOF implements [session.Handler]: the client has gone, and may come back.
+// EOF implements [session.Handler]. The client has disconnected, and may reconnect.
 func (s *EventStream) EOF() {
 	hasFailed := s.State == session.StateClosing && s.t.Sending()
 	s.detach()
@@ -103,7 +104,7 @@ func (s *EventStream) Closed(err error) {
 	s.onResponseLost(isSocketError || s.wasOver || s.State == session.StateClosing && s.lagged)
 }
 
-// onResponseLost waits for the client to come back, or releases what the service holds for one that will not.
+// onResponseLost waits for the client to reconnect, or ends the stream if the client will not.
 func (s *EventStream) onResponseLost(hasFailed bool) {
 	if s.source || s.State == session.StateClosing {
 		s.clientLeft(hasFailed)
@@ -112,8 +113,8 @@ func (s *EventStream) onResponseLost(hasFailed bool) {
 	s.await(&s.w.waiting.lost, s, detachTimeout)
 }
 
-// clientLeft ends the stream. The client has no other way to close it, so to the service that is a normal end unless a
-// failure may have cost events.
+// clientLeft ends the stream after its client has disconnected. A client has no other way to close a stream, so the
+// service sees a normal close unless a failure may have lost events.
 func (s *EventStream) clientLeft(hasFailed bool) {
 	s.Ends(session.ByClient)
 	code := wsproto.CodeNormal
@@ -123,7 +124,7 @@ func (s *EventStream) clientLeft(hasFailed bool) {
 	s.remove(wsproto.CodeAbnormal, code)
 }
 
-// remove ends the stream for good. code is counted, and the service is told serviceCode.
+// remove deletes the stream from the table. code goes into the statistics, and the service gets serviceCode.
 func (s *EventStream) remove(code, serviceCode wsproto.Code) {
 	if s.w.streams[s.ID] != s {
 		return

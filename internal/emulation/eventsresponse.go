@@ -9,9 +9,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// Stream takes over t for the next response, whose head stands in the worker's Out, and ends the one under way. The body
-// begins with first. A client behind a buffering proxy is sent on to sibling, unless that is empty. onSent is as for
-// [WebSocket.Stream].
+// Stream ends the current response, and takes over t for the next one, whose header block is in the worker's Out
+// buffer. The body begins with first. A client behind a buffering proxy is redirected to the URL sibling, unless that
+// is empty. onSent is as for [WebSocket.Stream].
 func (s *EventStream) Stream(t session.Transport, p *wse.Params, first []byte, sibling string, onSent func(n int)) {
 	w := s.w
 	if s.t != nil {
@@ -59,7 +59,7 @@ func (s *EventStream) Stream(t session.Transport, p *wse.Params, first []byte, s
 	}
 }
 
-// flushed follows a response that has taken all that was queued.
+// flushed is called after the whole queue has been written to the response.
 func (s *EventStream) flushed() {
 	drained := s.emptied()
 	s.afterWrite(true)
@@ -71,17 +71,17 @@ func (s *EventStream) flushed() {
 	}
 }
 
-// RetryTime is the time in milliseconds after which an EventSource connects again: it knows no
-// random waits of its own, and all clients of a member that dies lose it in one moment. Browsers
-// would wait for 3 s or more. Firefox makes 500 ms of anything less.
+// RetryTime returns a random reconnection delay for an EventSource, in milliseconds. EventSource adds no jitter of its
+// own, and all clients of a failed member disconnect at the same moment. The default of browsers is 3 s or more, and
+// Firefox raises anything below 500 ms to 500 ms.
 func RetryTime() int64 { return 500 + rand.Int64N(500) }
 
-// retryAfter is the same for a client whose stream we end with that code.
+// retryAfter returns the reconnection delay in milliseconds for a stream that the gateway closes with code.
 func retryAfter(code wsproto.Code) int64 {
 	switch code {
 	case wsproto.CodeNormal:
 		return sse.CloseRetry
-	case wsproto.CodeInternalError, wsproto.CodeTryAgainLater: // the back end will not be there at once
+	case wsproto.CodeInternalError, wsproto.CodeTryAgainLater: // the backend needs time to recover
 		return 1000 + rand.Int64N(4000)
 	}
 	return RetryTime()

@@ -11,7 +11,7 @@ import (
 
 func init() { columns.Register("events", new(KeptEvents)) }
 
-// A KeptEvents is an [EventStream] on its way into the new process.
+// A KeptEvents is the snapshot of an [EventStream] for a binary upgrade.
 type KeptEvents struct {
 	Outlet   KeptOutlet
 	ID       sse.ID
@@ -19,8 +19,8 @@ type KeptEvents struct {
 	Source   bool
 	Once     bool
 	Block    bool
-	Partial  any    // of a message
-	Cut      []byte // of a character
+	Partial  any    // an incomplete message
+	Cut      []byte // an incomplete UTF-8 character
 	Receiver any
 }
 
@@ -35,10 +35,10 @@ func (s *EventStream) Keep(p session.Passage) (any, bool) {
 	return k, ok
 }
 
-// Busy is for [session.Kept].Busy.
+// Busy reports whether a message is incomplete; see [session.Kept].Busy.
 func (k *KeptEvents) Busy() bool { return k.Partial != nil }
 
-// Restore continues the stream on r.
+// Restore recreates the stream on the route r.
 func (k *KeptEvents) Restore(w *Table, about *session.Kept, r *session.Route, p session.Passage) {
 	s := &EventStream{core: w.newCore(k.ID, k.Remote, eventsBound), source: k.Source, once: k.Once, block: k.Block}
 	s.out.Continue(k.Partial)

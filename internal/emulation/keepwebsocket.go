@@ -12,17 +12,16 @@ import (
 
 func init() { columns.Register("wse", new(KeptEmulated)) }
 
-// A KeptEmulated is a [WebSocket] on its way into the new process,
-// with the requests that wait for their answer.
+// A KeptEmulated is the snapshot of a [WebSocket] for a binary upgrade, including its pending requests.
 type KeptEmulated struct {
 	Outlet   KeptOutlet
 	ID       wse.ID
 	Remote   netip.AddrPort
 	Encoding uint8
 	Up, Down int64         // the next sequence numbers
-	Period   time.Duration // of heartbeats
-	Pinged   time.Duration // since the last ping, or since there was nothing to ping for
-	Partial  any           // of a message for the client
+	Period   time.Duration // the heartbeat interval
+	Pinged   time.Duration // the time since the ping timer last restarted
+	Partial  any           // an incomplete message for the client
 
 	Sequenced, Ping, PongOwed, Paused, PeerClosed, Served, Promised, TakesLast bool
 
@@ -31,7 +30,7 @@ type KeptEmulated struct {
 	Receiver any
 }
 
-// A KeptPoll is a long-poll.
+// A KeptPoll is the snapshot of a waiting long-poll.
 type KeptPoll struct {
 	Request      session.KeptRequest
 	NoSniff      bool
@@ -39,7 +38,7 @@ type KeptPoll struct {
 	CacheControl []byte
 }
 
-// A KeptUpload is an upstream request whose content has not arrived whole.
+// A KeptUpload is the snapshot of an upstream request whose body has not arrived completely.
 type KeptUpload struct {
 	Request session.KeptRequest
 	Decoder wse.KeptDecoder
@@ -75,10 +74,11 @@ func (s *WebSocket) Keep(p session.Passage) (any, bool) {
 	return k, ok
 }
 
-// Busy is for [session.Kept].Busy. An upload may end in the middle of a message.
+// Busy reports whether a message may be incomplete in either direction; see [session.Kept].Busy.
 func (k *KeptEmulated) Busy() bool { return k.Partial != nil || k.Upload != nil }
 
-// Restore continues the session on r. restoreRequests restores its [Poll] and its [Upload], before the service goes on.
+// Restore recreates the session on the route r. It calls restoreRequests to restore the session's [Poll] and [Upload]
+// before the service resumes.
 func (k *KeptEmulated) Restore(w *Table, about *session.Kept, r *session.Route, p session.Passage, restoreRequests func(*WebSocket)) {
 	s := &WebSocket{
 		core:   w.newCore(k.ID, k.Remote, boundOf(r)),
@@ -102,7 +102,7 @@ func (k *KeptEmulated) Restore(w *Table, about *session.Kept, r *session.Route, 
 	s.tally = s.Tally
 	k.Outlet.goOn(&s.outlet, s, s, r, p)
 	if k.PongOwed && s.t != nil {
-		s.reading.Look(w.Worker, s.t) // for the next look
+		s.reading.Look(w.Worker, s.t) // sets the baseline for the next check
 	}
 	if s.State == session.StateClosing && s.t == nil && !k.PeerClosed {
 		s.clock = new(session.CloseClock)
@@ -111,7 +111,7 @@ func (k *KeptEmulated) Restore(w *Table, about *session.Kept, r *session.Route, 
 	s.recv = r.Resume(s, k.Receiver, p)
 }
 
-// Restore is Begin for a poll of the old process.
+// Restore is like Begin, for a poll restored from a snapshot.
 func (p *Poll) Restore(s *WebSocket, req Pending, k *KeptPoll) {
 	*p = Poll{s, req, newPollHead(k.NoSniff, k.ContentType, k.CacheControl)}
 	s.poll, s.previous[0] = p, req.Conn()
@@ -119,7 +119,7 @@ func (p *Poll) Restore(s *WebSocket, req Pending, k *KeptPoll) {
 	s.arm()
 }
 
-// Restore is Begin for an upload of the old process.
+// Restore is like Begin, for an upload restored from a snapshot.
 func (u *Upload) Restore(s *WebSocket, req Pending, k *KeptUpload) {
 	*u = Upload{s: s, w: s.w, req: req, dec: k.Decoder.Decoder(), opts: uploadOptions(s, wse.Layers(k.Layers)), body: k.Body.Body()}
 	s.up = u

@@ -9,44 +9,43 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// An outlet is where a session writes that outlives its HTTP responses: the
-// body of the response that is under way, or a queue until the next one.
+// An outlet is the output of a session that outlives its HTTP responses. It writes to the body of the current response,
+// or to a queue until the next response.
 type outlet struct {
 	w         *Table
-	t         session.Transport    // of the streaming response; nil while there is none
-	previous  [2]session.Transport // of the latest responses that have ended; a client reads no more than two at a time
-	queue     *buffers.Buffer      // what no response has carried yet
-	sent      int64                // bytes of the body under way
-	limit     int32                // bytes at which the body ends (.kb); 0 is never
-	bound     int32                // bytes that may be queued
-	high      int32                // high-water mark in bytes; 0 is queueHigh
-	lastWrite uint32               // ticks
-	due       uint32               // ticks at which the timer fires
-	receiving uint32               // ticks until which the client may be receiving a response of the old process; 0 for none
-	held      bool                 // nothing is written yet (.kf)
-	expected  bool                 // the client was told to come back
-	lagged    bool                 // the client had yet to receive something at the last timeout
-	wasOver   bool                 // Over was true without a transport that will tell its end
-	reading   session.ReadProgress // of an emulated WebSocket
-	listed    *list.Element        // in Table.waiting, while there is no response
-	stop      func()               // of the timer, while there is no response
-	tally     *session.Tally       // where what is queued is counted
+	t         session.Transport    // the transport of the streaming response; nil while there is none
+	previous  [2]session.Transport // transports of the latest ended responses; a client reads at most two at a time
+	queue     *buffers.Buffer      // data that waits for a response
+	sent      int64                // bytes sent in the current response's body
+	limit     int32                // the body size at which the response ends (.kb); 0 for no limit
+	bound     int32                // the maximum size of the queue, in bytes
+	high      int32                // the high-water mark in bytes; 0 means queueHigh
+	lastWrite uint32               // the tick of the last write
+	due       uint32               // the tick at which the timer fires
+	receiving uint32               // the tick until which the client may be receiving a response of the old process; 0 for none
+	held      bool                 // the response's first data is being delayed (.kf)
+	expected  bool                 // the client was told to reconnect
+	lagged    bool                 // the client had not received everything at the last timeout
+	wasOver   bool                 // the producer saw Over, and no transport will call Drained for it
+	reading   session.ReadProgress // used only by an emulated WebSocket
+	listed    *list.Element        // the entry in Table.waiting, while there is no response
+	stop      func()               // stops the timer that runs while there is no response
+	tally     *session.Tally       // the counters in which queued bytes are accounted
 
-	clock *session.CloseClock // nil unless an emulated WebSocket waits for the answer to its CLOSE
+	clock *session.CloseClock // nil unless an emulated WebSocket is waiting for the response to its CLOSE
 }
 
 const (
 	queueHigh  = 64 << 10
-	queueBound = 1 << 20  // of one server-sent event
-	maxQueued  = 64 << 20 // by all sessions of a loop together
+	queueBound = 1 << 20  // the maximum size of one server-sent event, in bytes
+	maxQueued  = 64 << 20 // the maximum bytes queued by all sessions of a loop
 )
 
-// encodingBuffer returns a buffer to frame and escape payload in, which seldom more than doubles its size. The worker's
-// scratch buffer would keep the size of the largest message.
+// encodingBuffer returns a pooled buffer for framing and escaping payload, which rarely more than doubles its size. The
+// worker's scratch buffer is not used, because it would stay as large as the largest message.
 func encodingBuffer(payload []byte) *buffers.Buffer { return buffers.Get(2*len(payload) + 32) }
 
-// put sends p as part of the body, or queues a copy of it. It reports false
-// when that is more than may be queued.
+// put writes p to the response body, or queues a copy of it. It returns false if the queue would exceed its limit.
 func (o *outlet) put(p []byte) bool {
 	if o.t != nil && !o.held {
 		o.t.Write(p)
@@ -56,7 +55,7 @@ func (o *outlet) put(p []byte) bool {
 	return o.enqueue(p)
 }
 
-// share is put for p, which is m in one of its framings.
+// share is like put, where p is an encoding of the shared messages m.
 func (o *outlet) share(m *session.Shared, p []byte) bool {
 	if o.t != nil && !o.held {
 		m.Send(o.t, p)
@@ -73,7 +72,7 @@ func (o *outlet) wrote(n int) {
 
 func (o *outlet) since(ticks uint32) time.Duration { return session.DurationOf(o.w.Ticks() - ticks) }
 
-// writeHeld ends the delay of a response's first data.
+// writeHeld ends the delay of a response's first data, and writes the queue.
 func (o *outlet) writeHeld() {
 	o.held = false
 	o.put(o.queued())
@@ -97,7 +96,7 @@ func (o *outlet) highWater() int {
 	return queueHigh
 }
 
-// queued are the bytes that wait for a response, valid until emptied.
+// queued returns the bytes that wait for a response. They are valid until emptied is called.
 func (o *outlet) queued() []byte {
 	if o.queue == nil {
 		return nil
@@ -105,8 +104,7 @@ func (o *outlet) queued() []byte {
 	return o.queue.B
 }
 
-// emptied drops the queue. It reports whether a producer that saw Over is to
-// be told that it may go on.
+// emptied frees the queue. It reports whether a producer that saw Over must now be told that it may write again.
 func (o *outlet) emptied() (drained bool) {
 	if o.queue != nil {
 		o.w.queued -= len(o.queue.B)
@@ -121,22 +119,21 @@ func (o *outlet) emptied() (drained bool) {
 	return drained && (o.t == nil || !o.t.Over())
 }
 
-// maxScratch is the size of a queue from which the worker does not keep the memory that it was copied to.
+// maxScratch is the queue size above which the worker frees the scratch buffers into which the queue was copied.
 const maxScratch = 256 << 10
 
-// dropScratch runs in a turn of its own, when nothing uses the scratch buffers.
+// dropScratch frees the scratch buffers. It must be posted, so that it runs when nothing uses them.
 func (w *Table) dropScratch() { w.Out, w.text = nil, nil }
 
-// attach makes t, whose head has been sent, the response under way; sent bytes
-// of its body are out.
+// attach makes t the current response. Its header block and sent bytes of its body have been written. The response ends
+// when its body reaches limit bytes, unless limit is 0.
 func (o *outlet) attach(t session.Transport, sent int, limit int64) {
 	o.t, o.sent, o.limit, o.lastWrite = t, int64(sent), bodyLimit(limit), o.w.Ticks()
 	o.previous = [2]session.Transport{o.unreceived()}
 	t.SetHighWater(int(o.high))
 }
 
-// detach ends the response under way in order. Its transport has no further
-// meaning to the session.
+// detach ends the current response gracefully. The session gets no more events from its transport.
 func (o *outlet) detach() {
 	t := o.t
 	o.lose()
@@ -145,7 +142,7 @@ func (o *outlet) detach() {
 	o.previous[1] = t
 }
 
-// unreceived returns the transport of a response that has ended, and that the client has yet to receive, or nil.
+// unreceived returns the transport of an ended response that the client has not fully received, or nil.
 func (o *outlet) unreceived() session.Transport {
 	for _, t := range o.previous {
 		if t != nil && t.Sending() {
@@ -155,20 +152,22 @@ func (o *outlet) unreceived() session.Transport {
 	return nil
 }
 
-// isReceiving reports whether there is such a response, or may be one whose transport an upgrade has taken away.
+// isReceiving reports whether the client is still receiving an ended response, or may be receiving one from before a
+// binary upgrade.
 func (o *outlet) isReceiving() bool {
 	return o.unreceived() != nil || o.receiving != 0 && int32(o.receiving-o.w.Ticks()) > 0
 }
 
-// lose forgets the response under way. A producer that saw its transport over
-// the mark is told the end of it by whatever empties the queue next.
+// lose forgets the current response. If its transport was above the high-water mark, the producer is notified the next
+// time the queue is emptied.
 func (o *outlet) lose() {
 	o.wasOver = o.wasOver || o.t.Over()
 	o.t, o.held = nil, false
 }
 
-// await puts ch, which writes to o, on l until its client comes for a response.
-// It is told when the client has not come for d after receiving the previous one, or simply after d if it has a clock.
+// await adds ch, the session that owns o, to the list l until its client requests the next response. It calls
+// ch.Timeout if the client makes no request for d after it has received the previous response, or simply after d if the
+// session is waiting for a CLOSE.
 func (o *outlet) await(l *list.List, ch awaiting, d time.Duration) {
 	o.disarm()
 	o.due, o.expected = o.w.Ticks()+session.TicksOf(d), l == &o.w.waiting.expected
@@ -189,7 +188,7 @@ type awaiting interface {
 	Timeout()
 }
 
-// disarm ends what await began.
+// disarm stops the timer of await, and removes the session from the waiting list.
 func (o *outlet) disarm() {
 	o.w.waiting.remove(o.listed)
 	o.listed = nil
@@ -199,7 +198,7 @@ func (o *outlet) disarm() {
 	}
 }
 
-// full reports that the body has the size at which it ends.
+// full reports whether the response body has reached its size limit.
 func (o *outlet) full() bool { return o.t != nil && o.limit > 0 && o.sent >= int64(o.limit) }
 
 // bodyLimit caps n at 2 GiB. A body may always end sooner than its client has asked.
@@ -218,7 +217,7 @@ func (o *outlet) SetHighWater(n int) {
 	}
 }
 
-// reassign follows e to its new route.
+// reassign moves the queued bytes to the counters of e's new route, and applies that route's socket options.
 func (o *outlet) reassign(e *session.Entry) {
 	queued := int64(len(o.queued()))
 	o.tally.Buffered -= queued

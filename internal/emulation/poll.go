@@ -8,14 +8,14 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// A Poll is a downstream that ends with the next thing to say (protocol.md §6.5).
+// A Poll is a long-poll: a downstream request whose response is sent as soon as there is data (protocol.md §6.5).
 type Poll struct {
 	s    *WebSocket
 	req  Pending
 	head *pollHead
 }
 
-// A pollHead is what a poll asks of the head of its response.
+// A pollHead holds the response headers that a poll has asked for.
 type pollHead struct {
 	noSniff                   bool
 	contentType, cacheControl []byte
@@ -30,7 +30,7 @@ func newPollHead(noSniff bool, contentType, cacheControl []byte) *pollHead {
 	return &pollHead{noSniff, bytes.Clone(contentType), bytes.Clone(cacheControl)}
 }
 
-// Begin makes req the downstream of s, and reports whether it has to wait. If not, the caller goes on with Fill.
+// Begin makes req the downstream of s, and reports whether it has to wait for data. If not, the caller must call Fill.
 func (p *Poll) Begin(s *WebSocket, req Pending, params *wse.Params) (waits bool) {
 	*p = Poll{s, req, newPollHead(params.NoSniff, params.ContentType, params.CacheControl)}
 	s.previous = [2]session.Transport{req.Conn()}
@@ -44,8 +44,8 @@ func (p *Poll) Begin(s *WebSocket, req Pending, params *wse.Params) (waits bool)
 
 func (s *core) hasOutput() bool { return len(s.queued()) > 0 || s.State != session.StateOpen }
 
-// answerPolled is posted when a parked poll has something to say, so that one
-// answer carries all that is said in one turn of the loop.
+// answerPolled responds to the waiting poll if there is data. It is posted, so that one response carries everything
+// that is written in one turn of the loop.
 func (s *WebSocket) answerPolled() {
 	s.set(modePolling, false)
 	if s.poll != nil && s.hasOutput() {
@@ -58,7 +58,7 @@ func (p *Poll) answer() {
 	p.req.Resume()
 }
 
-// Fill makes what is queued the response to the poll. Its body is scratch memory of the table.
+// Fill builds the poll's response in r from the queued data. The body aliases the table's scratch buffer.
 func (p *Poll) Fill(r *http1.Reply) {
 	s, w, h := p.s, p.s.w, p.head
 	w.text = append(w.text[:0], s.queued()...)

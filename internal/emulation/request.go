@@ -6,27 +6,28 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// A Request is the head of an upstream or downstream request, as far as a [WebSocket] checks it.
+// A Request holds the parts of an upstream or downstream request that a [WebSocket] validates.
 type Request struct {
-	Method   []byte // as the client emulates it
+	Method   []byte // the emulated method, which may differ from the real one
 	IsHead   bool   // the real method is HEAD
 	Sequence []byte // X-Sequence-No
 	Params   *wse.Params
 }
 
-// A Pending is a request that the HTTP server has yet to answer: a [Poll] or an [Upload].
+// A Pending is a request to which the HTTP server has not responded yet: a [Poll] or an [Upload].
 type Pending interface {
-	// Conn returns its connection.
+	// Conn returns the request's connection.
 	Conn() session.Transport
-	// Resume ends the wait for the session: a poll is answered, and an upload goes on with the bytes that the server holds.
+	// Resume tells the HTTP server to continue: it responds to a poll, or passes the buffered bytes of an upload to the
+	// session.
 	Resume()
-	// Keep returns its snapshot.
+	// Keep returns the request's snapshot.
 	Keep(session.Passage) (session.KeptRequest, bool)
 }
 
 var errUpstream = &http1.StatusError{Status: 400, Reason: "Bad Request"}
 
-// CheckUpstream judges an upstream request; a bad one ends the session.
+// CheckUpstream validates an upstream request. An invalid one ends the session.
 func (s *WebSocket) CheckUpstream(req *Request) error {
 	err := req.number(&s.upSeq)
 	switch {
@@ -42,7 +43,7 @@ func (s *WebSocket) CheckUpstream(req *Request) error {
 	return err
 }
 
-// CheckDownstream judges a downstream request; a bad one ends the session.
+// CheckDownstream validates a downstream request. An invalid one ends the session.
 func (s *WebSocket) CheckDownstream(req *Request, polls bool) error {
 	err := req.number(&s.downSeq)
 	switch m := string(req.Method); {

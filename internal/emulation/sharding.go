@@ -8,13 +8,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// Sessions that outlive a connection are found again by an id that stands in
-// a URL. The id alone says which loop has its session: it is drawn at random
-// until its hash names the loop that draws it, which tells nobody anything
-// about other ids. A request that arrives on another loop is moved there with
-// its connection.
+// A session that outlives its connections is found by the ID in its URLs. The ID alone determines the session's loop:
+// IDs are drawn at random until one hashes to the loop that creates the session, which reveals nothing about other IDs.
+// A request that arrives on another loop is moved to the session's loop with its connection.
 
-// newID draws an id for a session of this loop.
+// newID returns a random ID that hashes to this loop.
 func (w *Table) newID() wse.ID {
 	var random [wse.RandomLen]byte
 	for {
@@ -25,7 +23,7 @@ func (w *Table) newID() wse.ID {
 	}
 }
 
-// homeOf is the index of the loop that id names.
+// homeOf returns the index of the loop to which id hashes.
 func (w *Table) homeOf(id *wse.ID) int {
 	if w.Loops <= 1 {
 		return w.Index
@@ -37,14 +35,14 @@ func (w *Table) homeOf(id *wse.ID) int {
 	return int((h >> 32) % uint64(w.Loops))
 }
 
-// Strays are the sessions that another loop has than their ids name:
-// the old process had another number of loops. Safe for any goroutine.
+// Strays records the sessions that live on a different loop than their ID hashes to, because the process before a
+// binary upgrade had a different number of loops. It is safe for any goroutine.
 type Strays struct {
 	n  atomic.Int64
-	at sync.Map // index of the loop by id
+	at sync.Map // the loop index, by session ID
 }
 
-// stray notes where the session of id is, if the id does not say so.
+// stray records that the session id lives on this loop, unless the ID hashes to this loop anyway.
 func (w *Table) stray(id *wse.ID) {
 	if w.homeOf(id) != w.Index {
 		w.strays.at.Store(*id, w.Index)
@@ -52,7 +50,7 @@ func (w *Table) stray(id *wse.ID) {
 	}
 }
 
-// forget ends what stray began.
+// forget removes id from the strays.
 func (w *Table) forget(id *wse.ID) {
 	if s := w.strays; s.n.Load() > 0 {
 		if _, found := s.at.LoadAndDelete(*id); found {
@@ -61,7 +59,7 @@ func (w *Table) forget(id *wse.ID) {
 	}
 }
 
-// LoopOf is the index of the loop that has the session, if there is one.
+// LoopOf returns the index of the loop that owns the session id, if that session exists.
 func (w *Table) LoopOf(id *wse.ID) int {
 	if s := w.strays; s.n.Load() > 0 {
 		if at, found := s.at.Load(*id); found {

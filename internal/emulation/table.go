@@ -11,13 +11,13 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// A Table has the emulated WebSockets and the event streams of one loop.
+// A Table holds the emulated WebSockets and the event streams of one loop.
 type Table struct {
 	*session.Worker
-	Loops         int           // number of all loops; 0 is one
-	MaxWaiting    int           // bounds the sessions without a response
-	DetachTimeout time.Duration // bounds the life of such a session
-	BodyTimeout   time.Duration // bounds the silence within an upload
+	Loops         int           // the number of event loops; 0 means 1
+	MaxWaiting    int           // the maximum number of sessions without a response
+	DetachTimeout time.Duration // how long a session may stay without a response
+	BodyTimeout   time.Duration // how long an upload may be silent
 	Logger        *slog.Logger
 
 	sockets map[wse.ID]*WebSocket
@@ -27,7 +27,7 @@ type Table struct {
 	queued  int // bytes in the queues of sessions without a response
 	waiting waitingList
 
-	// Borrowed for the length of one call.
+	// frame and text are scratch space, valid for the duration of one call.
 	frame wsproto.Frame
 	text  []byte
 }
@@ -43,7 +43,7 @@ func NewTable(worker *session.Worker, strays *Strays) *Table {
 	return w
 }
 
-// WebSocket returns the session that a data URL at r names, or nil.
+// WebSocket returns the session on the route r that the data URL p refers to, or nil.
 func (w *Table) WebSocket(p *wse.Path, r *session.Route) *WebSocket {
 	if s := w.sockets[p.ID]; s != nil && s.enc == p.Encoding && s.Route().Name == r.Name {
 		return s
@@ -63,7 +63,7 @@ func (w *Table) expire(id wse.ID) {
 // HasExpired reports whether the upstream requests of a session that has ended are to be discarded.
 func (w *Table) HasExpired(id *wse.ID) bool { return w.expired[*id] }
 
-// HasWebSockets reports whether the table has any.
+// HasWebSockets reports whether the table holds any emulated WebSocket.
 func (w *Table) HasWebSockets() bool { return len(w.sockets) > 0 }
 
 // EventStream returns the open stream of r that has this ID, or nil.

@@ -10,14 +10,14 @@ import (
 const (
 	// minEmulatedMessage is the size in bytes of an empty message of an emulated WebSocket.
 	minEmulatedMessage = 2
-	// minUploadSlice keeps a large message from being decoded a few bytes at a time when few tokens are left. The empty
-	// messages that fit into it are paid for afterwards.
+	// minUploadSlice is the smallest number of bytes decoded at a time, so that a large message is not decoded in tiny
+	// pieces when few rate limit tokens are left. Any empty messages in such a slice are charged afterwards.
 	minUploadSlice = 16
 	// throttlePoll bounds the wait of an upstream request, so that it notices a reset, or a reload that raises its limit.
 	throttlePoll = time.Second
 )
 
-// meter returns nil if nothing limits the upload.
+// meter returns the rate limiter of the upload's client, or nil if no limit applies.
 func (u *Upload) meter() *clientlimit.Meter {
 	if u.s == nil || u.s.Discards() {
 		return nil
@@ -25,7 +25,7 @@ func (u *Upload) meter() *clientlimit.Meter {
 	return u.s.Meter()
 }
 
-// decodeWith is decode, and charges m unless that is nil.
+// decodeWith is like decode, and also charges the messages and bytes to m unless m is nil.
 func (u *Upload) decodeWith(m *clientlimit.Meter, p []byte) error {
 	if m == nil {
 		return u.decode(p)
@@ -46,7 +46,7 @@ func (w *Table) allowance(m *clientlimit.Meter, n int) int {
 	return min(n, bytes, max(minUploadSlice, min(messages, n)*minEmulatedMessage))
 }
 
-// throttle stops reading an upstream request that is beyond the limits, until the timer of its connection fires.
+// throttle stops reading an upstream request that has exceeded the rate limit, until the timer of its connection fires.
 func (u *Upload) throttle(m *clientlimit.Meter) {
 	wait, option := m.Wait()
 	if !u.throttled {
@@ -57,10 +57,12 @@ func (u *Upload) throttle(m *clientlimit.Meter) {
 	u.req.Conn().SetTimeout(min(wait, throttlePoll))
 }
 
-// IsThrottled reports whether the timer of the connection is for Wake.
+// IsThrottled reports whether the upload is waiting for the rate limit. If so, the caller must call Wake when the
+// connection's timer fires.
 func (u *Upload) IsThrottled() bool { return u.throttled }
 
-// Wake reports whether a throttled upload may go on with the held bytes. The connection is read again when all have passed.
+// Wake reports whether a throttled upload may continue with its buffered bytes. Reading from the connection resumes
+// once all of them are decoded.
 func (u *Upload) Wake() bool {
 	if u.req.Conn().CheckReset() {
 		return false
@@ -78,15 +80,15 @@ func (u *Upload) unthrottle() {
 	}
 }
 
-// DelaysEnvelope reports whether an upstream request in an envelope has to wait. An envelope is decoded whole, and paid for by
-// the wait of the next one.
+// DelaysEnvelope reports whether an enveloped upstream request has to wait for the rate limit. An envelope is decoded
+// all at once, so any excess delays the next request.
 func (s *WebSocket) DelaysEnvelope() bool {
 	m := s.Meter()
 	if m == nil || s.w.allowance(m, 1) > 0 {
 		return false
 	}
 	_, option := m.Wait()
-	s.set(modePinged, false) // its pong may be in the request
+	s.set(modePinged, false) // the client's pong may be in the delayed request
 	s.ReportThrottled(s.remote, option)
 	return true
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// arm sets the timer for what comes next when nothing happens: a sign of life
-// while there is a downstream, the end of the session while there is none.
+// arm sets the session's timer: for the next heartbeat or ping while there is a downstream, and for the detach timeout
+// while there is none.
 func (s *WebSocket) arm() {
 	switch {
 	case s.State != session.StateOpen:
@@ -45,7 +45,7 @@ func (s *WebSocket) Timeout() {
 		if s.clock != nil && len(s.queued()) == 0 && !s.Out.IsEmpty() {
 			s.w.expire(s.ID)
 		}
-		if t := s.unreceived(); t != nil && s.clock != nil && s.Out.IsEmpty() { // only our CLOSE is undelivered
+		if t := s.unreceived(); t != nil && s.clock != nil && s.Out.IsEmpty() { // only the gateway's CLOSE is undelivered
 			t.Abort()
 		}
 		s.Ends(session.ByIdling)
@@ -60,7 +60,8 @@ func (s *WebSocket) Timeout() {
 	s.arm()
 }
 
-// SendHeartbeatEarlier brings the next heartbeat forward by a pause of the process, during which the client's timeout went on.
+// SendHeartbeatEarlier moves the next heartbeat forward by pause, a time for which the process was suspended while the
+// client's timeout kept running.
 func (s *WebSocket) SendHeartbeatEarlier(pause time.Duration) {
 	if s.State == session.StateOpen && s.clock == nil && !s.held && s.Connection() != nil {
 		s.lastWrite -= session.TicksOf(pause)
@@ -68,10 +69,11 @@ func (s *WebSocket) SendHeartbeatEarlier(pause time.Duration) {
 	}
 }
 
-// isHeld reports whether the client's next frame may be waiting in an upload that we do not read.
+// isHeld reports whether the client's next frame may be waiting in an upload that is paused or throttled.
 func (s *WebSocket) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
 
-// beat sends what is due to a client that hears nothing.
+// beat sends a ping or a heartbeat if one is due. It closes the session if the client has not responded to the previous
+// ping.
 func (s *WebSocket) beat() {
 	half := s.Route().Options.Inactivity / 2
 	switch {

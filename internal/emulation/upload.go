@@ -9,26 +9,28 @@ import (
 
 // An Upload is an upstream request whose body is decoded as it arrives (protocol.md §6.4).
 type Upload struct {
-	s    *WebSocket // nil once the session has ended under it
+	s    *WebSocket // nil if the session has ended during the upload
 	w    *Table
 	req  Pending
 	dec  wse.Decoder
 	opts wse.Options
 	body http1.Body
-	late int // bytes since the session has ended under it
+	late int // bytes received since the session ended
 
 	enveloped bool // all of the body is decoded at once
 	discards  bool // see [Table.expire]
-	throttled bool // the server holds bytes that are beyond the limits of the route
+	throttled bool // the HTTP server buffers bytes that exceed the route's rate limit
 }
 
-// maxLate bounds them: what is left of a body that was in order is RECONNECT, in any encoding.
+// maxLate is the most bytes that an upload may send after its session has ended. A valid body has only RECONNECT left
+// by then, which fits in any encoding.
 const maxLate = 32
 
-// maxDiscarded bounds them if the upload discards.
+// maxDiscarded is the most bytes that are accepted and discarded in an upload of an expired session.
 const maxDiscarded = 4 << 20
 
-// Begin makes req, which has passed [WebSocket.CheckUpstream], the upstream request of s. s is nil if it [Table.HasExpired].
+// Begin makes req, which has passed [WebSocket.CheckUpstream], the upstream request of s. s is nil if the session has
+// expired; see [Table.HasExpired].
 func (u *Upload) Begin(w *Table, s *WebSocket, req Pending, body http1.Body, contentType []byte, isEnveloped bool) {
 	u.s, u.w, u.req, u.body, u.enveloped, u.discards = s, w, req, body, isEnveloped, s == nil
 	if s != nil {
@@ -52,8 +54,9 @@ func maxMessage(r *session.Route) int64 {
 	}
 }
 
-// Receive decodes the part of the body with which p begins, and returns its length. If the body is incomplete then, the
-// caller holds the rest of p, which is beyond the limits of the route. An error obliges it to call Abort.
+// Receive decodes the body bytes at the start of p, and returns how many it consumed. If the body is still incomplete,
+// the caller must buffer the rest of p, which exceeds the route's rate limit. After an error, the caller must call
+// Abort.
 func (u *Upload) Receive(p []byte) (n int, isComplete bool, err error) {
 	for !u.body.Done() && n < len(p) {
 		next, meter := p[n:], u.meter()
@@ -85,8 +88,8 @@ func (u *Upload) Receive(p []byte) (n int, isComplete bool, err error) {
 
 func (u *Upload) isPaused() bool { return u.s != nil && u.s.is(modePaused) }
 
-// Stall stops reading the connection if the service takes no more, and reports whether it has. However long that takes, it
-// is not the client's fault.
+// Stall stops reading the connection if the service has paused the session, and reports whether it did. No timeout runs
+// meanwhile, because the delay is not the client's fault.
 func (u *Upload) Stall() bool {
 	if !u.isPaused() {
 		return false
@@ -97,9 +100,9 @@ func (u *Upload) Stall() bool {
 	return true
 }
 
-// resume goes on with an upload whose session may be delivered to again.
+// resume continues an upload after the service has resumed its session.
 func (u *Upload) resume() {
-	if u.throttled { // its timer goes on with it
+	if u.throttled { // the throttle timer resumes the upload
 		return
 	}
 	u.req.Conn().Resume()
@@ -107,7 +110,7 @@ func (u *Upload) resume() {
 	u.req.Resume()
 }
 
-// Close lets the session take another upstream request.
+// Close detaches the upload from its session, which can then accept another upstream request.
 func (u *Upload) Close() {
 	if u.isPaused() {
 		u.req.Conn().Resume()
@@ -117,7 +120,7 @@ func (u *Upload) Close() {
 	}
 }
 
-// Abort ends the session of an upload that has failed with err, or whose connection is lost if that is nil.
+// Abort ends the session of an upload that has failed with err. err is nil if the connection was lost.
 func (u *Upload) Abort(err error) {
 	s := u.s
 	u.Close()
@@ -163,7 +166,8 @@ func (u *Upload) decode(p []byte) error {
 	}
 }
 
-// heard notes that a message, or a part of one, has arrived. The client's pong or CLOSE may wait behind it.
+// heard records that a message, or part of one, has arrived. That counts as activity, because the client's pong or
+// CLOSE may be queued behind the message.
 func (u *Upload) heard() {
 	u.s.set(modePinged, false)
 	if u.s.clock != nil {
@@ -197,7 +201,7 @@ func (u *Upload) deliver(f *wse.Frame) {
 	}
 }
 
-// maxIdleBuffer bounds in bytes the memory that Reset keeps.
+// maxIdleBuffer is the largest buffer, in bytes, that Reset retains.
 const maxIdleBuffer = 64 << 10
 
 // Reset prepares a closed upload for reuse.
@@ -211,7 +215,7 @@ func (u *Upload) Reset() {
 	u.dec.SetBuffer(buffer)
 }
 
-// pong answers the client's latest ping, once it has little left to read.
+// pong responds to the client's latest ping. While the output is above its high-water mark, the pong is deferred.
 func (s *WebSocket) pong() {
 	if s.set(modePongDue, s.Over()); s.State == session.StateOpen && !s.is(modePongDue) {
 		s.w.Out = wse.AppendPong(s.w.Out[:0], s.enc)

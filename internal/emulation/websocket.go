@@ -21,19 +21,20 @@ import (
 // stays with the HTTP server. Without a downstream it has a timer of its own.
 type WebSocket struct {
 	core
-	poll *Poll   // a long-poll that waits for something to say
-	up   *Upload // the upstream request under way
+	poll *Poll   // the long-poll that is waiting for data, or nil
+	up   *Upload // the upstream request in progress, or nil
 
 	upSeq    wse.Sequence
 	downSeq  wse.Sequence
 	period   uint32 // ticks between heartbeats
-	pingTick uint32 // ticks of the last ping
+	pingTick uint32 // the tick of the last ping
 	mode
 	enc      wse.Encoding
 	commands commandRate
 }
 
-// NewWebSocket lists the session that a create request asks for (protocol.md §6.3). [WebSocket.Open] has to follow.
+// NewWebSocket creates the session that a create request asks for (protocol.md §6.3). The caller must then call
+// [WebSocket.Open].
 func (w *Table) NewWebSocket(r *session.Route, remote netip.AddrPort, enc wse.Encoding, wish *wse.CreateResult) *WebSocket {
 	s := &WebSocket{
 		core: w.newCore(w.newID(), remote, boundOf(r)), upSeq: wish.Sequence, downSeq: wish.Sequence, enc: enc, pingTick: w.Ticks(),
@@ -46,7 +47,7 @@ func (w *Table) NewWebSocket(r *session.Route, remote netip.AddrPort, enc wse.En
 	return s
 }
 
-// boundOf is how many bytes may be queued for a client of r without a response.
+// boundOf returns how many bytes may be queued for a client of r while it has no response.
 func boundOf(r *session.Route) int32 {
 	if n := r.Options.HeldLimit; n > 0 {
 		return int32(min(n, 1<<30))
@@ -54,7 +55,8 @@ func boundOf(r *session.Route) int32 {
 	return 1 << 30
 }
 
-// Open gives the session to its service. hasIdleTimeout says that the client has been granted that extension.
+// Open passes the session to its service. hasIdleTimeout is set if the client has been granted the idle timeout
+// extension.
 func (s *WebSocket) Open(req *session.Request, hasIdleTimeout bool) {
 	s.set(modePromised, hasIdleTimeout)
 	s.arm()
@@ -71,7 +73,7 @@ func (s *WebSocket) Reassign(r *session.Route, _ session.ClaimHolder) {
 	}
 }
 
-// Connection returns that of the downstream under way, or nil.
+// Connection returns the connection of the current downstream, or nil.
 func (s *WebSocket) Connection() session.Transport {
 	if s.poll != nil {
 		return s.poll.req.Conn()
@@ -79,7 +81,7 @@ func (s *WebSocket) Connection() session.Transport {
 	return s.t
 }
 
-// AwaitsRequest reports whether the client has been sent a PING, CLOSE or RECONNECT that it has yet to answer.
+// AwaitsRequest reports whether the client has been sent a PING, CLOSE or RECONNECT to which it has not responded yet.
 func (s *WebSocket) AwaitsRequest() bool {
 	hasDownstreamEnded := s.is(modeServed) && s.Connection() == nil
 	return s.State != session.StateEnded && (s.is(modePinged) || hasDownstreamEnded)
@@ -104,14 +106,14 @@ type mode uint16
 const (
 	modeSequenced  mode = 1 << iota
 	modePing            // the client understands pings
-	modePinged          // and owes us a pong
-	modePaused          // the service reads no more
-	modePolling         // a poll's answer has been scheduled
+	modePinged          // the client has been pinged, and has not responded
+	modePaused          // the service has paused reading
+	modePolling         // a call of answerPolled has been posted
 	modePeerClosed      // the client's CLOSE has arrived
-	modeServed          // it has had a downstream
-	modePromised        // the idle timeout was granted
-	modePongDue         // the client's ping has come while it had much to read
-	modeTakesLast       // the service gets the client's messages although our CLOSE is on its way
+	modeServed          // the session has had a downstream
+	modePromised        // the idle timeout extension was granted
+	modePongDue         // a pong is deferred until the output has drained
+	modeTakesLast       // the service still gets the client's messages after the gateway has sent CLOSE
 )
 
 func (m *mode) is(bit mode) bool { return *m&bit != 0 }
@@ -145,13 +147,13 @@ func (s *WebSocket) SendShared(m *session.Shared) {
 	}
 }
 
-// Framings of a burst for more than one client.
+// The keys under which a [session.Shared] caches its encodings.
 const (
 	framingEvents = iota
-	framingWSE    // the first of those by encoding
+	framingWSE    // the first of several, one for each wse.Encoding
 )
 
-// asFrames is a burst as the frames of an emulated WebSocket.
+// asFrames returns the messages of m encoded as the frames of an emulated WebSocket.
 func asFrames(m *session.Shared, e wse.Encoding) []byte {
 	return m.As(framingWSE+int(e), func(dst []byte, m *session.Shared) []byte {
 		for i := range m.Messages {
@@ -161,8 +163,8 @@ func asFrames(m *session.Shared, e wse.Encoding) []byte {
 	})
 }
 
-// afterWrite resets a client that takes too little, and ends a response that
-// has its size.
+// afterWrite handles the result of put or share. It aborts the session if the queue has overflowed, ends a response
+// that has reached its size limit, or schedules the response to a waiting poll.
 func (s *WebSocket) afterWrite(ok bool) {
 	switch {
 	case !ok:
@@ -199,8 +201,8 @@ func (s *WebSocket) Resume() {
 	}
 }
 
-// EOF implements [session.Handler]: a client that leaves without being told to come
-// back may have lost frames.
+// EOF implements [session.Handler]. It ends the session, because a client that disconnects before RECONNECT may have
+// lost frames.
 func (s *WebSocket) EOF() { s.reset() }
 
 // Drained implements [session.Handler].

@@ -15,47 +15,46 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// A Conn is a WebSocket to a back end that HTTP requests carry (protocol.md §6):
+// A Conn is an emulated WebSocket to a backend, carried by HTTP requests (protocol.md §6):
 //
-//	create      POST         ──▶ 201 and where the others go
+//	create      POST         ──▶ 201 with the upstream and downstream URLs
 //	downstream  GET          ──▶ 200 and frames until RECONNECT, then the next GET
 //	upstream    POST frames  ──▶ 200, then the next POST
 //
-// An upstream request has a length and all its frames, so that a proxy on the way has no reason
-// to hold them back. One that holds back the downstream is noticed; then each answer is as short
-// as can be (a long-poll).
+// An upstream request is sent whole, with a Content-Length, so that a proxy has no reason to hold its frames back. If a
+// proxy buffers the downstream, the Conn detects that and switches to long-polling.
 type Conn struct {
 	session.Entry
 	*session.Dialing
-	to       session.DialInfo // for each of its connections
+	to       session.DialInfo // how to dial each of its connections
 	recv     session.Receiver
 	cause    error
-	protocol string // offered
+	protocol string // the subprotocol offered to the backend
 
-	up                   *requester // for the create, then upstream requests; nil without a connection
-	down, next           *requester // next was asked for before down has ended
-	upTarget, downTarget string     // of requests; "" before the back end has agreed
-	ups, downs           int64      // requests so far, which number them
+	up                   *requester // sends the create request, then upstream requests; nil without a connection
+	down, next           *requester // the current downstream, and one that was requested before it ended
+	upTarget, downTarget string     // the request targets; "" until the backend has created the session
+	ups, downs           int64      // the numbers of requests so far, used as sequence numbers
 	reached              bool       // see WasReached
-	polls                bool       // a proxy holds back what does not end
+	polls                bool       // a proxy buffers streaming responses, so the downstream long-polls
 
 	dec     wse.Decoder
 	heardAt uint32        // the tick of the latest bytes on the downstream
 	isHeld  bool          // the downstream is not read, so its silence means nothing
-	idle    time.Duration // that the back end has promised to end before; 0 for none
+	idle    time.Duration // the idle timeout that the backend has announced; 0 for none
 
-	message session.Assembler // for the back end, without its end
+	message session.Assembler // an incomplete message for the backend
 	out     *buffers.Buffer   // frames for the next upstream request; nil for none
-	sending int               // bytes of the upstream request under way
+	sending int               // the size of the upstream request in progress, in bytes
 	high    int               // see SetHighWater
-	full    bool              // Drained is owed
-	posted  bool              // flush is about to run
+	full    bool              // the receiver must get a call of Drained
+	posted  bool              // a call of flush has been posted
 
-	stopTimer func() // of the close timeout; nil before the end
+	stopTimer func() // stops the close timeout; nil until the session is closing
 }
 
-// Dial connects and opens an emulated WebSocket as d says, offering protocol unless it is empty.
-// recv gets the conversation's events.
+// Dial connects to a backend and opens the emulated WebSocket that d describes, offering protocol unless it is empty.
+// recv gets the session's events.
 func Dial(w *session.Worker, to session.DialInfo, d *session.Dialing, protocol string, recv session.Receiver) session.Dialed {
 	e := &Conn{Entry: w.BackendEntry(), recv: recv, protocol: protocol}
 	e.create(to, d)
@@ -76,7 +75,8 @@ func (e *Conn) create(to session.DialInfo, d *session.Dialing) {
 	e.up = e.ask(nil, creates, e.head("POST", string(target), 0, fields...))
 }
 
-// head is that of request number n, in the worker's scratch memory.
+// head builds the header block of the request with sequence number n in the worker's scratch buffer. fields are
+// alternating header names and values.
 func (e *Conn) head(method, target string, n int64, fields ...string) []byte {
 	out := append(append(append(e.Worker().Out[:0], method...), ' '), target...)
 	out = http1.AppendField(append(out, " HTTP/1.1\r\n"...), "Host", e.Host)
@@ -89,7 +89,7 @@ func (e *Conn) head(method, target string, n int64, fields ...string) []byte {
 	return e.Worker().Out
 }
 
-// created begins the conversation with the content of the answer to the create.
+// created starts the session, given the body of the response to the create request.
 func (e *Conn) created(content []byte) (err error) {
 	if e.upTarget, e.downTarget, err = wse.ParseCreated(string(content)); err != nil {
 		return err
@@ -101,7 +101,7 @@ func (e *Conn) created(content []byte) (err error) {
 	return nil
 }
 
-// redirected goes on where the answer to a create leads, if it leads anywhere.
+// redirected follows the response to a create request if it is a redirect, and reports whether it was one.
 func (e *Conn) redirected(r *http1.Response) bool {
 	to := e.Location(r)
 	if to == "" {
@@ -165,7 +165,7 @@ func (e *Conn) Cause() error                                 { return e.cause }
 
 func (e *Conn) Rehome(recv session.Receiver, d *session.Dialing, to session.DialInfo) {
 	e.recv = recv
-	if d != nil && d.Emulated { // else it needs the old one for its further requests
+	if d != nil && d.Emulated { // otherwise the old dial settings are still needed for further requests
 		to.Addr = e.to.Addr
 		e.Dialing, e.to = d, to
 	}
@@ -192,15 +192,15 @@ func (e *Conn) Close(wsproto.Code, string) {
 	}
 }
 
-// sayClose sends CLOSE behind what waits, and gives the back end the close timeout to answer.
+// sayClose queues CLOSE after the pending frames, and starts the close timeout.
 func (e *Conn) sayClose() {
 	out := e.queue(0)
 	out.B = wse.AppendClose(out.B)
 	e.awaitClose()
 }
 
-// awaitClose starts the close timeout anew. It runs out only when the back end has received everything, and has had
-// the time to answer the upstream request that is under way.
+// awaitClose restarts the close timeout. It expires only after the backend has received everything, and has had time to
+// respond to the upstream request in progress.
 func (e *Conn) awaitClose() {
 	w := e.Worker()
 	if e.stopTimer != nil {
@@ -221,7 +221,7 @@ func (e *Conn) awaitClose() {
 
 func (e *Conn) isSending() bool { return e.up != nil && e.up.connected && e.up.t.Sending() }
 
-// settle lets go of the connections when both sides have said all.
+// settle closes the connections once the session has ended and no data is pending in either direction.
 func (e *Conn) settle() {
 	if e.State == session.StateEnded && e.waiting() == 0 && e.down == nil {
 		e.leave(session.Transport.Close)
@@ -234,18 +234,18 @@ func (e *Conn) Abort() {
 	e.end(wsproto.CodeAbnormal)
 }
 
-// end cuts the conversation. Its receiver is told in the next turn of the loop.
+// end aborts the session. Its receiver is notified in the next turn of the loop.
 func (e *Conn) end(code wsproto.Code) {
 	e.State = session.StateEnded
 	e.leave(session.Transport.Abort)
 	e.Worker().Loop.Post(func() { e.finish(code, nil) })
 }
 
-// broken is the end of a back end that breaks the protocol.
+// broken wraps err as a protocol error of the backend.
 func broken(err error) error { return &wsproto.CloseError{Code: wsproto.CodeProtocolError, Err: err} }
 
-// fail ends the conversation for an answer to q. A back end whose downstream breaks the protocol is told
-// so by CLOSE.
+// fail ends the session because of a bad response to q. If the downstream has violated the protocol, the backend is
+// sent CLOSE.
 func (e *Conn) fail(q *requester, err error) {
 	if fault := new(wsproto.CloseError); q != e.down || e.State != session.StateOpen || !errors.As(err, &fault) {
 		e.lose(err)
@@ -256,13 +256,13 @@ func (e *Conn) fail(q *requester, err error) {
 	e.finish(wsproto.CodeAbnormal, err)
 }
 
-// lose cuts the conversation and tells its receiver that there was no orderly end.
+// lose aborts the session, and reports an abnormal close to its receiver.
 func (e *Conn) lose(cause error) {
 	e.leave(session.Transport.Abort)
 	e.finish(wsproto.CodeAbnormal, cause)
 }
 
-// finish tells the receiver, once, that the conversation is over.
+// finish tells the receiver that the session has ended, unless it has already been told.
 func (e *Conn) finish(code wsproto.Code, cause error) {
 	e.State = session.StateEnded
 	if e.IsReported() {
@@ -274,7 +274,7 @@ func (e *Conn) finish(code wsproto.Code, cause error) {
 	e.recv.Closed(e, code, nil)
 }
 
-// leave ends all connections in that way, and drops what waits.
+// leave ends each connection by calling how, and drops pending data.
 func (e *Conn) leave(how func(session.Transport)) {
 	for _, q := range [...]*requester{e.up, e.down, e.next} {
 		if q != nil {

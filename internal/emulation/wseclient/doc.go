@@ -1,3 +1,3 @@
-// Package wseclient opens a WebSocket to a backend that only HTTP requests reach, by KAAZING's emulation protocol.
-// A [Conn] is a [session.Dialed].
+// Package wseclient opens a WebSocket to a backend over plain HTTP requests, using KAAZING's emulation protocol. A
+// [Conn] implements [session.Dialed].
 package wseclient

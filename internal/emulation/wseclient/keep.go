@@ -13,7 +13,7 @@ import (
 
 func init() { columns.Register("emulated", new(KeptEmulated)) }
 
-// A KeptEmulated is an [Conn] on its way into the new process.
+// A KeptEmulated is the snapshot of a [Conn] for a binary upgrade.
 type KeptEmulated struct {
 	Addr                 netip.AddrPort
 	State                session.State
@@ -25,23 +25,24 @@ type KeptEmulated struct {
 	Message              any
 	Out                  []byte
 	Sending              int
-	Up                   *KeptRequester // nil without an upstream request under way
+	Up                   *KeptRequester // nil unless an upstream request is in progress
 	Down                 KeptRequester
 }
 
-// A KeptRequester is a [requester] in the same way.
+// A KeptRequester is the snapshot of a [requester].
 type KeptRequester struct {
-	Transport           int // or unasked
+	Transport           int // the number of the saved connection, or unasked
 	Held                []byte
 	Begun, Heard, Lasts bool
 	Body                http1.KeptBody
 }
 
-// unasked is the Transport of a downstream that is still being dialled. Its request has not left, so the new
-// process sends it. Releases that do not know this number find no connection, and close the client with 1012.
+// unasked is the Transport of a downstream that is still being dialed. Its request has not been sent, so the new
+// process sends it. Releases that do not know this value find no connection, and close the client with 1012.
 const unasked = -1
 
-// Keep implements [session.Session]. Two downstreams, which there are for one round trip in a conversation, cannot go on.
+// Keep implements [session.Session]. It fails while two downstreams overlap, which happens for one round trip in a
+// session.
 func (e *Conn) Keep(p session.Passage) (any, bool) {
 	if e.upTarget == "" || e.State == session.StateEnded || e.next != nil {
 		return nil, false
@@ -77,9 +78,10 @@ func (q *requester) keep(p session.Passage) (k KeptRequester, ok bool) {
 	return k, ok
 }
 
-// RestoreBackendConn goes on with the conversation; nil when one of its connections is not there.
+// RestoreBackendConn recreates the session from its snapshot. It returns nil if one of its connections was not
+// transferred.
 func (k *KeptEmulated) RestoreBackendConn(w *session.Worker, d *session.Dialing, to session.DialInfo, recv session.Receiver, p session.Passage) session.Dialed {
-	if d == nil || !d.Emulated { // it needs more connections, and does not know how to open them
+	if d == nil || !d.Emulated { // the session will need new connections, and has no settings to dial them
 		return nil
 	}
 	to.Addr = k.Addr
