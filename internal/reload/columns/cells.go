@@ -5,14 +5,15 @@ import (
 	"unsafe"
 )
 
-// cells are the same field of many structs. Clients wait while a snapshot is coded, and a reflect.Value for each field
-// of each row costs ten times as much as a pointer. Callers check the field's type before they touch a cell.
+// cells refers to the same field in many structs. It uses unsafe pointers because clients wait while a snapshot is
+// encoded or decoded, and a reflect.Value per field and row costs ten times as much. Callers must check the field's
+// type before they access a cell.
 type cells struct {
 	rows   []unsafe.Pointer
 	offset uintptr
 }
 
-// elementsOf returns the elements of a slice.
+// elementsOf returns the elements of a slice as cells.
 func elementsOf(slice reflect.Value) cells {
 	rows, first, size := make([]unsafe.Pointer, slice.Len()), slice.UnsafePointer(), slice.Type().Elem().Size()
 	for i := range rows {
@@ -23,10 +24,10 @@ func elementsOf(slice reflect.Value) cells {
 
 func (c cells) len() int { return len(c.rows) }
 
-// field returns a field of the structs in c.
+// field returns the cells of the field f of the structs in c.
 func (c cells) field(f reflect.StructField) cells { return cells{c.rows, c.offset + f.Offset} }
 
-// pick returns the cells with these indices, or all if there are none.
+// pick returns the cells with the given indices, or all cells if indices is empty.
 func (c cells) pick(indices []int) cells {
 	if len(indices) == 0 {
 		return c
@@ -38,7 +39,7 @@ func (c cells) pick(indices []int) cells {
 	return cells{rows, c.offset}
 }
 
-// targets returns the structs that the cells, which are pointers, point to.
+// targets dereferences the cells, which must be pointers to structs.
 func (c cells) targets() cells {
 	rows := make([]unsafe.Pointer, c.len())
 	for i := range rows {
@@ -47,7 +48,8 @@ func (c cells) targets() cells {
 	return cells{rows: rows}
 }
 
-// allocate points the cells, which are pointers to t, at new structs in one block, and returns those.
+// allocate sets each cell, which must be a pointer to t, to a new struct. It allocates the structs in one block, and
+// returns them.
 func (c cells) allocate(t reflect.Type) cells {
 	structs := elementsOf(reflect.MakeSlice(reflect.SliceOf(t), c.len(), c.len()))
 	for i, row := range structs.rows {
@@ -56,7 +58,7 @@ func (c cells) allocate(t reflect.Type) cells {
 	return structs
 }
 
-// cell returns cell i, which has the memory layout of T.
+// cell returns a pointer to cell i, which must have the memory layout of T.
 func cell[T any](c cells, i int) *T { return (*T)(unsafe.Add(c.rows[i], c.offset)) }
 
 // pointer returns a pointer to cell i, which is of type t.
@@ -64,7 +66,7 @@ func (c cells) pointer(t reflect.Type, i int) reflect.Value {
 	return reflect.NewAt(t, unsafe.Add(c.rows[i], c.offset))
 }
 
-// bytes returns the memory of cell i, which has that size.
+// bytes returns the memory of cell i, which is size bytes long.
 func (c cells) bytes(i, size int) []byte { return unsafe.Slice(cell[byte](c, i), size) }
 
 const wordSize = unsafe.Sizeof(uintptr(0))
@@ -88,7 +90,7 @@ func areZero[T byte | uintptr](c cells, size uintptr) bool {
 	return true
 }
 
-// appendNonZero appends the indices of the cells, which are of type t, that have a bit set.
+// appendNonZero appends the indices of the cells that are not zero. The cells are of type t.
 func (c cells) appendNonZero(indices []int, t reflect.Type) []int {
 	size, inWords := t.Size(), uintptr(t.Align()) == wordSize
 	for i := range c.rows {

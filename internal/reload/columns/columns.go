@@ -1,13 +1,13 @@
-// Package columns turns lists of structs into columns and back. encoding/gob writes ten columns
-// of numbers in the time in which it writes one struct of each ten rows; and fields that a reader
-// does not know, or a writer did not have, do no harm.
+// Package columns converts slices of structs to a columnar form and back, because encoding/gob encodes columns of
+// numbers much faster than structs. A reader ignores fields that it does not know, and leaves fields zero that the
+// writer did not have.
 //
-//	t := columns.Of(rows)      // []T to *Table, which gob encodes
-//	columns.Into(t, &rows)     // and back
+//	t := columns.Of(rows)  // []T to *Table, which gob encodes
+//	columns.Into(t, &rows) // and back
 //
-// Fields are numbers, strings, byte slices and arrays, structs, lists of structs, what marshals
-// itself, and pointers and empty interfaces to structs. Concrete types of interfaces are pointers and have names,
-// see [Register]. Only exported fields count.
+// A field may be an integer, a boolean, a string, a byte slice or array, a struct, a slice of structs, an
+// [encoding.BinaryMarshaler], a pointer to a struct, or an empty interface. An interface must hold a pointer to a
+// struct whose type was passed to [Register]. Unexported fields are ignored.
 package columns
 
 import (
@@ -18,28 +18,28 @@ import (
 	"slices"
 )
 
-// A Table has the rows of a list.
+// A Table holds a slice of structs, column by column.
 type Table struct {
 	Len     int
 	Columns []Column
 }
 
-// A Column has the values of one field. One without any but zeros is left out.
+// A Column holds the values of one field. A column with only zero values is omitted.
 type Column struct {
 	Name    string
-	Rows    []int   // that have a value; empty: all
-	Type    string  // of the structs behind an interface
-	Ints    []int64 // lengths, if the field is a list of structs
+	Rows    []int   // the indices of the rows that have a value; empty means all rows
+	Type    string  // for an interface field, the registered name of its concrete type
+	Ints    []int64 // signed integers, or the lengths if the field is a slice of structs
 	Uints   []uint64
 	Strings []string
 	Bytes   [][]byte
-	Same    []int // pairs: the first of Bytes is the same memory as the second, and left out
+	Same    []int // index pairs (i, j): Bytes[i] is omitted, because it is the same memory as Bytes[j]
 	Structs *Table
 
 	shared bool // the elements of Bytes are in use elsewhere, so gob must not decode into them
 }
 
-// Reset empties t, and keeps its memory for the next batch that gob decodes into it or [Table.Set] puts there.
+// Reset empties t, but keeps its memory for the next batch that gob decodes into it or [Table.Set] stores in it.
 func (t *Table) Reset() {
 	for i := range t.Columns {
 		c := &t.Columns[i]
@@ -59,8 +59,8 @@ var (
 	nameOf = make(map[reflect.Type]string)
 )
 
-// Register gives the type of p, a pointer to a struct, the name by which it is found when it
-// stands in an interface. It is called from init functions.
+// Register records name as the encoded name of p's type, so that values of that type can be stored in interface fields.
+// p must be a pointer to a struct. Call Register from an init function.
 func Register(name string, p any) {
 	t := reflect.TypeOf(p)
 	if typeOf[name] != nil || t.Kind() != reflect.Pointer || t.Elem().Kind() != reflect.Struct {
@@ -69,7 +69,7 @@ func Register(name string, p any) {
 	typeOf[name], nameOf[t] = t, name
 }
 
-// Registered gives a new value of each type that has a name, in their order.
+// Registered returns a new value of each registered type, sorted by name.
 func Registered() (list []any) {
 	for _, name := range slices.Sorted(maps.Keys(typeOf)) {
 		list = append(list, reflect.New(typeOf[name].Elem()).Interface())
@@ -84,7 +84,7 @@ func isStruct(t reflect.Type) bool  { return t.Kind() == reflect.Struct && !mars
 func isPointer(t reflect.Type) bool { return t.Kind() == reflect.Pointer && isStruct(t.Elem()) }
 func isList(t reflect.Type) bool    { return t.Kind() == reflect.Slice && isStruct(t.Elem()) }
 
-// isBytes reports whether t is a slice or an array, as k says, of bytes.
+// isBytes reports whether t is of kind k, which is Slice or Array, and has bytes as its elements.
 func isBytes(t reflect.Type, k reflect.Kind) bool {
 	return t.Kind() == k && t.Elem().Kind() == reflect.Uint8
 }

@@ -6,15 +6,15 @@ import (
 	"reflect"
 )
 
-// Into fills rows, a pointer to a slice of structs, with those of t; nil has none. Columns that
-// it has no field for are ignored. If a field cannot take what was written, the error names it.
+// Into replaces the contents of rows, a pointer to a slice of structs, with the rows of t. A nil t has no rows. Columns
+// without a matching field are ignored. If a field cannot hold a column's values, the error names the field.
 func Into(t *Table, rows any) error {
 	v := reflect.ValueOf(rows).Elem()
 	v.Set(reflect.MakeSlice(v.Type(), 0, 0))
 	return Append(t, rows)
 }
 
-// Append is [Into] behind the rows that are there.
+// Append is like [Into], but appends to the existing rows.
 func Append(t *Table, rows any) (err error) {
 	if t == nil {
 		return nil
@@ -44,7 +44,7 @@ func (t *Table) fill(of reflect.Type, rows cells) error {
 		if !ok || !f.IsExported() {
 			continue
 		}
-		if len(f.Index) > 1 { // its offset is not one within rows
+		if len(f.Index) > 1 { // the field's offset is relative to the embedded struct, not to the row
 			return fmt.Errorf("%v.%s: it has moved into an embedded struct", of, c.Name)
 		}
 		if err := c.fill(f.Type, rows.field(f).pick(c.Rows)); err != nil {
@@ -54,7 +54,7 @@ func (t *Table) fill(of reflect.Type, rows cells) error {
 	return nil
 }
 
-// hasStructs ignores the empty table that a Reset leaves.
+// hasStructs reports whether the column holds structs. The empty table that Reset leaves does not count.
 func (c *Column) hasStructs() bool { return c.Structs != nil && c.Structs.Len > 0 }
 
 func (c *Column) fill(t reflect.Type, to cells) error {
@@ -104,7 +104,7 @@ func (c *Column) fillBytes(t reflect.Type, to cells) error {
 			c.Bytes[c.Same[i]] = c.Bytes[c.Same[i+1]]
 		}
 		for i := range to.len() {
-			if b := c.Bytes[i]; len(b) > 0 { // whether an empty one is nil would depend on the batch before
+			if b := c.Bytes[i]; len(b) > 0 { // otherwise, whether an empty slice is nil would depend on the previous batch
 				*cell[[]byte](to, i) = b
 			}
 		}
@@ -114,7 +114,7 @@ func (c *Column) fillBytes(t reflect.Type, to cells) error {
 	return nil
 }
 
-// holds says what was written.
+// holds describes the type of the column's values, for error messages.
 func (c *Column) holds() string {
 	switch {
 	case c.Type != "":

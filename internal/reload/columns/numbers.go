@@ -12,7 +12,7 @@ type integer interface {
 
 func isSigned(k reflect.Kind) bool { return reflect.Int <= k && k <= reflect.Int64 }
 
-// isUnsigned includes booleans, which are written as 0 and 1.
+// isUnsigned reports whether values of kind k are stored as unsigned integers. That includes booleans, as 0 and 1.
 func isUnsigned(k reflect.Kind) bool {
 	return k == reflect.Bool || reflect.Uint <= k && k <= reflect.Uint64
 }

@@ -8,10 +8,10 @@ import (
 	"slices"
 )
 
-// Of returns the columns of rows, a slice of structs. They share byte slices and arrays with rows.
+// Of converts rows, a slice of structs, to a table. The table shares byte slices and arrays with rows.
 func Of(rows any) *Table { return new(Table).Set(rows) }
 
-// Set is [Of] in the memory of t, which it returns.
+// Set is like [Of], but reuses the memory of t. It returns t.
 func (t *Table) Set(rows any) *Table {
 	t.Reset()
 	v := reflect.ValueOf(rows)
@@ -19,7 +19,7 @@ func (t *Table) Set(rows any) *Table {
 	return t
 }
 
-// addFields fills an empty table with structs.
+// addFields adds columns to the empty table t for the fields of rows, which are structs of the type of.
 func (t *Table) addFields(of reflect.Type, rows cells) {
 	t.Len = rows.len()
 	for f := range of.Fields() {
@@ -59,7 +59,7 @@ func (t *Table) addField(f reflect.StructField, from cells) {
 		c.setValues(f.Type, from.pick(c.Rows))
 	}
 	if !isPointer(f.Type) && !isList(f.Type) {
-		c.Structs = nil // earlier releases take an empty table for a struct
+		c.Structs = nil // earlier releases mistake an empty table for a struct
 	}
 }
 
@@ -100,7 +100,8 @@ func (c *Column) setValues(t reflect.Type, from cells) {
 	}
 }
 
-// setMarshaled fills c with values that marshal themselves. Most equal the one before, like the address of a listener.
+// setMarshaled fills c with the binary encodings of the cells. It reuses the previous encoding for a repeated value,
+// which is common for values such as a listener's address.
 func (c *Column) setMarshaled(t reflect.Type, from cells) {
 	var b []byte
 	c.shared = true
@@ -115,7 +116,7 @@ func (c *Column) setMarshaled(t reflect.Type, from cells) {
 	}
 }
 
-// setSlices fills c with byte slices, of which many may be the same memory.
+// setSlices fills c with byte slices. Large slices that refer to the same memory are stored only once.
 func (c *Column) setSlices(from cells) {
 	type memory struct {
 		first *byte
@@ -137,13 +138,13 @@ func (c *Column) setSlices(from cells) {
 	}
 }
 
-// sharedSize is the size from which a lookup of a byte slice costs less than writing it again.
+// sharedSize is the length in bytes from which deduplicating a byte slice costs less than writing it again.
 const sharedSize = 64
 
-// addInterfaces adds a column for each concrete type.
+// addInterfaces adds a column for each concrete type that the interface field f holds.
 func (t *Table) addInterfaces(f reflect.StructField, from cells) {
 	var types []reflect.Type
-	var structs []cells // by index of types, as are the columns from first on
+	var structs []cells // structs[k] and t.Columns[first+k] belong to types[k]
 	first := len(t.Columns)
 	for n := range from.len() {
 		v := reflect.ValueOf(*cell[any](from, n))

@@ -27,7 +27,7 @@ var (
 	Metadata  = Format{"metadata of members", 1, 1} // announces the versions that a member writes of the formats below
 	Record    = Format{"records", 1, 1}
 	Advert    = Format{"adverts", 1, 1}
-	Greeting  = Format{"links", 1, 2} // including heartbeats
+	Greeting  = Format{"links", 1, 2} // the greeting of a link between members, and its heartbeats
 	Statement = Format{"relayed clients", 1, 2}
 	Logins    = Format{"logins", 1, 1}
 )
@@ -35,8 +35,9 @@ var (
 // Tunnel is the protocol between an inner and an outer gateway.
 var Tunnel = Format{"tunnels", 1, 1}
 
-// State is the snapshot that a process hands to its successor. gob identifies its fields by name. Versions 2 to 5
-// hold kinds of connection that the one before lacks. Each is written only for a program whose rehearsal has said that it reads it.
+// State is the snapshot that a process hands to its successor. gob identifies its fields by name. Each of the versions
+// 2 to 5 adds kinds of connection. A version above 1 is written only if the new binary has reported in its preflight
+// check that it can read it.
 var State = Format{"state of a reload", 1, 5}
 
 // An Unknown is the error for a version that this release cannot read.
@@ -68,7 +69,8 @@ func Written() (numbers []byte) {
 	return numbers
 }
 
-// Unread returns the formats that this release cannot read, given a member's written versions. eb2d651 announces none.
+// Unread returns the formats that this release cannot read, given the versions that another member writes. Early
+// releases announce no versions, for which the result is empty.
 func Unread(written []byte) (list []*Unknown) {
 	for i, f := range announced() {
 		if i < len(written) && written[i] > f.Reads {

@@ -17,14 +17,14 @@ import (
 type servers struct {
 	mu     sync.Mutex
 	list   []*http.Server
-	busy   map[net.Conn]struct{} // new, or with a request in flight
+	busy   map[net.Conn]struct{} // connections that are new, or have a request in flight
 	exempt []net.Listener
 }
 
 type streamKey struct{}
 
-// Watch makes [Listeners.Pause] wait for the requests of server, which has not started yet. It sets server.ConnState and
-// extends server.ConnContext. On nil Listeners it does nothing.
+// Watch makes [Listeners.Pause] and [Listeners.Wait] apply to server, which must not have started yet. It sets
+// server.ConnState and extends server.ConnContext. It does nothing if l is nil.
 func (l *Listeners) Watch(server *http.Server) {
 	if l == nil {
 		return
@@ -90,7 +90,7 @@ func (l *Listeners) setPaused(paused bool) {
 // Wait returns when no watched server has a request in flight, or after timeout.
 func (l *Listeners) Wait(timeout time.Duration) { l.WaitFor(timeout, nil) }
 
-// WaitFor is Wait for the connections that match. A nil function matches all.
+// WaitFor is like Wait, but waits only for the connections for which match returns true. A nil match selects all.
 func (l *Listeners) WaitFor(timeout time.Duration, match func(net.Conn) bool) {
 	for end := time.Now().Add(timeout); l.servers.isBusy(match) && time.Now().Before(end); {
 		time.Sleep(time.Millisecond)

@@ -27,7 +27,7 @@ type Scope struct {
 	objects  map[entry]any
 }
 
-// An entry names an object. Objects of different types may have the same key.
+// An entry is the map key of an object. It includes the type, so objects of different types may have the same key.
 type entry struct {
 	kind reflect.Type
 	key  any
@@ -47,8 +47,8 @@ func (r *Registry) Len() int {
 // Lookup is [LookupFunc] for a type whose zero value is ready to use.
 func Lookup[T any](s *Scope, key any) *T { return LookupFunc(s, key, func() *T { return new(T) }) }
 
-// LookupFunc returns the object of type T with that key, which must be comparable. If neither s nor the running
-// configuration has one, create makes it. A nil scope always creates.
+// LookupFunc returns the object of type T with the given key, which must be comparable. If neither s nor the running
+// configuration has one, it calls create. If s is nil, it always calls create.
 func LookupFunc[T any](s *Scope, key any, create func() *T) *T {
 	if s == nil {
 		return create()

@@ -96,7 +96,7 @@ func (l *LoopState) Encode() ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// Decode fills l from the result of Encode, and from the spool file that this refers to.
+// Decode fills l from the result of Encode, and from the spool file to which that result refers.
 func (l *LoopState) Decode(b []byte) error {
 	if err := decode(b, &l.Loop); err != nil {
 		return err

@@ -40,5 +40,5 @@ func (s Spool) ReadAt(p []byte, offset int64) (read int, err error) {
 	return read, nil
 }
 
-// Reader reads s from its beginning, however often it has been read before.
+// Reader returns a new reader that starts at the beginning of s.
 func (s Spool) Reader() io.Reader { return bufio.NewReader(io.NewSectionReader(s, 0, math.MaxInt64)) }

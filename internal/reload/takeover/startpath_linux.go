@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 )
 
-// pathVariable passes startPath to the new process, which cannot verify it: after a rollback, it leads to another binary.
-// Older releases pass the variable on untouched.
+// pathVariable names the environment variable that passes startPath to the new process. That process cannot verify the
+// path, because after a rollback it leads to another binary. Older releases pass the variable on unchanged.
 const pathVariable = "KZFAST_TAKEOVER_PATH"
 
 var startPath = findStartPath()
@@ -30,7 +30,7 @@ func findStartPath() string {
 // pathTo returns the absolute path that a shell finds for command, or "" if that does not lead to the file binary. A parent
 // process may pass anything as the first argument.
 func pathTo(binary, command string) string {
-	path, _ := exec.LookPath(command) // which also returns a path with exec.ErrDot
+	path, _ := exec.LookPath(command) // LookPath returns the path even with exec.ErrDot
 	path, _ = filepath.Abs(path)
 	if target, err := filepath.EvalSymlinks(path); err != nil || target != binary {
 		return ""

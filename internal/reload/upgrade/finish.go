@@ -19,7 +19,7 @@ const (
 	// maxCallTime bounds the wait for the last gRPC calls, during which new connections stay in the listen queue. It is well
 	// below the connect timeout of gRPC clients, which is 20 s.
 	maxCallTime = 4 * time.Second
-	// finishPoll is how often an upgrade looks whether the requests have ended.
+	// finishPoll is how often an upgrade checks whether the requests have ended.
 	finishPoll = 5 * time.Millisecond
 )
 
@@ -154,7 +154,8 @@ func (u *upgrader) findUnfinished(ctx context.Context, version byte) *unfinished
 	return open
 }
 
-// awaitUnfinished removes requests from open as they end. It returns when open is empty and busy reports false, or with ctx.
+// awaitUnfinished removes requests from open as they end. It returns when open is empty and busy reports false, or when
+// ctx ends.
 func (u *upgrader) awaitUnfinished(ctx context.Context, open *unfinished, busy func() bool) {
 	for ctx.Err() == nil {
 		isBusy := busy()
