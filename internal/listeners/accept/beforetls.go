@@ -15,20 +15,19 @@ import (
 const (
 	// deferPoll is how often a deferred handshake checks whether it can begin.
 	deferPoll = 100 * time.Millisecond
-	// maxDeferred bounds the bytes that wait for a deferred handshake. A ClientHello is far smaller.
+	// maxDeferred is the most bytes that are buffered for a deferred handshake. A ClientHello is far smaller.
 	maxDeferred = 16 << 10
 )
 
-// A beforeTLS is a new connection to a TLS socket. The handshake begins with the first
-// byte, so that a client that sends none costs no goroutine, and one that asks in plain
-// text gets an answer that it understands.
+// A beforeTLS handles a new connection to a TLS port until its first byte arrives. Only then does the handshake start,
+// so a silent client costs no goroutine, and a client that sends plain HTTP gets a plain HTTP error.
 type beforeTLS struct {
 	c         *engine.Conn
-	client    netip.AddrPort // as a load balancer has told; zero: the peer itself
-	worker    *front.Worker  // of c
+	client    netip.AddrPort // the address that a load balancer or tunnel has reported; zero if the peer is the client
+	worker    *front.Worker  // the worker of c's loop
 	shake     func(*engine.Conn) engine.Handler
 	deferring *atomic.Bool // see [Upgrade.HoldClients]
-	hello     []byte       // received while the handshake is deferred
+	hello     []byte       // bytes received while the handshake is deferred
 
 	lacksCertificate func(hello []byte) bool // see [awaitsCertificate]; may be nil
 }
@@ -38,8 +37,7 @@ func (b *beforeTLS) mustWait(hello []byte) bool {
 	return b.deferring.Load() || b.lacksCertificate != nil && b.lacksCertificate(hello)
 }
 
-// Data implements [engine.Handler]. The methods of HTTP begin with a capital letter, a
-// handshake with the number 22.
+// Data implements [engine.Handler]. An HTTP method begins with a capital letter, and a TLS handshake with the byte 22.
 func (b *beforeTLS) Data(p []byte) {
 	switch {
 	case b.hello != nil:
@@ -58,7 +56,7 @@ func (b *beforeTLS) Data(p []byte) {
 	}
 }
 
-// retry begins a deferred handshake if this process is going to stay, and expects no certificate for it.
+// retry starts a deferred handshake once no binary upgrade is pending and no certificate is being fetched for it.
 func (b *beforeTLS) retry() {
 	switch {
 	case b.hello == nil || b.c.Closing():

@@ -10,15 +10,17 @@ import (
 	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
-// A Blocked is a port that a gateway needs and cannot open. One release tells it to another, so fields may only be added.
+// A Blocked describes a port that a gateway needs but cannot open. Different releases exchange it during an upgrade, so
+// fields may only be added.
 type Blocked struct {
 	UDP       bool
 	Port      uint16
-	Fault     string // for the operator
-	Interface string // on which a multicast group cannot be joined
+	Fault     string // the error message for the operator
+	Interface string // the interface on which a multicast group cannot be joined
 }
 
-// IsDenied reports whether the program lacks the privilege to open the port. Older releases say so only in the text.
+// IsDenied reports whether the program lacks the privilege to open the port. It checks the text of Fault, because older
+// releases report nothing else.
 func (b Blocked) IsDenied() bool {
 	return b.Port < privilegedPorts && strings.Contains(b.Fault, syscall.EACCES.Error())
 }
@@ -26,10 +28,10 @@ func (b Blocked) IsDenied() bool {
 // privilegedPorts is the first port that any user may open.
 const privilegedPorts = 1024
 
-// Blocked tries to bind each planned address, and releases it at once.
+// Blocked returns the planned addresses that cannot be bound. It binds each one, and releases it at once.
 func (ls Upgrade) Blocked() []Blocked { return ls.blockedBelow(math.MaxUint16 + 1) }
 
-// Privileged is Blocked for the ports that need a privilege.
+// Privileged is like Blocked, but checks only the ports below 1024.
 func (ls Upgrade) Privileged() []Blocked { return ls.blockedBelow(privilegedPorts) }
 
 func (ls Upgrade) blockedBelow(port int) (list []Blocked) {
@@ -63,7 +65,7 @@ func (k *socket) groupInterface() string {
 	return k.owner.AcceptOptions.UDPInterface
 }
 
-// Uses reports whether the port of b is one of these listeners, and not one that is still to be opened.
+// Uses reports whether these listeners hold the port of b. A port that is still waiting to be opened does not count.
 func (ls Upgrade) Uses(b Blocked) bool {
 	ls.binding.Lock()
 	defer ls.binding.Unlock()

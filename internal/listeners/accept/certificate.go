@@ -18,12 +18,12 @@ import (
 	"github.com/kzfast/kzfast/internal/trust"
 )
 
-// CertificateOn returns the verified certificate of the client at the other end of t, with those
-// of its authorities up to a trusted one; nil without. That of a proxy or member which speaks for its
-// clients belongs to none of them.
+// CertificateOn returns the verified certificate chain of the client of t, from its own certificate to a trusted
+// authority, or nil if it has none. The certificate of a proxy or member that forwards a client does not count as that
+// client's.
 func CertificateOn(t front.Client) []*x509.Certificate { return unlessMember(peerOf(t).Chain) }
 
-// peerOf returns the zero value for a client that has an address and no connection.
+// peerOf returns the peer of c's connection, or the zero value if c has only an address.
 func peerOf(c front.Client) transport.Peer {
 	if t, ok := c.(session.Transport); ok {
 		return t.Peer()
@@ -38,8 +38,9 @@ func unlessMember(chain []*x509.Certificate) []*x509.Certificate {
 	return chain
 }
 
-// Trusts reports false if the peer of t has shown a certificate whose authority is not in the truststore any more. Whoever
-// speaks for a client has judged that client's certificate itself.
+// Trusts reports whether the peer of t is still trusted: it is false only if the peer has presented a certificate whose
+// authority is no longer in the truststore. The certificate of a forwarded client is not checked, because the proxy or
+// member has verified it.
 func (ls *Listeners) Trusts(t front.Client) bool {
 	authorities := ls.Stores.Authorities.Load()
 	if !ls.verifiesClients || authorities == nil {
@@ -52,7 +53,8 @@ func (ls *Listeners) Trusts(t front.Client) bool {
 // VerifiesClients reports whether any socket asks for client certificates. ls may be nil.
 func (ls *Listeners) VerifiesClients() bool { return ls != nil && ls.verifiesClients }
 
-// AbortUntrusted resets the TLS connections of l for which [Listeners.Trusts] is false. It runs on l, in slices.
+// AbortUntrusted resets the TLS connections of l for which [Listeners.Trusts] is false. It must be called on l, and
+// works in batches.
 func (ls *Listeners) AbortUntrusted(l *engine.Loop) {
 	l.WalkConns(func(c *engine.Conn, _ engine.Handler) {
 		if t := c.TLS(); t != nil && c.Accepted() && !c.Closing() && !ls.Trusts(t) {
@@ -61,9 +63,10 @@ func (ls *Listeners) AbortUntrusted(l *engine.Loop) {
 	}, func() {})
 }
 
-// awaitsCertificate returns the test for handshakes whose certificate a starting member may still get from another member, or
-// nil without ACME. host stands in for a missing SNI. They wait on the loop, where they take none of the slots in which other
-// handshakes compute.
+// awaitsCertificate returns a function that reports whether a TLS handshake should be deferred, because a starting
+// member may still fetch the certificate from another member. It returns nil without ACME. host is used if the
+// ClientHello has no SNI. Deferred handshakes wait on the loop, so they occupy none of the slots for running
+// handshakes.
 func awaitsCertificate(stores *trust.Stores, host string) func(received []byte) bool {
 	if stores.ACME == nil {
 		return nil
@@ -90,7 +93,7 @@ func peekHello(received []byte) (hello *tls.ClientHelloInfo, isPartial bool) {
 	return hello, errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// A replayConn reads bytes that have already been received, and discards what is written. It has no other methods that work.
+// A replayConn reads bytes that have already been received, and discards writes. Its other methods must not be called.
 type replayConn struct {
 	net.Conn
 	received io.Reader

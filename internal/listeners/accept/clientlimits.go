@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/clientlimit"
 )
 
-// ClientRulesOf returns the limits for one client of s.
+// ClientRulesOf returns the per-client limits of the service s.
 func ClientRulesOf(s *conf.Service) clientlimit.Rules {
 	o := &s.AcceptOptions.Clients
 	r := clientlimit.Rules{
@@ -17,7 +17,7 @@ func ClientRulesOf(s *conf.Service) clientlimit.Rules {
 	if o.HandshakeBurst > 0 {
 		r.Handshakes.Burst = float64(o.HandshakeBurst)
 	}
-	if s.Type == "balancer" { // the member that serves a client applies the others
+	if s.Type == "balancer" { // the member that serves the client applies the other limits
 		return r
 	}
 	r.UserConnections = o.UserConnections
@@ -28,7 +28,7 @@ func ClientRulesOf(s *conf.Service) clientlimit.Rules {
 	return r
 }
 
-// rateOf lets the events of one period come at once.
+// rateOf converts f to a rate whose burst is the count of one period.
 func rateOf(f conf.Frequency) clientlimit.Rate {
 	if f.Count == 0 {
 		return clientlimit.Rate{}

@@ -9,13 +9,14 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/readings"
 )
 
-// acceptPaths maps the accept paths of a port, of whatever host, to their loosest reading.
+// acceptPaths maps each accept path of a port, regardless of host, to its most normalized form; see
+// [readings.AppendLoosest].
 type acceptPaths map[string]string
 
 func (a acceptPaths) add(path string) { a[path] = string(readings.AppendLoosest(nil, []byte(path))) }
 
-// confines implements [resolve.Routes].Confines. Dot segments can turn a path into anything below its fixed prefix. So that
-// prefix must lie within the route, and no other route may have a part of what is below it.
+// confines implements [resolve.Routes].Confines. Dot segments can turn a path into any path below its fixed prefix. So
+// that prefix must lie within the route own, and no other route may cover anything below the prefix.
 func (p *port) confines(own *front.Route, authority, path []byte) bool {
 	prefix, ok := http1.FixedPrefix(path)
 	if !ok || !below(prefix, strings.TrimSuffix(own.Path, "/")) {

@@ -17,18 +17,19 @@ import (
 type DryListener struct {
 	Addr     netip.AddrPort
 	Secure   bool
-	Verifier *conf.Service // requires a client certificate in the TLS handshake; nil for none
-	Raw      *front.Route  // of a tcp, ssl or udp accept, in place of Port
-	Port     *front.Port   // counts and logs nothing
+	Verifier *conf.Service // the service that requires a client certificate in the TLS handshake, or nil
+	Raw      *front.Route  // the route of a tcp, ssl or udp accept, which has no Port
+	Port     *front.Port   // a copy that neither counts nor logs
 
 	port *port
 }
 
-// PlainRefusal is the response of a TLS listener to plain HTTP.
+// PlainRefusal returns the response that a TLS listener sends to a plain HTTP request.
 func PlainRefusal() []byte { return []byte(plainRefusal) }
 
-// ListenerFor returns where a client of u would arrive, or nil. It asks no name server: the listener is the one with the
-// address in u, or else the one whose accepts fit best. Its own port may differ, as with tcp.bind.
+// ListenerFor returns the listener at which a client of u would arrive, or nil. It does no DNS lookup: it picks the
+// listener with the address in u, or else the one whose accepts match u best. The listener's port may differ from u's,
+// as with tcp.bind.
 func ListenerFor(ls *Listeners, u conf.URI) (best *DryListener) {
 	ip, _ := u.Addr()
 	direct, local := ls.socketFor(netip.AddrPortFrom(ip, uint16(u.Port)), u.Scheme == "udp")
@@ -42,16 +43,16 @@ func ListenerFor(ls *Listeners, u conf.URI) (best *DryListener) {
 		if k.accept.TLS && k.owner.AcceptOptions.TLS.RequiresCertificate() {
 			l.Verifier = k.owner
 		}
-		matched := 0 // bytes of the path
+		matched := 0 // the length of the matching accept path
 		if p != nil {
 			if r, _ := p.routes.Route([]byte(u.Authority()), []byte(u.Path), resolve.KindWebSocket); r != nil {
 				matched = len(r.Path)
 			}
-			l.Secure = l.Secure || p.Secure && u.Secure() // TLS may end in front of us
+			l.Secure = l.Secure || p.Secure && u.Secure() // a proxy in front may terminate TLS
 		}
 		isDirect := ip.IsValid() && k == direct && p == k.portOf(netip.AddrPortFrom(local, 0))
 		hasHost := slices.ContainsFunc(accepts, func(x placed) bool { return x.accept.URI.Authority() == u.Authority() })
-		if ip.IsValid() && !isDirect && !hasHost && (ip.IsLoopback() || l.Addr.Addr().IsLoopback()) { // no NAT leads there
+		if ip.IsValid() && !isDirect && !hasHost && (ip.IsLoopback() || l.Addr.Addr().IsLoopback()) { // NAT cannot connect a loopback address with another address
 			return
 		}
 		fit := []float64{report.Number(isDirect), report.Number(l.Secure == u.Secure()), report.Number(hasHost), float64(matched), report.Number(l.Addr.Addr().Is4())}
@@ -83,10 +84,10 @@ func (p *port) silentCopy() *front.Port {
 	return &c.Port
 }
 
-// A Mismatch is why an accept does not get a request. The lower it is, the closer the accept has come.
+// A Mismatch is the reason why a request is not routed to an accept. A lower value means a closer match.
 type Mismatch int
 
-// The mismatches.
+// The values of Mismatch, from the closest match to the most distant.
 const (
 	Outranked Mismatch = iota
 	OtherProtocol
@@ -95,7 +96,8 @@ const (
 	OtherListener
 )
 
-// Mismatch finds out why a, whose route is r, has not got t, by asking a router that has no other accept. l may be nil.
+// Mismatch returns why the request t was not routed to the accept a, whose route is r. It routes t again with a as the
+// only accept. l may be nil.
 func (l *DryListener) Mismatch(s *conf.Service, a *conf.Accept, r *front.Route, t *resolve.Target[*front.Route]) Mismatch {
 	if l == nil || l.port == nil || !l.port.isPlaced[placed{s, a}] {
 		return OtherListener

@@ -6,13 +6,14 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// acmeChallenges is open to every host, because another ACME client may answer there through an accept for any host.
+// acmeChallenges is the path of ACME HTTP challenges. It may always fall back to an accept for any host, because
+// another ACME client may serve it there.
 const acmeChallenges = "/.well-known/acme-challenge/"
 
-// fallBack continues [routes.find] after the exact host, which may be nil: with localhost for its addresses, the wildcards
-// from the longest to the shortest, and the accepts for any host.
+// fallBack continues [routes.find] after the exact host, which may be nil, has failed to match. It tries localhost for
+// a loopback address, then the wildcard hosts from the longest to the shortest, and then the accepts for any host.
 func (t *routes) fallBack(exact *host, authority, path []byte, kind resolve.Kind, skipped func(*host)) (h *host, route *front.Route, rest []byte) {
-	claimed := false // a better match has kept the request from all but internal routes
+	claimed := false // a better matching host forbids falling back, except to internal routes
 	pass := func(h *host) {
 		claimed = claimed || t.noFallback && h != nil && h.hasOwnService && !matches(acmeChallenges, path)
 	}
@@ -28,7 +29,7 @@ func (t *routes) fallBack(exact *host, authority, path []byte, kind resolve.Kind
 		}
 		return false
 	}
-	if serves(t.others[string(authority)]) { // which is as exact as the address itself
+	if serves(t.others[string(authority)]) { // an alias such as localhost counts as an exact match
 		return h, route, rest
 	}
 	pass(exact)
@@ -45,8 +46,8 @@ func (t *routes) fallBack(exact *host, authority, path []byte, kind resolve.Kind
 	return nil, nil, nil
 }
 
-// isInternal reports whether the URI of r is an address of the gateway rather than of a site: a tunnel endpoint, or where
-// balancers send clients. kz:host.fallback does not hide such a route, and it hides no other.
+// isInternal reports whether the URI of r addresses the gateway itself rather than a website: a tunnel endpoint, or a
+// balancer's target. kz:host.fallback never hides such a route, and such a route hides no other.
 func isInternal(r *front.Route) bool {
 	return r.Meeting != nil || r.Origins != nil && len(r.Origins.Balance) > 0
 }

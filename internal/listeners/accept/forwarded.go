@@ -16,8 +16,8 @@ import (
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
-// proxies are the networks of the proxies in front of an accept. What they say about
-// their clients is believed, and what anybody else says is not.
+// proxies lists the networks of the trusted proxies in front of an accept. Only these peers are believed when they
+// report a client's address.
 type proxies []netip.Prefix
 
 func (n proxies) trust(a netip.Addr) bool {
@@ -25,7 +25,7 @@ func (n proxies) trust(a netip.Addr) bool {
 	return slices.ContainsFunc(n, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// A forwarded is a connection whose peer speaks for a client. Its fields are those of [transport.Peer].
+// A forwarded is a connection from a proxy or member that forwards a client. Its fields are those of [transport.Peer].
 type forwarded struct {
 	accepted
 	client  netip.AddrPort
@@ -41,15 +41,16 @@ func (f forwarded) RemoteAddr() netip.AddrPort { return f.client }
 func (f forwarded) Peer() transport.Peer {
 	p := transport.Peer{NamedBy: f.by, Addr: f.client, Via: f.accepted, Trusted: f.trusted, Chain: f.chain, TLSChain: f.accepted.Peer().TLSChain}
 	switch f.by {
-	case transport.Preamble: // TLS goes through the load balancer
+	case transport.Preamble: // TLS passes through the load balancer, so the certificate is the client's
 		p.Chain = p.TLSChain
-	case transport.HTTP2: // the TLS is beyond a socket pair
+	case transport.HTTP2: // the TLS connection is on the other side of a socket pair
 		p.TLSChain = p.Chain
 	}
 	return p
 }
 
-// clientOf is [front.Port.Forwarded]. The request before may have been another client's.
+// clientOf implements [front.Port.Forwarded]. It is called for each request, because a proxy may reuse a connection for
+// different clients.
 func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport {
 	t, _ = transport.SenderOf(t)
 	c, relayed, ok := p.vouchers.Relayed(r)
@@ -63,7 +64,7 @@ func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport
 	}
 	client, certain := p.proxies.client(peer, login.ValuesOf(r))
 	hasStaleVoucher := c.Addr.IsValid() && !trusted
-	if hasStaleVoucher || !certain && p.filtersAddresses { // as the member or the proxy, a client could hide from the lists
+	if hasStaleVoucher || !certain && p.filtersAddresses { // with the member's or proxy's address, a client could evade the allow and deny lists
 		client = netip.AddrPortFrom(clientlimit.UnknownAddr, 0)
 	}
 	return forwarded{accepted: t.(accepted), client: client, by: transport.Header, trusted: trusted}
@@ -76,19 +77,19 @@ func filtersAddresses(cfg *conf.Config) bool {
 	})
 }
 
-// A finding is what one entry of a proxy, or a whole header, says about the client.
+// A finding is what a forwarding header, or one of its entries, says about the client's address.
 type finding uint8
 
 const (
-	named      finding = iota // it has the client's address
-	omitted                   // it does not speak of the client: RFC 7239 §4 makes every parameter optional
+	named      finding = iota // it contains the client's address
+	omitted                   // it has no "for" parameter, which RFC 7239 §4 allows
 	withheld                  // it has "unknown" or an obfuscated identifier in place of an address (RFC 7239 §6.2, §6.3)
-	unreadable                // it breaks the grammar
+	unreadable                // it is malformed
 )
 
-// client is whom a request from peer is for. A proxy may add to one of the two headers
-// and pass on the other as its client wrote it: when they disagree, neither counts.
-// Then, or if neither has a readable address for the client, the result is a proxy's address and not certain.
+// client returns the address of the client for a request from peer, using X-Forwarded-For and Forwarded. A proxy may
+// append to one of these headers and pass the other on as the client wrote it, so neither counts if they disagree. In
+// that case, or if neither has a valid client address, the result is a proxy's address and certain is false.
 func (n proxies) client(peer netip.AddrPort, header func(name string) []string) (client netip.AddrPort, certain bool) {
 	if !n.trust(peer.Addr()) {
 		return peer, true
@@ -103,21 +104,22 @@ func (n proxies) client(peer netip.AddrPort, header func(name string) []string) 
 	case strings.Join(standard, "") == "", common != nil && (inStandard == omitted || inStandard == withheld):
 		return a, inCommon == named
 	case common == nil:
-		return b, inStandard == named || inStandard == omitted && b == peer // as without any header
+		return b, inStandard == named || inStandard == omitted && b == peer // the same as without any header
 	case a.Addr() != b.Addr():
 		return peer, false
 	}
 	return a, inCommon == named && inStandard == named
 }
 
-// An entryReader cuts the last entry off a list, and reads its address.
+// An entryReader removes the last entry from a header's list, and parses the address in it.
 type entryReader func(list []byte) (rest []byte, addr netip.AddrPort, f finding)
 
-// maxHops bounds the chain of trusted proxies that is followed. The last of them then counts as the client.
+// maxHops is the longest chain of trusted proxies that is followed. The address reached by then counts as the client's.
 const maxHops = 256
 
-// follow goes back from proxy to proxy as long as they are ours. Each has added at the
-// end of the list where its request came from. It stops at an entry without an address. hops counts the entries that it has read.
+// follow walks a forwarding header backwards, starting at the address from, for as long as the addresses are those of
+// trusted proxies. Each proxy has appended the address from which it got the request. follow also stops at an entry
+// without an address. hops is the number of entries that it has read.
 func (n proxies) follow(from netip.AddrPort, lines []string, read entryReader) (_ netip.AddrPort, hops int, _ finding) {
 	list := []byte(strings.Join(lines, ","))
 	for ; hops < maxHops && len(list) > 0 && n.trust(from.Addr()); hops++ {
@@ -130,7 +132,7 @@ func (n proxies) follow(from netip.AddrPort, lines []string, read entryReader) (
 	return from, hops, named
 }
 
-// emptyElements is the cutset that trims the empty elements off a list (RFC 9110 §5.6.1.2).
+// emptyElements is the cutset that trims empty elements from a list (RFC 9110 §5.6.1.2).
 const emptyElements = ", \t"
 
 // readCommon is the entryReader of X-Forwarded-For. It skips empty elements.
@@ -146,10 +148,10 @@ func readCommon(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
 func readStandard(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
 	rest, element := headers.CutLastElement(bytes.TrimRight(list, emptyElements))
 	value, count := headers.Param(element, "for")
-	node, _, _ := strings.Cut(string(value), ":_") // an obfuscated port
+	node, _, _ := strings.Cut(string(value), ":_") // strip an obfuscated port
 	addr, ok := parseNode(node)
 	switch name, _, _ := strings.Cut(node, ":"); {
-	case count == 0 && bytes.Contains(bytes.ToLower(rest), []byte("for=")): // nobody vouches for the earlier entries
+	case count == 0 && bytes.Contains(bytes.ToLower(rest), []byte("for=")): // no trusted proxy vouches for the earlier entries
 		return rest, addr, withheld
 	case count == 0:
 		return rest, addr, omitted
@@ -161,7 +163,7 @@ func readStandard(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
 	return rest, addr, unreadable
 }
 
-// parseNode reads an address with or without a port, which is 0 then (RFC 7239 §6).
+// parseNode parses an address with an optional port (RFC 7239 §6). A missing port is returned as 0.
 func parseNode(s string) (netip.AddrPort, bool) {
 	s = strings.Trim(s, " \t")
 	node, err := netip.ParseAddrPort(s)
@@ -173,14 +175,14 @@ func parseNode(s string) (netip.AddrPort, bool) {
 	return netip.AddrPortFrom(node.Addr().Unmap().WithZone(""), node.Port()), err == nil
 }
 
-// A proxyChain is the trusted proxies that a request has passed.
+// A proxyChain describes the trusted proxies through which a request has passed.
 type proxyChain struct {
 	trusted proxies
 	last    netip.AddrPort // the peer of the connection
 	request *http1.Request
 }
 
-// length returns the number of proxies, by the header that names the client. It is at least 1.
+// length returns the number of trusted proxies, according to the header that names the client. It is at least 1.
 func (c proxyChain) length() int {
 	name, read := headers.ForwardedFor, readCommon
 	if c.request.Count(name) == 0 {
@@ -197,14 +199,14 @@ func (c proxyChain) length() int {
 // passed it on or replaced it, and its first entry counts.
 func (c proxyChain) clientEntry(fields []http1.Field, name string) []byte {
 	entry, hasMore := entryFromEnd(fields, name, 1)
-	if hasMore { // Most lists have one entry, and need no look at the addresses.
+	if hasMore { // Most lists have one entry, so the proxies need not be counted.
 		entry, _ = entryFromEnd(fields, name, c.length())
 	}
 	return entry
 }
 
-// entryInFirstLine is clientEntry for a header of which only the first line counts. A proxy may add a line for its own
-// hop behind that of a TLS terminator which is not listed as trusted.
+// entryInFirstLine is like clientEntry, but reads only the first line of the header. A proxy may add a line for its own
+// hop after the line of a TLS terminator that is not listed as trusted.
 func (c proxyChain) entryInFirstLine(fields []http1.Field, name string) []byte {
 	i := slices.IndexFunc(fields, func(f http1.Field) bool { return http1.EqualFold(f.Name, name) })
 	if i < 0 {
@@ -213,8 +215,8 @@ func (c proxyChain) entryInFirstLine(fields []http1.Field, name string) []byte {
 	return c.clientEntry(fields[i:i+1], name)
 }
 
-// entryFromEnd returns the nth entry from the end of a header, or else its first, and whether others precede that.
-// It skips empty elements.
+// entryFromEnd returns the nth entry from the end of a header, or the first entry if there are fewer than n. hasMore
+// reports whether other entries precede it. Empty elements are skipped.
 func entryFromEnd(fields []http1.Field, name string, n int) (entry []byte, hasMore bool) {
 	for _, f := range slices.Backward(fields) {
 		if !http1.EqualFold(f.Name, name) {

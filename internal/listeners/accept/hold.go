@@ -13,21 +13,21 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// UpgradeGrace is how long new requests wait at most for those in flight before the process is replaced, and how long TLS
-// handshakes have to end.
+// UpgradeGrace is the longest time for which a binary upgrade holds new requests while those in flight finish. It is
+// also the time that TLS handshakes get to complete.
 const UpgradeGrace = time.Second
 
-// An Upgrade is what the old process does with its listeners in a binary upgrade.
+// An Upgrade provides the listener operations that the old process needs for a binary upgrade.
 type Upgrade struct{ *Listeners }
 
-// Holds reports whether the requests of t wait during a [Upgrade.Hold]. Those over HTTP/2 cannot go on in the new process,
-// so they are served at once.
+// Holds reports whether the requests on t wait during an [Upgrade.Hold]. HTTP/2 requests are served at once, because
+// their connections cannot be transferred to the new process.
 func (ls *Listeners) Holds(t session.Transport) bool {
 	_, shared := streamOf(t)
 	return !shared
 }
 
-// Answering is the number of HTTP/2 connections, none of which can go on in the new process.
+// Answering returns the number of open HTTP/2 connections, none of which can be transferred to the new process.
 func (ls *Listeners) Answering() (n int) {
 	for _, w := range ls.streams {
 		n += w.Count()
@@ -46,8 +46,9 @@ func (ls Upgrade) HoldClients() (release func()) {
 	}
 }
 
-// AwaitHandshakes returns when no TLS handshake is under way, or with ctx. It must follow [Upgrade.HoldClients]. More
-// connections than late are being answered if some have agreed on HTTP/2 just before the hold.
+// AwaitHandshakes waits until no TLS handshake is in progress, or until ctx ends. Call it after [Upgrade.HoldClients].
+// It also waits until at most late HTTP/2 connections are open, since some may have negotiated HTTP/2 just before the
+// hold.
 func (ls Upgrade) AwaitHandshakes(ctx context.Context, late int) {
 	for ctx.Err() == nil && (ls.Engine.Shaking() > 0 || ls.Answering() > late) {
 		ls.leaveHTTP2()
@@ -55,12 +56,13 @@ func (ls Upgrade) AwaitHandshakes(ctx context.Context, late int) {
 	}
 }
 
-// Freeze is [engine.Engine.Freeze] at a moment in which no TLS handshake is under way, if there is one before ctx ends.
+// Freeze calls [engine.Engine.Freeze] at a moment when no TLS handshake is in progress. Once ctx has ended, it freezes
+// the loops regardless.
 func (ls Upgrade) Freeze(ctx context.Context, late int, steps ...func(*engine.Loop)) (thaw func(), ok bool) {
 	for {
 		ls.AwaitHandshakes(ctx, late)
 		last := ctx.Err() != nil
-		var shaking atomic.Bool // clients have begun to speak since
+		var shaking atomic.Bool // a handshake has started since AwaitHandshakes returned
 		all := []func(*engine.Loop){func(*engine.Loop) {
 			if !last && ls.Engine.Shaking() > 0 {
 				shaking.Store(true)
@@ -80,7 +82,7 @@ func (ls Upgrade) Freeze(ctx context.Context, late int, steps ...func(*engine.Lo
 	}
 }
 
-// AvoidHTTP2 has new TLS connections agree on HTTP/1.1, if their clients speak it, until undo is called.
+// AvoidHTTP2 makes new TLS connections negotiate HTTP/1.1, if their clients support it, until undo is called.
 func (ls Upgrade) AvoidHTTP2() (undo func()) {
 	ls.holding.Store(true)
 	return func() { ls.holding.Store(false) }
@@ -89,12 +91,12 @@ func (ls Upgrade) AvoidHTTP2() (undo func()) {
 // LeaveHTTP2 sends GOAWAY on the HTTP/2 connections that have not had one, and returns how many are open.
 func (ls Upgrade) LeaveHTTP2() int { return ls.leaveHTTP2() }
 
-// IsFlushingHTTP2 reports whether an HTTP/2 client has yet to take the end of a complete response.
+// IsFlushingHTTP2 reports whether an HTTP/2 client has not yet received all of a complete response.
 func (ls Upgrade) IsFlushingHTTP2() bool {
 	return slices.ContainsFunc(ls.streams, func(w *h2server.Worker) bool { return w.Unfinished() > 0 })
 }
 
-// Hold has new HTTP/1 requests for pages wait on the loops until release is called.
+// Hold makes new HTTP/1 requests to HTTP services wait on the loops until release is called.
 func (ls Upgrade) Hold() (release func()) {
 	hold := func(on bool) {
 		for _, w := range ls.Workers {
@@ -105,17 +107,18 @@ func (ls Upgrade) Hold() (release func()) {
 	return func() { hold(false) }
 }
 
-// execve closes the sockets that the new process does not get with a FIN, and forgets what is queued for them. That would
-// make half a response look complete, and cut a complete one. So each of them is ended before.
+// execve closes each socket that the new process does not inherit with a FIN, and drops the data that the gateway has
+// queued for it. A partial response could then look complete, and a complete one would be truncated. So these
+// connections are ended explicitly beforehand.
 
-// needsEnd reports whether c, which is not in a snapshot, must not be left to execve. Other connections to backends are
-// idle, have been sent nothing, or have a request that an older release repeats.
+// needsEnd reports whether c, which is not in the snapshot, must be ended before execve. The remaining connections lead
+// to backends, and are idle, unused, or carry a request that an older release repeats.
 func needsEnd(c *engine.Conn, h engine.Handler) bool {
 	return !c.Closing() && (c.Accepted() || front.IsClosing(h))
 }
 
-// EndLeftovers ends the connections of a loop that p does not take along: behind what is queued if they are known to be
-// between two messages, and otherwise by a reset.
+// EndLeftovers ends the connections of l that p has not saved. One that is known to be between two messages is closed
+// after its queued data, and any other is reset.
 func (p *Passage) EndLeftovers(l *engine.Loop) {
 	taken := p.taken()
 	l.Conns(func(fd int, c *engine.Conn, h engine.Handler) {
@@ -131,5 +134,5 @@ func (p *Passage) EndLeftovers(l *engine.Loop) {
 	})
 }
 
-// EvictHTTP2 ends the HTTP/2 connections of a loop, on that loop.
+// EvictHTTP2 ends the HTTP/2 connections of l. It must be called on l.
 func (ls Upgrade) EvictHTTP2(l *engine.Loop) { ls.streams[l.Index()].Evict() }

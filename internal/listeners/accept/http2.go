@@ -17,13 +17,13 @@ import (
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
-// A TLS port with pages speaks HTTP/2 with clients that want it, and so does a plain one with kz:http2.cleartext or gRPC. Each request is served as one that
-// comes over a connection of its own over HTTP/1.1.
+// A TLS port that has an HTTP service offers HTTP/2, and so does a cleartext port with kz:http2.cleartext or
+// gRPC. Each stream is served as if it were an HTTP/1.1 request on its own connection.
 
 const protocolHTTP2 = "h2"
 
-// withoutHTTP2 has clients that speak HTTP/1.1 agree on it while held is true: their connections can go on in
-// the new process.
+// withoutHTTP2 changes config so that clients that support HTTP/1.1 negotiate it while held returns true. Unlike HTTP/2
+// connections, theirs can be transferred to a new process.
 func withoutHTTP2(config *tls.Config, held func() bool) {
 	others := config.GetConfigForClient
 	config.GetConfigForClient = func(h *tls.ClientHelloInfo) (own *tls.Config, err error) {
@@ -48,11 +48,11 @@ func (k *socket) hasPages() bool {
 	return false
 }
 
-// idleHTTP2 is how long a connection stays at least without a request: it costs little, and a new one
-// a handshake.
+// idleHTTP2 is the minimum idle timeout of an HTTP/2 connection. An idle connection is cheap, and a new one costs a
+// handshake.
 const idleHTTP2 = 30 * time.Second
 
-// overHTTP2 is for the connections over HTTP/2 of a port.
+// overHTTP2 returns the options for the HTTP/2 connections of a port.
 func (ls *Listeners) overHTTP2(p *port) *h2server.Options {
 	return &h2server.Options{
 		Head: p.Head.MaxBytes, Idle: max(p.Idle, p.keep, idleHTTP2), GRPC: p.grpc,
@@ -74,7 +74,8 @@ func (ls *Listeners) overHTTP2(p *port) *h2server.Options {
 	}
 }
 
-// A pacingLog names the clients whose requests are delayed: each once a minute, and up to ten in a minute.
+// A pacingLog logs the HTTP/2 clients whose requests are delayed: each client once a minute, and at most ten clients a
+// minute.
 type pacingLog struct{ clients, lines throttle.Throttle }
 
 func (p *pacingLog) report(log *slog.Logger, client netip.AddrPort) {
@@ -87,8 +88,8 @@ func (p *pacingLog) report(log *slog.Logger, client netip.AddrPort) {
 	}
 }
 
-// leaveHTTP2 asks all clients over HTTP/2 to go on with new connections, and returns how many there
-// still are. Their requests under way are answered.
+// leaveHTTP2 sends GOAWAY on all HTTP/2 connections, and returns how many are still open. Requests in flight are
+// completed.
 func (ls *Listeners) leaveHTTP2() (left int) {
 	for i, w := range ls.streams {
 		if n := w.Count(); n > 0 {
@@ -99,13 +100,14 @@ func (ls *Listeners) leaveHTTP2() (left int) {
 	return left
 }
 
-// A stream is a request over HTTP/2, as a connection of its own.
+// A stream presents an HTTP/2 request as a connection of its own.
 type stream struct{ *h2server.Stream }
 
 // Loop implements [accepted].
 func (s stream) Loop() *engine.Loop { return s.Under().(accepted).Loop() }
 
-// bareStream is [front.Port].StreamOf. It looks through no wrapper, since that may have to see every byte.
+// bareStream implements [front.Port].StreamOf. It returns nil for a wrapped stream, since the wrapper may have to see
+// every byte.
 func bareStream(t session.Transport) front.HTTP2Stream {
 	if s, ok := t.(stream); ok {
 		return s.Stream
@@ -113,20 +115,20 @@ func bareStream(t session.Transport) front.HTTP2Stream {
 	return nil
 }
 
-// streamOf returns the stream that t is, whoever it speaks for.
+// streamOf returns the HTTP/2 stream behind t, also if t carries a forwarded client.
 func streamOf(t session.Transport) (s stream, ok bool) {
 	t, _ = transport.SenderOf(t)
 	s, ok = t.(stream)
 	return s, ok
 }
 
-// A stream cannot leave its loop. Where a connection would go to another loop, one end
-// of a pair of sockets does, and a joint carries the bytes to and fro.
+// A stream cannot move to another loop. Where a connection would move, one end of a socket pair moves instead, and a
+// joint copies the bytes between the stream and the other end.
 
 // Move implements [accepted]; see [stream.pair].
 func (s stream) Move(*engine.Loop, []byte) { s.Abort() }
 
-// pair puts a joint behind s and returns its far end.
+// pair splices s to one end of a new socket pair, and returns the other end.
 func (s stream) pair() (accepted, error) {
 	b := &joint{stream: splice.End{Conn: s.Stream, Framed: true}}
 	splice.Join(&b.stream, &b.End)
@@ -151,5 +153,5 @@ func (b *joint) open(c *engine.Conn) engine.Handler {
 	return b
 }
 
-// EOF ends the stream: whoever serves the request half-closes only behind the response.
+// EOF ends the stream, because the request's handler half-closes the socket only after the response.
 func (b *joint) EOF() { b.Close() }

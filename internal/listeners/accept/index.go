@@ -12,24 +12,25 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/readings"
 )
 
-// An Index tells how an accept relates to the others of its configuration, without a pass over them all. It is immutable.
+// An Index answers queries about how an accept relates to the other accepts of its configuration, without scanning them
+// all. It is immutable.
 type Index struct {
 	cfg       *conf.Config
 	neighbors map[site]*pathTable[neighbor]
 	secure    map[siblingKey]*conf.Accept
-	byLoosest []looseAccept       // sorted
-	responses *front.OwnResponses // of service-defaults; nil for none
+	byLoosest []looseAccept       // sorted by path
+	responses *front.OwnResponses // the responses of service-defaults; nil if it sets none
 }
 
-// A site is a host and a port. The default ports count as one, since backends redirect from http to https.
+// A site is a host and a port. Ports 80 and 443 count as the same, since backends redirect from http to https.
 type site struct {
-	host string // or one of the constants below
+	host string // a host name, or one of the constants below
 	port int
 }
 
 const (
 	wildcardHost = ""  // 0.0.0.0 and [::]
-	everyHost    = "*" // the union of all
+	everyHost    = "*" // lists the accepts of all hosts
 )
 
 func siteOf(u conf.URI) site {
@@ -114,8 +115,8 @@ func (x *Index) Neighbors(a *conf.Accept) func(path string) []string {
 	}
 }
 
-// Sibling returns the https URL under which s is also reached by the host and path of its plain accept a. It is empty if
-// there is none, or if that has no host.
+// Sibling returns the https URL of s that has the same host and path as its cleartext accept a. It returns "" if there
+// is none, or if that accept is not for a specific host.
 func (x *Index) Sibling(s *conf.Service, a *conf.Accept) string {
 	if b := x.secure[siblingKeyOf(s, a.URI)]; b != nil && !a.URI.Secure() {
 		return b.URI.HTTP().String()
@@ -123,7 +124,8 @@ func (x *Index) Sibling(s *conf.Service, a *conf.Accept) string {
 	return ""
 }
 
-// pathsBelow returns the paths of the accepts that lie below u, relative to it and in their loosest reading.
+// pathsBelow returns the paths of the accepts that lie below u, relative to u and normalized by
+// [readings.AppendLoosest].
 func (x *Index) pathsBelow(u conf.URI) (paths []string) {
 	own := string(readings.AppendLoosest(nil, []byte(u.Path)))
 	prefix := own + "/"

@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// Listen opens the planned pipes, or all other sockets. While clients of the old process wait, it does not fail, and leaves
-// what it cannot open to [RetryUnopened].
+// Listen opens the planned pipes if pipes is set, and otherwise all other sockets. After a binary upgrade it does not
+// fail, because inherited clients are waiting; it leaves the sockets that it cannot open to [RetryUnopened].
 func (ls *Listeners) Listen(pipes bool) error {
 	for _, k := range ls.sockets {
 		if pipes != (engine.PipeName(k.addr) != "") {
@@ -40,7 +40,8 @@ func (ls *Listeners) Listen(pipes bool) error {
 	return nil
 }
 
-// RetryUnopened has resources open the sockets that Listen could not. The engine must have disowned the old process's.
+// RetryUnopened registers the sockets that Listen could not open with resources, which keeps retrying them. The engine
+// must already have released the old process's sockets.
 func RetryUnopened(ls *Listeners, resources *missing.Resources) {
 	for _, k := range ls.unopened {
 		resources.Open(ls.Tasks.Ctx, missing.Resource{
@@ -58,7 +59,7 @@ func RetryUnopened(ls *Listeners, resources *missing.Resources) {
 	}
 }
 
-// Reserve opens the addresses that the old process did not have, while it can still go on.
+// Reserve binds the addresses that the old process did not have, while a failure can still be rolled back.
 func (ls *Listeners) Reserve() error {
 	for _, k := range ls.sockets {
 		if k.udp || k.isDrained(ls) {
@@ -71,14 +72,14 @@ func (ls *Listeners) Reserve() error {
 	return nil
 }
 
-// options are those that the kernel is told of k.
+// options returns the socket options of k.
 func (k *socket) options() engine.ListenOptions {
 	return engine.ListenOptions{ReusePort: k.reusePort, IPv6Only: k.ipv6Only, Wide: k.meets}
 }
 
-// optional reports whether the gateway does without k, which err has kept from opening: without an
-// IPv6 address that this host may lack, but not without one that clients are to use and another
-// program has taken. Of a port alone, IPv4 is enough. With kz:bind.optional, nothing is needed.
+// optional reports whether the gateway can run without k, which has failed to open with err. An IPv6 address is
+// optional because this host may lack it, unless the accept URI names it and another program holds it. If only a port
+// is configured, IPv4 is enough. With kz:bind.optional, every socket is optional.
 func (k *socket) optional(err error) bool {
 	taken := errors.Is(err, syscall.EADDRINUSE) && k.accept.URI.Host == k.addr.Addr().String()
 	tentative := k.accept.Bind.IsOwnName() && k.addr.Addr().Is6() && errors.Is(err, syscall.EADDRNOTAVAIL)
@@ -103,11 +104,10 @@ func (ls *Listeners) listenOptions(k *socket) engine.ListenOptions {
 	return o
 }
 
-// refusal is the answer to HTTP clients for which there is not even a
-// connection to ask for something.
+// refusal is the response that an HTTP client gets, before its request is read, when the connection limit is reached.
 const refusal = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 0\r\nRetry-After: 1\r\n\r\n"
 
-// openOn makes sessions of a socket's connections.
+// openOn returns the function that creates the handler for each connection of k.
 func (ls *Listeners) openOn(k *socket) func(accepted) engine.Handler {
 	if k.raw != nil {
 		return func(c accepted) engine.Handler { return ls.openStream(k, c) }
@@ -126,11 +126,11 @@ func (ls *Listeners) openOn(k *socket) func(accepted) engine.Handler {
 	}
 }
 
-// openStream serves a connection of an accept that has no HTTP, if the admission lets it in.
+// openStream serves a connection of a non-HTTP accept, if the client is admitted.
 func (ls *Listeners) openStream(k *socket, c accepted) engine.Handler {
 	w, client := ls.Workers[c.Loop().Index()], c
 	if trusted := proxies(k.owner.AcceptOptions.TrustedProxies); k.raw.Guard != nil && trusted.trust(c.RemoteAddr().Addr()) {
-		client = forwarded{accepted: c, client: c.RemoteAddr()} // the certificate of a proxy is no login
+		client = forwarded{accepted: c, client: c.RemoteAddr()} // a proxy's certificate does not log its client in
 	}
 	req, claim, why := w.AdmitStream(client, k.raw)
 	switch {
@@ -141,7 +141,7 @@ func (ls *Listeners) openStream(k *socket, c accepted) engine.Handler {
 	case k.raw.Meeting != nil:
 		return k.raw.Meeting.Meet(c)
 	}
-	if req.Client = c; k.accept.URI.Scheme == "udp" { // through a tunnel
+	if req.Client = c; k.accept.URI.Scheme == "udp" { // datagrams that arrive through a reverse tunnel
 		return w.AcceptDatagramStream(req, &k.raw.Route, claim)
 	}
 	return w.AcceptStream(req, &k.raw.Route, session.Raw, claim)
@@ -169,7 +169,7 @@ func (ls *Listeners) Addrs() []string {
 	return list
 }
 
-// Close ends the listeners: no new connection is taken.
+// Close closes the TCP listeners. Open connections are not affected.
 func (ls *Listeners) Close() {
 	ls.binding.Lock()
 	defer ls.binding.Unlock()
@@ -181,9 +181,9 @@ func (ls *Listeners) Close() {
 	}
 }
 
-// Stop waits for the HTTP/2 connections to end, and for the readers of datagrams.
+// Stop waits for the HTTP/2 connections to end, and for the goroutines that read UDP sockets.
 func (ls *Listeners) Stop(ctx context.Context) {
-	if ls.lineage == nil { // it has never run
+	if ls.lineage == nil { // Run was never called
 		return
 	}
 	defer ls.readers.Wait()
@@ -192,7 +192,7 @@ func (ls *Listeners) Stop(ctx context.Context) {
 	}
 }
 
-// CloseDatagrams ends the conversations by UDP.
+// CloseDatagrams closes the UDP sockets and their sessions.
 func (ls *Listeners) CloseDatagrams() {
 	for _, k := range ls.sockets {
 		if k.datagrams != nil {

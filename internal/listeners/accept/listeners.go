@@ -1,5 +1,5 @@
-// Package accept is where clients come in: it listens, finds out who a client is and which service he wants, and
-// opens his connection on an event loop.
+// Package accept owns a gateway's listeners. It accepts connections, determines each client's address and the route of
+// its requests, and opens the connection on an event loop.
 package accept
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// options of the listeners of a gateway.
+// Options configure the [Listeners] of a gateway.
 type Options struct {
 	Config    *conf.Config
 	Log       *slog.Logger
@@ -29,17 +29,17 @@ type Options struct {
 	Stores    *trust.Stores
 	Scope     *registry.Scope
 	Vouchers  login.Vouchers
-	Bridge    *front.Route // of the vendor's bridge pages; nil without
+	Bridge    *front.Route // the route of KAAZING's bridge pages, or nil
 	ACME      *acme.Manager
 	Obtained  *acme.Options
-	Secret    []byte // of this process, for session tickets where the cluster has no key
-	Continued bool   // clients of the process before wait
-	Offline   bool   // they are only planned, and need neither their addresses nor their certificates
+	Secret    []byte // key material for TLS session tickets, used if the cluster has no key
+	Continued bool   // the process has taken over clients in a binary upgrade
+	Offline   bool   // the listeners are only planned, so addresses and certificates need not be available
 	Refused   func(*front.Refusal)
 	RouteFor  func(*conf.Service, *conf.Accept) (*front.Route, error)
 }
 
-// Listeners are all sockets at which clients arrive.
+// Listeners holds all sockets on which a gateway accepts clients.
 type Listeners struct {
 	Options
 	Engine  *engine.Engine
@@ -47,23 +47,23 @@ type Listeners struct {
 	*lineage
 
 	sockets          []*socket
-	unopened         []*socket // that Listen has gone on without
+	unopened         []*socket // the sockets that Listen has failed to open
 	socketAt         map[socketKey]*socket
-	resolved         map[conf.Bind][]netip.AddrPort // of the binds that depend on the host
-	filtersAddresses bool                           // any service does
+	resolved         map[conf.Bind][]netip.AddrPort // the addresses of the binds that name a host or an interface
+	filtersAddresses bool                           // some service allows or denies client networks
 	serviceURLs      urlCache
 	anyPortOf        map[*front.Route]*port // one of the ports at which each route is bound
-	both             map[uint16]bool        // ports at which one socket for [::] hears IPv4 too
-	mayHaveOwners    bool                   // some port may; see owners.go
+	both             map[uint16]bool        // the ports on which one socket for [::] also accepts IPv4
+	mayHaveOwners    bool                   // a request may be subject to the rules of several routes; see owners.go
 	verifiesClients  bool                   // a socket asks for client certificates
-	binding          sync.Mutex             // guards what sockets listen with, and closed; loops never take it
-	closed           bool                   // nothing listens any more
+	binding          sync.Mutex             // guards the listeners of the sockets, and closed; loops never take it
+	closed           bool                   // Close has been called
 	drained          atomic.Bool            // see ClientPorts
 	holding          atomic.Bool            // see Upgrade.AvoidHTTP2
 	pacing           pacingLog
 }
 
-// Run gives the listeners the loops on which connections live.
+// Run attaches the listeners to the engine and to the workers that serve their connections.
 func (ls *Listeners) Run(e *engine.Engine, workers []*front.Worker) {
 	ls.Engine, ls.Workers, ls.lineage = e, workers, new(lineage)
 	ls.current.Store(ls)
@@ -92,10 +92,10 @@ func dependsOnHost(b conf.Bind) bool {
 	return b.Iface != "" || err != nil && b.Host != "" && b.Host != "localhost"
 }
 
-// Network is the view of the listeners that the watcher of the host's network has.
+// Network describes the listeners to package hostwatch, which detects changes of the host's network.
 type Network struct{ *Listeners }
 
-// Watched describes the binds that depend on the host.
+// Watched returns the binds that name a host or an interface, whose addresses may change.
 func (ls Network) Watched() (list []hostwatch.Listener) {
 	ls.binding.Lock()
 	defer ls.binding.Unlock()
@@ -111,7 +111,7 @@ func (ls Network) Watched() (list []hostwatch.Listener) {
 			}
 		}
 		l.Resolve = func(r conf.Resolver) (addrs []netip.Addr) {
-			now, _ := b.Resolve(r) // without addresses there is nothing to follow
+			now, _ := b.Resolve(r) // a failed lookup yields no new address
 			for _, a := range now {
 				addrs = append(addrs, a.Addr())
 			}

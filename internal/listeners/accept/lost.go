@@ -11,13 +11,13 @@ import (
 // lost counts the connections that were not restored, and the clients among them.
 type lost struct{ streams, clients int }
 
-// A restoring is a stream whose restore has started.
+// A restoring is a connection whose restore has started.
 type restoring struct {
 	number int
 	t      session.Transport
 }
 
-// Try runs fn, which restores one conversation. If fn panics, Try closes that conversation's streams and returns false.
+// Try runs fn, which restores one session. If fn panics, Try closes that session's connections and returns false.
 func (p *Passage) Try(fn func()) bool {
 	p.restoring = p.restoring[:0]
 	if p.Panics.Run("reload", func() error { fn(); return nil }) == nil {

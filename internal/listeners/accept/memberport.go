@@ -10,17 +10,18 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 )
 
-// relayedHeadBytes bounds the head of a relayed request. The first member has applied kz:http.header.max and kz:http.uri.max.
+// relayedHeadBytes is the maximum size of a relayed request's header block. The first member has already applied
+// kz:http.header.max and kz:http.uri.max.
 const relayedHeadBytes = 1 << 20
 
-// RelayHandler returns what serves the connections on which other members relay returning clients, over TLS by config.
-// Those arrive at the cluster port, so they do not depend on any generation's sockets.
+// RelayHandler returns the handler for the connections on which other members relay resume requests. They use TLS with
+// config, and arrive at the cluster port, so they do not depend on any generation's sockets.
 func (ls *Listeners) RelayHandler(config *tls.Config) func(net.Conn) {
-	everywhere := proxies{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")} // the TLS admits only members
+	everywhere := proxies{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")} // the TLS configuration admits only members
 	p := &port{vouchers: ls.Vouchers, proxies: everywhere}
 	p.FromMembers, p.Forwarded = true, p.clientOf
 	p.Head.MaxBytes, p.Head.MaxTarget, p.Head.MaxHeaders = relayedHeadBytes, relayedHeadBytes, 512
-	p.Head.DotSegments = true // a return finds its session by its ID, and the first member has checked the path
+	p.Head.DotSegments = true // a resume request finds its session by ID, and the first member has checked the path
 	e, workers := ls.Engine, ls.Workers
 	open := engine.NewHandshaker(config, engine.HandshakeOptions{Timeout: handshakeTimeout}).Open(func(t *engine.TLS) engine.Handler {
 		return workers[t.Loop().Index()].Open(t, &p.Port)

@@ -19,7 +19,8 @@ func (k *socket) measureQueue(e metrics.Emitter) {
 	e.Value(metrics.TLSQueueDropped, float64(q.Expired), at, "timeout")
 }
 
-// OverloadAlarms has an alarm for each listener at which more TLS handshakes arrive than this member can do.
+// OverloadAlarms returns an alarm for each listener at which TLS handshakes arrive faster than this member can process
+// them.
 func OverloadAlarms(ls *Listeners, now time.Time) (list []api.Trouble) {
 	for _, k := range ls.sockets {
 		if k.shaker == nil {

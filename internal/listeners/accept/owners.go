@@ -17,10 +17,12 @@ import (
 	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
-// This file finds the accepts to which a request belongs if its host or path is read in another way than the router does.
-// publichost.go continues the search for a forwarded host.
+// A backend may interpret a request's host or path differently from the router, for example by ignoring case or the
+// port. This file finds the request's owners: the other accepts that would match under such an interpretation, and
+// whose rules therefore apply too. publichost.go continues the search for a forwarded host.
 
-// OwnershipOf returns [front.Route].Ownership for r, the route of a. earlier are the routes that c has already.
+// OwnershipOf returns [front.Route].Ownership for r, the route of the accept a. earlier holds the routes already built
+// for the service c.
 func OwnershipOf(r *front.Route, c *conf.Service, a *conf.Accept, earlier []*front.Route) *resolve.Ownership {
 	site, limits := cmp.Or(c.Site, c), r.Options.Clients
 	o := &resolve.Ownership{Service: site.Name, IsForSite: c.Site != nil, IsForAnyHost: a.URI.Anywhere()}
@@ -34,7 +36,7 @@ func OwnershipOf(r *front.Route, c *conf.Service, a *conf.Accept, earlier []*fro
 	}
 	o.Restricts = r.NeedsLogin() || limits != nil || len(site.CrossSite) > 0 || r.MaxBody > 0 || r.RefusalStatus != 0
 	switch p := site.HTTPProxy; {
-	case p == nil, c.Site != nil && p.SeparatesWebSockets(): // a proxy replaces both headers
+	case p == nil, c.Site != nil && p.SeparatesWebSockets(): // a proxy service replaces both forwarding headers
 	case p.UseForwarded != mode.Inject && len(c.AcceptOptions.TrustedProxies) == 0:
 		o.PassedHosts = r.Request.PassedHosts(headers.Hosts{Any: true})
 	default:
@@ -61,15 +63,16 @@ func backendsOf(c *conf.Service) (addrs []string) {
 // A claimant is a binding that may own the requests of other routes.
 type claimant struct {
 	binding
-	depth int // how many segments its path has
+	depth int // the number of segments in its path
 }
 
-// mayOwn reports whether r has any rule for other routes. A site speaks for the service that takes its resumable WebSockets.
+// mayOwn reports whether r has any rule that can apply to the requests of other routes. A route that serves only the
+// resumable WebSockets of an http.proxy has none, because the http.proxy's own route represents it.
 func mayOwn(r *front.Route) bool {
 	return r.Ownership != nil && (r.Ownership.Restricts || len(r.Ownership.Backends) > 0) && !r.OnlyResumable
 }
 
-// routesBehind returns a route of each local service that a balancer leads to, as far as it may own requests.
+// routesBehind returns one route of each local service that is a target of the balancer and may own requests.
 func routesBehind(ls *Listeners, balancer conf.URI) (behind []*front.Route) {
 	for _, s := range ls.Config.BalancedBy(balancer) {
 		i := slices.IndexFunc(s.Accepts, func(a *conf.Accept) bool { return balance.ClassOf(a.URI.Scheme) == balance.ClassOf(balancer.Scheme) })
@@ -83,7 +86,7 @@ func routesBehind(ls *Listeners, balancer conf.URI) (behind []*front.Route) {
 	return behind
 }
 
-// choosesClients reports whether r asks for a login, or says which networks may use it.
+// choosesClients reports whether r restricts its clients, by a login or by allowed and denied networks.
 func choosesClients(r *front.Route) bool {
 	l := r.Options.Clients
 	return r.NeedsLogin() || l != nil && len(l.Allow)+len(l.Deny) > 0
@@ -98,19 +101,19 @@ func depthOf(path []byte) int {
 type ownerSearch struct {
 	*routes
 	owners    []*front.Route
-	first     int // index of the first owner that it has added
+	first     int // the index in owners of the first one that this search has added
 	authority []byte
 	path      []byte
 	kind      resolve.Kind
-	own       *front.Route // serves the request
+	own       *front.Route // the route that serves the request
 
-	// See publichost.go.
-	lowestRank int          // of the hosts that are searched by name
-	balancer   *front.Route // has the path at the hosts of that rank; nil for most requests
+	// The following fields are set only for a forwarded host; see publichost.go.
+	lowestRank int          // hosts below this rank are not searched by name
+	balancer   *front.Route // the balancer route that serves the path at the hosts of that rank; usually nil
 }
 
-// AppendOwners implements [resolve.Router]. Besides the host that serves the request, it searches the better hosts that the
-// request may have missed only by its spelling, or by its port.
+// AppendOwners implements [resolve.Router]. Besides the host that serves the request, it searches the more specific
+// hosts that the request may have missed only because of its spelling or its port.
 func (t *routes) AppendOwners(dst []*front.Route, own *front.Route, authority, path []byte, kind resolve.Kind) (_ []*front.Route, ok bool) {
 	if own == nil || !t.mayHaveOwners() {
 		return dst, true
@@ -125,7 +128,7 @@ func (t *routes) AppendOwners(dst []*front.Route, own *front.Route, authority, p
 			found, _, _ = t.find(authority, path, routedAs, func(h *host) { skipped = append(skipped, h) })
 		}
 	}
-	if found == nil { // own serves the bridge pages
+	if found == nil { // own is the route of KAAZING's bridge pages
 		return dst, true
 	}
 	s := ownerSearch{routes: t, owners: dst, first: len(dst), authority: authority, path: path, kind: kind, own: own}
@@ -143,18 +146,21 @@ func (t *routes) AppendOwners(dst []*front.Route, own *front.Route, authority, p
 	return s.owners, ok
 }
 
-// mayHaveFallenBack reports whether a request for authority can have found own at another host than the one of that name.
+// mayHaveFallenBack reports whether a request for authority can have reached own through a host other than its exact
+// match.
 func (t *routes) mayHaveFallenBack(own *front.Route, authority []byte) bool {
 	return own.HasWildcard || own.Ownership == nil || own.Ownership.IsForAnyHost || t.others[string(authority)] != nil
 }
 
-// mayHaveOwners is false for the commonest ports: those with one accept, and those without rules or backends.
+// mayHaveOwners reports whether any request on this port can have owners. It is false for the most common ports: those
+// with one accept, and those without rules or backends.
 func (t *routes) mayHaveOwners() bool {
 	return t.hasClaimants && (t.hasSeveralPaths || t.hasSeveralHosts)
 }
 
-// hostsByName yields the hosts among which a server chooses that ignores the port, the best first: those of that name, those
-// of each wildcard, and that of the accepts for any host. A port counts only if an accept names it.
+// hostsByName yields the hosts that a server which ignores the port would match, best first: those with the exact name,
+// those of each matching wildcard, and the one for any host. The port counts only if an accept names exactly this
+// authority.
 func (t *routes) hostsByName(authority []byte, yield func([]*host) bool) {
 	name := bytes.TrimRight(http1.TrimPort(authority), ".")
 	hosts := t.byName[string(name)]
@@ -171,7 +177,8 @@ func (t *routes) hostsByName(authority []byte, yield func([]*host) bool) {
 	yield(t.byName[""])
 }
 
-// searchByName searches [routes.hostsByName] down to the first that serves the path. It stops before end, which may be nil.
+// searchByName searches the hosts of [routes.hostsByName], up to and including the first that serves the path. It stops
+// before the host end, which may be nil. It returns false if there are too many owners.
 func (s *ownerSearch) searchByName(end *host) (ok bool) {
 	ok = true
 	s.hostsByName(s.authority, func(hosts []*host) bool {
@@ -188,7 +195,8 @@ func (s *ownerSearch) searchByName(end *host) (ok bool) {
 	return ok
 }
 
-// searchHost adds the owners at a host that does not serve the request, and reports whether it has a route for the path.
+// searchHost adds the owners at h, a host that does not serve the request. serves reports whether h has a route for the
+// path, and ok is false if there are too many owners.
 func (s *ownerSearch) searchHost(h *host) (serves, ok bool) {
 	route := s.routeAt(h)
 	serves = s.servesPath(h, route)
@@ -198,21 +206,21 @@ func (s *ownerSearch) searchHost(h *host) (serves, ok bool) {
 	return serves, (route == nil || s.add(route)) && s.searchBelow(h, route)
 }
 
-// leadsWhereOwnDoes reports whether r gives its clients what the request would get. Only then is r an exception to the rules
-// of the accepts above it.
+// leadsWhereOwnDoes reports whether r leads to the same backend as the route that serves the request. Only then does r
+// exempt the request from the rules of the accepts above r.
 func (s *ownerSearch) leadsWhereOwnDoes(r *front.Route) bool {
 	a, b := r.Ownership, s.own.Ownership
 	return a == nil || b == nil || len(a.Backends)+len(b.Backends) == 0 || a.SharesBackend(b) || s.balancesOwn(r)
 }
 
-// balancesOwn reports whether r is a balancer of the service that has the request.
+// balancesOwn reports whether r is a balancer for the service that serves the request.
 func (s *ownerSearch) balancesOwn(r *front.Route) bool {
 	own := s.own.Ownership
 	return own != nil && slices.ContainsFunc(s.behind[r], func(b *front.Route) bool { return b.Ownership.Service == own.Service })
 }
 
-// searchBelow adds the accepts of h to which the path belongs in other readings than the literal one, which leads to literal.
-// That may be nil.
+// searchBelow adds the accepts of h that match the path under a non-literal interpretation. literal is the route that
+// matches the path as written, or nil. It returns false if there are too many owners.
 func (s *ownerSearch) searchBelow(h *host, literal *front.Route) (ok bool) {
 	if outer := h.bySlashes(s.path, s.kind, literal); outer != literal {
 		isKept := s.keepsPath(h, literal)
@@ -235,28 +243,29 @@ func (s *ownerSearch) searchBelow(h *host, literal *front.Route) (ok bool) {
 	})
 }
 
-// has reports whether r is bound at h. A request can find its route at another host than its backend's request would: that
-// of an event stream is a handshake, and lacks a suffix such as &x=1.
+// has reports whether r is bound at h. A request can be routed at a different host than the request to its backend
+// would be: for an event stream, the backend request is a WebSocket handshake, and lacks a suffix such as &x=1.
 func (h *host) has(r *front.Route) bool {
 	return h.bindings.find([]byte(r.Path), func(b *binding) bool { return b.route == r }) != nil
 }
 
-// above returns the route that would have the path of r if r did not exist, or nil.
+// above returns the route that would serve the path of r if r did not exist, or nil.
 func (h *host) above(r *front.Route, kind resolve.Kind) *front.Route {
 	path := strings.TrimSuffix(r.Path, "/")
 	if path == "" {
 		return nil
 	}
-	return h.ownerOf([]byte(path[:strings.LastIndexByte(path, '/')+1]+"\x00"), kind) // a name that no accept has
+	return h.ownerOf([]byte(path[:strings.LastIndexByte(path, '/')+1]+"\x00"), kind) // a segment that matches no accept
 }
 
-// ownerOf is [host.choose] for a request that another route serves, and that gets no resumable session from this one.
+// ownerOf is like [host.choose] for a request that another route serves, and that therefore starts no resumable session
+// here.
 func (h *host) ownerOf(path []byte, kind resolve.Kind) *front.Route {
 	r, _ := h.choose(path, withoutSession(kind))
 	return r
 }
 
-// withoutSession returns the kind of lookup for a request that asks for no resumable session.
+// withoutSession returns the lookup kind that corresponds to kind for a request that asks for no resumable session.
 func withoutSession(kind resolve.Kind) resolve.Kind {
 	if kind == resolve.KindWebSocket {
 		return resolve.KindPlainWebSocket
@@ -264,24 +273,26 @@ func withoutSession(kind resolve.Kind) resolve.Kind {
 	return kind
 }
 
-// isClaimedBy reports whether c owns a path that some reading has led to it. rest is what follows the path of c.
+// isClaimedBy reports whether c owns the path, which matches c under some interpretation. rest is the part after the
+// path of c.
 func (s *ownerSearch) isClaimedBy(c *claimant, literal *front.Route, rest []byte) bool {
 	switch {
 	case c.route == literal, c.route == s.own, c.kind != s.kind && s.kind != resolve.KindWebSocket: // http.proxy passes upgrades on
 		return false
 	case literal == nil:
 		return true
-	case matches(c.path, []byte(literal.Path)): // literal is written below c, as an exception. But /chat takes the WebSockets of /chat/
+	case matches(c.path, []byte(literal.Path)): // literal is an explicit exception below c, but /chat still owns the WebSockets of /chat/
 		return c.kind == resolve.KindWebSocket && literal.Site != nil && len(literal.Path) == len(c.path)+len("/") && depthOf(rest) == 0
-	case string(s.path) == literal.Path && strings.TrimSuffix(c.path, "/") == literal.Path: // /chat beside /chat/
+	case string(s.path) == literal.Path && strings.TrimSuffix(c.path, "/") == literal.Path: // a request for exactly /chat does not belong to /chat/
 		return false
 	}
 	// Of two accepts that differ only in spelling, such as /Admin/ and /admin/, each keeps its own responses and limits.
 	return choosesClients(c.route) || len(c.route.Origins.Constraints) > 0 || c.depth > depthOf([]byte(literal.Path))
 }
 
-// addClaimant adds the route of c. If every reading that arrives there goes on to an accept below c that chooses its clients,
-// that accept may take the place of c. A public one is an exception only as it is written.
+// addClaimant adds the route of c as an owner. If every interpretation that matches c also matches a deeper accept that
+// restricts its clients, that accept may be added instead. An unrestricted deeper accept is an exception only for the
+// exact spelling of its path.
 func (s *ownerSearch) addClaimant(h *host, c *claimant, last readings.Segment, rest []byte) (ok bool) {
 	if last.IsInDoubt || last.EndsPath {
 		return s.add(c.route)
@@ -291,7 +302,7 @@ func (s *ownerSearch) addClaimant(h *host, c *claimant, last readings.Segment, r
 	path := append(append(append(buf[:0], prefix...), '/'), rest[:min(len(rest), h.bindings.longest()+1)]...)
 	deeper := h.choosingBelow(path, len(prefix), s.kind)
 	if spelled := s.path[:min(len(s.path), len(prefix))]; deeper == nil && string(spelled) != prefix && http1.EqualFold(spelled, prefix) {
-		path = http1.AppendLower(path[:len(prefix)], path[len(prefix):]) // only a server that ignores case has come here
+		path = http1.AppendLower(path[:len(prefix)], path[len(prefix):]) // only a server that ignores case would match c
 		deeper = h.choosingBelow(path, len(prefix), s.kind)
 	}
 	if deeper != nil && s.leadsWhereOwnDoes(deeper) {
@@ -300,7 +311,8 @@ func (s *ownerSearch) addClaimant(h *host, c *claimant, last readings.Segment, r
 	return s.add(c.route)
 }
 
-// choosingBelow returns the route of path if that chooses its clients, and its own path is longer than prefix bytes and a slash.
+// choosingBelow returns the route of path if that route restricts its clients and lies strictly below the first prefix
+// bytes of path. Otherwise it returns nil.
 func (h *host) choosingBelow(path []byte, prefix int, kind resolve.Kind) *front.Route {
 	r := h.ownerOf(path, kind)
 	if r == nil || len(r.Path) <= prefix+len("/") || !choosesClients(r) || !below(path, strings.TrimSuffix(r.Path, "/")) {
@@ -309,7 +321,8 @@ func (h *host) choosingBelow(path []byte, prefix int, kind resolve.Kind) *front.
 	return r
 }
 
-// add adds r, and the services that it balances. It reports false if the path has too many owners.
+// add adds r as an owner, and the services behind it if it is a balancer. It returns false if the path has too many
+// owners.
 func (s *ownerSearch) add(r *front.Route) bool {
 	if r != s.own && r != s.balancer && !slices.Contains(s.owners[s.first:], r) && !s.balancesOwn(r) {
 		s.owners = append(append(s.owners, r), s.behind[r]...)
@@ -317,11 +330,13 @@ func (s *ownerSearch) add(r *front.Route) bool {
 	return len(s.owners)-s.first <= resolve.MaxOwners
 }
 
-// The router gives /chat;jsessionid=1 and /chat&x to the accept /chat. For a server at which only a slash ends a segment,
-// these paths lie beside /chat, in the site above it. A client can name no page of that site in this way, and can reach only
-// a handler for all unknown paths. So the reading counts only at a backend that serves the site above.
+// The router sends /chat;jsessionid=1 and /chat&x to the accept /chat. For a server at which only a slash ends a
+// segment, these paths are siblings of /chat, and belong to the accept above it. A client cannot name a real page of
+// that parent this way, and can reach only its handler for unknown paths. So this interpretation counts only if the
+// request's backend also serves the parent.
 
-// bySlashes returns the route of the path for such a server. r is its route at h. Either may be nil.
+// bySlashes returns the route of the path for a server at which only a slash ends a segment. r is the route that the
+// router has found at h. Both r and the result may be nil.
 func (h *host) bySlashes(path []byte, kind resolve.Kind, r *front.Route) *front.Route {
 	if r != nil && isBeside(path, r) {
 		return h.above(r, kind)
@@ -329,29 +344,34 @@ func (h *host) bySlashes(path []byte, kind resolve.Kind, r *front.Route) *front.
 	return r
 }
 
-// keepsPath reports whether r, the route of the path at h, has the path whichever way its backend reads it. r may be nil.
+// keepsPath reports whether the path belongs to r, its route at h, no matter how the backend interprets it. r may be
+// nil.
 func (s *ownerSearch) keepsPath(h *host, r *front.Route) bool {
 	return r != nil && (!isBeside(s.path, r) || s.isOwnService(r) && !s.servesSiteAbove(h))
 }
 
-// servesPath reports whether the path stays at h, in r or above it. r is its route there, and may be nil.
+// servesPath reports whether h serves the path under every interpretation, by r or by an accept above it. r is the
+// path's route at h, and may be nil.
 func (s *ownerSearch) servesPath(h *host, r *front.Route) bool {
 	return s.keepsPath(h, r) || h.bySlashes(s.path, s.kind, r) != nil
 }
 
-// isBeside reports whether path, which r covers, goes on after the path of r without a slash.
+// isBeside reports whether path, which r matches, continues after the path of r without a slash, as /chat;x does after
+// /chat.
 func isBeside(path []byte, r *front.Route) bool {
 	return len(path) > len(r.Path) && !below(path, strings.TrimSuffix(r.Path, "/"))
 }
 
-// isOwnService reports whether r leads to the service that has the request. Behind a balancer, that is not known yet.
+// isOwnService reports whether r leads to the service that serves the request. It is false if the request is at a
+// balancer, whose target is not known yet.
 func (s *ownerSearch) isOwnService(r *front.Route) bool {
 	a, b := r.Ownership, s.own.Ownership
 	return s.own.Balancer == nil && a != nil && b != nil && (a.Service == b.Service || s.balancesOwn(r))
 }
 
-// servesSiteAbove reports whether any accept above the path leads to the backend of the request: at h, which may be nil, or
-// at another host that matches. Those in between may have no backend, such as an http.response that hides a part of the site.
+// servesSiteAbove reports whether any accept above the path leads to the request's backend, at h or at another matching
+// host. h may be nil. Accepts in between need not have a backend, such as an http.response that hides part of a
+// website.
 func (s *ownerSearch) servesSiteAbove(h *host) bool {
 	leadsThere := func(h *host) bool {
 		return h != nil && h.bindings.find(s.path, func(b *binding) bool {
@@ -366,7 +386,8 @@ func (s *ownerSearch) servesSiteAbove(h *host) bool {
 	return found
 }
 
-// mayShareBackend reports whether r may lead to the backend of the request. That of a service on other members is unknown.
+// mayShareBackend reports whether r may lead to the request's backend. It is true for a balancer whose services run
+// only on other members, since their backends are unknown.
 func (s *ownerSearch) mayShareBackend(r *front.Route) bool {
 	if r.Balancer != nil {
 		return len(s.behind[r]) == 0 || slices.ContainsFunc(s.behind[r], s.mayShareBackend)

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// A pathTable finds values by the prefixes of a path. It looks up only prefixes of a length that it has, so neither its
-// size nor a path of many segments makes a lookup slow. The zero value is empty.
+// A pathTable finds values by the prefixes of a path. It looks up only prefixes of the lengths that it contains, so a
+// lookup stays fast for a large table and for a path with many segments. The zero value is empty.
 type pathTable[T any] struct {
 	byPath  map[string][]T
-	lengths []int // ascending
+	lengths []int // the distinct lengths of the paths, in ascending order
 }
 
 func (t *pathTable[T]) add(path string, value T) {
@@ -22,8 +22,9 @@ func (t *pathTable[T]) add(path string, value T) {
 	}
 }
 
-// find returns the first value that fits, or nil. It tries the prefixes of path that end at a delimiter, the longest first,
-// and the values of each in the order in which they were added. fits decides which delimiters count.
+// find returns the first value for which fits returns true, or nil. It tries the prefixes of path that end at a
+// delimiter, longest first, and the values of each prefix in the order in which they were added. fits decides which
+// delimiters count.
 func (t *pathTable[T]) find(path []byte, fits func(*T) bool) *T {
 	for _, n := range slices.Backward(t.lengths) {
 		if n > len(path) || n > 0 && n < len(path) && path[n-1] != '/' && strings.IndexByte("/;&?#", path[n]) < 0 {

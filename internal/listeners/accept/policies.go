@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 )
 
-// NewPolicy is what an accept URI says about the pages that may use it.
+// NewPolicy returns the origin policy of the accept a, which says what web pages may use it.
 func NewPolicy(c *conf.Service, a *conf.Accept) *origin.Policy {
 	p := &origin.Policy{Accept: canonicalOrigin(a.URI), AnyHost: a.URI.Anywhere(), Open: (passesRequestsOn(c) || c.FixedResponse != nil) && len(c.CrossSite) == 0}
 	for _, b := range c.Balances {
@@ -25,20 +25,19 @@ func NewPolicy(c *conf.Service, a *conf.Accept) *origin.Policy {
 	return p
 }
 
-// passesRequestsOn reports whether another server gets the requests of c, and can judge their origins: a backend, or the
-// target of a redirect that keeps the path.
+// passesRequestsOn reports whether the requests of c go on to another server that can check their origins: a backend,
+// or the target of a redirect that keeps the path.
 func passesRequestsOn(c *conf.Service) bool {
 	return c.Type == "http.proxy" || c.Redirect != nil && c.Redirect.KeepPath
 }
 
-// canonicalOrigin is a URI's origin as policies hold it.
+// canonicalOrigin returns the origin of u in the form that policies store.
 func canonicalOrigin(u conf.URI) string {
 	h := u.HTTP()
 	return h.Scheme + "://" + h.Authority()
 }
 
-// policyFiles are the access policy files of one port (protocol.md §1.2).
-// They are immutable once built.
+// policyFiles holds the access policy files of one port (protocol.md §1.2). It is immutable once built.
 type policyFiles struct {
 	files map[string]resolve.AccessPolicy[*front.Route] // by authority
 }
@@ -57,7 +56,7 @@ func (p *policyFiles) add(u conf.URI, r *front.Route, secure bool) {
 	}
 }
 
-// render writes the files, once all accepts are added.
+// render generates the contents of the files. Call it after all accepts have been added.
 func (p *policyFiles) render() {
 	for name, file := range p.files {
 		p.files[name] = resolve.NewAccessPolicy(file.Routes)

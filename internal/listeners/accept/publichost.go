@@ -18,8 +18,7 @@ import (
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
-// HostsOf returns the hosts that a service accepts: those of its accept and balance URIs, with the other names by which
-// requests are routed to them.
+// HostsOf returns the hosts that a service accepts: those of its accept and balance URIs, and their aliases.
 func HostsOf(s *conf.Service) headers.Hosts {
 	uris := slices.Clone(cmp.Or(s.Site, s).Balances)
 	for _, a := range s.Accepts {
@@ -46,7 +45,8 @@ func hostsIn(uris []conf.URI) (hosts headers.Hosts) {
 	return hosts
 }
 
-// publicOf is [front.Port.Public]. A member that vouches for r has checked the host against its balancer.
+// publicOf implements [front.Port.Public]. The host of a request that a member has relayed and signed is not filtered,
+// because that member has checked it against its balancer.
 func (p *port) publicOf(t session.Transport, route *front.Route, r *http1.Request) (host, scheme []byte) {
 	sender, ok := transport.SenderOf(t)
 	if !ok {
@@ -66,7 +66,7 @@ func (p *port) publicOf(t session.Transport, route *front.Route, r *http1.Reques
 	}
 	host, _ = http1.Find(fields, headers.ForwardedHost)
 	scheme = chain.entryInFirstLine(fields, headers.ForwardedProto)
-	if r.Count(headers.ForwardedFor) == 0 { // else the proxy may have passed Forwarded on as its client wrote it
+	if r.Count(headers.ForwardedFor) == 0 { // otherwise the proxy may have passed Forwarded on as the client wrote it
 		element := chain.clientEntry(fields, headers.Forwarded)
 		host, scheme = orParam(host, element, "host"), orParam(scheme, element, "proto")
 	}
@@ -76,7 +76,7 @@ func (p *port) publicOf(t session.Transport, route *front.Route, r *http1.Reques
 	return host, scheme
 }
 
-// orParam returns value, or without one a parameter of an element of Forwarded.
+// orParam returns value if it is not nil, and otherwise the named parameter of an element of the Forwarded header.
 func orParam(value, element []byte, name string) []byte {
 	if value != nil {
 		return value
@@ -87,7 +87,8 @@ func orParam(value, element []byte, name string) []byte {
 	return nil
 }
 
-// logIgnoredHost logs once a minute for each service, since any client of the proxy may be the cause.
+// logIgnoredHost logs that a forwarded host was ignored. It does so at most once a minute per service, since any client
+// of the proxy can cause it.
 func (p *port) logIgnoredHost(sender session.Transport, route *front.Route, host []byte) {
 	suppressed, ok := p.ignoredHosts.Allow(route.Name, 1, time.Minute, time.Now())
 	if !ok {
@@ -100,20 +101,21 @@ func (p *port) logIgnoredHost(sender session.Transport, route *front.Route, host
 const ignoredHostRemedy = "if the host is yours, add an <accept> with it to the service (behind a balancer: to the balancer, and as a <balance> to the service), " +
 	"and set <tcp.bind> to the address that the proxy connects to; otherwise have the proxy overwrite X-Forwarded-Host and Forwarded"
 
-// A backend may hear of another host than the one by which its request was routed. If the service itself is published under
-// that host, the request has the owners of that URL, at whichever address the URL is bound. Accepts to which the URL is an
-// exception, such as a login at / or a catch-all for any host, do not own it.
+// A backend may be told a different host than the one by which the request was routed. If the service itself is
+// published under that host, the request gets the owners of that URL, no matter at which address the URL is bound.
+// Accepts to which the URL is an exception, such as a login at / or a catch-all for any host, do not own the request.
 //
-// Without a cluster key, a wildcard balance URI counts only for a proxy whose balancer has the same listening address, has no
-// login or network rule, and is not in the mode redirect. Any client could then ask the balancer for that host.
+// Without a cluster key, a wildcard balance URI counts only for a proxy whose balancer has the same listening address,
+// has no login or network rule, and is not in the mode redirect. Any client could then ask the balancer for that host.
 
 // A hostPattern is the host of an accept URI, without its port. The zero value matches any host.
 type hostPattern struct {
-	name    string // or the domain of a wildcard
+	name    string // the host name, or the domain of a wildcard
 	isExact bool
 }
 
-// rankOf is higher for the better of two patterns that match one host, and 0 for any host.
+// rankOf returns the specificity of a host pattern. Of two patterns that match one host, the more specific has the
+// higher rank. The pattern for any host has rank 0.
 func rankOf(name []byte, isExact bool) int {
 	if isExact {
 		return math.MaxInt16
@@ -138,7 +140,8 @@ func patternsOf(u conf.URI) (patterns []hostPattern) {
 // serviceURLs are the URLs under which one service is published. They are immutable.
 type serviceURLs struct {
 	accepts map[acceptURL]bool
-	// balancers stand in for routes that this port, or this member, may lack. Each has only a path and the service's Ownership.
+	// balancers holds stand-ins for balancer routes that this port or this member may lack. Each has only a path and
+	// the service's Ownership.
 	balancers map[hostPattern][]*front.Route
 }
 
@@ -150,7 +153,7 @@ type acceptURL struct {
 // A urlCache lets all routes and ports of a service share its URLs.
 type urlCache map[*conf.Service]*serviceURLs
 
-// urlsOf returns the URLs of c, whose routes have the ownership o. It is nil if c has only one.
+// urlsOf returns the URLs of c, whose routes have the ownership o. It returns nil if c has only one URL.
 func (cache urlCache) urlsOf(c *conf.Service, o *resolve.Ownership) *serviceURLs {
 	site := cmp.Or(c.Site, c)
 	if urls := cache[site]; urls != nil || len(site.Accepts)+len(site.Balances) == 1 {
@@ -173,8 +176,9 @@ func (cache urlCache) urlsOf(c *conf.Service, o *resolve.Ownership) *serviceURLs
 	return urls
 }
 
-// match finds the best URL for a request that names the host, and that the accept with that path serves. It returns the rank
-// of its host, or 0 without any, and the balancers that have that host. Those with a pattern count only with allBalancers.
+// match finds the service's best URL for a request with the given host name, served by the accept with the given path.
+// It returns the balancers that have that URL's host, and the host's rank, which is 0 if no URL matches. Balancers with
+// a wildcard host count only if allBalancers is set.
 func (u *serviceURLs) match(name []byte, path string, allBalancers bool) (balancers []*front.Route, rank int) {
 	for isExact := true; len(name) <= resolve.MaxHostName; isExact = false {
 		rank = rankOf(name, isExact)
@@ -189,7 +193,7 @@ func (u *serviceURLs) match(name []byte, path string, allBalancers bool) (balanc
 	return nil, 0
 }
 
-// appendOwnersAt is [resolve.Routes].AppendOwnersAt.
+// appendOwnersAt implements [resolve.Routes].AppendOwnersAt.
 func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path []byte, kind resolve.Kind, role resolve.HostRole) (_ []*front.Route, ok bool) {
 	if !t.mayHaveOwners() {
 		return dst, true
@@ -206,7 +210,7 @@ func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path
 	if urls := t.urlsOf[own]; urls != nil && isCovered && (!isBeside(path, own) || !s.servesSiteAbove(nil)) {
 		name := http1.TrimPort(host)
 		balancers, s.lowestRank = urls.match(name, own.Path, true)
-		// A pattern matches the hosts of other sites too, and any client can claim to be relayed.
+		// A wildcard also matches the hosts of other websites, and any client can claim to be relayed.
 		if role != resolve.HostRelayed && slices.ContainsFunc(balancers, func(b *front.Route) bool { return !s.isOpenAt(b.Path, rest) }) {
 			balancers, s.lowestRank = urls.match(name, own.Path, false)
 		}
@@ -222,8 +226,9 @@ func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path
 	return s.owners, ok
 }
 
-// isOpenAt reports whether any client can have this request forwarded by asking a balancer of this port for path and rest, at
-// the same host. Forging that host then gains it nothing. This is never so at an http.proxy, whose balancer redirects.
+// isOpenAt reports whether any client can get this request forwarded by asking a balancer on this port for path plus
+// rest, at the same host. Forging that host then gains the client nothing. It is always false for an http.proxy, whose
+// balancer redirects.
 func (s *ownerSearch) isOpenAt(path string, rest []byte) bool {
 	if s.own.Site != nil || s.own.Ownership.IsForSite {
 		return false
@@ -236,13 +241,14 @@ func (s *ownerSearch) isOpenAt(path string, rest []byte) bool {
 	return s.openBalancers[r] && r.Path == path && s.balancesOwn(r) && (len(below) == 0 || r.Subpaths != nil && r.Subpaths(below))
 }
 
-// isOpenBalancer reports whether r, a route of c, is a balancer that may serve any client here.
+// isOpenBalancer reports whether r, a route of c, is a balancer that may serve or relay any client without a redirect.
 func isOpenBalancer(r *front.Route, c *conf.Service) bool {
 	return c.Balancer != nil && c.Balancer.Mode != conf.RedirectAll && !choosesClients(r)
 }
 
-// searchBalancers adds the owners of a request that has rest behind the path of its accept, and whose client has asked one of
-// balancers. The member's own path counts only at better hosts than theirs, to which a balancer is no exception.
+// searchBalancers adds the owners of a request that its client has sent to one of balancers. rest is the part of the
+// request's path after the accept path. The member's own path is searched only at hosts that are more specific than the
+// balancers', since a balancer is no exception to those.
 func (s *ownerSearch) searchBalancers(balancers []*front.Route, rest []byte) (ok bool) {
 	s.lowestRank++
 	ok = s.searchByName(nil)
@@ -254,7 +260,7 @@ func (s *ownerSearch) searchBalancers(balancers []*front.Route, rest []byte) (ok
 	return ok
 }
 
-// replacePrefix returns the path at the accept path to that stands for from + rest.
+// replacePrefix returns the path under the accept path to that corresponds to the path from + rest.
 func replacePrefix(from, to string, rest []byte) []byte {
 	if len(rest) > 0 {
 		if to = strings.TrimSuffix(to, "/"); strings.HasSuffix(from, "/") || to == "" && rest[0] != '/' {
@@ -264,7 +270,8 @@ func replacePrefix(from, to string, rest []byte) []byte {
 	return append([]byte(to), rest...)
 }
 
-// routeAt returns the route of the path at h, or nil. At the host of the balancer, only an accept below that takes its place.
+// routeAt returns the route of the path at h, or nil. At the balancer's host it returns the balancer, unless an accept
+// with a longer path matches.
 func (s *ownerSearch) routeAt(h *host) *front.Route {
 	r := h.ownerOf(s.path, s.kind)
 	if b := s.balancer; b != nil && h.rank == s.lowestRank && (r == nil || len(r.Path) <= len(b.Path)) {

@@ -9,11 +9,11 @@ import (
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
-// A Reassessment tells a reload how the new listeners would see a client that has come to the old ones.
+// A Reassessment tells a reload how the new listeners would treat a client that connected to the old ones.
 type Reassessment struct{ *Listeners }
 
-// RoutesOf returns the route that the request of c would find, and the owners whose rules would apply to it as well.
-// Both are nil if c has no target. own is the route that continues c, or nil.
+// RoutesOf returns the route that the request of c would match now, and the owners whose rules would also apply to it.
+// Both are nil if c has no request target. own is the route that takes over c, or nil.
 func (ls Reassessment) RoutesOf(c session.Session, own *front.Route) (found *front.Route, owners []*front.Route) {
 	target, kind := front.TargetOf(c)
 	if target == "" {
@@ -29,7 +29,8 @@ func (ls Reassessment) RoutesOf(c session.Session, own *front.Route) (found *fro
 	return p.Routes.Load().Reroute(target, kind, own)
 }
 
-// OwnerFinder returns [session.Worker].FindOwners. routeOf completes a route.
+// OwnerFinder returns the function for [session.Worker].FindOwners. routeOf maps a session route to the front route
+// that embeds it.
 func (ls Reassessment) OwnerFinder(routeOf func(*session.Route) *front.Route) func(session.Session, *session.Route) []*session.Route {
 	if !ls.mayHaveOwners {
 		return nil
@@ -43,7 +44,8 @@ func (ls Reassessment) OwnerFinder(routeOf func(*session.Route) *front.Route) fu
 	}
 }
 
-// AddressOf returns the address by which the client of c counts: that of its proxy, if that is not trusted any more.
+// AddressOf returns the client address that applies to c under the new configuration. It is the proxy's address if c
+// came through a proxy that is no longer trusted.
 func (ls Reassessment) AddressOf(c session.Session) netip.AddrPort {
 	if t := c.Connection(); t != nil {
 		if proxy, ok := ls.untrustedProxy(t); ok {
@@ -53,7 +55,7 @@ func (ls Reassessment) AddressOf(c session.Session) netip.AddrPort {
 	return c.RemoteAddr()
 }
 
-// untrustedProxy returns the nearest of the proxies that have named the client of t and that ls would not believe.
+// untrustedProxy returns the nearest proxy that reported the client's address on t and that ls does not trust.
 func (ls Reassessment) untrustedProxy(t session.Transport) (proxy netip.AddrPort, found bool) {
 	peer := t.Peer()
 	if peer.Via == nil {
@@ -66,7 +68,7 @@ func (ls Reassessment) untrustedProxy(t session.Transport) (proxy netip.AddrPort
 	switch k, p := ls.portAt(t.LocalAddr()); {
 	case peer.NamedBy == transport.Header:
 		return proxy, p != nil && !p.proxies.trust(proxy.Addr())
-	case k != nil && engine.PipeName(k.addr) == "": // a tunnel names its clients, whatever proxies are trusted
+	case k != nil && engine.PipeName(k.addr) == "": // a tunnel always reports its clients' addresses, regardless of trusted proxies
 		o := &k.owner.AcceptOptions
 		return proxy, !o.ProxyProtocol || !proxies(o.TrustedProxies).trust(proxy.Addr())
 	}

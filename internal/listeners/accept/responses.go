@@ -16,14 +16,14 @@ func (x *Index) DefaultResponses() *front.OwnResponses { return x.responses }
 // SetResponses gives r, a route of s, its response headers and error pages. r.Admin must have been set.
 func (x *Index) SetResponses(r *front.Route, s *conf.Service) {
 	regular, always := x.cfg.ResponseHeaders(s)
-	if r.Admin { // a site's policy for scripts or caches would break or weaken the Command Center's
+	if r.Admin { // a website's script or cache policy would break or weaken the Command Center's
 		applies := func(name string) bool {
 			return strings.EqualFold(name, "Strict-Transport-Security") || s.Directory.Response.Mentions(name)
 		}
 		regular, always = regular.Only(applies), always.Only(applies)
 	}
 	r.Response, r.SiteResponse = EditOf(regular), EditOf(regular)
-	if s.Proxy != nil || s.HTTPProxy != nil { // their sites generate errors, or pass responses on unchanged
+	if s.Proxy != nil || s.HTTPProxy != nil { // their handlers generate errors, or pass responses on unchanged
 		r.SiteResponse = EditOf(always)
 	}
 	r.NoServer = r.NoServer || s.HTTPProxy == nil && r.Response.Drops([]byte("Server")) || r.SiteResponse.Drops([]byte("Server"))
@@ -32,7 +32,7 @@ func (x *Index) SetResponses(r *front.Route, s *conf.Service) {
 	}
 }
 
-// defaultResponses translates service-defaults.
+// defaultResponses converts the response settings of service-defaults. It returns nil if they change nothing.
 func defaultResponses(c conf.Responses) *front.OwnResponses {
 	if len(c.ErrorPages) == 0 && EditOf(c.Headers) == nil {
 		return nil
@@ -40,7 +40,8 @@ func defaultResponses(c conf.Responses) *front.OwnResponses {
 	return newOwnResponses(c.Headers, nil, c.ErrorPages)
 }
 
-// newOwnResponses lays pages over those of defaults, which may be nil.
+// newOwnResponses returns the settings for responses that the gateway generates. pages override the error pages of
+// defaults, which may be nil.
 func newOwnResponses(changes conf.HeaderChanges, defaults *front.OwnResponses, pages []conf.ErrorPage) *front.OwnResponses {
 	own := &front.OwnResponses{Headers: EditOf(changes), ErrorPages: make(map[int]front.ErrorPage)}
 	if defaults != nil {
@@ -54,7 +55,7 @@ func newOwnResponses(changes conf.HeaderChanges, defaults *front.OwnResponses, p
 	return own
 }
 
-// EditOf translates c. It returns nil if c changes nothing.
+// EditOf converts configured header changes to a [headers.Edit]. It returns nil if c changes nothing.
 func EditOf(c conf.HeaderChanges) *headers.Edit {
 	if len(c.Set)+len(c.Remove) == 0 {
 		return nil

@@ -10,8 +10,9 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A shutdown retires the ports at which it could only turn new clients away. A load balancer or a client moves on after a
-// refused connection, but not after one that was accepted and then closed, or answered with 503.
+// A shutdown closes ("retires") the ports that could only reject new clients. A load balancer or a client tries the
+// next address after a refused connection, but not after a connection that was accepted and then closed, or after a
+// 503.
 
 // Retire closes the client ports that serve neither HTTP requests nor a balancer, and returns their addresses. They never
 // reopen. Clients in the listen queue are accepted first, and connections stay open.
@@ -40,9 +41,9 @@ func (p ClientPorts) Retire(needsPort func(*session.Route) bool) (closed []strin
 // servesWhileDraining reports whether r serves new clients even while its member refuses new sessions.
 func servesWhileDraining(r *front.Route) bool { return r.Site != nil || r.Balancer != nil }
 
-// HasHandshakes reports whether a client of a retired port may still be on its way to a session: in its PROXY header, its
-// TLS handshake or its WebSocket handshake. It visits every connection, and closes the idle ones as [Listeners.CloseIdle]
-// does. It reports false if ctx ends.
+// HasHandshakes reports whether a client of a retired port may still be setting up its session: in its PROXY header,
+// its TLS handshake or its WebSocket handshake. It visits every connection, and closes the idle ones as
+// [Listeners.CloseIdle] does. It reports false if ctx ends.
 func (p ClientPorts) HasHandshakes(ctx context.Context) bool {
 	hasTLS := slices.ContainsFunc(p.sockets, func(k *socket) bool { return k.retired.Load() && k.shaker != nil })
 	if hasTLS && p.Engine.Shaking() > 0 {
@@ -67,7 +68,7 @@ func (p ClientPorts) HasHandshakes(ctx context.Context) bool {
 	return false
 }
 
-// findHandshakeOn is HasHandshakes on one loop, in slices.
+// findHandshakeOn does the work of HasHandshakes on one loop, in batches.
 func (p ClientPorts) findHandshakeOn(loop int, result chan<- bool) {
 	var found bool
 	p.Engine.Loop(loop).WalkConns(func(c *engine.Conn, h engine.Handler) {

@@ -37,7 +37,7 @@ func NewInlet(ls *Listeners, addr netip.AddrPort, monitor HealthMonitor) *Inlet 
 		return in
 	}
 	for _, x := range k.portOf(addr).placed {
-		r, _ := ls.RouteFor(x.service, x.accept) // Plan has made it
+		r, _ := ls.RouteFor(x.service, x.accept) // Plan has already built the route
 		in.routes = append(in.routes, inletRoute{r, monitor(x.service)})
 	}
 	return in
@@ -81,7 +81,8 @@ func (p *Passage) Carry(fd int, x *engine.Carried) {
 	p.carried = append(p.carried, x)
 }
 
-// OfNoClient is the passage for the connections of tunnels, which do not count as lost clients if they are not restored.
+// OfNoClient is the [Passage] for the connections of reverse tunnels, which do not count as lost clients if they are
+// not restored.
 type OfNoClient struct{ *Passage }
 
 // Keep implements [session.Passage].

@@ -11,28 +11,27 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/readings"
 )
 
-// routes finds what serves a request on one socket (config.md §6.3).
-// It is immutable once built.
+// routes is the routing table of one socket (config.md §6.3). It is immutable once built.
 type routes struct {
 	named     map[string]*host
-	others    map[string]*host // the same for what an authority stands for besides itself, see namesOf
+	others    map[string]*host // like named, for aliases of an authority; see namesOf
 	wildcards map[string]*host // by the authority that follows "*."
-	inOrder   []*host          // those in named, for clients that name no host
+	inOrder   []*host          // the hosts in named, in configuration order, for requests without a host
 
-	// For owners.go.
-	byName                                         map[string][]*host              // those in named and others, without the port
-	byDomain                                       map[string][]*host              // those in wildcards, without the port
-	behind                                         map[*front.Route][]*front.Route // by balancer, see routesBehind
+	// The following fields are used by owners.go.
+	byName                                         map[string][]*host              // the hosts in named and others, by name without the port
+	byDomain                                       map[string][]*host              // the hosts in wildcards, by domain without the port
+	behind                                         map[*front.Route][]*front.Route // by balancer; see routesBehind
 	urlsOf                                         map[*front.Route]*serviceURLs   // nil for a service with one URL
 	openBalancers                                  map[*front.Route]bool           // see isOpenBalancer
-	firstHost                                      *host                           // of the first accept,
-	firstAuthority                                 string                          // which has this authority
+	firstHost                                      *host                           // the host of the first accept
+	firstAuthority                                 string                          // the authority of the first accept
 	hasClaimants, hasSeveralPaths, hasSeveralHosts bool
 
 	noFallback bool // kz:host.fallback is off
 }
 
-// A host is what is bound under one authority.
+// A host holds the routes that are bound under one authority.
 type host struct {
 	bindings      pathTable[binding]
 	claimants     readings.Tree[claimant]
@@ -85,9 +84,9 @@ func hostIn(hosts map[string]*host, portless map[string][]*host, authority strin
 	return hosts[authority]
 }
 
-// namesOf lists what a Host header may call the authority of an accept URI: as written, where the
-// port may be left out when it is the scheme's own, and otherwise. localhost is also known by its
-// addresses, and a wildcard address by any name, which is "" here.
+// namesOf returns the Host header values that match the authority of an accept URI. written has the authority as
+// written, and without the port if that is the scheme's default. others has the aliases: the loopback addresses for
+// localhost, and "" for a wildcard address, which matches any name.
 func namesOf(u conf.URI, secure bool) (written, others []string) {
 	if u.Anywhere() {
 		others = []string{""}
@@ -131,8 +130,8 @@ func (t *routes) Route(authority, path []byte, kind resolve.Kind) (route *front.
 	return route, rest
 }
 
-// find is Route, and tells under which authority the route is bound. skipped, which may be nil, is called for each better
-// match of the authority that does not serve the request.
+// find is like Route, but also returns the host at which the route is bound. skipped, which may be nil, is called for
+// each more specific host that does not serve the request.
 func (t *routes) find(authority, path []byte, kind resolve.Kind, skipped func(*host)) (h *host, route *front.Route, rest []byte) {
 	if len(authority) == 0 {
 		for _, h = range t.inOrder {
@@ -159,10 +158,9 @@ func (t *routes) find(authority, path []byte, kind resolve.Kind, skipped func(*h
 	return t.fallBack(h, authority, path, kind, skipped)
 }
 
-// choose finds the binding for a request. An upgrade that no WebSocket service is
-// bound for is routed as plain HTTP, so that http.proxy can tunnel it; nor does
-// a WebSocket service keep one to itself that it would refuse, for what is
-// behind its path, if an HTTP service with a longer path covers it.
+// choose returns the route for a request, and the rest of its path. An upgrade request that matches no WebSocket
+// service is routed as plain HTTP, so that http.proxy can pass it on. So is one whose path continues past a WebSocket
+// service's path, if an HTTP service with a longer path matches it.
 func (h *host) choose(path []byte, kind resolve.Kind) (*front.Route, []byte) {
 	route, rest := h.longest(path, kind)
 	if kind == resolve.KindPlainWebSocket && route != nil && route.OnlyResumable {
@@ -177,7 +175,7 @@ func (h *host) choose(path []byte, kind resolve.Kind) (*front.Route, []byte) {
 	return route, rest
 }
 
-// longest is the longest binding of a kind that covers path.
+// longest returns the route of the longest binding of the given kind that matches path, and the rest of the path.
 func (h *host) longest(path []byte, kind resolve.Kind) (route *front.Route, rest []byte) {
 	if b := h.bindings.find(path, func(b *binding) bool { return b.covers(path, kind) }); b != nil {
 		return b.route, path[len(b.path):]
@@ -185,8 +183,9 @@ func (h *host) longest(path []byte, kind resolve.Kind) (route *front.Route, rest
 	return nil, nil
 }
 
-// covers reports whether b takes a request. For an http.proxy only a slash ends a segment: its backend would take /graphql;x for
-// a path beside the connect URI's. That holds too for the WebSockets that its resumable route leaves to it.
+// covers reports whether b matches a request. For an http.proxy only a slash ends a segment, because its backend would
+// treat /graphql;x as a sibling of the connect URI's path. The same holds for the WebSockets that its resumable route
+// leaves to it.
 func (b *binding) covers(path []byte, kind resolve.Kind) bool {
 	passes := b.route.IsHTTPProxy
 	if kind == resolve.KindPlainWebSocket {

@@ -12,8 +12,8 @@ import (
 
 // Activity counts the connections that a graceful shutdown waits for.
 type Activity struct {
-	Active int // with a request in flight, or with bytes that the peer has not acknowledged
-	New    int // accepted, and without a request so far
+	Active int // connections with a request in flight, or with bytes that the peer has not acknowledged
+	New    int // connections that have not sent a request yet
 }
 
 // CloseIdle closes the HTTP/1 connections that are between two requests, sends GOAWAY on those that speak HTTP/2, and
@@ -37,7 +37,7 @@ func (ls *Listeners) CloseIdle(ctx context.Context) (Activity, error) {
 	return all, nil
 }
 
-// closeIdleOn is CloseIdle on one loop, in slices.
+// closeIdleOn does the work of CloseIdle on one loop, in batches.
 func (ls *Listeners) closeIdleOn(loop int, counted chan<- Activity) {
 	streams := ls.streams[loop]
 	unasked := streams.Leave()
@@ -52,8 +52,8 @@ func (ls *Listeners) closeIdleOn(loop int, counted chan<- Activity) {
 	}, func() { counted <- own })
 }
 
-// ResetOnExit is [front.Options.ResetOnExit]. A connection without a socket of its own needs nothing: its HTTP/2 stream
-// or its tunnel lacks an orderly end when the process dies.
+// ResetOnExit implements [front.Options.ResetOnExit]. It does nothing for a connection without its own socket: if the
+// process dies, the peer of an HTTP/2 stream or a tunnel sees an abnormal end anyway.
 func ResetOnExit(t session.Transport, reset bool) {
 	var linger unix.Linger
 	if reset {
@@ -66,7 +66,8 @@ func ResetOnExit(t session.Transport, reset bool) {
 // that inner gateways or operators use are not among them.
 type ClientPorts struct{ *Listeners }
 
-// SetClosed records whether the ports are to be closed. That is enough for a generation that does not listen yet.
+// SetClosed records whether the ports should be closed. A generation that is already listening also needs a call of
+// Apply.
 func (p ClientPorts) SetClosed(closed bool) { p.drained.Store(closed) }
 
 // Apply closes or reopens the ports of the running generation. Connections stay open.
@@ -84,7 +85,8 @@ func (p ClientPorts) Apply() {
 	}
 }
 
-// isWithdrawn reports whether k has to be closed: for its service, a drain or a shutdown.
+// isWithdrawn reports whether k has to be closed, because its service is withdrawn or the member is draining or
+// shutting down.
 func (k *socket) isWithdrawn(ls *Listeners) bool {
 	return k.raw != nil && k.raw.Unbound.Load() || k.isDrained(ls) || k.retired.Load()
 }

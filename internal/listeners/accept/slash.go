@@ -11,12 +11,13 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// A rootServer is a site that may have nothing to serve at the path of its accept.
+// A rootServer is an HTTP handler that may have nothing to serve at the exact path of its accept.
 type rootServer interface {
 	ServesRoot(method []byte) bool
 }
 
-// ServesRoot returns [front.Route].ServesRoot for r, the route of a. site is nil if r has none.
+// ServesRoot returns [front.Route].ServesRoot for r, the route of a. The last argument is the HTTP handler of r, or
+// nil.
 func ServesRoot(r *front.Route, c *conf.Service, a *conf.Accept, site httpsite.Site) func(method []byte) bool {
 	if s, ok := site.(rootServer); ok {
 		return s.ServesRoot
@@ -32,8 +33,8 @@ func ServesRoot(r *front.Route, c *conf.Service, a *conf.Accept, site httpsite.S
 	return nil
 }
 
-// BalancerServesRoot is [ServesRoot] for a balancer URI. This member's service stands for all that the URI leads to.
-// routesOf is called for each request, since that service may get its routes after the balancer.
+// BalancerServesRoot is like [ServesRoot], for a balancer URI. This member's service represents all targets of that
+// URI. routesOf is called for each request, since the service's routes may be built after the balancer's.
 func BalancerServesRoot(cfg *conf.Config, balancer conf.URI, routesOf func(*conf.Service) []*front.Route) func(method []byte) bool {
 	services := cfg.BalancedBy(balancer)
 	if len(services) == 0 {
@@ -46,8 +47,8 @@ func BalancerServesRoot(cfg *conf.Config, balancer conf.URI, routesOf func(*conf
 	}
 }
 
-// dropsSlash reports whether location leads from an accept to its own path without the trailing slash. Scheme and port do not
-// count, since a proxy in front may change them.
+// dropsSlash reports whether a redirect to location leads from an accept to its own path without the trailing slash.
+// Scheme and port are ignored, since a proxy in front may change them.
 func dropsSlash(accept conf.URI, location string) bool {
 	to, err := (&url.URL{Path: accept.Path}).Parse(location)
 	return err == nil && to.Path+"/" == accept.Path && (to.Host == "" || accept.Anywhere() || covers(accept, to.Hostname()) || strings.EqualFold(to.Hostname(), accept.Host))

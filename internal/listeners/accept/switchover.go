@@ -16,25 +16,26 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A lineage is what the listeners of all generations of a process share.
+// A lineage holds the state that the listeners of all generations of a process share.
 type lineage struct {
 	current atomic.Pointer[Listeners]
 	streams []*h2server.Worker // by loop index
-	readers sync.WaitGroup     // of datagrams
+	readers sync.WaitGroup     // the goroutines that read UDP sockets
 
 	deferring atomic.Bool // no TLS handshake begins; see Upgrade.HoldClients
 }
 
-// A Switchover gives the sockets of one generation to the next, within the process. Its methods are called in the order
-// of their declaration.
+// A Switchover transfers the sockets of one generation to the next within the process. Call its methods in the order of
+// their declaration.
 type Switchover struct {
 	From, To *Listeners
 
-	kept  map[*socket]*socket // the old socket of each new one that has one
-	bound []*socket           // the other new ones
+	kept  map[*socket]*socket // maps a new socket to the old one whose listener it reuses
+	bound []*socket           // the new sockets that Bind has opened
 }
 
-// Obstacle says which change needs a new process, or returns "". Two UDP sockets cannot share a port.
+// Obstacle describes the change that requires a new process, or returns "" if there is none. That is a changed UDP
+// socket, because two UDP sockets cannot share a port.
 func (s *Switchover) Obstacle() string {
 	for _, k := range s.To.sockets {
 		overlaps := func(old *socket) bool {
@@ -48,7 +49,7 @@ func (s *Switchover) Obstacle() string {
 	return ""
 }
 
-// isLike reports whether the kernel's sockets of old can serve k.
+// isLike reports whether k can reuse the open sockets of old.
 func (k *socket) isLike(old *socket) bool {
 	switch {
 	case k.udp != old.udp || k.addr != old.addr:
@@ -59,7 +60,7 @@ func (k *socket) isLike(old *socket) bool {
 	return engine.PipeName(k.addr) != "" || k.ipv6Only == old.ipv6Only && k.meets == old.meets
 }
 
-// Bind opens the addresses that are new, and accepts nobody there yet. If it fails, nothing has changed. Otherwise no old
+// Bind binds the new addresses, but does not accept on them yet. If it fails, nothing has changed. Otherwise no old
 // socket opens or closes until Finish.
 func (s *Switchover) Bind() error {
 	from, to := s.From, s.To
@@ -97,7 +98,7 @@ func (k *socket) bind(ls *Listeners, replaces []*engine.Listener) (err error) {
 	switch {
 	case k.udp:
 		k.datagrams, err = datagrams.Listen(ls.datagramOptions(k))
-	case engine.PipeName(k.addr) != "": // which only the new services know
+	case engine.PipeName(k.addr) != "": // a pipe can listen at once, since only the new services know it
 		k.listener, err = ls.Engine.Listen(k.addr, ls.listenOptions(k))
 	default:
 		k.listener, err = ls.Engine.Bind(k.addr, ls.listenOptions(k), replaces)
@@ -113,7 +114,7 @@ func (s *Switchover) abandon() {
 		case k.udp:
 			k.datagrams.Close()
 		case engine.PipeName(k.addr) != "":
-			_ = k.listener.Close() // which has no errors
+			_ = k.listener.Close() // closing a pipe cannot fail
 		default:
 			k.listener.Discard()
 		}
@@ -125,8 +126,8 @@ func (s *Switchover) abandon() {
 	}
 }
 
-// Switch has the new generation serve all new connections, and the next request of every other. The loops are parked
-// meanwhile, and the readers of datagrams held.
+// Switch makes the new generation serve all new connections, and the next request on each existing one. The loops and
+// the UDP readers must be paused meanwhile.
 func (s *Switchover) Switch() {
 	for k, old := range s.kept {
 		k.listener, k.datagrams, old.listener, old.datagrams = old.listener, old.datagrams, nil, nil
@@ -145,8 +146,8 @@ func (s *Switchover) Switch() {
 	}
 }
 
-// successorOf returns the [front.Port.Successor] of p. A connection may not go on where it would have needed another
-// handshake.
+// successorOf returns the [front.Port.Successor] function of p. It finds no successor for a connection if the new port
+// would have required a different TLS handshake.
 func (l *lineage) successorOf(old *socket, p *port) func(session.Transport) *front.Port {
 	addr, tls, secure, certified := old.addr, p.tls, p.Secure, old.requiresCertificate()
 	return func(t session.Transport) *front.Port {
@@ -170,7 +171,7 @@ func (k *socket) requiresCertificate() bool {
 	return k.shaker != nil && k.owner.AcceptOptions.TLS.RequiresCertificate()
 }
 
-// Finish starts accepting at the new addresses, and closes those that are left over.
+// Finish starts accepting at the new addresses, and closes the old sockets that were not reused.
 func (s *Switchover) Finish() {
 	from, to := s.From, s.To
 	for _, k := range s.bound {

@@ -11,9 +11,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
-// A Client is one client address of a udp accept as a [session.Transport]. What
-// does not fit the socket at once is lost, so nothing is ever pending. It
-// belongs to its loop.
+// A Client presents one remote address of a udp accept as a [session.Transport]. A datagram that the socket cannot send
+// at once is dropped, so output is never pending. It belongs to its loop.
 type Client struct {
 	session.Unqueued
 	d    *Socket
@@ -21,9 +20,9 @@ type Client struct {
 	w    *session.Worker
 
 	handler session.Handler
-	last    time.Time // of the last datagram in either direction
-	held    [][]byte  // received while paused
-	size    int       // their bytes
+	last    time.Time // the time of the last datagram in either direction
+	held    [][]byte  // datagrams received while paused
+	size    int       // the total size of held, in bytes
 	paused  bool
 	ended   bool
 
@@ -50,7 +49,7 @@ func (c *Client) open() {
 	c.w.Loop.After(c.d.Idle, c.expire)
 }
 
-// expire ends the conversation when it has been silent for long enough.
+// expire ends the session if it has been idle for the socket's idle timeout, and otherwise rearms the timer.
 func (c *Client) expire() {
 	if c.ended {
 		return
@@ -84,8 +83,7 @@ func (c *Client) receive(data []byte) {
 // Write implements [session.Transport].
 func (c *Client) Write(b []byte) { c.Send(b) }
 
-// Send implements [session.Transport]: one datagram, or more when b does not
-// fit one.
+// Send implements [session.Transport]. It sends b as one datagram, or as several if b is too large for one.
 func (c *Client) Send(b []byte) {
 	if checked.Enabled {
 		checked.Inspect(b)

@@ -6,20 +6,20 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// Bounds in bytes of the datagrams that wait for a busy loop or a paused service.
+// These limits bound the bytes of datagrams that wait for a busy loop or a paused service.
 const (
 	maxClientQueue = 4 << 20
 	maxSocketQueue = 32 << 20
-	// minClientQueue is what a client gets when others have filled the socket's queue, and all that is held for one above
-	// its rate limit.
+	// minClientQueue is the queue size that a client gets even if others have filled the socket's queue. It is also the
+	// maximum for a client that exceeds its rate limit.
 	minClientQueue = 64 << 10
-	// datagramOverhead is what a datagram counts besides its payload.
+	// datagramOverhead is added to the payload size in the cost of a datagram.
 	datagramOverhead = 128
 )
 
 func costOf(data []byte) int64 { return int64(len(data) + datagramOverhead) }
 
-// hasRoom reports whether data may be queued. It is safe for any goroutine, as charge is.
+// hasRoom reports whether data may be queued. Like charge, it is safe for any goroutine.
 func (c *Client) hasRoom(data []byte) bool {
 	queued, cost := c.queued.Load(), costOf(data)
 	return queued < minClientQueue || queued+cost <= maxClientQueue && c.d.queued.Load()+cost <= maxSocketQueue

@@ -7,16 +7,16 @@ import (
 	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
-// A clientTable has the clients of a socket. A remote address that sends to several addresses of this host is a client
-// at each of them, so that every reply has one right source. The zero value is empty.
+// A clientTable holds the clients of a socket. A remote address that sends to several addresses of this host is a
+// separate client at each, so that every reply has the right source address. The zero value is empty.
 type clientTable struct {
 	byRemote map[netip.AddrPort][]*Client
 	count    int
 }
 
 // match returns the client that a datagram belongs to, or nil. A datagram without a local address, such as a broadcast,
-// belongs to the oldest client of its sender. A client without one, such as that of an earlier release, takes the
-// datagram's.
+// belongs to the oldest client of its sender. A client without a local address, such as one restored from an earlier
+// release, adopts that of the datagram.
 func (t *clientTable) match(f udp.Flow) *Client {
 	for _, c := range t.byRemote[f.Remote] {
 		switch local := c.flow().Local; {
@@ -38,7 +38,7 @@ func (t *clientTable) add(c *Client) {
 	t.count++
 }
 
-// remove takes out a client that is in the table.
+// remove removes c, which must be in the table.
 func (t *clientTable) remove(c *Client) {
 	rest := slices.DeleteFunc(t.byRemote[c.addr], func(other *Client) bool { return other == c })
 	if len(rest) == 0 {

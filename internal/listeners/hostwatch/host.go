@@ -13,17 +13,19 @@ import (
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
-// dnsLag is for how long after a change names are looked up at each poll. DNS often learns of an address after the host.
+// dnsLag is how long after a network change host names are resolved again at each poll. DNS often learns of a new
+// address later than the host.
 const dnsLag = time.Minute
 
-// A host is the network as last polled. It is a [conf.Resolver] that does not wait for slow name servers.
+// A host holds the host's network state as of the last poll. It is a [conf.Resolver] that does not wait for slow name
+// servers.
 type host struct {
 	conf.Resolver
 	names       *resolver.Resolver
 	fingerprint func() (string, error)
 	canBind     func(netip.Addr) bool
 
-	seen       string // fingerprint of interfaces
+	seen       string // the fingerprint of the last poll
 	interfaces []conf.Interface
 	changedAt  time.Time
 }
@@ -34,13 +36,13 @@ func newHost(names *resolver.Resolver) host {
 	return h
 }
 
-// fingerprint describes all interfaces and addresses.
+// fingerprint returns a string that changes whenever an interface or an address changes.
 func fingerprint() (string, error) {
 	interfaces, err := netif.List()
 	return fmt.Sprint(interfaces), err
 }
 
-// canBind is false for an IPv6 address whose duplicate address detection has not ended.
+// canBind reports whether a socket can bind to a. It cannot while IPv6 duplicate address detection is running.
 func canBind(a netip.Addr) bool {
 	c, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(a, 0)))
 	return err == nil && c.Close() == nil
@@ -63,7 +65,8 @@ func (h *host) refresh() (changed bool) {
 	return changed
 }
 
-// has reports whether a socket at a can receive anything. It is true while the interfaces are unknown.
+// has reports whether this host has the address a, so that a socket bound to it can receive. It is true while the
+// interfaces are unknown.
 func (h *host) has(a netip.Addr) bool {
 	return h.interfaces == nil || a.IsUnspecified() || a.IsLoopback() || a.IsMulticast() ||
 		slices.ContainsFunc(h.interfaces, func(i conf.Interface) bool { return slices.Contains(i.Addrs, a.WithZone("")) })
@@ -85,13 +88,14 @@ func (h *host) LookupHost(name string) ([]netip.Addr, error) {
 type Listener struct {
 	Name    string
 	Addrs   []netip.Addr
-	Resolve func(conf.Resolver) []netip.Addr // what a reload would bind
-	Grows   bool                             // it takes further addresses, and not only those that replace one
+	Resolve func(conf.Resolver) []netip.Addr // returns the addresses that a reload would bind
+	Grows   bool                             // the listener also binds additional addresses, not only replacements
 	Remedy  string                           // if set, the loss of its first address raises an alarm
 }
 
-// newAddrs returns the addresses for whose sake l needs a reload, sorted. An address that is only gone needs none: its socket
-// works again when it returns. Nor does one of several that is replaced, as temporary IPv6 addresses are all the time.
+// newAddrs returns the sorted addresses that l needs a reload to bind. An address that has only disappeared needs no
+// reload, because its socket works again when it returns. Nor does the replacement of one address among several, which
+// happens constantly with temporary IPv6 addresses.
 func (l *Listener) newAddrs(h *host, names conf.Resolver) (added []string) {
 	lost := slices.DeleteFunc(slices.Clone(l.Addrs), h.has)
 	if len(lost) == 0 && !l.Grows {

@@ -1,6 +1,6 @@
-// Package hostwatch keeps a gateway in line with the network of its host. It polls the interfaces and addresses, has
-// multicast groups joined again when they change, and asks for a reload when that would bind or advertise a new address.
-// It never moves a socket itself.
+// Package hostwatch adapts a gateway to changes of its host's network. It polls the interfaces and addresses, rejoins
+// multicast groups when they change, and requests a reload if that would bind or advertise a new address. It never
+// rebinds a socket itself.
 package hostwatch
 
 import (
@@ -22,23 +22,24 @@ import (
 
 const (
 	idlePeriod   = 2 * time.Second
-	settlePeriod = 500 * time.Millisecond // between polls while a change settles
-	settleTime   = 3 * time.Second        // for which a change must last
-	reloadGap    = 10 * time.Second       // after any reload
-	retryGap     = 30 * time.Second       // after one that has failed; it doubles
+	settlePeriod = 500 * time.Millisecond // the poll interval while a change settles
+	settleTime   = 3 * time.Second        // how long a change must last to cause a reload
+	reloadGap    = 10 * time.Second       // the minimum time since any previous reload
+	retryGap     = 30 * time.Second       // the wait after a failed reload; doubles each time
 	alarmAfter   = 10 * time.Second
 )
 
-// A Gateway is what depends on the network in one configuration.
+// A Gateway describes the parts of one configuration that depend on the host's network.
 type Gateway struct {
 	Member    string
 	Reloaded  time.Time // when the configuration replaced another; zero for the first
 	Listeners func() []Listener
-	// Elsewhere returns the address that the member should advertise in place of its present one, or zero.
+	// Elsewhere returns the address that the member should advertise instead of its current one, or the zero address.
 	Elsewhere func() netip.Addr
-	// Rejoin renews the memberships of multicast groups. It is repeated until it succeeds; changed is false then, and at the start.
+	// Rejoin renews the multicast group memberships. It is retried until it succeeds. changed is false for retries and
+	// at startup.
 	Rejoin func(changed bool) error
-	// Reload starts a reload, or says why it cannot now.
+	// Reload starts a reload, or returns why none can start now.
 	Reload func() error
 }
 
@@ -50,20 +51,20 @@ type Watcher struct {
 
 	// Owned by Run.
 	host       host
-	joinError  string    // of the latest Rejoin
-	drift      string    // what a reload would change
-	driftSince time.Time // when that last changed
+	joinError  string    // the error of the latest Rejoin
+	drift      string    // describes what a reload would change
+	driftSince time.Time // when drift last changed
 	reloadedOn string    // the drift for which a reload was started
 	reloadedAt time.Time
-	obstacle   string // why none could be started
+	obstacle   string // why no reload could be started
 }
 
-// New returns a watcher that resolves names with names.
+// New returns a watcher that resolves host names with the given resolver.
 func New(log *slog.Logger, names *resolver.Resolver) *Watcher {
 	return &Watcher{log: log, configured: make(chan *Gateway, 1), host: newHost(names)}
 }
 
-// Configure has the watcher look after g from now on, or after nothing if g is nil. Calls must not overlap.
+// Configure makes the watcher watch g from now on, or nothing if g is nil. Calls must not overlap.
 func (w *Watcher) Configure(g *Gateway) {
 	select {
 	case <-w.configured:
@@ -72,7 +73,7 @@ func (w *Watcher) Configure(g *Gateway) {
 	w.configured <- g
 }
 
-// Run watches until ctx ends.
+// Run polls the network until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
 	var g *Gateway
 	var due <-chan time.Time
@@ -169,7 +170,7 @@ func (w *Watcher) reload(g *Gateway) {
 	}
 }
 
-// Troubles returns the differences that remain between the gateway and the network.
+// Troubles returns alarms for the remaining differences between the gateway's addresses and the host's network.
 func (w *Watcher) Troubles(time.Time) []api.Trouble {
 	if list := w.troubles.Load(); list != nil {
 		return *list

@@ -28,13 +28,14 @@ var clientLimitTexts = [clientlimit.NumOptions]struct{ reason, remedy string }{
 	clientlimit.ByteRate:        {"the client sends too many bytes", "have the client send less, or raise kz:client.byte.rate"},
 }
 
-// explainLimit is explain for a per-client limit.
+// explainLimit is like explain, for a per-client limit.
 func (r *OfAccept) explainLimit(o clientlimit.Option) (text, remedy string, at conf.Pos) {
 	t := &clientLimitTexts[o]
 	return t.reason + " (" + o.String() + ")", t.remedy, r.Service.AcceptOptions.Clients.Places[o.String()]
 }
 
-// Limited returns what reports the effects of per-client limits at a watched route, besides refused requests.
+// Limited returns the function that reports when a per-client limit throttles or disconnects a client of route. Refused
+// requests are reported separately.
 func (c *Counter) Limited(route *front.Route) session.LimitFunc {
 	return func(client netip.AddrPort, o clientlimit.Option, effect session.Effect) {
 		switch effect {
@@ -46,7 +47,7 @@ func (c *Counter) Limited(route *front.Route) session.LimitFunc {
 	}
 }
 
-// addEffect counts, logs and lists a client that was let in, and so does not count as refused.
+// addEffect counts, logs and journals the effect of a limit on an admitted client, which does not count as a refusal.
 func (c *Counter) addEffect(route *front.Route, client netip.AddrPort, o clientlimit.Option, prefix, message string) {
 	r := c.ByRoute[route]
 	r.byOption[o].Add(1)
@@ -66,7 +67,8 @@ func (c *Counter) addEffect(route *front.Route, client netip.AddrPort, o clientl
 	c.log.Warn(message, append(about, "see", "kzfast refusals")...)
 }
 
-// measureLimits emits a series for each option that is written, so that its first increase shows in a rate.
+// measureLimits emits a series for each configured limit, even while it is 0, so that its first increase shows in a
+// rate.
 func (r *OfAccept) measureLimits(e metrics.Emitter) {
 	for o := clientlimit.None + 1; o < clientlimit.NumOptions; o++ {
 		if _, written := r.Service.AcceptOptions.Clients.Places[o.String()]; written {

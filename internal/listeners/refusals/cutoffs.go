@@ -16,11 +16,12 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// routinePeriod keeps the routine ends of sessions from pushing other entries out of the journal.
+// routinePeriod is the minimum interval between reports of a routine close, such as an idle timeout. It keeps these
+// from pushing other entries out of the journal.
 const routinePeriod = time.Minute
 
-// AddCutoff logs and lists a client that a limit has closed. It is [session.Worker].CutOff. Such a
-// client was let in, so it does not count as refused.
+// AddCutoff logs and journals a client that a limit has closed. It implements [session.Worker].CutOff. Such a client
+// was admitted, so it does not count as refused.
 func (c *Counter) AddCutoff(cut session.Cutoff) {
 	route := c.routes[cut.Route.Latest()]
 	r := c.ByRoute[route]
@@ -38,8 +39,8 @@ func (c *Counter) AddCutoff(cut session.Cutoff) {
 	c.reportLimit(r, l, cut.Client, cut.Cause)
 }
 
-// AddSendTimeout logs and lists a client or backend that was reset because it had stopped reading.
-// The engine reports it, also for plain HTTP and for a conversation that had already ended.
+// AddSendTimeout logs and journals a client or backend that was reset because it had stopped reading. The engine
+// reports this, also for plain HTTP and for a session that had already ended.
 func (c *Counter) AddSendTimeout(peer netip.AddrPort) {
 	c.reportLimit(c.ByRoute[nil], sendTimeout, peer, nil)
 }
@@ -78,8 +79,8 @@ func (c *Counter) reportLimit(r *OfAccept, l limit, client netip.AddrPort, cause
 	c.log.Log(context.Background(), text.level, "connection closed at a limit", append(about, "see", "kzfast refusals")...)
 }
 
-// oversizedTroubles has an alarm for each service that closes a good part of its clients for the
-// size of their messages: they reconnect, and send the same again.
+// oversizedTroubles returns an alarm for each service that closes many of its clients for oversized messages. Such
+// clients usually reconnect and send the same message again.
 func (c *Counter) oversizedTroubles(now time.Time) (list []api.Trouble) {
 	for _, route := range c.order {
 		r := c.ByRoute[route]

@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A limit is one that closes a client which was let in.
+// A limit identifies a limit at which an admitted client is closed.
 type limit uint8
 
 const (
@@ -34,12 +34,12 @@ const (
 	numLimits
 )
 
-// A limitText is what operators read about a limit.
+// A limitText holds the messages that operators see about a limit.
 type limitText struct {
 	reason string
-	option string // that sets the limit; "" when it is fixed
+	option string // the option that sets the limit; "" if the limit is fixed
 	remedy string
-	// level is Info for what happens to clients that have simply gone, or have stayed long.
+	// level is the log level. It is Info for routine causes, such as an idle timeout or an expired login.
 	level slog.Level
 }
 
@@ -80,7 +80,7 @@ var limitTexts = [numLimits]limitText{
 		"have the client log in again; for longer sessions raise session-timeout in the realm, or the lifetime of tokens", slog.LevelInfo},
 }
 
-// limitOf names the limit behind a cutoff at the service s. It reports false for a cutoff that is
+// limitOf returns the limit that has caused the cutoff c at the service s. It reports false for a cutoff that is
 // reported elsewhere.
 func limitOf(c *session.Cutoff, s *conf.Service) (l limit, ok bool) {
 	switch c.Why {

@@ -12,8 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/operators/report"
 )
 
-// explain says why a client was turned away, what lets him in, and where that was
-// decided.
+// explain returns why a client was refused, how to admit it, and the position in the configuration that decided it.
 func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) {
 	if r.Accept != nil {
 		at = r.Accept.Pos
@@ -72,7 +71,7 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 	return "", "", at
 }
 
-// denialOf is the guard's explanation of f, or a general one.
+// denialOf returns the authenticator's explanation of f, or a generic one.
 func denialOf(f *front.Refusal) front.Denial {
 	if f.Denial == nil {
 		return front.Denial{Reason: "the login was refused"}
@@ -80,10 +79,10 @@ func denialOf(f *front.Refusal) front.Denial {
 	return *f.Denial
 }
 
-// userOf is the user of a refused client as far as it belongs in a log, or "".
+// userOf returns the user name of a refused client, shortened for a log, or "".
 func userOf(f *front.Refusal) string { return report.Excerpt([]byte(cmp.Or(denialOf(f).User, f.User))) }
 
-// explainViolation names what is wrong with a request, as far as the parser has said so.
+// explainViolation describes the protocol violation err, in as much detail as the parser has given.
 func explainViolation(err error) (text, remedy string) {
 	text = "the request violates the protocol"
 	if status, ok := errors.AsType[*http1.StatusError](err); ok {

@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 )
 
-// unavailable describes the refusals that get 503.
+// unavailable holds the metric label and description of each refusal reason that gets a 503 response.
 var unavailable = [front.NumReasons]struct{ cause, text string }{
 	front.Withdrawn:   {"withdrawn", "the service was stopped, or withdrawn while its backends were down"},
 	front.LoginPutOff: {"login", "the login could not be checked; see 'kzfast refusals'"},
@@ -16,7 +16,7 @@ var unavailable = [front.NumReasons]struct{ cause, text string }{
 	front.NoTarget:    {"no_target", "the balancer had no member available; see 'kzfast balancer'"},
 }
 
-// ShowFailures adds the refusals with 503 to s.
+// ShowFailures adds the counts of 503 refusals to s.
 func (r *OfAccept) ShowFailures(s *api.Service) {
 	for why, u := range unavailable {
 		if u.cause != "" {
