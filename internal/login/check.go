@@ -19,16 +19,16 @@ import (
 type Server struct {
 	URL   string
 	Of    string   // the realm or service that uses it, such as "realm staff"
-	At    conf.Pos // of that
+	At    conf.Pos // where that realm or service is configured
 	Probe func(context.Context) error
 
-	replicaOf *auth.LDAP // the module whose other servers can stand in for it, if any
+	replicaOf *auth.LDAP // the LDAP module whose other servers can replace this one, or nil
 }
 
-// probeTimeout is shorter than an examination of the doctor.
+// probeTimeout is the time limit for probing the servers. It is shorter than that of a check of 'kzfast doctor'.
 const probeTimeout = 800 * time.Millisecond
 
-// Watch adds a server while the gateway is being built.
+// Watch adds a server to those that Check probes. Call it only while the gateway is being built.
 func (l *Logins) Watch(s Server) { l.servers = append(l.servers, s) }
 
 // watchModule adds the servers of one of the login modules of c.
@@ -73,7 +73,8 @@ func (l *Logins) Check(ctx context.Context) []api.Finding {
 	return findings
 }
 
-// errSlow is the result for a server that may only be far away: a login waits much longer than a probe.
+// errSlow is the result of a probe that has timed out. The server may only be slow, since a login waits much longer
+// than a probe.
 var errSlow = errors.New("no response within " + probeTimeout.String())
 
 // check probes s. A timeout becomes errSlow, unless the server is already marked down.

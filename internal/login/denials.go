@@ -27,7 +27,7 @@ var remedies = [auth.NumDenials]string{
 	auth.TokenExpired:          "have the client fetch a new token before it connects",
 }
 
-// denialOf explains a result that admits nobody.
+// denialOf returns the reason and remedy for a failed login.
 func denialOf(res *auth.Result) *front.Denial {
 	d := &front.Denial{User: res.User}
 	switch {
@@ -39,7 +39,7 @@ func denialOf(res *auth.Result) *front.Denial {
 		d.Reason, d.Remedy = "the authentication server "+auth.ErrNoUser.Error(), auth.NoUserRemedy
 	case res.Status == auth.Unavailable:
 		d.Reason, d.Remedy = "the authentication server is unreachable or overloaded", "see 'kzfast alarms' and the log"
-		if res.Err != nil { // not in the reason, by which refusals are throttled
+		if res.Err != nil { // goes into the remedy, because logging is throttled by reason
 			d.Remedy = report.Excerpt([]byte(outage.Reason(res.Err))) + "; " + d.Remedy
 		}
 	case res.Lacks != "":

@@ -10,24 +10,25 @@ import (
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
-// assumedPatience is how long the client of a login is taken to wait, since a realm is not told when it leaves.
+// assumedPatience is how long a client is assumed to wait for its login, since a realm is not told when a client
+// disconnects.
 const assumedPatience = loginTimeout / 4
 
-// A gate limits the logins at the servers of a realm: always to a fixed number, and to the adaptive limit of
-// [pacing.Handshakes] during an overload. That limit rests on assumedPatience, so it applies only while logins time out
-// in the queue, and then to every address. A gate is safe for any goroutine.
+// A gate limits the concurrent logins at the servers of a realm: always to a fixed number, and during an overload also
+// to the adaptive limit of [pacing.Handshakes]. The adaptive limit relies on assumedPatience, so it applies only while
+// logins time out in the queue, and then to all clients. A gate is safe for any goroutine.
 type gate struct {
 	unanswered pacing.Handshakes
 
 	mu         sync.Mutex
 	free       int
-	timedOutAt time.Time // of the latest login that got no place
+	timedOutAt time.Time // when a login last timed out while waiting for a slot
 	waiters    overload.Queue[chan *pacing.Handshake]
 }
 
 func newGate(n int) *gate { return &gate{free: n} }
 
-// acquire waits for a place, which the caller must release. It returns nil if ctx ends first.
+// acquire waits for a slot, which the caller must release. It returns nil if ctx ends first.
 func (g *gate) acquire(ctx context.Context) *pacing.Handshake {
 	granted := make(chan *pacing.Handshake, 1)
 	g.mu.Lock()
@@ -56,7 +57,8 @@ func (g *gate) release(place *pacing.Handshake) {
 	g.dispatch()
 }
 
-// dispatch gives the free places to waiters. It needs no timer, since every login has a timeout. Held lock: mu.
+// dispatch gives the free slots to waiters. It needs no timer, since every login has a timeout. The caller must hold
+// g.mu.
 func (g *gate) dispatch() {
 	for g.free > 0 && g.waiters.Len() > 0 {
 		isShedding := time.Since(g.timedOutAt) < loginTimeout

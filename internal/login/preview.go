@@ -5,7 +5,8 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 )
 
-// Preview is Check for a client without a certificate. It counts nothing, and reports false if a server has to be asked.
+// Preview is like Check for a client without a certificate, but changes no counters or limits. now is false if the
+// result depends on an authentication server.
 func (g *guard) Preview(client front.Client, authorization []byte) (l front.Login, now bool) {
 	realm := g.realm.Realm
 	realm.ReadOnly = true
@@ -13,7 +14,7 @@ func (g *guard) Preview(client front.Client, authorization []byte) (l front.Logi
 	return g.uncounted().decide(res, false), res.Status != auth.Later
 }
 
-// Assume is Preview for a client that has proved to be user.
+// Assume is like Preview, for a client that is assumed to have logged in as user with the given roles.
 func (g *guard) Assume(user string, roles []string) front.Login {
 	return g.uncounted().decide(g.realm.Assume(user, roles, g.roles), false)
 }

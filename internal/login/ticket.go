@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A ticket is a login that a login server accepted. The other members cache it for as long as its conversation lasts. It is
-// the Ticket of a [front.Login].
+// A ticket is a login that an authentication server has accepted. The other members cache it for as long as its session
+// lasts. It is the Ticket of a [front.Login].
 type ticket struct {
 	logincache.Login
 	recheck func(done func(auth.Status)) // checks the login with the server; nil unless it came from the cache
@@ -46,7 +46,8 @@ func (g *guard) withTicket(l front.Login, client auth.Client, authorization []by
 	return l
 }
 
-// cachedLogin admits a client whose member was just lost. The login server is consulted later, when its load has passed.
+// cachedLogin admits a client from the login cache if its member has just failed. The authentication server is
+// consulted later, after the burst of reconnects.
 func (g *guard) cachedLogin(client auth.Client, authorization []byte) (l front.Login, ok bool) {
 	known := g.clients.Lookup(func() [][]byte { return g.credentials(client, authorization) })
 	if known == nil {
@@ -59,7 +60,7 @@ func (g *guard) cachedLogin(client auth.Client, authorization []byte) (l front.L
 	return front.Login{Principal: known.User, Roles: known.Roles, Expires: known.Ends, Ticket: &ticket{*known, recheck}}, true
 }
 
-// hold publishes a login to the other members until the conversation of r ends.
+// hold publishes a login to the other members until the session of r ends.
 func (r *timedReceiver) hold(ch session.Channel, t *ticket, clients *logincache.Clients) {
 	r.ticket, r.clients = t, clients
 	clients.Enter(&t.Login)
@@ -68,7 +69,7 @@ func (r *timedReceiver) hold(ch session.Channel, t *ticket, clients *logincache.
 	}
 }
 
-// scheduleRecheck verifies a cached login after a random delay, and closes the conversation if the server rejects it.
+// scheduleRecheck verifies a cached login after a random delay, and closes the session if the server rejects it.
 func (r *timedReceiver) scheduleRecheck(ch session.Channel) {
 	loop, stop := ch.Worker().Loop, r.stop
 	cancel := loop.AfterRealTime(logincache.GracePeriod/4+rand.N(logincache.GracePeriod*3/4), func() {
@@ -91,7 +92,7 @@ func (r *timedReceiver) scheduleRecheck(ch session.Channel) {
 	r.stop = func() { stop(); cancel() }
 }
 
-// release withdraws the login of a conversation that has ended.
+// release withdraws the login of an ended session from the other members' caches.
 func (r *timedReceiver) release() {
 	if r.ticket != nil {
 		r.clients.Leave(r.ticket.Key)
@@ -99,7 +100,7 @@ func (r *timedReceiver) release() {
 	}
 }
 
-// identityOf distinguishes realms that use different servers or different options.
+// identityOf returns a string that differs for realms with different servers or options.
 func identityOf(c *conf.Realm) string {
 	text := c.Name + " " + c.Scheme
 	for _, m := range c.Modules {

@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// A timedTransport gives a server askTimeout for each request, with the body of its response. [http.Client].Timeout would
-// count a pause of this process.
+// A timedTransport limits each request to askTimeout, including the response body. Unlike [http.Client].Timeout, it
+// does not count the time for which this process is paused.
 type timedTransport struct{ http.RoundTripper }
 
 // RoundTrip implements [http.RoundTripper].
@@ -24,7 +24,7 @@ func (t timedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return res, nil
 }
 
-// A timedBody ends the timeout of its request when it is closed.
+// A timedBody cancels the timeout of its request when it is closed.
 type timedBody struct {
 	io.ReadCloser
 	cancel context.CancelFunc

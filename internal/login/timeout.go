@@ -10,17 +10,18 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A timedService ends each conversation when its login does, by the realm's
-// session-timeout or the end of the client's token, whatever carries it.
+// A timedService wraps a service, and closes each session when its login ends: at the realm's session-timeout, or when
+// the client's token expires. It applies to every kind of session.
 type timedService struct {
 	session.Service
-	life time.Duration // 0: no limit
-	open bool          // nobody has to log in, though some did before a reload
+	life time.Duration // the realm's session-timeout; 0 for no limit
+	open bool          // the service needs no login, though sessions from before a reload may have one
 
-	clients *logincache.Clients // of all members; nil if none is known
+	clients *logincache.Clients // the cluster's login cache, or nil
 }
 
-// WithTimeout is s with the timeout of its realm, if it has one.
+// WithTimeout wraps s, the service configured by c, so that its sessions end when their logins do. It returns nil if s
+// is nil.
 func (l *Logins) WithTimeout(s session.Service, c *conf.Service) session.Service {
 	switch {
 	case s == nil:
@@ -66,7 +67,7 @@ func (s *timedService) Adopt(ch session.Channel, old session.Receiver) session.R
 		r = &timedReceiver{Receiver: old, stop: func() {}}
 	}
 	r.stop()
-	defer r.release() // behind the new hold, so that other members never miss the login
+	defer r.release() // runs after the new hold, so that other members never lose the login
 	user, age := session.LoginOf(ch)
 	return s.limit(ch, session.Transfer(s.Service, ch, r.Receiver), user, age, r.expires, r.ticket)
 }
@@ -74,7 +75,8 @@ func (s *timedService) Adopt(ch session.Channel, old session.Receiver) session.R
 // IsWaiting implements [session.Receiver].
 func (r *timedReceiver) IsWaiting() bool { return r.rechecking || r.Receiver.IsWaiting() }
 
-// limit ends a conversation of user, whose login was age ago and expires, in time.
+// limit wraps recv so that the session ch is closed when the login of user ends. age is the time since the login, and
+// expires is its expiry time, or zero. It also publishes t, unless t is nil.
 func (s *timedService) limit(ch session.Channel, recv session.Receiver, user string, age time.Duration, expires time.Time, t *ticket) session.Receiver {
 	timeout := s.life
 	if timeout > 0 {
@@ -97,13 +99,13 @@ func (s *timedService) limit(ch session.Channel, recv session.Receiver, user str
 	return r
 }
 
-// A timedReceiver has the timer that ends its conversation.
+// A timedReceiver wraps the receiver of a session, and owns the timer that closes the session when its login ends.
 type timedReceiver struct {
 	session.Receiver
-	expires time.Time // the login; zero for never
+	expires time.Time // when the login expires; zero for never
 	stop    func()
 
-	ticket  *ticket // nil: no other member knows of it
+	ticket  *ticket // nil unless the login is shared with other members
 	clients *logincache.Clients
 
 	rechecking bool // the login server is being asked about the ticket
@@ -111,10 +113,10 @@ type timedReceiver struct {
 
 func init() { columns.Register("life", new(keptLife)) }
 
-// A keptLife is a timedReceiver on its way into the new process.
+// A keptLife is the snapshot of a timedReceiver for a binary upgrade.
 type keptLife struct {
-	Login  time.Duration // until it expires; 0 for never
-	Ticket []byte        // an [logincache.Login]; nil without
+	Login  time.Duration // the time until the login expires; 0 for never
+	Ticket []byte        // an encoded [logincache.Login], or nil
 	Inner  any
 }
 

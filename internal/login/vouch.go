@@ -19,28 +19,29 @@ import (
 	"github.com/kzfast/kzfast/internal/trust"
 )
 
-// Vouchers are keys by which members believe each other who the client of a relayed request
-// is: the first is for new statements. There are none without a cluster key.
+// Vouchers are the keys with which members sign and verify vouchers: statements about who the client of a relayed
+// request is. The first key signs. There are none without a cluster key.
 type Vouchers [][]byte
 
-// NewVouchers derives them from the keys of the cluster.
+// NewVouchers derives the voucher keys from the cluster keys.
 func NewVouchers(clusterKeys [][]byte) Vouchers {
 	return trust.DeriveKeys(clusterKeys, "kzfast relayed client")
 }
 
-// A RelayedClient is what the member that a client came to knows of it.
+// A RelayedClient holds what the relaying member knows about its client.
 type RelayedClient struct {
 	Addr  netip.AddrPort
 	Chain []*x509.Certificate // see [accept.CertificateOn]
 }
 
 const (
-	noVoucher  = "none"          // there is no key
-	voucherAge = 5 * time.Minute // how far clocks of members may be apart
+	noVoucher  = "none"          // sent in place of a voucher if there is no key
+	voucherAge = 5 * time.Minute // the maximum age of a voucher, which also allows for clock skew between members
 )
 
-// A voucher is the MAC of what follows. In format 1 that is the time in seconds, whose first byte is 0, the
-// client's address and port, and its certificates; later ones have their number and fields (see package formats).
+// A voucher starts with a MAC of the rest. In format 1, the rest is the time in seconds, whose first byte is 0, the
+// client's address and port, and its certificates. Later formats have a version number followed by fields (see package
+// formats). These constants are the offsets in format 1.
 const (
 	voucherTime  = sha256.Size
 	voucherAddr  = voucherTime + 8
@@ -48,20 +49,20 @@ const (
 	voucherChain = voucherPort + 2
 )
 
-// Fields of a voucher.
+// The field tags of a voucher, from format 2 on.
 const (
 	voucherMade   = iota + 1 // the time in seconds
 	voucherClient            // address and port, as [netip.AddrPort] marshals them
 	voucherCertificates
 )
 
-// RequestTo names the relayed request that a voucher is for, by its Host, path and
-// Sec-WebSocket-Key: one that is stolen opens no other service.
+// RequestTo identifies the relayed request that a voucher is for, by its Host, path and Sec-WebSocket-Key, so that a
+// stolen voucher gives access to no other service.
 func RequestTo(host, path, key []byte) []byte {
 	return bytes.Join([][]byte{host, path, key}, []byte{'\n'})
 }
 
-// Voucher is the value of [front.RelayedClient] in request.
+// Voucher returns the value of the [front.RelayedClient] header for the client c. request is a result of [RequestTo].
 func (v Vouchers) Voucher(c RelayedClient, request []byte, now time.Time) string {
 	return v.write(formats.Statement.Writes, c, request, now)
 }
@@ -98,7 +99,8 @@ func mac(secret, b, request []byte) []byte {
 	return h.Sum(nil)
 }
 
-// read returns the client of a voucher. It reports false unless a member has made it for request.
+// read verifies a voucher, and returns its client. ok is false unless a member has made the voucher for request, within
+// voucherAge of now.
 func (v Vouchers) read(text, request []byte, now time.Time) (c RelayedClient, ok bool) {
 	b, err := base64.StdEncoding.AppendDecode(nil, text)
 	if err != nil || len(b) <= sha256.Size || !slices.ContainsFunc(v, func(key []byte) bool { return hmac.Equal(mac(key, b, request), b[:sha256.Size]) }) {
@@ -113,7 +115,7 @@ func (v Vouchers) read(text, request []byte, now time.Time) (c RelayedClient, ok
 	return c, err == nil && now.Sub(made).Abs() <= voucherAge
 }
 
-// readFirst reads format 1.
+// readFirst decodes a voucher in format 1.
 func readFirst(b []byte) (c RelayedClient, made time.Time, err error) {
 	if len(b) < voucherChain {
 		return c, made, errors.New("voucher too short")
@@ -141,9 +143,9 @@ func readFields(b []byte) (c RelayedClient, made time.Time, err error) {
 	return c, made, err
 }
 
-// Relayed returns the client for whom another member relays r. says reports whether r says
-// that it is relayed, and ok whether a member has said so. If the voucher is genuine but out of date, as
-// between members whose clocks differ, ok is false and c is set.
+// Relayed returns the client for which another member relays r. The second result reports whether r claims to be
+// relayed, and ok whether its voucher is valid. If the voucher is genuine but out of date, as between members whose
+// clocks differ, ok is false but c is set.
 func (v Vouchers) Relayed(r *http1.Request) (c RelayedClient, says, ok bool) {
 	text, says := r.Header(front.RelayedClient)
 	if !says {
@@ -155,7 +157,8 @@ func (v Vouchers) Relayed(r *http1.Request) (c RelayedClient, says, ok bool) {
 	return c, true, ok
 }
 
-// vouched returns the client that text is about, in a request for target with these headers.
+// vouched verifies the voucher text for a request with the given Host, target and Sec-WebSocket-Key, and returns its
+// client.
 func (v Vouchers) vouched(text, host, target, key []byte) (RelayedClient, bool) {
 	path, _, _ := bytes.Cut(target, []byte{'?'})
 	return v.read(text, RequestTo(host, path, key), time.Now())

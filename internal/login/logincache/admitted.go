@@ -25,8 +25,8 @@ const (
 	// GracePeriod is how long the clients of a lost member are admitted from the cache.
 	GracePeriod = time.Minute
 
-	// memoryShare is the part of the memory limit that the logins of all other members may take. Further
-	// clients go to the login server.
+	// memoryShare limits the logins of all other members to one eighth of the memory limit. Clients whose logins do not
+	// fit go to the login server.
 	memoryShare = 8
 )
 
@@ -45,7 +45,7 @@ type Login struct {
 type Clients struct {
 	log      *slog.Logger
 	logged   throttle.Throttle
-	maxBytes int64    // of all tables together; 0, except in tests, for a share of the memory budget
+	maxBytes int64    // the size limit of all tables; 0 means a share of the memory budget, and only tests set it
 	keys     [][]byte // the first is used for new hashes
 	recent   atomic.Pointer[[]lostMember]
 	local    local
@@ -56,10 +56,10 @@ type Clients struct {
 
 // A remote is the state kept for another member.
 type remote struct {
-	synced   bool // it has all our logins, except for pending changes
+	synced   bool // the member has all logins of this one, except for pending changes
 	received bool
 	lost     bool // its link is down, and its logins were added to recent
-	heard    bool // an update has come since then, so a further loss starts a new grace period
+	heard    bool // an update has arrived since it was lost, so a further loss starts a new grace period
 	logins   *table
 }
 
@@ -157,7 +157,7 @@ func (c *Clients) addRemote(id string) *remote {
 
 func (c *Clients) limit() int64 { return cmp.Or(c.maxBytes, memory.Share(memoryShare)) }
 
-// freeBytes is what is left of the limit. The caller holds mu.
+// freeBytes returns how many more bytes the tables may use. The caller holds mu.
 func (c *Clients) freeBytes() int64 {
 	var tables []*table
 	for _, o := range c.remotes {
@@ -177,7 +177,8 @@ func (c *Clients) freeBytes() int64 {
 	return free
 }
 
-// updateRecent drops the member without and the expired ones, and appends add unless it is nil. The caller holds mu.
+// updateRecent updates the list of recently lost members. It removes the expired entries and the one for the member ID
+// without, and appends add unless that is nil. The caller holds mu.
 func (c *Clients) updateRecent(add *lostMember, without string) {
 	var list []lostMember
 	if old := c.recent.Load(); old != nil {

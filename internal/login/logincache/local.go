@@ -6,11 +6,12 @@ import (
 	"sync"
 )
 
-// local holds the logins of this member. Event loops modify it, so its lock is held for perLock logins at most.
+// local holds the logins of this member. Event loops modify it, so its lock is never held while more than perLock
+// logins are copied.
 type local struct {
 	mu      sync.Mutex
 	logins  map[Key]*localLogin
-	changed map[Key]bool // since the last update was sent
+	changed map[Key]bool // the keys that have changed since the last update was sent
 }
 
 // A localLogin is a login and the number of this member's clients that use it.
@@ -25,7 +26,7 @@ type change struct {
 	added *Login
 }
 
-// Enter records a client of this member, until Leave.
+// Enter records that a client of this member uses the login l, until Leave is called.
 func (c *Clients) Enter(l *Login) {
 	o := &c.local
 	o.mu.Lock()
@@ -69,8 +70,8 @@ func (o *local) takeChanges() iter.Seq[change] {
 // all returns every login. One that is added or removed meanwhile may be missed; it is among the next changes.
 func (o *local) all() iter.Seq[change] { return current(o, o.logins) }
 
-// current returns the state of each login in keys. It yields without the lock, which a range over a map
-// allows: entries may be added and deleted between its steps.
+// current yields the current state of each login in keys. It releases the lock while it yields, which is safe because
+// entries may be added and deleted between the steps of a range over a map.
 func current[V any](o *local, keys map[Key]V) iter.Seq[change] {
 	return func(yield func(change) bool) {
 		var copied []change

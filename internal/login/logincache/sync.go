@@ -31,11 +31,12 @@ const (
 
 const (
 	syncInterval = 500 * time.Millisecond
-	maxParallel  = 8 // members that are sent to concurrently
+	maxParallel  = 8 // the number of members to which an update is sent concurrently
 
 	// maxUpdateBytes keeps an update among the cluster's small messages, of which a member reads any number at once.
 	maxUpdateBytes = 60 << 10
-	// updateGap spaces the updates of one round, because a member drops the messages that it cannot queue.
+	// updateGap is the pause between the updates of one round, because a member drops the messages that it cannot
+	// queue.
 	updateGap = 5 * time.Millisecond
 )
 
@@ -67,20 +68,20 @@ func (c *Clients) expire() {
 	c.updateRecent(nil, "")
 }
 
-// sendUpdates sends the changes to the members that have our other logins, and all logins to the rest.
+// sendUpdates sends the changes to the members that are in sync, and all logins to the rest.
 func (c *Clients) sendUpdates(ctx context.Context, all Cluster) {
 	synced, unsynced, wantsAll := c.beginRound(all.Members())
 	c.send(ctx, all, synced, encodeUpdates(c.local.takeChanges(), false))
 	c.send(ctx, all, unsynced, encodeUpdates(c.local.all(), wantsAll))
 }
 
-// beginRound sorts the ids of members, and counts all of them as synced from here on. wantsAll reports that
-// this member needs all logins of an unsynced one.
+// beginRound splits the IDs of the other members into those that are in sync and those that are not, and marks all as
+// in sync. wantsAll reports that this member needs all logins of an unsynced one.
 func (c *Clients) beginRound(members []cluster.Member) (synced, unsynced []string, wantsAll bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range members {
-		if m.Self || m.Writes == "" { // release eb2d651 does not understand updates
+		if m.Self || m.Writes == "" { // early releases announce no formats, and do not understand updates
 			continue
 		}
 		o := c.remotes[m.ID]
@@ -110,7 +111,7 @@ func (c *Clients) send(ctx context.Context, all Cluster, members []string, updat
 	}
 }
 
-// tell returns the members that it has reached. The others get all logins in the next round.
+// tell sends an update to members, and returns those that it has reached. The others get all logins in the next round.
 func (c *Clients) tell(all Cluster, members []string, update []byte) (reached []string) {
 	var senders errgroup.Group
 	senders.SetLimit(maxParallel)
@@ -160,7 +161,7 @@ func encodeUpdates(changes iter.Seq[change], wantsAll bool) iter.Seq[[]byte] {
 	}
 }
 
-// Append appends l to b, for [ReadLogin].
+// Append appends the encoding of l to b; [ReadLogin] decodes it.
 func (l *Login) Append(b []byte) []byte {
 	return l.appendResult(formats.AppendText(b, tagKey, l.Key[:]))
 }

@@ -2,8 +2,8 @@ package logincache
 
 import "sync"
 
-// entryBytes is what a table needs for a login besides its encoded fields: a slot of a map that has
-// just grown, and the rounding of an allocation.
+// entryBytes is the memory that a login takes besides its encoded fields: a slot in a map that has just grown, and the
+// rounding of an allocation.
 const entryBytes = 100
 
 // A table holds the logins of one other member. They stay encoded, which takes less than half the
@@ -20,7 +20,7 @@ func newTable() *table { return &table{logins: make(map[Key]string)} }
 
 func sizeOf(fields string) int64 { return entryBytes + int64(len(fields)) }
 
-// get returns nil for a key that t does not have.
+// get returns the login with the key k, or nil.
 func (t *table) get(k Key) *Login {
 	t.mu.RLock()
 	fields, ok := t.logins[k]
