@@ -41,7 +41,7 @@ type Membership struct {
 // authorityName is the prefix of the common name of the CA that is derived from each cluster key.
 const authorityName = "kzfast cluster "
 
-// NewMembership returns nil if there are no keys.
+// NewMembership derives a member certificate from each cluster key. It returns nil if there are no keys.
 func NewMembership(clusterKeys [][]byte) *Membership {
 	if len(clusterKeys) == 0 {
 		return nil

@@ -12,10 +12,10 @@ import (
 // firstOrder is how long a certificate may be missing without an alarm, unless an order has failed.
 const firstOrder = 20 * time.Second
 
-// NotShared describes a cluster that uses ACME without a key.
+// NotShared is the message for a cluster that uses ACME but has no cluster key.
 const NotShared = "members do not share ACME certificates, because the cluster has no key; give it a <kz:key-file>"
 
-// obtainedHosts returns the hosts whose certificates come by ACME.
+// obtainedHosts returns the hosts whose certificates are obtained by ACME.
 func (st *Stores) obtainedHosts() []string {
 	if st.ACME == nil || st.Keys == nil {
 		return nil
@@ -30,7 +30,8 @@ func (st *Stores) RefreshKeys() {
 	}
 }
 
-// Ready fails while a starting member lacks a certificate that it may still get from another member. st may be nil.
+// Ready returns an error while a starting member lacks a certificate that it may still get from another member. st may
+// be nil.
 func (st *Stores) Ready() error {
 	if st == nil {
 		return nil
@@ -72,7 +73,7 @@ func (st *Stores) checkObtained() (list []api.Finding) {
 		list = append(list, report.Finding(t.Severity, `see "certificate missing"`, "there is none for %s", t.About))
 	}
 	if c := st.cfg.Cluster; c != nil && len(c.Keys) == 0 && len(st.obtainedHosts()) > 0 {
-		list = append(list, api.Finding{Text: NotShared}) // no fault: they may share a disk
+		list = append(list, api.Finding{Text: NotShared}) // only informational, since the members may share a disk
 	}
 	return list
 }

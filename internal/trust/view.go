@@ -41,7 +41,7 @@ func (st *Stores) View(member string) (list []api.Certificate) {
 	return list
 }
 
-// fault says what is wrong with a certificate, and what that means for clients.
+// fault describes what is wrong with a certificate and how that affects clients, or returns "" if nothing is.
 func fault(keys *certs.Store, c *tls.Certificate, alias string, now time.Time) (api.Severity, string) {
 	v, replaced := keys.Evaluate(c, now), keys.Replaced(c, now)
 	text := v.For(alias)
@@ -58,7 +58,7 @@ func fault(keys *certs.Store, c *tls.Certificate, alias string, now time.Time) (
 	return api.Critical, text + ": clients will reject it"
 }
 
-// storeName is how operators know a store: by its file, or that of its first certificate.
+// storeName returns the name under which operators see a store: its file, or the file of its first certificate.
 func storeName(st *conf.Store) string {
 	switch {
 	case st == nil:
@@ -69,8 +69,8 @@ func storeName(st *conf.Store) string {
 	return st.File
 }
 
-// Measure is a [metrics.Source]. It tells of certificates that clients and back
-// ends are shown, and of the authorities that are trusted.
+// Measure emits the expiry time and lifetime of the gateway's own certificates and of the trusted authorities. It
+// implements [metrics.Source].
 func (st *Stores) Measure(e metrics.Emitter) {
 	st.measureObtained(e)
 	told, now := make(map[[2]string]bool), time.Now()
