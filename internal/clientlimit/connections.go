@@ -7,20 +7,22 @@ import (
 	"sync"
 )
 
-// shards is the number of locks of a table.
+// shards is the number of independently locked parts of a table.
 const shards = 64
 
-// counts are the open connections by key. A key is removed with its last connection, so the table is never larger than
-// the number of connections and never has to evict.
+// counts holds the number of open connections by key. A key is removed with its last connection, so the table is never
+// larger than the number of connections and never has to evict.
 //
-// A key is a 64-bit hash with a secret seed, so that no client can choose to collide with another. 0 is no key.
+// A key is a 64-bit hash with a secret seed, so that no client can choose to collide with another. The key 0 means no
+// limit.
 type counts [shards]struct {
 	mu   sync.Mutex
 	open map[uint64]count
 }
 
-// A count is the connections of one key. A client that has closed one may be connecting again already, so those have
-// some room beyond the limit: as much again, and at least minClosingRoom.
+// A count holds the number of connections of one key. A client that has closed a connection may already be
+// reconnecting, so closing connections do not count toward the limit, up to the limit's own size or minClosingRoom,
+// whichever is larger.
 type count struct{ all, closing int32 }
 
 const minClosingRoom = 8
@@ -29,7 +31,7 @@ func (n count) isFull(most int) bool {
 	return int(n.all)-min(int(n.closing), max(most, minClosingRoom)) >= most
 }
 
-// add counts a connection unless the key has most already.
+// add counts a connection for key, and reports whether it did. It does not if key has reached the limit most.
 func (c *counts) add(key uint64, most int) (added bool) {
 	if key == 0 {
 		return true
@@ -55,7 +57,7 @@ func (c *counts) has(key uint64, most int) bool {
 	return key != 0 && s.open[key].isFull(most)
 }
 
-// adjust changes the count of a key that has a connection.
+// adjust adds by to the count of a key that has at least one connection.
 func (c *counts) adjust(key uint64, by count) {
 	if key == 0 {
 		return
@@ -70,15 +72,15 @@ func (c *counts) adjust(key uint64, by count) {
 	}
 }
 
-// A Claim is one connection in the counts of its address and its user. The zero value counts nowhere.
+// A Claim represents one connection in the counts of its address and its user. The zero value is counted nowhere.
 type Claim struct {
 	counts     *counts
 	addr, user uint64
-	next       *Claim // under the limits of another service; nil for nearly all
+	next       *Claim // a further claim under the limits of another service; usually nil
 	isClosing  bool
 }
 
-// claimFor returns the keys that l counts, without counting them.
+// claimFor returns a claim with the keys under which l would count a client. It changes no count.
 func (l *Limits) claimFor(addr netip.Addr, name string) (c Claim) {
 	if l == nil {
 		return c
@@ -127,7 +129,8 @@ func (l *Limits) Reserve(addr netip.Addr, user string) (_ Claim, exceeded Option
 	return c, None
 }
 
-// Keys identifies the counts of the address and of the user within this process; 0 stands for no limit. l may be nil.
+// Keys returns the keys under which the address and the user are counted within this process. A key is 0 if no limit
+// applies. l may be nil.
 func (l *Limits) Keys(addr netip.Addr, user string) [2]uint64 {
 	c := l.claimFor(addr, user)
 	return [2]uint64{c.addr, c.user}
@@ -159,7 +162,7 @@ func (l *Limits) Recount(old Claim, addr netip.Addr, user string) Claim {
 	return c
 }
 
-// Join adds other to c, so that both end together.
+// Join adds other to c, so that both are released together.
 func (c *Claim) Join(other Claim) {
 	switch {
 	case other.IsZero():
@@ -182,7 +185,7 @@ func (c *Claim) MarkClosing() {
 // IsClosing reports whether [Claim.MarkClosing] was called.
 func (c *Claim) IsClosing() bool { return c.isClosing }
 
-// IsZero reports whether c counts nowhere.
+// IsZero reports whether c is counted nowhere.
 func (c *Claim) IsZero() bool { return c.counts == nil }
 
 // Take returns c and leaves the zero value in its place.
@@ -192,7 +195,7 @@ func (c *Claim) Take() Claim {
 	return taken
 }
 
-// Release ends the claim and zeroes it.
+// Release removes the connection from its counts, and zeroes c.
 func (c *Claim) Release() {
 	if c.counts != nil {
 		c.release()

@@ -13,12 +13,12 @@ const (
 	setSize      = 8
 )
 
-// buckets is a set-associative cache of token buckets. A bucket is stored as the time at which it is full again, so one
-// that is full needs no slot.
+// buckets is a set-associative cache of token buckets. A bucket is stored as the time at which it is full again, so a
+// full bucket needs no slot.
 //
-// A new client always gets a slot: that of its set which is nearest to full. So a crowd of addresses locks nobody out,
-// and evicts a client that is at its limit only if each of them has used up as much. Which set an address falls into
-// depends on a secret seed.
+// A new client always gets a slot, by evicting the fullest bucket in its set. So a flood of addresses locks nobody out,
+// and evicts a client that is at its limit only if each of those addresses has used as many tokens. The set of an
+// address depends on a secret seed.
 type buckets [shards]struct {
 	mu   sync.Mutex
 	sets *[setsPerShard][setSize]bucket // nil until the first client
@@ -29,7 +29,7 @@ type bucket struct {
 	fullAt time.Duration // since epoch
 }
 
-// epoch puts the times of buckets on the monotonic clock.
+// epoch is the origin of the buckets' times, which puts them on the monotonic clock.
 var epoch = time.Now()
 
 // update replaces the time at which the bucket of c is full by the result of fn.
@@ -64,8 +64,8 @@ func (l *Limits) Handshake(addr netip.Addr, now time.Time) (wait time.Duration) 
 	return l.take(l.service, addr, now)
 }
 
-// InvalidAck is [Limits.Handshake] for an invalid acknowledgement of a stream. These have a bucket of their own, because
-// an honest client sends one whenever its acknowledgement crosses the end of the stream.
+// InvalidAck is like [Limits.Handshake], for an invalid acknowledgement of a resumable stream. These use a separate
+// bucket, because an honest client sends one whenever its acknowledgement crosses the end of the stream.
 func (l *Limits) InvalidAck(addr netip.Addr, now time.Time) (wait time.Duration) {
 	return l.take(^l.service, addr, now)
 }
@@ -80,7 +80,7 @@ func (l *Limits) take(service uint64, addr netip.Addr, now time.Time) (wait time
 	each := time.Duration(float64(time.Second) / l.Handshakes.PerSecond)
 	refill, at := time.Duration(min(float64(each)*l.Handshakes.Burst, longest)), now.Sub(epoch)
 	l.tables.update(c, func(fullAt time.Duration) time.Duration {
-		current := min(max(fullAt, at), at+refill) // a slower rate may have set it before a reload
+		current := min(max(fullAt, at), at+refill) // fullAt may stem from a slower rate before a reload
 		switch wait = max(current+each-refill-at, 0); {
 		case l.readOnly:
 			return fullAt
@@ -92,14 +92,15 @@ func (l *Limits) take(service uint64, addr netip.Addr, now time.Time) (wait time
 	return wait
 }
 
-// A KeptBucket is the snapshot of a client that has used some of its handshakes.
+// A KeptBucket is the snapshot of a client's handshake token bucket that is not full.
 type KeptBucket struct {
-	Service uint64 // FNV-1a hash of its name
+	Service uint64 // the FNV-1a hash of the service's name
 	Addr    [16]byte
-	Refill  time.Duration // until the bucket is full
+	Refill  time.Duration // the time until the bucket is full
 }
 
-// Keep returns what a new process cannot count anew from its connections.
+// Keep returns a snapshot of the handshake buckets. Connection counts need none, because a new process recounts them
+// from its connections.
 func (t *Tables) Keep(now time.Time) (list []KeptBucket) {
 	at := now.Sub(epoch)
 	for i := range t.handshakes {
@@ -117,7 +118,7 @@ func (t *Tables) Keep(now time.Time) (list []KeptBucket) {
 	return list
 }
 
-// Resume restores a result of Keep.
+// Resume restores the handshake buckets from a snapshot.
 func (t *Tables) Resume(list []KeptBucket, now time.Time) {
 	for _, k := range list {
 		t.update(client{k.Service, k.Addr}, func(fullAt time.Duration) time.Duration { return max(fullAt, now.Sub(epoch)+k.Refill) })

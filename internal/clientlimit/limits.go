@@ -15,10 +15,10 @@ import (
 	"net/netip"
 )
 
-// An Option is one of the limits.
+// An Option identifies one of the limits by its configuration option.
 type Option uint8
 
-// The options.
+// The values of Option.
 const (
 	None Option = iota
 	Allow
@@ -39,7 +39,8 @@ func (o Option) String() string {
 	}[o]
 }
 
-// A Rate is a token bucket that holds Burst tokens and gains PerSecond. The zero value is no limit.
+// A Rate describes a token bucket that holds up to Burst tokens and gains PerSecond tokens each second. The zero value
+// means no limit.
 type Rate struct{ PerSecond, Burst float64 }
 
 // IsSet reports whether r is a limit.
@@ -56,8 +57,8 @@ type Rules struct {
 	Traffic         Traffic
 }
 
-// Tables hold the counts of all services of a process, and outlast its configurations. They are safe for any goroutine,
-// and their locks are leaves.
+// Tables hold the counts of all services of a process, and survive reloads. They are safe for any goroutine, and
+// acquire no other lock while holding their own.
 type Tables struct {
 	seed        maphash.Seed
 	connections counts
@@ -76,7 +77,7 @@ type Limits struct {
 	readOnly bool
 }
 
-// Limits returns nil if r limits nothing.
+// Limits returns the limits that enforce r with the counts in t, or nil if r limits nothing.
 func (t *Tables) Limits(r Rules) *Limits {
 	if len(r.Allow)+len(r.Deny)+r.Connections+r.UserConnections == 0 && !r.Handshakes.IsSet() && !r.Traffic.IsSet() {
 		return nil
@@ -92,7 +93,8 @@ type client struct {
 	addr    [16]byte
 }
 
-// clientAt reports false for a peer without an IP address, such as another service behind a pipe.
+// clientAt returns the key of the client at addr. ok is false for a peer without an IP address, such as another service
+// behind a pipe.
 func (l *Limits) clientAt(addr netip.Addr) (c client, ok bool) {
 	if addr, ok = canonical(addr); !ok {
 		return c, false
@@ -109,7 +111,7 @@ func canonical(addr netip.Addr) (_ netip.Addr, isIP bool) {
 	return addr, addr.IsValid() && !addr.IsUnspecified()
 }
 
-// ReadOnly returns limits whose Handshake and Reserve decide as those of l do, but take nothing. l may be nil.
+// ReadOnly returns limits whose Handshake and Reserve decide as those of l do, but change no count. l may be nil.
 func (l *Limits) ReadOnly() *Limits {
 	if l == nil {
 		return nil

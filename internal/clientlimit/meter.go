@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// Traffic limits what one connection sends.
+// Traffic holds the rate limits for what one connection sends.
 type Traffic struct{ Messages, Bytes Rate }
 
 // IsSet reports whether t limits anything.
 func (t *Traffic) IsSet() bool { return t.Messages.IsSet() || t.Bytes.IsSet() }
 
-// Stricter returns the lower of each two limits.
+// Stricter returns the lower message rate and the lower byte rate of t and other.
 func (t *Traffic) Stricter(other *Traffic) *Traffic {
 	lower := func(a, b Rate) Rate {
 		if !a.IsSet() || b.IsSet() && b.PerSecond < a.PerSecond {
@@ -22,11 +22,11 @@ func (t *Traffic) Stricter(other *Traffic) *Traffic {
 	return &Traffic{lower(t.Messages, other.Messages), lower(t.Bytes, other.Bytes)}
 }
 
-// A Meter has the token buckets of one connection. The zero value limits nothing. It belongs to one goroutine. Times are
-// those of any one monotonic clock.
+// A Meter holds the token buckets of one connection. The zero value limits nothing. It belongs to one goroutine. All
+// times passed to it must come from the same monotonic clock.
 type Meter struct {
 	limits          Traffic
-	messages, bytes float64 // tokens; negative after a message that could not be cut
+	messages, bytes float64 // available tokens; negative after a message that could not be split
 	at              time.Duration
 	waiting         bool
 }
@@ -35,14 +35,14 @@ type Meter struct {
 // gets its whole rate even if the burst is a single message.
 const lateness = 300 * time.Millisecond
 
-// SetLimits fills the buckets, unless the limits are the ones that m has already.
+// SetLimits sets the limits of m and fills its buckets, unless m already has these limits.
 func (m *Meter) SetLimits(t *Traffic, now time.Duration) {
 	if m.limits != *t {
 		*m = Meter{limits: *t, messages: t.Messages.Burst, bytes: t.Bytes.Burst, at: now}
 	}
 }
 
-// Empty takes all tokens.
+// Empty removes all tokens from the buckets.
 func (m *Meter) Empty() { m.messages, m.bytes = 0, 0 }
 
 // Allowance returns how many messages may begin now, and how many bytes may pass.
@@ -69,10 +69,10 @@ func whole(tokens float64, r Rate) int {
 	if !r.IsSet() {
 		return math.MaxInt32
 	}
-	return max(int(tokens+1e-6), 0) // ten tenths are one token
+	return max(int(tokens+1e-6), 0) // the epsilon makes up for rounding errors
 }
 
-// Charge takes the tokens for what has passed.
+// Charge takes the tokens for the messages and bytes that have been received.
 func (m *Meter) Charge(messages, bytes int) {
 	m.messages -= float64(messages)
 	m.bytes -= float64(bytes)

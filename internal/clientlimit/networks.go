@@ -10,14 +10,15 @@ import (
 // with one lookup for each prefix length in use. The zero value denies nobody.
 type Networks struct {
 	verdicts map[netip.Prefix]Option // None or Deny
-	v4, v6   []int                   // lengths, longest first
+	v4, v6   []int                   // the prefix lengths in use, longest first
 	unlisted Option
 }
 
-// UnknownAddr stands for a client whose proxy has not named it beyond doubt. Any list keeps it out. No peer has this address.
+// UnknownAddr is the address of a client whose proxy has not identified it unambiguously. Any allow or deny list
+// rejects it. No real peer has this address.
 var UnknownAddr = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 
-// NewNetworks indexes the two lists.
+// NewNetworks builds the index for the given allowed and denied networks.
 func NewNetworks(allow, deny []netip.Prefix) Networks {
 	n := Networks{verdicts: make(map[netip.Prefix]Option)}
 	if len(allow) > 0 {

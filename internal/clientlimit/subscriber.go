@@ -2,8 +2,8 @@ package clientlimit
 
 import "net/netip"
 
-// Subscriber is what counts as one client where no option says so: an IPv4 address, or the /64 that is given to one
-// subscriber. The zero address stays as it is.
+// Subscriber returns the address that identifies a client where no option sets a prefix length: an IPv4 address itself,
+// or the /64 network of an IPv6 address, which one subscriber usually gets. The zero address is returned unchanged.
 func Subscriber(a netip.Addr) netip.Addr {
 	a = a.Unmap().WithZone("")
 	if a.Is6() {
