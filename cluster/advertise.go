@@ -13,7 +13,8 @@ import (
 // A member that listens on a wildcard address must find out at which local address the others reach it. That is the source
 // address of its route to them.
 
-// findTimeout bounds the DNS lookups of the seeds, which the gateway has begun while it loaded its configuration.
+// findTimeout bounds the DNS lookups of the seeds, which the gateway has already started while loading its
+// configuration.
 const findTimeout = time.Second
 
 // findAddress chooses the address that a member with a wildcard accept advertises.
@@ -27,7 +28,7 @@ func (o *Options) findAddress() (netip.Addr, error) {
 		}
 	}
 	seeds := o.seedAddrs()
-	others := slices.DeleteFunc(slices.Clone(seeds), func(a netip.AddrPort) bool { // our own name, as /etc/hosts has it
+	others := slices.DeleteFunc(slices.Clone(seeds), func(a netip.AddrPort) bool { // drop this host's own name, which /etc/hosts may map to loopback
 		return len(o.Seeds) > 1 && a.Addr().IsLoopback() && a.Port() == o.Bind.Port()
 	})
 	if a := o.commonSource(others); a.IsValid() {
@@ -42,7 +43,7 @@ func (o *Options) findAddress() (netip.Addr, error) {
 	if a := o.firstUsable(addrs); a.IsValid() {
 		return a, nil
 	}
-	if p := o.Before; p != nil && o.canAdvertise(p.Reached) { // it may return; see Cluster.Elsewhere if it does not
+	if p := o.Before; p != nil && o.canAdvertise(p.Reached) { // the lost address may come back; see Cluster.Elsewhere if it does not
 		return p.Reached, nil
 	}
 	if a := o.commonSource(seeds); a.IsValid() { // loopback, until the network is up
@@ -85,7 +86,8 @@ func (o *Options) seedAddrs() (list []netip.AddrPort) {
 	return list
 }
 
-// commonSource returns the source address of most routes to others, or zero. It prefers any address to a loopback one.
+// commonSource returns the most common source address of the routes to others, or zero. It prefers any address to a
+// loopback one.
 func (o *Options) commonSource(others []netip.AddrPort) (best netip.Addr) {
 	votes := make(map[netip.Addr]int)
 	for _, to := range others {

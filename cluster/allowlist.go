@@ -23,13 +23,14 @@ var errUnnamed = errors.New("no seed has this address")
 
 // An allowlist holds the addresses of the seeds. A nil list allows every address.
 type allowlist struct {
-	isSelf func(netip.AddrPort) bool // this member's addresses, which are never listed
+	isSelf func(netip.AddrPort) bool // recognizes this member's addresses, which are never listed
 
 	mu       sync.Mutex
 	resolved map[string]map[netip.AddrPort]time.Time // by seed: when it last resolved to each address
 }
 
-// newAllowlist starts with the addresses that the old process had resolved.
+// newAllowlist returns the allow list for seeds. After a binary upgrade, it starts with the addresses that the old
+// process had resolved.
 func newAllowlist(seeds []seed, isSelf func(netip.AddrPort) bool, before *Past) *allowlist {
 	l := &allowlist{isSelf: isSelf, resolved: make(map[string]map[netip.AddrPort]time.Time)}
 	for _, s := range seeds {

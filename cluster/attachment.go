@@ -10,8 +10,8 @@ import (
 // tagAttachment is the field of a record that holds its attachment. Releases up to 1.3.0 pass it on unread.
 const tagAttachment = 1
 
-// Attach makes a copy of b part of this member's record. Unlike an advert, it causes no event, and a new member can
-// read it as soon as [Start] returns. It is left out while it does not fit beside the advert, which the error reports.
+// Attach stores a copy of b in this member's record. Unlike an advert, it causes no event, and a new member can read it
+// as soon as [Start] returns. While it does not fit beside the advert it is left out, and Attach returns an error.
 func (c *Cluster) Attach(b []byte) error {
 	err := c.reg.attach(bytes.Clone(b))
 	c.changed()
@@ -45,7 +45,7 @@ func (r *registry) attach(b []byte) error {
 	return nil
 }
 
-// withAttachment completes a record that has not been published yet.
+// withAttachment adds the attachment b to a record that has not been published yet, if it fits. It returns r.
 func (r *record) withAttachment(b []byte) *record {
 	if len(b) > 0 && len(r.advert)+len(b) <= MaxAdvert {
 		r.raw, r.attachment = formats.AppendText(r.raw, tagAttachment, b), b

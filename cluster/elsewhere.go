@@ -17,11 +17,11 @@ const (
 	maxRouteProbes    = 4 // for each source address
 )
 
-// Elsewhere returns the address that a member with a wildcard accept should advertise in place of its present one. It
-// returns zero if the present one is right or configured, or if no better one is known. It may block for half a second.
+// Elsewhere returns the address that a member with a wildcard accept should advertise instead of its current one. It
+// returns zero if the current one is right or configured, or if no better one is known. It may block for half a second.
 //
-// A route alone is no evidence, because the default route takes over while an interface is down. Another member must answer
-// by way of the new address, or that must have replaced the old one on its interface.
+// A route alone proves nothing, because the default route takes over while an interface is down. Either another member
+// must be reachable from the new address, or the new address must have replaced the old one on its interface.
 func (c *Cluster) Elsewhere() (addr netip.Addr) {
 	own := c.o.found
 	if !own.IsValid() {
@@ -44,11 +44,12 @@ func (c *Cluster) possibleMembers() []netip.AddrPort {
 	c.heal.mu.Lock()
 	list := slices.Collect(maps.Keys(c.heal.known))
 	c.heal.mu.Unlock()
-	list = append(list, c.Announcers(multicast.Member)...) // they may advertise a wrong address too
+	list = append(list, c.Announcers(multicast.Member)...) // those members may also advertise a wrong address
 	return slices.DeleteFunc(list, c.o.own)
 }
 
-// betterSource returns the source address by which most peers answer, or zero if none does or one answers by way of own.
+// betterSource returns the source address from which the most peers are reachable. It returns zero if no peer is
+// reachable, or if any is reachable from own.
 func betterSource(own netip.Addr, peers []netip.AddrPort, sourceTo func(netip.AddrPort) netip.Addr, answers func(netip.AddrPort) bool) (best netip.Addr) {
 	routes := make(map[netip.Addr][]netip.AddrPort)
 	for _, p := range peers {
@@ -106,14 +107,14 @@ func interfaceWith(a netip.Addr) string {
 	return ""
 }
 
-// NetworkChanged has the member join its multicast group on the interfaces that the host has now.
+// NetworkChanged makes the member rejoin its multicast group on the host's current interfaces.
 func (c *Cluster) NetworkChanged() {
 	if c.beacon != nil {
 		c.beacon.Reopen()
 	}
 }
 
-// Announcers returns the gateways of one kind that were recently heard in the multicast group.
+// Announcers returns the gateways of one kind that have recently sent an announcement to the multicast group.
 func (c *Cluster) Announcers(kind multicast.Sender) []netip.AddrPort {
 	if c.beacon == nil {
 		return nil

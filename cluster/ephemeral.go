@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// forgetUnlisted forgets the members that are gone and that no seed lists: see [Options].Ephemeral. A member that a
-// partial answer has omitted is found again by a later one.
+// forgetUnlisted forgets the offline members that no seed resolves to; see [Options].Ephemeral. A member that an
+// incomplete DNS response has omitted is found again through a later one.
 func (c *Cluster) forgetUnlisted() {
 	listed, ok := c.heal.dropUnlisted()
 	for _, o := range c.Others() {
@@ -17,8 +17,8 @@ func (c *Cluster) forgetUnlisted() {
 	}
 }
 
-// dropUnlisted returns the addresses of the seeds, and stops trying those that only earlier answers had. It reports
-// false, and does nothing, unless the latest lookup of every seed has succeeded.
+// dropUnlisted returns the addresses of the seeds, and stops trying to join addresses that DNS no longer lists. It
+// reports false, and does nothing, unless the latest lookup of every seed has succeeded.
 func (h *healer) dropUnlisted() (listed []netip.AddrPort, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

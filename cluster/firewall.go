@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	maxStrangers = 16                     // rejected streams whose label is read concurrently
-	syncInterval = 100 * time.Millisecond // minimum between two push/pulls with one host
+	maxStrangers = 16                     // the most rejected streams whose label is read concurrently
+	syncInterval = 100 * time.Millisecond // the minimum time between two push/pulls with one host
 )
 
 // A firewall sits between the sockets and the mux, and passes only traffic from and to hosts on the allow list.
@@ -25,7 +25,7 @@ type firewall struct {
 	memberlist.Transport // the sockets
 	allowed              *allowlist
 	label                string
-	onStranger           func(host netip.Addr) // an unlisted host sent the cluster's label
+	onStranger           func(host netip.Addr) // called when an unlisted host has sent the cluster's label
 	onGossip             func(host netip.Addr) // not called again for a host until syncAgain has returned false
 
 	streams   chan net.Conn
@@ -69,7 +69,8 @@ func (f *firewall) DialTimeout(addr string, timeout time.Duration) (net.Conn, er
 	return f.Transport.DialTimeout(addr, timeout)
 }
 
-// WriteTo sends a packet to a host on the list. It drops others, to which a spoofed probe could direct the ack.
+// WriteTo sends a packet to a host on the allow list. It drops packets for other hosts, because a spoofed probe could
+// direct its ack at any of them.
 func (f *firewall) WriteTo(b []byte, addr string) (time.Time, error) {
 	if a, _ := netip.ParseAddrPort(addr); !f.allowed.allowsHost(a.Addr()) {
 		return time.Now(), nil

@@ -2,7 +2,7 @@ package cluster
 
 import "time"
 
-// instances indexes the other members that are online or have failed. It is immutable.
+// instances indexes the other members that are online or have failed, by instance number. It is immutable.
 type instances map[uint64]Other
 
 func (c *Cluster) publishInstances() {

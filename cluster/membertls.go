@@ -14,7 +14,7 @@ import (
 	"slices"
 )
 
-// A callKey proves one cluster key.
+// A callKey is a secret derived from one cluster key, with the self-signed certificate that proves its possession.
 type callKey struct {
 	secret []byte
 	cert   tls.Certificate
@@ -25,20 +25,20 @@ func newCallKey(secret []byte) callKey {
 	form := &x509.Certificate{SerialNumber: big.NewInt(1)}
 	der, err := x509.CreateCertificate(rand.Reader, form, form, key.Public(), key)
 	if err != nil {
-		panic(err) // the form is ours
+		panic(err) // the template is fixed
 	}
 	return callKey{secret, tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}}
 }
 
-// protocol stands for this key in a call to the member of that name.
+// protocol returns the ALPN protocol name that identifies this key in a connection to the named member.
 func (k *callKey) protocol(name string) string {
 	h := hmac.New(sha256.New, k.secret)
 	io.WriteString(h, name)
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// proved checks that the other side has this key too. TLS has checked that it can sign
-// with the one that it shows.
+// proved returns an error unless the peer's certificate has this key's public key. TLS has already verified that the
+// peer holds the matching private key.
 func (k *callKey) proved(s *tls.ConnectionState) error {
 	theirs, ok := s.PeerCertificates[0].PublicKey.(ed25519.PublicKey)
 	if !ok || !theirs.Equal(k.cert.PrivateKey.(ed25519.PrivateKey).Public()) {
@@ -47,13 +47,13 @@ func (k *callKey) proved(s *tls.ConnectionState) error {
 	return nil
 }
 
-// A memberTLS is the TLS by which members prove a cluster key to each other, for one purpose.
+// A memberTLS holds the TLS configuration with which members prove a cluster key to each other, for one purpose.
 type memberTLS struct {
 	keys    []callKey
 	accepts *tls.Config
 }
 
-// newMemberTLS derives keys of their own for each purpose, so that a connection cannot be passed off as one for another.
+// newMemberTLS derives separate keys for each purpose, so that a connection for one purpose cannot be used for another.
 func newMemberTLS(purpose string, o *Options) *memberTLS {
 	l := new(memberTLS)
 	for _, secret := range derive(purpose, o.Name, o.Keys) {
@@ -79,7 +79,7 @@ func (l *memberTLS) protocols(name string) (list []string) {
 	return list
 }
 
-// chosen is the key that both sides have agreed on, in a call to the member of that name.
+// chosen returns the key that both sides have negotiated in a connection to the named member, or nil.
 func (l *memberTLS) chosen(name string, s *tls.ConnectionState) *callKey {
 	i := slices.Index(l.protocols(name), s.NegotiatedProtocol)
 	if i < 0 {
@@ -96,13 +96,13 @@ func (l *memberTLS) proved(name string, s *tls.ConnectionState) error {
 	return k.proved(s)
 }
 
-// dials is what the caller of the member of that name needs. It is for one call: it
-// shows the key that the other side has shown before.
+// dials returns the client configuration for a connection to the named member. Use it for only one connection, because
+// it remembers the key that the server has chosen, and presents the same one.
 func (l *memberTLS) dials(name string) *tls.Config {
 	var k *callKey
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: l.protocols(name),
-		InsecureSkipVerify: true, // VerifyConnection does it: there is no authority
+		InsecureSkipVerify: true, // VerifyConnection checks the key instead; there is no CA
 		VerifyConnection: func(s tls.ConnectionState) error {
 			k = l.chosen(name, &s)
 			return l.proved(name, &s)

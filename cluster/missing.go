@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Missing returns the addresses of one seed at which no member is online. A host with addresses of both families is one
-// member, so only one family counts.
+// Missing returns those addresses of one seed at which no member is online. A host with both IPv4 and IPv6 addresses is
+// one member, so only one address family counts.
 func (c *Cluster) Missing(seed []netip.AddrPort) []netip.AddrPort {
 	members := c.Members()
 	isPresent := func(a netip.AddrPort) bool {
@@ -35,14 +35,14 @@ func (h *healer) isAlias(a netip.AddrPort) bool {
 	return c != nil && !c.member && c.latest == joined && len(h.online) > 0
 }
 
-// A JoinState is what the attempts to join at one address have shown.
+// A JoinState holds the results of the attempts to join the cluster at one address.
 type JoinState struct {
-	Met       bool // a member has been there
+	Met       bool // a member has been at the address at some time
 	OtherKey  bool // the latest attempt has failed because of the cluster key
-	OtherName bool // or because of the cluster name or an allowlist
+	OtherName bool // the latest attempt has failed because of the cluster name or an allow list
 }
 
-// JoinState returns what is known of an address.
+// JoinState returns the results of the attempts to join at a.
 func (c *Cluster) JoinState(a netip.AddrPort) JoinState {
 	s := JoinState{Met: slices.ContainsFunc(c.Others(), func(o Other) bool { return o.Addr == a })}
 	c.heal.mu.Lock()

@@ -5,21 +5,22 @@ import (
 	"time"
 )
 
-// A member is silent while an upgrade replaces its program, and memberlist soon finds it dead. So the member announces the
-// pause on its links, and the others put off that verdict until it has had time to refute it. Its links count as down as
-// in any silence, which sends new clients elsewhere. Releases that do not know the announcement skip it.
+// A member is silent while a binary upgrade replaces its process, so memberlist would soon declare it dead. The member
+// therefore announces the pause on its links, and the others delay that verdict until it has had time to refute it. Its
+// links still count as down, as in any silence, which sends new clients elsewhere. Releases that do not know the
+// announcement ignore it.
 
 const (
-	maxPause    = 2 * time.Minute // the longest that a member is believed
-	returnGrace = 3 * time.Second // from the end of a pause until gossip has caught up
+	maxPause    = 2 * time.Minute // the longest pause that a member may announce
+	returnGrace = 3 * time.Second // the time after a pause for gossip to catch up
 )
 
-// announcement is the heartbeat of a member that may be silent for d.
+// announcement returns the heartbeat message by which a member announces that it may be silent for d.
 func announcement(d time.Duration) []byte {
 	return binary.BigEndian.AppendUint32([]byte{pauseBeat, 4}, uint32(min(d, maxPause).Milliseconds()))
 }
 
-// announcePause tells the other members that this one may be silent for d, unless end is called before.
+// announcePause tells the other members that this one may be silent for up to d. Calling end cancels the pause.
 func (c *Cluster) announcePause(d time.Duration) (end func()) {
 	c.reg.excuseAll(d)
 	c.links.setPauseEnd(time.Now().Add(d))
@@ -59,7 +60,7 @@ func (r *registry) excuse(of life, d time.Duration) {
 	}
 }
 
-// excuseAll does that for every member.
+// excuseAll keeps all members from being declared dead for d from now.
 func (r *registry) excuseAll(d time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 )
 
-// A relay is a connection on which one member passes a client on to another. It is like a call, but the cluster only
-// accepts it and supplies the TLS: the bytes are carried by event loops at both ends.
+// A relay is a connection on which one member forwards a client to another. It is secured like a call between members,
+// but the cluster only accepts it and supplies the TLS configuration. Event loops at both ends carry the data.
 
 // RelayByte is the first byte of a relay. TLS 1.3 follows.
 const RelayByte = 0x52
@@ -21,8 +21,9 @@ type relays struct {
 	once    sync.Once
 }
 
-// init has incoming relays wait for the handler after an upgrade. The other members have gone on dialing during the pause,
-// and the new process accepts those connections before it has restored its clients.
+// init sets up the TLS configuration. After a binary upgrade, it makes incoming relays wait for the handler: the other
+// members have kept dialing during the pause, and the new process accepts those connections before it has restored its
+// clients.
 func (r *relays) init(label string, o *Options) {
 	r.memberTLS, r.ready = newMemberTLS(label, o), make(chan struct{})
 	if o.Before == nil {
@@ -43,21 +44,21 @@ func (r *relays) take(s *stream) {
 	s.Close()
 }
 
-// HandleRelays has handle called with each incoming relay, behind its first byte. The connection is closed when handle
-// returns, so that has to duplicate the socket.
+// HandleRelays sets the handler for incoming relays, whose first byte has already been read. The connection is closed
+// when handle returns, so handle must duplicate the socket.
 func (c *Cluster) HandleRelays(handle func(net.Conn)) {
 	c.relays.handler.Store(&handle)
 	c.relays.release()
 }
 
-// RelayServerTLS returns the TLS of incoming relays.
+// RelayServerTLS returns the TLS configuration for incoming relays.
 func (c *Cluster) RelayServerTLS() *tls.Config { return c.relays.accepts }
 
-// RelayClientTLS returns the TLS for one relay to m.
+// RelayClientTLS returns the TLS configuration for one relay to m.
 func (c *Cluster) RelayClientTLS(m Member) *tls.Config { return c.relays.dials(nameOf(m.Addr)) }
 
-// RelaySource returns the address from which a relay has to be dialed, so that the other members see this one at its own.
-// It is zero if any will do.
+// RelaySource returns the source address for dialing relays, so that the other members see this one's cluster address.
+// It is zero if any address will do.
 func (c *Cluster) RelaySource() netip.Addr {
 	if c.sockets == nil || c.sockets.source == nil {
 		return netip.Addr{}
@@ -68,8 +69,8 @@ func (c *Cluster) RelaySource() netip.Addr {
 // BackendRelayByte is the first byte of a relay on which a member asks for a connection to a backend. TLS 1.3 follows.
 const BackendRelayByte = 0x42
 
-// HandleBackendRelays is [Cluster.HandleRelays] for backend relays. newHandler gets their TLS. Without a cluster key
-// anybody could complete that handshake, so all backend relays are refused.
+// HandleBackendRelays is like [Cluster.HandleRelays], for backend relays. newHandler receives their TLS configuration.
+// Without a cluster key anybody could complete that handshake, so all backend relays are then refused.
 func (c *Cluster) HandleBackendRelays(newHandler func(*tls.Config) func(net.Conn)) {
 	if len(c.o.Keys) > 0 {
 		handle := newHandler(c.backendRelays.accepts)
@@ -78,7 +79,7 @@ func (c *Cluster) HandleBackendRelays(newHandler func(*tls.Config) func(net.Conn
 	c.backendRelays.release()
 }
 
-// BackendRelayTLS returns the TLS for one backend relay to the member at addr.
+// BackendRelayTLS returns the TLS configuration for one backend relay to the member at addr.
 func (c *Cluster) BackendRelayTLS(addr netip.AddrPort) *tls.Config {
 	return c.backendRelays.dials(nameOf(addr))
 }

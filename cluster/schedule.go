@@ -15,14 +15,14 @@ const (
 	checksPerRound = 64              // more than the members of the largest cluster
 	joinsPerRound  = 3
 	healRound      = time.Second
-	maxJoins       = 4                // at the same time
-	handicap       = 30 * time.Second // how much longer an unlikely address waits while a limit is reached
+	maxJoins       = 4                // the maximum number of concurrent joins
+	handicap       = 30 * time.Second // how much longer an unpromising address waits while a limit is reached
 )
 
-// A budget holds the start times of the steps of the last healRound.
+// A budget is a rate limiter. It holds the start times of the port checks or joins within the last healRound.
 type budget []time.Time
 
-// take counts a step, unless limit is reached.
+// take records a start and returns true, unless there have already been limit starts within the last healRound.
 func (b *budget) take(now time.Time, limit int) bool {
 	*b = slices.DeleteFunc(*b, func(t time.Time) bool { return now.Sub(t) >= healRound })
 	if len(*b) >= limit {
@@ -40,7 +40,7 @@ func (h *healer) round(now time.Time) {
 		return
 	}
 	for _, c := range h.due(now) {
-		if c.isOpen || c.heard { // anyone may forge a beacon, so those get only the smaller budget
+		if c.isOpen || c.heard { // anyone can forge a beacon, so addresses from beacons get only the smaller join budget
 			h.beginJoin(c, now)
 		} else {
 			h.beginCheck(c, now)
@@ -66,7 +66,8 @@ func (h *healer) due(now time.Time) (due []*candidate) {
 	return due
 }
 
-// turn orders the candidates: recent members come first, but nobody waits forever.
+// turn returns the sort key of a candidate; the earliest is tried first. Recent members have priority, but no candidate
+// waits forever.
 func (c *candidate) turn(now time.Time) time.Time {
 	turn := c.tried
 	if !c.member || now.Sub(c.seen) > slowAfter {
@@ -104,7 +105,7 @@ func (h *healer) beginJoin(c *candidate, now time.Time) {
 		slots-- // frozen processes pass the check, and must not occupy every slot
 	}
 	if h.awaited.Load() && !h.joined && c.tries == 0 {
-		limit = checksPerRound // seeds that reject us must not use up the wait of Start
+		limit = checksPerRound // seeds that reject this member must not use up the time for which Start waits
 	}
 	if h.joins >= slots || !h.joinsBegun.take(now, limit) {
 		return

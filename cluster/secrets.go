@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// A secret exchange is one request and its response, for data that only holders of the cluster key may see. It is secured
-// like a call, but with keys of its own, so nothing that the admin API forwards can reach it. Each side ends its message
-// by closing its half of the TLS connection.
+// A secret exchange is one request and its response, for data that only holders of the cluster key may see. It is
+// secured like a call between members, but with separate keys, so nothing that the admin API forwards can reach it.
+// Each side ends its message by closing its half of the TLS connection.
 const (
 	secretByte     = 0x53
 	secretTimeout  = 10 * time.Second // for the whole exchange
@@ -25,8 +25,9 @@ type secrets struct {
 	handler atomic.Pointer[func([]byte) []byte]
 }
 
-// HandleSecrets has respond answer each [Cluster.AskSecret] of another member, in place of the previous handler. It may
-// be called concurrently. In a cluster without a key it is never called. nil refuses all requests.
+// HandleSecrets sets respond as the handler for other members' calls of [Cluster.AskSecret], replacing the previous
+// one. respond may be called concurrently, and is never called in a cluster without a key. If it is nil, all requests
+// are refused.
 func (c *Cluster) HandleSecrets(respond func(request []byte) []byte) {
 	if len(c.o.Keys) > 0 {
 		c.calls.secrets.handler.Store(&respond)
@@ -46,12 +47,12 @@ func (x *secrets) take(s *stream) {
 	}
 	s.known()
 	if request, err := readSecret(t); err == nil {
-		_ = writeSecret(t, (*respond)(request)) // the caller reports it
+		_ = writeSecret(t, (*respond)(request)) // the requesting member reports the error
 	}
 }
 
-// AskSecret sends request to the member with an id, and returns its response, which a broken connection may have cut
-// short. Both members prove the cluster key first. Releases up to 1.3.0 do not respond.
+// AskSecret sends request to the member with the given ID, and returns its response, which a broken connection may have
+// truncated. Both members prove the cluster key first. Releases up to 1.3.0 do not respond.
 func (c *Cluster) AskSecret(ctx context.Context, id string, request []byte) ([]byte, error) {
 	name := strings.TrimPrefix(id, idOf(""))
 	switch {
