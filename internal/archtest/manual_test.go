@@ -15,6 +15,8 @@ const (
 	maxGuideWords = 32_000
 	// maxReferenceWords leaves room for what an operator can observe and set, but not for the inner cases of heuristics.
 	maxReferenceWords = 69_600
+	// maxDeveloperWords leaves room for reasons, limits and methods, but not for stories of past runs.
+	maxDeveloperWords = 45_000
 	// maxCellWords keeps a table easy to scan.
 	maxCellWords = 70
 )
@@ -23,6 +25,7 @@ const (
 var (
 	guidePages     = []string{"README.md", "BENCHMARKS.md", "docs/*.md", "docs/recipes/*.md"}
 	referencePages = []string{"docs/reference/*.md"}
+	developerPages = []string{"docs/dev/*.md"}
 )
 
 // readPages returns the text of each page that matches one of the patterns, by its path.
@@ -54,6 +57,7 @@ func TestManualStaysWithinItsWordBudget(t *testing.T) {
 	}{
 		{guidePages, maxGuideWords, "link to the reference instead of repeating it"},
 		{referencePages, maxReferenceWords, "cut repetition, or move inner cases to the comments of their code"},
+		{developerPages, maxDeveloperWords, "cut past runs, and what the manual or the code's comments already say"},
 	} {
 		words := 0
 		for _, text := range readPages(t, part.patterns) {
