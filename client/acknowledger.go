@@ -10,25 +10,27 @@ import (
 )
 
 const (
-	// firstAckDelay spares a response that arrives at once its acknowledgement.
+	// firstAckDelay delays the first acknowledgement, so that a response that completes at once needs none.
 	firstAckDelay = 20 * time.Millisecond
-	// maxAckFailures is the number of failures in a row after which acknowledgements stop until the next return.
+	// maxAckFailures is the number of failures in a row after which acknowledgements stop until the stream is next
+	// resumed.
 	maxAckFailures = 30
 	// minAckWait is how long the gateway waits for an acknowledgement, unless the grace period is longer.
 	minAckWait = 30 * time.Second
-	// smallBody is the size up to which the gateway's copy of a complete body is not worth a request.
+	// smallBody is the size up to which a complete body is not acknowledged: freeing the gateway's copy is not worth a
+	// request.
 	smallBody = 4 << 10
 )
 
 // An acknowledger tells the gateway how much of a stream has been read. From the first acknowledgement on, the gateway
 // pauses the backend rather than drop bytes that may not have arrived.
 type acknowledger struct {
-	step     int64         // bytes between two acknowledgements; 0 if the gateway takes none
+	step     int64         // bytes between two acknowledgements; 0 if the gateway accepts none
 	progress chan struct{} // signaled when the offset has grown
-	returned chan struct{} // signaled after a return
+	returned chan struct{} // signaled when the stream has been resumed
 
-	acked      atomic.Int64 // the offset that the gateway knows of
-	hasArrived atomic.Bool  // the gateway has taken an acknowledgement
+	acked      atomic.Int64 // the offset last acknowledged to the gateway
+	hasArrived atomic.Bool  // the gateway has accepted at least one acknowledgement
 }
 
 func newAcknowledger(h http.Header) acknowledger {
@@ -53,7 +55,7 @@ func (s *stream) acknowledge() {
 		if errors.Is(err, errStalled) && s.owesAck() && s.acks.hasArrived.Load() {
 			s.suspect(s.offset.Load())
 		}
-		// It has reached a backend, or a replica that cannot relay it. The stream is then better off without any.
+		// The acknowledgement reached a backend, or a member that cannot relay it. It is then better to send none.
 		isStray := status == http.StatusOK || status == http.StatusGone && !s.acks.hasArrived.Load()
 		if failures++; failures == maxAckFailures || isStray {
 			failures = 0
@@ -74,7 +76,8 @@ func (s *stream) await(signal <-chan struct{}, timeout <-chan time.Time) {
 	}
 }
 
-// notify sends a request that has no response body. isRetry keeps later requests off its connection, which may be silent.
+// notify sends a control request, such as an acknowledgement, whose response has no body. With isRetry the connection
+// is closed afterwards, since it may be dead and later requests should avoid it.
 func (s *stream) notify(ctx context.Context, what string, isRetry bool) (status int, retryAfter time.Duration, err error) {
 	req := s.requestFor(ctx, what, 0)
 	req.Close = req.Close || isRetry
@@ -86,8 +89,8 @@ func (s *stream) notify(ctx context.Context, what string, isRetry bool) (status 
 	return res.StatusCode, retryAfterOf(res.StatusCode, res.Header, time.Now()), nil
 }
 
-// release tells the gateway that the stream is over. It would otherwise keep a complete body, or let the backend go on,
-// for the grace period. That is also all that a failure costs.
+// release tells the gateway that the stream is over. Otherwise the gateway would hold a complete body, or keep the
+// backend request running, for the grace period. A failure costs no more than that, so errors are ignored.
 func (s *stream) release() {
 	switch {
 	case !s.isComplete.Load():

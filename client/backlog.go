@@ -7,18 +7,18 @@ import (
 	"sync/atomic"
 )
 
-// A backlog holds the messages that a lost session had accepted and never sent, for the next connection of a [Client].
-// They cost at most the window of that session.
+// A backlog holds the messages that a lost session had accepted but never sent, for the next connection of a [Client].
+// Their size is bounded by the window of that session.
 type backlog struct {
-	count atomic.Int64  // of reclaimed and queue together
-	turn  chan struct{} // held by the goroutine that sends
-	queue []Message     // owned by that goroutine
+	count atomic.Int64  // the number of messages in reclaimed and queue
+	turn  chan struct{} // a lock, held by the goroutine that is sending
+	queue []Message     // owned by the holder of turn
 
 	mu        sync.Mutex
 	reclaimed []Message // older than those in queue
 }
 
-// reclaim takes what conn will not send any more.
+// reclaim moves the messages that conn will never send into the backlog.
 func (b *backlog) reclaim(conn *Conn) {
 	if conn.session == nil {
 		return
@@ -45,7 +45,7 @@ func (b *backlog) flush(ctx context.Context, conn *Conn) error {
 	b.queue, b.reclaimed = slices.Concat(b.reclaimed, b.queue), nil
 	b.mu.Unlock()
 	for len(b.queue) > 0 {
-		if err := conn.Write(ctx, b.queue[0]); err != nil { // the peer has no whole message then
+		if err := conn.Write(ctx, b.queue[0]); err != nil { // on an error, the peer has not received the whole message
 			return err
 		}
 		b.queue = b.queue[1:]
@@ -55,7 +55,8 @@ func (b *backlog) flush(ctx context.Context, conn *Conn) error {
 	return nil
 }
 
-// opened reports a new connection. What the handler sends, such as a login, goes ahead of the backlog.
+// opened reports a new connection to the handler. Messages that the handler sends, such as a login, go ahead of the
+// backlog.
 func (c *Client) opened(conn *Conn, moved bool) {
 	c.inOpenHandler.Store(true)
 	c.h.State(State{Phase: Open, URI: c.uri, Member: conn.URI(), Conn: conn, Moved: moved})
@@ -65,7 +66,8 @@ func (c *Client) opened(conn *Conn, moved bool) {
 	}
 }
 
-// takeUnsent removes the messages that no link has carried, if the session is ending, has ended or is without a link.
+// takeUnsent removes and returns the messages that were never written to a link. It returns nil unless the session is
+// ending, has ended or has no link.
 func (s *resumable) takeUnsent() []Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -16,7 +16,7 @@ const positionHeader = "Kz-Position"
 
 const (
 	markSign  = "\uf0ff"
-	markBytes = len(markSign) + 1 + 16 // up to the end of TOKEN
+	markBytes = len(markSign) + 1 + 16 // length of a marker up to the end of TOKEN
 )
 
 // The kinds of marker.
@@ -37,7 +37,7 @@ type cursor struct {
 	id     string // from the last marker; "" if there was none
 	count  int    // messages since that marker
 	hash   uint32 // hash of those messages
-	pinned bool   // sent to a server that has not responded yet, and that is to deliver the next message
+	pinned bool   // the position was sent in a pending handshake, whose server will deliver the next message
 }
 
 // pin returns the position for a handshake. If there is one, the cursor does not move until unpin.

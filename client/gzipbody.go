@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// decodeGzip decompresses a body that the gateway has left to us. It has moved the coding into Content-Type, so that
-// Base does not decode the bytes that offsets count.
+// decodeGzip decompresses a gzip body if the gateway has left that to the client. The gateway then names the coding in
+// Content-Type, so that Base does not decode the body, since offsets count the compressed bytes.
 func decodeGzip(res *http.Response) {
 	if contentType, ok := strings.CutSuffix(res.Header.Get("Content-Type"), "; kz-coding=gzip"); ok {
 		res.Header.Set("Content-Type", contentType)
@@ -16,7 +16,7 @@ func decodeGzip(res *http.Response) {
 	}
 }
 
-// A gzipBody waits for the gzip header only in its first Read.
+// A gzipBody decompresses a body lazily: it reads the gzip header in its first Read.
 type gzipBody struct {
 	io.ReadCloser
 	decoder *gzip.Reader

@@ -9,35 +9,35 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file decides when a connection is dead. Bytes that move in either direction are a sign of life. A connection that
-// shows none is only suspected, and stays in use for as long as its owner allows for a replacement.
+// This file decides when a connection is dead. Bytes that move in either direction are a sign of life. A silent
+// connection is at first only suspected, and stays in use for as long as its owner allows for finding a replacement.
 
-// progressHeader asks a gateway to report the progress of a long upload, which the buffers on the way hide.
+// progressHeader asks a gateway to report the progress of a long upload, which network buffers would otherwise hide.
 const progressHeader = "Kz-Progress"
 
 const (
-	// slowest is how many bytes a peer that reports no progress is assumed to read in a second.
+	// slowest is the read rate, in bytes per second, that is assumed for a peer that reports no progress.
 	slowest = 64 << 10
-	// minBlocked is the duration from which a write is taken to have waited for the peer to make room.
+	// minBlocked is how long a write must take to count as blocked by the peer.
 	minBlocked = 250 * time.Millisecond
 )
 
 var errSilent = errors.New("peer silent")
 
-// A pulse is the last ping that we sent into a silence.
+// A pulse records the last ping that was sent to a silent peer.
 type pulse struct {
-	heard int64 // when the silence began
+	heard int64 // when the silence began, as time since Conn.born
 	sent  time.Time
 }
 
-// heard notes that bytes have arrived.
+// heard records that bytes have arrived.
 func (c *Conn) heard() {
 	c.noteLife()
 	c.unread.Store(c.unsent.Load())
 }
 
-// heardPart notes that a part of a TLS record has arrived. That postpones the verdict but not the ping, which shows the peer
-// that we are alive.
+// heardPart records that a part of a TLS record has arrived. That postpones the timeout, but not the next ping, which
+// shows the peer that the client is alive.
 func (c *Conn) heardPart() {
 	c.lastPart.Store(int64(time.Since(c.born)))
 	c.clearSuspicion()
@@ -54,7 +54,8 @@ func (c *Conn) clearSuspicion() {
 	}
 }
 
-// keep pings a silent peer, answers its pings, and suspects the connection when nothing moves.
+// keep is the keepalive goroutine. It pings a silent peer, responds to the peer's pings, and marks the connection as
+// suspect when nothing moves.
 func (c *Conn) keep() {
 	t := time.NewTimer(max(c.o.Ping, 0))
 	defer t.Stop()
@@ -77,7 +78,8 @@ func (c *Conn) keep() {
 	}
 }
 
-// check acts on the silence so far, and returns when to check again.
+// check pings, suspects or fails the connection, depending on how long it has been silent. It returns the time until
+// the next check.
 func (c *Conn) check(last *pulse) time.Duration {
 	left := c.listen(last)
 	if left > 0 {
@@ -92,7 +94,8 @@ func (c *Conn) check(last *pulse) time.Duration {
 	return min(left, c.o.Ping)
 }
 
-// suspect hands the owner a context that ends with the next sign of life.
+// suspect tells the connection's owner that it may be dead, by sending a context that is canceled at the next sign of
+// life.
 func (c *Conn) suspect() {
 	silent, cancel := context.WithCancel(context.Background())
 	c.suspicion.Store(&cancel)
@@ -103,8 +106,8 @@ func (c *Conn) suspect() {
 	c.suspicions <- silent
 }
 
-// listen pings the peer once per silence and returns when to listen again, 0 or
-// less when the silence has lasted too long.
+// listen pings the peer once per period of silence. It returns the time until it should be called again, or 0 or less
+// if the peer has timed out.
 func (c *Conn) listen(last *pulse) time.Duration {
 	heard := c.lastLife.Load()
 	silent := time.Since(c.born) - time.Duration(heard)
@@ -113,7 +116,8 @@ func (c *Conn) listen(last *pulse) time.Duration {
 	case c.hasSentClose.Load(): // no Ping may follow, so silence means nothing; CloseTimeout applies
 		return c.o.Ping
 	case c.held.Load():
-		if c.replaceTimeout.Load() == math.MaxInt64 { // the gateway would take the silence of a session for an absence
+		// A resumable session must keep pinging, or the gateway would consider it absent.
+		if c.replaceTimeout.Load() == math.MaxInt64 {
 			c.owesPing.Store(true)
 			signal(c.controlDue)
 		}
@@ -130,14 +134,13 @@ func (c *Conn) listen(last *pulse) time.Duration {
 	return max(c.patience()-time.Since(last.sent), c.o.Ping+c.o.Pong-sincePart)
 }
 
-// patience is how long the peer may take to answer, behind what it was sent
-// before.
+// patience returns how long the peer may take to respond to a ping, allowing for the data that it has to read first.
 func (c *Conn) patience() time.Duration {
 	return c.o.Pong + min(time.Duration(c.unread.Load()/slowest)*time.Second, time.Minute)
 }
 
-// pong leaves a ping to be answered, in place of an earlier one
-// (RFC 6455 §5.5.3): the reader must not wait for the writer.
+// pong queues the response to a ping, replacing any earlier one (RFC 6455 §5.5.3), so that the reader never waits for
+// the writer.
 func (c *Conn) pong(payload []byte) {
 	select {
 	case <-c.pongs:
@@ -147,8 +150,8 @@ func (c *Conn) pong(payload []byte) {
 	signal(c.controlDue)
 }
 
-// sendControl writes the Pong and the Ping that are owed. Behind a long message they may wait for any time, and only keep
-// decides whether the peer lives. A write that fails has ended the connection.
+// sendControl writes the pending Pong and Ping. They have no timeout, since they may be queued behind a long message,
+// and only keep decides whether the peer is alive. A write that fails has already ended the connection.
 func (c *Conn) sendControl() {
 	select {
 	case payload := <-c.pongs:

@@ -6,17 +6,19 @@ import (
 	"strings"
 )
 
-// A redirect sends a handshake to another URI. A balancer's must get the caller's credentials, whatever host it names,
-// and that of a login server must not. docs/reference/client-libraries.md has the rules, which kzfast.js shares.
+// A redirect sends a handshake to another URI. The target of a balancer's redirect must get the caller's credentials,
+// whatever its host, and the target of a login server's redirect must not. docs/reference/client-libraries.md has the
+// rules, which kzfast.js shares.
 type redirect struct {
-	location string  // as sent
+	location string  // the location exactly as the server sent it
 	response *answer // nil for an in-band redirect
 }
 
 // isFromLogin reports whether a gateway has marked the response as that of its login server.
 func (a *answer) isFromLogin() bool { return a.header.Get("Kz-Redirect") == "login" }
 
-// hasCredentials reports whether the caller has given us anything that may be a secret, and that we would send to any host.
+// hasCredentials reports whether the caller has set headers, subprotocols or a user name, which may be secret and would
+// follow a redirect to any host.
 func (d *dialer) hasCredentials() bool {
 	return len(d.header) > 0 || len(d.protocols) > 0 || d.origin.User != nil
 }
@@ -27,7 +29,8 @@ func (d *dialer) mayRevealQuery(to *url.URL) bool {
 	return len(parameterNames(d.origin)) > 0 && addsParameter(d.origin, to)
 }
 
-// mayBeLogin reports whether r, the response of from, could lead to a login page on another host. to is its resolved location.
+// mayBeLogin reports whether r, the redirect received from the URL from, could lead to a login page on another host. to
+// is its resolved location.
 func (d *dialer) mayBeLogin(r *redirect, from, to *url.URL) bool {
 	if r.response == nil || to.Host == from.Host || to.Host == d.origin.Host || d.o.TrustRedirect != nil && d.o.TrustRedirect(webURL(to)) {
 		return false
@@ -36,21 +39,23 @@ func (d *dialer) mayBeLogin(r *redirect, from, to *url.URL) bool {
 	switch status := r.response.status; {
 	case err != nil:
 		return true
-	case sent.Scheme == "ws", sent.Scheme == "wss": // no page has such a URL
+	case sent.Scheme == "ws", sent.Scheme == "wss": // a web page never has such a URL
 		return false
-	case r.response.isFromLogin(), addsParameter(d.origin, to): // as a login does to find its way back, and no balancer
+	// A login adds a parameter for its return URL, and a balancer never does.
+	case r.response.isFromLogin(), addsParameter(d.origin, to):
 		return true
 	case status == http.StatusMovedPermanently, status == http.StatusPermanentRedirect, to.Path == d.origin.Path && to.Path != "/":
 		return false // the endpoint has moved
 	case status != http.StatusFound || r.response.header.Get("Content-Length") != "0":
 		return true
 	}
-	// A balancer repeats the query, or has a spelling of its own (protocol.md §4.4).
+	// A balancer repeats the query, or is recognized by its lower-case header and explicit port (protocol.md §4.4).
 	return to.RawQuery == "" && (!r.response.hasLowerCaseLocation || sent.Port() == "")
 }
 
-// needsConfirmation reports whether r, the response of from, may come from a balancer although it does not show it, as
-// when a proxy has changed the case of its headers. Asked with .kl=Y, a balancer redirects in-band or repeats that query.
+// needsConfirmation reports whether r, the redirect received from the URL from, may come from a balancer although it
+// looks like a login, as when a proxy has changed the case of its headers. If the request is repeated with .kl=Y, a
+// balancer redirects in-band or repeats that query.
 func (d *dialer) needsConfirmation(from *url.URL, r *redirect) bool {
 	if r.response == nil || r.response.status != http.StatusFound || d.inBand || d.isAnonymous || !d.hasCredentials() {
 		return false

@@ -15,44 +15,47 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// sessionHeader asks a gateway for a session that outlasts its connection, or names the session that a request returns to.
+// sessionHeader asks a gateway for a session that outlasts its connection, or names the session that a request resumes.
 // docs/reference/protocol.md has the control messages.
 const sessionHeader = "Kz-Session"
 
 // ErrSessionLost is the cause of a [*CloseError], or of a failed response body, that could not be resumed.
 var ErrSessionLost = errors.New("session lost")
 
-// A resumable carries the messages of a [Conn] over a series of other Conns, its links. Each side numbers its messages,
-// and on a new link resends those that the other lacks. The Conn that the application holds has no socket of its own.
+// A resumable carries the messages of a [Conn] over a series of other Conns, called links. Each side numbers its
+// messages, and on a new link resends those that the other side has missed. The Conn that the application holds has no
+// socket of its own.
 type resumable struct {
 	conn     *Conn
-	dialer   *dialer // of returns; owned by run, and during serve by awaitReplacement
+	dialer   *dialer // dials new links; owned by run, and during serve by awaitReplacement
 	secret   string
 	grace    time.Duration
 	window   int
-	attempts int // to return; owned by run
+	attempts int // resume attempts so far; owned by run
 
-	isAway     atomic.Bool // there is no link, or a suspected one; messages wait, so that a next session can have them
+	// isAway says that there is no link, or it is suspect. Messages are then held so that a new session could send
+	// them.
+	isAway     atomic.Bool
 	wakeSender chan struct{}
 	hasRoom    chan struct{} // holds a token after an acknowledgement
 
 	mu           sync.Mutex
-	outbox       []Message // not acknowledged yet
+	outbox       []Message // messages not acknowledged yet
 	outboxCost   int
-	acknowledged uint64      // the number of messages before those
-	sent         int         // how many of outbox the present link has been given
-	closing      *CloseError // after Close; the last message of outbox is then the end
-	isEnding     bool        // the service has closed while we were away, and takes no more messages
+	acknowledged uint64      // number of messages acknowledged, all before outbox
+	sent         int         // how many messages of outbox were written to the current link
+	closing      *CloseError // set by Close; the last message of outbox is then the E message
+	isEnding     bool        // the service closed while the client was disconnected, and accepts no more messages
 	blocked      bool        // a Write waits for room in the window
-	asks         bool        // the gateway is yet to be told so
+	asks         bool        // the gateway has yet to be told that a Write is blocked
 	received     tally
-	told         tally // the part of received that the gateway knows of
+	told         tally // the part of received that has been acknowledged to the gateway
 }
 
-// A tally counts messages and what they cost in the window.
+// A tally counts messages and the window space that they use.
 type tally struct{ messages, cost uint64 }
 
-// messageCost is what a message counts in the window besides its bytes.
+// messageCost is the window space that a message uses in addition to its payload, in bytes.
 const messageCost = 16
 
 // beginSession reads the gateway's greeting on link, and returns the connection for the application.
@@ -92,7 +95,7 @@ func (s *resumable) control(letter byte, format string, args ...any) Message {
 	return Text(markSign + string(letter) + s.secret + " " + fmt.Sprintf(format, args...))
 }
 
-// parseEnd reads the fields of E and X.
+// parseEnd parses the close code and reason in the fields of an E or X control message.
 func parseEnd(fields string) *CloseError {
 	number, reason, _ := strings.Cut(fields, " ")
 	code, err := strconv.ParseUint(number, 10, 16)
@@ -140,7 +143,8 @@ func (s *resumable) run(link *Conn) {
 	s.conn.end(s.asAnswer(*end))
 }
 
-// asAnswer returns end as the answer to Close, if that was called. Without messages there is nothing to confirm.
+// asAnswer adjusts the session's end if the application has called Close, so that it reads as the response to that
+// Close. If no message was ever sent, losing the link is no error, since there was nothing to confirm.
 func (s *resumable) asAnswer(end CloseError) *CloseError {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -154,7 +158,7 @@ func (s *resumable) asAnswer(end CloseError) *CloseError {
 	return &end
 }
 
-// serve exchanges messages on link. It returns the end of the session, or nil if only the link has ended.
+// serve exchanges messages on link. It returns how the session has ended, or nil if only the link has ended.
 func (s *resumable) serve(ctx context.Context, link *Conn) *CloseError {
 	defer link.abandon()
 	sending, stop := context.WithCancel(ctx)
@@ -184,9 +188,11 @@ func (s *resumable) serve(ctx context.Context, link *Conn) *CloseError {
 	}
 }
 
-// endAfter returns the end of the session if the error of a link amounts to one.
+// endAfter returns the session's close error if the link's error err ends the session, and nil if the session can be
+// resumed.
 func (s *resumable) endAfter(err error) *CloseError {
-	if _, broke := errors.AsType[*wsproto.CloseError](err); broke { // the same message would come again
+	// A protocol error: resuming would replay the same message.
+	if _, broke := errors.AsType[*wsproto.CloseError](err); broke {
 		return &CloseError{Code: closeCode(err), Err: errors.Unwrap(err)}
 	}
 	s.mu.Lock()
@@ -194,11 +200,11 @@ func (s *resumable) endAfter(err error) *CloseError {
 	if s.closing == nil || len(s.outbox) > 0 || errors.Is(err, errSilent) {
 		return nil
 	}
-	end, _ := errors.AsType[*CloseError](err) // the gateway has our E, so its Close frame is the answer
+	end, _ := errors.AsType[*CloseError](err) // the gateway has acknowledged our E, so its Close frame is the response
 	return end
 }
 
-// confirmEnd acknowledges the gateway's E, so that it need not wait for a return.
+// confirmEnd acknowledges the gateway's E message, so that the gateway need not wait for a resume request.
 func (s *resumable) confirmEnd(ctx context.Context, link *Conn) {
 	ctx, cancel := context.WithTimeout(ctx, link.o.CloseTimeout)
 	defer cancel()
@@ -207,7 +213,8 @@ func (s *resumable) confirmEnd(ctx context.Context, link *Conn) {
 	}
 }
 
-// deliver never blocks, or acknowledgements would wait behind data. The window bounds the inbox instead.
+// deliver puts m in the inbox. It never blocks, since acknowledgements would then wait behind data. The window bounds
+// the inbox instead.
 func (s *resumable) deliver(m Message) {
 	if s.conn.owed.Load() > 0 {
 		s.conn.owed.Add(-1)

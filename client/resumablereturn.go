@@ -12,7 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/backoff"
 )
 
-// The backoff between two attempts to return, for WebSockets and streams.
+// The backoff between two resume attempts, for WebSockets and streams.
 const (
 	minReturnDelay = 100 * time.Millisecond
 	maxReturnDelay = 2 * time.Second
@@ -20,14 +20,16 @@ const (
 
 var errNoReturns = errors.New("the member does not know resumable sessions")
 
-// returnDelay is the wait after a failure: the server's Retry-After, and up to as much again or the backoff as jitter.
-// Retry-After counts for a quarter of the time that is left at most, so that waiting does not lose the session.
+// returnDelay returns the wait after a failed resume attempt: the server's Retry-After, plus jitter of up to the larger
+// of Retry-After and the backoff. Retry-After is capped at a quarter of left, the remaining grace period, so that
+// waiting does not lose the session.
 func returnDelay(failures int, retryAfter, left time.Duration) time.Duration {
 	retryAfter = max(min(retryAfter, left/4), 0)
 	return retryAfter + rand.N(max(retryAfter, backoff.Exponential(minReturnDelay, maxReturnDelay, failures)))
 }
 
-// forReturns returns a dialer for the links of a session. It runs beside d, which may be looking for a connection to move to.
+// forReturns returns a dialer for resuming a session. It is separate from d, which may be dialing concurrently for a
+// move.
 func (d *dialer) forReturns(id string, session *Conn) *dialer {
 	r := &dialer{o: d.o, uri: d.uri, origin: d.origin, header: d.header, protocols: d.protocols, preparing: d.preparing, word: d.word, sessionID: id, session: session}
 	r.o.TLS, r.o.InBand, r.o.Rand = d.tlsConfig(), false, rand.Float64
@@ -35,15 +37,17 @@ func (d *dialer) forReturns(id string, session *Conn) *dialer {
 	return r
 }
 
-// A replacement is how far the return from a suspected link has got. The zero value says that none has begun.
+// A replacement is the progress of resuming a session whose link is suspect. The zero value means that it has not
+// begun.
 type replacement struct {
 	deadline time.Time   // the end of the grace period
-	link     *Conn       // on which the gateway has prompted
-	end      *CloseError // of the session
+	link     *Conn       // the new link, on which the gateway has asked for the secret
+	end      *CloseError // set if the session has ended
 }
 
-// awaitReplacement returns to the session whenever link is suspected, unless that shows a sign of life first. It ends link
-// once the gateway has prompted on the next one: our count must be final by the time we reply with it.
+// awaitReplacement starts to resume the session whenever link becomes suspect, and gives that up if link shows a sign
+// of life first. It closes link once the gateway has asked for the secret on the new link, since the count of received
+// messages must be final before it is sent.
 func (s *resumable) awaitReplacement(ctx context.Context, link *Conn) replacement {
 	link.replaceTimeout.Store(math.MaxInt64)
 	for {
@@ -77,7 +81,8 @@ func (s *resumable) awaitReplacement(ctx context.Context, link *Conn) replacemen
 	}
 }
 
-// comeBack tries to return for the whole grace period. It returns a link that the gateway has accepted, or the end.
+// comeBack tries to resume the session until the grace period ends. It returns a link that the gateway has accepted, or
+// how the session has ended.
 func (s *resumable) comeBack(ctx context.Context, r replacement) (*Conn, *CloseError) {
 	return s.keepTrying(ctx, cmp.Or(r.deadline, time.Now().Add(s.grace)), func(ctx context.Context) (link *Conn, end *CloseError, err error) {
 		if link, r.link = r.link, nil; link == nil {
@@ -93,7 +98,8 @@ func (s *resumable) comeBack(ctx context.Context, r replacement) (*Conn, *CloseE
 	})
 }
 
-// keepTrying repeats try until deadline. Without an error, try returns either a link or the end.
+// keepTrying calls try with backoff until it succeeds or the deadline passes. On success, try returns either a link or
+// the session's close error.
 func (s *resumable) keepTrying(ctx context.Context, deadline time.Time, try func(context.Context) (*Conn, *CloseError, error)) (*Conn, *CloseError) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
@@ -104,13 +110,14 @@ func (s *resumable) keepTrying(ctx context.Context, deadline time.Time, try func
 		}
 		delay := returnDelay(failures, requestedDelay(err), time.Until(deadline))
 		if s.dialer.final(err) || errors.Is(err, errNoReturns) || renewed && expired(err) || !sleep(ctx, delay) {
-			return nil, sessionLost(errors.New(err.Error())) // unwrapped, a refusal would end the Client too
+			// err is not wrapped, or a refusal would end the Client too.
+			return nil, sessionLost(errors.New(err.Error()))
 		}
 		renewed = expired(err)
 	}
 }
 
-// awaitPrompt opens a link, and waits until the gateway asks for the secret. That leaves the present link alone.
+// awaitPrompt opens a new link, and waits until the gateway asks for the secret. This does not affect the current link.
 func (s *resumable) awaitPrompt(ctx context.Context) (link *Conn, end *CloseError, err error) {
 	if link, err = s.dialer.dial(ctx); err != nil {
 		return nil, nil, err
@@ -122,7 +129,7 @@ func (s *resumable) awaitPrompt(ctx context.Context) (link *Conn, end *CloseErro
 	return link, nil, nil
 }
 
-// prove shows the secret on a new link, and goes on from the count that the gateway replies with.
+// prove sends the secret on a new link, and continues from the message count in the gateway's reply.
 func (s *resumable) prove(ctx context.Context, link *Conn) (*CloseError, error) {
 	s.attempts++
 	if err := link.Write(ctx, s.control('C', "%d %d", s.attempts, s.received.messages)); err != nil {
@@ -135,7 +142,8 @@ func (s *resumable) prove(ctx context.Context, link *Conn) (*CloseError, error) 
 	return s.rewind(count), nil
 }
 
-// expect reads the gateway's next step of a return: the fields of a message with the wanted letter, or the end.
+// expect reads the gateway's next message in the resume handshake. It returns the fields of a control message with the
+// letter want, or the session's close error.
 func (s *resumable) expect(ctx context.Context, link *Conn, want byte) (fields string, end *CloseError, err error) {
 	if link.header.Get(sessionHeader) != s.dialer.word {
 		return "", nil, errNoReturns
@@ -144,7 +152,8 @@ func (s *resumable) expect(ctx context.Context, link *Conn, want byte) (fields s
 	defer cancel()
 	m, err := link.Read(ctx)
 	if err != nil {
-		return "", nil, fmt.Errorf("return: %s", err.Error()) // no close code of a link is final
+		// err is not wrapped, since no close code of a link is final.
+		return "", nil, fmt.Errorf("return: %s", err.Error())
 	}
 	letter, fields := parseControl(m, s.dialer.word)
 	if letter == 0 {
@@ -159,7 +168,7 @@ func (s *resumable) expect(ctx context.Context, link *Conn, want byte) (fields s
 	return "", nil, errNoReturns
 }
 
-// rewind has the next link begin behind the gateway's count.
+// rewind makes the next link resend all messages after the count that the gateway has received.
 func (s *resumable) rewind(count string) *CloseError {
 	if err := s.acknowledge(count); err != nil {
 		return sessionLost(err)

@@ -44,7 +44,7 @@ func (s *resumable) write(ctx context.Context, m Message) error {
 	return ctx.Err()
 }
 
-// add reports whether the window had room for m.
+// add appends a copy of m to the outbox if the window has room, and reports whether it did.
 func (s *resumable) add(m Message) (added bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,7 +73,7 @@ func (s *resumable) unblock() {
 	s.blocked = false
 }
 
-// close sends the end behind all messages. It needs no room in the window.
+// close queues the E message, which ends the session, after all other messages. It needs no room in the window.
 func (s *resumable) close(code wsproto.Code, reason string) {
 	const maxReason = 123 // as in a Close frame
 	reason = strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")
@@ -85,7 +85,7 @@ func (s *resumable) close(code wsproto.Code, reason string) {
 	signal(s.hasRoom)
 }
 
-// acknowledge drops the messages that the gateway has counted.
+// acknowledge drops the messages that the gateway has acknowledged. text is its count of received messages.
 func (s *resumable) acknowledge(text string) error {
 	count, err := strconv.ParseUint(text, 10, 64)
 	s.mu.Lock()
@@ -103,7 +103,7 @@ func (s *resumable) acknowledge(text string) error {
 	return nil
 }
 
-// send writes messages and acknowledgements to link until that or ctx ends.
+// send writes messages and acknowledgements to link until link or ctx ends.
 func (s *resumable) send(ctx context.Context, link *Conn) {
 	tick := time.NewTicker(ackInterval)
 	defer tick.Stop()
@@ -128,7 +128,8 @@ func (s *resumable) send(ctx context.Context, link *Conn) {
 	}
 }
 
-// next returns what is to be sent now, if anything. While a long message arrives, acknowledgements show that we live.
+// next returns the message or acknowledgement to send now, if any. While a long message is arriving, periodic
+// acknowledgements show the gateway that the client is alive.
 func (s *resumable) next(link *Conn, isAckDue bool) (m Message, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -147,8 +148,9 @@ func (s *resumable) next(link *Conn, isAckDue bool) (m Message, ok bool) {
 	return m, false
 }
 
-// taken returns what may be acknowledged: the messages that the application has read. While it waits in Write or Close,
-// the backend may wait for it to read, so unread messages count too, within the limit of the inbox. Held lock: mu.
+// taken returns the messages that may be acknowledged: those that the application has read. While the application is
+// blocked in Write or Close, the backend may be waiting for it to read, so unread messages count too, up to the limit
+// of the inbox. Held lock: mu.
 func (s *resumable) taken() tally {
 	unread, bytes := s.conn.inbox.size()
 	if (s.blocked || s.closing != nil) && bytes < maxInboxBytes {

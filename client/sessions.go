@@ -9,7 +9,7 @@ import (
 const (
 	// maxSessions is the number of hosts whose TLS sessions a client keeps.
 	maxSessions = 4
-	// maxSessionFailures is the number of failed handshakes in a row after which it drops them.
+	// maxSessionFailures is the number of failed handshakes in a row after which a client drops its TLS sessions.
 	maxSessionFailures = 3
 )
 
@@ -21,7 +21,7 @@ const (
 type sessionCache struct {
 	mu       sync.Mutex
 	sessions []hostSession // the latest is last
-	failures int           // since the last new session
+	failures int           // failed handshakes since the last new session
 }
 
 type hostSession struct {

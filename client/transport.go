@@ -21,20 +21,20 @@ type Transport struct {
 	// Base sends the requests; nil means [http.DefaultTransport].
 	Base http.RoundTripper
 	// Silence is how long a Read waits before a new connection is tried. The old one stays in use until the gateway has
-	// accepted the new one, so a quiet stream comes to no harm. 0 means 15 s, negative never.
+	// accepted the new one, so a quiet stream is not disrupted. 0 means 15 s, and a negative value never tries.
 	Silence time.Duration
 }
 
 const (
-	decodesHeader = "Kz-Decodes" // of a request: the content coding that we decode
-	ackHeader     = "Kz-Ack"     // of a response: the bytes between two acknowledgements
-	keyHeader     = "Kz-Key"     // of a response: the key with which we sign later requests
-	proofHeader   = "Kz-Proof"   // of a request: that signature
+	decodesHeader = "Kz-Decodes" // request header: the content coding that the client decodes
+	ackHeader     = "Kz-Ack"     // response header: the bytes between two acknowledgements
+	keyHeader     = "Kz-Key"     // response header: the key for signing later requests
+	proofHeader   = "Kz-Proof"   // request header: the signature made with that key
 )
 
 const defaultSilence = 15 * time.Second
 
-// returnTimeout bounds the first attempt to continue a stream. Later ones get up to eight times as long.
+// returnTimeout is the timeout of the first attempt to resume a stream. Later attempts get up to eight times as long.
 const returnTimeout = 3 * time.Second
 
 // maxRead bounds a read of a stream, in bytes. The reader of net/http returns only when the buffer is full or a chunk ends,
@@ -88,20 +88,20 @@ type stream struct {
 	secret, key    string // the key may be empty
 	grace, silence time.Duration
 	acks           acknowledger
-	returns        atomic.Uint64 // attempts so far
+	returns        atomic.Uint64 // resume attempts so far
 
-	ctx  context.Context // ends with the body, or when the application has no use for the rest
+	ctx  context.Context // ends when the body is complete, closed or canceled
 	stop context.CancelFunc
 
 	// Only Read writes these.
 	offset                atomic.Int64
 	isReading, isComplete atomic.Bool
-	overlap               int64 // bytes at the front of body that its predecessor has delivered
+	overlap               int64 // bytes at the front of body that the previous connection has already delivered
 	err                   error
 
 	mu           sync.Mutex
 	body         io.ReadCloser // only Read replaces it
-	reconnection *reconnection // nil while body is trusted
+	reconnection *reconnection // nil unless body is suspect or has failed
 	suspectedAt  int64         // the offset at which body last seemed silent
 }
 

@@ -14,7 +14,7 @@ import (
 
 var errStalled = errors.New("no response, and the stream has stalled")
 
-// returnRequest returns the request that continues the response to req, without its offset.
+// returnRequest returns the request that resumes the response to req. requestFor adds the offset.
 func returnRequest(req *http.Request, id string) *http.Request {
 	r := req.Clone(context.Background())
 	r.Method, r.Body, r.GetBody, r.ContentLength, r.TransferEncoding, r.Trailer = http.MethodGet, nil, nil, 0, nil, nil
@@ -27,8 +27,8 @@ func returnRequest(req *http.Request, id string) *http.Request {
 	return r
 }
 
-// requestFor makes a request of the session, and signs it if the gateway has sent a key. command is an offset, an
-// acknowledgement or "cancel". counter numbers the returns from 1, and is 0 for other requests.
+// requestFor builds a request for the stream's session, and signs it if the gateway has sent a key. command is an
+// offset, an acknowledgement or "cancel". counter numbers the resume requests from 1, and is 0 for other requests.
 func (s *stream) requestFor(ctx context.Context, command string, counter uint64) *http.Request {
 	req := s.request.Clone(ctx)
 	req.Header.Set(sessionHeader, s.secret+" "+command)
@@ -40,8 +40,8 @@ func (s *stream) requestFor(ctx context.Context, command string, counter uint64)
 	return req
 }
 
-// send fails with errStalled if, for a whole timeout, neither the response nor a byte of the stream arrives. On a slow link
-// the response waits behind those bytes.
+// send sends req. It fails with errStalled if, for a whole timeout, neither the response nor a byte of the stream
+// arrives. On a slow link the response is queued behind those bytes.
 func (s *stream) send(req *http.Request, timeout time.Duration) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(req.Context())
 	responded := make(chan struct{})

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// A reconnection looks for a connection to replace that of a [stream]. The old one stays in use until the gateway has
-// accepted the new one, so a refused or failed return costs a healthy stream nothing.
+// A reconnection is the search for a new connection for a [stream]. The old one stays in use until the gateway has
+// accepted the new one, so a refused or failed resume request does not disrupt a healthy stream.
 type reconnection struct {
 	broken chan struct{} // closed when the old connection has failed
 	done   chan struct{} // closed when the fields below are set
@@ -22,12 +22,12 @@ type reconnection struct {
 	err  error
 }
 
-// A returnError is a response that does not continue the stream.
+// A returnError is a response that refuses to resume the stream.
 type returnError struct {
 	status     string
 	retryAfter time.Duration
 	isFinal    bool // another attempt would get the same response
-	isLost     bool // the stream's owner has no connection to this client
+	isLost     bool // the member that owns the stream has no connection to this client
 }
 
 func (e *returnError) Error() string { return "the return got status " + e.status }
@@ -51,7 +51,7 @@ func (s *stream) startReconnection() *reconnection {
 	return s.reconnection
 }
 
-// replaceBody waits for the successor of a body that has failed.
+// replaceBody waits for a new body to replace one that has failed.
 func (s *stream) replaceBody() error {
 	s.body.Close()
 	s.mu.Lock()
@@ -72,7 +72,7 @@ func (s *stream) replaceBody() error {
 	return nil
 }
 
-// reconnect makes returns until one is accepted, the old connection delivers again, or the stream is lost.
+// reconnect sends resume requests until one is accepted, the old connection delivers data again, or the stream is lost.
 func (s *stream) reconnect(r *reconnection) {
 	deadline, isBroken := time.Now().Add(s.grace), false
 	for failures := 0; s.ctx.Err() == nil; failures++ {
@@ -103,7 +103,7 @@ func (s *stream) reconnect(r *reconnection) {
 			break
 		}
 	}
-	_ = s.closeBody() // which wakes Read
+	_ = s.closeBody() // wakes a blocked Read
 	close(r.done)
 }
 
@@ -130,7 +130,7 @@ func (s *stream) dropIfRecovered(r *reconnection) bool {
 func (s *stream) tryReturn(from int64, timeout time.Duration) (io.ReadCloser, error) {
 	offset := strconv.FormatInt(from, 10)
 	req := s.requestFor(s.ctx, offset, s.returns.Add(1))
-	req.Close = true // or HTTP/2 would send every attempt on the connection that has gone silent
+	req.Close = true // otherwise HTTP/2 would send every attempt on the connection that has gone silent
 	res, err := s.send(req, timeout)
 	if err != nil {
 		return nil, err

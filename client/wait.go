@@ -11,21 +11,23 @@ import (
 	"time"
 )
 
-// A member that has queued a handshake is as silent as a frozen one. A probe on a second connection tells them apart: the
-// member sends a sign of life on it each second while it holds the handshake (docs/reference/protocol.md, "Queued handshakes").
+// A member that has queued a handshake is as silent as a frozen one. A probe on a second connection tells them apart:
+// the member sends a sign of life on it each second while the handshake is queued (docs/reference/protocol.md, "Queued
+// handshakes").
 
-// waitHeader has the token of a handshake, and confirms it in the response to a probe.
+// waitHeader carries the token that identifies a handshake, and echoes it in the response to a probe.
 const waitHeader = "Kz-Wait"
 
 const (
 	tokenLen   = 16
-	probeDelay = time.Second            // from the handshake to its first probe
-	probePause = 250 * time.Millisecond // between two probes
-	maxProbes  = 8                      // in a row that miss the handshake; a load balancer may send each to another member
-	maxWait    = 2 * time.Minute        // for a held handshake, unless HandshakeTimeout is set
+	probeDelay = time.Second            // delay between the handshake and its first probe
+	probePause = 250 * time.Millisecond // delay between two probes
+	// maxProbes is how many probes in a row may miss the handshake; a load balancer may send each to another member.
+	maxProbes = 8
+	maxWait   = 2 * time.Minute // timeout for a queued handshake, unless HandshakeTimeout is set
 )
 
-// A waitProbe asks one address whether it holds the handshake with a token.
+// A waitProbe asks the member at one address whether it has queued the handshake with a given token.
 type waitProbe struct {
 	d      *dialer
 	route  route
@@ -34,7 +36,7 @@ type waitProbe struct {
 	onHeld func() // called for each sign of life
 }
 
-// run begins after delay. It returns when ctx ends, or when further probes are of no use.
+// run sends probes, starting after delay. It returns when ctx ends, or when further probes are pointless.
 func (p *waitProbe) run(ctx context.Context, delay time.Duration) {
 	for misses := 0; misses < maxProbes && sleep(ctx, delay); delay = probePause {
 		switch p.send(ctx) {
@@ -75,7 +77,8 @@ func (p *waitProbe) send(ctx context.Context) (status int) {
 	return res.StatusCode
 }
 
-// request has none of the caller's credentials. It has the jar's cookies, by which a load balancer may choose the member.
+// request returns the probe request. It has none of the caller's credentials, but has the jar's cookies, by which a
+// load balancer may choose the member.
 func (p *waitProbe) request() *http.Request {
 	const reserved = "/;a/wait" // older gateways respond 404 without asking a backend
 	u := webURL(p.route.to)

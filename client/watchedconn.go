@@ -5,11 +5,11 @@ import (
 	"net"
 )
 
-// A watchedConn lies below TLS and reports arriving bytes. TLS itself shows nothing until a record of up to 16 kB is whole,
-// which on a slow link takes longer than a connection may be silent.
+// A watchedConn is the connection below TLS, and reports arriving bytes. TLS itself returns nothing until a record of
+// up to 16 kB is complete, which on a slow link can exceed the keepalive timeout.
 type watchedConn struct {
 	net.Conn
-	heard func() // nil during the handshake; belongs to the goroutine that reads
+	heard func() // called when bytes arrive; nil during the handshake; owned by the reading goroutine
 }
 
 // Read implements [net.Conn].
@@ -21,7 +21,8 @@ func (w *watchedConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// watchBelowTLS has heard called for the bytes that arrive below each layer of TLS in c. An HTTPS proxy adds a second layer.
+// watchBelowTLS arranges for heard to be called when bytes arrive below any layer of TLS in c. An HTTPS proxy adds a
+// second layer.
 func watchBelowTLS(c net.Conn, heard func()) {
 	if secure, ok := c.(*tls.Conn); ok {
 		if w, ok := secure.NetConn().(*watchedConn); ok {
