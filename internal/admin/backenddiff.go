@@ -18,14 +18,15 @@ func isRemoteBackend(s api.Setting) bool {
 		return false
 	}
 	u, err := url.Parse(s.Value)
-	if err != nil { // a part of it is hidden
+	if err != nil { // a hidden secret can make the URL unparsable
 		return true
 	}
 	addr, _ := netip.ParseAddr(u.Hostname())
 	return !addr.IsLoopback() && !strings.EqualFold(u.Hostname(), "localhost")
 }
 
-// backendDifferences lists the connects that differ, and lead to a remote backend on at least one member.
+// backendDifferences lists the connect URIs that differ between members and name a remote backend on at least one of
+// them.
 func backendDifferences(all []api.Configuration) []api.Difference {
 	remote := make(map[string]bool)
 	for _, c := range all {

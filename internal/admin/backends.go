@@ -15,8 +15,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// drainBackEnd drains a back end on every member that uses it, since a restart affects them all, or on the one given by the
-// query parameter member. A back end such as localhost differs between hosts, so other hosts are skipped.
+// drainBackEnd drains a backend on every member that uses it, since a restart affects them all, or only on the member
+// given by the query parameter member. A backend such as localhost differs between hosts, so other hosts are skipped.
 func (s steering) drainBackEnd(r *http.Request) (any, error) {
 	var req struct {
 		BackEnd  string `json:"backEnd"`
@@ -43,7 +43,7 @@ func (s steering) drainBackEnd(r *http.Request) (any, error) {
 	replies := s.changeEach(r, users.self, users.others, req, what, func() (api.Done, error) {
 		return api.Done{Text: req.BackEnd + " gets no new clients; " + then, BackEnd: req.BackEnd}, s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force)
 	})
-	// Only the member that the operator has asked knows that none has refused.
+	// Only the member that the operator called shares the drain, since only it knows that no member has refused.
 	if s.isShared(r, req.BackEnd) && access.Operator(r.Context()).Via != api.ViaMember && isAgreed(replies) {
 		s.o.Steering.SharedDrains().ShareDrain(req.BackEnd, req.Service, deadline)
 	}
@@ -72,7 +72,7 @@ func (s steering) undrainBackEnd(r *http.Request) (any, error) {
 		}
 		return done, err
 	})
-	// Every member shares it, because the operator may have asked one of a release that does not.
+	// Every member shares the undrain, because the operator may have called a member whose release does not share.
 	if s.isShared(r, req.BackEnd) && slices.ContainsFunc(replies, succeeded) {
 		s.o.Steering.SharedDrains().ShareUndrain(req.BackEnd, req.Service)
 	}
@@ -87,7 +87,7 @@ func (s steering) isShared(r *http.Request, uri string) bool {
 
 func succeeded(a reply[api.Done]) bool { return a.err == nil }
 
-// isAgreed reports whether a member has made a change, and none has refused it.
+// isAgreed reports whether at least one member has made a change, and none has refused it.
 func isAgreed(replies []reply[api.Done]) bool {
 	return slices.ContainsFunc(replies, succeeded) && !slices.ContainsFunc(replies, func(a reply[api.Done]) bool {
 		p, ok := errors.AsType[*api.Problem](a.err)
@@ -97,15 +97,16 @@ func isAgreed(replies []reply[api.Done]) bool {
 
 // backEndUsers are the members that use a backend.
 type backEndUsers struct {
-	self     bool
-	others   []api.Member
-	outdated []reply[api.Done] // for those that have the name of an address, but list no addresses
+	self   bool
+	others []api.Member
+	// outdated has errors for members that use the address's backend, but are too old to list its addresses.
+	outdated []reply[api.Done]
 }
 
 var errNoAddresses = errors.New("its release cannot drain a single address: upgrade it first")
 
-// usersOf returns the members on which any service, or the given one, uses a backend or an address. With orGone, this
-// member also counts for a drained address that has left the DNS.
+// usersOf returns the members on which any service, or the given one, uses the backend or address uri. With orGone,
+// this member is also included if uri is a drained address that is no longer in DNS.
 func (s steering) usersOf(r *http.Request, uri, service string, orGone bool) (users backEndUsers, err error) {
 	self, others, err := s.scope(r, "all")
 	if err != nil {
@@ -169,7 +170,7 @@ func unknownBackEnd(uri, service string, known []string) error {
 	return p
 }
 
-// isHostLocal reports whether a URI refers to a different back end on each host.
+// isHostLocal reports whether a URI refers to a different backend on each host.
 func isHostLocal(uri string) bool {
 	if unixsock.InURI(uri) {
 		return true

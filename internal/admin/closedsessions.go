@@ -10,14 +10,14 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/selection"
 )
 
-// ClosedSessions are [Sessions] that remember the latest ends.
+// ClosedSessions is implemented by [Sessions] that remember recently closed sessions.
 type ClosedSessions interface {
-	// Closed returns a new list of them, newest first.
+	// Closed returns a new slice of the recently closed sessions, newest first.
 	Closed(ctx context.Context) ([]api.ClosedSession, error)
 }
 
-// closedSessions is the endpoint: the latest ends at all members that match the filters, newest first. Members of a
-// release without it are listed as missing.
+// closedSessions serves the recently closed sessions of all members that match the filters, newest first. Members whose
+// release lacks this endpoint are listed as missing.
 func (s *Server) closedSessions(r *http.Request) (any, error) {
 	filters, err := selection.Parse(r.URL.Query()["filter"], time.Now())
 	if err != nil {

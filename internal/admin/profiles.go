@@ -14,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/profiles"
 )
 
-// profileMargin is how much longer than a profile's duration another member may be silent.
+// profileMargin is how long, beyond a profile's duration, to wait for another member's response.
 const profileMargin = 12 * time.Second
 
 var (
@@ -22,7 +22,8 @@ var (
 	errProfileBusy = &api.Problem{Status: http.StatusConflict, Title: "another profile of this kind is being taken", Detail: "try again when it has ended"}
 )
 
-// pprof serves Go's own paths. Other members get their profiles here, so members of earlier releases can be profiled too.
+// pprof serves the standard paths of net/http/pprof. Members fetch each other's profiles from these paths, so members
+// of earlier releases can be profiled too.
 func (s *Server) pprof(r *http.Request) (any, error) {
 	if !s.current.Load().Profiles {
 		return nil, errProfilesOff
@@ -33,7 +34,8 @@ func (s *Server) pprof(r *http.Request) (any, error) {
 	return http.HandlerFunc(profiles.Serve), nil
 }
 
-// profile takes a profile of one member. Only a caller at that member's own socket needs no kz:admin.pprof.
+// profile takes a profile of one member. It requires kz:admin.pprof, unless the caller uses that member's own admin
+// socket.
 func (s *Server) profile(r *http.Request) (any, error) {
 	kind, ok := profiles.Lookup(r.PathValue("kind"))
 	if !ok {
@@ -77,7 +79,8 @@ func profileSeconds(r *http.Request, fallback int) (int, error) {
 	return n, nil
 }
 
-// memberProfile relays the profile of another member. A caller that leaves ends the profile there.
+// memberProfile returns a handler that proxies the profile of another member. If the caller disconnects, the profile is
+// canceled there too.
 func (s *others) memberProfile(m api.Member, kind profiles.Kind, seconds int) http.HandlerFunc {
 	return func(rw http.ResponseWriter, r *http.Request) {
 		ctx, watchdog := profiles.Watch(r.Context(), time.Duration(seconds)*time.Second+profileMargin)
@@ -91,7 +94,7 @@ func (s *others) memberProfile(m api.Member, kind profiles.Kind, seconds int) ht
 		rw.Header().Set("Content-Type", "application/octet-stream")
 		rw.Header().Set("Cache-Control", "no-store")
 		if _, err := io.Copy(rw, watchdog.Reader(body)); err != nil {
-			panic(http.ErrAbortHandler) // so that the caller does not take a part for the whole
+			panic(http.ErrAbortHandler) // so that the caller does not mistake a truncated profile for a complete one
 		}
 	}
 }
@@ -127,7 +130,7 @@ func isBusy(kind profiles.Kind, status int, h http.Header) bool {
 	return kind.Exclusive && status == http.StatusInternalServerError && h.Get("X-Go-Pprof") != ""
 }
 
-// A busyWriter replaces that refusal with errProfileBusy.
+// A busyWriter replaces the error response that isBusy detects with errProfileBusy.
 type busyWriter struct {
 	http.ResponseWriter
 	kind    profiles.Kind

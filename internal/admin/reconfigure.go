@@ -11,8 +11,8 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 )
 
-// Reconfigure has s show and steer another generation of the gateway. It takes from o the views, the metrics, and the
-// rules of access; listeners, streams, logins and history stay.
+// Reconfigure switches s to a new generation of the gateway. It takes the views, the metrics and the access rules from
+// o. Listeners, event streams, logins and history are unchanged.
 func (s *Server) Reconfigure(o Options) {
 	o.complete()
 	removed := s.current.Load().removed.Next(metrics.Read(s.current.measure), o.Metrics...)
@@ -20,15 +20,15 @@ func (s *Server) Reconfigure(o Options) {
 	s.Control.Reconfigure(o.Users, o.TokenFile, o.Hosts)
 }
 
-// current passes each call on to the latest options of a server.
+// current forwards each call to the views of the server's latest generation.
 type current struct{ atomic.Pointer[generation] }
 
 type generation struct {
 	Options
-	removed *metrics.Baseline // the counters of what reloads have removed
+	removed *metrics.Baseline // the counters of objects that reloads have removed
 }
 
-// follow returns o with views that lead to c, which begins with o.
+// follow stores o as the first generation of c, and returns a copy of o whose views all forward through c.
 func (c *current) follow(o Options) Options {
 	c.Store(&generation{Options: o})
 	o.Members, o.Services, o.Balancer, o.Sessions, o.Tunnels, o.Settings, o.Steering = c, c, c, c, c, c, c
@@ -44,7 +44,8 @@ func (c *current) measure(e metrics.Emitter) {
 	o.removed.Measure(e)
 }
 
-// A GossipMeter is a [Members] with metrics of the gossip. Alarms read these, and not those of every service.
+// A GossipMeter is a [Members] that has gossip metrics. Alarms read these separately, to avoid gathering the metrics of
+// every service.
 type GossipMeter interface{ Measure(metrics.Emitter) }
 
 func (c *current) measureGossip(e metrics.Emitter) {

@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// A Readiness is the answer of /ready?verbose.
+// A Readiness is the response body of /ready?verbose.
 type Readiness struct {
 	Ready    bool          `json:"ready"`
 	Reason   string        `json:"reason,omitempty"`

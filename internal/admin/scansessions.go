@@ -18,7 +18,7 @@ type Scanner interface {
 	Scan(ctx context.Context, from selection.Offset, visit func(*api.Session) bool) (next *selection.Offset, err error)
 }
 
-// Scan implements [Scanner] if the latest options' Sessions do.
+// Scan implements [Scanner]. It fails unless the Sessions of the current generation implement it too.
 func (c *current) Scan(ctx context.Context, from selection.Offset, visit func(*api.Session) bool) (*selection.Offset, error) {
 	own, ok := c.Load().Sessions.(Scanner)
 	if !ok {
@@ -27,7 +27,8 @@ func (c *current) Scan(ctx context.Context, from selection.Offset, visit func(*a
 	return own.Scan(ctx, from, visit)
 }
 
-// scan is one unsorted page of the cluster's sessions. It comes from a single member: the cursor's, or else the next by id.
+// scan serves one unsorted page of the cluster's sessions. A page comes from a single member: the one in the cursor, or
+// else the next by ID.
 func (s sessions) scan(r *http.Request, own Scanner) (any, error) {
 	scan, err := selection.NewScan(r.URL.Query(), time.Now())
 	if err != nil {

@@ -6,8 +6,7 @@ import (
 	"syscall"
 )
 
-// peerOf names the user at the other end of a unix socket, as the kernel knows him; "" when
-// it does not tell.
+// peerOf returns the name of the user at the other end of a Unix socket, or "" if the kernel does not report it.
 func peerOf(c *net.UnixConn) string {
 	if id, ok := peerID(c); ok {
 		return userName(uint64(id))
@@ -23,13 +22,13 @@ func peerID(c *net.UnixConn) (id uint32, ok bool) {
 	return peer.Uid, true
 }
 
-// isOtherProcess reports whether the kernel names another process as the peer of c.
+// isOtherProcess reports whether the peer of c is known to be another process.
 func isOtherProcess(c *net.UnixConn) bool {
 	peer := peerCredentials(c)
 	return peer != nil && int(peer.Pid) != os.Getpid()
 }
 
-// peerCredentials returns nil if the kernel does not tell.
+// peerCredentials returns the SO_PEERCRED of c, or nil if the kernel does not report it.
 func peerCredentials(c *net.UnixConn) (peer *syscall.Ucred) {
 	if raw, err := c.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) {

@@ -17,15 +17,15 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 )
 
-// A socketFile listens at a unix socket for the user of this process, and can put the socket back if its file is removed. A
-// lock beside it tells whether a socket that is there already is in use, also when two gateways start at once.
+// A socketFile listens on a Unix socket that only this process's user may open, and can recreate the socket if its file
+// is removed. A lock file next to it shows whether an existing socket is in use, even if two gateways start at once.
 type socketFile struct {
 	path     string
 	all      *inherit.Listeners
 	listener atomic.Pointer[net.UnixListener]
 
-	mu     sync.Mutex  // for the rest; taken before that of all
-	file   fs.FileInfo // of listener; nil if it has none
+	mu     sync.Mutex  // guards the fields below; taken before the lock of all
+	file   fs.FileInfo // the socket file of listener, or nil
 	lock   lock
 	closed bool
 }
@@ -42,7 +42,7 @@ func listenSocket(path string, all *inherit.Listeners) (*socketFile, error) {
 	}
 	isNew := false
 	l, err := all.Listen("unix", path, func() (net.Listener, error) {
-		if unclaimed != nil { // which is no reason to give up the socket of the old process
+		if unclaimed != nil { // checked only here, since an inherited socket is usable without the lock
 			return nil, unclaimed
 		}
 		isNew = true
@@ -59,7 +59,7 @@ func listenSocket(path string, all *inherit.Listeners) (*socketFile, error) {
 	return s, nil
 }
 
-// claim checks the folder and takes the lock, unless it is held already.
+// claim checks the socket's directory and takes the lock, unless it is held already.
 func (s *socketFile) claim() (err error) {
 	if err := ownFolder(filepath.Dir(s.path)); err != nil || s.lock.isHeld() {
 		return err
@@ -69,7 +69,7 @@ func (s *socketFile) claim() (err error) {
 	return err
 }
 
-// restore puts back the socket and its lock if they are gone, and reports whether it has opened a new socket.
+// restore recreates the socket and its lock file if they are gone, and reports whether it has opened a new socket.
 func (s *socketFile) restore() (reopened bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,7 +78,7 @@ func (s *socketFile) restore() (reopened bool, err error) {
 		return false, nil
 	case isAt(s.path, s.file):
 		if !s.lock.isHeld() {
-			_ = s.claim() // the socket works without
+			_ = s.claim() // the socket works without the lock
 		}
 		return false, nil
 	}
@@ -161,8 +161,8 @@ func removeStale(path string) error {
 	return os.Remove(path)
 }
 
-// ownFolder makes the folder of a socket if it is missing. It refuses a folder that other users may change, as
-// they could replace the socket by their own.
+// ownFolder creates the directory of a socket if it is missing. It refuses a directory that other users can write to,
+// since they could replace the socket with their own.
 func ownFolder(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -183,7 +183,7 @@ func ownFolder(dir string) error {
 	return nil
 }
 
-// writable reports whether this process can have a socket in a folder, which need not be there yet.
+// writable reports whether this process can create a socket in dir, which need not exist yet.
 func writable(dir string) bool {
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir) {
@@ -192,14 +192,15 @@ func writable(dir string) bool {
 	return err == nil && info.IsDir() && syscall.Access(dir, 2) == nil
 }
 
-// privateSocket opens a socket that only its owner may open, from the first moment on. Closing it leaves its file.
+// privateSocket opens a socket that is never accessible to anyone but its owner. Closing the listener does not remove
+// its file.
 func privateSocket(path string) (*net.UnixListener, error) {
 	if err := removeStale(path); err != nil {
 		return nil, err
 	}
 	c := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
-		// Linux gives the file the mode of the socket. Elsewhere the call fails, and the
-		// folder keeps others out until the file has its mode.
+		// On Linux, the file inherits the socket's mode. Elsewhere this call fails, and the directory's mode keeps
+		// others out until the Chmod below.
 		return raw.Control(func(fd uintptr) { _ = syscall.Fchmod(int(fd), 0o600) })
 	}}
 	l, err := c.Listen(context.Background(), "unix", path)
@@ -215,13 +216,13 @@ func privateSocket(path string) (*net.UnixListener, error) {
 	return socket, nil
 }
 
-// A lock is held until release, or until the process ends. The zero value is not held.
+// A lock is an advisory file lock, held until release or until the process ends. The zero value is not held.
 type lock struct {
 	file *os.File
 	info fs.FileInfo
 }
 
-// takeLock fails with [ErrBusy] when somebody else holds the lock of that path.
+// takeLock locks the file at path, creating it if needed. It returns [ErrBusy] if another process holds the lock.
 func takeLock(path string) (lock, error) {
 	for {
 		f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
@@ -238,7 +239,7 @@ func takeLock(path string) (lock, error) {
 		if info, err := f.Stat(); err == nil && isAt(path, info) {
 			return lock{f, info}, nil
 		}
-		f.Close() // its last holder has removed it meanwhile
+		f.Close() // the previous holder has removed the file meanwhile
 	}
 }
 
@@ -255,8 +256,8 @@ func (l *lock) release() {
 	*l = lock{}
 }
 
-// ownerOf is the user that a file belongs to.
+// ownerOf returns the user ID of a file's owner.
 func ownerOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }
 
-// othersMay reports whether others than its owner may read or change a file.
+// othersMay reports whether anyone but the owner has any permission on a file.
 func othersMay(info fs.FileInfo) bool { return info.Mode().Perm()&0o077 != 0 }

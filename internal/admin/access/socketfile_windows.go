@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 )
 
-// A socketFile does not exist on Windows.
+// A socketFile is a placeholder, since there is no admin socket on Windows.
 type socketFile struct{ net.Listener }
 
 // listenSocket fails: no gateway runs on Windows.
@@ -16,8 +16,8 @@ func listenSocket(string, *inherit.Listeners) (*socketFile, error) { return nil,
 
 func (*socketFile) restore() (bool, error) { return false, errors.ErrUnsupported }
 
-// othersMay is not known: files have no such modes here, and this one is meant for another machine.
+// othersMay reports false, since Windows files have no Unix permission bits.
 func othersMay(fs.FileInfo) bool { return false }
 
-// writable is not asked: there are no sockets.
+// writable reports true. The result is irrelevant, since there is no admin socket on Windows.
 func writable(string) bool { return true }

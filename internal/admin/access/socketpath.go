@@ -2,10 +2,10 @@ package access
 
 import "fmt"
 
-// maxSocketPath is how long the path of a unix socket may be on every system.
+// maxSocketPath is the longest Unix socket path that every supported system accepts, in bytes.
 const maxSocketPath = 103
 
-// CheckSocketPath reports a path that is too long for the admin socket.
+// CheckSocketPath returns an error if path is too long for the admin socket.
 func CheckSocketPath(path string) error {
 	if len(path) > maxSocketPath {
 		return fmt.Errorf("the path has %d characters, and the limit is %d; set a shorter path in <kz:admin.socket>", len(path), maxSocketPath)

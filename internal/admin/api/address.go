@@ -7,9 +7,9 @@ import (
 
 // An Address is one address that the name of a backend resolves to.
 type Address struct {
-	URI string `json:"uri"` // of the backend, with the address in place of the name
-	// State is that of a backend, or unused (the name works only in its other address family), or retired (it has left
-	// the DNS, but still has clients).
+	URI string `json:"uri"` // the backend's URI, with the address in place of the host name
+	// State is one of a backend's states, or "unused" if the name works only in its other address family, or "retired"
+	// if the address is no longer in DNS but still has clients.
 	State    string `json:"state"`
 	Reason   string `json:"reason,omitempty"`
 	Sessions int    `json:"sessions"` // open connections
@@ -19,17 +19,17 @@ type Address struct {
 	Pinned     *PinnedSessions `json:"pinned,omitempty"`
 }
 
-// BackEndTraffic is what a backend or one of its addresses has done lately.
+// BackEndTraffic holds the recent traffic statistics of a backend or of one of its addresses.
 type BackEndTraffic struct {
 	Served  uint64  `json:"served"`  // responses or, without HTTP, connections
-	Latency float64 `json:"latency"` // the mean wait for those and of clients that gave up, in seconds
+	Latency float64 `json:"latency"` // mean wait in seconds, including that of clients that gave up
 	Errors  uint64  `json:"errors"`  // failed connection attempts, lost connections and 5xx responses
 }
 
 // PinnedSessions says that a drained backend still gets the sticky sessions that it has issued.
 type PinnedSessions struct {
 	Until    time.Time `json:"until,omitzero"` // absent without a deadline
-	Requests uint64    `json:"requests"`       // that they have sent during drains
+	Requests uint64    `json:"requests"`       // requests that these sessions have sent during drains
 }
 
 // NamesAddress reports whether typed is the URI of an [Address], with or without its path.

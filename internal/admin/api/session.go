@@ -6,29 +6,29 @@ import (
 	"time"
 )
 
-// A Session is one open conversation.
+// A Session describes one open client session.
 type Session struct {
 	Member      string         `json:"member"`
-	ID          uint32         `json:"id"` // of this member; below 1<<31
+	ID          uint32         `json:"id"` // unique per member; below 1<<31
 	Service     string         `json:"service"`
-	Type        string         `json:"type"`      // of the service
+	Type        string         `json:"type"`      // the service's type
 	Transport   string         `json:"transport"` // ws, wse, sse, http, tcp, udp, relay
 	Client      netip.AddrPort `json:"client"`
 	User        string         `json:"user,omitempty"`
 	Opened      time.Time      `json:"opened"`
-	Active      time.Time      `json:"active,omitzero"` // when the client last gave a sign of life; zero: not known
-	BytesIn     uint64         `json:"bytesIn"`         // payload
+	Active      time.Time      `json:"active,omitzero"` // the client's last activity; zero if unknown
+	BytesIn     uint64         `json:"bytesIn"`         // payload bytes from the client
 	BytesOut    uint64         `json:"bytesOut"`
 	MessagesIn  uint64         `json:"messagesIn"`
 	MessagesOut uint64         `json:"messagesOut"`
 	Balanced    bool           `json:"balanced"` // a balancer sent the client here
 	Closing     bool           `json:"closing,omitempty"`
-	Fenced      bool           `json:"-"`                    // nothing of the client reaches its service any more
+	Fenced      bool           `json:"-"`                    // no input from the client reaches the service any more
 	AbsentSince time.Time      `json:"absentSince,omitzero"` // when a resumable session lost its client; zero while it has one
 }
 
-// From is where the client came from, for people: an address, or for another service of the same
-// gateway the pipe between them, whose name is in Client the zone of no address.
+// From returns the client's address for display. If the client is another service of the same gateway, it returns the
+// pipe between them, whose name Client holds as the zone of an unspecified address.
 func (s *Session) From() string {
 	if a := s.Client.Addr(); a.Zone() != "" && a.WithZone("").IsUnspecified() {
 		return "pipe://" + a.Zone()
@@ -39,12 +39,12 @@ func (s *Session) From() string {
 // A SessionPage is one page of all sessions that a filter matches.
 type SessionPage struct {
 	List[Session]
-	Total   int    `json:"total"`          // open
-	Matched int    `json:"matched"`        // by the filter
+	Total   int    `json:"total"`          // all open sessions
+	Matched int    `json:"matched"`        // sessions that match the filter
 	Next    string `json:"next,omitempty"` // cursor of the next page
 }
 
-// A ClosedSession is a conversation that has ended. It repeats the fields of [Session], because CSV has no nesting.
+// A ClosedSession describes a session that has ended. It repeats the fields of [Session], because CSV has no nesting.
 type ClosedSession struct {
 	Member      string         `json:"member"`
 	ID          uint32         `json:"id"`
@@ -62,11 +62,11 @@ type ClosedSession struct {
 	Balanced    bool           `json:"balanced"`
 	ClosedBy    string         `json:"closedBy"`         // client, backend, gateway, member
 	Cause       string         `json:"cause"`            // closed, lost, protocol, unreachable, idle, drain, kicked, limit, slow, auth, error
-	Code        int            `json:"code,omitempty"`   // of a WebSocket that this member has decoded
+	Code        int            `json:"code,omitempty"`   // the close code, if this member decoded the WebSocket
 	Detail      string         `json:"detail,omitempty"` // an error, or the reason in a Close frame
 }
 
-// Session is c as filters see it.
+// Session converts c to a [Session], so that filters can match it.
 func (c *ClosedSession) Session() Session {
 	return Session{
 		Member: c.Member, ID: c.ID, Service: c.Service, Type: c.Type, Transport: c.Transport, Client: c.Client, User: c.User, Opened: c.Opened,
@@ -74,7 +74,7 @@ func (c *ClosedSession) Session() Session {
 	}
 }
 
-// SortClosed puts the latest ends first.
+// SortClosed sorts list by closing time, newest first.
 func SortClosed(list []ClosedSession) {
 	slices.SortStableFunc(list, func(a, b ClosedSession) int { return b.Closed.Compare(a.Closed) })
 }

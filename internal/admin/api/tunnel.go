@@ -11,7 +11,7 @@ type Tunnel struct {
 	Services []string    `json:"services,omitempty"` // empty if an inner gateway offers a name that no service connects to
 	Config   string      `json:"config,omitempty"`   // file and line
 	State    TunnelState `json:"state"`
-	Reason   string      `json:"reason,omitempty"` // for any state but up
+	Reason   string      `json:"reason,omitempty"` // set for any state but up
 	Remedy   string      `json:"remedy,omitempty"`
 
 	Clients    int     `json:"clients"`

@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// A backEnd is the target of a command that acts on a back end instead of a member.
+// A backEnd is the target of a command that acts on a backend instead of a member.
 type backEnd struct{ uri, service, member string }
 
 func (a *asking) backEndFlags(b *backEnd, usage string) {
@@ -59,8 +59,8 @@ func (t *talk) drainBackEnd(b *backEnd, deadline time.Duration, force, wait bool
 	return t.waitDrained(b, uri)
 }
 
-// changeBackEnd sends the request, and returns the URI under which services list the back end. It fails if any member did not
-// apply the change, because restarting the back end would then disconnect clients.
+// changeBackEnd sends the request, and returns the URI under which services list the backend. It fails if any member
+// did not apply the change, because restarting the backend would then disconnect clients.
 func (t *talk) changeBackEnd(b *backEnd, action string, req backEndChange) (uri string, err error) {
 	q := url.Values{}
 	if b.member == "all" {

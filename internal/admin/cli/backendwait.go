@@ -8,15 +8,15 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// quietTime is how long sticky sessions must have sent nothing before a wait without a deadline ends. No gateway knows
-// whether such a session is over.
+// quietTime is how long sticky sessions must be idle before --wait ends for a drain without a deadline. The gateway
+// cannot know whether such a session is over.
 const quietTime = time.Minute
 
-// A drainWait follows a drained backend until nothing uses it.
+// A drainWait tracks a drained backend until it is no longer in use.
 type drainWait struct {
 	uri, service string
-	configured   bool   // it is a whole backend; an address is listed for as long as it has clients
-	requests     uint64 // of pinned sessions
+	configured   bool   // uri is a configured backend, not one address, which is listed only while it has clients
+	requests     uint64 // requests from sticky sessions at the last update
 	lastUsed     time.Time
 }
 

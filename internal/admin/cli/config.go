@@ -58,7 +58,7 @@ defaults of all other options that have an effect. JSON output has only the form
 	return c.Command
 }
 
-// defaults returns those of a member. Failing to get them is no error, since older releases list none.
+// defaults returns a member's default settings. Failing to get them is no error, since older releases do not list them.
 func (t *talk) defaults(member string) []api.Setting {
 	l, err := get[api.List[api.Configuration]](t.gateway, "config/defaults", url.Values{"member": {member}})
 	if err != nil || len(l.Items) == 0 {

@@ -38,7 +38,7 @@ func isFault(f api.Finding) bool {
 	return f.Severity == api.Warning || f.Severity == api.Critical
 }
 
-// printFindings lists faults first, and what several members have found once.
+// printFindings prints the findings, faults first. A finding reported by several members is printed once.
 func (t *talk) printFindings(list []api.Finding) {
 	out := &table{titles: []string{"CHECK", "RESULT", "FOUND BY", "WHAT"}}
 	members := make(map[api.Finding][]string)

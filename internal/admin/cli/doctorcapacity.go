@@ -13,7 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/setup/capacity"
 )
 
-// addSizing gives the doctor its flags for sizing this host, with which it asks no gateway.
+// addSizing adds the flags with which 'kzfast doctor' checks this host's capacity instead of querying a gateway.
 func addSizing(c *cobra.Command) {
 	var load capacity.Load
 	flags := c.Flags()

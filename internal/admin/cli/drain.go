@@ -85,8 +85,9 @@ sessions stay until --deadline; without one, --wait ends once they are idle for 
 // closingTime is how long after the deadline of a drain its last sessions may take to close.
 const closingTime = 6 * time.Second
 
-// waitEmpty returns when a member has no sessions any more, or soon after the deadline, unless that is 0. A member
-// that still gets requests may never be empty. Being empty does not count during the linger, when clients still arrive.
+// waitEmpty waits until a member has no sessions, or until shortly after the deadline, unless that is 0. A member that
+// still gets requests may never become empty. During the linger period clients still arrive, so being empty does not
+// end the wait.
 func (t *talk) waitEmpty(m api.Member, linger, deadline time.Duration) error {
 	last, began := -1, time.Now()
 	for tick := time.NewTicker(pollPause); ; {
@@ -117,7 +118,7 @@ func (t *talk) waitEmpty(m api.Member, linger, deadline time.Duration) error {
 	}
 }
 
-// memberNow looks a member up by its id; nil when it is not known any more.
+// memberNow returns the current state of the member with that ID, or nil if it is no longer known.
 func (g *gateway) memberNow(id string) (*api.Member, error) {
 	c, err := get[api.Cluster](g, "cluster", nil)
 	for i := range c.Members {

@@ -34,7 +34,8 @@ var (
 	outcomes = slices.Concat(served, []api.Outcome{api.OutcomeLogin, api.OutcomeRefuse, api.OutcomeUnavailable, api.OutcomeUnknown})
 )
 
-// NewExplain makes 'kzfast explain'. ofFile explains a request by a configuration file.
+// NewExplain returns the command 'kzfast explain'. ofFile explains a request using a configuration file instead of a
+// running gateway.
 func NewExplain(o Options, ofFile func(file string, q api.Inquiry) (*api.Explanation, error)) *cobra.Command {
 	var q api.Inquiry
 	var file, raw, expect string
@@ -108,7 +109,8 @@ func (t explainer) reportExplanation(e *api.Explanation, expect string) error {
 	return nil
 }
 
-// printEscapedJSON also escapes the control characters beyond ASCII, which JSON allows and a terminal obeys.
+// printEscapedJSON prints v as JSON. It also escapes non-ASCII control characters, which JSON allows but a terminal
+// would interpret.
 func (t explainer) printEscapedJSON(v any) error {
 	data, err := json.MarshalIndent(v, "", "  ")
 	var b strings.Builder

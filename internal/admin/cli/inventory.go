@@ -11,18 +11,19 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// An inventory is a member's state before it re-executes as another program.
+// An inventory is a member's state before a binary upgrade, for checking afterwards that nothing was lost.
 type inventory struct {
 	members  []api.Member // members that it has a link to
 	services map[string]conversations
-	open     int // open conversations
-	last     int // id of the newest conversation
+	open     int // number of open sessions
+	last     int // ID of the newest session
 }
 
-// conversations counts the conversations of one service.
+// conversations counts the open and ended sessions of one service.
 type conversations struct{ open, ended uint64 }
 
-// inventory reads the counters first, so that a conversation that ends meanwhile is counted as ended afterwards.
+// inventory fetches the member's inventory. It reads the counters first, so that a session that ends meanwhile is later
+// counted as ended and not as lost.
 func (t *talk) inventory() (i inventory, err error) {
 	i.services, err = t.conversations()
 	if err != nil {
@@ -45,7 +46,7 @@ func (t *talk) inventory() (i inventory, err error) {
 	return i, err
 }
 
-// latest fetches the newest conversation that matches filter, and the match count. Short-lived HTTP requests are excluded.
+// latest fetches the newest session that matches filter, and the match count. Short-lived HTTP requests are excluded.
 func (t *talk) latest(filter string) (api.SessionPage, error) {
 	return get[api.SessionPage](t.gateway, "sessions", url.Values{"member": {"self"}, "filter": {"transport!=http", filter}, "sort": {"-id"}, "limit": {"1"}})
 }
@@ -60,7 +61,7 @@ func (t *talk) conversations() (map[string]conversations, error) {
 	return all, err
 }
 
-// complete checks that every conversation in before survived the reload or ended normally.
+// complete checks that every session in before survived the reload or ended normally.
 func (t *talk) complete(before *inventory, v api.Reload) error {
 	for attempt := 1; ; attempt++ {
 		lost, err := t.lost(before, v)
@@ -77,8 +78,8 @@ func (t *talk) complete(before *inventory, v api.Reload) error {
 	}
 }
 
-// lost counts the conversations in before that are gone although neither their clients nor the reload closed them. It is a
-// lower bound, because newer conversations also end.
+// lost counts the sessions in before that are gone although neither their clients nor the reload closed them. It is a
+// lower bound, because newer sessions also end.
 func (t *talk) lost(before *inventory, v api.Reload) (int, error) {
 	p, err := t.latest(fmt.Sprintf("id<=%d", before.last))
 	if err != nil {
@@ -98,7 +99,7 @@ func (t *talk) lost(before *inventory, v api.Reload) (int, error) {
 			lost -= int(is.ended - was.ended)
 		}
 	}
-	return max(lost, v.Closed[api.NotTakenOver]), err // which the member counts as ended
+	return max(lost, v.Closed[api.NotTakenOver]), err // the member counts sessions that were not taken over as ended
 }
 
 // away returns the members that accept connections but have no link to this one, except those that left or are paused.

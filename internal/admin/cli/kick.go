@@ -120,7 +120,8 @@ func (t *talk) closeSessions(request map[string]any, code uint16) (done api.Done
 	return done, err
 }
 
-// closeGradually chooses n sessions first, so that a client that reconnects is not closed again.
+// closeGradually closes n sessions at the rate k.rate. It selects them all first, so that a client that reconnects is
+// not closed again.
 func (t *talk) closeGradually(filters []string, n int, k kickFlags) (all api.Done, err error) {
 	page, err := t.allSessions(url.Values{"filter": filters})
 	if err != nil {
@@ -145,7 +146,7 @@ func (t *talk) closeGradually(filters []string, n int, k kickFlags) (all api.Don
 	return all, nil
 }
 
-// do asks for a change and prints what was done.
+// do sends a request that changes state, and prints the result.
 func (t *talk) do(method, path string, query url.Values, body any) error {
 	var done api.Done
 	if err := t.send(method, path, query, body, &done); err != nil {

@@ -11,18 +11,19 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// notePatience bounds what a slow member can add to a command by way of its note.
+// notePatience limits how long a slow member can delay a command while noteMember queries it.
 const notePatience = 500 * time.Millisecond
 
-// noteMember is for commands that concern a single member. If the operator could have meant another one, it says on the
-// standard error which one answers. member is the value of --member.
+// noteMember is for commands that act on a single member. If the operator could have meant another one, it prints to
+// standard error which member is responding. member is the value of --member.
 func noteMember(t *talk, member string) {
 	if member != "" || t.json || t.where.url != "" || t.where.socket != "" {
 		return
 	}
-	c, err := get[api.Cluster](t.gateway, "cluster", url.Values{"member": {"self"}}) // which waits for no other member
+	// With member=self, no other member is waited for.
+	c, err := get[api.Cluster](t.gateway, "cluster", url.Values{"member": {"self"}})
 	if err != nil || len(c.Members) == 0 {
-		return // the command fails by itself
+		return // the command will report the error itself
 	}
 	self, members := c.Members[0], 0
 	for _, n := range c.States {

@@ -21,7 +21,7 @@ func ProfileCommands(o Options) (list []*cobra.Command) {
 	return list
 }
 
-// A profileRequest is the command line of such a command.
+// A profileRequest holds the flags and arguments of a 'kzfast profile' subcommand.
 type profileRequest struct {
 	kind    profiles.Kind
 	seconds int
@@ -30,8 +30,8 @@ type profileRequest struct {
 
 	top        int
 	web        bool
-	address    string   // of the web interface
-	pprofFlags []string // those after --
+	address    string   // listen address of pprof's web interface
+	pprofFlags []string // the arguments after --
 }
 
 func newProfile(o Options, kind profiles.Kind) *cobra.Command {
@@ -116,7 +116,7 @@ func (p *profileRequest) extension() string {
 // wantsView reports whether the command line names a way to show the profile.
 func (p *profileRequest) wantsView() bool { return p.web || p.address != "" || len(p.pprofFlags) > 0 }
 
-// validate finds mistakes before the operator has waited for the profile.
+// validate checks the command line before the profile is recorded, so that the operator does not wait in vain.
 func (p *profileRequest) validate(t *talk) error {
 	switch {
 	case len(p.pprofFlags) > 0 && t.cmd.ArgsLenAtDash() != 0:

@@ -20,7 +20,7 @@ import (
 const (
 	// memberLabel is the pprof label that names the member of each sample.
 	memberLabel = "member"
-	// memberComment begins the comment with a member's total.
+	// memberComment is the prefix of the profile comment that holds a member's total.
 	memberComment = "Member "
 	// maxProfileBytes bounds what is held in memory. Only a long trace of a busy member comes near it.
 	maxProfileBytes = 256 << 20
@@ -110,12 +110,13 @@ func labelMember(p *profile.Profile, name string) {
 	case "nanoseconds":
 		text = time.Duration(total).Round(time.Millisecond).String()
 	case "bytes":
-		text = fmt.Sprintf("%.2fMB", float64(total)/(1<<20)) // pprof's MB
+		text = fmt.Sprintf("%.2fMB", float64(total)/(1<<20)) // pprof's "MB" means MiB
 	}
 	p.Comments = append(p.Comments, memberComment+name+": "+text)
 }
 
-// mergeProfiles merges profiles that were taken side by side, so their durations do not add up.
+// mergeProfiles merges profiles that were taken concurrently. The duration of the result is the longest one, not the
+// sum.
 func mergeProfiles(parts []*profile.Profile) (*profile.Profile, error) {
 	merged, err := profile.Merge(parts)
 	if err != nil {

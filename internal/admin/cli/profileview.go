@@ -29,20 +29,21 @@ func (p *profileRequest) view(taken *profile.Profile) error {
 	return nil
 }
 
-// checkView finds what would keep pprof from showing the profile, before that is recorded.
+// checkView checks pprof's flags and listen address before the profile is recorded.
 func (p *profileRequest) checkView() error {
 	if !p.wantsView() {
 		return nil
 	}
 	flags := p.newPprofFlags()
 	flags.onlyParse = true
-	_ = driver.PProf(&driver.Options{Flagset: flags}) // it defines and parses its flags, and then fails for want of a source
+	// pprof defines and parses its flags, then fails for lack of a source.
+	_ = driver.PProf(&driver.Options{Flagset: flags})
 	switch {
 	case errors.Is(flags.err, flag.ErrHelp):
 		return fail(Usage, "the flags after -- are those of 'go tool pprof', such as -cum, -traces, -focus=REGEXP or -diff_base=FILE")
 	case flags.err != nil:
 		return fail(Usage, "pprof: %v", flags.err)
-	case flags.NArg() > 0: // pprof would merge it into the profile, and take the flags behind it for files too
+	case flags.NArg() > 0: // pprof would merge the argument into the profile, and take later flags for files too
 		return fail(Usage, "pprof: %q is not a flag; to compare with a saved profile, write -diff_base=FILE", flags.Arg(0))
 	}
 	for _, name := range []string{"focus", "ignore", "hide", "show", "show_from", "list", "peek"} {
@@ -91,8 +92,8 @@ func (p *profileRequest) viewFlags() []string {
 // takenSource is pprof's name for the profile in memory.
 const takenSource = "kzfast:profile"
 
-// A fetcher gives pprof that profile, and the file of a -diff_base, whose totals it marks as such. It leaves URLs and
-// errors to pprof.
+// A fetcher gives pprof the recorded profile, and the file of a -diff_base, whose member totals it labels as the base.
+// It leaves URLs and errors to pprof.
 type fetcher struct{ taken *profile.Profile }
 
 // Fetch implements [driver.Fetcher].
@@ -127,8 +128,8 @@ type pprofFlags struct {
 	args []string
 	top  int
 
-	onlyParse bool  // Parse returns no source
-	err       error // of Parse
+	onlyParse bool  // makes Parse return no source
+	err       error // the error from Parse
 }
 
 // Parse implements [driver.FlagSet].

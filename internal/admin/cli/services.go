@@ -81,7 +81,8 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 	return c.Command
 }
 
-// printFailures writes to standard error, because scripts read the table of services.
+// printFailures prints the failed requests of the chosen services. It writes to standard error, because scripts parse
+// the table of services on standard output.
 func (t *talk) printFailures(services []api.Service, names []string) {
 	out := &table{titles: []string{"SERVICE", "STATUS", ">COUNT", "MEMBER", "CAUSE"}}
 	for _, s := range services {
@@ -103,7 +104,7 @@ func balances(s *api.Service) bool {
 	return len(s.BackEnds) > 1 || len(s.BackEnds) == 1 && len(s.BackEnds[0].Addresses) > 1
 }
 
-// chosen reports whether name is among names, or whatever it is when there are none.
+// chosen reports whether names is empty or contains name.
 func chosen(name string, names []string) bool {
 	return len(names) == 0 || slices.Contains(names, name)
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// exitTime is how long a process may outlive its admin socket. One that its parent does not wait for never seems to end.
+// exitTime is how long to wait for a process to exit after its admin socket has gone. A zombie that its parent never
+// reaps would otherwise seem to run forever.
 const exitTime = 2 * time.Second
 
 func newStop(o Options) *cobra.Command {

@@ -11,8 +11,8 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// processID asks the kernel which process listens at the socket of a local gateway. It returns 0 for one that this PID
-// namespace cannot see: the id that a gateway in a container reports is that of some other process here.
+// processID asks the kernel for the PID that listens on a local gateway's socket. It returns 0 for a process outside
+// this PID namespace. The PID that a gateway in a container reports itself would name some other process here.
 func (g *gateway) processID() (int, error) {
 	c, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: g.socket})
 	if err != nil {
@@ -31,7 +31,7 @@ func (g *gateway) processID() (int, error) {
 	if err := cmp.Or(err, fault); err != nil {
 		return 0, closed(g.socket, err)
 	}
-	self, err := g.member("") // only a gateway is sent a signal
+	self, err := g.member("") // make sure that the peer is a gateway before it is sent a signal
 	if err != nil {
 		return 0, err
 	}
@@ -41,7 +41,8 @@ func (g *gateway) processID() (int, error) {
 	return int(peer.Pid), nil
 }
 
-// reportedID returns the id that a gateway reports if the process with that id here runs the gateway's program, or else 0.
+// reportedID returns the PID that a gateway reports, if the local process with that PID runs the gateway's binary, and
+// otherwise 0.
 func reportedID(p *api.Process) int {
 	if p == nil {
 		return 0

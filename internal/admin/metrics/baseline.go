@@ -20,7 +20,7 @@ func (v *series) keep(m *Metric) KeptSeries {
 	return KeptSeries{Metric: m.Name, Labels: slices.Clone(v.labels), Value: v.value, Counts: slices.Clone(v.counts), Sum: v.sum}
 }
 
-// Read gives all counters and histograms of the sources that have counted something.
+// Read returns the sources' counters and histograms, except for transient metrics and counters that are 0.
 func Read(sources ...Source) (list []KeptSeries) {
 	s := gather([]Source{func(e Emitter) {
 		for _, source := range sources {
@@ -37,7 +37,7 @@ func Read(sources ...Source) (list []KeptSeries) {
 	return list
 }
 
-// nonZero drops values of 0, which are most of those of a large configuration.
+// nonZero is an Emitter that drops values of 0, which make up most of a large configuration's series.
 type nonZero struct{ Emitter }
 
 func (e nonZero) Value(m *Metric, v float64, labels ...string) {
@@ -46,8 +46,8 @@ func (e nonZero) Value(m *Metric, v float64, labels ...string) {
 	}
 }
 
-// A Baseline holds what was counted by objects that no longer exist: in the previous process, or for a service that a
-// reload has removed. Beside it, no counter goes back. It is immutable, and nil is empty.
+// A Baseline holds the counts of objects that no longer exist: those of the previous process, or of a service that a
+// reload has removed. Adding it to the live counts keeps every counter monotonic. It is immutable, and nil is empty.
 type Baseline struct {
 	series []baseSeries
 	epoch  int // how many baselines have come before it
@@ -62,7 +62,8 @@ type baseSeries struct {
 // maxOrphans bounds the series of a baseline that no source emits any more. The oldest are dropped.
 const maxOrphans = 2000
 
-// Next returns the baseline that makes up for what sources lack of before, which was read from the former sources and b.
+// Next returns the baseline that brings the counts of sources up to before. before must have been read from the
+// previous sources together with b.
 func (b *Baseline) Next(before []KeptSeries, sources ...Source) *Baseline {
 	b = cmp.Or(b, new(Baseline))
 	next, live := &Baseline{epoch: b.epoch + 1}, gather(sources)
@@ -94,7 +95,7 @@ func (b *Baseline) Next(before []KeptSeries, sources ...Source) *Baseline {
 	return next
 }
 
-// Measure is a [Source].
+// Measure emits the baseline's counts. It is a [Source].
 func (b *Baseline) Measure(e Emitter) {
 	if b == nil {
 		return
@@ -112,12 +113,13 @@ func (k *KeptSeries) key() [2]string { return [2]string{k.Metric, keyOf(k.Labels
 
 func (k *KeptSeries) series() *series { return &series{value: k.Value, counts: k.Counts, sum: k.Sum} }
 
-// fits reports whether m, which may be nil, can continue k. Another release may have other metrics.
+// fits reports whether k can be restored into m, which may be nil. The snapshot may come from a release with other
+// metrics.
 func (k *KeptSeries) fits(m *Metric) bool {
 	return m != nil && m.Type != Gauge && len(m.Labels) == len(k.Labels)
 }
 
-// less takes away what v has.
+// less subtracts v from k, without going below 0.
 func (k *KeptSeries) less(v *series) {
 	k.Value, k.Sum = max(k.Value-v.value, 0), max(k.Sum-v.sum, 0)
 	for i := range min(len(k.Counts), len(v.counts)) {

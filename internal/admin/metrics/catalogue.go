@@ -48,7 +48,7 @@ var (
 	HTTPCORSRejected    = counter("http_cors_rejected_total", "Requests rejected because of their origin.", "service")
 )
 
-// Sessions: conversations, whatever carries them.
+// Sessions, over any transport.
 var (
 	Sessions           = gauge("sessions", "Open sessions.", "service", "type", "transport", "side")
 	ClientSessions     = gauge("client_sessions", "Open sessions of clients, in all services. It is present before the first client, as an autoscaler needs.")
@@ -81,7 +81,7 @@ var (
 	SessionsLimit      = gauge("sessions_limit", "Session limit of a service; 0 if it has none.", "service")
 )
 
-// Back ends and services.
+// Backends and services.
 var (
 	UpstreamConnections     = gauge("upstream_connections", "Open connections to a backend.", "service", "upstream")
 	UpstreamConnects        = counter("upstream_connects_total", "Connection attempts to a backend. result: ok, refused, timeout, tls, other.", "service", "upstream", "result")
@@ -187,7 +187,7 @@ var (
 	ShutdownRemaining  = gauge("shutdown_remaining_sessions", "Sessions left while the member drains.")
 )
 
-// Gaps are the bounds for the absence of a client: those of [Delays], times [latency.GapScale].
+// Gaps are the histogram buckets for how long a client was disconnected: those of [Delays], times [latency.GapScale].
 var Gaps = func() (bounds []float64) {
 	for _, b := range latency.Bounds {
 		bounds = append(bounds, (b * latency.GapScale).Seconds())

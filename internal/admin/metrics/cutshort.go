@@ -9,10 +9,10 @@ import (
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
-// cutShort logs scrapes that got no whole answer: one line a minute, as anybody may ask for the
-// metrics and leave. It is a [promhttp.Logger], called once for each.
+// cutShort is a [promhttp.Logger] that logs failed scrapes. It logs at most one line a minute, since anybody can
+// request the metrics and disconnect.
 type cutShort struct {
-	log   *slog.Logger // nil discards
+	log   *slog.Logger // nil discards the lines
 	lines throttle.Throttle
 }
 

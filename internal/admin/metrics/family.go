@@ -11,8 +11,8 @@ import (
 
 var familyTypes = map[Type]dto.MetricType{Counter: dto.MetricType_COUNTER, Gauge: dto.MetricType_GAUGE, Histogram: dto.MetricType_HISTOGRAM}
 
-// family converts the series of m to Prometheus's model. As from its registry, labels are sorted by name, and series by
-// the values of those labels.
+// family converts the series of m to Prometheus's model. As in Prometheus's own registry, labels are sorted by name,
+// and series by the values of those labels.
 func (s *scrape) family(m *Metric) *dto.MetricFamily {
 	order := make([]int, len(m.Labels))
 	for i := range order {

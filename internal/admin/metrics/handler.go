@@ -15,15 +15,15 @@ import (
 	"github.com/kzfast/kzfast/internal/util/timeslice"
 )
 
-// An Exporter is the handler of scrapes.
+// An Exporter is the HTTP handler for Prometheus scrapes.
 type Exporter struct {
 	http.Handler
 	sources []Source
 	limiter *limiter
 }
 
-// Handler answers scrapes with what the sources emit, and with the usual figures of a
-// Go process. When a source panics, the answer is status 500.
+// Handler returns an Exporter of what the sources emit, and of the standard metrics of a Go process. If a source
+// panics, the response has status 500.
 //
 // A scrape of thousands of routes takes long enough to delay clients, so each of its three steps runs in time slices:
 // gathering, conversion, and encoding with compression.
@@ -48,8 +48,8 @@ func Handler(c *panics.Catcher, sources ...Source) *Exporter {
 // Keep returns the counters and histograms for a snapshot.
 func (x *Exporter) Keep() []KeptSeries { return x.limiter.keep(Read(x.sources...)) }
 
-// Restore has x show each series where the previous process did. It must come before the first scrape, and leaves the values
-// to a [Baseline].
+// Restore makes x export each series as the previous process did: under its own labels, or within "other". It must be
+// called before the first scrape. The values themselves are restored by a [Baseline].
 func (x *Exporter) Restore(before []KeptSeries) { x.limiter.restore(before) }
 
 // A gatherer joins our metrics with those of the process. It bypasses [prometheus.Registry], whose channels and checks for
@@ -81,7 +81,7 @@ func (g gatherer) Gather() (families []*dto.MetricFamily, done func(), err error
 	return families, s.release, err
 }
 
-// A slicedWriter pauses the encoder that writes to it.
+// A slicedWriter runs the encoder that writes to it in time slices.
 type slicedWriter struct {
 	http.ResponseWriter
 	slicer timeslice.Slicer

@@ -8,15 +8,15 @@ import (
 // maxSeries is how many series one metric may have. The excess is summed in one series whose labels are all "other".
 const maxSeries = 2000
 
-var others = slices.Repeat([]string{"other"}, 16) // more than any metric has labels
+var others = slices.Repeat([]string{"other"}, 16) // the labels of the excess series; longer than any metric needs
 
-// A Placement says how scrapes show a counter or histogram. Snapshots have these numbers.
+// A Placement says how scrapes export a counter or histogram. Snapshots store its numeric value.
 type Placement uint8
 
 const (
 	unplaced Placement = iota // no scrape has shown any of its counts
-	shown                     // under its own labels
-	summed                    // in "other"
+	shown                     // exported under its own labels
+	summed                    // summed into "other"
 )
 
 // A limiter applies maxSeries to counters and histograms. A series stays where scrapes have shown its counts, because moving
@@ -27,19 +27,19 @@ type limiter struct {
 	metrics map[*Metric]*roster
 }
 
-// A roster has the series of one metric.
+// A roster tracks which series of one metric are exported, and which are summed into "other".
 type roster struct {
 	metric     *Metric
 	entries    map[string]*entry
 	shown      int
-	ended      *series  // the sum of the excess that no source emits any more
-	candidates []*entry // for a place, in the present scrape
+	ended      *series  // the sum of the excess series that no source emits any more
+	candidates []*entry // series that may take a free slot in the current scrape
 }
 
 type entry struct {
 	key    string
-	scrape uint64  // the latest that had the series
-	excess *series // its value in that scrape; nil if it is shown
+	scrape uint64  // the number of the latest scrape that had the series
+	excess *series // its value in that scrape; nil if it is exported under its own labels
 }
 
 func (l *limiter) rosterOf(m *Metric) *roster {
@@ -68,7 +68,7 @@ func (l *limiter) gather(s *scrape, sources []Source) {
 	}
 }
 
-// at returns the series that takes the values with these labels, whose key is in s.key.
+// at returns the series to which values with these labels are added. Their key must be in s.key.
 func (l *limiter) at(s *scrape, m *Metric, labels []string) *series {
 	r := l.rosterOf(m)
 	e := r.entries[string(s.key)]
@@ -104,7 +104,7 @@ func (r *roster) dropEnded(s *scrape) {
 	}
 }
 
-// admit gives the free places to series that have added nothing to "other" so far.
+// admit gives the free slots to series that have added nothing to "other" so far.
 func (r *roster) admit(s *scrape) {
 	for _, e := range r.candidates {
 		if r.shown < maxSeries && !slices.Equal(e.excess.labels, r.ended.labels) {
@@ -129,7 +129,7 @@ func (r *roster) sumExcess(s *scrape) {
 	s.seriesOf(r.metric)[keyOf(other.labels)] = other
 }
 
-// keep adds their placements to the series of a snapshot, and appends the excess that has ended.
+// keep sets the Placement of each series in a snapshot, and appends the sums of the excess series that have ended.
 func (l *limiter) keep(list []KeptSeries) []KeptSeries {
 	l.mu.Lock()
 	defer l.mu.Unlock()

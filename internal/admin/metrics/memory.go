@@ -6,11 +6,11 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// scrapes passes the memory of a finished scrape on to the next. With thousands of routes, nearly every scrape would
-// otherwise start a collection, which delays clients.
+// scrapes pools the memory of finished scrapes. With thousands of routes, nearly every scrape would otherwise start a
+// garbage collection, which delays clients.
 var scrapes = sync.Pool{New: func() any { return newScrape() }}
 
-// A memory has the small objects of a scrape.
+// A memory is the arena from which a scrape allocates its small objects.
 type memory struct {
 	series     slab[series]
 	counts     slab[uint64]
@@ -24,7 +24,7 @@ type memory struct {
 	bucketRefs slab[*dto.Bucket]
 }
 
-// release ends the use of s, and of all families that were made of it.
+// release returns s to the pool. The metric families made from s become invalid.
 func (s *scrape) release() {
 	for _, of := range s.series {
 		clear(of)
@@ -41,10 +41,10 @@ func (s *scrape) release() {
 // chunkLen is how many values a slab allocates at a time.
 const chunkLen = 128
 
-// A slab hands out zero values from chunks that it uses again after a reset.
+// A slab allocates zeroed values from chunks, which it reuses after a reset.
 type slab[T any] struct {
 	chunks [][]T
-	used   int // chunks
+	used   int // number of chunks in use
 	free   []T // the rest of the last used chunk
 }
 
@@ -67,7 +67,7 @@ func (s *slab[T]) take(n int) []T {
 	return taken
 }
 
-// reset drops the chunks that were not needed since the last one.
+// reset makes all chunks available again, and frees those that were not used since the previous reset.
 func (s *slab[T]) reset() {
 	clear(s.chunks[s.used:])
 	*s = slab[T]{chunks: s.chunks[:s.used]}

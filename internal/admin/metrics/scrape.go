@@ -62,7 +62,7 @@ func (s *scrape) at(m *Metric, labels []string) *series {
 	case s.limiter == nil:
 	case m.Type != Gauge:
 		return s.limiter.at(s, m, labels)
-	case len(of) >= maxSeries: // a gauge has no past, so any of its series may be the excess
+	case len(of) >= maxSeries: // a gauge need not be monotonic, so any of its series may go into "other"
 		labels = others[:len(m.Labels)]
 		if v = s.find(of, labels); v != nil {
 			return v
@@ -86,8 +86,8 @@ func (s *scrape) insert(m *Metric, key string, labels []string) *series {
 	return v
 }
 
-// legible replaces what is no UTF-8. Prometheus takes nothing else, and the names in certificates are
-// not ours.
+// legible replaces invalid UTF-8 in labels. Prometheus rejects it, and labels such as the names in certificates come
+// from outside.
 func legible(labels []string) []string {
 	if !slices.ContainsFunc(labels, func(l string) bool { return !utf8.ValidString(l) }) {
 		return labels
@@ -114,8 +114,8 @@ func (s *scrape) Histogram(m *Metric, counts []uint64, sum float64, labels ...st
 	v.sum += sum
 }
 
-// gather returns every series of the sources, without a pause. It is for a [Baseline], which must compare each series with
-// itself: two sums of the excess may have different members.
+// gather returns every series of the sources, without time slices and without the limit on counters. It is for a
+// [Baseline], which must compare series one by one: two sums of "other" may cover different series.
 func gather(sources []Source) *scrape {
 	s := newScrape()
 	s.gather(sources)

@@ -14,11 +14,11 @@ import (
 // Unsorted is the value of the parameter sort that asks for a [Scan].
 const Unsorted = "none"
 
-// A Scan fills a page with sessions in the order in which a member stores them, so all pages together cost one look at
-// each session. A session that is open throughout is on at least one page.
+// A Scan fills a page with sessions in the order in which a member stores them, so listing all pages examines each
+// session once. A session that stays open throughout appears on at least one page.
 type Scan struct {
 	From ScanCursor
-	Page api.SessionPage // its Total and Matched count the sessions that were looked at for this page
+	Page api.SessionPage // its Total and Matched count only the sessions examined for this page
 	Filters
 	limit int
 }
@@ -56,10 +56,10 @@ func NewScan(v url.Values, now time.Time) (s *Scan, err error) {
 	return s, nil
 }
 
-// maxLooks bounds the sessions that are looked at for one page, so that a filter that few match is answered in time.
+// maxLooks bounds the sessions examined for one page, so that a filter with few matches still gets a timely response.
 const maxLooks = 50_000
 
-// Add considers a session, and reports whether the page takes more.
+// Add adds a session to the page if it matches, and reports whether the scan should continue.
 func (s *Scan) Add(session *api.Session) bool {
 	p := &s.Page
 	if p.Total++; s.Match(session) {
@@ -69,7 +69,7 @@ func (s *Scan) Add(session *api.Session) bool {
 	return p.Matched < s.limit && p.Total < maxLooks
 }
 
-// String returns c as clients carry it from page to page.
+// String encodes c as the opaque cursor that clients send to get the next page.
 func (c ScanCursor) String() string {
 	b, _ := json.Marshal(c) // strings and numbers always encode
 	return base64.RawURLEncoding.EncodeToString(b)
