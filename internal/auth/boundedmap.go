@@ -6,11 +6,12 @@ import (
 	"sync"
 )
 
-// A boundedMap maps hashes to values, and is read without a lock. The zero value is empty.
+// A boundedMap is a cache from hashes to values with a bounded total weight. Reads take no lock. The zero value is
+// empty.
 type boundedMap[V any] struct {
-	entries sync.Map // of *weighted[V]
+	entries sync.Map // from digest to *weighted[V]
 
-	mu     sync.Mutex // of writers
+	mu     sync.Mutex // serializes writers
 	weight int
 }
 
@@ -29,7 +30,8 @@ func (m *boundedMap[V]) get(key digest) *V {
 	return nil
 }
 
-// add stores value unless key has one, and returns the one that counts. It evicts others to keep the total weight within limit.
+// add stores value under key and returns it, or returns the value that key already has. It evicts other entries to keep
+// the total weight within limit.
 func (m *boundedMap[V]) add(key digest, value *V, weight, limit int) *V {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -47,7 +49,8 @@ func (m *boundedMap[V]) add(key digest, value *V, weight, limit int) *V {
 	return value
 }
 
-// evict forgets a random eighth. A sync.Map always ranges in the same order, so its first entries would be a poor choice.
+// evict removes a random eighth of the entries. A sync.Map always ranges in the same order, so its first entries would
+// be a poor choice.
 func (m *boundedMap[V]) evict() {
 	for key, e := range m.entries.Range {
 		if rand.IntN(8) == 0 {

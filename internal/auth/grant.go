@@ -5,20 +5,22 @@ import (
 	"time"
 )
 
-// A grant is all that a login needs of a token with a good signature. It is immutable, and usually far smaller than the token.
+// A grant holds what a login needs from a token with a valid signature. It is immutable, and usually far smaller than
+// the token.
 type grant struct {
-	denial     Denial    // 0 unless the token is refused at any time
+	denial     Denial    // non-zero if the token is refused regardless of the time
 	principals []string  // the user, then the roles
-	start, end time.Time // of its validity
+	start, end time.Time // the token's validity period
 }
 
-// The grants of a key set take at most maxGrantBytes. Each counts as minGrantBytes at least, which allows 16,384.
+// The cached grants of a key set take at most maxGrantBytes. Each counts as at least minGrantBytes, so there are at
+// most 16,384.
 const (
 	maxGrantBytes = 16 << 20
 	minGrantBytes = 1 << 10
 )
 
-// grantOf judges the claims of a token that the issuer has signed (RFC 7519 §4.1).
+// grantOf validates the claims of a token whose signature has been verified (RFC 7519 §4.1).
 func (j *JWT) grantOf(claims map[string]any) *grant {
 	start, end := moment(claims["nbf"]), moment(claims["exp"])
 	if issued := moment(claims["iat"]); issued.After(start) {
@@ -42,7 +44,7 @@ func (j *JWT) grantOf(claims map[string]any) *grant {
 	return &grant{principals: append([]string{user}, words(claim(claims, j.Roles))...), start: start, end: end}
 }
 
-// admit decides about a login at the time now.
+// admit returns the user and roles if the token is valid at the time now, and otherwise a [Denial].
 func (g *grant) admit(c *Credentials, now time.Time) ([]string, error) {
 	switch {
 	case g.denial != 0:

@@ -18,20 +18,19 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// A JWT is the login module of type jwt: a token is good when an issuer signed it, for
-// this audience, and it has not expired. The issuer's keys are fetched when they are
-// first needed, and again when a token names one that is not among them. Such a
-// token is refused only on the word of a fetch that began after its key was first named.
+// A JWT is the login module of type jwt. It accepts a token that the issuer has signed for this audience and that has
+// not expired. The issuer's keys are fetched when first needed, and again when a token names an unknown key. Such a
+// token is refused only if the key is still missing in a fetch that began after the key was first seen.
 type JWT struct {
 	Keys     string // URL of the issuer's key set (RFC 7517 §5), or of its OpenID configuration
-	Issuer   string // iss of good tokens
-	Audience string // aud of good tokens
-	User     string // claim with the user's name
-	// Roles is the claim with his roles, a list or words with blanks between them.
-	// Points lead into objects: realm_access.roles.
+	Issuer   string // the required value of the claim iss
+	Audience string // the required value of the claim aud
+	User     string // the claim that holds the user's name
+	// Roles is the claim that holds the user's roles, as a list or a space-separated string. Dots select nested claims,
+	// as in realm_access.roles.
 	Roles  string
-	Client *http.Client // fetches the keys; its time limit holds
-	Logger *slog.Logger // nil discards
+	Client *http.Client // fetches the keys; its timeout applies
+	Logger *slog.Logger // nil discards log lines
 
 	flight  singleflight.Group
 	fetched atomic.Pointer[keyState] // stored only within flight
@@ -45,7 +44,7 @@ type JWT struct {
 type keyState struct {
 	set   *keySet   // nil before the first success
 	got   time.Time // when set was fetched
-	asked time.Time // the latest attempt
+	asked time.Time // when the latest fetch ended, even if it failed
 }
 
 func (j *JWT) state() keyState {
@@ -56,10 +55,10 @@ func (j *JWT) state() keyState {
 }
 
 const (
-	keysAge   = 15 * time.Minute // after which keys that the issuer has withdrawn are forgotten
-	keysPause = 10 * time.Second // between two attempts, whatever tokens name
-	maxKeys   = 1 << 20          // bytes of a key set
-	clockSkew = 30 * time.Second // between the issuer and us
+	keysAge   = 15 * time.Minute // how long keys are cached, and so how long a withdrawn key stays valid
+	keysPause = 10 * time.Second // minimum time between two fetches, whatever keys tokens name
+	maxKeys   = 1 << 20          // maximum size of a key set, in bytes
+	clockSkew = 30 * time.Second // tolerated difference between the issuer's clock and ours
 )
 
 // Login implements [Login].
@@ -110,19 +109,20 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	return nil, UnknownKey
 }
 
-// bare is an issuer without what some write and others do not, the same issuer in tokens and in his documents.
+// bare returns an issuer without "https://" and a trailing slash, which issuers use inconsistently between their tokens
+// and their documents.
 func bare(issuer string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(issuer, "https://"), "/")
 }
 
-// held is what has been fetched last. It is current unless it is time to fetch again.
+// held returns the cached key set. current is false if there is none, or if it is time to fetch it again.
 func (j *JWT) held() (set *keySet, current bool) {
 	s := j.state()
 	return s.set, s.set != nil && (time.Since(s.got) < keysAge || time.Since(s.asked) < keysPause)
 }
 
-// keys gives the issuer's keys as they are now, or were a moment ago. When a fetch fails, it gives
-// the error and the keys from before, if any: what the issuer said last holds.
+// keys fetches the issuer's keys, unless a fetch was made within keysPause. If the fetch fails, it returns the error
+// together with the previous keys, if any, which stay valid.
 func (j *JWT) keys(ctx context.Context) (*keySet, error) {
 	if s := j.state(); s.set != nil && time.Since(s.asked) < keysPause {
 		return s.set, nil
@@ -151,7 +151,8 @@ func (j *JWT) keys(ctx context.Context) (*keySet, error) {
 	return j.state().set, err
 }
 
-// fetch reads the key set at a URL, or that which the OpenID configuration there names.
+// fetch reads the key set at a URL. If the URL has an OpenID configuration, it reads the key set that the configuration
+// names.
 func (j *JWT) fetch(ctx context.Context, from string) (*keySet, error) {
 	text, err := j.get(ctx, from)
 	if err != nil {
@@ -172,8 +173,8 @@ func (j *JWT) fetch(ctx context.Context, from string) (*keySet, error) {
 	return readKeys(text)
 }
 
-// KeepsTLS is the CheckRedirect of a client that fetches keys: they may have moved, but not to where anybody on the
-// way could change them.
+// KeepsTLS is the CheckRedirect of a client that fetches keys. It follows up to five redirects, but none from https to
+// http, where the keys could be tampered with.
 func KeepsTLS(r *http.Request, via []*http.Request) error {
 	if len(via) > 5 || via[0].URL.Scheme == "https" && r.URL.Scheme != "https" {
 		return http.ErrUseLastResponse
@@ -197,10 +198,10 @@ func (j *JWT) get(ctx context.Context, from string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(res.Body, maxKeys))
 }
 
-// maxSaid bounds what clients can have us say with tokens of one issuer.
+// maxSaid bounds the distinct warnings that clients' tokens can cause for one issuer.
 const maxSaid = 16
 
-// say tells the operator something once.
+// say logs a warning, once for each distinct message and attributes.
 func (j *JWT) say(what string, about ...any) {
 	if j.Logger == nil {
 		return

@@ -10,18 +10,18 @@ import (
 	"github.com/lestrrat-go/jwx/v3/jws/jwsbb"
 )
 
-// A keySet has the keys of an issuer as they were fetched, and the tokens that they have proven: a
-// client comes back with the same one for each WebSocket. Both are replaced together.
+// A keySet holds an issuer's keys from one fetch, and caches the tokens that they have verified, since a client sends
+// the same token for each WebSocket. Keys and cache are replaced together.
 type keySet struct {
-	fetch uint64 // number of the fetch that brought it; see [missingKeys]
+	fetch uint64 // number of the fetch that returned the set; see [missingKeys]
 
 	verifiers []verifier // immutable, as is skipped
 	skipped   []string   // why other keys are not used
 
-	known boundedMap[grant] // by the hash of the token
+	known boundedMap[grant] // verified tokens, by their hash
 }
 
-// has reports whether the set has a key of that name, so that no newer set is needed.
+// has reports whether the set has a key with that key ID, so that no new fetch is needed.
 func (s *keySet) has(kid string) bool {
 	return kid != "" && slices.ContainsFunc(s.verifiers, func(v verifier) bool { return v.kid == kid })
 }
@@ -31,7 +31,8 @@ func (s *keySet) supports(alg string) bool {
 	return slices.ContainsFunc(s.verifiers, func(v verifier) bool { return slices.Contains(v.algs, alg) })
 }
 
-// mayRotateTo reports whether the next set is worth waiting for. An issuer of public keys does not begin to publish secrets.
+// mayRotateTo reports whether a later key set could verify a token with that algorithm. An issuer of public keys is not
+// expected to start publishing HMAC secrets.
 func (s *keySet) mayRotateTo(alg string) bool {
 	return s.supports(alg) || alg != "none" && !strings.HasPrefix(alg, "HS")
 }
@@ -47,12 +48,12 @@ func (s *keySet) remember(token digest, g *grant) *grant {
 
 // A verifier checks signatures with one key of an issuer.
 type verifier struct {
-	kid  string   // "" where the issuer gives his keys no names
-	algs []string // for which the key is; never one of another kind of key
-	key  any      // parsed
+	kid  string   // the key ID; "" if the issuer assigns none
+	algs []string // the algorithms that the key may be used with; always of the key's own type
+	key  any      // the parsed key
 }
 
-// algorithms are those of a key's kind (RFC 7518 §3.1, RFC 8037, RFC 9864).
+// algorithms returns the signing algorithms for a key's type (RFC 7518 §3.1, RFC 8037, RFC 9864).
 func algorithms(key any) []string {
 	switch key := key.(type) {
 	case *rsa.PublicKey:

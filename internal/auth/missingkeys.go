@@ -9,13 +9,14 @@ import (
 // errKeyPending is for a token whose key may have been published since the last fetch.
 var errKeyPending = errors.New("the token's signing key is unknown, and the issuer's keys have not been fetched again yet")
 
-// maxMissingKeys bounds what clients can make us remember. A forgotten key is pending again.
+// maxMissingKeys bounds the unknown keys that clients can make the gateway remember. A forgotten key becomes pending
+// again.
 const maxMissingKeys = 1024
 
-// A keyName identifies a signing key, in a fixed size whatever a token claims.
+// A keyName is a fixed-size hash that identifies a signing key, however long the key ID in a token is.
 type keyName [sha256.Size]byte
 
-// keyNameOf is the name of the key with the id kid. A token without a key id stands for its key.
+// keyNameOf returns the keyName for the key ID kid. For a token without a key ID, the token itself is hashed.
 func keyNameOf(kid, token string) keyName {
 	if kid == "" {
 		return sha256.Sum256([]byte("token " + token))
@@ -23,13 +24,13 @@ func keyNameOf(kid, token string) keyName {
 	return sha256.Sum256([]byte("kid " + kid))
 }
 
-// missingKeys tells a key that the issuer does not have from one that is newer than our copy of
-// the key set. Fetches are numbered as they begin: only one that began after a key was first named
-// proves that the key does not exist. The zero value is ready, and safe for any goroutine.
+// missingKeys distinguishes a key that the issuer does not have from one that is newer than the cached key set. Fetches
+// are numbered as they begin, and only one that began after a key was first seen proves that the key does not exist.
+// The zero value is ready, and safe for any goroutine.
 type missingKeys struct {
-	mu      sync.Mutex // a leaf
+	mu      sync.Mutex // no other lock is taken under mu
 	fetches uint64
-	since   map[keyName]uint64 // fetches that had begun when the key was first named
+	since   map[keyName]uint64 // the value of fetches when each key was first seen
 }
 
 // beginFetch returns the number of a fetch that is about to begin.
@@ -71,7 +72,7 @@ func (m *missingKeys) isConfirmedBy(key keyName, set *keySet) bool {
 	return known && set.fetch > since
 }
 
-// put makes room by forgetting an arbitrary key. The caller holds mu.
+// put records key, evicting an arbitrary other key if the map is full. The caller holds mu.
 func (m *missingKeys) put(key keyName, fetches uint64) {
 	if m.since == nil {
 		m.since = make(map[keyName]uint64)

@@ -15,23 +15,23 @@ import (
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
-// A Remote is the login module of type kz:http: a server of one's own decides. It is
-// sent a GET with the client's Authorization, and admits by any 2xx, refuses by 401 or
-// 403. Remote-User and Remote-Groups of its answer name the user and, with commas
-// between them, his roles; under the Basic kinds the user may go without saying.
+// A Remote is the login module of type kz:http, which lets an HTTP server decide. The server gets a GET with the
+// client's Authorization header, and admits the client with any 2xx, or refuses it with 401 or 403. Remote-User in the
+// response names the user, and Remote-Groups lists the roles, separated by commas. With the Basic schemes, Remote-User
+// defaults to the name that the client sent.
 type Remote struct {
 	URL    string
-	Client *http.Client // its time limit holds; it must not follow redirects
+	Client *http.Client // its timeout applies; it must not follow redirects
 	Logger *slog.Logger // nil for none
 
 	logs          throttle.Throttle
-	isNameAssumed atomic.Bool // and the log has said so
+	isNameAssumed atomic.Bool // the use of the client's own name has been logged
 }
 
-// ErrNoUser is in the error for a server that has admitted a token without naming its user.
+// ErrNoUser is wrapped in the error for a server that has accepted a token without naming its user.
 var ErrNoUser = errors.New("responded without Remote-User")
 
-// NoUserRemedy is what an operator does about [ErrNoUser].
+// NoUserRemedy tells an operator how to fix [ErrNoUser].
 const NoUserRemedy = "have the server send Remote-User, or use <kz:forward.auth>, which admits by any 2xx"
 
 // maxDiscarded is how many bytes of a response body are read, so that its connection can be used again.
@@ -51,7 +51,7 @@ func (m *Remote) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, _ = io.CopyN(io.Discard, res.Body, maxDiscarded) // an unread body would cost the connection
+	_, _ = io.CopyN(io.Discard, res.Body, maxDiscarded) // an unread body would prevent reusing the connection
 	res.Body.Close()
 	switch {
 	case res.StatusCode == http.StatusUnauthorized, res.StatusCode == http.StatusForbidden:
@@ -78,8 +78,8 @@ func (m *Remote) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	return principals, nil
 }
 
-// logMissingUser explains what becomes of a client whom the server admits without naming a user. Under Basic that is a
-// supported use, and is said only once.
+// logMissingUser logs that the server has admitted a client without naming a user. With the Basic schemes that is a
+// supported use, and is logged only once.
 func (m *Remote) logMissingUser(status int, c *Credentials) {
 	const message = "login server responded without Remote-User"
 	switch {
