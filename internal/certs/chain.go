@@ -18,7 +18,7 @@ type authorities struct {
 	roots     *x509.CertPool // the roots that clients trust; nil means the system's
 }
 
-// add skips duplicates, because thousands of files may hold the same intermediate.
+// add adds certificates to the pool. It skips duplicates, because thousands of files may hold the same intermediate.
 func (a *authorities) add(list []*x509.Certificate) {
 	if a.seen == nil {
 		a.seen = make(map[[sha256.Size]byte]bool)

@@ -17,27 +17,27 @@ import (
 const (
 	maxFileBytes = 4 << 20
 
-	// settle is how long after the first change in a folder the files are read:
-	// a certificate and its key are rarely written at once.
+	// settle is the delay between the first change in a directory and reading its files, since a certificate and its
+	// key are rarely written at the same instant.
 	settle = 250 * time.Millisecond
 )
 
-// A follower reads the files of a store again when they change.
+// A follower watches the files of a store, and reloads them when they change.
 type follower struct {
 	mu      sync.Mutex // held for each load after Open
 	s       *Store
 	watcher *watch.Watcher
 	files   []*file
-	said    map[string]State // what was logged about a certificate, by its bytes
+	said    map[string]State // the state last logged for each certificate, by its DER bytes
 }
 
-// A file is one of a store, with its keys and password.
+// A file is one certificate file of a store, together with its key file and password file.
 type file struct {
 	o     Options
-	last  [sha256.Size]byte // of what was read last, or of the error
-	holds contents          // when it was last read without an error
-	data  [3][]byte         // that holds was parsed from: File, Key and PasswordFile
-	err   error             // of the last reading
+	last  [sha256.Size]byte // hash of the data last read, and of the error, if any
+	holds contents          // the contents at the last successful read
+	data  [3][]byte         // the bytes that holds was parsed from: File, Key and PasswordFile
+	err   error             // the error of the last read
 }
 
 func newFollower(s *Store, files []Options) *follower {
@@ -76,15 +76,16 @@ func (f *follower) refresh() {
 	}
 }
 
-// load reads the files, and takes what they hold if that is new: of each file what it held before if it is damaged now.
-// An error is returned once, not at each try.
+// load reads the files, and serves their contents if anything has changed. For a file that is now damaged, the previous
+// contents stay in use. Each error is returned only once, not on every call.
 func (f *follower) load(now time.Time, read reader) error {
 	before, changed := f.s.now.Load(), false
 	var faults []error
 	var refused, updated []string
 	for _, x := range f.files {
 		news := x.load(read)
-		if x.err != nil && x.o.Later && len(x.holds.pairs) == 0 { // it counts as missing, since whoever writes it replaces it
+		// Treated as missing, since its writer will replace it.
+		if x.err != nil && x.o.Later && len(x.holds.pairs) == 0 {
 			if changed = changed || before == nil; news {
 				f.s.log.Warn("stored certificate not used", "err", x.err)
 			}
@@ -120,7 +121,7 @@ func (f *follower) load(now time.Time, read reader) error {
 				}
 			}
 		}
-		if why == nil { // else the files alone would leave a host without a certificate
+		if why == nil { // otherwise the files alone would leave a host without a certificate
 			f.saveContents()
 		}
 		f.s.now.Store(next)
@@ -146,7 +147,7 @@ func (f *follower) saveContents() {
 
 func (x *file) paths() [3]string { return [3]string{x.o.File, x.o.Key, x.o.PasswordFile} }
 
-// load reports whether the file holds something new, or is wrong in a new way.
+// load reads the file, and reports whether its contents or its error have changed.
 func (x *file) load(read reader) (news bool) {
 	h := sha256.New()
 	c, err := x.read(h, read)
@@ -160,10 +161,10 @@ func (x *file) load(read reader) (news bool) {
 	return x.last != before
 }
 
-// maxTold is how many parts of a file are named that are not used.
+// maxTold is how many unused parts of a file are listed individually.
 const maxTold = 10
 
-// unused says which parts of the file are not used, with their places, and why.
+// unused describes the unused parts of the file, each with its position and the reason.
 func (x *file) unused() (list []string) {
 	all := x.holds.unused
 	for _, p := range all[:min(len(all), maxTold)] {
@@ -175,7 +176,7 @@ func (x *file) unused() (list []string) {
 	return list
 }
 
-// place is how messages call a file of o.
+// place returns a file's name for messages, prefixed with its position in the configuration, if known.
 func (o Options) place(file string) string {
 	if o.At != "" {
 		return o.At + ": " + file
@@ -183,7 +184,7 @@ func (o Options) place(file string) string {
 	return file
 }
 
-// describe says what is wrong with a part of the files of o.
+// describe returns the error message for a part of the files of o.
 func (o Options) describe(p *part) string {
 	at := o.File
 	if p.keys && o.Key != "" {
@@ -192,8 +193,8 @@ func (o Options) describe(p *part) string {
 	return o.place(at+p.at) + ": " + p.err.Error()
 }
 
-// read reads the files of x. All that they hold is written to seen. It is parsed only if it has changed, because any
-// event in a folder has all files read, and a key can take milliseconds to decrypt and check.
+// read reads the files of x, and writes all their bytes to the hash seen. It parses them only if they have changed,
+// because any event in a directory causes all files to be read, and a key can take milliseconds to decrypt and check.
 func (x *file) read(seen hash.Hash, readFile reader) (contents, error) {
 	o := x.o
 	fail := func(file string, err error) (contents, error) {
@@ -275,7 +276,7 @@ func readFile(file string) ([]byte, error) {
 	return data, err
 }
 
-// warn tells of each certificate in use, once per state.
+// warn logs each certificate in use that is expired, expiring or not yet valid, once per state.
 func (f *follower) warn(now time.Time) {
 	in := f.s.now.Load()
 	for _, c := range in.list {

@@ -15,7 +15,7 @@ type block struct {
 	kind      string // CERTIFICATE, PRIVATE KEY, ...
 	der       []byte
 	encrypted bool
-	at        string // see [part]
+	at        string // the block's position; see [part]
 	keys      bool
 }
 

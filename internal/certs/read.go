@@ -30,10 +30,10 @@ var (
 	errKeyPassword = errors.New("a key's password differs from the store's; make them equal with keytool -keypasswd")
 )
 
-// A part of a file cannot be used, and that is an error or is said.
+// A part is an error about one unusable part of a file. It either fails the whole file, or is logged as a warning.
 type part struct {
-	at   string // such as ":12", a line, or `: entry "x"`; "" the whole file
-	keys bool   // it is in the file of keys
+	at   string // the position, such as ":12" or `: entry "x"`; "" for the whole file
+	keys bool   // the part is in the key file
 	err  error
 }
 
@@ -54,13 +54,12 @@ type contents struct {
 	kind    string // JKS, JCEKS, PKCS12, PEM, PKCS7 or DER
 	pairs   []pair
 	trusted []*x509.Certificate
-	links   []*x509.Certificate // that stand in chains and are not trusted
-	unused  []*part             // what is skipped
-	locked  bool                // there are keys, and no password for them
+	links   []*x509.Certificate // intermediates from the keys' chains, which are not trusted
+	unused  []*part             // the parts that were skipped
+	locked  bool                // the file has keys, but no password was given for them
 }
 
-// read reads a store of any format; keys may hold private keys that belong to
-// its certificates.
+// read parses a store of any format. keys, if not nil, holds the private keys for its certificates.
 func read(data, keys []byte, password string) (c contents, err error) {
 	c.kind = format(data)
 	if fips140.Enforced() && (c.kind == "JKS" || c.kind == "JCEKS" || c.kind == "PKCS12") {
@@ -103,7 +102,8 @@ func format(data []byte) string {
 		return "JKS"
 	case bytes.HasPrefix(data, []byte{0xce, 0xce, 0xce, 0xce}):
 		return "JCEKS"
-	case len(data) > 1 && data[0] == 0x30 && (data[1] >= 0x80 || int(data[1])+2 == len(data)): // a sequence, no text
+	// An ASN.1 SEQUENCE, not text that starts with "0".
+	case len(data) > 1 && data[0] == 0x30 && (data[1] >= 0x80 || int(data[1])+2 == len(data)):
 		head := 2
 		if data[1] >= 0x80 {
 			head += int(data[1] & 0x7f)
@@ -122,7 +122,7 @@ func format(data []byte) string {
 	return ""
 }
 
-// parts reads a file that holds certificates and keys as they are.
+// parts splits a PEM, DER or PKCS7 file into blocks.
 func parts(kind string, data []byte) ([]block, error) {
 	switch kind {
 	case "PKCS7":
@@ -136,7 +136,8 @@ func parts(kind string, data []byte) ([]block, error) {
 	return blocks(data)
 }
 
-// take takes what blocks hold. What is of no use here is remembered as unused, and what would be missed is an error.
+// take adds the certificates and keys in the blocks to c. Irrelevant blocks are recorded as unused. A damaged
+// certificate or an unusable key is an error.
 func (c *contents) take(all []block) error {
 	var keys []block
 	for _, b := range all {
@@ -191,7 +192,8 @@ func (c *contents) takeCertificates(b block) error {
 	return nil
 }
 
-// certificate reads one. It is nil, and counted among the unused, when it is whole but of a kind that cannot be used.
+// certificate parses the certificate in b. If it is well-formed but unusable or distrusted, the result is nil and it is
+// recorded as unused.
 func (c *contents) certificate(b block) (*x509.Certificate, error) {
 	var whole asn1.RawValue
 	rest, err := asn1.Unmarshal(b.der, &whole)
@@ -210,8 +212,8 @@ func (c *contents) certificate(b block) (*x509.Certificate, error) {
 	return cert, nil
 }
 
-// distrusted says why a certificate may not be trusted, by what OpenSSL writes behind it: the purposes for which it is
-// trusted, and those for which it is not.
+// distrusted returns why a certificate must not be trusted for TLS, or "". rest holds the trust settings that OpenSSL
+// appends to a TRUSTED CERTIFICATE: the trusted and the rejected purposes.
 func distrusted(rest []byte) string {
 	var said struct {
 		Trusted  []asn1.ObjectIdentifier `asn1:"optional"`
@@ -235,7 +237,7 @@ func distrusted(rest []byte) string {
 // purposesOfTLS are any, serverAuth and clientAuth (RFC 5280 §4.2.1.12).
 var purposesOfTLS = []asn1.ObjectIdentifier{{2, 5, 29, 37, 0}, {1, 3, 6, 1, 5, 5, 7, 3, 1}, {1, 3, 6, 1, 5, 5, 7, 3, 2}}
 
-// signedCertificates gives the certificates of a PKCS #7 file (RFC 2315 §9.1), which Windows calls .p7b.
+// signedCertificates returns the certificates of a PKCS #7 file (RFC 2315 §9.1), which Windows calls .p7b.
 func signedCertificates(der []byte) (list []block, err error) {
 	var file struct {
 		Type    asn1.ObjectIdentifier
@@ -286,7 +288,7 @@ func (c *contents) match(keys []block) error {
 		if !found {
 			for _, u := range c.unused {
 				if errors.Is(u, errUnusable) {
-					return u // it may be the missing one
+					return u // the unusable certificate may be the one for this key
 				}
 			}
 			return b.fails(errLoneKey)
@@ -295,13 +297,13 @@ func (c *contents) match(keys []block) error {
 	return nil
 }
 
-// publicKey is the same text for the same key, and "" for one of a kind that TLS cannot use.
+// publicKey returns key in a form that can be compared, or "" for a type that TLS cannot use.
 func publicKey(key crypto.PublicKey) string {
 	der, _ := x509.MarshalPKIXPublicKey(key)
 	return string(der)
 }
 
-// addPair adds a key with the chain that its store gives it.
+// addPair adds a private key, and the certificate chain that the store has for it.
 func (c *contents) addPair(der []byte, chain []*x509.Certificate) error {
 	if len(chain) == 0 {
 		return errLoneKey

@@ -17,45 +17,43 @@ import (
 
 // Options names the files of a [Store]. Only File is required.
 type Options struct {
-	// Changed is called on a goroutine of the store after it has taken changed files; nil for nothing.
+	// Changed, if not nil, is called on the store's goroutine after changed files have been loaded.
 	Changed func()
 
-	File         string // a store, or certificates in PEM
+	File         string // a key store, or certificates in PEM
 	Key          string // private keys in PEM, when File does not hold them
-	Type         string // as declared, for messages; the content decides
-	Password     string // of the store and its keys
-	PasswordFile string // its first line takes the place of Password, and is followed like File
-	Serving      bool   // certificates for clients are needed: a file without a private key is an error
-	Later        bool   // the files may be missing or damaged, and come later
-	At           string // place in the configuration, such as "gateway.xml:41", put before errors
+	Type         string // the declared store type, used only in messages; the real type is detected
+	Password     string // the password of the store and its keys
+	PasswordFile string // its first line replaces Password; it is watched like File
+	Serving      bool   // the store serves TLS clients, so a file without a private key is an error
+	Later        bool   // the files may be missing or damaged for now, and appear later
+	At           string // the position in the configuration, such as "gateway.xml:41", to prefix errors with
 
 	// Override may return contents that take the place of File and Key; see [Store.Refresh]. It may be nil.
 	Override func() (file, key []byte)
 
-	// Inherited, unless it is nil, has the [Store.Contents] of another process. Open then reads those and no file. The store
-	// follows its files from the first [Store.Refresh] on, or after a moment by itself.
+	// Inherited, if not nil, holds the [Store.Contents] of another process, which Open reads instead of the files. The
+	// store starts watching the files at the first [Store.Refresh], or by itself shortly afterwards.
 	Inherited map[string][]byte
 
-	// Hosts are those that clients ask for: when a changed file leaves one of them
-	// without a valid certificate, the one before stays in use.
+	// Hosts are the host names that clients request. If a changed file leaves one of them without a valid certificate,
+	// the previous certificate stays in use.
 	Hosts []string
 
-	// More files whose certificates are served together with these. Their Log,
-	// Inherited and More are not read.
+	// More lists further files whose certificates are served too. Their Log, Inherited and More are ignored.
 	More []Options
 
 	Log *slog.Logger // nil: nothing is logged
 }
 
-// A Store holds certificates and follows the files they are in. Its methods are
-// safe for any goroutine.
+// A Store holds certificates, and reloads them when their files change. Its methods are safe for any goroutine.
 type Store struct {
 	changed func()
 	hosts   []string
 	log     *slog.Logger
 	now     atomic.Pointer[snapshot]
 
-	refused  atomic.Pointer[[]string] // what is wrong with files now
+	refused  atomic.Pointer[[]string] // the current errors of the files
 	contents atomic.Pointer[map[string][]byte]
 
 	follower *follower
@@ -65,15 +63,15 @@ type Store struct {
 
 // A snapshot is what is served and trusted at one moment.
 type snapshot struct {
-	kind    string // of the first file
+	kind    string // the type of the first file
 	list    []*tls.Certificate
 	chains  map[*tls.Certificate][]*x509.Certificate
-	from    map[*tls.Certificate]string   // the place of its file, see [Options.place]
-	byName  map[string][]*tls.Certificate // host in lower case, also as "*.example.com"
+	from    map[*tls.Certificate]string   // the file that each certificate came from; see [Options.place]
+	byName  map[string][]*tls.Certificate // by lower-case host name or wildcard, such as "*.example.com"
 	trusted []*x509.Certificate
 	pool    *x509.CertPool
 	unused  []string
-	until   time.Time // when chains may be others: one of the certificates begins or ends
+	until   time.Time // when the chains must be rebuilt, because a certificate becomes valid or expires
 }
 
 // Open reads the files. The caller closes the Store.
@@ -97,20 +95,20 @@ func Open(o Options) (*Store, error) {
 	return s, nil
 }
 
-// Refresh reads the files and overrides now, and returns when what they hold is served.
+// Refresh rereads the files and overrides, and returns once their contents are being served.
 func (s *Store) Refresh() { s.follower.refresh() }
 
-// Contents returns the bytes of the files in use by path, from which [Open] makes the same store. They are those of an
-// earlier reading if the files have since become unusable. The caller must not change them.
+// Contents returns the bytes of the files in use, by path, from which [Open] can build the same store. If the files
+// have become unusable, they are the bytes of the last good read. The caller must not change them.
 func (s *Store) Contents() map[string][]byte { return *s.contents.Load() }
 
-// Close ends following the files. What was read stays usable.
+// Close stops watching the files. The loaded certificates stay usable.
 func (s *Store) Close() {
 	close(s.done)
 	<-s.ended
 }
 
-// newSnapshot joins what the files hold.
+// newSnapshot combines the contents of the files.
 func newSnapshot(files []*file, now time.Time) *snapshot {
 	n := &snapshot{
 		kind: files[0].holds.kind, chains: make(map[*tls.Certificate][]*x509.Certificate), from: make(map[*tls.Certificate]string),
@@ -135,7 +133,7 @@ func newSnapshot(files []*file, now time.Time) *snapshot {
 	return n
 }
 
-// add has a certificate served.
+// add adds a certificate chain and its key to the served certificates.
 func (n *snapshot) add(chain []*x509.Certificate, key crypto.PrivateKey, from string) {
 	c := &tls.Certificate{PrivateKey: key, Leaf: chain[0]}
 	for _, x := range chain {
@@ -149,8 +147,8 @@ func (n *snapshot) add(chain []*x509.Certificate, key crypto.PrivateKey, from st
 	}
 }
 
-// Names lists the hosts that a certificate is for. Its common name counts only
-// where there is no other, as in old certificates.
+// Names lists the hosts that a certificate is for. The common name counts only if there is no subject alternative name,
+// as in old certificates.
 func Names(c *x509.Certificate) []string {
 	names := append([]string(nil), c.DNSNames...)
 	for _, ip := range c.IPAddresses {
@@ -162,7 +160,7 @@ func Names(c *x509.Certificate) []string {
 	return names
 }
 
-// name is how messages call a certificate.
+// name returns the name of a certificate for messages.
 func name(c *x509.Certificate) string {
 	if names := Names(c); len(names) > 0 {
 		return strings.Join(names, " ")
@@ -170,15 +168,14 @@ func name(c *x509.Certificate) string {
 	return c.Subject.String()
 }
 
-// covering gives the certificates for host: those with its name before those
-// with a wildcard for its first label.
+// covering returns the certificates for host: exact matches first, then wildcards.
 func (n *snapshot) covering(host string) []*tls.Certificate {
 	host = strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
 	_, domain, _ := strings.Cut(host, ".")
 	return slices.Concat(n.byName[host], n.byName["*."+domain])
 }
 
-// fault tells why clients that ask for host get no certificate that they can accept.
+// fault returns why there is no acceptable certificate for host, or nil if there is one.
 func (n *snapshot) fault(host string, now time.Time) error {
 	list := n.covering(host)
 	if len(list) == 0 {
@@ -200,8 +197,8 @@ func (n *snapshot) judge(c *tls.Certificate, now time.Time) Verdict {
 	return Evaluate([]*x509.Certificate{c.Leaf}, now)
 }
 
-// replaced reports whether clients of all hosts of c can get a better certificate, as they do where the old one lies beside
-// its successor.
+// replaced reports whether every host of c has a certificate in a better state, as when an old certificate is stored
+// next to its successor.
 func (n *snapshot) replaced(c *tls.Certificate, now time.Time) bool {
 	st := n.judge(c, now).State
 	return !slices.ContainsFunc(Names(c.Leaf), func(host string) bool {
@@ -209,9 +206,9 @@ func (n *snapshot) replaced(c *tls.Certificate, now time.Time) bool {
 	})
 }
 
-// keep takes over the certificates of before for hosts that have a good one there and none in n, as they do when a file
-// was replaced by one that is for other hosts, has expired or is not valid yet. It tells why. Besides hosts, those count
-// for which n has a certificate that nobody accepts.
+// keep copies certificates from before for each host that has a usable one there and none in n. That happens when a
+// file is replaced by one that is for other hosts, has expired or is not valid yet. It checks hosts, and also the names
+// of n's unusable certificates, and returns the reason for each host affected.
 func (n *snapshot) keep(before *snapshot, hosts []string, now time.Time) (why []error) {
 	hosts = slices.Clone(hosts)
 	for _, c := range n.list {
@@ -234,23 +231,20 @@ func (n *snapshot) keep(before *snapshot, hosts []string, now time.Time) (why []
 	return why
 }
 
-// Fault tells why clients that ask for host get no certificate that they can
-// accept: there is none, or it, or one of its chain, has expired or is not valid yet. It is nil
-// when they do.
+// Fault returns why there is no acceptable certificate for host: there is none at all, or it or one of its chain has
+// expired or is not valid yet. It returns nil if there is an acceptable one.
 func (s *Store) Fault(host string) error { return s.now.Load().fault(host, time.Now()) }
 
 // Covers reports whether there is a certificate for host.
 func (s *Store) Covers(host string) bool { return len(s.now.Load().covering(host)) > 0 }
 
-// GetCertificate is for [tls.Config]: it chooses by the name that the client asks
-// for, or, as addresses are never named, by the address that it has reached. Where
-// there is none for that, it gives the first certificate.
+// GetCertificate is for [tls.Config]. It chooses by the client's SNI name or, since IP addresses are never sent as SNI,
+// by the local address. If no certificate matches, it falls back to the first usable one.
 func (s *Store) GetCertificate(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return s.choose(h, "")
 }
 
-// For is GetCertificate for an accept of that host, whose certificate takes the place of
-// the first one.
+// For returns a GetCertificate for an accept URI with that host, which falls back to the certificate of host.
 func (s *Store) For(host string) func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return func(h *tls.ClientHelloInfo) (*tls.Certificate, error) { return s.choose(h, host) }
 }
@@ -261,7 +255,7 @@ func (s *Store) choose(h *tls.ClientHelloInfo, host string) (*tls.Certificate, e
 		asked, _, _ = net.SplitHostPort(h.Conn.LocalAddr().String())
 	}
 	able := *h
-	able.ServerName = "" // else no certificate suits a client that names an unknown host
+	able.ServerName = "" // otherwise SupportsCertificate would reject every certificate for an unknown host
 	for _, list := range [][]*tls.Certificate{n.covering(asked), n.covering(host), n.list} {
 		if len(list) > 0 {
 			return n.pick(list, &able), nil
@@ -270,8 +264,9 @@ func (s *Store) choose(h *tls.ClientHelloInfo, host string) (*tls.Certificate, e
 	return nil, fmt.Errorf("there is no certificate for %q", cmp.Or(h.ServerName, host))
 }
 
-// pick returns the first certificate that the client supports and that is valid now:
-// many stores keep the old one beside its successor. Without one it returns the nearest.
+// pick returns the first certificate that the client supports and that is valid now, since many stores keep an old
+// certificate next to its successor. If there is none, it returns the best match, preferring one that the client
+// supports.
 func (n *snapshot) pick(list []*tls.Certificate, h *tls.ClientHelloInfo) *tls.Certificate {
 	now, best, most := time.Now(), list[0], 0
 	for _, c := range list {
@@ -292,23 +287,22 @@ func (n *snapshot) pick(list []*tls.Certificate, h *tls.ClientHelloInfo) *tls.Ce
 	return best
 }
 
-// Type is that of the first file by its content: JKS, JCEKS, PKCS12, PKCS7, DER or PEM.
+// Type returns the detected type of the first file: JKS, JCEKS, PKCS12, PKCS7, DER or PEM.
 func (s *Store) Type() string { return s.now.Load().kind }
 
-// Pool gives the trusted certificates as they are now: of a Java store the
-// entries without a key, of other files all certificates. The caller must not
-// change it.
+// Pool returns the currently trusted certificates: the entries without a key in a Java store, and all certificates in
+// other files. The caller must not change it.
 func (s *Store) Pool() *x509.CertPool { return s.now.Load().pool }
 
 // Certificates lists the certificates with a key, in the order of the files.
 // The caller must not change them.
 func (s *Store) Certificates() []*tls.Certificate { return s.now.Load().list }
 
-// Unused says which parts of the files are of no use, such as a certificate with a key of an unknown type: the place of
-// each, and why. It names ten for each file, and counts the others.
+// Unused describes the parts of the files that are not used, such as a certificate with an unknown key type, each with
+// its position and the reason. It lists ten per file, and counts the others.
 func (s *Store) Unused() []string { return s.now.Load().unused }
 
-// Refused says what is wrong with files that have changed: what they held before stays in use.
+// Refused returns the errors of files that have changed and become unusable. Their previous contents stay in use.
 func (s *Store) Refused() []string { return *s.refused.Load() }
 
 // Replaced reports whether clients can get a better certificate for each host of c, one of [Store.Certificates].
@@ -316,7 +310,7 @@ func (s *Store) Replaced(c *tls.Certificate, now time.Time) bool {
 	return s.now.Load().replaced(c, now)
 }
 
-// Evaluate says how good one of [Store.Certificates] is, with its chain.
+// Evaluate returns the validity of c, one of [Store.Certificates], together with its chain.
 func (s *Store) Evaluate(c *tls.Certificate, now time.Time) Verdict {
 	return s.now.Load().judge(c, now)
 }

@@ -18,25 +18,25 @@ import (
 // errDeferred ends an attempt that the host's schedule does not allow yet.
 var errDeferred = errors.New("the cluster is backing off")
 
-// errInterrupted is the reason of the wait after a validation that this member has given up.
+// errInterrupted is the reason for the backoff after this member has abandoned a validation.
 var errInterrupted = errors.New("a reload or a stop has interrupted a validation, which may count against the CA's hourly limit")
 
-// notOffered is in the error of acmez, which has no type, if the CA does not offer a type of challenge.
+// notOffered is the text by which to recognize acmez's untyped error for a challenge type that the CA does not offer.
 const notOffered = "no solvers available"
 
 // An attempt is one call of certmagic for one host, which makes at most one validation. It travels in the context, because
 // certmagic and acmez drop the types of errors and the headers of responses. It belongs to the host's goroutine.
 type attempt struct {
 	host       string
-	expires    time.Time // the end of the current certificate; zero without one
-	isDeferred bool      // the schedule has stopped it
-	retryAfter time.Time // the latest time that an error response has named
+	expires    time.Time // when the current certificate expires; zero without one
+	isDeferred bool      // the host's schedule did not allow the attempt
+	retryAfter time.Time // the latest Retry-After time in an error response
 
 	presented    string    // the type of the challenge that was presented
-	validated    time.Time // when the CA was about to be asked to validate it
+	validated    time.Time // when validation of the challenge was requested
 	isAuthorized bool      // no validation is outstanding, and the order is being finalized
 
-	leaf *x509.Certificate // what the CA has issued
+	leaf *x509.Certificate // the certificate that the CA has issued
 }
 
 type attemptKey struct{}
@@ -49,7 +49,7 @@ func attemptOf(ctx context.Context) *attempt {
 	return new(attempt)
 }
 
-// observe notes whether a response of the CA asks for a pause (RFC 8555 §6.6).
+// observe records the Retry-After of an error response from the CA (RFC 8555 §6.6).
 func (a *attempt) observe(r *http.Response) {
 	if r.StatusCode < http.StatusBadRequest {
 		return
@@ -71,8 +71,9 @@ func (a *attempt) observe(r *http.Response) {
 	}
 }
 
-// challengeTypes lists the types that can work for host, which has schedule s, starting with the one whose turn it is.
-// TLS-ALPN-01 precedes HTTP-01, because its port is the one that the certificate's clients must reach anyway.
+// challengeTypes lists the challenge types that can work for host, starting with the one that its schedule s says to
+// try next. By default TLS-ALPN-01 precedes HTTP-01, because its port is the one that the certificate's clients must
+// reach anyway.
 func (o *Options) challengeTypes(host string, s schedule) (types []string) {
 	if o.UsesDNS(host) {
 		return []string{acme.ChallengeTypeDNS01}
@@ -92,7 +93,7 @@ func (o *Options) challengeTypes(host string, s schedule) (types []string) {
 // order obtains a certificate with at most one validation, and records the outcome in the host's schedule.
 func (i *issuer) order(ctx context.Context, obtain func(map[string]acmez.Solver) error) error {
 	a := attemptOf(ctx)
-	a.retryAfter = time.Time{} // a pause that concerned renewal information
+	a.retryAfter = time.Time{} // ignore a Retry-After from the earlier request for renewal information
 	if b := i.storage.read(ctx, a.host); b != nil {
 		a.expires = b.leaf.NotAfter
 	}
@@ -116,7 +117,7 @@ func (i *issuer) order(ctx context.Context, obtain func(map[string]acmez.Solver)
 	return err
 }
 
-// outcome returns what s becomes after an order that has ended with err.
+// outcome returns the schedule s updated for an order that has ended with err.
 func (a *attempt) outcome(ctx context.Context, s schedule, types []string, err error) schedule {
 	if err == nil {
 		s.Challenge = cmp.Or(a.presented, s.Challenge)
@@ -126,7 +127,8 @@ func (a *attempt) outcome(ctx context.Context, s schedule, types []string, err e
 	case a.validated.IsZero():
 	case a.isAuthorized:
 		s.Challenge, s.Failures, s.Reason = a.presented, 0, ""
-	case errors.Is(ctx.Err(), context.Canceled) && !errors.As(err, new(acme.Problem)): // by a reload or a stop
+	// Canceled by a reload or a shutdown.
+	case errors.Is(ctx.Err(), context.Canceled) && !errors.As(err, new(acme.Problem)):
 		s, err = s.afterInterruptedValidation(), errInterrupted
 	default:
 		firstWait := firstRevalidation
@@ -154,7 +156,8 @@ func (s finalizingCSR) CSR(ctx context.Context, names []acme.Identifier) (*x509.
 	return s.CSRSource.CSR(ctx, names)
 }
 
-// A countedSolver counts a validation as interrupted before it begins, in case this member dies or is upgraded meanwhile.
+// A countedSolver records a validation as interrupted before it begins, so that it counts against the rate limit even
+// if this member dies or is upgraded meanwhile.
 type countedSolver struct {
 	acmez.Solver
 	storage *storage

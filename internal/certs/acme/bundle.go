@@ -24,14 +24,16 @@ type bundle struct {
 
 	// Set by parse.
 	leaf     *x509.Certificate
-	obtained int64 // see obtainedMark; 0 without
+	obtained int64 // the time from obtainedMark, or 0
 }
 
-// obtainedMark begins a comment after the chain, which says when it was obtained, in Unix milliseconds. Some CAs give all
-// certificates of a day the same dates. PEM readers skip the comment, so every release stores it and passes it on.
+// obtainedMark starts a comment after the chain that records when it was obtained, in Unix milliseconds. It breaks
+// ties, since some CAs give all certificates of a day the same dates. PEM readers skip the comment, so every release
+// stores it and passes it on.
 const obtainedMark = "\n# obtained "
 
-// markObtained returns chain with a time that is later than that of the previous certificate, whatever the clocks say.
+// markObtained returns chain with an obtainedMark that is later than that of the previous certificate, even if the
+// clocks disagree.
 func markObtained(chain []byte, previous *bundle) []byte {
 	at := time.Now().UnixMilli()
 	if previous != nil {
@@ -48,7 +50,8 @@ var (
 // parse checks that b is undamaged, whatever its names and dates. Its errors quote nothing of the key.
 func (b *bundle) parse() error {
 	pair, err := tls.X509KeyPair(b.Chain, b.Key)
-	if err != nil || len(pair.Certificate) < bytes.Count(b.Chain, []byte("-----BEGIN CERT")) { // it skips a truncated block
+	// X509KeyPair silently skips a truncated block.
+	if err != nil || len(pair.Certificate) < bytes.Count(b.Chain, []byte("-----BEGIN CERT")) {
 		return errPair
 	}
 	b.leaf = pair.Leaf
@@ -74,7 +77,8 @@ func (b *bundle) verify(host string) error {
 // isValid reports whether b exists and has not expired.
 func (b *bundle) isValid() bool { return b != nil && time.Now().Before(b.leaf.NotAfter) }
 
-// version orders the certificates of a host by their start, since a renewal may have a shorter lifetime. It is 0 unless b is valid.
+// version returns a number that orders the certificates of a host. It is NotBefore and not NotAfter, since a renewal
+// may have a shorter lifetime. It is 0 unless b is valid.
 func (b *bundle) version() int64 {
 	if !b.isValid() {
 		return 0

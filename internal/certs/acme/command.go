@@ -33,7 +33,7 @@ func newCommand(path string, timeout time.Duration, log *slog.Logger) *command {
 	return &command{path: path, timeout: timeout, log: log, running: make(chan struct{}, 1), starting: make(chan struct{}, 1)}
 }
 
-// shareQueue has c take turns with the command of the previous configuration, whose cleanups can outlast the reload.
+// shareQueue serializes c with the command of the previous configuration, whose cleanups can outlast the reload.
 func (c *command) shareQueue(previous *command) {
 	c.running, c.starting = previous.running, previous.starting
 }

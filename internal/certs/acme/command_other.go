@@ -4,5 +4,5 @@ package acme
 
 import "os/exec"
 
-// cancelWithChildren does nothing where only the command-line tools run, which start no DNS command.
+// cancelWithChildren does nothing: on these systems only the command-line tools run, and they start no DNS command.
 func cancelWithChildren(*exec.Cmd) {}

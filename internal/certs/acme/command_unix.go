@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// cancelWithChildren gives cmd a process group, all of which the end of its context kills.
+// cancelWithChildren gives cmd its own process group, and kills the whole group when the context of cmd ends.
 func cancelWithChildren(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

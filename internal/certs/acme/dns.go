@@ -13,8 +13,9 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 )
 
-// UsesDNS reports whether host is validated by DNS-01. With a command, those are the names in the domain of a wildcard among
-// the hosts, and all names if the CA reaches neither port. The command may be unable to change the zones of other names.
+// UsesDNS reports whether host is validated by DNS-01. That requires a DNS command. It then applies to names in the
+// domain of a wildcard host, and to all names if the CA can reach neither port 80 nor port 443. The command may be
+// unable to change the zones of other names.
 func (o *Options) UsesDNS(host string) bool {
 	return o.DNSCommand != "" && (!o.HTTP && !o.TLS || slices.ContainsFunc(o.Hosts, func(h string) bool {
 		domain, isWildcard := strings.CutPrefix(h, "*.")
@@ -24,7 +25,7 @@ func (o *Options) UsesDNS(host string) bool {
 
 func (o *Options) dnsTimeout() time.Duration { return cmp.Or(o.DNSTimeout, 2*time.Minute) }
 
-// attemptLimit bounds one attempt, and so how long others wait for its claim and its lock.
+// attemptLimit returns the timeout of one attempt, which also bounds how long others wait for its claim and its lock.
 func (o *Options) attemptLimit() time.Duration {
 	if o.DNSCommand == "" {
 		return lookLimit
@@ -37,14 +38,14 @@ func (o *Options) attemptLimit() time.Duration {
 type dnsSolver struct {
 	*issuer
 	host   string
-	record txtRecord // set while it may be in DNS
+	record txtRecord // set while the record may be in DNS
 }
 
 // Present implements [acmez.Solver]. The record is stored first, so that it is removed even after a crash.
 func (s *dnsSolver) Present(ctx context.Context, c acme.Challenge) error {
 	s.removeStoredRecord(ctx, s.host)
 	r := txtRecord{FQDN: s.view.recordName(ctx, s.host), Value: c.DNS01KeyAuthorization()}
-	text, _ := json.Marshal(r) // of strings
+	text, _ := json.Marshal(r) // strings always encode
 	if err := s.storage.Store(ctx, s.recordKey(s.host), text); err != nil {
 		return err
 	}
@@ -52,7 +53,8 @@ func (s *dnsSolver) Present(ctx context.Context, c acme.Challenge) error {
 	return s.command.run(ctx, "present", r)
 }
 
-// Wait implements [acmez.Waiter]. The CA may see a record that this member cannot, so it is asked even after the timeout.
+// Wait implements [acmez.Waiter]. The CA may see a record that this member cannot, so validation proceeds even after
+// the timeout.
 func (s *dnsSolver) Wait(ctx context.Context, _ acme.Challenge) error {
 	limited, cancel := context.WithTimeout(ctx, s.o.dnsTimeout())
 	defer cancel()
@@ -93,7 +95,8 @@ var (
 	valueSyntax = regexp.MustCompile(`^[\w-]{43}$`) // SHA-256 in base64url
 )
 
-// removeStoredRecord makes the last try to remove the stored record of host, whose lock is held.
+// removeStoredRecord makes one last attempt to remove the stored TXT record of host from DNS. The caller holds the
+// host's lock.
 func (i *issuer) removeStoredRecord(ctx context.Context, host string) {
 	text, err := i.storage.Load(ctx, i.recordKey(host))
 	if err != nil {

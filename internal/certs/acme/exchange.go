@@ -16,7 +16,7 @@ type request struct {
 	Versions  map[string]int64 `json:"versions,omitempty"`
 
 	// Release 1.4.0 neither sends nor reads these.
-	Obtained  map[string]int64    `json:"obtained,omitempty"` // decides between equal versions
+	Obtained  map[string]int64    `json:"obtained,omitempty"` // breaks ties between equal versions
 	Schedules map[string]schedule `json:"schedules,omitempty"`
 }
 
@@ -35,7 +35,7 @@ type response struct {
 	Bundles   map[string]bundle `json:"bundles,omitempty"`
 	More      bool              `json:"more,omitempty"`    // maxBundles was reached
 	Claim     string            `json:"claim,omitempty"`   // the member's rank, if it claims the requested host
-	Loading   bool              `json:"loading,omitempty"` // it has not read its folder yet
+	Loading   bool              `json:"loading,omitempty"` // the member has not read its certificate directory yet
 
 	Schedules map[string]schedule `json:"schedules,omitempty"` // absent in release 1.4.0
 }
@@ -43,14 +43,14 @@ type response struct {
 // maxBundles keeps a response to about a megabyte.
 const maxBundles = 128
 
-// Respond answers another member's [Options].Ask. The response holds private keys, so that member must have proved the
-// cluster key.
+// Respond returns the response to another member's [Options].Ask. The response holds private keys, so that member must
+// have proved that it has the cluster key.
 func (m *Manager) Respond(message []byte) []byte {
 	var q request
 	if m.o.Ask == nil || json.Unmarshal(message, &q) != nil {
 		return nil
 	}
-	text, _ := json.Marshal(m.replica.respond(q)) // of strings and bytes
+	text, _ := json.Marshal(m.replica.respond(q)) // strings and bytes always encode
 	return text
 }
 
@@ -62,7 +62,7 @@ func (r *replica) respond(q request) response {
 	r.mergeSchedules(q.Schedules)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	a.Schedules = r.schedulesOf(q.Host) // under one lock with the claim, which is withdrawn after they change
+	a.Schedules = r.schedulesOf(q.Host) // read under the same lock as the claim, which is withdrawn after they change
 	a.Loading = !r.loaded
 	if time.Now().Before(r.claims[q.Host]) {
 		a.Claim = r.rank
@@ -83,7 +83,7 @@ func (r *replica) respond(q request) response {
 func (r *replica) fetch(ctx context.Context, member, host string) (claim string, err error) {
 	for {
 		q := r.request(host)
-		text, _ := json.Marshal(q) // of strings and numbers
+		text, _ := json.Marshal(q) // strings and numbers always encode
 		if text, err = r.o.Ask(ctx, member, text); err != nil {
 			return "", err
 		}

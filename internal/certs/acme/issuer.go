@@ -22,8 +22,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/failover"
 )
 
-// An issuer asks the authority for certificates. That of certmagic opens listeners of
-// its own for the challenges; ours leaves them to the board.
+// An issuer orders certificates from the CA. Unlike certmagic's own issuer, it opens no listeners for the challenges,
+// but publishes them on the board, from which every member responds.
 type issuer struct {
 	o       *Options
 	storage *storage
@@ -31,12 +31,11 @@ type issuer struct {
 	client  *http.Client
 	command *command
 	view    dnsView
-	slots   chan struct{} // one entry for each certificate that is being issued
-	account sync.Mutex    // held while its key is read or made
+	slots   chan struct{} // a semaphore for the orders in progress
+	account sync.Mutex    // held while the account key is read or generated
 }
 
-// maxIssuing bounds the certificates that are asked for at once, and so the open
-// challenges that a member tells the others.
+// maxIssuing bounds concurrent orders, and so the open challenges that a member advertises to the others.
 const maxIssuing = 8
 
 // requestTimeout bounds one request to the certificate authority.
@@ -53,11 +52,11 @@ func newIssuer(o *Options, s *storage, b *board) *issuer {
 	}
 }
 
-// maxAnswer is how many bytes of an answer are read. acmez wants to have all of it in memory,
-// whatever the URL of the directory leads to.
+// maxAnswer is the most bytes read from a response. acmez reads a whole response into memory, and the directory URL
+// could lead anywhere.
 const maxAnswer = 1 << 20
 
-// A bounded transport cuts answers that are longer than maxAnswer, and shows them to the request's attempt.
+// A bounded transport truncates responses to maxAnswer bytes, and lets the request's attempt observe each response.
 type bounded struct{ http.RoundTripper }
 
 // RoundTrip implements [http.RoundTripper].
@@ -94,7 +93,7 @@ func (i *issuer) Issue(ctx context.Context, csr *x509.CertificateRequest) (*cert
 	err := i.order(ctx, func(solvers map[string]acmez.Solver) (err error) {
 		chain, err = i.obtain(ctx, &acmez.Client{Client: i.newClient(), ChallengeSolvers: solvers}, csr)
 		if block, _ := pem.Decode(chain.ChainPEM); block != nil {
-			attemptOf(ctx).leaf, _ = x509.ParseCertificate(block.Bytes) // certmagic reports one that is damaged
+			attemptOf(ctx).leaf, _ = x509.ParseCertificate(block.Bytes) // certmagic reports a damaged certificate
 		}
 		return err
 	})
@@ -118,7 +117,7 @@ func (i *issuer) obtain(ctx context.Context, client *acmez.Client, csr *x509.Cer
 	chains, err := client.ObtainCertificate(ctx, order)
 	a := attemptOf(ctx)
 	if p := (acme.Problem{}); order.Replaces != nil && errors.As(err, &p) && p.Type != acme.ProblemTypeRateLimited && a.presented == "" && a.retryAfter.IsZero() {
-		order.Replaces = nil // the order was refused, perhaps because another account has the certificate before
+		order.Replaces = nil // the order was refused, perhaps because another account owns the previous certificate
 		chains, err = client.ObtainCertificate(ctx, order)
 	}
 	if err != nil {
@@ -140,8 +139,8 @@ func (i *issuer) newClient() *acme.Client {
 	return &acme.Client{Directory: i.o.Directory, HTTPClient: i.client, UserAgent: "kzfast"}
 }
 
-// before is the certificate that a new one takes the place of, nil without. Authorities want to know it, and spare those
-// that tell it their limits (RFC 9773 §5).
+// before returns the certificate that the new one replaces, or nil. CAs may exempt an order that names its predecessor
+// from their rate limits (RFC 9773 §5).
 func (i *issuer) before(ctx context.Context, c *acme.Client, r *x509.CertificateRequest) *x509.Certificate {
 	if d, err := c.GetDirectory(ctx); err != nil || d.RenewalInfo == "" || len(r.DNSNames) != 1 {
 		return nil
@@ -155,14 +154,14 @@ func (i *issuer) before(ctx context.Context, c *acme.Client, r *x509.Certificate
 		return nil
 	}
 	cert, err := x509.ParseCertificate(block.Bytes)
-	if err != nil || len(cert.AuthorityKeyId) == 0 { // by which it would be named
+	if err != nil || len(cert.AuthorityKeyId) == 0 { // RFC 9773 identifies a certificate by that key ID
 		return nil
 	}
 	return cert
 }
 
-// login gives the account of our key. The authority makes one for a key that it does
-// not know (RFC 8555 §7.3.1), so that nothing but the key has to be kept.
+// login returns the ACME account for the stored key. The CA creates an account for an unknown key (RFC 8555 §7.3.1), so
+// only the key has to be stored.
 func (i *issuer) login(ctx context.Context, c *acme.Client) (acme.Account, error) {
 	key, err := i.accountKey(ctx)
 	if err != nil {
@@ -173,7 +172,7 @@ func (i *issuer) login(ctx context.Context, c *acme.Client) (acme.Account, error
 		a.Contact = []string{"mailto:" + i.o.Email}
 	}
 	if i.o.Account != "" {
-		// Some authorities let the customer's account be named once only.
+		// Some CAs allow an external account binding to be used only once.
 		known, err := c.GetAccount(ctx, a)
 		if p := (acme.Problem{}); err == nil || !errors.As(err, &p) || p.Type != acme.ProblemTypeAccountDoesNotExist {
 			return known, err
@@ -185,7 +184,7 @@ func (i *issuer) login(ctx context.Context, c *acme.Client) (acme.Account, error
 	return c.NewAccount(ctx, a)
 }
 
-// CheckAccount says what is wrong with Account and AccountKey, of which there is one at least.
+// CheckAccount validates Account and AccountKey. The caller must have set at least one of them.
 func (o *Options) CheckAccount() error {
 	if o.Account == "" || o.AccountKey == "" {
 		return errors.New("both must be set")
@@ -196,7 +195,7 @@ func (o *Options) CheckAccount() error {
 	return nil
 }
 
-// forURLs is text in base64 as it stands in URLs, whichever way it was written.
+// forURLs converts any variant of base64 to unpadded base64url.
 func forURLs(text string) string {
 	return strings.NewReplacer("+", "-", "/", "_", "=", "").Replace(strings.TrimSpace(text))
 }
@@ -239,10 +238,10 @@ func (i *issuer) accountKey(ctx context.Context) (crypto.Signer, error) {
 	return certmagic.PEMDecodePrivateKey(text)
 }
 
-// A solver has the members answer the challenges of one order.
+// A solver publishes the HTTP-01 and TLS-ALPN-01 challenges of one order, so that any member can respond to them.
 type solver struct{ *board }
 
-// Present implements [acmez.Solver]. The authority asks as soon as it returns.
+// Present implements [acmez.Solver]. The CA validates the challenge as soon as Present returns.
 func (s solver) Present(ctx context.Context, c acme.Challenge) error {
 	return s.open(ctx, c.Identifier.Value, c.KeyAuthorization)
 }

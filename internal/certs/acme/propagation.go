@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// challengeLabel precedes a name to form that of its TXT record (RFC 8555 §8.4).
+	// challengeLabel is prefixed to a host name to form the name of its TXT record (RFC 8555 §8.4).
 	challengeLabel = "_acme-challenge."
 	// propagationPoll is the delay before name servers that lack a record are asked again.
 	propagationPoll = 2 * time.Second
@@ -20,10 +20,11 @@ const (
 	maxAliases = 8
 )
 
-// A dnsView looks at DNS as a CA does, at the authoritative servers, because a cache would remember that a record was missing.
+// A dnsView queries the authoritative name servers directly, as a CA does, because a caching resolver would remember
+// that a record was missing.
 type dnsView struct {
 	resolver *net.Resolver                     // finds aliases and name servers
-	at       func(server string) *net.Resolver // asks one authoritative server
+	at       func(server string) *net.Resolver // returns a resolver that queries one authoritative server
 }
 
 // newDNSView returns a view through the resolver at an address, or through the system's if that is empty.
@@ -35,7 +36,8 @@ func newDNSView(address string) dnsView {
 	return dnsView{resolver, func(server string) *net.Resolver { return resolverAt(net.JoinHostPort(server, "53"), resolver) }}
 }
 
-// resolverAt returns a resolver that sends all queries to one server, whose name is looked up by names.
+// resolverAt returns a resolver that sends all queries to the server at address. The resolver names resolves a host
+// name in address.
 func resolverAt(address string, names *net.Resolver) *net.Resolver {
 	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return (&net.Dialer{Resolver: names}).DialContext(ctx, network, address)
@@ -67,7 +69,8 @@ func (v dnsView) canonical(ctx context.Context, name string) string {
 	return name
 }
 
-// servers returns the name servers of the zone that holds an FQDN, by name. If it finds none, the resolver stands in.
+// servers returns a resolver for each name server of the zone that holds an FQDN, by server name. If it finds no name
+// server, it returns v.resolver instead.
 func (v dnsView) servers(ctx context.Context, name string) map[string]*net.Resolver {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
@@ -76,7 +79,7 @@ func (v dnsView) servers(ctx context.Context, name string) map[string]*net.Resol
 		if v.canonical(ctx, name) != name { // the response would describe the zone of the alias's target
 			continue
 		}
-		found, _ := v.resolver.LookupNS(ctx, name) // most names are no zone
+		found, _ := v.resolver.LookupNS(ctx, name) // most names are not the apex of a zone
 		for _, ns := range found {
 			all[ns.Host] = v.at(ns.Host)
 		}
@@ -104,6 +107,6 @@ func (v dnsView) await(ctx context.Context, r txtRecord) error {
 func hasRecord(ctx context.Context, server *net.Resolver, r txtRecord) bool {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	values, _ := server.LookupTXT(ctx, r.FQDN) // a failure is a record that is not there yet
+	values, _ := server.LookupTXT(ctx, r.FQDN) // a failure counts as a record that is not there yet
 	return slices.Contains(values, r.Value)
 }

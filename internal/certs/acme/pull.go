@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	// askAgain is the delay before a member is asked again that has not responded, or is ordering.
+	// askAgain is the delay before retrying a member that has not responded, or is ordering a certificate.
 	askAgain = time.Second
-	// discovery is how long a member that starts alone expects to find others.
+	// discovery is how long a member that starts alone waits to find other members.
 	discovery = 3 * time.Second
 )
 
-// IsFetching reports whether a starting member may still get certificates from the others. It turns false for good
-// before this member's first order, so readiness can depend on it without keeping the CA's challenge away.
+// IsFetching reports whether a starting member may still get certificates from the others. It turns false permanently
+// before this member's first order, so readiness can depend on it without blocking the CA's challenge.
 func (m *Manager) IsFetching() bool {
 	select {
 	case <-m.replica.fetched:
@@ -25,8 +25,8 @@ func (m *Manager) IsFetching() bool {
 	}
 }
 
-// follow pulls from each member whose revision changes, until ctx ends.
-// A member that finds no other waits for [discovery], counted from when it was last known to be cut off.
+// follow pulls certificates from each member whose revision changes, until ctx ends. A member that finds no other waits
+// for [discovery], counted from when it was last known to be cut off.
 func (r *replica) follow(ctx context.Context) {
 	began, finish := time.Now(), sync.OnceFunc(func() { close(r.fetched) })
 	defer finish()

@@ -14,10 +14,11 @@ import (
 	"github.com/caddyserver/certmagic"
 )
 
-// staleLock is how long a lock file must stay unchanged to have no holder. certmagic rewrites it every five seconds.
+// staleLock is how long a lock file must stay unchanged to count as abandoned. While it is held, certmagic rewrites it
+// every five seconds.
 const staleLock = 11 * time.Second
 
-// lockFile takes a lock that excludes the other processes that share the folder.
+// lockFile takes a lock that excludes the other processes that share the directory.
 func (s *storage) lockFile(ctx context.Context, name string) error {
 	if err := s.removeDamagedLock(ctx, name); err != nil {
 		return err
@@ -48,8 +49,8 @@ type lockTimes struct{ Created, Updated time.Time }
 
 func lockKey(name string) string { return path.Join("locks", certmagic.StorageKeys.Safe(name)+".lock") }
 
-// isHeld reports whether a lock has a holder, and removes one that a crash or an upgrade has left behind. certmagic would
-// remove that too, but would say so on standard error, past the log.
+// isHeld reports whether a lock is held, and removes one that a crash or an upgrade has left behind. certmagic would
+// remove it too, but would print that to standard error, bypassing the log.
 func (s *storage) isHeld(ctx context.Context, name string) bool {
 	var lock lockTimes
 	if text, err := s.Load(ctx, lockKey(name)); err != nil || json.Unmarshal(text, &lock) != nil {
@@ -87,8 +88,8 @@ func (s *storage) removeDamagedLock(ctx context.Context, name string) error {
 	return nil
 }
 
-// repair leaves the folder with either a sound certificate of host or none, because certmagic fails for good on anything
-// between. Damaged metadata costs no order.
+// repair leaves the directory with either an intact certificate for host or none, because certmagic fails permanently
+// on damaged files. Damaged metadata is rewritten without a new order.
 func (s *storage) repair(ctx context.Context, host string) (err error) {
 	if s.diagnose(ctx, host) == nil {
 		return nil
@@ -103,7 +104,7 @@ func (s *storage) repair(ctx context.Context, host string) (err error) {
 	case errors.Is(damage, errMetadata):
 		key := certmagic.StorageKeys.SiteMeta(s.issuer, host)
 		s.replica.log.Warn("damaged certificate metadata replaced", "file", s.Filename(key))
-		text, _ := json.Marshal(certmagic.CertificateResource{SANs: []string{host}}) // of strings
+		text, _ := json.Marshal(certmagic.CertificateResource{SANs: []string{host}}) // strings always encode
 		return s.Store(ctx, key, text)
 	default:
 		return errors.Join(s.setAside(certmagic.StorageKeys.SiteCert(s.issuer, host), damage),
@@ -111,7 +112,7 @@ func (s *storage) repair(ctx context.Context, host string) (err error) {
 	}
 }
 
-// diagnose returns the damage to the files of host. Files that cannot be read are not known to be damaged.
+// diagnose returns an error if the files of host are damaged. Files that cannot be read do not count as damaged.
 func (s *storage) diagnose(ctx context.Context, host string) (damage error) {
 	b, isReadable := new(bundle), true
 	for _, f := range s.files(host, b) {

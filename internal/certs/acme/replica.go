@@ -19,15 +19,15 @@ type replica struct {
 	logged   throttle.Throttle
 	board    *board
 	rank     string                   // the lowest wins an election
-	received map[string]chan struct{} // for each of our hosts: a certificate or a schedule has arrived
-	polls    chan struct{}            // one entry for each election that is asking the others
-	fetched  chan struct{}            // closed when the members that were there at the start have been asked
+	received map[string]chan struct{} // for each of our hosts, signaled when a certificate or a schedule arrives
+	polls    chan struct{}            // a semaphore for the elections that are polling other members
+	fetched  chan struct{}            // closed when the initial fetch from the other members is over
 
 	mu      sync.Mutex
-	loaded  bool // the folder has been read
+	loaded  bool // the certificate directory has been read
 	entries map[string]entry
 	claims  map[string]time.Time // hosts that this member wants to order, and when each claim lapses
-	pulled  map[string]string    // by member: the revision of which we have everything
+	pulled  map[string]string    // by member, the latest revision that was fetched completely
 
 	schedules map[string]schedule // by host
 }
@@ -35,7 +35,7 @@ type replica struct {
 // An entry is the newest known certificate of a host.
 type entry struct {
 	*bundle
-	unsaved bool // it came from another member, and is not in the folder
+	unsaved bool // it came from another member, and is not on disk yet
 }
 
 func newReplica(o *Options, log *slog.Logger, b *board) *replica {
@@ -48,7 +48,7 @@ func newReplica(o *Options, log *slog.Logger, b *board) *replica {
 	for _, host := range o.Hosts {
 		r.received[host] = make(chan struct{}, 1)
 	}
-	if o.Ask != nil { // the first advert must say that this member shares
+	if o.Ask != nil { // the first advert must say that this member shares certificates
 		b.revision = rand.Text()
 		b.update()
 	}
@@ -75,7 +75,7 @@ func (m *Manager) Unsaved(host string) (chain, key []byte) {
 	return nil, nil
 }
 
-// announce has the other members pull from this one.
+// announce advertises a new revision, so that the other members pull from this one.
 func (r *replica) announce() {
 	if r.o.Ask != nil {
 		r.board.change(func() { r.board.revision = rand.Text() })
@@ -88,7 +88,7 @@ func (r *replica) get(host string) entry {
 	return r.entries[host]
 }
 
-// setStored records what the folder has for host, which may be nil.
+// setStored records b, which may be nil, as the certificate of host on disk.
 func (r *replica) setStored(host string, b *bundle) {
 	r.mu.Lock()
 	old := r.entries[host]
@@ -97,7 +97,7 @@ func (r *replica) setStored(host string, b *bundle) {
 			r.mu.Unlock()
 			return
 		}
-		clear(r.pulled) // the files are lost
+		clear(r.pulled) // the files were lost, so fetch from all members again
 	}
 	r.entries[host] = entry{bundle: b}
 	changed := r.loaded && (b.isNewerThan(old.bundle) || old.isNewerThan(b))
@@ -107,7 +107,7 @@ func (r *replica) setStored(host string, b *bundle) {
 	}
 }
 
-// setLoaded lets the replica respond, now that it knows what the folder has.
+// setLoaded records that the certificate directory has been read, so that the replica can respond to other members.
 func (r *replica) setLoaded() {
 	r.mu.Lock()
 	r.loaded = true
@@ -115,7 +115,7 @@ func (r *replica) setLoaded() {
 	r.announce()
 }
 
-// adopt takes a verified certificate of another member, and reports whether it is newer than ours.
+// adopt stores a verified certificate from another member if it is newer than ours, and reports whether it was.
 func (r *replica) adopt(host string, b *bundle) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -130,8 +130,8 @@ func (r *replica) adopt(host string, b *bundle) bool {
 // notify wakes the goroutine of host, if this member has one.
 func (r *replica) notify(host string) { coalesce.Signal(r.received[host]) }
 
-// request returns the request for what is newer than our certificate of host, or of all hosts if host is empty. It forgets
-// expired certificates.
+// request builds the request for certificates newer than ours, for host or for all hosts if host is empty. It also
+// drops expired certificates.
 func (r *replica) request(host string) request {
 	q := request{
 		Directory: r.o.Directory, Host: host,

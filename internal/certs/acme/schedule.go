@@ -29,7 +29,7 @@ const (
 // interruptionWait follows a validation that this member has interrupted.
 const interruptionWait = 5 * time.Second
 
-// validationTime is how long the CA is assumed to go on with a validation whose result nobody awaits.
+// validationTime is how long the CA is assumed to continue a validation that this member has abandoned.
 const validationTime = 30 * time.Second
 
 const (
@@ -53,10 +53,11 @@ type schedule struct {
 	Reason    string    `json:"reason,omitempty"`    // why the latest order has failed
 
 	Recent [maxFailures]time.Time `json:"recent,omitzero"` // the ends of the latest failed or interrupted validations, oldest first
-	Stale  int                    `json:"stale,omitempty"` // consecutive certificates that were expired or due when they arrived
+	// Stale counts consecutive certificates that were expired or due for renewal on arrival.
+	Stale int `json:"stale,omitempty"`
 }
 
-// counting returns s with one more validation that uses up the CA's hourly limit.
+// counting returns s with one more validation, ending at end, counted against the CA's hourly limit.
 func (s schedule) counting(end time.Time) schedule {
 	s.Recent = [maxFailures]time.Time(append(s.Recent[1:], end))
 	return s
@@ -102,8 +103,9 @@ func (s schedule) evenWait() (wait time.Duration) {
 	return wait
 }
 
-// afterIssue returns the schedule that follows s when a certificate has arrived. leaf is nil if it is unreadable. One that
-// is already in the last third of its lifetime would be replaced at every look, until the CA's weekly limit is used up.
+// afterIssue returns the schedule that follows s when a certificate has arrived. leaf is nil if it is unreadable. If
+// leaf is already in the last third of its lifetime, the schedule backs off: otherwise every check would replace it,
+// until the CA's weekly limit is used up.
 func (s schedule) afterIssue(leaf *x509.Certificate) schedule {
 	next := schedule{Changed: s.Changed, Failed: s.Failed, Recent: s.Recent, Challenge: s.Challenge}
 	if leaf == nil || time.Until(leaf.NotAfter) >= leaf.NotAfter.Sub(leaf.NotBefore)/3 {
@@ -143,8 +145,8 @@ func (s schedule) retry(failed int, left time.Duration) time.Duration {
 	return s.wait()
 }
 
-// beforeExpiry shortens a wait of our own choosing, so that several attempts fit into the remaining lifetime of the certificate.
-// left is not positive without a valid one.
+// beforeExpiry shortens one of our own backoffs, so that several attempts fit into left, the remaining lifetime of the
+// certificate. left is not positive without a valid certificate.
 func beforeExpiry(wait, left time.Duration) time.Duration {
 	if left <= 0 {
 		return wait

@@ -14,7 +14,7 @@ import (
 // orderLock, followed by a host, names the lock that certmagic holds while it orders and stores a certificate.
 const orderLock = "issue_cert_"
 
-// A storage is certmagic's folder, with the lock for orders extended to the cluster.
+// A storage is certmagic's file storage, with the lock for orders extended to the whole cluster.
 type storage struct {
 	*certmagic.FileStorage
 	issuer  string
@@ -50,7 +50,8 @@ func (s *storage) stateKey(name ...string) string {
 	return key
 }
 
-// syncSchedule leaves both the replica and the folder with the later of their schedules of host. A damaged file counts as none.
+// syncSchedule updates both the replica and the file on disk to the later of their schedules for host. A damaged file
+// counts as none.
 func (s *storage) syncSchedule(ctx context.Context, host string) {
 	key := s.stateKey("schedules", host+".json")
 	var stored schedule
@@ -59,14 +60,14 @@ func (s *storage) syncSchedule(ctx context.Context, host string) {
 	}
 	s.replica.mergeSchedules(map[string]schedule{host: stored})
 	if latest := s.replica.schedule(host); latest.Changed.After(stored.Changed) {
-		text, _ := json.Marshal(latest) // of strings, numbers and plausible times
+		text, _ := json.Marshal(latest) // strings, numbers and plausible times always encode
 		if err := s.Store(ctx, key, text); err != nil {
 			s.replica.log.Debug("backoff not saved", "host", host, "err", err) // a member that cannot write orders nothing
 		}
 	}
 }
 
-// publish sets the schedule of host, and returns when the folder and the members that respond have it.
+// publish sets the schedule of host, and returns once it is on disk and every member that responds has it.
 func (s *storage) publish(ctx context.Context, host string, next schedule) {
 	s.replica.setSchedule(host, next)
 	s.syncSchedule(ctx, host)
@@ -100,10 +101,10 @@ func (s *storage) read(ctx context.Context, host string) *bundle {
 	return b
 }
 
-// write stores b, unless the folder has a certificate that is as new.
+// write stores b, unless the certificate on disk is at least as new.
 func (s *storage) write(ctx context.Context, host string, b *bundle) (err error) {
 	isStored := func() bool { return !b.isNewerThan(s.read(ctx, host)) }
-	if isStored() { // a shared folder may be mounted read-only
+	if isStored() { // a shared directory may be mounted read-only
 		return nil
 	}
 	if err := s.lockFile(ctx, orderLock+host); err != nil {
@@ -113,7 +114,8 @@ func (s *storage) write(ctx context.Context, host string, b *bundle) (err error)
 	if isStored() {
 		return nil
 	}
-	// A key beside another key's certificate would fail the next start, so replace nothing until all is written.
+	// A key that does not match the certificate would fail the next start, so replace nothing until all files are
+	// written.
 	const staged = ".new"
 	for _, f := range s.files(host, b) {
 		defer os.Remove(s.Filename(f.name + staged))
