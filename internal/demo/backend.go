@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A backEnd is the process that serves the members' clients, a [ServeCounter]. It is restarted whenever it exits.
+// A backEnd is the backend process behind the members, which runs [ServeCounter]. It is restarted whenever it exits.
 type backEnd struct {
 	child
 	restart *restart // in progress, or nil
@@ -14,11 +14,11 @@ type backEnd struct {
 
 type restart struct {
 	change
-	echoes  int64 // the crowd's count when the new process started
+	echoes  int64 // the echoes that the demo's clients had received when the new process started
 	crashed bool  // the old process exited without handing its clients over
 }
 
-// restartDelay keeps the back end down long enough for viewers to notice.
+// restartDelay keeps the backend down long enough for viewers to notice.
 const restartDelay = 2 * time.Second
 
 func (s *show) startBackEnd() error {
@@ -28,7 +28,7 @@ func (s *show) startBackEnd() error {
 		func(err error) { s.post(func() { s.backEndExited(err) }) })
 }
 
-// restartBackEnd makes the back end hand its clients over to its successor.
+// restartBackEnd makes the backend hand its clients over to its successor.
 func (s *show) restartBackEnd() {
 	b := &s.backEnd
 	if b.restart != nil {
@@ -45,7 +45,7 @@ func (s *show) beginRestart() {
 	s.backEnd.restart = &restart{change: s.begin()}
 }
 
-// handleBackEndLine handles a line of the back end's output: a key pressed on the page, or an error.
+// handleBackEndLine handles a line of the backend's output: a key pressed on the page, or an error.
 func (s *show) handleBackEndLine(line string) {
 	if key := keyPressed.FindStringSubmatch(strings.TrimSpace(line)); key != nil {
 		s.press(key[1][0])
@@ -75,7 +75,7 @@ func (s *show) backEndExited(err error) {
 	}
 }
 
-// followBackEnd starts the next back end when it is due, and reports the restart's cost once all clients have resumed.
+// followBackEnd starts the next backend when it is due, and reports the restart's cost once all clients have resumed.
 func (s *show) followBackEnd() error {
 	b := &s.backEnd
 	r := b.restart

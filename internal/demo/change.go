@@ -2,11 +2,11 @@ package demo
 
 import "time"
 
-// A change is an operation that should lose no connection: a reload of the members, or a restart of the back end.
+// A change is an operation that should lose no connection: a reload of the members, or a restart of the backend.
 type change struct {
 	began   time.Time
-	sockets int   // sockets lost before it
-	echoes  int64 // echoes lost before it
+	sockets int   // sockets lost before the change began
+	echoes  int64 // echoes lost before the change began
 }
 
 // A report tells the demo page about changes.
@@ -38,7 +38,7 @@ func (s *show) changed(c change, pause time.Duration, failed bool) {
 	s.tellPage(reportFile, s.report)
 }
 
-// echoedSince reports whether all clients have received echoes since the crowd's count was echoes.
+// echoedSince reports whether the clients have received two echoes each, on average, since their total was echoes.
 func (s *show) echoedSince(echoes int64) bool {
 	return s.crowd.echoes.Load()-echoes >= int64(2*s.o.Clients)
 }

@@ -82,7 +82,7 @@ func pump(cmd *exec.Cmd, out, log *os.File, ended chan struct{}, line func(strin
 
 func (c *child) pid() int { return c.cmd.Process.Pid }
 
-// drain sends SIGTERM. A member withdraws, closes its sessions and leaves; the back end hands its clients over.
+// drain sends SIGTERM. A member withdraws, closes its sessions and leaves; the backend hands its clients over.
 func (c *child) drain() {
 	c.enter(draining)
 	_ = c.cmd.Process.Signal(syscall.SIGTERM) // an exit is reported by pump

@@ -15,8 +15,8 @@ import (
 	"github.com/gobwas/ws/wsutil"
 )
 
-// A counter is the demo's back end. It echoes each message, prefixed with the number of messages from that client. The count
-// survives a restart, as described in docs/zero-downtime.md. At /feed it streams numbers.
+// A counter is the demo's backend. It echoes each message, prefixed with the number of messages from that client. The
+// count survives a restart, as described in docs/zero-downtime.md. At /feed it streams numbers.
 type counter struct {
 	began    time.Time
 	stopping context.Context

@@ -2,13 +2,13 @@ package demo
 
 import "sync/atomic"
 
-// A member is one process of a gateway. All but down belongs to the demo's goroutine.
+// A member is one gateway process of the demo's cluster. All fields except down belong to the demo's goroutine.
 type member struct {
 	child
 	*place
 	view view
 
-	down atomic.Bool // for the clients' dials
+	down atomic.Bool // the process was killed; read by the clients when they dial
 }
 
 // start runs the member's process, as [child.run] does.
@@ -22,7 +22,7 @@ func (m *member) start(o *Options, r *room, line func(string), exited func(error
 	return nil
 }
 
-// kill is kill -9.
+// kill sends SIGKILL to the member.
 func (m *member) kill() {
 	m.down.Store(true)
 	m.enter(killed)

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// relocate adapts the room's files, which name the default addresses, to the places that the members have.
+// relocate rewrites the demo's files, which name the default addresses, for the addresses that the members actually
+// have.
 func (r *room) relocate(actual []*place) error {
 	var errs []error
 	var onPage []string
