@@ -55,7 +55,8 @@ func HasOption(options, name []byte) bool {
 			return true
 		case order < 0:
 			options = options[min(end+1, len(options)):]
-		case start == from && from > 0: // the option starts before from; the part that remains is still longer than name
+		// The option starts before from; the part that remains is still longer than name.
+		case start == from && from > 0:
 			options = options[:middle]
 		default:
 			options = options[:max(start-1, 0)]

@@ -31,7 +31,8 @@ func (d *Decoder) Decode(r *Request, block []byte) error {
 	allowed := r.limit + maxExpansion*len(block)
 	block, err := d.readSizeUpdates(block)
 	for err == nil && len(block) > 0 {
-		if f, found := d.table.at(int(block[0]) - indexed); found && block[0] != 0xFF { // fast path: after the first request, most fields are one-byte indexes
+		// Fast path: after the first request, most fields are one-byte indexes.
+		if f, found := d.table.at(int(block[0]) - indexed); found && block[0] != 0xFF {
 			block = block[1:]
 			r.add(f)
 			continue

@@ -29,9 +29,10 @@ const (
 type valueKind uint8
 
 const (
-	plainValue   valueKind = iota // can be copied unchanged
-	oddValue                      // has a control character, or surrounding whitespace as gRPC libraries leave in metadata
-	invalidValue                  // must be rejected (RFC 9113 §8.2.1)
+	plainValue valueKind = iota // can be copied unchanged
+	// An oddValue has a control character, or surrounding whitespace as gRPC libraries leave in metadata.
+	oddValue
+	invalidValue // must be rejected (RFC 9113 §8.2.1)
 )
 
 // A field is a header field as a line of HTTP/1.1. It is validated once, however often a client refers to it.
