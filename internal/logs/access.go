@@ -20,10 +20,10 @@ type accessFile struct {
 	out   *accessOutput
 }
 
-// unwritten corrects the queue's count of pending lines by those that the output has already taken.
+// unwritten returns pending, the queue's count of lines, minus the lines of the current batch that are already written.
 func (a *accessFile) unwritten(pending int) int { return max(pending-int(a.out.progress.Load()), 0) }
 
-// finishAccess writes the last lines of a, and reports those that its output has not taken in time.
+// finishAccess flushes and closes the queue of a, and logs how many lines could not be written in time.
 func (l *Log) finishAccess(a *accessFile) {
 	a.queue.Close(FlushTime)
 	if n := a.unwritten(a.queue.pendingLines()); n > 0 {
@@ -32,14 +32,13 @@ func (l *Log) finishAccess(a *accessFile) {
 	a.out.cancel()
 }
 
-// Access opens an access log, which has a line for each HTTP request and for each
-// conversation that ended, as text or JSON: at a path, or on "stdout" with the log itself.
-// It does not wait for the reader of a named pipe.
+// Access opens an access log, which has a line of text or JSON for each HTTP request and each ended session. target is
+// a path, or "stdout" to share the output of the main log. Access does not wait for the reader of a named pipe.
 func (l *Log) Access(target string, json bool) (*AccessLog, error) {
 	if target == stdout {
 		return NewAccessLog(batched{l.queue}, json), nil
 	}
-	if a := l.findAccess(target, json); a != nil { // that of the generation before, whose file may have been moved away
+	if a := l.findAccess(target, json); a != nil { // opened before a reload; its file may have been moved since
 		return NewAccessLog(batched{a.queue}, json), a.out.start()
 	}
 	out := newAccessOutput(target, nil, l.logger, l.missing)
@@ -50,9 +49,10 @@ func (l *Log) Access(target string, json bool) (*AccessLog, error) {
 	return l.addAccess(out, json), nil
 }
 
-// ResumeAccess is [Log.Access] for a process whose clients are waiting: it neither fails nor blocks. The file is opened
-// in the background, and lines wait in the queue until then. If the previous process has left a pipe or a device for
-// this target, they go there instead. pipe may be nil, and belongs to the log.
+// ResumeAccess is like [Log.Access] for a process whose clients are waiting, as after a binary upgrade: it neither
+// fails nor blocks. The file is opened in the background, and lines are queued until then. pipe, if not nil, is the
+// pipe or device that the previous process had open for this target. The log takes ownership of it and writes there
+// instead.
 func (l *Log) ResumeAccess(target string, json bool, pipe *os.File) *AccessLog {
 	if target == stdout {
 		return NewAccessLog(batched{l.queue}, json)
@@ -97,7 +97,8 @@ func (l *Log) AccessPipes() map[string]*os.File {
 	return pipes
 }
 
-// CloseAccessExcept closes the access logs that a reload has left unused: all but that of these arguments of [Log.Access].
+// CloseAccessExcept closes all access logs except the one that [Log.Access] opened with these arguments. It is called
+// after a reload.
 func (l *Log) CloseAccessExcept(target string, json bool) {
 	used := l.findAccess(target, json)
 	l.mu.Lock()
@@ -108,14 +109,14 @@ func (l *Log) CloseAccessExcept(target string, json bool) {
 		if a != used {
 			l.finishAccess(a)
 			a.out.close()
-			a.queue.Close(flushTime) // it now counts the lines that a failing output has held up
+			a.queue.Close(flushTime) // waits until the lines blocked by a failing output are counted as dropped
 			l.queue.gone.Add(a.queue.gone.Load())
 		}
 	}
 }
 
-// Reopen has the next lines go to new files, when somebody has moved the old ones away. A log whose new file cannot be
-// opened keeps the old one, and retries. Reopen waits for each file for [missing.Patience] at most.
+// Reopen reopens the access logs' paths, after the old files have been moved away. A log whose new file cannot be
+// opened keeps the old one, and retries. Reopen waits at most [missing.Patience] for each file.
 func (l *Log) Reopen() (err error) {
 	for _, a := range l.accessFiles() {
 		select {
@@ -127,7 +128,7 @@ func (l *Log) Reopen() (err error) {
 	return err
 }
 
-// accessNotice makes the line that tells of lost ones.
+// accessNotice returns the function that formats the line that reports dropped lines.
 func accessNotice(json bool) func(dropped int) []byte {
 	return func(dropped int) []byte {
 		var line bytes.Buffer

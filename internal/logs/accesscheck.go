@@ -10,13 +10,14 @@ import (
 	"syscall"
 )
 
-// CheckAccess returns the error that [Log.Access] would for target, as far as that can be known without a side effect. It
-// creates no file, and opens no pipe, whose reader would take the close for the end of the log.
+// CheckAccess returns the error that [Log.Access] would return for target, as far as that can be known without side
+// effects. It creates no file, and opens no pipe, whose reader would take the close for the end of the log.
 func CheckAccess(target string) error {
 	if target == "" || target == stdout {
 		return nil
 	}
-	if strings.HasPrefix(target, "/proc/") { // a gateway may open its own /proc/1/fd/1 where its rehearsal may not
+	// A gateway can open its own /proc/1/fd/1 even if its preflight process cannot.
+	if strings.HasPrefix(target, "/proc/") {
 		return nil
 	}
 	if standardStream(target) != nil {
@@ -52,9 +53,9 @@ func checkCreatable(path string) error {
 	return nil // the file is created wherever the link leads
 }
 
-// CheckReader fails if the next process may wait or fail when it opens target as releases up to 1.6.0 do: if that is a
-// named pipe without a reader, one that l cannot test because it does not hold it open, or a standard stream that cannot
-// be opened by its path.
+// CheckReader returns an error if a next process of release 1.6.0 or earlier might block or fail when it opens target.
+// That is the case for a named pipe without a reader, a named pipe that l cannot test because it does not have it open,
+// and a standard stream that cannot be opened by its path.
 func (l *Log) CheckReader(target string) error {
 	if !IsNamedPipe(target) && (target == stdout || standardStream(target) == nil) {
 		return nil
@@ -69,7 +70,7 @@ func (l *Log) CheckReader(target string) error {
 	return f.Close()
 }
 
-// IsNamedPipe reports whether the target of an access log is one.
+// IsNamedPipe reports whether the target of an access log is a named pipe.
 func IsNamedPipe(target string) bool { return hasType(target, fs.ModeNamedPipe) }
 
 // IsSocket reports whether the target of an access log is a socket, such as syslog's, which cannot be opened.
@@ -82,7 +83,8 @@ func hasType(target string, kind fs.FileMode) bool {
 	return target != stdout && err == nil && info.Mode()&kind != 0
 }
 
-// explainOpen adds what the kernel means by "no such device or address".
+// explainOpen adds an explanation to err if path is a socket or a pipe without a reader, for which the kernel only says
+// "no such device or address".
 func explainOpen(path string, err error) error {
 	switch {
 	case IsSocket(path):

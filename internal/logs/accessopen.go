@@ -10,13 +10,15 @@ import (
 	"syscall"
 )
 
-// How an access log is opened. O_NONBLOCK makes that fail for a pipe without a reader, where it would wait.
+// The flags and mode for opening an access log. With O_NONBLOCK, opening a pipe without a reader fails instead of
+// blocking.
 const (
 	accessFlags = os.O_WRONLY | os.O_APPEND | syscall.O_NONBLOCK
 	accessMode  = 0o640
 )
 
-// start opens the path for a start or a reload, which an error refuses. A pipe may have no reader for the moment.
+// start opens the path at startup or on a reload, which fails if start returns an error. A pipe that has no reader yet
+// is no error, and is opened in the background.
 func (o *accessOutput) start() error {
 	err := o.open()
 	if _, isStream := o.current(); err != nil && (isStream || IsNamedPipe(o.path)) {
@@ -60,7 +62,7 @@ func (o *accessOutput) isRetrying() bool {
 	return o.endRetry != nil
 }
 
-// reopen is open that also repairs the path of a regular file that it has written to.
+// reopen is like open, but if the log was a regular file and opening fails, it tries to repair the path first.
 func (o *accessOutput) reopen() error {
 	err := o.open()
 	if file, isStream := o.current(); err != nil && file != nil && !isStream && o.repair(err) {
@@ -69,8 +71,8 @@ func (o *accessOutput) reopen() error {
 	return err
 }
 
-// repair restores a folder that was removed, or sets aside an empty file that logrotate has created for another user.
-// It reports whether it has.
+// repair recreates a removed directory, or renames an empty file that logrotate has created for another user. It
+// reports whether it repaired anything.
 func (o *accessOutput) repair(cause error) bool {
 	if errors.Is(cause, fs.ErrNotExist) {
 		return os.MkdirAll(filepath.Dir(o.path), 0o755) == nil
@@ -79,7 +81,7 @@ func (o *accessOutput) repair(cause error) bool {
 	return errors.Is(cause, fs.ErrPermission) && err == nil && info.Mode().IsRegular() && info.Size() == 0 && backUp(o.path) == nil
 }
 
-// open has the next lines go to whatever the path leads to now.
+// open opens the path anew, and sends all further lines there.
 func (o *accessOutput) open() error {
 	o.opening.Lock()
 	defer o.opening.Unlock()
@@ -87,7 +89,8 @@ func (o *accessOutput) open() error {
 		return err
 	}
 	_, isStream := o.current()
-	file, err := openAccess(o.path, !isStream && !o.awaitsReader) // a reader that replaces its pipe must not find a file in the way
+	// Do not create a file while a reader is recreating its pipe.
+	file, err := openAccess(o.path, !isStream && !o.awaitsReader)
 	if err != nil {
 		o.awaitsReader = o.awaitsReader || errors.Is(err, syscall.ENXIO)
 		return fmt.Errorf("access log: %w", err)
@@ -98,7 +101,7 @@ func (o *accessOutput) open() error {
 	return nil
 }
 
-// replace makes next the output, and returns the file that is left over.
+// replace makes next the output. It returns the file to close: the previous one, or next if the log is closed.
 func (o *accessOutput) replace(next *os.File, isStream bool) (unused *os.File) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -14,8 +14,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/missing"
 )
 
-// An accessOutput appends to whatever the path of an access log led to when it was last opened. A write that fails or
-// stalls is a missing resource: it raises an alarm and is retried, while later lines wait in the queue.
+// An accessOutput appends to the file that the path of an access log referred to when it was last opened. A write that
+// fails or stalls is treated as a missing resource: it raises an alarm and is retried, while later lines wait in the
+// queue.
 type accessOutput struct {
 	path      string
 	log       *slog.Logger
@@ -27,11 +28,11 @@ type accessOutput struct {
 
 	// Owned by the caller of Write.
 	checkedEnd    bool        // see endCutLine
-	cutAt         fs.FileInfo // the file as a failed write has left it
+	cutAt         fs.FileInfo // the file's state after a failed write, or nil
 	saidUnrotated bool
 
 	opening      sync.Mutex // held while the path is opened, which may block; taken before mu
-	awaitsReader bool       // the path has led to a pipe without a reader, and has not been opened since
+	awaitsReader bool       // the last attempt to open the path found a pipe without a reader
 
 	mu       sync.Mutex
 	file     *os.File           // nil until the path has been opened
@@ -39,7 +40,7 @@ type accessOutput struct {
 	endRetry context.CancelFunc // nil unless the path is being opened in the background
 }
 
-// newAccessOutput opens nothing. It takes over pipe, which may be nil.
+// newAccessOutput returns an output for path without opening it. It takes ownership of pipe, which may be nil.
 func newAccessOutput(path string, pipe *os.File, log *slog.Logger, resources *missing.Resources) *accessOutput {
 	o := &accessOutput{path: path, log: log, resources: resources, file: pipe, isStream: pipe != nil}
 	o.ctx, o.cancel = context.WithCancel(context.Background())
@@ -74,7 +75,7 @@ func (o *accessOutput) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-// writeOrReopen is writeNext that turns to the path if the open file is of no use.
+// writeOrReopen calls writeNext, and reopens the path if the file is missing or deleted, or the write fails.
 func (o *accessOutput) writeOrReopen(p []byte, n int) (_ int, err error) {
 	if o.prepare(len(p) - n) {
 		if n, err = o.writeNext(p, n); err == nil {
@@ -94,7 +95,7 @@ func (o *accessOutput) prepare(size int) bool {
 	if file == nil || isStream {
 		return file != nil
 	}
-	info, err := file.Stat() // others append and truncate too
+	info, err := file.Stat() // other processes may append or truncate too
 	if err != nil || isDeleted(info) {
 		return false
 	}
@@ -104,8 +105,8 @@ func (o *accessOutput) prepare(size int) bool {
 	return true
 }
 
-// writeNext makes one write from p[n:], and returns the new offset. A line that a failure has cut is completed if the
-// file still ends with its first part, and otherwise repeated.
+// writeNext makes one write from p[n:], and returns the new offset. A line that a failed write has left incomplete is
+// completed if the file is unchanged since, and otherwise written again in full.
 func (o *accessOutput) writeNext(p []byte, n int) (int, error) {
 	file, isStream := o.current()
 	if !o.checkedEnd && !isStream && n == 0 {
@@ -137,7 +138,8 @@ func (o *accessOutput) endCutLine(file *os.File) (err error) {
 	return err
 }
 
-// endsInsideLine reports false if path is unreadable, no longer leads to file, or is being appended to by another member.
+// endsInsideLine reports whether file ends without a newline. It reports false if path is unreadable, no longer refers
+// to file, or is being appended to by another member.
 func endsInsideLine(path string, file *os.File) bool {
 	reader, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
@@ -160,10 +162,11 @@ func (o *accessOutput) close() {
 	closeOwn(file)
 }
 
-// pipeBuf is the most that Linux writes to a pipe in one piece, in bytes.
+// pipeBuf is PIPE_BUF, the largest write to a pipe that Linux makes atomically, in bytes.
 const pipeBuf = 4096
 
-// atomicPrefix returns the first lines of p, as many as neither another writer nor the end of the process can tear in a pipe.
+// atomicPrefix returns as many whole lines of p as can be written to a pipe atomically, and at least one. Neither
+// another writer nor an exit can then tear a line.
 func atomicPrefix(p []byte) []byte {
 	end := bytes.LastIndexByte(p[:min(len(p), pipeBuf)], '\n')
 	if end < 0 {

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// How large a file of the access log grows, and how many backups are kept.
+// The size at which an access log file is rotated, and the number of backups that are kept.
 const (
 	maxAccessBytes = 100 << 20
 	maxBackups     = 10
@@ -20,13 +20,13 @@ const (
 // backupTime is the time in the name of a backup, such as access-2026-01-31T23-59-59.000.log. It is UTC.
 const backupTime = "2006-01-02T15-04-05.000"
 
-// rotate replaces a full file, which info describes, if it is a regular file under its own name that may be renamed.
-// Any other file keeps growing, with one warning.
+// rotate renames a full file, which info describes, to a backup and opens a new one. If the path is a link or cannot be
+// renamed, the file keeps growing, and one warning is logged.
 func (o *accessOutput) rotate(file *os.File, info fs.FileInfo) {
 	if o.isRetrying() {
 		return
 	}
-	unlock, ok := tryLock(file) // against the other members that share it
+	unlock, ok := tryLock(file) // excludes other members that share the file
 	if !ok {
 		return
 	}
@@ -59,9 +59,9 @@ func (o *accessOutput) sayUnrotated(err error) {
 func createLike(path string, old fs.FileInfo) {
 	file, err := os.OpenFile(path, accessFlags|os.O_CREATE|os.O_EXCL, old.Mode().Perm())
 	if err != nil {
-		return // the next open tells
+		return // the next open reports the error
 	}
-	_ = file.Chmod(old.Mode().Perm()) // whatever the umask is
+	_ = file.Chmod(old.Mode().Perm()) // overrides the umask
 	copyOwner(file, old)
 	_ = file.Close()
 }

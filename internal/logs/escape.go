@@ -17,7 +17,7 @@ func appendTextString(dst, s []byte) []byte {
 // appendJSONString appends s as slog's JSON handler does.
 func appendJSONString(dst, s []byte) []byte { return appendQuoted(dst, s, appendJSONChar) }
 
-// isBare reports whether s can stand in a text line without quotes.
+// isBare reports whether s can appear in a text line without quotes.
 func isBare(s []byte) bool {
 	for i := 0; i < len(s); {
 		c, size := rune(s[i]), 1
@@ -33,8 +33,8 @@ func isBare(s []byte) bool {
 	return len(s) > 0
 }
 
-// appendQuoted appends s in double quotes. It copies what no format escapes, and passes every other character, or byte
-// that begins none, to appendChar.
+// appendQuoted appends s in double quotes. It copies printable ASCII that needs no escaping, and passes every other
+// character, or invalid UTF-8 byte, to appendChar.
 func appendQuoted(dst, s []byte, appendChar func(dst []byte, c rune, first byte, valid bool) []byte) []byte {
 	dst = append(dst, '"')
 	for {
@@ -71,7 +71,7 @@ func appendJSONChar(dst []byte, c rune, first byte, valid bool) []byte {
 		return append(dst, `\r`...)
 	case c == '\t':
 		return append(dst, `\t`...)
-	case c < ' ', c == '\u2028', c == '\u2029', !valid: // JavaScript takes those two for line ends
+	case c < ' ', c == '\u2028', c == '\u2029', !valid: // JavaScript treats U+2028 and U+2029 as line ends
 		return append(dst, '\\', 'u', hexDigits[c>>12], hexDigits[c>>8&15], hexDigits[c>>4&15], hexDigits[c&15])
 	}
 	return utf8.AppendRune(dst, c)

@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// These systems run no gateway.
+// The gateway does not run on these systems, so the following functions do nothing.
 
 func mayWrite(string, bool) error { return nil }
 

@@ -24,7 +24,7 @@ func mayWrite(path string, isFolder bool) error {
 	return nil
 }
 
-// isDeleted reports whether an open file has lost its last name.
+// isDeleted reports whether an open file has been unlinked.
 func isDeleted(info fs.FileInfo) bool {
 	s, ok := info.Sys().(*syscall.Stat_t)
 	return ok && s.Nlink == 0
@@ -37,13 +37,15 @@ func copyOwner(f *os.File, from fs.FileInfo) {
 	}
 }
 
-// tryLock takes an advisory lock on f, and reports false if another process holds it. A file system without locks grants it.
+// tryLock takes an advisory lock on f, and reports false if another process holds it. On a file system without locks,
+// it reports true.
 func tryLock(f *os.File) (unlock func(), ok bool) {
 	flock := func(how int) error { return control(f, func(fd int) error { return unix.Flock(fd, how) }) }
 	return func() { _ = flock(unix.LOCK_UN) }, !errors.Is(flock(unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK)
 }
 
-// blockUnlessPolled clears O_NONBLOCK where the runtime would not wait for room, as for a named pipe on macOS.
+// blockUnlessPolled clears O_NONBLOCK if the runtime's poller does not support f, as for a named pipe on macOS. Writes
+// would otherwise fail with EAGAIN.
 func blockUnlessPolled(f *os.File) {
 	if f.SetWriteDeadline(time.Time{}) != nil {
 		_ = control(f, func(fd int) error { return unix.SetNonblock(fd, false) }) // a write that fails is retried

@@ -8,8 +8,8 @@ import (
 // stamp is RFC 3339 with milliseconds, in UTC.
 const stamp = "2006-01-02T15:04:05.000Z07:00"
 
-// jsonHandler writes an object a line, with the names in docs/monitoring.md. Time and component have
-// two names each: programs look for either.
+// jsonHandler returns a handler that writes one JSON object per line, with the field names in docs/monitoring.md. The
+// time and the component are each written under two names, since programs look for either.
 func jsonHandler(w io.Writer) slog.Handler {
 	return slog.NewJSONHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
 		switch kind := a.Value.Kind(); {
@@ -25,5 +25,5 @@ func jsonHandler(w io.Writer) slog.Handler {
 	}})
 }
 
-// replaced is text of a kind that the handler does not replace once more.
+// replaced wraps a string so that ReplaceAttr does not match it a second time.
 type replaced string

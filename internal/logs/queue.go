@@ -13,29 +13,28 @@ import (
 	"github.com/kzfast/kzfast/internal/util/striped"
 )
 
-// A queue stands between those who log, event loops among them, and an
-// output that may stall or fail: a pipe nobody reads, a full disk. Write only
-// queues; one goroutine writes. What finds the queue full is dropped and
-// counted, and the count is written where the lines would have stood.
+// A queue decouples the code that logs, including event loops, from an output that may stall or fail, such as an unread
+// pipe or a full disk. Write only enqueues, and one goroutine writes to the output. Lines that do not fit are dropped
+// and counted, and a notice with the count is written in their place.
 type queue struct {
 	out    io.Writer
-	notice func(dropped int) []byte // the line that tells of dropped ones
-	wake   chan struct{}            // closed by Close
-	delay  *time.Timer              // runs while a batch waits
+	notice func(dropped int) []byte // formats the line that reports dropped lines
+	wake   chan struct{}            // wakes the writer; closed by Close
+	delay  *time.Timer              // flushes a partial batch after batchDelay
 	stages *stages
 	ended  chan struct{}
-	gone   atomic.Uint64 // lines dropped, or not taken by the output
+	gone   atomic.Uint64 // total of the lines that were dropped or failed to be written
 
 	// Owned by run.
-	lost int  // lines to be told of: dropped, or not taken by the output
-	cut  bool // the output took the last line in part
+	lost int  // dropped or failed lines that no notice has reported yet
+	cut  bool // the last line was written only in part
 
 	mu      sync.Mutex
-	waiting *buffers.Buffer // nil when nothing does
-	due     bool            // the writer is to take it now
-	lines   int             // waiting or being written
-	bytes   int             // waiting or being written
-	dropped int             // behind what waits
+	waiting *buffers.Buffer // the queued lines, or nil
+	due     bool            // the writer should take the queued lines now
+	lines   int             // lines queued or being written
+	bytes   int             // bytes queued or being written
+	dropped int             // lines dropped after those in waiting
 	closed  bool
 }
 
@@ -56,8 +55,7 @@ func newQueue(out io.Writer, notice func(dropped int) []byte) *queue {
 	return q
 }
 
-// Write takes p, which holds whole lines, or drops it. It neither blocks nor
-// fails. It is safe for any goroutine.
+// Write enqueues p, which holds whole lines, or drops it. It neither blocks nor fails. It is safe for any goroutine.
 func (q *queue) Write(p []byte) (int, error) {
 	q.lock()
 	before := q.lines
@@ -70,16 +68,19 @@ func (q *queue) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// A batched is a queue whose lines may wait for others. Waking the writer and its system call cost more than making a line.
+// A batched is a queue whose Write collects lines into batches, because waking the writer and making a system call cost
+// more than formatting a line.
 type batched struct{ *queue }
 
-// A batch is written after batchDelay, which is what a process that is killed can lose, or when it has batchBytes.
+// A batch is written after batchDelay, or when it reaches batchBytes. A process that is killed can lose the lines of
+// the last batchDelay.
 const (
 	batchDelay = 20 * time.Millisecond
 	batchBytes = 32 << 10
 )
 
-// Write waits for the queue's lock only if others have held it for a whole batch of its own lines.
+// Write adds p to the current batch. If the queue's lock is contended, it puts p in a stage instead, and waits for the
+// lock only once a whole batch has piled up there.
 func (b batched) Write(p []byte) (int, error) {
 	if !b.stages.inUse.Load() && b.mu.TryLock() {
 		defer b.mu.Unlock()
@@ -96,13 +97,13 @@ func (b batched) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// lock takes q.mu, for a caller that must see all earlier lines.
+// lock takes q.mu and moves the staged lines into the queue, for a caller that must see all earlier lines.
 func (q *queue) lock() {
 	q.mu.Lock()
 	q.unstage()
 }
 
-// unstage makes the staged lines due. The caller holds q.mu.
+// unstage moves the staged lines into the queue, to be written at once. The caller holds q.mu.
 func (q *queue) unstage() { q.stages.drain(func(p []byte) { q.add(p, true) }) }
 
 // add queues or drops p. The caller holds q.mu.
@@ -127,7 +128,7 @@ func (q *queue) add(p []byte, urgent bool) {
 	}
 }
 
-// makeDue has the writer take what waits. The caller holds q.mu.
+// makeDue wakes the writer to write the queued lines. The caller holds q.mu.
 func (q *queue) makeDue() {
 	if q.due || q.closed {
 		return
@@ -143,8 +144,7 @@ func (q *queue) hurry() {
 	q.makeDue()
 }
 
-// Close writes what waits, for as long as patience at most. What is written
-// to the queue afterwards is lost.
+// Close writes the queued lines, waiting at most patience. Lines written to the queue afterwards are lost.
 func (q *queue) Close(patience time.Duration) {
 	q.lock()
 	if !q.closed {
@@ -160,7 +160,7 @@ func (q *queue) Close(patience time.Duration) {
 	}
 }
 
-// Flush waits until all lines are written, for as long as patience at most. It returns how many are left.
+// Flush waits at most patience for all lines to be written, and returns how many are left.
 func (q *queue) Flush(patience time.Duration) (left int) {
 	for end := time.Now().Add(patience); q.busy(); time.Sleep(time.Millisecond) {
 		if !time.Now().Before(end) {
@@ -184,8 +184,7 @@ func (q *queue) busy() bool {
 	return q.lines+q.dropped > 0
 }
 
-// run is the goroutine that writes. It ends after Close, unless the output
-// holds it until the process ends.
+// run is the writer goroutine. It returns after Close, unless it is blocked on the output.
 func (q *queue) run() {
 	defer close(q.ended)
 	for open := true; open; {
@@ -201,7 +200,7 @@ func (q *queue) run() {
 	}
 }
 
-// writeNext writes what is due, and reports whether there was anything.
+// writeNext writes the next batch or notice that is due, and reports whether there was one.
 func (q *queue) writeNext() bool {
 	batch, dropped := q.take()
 	switch {
@@ -217,7 +216,7 @@ func (q *queue) writeNext() bool {
 	return true
 }
 
-// put writes a batch, or tells how many lines are missing where it stands.
+// put writes a batch, preceded by a notice if lines have been lost. dropped is the number of newly dropped lines.
 func (q *queue) put(batch []byte, dropped int) {
 	if q.lost += dropped; q.lost > 0 && q.fails(q.notice(q.lost)) == 0 {
 		q.lost = 0
@@ -233,7 +232,7 @@ func (q *queue) put(batch []byte, dropped int) {
 	}
 }
 
-// fails writes p and counts the lines that the output did not take whole.
+// fails writes p to the output, and returns the number of lines that were not written completely.
 func (q *queue) fails(p []byte) (lines int) {
 	if q.cut {
 		p = append([]byte{'\n'}, p...)
@@ -248,7 +247,8 @@ func (q *queue) fails(p []byte) (lines int) {
 	return countLines(p[n:])
 }
 
-// take gives what waits or, when nothing does, how many lines were dropped. It gives neither until they are due.
+// take removes and returns the queued lines or, if there are none, the count of dropped lines. It returns nothing
+// unless they are due.
 func (q *queue) take() (batch *buffers.Buffer, dropped int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

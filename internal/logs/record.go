@@ -9,8 +9,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// An AccessLog writes a line for each record, with the bytes that slog's text or JSON handler would write. Event loops
-// log every request, and slog takes a sixth of a proxied page's CPU time. An AccessLog is safe for any goroutine.
+// An AccessLog writes one line per record, byte for byte as slog's text or JSON handler would. It bypasses slog because
+// event loops log every request, and slog would take a sixth of the CPU time of a proxied request. An AccessLog is safe
+// for any goroutine.
 type AccessLog struct {
 	out  io.Writer
 	json bool
@@ -25,7 +26,7 @@ type Record struct {
 	line *buffers.Buffer
 }
 
-// usualLineBytes has room for a request with a long path and user agent.
+// usualLineBytes is the initial capacity of a line, enough for a request with a long path and user agent.
 const usualLineBytes = 1 << 10
 
 // Begin starts a record with the fields ts and msg. [Record.End] must follow.
@@ -40,10 +41,10 @@ func (a *AccessLog) Begin(at time.Time, message string) Record {
 	return r
 }
 
-// String adds any text.
+// String adds a string field, escaped as needed.
 func (r Record) String(key, value string) { r.Bytes(key, []byte(value)) }
 
-// Bytes adds any text.
+// Bytes is like String for a byte slice.
 func (r Record) Bytes(key string, value []byte) {
 	if r.log.json {
 		r.line.B = appendJSONString(r.withKey(key), value)
@@ -90,7 +91,7 @@ func (r Record) finish() []byte {
 	return append(r.line.B, '\n')
 }
 
-// withKey returns the line up to the value of a new field.
+// withKey returns the line with the key of a new field appended, ready for the value.
 func (r Record) withKey(key string) []byte {
 	if r.log.json {
 		return append(append(append(r.line.B, ',', '"'), key...), '"', ':')

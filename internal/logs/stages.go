@@ -11,14 +11,14 @@ import (
 	"github.com/kzfast/kzfast/internal/util/striped"
 )
 
-// stages hold the access log's lines while loops compete for its queue, so that each loop takes only the lock of its own
-// processor. Those locks come after queue.mu.
+// stages are per-processor buffers for access log lines. Loops use them while the queue's lock is contended, so that
+// each loop takes only the lock of its own processor. Lock order: queue.mu, then the stages' locks.
 type stages struct {
 	all     []stage
 	began   time.Time
 	inUse   atomic.Bool  // some stage has lines
-	overdue *time.Timer  // fires batchDelay after the first of them
-	merged  []stagedLine // scratch of drain
+	overdue *time.Timer  // fires batchDelay after the first line is staged
+	merged  []stagedLine // scratch space for drain
 }
 
 type stage struct {
@@ -29,11 +29,12 @@ type stage struct {
 }
 
 type stagedLine struct {
-	at   time.Duration // by the monotonic clock, which orders the lines of all stages
+	at   time.Duration // monotonic time since stages.began, which orders the lines of all stages
 	text *buffers.Buffer
 }
 
-// stageBytes fill a stage. All stages together then hold a quarter of maxBytes at most.
+// stageBytes is the size at which a stage is moved into the queue. All stages together then hold at most a quarter of
+// maxBytes.
 var stageBytes = max(batchBytes/striped.Count, 4<<10)
 
 func newStages() *stages {
@@ -42,7 +43,7 @@ func newStages() *stages {
 	return s
 }
 
-// add copies p to a stage, and returns how many bytes that holds.
+// add copies p to the stage with that index, and returns the number of bytes in the stage.
 func (s *stages) add(stripe int, p []byte) int {
 	text, st := buffers.Clone(p), &s.all[stripe]
 	st.mu.Lock()
@@ -60,7 +61,7 @@ func (s *stages) drain(emit func([]byte)) {
 	if !s.inUse.Load() {
 		return
 	}
-	for i := range s.all { // all at once, or a line could leave before an earlier one
+	for i := range s.all { // lock all stages at once, or a line could be emitted before an earlier one
 		s.all[i].mu.Lock()
 	}
 	s.inUse.Store(false)
