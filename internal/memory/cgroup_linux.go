@@ -12,7 +12,7 @@ import (
 type group interface {
 	// readLimit returns math.MaxInt64, or nearly so, for a group without a limit.
 	readLimit(*reader) (int64, error)
-	// readUsed returns what the kernel cannot reclaim, given the number of open sockets.
+	// readUsed returns the bytes that the kernel cannot reclaim, given the number of open sockets.
 	readUsed(r *reader, sockets int64) (int64, error)
 }
 
@@ -64,7 +64,7 @@ type groupV1 string
 const (
 	kernelBaseBytes   = 4 << 20
 	kernelSocketBytes = SocketBytes * 5 / 4
-	pageTableShare    = 256 // of anonymous memory
+	pageTableShare    = 256 // page tables are assumed to take 1/256 of anonymous memory
 )
 
 // readLimit includes the limits of ancestors that a container cannot see.

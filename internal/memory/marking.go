@@ -23,14 +23,14 @@ func (p *Pacer) AwaitCollection() {
 	}
 }
 
-// A markWatch detects the collector's mark phase, which the runtime does not report: there has been a pause since the last cycle ended.
-// It misses a phase that began before it noticed that end.
+// A markWatch detects the collector's mark phase, which the runtime does not report. It infers the phase from a GC
+// pause since the last cycle ended, and so misses a phase that began before it noticed that end.
 type markWatch struct {
 	mu             sync.Mutex
 	samples        []metrics.Sample
-	cycles, pauses uint64    // when the end of the last cycle was noticed
-	since          time.Time // when the current mark phase was; zero for none
-	checked        time.Time // when a check last found many processors
+	cycles, pauses uint64    // the runtime's counters when the end of the last cycle was noticed
+	since          time.Time // when the current mark phase was noticed; zero for none
+	checked        time.Time // when a check last found GOMAXPROCS to be at least dedicatedFrom
 }
 
 func (w *markWatch) isWorthWaiting() bool {

@@ -35,7 +35,7 @@ const (
 type Usage struct {
 	Source Source
 	Limit  int64
-	Used   int64 // by all processes that share the limit
+	Used   int64 // total of all processes that share the limit
 	Own    int64 // an estimate of this process's part of Used
 	Budget int64 // see [Meter.Budget]; it does not depend on Source
 }
@@ -111,8 +111,8 @@ func (m *Meter) Limit() int64 {
 	return m.system.limit
 }
 
-// Budget returns what the sizes of queues and caches derive from: GOMEMLIMIT, or else four fifths of
-// [Meter.Limit]; math.MaxInt64 when there is neither.
+// Budget returns the amount of memory from which the sizes of queues and caches are derived: GOMEMLIMIT, or else four
+// fifths of [Meter.Limit], or math.MaxInt64 if there is neither.
 func (m *Meter) Budget() int64 { return cmp.Or(m.goLimit, m.Limit()/5*4, math.MaxInt64) }
 
 // RuntimeLimit returns the memory limit for the Go runtime: [Meter.Budget], or none with GOMEMLIMIT=off.

@@ -23,15 +23,16 @@ const (
 	stormGarbage = 256 << 20
 )
 
-// A Pacer makes the collector give way to a storm of TLS handshakes, each of which leaves tens of kilobytes of garbage.
+// A Pacer makes garbage collection less frequent during a storm of TLS handshakes, each of which leaves tens of
+// kilobytes of garbage.
 type Pacer struct {
 	handshakes atomic.Uint64
-	batches    chan struct{} // signaled for every stormHandshakes
+	batches    chan struct{} // signaled once every stormHandshakes handshakes
 	marking    markWatch
 
 	mu          sync.Mutex
-	suspensions int // see [Pacer.Suspend]
-	percent     int // GOGC after the last of them
+	suspensions int // number of active calls of [Pacer.Suspend]
+	percent     int // the GOGC to restore when the last suspension ends
 }
 
 // Collector is the pacer of this process. It changes nothing unless [Pacer.Run] is called.

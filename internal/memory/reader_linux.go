@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/pseudofile"
 )
 
-// A reader reads the kernel's small text files into one buffer, because it does so for as long as
-// the process lives.
+// A reader reads the kernel's small text files into one reused buffer, since they are polled for the life of the
+// process.
 type reader struct {
 	buf [8 << 10]byte
 }
@@ -25,7 +25,8 @@ func (r *reader) read(path string) ([]byte, error) {
 	return text, err
 }
 
-// readNumber reads a file with one number. It returns otherwise for a file without one, such as "max".
+// readNumber reads a file that holds one number. If the file holds none, for example "max", it returns the argument
+// otherwise.
 func (r *reader) readNumber(path string, otherwise int64) (int64, error) {
 	text, err := r.read(path)
 	return number(text, otherwise), err

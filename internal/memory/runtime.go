@@ -4,15 +4,14 @@ import "runtime/metrics"
 
 // Runtime is the memory of the Go runtime, in bytes.
 type Runtime struct {
-	// Held is what the runtime has taken from the system and not returned: the figure that
-	// GOMEMLIMIT bounds.
+	// Held is the memory that the runtime has taken from the system and not returned, which is what GOMEMLIMIT bounds.
 	Held int64
 	// Needed is Held without free pages and without the objects allocated since the last
 	// collection, most of which are garbage.
 	Needed int64
 }
 
-// ReadRuntime asks the Go runtime. It does not stop the world.
+// ReadRuntime returns the current memory use of the Go runtime. It does not stop the world.
 func ReadRuntime() Runtime {
 	samples := [...]metrics.Sample{
 		{Name: "/memory/classes/total:bytes"},

@@ -11,7 +11,7 @@ import (
 
 // A system has the limits that Linux enforces: the machine's memory and those of control groups.
 type system struct {
-	limit   int64 // the lowest
+	limit   int64 // the lowest of all limits
 	machine int64
 	meminfo string
 	groups  []group
@@ -29,7 +29,7 @@ func (s *system) find(proc string) error {
 	for _, g := range groups {
 		limit, limitErr := g.readLimit(&s.files)
 		err = errors.Join(err, limitErr)
-		if limitErr == nil { // any of them may be given a limit later
+		if limitErr == nil { // even an unlimited group is tracked, since it may get a limit later
 			s.groups, s.limit = append(s.groups, g), min(s.limit, limit)
 		}
 	}
@@ -62,7 +62,8 @@ func (s *system) read(own, sockets int64) (Usage, error) {
 	return u, nil
 }
 
-// readMachine counts only this process where /proc/meminfo is hidden, as by systemd's ProcSubset=pid.
+// readMachine returns the machine's memory usage. If /proc/meminfo is hidden, as by systemd's ProcSubset=pid, it counts
+// only this process.
 func (s *system) readMachine(own int64) (Usage, error) {
 	text, err := s.files.read(s.meminfo)
 	if err != nil {
