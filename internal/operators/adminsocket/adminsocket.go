@@ -1,5 +1,6 @@
-// Package adminsocket keeps the unix socket for the commands of kzfast open. A gateway serves its clients without one, and
-// keeps trying: another gateway may give the path up, and a cleaner may remove the file at any time.
+// Package adminsocket keeps the Unix socket for the kzfast command open. If the socket cannot be opened, the gateway
+// still serves its clients and keeps retrying: another gateway may release the path, and a tmp cleaner may remove the
+// file at any time.
 package adminsocket
 
 import (
@@ -22,19 +23,19 @@ type Options struct {
 	Config    *conf.Config
 	Server    *admin.Server
 	Log       *slog.Logger
-	Tasks     *tasks.Group       // the socket closes when it ends
-	Missing   *missing.Resources // lists a socket that has been lost
+	Tasks     *tasks.Group       // the socket closes when this group stops
+	Missing   *missing.Resources // raises the alarm for a lost socket
 	Inherited bool               // the previous process had a socket
 }
 
-// A keeper holds the state of the attempts, which never overlap.
+// A keeper opens the admin socket and reopens it when it is lost. Its attempts never overlap.
 type keeper struct {
 	Options
 	path string
 
 	socket    *access.Socket // nil until it has been opened
-	expected  bool           // this process or the previous one has had the socket, so its lack is an alarm
-	taken     bool           // the latest attempt has found another gateway there
+	expected  bool           // this process or the previous one has had the socket, so its absence raises an alarm
+	taken     bool           // the latest attempt found another gateway listening at the path
 	hasProbes bool           // serveWithoutFiles has run
 }
 
@@ -112,7 +113,7 @@ func (k *keeper) listen() (opened bool, err error) {
 		k.Tasks.Go(k.socket.Wait)
 		opened = true
 	}
-	reopened, err := k.socket.Restore() // also at once, for an inherited socket whose file is gone
+	reopened, err := k.socket.Restore() // also right after opening, since an inherited socket's file may be gone
 	return err == nil && (opened || reopened), err
 }
 
@@ -128,7 +129,7 @@ func (k *keeper) logTaken() {
 	k.Log.Log(context.Background(), level, "admin socket taken", "path", k.path, "remedy", remedy)
 }
 
-// serveWithoutFiles answers 'kzfast healthcheck' while there can be no socket at the path.
+// serveWithoutFiles serves 'kzfast healthcheck' on a fallback socket when none can be created at the path.
 func (k *keeper) serveWithoutFiles() {
 	l, err := access.ListenForProbes(k.path)
 	if err != nil {

@@ -11,12 +11,12 @@ import (
 	"github.com/kzfast/kzfast/internal/operators/report"
 )
 
-// A Bulletin writes them for one configuration.
+// A Bulletin logs the startup and shutdown messages for one configuration.
 type Bulletin struct {
 	cfg      *conf.Config
 	report   *report.Reporter
 	member   string
-	Stopping time.Time // when the stop began; zero before
+	Stopping time.Time // when the shutdown began; zero before
 }
 
 // New returns the bulletin of a member.
@@ -26,7 +26,7 @@ func New(cfg *conf.Config, r *report.Reporter, member string) *Bulletin {
 
 const reportTime = "2006-01-02 15:04:05"
 
-// Starts names the release and the configuration.
+// Starts logs the version and the configuration file.
 func (b *Bulletin) Starts(version string) {
 	if b.cfg.Bare {
 		b.report.Log.Info("Starting server", "event", "server.starting", "version", version, "config", b.cfg.File)
@@ -36,7 +36,8 @@ func (b *Bulletin) Starts(version string) {
 	b.report.Say("Configuration file: %s", b.cfg.File)
 }
 
-// Started prints what is served. previous is the bulletin of the configuration before a reload, or nil.
+// Started logs the served URIs and the startup time. previous is the Bulletin of the configuration before a reload, or
+// nil.
 func (b *Bulletin) Started(began time.Time, previous *Bulletin) {
 	if b.cfg.Bare {
 		b.listChanges(previous)
@@ -71,13 +72,13 @@ func (b *Bulletin) listChanges(previous *Bulletin) {
 	}
 }
 
-// Stops begins the lines of the stop; its time counts from here.
+// Stops logs the beginning of a shutdown, and records the time.
 func (b *Bulletin) Stops() {
 	b.Stopping = time.Now()
 	b.report.Mark("server.stopping", "Stopping server")
 }
 
-// Drains tells that the member has withdrawn from the balancers, with that many sessions open.
+// Drains logs that the member has withdrawn from the balancers, with that many sessions open.
 func (b *Bulletin) Drains(sessions int) {
 	if b.cfg.Bare {
 		b.report.Log.Info("drain begun", "sessions", sessions)
@@ -86,7 +87,7 @@ func (b *Bulletin) Drains(sessions int) {
 	b.report.Log.Info("quiesce begun", "sessions", sessions)
 }
 
-// StopsServices prints what takes no new sessions any more.
+// StopsServices logs the services that no longer accept new sessions.
 func (b *Bulletin) StopsServices() {
 	if lines := b.accepts(false); len(lines) > 0 {
 		b.report.Say("Stopping services")
@@ -97,20 +98,20 @@ func (b *Bulletin) StopsServices() {
 	b.Bound("unbound")
 }
 
-// StoppedServices tells that no session is left.
+// StoppedServices logs that all sessions have ended.
 func (b *Bulletin) StoppedServices() {
 	if len(b.accepts(false)) > 0 {
 		b.report.Say("Stopped services")
 	}
 }
 
-// Stopped ends the lines of the stop.
+// Stopped logs the end of a shutdown, and its duration.
 func (b *Bulletin) Stopped() {
 	b.report.Mark("server.stopped", "Stopped server successfully in %.3f secs at %s", time.Since(b.Stopping).Seconds(), b.Stopping.Format(reportTime))
 }
 
-// accepts lists the accept URIs, sorted, each with its socket when a bind
-// option of its own scheme, or a transport, moves it, or with its meeting place.
+// accepts returns the sorted accept URIs. With binds, a reverse-tunnel accept also shows its rendezvous URI, and an
+// accept that a bind or transport option moves to another address shows that address.
 func (b *Bulletin) accepts(binds bool) []string {
 	var lines []string
 	places := b.places()
@@ -134,7 +135,7 @@ func (b *Bulletin) accepts(binds bool) []string {
 	return slices.Compact(lines)
 }
 
-// places has the meeting places of reversed accepts, by their pipes.
+// places maps the pipe of each reverse-tunnel accept to its rendezvous URI.
 func (b *Bulletin) places() map[string]string {
 	places := make(map[string]string)
 	for _, m := range b.cfg.Meetings {

@@ -12,7 +12,7 @@ import (
 
 const continueResponse = "HTTP/1.1 100 Continue\r\n\r\n"
 
-// A dryConn is a connection without a socket, for a dry run. It keeps what is written to it.
+// A dryConn is a connection without a socket, for a dry run. It records what is written to it.
 type dryConn struct {
 	transport.Defaults
 	Remote, Local netip.AddrPort
@@ -47,7 +47,7 @@ func (c *dryConn) Over() bool {
 func (*dryConn) Loop() *engine.Loop        { return nil }
 func (*dryConn) Move(*engine.Loop, []byte) {}
 
-// A dryLoop is the [session.Loop] of a dry run. It runs nothing, and every dial gives the same connection.
+// A dryLoop is the [session.Loop] of a dry run. It runs no tasks or timers, and every dial returns the same connection.
 type dryLoop struct{ Dialed dryConn }
 
 // Dial implements [session.Loop], as the following methods do.

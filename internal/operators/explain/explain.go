@@ -2,7 +2,7 @@
 // the gateway's routes, and records what the serving code decides. It has no rule of its own, opens no connection, and changes
 // no counter or limit.
 //
-//	Inquiry ─▶ bytes ─▶ front: parse, resolve, admit ─▶ front.DryRun ─▶ Preview of a guard, balancer or service ─▶ Explanation
+//	Inquiry ─▶ bytes ─▶ front: parse, resolve, admit ─▶ front.DryRun ─▶ Preview of an authenticator, balancer or service ─▶ Explanation
 package explain
 
 import (
@@ -24,7 +24,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// A Gateway is one generation, which need not be running.
+// A Gateway is one configuration generation to explain requests against. It need not be running.
 type Gateway struct {
 	Config    *conf.Config
 	Listeners *accept.Listeners
@@ -43,15 +43,15 @@ type run struct {
 	loop   dryLoop
 	worker *front.Worker
 
-	winners   []*front.Route // a balancer, and the route that serves
+	winners   []*front.Route // the matched routes: a balancer, if any, and the route that serves the request
 	login     api.RuleResult // the result and detail of the login that is being checked
-	isStopped bool           // a rule has refused the request, or waits
+	isStopped bool           // a rule has refused the request, or cannot be decided in a dry run
 }
 
 // defaultClient is on no private network, so that a rule for those does not admit it by accident (RFC 5737).
 var defaultClient = netip.MustParseAddr("203.0.113.1")
 
-// Request explains q. It is safe for any goroutine. The error is an [*api.Problem] with the inquiry.
+// Request explains q. It is safe for any goroutine. If q is invalid, the error is an [*api.Problem].
 func Request(g Gateway, q api.Inquiry) (*api.Explanation, error) {
 	u, request, err := requestOf(&q)
 	if err != nil {
@@ -78,7 +78,8 @@ func Request(g Gateway, q api.Inquiry) (*api.Explanation, error) {
 	return &r.e, nil
 }
 
-// requireCertificate keeps only the routing, since the client does not get past the TLS handshake.
+// requireCertificate reduces the explanation to the routing and the missing client certificate, since the client would
+// not get past the TLS handshake.
 func (r *run) requireCertificate(c *conf.Service) {
 	e := r.e
 	r.e = api.Explanation{
@@ -91,7 +92,7 @@ func (r *run) requireCertificate(c *conf.Service) {
 	}
 }
 
-// outcomeOf tells a refusal that lasts from one that ends with an outage, a drain or an overload.
+// outcomeOf distinguishes a permanent refusal from a temporary one caused by an outage, a drain or an overload.
 func outcomeOf(status int) api.Outcome {
 	if status == http.StatusServiceUnavailable {
 		return api.OutcomeUnavailable
@@ -145,7 +146,7 @@ func (r *run) readResponse(written []byte) {
 	}
 }
 
-// maxLosers bounds the list of accepts, of which a gateway may have thousands.
+// maxLosers bounds the non-matching accept URIs in an explanation, since a gateway may have thousands.
 const maxLosers = 20
 
 var mismatches = [...]string{

@@ -14,10 +14,10 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// urlParts leaves the target as it is written, where net/url would reject or repair it.
+// urlParts splits a URL. Unlike net/url, which would reject or repair some targets, it leaves the target as written.
 var urlParts = regexp.MustCompile(`^([A-Za-z+]+)://([^/?#@\s]+)([/?][^#\s]*)?(#.*)?$`)
 
-// requestOf returns where the client of q connects, and what it sends.
+// requestOf returns the URI that the client of q connects to, and the bytes that it sends.
 func requestOf(q *api.Inquiry) (u conf.URI, request []byte, err error) {
 	parts := urlParts.FindStringSubmatch(q.URL)
 	if parts == nil {
@@ -29,7 +29,7 @@ func requestOf(q *api.Inquiry) (u conf.URI, request []byte, err error) {
 	target := "/" + strings.TrimPrefix(parts[3], "/")
 	u.Path, _, _ = strings.Cut(target, "?")
 	if err := validate(q); err != nil || q.Raw != nil {
-		return u, bytes.Clone(q.Raw), err // the parser writes into it
+		return u, bytes.Clone(q.Raw), err // cloned because the parser modifies its input
 	}
 	implied := []string{"Host: " + parts[2]}
 	switch u.Scheme {

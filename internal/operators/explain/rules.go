@@ -59,7 +59,7 @@ func (r *run) refused(f *front.Refusal) {
 		return
 	}
 	r.isStopped, r.e.Outcome, r.e.Backend = true, outcomeOf(f.Answer()), nil
-	if f.Reason != front.BadRequest || f.Err != nil { // else only the status tells
+	if f.Reason != front.BadRequest || f.Err != nil { // otherwise there is nothing to add to the status
 		r.e.Reason, r.e.Remedy, _ = r.Refusals.Explain(f)
 	}
 }

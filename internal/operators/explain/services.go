@@ -19,7 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
-// What each kind of service offers in place of serving.
+// The side-effect-free methods that each kind of service offers for a dry run.
 type (
 	balancer interface {
 		Preview(*front.Query, *front.Answer) api.Choice
@@ -64,7 +64,7 @@ func (r *run) Open(route *front.Route, req *session.Request) {
 	}
 }
 
-// Visit implements [front.DryRun]. Only sites that are known to have no effects get the request.
+// Visit implements [front.DryRun]. Only handlers that are known to have no side effects get the request.
 func (r *run) Visit(route *front.Route, v httpsite.Visit) httpsite.Visitor {
 	r.e.User = v.Request().Principal
 	switch at := r.Refusals.ByRoute[route]; {
@@ -117,7 +117,8 @@ func (r *run) forward(route *front.Route, policy upstream.Policy, to upstream.Pr
 	}
 }
 
-// forwarded describes the request with that head, which may be nil, for the server u in an option of c.
+// forwarded describes the request sent to the server u, which an option of c names. head is the request head, and may
+// be nil.
 func (r *run) forwarded(c *conf.Service, option string, u conf.URI, to upstream.Preview, head []byte) *api.Forwarded {
 	f := &api.Forwarded{URL: u.String()}
 	if line, headers := splitHead(string(head)); head != nil {
@@ -152,7 +153,8 @@ func (r *run) serveFile(c *conf.Service, d directory, v httpsite.Visit) httpsite
 	return response{visit: v, status: status, header: header}
 }
 
-// A response is the [httpsite.Visitor] that sends a head, once the server has checked the request body.
+// A response is the [httpsite.Visitor] that sends a previewed status and header, once the server has checked the
+// request body.
 type response struct {
 	httpsite.NoVisitor
 	visit  httpsite.Visit

@@ -15,10 +15,10 @@ import (
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
-// An explanation hides what 'kzfast config' hides. It goes by where a value comes from, and never searches its output for a
-// secret, which would confirm a guess in the request.
+// An explanation hides the same secrets as 'kzfast config'. It hides a value according to the option that it comes
+// from. It never searches the output for a secret, since that would confirm a guess placed in the request.
 
-// settings returns the values of these options at c, or else those in service-defaults.
+// settings returns the values of these options in the service c, or else those in service-defaults.
 func (r *run) settings(c *conf.Service, options ...string) (list []conf.Setting) {
 	for _, block := range []string{"service " + cmp.Or(c.Site, c).Name + "/", "service-defaults/"} {
 		for _, s := range r.Config.Settings {
@@ -34,7 +34,7 @@ func (r *run) settings(c *conf.Service, options ...string) (list []conf.Setting)
 }
 
 func optionOf(s conf.Setting) string {
-	name, _, _ := strings.Cut(path.Base(s.Path), " ") // a repeated one has a number
+	name, _, _ := strings.Cut(path.Base(s.Path), " ") // a repeated option has a number after its name
 	return name
 }
 
@@ -42,7 +42,7 @@ func optionOf(s conf.Setting) string {
 func (r *run) placeOf(c *conf.Service, options ...string) string {
 	if list := r.settings(c, options...); list != nil {
 		file := cmp.Or(list[0].File, r.Config.File)
-		if abs, _ := filepath.Abs(c.Pos.File); abs == file { // spell it as for the accepts
+		if abs, _ := filepath.Abs(c.Pos.File); abs == file { // use the same form of the path as the accepts do
 			file = c.Pos.File
 		}
 		return report.Place(conf.Pos{File: file, Line: list[0].Line})
@@ -72,7 +72,8 @@ func (r *run) hideRequestHeaders(route *front.Route, lines []string) {
 	}
 }
 
-// hideResponseHeaders is the same for a response, which an owner or service-defaults may have edited too.
+// hideResponseHeaders hides the secrets that the request's routes, their owners or service-defaults add to the response
+// headers in lines.
 func (r *run) hideResponseHeaders(lines []string) {
 	routes := r.winners
 	if t, _ := r.worker.LastRequest(); t != nil {

@@ -14,7 +14,7 @@ type CommandCenter struct {
 	URI conf.URI
 
 	centerRequests *centerRequests
-	now            atomic.Pointer[http.Handler] // It is nil while the member starts.
+	now            atomic.Pointer[http.Handler] // The handler, or nil while the member is starting.
 }
 
 // NewCommandCenter returns the handler of the admin web UI at the URI u. It responds with 503 until

@@ -12,7 +12,8 @@ import (
 
 const filesDirectory = "/proc/self/fd"
 
-// openFiles reads the size of the directory, which is the number of open files since Linux 6.2, and 0 before.
+// openFiles returns the number of open files, which Linux 6.2 and later report as the size of /proc/self/fd. ok is
+// false on older kernels.
 func openFiles() (n int, ok bool) {
 	info, err := os.Stat(filesDirectory)
 	if err != nil {

@@ -10,11 +10,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// An AccessLog has a record of each request that is answered and each session that
-// ends. Without a log nothing is computed for it.
+// An AccessLog writes a record for each completed request and each ended session. If Log is nil, no records are
+// computed.
 type AccessLog struct{ Log *logs.AccessLog }
 
-// Served is what loops tell of requests, nil without a log.
+// Served returns the callback that the loops call for each completed request, or nil without a log.
 func (l AccessLog) Served() func(*front.AccessRecord) {
 	if l.Log == nil {
 		return nil
@@ -22,7 +22,7 @@ func (l AccessLog) Served() func(*front.AccessRecord) {
 	return l.Request
 }
 
-// Ended is what loops tell of sessions, nil without a log.
+// Ended returns the callback that the loops call for each ended session, or nil without a log.
 func (l AccessLog) Ended() func(session.About, session.End, wsproto.Code) {
 	if l.Log == nil {
 		return nil
@@ -55,7 +55,7 @@ func (l AccessLog) Request(s *front.AccessRecord) {
 
 func (l AccessLog) session(a session.About, why session.End, code wsproto.Code) {
 	if a.Route.Name == "" {
-		return // its handshake inside a WebSocket has not ended
+		return // a nested handshake inside a WebSocket is still in progress
 	}
 	r := l.Log.Begin(time.Now(), "session")
 	r.Uint("id", uint64(a.ID))
@@ -119,7 +119,7 @@ func addClient(r logs.Record, client netip.AddrPort) {
 	r.Bytes("client", appendAddress(space[:0], client))
 }
 
-// Ends are what operators read of the reasons for which sessions end.
+// Ends maps each reason for which a session ends to the word that operators see.
 var Ends = [session.NumEnds]string{
 	session.ByClient: "client", session.ByServer: "server", session.ByIdling: "idle", session.ByFault: "error", session.ByDrain: "drain",
 	session.ByOperator: "killed", session.ByLimit: "limit", session.BySlowness: "limit", session.ByLogin: "auth",

@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// ClosedBy names who has ended a conversation: client, backend, gateway, or for a relay the other member.
+// ClosedBy returns who ended a session: "client", "backend", "gateway", or "member" for the other end of a relay.
 func ClosedBy(e *session.Ending, by session.Carrier) string {
 	switch {
 	case e.By == session.Client:
@@ -22,13 +22,13 @@ func ClosedBy(e *session.Ending, by session.Carrier) string {
 	return "backend"
 }
 
-// gatewayCauses are the causes for which the gateway ends a conversation.
+// gatewayCauses maps each reason for which the gateway ends a session to its [Cause].
 var gatewayCauses = [session.NumEnds]string{
 	session.ByClient: "closed", session.ByServer: "closed", session.ByIdling: "idle", session.ByFault: "error", session.ByDrain: "drain",
 	session.ByOperator: "kicked", session.ByLimit: "limit", session.BySlowness: "slow", session.ByLogin: "auth",
 }
 
-// Cause is one word for why a conversation has ended. Scripts read these words, and docs/monitoring.md lists them.
+// Cause returns one word for why a session has ended. Scripts read these words, and docs/monitoring.md lists them.
 func Cause(e *session.Ending) string {
 	if e.By == session.Gateway {
 		return gatewayCauses[e.Why]
@@ -45,7 +45,8 @@ func Cause(e *session.Ending) string {
 	return "lost"
 }
 
-// Detail is the error behind an end, or else the reason in its Close frame, which may be any text of a peer.
+// Detail returns the error that ended a session, or else the reason in its Close frame, which is untrusted text from a
+// peer.
 func Detail(e *session.Ending) string {
 	switch {
 	case e.Err == nil:

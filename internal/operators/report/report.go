@@ -1,5 +1,5 @@
-// Package report tells operators what happens: in lines of the log that they know and grep for, in
-// entries of the journal, and in the access log.
+// Package report writes what operators read: the log lines that they know and grep for, the entries of the event
+// journal, and the access log.
 package report
 
 import (
@@ -18,7 +18,7 @@ import (
 type Reporter struct {
 	Log     *slog.Logger
 	Journal *record.Journal
-	Member  string // the id of this one
+	Member  string // this member's ID
 	// Plain is set for a configuration outside KAAZING's namespaces. Its log has one line for each event, in place of
 	// KAAZING Gateway's banners and listings.
 	Plain  atomic.Bool
@@ -27,16 +27,16 @@ type Reporter struct {
 	failedReload atomic.Pointer[api.Alarm]
 }
 
-// Say writes a line that operators of KAAZING Gateway know. It goes to the logger as it stands, values inside,
-// because that is what people look for (management.md §1). A plain log omits it.
+// Say logs one of the lines that operators of KAAZING Gateway know. The values are formatted into the message, because
+// that is what people search for (management.md §1). A Plain log omits the line.
 func (r *Reporter) Say(format string, args ...any) {
 	if !r.Plain.Load() {
 		r.Log.Info(fmt.Sprintf(format, args...))
 	}
 }
 
-// Mark is say for lines that programs wait for: their event, one of docs/reference/log-events.md, stays
-// when the text changes.
+// Mark logs a line that programs wait for, even in a Plain log. Its event, one of docs/reference/log-events.md, stays
+// the same when the text changes.
 func (r *Reporter) Mark(event, format string, args ...any) {
 	r.Log.Info(fmt.Sprintf(format, args...), "event", event)
 }
@@ -52,7 +52,7 @@ func (r *Reporter) Bound(member string, s *conf.Service, state string) {
 	}
 }
 
-// Detail is say for support staff.
+// Detail is like Say, at debug level.
 func (r *Reporter) Detail(format string, args ...any) {
 	if !r.Plain.Load() && r.Log.Enabled(context.Background(), slog.LevelDebug) {
 		r.Log.Debug(fmt.Sprintf(format, args...))

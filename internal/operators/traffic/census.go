@@ -10,7 +10,7 @@ import (
 // countTimeout is how long a loop has to report its counts.
 const countTimeout = 100 * time.Millisecond
 
-// A census has the latest reports of each loop.
+// A census holds the latest counters that each loop has reported.
 type census struct {
 	copies []atomic.Pointer[tallyCopy]
 	totals []atomic.Pointer[totals]
@@ -20,7 +20,7 @@ func newCensus(loops int) *census {
 	return &census{make([]atomic.Pointer[tallyCopy], loops), make([]atomic.Pointer[totals], loops)}
 }
 
-// A tallyCopy has all tallies of a loop, which take kilobytes each.
+// A tallyCopy is a copy of all of a loop's counters, which take kilobytes per route.
 type tallyCopy struct {
 	taken   time.Time
 	tallies []session.Tally
@@ -28,8 +28,9 @@ type tallyCopy struct {
 
 func copyTallies(w *session.Worker) *tallyCopy { return &tallyCopy{w.Loop.Now(), w.Tallies()} }
 
-// refresh renews the copy of the calling loop, the less often the larger it is. An old copy is a poor substitute for a
-// loop that is late, and keeps the routes of an earlier generation in memory.
+// refresh renews the copy of the calling loop's counters. The larger the copy, the less often it is renewed. Without
+// this, a loop that responds late would be represented by a stale copy, which would also keep the routes of an earlier
+// generation in memory.
 func (c *census) refresh(w *session.Worker) {
 	const perTally, maxAge = 10 * time.Millisecond, 10 * time.Second
 	old := c.copies[w.Index].Load()
@@ -38,8 +39,8 @@ func (c *census) refresh(w *session.Worker) {
 	}
 }
 
-// ask runs report on every loop, and keeps the results in latest. A loop that is late counts with its previous report,
-// so that no figure ever shrinks.
+// ask runs report on every loop, stores the results in latest, and returns them. For a loop that does not respond in
+// time it uses the previous report, so that no counter ever decreases.
 func ask[R any](workers []*session.Worker, latest []atomic.Pointer[R], report func(*session.Worker) *R) []*R {
 	done := make(chan struct{}, len(workers))
 	asked := 0

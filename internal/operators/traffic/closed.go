@@ -13,18 +13,18 @@ import (
 // maxClosed is how many closed sessions a member lists.
 const maxClosed = 500
 
-// inherited has the sessions that ended in the process before an upgrade. It is set before operators are served.
+// inherited holds the closed sessions of the process before a binary upgrade. It is set before the admin API starts.
 type inherited struct{ closed []api.ClosedSession }
 
 // SnapshotClosed returns the closed sessions for the next process, or nil if a loop does not respond.
 func (t *Traffic) SnapshotClosed() []api.ClosedSession {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	list, _ := t.Closed(ctx) // they are not worth refusing an upgrade
+	list, _ := t.Closed(ctx) // an error is not worth failing the upgrade
 	return list
 }
 
-// RestoreClosed takes the snapshot of the old process.
+// RestoreClosed restores the closed sessions that [Traffic.SnapshotClosed] returned in the previous process.
 func (t *Traffic) RestoreClosed(list []api.ClosedSession) { t.inherited.closed = list }
 
 // Closed implements [admin.ClosedSessions].
@@ -41,7 +41,8 @@ func (t *Traffic) Closed(ctx context.Context) ([]api.ClosedSession, error) {
 		if err := session.On(ctx, w, func() { recent = w.RecentlyClosed() }); err != nil {
 			return nil, err
 		}
-		for _, c := range slices.Backward(recent) { // the clock of a loop gives all ends of one turn the same time
+		// Newest first, since sessions that end in one loop iteration have the same time.
+		for _, c := range slices.Backward(recent) {
 			list = append(list, t.closedRow(&c, types[c.Service]))
 		}
 		api.SortClosed(list)

@@ -1,5 +1,4 @@
-// Package traffic knows what goes through a gateway: conversations one by one, and counts of all that the loops
-// have carried.
+// Package traffic reports what passes through a gateway: the individual sessions, and the counters of all loops.
 package traffic
 
 import (
@@ -8,17 +7,17 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// Traffic is that of all services of one member.
+// Traffic reports the sessions and counters of all services of one member.
 type Traffic struct {
 	Member    string
 	Sessions  []*session.Worker                // by loop index
-	ServiceOf map[*session.Route]*conf.Service // of every route, and nil of those that found none
+	ServiceOf map[*session.Route]*conf.Service // the service of every route; nil for a route that belongs to no service
 	byState   map[*session.RouteState]*conf.Service
 	census    *census
 	inherited *inherited
 }
 
-// Run gives it the loops, once ServiceOf has the routes of its generation.
+// Run connects t to the loops' workers. ServiceOf must already hold the routes of this generation.
 func (t *Traffic) Run(sessions []*session.Worker, scope *registry.Scope) {
 	t.Sessions, t.byState = sessions, make(map[*session.RouteState]*conf.Service)
 	t.census = registry.LookupFunc(scope, nil, func() *census { return newCensus(len(sessions)) })
@@ -38,9 +37,9 @@ func (t *Traffic) Service(r *session.Route) (s *conf.Service, known bool) {
 	return s, known
 }
 
-// A count is what all loops have counted of one service, carrier and side.
+// A count holds the counters of one service, transport and side (client or backend), summed over all loops.
 type count struct {
-	service *conf.Service // nil for requests that found none
+	service *conf.Service // nil for requests that matched no service
 	carrier session.Carrier
 	dialed  bool
 	session.Counts
@@ -62,7 +61,7 @@ func (t *Traffic) counts() (list []*count) {
 		a := &tallies[i]
 		service, known := t.Service(a.Route)
 		if !known || a.Route == nil && a.Dialed {
-			continue // a handshake inside a WebSocket, or a connection that waits for its client
+			continue // a nested handshake inside a WebSocket, or a backend connection that has no client yet
 		}
 		k := key{service, a.Carrier, a.Dialed}
 		c := sums[k]

@@ -6,25 +6,26 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A heartbeater is a session that sends heartbeats to keep its client, or a proxy on the way, from giving up. Their
-// timeouts go on while this process is paused, unlike ours.
+// A heartbeater is a session that sends heartbeats so that its client, or a proxy in between, does not time out. Unlike
+// the gateway's own timeouts, theirs keep running while this process is paused.
 type heartbeater interface {
 	SendHeartbeatEarlier(pause time.Duration)
 }
 
-// maxAdvance exceeds any interval between heartbeats that matters, and is far from making a session's ticks wrap.
+// maxAdvance caps how far heartbeats are brought forward. It exceeds any useful heartbeat interval, and is far too
+// small to make a session's tick counter wrap.
 const maxAdvance = 24 * time.Hour
 
 // Heartbeats keeps the heartbeats of one worker's sessions on real time. It belongs to the worker's loop.
 type Heartbeats struct {
 	Worker *session.Worker
 
-	pending   time.Duration // the pauses that the next walk passes on
+	pending   time.Duration // total of the pauses that the next walk will apply
 	isWalking bool
 }
 
-// Advance brings the next heartbeat of each session forward by a pause of the process. Pauses that come during the walk
-// over the sessions share the next one.
+// Advance brings the next heartbeat of each session forward by pause, the time for which the process was paused. Pauses
+// reported during a walk over the sessions are applied together in the next walk.
 func (h *Heartbeats) Advance(pause time.Duration) {
 	if h.pending += pause; h.isWalking || h.pending == 0 {
 		return

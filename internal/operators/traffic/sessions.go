@@ -11,14 +11,14 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A loop looks at conversations for sliceTime in one go: about 2,000 of them, or 500 if the
-// kernel is asked for each client.
+// sliceTime is how long a loop walks sessions before it yields. That covers about 2,000 sessions, or 500 if each
+// client's address takes a system call.
 const (
 	sliceTime = 400 * time.Microsecond
-	sliceStep = 64 // after which it looks at the clock
+	sliceStep = 64 // sessions between two reads of the clock
 )
 
-// Each implements [admin.Sessions]. The rows are the same memory each time.
+// Each implements [admin.Sessions]. The slice passed to yield is reused for each call.
 func (t *Traffic) Each(ctx context.Context, clients func(uint32) bool, yield func([]api.Session) bool) error {
 	rows := make([]api.Session, 0, 2048)
 	goesOn := true
@@ -42,7 +42,7 @@ func (t *Traffic) Each(ctx context.Context, clients func(uint32) bool, yield fun
 func (t *Traffic) appendRow(rows []api.Session, a *session.About) []api.Session {
 	c, _ := t.Service(a.Route)
 	if c == nil {
-		return rows // its handshake inside a WebSocket has not ended
+		return rows // a nested handshake inside a WebSocket is still in progress
 	}
 	var absentSince time.Time
 	if a.Absent > 0 {
@@ -61,7 +61,7 @@ func (t *Traffic) Close(ctx context.Context, ids []uint32, code uint16) (int, er
 	for _, id := range ids {
 		wanted[id] = true
 	}
-	var closed atomic.Int64 // a loop that is late may still be at it when ctx ends
+	var closed atomic.Int64 // atomic, since a slow loop may still be closing sessions when ctx ends
 	_, err := t.walk(ctx, selection.Start, func(w *session.Worker, c session.Session) bool {
 		if a, open := w.About(c); open && !a.Fenced && wanted[a.ID] {
 			w.Kill(c, wsproto.Code(code))
@@ -93,8 +93,9 @@ func (t *Traffic) Scan(ctx context.Context, from selection.Offset, visit func(*a
 	return nil, nil
 }
 
-// walk calls fn for every conversation from an offset on, on its loop and in slices; false ends the slice. Between two
-// slices then runs here, and may end the walk. It returns the offset that it has reached.
+// walk calls fn for every session from the offset at onward, on the session's loop and in time slices. If fn returns
+// false, the current slice ends. After each slice, then runs on the caller's goroutine, and stops the walk by returning
+// false. walk returns the offset that it has reached.
 func (t *Traffic) walk(ctx context.Context, at selection.Offset, fn func(*session.Worker, session.Session) bool, then func() bool) (selection.Offset, error) {
 	for ; at.Loop < len(t.Sessions); at.Loop, at.Left = at.Loop+1, selection.Start.Left {
 		left, goesOn, err := walkLoop(ctx, t.Sessions[at.Loop], at.Left, fn, then)

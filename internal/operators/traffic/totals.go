@@ -10,8 +10,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
-// totals are the sums of what one loop has counted of its clients. They are read every second, so the loop adds them up
-// itself, without a copy of its tallies.
+// totals are the sums of one loop's client-side counters. They are read every second, so the loop adds them up itself
+// instead of copying all its counters.
 type totals struct {
 	requests, opened, closed uint64
 	bytesIn, bytesOut        uint64
@@ -19,16 +19,16 @@ type totals struct {
 	sessions, serverErrors   uint64
 
 	openedAt   []openedAt
-	handshakes latency.Times // of the last minute
+	handshakes latency.Times // handshake durations in the last minute
 }
 
-// An openedAt is how many conversations have begun at a route, over one carrier.
+// An openedAt is the number of sessions opened on one route over one transport.
 type openedAt struct {
 	route *session.RouteState
 	count uint64
 }
 
-// totalsOf runs on the loop of w.
+// totalsOf sums the counters of w. It runs on the loop of w.
 func (t *Traffic) totalsOf(w *session.Worker) *totals {
 	t.census.refresh(w)
 	sum := new(totals)
@@ -62,7 +62,7 @@ func (t *Traffic) totalsOf(w *session.Worker) *totals {
 	return sum
 }
 
-// Sum fills in what has gone through all services.
+// Sum adds the traffic totals of all services to f.
 func (t *Traffic) Sum(f *api.Figures) {
 	var handshakes latency.Times
 	for _, sum := range ask(t.Sessions, t.census.totals, t.totalsOf) {
@@ -80,7 +80,7 @@ func (t *Traffic) Sum(f *api.Figures) {
 	f.HandshakeP99 = handshakes.Quantile(.99).Seconds()
 }
 
-// Opened counts the conversations that had begun at a route by the last call of [Traffic.Sum].
+// Opened returns the number of sessions opened on a route, as of the last call of [Traffic.Sum].
 func (t *Traffic) Opened(r *front.Route) (n uint64) {
 	for _, sum := range reports(t.census.totals) {
 		for _, at := range sum.openedAt {
