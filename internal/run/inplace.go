@@ -17,17 +17,18 @@ import (
 	"github.com/kzfast/kzfast/internal/setup/check"
 )
 
-// A prepared is a generation that has been built from the files on disk, or why there is none.
+// A prepared is a gateway generation built from the configuration on disk, or the error that prevented it.
 type prepared struct {
 	reload   *gateway.Reload
 	cfg      *conf.Config
-	files    conf.Files // what was read
+	files    conf.Files // the configuration files that were read
 	warnings string
 	notes    []string
 	err      error
 }
 
-// inPlace serves a request within the process. If the change needs a new process, it changes nothing and says why.
+// inPlace performs a reload within the process. If the change needs a new process, it changes nothing and returns the
+// reason as obstacle.
 func (r *reloader) inPlace(ctx context.Context, q request, v *api.Reload) (obstacle string, err error) {
 	p := r.prepareWithin(ctx, q.dryRun)
 	if p.files != nil && !q.dryRun {
@@ -53,7 +54,7 @@ func (r *reloader) inPlace(ctx context.Context, q request, v *api.Reload) (obsta
 	return "", nil
 }
 
-// prepareWithin is prepare that gives up on files or name servers that do not answer.
+// prepareWithin calls prepare with a timeout, in case a file server or name server does not respond.
 func (r *reloader) prepareWithin(ctx context.Context, dryRun bool) prepared {
 	result, abandoned := make(chan prepared), make(chan struct{})
 	defer close(abandoned)
@@ -115,7 +116,8 @@ func load(file string, o conf.Options) (*conf.Config, string) {
 	return cfg, said
 }
 
-// faultsOf returns what 'kzfast check' says of a configuration that gives no gateway, and err if check finds nothing.
+// faultsOf returns the output of 'kzfast check' for a configuration that has failed to load, or err if the check finds
+// nothing.
 func faultsOf(file string, o conf.Options, err error) string {
 	var faults strings.Builder
 	if check.Report(&faults, nil, io.Discard, []string{file}, o, true, nil) {
@@ -129,7 +131,7 @@ func accessLogOf(cfg *conf.Config) (target string, json bool) {
 	return cfg.Gateway.AccessLog, cfg.Gateway.AccessLogJSON
 }
 
-// openAccessLog returns nil if cfg wants none.
+// openAccessLog opens the access log of cfg, or returns nil if none is configured.
 func openAccessLog(log *logs.Log, cfg *conf.Config) (*logs.AccessLog, error) {
 	if cfg.Gateway.AccessLog == "" {
 		return nil, nil
@@ -137,8 +139,8 @@ func openAccessLog(log *logs.Log, cfg *conf.Config) (*logs.AccessLog, error) {
 	return log.Access(accessLogOf(cfg))
 }
 
-// errChangedWhileRead is why a file has failed to load in which a second reading finds no fault.
+// errChangedWhileRead is the error for a file that failed to load, but has no fault when it is read again.
 var errChangedWhileRead = errors.New("the configuration changed while it was being read; reload again")
 
-// errNoExec is why a system without upgrades refuses a reload that needs one.
+// errNoExec is the error for a reload that needs a new process, on a system without binary upgrades.
 var errNoExec = errors.New("that needs a new process, which only Linux can start without closing connections; drain the member and restart it")

@@ -7,10 +7,9 @@ import (
 	"github.com/kzfast/kzfast/internal/memory"
 )
 
-// limitMemory tells the Go runtime how much memory it may use, unless GOMEMLIMIT
-// has: four fifths of the limit of the machine or the control group. Near the limit the collector works
-// harder instead of the kernel ending the process. The engine derives its own bounds
-// from this limit.
+// limitMemory sets the Go runtime's memory limit to four fifths of the machine's or control group's limit, unless
+// GOMEMLIMIT is set. Near the limit, the collector then works harder instead of the kernel killing the process. The
+// engine derives its own bounds from this limit.
 func limitMemory(log *slog.Logger) {
 	meter, err := memory.NewMeter()
 	if err != nil {

@@ -12,12 +12,14 @@ import (
 // notifyTime is how long the gateway waits for a service manager whose socket is full.
 const notifyTime = 250 * time.Millisecond
 
-// A manager is systemd, if that has started this process with Type=notify-reload. Calls of its methods must not overlap.
+// A manager sends state notifications to systemd, if it has started this process with Type=notify-reload. Calls of its
+// methods must not overlap.
 type manager struct {
-	sent <-chan struct{} // closed when the latest message has left; nil before the first
+	sent <-chan struct{} // closed when the latest message has been sent; nil before the first
 }
 
-// tell says how the service is. A message that has to wait is sent in the background, after all earlier ones.
+// tell sends the service's state and a status line. If the socket is full, the message is sent in the background, after
+// all earlier ones.
 func (m *manager) tell(state, status string) {
 	if state == daemon.SdNotifyReloading {
 		state += "\n" + strings.TrimSpace(daemon.SdNotifyMonotonicUsec())
@@ -28,7 +30,7 @@ func (m *manager) tell(state, status string) {
 		if previous != nil {
 			<-previous
 		}
-		_, _ = daemon.SdNotify(false, state+"\nSTATUS="+line) // nobody else could be told
+		_, _ = daemon.SdNotify(false, state+"\nSTATUS="+line) // there is nobody to report an error to
 	})
 	if stalled {
 		return

@@ -15,10 +15,10 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/dryrun"
 )
 
-// Programs up to release 1.6.0 exit or hang when a step of their start fails after the exec, and their rehearsal leaves
-// some steps out. They are known by the configuration that they pass on, which is no [conf.Files.IsSnapshot].
+// Releases up to 1.6.0 exit or hang if a startup step fails after the exec, and their preflight skips some steps. They
+// are recognized by the configuration that their preflight returns, for which [conf.Files.IsSnapshot] is false.
 
-// checkOlder fails if next is such a program, and one of those steps would fail now.
+// checkOlder returns an error if next is a release up to 1.6.0, and one of its startup steps would fail now.
 func (r *reloader) checkOlder(ctx context.Context, next *dryrun.Plan) error {
 	if next.Config.IsSnapshot() {
 		return nil
@@ -29,12 +29,12 @@ func (r *reloader) checkOlder(ctx context.Context, next *dryrun.Plan) error {
 	return nil
 }
 
-// checkOutputs fails if a write that such a program makes before it serves would block.
+// checkOutputs returns an error if a write that a release up to 1.6.0 makes during startup would block.
 func (r *reloader) checkOutputs() error {
 	if isNotifySocketFull() {
 		return errors.New("the service manager does not read NOTIFY_SOCKET; try again when it responds")
 	}
-	if r.options.Generate != nil && isFull(unix.Stderr) { // it prints notes on the flags
+	if r.options.Generate != nil && isFull(unix.Stderr) { // such a release prints notes about the flags
 		return errors.New("the standard error is full; restart its reader")
 	}
 	return nil
@@ -58,10 +58,11 @@ func isFull(fd int) bool {
 	return err == nil && ready == 0
 }
 
-// checkOlderStart builds the configuration here, as a dry run does, and tests what the older rehearsal has not.
+// checkOlderStart builds the configuration in this process, as a dry run does, and tests what an older release's
+// preflight skips.
 func (r *reloader) checkOlderStart(ctx context.Context) error {
 	p := r.prepareWithin(ctx, true)
-	if errors.As(p.err, new(faulty)) { // by the rules of this release, which need not be those of the other
+	if errors.As(p.err, new(faulty)) { // invalid by this release's rules, which may differ from the other's
 		return nil
 	}
 	if p.err != nil {
@@ -71,8 +72,8 @@ func (r *reloader) checkOlderStart(ctx context.Context) error {
 	return cmp.Or(r.logs.CheckReader(p.cfg.Gateway.AccessLog), p.reload.CheckNetwork())
 }
 
-// olderCanResume reports whether such a program could open the access log of cfg, if it got its snapshot back. It has
-// closed a pipe at the exec, and the reader may have gone.
+// olderCanResume reports whether a release up to 1.6.0 could open the access log of cfg after a rollback. Such a
+// release closes a pipe at the exec, and the reader may have exited since.
 func olderCanResume(cfg *conf.Config) bool {
 	path, _ := accessLogOf(cfg)
 	return !logs.IsNamedPipe(path) && logs.CheckAccess(path) == nil

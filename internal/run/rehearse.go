@@ -20,19 +20,21 @@ import (
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
-// rehearsalTime bounds how long a program may take to check a configuration.
+// rehearsalTime is the timeout for loading and checking a configuration, in a preflight or an in-place reload.
 const rehearsalTime = 30 * time.Second
 
-// RehearsalFlag is the flag with which a program calls [Rehearse] for a state of that format.
+// RehearsalFlag is the command-line flag that makes kzfast call [Rehearse]. Its value is the snapshot format of the
+// running process.
 const RehearsalFlag = "rehearse"
 
-// A faulty is the error of a configuration: what 'kzfast check' prints.
+// A faulty is the error for an invalid configuration. Its text is the output of 'kzfast check'.
 type faulty string
 
 func (f faulty) Error() string { return strings.TrimSpace(string(f)) }
 
-// rehearse has program build a gateway of the configuration, in a process of its own. With a
-// [faulty] error it also returns what was read. o are the options of this process.
+// rehearse runs the preflight of a binary upgrade: program builds a gateway from the configuration, in a separate
+// process. With a [faulty] error, the plan is returned too, and holds the files that were read. o are the options of
+// this process.
 func rehearse(ctx context.Context, program string, o Options) (*dryrun.Plan, error) {
 	if err := resolver.Default.Export(); err != nil { // also for the upgrade that may follow
 		return nil, err
@@ -41,7 +43,7 @@ func rehearse(ctx context.Context, program string, o Options) (*dryrun.Plan, err
 	within, cancel := context.WithTimeout(ctx, rehearsalTime)
 	defer cancel()
 	cmd := exec.CommandContext(within, program, append(os.Args[1:], fmt.Sprintf("--%s=%d", RehearsalFlag, formats.State.Writes))...)
-	cmd.WaitDelay = time.Second // for what the program may have started itself
+	cmd.WaitDelay = time.Second // a child of the program may keep its output open
 	if conf.IsStream(o.Config) {
 		cmd.Stdin = bytes.NewReader(o.Reading.Text)
 	}
@@ -68,7 +70,8 @@ func rehearse(ctx context.Context, program string, o Options) (*dryrun.Plan, err
 	return next, nil
 }
 
-// checkDefaults fails if the program of next would give its configuration another meaning than this one does.
+// checkDefaults returns an error if the binary of next would interpret the configuration with other defaults than this
+// one does.
 func checkDefaults(next *dryrun.Plan, o Options) error {
 	if next.KnowsDefaults {
 		return nil
@@ -96,16 +99,18 @@ func reasonIn(output []byte) string {
 	return line
 }
 
-// Rehearse answers rehearse on the standard output.
+// Rehearse is the child's side of the preflight. It checks the snapshot format and the configuration, and writes the
+// plan to standard output as JSON.
 func Rehearse(format int, o Options) error {
 	if err := formats.State.Known(byte(format)); err != nil {
-		lastWords(fmt.Sprintf("release %s cannot take over: %v; upgrade through an intermediate release, or drain the member and restart it with the new binary\n", o.Version, err)) // the first line counts
+		// The caller reports only the first line.
+		lastWords(fmt.Sprintf("release %s cannot take over: %v; upgrade through an intermediate release, or drain the member and restart it with the new binary\n", o.Version, err))
 		return ErrReported
 	}
 	if err := o.locate(nil); err != nil {
 		return err
 	}
-	if conf.IsStream(o.Config) { // which the running gateway has read to its end; it pipes the text
+	if conf.IsStream(o.Config) { // the running gateway has consumed the stream, and pipes its text to us
 		o.Config = "/dev/stdin"
 	}
 	o.Reading.Files = make(conf.Files)

@@ -21,7 +21,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
-// A reloader puts the configuration and the program on disk into effect: within the process if it can, else by execve.
+// A reloader applies the configuration and the binary on disk: within the process if possible, and otherwise by execve.
 // It implements [admin.Reloads].
 //
 //	SIGHUP, operators ─▶ serve ─▶ attempt: in place, or rehearse, hand over, execve
@@ -33,28 +33,28 @@ type reloader struct {
 	panics  panics.Catcher
 	signals *signals
 	asked   chan request
-	ready   chan chan error // an attempt wants to know whether it may replace the process
+	ready   chan chan error // an attempt asks serve whether it may replace the process
 
-	manager  manager // belongs to the attempt, while there is one
+	manager  manager // owned by the attempt in progress, if any
 	profiles *profileServer
 	missing  *missing.Resources
 
-	supported bool // upgrades are, by this system
+	supported bool // this system supports binary upgrades
 
-	// Of the running generation. They belong to the attempt, while there is one.
+	// State of the running generation, owned by the attempt in progress, if any.
 	gateway    *gateway.Gateway
 	accessLog  string
 	accessJSON bool
-	unfollow   func() // ends the watch for changes; nil without
+	unfollow   func() // stops watching the configuration for changes; nil if it is not watched
 
 	mu       sync.Mutex
 	last     api.Reload
 	stopping bool
 	inUse    conf.Files
-	tried    conf.Files // the latest configuration that was loaded, or could not be
+	tried    conf.Files // the configuration files of the latest reload, successful or not
 }
 
-// A request is for a reload, or for what it would do.
+// A request asks for a reload or a dry run.
 type request struct {
 	number int64
 	dryRun bool
@@ -92,7 +92,7 @@ func (r *reloader) Reload(dryRun bool) (api.Reload, error) {
 	}
 }
 
-// next numbers a request. A process that has been started anew continues with higher numbers.
+// next returns a new numbered request. Numbers derive from the clock, so they keep increasing after a restart.
 func (r *reloader) next(dryRun bool) request {
 	r.last = api.Reload{Number: max(r.last.Number+1, time.Now().UnixMilli()), State: api.Reloading}
 	return request{r.last.Number, dryRun}
@@ -105,7 +105,7 @@ func (r *reloader) Reloaded() api.Reload {
 	return r.last
 }
 
-// ended says how a reload went, to whoever wants to know.
+// ended logs the result of a reload, and stores it for the admin API.
 func (r *reloader) ended(v api.Reload) {
 	switch v.State {
 	case api.Reloaded:
@@ -118,7 +118,7 @@ func (r *reloader) ended(v api.Reload) {
 	r.last = v
 }
 
-// serve reloads whenever somebody wants it, and returns when a signal ends the gateway.
+// serve runs a reload for each SIGHUP or admin request, and returns when a signal stops the gateway.
 func (r *reloader) serve(ctx context.Context) {
 	defer r.stopFollowing()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -167,7 +167,7 @@ func (r *reloader) refuseAll() {
 	}
 }
 
-// attempt returns unless the process is replaced.
+// attempt runs one reload or dry run. It does not return if the process is replaced.
 func (r *reloader) attempt(ctx context.Context, q request) {
 	v, before := api.Reload{Number: q.number, State: api.Foreseen}, r.gateway
 	if !q.dryRun {
@@ -175,7 +175,7 @@ func (r *reloader) attempt(ctx context.Context, q request) {
 	}
 	err := r.panics.Run("reload", func() error { return r.apply(ctx, q, &v) })
 	r.logs.CloseAccessExcept(r.accessLog, r.accessJSON)
-	if r.gateway != before { // which has told how it went
+	if r.gateway != before { // the new generation has already reported the result
 		r.manager.tell(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
 		return
 	}
@@ -192,8 +192,8 @@ func (r *reloader) attempt(ctx context.Context, q request) {
 	r.ended(v)
 }
 
-// apply takes the way that the change on disk allows. A program that has changed may know other options, so only it
-// reads the configuration then.
+// apply reloads in place if possible, and otherwise by a binary upgrade. If the binary has changed, it may know other
+// options, so only the new binary reads the configuration.
 func (r *reloader) apply(ctx context.Context, q request, v *api.Reload) (err error) {
 	obstacle := "the binary on disk has changed"
 	if !process.ProgramChanged() {
@@ -238,7 +238,7 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 	return r.upgrade(ctx, g, q.number, program, next)
 }
 
-// mayReplace fails when the gateway is to stop. No signal is taken after it has succeeded.
+// mayReplace returns an error if the gateway is shutting down. Once it has succeeded, signals are no longer handled.
 func (r *reloader) mayReplace(ctx context.Context) error {
 	answer := make(chan error, 1)
 	select {

@@ -17,16 +17,18 @@ import (
 	"github.com/kzfast/kzfast/internal/util/missing"
 )
 
-// resume starts the gateway of a process that has received clients. They wait meanwhile, so no step may block or be fatal.
-// A step that needs something from outside the process does one of these:
+// resume starts the gateway in a process that has inherited clients in a binary upgrade. The clients wait meanwhile, so
+// no step may block or be fatal. A step that needs a resource from outside the process does one of these:
 //
-//   - It inherits it: a socket, a pipe, or what [conf.Config.Snapshot] has recorded.
-//   - It goes on without it, and leaves it to r.missing, which raises an alarm and retries.
-//   - It fails, and the old program gets the snapshot back. That one needs nothing new, so it never takes this way.
+//   - It inherits the resource: a socket, a pipe, or what [conf.Config.Snapshot] has recorded.
+//   - It continues without the resource, and leaves it to r.missing, which raises an alarm and retries.
+//   - It fails, and the upgrade is rolled back: the old binary gets the snapshot back. The old binary needs nothing
+//     new, so it never fails in this way.
 //
 // docs/reference/reloads.md has the rule, and TestReleasesStartSteps makes each step fail.
 func (r *reloader) resume(ctx context.Context, before *takeover.Received) error {
-	r.manager.tell(daemon.SdNotifyReloading, "reloading") // again, for a reload that was asked for when nobody listened
+	// Repeated, in case a reload was requested while signals were ignored.
+	r.manager.tell(daemon.SdNotifyReloading, "reloading")
 	r.profiles.reopen(r.missing)
 	state, err := snapshot.Summarize(before.State, before.Returned, r.options.Version)
 	if err != nil {
@@ -42,7 +44,7 @@ func (r *reloader) resume(ctx context.Context, before *takeover.Received) error 
 	}
 	go lastWords(said)
 	if !before.Returned {
-		missing.Await(missing.Go(func() { r.reloadIfChanged(cfg) })) // while SIGHUP was ignored
+		missing.Await(missing.Go(func() { r.reloadIfChanged(cfg) })) // catches a change made while SIGHUP was ignored
 	}
 	limitMemory(r.log)
 	g, err := r.takeOver(ctx, cfg, before, state)
@@ -75,14 +77,15 @@ func (r *reloader) takeOver(ctx context.Context, cfg *conf.Config, before *takeo
 		before.Share(path)
 		o.Access = r.logs.ResumeAccess(path, json, state.AccessLogPipe(path))
 	}
-	err = r.panics.Run("reload", func() (err error) { // the old process may still go on
+	err = r.panics.Run("reload", func() (err error) { // after a panic, a rollback is still possible
 		g, err = gateway.Launch(ctx, cfg, o)
 		return err
 	})
 	return g, err
 }
 
-// logFindings reports what the checks of a first start find. They read directories and ask name servers.
+// logFindings logs the results of the checks that a first start runs. They read directories and query name servers, so
+// they may block.
 func (r *reloader) logFindings(cfg *conf.Config) {
 	if cfg.Inherited() {
 		lastWords(cfg.CheckHost(conf.SystemResolver{}).Warnings().String())
@@ -90,11 +93,12 @@ func (r *reloader) logFindings(cfg *conf.Config) {
 	logNotes(r.log, check.Notes(cfg))
 }
 
-// giveBack has the old process go on, if this one cannot.
+// giveBack rolls a failed upgrade back by executing the old binary with the snapshot. It returns only if that fails, or
+// if this process is itself the result of a rollback.
 func (r *reloader) giveBack(before *takeover.Received, why error) error {
 	if !before.Returned {
 		r.profiles.close()
-		r.logs.Flush() // what is not written yet would be lost
+		r.logs.Flush() // the exec would lose queued log lines
 		why = errors.Join(why, before.Return(why.Error()))
 	}
 	r.log.Error("connections lost", "err", why)

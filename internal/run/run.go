@@ -1,6 +1,5 @@
-// Package run is one gateway as a process: it loads a configuration, serves until a signal, and
-// reloads, within the process or by replacing it. It looks after the memory of the process, and tells the
-// service manager how things stand.
+// Package run runs one gateway as a process: it loads a configuration, serves until a signal, and reloads, within the
+// process or by replacing it. It also tunes the garbage collector, and reports the state to the service manager.
 package run
 
 import (
@@ -25,13 +24,13 @@ import (
 
 // Options is what a gateway takes from the command line.
 type Options struct {
-	Config    string // file
+	Config    string // path of the configuration file
 	Reading   conf.Options
 	Version   string
 	Log       io.Writer
 	LogFormat string // text or json
 	Verbose   bool   // log debug messages
-	Profiles  string // where Go profiles are served: a loopback address or unix:PATH; "" nowhere
+	Profiles  string // where to serve Go profiles: a loopback address or unix:PATH; "" disables them
 	// Timestamps is the default of kz:log.timestamps.
 	Timestamps bool
 	// Variables are the environment variables that have set flags, with their values.
@@ -40,10 +39,11 @@ type Options struct {
 	// files, so a process that inherits the result does not call it.
 	Generate func(*Options) error
 
-	workDir string // as it was named at the start, which may be through a symbolic link; "" if unknown
+	workDir string // the working directory as named at startup, possibly through a symbolic link; "" if unknown
 }
 
-// reenterWorkDir makes relative paths mean what they would in a restart. If the directory is gone, the process stays where it is.
+// reenterWorkDir changes to workDir again, so that relative paths resolve as they would after a restart. If the
+// directory is gone, the process stays where it is.
 func (o *Options) reenterWorkDir() { _ = os.Chdir(o.workDir) }
 
 // locate decides which configuration o loads. inherited are the files of a snapshot, or nil.
@@ -55,7 +55,7 @@ func (o *Options) locate(inherited conf.Files) error {
 	switch {
 	case name == "" && o.Generate != nil:
 		return o.Generate(o)
-	case name != "" && !conf.IsStream(name): // a rehearsal has its own name for a stream
+	case name != "" && !conf.IsStream(name): // a preflight process has its own name for a stream
 		o.Config = name
 	}
 	return nil
@@ -66,7 +66,7 @@ func (o *Options) timestamps(cfg *conf.Config) bool {
 	return cfg.Gateway.LogTimestamps.Or(o.Timestamps)
 }
 
-// ErrReported is the error of a gateway that has said itself why it ends.
+// ErrReported is returned when the gateway has already logged why it exits.
 var ErrReported = errors.New("reported")
 
 // Gateway runs a gateway until a signal ends it.
@@ -86,8 +86,9 @@ func Gateway(ctx context.Context, o Options) error {
 	return serve(ctx, o, log)
 }
 
-// serve loads, starts and serves until a signal: the first SIGTERM or SIGINT
-// drains, a second cuts. What is said to the standard error comes after the log.
+// serve loads the configuration, starts the gateway and serves until a signal. The first SIGTERM or SIGINT starts a
+// graceful shutdown, and a second closes all connections at once. If the start fails, the log is flushed before the
+// reason is written to standard error.
 func serve(ctx context.Context, o Options, all *logs.Log) (err error) {
 	log := all.Logger()
 	signals := watchSignals(all)
@@ -156,7 +157,7 @@ func (r *reloader) launch(ctx context.Context) error {
 	return nil
 }
 
-// loadFirst is load for the first configuration of the process.
+// loadFirst loads the first configuration of the process, and saves what reloads need of it.
 func (r *reloader) loadFirst() (*conf.Config, string) {
 	o := &r.options
 	cfg, said := load(o.Config, o.Reading)
@@ -183,7 +184,7 @@ func (r *reloader) gatewayOptions() gateway.Options {
 	}
 }
 
-// reportFailure says why the gateway of cfg has not started, and ends the log.
+// reportFailure logs why the gateway of cfg has failed to start, and closes the log.
 func (r *reloader) reportFailure(cfg *conf.Config, err error) error {
 	if cfg.Bare {
 		r.log.Error("server not started", "err", err)
@@ -201,7 +202,7 @@ func logNotes(log *slog.Logger, notes []string) {
 	}
 }
 
-// cutBy calls cut at a signal that ends a gateway; it ends with drain.
+// cutBy calls cut when a stop signal arrives. It returns when drain ends.
 func cutBy(signals <-chan os.Signal, drain context.Context, cut func()) {
 	for drain.Err() == nil {
 		select {

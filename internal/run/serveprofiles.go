@@ -21,8 +21,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// A profileServer serves /debug/pprof/ on a loopback host:port, or on unix:PATH. Profiles show too much to be had from
-// elsewhere. A nil server does nothing. Its methods are safe for any goroutine.
+// A profileServer serves /debug/pprof/ on a loopback host:port or on unix:PATH, since profiles are too sensitive to
+// expose to other hosts. A nil server does nothing. Its methods are safe for any goroutine.
 type profileServer struct {
 	network, address string
 	log              *slog.Logger
@@ -30,7 +30,7 @@ type profileServer struct {
 	mu       sync.Mutex
 	server   *http.Server // nil while it does not listen
 	listener net.Listener
-	giveUp   context.CancelFunc // ends the attempts of reopen; nil without
+	giveUp   context.CancelFunc // stops the retries of reopen; nil if there are none
 }
 
 // newProfileServer returns nil if addr is "".
@@ -62,12 +62,12 @@ func (p *profileServer) open(ctx context.Context) error {
 	mux.HandleFunc(profiles.Prefix, profiles.Serve)
 	s := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ErrorLog: slog.NewLogLogger(p.log.Handler(), slog.LevelDebug)}
 	p.server, p.listener = s, l
-	go func() { _ = s.Serve(l) }() // until close
+	go func() { _ = s.Serve(l) }() // returns when close is called
 	p.log.Info("profiles served", "addr", l.Addr().String())
 	return nil
 }
 
-// reopen is open for a process that has clients: it keeps trying until close is called.
+// reopen is like open, for a process that already has clients: it does not fail, but retries until close is called.
 func (p *profileServer) reopen(resources *missing.Resources) {
 	if p == nil {
 		return
@@ -85,7 +85,7 @@ func (p *profileServer) reopen(resources *missing.Resources) {
 	}))
 }
 
-// removeStale removes a socket that nobody listens at, as older releases leave it at their exec.
+// removeStale removes a socket file that nobody listens on, as older releases leave behind at their exec.
 func (p *profileServer) removeStale() {
 	if info, err := os.Lstat(p.address); p.network != "unix" || err != nil || info.Mode().Type() != os.ModeSocket {
 		return
@@ -94,7 +94,7 @@ func (p *profileServer) removeStale() {
 	if err == nil {
 		c.Close()
 	} else if errors.Is(err, syscall.ECONNREFUSED) {
-		_ = os.Remove(p.address) // open reports a socket that stays
+		_ = os.Remove(p.address) // if this fails, open reports the error
 	}
 }
 
@@ -110,7 +110,7 @@ func (p *profileServer) close() {
 	}
 	if s, l := p.server, p.listener; s != nil {
 		missing.Await(missing.Go(func() {
-			l.Close() // the server may not know of it yet
+			l.Close() // Serve may not have registered the listener yet
 			s.Close()
 		}))
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/takeover"
 )
 
-// upgrade executes program, whose rehearsal has returned next, in the place of this one. It only returns if that fails.
+// upgrade replaces this process with program, whose preflight has returned next. It returns only if that fails.
 func (r *reloader) upgrade(ctx context.Context, g *gateway.Gateway, number int64, program string, next *dryrun.Plan) error {
 	for _, w := range next.Warnings() {
 		r.log.Warn("the next start would fail", "reason", w)
