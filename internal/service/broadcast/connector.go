@@ -47,7 +47,8 @@ func newConnector(s *Service, list []BackEnd) *connector {
 	c := &connector{gatherer: gatherer{s: s}, backEnds: list}
 	var backends []*upstream.Backend
 	for _, b := range list {
-		backends = append(backends, s.follow(b)) // no health check: each round of attempts starts with the first backend
+		// No health check: each round of attempts starts with the first backend.
+		backends = append(backends, s.follow(b))
 	}
 	s.pool = upstream.New(backends, upstream.Options{}, s.o.Logger)
 	c.lease = s.pool.NewLease(upstream.Request{})
