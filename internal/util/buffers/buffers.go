@@ -27,7 +27,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/striped"
 )
 
-// A Buffer has its bytes in the field B.
+// A Buffer is a pooled byte slice. Its field B holds the bytes.
 type Buffer = bytebufferpool.ByteBuffer
 
 const (
@@ -39,10 +39,10 @@ const (
 	maxSize = 1 << maxShift
 )
 
-// processorsPerPool is how many processors share a pool, and with it the counter to which every Put adds.
+// processorsPerPool is how many processors share a pool, and so contend for the counter that every Put increments.
 const processorsPerPool = 4
 
-// A poolSet has a pool of each class for each group of processors.
+// A poolSet has one pool per size class for each group of processors.
 type poolSet [][maxShift - minShift + 1]bytebufferpool.Pool
 
 func newPoolSet() *poolSet { return new(make(poolSet, max(striped.Count/processorsPerPool, 1))) }
@@ -56,8 +56,8 @@ var (
 	quarantines atomic.Int32
 )
 
-// Quarantine empties the pools, and has [Put] drop every buffer until end is called. It is for the cleanup after a panic,
-// which may have left references to buffers behind.
+// Quarantine empties the pools, and makes [Put] drop every buffer until end is called. It is for the cleanup after a
+// panic, which may have left references to buffers behind.
 func Quarantine() (end func()) {
 	quarantines.Add(1)
 	currentPools.Store(newPoolSet())
@@ -73,7 +73,8 @@ func poolOf(class int) *bytebufferpool.Pool {
 	return &pools[striped.Index()%len(pools)][class]
 }
 
-// Get returns an empty buffer with room for at least size bytes. Above 64 bytes, it has less than twice as many.
+// Get returns an empty buffer with a capacity of at least size bytes. For sizes above 64, the capacity is less than
+// twice size.
 func Get(size int) *Buffer {
 	if size > maxSize {
 		return &Buffer{B: make([]byte, 0, size)}
@@ -89,7 +90,8 @@ func Get(size int) *Buffer {
 	return b
 }
 
-// Put gives b back, unless it is nil. Neither b nor its bytes may be used afterwards. It need not have come from [Get].
+// Put returns b to its pool, and does nothing if b is nil. Neither b nor its bytes may be used afterwards. b need not
+// have come from [Get].
 func Put(b *Buffer) {
 	if checked.Enabled && b != nil {
 		checked.Return(&b.B)
@@ -108,7 +110,8 @@ func Put(b *Buffer) {
 	poolOf(class).Put(b)
 }
 
-// hold is the end of [Put] in the checked build. It picks the pool now, so that [Quarantine] discards b with that pool.
+// hold replaces the last step of [Put] in the checked build: it delays returning b. It picks the pool now, so that
+// [Quarantine] discards b with that pool.
 func hold(b *Buffer, class int) {
 	pool, size := poolOf(class), minSize<<class
 	checked.HoldBuffer(&b.B, func() {
@@ -136,14 +139,14 @@ func Grow(b *Buffer, n int) *Buffer {
 	return b
 }
 
-// Append is [Grow] followed by append. p may be a part of b only if there is room for it.
+// Append is [Grow] followed by append. p may alias b only if b already has room for it.
 func Append(b *Buffer, p []byte) *Buffer {
 	b = Grow(b, len(p))
 	b.B = append(b.B, p...)
 	return b
 }
 
-// Set makes p all that b holds, and returns b, or a new buffer if b is nil. p may be a part of b.
+// Set replaces the contents of b with p, and returns b, or a new buffer if b is nil. p may alias b.
 func Set(b *Buffer, p []byte) *Buffer {
 	if b != nil {
 		b.Reset()

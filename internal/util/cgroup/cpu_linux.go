@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/pseudofile"
 )
 
-// A CPU is the CPU controller of this process's groups. It is safe for any goroutine.
+// A CPU reads the CPU controller of this process's cgroups. It is safe for any goroutine.
 type CPU struct {
 	dirs []string
 	v2   bool
@@ -38,7 +38,7 @@ func (c CPU) Quota() float64 {
 	return cores
 }
 
-// scan reads the numbers at the start of a file, and leaves those unchanged that it does not have.
+// scan parses the numbers at the start of a file. Numbers that the file lacks are left unchanged.
 func scan(dir, name string, numbers ...any) {
 	if text, err := pseudofile.Read(filepath.Join(dir, name), make([]byte, 64)); err == nil {
 		_, _ = fmt.Sscan(string(text), numbers...)

@@ -42,8 +42,8 @@ func Directories(proc, controller string) (dirs []string, v2 bool, err error) {
 // unescape undoes the escapes of /proc/self/mountinfo.
 var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
 
-// directories returns the directory of the group at path and those above it, in the mount that shows
-// the most of them. A container's mount begins at the container's own group.
+// directories returns the directories of the cgroup at path and of its ancestors, in the mount that shows the most
+// ancestors. A container's mount begins at the container's own cgroup.
 func directories(path string, mounts []*procfs.MountInfo, matches func(*procfs.MountInfo) bool) (most []string) {
 	for _, m := range mounts {
 		below, err := filepath.Rel(unescape(m.Root), path)

@@ -7,22 +7,24 @@ import "sync"
 // Enabled reports whether this build has the tag "checked".
 const Enabled = true
 
-// A Scope checks the memory that one loop may use until the end of the present callback. It belongs to that loop.
-// The zero value is ready.
+// A Scope checks memory that one loop may use only until the current callback returns. It belongs to that loop. The
+// zero value is ready.
 type Scope struct {
-	mu       sync.Mutex // for scratch, which is added while the loop runs
+	mu       sync.Mutex // guards scratch, to which slices are added while the loop runs
 	scratch  []*[]byte
-	released []*entry // in the present callback
+	released []*entry // structs released in the current callback
 }
 
-// AddScratch has the memory of the slices overwritten at each [Scope.End]. They must own it, and use it from the front.
+// AddScratch registers slices to be overwritten at each [Scope.End]. Each must own its memory, and use it from the
+// front.
 func (s *Scope) AddScratch(slices ...*[]byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.scratch = append(s.scratch, slices...)
 }
 
-// Hold is [Hold] for a struct that callers up the stack may still write to, until [Scope.End].
+// Hold is like the function [Hold], but allows writes until [Scope.End], since callers up the stack may still use the
+// struct.
 func (s *Scope) Hold(x any) {
 	e := structEntry(x)
 	if structs.add(e) && len(s.released) < maxEntries { // a loop outside the engine never calls End

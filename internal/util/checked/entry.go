@@ -13,16 +13,16 @@ type entry struct {
 	memory []byte // the struct, or the filled part of the buffer
 	size   int    // bytes that the entry keeps from the garbage collector
 
-	// Of a buffer.
+	// Set for a buffer.
 	slice   *[]byte
-	length  int // of slice
+	length  int // len(*slice) at the time of release
 	recycle func()
 
-	// Of a struct.
+	// Set for a struct.
 	kind     reflect.Type
 	snapshot []byte // nil while writes are allowed
 
-	stack [10]uintptr // of the release
+	stack [10]uintptr // the call stack of the release
 	depth int
 }
 
@@ -41,12 +41,12 @@ func structEntry(x any) *entry {
 	return e
 }
 
-// recordStack leaves out the frames of this package.
+// recordStack saves the current call stack, without the frames of this package.
 func (e *entry) recordStack() { e.depth = runtime.Callers(4, e.stack[:]) }
 
 func (e *entry) address() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(e.memory)) }
 
-// findWrite says what has changed, or returns "".
+// findWrite describes how the memory has changed since its release, or returns "" if it has not.
 func (e *entry) findWrite() string {
 	if e.kind != nil {
 		return e.findChangedField()

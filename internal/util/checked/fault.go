@@ -17,9 +17,10 @@ const (
 
 var faultHandler atomic.Pointer[func(message string)]
 
-// OnFault has faults reported to handle, on the goroutine that finds them, which then continues. The first line of a message
-// names the fault and has no addresses; stacks follow. With nil, the default, a fault is printed to standard error and ends the
-// process with [ExitStatus]. A panic would not do, since the loops recover from those.
+// OnFault sets the function that receives fault reports. It is called on the goroutine that finds the fault, which then
+// continues. The first line of a message names the fault and has no addresses; stacks follow. With nil, the default, a
+// fault is printed to standard error and ends the process with [ExitStatus]. A panic would not work, since the loops
+// recover from panics.
 func OnFault(handle func(message string)) {
 	if handle == nil {
 		faultHandler.Store(nil)
@@ -28,7 +29,7 @@ func OnFault(handle func(message string)) {
 	faultHandler.Store(&handle)
 }
 
-// report adds the caller's stack to a fault. No lock may be held.
+// report reports a fault together with the caller's stack. No lock may be held.
 func report(fault string) {
 	var pcs [48]uintptr
 	message := Prefix + fault + "\nfound at:" + formatStack(pcs[:runtime.Callers(2, pcs[:])])

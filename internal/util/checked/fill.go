@@ -19,7 +19,7 @@ const (
 	block = pattern16 + pattern16 + pattern16 + pattern16
 )
 
-// Fill overwrites p, whose bytes nobody may use any more.
+// Fill overwrites p with the fill pattern. The caller must be done with p.
 func Fill(p []byte) {
 	for n := copy(p, block); n < len(p); {
 		n += copy(p[n:], p[:n])

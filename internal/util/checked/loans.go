@@ -2,15 +2,16 @@ package checked
 
 import "sync/atomic"
 
-// A Ledger follows the buffers that the pools have lent. It is called on the goroutine that takes or returns a buffer.
+// A Ledger tracks the buffers that are taken from the pools. It is called on the goroutine that takes or returns a
+// buffer.
 type Ledger interface {
 	Lent(b *[]byte)
-	Returned(b *[]byte) // also for a buffer that was never lent
+	Returned(b *[]byte) // also called for a buffer that did not come from a pool
 }
 
 var ledger atomic.Pointer[Ledger]
 
-// SetLedger has l told of all later loans. With nil, the default, they are not followed.
+// SetLedger makes l track all buffers from now on. With nil, the default, they are not tracked.
 func SetLedger(l Ledger) { ledger.Store(&l) }
 
 // Lend tells the ledger that b leaves its pool.

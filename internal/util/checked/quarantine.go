@@ -13,11 +13,12 @@ const (
 	maxBytes   = 8 << 20
 )
 
-// Buffers are released far more often than structs, and would push those out of a common quarantine.
+// Buffers and structs have separate quarantines, because buffers are released far more often and would push the structs
+// out.
 var buffers, structs quarantine
 
-// HoldBuffer overwrites the released buffer *slice, which must have a capacity, and keeps it in the quarantine. When it leaves
-// unchanged, recycle is called, on any goroutine.
+// HoldBuffer overwrites the released buffer *slice, whose capacity must not be 0, and puts it in the quarantine. If it
+// is still unchanged when it leaves the quarantine, recycle is called, on any goroutine.
 func HoldBuffer(slice *[]byte, recycle func()) { buffers.add(bufferEntry(slice, recycle)) }
 
 // Hold keeps the released struct to which x points in the quarantine. Nobody may write to it, unless [Reclaim] has been called.
@@ -42,10 +43,10 @@ type quarantine struct {
 	mu    sync.Mutex
 	queue []*entry // oldest first; includes reclaimed entries
 	held  map[unsafe.Pointer]*entry
-	size  int // bytes of held
+	size  int // total bytes in held
 }
 
-// add reports a fault, and returns false, if the memory of e is there already.
+// add puts e in the quarantine. If its memory is already there, add reports a double release and returns false.
 func (q *quarantine) add(e *entry) bool {
 	if first := q.insert(e); first != nil {
 		first.report("second release", "it is still in the quarantine")
@@ -70,7 +71,7 @@ func (q *quarantine) insert(e *entry) (first *entry) {
 	return nil
 }
 
-// seal ends the time in which the struct of e may be written to.
+// seal copies the struct of e, so that any later write to it is detected.
 func (q *quarantine) seal(e *entry) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -5,8 +5,8 @@ import "time"
 // watchInterval is shorter than most end-to-end tests.
 const watchInterval = 100 * time.Millisecond
 
-// Watch verifies the quarantines periodically, and never returns. It is for a process that may be killed before much has
-// left them. Whoever knows when the work is over calls [Flush] instead.
+// Watch verifies the quarantines periodically, and never returns. It is for a process that may be killed while most
+// entries are still quarantined. A caller that knows when the work is over uses [Flush] instead.
 func Watch() {
 	for range time.Tick(watchInterval) {
 		buffers.findFault().finish()

@@ -18,8 +18,9 @@ import (
 // A Dialer connects to servers whose names may have several addresses. It is safe for any goroutine.
 type Dialer struct {
 	Timeout  time.Duration      // total for all addresses of a name
-	Resolver *resolver.Resolver // nil means that of the process
-	Redials  int                // of an address that refuses, since a virtual IP may lead to another server next time
+	Resolver *resolver.Resolver // nil means resolver.Default
+	// Redials counts extra dials to an address that refuses, since a virtual IP may pick another server next time.
+	Redials int
 	// Connect, unless nil, replaces [resolver.Resolver.Dial].
 	Connect func(context.Context, netip.AddrPort) (net.Conn, error)
 

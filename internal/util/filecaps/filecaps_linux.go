@@ -11,8 +11,8 @@ const attribute = "security.capability"
 // Has reports whether the file at path has any capability.
 func Has(path string) bool { return read(path) != nil }
 
-// Copy gives the file to the capabilities of the file from, if that has any. It needs CAP_SETFCAP then. A later write or
-// change of owner removes them again.
+// Copy copies the capabilities of the file from, if it has any, to the file to. That requires CAP_SETFCAP. A later
+// write or change of owner removes the capabilities again.
 func Copy(from, to string) error {
 	caps := read(from)
 	if caps == nil {

@@ -1,8 +1,9 @@
-// Package idle limits the idle connections of several event loops together, and evicts the least recently used.
+// Package idle enforces a shared limit on the idle connections of several event loops, and evicts the least recently
+// used.
 //
 // Each loop has its own list, so adding and removing a connection takes constant time, and under steady load writes no
-// memory that another loop writes. Nothing is refused: a budget that is exceeded has the loop with the oldest connection
-// evict it in its next turn.
+// memory that another loop writes. Adding never fails: when the budget is exceeded, the loop with the oldest connection
+// evicts it in its next iteration.
 package idle
 
 import (
@@ -11,7 +12,7 @@ import (
 	"time"
 )
 
-// ClosesPerTurn bounds the time for which closing connections keeps a loop from its clients.
+// ClosesPerTurn is the most connections closed in one loop iteration, which bounds the delay for the loop's clients.
 const ClosesPerTurn = 256
 
 // epoch is the origin of the timestamps, which follow the monotonic clock.
@@ -23,7 +24,7 @@ type Conn interface {
 	Evict()
 }
 
-// An Entry is the place of a connection in one [Budget]. The zero value is in none.
+// An Entry links a connection into one [Budget]. The zero value is in no budget.
 type Entry struct {
 	conn         Conn
 	list         *list
@@ -48,8 +49,8 @@ type Budget struct {
 	post  func(loop int, task func()) bool
 	limit func(idle int) int
 
-	peaks    atomic.Int64 // of all lists: an upper bound of Len that rarely changes
-	evicting atomic.Bool  // a task is posted
+	peaks    atomic.Int64 // the sum of all lists' peaks: an upper bound of Len that rarely changes
+	evicting atomic.Bool  // an eviction task has been posted
 }
 
 // NewBudget returns an empty budget. post runs a task on a loop. limit returns how many connections may be idle, given
@@ -63,7 +64,7 @@ func NewBudget(loops int, post func(loop int, task func()) bool, limit func(idle
 	return b
 }
 
-// Add counts c as idle from now on. It is called on that loop.
+// Add counts c as idle from now on. It must be called on the loop with that index.
 func (b *Budget) Add(loop int, e *Entry, c Conn, now time.Time) {
 	l := &b.lists[loop]
 	*e = Entry{conn: c, list: l, older: l.ring.older, newer: &l.ring, since: int64(now.Sub(epoch))}
@@ -89,7 +90,7 @@ func (e *Entry) Remove() {
 	*e = Entry{}
 }
 
-// Discard is Remove for a connection that is closed.
+// Discard is like Remove, for a connection that is being closed.
 func (e *Entry) Discard() {
 	if l := e.list; l != nil {
 		e.Remove()

@@ -13,7 +13,7 @@ import (
 // A Histogram counts durations by bucket, as [Times] does. The zero value is ready, and safe for any
 // goroutine; adding to it takes no lock.
 type Histogram struct {
-	buckets atomic.Pointer[buckets] // nil while it is empty, as most of a large configuration's are
+	buckets atomic.Pointer[buckets] // nil while empty, as most histograms of a large configuration are
 }
 
 type buckets struct {
@@ -40,8 +40,8 @@ func (h *Histogram) Add(d time.Duration) {
 	all.sum.Add(int64(d))
 }
 
-// Read gives the number in each bucket, with those above the last bound at the end, and
-// the sum of all in seconds.
+// Read returns the count in each bucket and the sum of all durations in seconds. The last count is of durations above
+// the last bound.
 func (h *Histogram) Read() (counts []uint64, sum float64) {
 	all, sum := h.Snapshot()
 	return all[:], sum
@@ -56,8 +56,7 @@ func (h *Histogram) Snapshot() (counts [len(Bounds) + 1]uint64, sum float64) {
 	return counts, time.Duration(all.sum.Load()).Seconds()
 }
 
-// Keep describes h for the new process: the sum in nanoseconds, then the number in
-// each bucket.
+// Keep encodes h for a binary upgrade: the sum in nanoseconds, then the count in each bucket.
 func (h *Histogram) Keep() (b []byte) {
 	all := h.readable()
 	b = binary.AppendVarint(nil, all.sum.Load())
@@ -67,10 +66,10 @@ func (h *Histogram) Keep() (b []byte) {
 	return b
 }
 
-// Continue adds what Keep has described.
+// Continue adds to h the counts that Keep has encoded.
 func (h *Histogram) Continue(b []byte) {
 	sum, n := binary.Varint(b)
-	if n <= 0 || slices.Max(b) == 0 { // an empty one needs no buckets
+	if n <= 0 || slices.Max(b) == 0 { // an empty histogram needs no buckets
 		return
 	}
 	all := h.writable()

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// Patience is how long [Await] waits. A file server that is down may hold a system call for ever.
+	// Patience is how long [Await] waits. A system call on a file server that is down may block forever.
 	Patience = time.Second
-	// silence is how long a first attempt may take before its resource counts as missing.
+	// silence is how long a first attempt may take before its resource is listed as missing.
 	silence = 3 * time.Second
 
 	firstDelay = 100 * time.Millisecond
@@ -43,10 +43,10 @@ type Resource struct {
 // A Failure is a resource that is missing.
 type Failure struct {
 	Resource
-	Err error // of the latest attempt
+	Err error // the error of the latest attempt
 }
 
-// Resources are those of one process that have not opened yet. They are safe for any goroutine.
+// Resources tracks the resources of one process that have not been opened yet. It is safe for any goroutine.
 type Resources struct {
 	log *slog.Logger
 
@@ -57,10 +57,10 @@ type Resources struct {
 type pending struct {
 	Failure // Err is nil during the first attempt, and guarded by Resources.mu
 	began   time.Time
-	ended   <-chan struct{} // closed when nobody wants the resource any more
+	ended   <-chan struct{} // closed when the resource is no longer needed
 }
 
-// New returns an empty set, which logs each resource when it first fails and when it returns.
+// New returns an empty set, which logs each resource when it first fails and when it recovers.
 func New(log *slog.Logger) *Resources { return &Resources{log: log} }
 
 // Open tries to open r in the background, until that succeeds or ctx ends. attempted is closed after the first attempt.
@@ -70,8 +70,8 @@ func (s *Resources) Open(ctx context.Context, r Resource) (attempted <-chan stru
 	return first
 }
 
-// Do is [Resources.Open] on the caller's goroutine, for a caller that has nothing to do without r. It makes no attempt
-// once ctx has ended, and fails only then.
+// Do is like [Resources.Open], but blocks until r is open, for a caller that cannot proceed without r. It makes no
+// attempt once ctx has ended, and fails only then.
 func (s *Resources) Do(ctx context.Context, r Resource) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -88,7 +88,7 @@ func (s *Resources) add(ctx context.Context, r Resource) *pending {
 	return p
 }
 
-// retry is the goroutine of one resource. Nobody waits for its end, since an attempt may never return.
+// retry opens one resource, with backoff. Nothing waits for it at shutdown, since an attempt may block forever.
 func (s *Resources) retry(ctx context.Context, p *pending, attempted chan<- struct{}) {
 	err := s.attempt(p)
 	if err != nil && ctx.Err() == nil {

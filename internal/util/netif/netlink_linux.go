@@ -17,11 +17,11 @@ const (
 	maxDumps = 5
 )
 
-// batches has the receive buffers. A gateway reads two tables every few seconds, for as long as it runs.
+// batches pools the receive buffers, since a gateway reads two tables every few seconds for as long as it runs.
 var batches = sync.Pool{New: func() any { return new([2 * maxBatchBytes]byte) }}
 
-// readTable requests a table from the kernel, and returns what parse makes of each entry. parse must copy what it keeps.
-// A table that changes meanwhile may lack any entry, so it is read again.
+// readTable dumps a netlink table from the kernel, and returns the result of parse for each entry. parse must copy what
+// it keeps. A dump may miss entries if the table changes meanwhile, so it is then repeated.
 func readTable[T any](kind uint16, request []byte, parse func(entry []byte) T) (list []T, err error) {
 	for range maxDumps {
 		list = nil

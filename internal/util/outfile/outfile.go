@@ -11,7 +11,8 @@ import (
 	"path/filepath"
 )
 
-// Stream reports whether name is a device, a pipe or stdout, which has no place for related files and no content to protect.
+// Stream reports whether name is a device, a pipe or stdout. Such a target has no directory for related files, and no
+// contents to protect from overwriting.
 func Stream(name string) bool {
 	info, err := os.Stat(name)
 	return err == nil && (!info.Mode().IsRegular() && !info.IsDir() || isStdout(info))
@@ -22,8 +23,8 @@ func isStdout(info fs.FileInfo) bool {
 	return err == nil && os.SameFile(info, out)
 }
 
-// Check returns the error that [Write] would meet, so that a command can fail before it prompts the user. An existing file is
-// an error unless overwrite is set.
+// Check returns the error that [Write] would return, so that a command can fail before it prompts the user. An existing
+// file is an error unless overwrite is set.
 func Check(name string, overwrite bool) error {
 	info, err := os.Stat(name)
 	switch {

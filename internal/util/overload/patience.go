@@ -2,22 +2,24 @@ package overload
 
 import "time"
 
-// impatientFor is how long the newest are served first after a client has given up.
+// impatientFor is how long a queue serves the newest client first after a client has given up.
 const impatientFor = time.Second
 
-// overtakesPerHalfClose is how many clients may go first on account of one that has probably given up. That one stays in the
-// queue, so the order that it causes would otherwise never end. It suffices to work off a backlog at 90% load.
+// overtakesPerHalfClose is how many newer clients may be served first because of one client that has half-closed, and
+// so probably given up. That client stays in the queue, so without a bound the queue would never return to FIFO order.
+// The number is enough to clear a backlog at 90% load.
 const overtakesPerHalfClose = 16
 
-// A Patience keeps a long queue in the order of arrival until its clients give up. It is for queues whose clients may wait
-// indefinitely, of which the oldest would otherwise starve. The zero value is ready. It is not safe for concurrent use.
+// A Patience keeps even a long queue in FIFO order until its clients start giving up. It is for queues whose clients
+// may wait indefinitely, where the oldest would otherwise starve. The zero value is ready. It is not safe for
+// concurrent use.
 type Patience struct {
 	gaveUp     time.Time
 	halfClosed int // clients in the queue that have probably given up
-	overtakes  int // how many newer clients may still go ahead of those
+	overtakes  int // how many newer clients may still be served ahead of the half-closed ones
 }
 
-// GiveUp records that a client has left unserved after that wait.
+// GiveUp records that a client has left the queue unserved, after waiting for that long.
 func (p *Patience) GiveUp(waited time.Duration) {
 	if waited >= MaxDelay {
 		p.gaveUp = time.Now()
@@ -30,7 +32,7 @@ func (p *Patience) ServesNewest(delay time.Duration) bool {
 	return p.ServesNewestFor(delay, impatientFor)
 }
 
-// ServesNewestFor is ServesNewest for a queue that keeps that order for d after a client has given up.
+// ServesNewestFor is like ServesNewest, but serves the newest first for d after a client has given up.
 func (p *Patience) ServesNewestFor(delay, d time.Duration) bool {
 	return delay >= MaxDelay && (p == nil || p.overtakes > 0 || time.Since(p.gaveUp) < d)
 }

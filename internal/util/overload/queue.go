@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// MaxDelay is the wait of its oldest client from which a queue counts as long.
+// MaxDelay is how long the oldest client must have waited for a queue to count as long.
 const MaxDelay = 250 * time.Millisecond
 
-// AlarmDelay is how long a queue has to stay long until operators are told. A failover alone is shorter.
+// AlarmDelay is how long a queue must stay long before it raises an alarm. A failover alone takes less time.
 const AlarmDelay = 5 * time.Second
 
 // A Queue holds waiting values. The zero value is empty. It is not safe for concurrent use.
@@ -26,7 +26,7 @@ type Queue[T any] struct {
 // NewPatientQueue returns a queue that keeps the order of arrival until its clients give up; see [Queue.Withdraw].
 func NewPatientQueue[T any]() Queue[T] { return Queue[T]{patience: new(Patience)} }
 
-// An Entry is the place of a value in a [Queue].
+// An Entry is the handle of a value in a [Queue].
 type Entry[T any] struct {
 	value   T
 	since   time.Time
@@ -68,7 +68,7 @@ func (q *Queue[T]) Remove(e *Entry[T]) bool {
 	return true
 }
 
-// Withdraw is Remove for a client that gives up.
+// Withdraw is like Remove, but also records that the client has given up.
 func (q *Queue[T]) Withdraw(e *Entry[T]) bool {
 	wasWaiting := q.Remove(e)
 	if wasWaiting && q.patience != nil {

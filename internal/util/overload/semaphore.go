@@ -17,7 +17,7 @@ type Semaphore struct {
 // NewSemaphore returns a semaphore with n slots.
 func NewSemaphore(n int) *Semaphore { return &Semaphore{free: n} }
 
-// NewPatientSemaphore is [NewSemaphore] with the order of a [Patience].
+// NewPatientSemaphore is like [NewSemaphore], but keeps FIFO order until waiters give up; see [Patience].
 func NewPatientSemaphore(n int) *Semaphore {
 	s := NewSemaphore(n)
 	s.waiters.patience = new(Patience)
@@ -32,9 +32,10 @@ func (s *Semaphore) Acquire(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// AcquireUnless is Acquire for a wait that ends when canceled is closed. It reports whether the caller has a slot.
+// AcquireUnless is like Acquire, but stops waiting when canceled is closed. It reports whether the caller got a slot.
 //
-// halfClosed may be nil. It is closed if the client has probably given up but must still be served, as after a half-close.
+// halfClosed may be nil. The caller closes it if the client has probably given up but must still be served, as after a
+// half-close.
 func (s *Semaphore) AcquireUnless(canceled, halfClosed <-chan struct{}) bool {
 	s.mu.Lock()
 	if s.free > 0 {

@@ -15,7 +15,7 @@ type Kind struct {
 	Seconds   int    // the default duration; 0 for a snapshot, which has none
 	Exclusive bool   // the runtime takes only one such profile at a time
 	Trace     bool   // an execution trace, which pprof can neither show nor merge
-	target    string // below Prefix
+	target    string // the URL path and query, relative to Prefix
 }
 
 // Kinds returns all kinds.

@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// Prefix is the path of the index, below which the profiles are.
+// Prefix is the URL path of the profile index, and the prefix of all profiles' paths.
 const Prefix = "/debug/pprof/"
 
 // Serve handles a request below [Prefix]. It leaves out the command line, which may have secrets.
@@ -34,7 +34,7 @@ var (
 	block = sampler{rate: 10_000, setRate: runtime.SetBlockProfileRate} // nanoseconds; shorter waits are sampled
 )
 
-// A sampler has the runtime record one kind of event for as long as any request wants it.
+// A sampler makes the runtime record one kind of event while at least one request needs it.
 type sampler struct {
 	rate    int
 	setRate func(int)

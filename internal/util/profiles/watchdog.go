@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A Watchdog ends the request for a profile when its sender is silent. A transfer that is merely slow goes on.
+// A Watchdog cancels a request for a profile if the server stops sending. A transfer that is merely slow continues.
 type Watchdog struct {
 	limit  time.Duration
 	timer  *time.Timer
@@ -26,7 +26,8 @@ func (w *Watchdog) Stop() {
 	w.cancel(nil)
 }
 
-// Reader watches the response's body. The time between reads does not count, since it is not the sender's.
+// Reader wraps the response body so that each read is subject to the limit. The time between reads does not count,
+// since the server is not to blame for it.
 func (w *Watchdog) Reader(body io.Reader) io.Reader { return watchedReader{body, w} }
 
 type watchedReader struct {

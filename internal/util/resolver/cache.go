@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// maxNames bounds the cache. Beyond it a new name replaces one that has expired, or is not remembered.
+// maxNames bounds the cache. When it is full, a new name replaces an expired one, or is not cached.
 const maxNames = 4096
 
 // A Name is the cache entry of one host name. The resolver's lock guards its fields.
@@ -16,32 +16,32 @@ type Name struct {
 	r    *Resolver
 	host string
 
-	answer            // the last good one
-	omitted []Omitted // the newest first; replaced, never changed
-	err     error     // of the latest lookup
-	settled bool      // a lookup has ended, or an earlier process has left an answer
+	answer            // the last successful answer
+	omitted []Omitted // recent addresses that the answer lacks, newest first; copy-on-write
+	err     error     // the error of the latest lookup
+	settled bool      // a lookup has finished, or an answer was restored from the previous process
 	asked   time.Time // when the latest lookup began
 	expires time.Time
-	recheck time.Time // when the answer to a lookup that began earlier expires; see [Resolver.Prepare]
+	recheck time.Time // the early expiry of any answer whose lookup began before this time; see [Resolver.Prepare]
 	pending *lookup
-	turn    int // see [Resolver.Next]
+	turn    int // round-robin index of [Resolver.Next]
 
-	holders int  // see [Resolver.Hold]
-	used    bool // by a caller that does not hold it
+	holders int  // number of unreleased calls of [Resolver.Hold]
+	used    bool // some caller has used the name without holding it
 
-	retry  *retry  // after a failure
-	denial *denial // while DNS says that it does not exist
+	retry  *retry  // non-nil while lookups are repeated after a failure
+	denial *denial // non-nil while DNS says that the name does not exist
 }
 
 // An answer is the result of a lookup that has succeeded.
 type answer struct {
 	addrs   []netip.Addr
-	others  []netip.Addr // that repetitions of the lookup have found
-	sources []question   // see [trace.verdict]
+	others  []netip.Addr // further addresses found by repeating the lookup
+	sources []question   // the DNS questions that gave the addresses; see [trace.verdict]
 }
 
-// Hold keeps the name of a backend in the cache until [Name.Release], however full that is. It waits as
-// [Resolver.Prepare] does.
+// Hold pins the host name of a backend in the cache until [Name.Release], even if the cache is full. It waits for the
+// lookup as [Resolver.Prepare] does.
 func (r *Resolver) Hold(host string) *Name {
 	r.mu.Lock()
 	n := r.names[host]
@@ -71,7 +71,7 @@ func (n *Name) Addrs() []netip.Addr {
 	return n.addrs
 }
 
-// use is find for a caller that wants the addresses now. Held lock: mu.
+// use is like find, but also marks the name as used, and starts a lookup if its answer has expired. Held lock: mu.
 func (r *Resolver) use(host string) *Name {
 	n := r.find(host)
 	if n != nil {
@@ -187,14 +187,15 @@ func (n *Name) finish(found answer, err error) {
 	n.pending = nil
 }
 
-// A KeptName is a host name with its last good answer, in a snapshot.
+// A KeptName is the snapshot of a host name and its last successful answer.
 type KeptName struct {
 	Host    string
 	Addrs   []netip.Addr
 	Omitted []Omitted `json:",omitempty"`
 }
 
-// Snapshot returns the names, also those without addresses: the next process must not wait for them again.
+// Snapshot returns all cached names, including those without addresses, so that the next process does not wait for them
+// again.
 func (r *Resolver) Snapshot() (list []KeptName) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -204,7 +205,8 @@ func (r *Resolver) Snapshot() (list []KeptName) {
 	return list
 }
 
-// Restore gives their addresses to names that have none. They are looked up again at their first use.
+// Restore sets the addresses of the listed names, unless they already have some. Each is looked up again at its first
+// use.
 func (r *Resolver) Restore(list []KeptName) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -5,13 +5,14 @@ import (
 	"os"
 )
 
-// variable passes the known names to a new process, which needs them to check its configuration before it has a snapshot.
+// variable is the environment variable that passes the cached names to a new process, which needs them to check its
+// configuration before it has read the snapshot.
 const variable = "KZFAST_KNOWN_NAMES"
 
 // maxExported is half of what Linux allows for one variable, in bytes.
 const maxExported = 64 << 10
 
-// Export puts the known names into the environment, for the processes that this one starts or becomes.
+// Export puts the cached names into the environment, for child processes and for the process after an exec.
 func (r *Resolver) Export() error {
 	for names := r.Snapshot(); ; names = names[:len(names)/2] {
 		text, err := json.Marshal(names)

@@ -2,17 +2,18 @@ package resolver
 
 import "time"
 
-// goneTime is how long a name keeps its addresses after DNS has first denied that it exists. It bridges a record that is
-// deleted and created again. Later the addresses may belong to other servers.
+// goneTime is how long a name keeps its addresses after DNS first says that it does not exist. It covers a record that
+// is deleted and created again. After that, the addresses may belong to other servers.
 const goneTime = 10 * time.Second
 
-// A denial lasts from the first "no such host" for a name with addresses until it has an answer again or loses them.
+// A denial is the state of a name that still has addresses although DNS says "no such host". It ends when a lookup
+// succeeds, or when the name loses its addresses after goneTime.
 type denial struct {
 	since   time.Time
-	recheck *time.Timer // so that the name goes on time even if nobody uses it meanwhile
+	recheck *time.Timer // looks the name up after goneTime, even if nothing uses it meanwhile
 }
 
-// onDenied follows a lookup that has found no such host. Held lock: mu.
+// onDenied handles a lookup that has returned "no such host". Held lock: mu.
 func (n *Name) onDenied() {
 	switch {
 	case len(n.addrs) == 0:

@@ -13,11 +13,13 @@ import (
 const (
 	// omittedTime is how long an address is remembered while every answer omits it.
 	omittedTime = 10 * time.Minute
-	// maxOmitted bounds those addresses for each name. The oldest go first.
+	// maxOmitted bounds the omitted addresses remembered for each name. The oldest are dropped first.
 	maxOmitted = 256
-	// route53Limit is the size of Route 53's partial answers. Behind a cache they do not vary, so only the size shows them.
+	// route53Limit is the number of addresses in Route 53's partial answers. Behind a cache those answers do not vary,
+	// so only their size reveals that they are partial.
 	route53Limit = 8
-	// quietSamples is how many repeated lookups in a row must bring no new address, within maxSamples and sampleTime.
+	// Sampling a name stops after quietSamples lookups in a row without a new address, after maxSamples lookups, or
+	// after sampleTime.
 	quietSamples = 8
 	maxSamples   = 32
 	sampleTime   = Grace / 2
@@ -40,7 +42,7 @@ func (r *Resolver) Omitted(host string) []Omitted {
 	return nil
 }
 
-// sample repeats the lookup that gave a, and returns the further addresses that answers of the same size have.
+// sample repeats the lookup that returned a, and returns the additional addresses found in answers of the same size.
 func (r *Resolver) sample(ctx context.Context, host string, a answer) (others []netip.Addr) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTime)
 	defer cancel()
@@ -57,7 +59,7 @@ func (r *Resolver) sample(ctx context.Context, host string, a answer) (others []
 	return others
 }
 
-// needsSamples reports whether a, which follows previous, may be one of several answers.
+// needsSamples reports whether a may be a partial answer, judging by the previous answer.
 func (a answer) needsSamples(previous answer) bool {
 	return a.size() > 1 && (len(previous.others) > 0 || len(without(a.addrs, previous.addrs)) > 0)
 }
@@ -68,7 +70,7 @@ func (a answer) size() int {
 	return max(v4, len(a.addrs)-v4)
 }
 
-// omittedBy returns what n omits once next is its answer. Held lock: mu.
+// omittedBy returns the new value of n.omitted for the answer next. Held lock: mu.
 func (n *Name) omittedBy(next answer) (list []Omitted) {
 	isComplete := len(next.others) == 0 && (next.size() != route53Limit || next.size() < n.size())
 	justSeen := InOrder(slices.Concat(n.addrs, next.others))

@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// ttl is how long an answer is used while its addresses work. Go's resolver does not report a record's own TTL.
+	// ttl is how long an answer is cached while its addresses work. Go's resolver does not report a record's own TTL.
 	ttl = 30 * time.Second
-	// minInterval is the least time between two lookups that failures cause.
+	// minInterval is the minimum time between two lookups that are caused by failures.
 	minInterval = time.Second
 	// fileCacheTime is how long Go's resolver may go on using what it has read from the hosts file and resolv.conf.
 	fileCacheTime = 5 * time.Second
@@ -66,7 +66,7 @@ func (r *Resolver) Cached(host string) (addrs []netip.Addr, settled bool) {
 	return n.addrs, n.settled
 }
 
-// Next is Cached for a caller that needs one address. It returns each in turn.
+// Next is like Cached, but returns a single address, round-robin.
 func (r *Resolver) Next(host string) (netip.Addr, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -87,8 +87,8 @@ func (r *Resolver) Lookup(ctx context.Context, host string) ([]netip.Addr, error
 	return nil, err
 }
 
-// Refresh is Lookup for a caller that decides something lasting, such as where to listen or who may join a cluster. It
-// always asks the name servers, and believes them at once if they say that the name no longer exists.
+// Refresh is like Lookup, for a caller that makes a lasting decision, such as where to listen or who may join a
+// cluster. It always queries the name servers, and fails at once if they say that the name no longer exists.
 func (r *Resolver) Refresh(ctx context.Context, host string) ([]netip.Addr, error) {
 	addrs, err := r.lookup(ctx, host, true)
 	if len(addrs) == 0 || isNotFound(err) {
@@ -106,7 +106,7 @@ func (r *Resolver) Renew(ctx context.Context, host string) {
 		pending = n.pending
 	}
 	r.mu.Unlock()
-	_ = pending.wait(ctx) // the last answer stays
+	_ = pending.wait(ctx) // on a timeout, the previous answer stays in use
 }
 
 // lookup returns the last good answer and the error of the latest lookup.
@@ -144,8 +144,8 @@ func (r *Resolver) lookup(ctx context.Context, host string, force bool) ([]netip
 // in flight, so that a silent name server delays a reload once, and not once for each name. Held lock: mu.
 func (r *Resolver) graceEnd() time.Time { return r.lookups[0].began.Add(Grace) }
 
-// Prepare looks the names of a configuration up side by side, and waits for them within bounds: [Patience] for new names
-// and [Grace] for others. The answers expire early, since they may not reflect a recent edit of the system's files.
+// Prepare resolves the names of a configuration concurrently. It waits up to [Patience] for new names and [Grace] for
+// others. The answers expire early, since they may not reflect a recent edit of /etc/hosts or resolv.conf.
 func (r *Resolver) Prepare(hosts ...string) {
 	deadlines := make(map[*lookup]time.Time)
 	r.mu.Lock()
@@ -163,7 +163,7 @@ func (r *Resolver) Prepare(hosts ...string) {
 	r.mu.Unlock()
 	for pending, deadline := range deadlines {
 		ctx, cancel := context.WithDeadline(context.Background(), deadline)
-		_ = pending.wait(ctx) // a name that is late is looked up in the background
+		_ = pending.wait(ctx) // a slow lookup continues in the background
 		cancel()
 	}
 }
@@ -204,7 +204,7 @@ func (r *Resolver) ask(ctx context.Context, network, host string, sources []ques
 	return answer{addrs: InOrder(found), sources: t.sources(sources)}, nil
 }
 
-// InOrder puts IPv4 addresses first and leaves out repetitions.
+// InOrder returns the addresses without duplicates, IPv4 first.
 func InOrder(found []netip.Addr) (out []netip.Addr) {
 	for _, v4 := range []bool{true, false} {
 		for _, a := range found {

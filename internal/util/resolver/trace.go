@@ -32,7 +32,7 @@ type outcome uint8
 
 const (
 	notAsked outcome = iota
-	failed           // silence, an error code or garbage
+	failed           // no response, an error code or a malformed response
 	denied           // there is no such name, or no such record
 	answered
 )
@@ -55,7 +55,7 @@ func (t *trace) resolver() *net.Resolver {
 	}}
 }
 
-// record notes a query, which counts as failed until a response says otherwise, or a response.
+// record records a DNS query or response. A query counts as failed until its response arrives.
 func (t *trace) record(message []byte) {
 	var p dnsmessage.Parser
 	header, err := p.Start(message)
@@ -75,7 +75,7 @@ func (t *trace) record(message []byte) {
 	t.outcomes[q] = max(t.outcomes[q], outcomeOf(header, &p, q.kind))
 }
 
-// outcomeOf judges a message whose answers p has yet to read.
+// outcomeOf classifies a DNS message. p must be positioned at its answer section.
 func outcomeOf(h dnsmessage.Header, p *dnsmessage.Parser, kind dnsmessage.Type) outcome {
 	answers, err := p.AllAnswers()
 	switch {
@@ -85,14 +85,16 @@ func outcomeOf(h dnsmessage.Header, p *dnsmessage.Parser, kind dnsmessage.Type) 
 	case h.RCode != dnsmessage.RCodeSuccess:
 	case slices.ContainsFunc(answers, func(r dnsmessage.Resource) bool { return r.Header.Type == kind }):
 		return answered
-	case !h.Truncated && (h.Authoritative || h.RecursionAvailable): // else it only refers to TCP or to other servers
+	// Otherwise it is only a referral, to TCP or to other servers.
+	case !h.Truncated && (h.Authoritative || h.RecursionAvailable):
 		return denied
 	}
 	return failed
 }
 
-// verdict corrects err, the result of the lookup of host. sources are the questions that gave the previous answer: only
-// their outcome tells whether the name is gone. Without any, every question has to be denied.
+// verdict corrects err, the result of looking up host, so that "no such host" is reported only if the name is really
+// gone. sources are the questions that gave the previous answer, and only their outcome decides that. Without sources,
+// every question must have been denied.
 func (t *trace) verdict(host string, err error, sources []question) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -139,7 +141,8 @@ func isNotFound(err error) bool {
 	return ok && dns.IsNotFound
 }
 
-// A tracedUDP is still a [net.PacketConn], by which Go's resolver chooses the framing.
+// A tracedUDP records the DNS messages on a UDP socket. It must remain a [net.PacketConn], because Go's resolver
+// chooses the framing by that interface.
 type tracedUDP struct {
 	*net.UDPConn
 	trace *trace
@@ -156,7 +159,7 @@ func (c tracedUDP) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// A tracedTCP carries one query and its response, each behind its length (RFC 1035 §4.2.2).
+// A tracedTCP records one DNS query and its response, each with a length prefix (RFC 1035 §4.2.2).
 type tracedTCP struct {
 	net.Conn
 	trace    *trace

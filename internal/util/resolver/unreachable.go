@@ -10,7 +10,7 @@ import (
 
 const (
 	// SlowConnect is how long a connection attempt may take before its address counts as unreachable. The address of a
-	// container that is gone often refuses nothing, and an attempt fails only at its timeout.
+	// removed container often drops packets instead of refusing them, so the attempt would fail only at its timeout.
 	SlowConnect = 500 * time.Millisecond
 	// retryTime is how long lookups are repeated after the latest failure. It outlasts the backoff of health checks,
 	// and replicas that start together join a name within it.
@@ -20,14 +20,14 @@ const (
 // A retry repeats the lookup of a name after a failure. It goes on after the answer has changed, since further replicas
 // may follow the first.
 type retry struct {
-	addr  netip.Addr // the unreachable one; zero if the name itself was missing
+	addr  netip.Addr // the unreachable address; zero if the name itself was missing
 	until time.Time
 	timer *time.Timer
 }
 
 // Unreachable reports that a connection to addr has failed or is slow. The names that have this address are looked up
-// once a second, until 30 s after the last failure. It does not block. If a lookup has just begun, the result is
-// closed at its end, and is worth waiting for during [Grace]; otherwise it is nil.
+// once a second, until 30 s after the last failure. It does not block. If such a lookup has just begun, it returns a
+// channel that is closed when the lookup ends, and is worth waiting on for [Grace]. Otherwise it returns nil.
 func (r *Resolver) Unreachable(addr netip.Addr) (lookedUp <-chan struct{}) {
 	addr = addr.Unmap()
 	r.mu.Lock()
@@ -53,8 +53,8 @@ func (n *Name) startRetrying(unreachable netip.Addr) {
 	n.retry.addr, n.retry.until = unreachable, time.Now().Add(retryTime)
 }
 
-// isRetryOver reports whether the lookups after a failure should end. A name whose answers vary takes many queries for each
-// lookup, and its answer changes anyway, so it rests as soon as it has lost the unreachable address.
+// isRetryOver reports whether to stop repeating the lookup after a failure. A name with partial answers costs many
+// queries per lookup, and its answer changes anyway, so its retries stop as soon as the unreachable address is gone.
 func (n *Name) isRetryOver() bool {
 	if n.retry == nil || time.Now().After(n.retry.until) {
 		return true
@@ -62,8 +62,8 @@ func (n *Name) isRetryOver() bool {
 	return len(n.others) > 0 && !slices.Contains(n.addrs, n.retry.addr)
 }
 
-// wasMissing reports whether an earlier lookup has left the name without an address, or has denied that it exists. A name
-// server's failure for a name with addresses does not count, or a server that is overloaded would get more queries.
+// wasMissing reports whether an earlier lookup left the name without an address, or said that it does not exist. A name
+// server failure does not count for a name with addresses, since an overloaded server would then get even more queries.
 func (n *Name) wasMissing() bool { return n.settled && len(n.addrs) == 0 || n.denial != nil }
 
 func (n *Name) startIfAllowed() {

@@ -18,15 +18,15 @@ import (
 	"github.com/kzfast/kzfast/internal/util/checked"
 )
 
-// A Guard follows the callbacks of one loop. The zero value is ready.
+// A Guard tracks the callbacks and panics of one loop, to decide when memory may be reused. The zero value is ready.
 type Guard struct {
-	scope checked.Scope // first, where an empty field takes no space
+	scope checked.Scope // first, because an empty field takes no space there
 
-	callbacks   uint64 // that have ended
+	callbacks   uint64 // number of callbacks that have ended
 	panics      Mark
-	hasPanicked bool // in the present callback
+	hasPanicked bool // the current callback has panicked
 
-	released []*buffers.Buffer // in the present callback
+	released []*buffers.Buffer // buffers released in the current callback
 	resets   []func()
 }
 
@@ -41,36 +41,38 @@ func Of(loop any) *Guard {
 // A Mark tells whether the loop has panicked since an object was taken into use.
 type Mark uint16
 
-// Mark returns the mark for an object that is taken into use now.
+// Mark returns the mark to store with an object that starts being used now.
 func (g *Guard) Mark() Mark { return g.panics }
 
 // Allows reports whether an object with that mark may serve another request.
 func (g *Guard) Allows(m Mark) bool { return m == g.panics }
 
-// maxReleased bounds the buffers that wait for the end of a callback. The garbage collector gets the others.
+// maxReleased bounds the buffers that wait for the end of a callback. Any more are left to the garbage collector.
 const maxReleased = 1024
 
-// Release is [buffers.Put] at the end of the present callback, for a buffer whose bytes a caller may be reading.
+// Release calls [buffers.Put] when the current callback ends, for a buffer that a caller up the stack may still be
+// reading.
 func (g *Guard) Release(b *buffers.Buffer) {
 	if b != nil && len(g.released) < maxReleased {
 		g.released = append(g.released, b)
 	}
 }
 
-// OnPanic has reset called after each callback that has panicked. It must be called before the loop serves clients.
+// OnPanic registers reset to be called after each callback that has panicked. OnPanic must be called before the loop
+// serves clients.
 func (g *Guard) OnPanic(reset func()) { g.resets = append(g.resets, reset) }
 
-// AddScratch names slices that own their memory, use it from the front, and mean nothing once a callback has returned.
-// The checked build overwrites them then.
+// AddScratch registers scratch slices, which the checked build overwrites after each callback. Each must own its
+// memory, use it from the front, and hold nothing that outlives a callback.
 func (g *Guard) AddScratch(slices ...*[]byte) { g.scope.AddScratch(slices...) }
 
-// Panicked records a panic that was recovered. The callback may be nested in another, which goes on.
+// Panicked records a recovered panic. If the callback was nested in another, the outer one continues.
 func (g *Guard) Panicked() {
 	g.panics++
 	g.hasPanicked = true
 }
 
-// EndCallback says that no handler, timer or task is on the stack.
+// EndCallback is called by the loop after a callback, when no handler, timer or task is on the stack.
 func (g *Guard) EndCallback() {
 	g.callbacks++
 	if checked.Enabled {

@@ -13,9 +13,9 @@ type List[T any] struct {
 	reset func(*T)
 
 	items    []*T
-	ready    int    // items at the front, which earlier callbacks have put
-	callback uint64 // in which the others were put
-	mark     Mark   // of all items
+	ready    int    // number of reusable items, at the front, which earlier callbacks have put
+	callback uint64 // the callback in which the remaining items were put
+	mark     Mark   // the mark that all items share
 }
 
 // NewList returns a list that keeps up to limit objects. reset clears an object. It is called by Put, so that an idle object

@@ -1,11 +1,13 @@
-// Package runclock has the clock of all timeouts. It stands still while the process does not run, for example after SIGSTOP,
-// in a frozen container or during a live migration, since a peer cannot be blamed for an answer that nobody has read.
+// Package runclock provides the clock for all timeouts. It stops while the process is not running, for example after
+// SIGSTOP, in a frozen container or during a live migration, since a peer must not time out over a response that this
+// process has not read.
 //
-// There is one rule: the time between two readings counts for at most [MaxGap], and the rest of it is a pause. [Watch] reads
-// the clock more often than that. A busy process therefore loses no time, and one that rarely runs still reaches every deadline.
+// There is one rule: the time between two readings counts for at most [MaxGap], and the rest of it is a pause. [Watch]
+// reads the clock more often than that. A busy process therefore loses no time, and one that rarely runs still reaches
+// every deadline.
 //
-// A time of this clock lags behind [time.Now] by all pauses so far, so it may be compared only with another of its kind. It is
-// not for dates, for the expiry of credentials, or for a deadline that another process knows.
+// A time from this clock lags behind [time.Now] by all pauses so far, so it may be compared only with other times from
+// this clock. It is not for dates, for the expiry of credentials, or for a deadline shared with another process.
 //
 //	deadline := runclock.Now().Add(timeout)
 //	...
@@ -23,11 +25,11 @@ import (
 )
 
 const (
-	// MaxGap is the most that one pause counts for.
+	// MaxGap is the most that the clock advances between two readings.
 	MaxGap = 750 * time.Millisecond
 
 	watchPeriod = 500 * time.Millisecond
-	// recordPeriod is how often a reading is recorded at most, so that the others only load shared memory.
+	// recordPeriod is the minimum time between two stored readings, so that most reads do not write shared memory.
 	recordPeriod = 100 * time.Millisecond
 )
 
@@ -37,11 +39,12 @@ type reading struct {
 	paused time.Duration // the sum of all pauses before it
 }
 
-// latest is nil until Watch is called.
+// latest is the most recent stored reading. It is nil until Watch is called.
 var latest atomic.Pointer[reading]
 
-// Watch has the clock skip pauses, and reads it until ctx ends. Without Watch, the clock equals [time.Now]. A process calls it
-// once, and ends ctx only when it exits, because any idle time looks like a pause from then on.
+// Watch enables pause detection, and reads the clock periodically until ctx ends. Without Watch, the clock equals
+// [time.Now]. A process calls it once, and ends ctx only when it exits, because any idle time looks like a pause from
+// then on.
 func Watch(ctx context.Context) {
 	latest.CompareAndSwap(nil, &reading{at: time.Now()})
 	for {
@@ -54,11 +57,12 @@ func Watch(ctx context.Context) {
 	}
 }
 
-// read returns a reading and the time since, which has no pause. It notices a pause itself, so the clock is right for whichever
-// goroutine runs first after one.
+// read returns the latest reading and the time since then, which includes no pause. It detects a pause itself, so the
+// clock is right for whichever goroutine runs first after one.
 func read() (reading, time.Duration) {
 	for {
-		last := latest.Load() // before the time, or a pause between the two would be deducted from an earlier time
+		// Load before reading the time, or a pause in between would be deducted from an earlier time.
+		last := latest.Load()
 		if last == nil {
 			return reading{at: time.Now()}, 0
 		}
@@ -73,7 +77,7 @@ func read() (reading, time.Duration) {
 	}
 }
 
-// Paused returns how long the clock has stood still in all.
+// Paused returns the total duration of all pauses so far.
 func Paused() time.Duration {
 	r, _ := read()
 	return r.paused

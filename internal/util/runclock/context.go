@@ -7,23 +7,24 @@ import (
 	"time"
 )
 
-// A timeoutContext ends at a time of the clock. Its Deadline is its parent's, because package net would set its own on a
-// socket, where a pause counts.
+// A timeoutContext expires at a time on this package's clock. Its Deadline method returns the parent's deadline,
+// because package net would set the result on a socket, where pauses count.
 type timeoutContext struct {
 	context.Context // the parent
 
 	deadline time.Time
-	ended    context.Context // with the cause DeadlineExceeded at the deadline
+	ended    context.Context // canceled with the cause DeadlineExceeded at the deadline
 	end      context.CancelCauseFunc
 
 	mu    sync.Mutex
 	timer *time.Timer
 }
 
-// deadlineKey finds the nearest timeoutContext.
+// deadlineKey is the context key for the nearest timeoutContext.
 type deadlineKey struct{}
 
-// WithTimeout is [context.WithTimeout] by this clock. [Left] takes the place of the context's Deadline.
+// WithTimeout is like [context.WithTimeout], but measures the timeout on this clock. Use [Left] instead of the
+// context's Deadline.
 func WithTimeout(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	c := &timeoutContext{Context: parent, deadline: Now().Add(timeout)}
 	c.ended, c.end = context.WithCancelCause(parent)
@@ -48,7 +49,7 @@ func Left(ctx context.Context) (left time.Duration, isLimited bool) {
 	}
 }
 
-// check ends c at its deadline, and sets a timer for whatever is left.
+// check cancels c if its deadline has passed, and otherwise sets a timer for the remaining time.
 func (c *timeoutContext) check() {
 	left := Until(c.deadline)
 	if left <= 0 {

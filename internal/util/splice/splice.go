@@ -1,10 +1,10 @@
-// Package splice pipes two connections of one event loop into each other, with back-pressure and half-close.
+// Package splice pipes two connections of one event loop into each other, with backpressure and half-close.
 //
 //	a.Conn ──▶ a.Data ──▶ b.Conn
 //	a.Conn ◀── b.Data ◀── b.Conn
 //
-// Each [End] is the handler of its connection. An owner that counts, filters or outlives the bytes embeds or wraps it.
-// The package copies nothing and starts no goroutine.
+// Each [End] is the handler of its connection. A caller that needs to count or filter the bytes, or to act after the
+// close, embeds or wraps the End. The package copies nothing and starts no goroutine.
 package splice
 
 import "time"
@@ -27,8 +27,8 @@ type Conn interface {
 type End struct {
 	// Conn is nil once it has closed.
 	Conn Conn
-	// Framed says that Conn's protocol shows by itself when it is cut short. If the other side fails, Conn is then closed
-	// behind what is queued, instead of being reset.
+	// Framed says that Conn's protocol can detect truncation by itself. If the other side fails, Conn is then closed
+	// after its queued data has been sent, instead of being reset.
 	Framed bool
 	// Linger is how long Conn may be silent after the other side has half-closed; 0 is no limit.
 	Linger time.Duration
@@ -78,7 +78,7 @@ func (e *End) restartLinger() {
 	}
 }
 
-// Timeout closes a half-closed splice that has been silent, unless the silence is its own back-pressure.
+// Timeout closes a half-closed splice that has been idle, unless it is idle only because of backpressure.
 func (e *End) Timeout() {
 	if to := e.peer.Conn; to != nil && to.Over() && e.peer.SawEOF {
 		e.restartLinger()
@@ -87,10 +87,10 @@ func (e *End) Timeout() {
 	e.Close()
 }
 
-// ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.
+// ReadsToEnd asks the transport to deliver everything that the peer has sent, even if writing to the peer fails.
 func (e *End) ReadsToEnd() {}
 
-// LingerTime has a peer reset that goes on writing after the other side has gone, unless its protocol shows the end.
+// LingerTime asks the transport to reset a peer that keeps writing after the other side has closed, unless e is Framed.
 func (e *End) LingerTime() (time.Duration, bool) { return 0, !e.Framed }
 
 // Closed ends the other side too. An error before the end of the stream is passed on as a reset, so that a truncated stream
@@ -106,8 +106,8 @@ func (e *End) Closed(err error) {
 	}
 }
 
-// ClosedAfterData is [End.Closed], but delivers what is queued before it passes on a reset. A write that fails behind
-// the half-close resets the writer too.
+// ClosedAfterData is like [End.Closed], but sends the queued data before it forwards a reset. If a write fails after a
+// half-close, the side that sent the data is reset too.
 func (e *End) ClosedAfterData(err error) {
 	if to := e.peer.Conn; to != nil && err != nil {
 		to.CloseWithReset()
@@ -116,7 +116,7 @@ func (e *End) ClosedAfterData(err error) {
 	e.Closed(err)
 }
 
-// Close closes both sides behind what is queued.
+// Close closes both sides after their queued data has been sent.
 func (e *End) Close() {
 	for _, c := range [...]Conn{e.Conn, e.peer.Conn} {
 		if c != nil {

@@ -33,7 +33,7 @@ type Counter[T int64 | uint64] struct {
 }
 
 type contention struct {
-	second, collisions atomic.Int64 // within that second
+	second, collisions atomic.Int64 // the current Unix second, and the collisions in it
 	cells              atomic.Pointer[[]cell]
 }
 
@@ -42,7 +42,7 @@ type cell struct {
 	_ [56]byte
 }
 
-// maxCollisions in one second make a counter striped.
+// maxCollisions is the number of collisions in one second at which a counter becomes striped.
 const maxCollisions = 64
 
 // Add adds n.
@@ -54,7 +54,8 @@ func (c *Counter[T]) Add(n T) {
 	c.addToBase(int64(n))
 }
 
-// AddOn is Add for a gauge. If each loop subtracts only what it has added, Load never sees a subtraction without its addition.
+// AddOn is like Add, but always uses the cell of that loop, as a gauge needs: if each loop subtracts only what it has
+// added, Load never sees a subtraction without its addition.
 func (c *Counter[T]) AddOn(loop int, n T) {
 	if cells := c.cells(); cells != nil {
 		cells[loop&(Count-1)].Add(int64(n))
@@ -70,7 +71,7 @@ func (c *Counter[T]) Load() T {
 	for i := range cells {
 		sum += cells[i].Load()
 	}
-	return T(sum + c.base.Load()) // last, because it has the additions from before the cells
+	return T(sum + c.base.Load()) // base is read last, because it holds the additions made before the cells existed
 }
 
 func (c *Counter[T]) cells() []cell {

@@ -2,8 +2,8 @@ package throttle
 
 import "time"
 
-// FirstOfRun reports whether an event follows a minute without any event of its key. Unlike [Throttle.First], it lets
-// an event that keeps repeating pass only once.
+// FirstOfRun reports whether an event is the first of its key after at least a minute without any. Unlike
+// [Throttle.First], it allows an event that keeps repeating only once.
 func (t *Throttle) FirstOfRun(key string, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -24,7 +24,7 @@ type Throttle struct {
 type window struct {
 	end        time.Time
 	allowed    int
-	suppressed int // since the last allowed event
+	suppressed int // events suppressed since the last allowed one
 }
 
 // Allow lets burst events of a key pass in each interval. It reports whether this one is to be logged, and if so how many
@@ -56,7 +56,7 @@ func (t *Throttle) First(key string, now time.Time) bool {
 	return ok
 }
 
-// Reset has the next event of key allowed.
+// Reset forgets key, so that its next event is allowed.
 func (t *Throttle) Reset(key string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

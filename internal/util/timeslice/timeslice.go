@@ -11,18 +11,19 @@ import (
 )
 
 const (
-	minSlice, maxSlice = time.Millisecond, 10 * time.Millisecond // of work between two pauses
+	minSlice, maxSlice = time.Millisecond, 10 * time.Millisecond // bounds of the work time between two pauses
 
-	// pause is longer than a slice, so that the sweep after a collection soon ends: while it lasts, nobody polls either.
+	// pause is longer than a slice, so that the garbage collector's background sweep finishes soon. The network is not
+	// polled during that sweep either.
 	pause = 2 * time.Millisecond
 
-	stepsPerCheck = 64 // spares most steps a look at the clock
+	stepsPerCheck = 64 // steps between two reads of the clock
 )
 
 // A Slicer divides the work of one goroutine into slices. The zero value is ready, and a nil Slicer never pauses.
 type Slicer struct {
 	steps int
-	ends  time.Time // of the current slice
+	ends  time.Time // when the current slice ends
 }
 
 // Step is called between small pieces of work, of a few microseconds each. It pauses if the current slice is over.

@@ -14,7 +14,7 @@ func (f *Fault) Error() string { return f.Reason }
 // Unwrap returns ECONNREFUSED.
 func (f *Fault) Unwrap() error { return syscall.ECONNREFUSED }
 
-// The results of [ConnectError] and [Inspect].
+// The errors that [ConnectError] and [Inspect] return.
 var (
 	ErrMissing = &Fault{
 		"its socket file does not exist",

@@ -15,7 +15,7 @@ import (
 	"syscall"
 )
 
-// Prefix precedes the path wherever a socket is written.
+// Prefix marks a socket path in configurations, logs and addresses.
 const Prefix = "unix:"
 
 // Addr returns the address of the socket at path. A path that begins with @ is in Linux's abstract namespace.
@@ -51,7 +51,7 @@ func IsAbstract(path string) bool { return strings.HasPrefix(path, "@") }
 // MaxPath is the length in bytes of the longest path that a socket can have on this system.
 const MaxPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 
-// inURI does not match a host called unix with a port.
+// inURI matches a URI that names a Unix socket. It does not match a host called "unix" with a port.
 var inURI = regexp.MustCompile(`(?i)^(([\w+]+://)?unix:\D|unix//)`)
 
 // InURI reports whether the URI of a backend names a socket, as http://unix:/run/app.sock:/ and unix:/run/app.sock do.
