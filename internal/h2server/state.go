@@ -13,21 +13,19 @@ package h2server
 type streamState uint8
 
 const (
-	streamOpen    streamState = iota // The handler gets the request body as it arrives.
-	streamPaused                     // The request body is buffered, and the receive window is not reopened.
-	streamClosing                    // The handler has closed the stream, but part of the response is still queued.
-	// No more frames are exchanged. Closed is deferred so that the handler is not reentered.
-	streamEnded
-	streamReleased // The handler has received Closed, and the connection has dropped the stream.
+	streamOpen     streamState = iota // The handler gets the request body as it arrives.
+	streamPaused                      // The request body is buffered, and the receive window is not reopened.
+	streamClosing                     // The handler has closed the stream, but part of the response is still queued.
+	streamEnded                       // No more frames pass. Closed is deferred so the handler is not reentered.
+	streamReleased                    // The handler has received Closed, and the connection has dropped the stream.
 )
 
 // A requestState says whether the client may send more of its request.
 type requestState uint8
 
 const (
-	requestOpen requestState = iota // More may come, so ending the stream takes RST_STREAM (RFC 9113 §8.1).
-	// END_STREAM has arrived, so any further DATA or HEADERS frame is a stream error.
-	requestComplete
+	requestOpen     requestState = iota // More may come, so ending the stream takes RST_STREAM (RFC 9113 §8.1).
+	requestComplete                     // END_STREAM has arrived, so further DATA or HEADERS are a stream error.
 )
 
 // A responseState is the progress of a response. It only moves forward.
@@ -37,8 +35,7 @@ const (
 	responseAwaited   responseState = iota // The handler has written no final head yet; interim ones do not count.
 	responseStreaming                      // The head is sent, and the handler is writing the body.
 	responseWritten                        // The handler has written the whole response, but its end is still queued.
-	// END_STREAM or a reset was sent, so the stream no longer counts against maxStreams.
-	responseSent
+	responseSent                           // END_STREAM or a reset was sent; it no longer counts against maxStreams.
 )
 
 // A backlogState is the back-pressure that the queue of a stream puts on its handler.
