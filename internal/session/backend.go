@@ -2,10 +2,7 @@ package session
 
 import (
 	"errors"
-	"hash/maphash"
 	"net/netip"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -40,7 +37,7 @@ type Dialing struct {
 	// with the next server to dial, or with a nil d if the location is unusable. If Redirected is nil, no redirect is followed.
 	Redirected func(w *Worker, from netip.AddrPort, location string, then func(to DialInfo, d *Dialing))
 
-	FailedOffers failedOffers
+	Offers CompressionOffers
 }
 
 // Location returns the target of the redirect r. It returns "" if r is no redirect, or if redirects are not followed.
@@ -70,43 +67,4 @@ func RestoreBackendConn(w *Worker, kept any, d *Dialing, to DialInfo, recv Recei
 		return nil
 	}
 	return k.RestoreBackendConn(w, d, to, recv, p)
-}
-
-// A backend may reject our offer of permessage-deflate with 400, or answer with parameters that we cannot use. It is then
-// dialed again without the offer. If that succeeds, the offer was at fault, and the next clients are spared it.
-
-const (
-	// offerPause is how long compression is not offered at a path that has rejected the offer.
-	offerPause = time.Minute
-	// maxFailedOffers is how many request paths that rejected compression are remembered for each backend.
-	maxFailedOffers = 16
-)
-
-// failedOffers records the request paths at which one backend has recently rejected permessage-deflate. Each path may lead
-// to a different WebSocket server. All event loops share the record.
-type failedOffers [maxFailedOffers]atomic.Pointer[failedOffer]
-
-type failedOffer struct {
-	path  uint64 // path is the hash of the request path.
-	until time.Time
-}
-
-var pathSeed = maphash.MakeSeed()
-
-func hashPath(target string) uint64 {
-	path, _, _ := strings.Cut(target, "?")
-	return maphash.String(pathSeed, path)
-}
-
-// Add records that the path of target has rejected the offer of compression.
-func (f *failedOffers) Add(target string, now time.Time) {
-	path := hashPath(target)
-	f[path%maxFailedOffers].Store(&failedOffer{path, now.Add(offerPause)})
-}
-
-// Has reports whether the path of target has recently rejected the offer of compression.
-func (f *failedOffers) Has(target string, now time.Time) bool {
-	path := hashPath(target)
-	failed := f[path%maxFailedOffers].Load()
-	return failed != nil && failed.path == path && now.Before(failed.until)
 }

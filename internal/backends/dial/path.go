@@ -95,6 +95,10 @@ func (d *Dialer) Dialing(u conf.URI, c *conf.Service, redirects int) *session.Di
 		target += "?" + u.Query
 	}
 	how := &session.Dialing{Host: u.Authority(), Target: target, Inactivity: c.ConnectOptions.InactivityTimeout, Emulated: u.Emulated}
+	how.Offers.OnPause = func(reason string) {
+		d.Log.Warn("backend dialed again without compression", "event", "backend.compression_paused", "service", c.Name, "uri", u.String(), "reason", reason,
+			"remedy", "turn compression off in the backend, or set <kz:ws.compression> to disabled")
+	}
 	if redirects > 0 && !c.ConnectOptions.ProxyProtocol { // the next one would miss its head
 		how.Redirected = func(w *session.Worker, responder netip.AddrPort, location string, then func(session.DialInfo, *session.Dialing)) {
 			d.Tasks.Go(func() {

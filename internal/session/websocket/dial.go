@@ -18,18 +18,26 @@ import (
 type dialed struct {
 	*session.Dialing
 	shake *wsproto.Handshake // shake is the handshake in progress. It is nil once the backend has accepted it.
-	to    *session.DialInfo  // The backend's address, saved in order to redial if the offer of compression is rejected.
+	offer *offer             // offer is nil unless the handshake in progress has offered compression.
 	cause error              // cause is why the connection has ended; see [session.Dialed].
 	mask  [4]byte            // mask is the masking key of the data frame that is being sent in chunks.
 	// deflates says that messages may be compressed, without context takeover.
 	deflates bool
 	reached  bool // The backend has accepted the connection.
 
-	hasFailedOffer bool // The handshake is repeated without compression.
-	isRedirected   bool
+	isRedirected bool
 
 	hasReportedFailure bool // The backend, another gateway, has signaled that its Close frame stands for a failure.
 	hasBareEOF         bool // The backend has sent a FIN between messages, without a Close frame.
+}
+
+// An offer is a handshake's offer of compression. After a redirect, its outcome still counts for the configured backend
+// and the original target, because the next client begins there.
+type offer struct {
+	record    *session.CompressionOffers
+	target    string
+	to        session.DialInfo // to is where to dial again without the offer.
+	isRefused bool             // The backend has answered with 400, and its answer without the offer is still to come.
 }
 
 // These limits apply to the messages of a backend. They do not bound the size, which is left to the receiving client.
@@ -78,11 +86,14 @@ func (s *Conn) dial(w *session.Worker, to session.DialInfo, d *session.Dialing) 
 		shake.Host, shake.Target = d.Host, d.Target
 	}
 	shake.Key, s.extra.dialed.reached = newKey(w), false
-	shake.Deflate = shake.Deflate && !d.FailedOffers.Has(shake.Target, w.Loop.Now())
+	shake.Deflate = shake.Deflate && d.Offers.Allows(shake.Target, w.Loop.Now())
 	connectTimeout := cmp.Or(d.ConnectTimeout, session.DialTimeout)
 	to.Timeout = connectTimeout
 	if shake.Deflate {
-		s.extra.dialed.to = new(to.Again())
+		if s.extra.dialed.offer == nil {
+			s.extra.dialed.offer = &offer{record: &d.Offers, target: shake.Target}
+		}
+		s.extra.dialed.offer.to = to.Again()
 	}
 	w.Loop.Dial(to, func(t session.Transport) session.Handler {
 		s.t = t
@@ -162,8 +173,7 @@ func (h handshake) Data(p []byte) {
 	if err == nil && h.redirected(r) {
 		return
 	}
-	if err == nil && r.Status == http.StatusBadRequest && d.shake.Deflate {
-		h.redialWithoutDeflate()
+	if err == nil && d.offer != nil && h.handleRefusedOffer(r.Status) {
 		return
 	}
 	var protocol string
@@ -174,6 +184,7 @@ func (h handshake) Data(p []byte) {
 		protocol, err = d.shake.Check(r)
 	}
 	if errors.Is(err, wsproto.ErrDeflate) {
+		d.offer.record.NoteUnusable(d.offer.target, s.Worker().Loop.Now())
 		h.redialWithoutDeflate()
 		return
 	}
@@ -185,11 +196,11 @@ func (h handshake) Data(p []byte) {
 	if c := s.recv.Pair(); c != nil {
 		c.HandshakeAccepted(r, protocol)
 	}
-	if d.hasFailedOffer {
-		d.FailedOffers.Add(d.shake.Target, s.Worker().Loop.Now())
+	if d.shake.Deflated {
+		d.offer.record.NoteAgreed(d.offer.target)
 	}
 	d.deflates = d.shake.Deflated
-	d.shake, d.to = nil, nil
+	d.shake, d.offer = nil, nil
 	rest := s.in.held
 	s.in.held = nil
 	s.returnIncoming(s.loop())
@@ -285,11 +296,27 @@ type leaving struct{ *Conn }
 // Data discards what the backend sends after its redirect.
 func (leaving) Data([]byte) {}
 
+// handleRefusedOffer dials again if status is a 400 to an offer of compression, and reports whether it has. The offer was
+// at fault unless the second handshake gets a 400 too.
+func (h handshake) handleRefusedOffer(status int) (hasRedialed bool) {
+	d, isBadRequest := h.extra.dialed, status == http.StatusBadRequest
+	switch {
+	case isBadRequest && d.shake.Deflate:
+		d.offer.isRefused = true
+		h.redialWithoutDeflate()
+		return true
+	case !isBadRequest && d.offer.isRefused:
+		d.offer.isRefused = false
+		d.offer.record.NoteRefused(d.offer.target, h.Worker().Loop.Now())
+	}
+	return false
+}
+
 // redialWithoutDeflate repeats the handshake on a new connection. The receiver learns nothing of the first one, and
-// its response does not count against the backend. If the second succeeds, that path is offered no compression for a minute.
+// its response does not count against the backend.
 func (h handshake) redialWithoutDeflate() {
 	d := h.extra.dialed
-	d.shake.Deflate, d.hasFailedOffer = false, true
+	d.shake.Deflate = false
 	h.release()
-	h.again(*d.to, d.Dialing)
+	h.again(d.offer.to, d.Dialing)
 }

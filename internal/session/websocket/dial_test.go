@@ -73,3 +73,45 @@ func TestInterimAnswersBeforeTheUpgrade(t *testing.T) {
 		}
 	}
 }
+
+// The second handshake fails in each case, as it does if the first has spent a ticket.
+func TestFailedOfferIsRememberedAlthoughTheSecondDialFails(t *testing.T) {
+	const (
+		redirect   = "HTTP/1.1 302 Found\r\nLocation: /b\r\n\r\n"
+		keeps      = "HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Extensions: permessage-deflate\r\nSec-WebSocket-Accept: KEY\r\n\r\n"
+		badRequest = "HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n"
+		forbidden  = "HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n"
+	)
+	for name, tt := range map[string]struct {
+		responses        []string
+		atSame, atOthers bool // the next clients offer compression
+	}{
+		"keeps its context":     {[]string{keeps, forbidden}, false, false},
+		"behind a redirect":     {[]string{redirect, keeps, forbidden}, false, false},
+		"refuses the offer":     {[]string{badRequest, forbidden}, false, true},
+		"refuses the handshake": {[]string{badRequest, badRequest}, true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, l := sessiontest.NewWorker()
+			to := session.DialInfo{Addr: netip.MustParseAddrPort("127.0.0.1:1")}
+			d := &session.Dialing{Redirected: func(_ *session.Worker, _ netip.AddrPort, location string, then func(session.DialInfo, *session.Dialing)) {
+				then(to, &session.Dialing{Host: "second", Target: location})
+			}}
+			dial := func(target string) *wsproto.Handshake {
+				shake := &wsproto.Handshake{Host: "first", Target: target, Deflate: true}
+				DialHandshake(w, to, d, shake, &holder{})
+				return shake
+			}
+			shake := dial("/a?ticket=1")
+			for i, response := range tt.responses {
+				l.Dials[i].Data([]byte(strings.Replace(response, "KEY", string(wsproto.AppendAccept(nil, []byte(shake.Key))), 1)))
+			}
+			if len(l.Dials) != len(tt.responses) || shake.Deflate {
+				t.Fatalf("%d dials, want %d; the last offered compression: %t", len(l.Dials), len(tt.responses), shake.Deflate)
+			}
+			if atSame, atOthers := dial("/a?ticket=2").Deflate, dial("/c").Deflate; atSame != tt.atSame || atOthers != tt.atOthers {
+				t.Errorf("offers at the same path: %t, want %t; at others: %t, want %t", atSame, tt.atSame, atOthers, tt.atOthers)
+			}
+		})
+	}
+}

@@ -1,0 +1,92 @@
+package session
+
+import (
+	"hash/maphash"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// A backend may answer our offer of permessage-deflate in two ways that make us dial again without it:
+//
+//   - It accepts the handshake, but keeps its compression context, as Tornado does. It has then opened a session in vain,
+//     and may have spent the client's ticket, so the whole backend is spared further offers.
+//   - It refuses the handshake with 400. A client can provoke that too, so only that path is spared, and briefly.
+//
+// Each path may lead to a different WebSocket server. Paths that have agreed to compression therefore keep it, and the
+// unusable path is paused for longer than the backend, so that the next offer goes to one of the others.
+
+const (
+	unusableBackendPause = time.Hour
+	unusablePathPause    = 24 * time.Hour
+	refusedPathPause     = time.Minute
+	// pathSlots is how many paths of each kind are remembered for a backend at most.
+	pathSlots = 16
+)
+
+// CompressionOffers records how one backend has answered offers of permessage-deflate. It is safe for any goroutine, and
+// its zero value allows every offer. Its methods take the target of a request, and ignore the query.
+type CompressionOffers struct {
+	// OnPause is told why a pause begins, at most once a minute. It may be nil.
+	OnPause func(reason string)
+
+	backendUntil atomic.Pointer[time.Time]
+	lastReport   atomic.Pointer[time.Time] // It is nil until the first pause.
+	paused       [pathSlots]atomic.Pointer[pausedPath]
+	agreed       [pathSlots]atomic.Uint64 // These are hashes of paths.
+}
+
+type pausedPath struct {
+	hash  uint64
+	until time.Time
+}
+
+var pathSeed = maphash.MakeSeed()
+
+func hashPath(target string) uint64 {
+	path, _, _ := strings.Cut(target, "?")
+	return maphash.String(pathSeed, path)
+}
+
+// Allows reports whether a handshake for target may offer compression.
+func (o *CompressionOffers) Allows(target string, now time.Time) bool {
+	return o.lastReport.Load() == nil || !o.isPaused(hashPath(target), now)
+}
+
+func (o *CompressionOffers) isPaused(path uint64, now time.Time) bool {
+	if p := o.paused[path%pathSlots].Load(); p != nil && p.hash == path && now.Before(p.until) {
+		return true
+	}
+	until := o.backendUntil.Load()
+	return until != nil && now.Before(*until) && o.agreed[path%pathSlots].Load() != path
+}
+
+// NoteAgreed records that the backend compresses at target as it was asked to.
+func (o *CompressionOffers) NoteAgreed(target string) {
+	path := hashPath(target)
+	if slot := &o.agreed[path%pathSlots]; slot.Load() != path {
+		slot.Store(path)
+	}
+}
+
+// NoteUnusable records that the backend has accepted a handshake for target with compression that we cannot use.
+func (o *CompressionOffers) NoteUnusable(target string, now time.Time) {
+	path := hashPath(target)
+	o.agreed[path%pathSlots].CompareAndSwap(path, 0)
+	o.backendUntil.Store(new(now.Add(unusableBackendPause)))
+	o.pause(path, now, unusablePathPause, "it keeps its compression context, or sets other terms than were offered")
+}
+
+// NoteRefused records that the backend has refused a handshake for target because of the offer.
+func (o *CompressionOffers) NoteRefused(target string, now time.Time) {
+	o.pause(hashPath(target), now, refusedPathPause, "it answers the offer with 400")
+}
+
+func (o *CompressionOffers) pause(path uint64, now time.Time, d time.Duration, reason string) {
+	o.paused[path%pathSlots].Store(&pausedPath{path, now.Add(d)})
+	last := o.lastReport.Load()
+	isReportDue := last == nil || now.Sub(*last) >= time.Minute
+	if isReportDue && o.lastReport.CompareAndSwap(last, &now) && o.OnPause != nil {
+		o.OnPause(reason)
+	}
+}
