@@ -119,3 +119,30 @@ func TestOnlyIdempotentRequestsAreRetriedWhenAnIdleConnectionCloses(t *testing.T
 		}
 	}
 }
+
+// An interim response commits the backend to nothing (RFC 9110 §15.2), so the client can still be spared a 502.
+func TestRequestIsRetriedAfterEarlyHints(t *testing.T) {
+	var requests atomic.Int32
+	_, addr := serve(t, rawBackend(t, func(c net.Conn, r *bufio.Reader) {
+		for {
+			if _, err := http.ReadRequest(r); err != nil {
+				return
+			}
+			if requests.Add(1) == 2 {
+				io.WriteString(c, "HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\n")
+				return
+			}
+			io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+		}
+	}), Options{KeepAliveTimeout: time.Minute})
+	get(t, addr, "/a/")
+	c, r := dial(t, addr)
+	io.WriteString(c, "GET /a/ HTTP/1.1\r\nHost: g\r\n\r\n")
+	for _, want := range []int{http.StatusEarlyHints, http.StatusOK} {
+		resp, err := http.ReadResponse(r, nil)
+		check(t, err)
+		if resp.Body.Close(); resp.StatusCode != want {
+			t.Fatalf("got status %d, want %d", resp.StatusCode, want)
+		}
+	}
+}
