@@ -102,7 +102,8 @@ func (q *Query) claimControl(t *Target, near bool) bool {
 // this one.
 //
 // A web page makes many requests at once, so a plain HTTP client is released only if t was still failing backSoon
-// seconds after the timestamp in its cookie.
+// seconds after the timestamp in its cookie. A client that opens two WebSockets at once can still be released from a
+// member that has just been repaired, and so can one that has only got a 4xx there.
 func (q *Query) isAffinityReleased(t *Target, v *outcomes.Verdict) bool {
 	if !v.ReleasesAffinity {
 		return false
