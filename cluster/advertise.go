@@ -28,7 +28,8 @@ func (o *Options) findAddress() (netip.Addr, error) {
 		}
 	}
 	seeds := o.seedAddrs()
-	others := slices.DeleteFunc(slices.Clone(seeds), func(a netip.AddrPort) bool { // drop this host's own name, which /etc/hosts may map to loopback
+	others := slices.DeleteFunc(slices.Clone(seeds), func(a netip.AddrPort) bool {
+		// Drop this host's own name, which /etc/hosts may map to loopback.
 		return len(o.Seeds) > 1 && a.Addr().IsLoopback() && a.Port() == o.Bind.Port()
 	})
 	if a := o.commonSource(others); a.IsValid() {
@@ -43,7 +44,8 @@ func (o *Options) findAddress() (netip.Addr, error) {
 	if a := o.firstUsable(addrs); a.IsValid() {
 		return a, nil
 	}
-	if p := o.Before; p != nil && o.canAdvertise(p.Reached) { // the lost address may come back; see Cluster.Elsewhere if it does not
+	// The lost address may come back; see Cluster.Elsewhere if it does not.
+	if p := o.Before; p != nil && o.canAdvertise(p.Reached) {
 		return p.Reached, nil
 	}
 	if a := o.commonSource(seeds); a.IsValid() { // loopback, until the network is up

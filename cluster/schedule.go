@@ -40,7 +40,8 @@ func (h *healer) round(now time.Time) {
 		return
 	}
 	for _, c := range h.due(now) {
-		if c.isOpen || c.heard { // anyone can forge a beacon, so addresses from beacons get only the smaller join budget
+		// Anyone can forge a beacon, so addresses from beacons get only the smaller join budget.
+		if c.isOpen || c.heard {
 			h.beginJoin(c, now)
 		} else {
 			h.beginCheck(c, now)

@@ -96,7 +96,8 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 		d.closePorts(ctx, onlyRefusalHelps)
 	}
 	lingeredUntil := time.Now()
-	hasClosed, hasSpared := d.retirePorts(ctx) // This comes before refusing sessions, which would drop the clients that still arrive.
+	// This comes before refusing sessions, which would drop the clients that still arrive.
+	hasClosed, hasSpared := d.retirePorts(ctx)
 	if hasClosed && timeout > 0 {
 		d.awaitNewcomers(ctx, min(handshakeTime, timeout/2))
 	}

@@ -91,7 +91,8 @@ func (s *WebSocket) peerClosed() {
 		if !s.sayClose() {
 			return
 		}
-	} else if t := s.unreceived(); len(s.queued()) > closeFrameBytes || t != nil && t.Pending() > queueHigh { // smaller amounts may be only framing
+	} else if t := s.unreceived(); len(s.queued()) > closeFrameBytes || t != nil && t.Pending() > queueHigh {
+		// Smaller amounts may be only framing.
 		code = wsproto.CodeAbnormal
 	}
 	s.finish(code)

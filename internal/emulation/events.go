@@ -129,7 +129,8 @@ func asEvents(m *session.Shared) []byte {
 			}
 			dst = sse.AppendData(dst, m.Messages[i].Payload)
 		}
-		if len(m.Messages) == 0 && p != nil { // an event without data is not dispatched, but it updates the last event ID
+		// An event without data is not dispatched, but it updates the last event ID.
+		if len(m.Messages) == 0 && p != nil {
 			dst = append(sse.AppendID(dst, p.IDs[0]), '\n')
 		}
 		return dst

@@ -22,7 +22,7 @@ type outlet struct {
 	high      int32                // the high-water mark in bytes; 0 means queueHigh
 	lastWrite uint32               // the tick of the last write
 	due       uint32               // the tick at which the timer fires
-	receiving uint32               // the tick until which the client may be receiving a response of the old process; 0 for none
+	receiving uint32               // the tick until which a response of the old process may be in transit, or 0
 	held      bool                 // the response's first data is being delayed (.kf)
 	expected  bool                 // the client was told to reconnect
 	lagged    bool                 // the client had not received everything at the last timeout

@@ -45,7 +45,8 @@ func (s *WebSocket) Timeout() {
 		if s.clock != nil && len(s.queued()) == 0 && !s.Out.IsEmpty() {
 			s.w.expire(s.ID)
 		}
-		if t := s.unreceived(); t != nil && s.clock != nil && s.Out.IsEmpty() { // only the gateway's CLOSE is undelivered
+		// Only the gateway's CLOSE is undelivered.
+		if t := s.unreceived(); t != nil && s.clock != nil && s.Out.IsEmpty() {
 			t.Abort()
 		}
 		s.Ends(session.ByIdling)

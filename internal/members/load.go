@@ -41,7 +41,7 @@ func (m *Members) Arrived(c front.Client, isRelayed bool) {
 
 // A Load holds the sources of the load samples that a member sends to the others.
 type Load struct {
-	Sessions func() int                    // counts local sessions; a relayed session counts at the member that serves it
+	Sessions func() int                    // counts local sessions; relayed ones count where they are served
 	Workers  []*session.Worker             // own the sessions that rebalancing closes
 	Sample   func()                        // called before each sample; may be nil
 	Outcomes map[string]*outcomes.Recorder // the recorders of the balanced services, by service name

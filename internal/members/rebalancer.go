@@ -40,7 +40,8 @@ func (r *rebalancer) start(m *Members, workers []*session.Worker) {
 }
 
 func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*session.Worker) {
-	tasks.Pause(ctx, 3*rebalance.Tick) // after an upgrade, the other members must see this one as newly joined, as its new planner does
+	// After an upgrade, the other members must see this one as newly joined, as its new planner does.
+	tasks.Pause(ctx, 3*rebalance.Tick)
 	planner := rebalance.Planner{Self: s.ID, Report: func(e rebalance.Event) { log.Info(string(e)) }}
 	for ; ctx.Err() == nil; tasks.Pause(ctx, rebalance.Tick) {
 		s.mu.Lock()

@@ -49,5 +49,6 @@ func (m *Members) Restore(k *KeptMembers) {
 		m.others[l.ID] = &other{instance: l.Instance, name: cmp.Or(l.Name, l.ID), state: l.State, since: l.Since, unlinked: l.Unlinked}
 	}
 	m.replayAdverts()
-	m.forgetReplaced(m.Config.Cluster.MemberName) // the snapshot of an earlier release may still list this member's predecessor
+	// The snapshot of an earlier release may still list this member's predecessor.
+	m.forgetReplaced(m.Config.Cluster.MemberName)
 }

@@ -15,7 +15,7 @@ type Estimate struct {
 type Batch struct {
 	At                  time.Time
 	Successes, Failures int
-	Rejections          int // failures blamed on the client; they lower the success rate, but neither end nor prolong a streak
+	Rejections          int // failures blamed on the client; they lower the success rate, but leave the streak alone
 }
 
 // Add adds a batch to e. Any success in the batch ends the streak of failures.

@@ -39,8 +39,10 @@ const (
 
 // Options must be the same for all receivers.
 type Options struct {
-	Skew   time.Duration  // maximum delay between two receivers of one message, including clock skew
-	Ignore *regexp.Regexp // matches parts that differ between receivers, or nil; a message that it matches entirely is skipped
+	Skew time.Duration // maximum delay between two receivers of one message, including clock skew
+	// Ignore matches the parts of a message that differ between receivers, and may be nil. A message that it matches
+	// entirely is skipped.
+	Ignore *regexp.Regexp
 }
 
 // An ID identifies a message.

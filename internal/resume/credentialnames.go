@@ -22,7 +22,7 @@ var (
 	volatileWords    = []string{"csrf", "xsrf", "gwha-"} // "gwha-" is the cookie of kzfast's balancer
 
 	preferenceWords   = []string{"theme", "locale", "language", "consent", "prefer", "sidebar"}
-	preferenceEndings = []string{"lang", "pref", "prefs"} // suffixes only, since they can also occur inside a product's name
+	preferenceEndings = []string{"lang", "pref", "prefs"} // suffixes only, since a product's name may contain them
 )
 
 // A cookieClass is how likely a cookie is to hold a login, going by its name.

@@ -140,7 +140,8 @@ func (c Credentials) WithCookiesOf(response []http1.Field) Credentials {
 
 // hasExpired reports whether the attributes of a Set-Cookie delete the cookie.
 func hasExpired(attributes []byte) bool {
-	c, err := http.ParseSetCookie("a=b;" + string(attributes)) // net/http rejects some names and values that browsers accept
+	// net/http rejects some names and values that browsers accept.
+	c, err := http.ParseSetCookie("a=b;" + string(attributes))
 	return err == nil && (c.MaxAge < 0 || c.MaxAge == 0 && !c.Expires.IsZero() && c.Expires.Before(time.Now()))
 }
 

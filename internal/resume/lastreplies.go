@@ -42,7 +42,8 @@ func (s *Socket) transmitAll() {
 func (s *Socket) confirmEnd(code wsproto.Code, reason []byte) {
 	s.transmitAll()
 	switch s.end(code, reason); {
-	case s.link == nil && s.In.Messages > 0 && s.recv.Pair() != nil: // a resuming client must not get a confirmation that the backend never gave
+	case s.link == nil && s.In.Messages > 0 && s.recv.Pair() != nil:
+		// A resuming client must not get a confirmation that the backend never gave.
 		s.code = wsproto.CodeAbnormal
 	case s.link == nil:
 	case s.is(opening):

@@ -41,7 +41,8 @@ func (l *socketLink) SilenceLimits(link *websocket.Conn) (ping, limit time.Durat
 		return ping, limit
 	}
 	busy := s.busyLimit(limit)
-	if unanswered := link.Connection().Unanswered(); unanswered > 0 { // TCP is making no progress, so count the silence from the last packet
+	// TCP is making no progress, so count the silence from the last packet.
+	if unanswered := link.Connection().Unanswered(); unanswered > 0 {
 		return ping, min(busy, limit+max(link.Silence()-unanswered, 0))
 	}
 	return ping, busy
@@ -50,7 +51,8 @@ func (l *socketLink) SilenceLimits(link *websocket.Conn) (ping, limit time.Durat
 // busyLimit returns the silence limit for a client whose Ping is queued behind messages. The client acknowledges
 // messages as they arrive, so the limit only has to allow for the transfer of the longest one.
 func (s *Socket) busyLimit(limit time.Duration) time.Duration {
-	if s.acked < s.out.First() || s.is(linkMidway) && s.out.PartialLen() == 0 { // the size of an oversized message is unknown
+	// The size of an oversized message is unknown.
+	if s.acked < s.out.First() || s.is(linkMidway) && s.out.PartialLen() == 0 {
 		return never
 	}
 	inFlight := s.out.Records()[:s.out.Len()-int(s.unsent)]

@@ -28,7 +28,8 @@ func MCPSessionOf(head *http1.Request, intent Intent, o *Options) MCPSession {
 	if !ok {
 		return 0
 	}
-	opensByteStream := intent == BeginBytes && len(sse.LastEventID(head)) == 0 // with an event ID, the backend resumes an existing stream
+	// With an event ID, the backend resumes an existing stream.
+	opensByteStream := intent == BeginBytes && len(sse.LastEventID(head)) == 0
 	if !opensByteStream && !readerOf(head, intent, o.EventIDs).isMCPListener() {
 		return 0
 	}

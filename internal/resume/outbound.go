@@ -60,7 +60,8 @@ func (s *Socket) maySend() bool {
 		return false
 	case s.is(linkMidway):
 		return true
-	case s.is(linkPaused), s.is(opening) && s.link.AwaitsAnswer(): // no acknowledgement can arrive, so the window does not apply
+	case s.is(linkPaused), s.is(opening) && s.link.AwaitsAnswer():
+		// No acknowledgement can arrive, so the window does not apply.
 		s.out.Trim(s.options.Window + int(s.unsent))
 		return true
 	}

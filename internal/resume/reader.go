@@ -20,7 +20,7 @@ const (
 	mcpCaller                       // awaits the response to a POST, and resumes it with a GET
 	primedMCPCaller                 // like mcpCaller, and accepts an event without data
 	primedMCPListener               // reads the only GET stream of its MCP session, and accepts an event without data
-	mcpListener                     // like primedMCPListener, but fails on an event without data; release 1.4.0 treats it as standardReader
+	mcpListener                     // like primedMCPListener, but needs data in events; 1.4.0 reads it as standardReader
 )
 
 func (r Reader) isMCPListener() bool { return r == mcpListener || r == primedMCPListener }
@@ -69,7 +69,8 @@ func readerOf(head *http1.Request, intent Intent, policy mode.EventIDs) Reader {
 		return passiveReader
 	case intent == None && policy == mode.IDsByAccept && !acceptsEvents(head):
 		return passiveReader
-	case intent == None && len(sse.LastEventID(head)) > 0: // a gateway ID would overwrite the backend's ID, which the client uses as its cursor
+	case intent == None && len(sse.LastEventID(head)) > 0:
+		// A gateway ID would overwrite the backend's ID, which the client uses as its cursor.
 		return passiveReader
 	}
 	revision, hasRevision := head.Header("Mcp-Protocol-Version")
@@ -111,7 +112,8 @@ func (t *Terms) Apply(link httpsite.Visitor) {
 	s.Bind(t.Credentials)
 	s.bindMCPSession(t.MCPSession)
 	t.Credentials = nil
-	if s.parser.Reader = t.Reader; t.Reader == primedMCPCaller { // the first real event may already be the call's result
+	// The first real event may already be the call's result.
+	if s.parser.Reader = t.Reader; t.Reader == primedMCPCaller {
 		s.prime(0)
 	}
 }
@@ -151,7 +153,8 @@ func (s *Stream) abandon() {
 // at the backend, which may allow only one stream per client. It also discards a finished stream that the client has
 // shown to have received completely.
 func (s *Stream) Refused(r *Request, why Result) {
-	startsOver := why == TooOld || s.parser.Reader.isMCPListener() && !s.options.Credentials.Any // with "any", the secret alone proves nothing
+	// With "any", the secret alone proves nothing.
+	startsOver := why == TooOld || s.parser.Reader.isMCPListener() && !s.options.Credentials.Any
 	isNeedless := startsOver && s.isWaiting(absent) || why == Unknown && s.isWaiting(lingering)
 	if isNeedless && r.Intent == ResumeEvents && r.secret.equal(&s.secret) {
 		s.discard(session.ByClient)

@@ -62,8 +62,8 @@ type waitKind uint8
 
 const (
 	absent    waitKind = iota // the client has no connection
-	closing                   // the end message has been sent to a client that seems connected, and is not yet acknowledged
-	lingering                 // the session has ended and left its worker's list, but the client may have missed the end
+	closing                   // the end message was sent to a connected client, and is not yet acknowledged
+	lingering                 // the session has ended, but the client may have missed the end
 )
 
 func (c *core) common() *core { return c }

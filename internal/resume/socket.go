@@ -39,7 +39,7 @@ type Socket struct {
 type socketFlags uint16
 
 const (
-	opening     socketFlags = 1 << iota // the client has not responded to the greeting, and may not know about the window yet
+	opening     socketFlags = 1 << iota // the client has not responded to the greeting, and may not know the window
 	paused                              // the service accepts no messages
 	linkPaused                          // the link is not being read, which happens only while opening
 	linkMidway                          // part of a message has been written to the link
@@ -49,7 +49,7 @@ const (
 	drainPosted                         // a call of deliver has been posted
 	deflated                            // the backend compresses, so out may hold compressed messages
 	endDue                              // the gateway's end message waits for the end of the current message
-	takesLast                           // the service still gets the client's messages after the gateway has sent its end message
+	takesLast                           // the service still gets the client's messages after the end message was sent
 	revoked                             // the client has been revoked; only the rest of the current frame is sent
 )
 
@@ -199,7 +199,8 @@ func (s *Socket) end(code wsproto.Code, reason []byte) {
 		s.releaseService(code, reason)
 	}
 	linger := s.options.Grace
-	if s.is(revoked) && (s.acked < s.out.Count() || s.is(linkMidway)) { // a slow client resumes late, and would reconnect if it got 1006
+	// A slow client resumes late, and would reconnect if it got 1006.
+	if s.is(revoked) && (s.acked < s.out.Count() || s.is(linkMidway)) {
 		linger += lateReturnTime
 	}
 	s.flags &^= takesLast

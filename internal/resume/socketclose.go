@@ -47,7 +47,8 @@ func (s *Socket) Discards() bool { return s.State != session.StateOpen && !s.is(
 // now.
 func (s *Socket) Close(code wsproto.Code, reason string) {
 	switch {
-	case s.awaitsLastReplies(), s.is(revoked): // released client libraries treat any Close frame as a confirmation, so send a lost message
+	case s.awaitsLastReplies(), s.is(revoked):
+		// Released client libraries treat any Close frame as a confirmation, so send a lost message.
 		s.transmitAll()
 		s.terminate(code, reason)
 	case s.State == session.StateOpen:
@@ -99,7 +100,8 @@ func (s *Socket) limitLastMessages() {
 		case s.wait != wait || !s.is(takesLast) || s.isEndAcknowledged():
 		case !clock.Look(w, s.closingPeer()):
 			w.Loop.After(clock.Interval(), look)
-		case s.acked+1 < s.out.Count() && s.closingPeer().IsAwaited(): // the client has not received all messages, so a clean close would confirm too much
+		case s.acked+1 < s.out.Count() && s.closingPeer().IsAwaited():
+			// The client has not received all messages, so a clean close would confirm too much.
 			s.stopTaking(wsproto.CodeAbnormal)
 		default:
 			s.stopTaking(s.code)

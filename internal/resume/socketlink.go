@@ -17,7 +17,8 @@ type socketLink Socket
 // Frame implements [websocket.LinkReceiver].
 func (l *socketLink) Frame(_ session.Channel, f *wsproto.Frame) {
 	s := (*Socket)(l)
-	if s.State == session.StateEnded || s.is(revoked) || s.isEndAcknowledged() { // an acknowledged end message counts as a Close frame
+	// An acknowledged end message counts as a Close frame.
+	if s.State == session.StateEnded || s.is(revoked) || s.isEndAcknowledged() {
 		return
 	}
 	c, isControl := s.controlIn(f)
@@ -83,7 +84,8 @@ func (*socketLink) Keep(session.Passage) (any, bool) { return nil, false }
 // proxies generate their own Close frames.
 func (l *socketLink) Closed(session.Channel, wsproto.Code, []byte) {
 	s := (*Socket)(l)
-	if s.dropLink(); s.State == session.StateEnded && !s.is(revoked) { // the client has seen the end, unless it was revoked: that may have closed its relay too
+	// The client has seen the end, unless it was revoked: that may have closed its relay too.
+	if s.dropLink(); s.State == session.StateEnded && !s.is(revoked) {
 		s.forget()
 	} else {
 		s.awaitClient()

@@ -73,7 +73,8 @@ func (t *Table) IsReplay(r *Request) bool {
 func (t *Table) isFromClient(r *Request, head *http1.Request) bool {
 	k := t.signers[r.ID.Key]
 	switch {
-	case k == nil && (r.Intent == Cancel || r.Intent == Acknowledge): // these requests disclose nothing, and may follow a logout
+	case k == nil && (r.Intent == Cancel || r.Intent == Acknowledge):
+		// These requests disclose nothing, and may follow a logout.
 		return true
 	case k != nil && r.proof.isSignedWith(k.Key) && !t.IsReplay(r):
 		k.Counter, k.HasSigned = max(k.Counter, r.proof.counter), true

@@ -17,7 +17,8 @@ type Options struct {
 	Window int           // bytes buffered for replay in each direction
 	Stats  *Stats
 
-	Silence time.Duration // how long a connected WebSocket client may be silent before its grace period begins; 0 for no limit
+	// Silence is how long a connected WebSocket client may be silent before its grace period begins. 0 means no limit.
+	Silence time.Duration
 
 	// EventIDs and Credentials apply only when a session begins.
 	EventIDs    mode.EventIDs

@@ -23,7 +23,7 @@ type connector struct {
 	outers    map[string]*outerGateway // by instance ID
 	members   []Member                 // the members of the outer cluster, from the last bind reply
 	cursor    int                      // the round-robin position in the shards
-	lastErr   error                    // the error of the last failed dial; reset when a name is bound or a link resumes
+	lastErr   error                    // the last dial error; reset when a name is bound or a link resumes
 
 	peak   int // the highest len(outers) within peakMemory
 	peakAt time.Time

@@ -41,7 +41,8 @@ func (c *connector) dial(e *endpointState) {
 // Connected implements [engine.Connected].
 func (h *innerHandshake) Connected() {
 	t, opts := h.dialed, &h.connector.inner.opts
-	if wrapper, ok := t.(interface{ Socket() session.Transport }); ok { // the wrapper stood in for the socket during the TLS handshake
+	// The wrapper stood in for the socket during the TLS handshake.
+	if wrapper, ok := t.(interface{ Socket() session.Transport }); ok {
 		t = wrapper.Socket()
 	}
 	h.conn.Socket = t.(Socket)

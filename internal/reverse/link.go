@@ -312,7 +312,8 @@ func (k *link) close(err error) {
 	c := k.conn
 	k.state, k.conn = linkClosed, nil
 	if c != nil {
-		c.writeFrame(wsproto.OpBinary, frame{typ: typeBye}.append(nil), c.Send) // sent at once, because the engine may stop in this turn
+		// Send at once, because the engine may stop in this turn.
+		c.writeFrame(wsproto.OpBinary, frame{typ: typeBye}.append(nil), c.Send)
 		c.shutdown()
 	}
 	k.side.linkClosed(err)

@@ -125,7 +125,8 @@ func (v *View) outerTroubles(p *rendezvous, now time.Time) (list []api.Trouble) 
 		if d.state == api.TunnelUp {
 			continue
 		}
-		concerns := func(b reverse.RefusedBind) bool { return p.index(b.Name) == i || strings.HasSuffix(b.Text, " "+r.Name) } // the name, or a misspelling of it
+		// A refusal concerns the name if it is for that name or for a misspelling of it.
+		concerns := func(b reverse.RefusedBind) bool { return p.index(b.Name) == i || strings.HasSuffix(b.Text, " "+r.Name) }
 		if k := slices.IndexFunc(refused, concerns); k >= 0 {
 			d.reason = describeRefusal(&refused[k])
 			d.remedy = refusedRemedy(r.Pos)

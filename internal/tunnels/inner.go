@@ -19,7 +19,7 @@ type inner struct {
 	conf           *conf.Meeting
 	dialer         *dial.Meeting
 	inlets         []*accept.Inlet        // one for each name, in the order of conf.Names
-	current        *atomic.Pointer[inner] // points to the running generation's inner, because tunnels outlive a generation
+	current        *atomic.Pointer[inner] // the running generation's inner; tunnels outlive a generation
 	started        bool                   // an earlier generation has already started the tunnels
 }
 

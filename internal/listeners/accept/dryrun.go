@@ -52,7 +52,8 @@ func ListenerFor(ls *Listeners, u conf.URI) (best *DryListener) {
 		}
 		isDirect := ip.IsValid() && k == direct && p == k.portOf(netip.AddrPortFrom(local, 0))
 		hasHost := slices.ContainsFunc(accepts, func(x placed) bool { return x.accept.URI.Authority() == u.Authority() })
-		if ip.IsValid() && !isDirect && !hasHost && (ip.IsLoopback() || l.Addr.Addr().IsLoopback()) { // NAT cannot connect a loopback address with another address
+		// NAT cannot connect a loopback address with another address.
+		if ip.IsValid() && !isDirect && !hasHost && (ip.IsLoopback() || l.Addr.Addr().IsLoopback()) {
 			return
 		}
 		fit := []float64{report.Number(isDirect), report.Number(l.Secure == u.Secure()), report.Number(hasHost), float64(matched), report.Number(l.Addr.Addr().Is4())}

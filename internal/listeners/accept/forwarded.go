@@ -64,7 +64,8 @@ func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport
 	}
 	client, certain := p.proxies.client(peer, login.ValuesOf(r))
 	hasStaleVoucher := c.Addr.IsValid() && !trusted
-	if hasStaleVoucher || !certain && p.filtersAddresses { // with the member's or proxy's address, a client could evade the allow and deny lists
+	// With the member's or proxy's address, a client could evade the allow and deny lists.
+	if hasStaleVoucher || !certain && p.filtersAddresses {
 		client = netip.AddrPortFrom(clientlimit.UnknownAddr, 0)
 	}
 	return forwarded{accepted: t.(accepted), client: client, by: transport.Header, trusted: trusted}
@@ -151,7 +152,8 @@ func readStandard(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
 	node, _, _ := strings.Cut(string(value), ":_") // strip an obfuscated port
 	addr, ok := parseNode(node)
 	switch name, _, _ := strings.Cut(node, ":"); {
-	case count == 0 && bytes.Contains(bytes.ToLower(rest), []byte("for=")): // no trusted proxy vouches for the earlier entries
+	case count == 0 && bytes.Contains(bytes.ToLower(rest), []byte("for=")):
+		// No trusted proxy vouches for the earlier entries.
 		return rest, addr, withheld
 	case count == 0:
 		return rest, addr, omitted

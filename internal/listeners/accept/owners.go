@@ -281,9 +281,11 @@ func (s *ownerSearch) isClaimedBy(c *claimant, literal *front.Route, rest []byte
 		return false
 	case literal == nil:
 		return true
-	case matches(c.path, []byte(literal.Path)): // literal is an explicit exception below c, but /chat still owns the WebSockets of /chat/
+	case matches(c.path, []byte(literal.Path)):
+		// literal is an explicit exception below c, but /chat still owns the WebSockets of /chat/.
 		return c.kind == resolve.KindWebSocket && literal.Site != nil && len(literal.Path) == len(c.path)+len("/") && depthOf(rest) == 0
-	case string(s.path) == literal.Path && strings.TrimSuffix(c.path, "/") == literal.Path: // a request for exactly /chat does not belong to /chat/
+	case string(s.path) == literal.Path && strings.TrimSuffix(c.path, "/") == literal.Path:
+		// A request for exactly /chat does not belong to /chat/.
 		return false
 	}
 	// Of two accepts that differ only in spelling, such as /Admin/ and /admin/, each keeps its own responses and limits.
@@ -302,7 +304,8 @@ func (s *ownerSearch) addClaimant(h *host, c *claimant, last readings.Segment, r
 	path := append(append(append(buf[:0], prefix...), '/'), rest[:min(len(rest), h.bindings.longest()+1)]...)
 	deeper := h.choosingBelow(path, len(prefix), s.kind)
 	if spelled := s.path[:min(len(s.path), len(prefix))]; deeper == nil && string(spelled) != prefix && http1.EqualFold(spelled, prefix) {
-		path = http1.AppendLower(path[:len(prefix)], path[len(prefix):]) // only a server that ignores case would match c
+		// Only a server that ignores case would match c.
+		path = http1.AppendLower(path[:len(prefix)], path[len(prefix):])
 		deeper = h.choosingBelow(path, len(prefix), s.kind)
 	}
 	if deeper != nil && s.leadsWhereOwnDoes(deeper) {

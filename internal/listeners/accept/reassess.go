@@ -68,7 +68,8 @@ func (ls Reassessment) untrustedProxy(t session.Transport) (proxy netip.AddrPort
 	switch k, p := ls.portAt(t.LocalAddr()); {
 	case peer.NamedBy == transport.Header:
 		return proxy, p != nil && !p.proxies.trust(proxy.Addr())
-	case k != nil && engine.PipeName(k.addr) == "": // a tunnel always reports its clients' addresses, regardless of trusted proxies
+	case k != nil && engine.PipeName(k.addr) == "":
+		// A tunnel always reports its clients' addresses, regardless of trusted proxies.
 		o := &k.owner.AcceptOptions
 		return proxy, !o.ProxyProtocol || !proxies(o.TrustedProxies).trust(proxy.Addr())
 	}

@@ -19,8 +19,8 @@ type routes struct {
 	inOrder   []*host          // the hosts in named, in configuration order, for requests without a host
 
 	// The following fields are used by owners.go.
-	byName                                         map[string][]*host              // the hosts in named and others, by name without the port
-	byDomain                                       map[string][]*host              // the hosts in wildcards, by domain without the port
+	byName                                         map[string][]*host              // named and others, without the port
+	byDomain                                       map[string][]*host              // wildcards, without the port
 	behind                                         map[*front.Route][]*front.Route // by balancer; see routesBehind
 	urlsOf                                         map[*front.Route]*serviceURLs   // nil for a service with one URL
 	openBalancers                                  map[*front.Route]bool           // see isOpenBalancer

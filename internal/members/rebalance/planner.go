@@ -19,7 +19,7 @@ import (
 const Tick = time.Second
 
 const (
-	settleTicks = 10 // time for load balancers to notice a membership change, and for a stopped member's clients to reconnect
+	settleTicks = 10 // time for load balancers to notice a change, and for a stopped member's clients to reconnect
 	roundTicks  = 10 // the longest time for which a round closes clients
 	reportTicks = 3  // time for the members to count their clients and report
 	returnTicks = 30 // time for closed clients to reconnect
@@ -151,7 +151,8 @@ func (p *Planner) endRound(rate int) {
 		gain += max(lowest-d.deficit[id], 0)
 	}
 	debt := max(a.debt+a.closes-creditPerMove*len(p.known)*gain, -a.closes)
-	if (present.isEven || debt > 0) && clients < a.peak && a.waited < returnTicks { // late reconnects may still change the result
+	// Late reconnects may still change the result.
+	if (present.isEven || debt > 0) && clients < a.peak && a.waited < returnTicks {
 		return
 	}
 	for id, lowest := range a.deficit {

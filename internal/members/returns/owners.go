@@ -57,7 +57,8 @@ func (o *Owners) Find(instance uint64) front.OwnerState {
 	if _, ok := m.cluster.FindInstance(instance, silenceTolerance); ok {
 		return front.OwnerOnline
 	}
-	if time.Now().Before(m.settled) && len(m.cluster.Members()) == 1 { // a member that has joined any other knows them all
+	// A member that has joined any other knows them all.
+	if time.Now().Before(m.settled) && len(m.cluster.Members()) == 1 {
 		return front.OwnerUnknown
 	}
 	return front.OwnerGone

@@ -104,7 +104,8 @@ func (c *Column) fillBytes(t reflect.Type, to cells) error {
 			c.Bytes[c.Same[i]] = c.Bytes[c.Same[i+1]]
 		}
 		for i := range to.len() {
-			if b := c.Bytes[i]; len(b) > 0 { // otherwise, whether an empty slice is nil would depend on the previous batch
+			// Otherwise, whether an empty slice is nil would depend on the previous batch.
+			if b := c.Bytes[i]; len(b) > 0 {
 				*cell[[]byte](to, i) = b
 			}
 		}
