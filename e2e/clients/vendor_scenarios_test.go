@@ -122,6 +122,8 @@ func TestVendorScenarios(t *testing.T) {
 	get := func(target, lines string) string {
 		return "GET " + target + " HTTP/1.1\r\nHost: " + host + "\r\nConnection: close\r\n" + lines + "\r\n"
 	}
+	withClose := func(response string) string { return strings.Replace(response, "\r\n", "\r\nConnection: close\r\n", 1) }
+	closing302 := func(location string) string { return withClose(status302(location)) }
 	for _, c := range []struct {
 		name  string
 		say   []string
@@ -158,21 +160,21 @@ func TestVendorScenarios(t *testing.T) {
 		{"e, no member", []string{outerRequest(host, "/none", extendedLine), goodbye}, []string{close1k, ""},
 			func(m string) string { return outer101("") + dirBareR + close1k }},
 		{"f, emulated", []string{get("/echo/;e/cbm?.kn=1&topic=a", "")}, []string{""},
-			func(m string) string { return status302("Location: http://" + m + "/echo/;e/cbm?topic=a") }},
+			func(m string) string { return closing302("Location: http://" + m + "/echo/;e/cbm?topic=a") }},
 		{"f, emulated by POST", []string{strings.Replace(get("/echo/;e/ct", "Content-Length: 3\r\n"), "GET", "POST", 1) + ">|<"}, []string{""},
-			func(m string) string { return status302("Location: http://" + m + "/echo/;e/ct") }},
+			func(m string) string { return closing302("Location: http://" + m + "/echo/;e/ct") }},
 		{"f, pre-flight", []string{get("/echo/;e/cookies?.krn=42&.kl=Y", "")}, []string{""},
-			func(m string) string { return status302("Location: http://" + m + "/echo?.kl=Y") }},
+			func(m string) string { return closing302("Location: http://" + m + "/echo?.kl=Y") }},
 		{"f, unknown suffix", []string{get("/echo/;e/cxx", "")}, []string{""},
 			func(string) string {
-				return "HTTP/1.1 404 Not Found\r\nContent-Type: text/html\r\nDate: <date>\r\nServer: Kaazing Gateway\r\nContent-Length: 61\r\n\r\n" +
+				return "HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Type: text/html\r\nDate: <date>\r\nServer: Kaazing Gateway\r\nContent-Length: 61\r\n\r\n" +
 					"<html><head></head><body><h1>404 Not Found</h1></body></html>"
 			}},
-		{"f, no member", []string{get("/none/;e/cbm", "")}, []string{""}, func(string) string { return plain503 }},
+		{"f, no member", []string{get("/none/;e/cbm", "")}, []string{""}, func(string) string { return withClose(plain503) }},
 		{"g, emulated and wrapped", []string{get("/echo/;e/ctm?.kn=3737770856823772", "X-Origin: http://"+host+"\r\n")}, []string{""},
 			func(m string) string {
 				inner := "HTTP/1.1 302 Found\r\nLocation: http://" + m + "/echo/;e/ctm\r\n\r\n"
-				return "HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\nContent-Length: " + harness.Itoa(len(inner)) +
+				return "HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\nConnection: close\r\nContent-Length: " + harness.Itoa(len(inner)) +
 					"\r\nContent-Type: text/plain;charset=UTF-8\r\nDate: <date>\r\nServer: Kaazing Gateway\r\n\r\n" + inner
 			}},
 	} {

@@ -44,7 +44,7 @@ type delivery struct {
 	route   *Route // nil before one was found
 	via     httpxe.Via
 	legacy  bool // a 3.x-style client
-	upgrade bool // the request was one, and a connection that ends is to say so
+	upgrade bool // the request was one
 	close   bool // the connection ends with the answer
 	isHead  bool // the request was HEAD
 	source  bool // it came from an EventSource
@@ -85,9 +85,6 @@ func (w *Worker) render() {
 	if r.by == byService {
 		r.Server = w.server(r.route)
 	}
-	if r.upgrade && r.close {
-		r.AddClose()
-	}
 	r.Fields = append(append(r.Fields, r.cors...), r.renewed.cookies()...)
 	if r.varies {
 		r.Add(nameVary, valueOrigin)
@@ -109,22 +106,27 @@ var (
 //
 // Every response that the gateway generates leaves here. If nobody has read the request body to its end, the connection
 // is closed, so that no part of a body can be parsed as a request (RFC 9112 §9.3).
+//
+// A response after which the connection closes says so (RFC 9112 §9.6), or a client would send its next request into
+// that connection. Handlers only set [delivery.close]. HTTP/2 drops the header, and an envelope moves it to the outer
+// response.
 func (x *exchange) answer() bool {
 	w, r := x.w, &x.w.res
-	if x.bodyUnread && !r.close {
-		r.close, r.upgrade = true, true // and says so
+	if x.bodyUnread {
+		r.close = true
 	}
 	if r.source && !r.relayed && IsTemporaryStatus(r.Status) {
 		SetReconnectResponse(&r.Reply)
 		r.close, r.edited = true, false
 	}
 	unneeded := r.upgrade && !r.close && (r.Status == 302 && w.storms() || w.full())
-	r.close = r.close || unneeded
 	w.Out = w.Out[:0]
-	w.render()
-	if r.close {
+	if r.close = r.close || unneeded; r.close {
+		r.AddClose()
+		w.render()
 		x.t.Write(w.Out) // leaves with the FIN
 	} else {
+		w.render()
 		x.t.Send(w.Out)
 	}
 	x.served(&r.delivery, r.Status, len(r.Body), r.carrier == session.Emulations && r.Status == 201)

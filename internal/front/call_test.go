@@ -81,7 +81,7 @@ func TestOrigins(t *testing.T) {
 	}
 	const target = "/echo/;e/cookies"
 	ok := "Content-Type: text/plain;charset=UTF-8\r\nDate: " + testDate + "\r\nLocation: http://localhost:8001/echo\r\nServer: Kaazing Gateway\r\n"
-	refused := "HTTP/1.1 403 Forbidden\r\nContent-Type: text/html\r\nContent-Length: 61\r\n\r\n<html><head></head><body><h1>403 Forbidden</h1></body></html>"
+	refused := "HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Type: text/html\r\nContent-Length: 61\r\n\r\n<html><head></head><body><h1>403 Forbidden</h1></body></html>"
 	for _, tt := range []struct{ name, in, want string }{
 		{"none", get(target, ""), "HTTP/1.1 200 OK\r\n" + ok + "Content-Length: 0\r\n\r\n"},
 		{"same", get(target, "Origin: http://localhost:8001\r\nCookie: a=b\r\n"), "HTTP/1.1 200 OK\r\n" + ok + "Content-Length: 0\r\n\r\n"},
@@ -100,8 +100,8 @@ func TestOrigins(t *testing.T) {
 		{"method in the path", get("/;post/echo/;e/cb", "X-Origin: http://page\r\nX-Origin-http%3A%2F%2Fpage: http://page\r\n"),
 			"HTTP/1.1 200 OK\r\n" + cors[:20]},
 		{"method in the path, unproven", get("/;post/echo/;e/cb", "X-Origin: http://page\r\n"), "HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\n"},
-		{"revalidation", get("/echo/;ar/x", ""), notFoundAnswer},
-		{"bridge", get("/?.kr=xs", ""), notFoundAnswer},
+		{"revalidation", get("/echo/;ar/x", ""), withClose(notFoundAnswer)},
+		{"bridge", get("/?.kr=xs", ""), withClose(notFoundAnswer)},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w, _ := newTestWorker()
@@ -117,7 +117,7 @@ func TestAccessPolicy(t *testing.T) {
 	w, _ := newTestWorker()
 	route := originRoute()
 	c := connect(w, route)
-	if c.data([]byte("GET /clientaccesspolicy.xml HTTP/1.1\r\n" + host + "\r\n")); c.text() != notFoundAnswer {
+	if c.data([]byte("GET /clientaccesspolicy.xml HTTP/1.1\r\n" + host + "\r\n")); c.text() != withClose(notFoundAnswer) {
 		t.Errorf("without constraints: %q", c.text())
 	}
 	p := &Port{}

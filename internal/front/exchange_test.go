@@ -12,6 +12,11 @@ import (
 const notFoundAnswer = "HTTP/1.1 404 Not Found\r\nContent-Type: text/html\r\nContent-Length: 61\r\n\r\n" +
 	"<html><head></head><body><h1>404 Not Found</h1></body></html>"
 
+// withClose adds "Connection: close" as the first header of a response.
+func withClose(response string) string {
+	return strings.Replace(response, "\r\n", "\r\nConnection: close\r\n", 1)
+}
+
 func TestRefusals(t *testing.T) {
 	head := func(change ...string) string {
 		return strings.NewReplacer(change...).Replace(upgradeHead)
@@ -23,7 +28,7 @@ func TestRefusals(t *testing.T) {
 		{"unknown path", head("/echo", "/other"), notFoundAnswer},
 		{"path behind the accept", head("/echo", "/echo/x"), "HTTP/1.1 404 WebSocket Upgrade Failure\r\n"},
 		{"plain GET", "GET /echo HTTP/1.1\r\nHost: localhost:8001\r\n\r\n", "HTTP/1.1 426 Upgrade Required\r\nConnection: Upgrade, close\r\n"},
-		{"plain GET behind the path", "GET /echo/x HTTP/1.1\r\nHost: localhost:8001\r\n\r\n", notFoundAnswer},
+		{"plain GET behind the path", "GET /echo/x HTTP/1.1\r\nHost: localhost:8001\r\n\r\n", withClose(notFoundAnswer)},
 		{"foreign origin", head("Upgrade: websocket", "Upgrade: websocket\r\nOrigin: http://evil"), "HTTP/1.1 403 Forbidden\r\nContent-Type: text/html\r\nContent-Length: 61\r\n"},
 		{"POST", head("GET", "POST"), "HTTP/1.1 405 Method Not Allowed\r\n"},
 		{"version 12", head("Version: 13", "Version: 12"), "HTTP/1.1 426 Upgrade Required\r\nConnection: Upgrade\r\n"},

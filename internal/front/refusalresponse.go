@@ -29,7 +29,7 @@ func (x *exchange) respondToRefusal(req *request) outcome {
 		res.route = nil
 		return x.nothing()
 	case NoTLS:
-		res.close, res.upgrade = true, true
+		res.close = true
 		return x.forbid()
 	case NetworkDenied:
 		return x.forbid()
@@ -45,7 +45,7 @@ func (x *exchange) respondToRefusal(req *request) outcome {
 		return x.refuseTooManyRequests(f.retryAfter)
 	case NoRoom:
 		if req.form == formSite { // Close the connection, to free it for other clients.
-			res.close, res.upgrade = true, true
+			res.close = true
 		}
 	}
 	return x.unavailable()
@@ -82,7 +82,7 @@ func (x *exchange) refuseTooManyRequests(wait time.Duration) outcome {
 // dismiss rejects an admitted request that is still waiting for its backend, and closes the connection. The close code
 // 1008 becomes status 403, and any other becomes 503.
 func (x *exchange) dismiss(d delivery, code wsproto.Code) {
-	d.close, d.upgrade = true, true
+	d.close = true
 	x.w.res.begin(d)
 	if code == wsproto.CodePolicyViolation {
 		x.deny(http.StatusForbidden)

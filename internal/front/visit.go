@@ -176,7 +176,7 @@ func (v *visit) finishWithReply() {
 	r := &v.w.res
 	v.editReply()
 	r.close = v.isLast() || v.http10 // This response has no keep-alive header, which HTTP/1.0 would need.
-	r.upgrade = r.close              // This makes render add "Connection: close".
+	r.upgrade = false                // A site keeps the connection of a refused handshake under load too.
 	r.HTTP10 = v.http10
 	if v.offer.Enabled {
 		v.compressReply()

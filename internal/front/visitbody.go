@@ -60,7 +60,7 @@ func (v *visit) addFraming(length int64) {
 			r.Fields = append(r.Fields, f)
 		}
 	}
-	r.Length, r.Body, r.HTTP10, r.upgrade = http1.LengthNone, nil, v.http10, false
+	r.Length, r.Body, r.HTTP10 = http1.LengthNone, nil, v.http10
 	if r.Layout == http1.LayoutSorted {
 		v.addOwnFieldsLast()
 	} else if v.close {

@@ -125,7 +125,7 @@ func (v *visit) failBody(err error) {
 	} else {
 		x.refuse(err)
 	}
-	x.w.res.close, x.w.res.upgrade = true, true // Setting both adds "Connection: close".
+	x.w.res.close = true
 	x.answer()
 }
 

@@ -253,8 +253,12 @@ func TestWSEReset(t *testing.T) {
 			}
 			down := c.stream("", headers)
 			down.take()
-			if got := tt.send(c).text(); got != upBad {
-				t.Fatalf("answered %q, want %q", got, upBad)
+			refused, want := tt.send(c), upBad
+			if refused.closed {
+				want = withClose(upBad)
+			}
+			if got := refused.text(); got != want {
+				t.Fatalf("answered %q, want %q", got, want)
 			}
 			if got := down.text(); got != "\x0102\xFF\x0101\xFF" || !down.closed {
 				t.Errorf("downstream got %q, closed %v", got, down.closed)
@@ -262,7 +266,7 @@ func TestWSEReset(t *testing.T) {
 			if len(e.closed) != 1 || e.closed[0] != wsproto.CodeAbnormal || c.route.Sessions() != 0 {
 				t.Errorf("service saw %v, %d sessions", e.closed, c.route.Sessions())
 			}
-			if got := c.post("", nil).text(); got != gone404 {
+			if got := c.post("", nil).text(); got != withClose(gone404) {
 				t.Errorf("later upstream answered %q, want 404", got)
 			}
 		})
@@ -287,11 +291,11 @@ func TestWSEWithoutUTF8Check(t *testing.T) {
 func TestWSESecondUpstream(t *testing.T) {
 	c, e := newWSE(t, "cbm", "")
 	first := httpRequest(c.w, c.route, "POST "+c.up+" HTTP/1.1\r\n"+host+"Content-Length: 100\r\n\r\n\x81")
-	if got := c.post("", nil).text(); got != upBad || len(e.closed) != 1 {
+	if got := c.post("", nil).text(); got != withClose(upBad) || len(e.closed) != 1 {
 		t.Fatalf("second upstream answered %q; service saw %v", got, e.closed)
 	}
 	first.data([]byte("\x01a"))
-	if got := first.text(); got != upBad || !first.closed {
+	if got := first.text(); got != withClose(upBad) || !first.closed {
 		t.Errorf("first upstream answered %q, closed %v", got, first.closed)
 	}
 }
@@ -300,7 +304,7 @@ func TestWSESecondUpstream(t *testing.T) {
 func TestWSEUpstreamOutlivesSession(t *testing.T) {
 	c, _ := newWSE(t, "cbm", "")
 	first := httpRequest(c.w, c.route, "POST "+c.up+" HTTP/1.1\r\n"+host+"Content-Length: 7\r\n\r\n\x81\x01a")
-	if got := c.post("", nil).text(); got != upBad {
+	if got := c.post("", nil).text(); got != withClose(upBad) {
 		t.Fatalf("second upstream answered %q", got)
 	}
 	first.data([]byte(reconnect))
@@ -349,7 +353,7 @@ func TestWSELostDownstream(t *testing.T) {
 	} {
 		c, e := newWSE(t, "cbm", "")
 		how(c.stream("", ""))
-		if len(e.closed) != 1 || e.closed[0] != wsproto.CodeAbnormal || c.post("", nil).text() != gone404 {
+		if len(e.closed) != 1 || e.closed[0] != wsproto.CodeAbnormal || c.post("", nil).text() != withClose(gone404) {
 			t.Errorf("service saw %v", e.closed)
 		}
 	}
@@ -630,7 +634,7 @@ func TestWSEClientCloses(t *testing.T) {
 	if got := down.text(); got != closing+reconnect || !down.closed {
 		t.Fatalf("downstream got %q, closed %v", got, down.closed)
 	}
-	if len(e.closed) != 1 || e.closed[0] != wsproto.CodeNoStatus || c.w.Count() != 0 || c.post("", nil).text() != gone404 {
+	if len(e.closed) != 1 || e.closed[0] != wsproto.CodeNoStatus || c.w.Count() != 0 || c.post("", nil).text() != withClose(gone404) {
 		t.Fatalf("service saw %v, %d sessions", e.closed, c.w.Count())
 	}
 }

@@ -185,7 +185,7 @@ func TestEmulatedLimitsAreLogged(t *testing.T) {
 		"delimited message": "\x00" + strings.Repeat("a", 128<<10+1),
 	} {
 		g := newEmulatedRig(t, "cbm")
-		if c := g.request(string(costPost(g.up, "", []byte(frames), 0))); c.text() != upBad || g.logged != 1 {
+		if c := g.request(string(costPost(g.up, "", []byte(frames), 0))); c.text() != withClose(upBad) || g.logged != 1 {
 			t.Errorf("%s: response %q, logged %d times", name, c.text(), g.logged)
 		}
 	}

@@ -62,7 +62,7 @@ func TestWSEFlood(t *testing.T) {
 					up.data(bytes.Clone(in[:n]))
 					in = in[n:]
 				}
-				if tt.reset != (up.text() == upBad) || tt.reset != up.closed || tt.reset != down.closed || tt.reset != (c.w.Count() == 0) {
+				if tt.reset != (up.text() == withClose(upBad)) || tt.reset != up.closed || tt.reset != down.closed || tt.reset != (c.w.Count() == 0) {
 					t.Fatalf("pieces of %d: answer %.80q; closed %v; downstream closed %v; %d sessions", piece, up.text(), up.closed, down.closed, c.w.Count())
 				}
 				if tt.reset && (len(e.closed) != 1 || e.closed[0] != wsproto.CodeAbnormal) {
@@ -113,7 +113,7 @@ func TestWSEFloodAfterEnd(t *testing.T) {
 				up.data([]byte(strings.Repeat(tt.flood, 10)))
 			}
 		}
-		if up.text() != upBad || !up.closed {
+		if up.text() != withClose(upBad) || !up.closed {
 			t.Errorf("%s: answer %q, closed %v", tt.name, up.text(), up.closed)
 		}
 	}

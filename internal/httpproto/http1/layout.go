@@ -17,13 +17,16 @@ const (
 
 var fieldClose = Field{Name: []byte("Connection"), Value: []byte("close")}
 
-// AddClose adds "Connection: close" where the layout has it.
+// AddClose adds "Connection: close" where the layout has it, unless r says so already.
 func (r *Reply) AddClose() {
-	_, announced := Find(r.Fields, "Connection")
-	switch {
-	case r.Layout == LayoutSorted, r.HTTP10 && !announced:
+	for i := range r.Fields {
+		if f := &r.Fields[i]; f.is("Connection") && ListHas(f.Value, "close") {
+			return
+		}
+	}
+	if r.Layout == LayoutSorted || r.HTTP10 {
 		r.Fields = append(r.Fields, fieldClose)
-	case !announced:
+	} else {
 		r.Last = append(r.Last, fieldClose)
 	}
 }

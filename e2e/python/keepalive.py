@@ -1,0 +1,23 @@
+"""Usage: keepalive.py ROUNDS URL ORIGIN NEXT_URL. It does what node/keepalive.js does, with http.client."""
+
+import http.client
+import sys
+from urllib.parse import urlsplit
+
+rounds, url, origin, next_url = sys.argv[1:]
+connection = http.client.HTTPConnection(urlsplit(url).netloc, timeout=30)
+
+
+def get(target, headers):
+    try:
+        connection.request("GET", urlsplit(target).path, headers=headers)
+        response = connection.getresponse()
+        response.read()
+        return response.status
+    except (OSError, http.client.HTTPException) as error:
+        connection.close()
+        return type(error).__name__
+
+
+for _ in range(int(rounds)):
+    print(get(url, {"Origin": origin}), get(next_url, {}))
