@@ -113,7 +113,7 @@ func (l *loader) readKeys(path string, sizes ...int) ([]ByteKey, error) {
 			return nil, fmt.Errorf("its mode %v lets others read it; chmod 0600 it", fi.Mode().Perm())
 		}
 	}
-	data, err := l.read(path)
+	data, err := l.readSecret(path, "a secret key")
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w; create it or correct the path", err)
 	}

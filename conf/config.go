@@ -44,6 +44,8 @@ type Config struct {
 	rootedDirs      []writtenPath
 	listenPositions map[string]Pos // of kz:admin.listen and kz:probe.listen
 	fallbacks       []writtenPath
+	secretFiles     []SecretFile // those that were read
+	bodyFiles       []BodyFile
 
 	defaults       DefaultsVersion
 	rootPos        Pos // of the document element

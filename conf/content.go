@@ -30,6 +30,7 @@ func (l *loader) readContent(n, c *node, name string) *Content {
 		l.errorf(c.pos, "KZ-16", "%s: <%s> %s is larger than 1 MiB; serve large files and images with a directory service", l.service(n), c.tag(), shown(path))
 		return nil
 	}
+	l.cfg.bodyFiles = append(l.cfg.bodyFiles, BodyFile{path, c.pos})
 	var types Service
 	l.resolveMIME(n, &types)
 	extension := strings.ToLower(strings.TrimPrefix(filepath.Ext(path), "."))
@@ -58,3 +59,12 @@ func dedent(text string) string {
 	}
 	return strings.Join(lines, "\n")
 }
+
+// A BodyFile is a file that the configuration names as the body of a response.
+type BodyFile struct {
+	Path string // absolute
+	Pos  Pos
+}
+
+// BodyFiles lists them in the order in which they were read.
+func (c *Config) BodyFiles() []BodyFile { return c.bodyFiles }

@@ -102,7 +102,7 @@ func (l *loader) checkDirectory(n *node, s *Service, p settings) {
 		d.ErrorPages = l.webPath(n, p.nodes["error-pages-directory"], d.ErrorPages, d.BesideFile)
 	}
 	if strings.ContainsAny(d.WelcomeFile, "/\\:;") || d.WelcomeFile == ".." {
-		l.errorf(p.pos("welcome-file"), "S-10", "%s: <welcome-file> %q is not a file name; write the name without a directory, such as index.html", l.service(n), shown(d.WelcomeFile))
+		l.errorf(p.pos("welcome-file"), "S-10", "%s: <welcome-file> %q is not a file name; write the name without a directory, such as index.html, or serve a single file with an http.response and <kz:body.file>", l.service(n), shown(d.WelcomeFile))
 	}
 	if l.ns.implicitLocation() { // first, so that a location with the same pattern counts more
 		d.Locations = append(d.Locations, Location{[]string{"**/*"}, []CacheDirective{{Name: "max-age", HasValue: true}}, "max-age=0"})

@@ -69,7 +69,7 @@ func (i *includer) content(c *node) []*node {
 	case len(i.open) > includeDepth.max:
 		return i.fail(c, "<xi:include> of %s: %s", shown(path), includeDepth.exceeded())
 	}
-	text, err := i.l.read(path)
+	text, err := i.l.readSecret(path, "part of the configuration")
 	if err != nil {
 		return i.fail(c, "<xi:include>: cannot read %s: %v; correct href, which is relative to the including file", shown(path), err)
 	}

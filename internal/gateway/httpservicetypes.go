@@ -25,6 +25,7 @@ import (
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/setup/secretfiles"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/missing"
@@ -197,7 +198,7 @@ func makeDirectory(g *Gateway, s *service) error {
 		Indexes: p.Indexes, FollowLinks: p.FollowLinks, DotFiles: p.ServeDotfiles, Ranges: p.Range,
 		ExactValidators: p.ExactValidators, Dates: registry.Lookup[directory.Dates](g.scope, nil),
 		MIME: s.conf.MIME, DropQuery: !s.conf.AcceptOptions.KeepQuery, Precompressed: s.conf.AcceptOptions.HTTPCompression,
-		Logger: g.log.With("service", s.conf.Name), Unchecked: g.cfg.Inherited(),
+		Logger: g.log.With("service", s.conf.Name), Unchecked: g.cfg.Inherited(), Secrets: builder{g}.secrets(),
 	}
 	for _, l := range p.Locations {
 		at := directory.Location{Patterns: l.Patterns}
@@ -239,6 +240,22 @@ func makeDirectory(g *Gateway, s *service) error {
 	return nil
 }
 
+// secrets returns the files that no directory of this generation serves.
+func (g builder) secrets() *directory.Secrets {
+	if g.services.secrets != nil {
+		return g.services.secrets
+	}
+	// The first generation is the current one, and so has no previous secrets.
+	secrets := directory.NewSecrets(secretfiles.Of(g.cfg), g.current.Load().services.secrets)
+	g.services.secrets = secrets
+	// Requests scan them too. This scan lets a key be recognized that is replaced before the first request.
+	_ = g.require(missing.Resource{
+		Name: "the files with the gateway's secrets", Remedy: "make their file system respond; requests for files may wait meanwhile",
+		Open: func() error { secrets.Scan(); return nil },
+	})
+	return secrets
+}
+
 // directoryResource describes a directory that is served. It is opened for each request, so check only has to look at it.
 func directoryResource(dir string, check func() error) missing.Resource {
 	return missing.Resource{Name: "the directory " + dir, Critical: true, Remedy: "make it a directory that the gateway can read", Open: check}
@@ -258,7 +275,7 @@ func (g builder) buildBridge() (*front.Route, error) {
 	if err := g.require(directoryResource(dir, func() error { return directory.Check(dir) })); err != nil {
 		return nil, fmt.Errorf("kz:bridge.directory: %w", err)
 	}
-	h, err := directory.New(directory.Options{Dir: dir, Unchecked: true, MIME: map[string]string{"html": "text/html"}})
+	h, err := directory.New(directory.Options{Dir: dir, Unchecked: true, Secrets: g.secrets(), MIME: map[string]string{"html": "text/html"}})
 	if err != nil {
 		return nil, fmt.Errorf("kz:bridge.directory: %w", err)
 	}

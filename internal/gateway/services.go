@@ -39,8 +39,9 @@ type services struct {
 	refusals  *refusals.Counter
 	tunnels   *tunnels.Tunnels
 	relayed   *backendrelay.Services
-	acme      *acme.Manager     // nil without
-	files     *directory.Memory // of all directories; nil without one
+	acme      *acme.Manager      // nil without
+	files     *directory.Memory  // of all directories; nil without one
+	secrets   *directory.Secrets // likewise
 
 	catalog     *catalog.Catalog // describes them to reloads and upgrades
 	accepts     *accept.Index

@@ -37,13 +37,14 @@ func (h *Handler) errorPage(code int) ([]byte, bool) {
 	if h.errorPages == "" {
 		return nil, false
 	}
-	f, err := os.OpenInRoot(h.errorPages, strconv.Itoa(code)+".html")
+	f, info, err := h.pageGuard.open(func() (*os.File, state, error) {
+		return withState(os.OpenInRoot(h.errorPages, strconv.Itoa(code)+".html"))
+	}, false)
 	if err != nil {
 		return nil, false
 	}
 	defer f.Close()
-	info, err := f.Stat()
-	if err != nil || !info.Mode().IsRegular() || info.Size() > maxErrorPage {
+	if info.isDir() || info.size > maxErrorPage {
 		return nil, false
 	}
 	page, err := io.ReadAll(io.LimitReader(f, maxErrorPage))

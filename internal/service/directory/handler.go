@@ -9,6 +9,7 @@
 // A handler never writes, never lists a directory unless told to, and with the
 // default options never opens anything outside its base directory: every
 // element of a path is resolved by [os.Root], so no symbolic link leads out.
+// With any options it refuses the gateway's [Secrets].
 //
 //	request path ── prefix ── segments ──▶ file ──▶ preconditions ──▶ 200 206 304 412
 //	                   404       400        404 302 (directory without "/")
@@ -99,6 +100,9 @@ type Options struct {
 	// MIME gives media types by extension, in lower case and without dot.
 	MIME map[string]string
 
+	// Secrets get 404, as if they did not exist; nil = none.
+	Secrets *Secrets
+
 	// Memory keeps small files for [Handler.Visit]; without one it leaves all requests to ServeHTTP.
 	Memory *Memory
 
@@ -119,6 +123,8 @@ type Handler struct {
 	dir        string // absolute
 	memory     *Memory
 	device     localDevice
+	guard      guard // of dir
+	pageGuard  guard // of errorPages
 	prefix     []string
 	welcome    string
 	fallback   string
@@ -173,6 +179,8 @@ func New(o Options) (*Handler, error) {
 		return nil, fmt.Errorf("directory: base %q: %w", o.Dir, err)
 	}
 	h.dir, h.files = dir, restricted(dir)
+	h.guard.secrets, h.guard.dir = o.Secrets, dir
+	h.pageGuard.secrets, h.pageGuard.dir = o.Secrets, o.ErrorPages
 	if o.FollowLinks {
 		h.files = following(dir)
 	}
@@ -272,8 +280,18 @@ func (h *Handler) open(name string) (*os.File, state, int) {
 	return f, info, 0
 }
 
+// openFile opens a directory, or a regular file that is no secret.
 func (h *Handler) openFile(name string) (*os.File, state, error) {
-	f, err := h.files.Open(name)
+	f, info, err := h.guard.open(func() (*os.File, state, error) { return withState(h.files.Open(name)) }, h.options.FollowLinks)
+	if err == nil && !info.isDir() && h.guard.isCompressedSecret(filepath.Join(h.dir, name)) {
+		f.Close()
+		return nil, state{}, errSecret
+	}
+	return f, info, err
+}
+
+// withState adds the state to the result of an open, and refuses all but regular files and directories.
+func withState(f *os.File, err error) (*os.File, state, error) {
 	if err != nil {
 		return nil, state{}, err
 	}
@@ -287,7 +305,7 @@ func (h *Handler) openFile(name string) (*os.File, state, error) {
 
 // statusOf tells our own trouble from whatever a path can be made to cause.
 func statusOf(err error) int {
-	for _, own := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EIO} {
+	for _, own := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EIO, errUnsteady} {
 		if errors.Is(err, own) {
 			return http.StatusInternalServerError
 		}

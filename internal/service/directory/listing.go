@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,6 +48,9 @@ func (h *Handler) items(name string, dir *os.File) ([]item, error) {
 	if err != nil {
 		return nil, err
 	}
+	if secrets := h.guard.secrets; secrets != nil {
+		secrets.Scan()
+	}
 	items := make([]item, 0, len(entries))
 	for _, e := range entries {
 		if e.Name()[0] == '.' && !h.dotFiles {
@@ -54,14 +58,14 @@ func (h *Handler) items(name string, dir *os.File) ([]item, error) {
 		}
 		it, regular := item{e.Name(), e.IsDir()}, e.Type().IsRegular()
 		if e.Type()&fs.ModeSymlink != 0 {
-			f, info, status := h.open(path.Join(name, e.Name()))
-			if status != 0 {
+			info, ok := h.peek(path.Join(name, e.Name()))
+			if !ok {
 				continue
 			}
-			f.Close()
 			it.dir, regular = info.isDir(), true
 		}
-		if it.dir || regular {
+		place := filepath.Join(h.dir, name, e.Name())
+		if it.dir || regular && !h.guard.knowsPlace(place) && !h.guard.isCompressedSecret(place) {
 			items = append(items, it)
 		}
 	}

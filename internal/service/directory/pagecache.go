@@ -69,6 +69,9 @@ func (h *Handler) readOnLoop(loop int, t target, key []byte) (*file, []byte, err
 	if err != nil {
 		return nil, nil, err
 	}
+	if !h.guard.isPublic(name, version) {
+		return nil, nil, errMayBlock
+	}
 	if isPopular && m.isQuiet(version) {
 		m.wants(h, string(key)) // so that the goroutine's request is the second
 		return nil, nil, errMayBlock

@@ -16,10 +16,16 @@ func (h *Handler) has(name string, asDir bool) bool {
 	if name == "" {
 		return false
 	}
-	f, info, status := h.open(name)
-	if status != 0 {
-		return false
+	info, ok := h.peek(name)
+	return ok && info.isDir() == asDir
+}
+
+// peek returns the state of what open would open. It does not scan the secrets, which a loop may not wait for.
+func (h *Handler) peek(name string) (state, bool) {
+	f, info, err := withState(h.files.Open(name))
+	if err != nil {
+		return state{}, false
 	}
 	_ = f.Close() // nothing was written
-	return info.isDir() == asDir
+	return info, info.isDir() || !h.guard.knows(info)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/logs"
+	"github.com/kzfast/kzfast/internal/setup/secretfiles"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
@@ -34,7 +35,7 @@ func validate(file string, o conf.Options) (cfg *conf.Config, own, host conf.Dia
 	}
 	names := conf.Remembered(conf.SystemResolver{})
 	anywhere, here := cfg.CheckListeners(names)
-	own = append(append(own, anywhere...), filesAsDirectories(cfg)...)
+	own = slices.Concat(own, anywhere, filesAsDirectories(cfg), secretfiles.Warnings(cfg))
 	return cfg, own.Distinct(), append(cfg.CheckHost(names), here...).Distinct()
 }
 
@@ -52,7 +53,7 @@ func filesAsDirectories(cfg *conf.Config) (found conf.Diagnostics) {
 	for _, s := range cfg.Services {
 		if s.Directory != nil && s.Tolerated == "" && isNoDirectory(s.Directory.Directory) {
 			found = append(found, conf.Diagnostic{Pos: s.Pos, Rule: "S-10", Severity: conf.Error, Text: fmt.Sprintf(
-				"service %q: <directory> %s is not a directory; name the directory that has the files, and the page in <welcome-file>", s.Name, s.Directory.Directory)})
+				"service %q: <directory> %s is not a directory; name a directory whose files are all public, or serve a single file with an http.response and <kz:body.file>", s.Name, s.Directory.Directory)})
 		}
 	}
 	if dir := cfg.Gateway.BridgeDirectory; dir != "" && isNoDirectory(dir) {

@@ -1,7 +1,6 @@
 package draft
 
 import (
-	"cmp"
 	"fmt"
 	"net/url"
 	"os"
@@ -38,17 +37,11 @@ func (b backEnd) DirectoryURI() string {
 	return u.String()
 }
 
-// CheckSecrets fails if clients could download a private key: one that was named, or one that will be stored in dir.
-func (p *Plan) CheckSecrets(dir string) error {
-	var secrets []string
-	for _, files := range p.certificate.Pairs {
-		secrets = append(secrets, cmp.Or(files.Key, files.File))
-	}
-	if p.NeedsKeyFile() || p.Secure() && !p.HasCertificate() {
-		secrets = append(secrets, dir)
-	}
-	if i := slices.IndexFunc(secrets, p.serves); i >= 0 {
-		return fmt.Errorf("clients could download the private keys in %s; keep them outside of %s", resolved(secrets[i]), p.back.Directory)
+// CheckKeyDirectory fails if keys would be generated in dir, and that is among the files. The gateway refuses requests for
+// the keys that its configuration names, but dir may keep those of earlier configurations too.
+func (p *Plan) CheckKeyDirectory(dir string) error {
+	if (p.NeedsKeyFile() || p.Secure() && !p.HasCertificate()) && p.serves(dir) {
+		return fmt.Errorf("clients could download the private keys in %s; keep them outside of %s", resolved(dir), p.back.Directory)
 	}
 	return nil
 }

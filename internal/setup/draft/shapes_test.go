@@ -166,7 +166,7 @@ func TestFilesExposeNoPrivateKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	for keys, exposed := range map[string]bool{".": true, "data": true, ".local/state": false, "..": false, "../other": false} {
-		if err := p.CheckSecrets(filepath.Join(dir, keys)); (err != nil) != exposed {
+		if err := p.CheckKeyDirectory(filepath.Join(dir, keys)); (err != nil) != exposed {
 			t.Errorf("keys in %s: %v", keys, err)
 		}
 	}

@@ -1,0 +1,105 @@
+//go:build linux
+
+package security
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+// TestSecretsInAWebRoot serves the folder that has the configuration and the key. Release 1.8.0 has to fail each step,
+// which shows that the steps can.
+func TestSecretsInAWebRoot(t *testing.T) {
+	t.Parallel()
+	if got := exposures(t, harness.Kzfast(t)); len(got) > 0 {
+		t.Errorf("exposed: %q", got)
+	}
+	t.Run("1.8.0", func(t *testing.T) {
+		want := []string{"check", "key", "configuration", "include", "symbolic link", "hard link", "renewed key", "replaced key", "key of a reload"}
+		if got := exposures(t, harness.Release180.Program(t)); !slices.Equal(got, want) {
+			t.Errorf("exposed: %q, want %q", got, want)
+		}
+	})
+}
+
+// exposures returns the steps in which program serves a secret, or does not warn of it.
+func exposures(t *testing.T, program string) (steps []string) {
+	r := harness.NewRig(t, 1)
+	m := r.Members[0]
+	m.Program = program
+	in := func(name string) string { return filepath.Join(r.Dir, name) }
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	makeKey := func(name string) {
+		store, authority := harness.MakeCertificate(t, m.IP)
+		must(os.WriteFile(in(name), harness.ReadFile(t, store), 0o600))
+		must(os.WriteFile(in("ca.pem"), harness.ReadFile(t, authority), 0o600))
+	}
+	config := func(key string) string {
+		return harness.Svc("files", "directory", "http", "/", "", harness.Props("directory", "file://"+r.Dir)) +
+			`<xi:include xmlns:xi="http://www.w3.org/2001/XInclude" href="part.xml"/>` +
+			harness.Svc("page", "http.response", "http", "/page", "", harness.Props("kz:body.file", "body.txt")) +
+			"<security><keystore><file>" + key + "</file></keystore><truststore><file>ca.pem</file></truststore></security>"
+	}
+	status := func(name string) int {
+		res, err := http.Get("http://" + m.Addr() + "/" + name)
+		must(err)
+		must(res.Body.Close())
+		return res.StatusCode
+	}
+	try := func(step, name string) {
+		if status(name) != http.StatusNotFound {
+			steps = append(steps, step)
+		}
+	}
+
+	makeKey("key.pem")
+	must(os.WriteFile(in("body.txt"), []byte("public"), 0o600))
+	must(os.WriteFile(in("part.xml"), []byte("<service><name>echo</name><accept>wss://"+m.IP+":"+harness.Itoa(harness.FreePort())+
+		"/</accept><type>echo</type></service>"), 0o600))
+	r.Run(0, config("key.pem"))
+	if said := harness.Output(t, exec.Command(program, "check", in(m.Name+".xml"))); !strings.Contains(said, "key.pem (a private key)") {
+		steps = append(steps, "check")
+	}
+	try("key", "key.pem")
+	try("configuration", m.Name+".xml")
+	try("include", "part.xml")
+	must(os.Symlink("key.pem", in("soft.txt")))
+	try("symbolic link", "soft.txt")
+	must(os.Link(in("key.pem"), in("hard.txt")))
+	try("hard link", "hard.txt")
+
+	makeKey("next.pem")
+	must(os.Rename(in("next.pem"), in("key.pem")))
+	try("renewed key", "key.pem")
+
+	makeKey("other.pem")
+	for range 3 { // no configuration names it yet
+		if got := status("other.pem"); got != http.StatusOK {
+			t.Errorf("other.pem: got %d, want 200", got)
+		}
+	}
+	m.Reload()
+	try("replaced key", "hard.txt")
+	r.WriteConfig(m, config("other.pem"))
+	m.Reload()
+	try("key of a reload", "other.pem")
+
+	for _, name := range []string{"ca.pem", "body.txt", "page"} {
+		if got := status(name); got != http.StatusOK {
+			t.Errorf("%s: got %d, want 200", name, got)
+		}
+	}
+	return steps
+}

@@ -1,0 +1,144 @@
+package directory
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// A SecretList says which files are secret. Its methods may wait for the disk.
+type SecretList interface {
+	// Candidates returns the paths of the files that may be secret now.
+	Candidates() []string
+	// IsSecret reports whether a candidate is secret. Unless there is an error, that holds until the file changes.
+	IsSecret(path string) (bool, error)
+	// AnyBelow reports whether the path of a secret leads into dir.
+	AnyBelow(dir string) bool
+}
+
+// Secrets knows the files of a [SecretList] by device and inode, so that no name or link hides them. It is safe for any
+// goroutine.
+type Secrets struct {
+	list    SecretList
+	index   atomic.Pointer[secretIndex] // replaced only if a scan finds a change
+	scanned atomic.Int64                // when the last complete scan began, in Unix nanoseconds
+
+	scanning sync.Mutex
+	scans    atomic.Uint64 // that have begun
+}
+
+// A secretIndex is the result of a scan. It never changes.
+type secretIndex struct {
+	candidates map[string]candidate // by path
+	current    map[fileID]bool
+	former     map[fileVersion]bool
+}
+
+// A candidate is what a path has led to.
+type candidate struct {
+	state     // zero if the path leads nowhere
+	isSecret  bool
+	isCertain bool          // false if the content could not be read
+	versions  []fileVersion // the latest secrets at this path, the oldest first
+}
+
+// maxVersions bounds the replaced files that are remembered for a path. A key that has been replaced may still be valid.
+const maxVersions = 16
+
+type fileID struct{ device, inode uint64 }
+
+// A fileVersion outlasts renames and new links, and does not match another file that reuses the inode.
+type fileVersion struct {
+	fileID
+	size, modified int64
+}
+
+func (s state) id() fileID { return fileID{s.device, s.inode} }
+
+func (s state) fileVersion() fileVersion { return fileVersion{s.id(), s.size, s.modified} }
+
+// NewSecrets returns the Secrets of list, without reading the disk. previous are those from before a reload, or nil.
+func NewSecrets(list SecretList, previous *Secrets) *Secrets {
+	s, index := &Secrets{list: list}, &secretIndex{candidates: make(map[string]candidate)}
+	if previous != nil {
+		for path, c := range previous.index.Load().candidates {
+			index.candidates[path] = candidate{versions: c.versions}
+		}
+	}
+	s.index.Store(index)
+	return s
+}
+
+// Scan finds out which files the paths of the list lead to now. Callers that wait together share a scan.
+func (s *Secrets) Scan() {
+	before := s.scans.Load()
+	s.scanning.Lock()
+	defer s.scanning.Unlock()
+	if s.scans.Load() != before {
+		return
+	}
+	s.scans.Add(1)
+	began, old := time.Now(), s.index.Load()
+	candidates := make(map[string]candidate, len(old.candidates))
+	for _, path := range s.list.Candidates() {
+		candidates[path] = s.examine(path, old.candidates[path])
+	}
+	if old.current == nil || !maps.EqualFunc(candidates, old.candidates, candidate.equals) {
+		s.index.Store(newSecretIndex(candidates))
+	}
+	s.scanned.Store(began.UnixNano())
+}
+
+// examine returns what path leads to now. c is what it led to before.
+func (s *Secrets) examine(path string, c candidate) candidate {
+	now, _ := newStep(path, true)
+	if now.kind != unix.S_IFREG {
+		return candidate{versions: c.versions}
+	}
+	if now.state == c.state && c.isCertain {
+		return c
+	}
+	isSecret, err := s.list.IsSecret(path)
+	c.state, c.isSecret, c.isCertain = now.state, isSecret, err == nil
+	if version := now.fileVersion(); isSecret && err == nil && !slices.Contains(c.versions, version) {
+		c.versions = slices.Concat(c.versions[max(0, len(c.versions)+1-maxVersions):], []fileVersion{version})
+	}
+	return c
+}
+
+func (c candidate) equals(d candidate) bool {
+	return c.state == d.state && c.isSecret == d.isSecret && c.isCertain == d.isCertain
+}
+
+func newSecretIndex(candidates map[string]candidate) *secretIndex {
+	x := &secretIndex{candidates, make(map[fileID]bool), make(map[fileVersion]bool)}
+	for _, c := range candidates {
+		if c.isSecret {
+			x.current[c.id()] = true
+		}
+		for _, version := range c.versions {
+			x.former[version] = true
+		}
+	}
+	return x
+}
+
+func (x *secretIndex) has(file state) bool {
+	return x.current[file.id()] || x.former[file.fileVersion()]
+}
+
+// clockTick is more than the step of the clock with which the kernel stamps files.
+const clockTick = 20 * time.Millisecond
+
+// covers reports whether the last scan has seen file as it is now. Creating, linking and renaming a file all change it.
+func (s *Secrets) covers(file state) bool {
+	margin := clockTick
+	if file.changed%int64(time.Second) == 0 { // the file system has whole seconds
+		margin = quiet
+	}
+	return file.changed+int64(margin) < s.scanned.Load()
+}
