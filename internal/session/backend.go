@@ -11,9 +11,8 @@ import (
 // A Dialed is a [Channel] that the gateway has opened to a backend.
 type Dialed interface {
 	Channel
-	// Cause says why the channel has ended, from [Receiver].Closed on: nil when
-	// a Close frame said so or we ended it, [io.EOF] for the orderly end of a raw
-	// stream, else what went wrong.
+	// Cause returns why the channel ended, and is valid once [Receiver].Closed is called. It is nil after a Close frame
+	// or a close by the gateway, [io.EOF] after the orderly end of a raw stream, and otherwise the error.
 	Cause() error
 	// WasReached reports whether the backend accepted the connection, even if the handshake then failed.
 	WasReached() bool
@@ -31,7 +30,7 @@ type Dialing struct {
 	Target     string // Target is the path and query of the handshake request.
 	Inactivity time.Duration
 	Emulated   bool // Emulated selects a WebSocket that is emulated over HTTP requests.
-	// A ConnectTimeout replaces the default timeouts. ResponseTimeout then bounds the handshake; 0 is unlimited.
+	// ConnectTimeout, if set, replaces the default timeouts. ResponseTimeout then bounds the handshake; 0 is unlimited.
 	ConnectTimeout, ResponseTimeout time.Duration
 	// Redirected resolves the location to which the backend at from has redirected a handshake. It calls then on the loop of w
 	// with the next server to dial, or with a nil d if the location is unusable. If Redirected is nil, no redirect is followed.

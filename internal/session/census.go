@@ -7,8 +7,8 @@ import (
 
 // This file tells a graceful shutdown which sessions are left. Its functions must not be called on a loop.
 
-// RoutesWithReturningClients returns the current routes that have a session which spans several connections. Its client
-// may need a new one to receive its last messages and its close.
+// RoutesWithReturningClients returns the current routes that have a session spanning several connections. The client of
+// such a session may need a new connection to receive its last messages and its close.
 func RoutesWithReturningClients(ctx context.Context, workers []*Worker) (map[*Route]bool, error) {
 	counts, err := countBy(ctx, workers, func(c Session) (*Route, bool) {
 		kind := c.Kind()
@@ -29,7 +29,7 @@ func HasNewStreams(ctx context.Context, workers []*Worker, age time.Duration) bo
 // isStream reports whether the client of c speaks TCP, to this gateway or to one in front of it.
 func isStream(c Session) bool { return c.Kind() == KindBytes || ByteStreamOf(c) != nil }
 
-// A Group is the sessions of one kind at one service.
+// A Group identifies the sessions of one kind at one service.
 type Group struct {
 	Service string
 	Kind    string // Kind is a singular noun for operators, such as "TCP transfer".

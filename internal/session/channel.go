@@ -8,18 +8,17 @@ import (
 // event stream, a TCP connection or datagrams.
 type Channel interface {
 	Session
-	// SendFrame sends a message, a fragment of one, or a chunk of a frame
-	// whose other chunks follow or went before. The frame is only read, and
-	// only during the call; its Data may alias what the service was given.
+	// SendFrame sends a message, a message fragment, or one chunk of a frame. It neither modifies nor retains f, so
+	// f.Data may alias a received frame.
 	SendFrame(f *wsproto.Frame)
-	// SendShared sends a message that goes to many channels.
+	// SendShared sends m, a batch of messages that is broadcast to many channels.
 	SendShared(m *Shared)
 	// Over reports whether the send queue is above its high-water mark. Receiver.Drained is called when it has room again.
 	Over() bool
 	// SetHighWater sets the number of queued bytes above which Over reports true. Zero selects the engine's default.
 	SetHighWater(n int)
-	// Pause stops delivery from the client, Resume continues it. What was
-	// read already may still be delivered, at most one read buffer.
+	// Pause stops reading from the peer, and Resume continues. Up to one read buffer of data may still be delivered
+	// after Pause.
 	Pause()
 	Resume()
 	// CloseWrite ends the sending direction after the queued data, such as with a Close frame or a FIN. The peer's
@@ -31,14 +30,15 @@ type Channel interface {
 	Confirm(reason string)
 	// Abort closes the session at once, and drops the queued data.
 	Abort()
-	// Follows reports whether the client has asked to be told its position in a feed; see [Positions].
+	// Follows reports whether the client has asked for position markers, with which it can resume a feed; see
+	// [Positions].
 	Follows() bool
 	// Link returns the WebSocket that carries the session's pings at the moment, or nil.
 	Link() Channel
 }
 
-// A Receiver is a service's side of one session, or one value for all
-// sessions of a service that keeps no state.
+// A Receiver handles the events of one session for a service. A stateless service may use one Receiver for all
+// sessions.
 type Receiver interface {
 	// Frame delivers a message, fragment or chunk. f and f.Data are valid
 	// until Frame returns, and the receiver may overwrite f.Data. A frame that
@@ -51,7 +51,7 @@ type Receiver interface {
 	// valid until Closed returns.
 	Closed(ch Channel, code wsproto.Code, reason []byte)
 
-	// Connected says that a dialed channel has been connected.
+	// Connected is called when a connection to a backend has been established.
 	Connected(ch Channel)
 	// Pair returns the receiver as a [Pair] if it joins a client to a backend, and nil otherwise.
 	Pair() Pair

@@ -13,7 +13,7 @@ type clientLimits struct {
 	owners map[*Entry][]*Route           // owners holds the other routes whose limits apply; see [Worker.SetOwners].
 }
 
-// An Effect is what a limit has done to a client.
+// An Effect is the action that a per-client limit has taken against a client.
 type Effect uint8
 
 // A limit either pauses reading from a client, or disconnects it.
@@ -22,7 +22,7 @@ const (
 	Disconnected
 )
 
-// A LimitFunc is told that a limit has taken effect. It is safe for any goroutine.
+// A LimitFunc is called when a per-client limit takes effect. It must be safe for any goroutine.
 type LimitFunc func(client netip.AddrPort, option clientlimit.Option, effect Effect)
 
 // Hold takes ownership of c, the session's share of its client's connection limits, and releases it when the session

@@ -19,8 +19,8 @@ const (
 	// MaxHeldTime caps how long backpressure and a peer's replies may extend the close timeout, since a peer could keep up
 	// both forever.
 	MaxHeldTime = 10 * time.Minute
-	// MaxBytesInFlight is the number of bytes that can be ahead of a peer's answer: what the buffers of two kernels hold.
-	// A peer that sends more has not noticed the Close frame, so neither our pauses nor a long message delay its answer.
+	// MaxBytesInFlight is the most data that can precede a peer's Close frame: the socket buffers of both hosts. A peer
+	// that sends more has ignored our Close frame, so neither backpressure nor a long message extends its timeout.
 	MaxBytesInFlight = 16 << 20
 
 	looksPerCloseTimeout = 5
@@ -87,12 +87,12 @@ func (p *ClosingPeer) isPaused() bool {
 // Look after each [CloseClock.Interval]. The zero value starts at the first such call. Times are those of [Worker.Ticks].
 type CloseClock struct {
 	began    uint32
-	held     uint32 // held is when the peer was last delayed through no fault of its own; see isHeld.
+	held     uint32 // held is the last time that the network or backpressure delayed the peer; see isHeld.
 	advanced uint32 // advanced is when the peer was last delayed or last made progress.
 	heard    uint32
 
 	workload     Workload // workload is what the peer had left to process when the clock started.
-	first, last  Volume   // These count what the peer had sent at the start and at the last check.
+	first, last  Volume   // first and last count the peer's input at the start and at the last check.
 	interval     time.Duration
 	side         Side
 	isSet        bool

@@ -6,10 +6,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Session is the exchange with one client or backend, whatever carries it. It embeds an [Entry], by which its loop's
-// [Worker] lists it. No method has a default, so a new kind does not compile until it has decided on each of them.
+// A Session is the gateway's exchange with one client or backend, over any protocol. It embeds an [Entry], through
+// which the loop's [Worker] tracks it. The methods have no defaults on purpose: a new kind of session must define its
+// behavior for each one.
 type Session interface {
-	// Kind says what the session is at the moment.
+	// Kind returns the session's current kind, which an upgrade can change.
 	Kind() Kind
 	// RemoteAddr is the peer's address.
 	RemoteAddr() netip.AddrPort
@@ -19,10 +20,10 @@ type Session interface {
 	Served() any
 	// Describe fills in the fields of a that depend on the kind of session.
 	Describe(a *About)
-	// HasBacklog reports whether undelivered bytes wait at the gateway, which a close would overtake or cut off.
+	// HasBacklog reports whether the gateway has buffered bytes for the session that an immediate close would lose.
 	HasBacklog() bool
 
-	// IsWaiting reports whether a reload has to leave the session with its service for now, as while it dials a backend.
+	// IsWaiting reports whether a reload must postpone moving the session, as while its backend is being dialed.
 	IsWaiting() bool
 	// Reassign moves the session to the route r after a configuration reload. site is the service of r if that tracks upgraded
 	// connections as backend load, and nil otherwise.
@@ -32,13 +33,14 @@ type Session interface {
 	Keep(p Passage) (kept any, ok bool)
 	// Evict closes an open session that cannot be passed to the new process in a binary upgrade.
 	Evict()
-	// Revoke closes a session whose client has lost its access. Nothing more of that client reaches a backend.
+	// Revoke closes a session whose client has lost its access. No further data from the client reaches a backend.
 	Revoke(code wsproto.Code, reason string)
 
-	// SendSignal sends the client a text message that the service knows nothing of, such as the request to move. It reports
-	// false if that is not possible now.
+	// SendSignal sends the client one of the gateway's own control messages, such as the request to reconnect, as a
+	// text message that bypasses the service. It reports false if that is not possible now.
 	SendSignal(text []byte) bool
-	// Detach disconnects a client that will resume its session at a gateway behind this one, and reports whether it has.
+	// Detach disconnects a client that can resume its session at a gateway behind this one. It reports whether it did
+	// so.
 	Detach(code wsproto.Code) bool
 	// Drain ends the session for a drain or a stop. What the client has sent still reaches the service. It reports false if
 	// the session is closing already.
@@ -46,18 +48,18 @@ type Session interface {
 	// Close ends the session after the queued data, and sends the code if the protocol has close codes.
 	Close(code wsproto.Code, reason string)
 
-	// IsClosing reports whether the end of the session has begun. [Entry] implements this and the following methods.
+	// IsClosing reports whether the session has begun to close. [Entry] implements this and the following methods.
 	IsClosing() bool
 	// IsIncomplete reports whether messages of the session were discarded, or may not have arrived.
 	IsIncomplete() bool
 	// Route returns the accept URI and service that the session belongs to. A reload may have replaced the route since.
 	Route() *Route
-	// Worker is the loop's worker, for dialling and timers.
+	// Worker returns the worker of the session's event loop.
 	Worker() *Worker
 	entry() *Entry
 }
 
-// A Kind says what a session carries.
+// A Kind identifies the protocol of a session.
 type Kind uint8
 
 // These are the kinds of session.
@@ -82,7 +84,7 @@ func IsRequest(c Session) bool {
 	return kind == KindRequest || kind == KindHandshake
 }
 
-// IsBehind reports whether t has outgoing bytes that are blocked because its peer reads too slowly. t may be nil.
+// IsBehind reports whether t has a send backlog because its peer reads too slowly. t may be nil.
 func IsBehind(t Transport) bool {
 	if t == nil {
 		return false

@@ -14,7 +14,7 @@ import (
 type datagramStream struct {
 	transport.Filter
 	Handler
-	partial []byte // partial buffers a datagram until its rest arrives.
+	partial []byte // partial buffers an incomplete incoming datagram.
 }
 
 // AsDatagrams wraps open so that it receives a datagram transport instead of the underlying stream.

@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Kept is the snapshot of a session, which a binary upgrade passes to the new process. All types named Kept... are
-// snapshots. Other releases read them, so they may gain fields, but no field may change its meaning.
+// A Kept is the snapshot of a session, which a binary upgrade passes to the new process. Other releases read the
+// snapshot types, so a type may gain fields, but no field may change its meaning.
 type Kept struct {
 	Route        int // Route is the number of the session's route in the snapshot.
 	Carrier      Carrier
@@ -46,8 +46,9 @@ func Reads(p Passage, version byte) bool {
 
 // A Continuer is a [Service] that can restore its sessions after a binary upgrade.
 type Continuer interface {
-	// Continue takes the place of Open for a session that the old process began. kept is the snapshot of its receiver. If
-	// that comes from another type of service, the session is between messages, and the service treats it as a new client.
+	// Continue is called instead of Open for a session that the old process began, with the snapshot of the session's
+	// receiver. If the snapshot comes from another type of service, the session is between messages, and the service
+	// treats it as a new client.
 	Continue(ch Channel, kept any, p Passage) Receiver
 }
 
@@ -97,8 +98,8 @@ func (w *Worker) Continue(c Session, k *Kept, r *Route) {
 	Recount(c)
 }
 
-// Resume attaches ch to the service of r after a binary upgrade, and returns its receiver, restored from the snapshot
-// kept. If the service cannot take the session over, it is closed and counted as lost.
+// Resume attaches ch to the service of r after a binary upgrade, and returns the receiver that the service restores
+// from the snapshot. If the service cannot take the session over, the session is closed and counted as lost.
 func (r *Route) Resume(ch Channel, kept any, p Passage) Receiver {
 	s, ok := r.Service.(Continuer)
 	if !ok {
@@ -110,8 +111,8 @@ func (r *Route) Resume(ch Channel, kept any, p Passage) Receiver {
 	return Discard{}
 }
 
-// CountRestoredBackend counts the restored backend connection far under the route of its client near, as [Serves] does for a
-// new one.
+// CountRestoredBackend counts a restored backend connection under the route of its client, as [Serves] does for a new
+// connection.
 func CountRestoredBackend(far, near Channel) {
 	Serves(far, near)
 	backend, client := far.entry(), near.entry()
@@ -241,7 +242,7 @@ func (s *Stream) Evict() {
 	s.finish(wsproto.CodeAbnormal)
 }
 
-// IsClosing reports whether the end of the session has begun.
+// IsClosing reports whether the session has begun to close.
 func (e *Entry) IsClosing() bool { return e.State != StateOpen }
 
 // A KeptRequest is the snapshot of an HTTP request that has been served in part.

@@ -52,13 +52,13 @@ func canLeave(c Session) bool { return c.entry().State == StateOpen && !IsReques
 // finish.
 func (w *Worker) CloseSome(n int, code wsproto.Code) { w.closeSome(newQuota(n), code, nil) }
 
-// A Filter selects sessions. nil selects none.
+// A Filter selects sessions. A nil Filter selects none.
 type Filter func(Session) bool
 
 func (f Filter) has(c Session) bool { return f != nil && f(c) }
 
-// CloseSome is [Worker.CloseSome] for n sessions of all workers together, except the spared ones. It is safe for any
-// goroutine; it does not wait.
+// CloseSome closes up to n open sessions across all workers, except those that spared selects; see [Worker.CloseSome].
+// It is safe for any goroutine, and does not wait.
 func CloseSome(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 	share(workers, n, func(w *Worker, q *quota) { w.closeSome(q, code, spared) })
 }
@@ -116,9 +116,9 @@ func closeForDrain(c Session, code wsproto.Code) bool {
 	return CutStream(c, code, "") || c.Drain(code)
 }
 
-// Revoke closes c because its client may not use the service any more: its login has expired, a reload has withdrawn its
-// access, or an operator has kicked it. Unlike after Close, nothing more of the client reaches a backend, not even what
-// it has sent before.
+// Revoke closes c because its client may no longer use the service: its login has expired, a reload has withdrawn its
+// access, or an operator has kicked it. Unlike Close, Revoke also discards the client's buffered data, so nothing more
+// reaches a backend.
 func Revoke(c Session, why End, code wsproto.Code, reason string) {
 	c.entry().Ends(why)
 	c.entry().Note(Ending{Reason: reason})
@@ -130,12 +130,12 @@ func Revoke(c Session, why End, code wsproto.Code, reason string) {
 // answer to its own Close frame, since both can have the code 1000.
 const KickReason = "closed by an operator"
 
-// Kill closes c for an operator.
+// Kill closes c with code at an operator's request.
 func (w *Worker) Kill(c Session, code wsproto.Code) {
 	Revoke(c, ByOperator, code, KickReason)
 }
 
-// IsKicked reports whether an operator has begun the end of c.
+// IsKicked reports whether c is being closed at an operator's request.
 func IsKicked(c Session) bool { return c.entry().end == ByOperator }
 
 // IsDrained reports whether the gateway is closing c to shed clients, as in a graceful shutdown.
@@ -204,7 +204,7 @@ func (w *Worker) release(q *quota, sent *atomic.Int64) {
 	w.walk(cursor, visit, func() { w.Walk(visit, nil) })
 }
 
-// SendBack makes up to n clients that which selects reconnect, and returns their number. HTTP requests that have not
+// SendBack makes up to n clients that match the filter reconnect, and returns their number. HTTP requests that have not
 // been upgraded are left to finish. It must not be called on a loop.
 func SendBack(ctx context.Context, workers []*Worker, n int, which func(Session) bool) (sent int, err error) {
 	q := newQuota(n)

@@ -2,8 +2,8 @@ package session
 
 import "slices"
 
-// A list holds the sessions of one loop in pages: a single array that grows by copying would leave more garbage
-// than all entries take.
+// A list holds the sessions of one loop. It is paged because growing a single slice would produce more garbage than the
+// entries themselves occupy.
 type list struct {
 	pages   []*[pageSize]Session
 	n       int

@@ -33,18 +33,18 @@ func MoveSome(workers []*Worker, n int) { MoveMatching(workers, n, anySession) }
 func anySession(Session) bool { return true }
 
 // MoveUnlessResumable asks up to n clients to switch to a new connection, like [MoveSome]. It skips resumable sessions,
-// which that would end.
+// because switching would end them.
 func MoveUnlessResumable(workers []*Worker, n int) {
 	MoveMatching(workers, n, func(c Session) bool { return c.Kind() != KindResumable })
 }
 
-// MoveMatching asks up to n clients that match which to switch to a new connection, like [MoveSome].
+// MoveMatching asks up to n clients that match the filter to switch to a new connection, like [MoveSome].
 func MoveMatching(workers []*Worker, n int, which func(Session) bool) {
 	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, which, nil) })
 }
 
-// moveSome asks the clients that match which to switch to a new connection, until the quota q is used up or all have been
-// asked. It then calls done, which may be nil.
+// moveSome asks the clients that match the filter to switch to a new connection, until the quota q is used up or all
+// have been asked. It then calls done, which may be nil.
 func (w *Worker) moveSome(q *quota, which func(Session) bool, done func()) {
 	w.Walk(func(c Session) bool {
 		if e := c.entry(); w.movers[e] != asked && which(c) {
@@ -68,8 +68,8 @@ func (w *Worker) ask(e *Entry) bool {
 	return true
 }
 
-// SetMoveToken records word, the token with which the client of c can be asked to switch to a new connection, even if it
-// was asked before. An empty word is ignored.
+// SetMoveToken records the token with which the client of c can be asked to switch to a new connection, even if the
+// client was asked before. An empty token is ignored.
 func (w *Worker) SetMoveToken(c Session, word string) {
 	if word == "" {
 		return
@@ -87,7 +87,8 @@ func (w *Worker) MoveTokenOf(c Session) string { return w.movers[c.entry()] }
 // MaxTokenLen is the maximum length of a token that a client chooses, in bytes.
 const MaxTokenLen = 32
 
-// IsClientToken reports whether word is valid as a token that a client chooses: 1 to MaxTokenLen digits and lowercase letters.
+// IsClientToken reports whether its argument is a valid client-chosen token: 1 to MaxTokenLen digits and lowercase
+// letters.
 func IsClientToken(word []byte) bool {
 	for _, c := range word {
 		isDigit := '0' <= c && c <= '9'

@@ -133,7 +133,8 @@ func (m meter) count() uint64 { return uint64(m >> meterSecondBits) }
 
 func (m *meter) add(n uint64) { *m += meter(n << meterSecondBits) }
 
-// left returns the seconds from now until the peer is estimated to have processed what it was sent, capped at all.
+// left returns the estimated seconds from now until the peer has processed what it was sent. The second argument caps
+// the result.
 func (m meter) left(now uint16, all uint64) uint64 {
 	if seconds := uint64(uint16(m) - now); seconds <= maxWorkloadSeconds {
 		return min(seconds, all)

@@ -8,14 +8,14 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// A Request is what a client has asked for, whatever carried it: an HTTP request, a WebSocket handshake, the request
-// inside an envelope of an emulation, or a bare TCP connection. The carrier fills it in, the admission adds the login,
-// and the service and its pool of backends read it.
+// A Request describes a client's request in any protocol: an HTTP request, a WebSocket handshake, a request wrapped by
+// a WebSocket emulation, or a raw TCP connection. The protocol's code fills it in, authentication adds the user, and
+// the service and its backend pool read it.
 //
-// A Request and its slices are borrowed until the call that gets it returns.
+// A Request and its slices are valid only during the call that receives it.
 type Request struct {
-	// Client is the connection on which the request came. Its RemoteAddr is the client's own, also behind a trusted
-	// proxy or another member.
+	// Client is the connection on which the request arrived. Its RemoteAddr is the real client's address, even behind a
+	// trusted proxy or another member.
 	Client Transport
 	// Head is the parsed HTTP request. It is nil for a TCP or UDP client and for a handshake nested in a WebSocket. In
 	// those cases, only the fields below that the protocol provides are set.
@@ -51,10 +51,11 @@ type Request struct {
 	Target    Target    // Target is the requested host and path, or empty for the accept URI itself.
 	Asked     time.Time // Asked is when the client began to wait for a [HandshakeFunc], possibly in the previous process. Zero means now.
 	Begun     any       // Begun is the service's state from [HandshakeResponse].Begun, or nil.
-	Vendor    bool      // The client came by the extended handshake, and expects the close codes of KAAZING Gateway.
+	Vendor    bool      // The client used KAAZING's extended handshake, and expects the close codes of KAAZING Gateway.
 }
 
-// CloneTarget returns a request with copies of what a backend may be told of r: its host, path, query, header and ID.
+// CloneTarget returns a deep copy of the parts of r that may be forwarded to a backend: the host, path, query, header
+// fields and ID.
 func (r *Request) CloneTarget() Request {
 	own := Request{Host: bytes.Clone(r.Host), Secure: r.Secure, Below: bytes.Clone(r.Below), Query: bytes.Clone(r.Query), ID: r.ID}
 	own.Fields = make([]http1.Field, len(r.Fields))
@@ -67,7 +68,7 @@ func (r *Request) CloneTarget() Request {
 // CanRetry reports whether an HTTP request may be sent to a backend twice.
 func (r *Request) CanRetry() bool { return r.Head.CanRetry(r.Method) }
 
-// An Upgrade is what a handshake with a client agreed on.
+// An Upgrade is the result of a client's WebSocket handshake: the request and the negotiated options.
 type Upgrade struct {
 	Request                   // Request is passed to Service.Open.
 	Heartbeat  []byte         // Heartbeat is the text message that the client uses as a ping, or nil.

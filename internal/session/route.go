@@ -51,8 +51,8 @@ type Options struct {
 	Limited LimitFunc           // Limited is called when one of those limits takes effect. Clients requires it.
 }
 
-// Open starts a session at the route's service, and returns its receiver. That is [Discard] if the service refuses the
-// client.
+// Open starts a session at the route's service, and returns the session's receiver, or [Discard] if the service refuses
+// the client.
 func (r *Route) Open(ch Channel, o *Request) Receiver {
 	ch.Worker().Identify(ch, o)
 	if recv := r.Service.Open(ch, o); recv != nil {
@@ -100,7 +100,7 @@ func (w *Worker) SetUser(c Session, user string) {
 	}
 }
 
-// UserOf returns who has logged in to c, or "".
+// UserOf returns the name of the authenticated user of c, or "".
 func (w *Worker) UserOf(c Session) string { return w.users[c.entry()] }
 
 // RecordArrival records whether a balancer has sent the client of c, and whether that client can move to a new connection.
@@ -155,7 +155,8 @@ func (r *Route) Latest() *Route {
 // Retire marks r as replaced or removed. rules are those under which its clients were admitted, and must not be nil.
 func (r *Route) Retire(rules any) { r.retiredRules.Store(rules) }
 
-// Retired reports whether a reload has replaced or removed r, and returns what [Route.Retire] was given. r may be nil.
+// Retired reports whether a reload has replaced or removed r, and returns the rules passed to [Route.Retire]. r may be
+// nil.
 func (r *Route) Retired() (rules any, retired bool) {
 	if r == nil {
 		return nil, false

@@ -8,8 +8,8 @@ const (
 	StickyCookieLen    = len(StickyCookiePrefix) + 32
 )
 
-// IsStickyCookie reports whether a cookie's value has that form. Such a cookie names a backend, and says nothing about
-// who the client is.
+// IsStickyCookie reports whether value has the prefix and length of the gateway's own sticky cookie. Such a cookie
+// identifies a backend, not a user.
 func IsStickyCookie(value []byte) bool {
 	return len(value) == StickyCookieLen && bytes.HasPrefix(value, []byte(StickyCookiePrefix))
 }

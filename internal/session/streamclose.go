@@ -8,9 +8,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file translates the end of a session for a byte stream. Our FIN stands for a Close frame, and a reset for a failure.
-// The peer's answer is its own FIN, or else its host's acknowledgement of all that it was sent. Behind a tunnel it is
-// the inner gateway's receipt.
+// This file maps the closing handshake onto a TCP stream. Our FIN stands for a Close frame, and a reset for a failure.
+// The peer answers with its own FIN, or else with the TCP acknowledgement of all data. Through a reverse tunnel, the
+// answer is the inner gateway's delivery receipt.
 
 const (
 	// replyTime is how long the replies of a backend are read after its last message, once its client has closed. A reply to
@@ -28,15 +28,17 @@ type streamClosing struct {
 	Discards  bool // The other side has gone, so the peer's bytes are read and discarded.
 	HasAll    bool // The peer's host has acknowledged all that was sent to it.
 	clock     CloseClock
-	interval  time.Duration // The time until the next check.
-	readAt    uint32        // The tick of the latest read, or else of CloseWrite.
+	interval  time.Duration // interval is the time until the next check.
+	readAt    uint32        // readAt is the tick of the latest read, or of CloseWrite if there was none since.
 	wasPaused bool          // Reading was paused at some time since the last check.
 }
 
-// HalfClose sends a FIN behind what is queued, and awaits no answer. It reports false if the transport cannot.
+// HalfClose sends a FIN after the queued data, without waiting for the peer's. It reports false if the transport cannot
+// half-close.
 func (s *Stream) HalfClose() bool { return !s.IsDatagrams() && s.t.CloseWrite() }
 
-// IsUndelivered reports whether bytes have yet to reach the peer's host, or through a tunnel the host of the backend behind it.
+// IsUndelivered reports whether sent bytes have yet to reach the peer's host. Through a reverse tunnel, the backend's
+// host must have received them.
 func (s *Stream) IsUndelivered() bool { return awaitsReceipt(s) || s.t.Sending() }
 
 func awaitsReceipt(s *Stream) bool { return s.Out.Volume().Bytes > 0 && s.t.Receipts().IsPending() }
@@ -79,8 +81,9 @@ func (s *Stream) beginClosing() {
 	s.t.SetTimeout(Tick)
 }
 
-// Close implements [Channel]. With 1006 the stream ends in a reset, behind what is queued. A backend that may still be
-// working keeps its connection meanwhile, because a reply to a closed one would destroy what it has yet to read.
+// Close implements [Channel]. With code 1006, the connection is reset after the queued data. Otherwise, a backend that
+// may still be processing input is only half-closed: a reply to a closed socket would provoke a reset, which destroys
+// the backend's unread data.
 func (s *Stream) Close(code wsproto.Code, _ string) {
 	isBackend := s.Side() == BackendSide
 	switch {
@@ -108,7 +111,7 @@ func mayBeWorking(s *Stream) bool {
 	return hasWork && !s.t.HasEOF()
 }
 
-// wasSentWithin reports whether bytes were on their way to the peer in the last d.
+// wasSentWithin reports whether bytes were sent or in flight to the peer during the last d.
 func (s *Stream) wasSentWithin(d time.Duration) bool {
 	if s.Out.IsEmpty() {
 		return false
@@ -198,7 +201,7 @@ func (s *Stream) end(code wsproto.Code, cause error) {
 func (c *streamClosing) noteRead(s *Stream) bool {
 	c.readAt = s.Worker().Ticks()
 	if c.Discards && c.clock.bytesSinceStart(c.peer(s)) > MaxDiscarded {
-		s.t.Close() // which discards at a limited rate
+		s.t.Close() // A closed transport discards further input at a limited rate.
 	}
 	return !c.Discards
 }

@@ -4,8 +4,8 @@ import "github.com/kzfast/kzfast/wsproto"
 
 // An Adopter is a [Service] that can take over the live sessions of its predecessor after a reload.
 type Adopter interface {
-	// Adopt returns the receiver that continues the work of old, which may be old itself. It returns nil and changes
-	// nothing if old belongs to another kind of service.
+	// Adopt takes over the session ch from the receiver old, and returns the new receiver, which may be old itself. It
+	// returns nil and changes nothing if old belongs to another type of service.
 	Adopt(ch Channel, old Receiver) Receiver
 }
 
@@ -71,7 +71,7 @@ func (s *Stream) Reassign(r *Route, _ ClaimHolder) {
 	s.recv = Transfer(r.Service, s, s.recv)
 }
 
-// ReassignBackend counts far, a connection to a backend, with the route to which its client near has been reassigned.
+// ReassignBackend moves the counters of a backend connection to the route to which a reload has moved its client.
 func ReassignBackend(far, near Channel) {
 	if e := far.entry(); e.Route() != nil && !e.IsReported() {
 		e.recount(near.Route())
@@ -79,14 +79,14 @@ func ReassignBackend(far, near Channel) {
 	}
 }
 
-// OriginOf returns the origin of the page that the client of c runs in, as in [Kept].
+// OriginOf returns the web origin of the client of c, in the form of [Kept].Origin.
 func OriginOf(c Session) string {
 	e := c.entry()
 	return e.Worker().origins.name(e.index)
 }
 
-// Inspection is a [Passage] that passes nothing on. It serves to take a snapshot of a session that stays in this
-// process.
+// Inspection is a [Passage] that transfers no connections. It is used to take a snapshot of a session that stays in
+// this process.
 type Inspection struct{}
 
 // Keep reports success without passing the connection to another process.

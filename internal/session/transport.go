@@ -36,12 +36,12 @@ type (
 	Path = dialinfo.Path
 )
 
-// A Loop is the event loop a [Worker] lives on.
+// A Loop is the event loop on which a [Worker] runs.
 type Loop interface {
 	// Post runs fn on the loop; safe for any goroutine. It reports false
 	// when the loop has ended.
 	Post(fn func()) bool
-	// Now is the time of the current turn, coarse (about 100 ms).
+	// Now returns the time of the current turn, with a resolution of about 100 ms.
 	Now() time.Time
 	// RunTime returns the time of the clock that drives timeouts, which stops while the process is suspended. Its results
 	// may only be compared with each other.
@@ -53,8 +53,7 @@ type Loop interface {
 	// AfterRealTime is like After, but includes time in which the process is suspended, as the expiry of a credential
 	// must.
 	AfterRealTime(d time.Duration, fn func()) (stop func())
-	// Dial connects without blocking. open is called before Dial
-	// returns, with a stream that queues writes until it is connected; the
-	// handler may have a Connected method. A failure ends in Closed.
+	// Dial connects without blocking. It calls open before it returns, with a transport that queues writes until it is
+	// connected. The handler's Connected method, if it has one, is called on success, and Closed on failure.
 	Dial(to DialInfo, open func(Transport) Handler)
 }

@@ -20,10 +20,11 @@ func Budget(l Loop) int {
 }
 
 // A Cursor iterates over the sessions that a worker had when the cursor was opened, across any number of turns. It
-// returns each exactly once, unless that has ended before, and none that was added later. It belongs to the worker's loop.
+// returns each session exactly once, and skips those that have ended or were added since. It may be used only on the
+// worker's loop.
 type Cursor struct {
 	list *list
-	left int // The sessions below this index are still to come.
+	left int // left is the number of sessions not yet returned, which are those below this index.
 }
 
 // Cursor opens a cursor. It must be read to its end or closed: each open cursor makes Remove a little slower.
@@ -44,7 +45,7 @@ func (c *Cursor) Next() Session {
 	return *c.list.at(c.left)
 }
 
-// Left is the number of sessions that are still to come.
+// Left returns the number of sessions that the cursor has yet to return.
 func (c *Cursor) Left() int { return c.left }
 
 // SkipTo skips sessions until at most left remain. Given the last Left of an earlier cursor, it resumes that
@@ -57,8 +58,8 @@ func (c *Cursor) Close() {
 	c.list.cursors = slices.DeleteFunc(c.list.cursors, func(other *Cursor) bool { return other == c })
 }
 
-// All yields each session of the loop in this turn, the latest first. Sessions may end meanwhile. A loop that
-// serves clients uses [Worker.Walk] instead.
+// All yields all sessions of the loop in a single turn, from the end of the list. Sessions may end during the
+// iteration. A loop that is serving clients must use [Worker.Walk] instead, which does not stall it.
 func (w *Worker) All() iter.Seq[Session] {
 	return func(yield func(Session) bool) {
 		cursor := w.Cursor()
@@ -71,9 +72,9 @@ func (w *Worker) All() iter.Seq[Session] {
 	}
 }
 
-// Walk calls visit for the sessions of a new [Cursor] until visit returns false: for [PerTurn] of them at once, and
-// for as many in each later turn. Then it calls done, which may be nil. visit may add and remove sessions. If it
-// panics, the walk continues with the next session.
+// Walk calls visit for each session until visit returns false. It handles [PerTurn] sessions before it returns, and as
+// many in each later turn of the loop. It then calls done, which may be nil. visit may add and remove sessions. If
+// visit panics, the walk continues with the next session.
 func (w *Worker) Walk(visit func(Session) bool, done func()) { w.walk(w.Cursor(), visit, done) }
 
 func (w *Worker) walk(cursor *Cursor, visit func(Session) bool, done func()) {

@@ -96,8 +96,8 @@ func (w *Worker) resetScratch() {
 	w.Out, w.Frame, w.HasMoreInput = nil, wsproto.Frame{}, false
 }
 
-// Ticks is the time since the worker began in units of 10 ms, which wraps after
-// 16 months. It leaves out pauses of the process, and does not follow the wall clock when that is set.
+// Ticks returns the time since the worker started in units of 10 ms, which wraps after 16 months. The clock is
+// monotonic, and stops while the process is suspended.
 func (w *Worker) Ticks() uint32 { return w.clock.read(w.Loop).ticks }
 
 // A workerClock caches the time since a worker started. Every message needs it, so it is computed only once per tick
@@ -168,7 +168,7 @@ func (w *Worker) Remove(c Session) {
 	}
 }
 
-// Count is the number of sessions of the loop.
+// Count returns the number of sessions on the loop.
 func (w *Worker) Count() int { return w.conversations.n }
 
 // Unlisted returns an [Entry] that counts an HTTP request under the route r without registering a session, so drains and
@@ -182,7 +182,8 @@ const Tick = 100 * time.Millisecond
 // own.
 const LargePayload = 8 << 10
 
-// WritePayload writes p, which is not copied if it is large and no other frame of the current read can share its system call.
+// WritePayload writes p to t. A large payload is sent at once without a copy, unless more frames of the current read
+// follow and could share the system call.
 func (w *Worker) WritePayload(t Transport, p []byte) {
 	if len(p) >= LargePayload && !w.HasMoreInput {
 		t.Send(p)

@@ -5,9 +5,9 @@ import "github.com/kzfast/kzfast/internal/session"
 // A KeptVisitor is the snapshot of an HTTP request's handler for a binary upgrade; see [Keeper]. A request without one is
 // served again from its beginning, if its method allows that.
 type KeptVisitor interface {
-	// Continue restores the handler of request v after a binary upgrade, or returns nil if it cannot. site serves the
-	// request's accept URI in the new process, and is nil if nothing does. Continue must not write to v or end it before a
-	// later turn of the loop.
+	// Continue restores the request handler after a binary upgrade, or returns nil if it cannot. The [Site] serves the
+	// request's accept URI in the new process, and is nil if the URI was removed. Continue must not write or end the
+	// response before a later turn of the loop.
 	Continue(v Visit, site Site, p session.Passage) Visitor
 }
 

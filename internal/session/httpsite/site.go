@@ -8,10 +8,10 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A Site is a service that answers plain HTTP requests on the event loops, such as a proxy or a
-// directory. Each accept URI has one of its own.
+// A Site serves plain HTTP requests on the event loops, for a service such as a proxy or a directory. Each accept URI
+// has its own.
 type Site interface {
-	// Visit starts to serve the request v. It returns nil if v.Reply already holds the complete response.
+	// Visit starts serving a request. It returns nil if the request's Reply already holds the complete response.
 	Visit(v Visit) Visitor
 }
 
@@ -23,10 +23,11 @@ type Visitor interface {
 	Content(p []byte, whole bool)
 	// Drained is called when the client has caught up, so that [Visit].Over is false again.
 	Drained()
-	// Left is called when the client has disconnected or is being disconnected. The visit must not be used afterwards.
+	// Left is called when the client has disconnected or is being disconnected. The request must not be used
+	// afterwards.
 	Left()
-	// Abandoned is called if the request ends prematurely, before Left and before the access log is written. visit is the
-	// request's session, or nil for a subrequest.
+	// Abandoned is called if the request ends prematurely, before Left and before the access log is written. The
+	// argument is the request's session, or nil for a subrequest.
 	Abandoned(visit session.Session)
 	// OutlastsHalfClose reports whether the response may go on indefinitely after the client has half-closed its
 	// connection. If not, the client counts as gone when its FIN comes long after the request, or after 5 s without
@@ -40,11 +41,12 @@ type Visitor interface {
 	Outcomes() *outcomes.Recorder
 }
 
-// A Requester has an HTTP request and takes its response: a [Visit], or a subrequest of the gateway. Its methods are for the loop.
+// A Requester provides an HTTP request and receives its response. It is either a client's [Visit] or a subrequest of
+// the gateway. Its methods must be called on the loop.
 //
-// A site calls Respond once, then Write, and End behind the last byte. After End, Cut, Left and a successful Retry, it
-// must not use the requester. A site may end the request while it is being called, even in Site.Visit. The end then takes
-// effect when that call returns.
+// A handler calls Respond once, then Write, and End after the last byte. It must not use the requester after End, Cut,
+// [Visitor.Left] or a successful Retry. A handler may end the request from within a callback, even [Site.Visit]; the
+// end takes effect when the callback returns.
 type Requester interface {
 	// Request returns the client's request, which is valid until Site.Visit returns.
 	Request() *session.Request
@@ -52,7 +54,7 @@ type Requester interface {
 	RemoteAddr() netip.AddrPort
 	// Connection returns the client's connection. It may be called only while RemoteAddr is valid.
 	Connection() session.Transport
-	// LocalAddr is where the client has connected; zero if that is not known.
+	// LocalAddr returns the address to which the client connected, or the zero value if it is unknown.
 	LocalAddr() netip.AddrPort
 
 	// Respond forwards the status line and header of a backend's response. unframed means that the body has neither a
@@ -66,7 +68,7 @@ type Requester interface {
 	// Cut aborts a missing or incomplete response, in a way that lets the client detect the failure.
 	Cut()
 
-	// SetVisitor makes v receive all further events.
+	// SetVisitor replaces the request handler that receives the request's further events.
 	SetVisitor(v Visitor)
 	// Retry serves the request again. It reports false if part of the response has been sent, if the request has been
 	// retried twice, or if it must not reach a backend more than once.
@@ -80,7 +82,8 @@ type Requester interface {
 	Attached() Companion
 }
 
-// OriginOf returns the client of r for its outcome. All clients that members relay without a voucher count as one.
+// OriginOf returns the client address under which the outcome of r is recorded. Clients that another member relays
+// without vouching for their address all count as one client.
 func OriginOf(r Requester) outcomes.Client {
 	return func() netip.Addr {
 		if addr := r.RemoteAddr().Addr(); addr.IsValid() && !r.Connection().Peer().IsUnvouchedRelay() {
@@ -95,31 +98,32 @@ func OriginOf(r Requester) outcomes.Client {
 // as End does.
 type Visit interface {
 	Requester
-	// Reply returns a response for the site to fill in. It is sent by Answer or when Site.Visit returns, and is valid
-	// until then.
+	// Reply returns a response for the handler to fill in. The response is sent by Answer or when Site.Visit returns,
+	// and is valid until then.
 	Reply() *http1.Reply
 	Answer()
 
 	// Inform sends an interim response, such as 103.
 	Inform(status int, reason []byte, fields []http1.Field)
-	// Duplex declares, before Respond, that the site will read the request body to its end before it calls End. Otherwise a
-	// response that begins before the body has ended closes the connection.
+	// Duplex declares, before Respond, that the handler will read the whole request body before it calls End. Otherwise
+	// a response that begins before the body has ended closes the connection.
 	Duplex()
-	// Stream sends the head of Reply, as Answer would, for a body of length bytes that follows by Write or SendFile. With a
-	// negative length the server frames the body.
+	// Stream sends the status line and header of Reply. The body of length bytes follows through Write or SendFile. If
+	// length is negative, the server chooses the framing.
 	Stream(length int64)
 	// Switch responds with 101, and then relays bytes between the client and the backend connection server, which it takes
 	// ownership of. first has the bytes already read from server. The handler's only further event is Left.
 	Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte)
-	// SendFile sends n bytes of the response body from a file, as [session.Transport].SendFile does. It is unsupported if
-	// the visit has to frame or change the body.
+	// SendFile sends n bytes of the response body from a file, as [session.Transport].SendFile does. It is unsupported
+	// if the server has to frame or change the body.
 	SendFile(fd int, offset int64, n int) (sent int, err error)
 	// SpliceFrom splices up to n bytes of the response body from the socket fd. It moves nothing if the body has to be
 	// framed, changed or rate-limited.
 	SpliceFrom(fd, n int) (moved int)
-	// CloseWrite half-closes the client's connection behind an unframed response. The client may go on sending.
+	// CloseWrite half-closes the client's connection after a close-delimited response. The client may keep sending.
 	CloseWrite()
-	// Over reports whether the site should stop writing until Visitor.Drained is called, as when the client reads slowly.
+	// Over reports whether the handler should stop writing until Visitor.Drained is called, as when the client reads
+	// slowly.
 	Over() bool
 	// IsWaitingForCompressor reports whether writing is held up only to let the loop's other connections run, and not by a slow client.
 	IsWaitingForCompressor() bool

@@ -6,8 +6,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A compression is permessage-deflate on one session (RFC 7692), without
-// context takeover: between messages it holds nothing.
+// A compression is the permessage-deflate state of one session (RFC 7692). There is no context takeover, so it holds no
+// buffers between messages.
 type compression struct {
 	limits  wsproto.Limits  // limits are the route's limits, with RSV1 allowed.
 	message *buffers.Buffer // message buffers an incoming compressed message until it is complete.
@@ -60,7 +60,7 @@ func (c *compression) inflateNow(s *Conn, f *wsproto.Frame, op wsproto.Opcode, d
 	}
 }
 
-// mayPass reports whether the receiver of s takes compressed messages.
+// mayPass reports whether messages may be delivered to the receiver of s still compressed.
 func (c *compression) mayPass(s *Conn) bool {
 	return c.passes && s.heartbeat() == nil
 }
@@ -93,7 +93,7 @@ func (c *compression) deliver(s *Conn, f *wsproto.Frame, op wsproto.Opcode, defl
 	s.recv.Frame(s, f)
 }
 
-// inflate returns the content of a message in a buffer, which the caller gives back even after an error.
+// inflate decompresses a message into a pooled buffer, which the caller must release even after an error.
 func (c *compression) inflate(deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
 	const typicalRatio = 3
 	size := typicalRatio * len(deflated)
@@ -119,15 +119,15 @@ func (c *compression) harmless(op wsproto.Opcode, deflated []byte, pause wsproto
 	return ok && passesUTF8Check
 }
 
-// PassDeflated makes the client near deliver its messages still compressed if the backend far has negotiated
-// compression too. The other direction needs no such switch.
+// PassDeflated makes a client's connection deliver its messages still compressed if the backend connection has
+// negotiated compression too. The other direction needs no such switch.
 func PassDeflated(near, far session.Channel) {
 	if n := Of(near); n != nil && !n.IsLink() && n.extra != nil && n.extra.deflate != nil {
 		n.extra.deflate.passes = Deflates(far)
 	}
 }
 
-// Deflates reports whether far, a connection to a backend or nil, has agreed to permessage-deflate.
+// Deflates reports whether a backend connection, which may be nil, has negotiated permessage-deflate.
 func Deflates(far session.Channel) bool {
 	s := Of(far)
 	return s != nil && s.isBackend() && s.extra.dialed.deflates

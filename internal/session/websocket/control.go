@@ -71,7 +71,7 @@ func (s *Conn) onControl(f *wsproto.Frame) {
 	}
 }
 
-// ping sends a Ping of our own.
+// ping sends a Ping that originates at the gateway.
 func (s *Conn) ping() {
 	l := s.loop()
 	if !s.isBackend() {
@@ -84,7 +84,7 @@ func (s *Conn) ping() {
 	s.control(wsproto.OpPing, s.ownPing())
 }
 
-// answered measures how long the peer took to answer our Ping.
+// answered records the round-trip time of the gateway's Ping.
 func (s *Conn) answered() {
 	if at, ok := s.loop().pinged[&s.Entry]; ok {
 		s.Tally.RTT.Observe(time.Since(at))
@@ -123,7 +123,7 @@ func (s *Conn) control(op wsproto.Opcode, payload []byte) {
 	s.write(w.Out)
 }
 
-// deferPong keeps a Pong for later, in place of an earlier one.
+// deferPong saves a Pong to be sent later, replacing any Pong saved earlier.
 func (s *Conn) deferPong(payload []byte) {
 	x := s.more()
 	x.pong = buffers.Set(x.pong, payload)

@@ -127,7 +127,7 @@ func (s *Conn) isHandshaking() bool { return s.isBackend() && s.extra.dialed.sha
 // Cause returns the error that ended this backend connection, or nil after a Close frame or a close by the gateway.
 func (s *Conn) Cause() error { return s.extra.dialed.cause }
 
-// A handshake handles a dialled connection until the backend has answered.
+// A handshake is the handler of a backend connection until the handshake response has arrived.
 type handshake struct{ *Conn }
 
 // Connected is called by the transport once the connection is established. It starts the response timeout, if timeouts
@@ -148,8 +148,8 @@ func (s *Conn) AwaitsResponse() bool {
 	return s.State == session.StateOpen && s.isHandshaking() && s.WasReached() && !s.extra.dialed.isRedirected
 }
 
-// DetachHandshake ends a WebSocket that awaits its response, without telling its receiver. It returns the connection, which
-// needs a new handler, and the response so far.
+// DetachHandshake abandons a handshake that awaits its response, without notifying the receiver. It returns the
+// connection, which needs a new handler, and the bytes of the response received so far.
 func (s *Conn) DetachHandshake() (t session.Transport, head []byte) {
 	head = slices.Clone(s.heldBytes())
 	s.release()
@@ -296,8 +296,8 @@ type leaving struct{ *Conn }
 // Data discards what the backend sends after its redirect.
 func (leaving) Data([]byte) {}
 
-// handleRefusedOffer dials again if status is a 400 to an offer of compression, and reports whether it has. The offer was
-// at fault unless the second handshake gets a 400 too.
+// handleRefusedOffer dials again without compression if the backend responded to the offer with 400, and reports
+// whether it did. If the second handshake gets another status, the backend is recorded as refusing compression.
 func (h handshake) handleRefusedOffer(status int) (hasRedialed bool) {
 	d, isBadRequest := h.extra.dialed, status == http.StatusBadRequest
 	switch {

@@ -10,8 +10,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// maxInflatedPerRead is how many bytes the messages of one read may inflate to before the rest of the read waits for the
-// loop's next turn. A read of 64 KiB can hold 64 MiB.
+// maxInflatedPerRead limits the decompressed bytes per read. Beyond it, the rest of the read is postponed to the loop's
+// next turn, because 64 KiB of input can expand to 64 MiB.
 const maxInflatedPerRead = 1 << 20
 
 // An inflation is the job of decompressing one long message. It decodes [wsproto.PaceBytes] in each turn of the loop,

@@ -16,9 +16,9 @@ type LinkReceiver interface {
 	session.Forwarder
 	// ReportProgress is called between two messages. next is the size of the one that follows, or 0 for a sign of life.
 	ReportProgress(next int64)
-	// Failed says that the connection is lost. err is a [*wsproto.CloseError] if the client has broken a rule.
+	// Failed is called when the connection is lost. err is a [*wsproto.CloseError] if the client violated the protocol.
 	Failed(link session.Channel, err error)
-	// ReportFault may send a last message to a client that has broken a rule, before the Close frame with that code.
+	// ReportFault may send a last message to a client that violated the protocol, before the Close frame with code.
 	ReportFault(code wsproto.Code)
 	// SilenceLimits returns the idle time after which the client is pinged (0 for never), and the idle time after which it
 	// counts as gone. ws.inactivity.timeout takes precedence. After a binary upgrade it is called before the receiver has
@@ -69,7 +69,7 @@ func (s *Conn) linkReceiver() LinkReceiver {
 	return s.recv.(LinkReceiver)
 }
 
-// forwarder returns who passes on the control frames of s, or nil.
+// forwarder returns the [session.Forwarder] for the control frames of s, or nil.
 func (s *Conn) forwarder() session.Forwarder {
 	if link := s.linkReceiver(); link != nil {
 		return link

@@ -7,9 +7,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// With [session.Options].ForwardControl, pings and pongs pass between a client and its backend. The gateway answers a Ping only
-// if nobody else can: there is no peer, the peer has no pings, or it goes away before its Pong arrives. It also
-// answers for a resumable client that is late, whose session must outlast the timeout of a backend.
+// With [session.Options].ForwardControl, pings and pongs are forwarded between a client and its backend. The gateway
+// answers a Ping itself only if the other side is missing, has no pings in its protocol, or disconnects before its Pong
+// arrives. It also answers for a slow resumable client, whose session must survive the backend's ping timeout.
 
 // pongWait is how long a resumable client may take to answer a backend's Ping before the gateway answers instead. It
 // exceeds most round trips, and is half of the shortest timeout that backends commonly use.
@@ -30,7 +30,7 @@ type pendingPings struct {
 // gateway raises the count in a Ping that it forwards and lowers it in the Pong, so a Pong with 0 is always its own.
 const ownPingPrefix = "kzfast"
 
-// hopCount returns the hop count in payload, or nil if that is not the payload of a gateway.
+// hopCount returns a pointer to the hop count in payload, or nil if the Ping did not originate at a gateway.
 func hopCount(payload []byte) *byte {
 	if n := len(ownPingPrefix); len(payload) == n+1 && string(payload[:n]) == ownPingPrefix {
 		return &payload[n]
@@ -95,7 +95,7 @@ func (s *Conn) forwardsPings() bool {
 	return !hasExtension && !s.AwaitsAnswer()
 }
 
-// pingPeer returns the WebSocket that gets the pings and pongs of s, or nil.
+// pingPeer returns the WebSocket to which the pings and pongs of s are forwarded, or nil.
 func (s *Conn) pingPeer() *Conn {
 	if !s.forwardsPings() {
 		return nil
