@@ -51,7 +51,7 @@ type retryState struct {
 	wasLost       bool // a connection that the server closed has been dialed again
 
 	bound      *Endpoint     // the only endpoint to use, if set by Lease.Bind
-	chosen     *Endpoint     // the endpoint that was picked before the client's connect was throttled
+	chosen     *Endpoint     // the endpoint among whose waiters a throttled client counts, or nil
 	pacedSince time.Time     // when the lease first met a full listen queue; zero if it has not
 	place      *pacing.Pacer // the connect limiter at which the next dial has a reservation, or nil
 	placedAt   time.Time
@@ -168,6 +168,9 @@ func (l *Lease) takeSlot() error {
 		awaitedLookup := p.awaitsLookup.Load()
 		c, shouldWait := p.pickOrRelay(l, policy)
 		switch {
+		case shouldWait && policy == InOrder:
+			l.waitInOrder(c.endpoint)
+			return ErrBusy
 		case shouldWait, c.endpoint == nil && (l.putOnHold() || l.waitsForLookup()):
 			return ErrBusy
 		case c.endpoint == nil && awaitedLookup && !p.awaitsLookup.Load(): // a DNS lookup has finished during the pick

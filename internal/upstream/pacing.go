@@ -41,7 +41,7 @@ func (l *Lease) keptEndpoint() *Endpoint {
 	if l.retry == nil || l.retry.chosen == nil {
 		return nil
 	}
-	if l.policy() == Hash || l.hasWaitedConnectTimeout() { // a reload may have changed the policy
+	if policy := l.policy(); policy == Hash || policy == InOrder || l.hasWaitedConnectTimeout() {
 		return nil
 	}
 	isFailing := func(e *Endpoint) bool { return e.streakOf(l).errors.Load() > 0 && e.InRotation() && !e.Drained() }
@@ -87,17 +87,37 @@ func (e *Endpoint) isWindowFull(l *Lease) bool {
 	return l.isPaced() && e.hasWindow() && e.pacer.IsFull()
 }
 
-// awaitsWindow reports whether l should wait, rather than go elsewhere, when its preferred endpoint is at its limit on
-// concurrent connects. A sticky client waits. With InOrder, the next endpoint may be a standby, so a client waits for one
-// connect timeout first.
-func (l *Lease) awaitsWindow(policy Policy) bool {
+// awaitsWindow reports whether l should wait for e, rather than go elsewhere, when e is at its limit on concurrent
+// connects. A sticky client waits. With InOrder, the next endpoint may be a standby, so a client waits for one connect
+// timeout first, if the maximum of e has room for it.
+func (l *Lease) awaitsWindow(e *Endpoint, policy Policy) bool {
 	if !l.isPaced() {
 		return false
 	}
 	if policy == InOrder {
-		return !l.hasWaitedConnectTimeout()
+		return !l.hasWaitedConnectTimeout() && e.hasRoomForWaiter(l)
 	}
 	return policy == Hash
+}
+
+// hasRoomForWaiter reports whether l fits under the maximum of e, together with the clients that already wait for e.
+// Without pacing each of those would hold a slot for a dial that hangs, and the next client would get a standby.
+func (e *Endpoint) hasRoomForWaiter(l *Lease) bool {
+	if l.pool.o.Maximum == 0 {
+		return true
+	}
+	isCounted := l.retry != nil && l.retry.chosen != nil && l.retry.chosen.endpointState == e.endpointState
+	return isCounted || !l.isAtMaximum(slots(e.leases.Load()+e.waiters.Load()))
+}
+
+// waitInOrder records that l waits for e and counts against its maximum. If e is nil, l takes any endpoint with room.
+func (l *Lease) waitInOrder(e *Endpoint) {
+	if l.retry == nil || l.pool.o.Maximum == 0 {
+		return
+	}
+	if l.retry.chosen = e; e != nil {
+		l.retry.awaits = &e.pacer
+	}
 }
 
 // reservePlace reserves one of e's concurrent connects if l is being throttled, and reports false if all are in use.

@@ -1,6 +1,9 @@
 package upstream
 
 import (
+	"net/http"
+	"net/netip"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -79,4 +82,52 @@ func TestPacedWaiterCountsAsLoadAndBlocksNobody(t *testing.T) {
 			t.Errorf("after the waiter has left, a client gets backend %d, want 0", got)
 		}
 	})
+}
+
+func TestClientsThatWaitForAPrimaryCountAgainstItsMaximum(t *testing.T) {
+	for name, c := range map[string]struct {
+		options       Options
+		wantAtStandby int
+	}{
+		"full listen queue":          {Options{Maximum: 5}, 3},
+		"limit on handshakes":        {Options{Maximum: 5, Handshakes: 1}, 3},
+		"no maximum":                 {Options{}, 0},
+		"handshakes, but no maximum": {Options{Handshakes: 1}, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r, lp := newRig(t, 2, c.options), new(loop)
+			r.SetConnectTimeout(5 * time.Second)
+			primary := r.Endpoints()[0]
+			if c.options.Handshakes == 0 {
+				fillWindow(primary)
+			}
+			var leases [8]Lease
+			atStandby := 0
+			for i := range leases {
+				l := &leases[i]
+				*l = r.NewLease(Request{})
+				l.ExpectHandshake(netip.Addr{})
+				err := l.Acquire()
+				for err == nil && !l.mayDial() {
+					err = l.Acquire()
+				}
+				switch {
+				case err != nil:
+					l.Wait(time.Time{}, lp.Post, func(error) {})
+				case l.Endpoint() != primary:
+					atStandby++
+					l.Responded(http.StatusSwitchingProtocols)
+				}
+			}
+			if atStandby != c.wantAtStandby {
+				t.Errorf("%s: the standby has %d clients, want %d", name, atStandby, c.wantAtStandby)
+			}
+			for i := range slices.Backward(leases[:]) {
+				leases[i].Release()
+			}
+			if n := primary.waiters.Load(); n != 0 {
+				t.Errorf("%s: the primary still counts %d waiters", name, n)
+			}
+		})
+	}
 }

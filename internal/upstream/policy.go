@@ -51,8 +51,9 @@ func (c *candidate) isBetter(than *candidate) bool {
 	return c.index < than.index
 }
 
-// pick returns the best endpoint of r that l may try, if there is one. Otherwise shouldWait reports whether one may become
-// available. A client waits for a healthy endpoint that is full rather than use one of a lower tier.
+// pick returns the best endpoint of r that l may try, if there is one. Otherwise shouldWait reports whether one may
+// become available, and best is set only if l has to wait for the pacer of that endpoint. A client waits for a healthy
+// endpoint that is full rather than use one of a lower tier.
 func (p *Pool) pick(r *resolution, l *Lease, policy Policy) (best candidate, shouldWait bool) {
 	if policy != Hash && l.hasCookie() {
 		if c, stays := p.searchPinned(r, l); stays {
@@ -110,7 +111,8 @@ func (c *choice) consider(i int) {
 	case isDown && l.holdsOutFor(e):
 	case c.policy == Hash: // a sticky client waits for its own endpoint, so limits are checked only after the pick
 		c.best.keepBetter(rank(e, isDown, l, c.policy), i)
-	case e.isAtLimit(l), !l.awaitsWindow(c.policy) && e.isWindowFull(l), c.policy != InOrder && e.holdsBack(l):
+	case e.isAtLimit(l), !l.awaitsWindow(e, c.policy) && e.isWindowFull(l),
+		(c.policy != InOrder || !e.hasRoomForWaiter(l)) && e.holdsBack(l):
 		c.someFull = c.someFull || !isDown
 		if !isDown && e.Backend.weight > 0 {
 			c.primaryFull = true
@@ -126,18 +128,18 @@ func (c *choice) result() (best candidate, shouldWait bool) {
 	switch {
 	case best.endpoint == nil:
 		return best, c.someFull || c.mayBeFreed
-	case c.lease.awaitsWindow(c.policy) && best.endpoint.isWindowFull(&c.lease):
+	case c.lease.awaitsWindow(best.endpoint, c.policy) && best.endpoint.isWindowFull(&c.lease):
 		if c.policy == Hash {
 			c.lease.retry.awaits = &best.endpoint.pacer
 		}
-		return candidate{}, true
+		return best, true
 	case c.policy == Hash && best.endpoint.isAtLimit(&c.lease): // a sticky client waits for its own endpoint
 		return candidate{}, best.tier < pinnedDown || c.lease.waitsForLastResort()
 	case best.endpoint.holdsBack(&c.lease): // a slow endpoint keeps its sticky clients, and is no reason to use a standby
 		if c.policy == Hash {
 			c.lease.retry.heldBy = best.endpoint
 		}
-		return candidate{}, true
+		return best, true
 	case c.primaryFull && best.tier > primary, c.someFull && best.tier > backup:
 		return candidate{}, true
 	}
@@ -182,7 +184,7 @@ func rank(e *Endpoint, isDown bool, l *Lease, policy Policy) candidate {
 		c.weight *= e.slowStartFactor(l)
 		c.score, c.tieBreak = e.scores(policy, c.weight)
 		if policy == LeastConnections { // clients that pacing has queued for e count as its connections
-			c.score += float64(e.waiters.Load()) / c.weight
+			c.score += float64(slots(e.waiters.Load()).all()) / c.weight
 		}
 		if policy == LeastConnections && e.streakOf(l).sitsOut(l.pool) {
 			c.score += failingPenalty

@@ -184,10 +184,24 @@ func (p *Pool) Waiting() int { return int(p.queue.length.Load()) }
 func (q *waitQueue) count(w *waiter, delta int64) {
 	q.length.Add(delta)
 	if w.chosen != nil {
-		w.chosen.waiters.Add(delta)
+		w.chosen.waiters.Add(delta * w.lease.slot())
 	}
 	if w.lease.framed {
 		q.framed.Add(delta)
+	}
+}
+
+// recount moves w to the count of the endpoint for which it now waits, if any. Held lock: waitQueue.mu.
+func (w *waiter) recount() {
+	from, to := w.chosen, w.lease.retry.chosen
+	if from == to {
+		return
+	}
+	if from != nil {
+		from.waiters.Add(-w.lease.slot())
+	}
+	if w.chosen = to; to != nil {
+		to.waiters.Add(w.lease.slot())
 	}
 }
 
@@ -350,6 +364,7 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 		w.lease.followReload()
 		w.lease.retry.awaits, w.lease.retry.heldBy = nil, nil
 		w.err = w.lease.takeSlot()
+		w.recount()
 		switch lane := q.laneOf(&w.lease); {
 		case !errors.Is(w.err, ErrBusy):
 			if w.err == nil && w.lease.retry.place == nil && !w.lease.isHeldBack() { // else the endpoint's pacer limits it

@@ -51,14 +51,6 @@ var mayBeWorse = []exception{
 		failures: 15,
 		wait:     1500 * time.Millisecond,
 	},
-	{
-		// backend-connections.md: a client takes a standby "only after waiting for the connect timeout". In the control, the
-		// dials that hang use up the maximum of the primary, which sends later clients to the standbys at once.
-		name:     "waits-for-frozen-primary",
-		when:     "illness=freezes listen-queue=short traffic!=sparse replicas=in-order limit=maximum",
-		failures: 10,
-		wait:     1500 * time.Millisecond,
-	},
 }
 
 // exceptions returns the entries of mayBeWorse that match the plan.

@@ -29,6 +29,11 @@ func TestPacingSendsNoMoreClientsToABackendThatFailsFast(t *testing.T) {
 	}
 }
 
+func TestPacingKeepsNoClientOfAFrozenPrimaryFromItsStandby(t *testing.T) {
+	passes(t, "backends 1 client=get traffic=surge behavior=all-retry "+
+		"listen-queue=short illness=freezes replicas=in-order limit=maximum")
+}
+
 func TestStickyResumableHandshakeMovesWhenItsBackendDies(t *testing.T) {
 	passes(t, "backends 932238068 client=forwarded-websocket traffic=steady replicas=hash illness=restarts session=grace")
 }
