@@ -15,6 +15,8 @@ type ForwardAuth struct {
 	Headers []string      // go from its 2xx response to the backend, and never from a client
 	Users   []string      // the first of these headers that its response has names the user
 	Timeout time.Duration // for connecting, and again for the response
+
+	hasTimeout bool // Timeout is written, and is not just the default
 }
 
 // IsOn reports whether requests are checked.
@@ -79,7 +81,8 @@ func (l *loader) resolveForwardAuth(n *node, s *Service) {
 	}
 	f.Server = server
 	f.Users, _ = parseCSV(o.text(forwardAuthUser))
-	if f.Timeout, _ = o.value(forwardAuthTimeout).(time.Duration); f.Timeout == 0 {
+	f.Timeout, _ = o.value(forwardAuthTimeout).(time.Duration)
+	if f.hasTimeout = f.Timeout > 0; !f.hasTimeout {
 		f.Timeout, _ = parseInterval(acceptBlock.row(forwardAuthTimeout).Default)
 	}
 	if !s.Protected {
@@ -115,5 +118,6 @@ func (f *ForwardAuth) AsService() *Service {
 	p := s.HTTPProxy
 	settingsOf(httpProxyType.properties).fill(p)
 	p.RewriteLocation, p.ConnectTimeout, p.ResponseTimeout, p.Upstream.ResendOnce = false, f.Timeout, f.Timeout, true
+	p.hasConnectTimeout = f.hasTimeout
 	return s
 }

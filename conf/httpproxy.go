@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -35,6 +36,16 @@ type HTTPProxyProperties struct {
 	Upstream            Upstream
 
 	describesResumableClients bool
+	hasConnectTimeout         bool // ConnectTimeout is written, and is not just the default
+}
+
+// BackendTLSTimeout returns the kz:connect.timeout that also applies to the TLS handshakes with the backends of s, or 0
+// if the option is not written.
+func (s *Service) BackendTLSTimeout() time.Duration {
+	if p := cmp.Or(s.Site, s).HTTPProxy; p != nil && p.hasConnectTimeout {
+		return p.ConnectTimeout
+	}
+	return 0
 }
 
 // DescribesResumableClients reports whether the handshakes of resumable WebSockets get X-Forwarded-* headers although
@@ -67,7 +78,7 @@ var httpProxyType = &serviceType{
 			means("inject", mode.Inject), means("ignore", mode.Ignore), means("exclude", mode.Exclude)).breaking("S-9", "S-9").since(Defaults14, "inject", firstHop),
 		forwardedHeaderRow,
 		oneOf("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", means("standard", false), means("compat", true)),
-		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend").zeroIsDefault(),
+		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend. If written, it also extends the 5 s of a TLS handshake").zeroIsDefault(),
 		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it, and is the default for gRPC backends").reading(timeLimit),
 		pingIntervalRow, pingTimeoutRow,
 		requestBufferRow,
@@ -86,6 +97,7 @@ var mappingBlock = blockOf("mapping",
 
 func (l *loader) checkHTTPProxy(n *node, s *Service, p settings) {
 	x, properties := s.HTTPProxy, n.one("properties")
+	x.hasConnectTimeout = p.overrides("kz:connect.timeout")
 	x.CookieDomains = mappings(properties.all("cookie-domain-mapping"))
 	x.CookiePaths = mappings(properties.all("cookie-path-mapping"))
 	x.Locations = mappings(properties.all("location-mapping"))

@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"net/netip"
+	"time"
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
@@ -36,7 +37,10 @@ type Path struct {
 	Preamble []byte          // precedes that of the connection
 	TLS      *TLS            // nil for none
 	Wide     bool            // the connection carries many clients; see [engine.ListenOptions]
-	// Relay, if set, replaces all other fields: the address is that of a member, which connects to the backend.
+	// TLSTimeout is the time for the TLS handshake with the backend, also at a relay, or 0 for the default. See
+	// [Path.UseTLS].
+	TLSTimeout time.Duration
+	// Relay, if set, replaces all other fields but TLSTimeout: the address is that of a member, which connects to the backend.
 	Relay Relay
 }
 
@@ -67,7 +71,7 @@ func Dial(l *engine.Loop, to session.DialInfo, open func(session.Transport) sess
 	s := stack{path: p, preamble: to.Preamble, client: to.Client, isProbe: to.IsProbe, pacing: to.Pacing, open: open}
 	if p.Relay != nil {
 		s.path, s.relayRequest = p.Relay.Request(to.Preamble)
-		s.preamble = nil
+		s.preamble, s.relayTimeout = nil, session.DialTimeout+p.TLSTimeout
 	}
 	if p.Network == UDP {
 		to.Pacing.Cancel()
@@ -85,7 +89,8 @@ func Dial(l *engine.Loop, to session.DialInfo, open func(session.Transport) sess
 type stack struct {
 	path         *Path
 	preamble     []byte
-	relayRequest []byte // nil without a relay
+	relayRequest []byte        // nil without a relay
+	relayTimeout time.Duration // for the member to connect to the backend
 	client       netip.AddrPort
 	isProbe      bool
 	pacing       pacing.Ticket
@@ -103,7 +108,7 @@ func (s stack) openSocket(c *engine.Conn) engine.Handler {
 		return p.Proxy.ask(c, s.hold(c, p.TLS, s.open))
 	case s.relayRequest != nil:
 		s.writePreamble(c)
-		return s.hold(c, p.TLS, askRelay(s.relayRequest, s.hold(c, nil, s.open)))
+		return s.hold(c, p.TLS, askRelay(s.relayRequest, s.relayTimeout, s.hold(c, nil, s.open)))
 	case p.TLS != nil:
 		s.writePreamble(c)
 		return s.hold(c, p.TLS, s.open)

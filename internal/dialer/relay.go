@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"time"
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
@@ -27,23 +28,24 @@ type Relay interface {
 
 // askRelay opens the link to a member, and sends request. The writes to held wait until the member has reached the backend,
 // and any earlier failure is an [upstream.ErrRelay].
-func askRelay(request []byte, held *shaking) opener {
+func askRelay(request []byte, timeout time.Duration, held *shaking) opener {
 	return func(t session.Transport) session.Handler {
 		t.Write(request)
-		return &relayHandshake{held: held, link: t.(*OverTLS)}
+		return &relayHandshake{held: held, link: t.(*OverTLS), timeout: timeout}
 	}
 }
 
 // A relayHandshake handles the connection to a member until that has sent [RelayReady].
 type relayHandshake struct {
-	held *shaking // the transport that the service sees meanwhile
-	link *OverTLS
-	err  error
+	held    *shaking // the transport that the service sees meanwhile
+	link    *OverTLS
+	timeout time.Duration
+	err     error
 }
 
 var _ engine.Connected = (*relayHandshake)(nil)
 
-func (h *relayHandshake) Connected() { h.link.SetTimeout(session.DialTimeout) }
+func (h *relayHandshake) Connected() { h.link.SetTimeout(h.timeout) }
 func (h *relayHandshake) EOF()       { h.fail(errRelayRefused) }
 func (h *relayHandshake) Timeout()   { h.fail(os.ErrDeadlineExceeded) }
 func (h *relayHandshake) Drained()   {}

@@ -28,9 +28,24 @@ type TLS struct {
 // NewTLS returns the TLS by config. Each connection trusts what roots returns then, and ended learns how its handshake
 // has ended. Both may be nil.
 func NewTLS(config *tls.Config, roots func() *x509.CertPool, ended func(error)) *TLS {
-	return &TLS{engine.NewHandshaker(config, engine.HandshakeOptions{Client: true, Roots: roots}), ended, sync.OnceValue(func() *engine.Handshaker {
-		return engine.NewHandshaker(config, engine.HandshakeOptions{Client: true, Roots: roots, IsProbe: true})
+	return newTLS(config, engine.HandshakeOptions{Client: true, Roots: roots}, ended)
+}
+
+func newTLS(config *tls.Config, o engine.HandshakeOptions, ended func(error)) *TLS {
+	forProbes := o
+	forProbes.IsProbe = true
+	return &TLS{engine.NewHandshaker(config, o), ended, sync.OnceValue(func() *engine.Handshaker {
+		return engine.NewHandshaker(config, forProbes)
 	})}
+}
+
+// UseTLS makes p a path over TLS, with config and roots as in [NewTLS]. A handshake may take timeout, but always gets
+// at least [session.DialTimeout]: a short connect timeout is meant to detect a dead host, and must not fail a busy one.
+func (p *Path) UseTLS(config *tls.Config, roots func() *x509.CertPool, timeout time.Duration) {
+	if timeout > session.DialTimeout {
+		p.TLSTimeout = timeout
+	}
+	p.TLS = newTLS(config, engine.HandshakeOptions{Client: true, Roots: roots, Timeout: p.TLSTimeout}, nil)
 }
 
 // hold opens a handler whose writes are held until the handshake by over is done, or without one until the result is told

@@ -86,7 +86,7 @@ func upstreamOptions(c *conf.Service, u *conf.Upstream, g *Gateway) upstream.Opt
 	return upstream.Options{
 		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.HasActiveCheck(), Accepts: catalog.IdentityOf(c).Accepts,
 		Handshakes: u.Handshakes, RetryStatus: u.RetryStatus, Redials: g.cfg.Gateway.BackendRedials, RetryDuration: u.RetryDuration,
-		ProbeInterval: u.Check.Interval, ProbeTimeout: u.Check.Timeout, ProbeFailures: u.Check.Failures, ProbePasses: u.Check.Passes,
+		ProbeInterval: u.Check.Interval, ProbeTimeout: dial.ProbeTimeout(c), ProbeFailures: u.Check.Failures, ProbePasses: u.Check.Passes,
 		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, ResendOnce: u.ResendOnce, Resolver: g.names, Hosts: hosts,
 		Cookie:       stickyCookie(&u.Cookie),
 		SilentFor:    func(addr netip.AddrPort) time.Duration { return g.process.Engine.SilentFor(addr) },

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
@@ -76,7 +77,7 @@ func (d *directory) offers(k key) bool {
 // routes lists the ways to a backend, by address and then by preference. Rendezvous hashing spreads the addresses over
 // the peers, and keeps each with its peer while others come and go: on localhost, another peer means another server.
 // A peer whose link is down comes last: it may only be busy, and is better than none.
-func (d *directory) routes(k key) []upstream.Route {
+func (d *directory) routes(k key, tlsTimeout time.Duration) []upstream.Route {
 	var all []*route
 	for _, p := range d.list() {
 		for _, addr := range p.offer[k] {
@@ -96,7 +97,7 @@ func (d *directory) routes(k key) []upstream.Route {
 	})
 	routes := make([]upstream.Route, len(all))
 	for i, r := range all {
-		routes[i] = upstream.Route{Member: r.peer.ID, Via: r.peer.Addr, Addr: r.addr, Path: &dialer.Path{Relay: r}}
+		routes[i] = upstream.Route{Member: r.peer.ID, Via: r.peer.Addr, Addr: r.addr, Path: &dialer.Path{Relay: r, TLSTimeout: tlsTimeout}}
 	}
 	return routes
 }

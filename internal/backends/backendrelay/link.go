@@ -24,7 +24,8 @@ import (
 const (
 	// connectTimeout ends before the other member gives up, so that this one learns of a silent backend.
 	connectTimeout = session.DialTimeout - time.Second
-	// setupTimeout bounds the time from the TLS handshake to the splice.
+	// setupTimeout bounds the time from the TLS handshake with the other member to the splice. A backend's
+	// TLSTimeout is added to it.
 	setupTimeout = 2 * session.DialTimeout
 	finishPoll   = 50 * time.Millisecond
 )
@@ -112,6 +113,7 @@ func (k *link) dial() bool {
 		return false
 	}
 	k.state, k.service, k.path, k.head = dialing, b.service.State, b.path, nil
+	k.member.Conn.SetTimeout(setupTimeout + b.path.TLSTimeout)
 	k.lease = b.service.Pool.NewLease(upstream.Request{})
 	k.lease.Bind(endpoints[i])
 	k.deadline = runclock.Now().Add(connectTimeout)

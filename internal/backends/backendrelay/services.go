@@ -79,8 +79,9 @@ type Service struct {
 	Path      func(conf.URI) (*dialer.Path, error) // by which a connect is dialed
 	State     *ServiceState
 
-	directory *directory
-	keys      []key // by backend; "" for one that cannot be relayed
+	directory   *directory
+	keys        []key           // by backend; "" for one that cannot be relayed
+	tlsTimeouts []time.Duration // by backend; see [dialer.Path]
 }
 
 // A ServiceState is the part of a service that outlasts reloads.
@@ -99,6 +100,7 @@ type backend struct {
 // Add enables relays for a service, while its generation is built.
 func (all *Services) Add(s *Service) error {
 	s.directory, s.keys = &all.relays.directory, make([]key, len(s.Config.Connects))
+	s.tlsTimeouts = make([]time.Duration, len(s.keys))
 	for i, connect := range s.Config.Connects {
 		if !s.Config.CanRelay(connect) {
 			continue
@@ -107,7 +109,7 @@ func (all *Services) Add(s *Service) error {
 		if err != nil {
 			return err
 		}
-		s.keys[i] = keyOf(s.Config, connect)
+		s.keys[i], s.tlsTimeouts[i] = keyOf(s.Config, connect), path.TLSTimeout
 		all.backends[s.keys[i]] = &backend{s.Pool.Backends()[i], s, path}
 	}
 	s.Pool.SetPeers(s)
@@ -120,7 +122,7 @@ func (s *Service) Offer() bool { return slices.ContainsFunc(s.keys, s.directory.
 
 // Routes implements [upstream.Peers].
 func (s *Service) Routes(b *upstream.Backend) []upstream.Route {
-	return s.directory.routes(s.keys[b.Index])
+	return s.directory.routes(s.keys[b.Index], s.tlsTimeouts[b.Index])
 }
 
 // reachable lists the endpoints to which this member connects for others.

@@ -39,7 +39,7 @@ func (d *Dialer) path(c *conf.Service, u conf.URI, isBackend bool) (*dialer.Path
 			config.NextProtos = []string{"h2"}
 		}
 		pin(config, c, u)
-		p.TLS = dialer.NewTLS(config, d.Stores.Roots, nil)
+		p.UseTLS(config, d.Stores.Roots, c.BackendTLSTimeout())
 	}
 	if d.At(c, u).Scheme == "pipe" {
 		return p, nil

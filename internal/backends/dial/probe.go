@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"net/textproto"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -92,6 +93,17 @@ func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.
 		}
 		return err
 	}
+}
+
+// ProbeTimeout returns the time for a health check of a backend of c. An active check has its own option. Any other
+// must not mark a backend down for a TLS handshake that a client would have waited for.
+func ProbeTimeout(c *conf.Service) time.Duration {
+	o := c.Upstream()
+	usesTLS := slices.ContainsFunc(c.Connects, func(u conf.URI) bool { return c.Carrier(u).TLS })
+	if o.HasActiveCheck() || !usesTLS {
+		return o.Check.Timeout
+	}
+	return max(o.Check.Timeout, c.BackendTLSTimeout())
 }
 
 // queuePoll is how often a probe tries a Unix socket whose listen queue is full.
