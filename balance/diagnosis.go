@@ -22,6 +22,8 @@ type Diagnosis struct {
 	Streak int
 	// Service names the failing service. It is set only in the diagnosis of a whole member that is [Failing].
 	Service string
+	// Limit names the option at whose limit the latest failed clients have waited, or is "" if they have not.
+	Limit string
 
 	// total holds the counts of successes and failures from which the success rate is computed.
 	total outcomes.Estimate
@@ -46,15 +48,19 @@ func (x *Diagnosis) SuccessRate() *float64 {
 // Symptom returns a phrase for logs and alarms that says why the member or target is unhealthy, or "" if it is
 // healthy.
 func (x *Diagnosis) Symptom() string {
+	cause := ""
+	if x.Limit != "" {
+		cause = " at the limit " + x.Limit
+	}
 	switch {
 	case x.Illness == Active:
 		return ""
 	case x.Illness == Unreached:
 		return fmt.Sprintf("the last %d clients redirected to it have not arrived", x.Streak)
 	case x.Service == "":
-		return fmt.Sprintf("its last %d clients have failed", x.Streak)
+		return fmt.Sprintf("its last %d clients have failed%s", x.Streak, cause)
 	}
-	return fmt.Sprintf("the last %d clients of its service %s have failed", x.Streak, x.Service)
+	return fmt.Sprintf("the last %d clients of its service %s have failed%s", x.Streak, x.Service, cause)
 }
 
 // diagnose describes the health of t. A failing service takes precedence over redirects that do not arrive. The caller
@@ -64,7 +70,7 @@ func (t *Target) diagnose() Diagnosis {
 	sessions, arrived := &t.sessions.assessment, &t.arrived.assessment
 	switch {
 	case sessions.IsIll:
-		x.Illness, x.Streak = Failing, sessions.Streak()
+		x.Illness, x.Streak, x.Limit = Failing, sessions.Streak(), t.sessions.estimate.Limit.Option()
 	case arrived.IsIll:
 		x.Illness, x.Streak = Unreached, arrived.Streak()
 	}

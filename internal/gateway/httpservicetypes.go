@@ -34,7 +34,7 @@ import (
 func makeHTTPProxy(g *Gateway, s *service) error {
 	c, p := s.conf, s.conf.HTTPProxy
 	o := httpproxy.Options{
-		Upstream: upstreamOptions(c, &p.Upstream, g), Loops: g.loops(), Workers: func() []*session.Worker { return g.traffic.Sessions },
+		Upstream: upstreamOptions(s, g), Loops: g.loops(), Workers: func() []*session.Worker { return g.traffic.Sessions },
 		PublicHost: c.ConnectOptions.PublicHost, NoVia: !c.ConnectOptions.Via,
 		Forwarded: p.UseForwarded, Hosts: accept.HostsOf(c), BehindProxies: len(c.AcceptOptions.TrustedProxies) > 0,
 		DescribesWebSockets: p.DescribesResumableClients(), OmitsForwarded: p.OmitsForwarded,

@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/reload/catalog"
 	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
@@ -78,7 +79,8 @@ func makeFixedResponse(_ *Gateway, s *service) error {
 }
 
 // upstreamOptions say how a service chooses among its backends.
-func upstreamOptions(c *conf.Service, u *conf.Upstream, g *Gateway) upstream.Options {
+func upstreamOptions(s *service, g *Gateway) upstream.Options {
+	c, u := s.conf, s.conf.Upstream()
 	var hosts []string
 	for _, connect := range c.Connects {
 		hosts = append(hosts, c.Carrier(connect).URI.Host)
@@ -89,8 +91,23 @@ func upstreamOptions(c *conf.Service, u *conf.Upstream, g *Gateway) upstream.Opt
 		ProbeInterval: u.Check.Interval, ProbeTimeout: dial.ProbeTimeout(c), ProbeFailures: u.Check.Failures, ProbePasses: u.Check.Passes,
 		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, ResendOnce: u.ResendOnce, Resolver: g.names, Hosts: hosts,
 		Cookie:       stickyCookie(&u.Cookie),
+		OnLimit:      limitReporter(s.outcomes()),
 		SilentFor:    func(addr netip.AddrPort) time.Duration { return g.process.Engine.SilentFor(addr) },
 		DNSRetention: max(u.DNSRetention, time.Nanosecond), // the pool takes 0 for the longest
+	}
+}
+
+// limitReporter returns the function by which a pool tells r, which may be nil, at which limit a client has failed.
+func limitReporter(r *outcomes.Recorder) func(isMaximum bool) {
+	if r == nil {
+		return nil
+	}
+	return func(isMaximum bool) {
+		if isMaximum {
+			r.NoteLimit(outcomes.MaximumLimit)
+		} else {
+			r.NoteLimit(outcomes.RateLimit)
+		}
 	}
 }
 
@@ -176,7 +193,7 @@ func makeProxy(g *Gateway, s *service) error {
 		Failures: &s.failures, Outcomes: s.outcomes(),
 		Handover: c.Proxy.Handover, Wait: c.Proxy.HandoverWait, Memory: int(c.Proxy.HandoverMemory),
 		Logger:   g.log.With("service", c.Name),
-		Upstream: upstreamOptions(c, &c.Proxy.Upstream, g),
+		Upstream: upstreamOptions(s, g),
 		Request:  requestEdit(&c.Proxy.Headers),
 
 		ForwardEmptyClose: c.Proxy.ForwardControl, BackendCompression: c.AcceptOptions.Compression == mode.BackendCompression,

@@ -39,8 +39,12 @@ func (v Verdicts) alarm(x *balance.Diagnosis) api.Alarm {
 		return a
 	}
 	a.Name = "member_failing"
-	a.Remedy = fmt.Sprintf("check the backend of service %s on member %s, with 'kzfast services' and 'kzfast sessions --closed'; "+
-		"one successful client ends the verdict, and so does 'kzfast balancer enable'", x.Service, name)
+	advice := fmt.Sprintf("check the backend of service %s on member %s, with 'kzfast services' and 'kzfast sessions --closed'",
+		x.Service, name)
+	if x.Limit != "" {
+		advice = fmt.Sprintf("raise <%s> of service %s on member %s, or add a backend or a member", x.Limit, x.Service, name)
+	}
+	a.Remedy = advice + "; one successful client ends the verdict, and so does 'kzfast balancer enable'"
 	return a
 }
 

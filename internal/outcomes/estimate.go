@@ -8,14 +8,16 @@ type Estimate struct {
 	Attempts                 uint16  // all clients so far, settled or not; it wraps around
 	Entered                  uint16  // those that the member's own balancer served locally; a [Recorder] leaves it 0
 	LastSuccess, LastFailure time.Time
-	Streak                   int // the failures since the last success; see [Recorder.Settle]
+	Streak                   int   // the failures since the last success; see [Recorder.Settle]
+	Limit                    Limit // the limit at which the latest failed clients have waited
 }
 
 // A Batch holds the settled outcomes of the clients that began within about one second.
 type Batch struct {
 	At                  time.Time
 	Successes, Failures int
-	Rejections          int // failures blamed on the client; they lower the success rate, but leave the streak alone
+	Rejections          int   // failures blamed on the client; they lower the success rate, but leave the streak alone
+	Limit               Limit // the limit at which failed clients have waited
 }
 
 // Add adds a batch to e. Any success in the batch ends the streak of failures.
@@ -27,10 +29,10 @@ func (e *Estimate) Add(b Batch) {
 	e.Failures = shareDecay*e.Failures + float64(b.Failures+b.Rejections)
 	e.Streak += b.Failures
 	if b.Failures > 0 && b.At.After(e.LastFailure) {
-		e.LastFailure = b.At
+		e.LastFailure, e.Limit = b.At, b.Limit
 	}
 	if b.Successes > 0 {
-		e.LastSuccess, e.Streak = b.At, 0
+		e.LastSuccess, e.Streak, e.Limit = b.At, 0, NoLimit
 	}
 }
 

@@ -29,6 +29,8 @@ type Recorder struct {
 type bucket struct {
 	dialing, open, succeeded, failed, rejected atomic.Int64
 
+	limit atomic.Uint32 // a Limit; see Recorder.NoteLimit
+
 	dialers, victims addressSet // addresses of the clients that have dialed, and of those that have failed
 }
 
@@ -150,6 +152,7 @@ func (b *bucket) take(at time.Time, victims *addressSet) Batch {
 		Successes:  int(max(b.open.Swap(0), 0) + b.succeeded.Swap(0)),
 		Failures:   int(b.failed.Swap(0)),
 		Rejections: int(b.rejected.Swap(0)),
+		Limit:      Limit(b.limit.Swap(0)),
 	}
 	dialing := int(max(b.dialing.Swap(0), 0))
 	if dialing > 0 && batch.Successes == 0 {

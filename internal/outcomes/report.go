@@ -46,9 +46,16 @@ func AppendReport(dst []byte, r Report, limit int, now time.Time) (_ []byte, est
 	}
 	for _, k := range r.Estimates {
 		e, fits := &k.Value, false
-		dst, fits = appendRecord(dst, end, kindEstimate, uint64(k.Key),
-			uint64(math.Ceil(weightScale*e.Successes)), uint64(weightScale*e.Failures), uint64(e.Attempts), ageOf(e.LastSuccess, now),
-			0, uint64(e.Streak), 0, 0, ageOf(e.LastFailure, now), 0, 0, 0, uint64(e.Entered))
+		record := []uint64{
+			kindEstimate, uint64(k.Key),
+			uint64(math.Ceil(weightScale * e.Successes)), uint64(weightScale * e.Failures), uint64(e.Attempts), ageOf(e.LastSuccess, now),
+			0, uint64(e.Streak), 0, 0, ageOf(e.LastFailure, now), 0, 0, 0, uint64(e.Entered),
+			uint64(e.Limit),
+		}
+		if e.Limit == NoLimit { // a missing field is read as 0, and reports are short of room
+			record = record[:len(record)-1]
+		}
+		dst, fits = appendRecord(dst, end, record...)
 		if !fits {
 			break
 		}
@@ -82,6 +89,7 @@ func ParseReport(b []byte, now time.Time) (r Report) {
 			e.Streak = f.skip(1).count()
 			e.LastFailure = f.skip(2).time()
 			e.Entered = uint16(f.skip(3).next())
+			e.Limit = Limit(f.next())
 			r.Estimates = append(r.Estimates, Keyed[Estimate]{key, e})
 		case kindBlocked:
 			r.Blocked = append(r.Blocked, uint16(key))

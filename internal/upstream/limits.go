@@ -69,6 +69,18 @@ func (l *Lease) IsHeldByLimit() bool {
 	return slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool { return !e.isDown() && e.isAtLimit(l) })
 }
 
+// reportLimit calls Options.OnLimit if w, which leaves the queue unserved, has waited at a configured limit.
+func (w *waiter) reportLimit() {
+	l := &w.lease
+	o := &l.pool.o
+	if o.OnLimit == nil || o.Maximum == 0 && o.Rate == 0 || l.isPaced() || l.isHeldBack() || !l.IsHeldByLimit() {
+		return
+	}
+	o.OnLimit(slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool {
+		return !e.isDown() && l.isAtMaximum(slots(e.leases.Load()))
+	}))
+}
+
 // reserve counts l against the limits. It fails if another goroutine has taken the last slot.
 func (e *Endpoint) reserve(l *Lease) bool {
 	for {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/pacing"
+	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
 // droppedLease returns the lease of a client whose connection the first backend has dropped. The second backend has
@@ -127,6 +128,26 @@ func TestClientsThatWaitForAPrimaryCountAgainstItsMaximum(t *testing.T) {
 			}
 			if n := primary.waiters.Load(); n != 0 {
 				t.Errorf("%s: the primary still counts %d waiters", name, n)
+			}
+		})
+	}
+}
+
+func TestPoolReportsTheLimitAtWhichAClientFails(t *testing.T) {
+	for _, o := range []Options{{Maximum: 1}, {Rate: 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			var got []bool
+			o.OnLimit = func(isMaximum bool) { got = append(got, isMaximum) }
+			r, lp := newRig(t, 1, o), new(loop)
+			r.comes(0)
+			leaves, timesOut := r.NewLease(Request{}), r.NewLease(Request{})
+			leaves.Wait(time.Time{}, lp.Post, func(error) {})
+			leaves.Release()
+			timesOut.Wait(runclock.Now().Add(time.Millisecond), lp.Post, func(error) {})
+			time.Sleep(2 * time.Millisecond)
+			lp.Settle()
+			if want := o.Maximum > 0; !slices.Equal(got, []bool{want, want}) {
+				t.Errorf("maximum %d, rate %d: got the reports %v, want %v twice", o.Maximum, o.Rate, got, want)
 			}
 		})
 	}

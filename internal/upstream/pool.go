@@ -49,6 +49,9 @@ type Options struct {
 	// OnAvailability, if set, is called when the last endpoint has gone down and when the first has come up again. It
 	// is also called at the start if none is up. It runs on the health checker's goroutine.
 	OnAvailability func(up bool)
+	// OnLimit, if set, is called when a client times out or leaves while it waits at Maximum, or else at Rate. It runs
+	// on any goroutine, and must not block.
+	OnLimit func(isMaximum bool)
 
 	Resolver *resolver.Resolver // is told of endpoints that fail; may be nil
 	Hosts    []string           // the host name of each backend, as Resolver knows it

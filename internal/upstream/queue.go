@@ -237,6 +237,7 @@ func (q *waitQueue) cancel(w *waiter) bool {
 	waiting := w.element != nil
 	if waiting {
 		q.remove(w)
+		w.reportLimit()
 		q.patience.GiveUp(time.Since(w.since))
 		if w.lease.isPaced() {
 			q.stall.noteDeparture(w.since)
@@ -335,6 +336,7 @@ func (q *waitQueue) serveAndUnlock(s serving) {
 			}
 			w.err = w.timeoutError()
 			w.lease.retry.err = w.err
+			w.reportLimit()
 			q.remove(w)
 			served = append(served, w)
 		}
