@@ -30,6 +30,7 @@ type fleetOptions struct {
 	programs []string // one for each member
 	isSite   bool     // the service is an http.proxy, and otherwise a proxy for WebSockets
 	balancer []string // names and values of the balancer's properties
+	service  []string // names and values of the service's properties
 	accept   []string // names and values of the service's accept options
 	gateway  []string // names and values of the children of kz:gateway
 }
@@ -63,7 +64,7 @@ func startAppFleet(t *testing.T, o fleetOptions) *appFleet {
 	links := e("connect", scheme+"://{ip}:"+backendPort+"/", "balance", f.uri)
 	// With a faster profile, a member that waits for a CPU becomes suspect.
 	f.Settings = e("kz:profile", "wan", "kz:key-file", harness.ClusterKey(t))
-	f.RunCluster(e("service", balancer) + harness.Svc("app", serviceType, scheme, "/member/", links, harness.Options(o.accept...)) + e("kz:gateway", e(o.gateway...)))
+	f.RunCluster(e("service", balancer) + harness.Svc("app", serviceType, scheme, "/member/", links, harness.Props(o.service...)+harness.Options(o.accept...)) + e("kz:gateway", e(o.gateway...)))
 	harness.Eventually(t, harness.Patience, f.isAllActive, "the cluster does not form")
 	return f
 }
