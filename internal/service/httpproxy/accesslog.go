@@ -2,8 +2,8 @@ package httpproxy
 
 import "github.com/kzfast/kzfast/internal/upstream"
 
-// logAttempt tells the access log where the request goes, and how long the backend has had it. err is nil unless the
-// attempt has failed.
+// logAttempt records the backend and its response time in the request's access log entry. err is nil unless the attempt
+// failed.
 func (c *connection) logAttempt(err error) {
 	if c.w.Ended == nil {
 		return
@@ -15,10 +15,10 @@ func (c *connection) logAttempt(err error) {
 	c.w.LogBackend(c.v, u)
 }
 
-// logFailure tells the access log why the request gets no complete response.
+// logFailure records in the access log why the request gets no complete response.
 func (c *connection) logFailure(err error) {
 	switch {
-	case c.responding: // the line says who has cut the response
+	case c.responding: // The log entry already says who aborted the response.
 	case c.connected:
 		c.logAttempt(err)
 	default:

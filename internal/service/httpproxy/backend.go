@@ -11,23 +11,23 @@ import (
 
 // A Target configures one backend.
 type Target struct {
-	// Connect is where requests go: http or https, or grpc or grpcs for HTTP/2.
+	// Connect is the backend's URL. Its scheme is http or https, or grpc or grpcs for HTTP/2.
 	Connect *url.URL
 	// Addrs returns the current addresses of the backend. It is called on event loops and must not
 	// block; nil means that the name is not known (yet).
 	Addrs func() []netip.AddrPort
 	Path  session.Path
-	// Reversed says that the backend is behind a tunnel, which tells the other end who the client is.
+	// Reversed is set if the backend is reached through a reverse tunnel, which passes on the client's address.
 	Reversed bool
 	Probe    upstream.ProbeFunc
 }
 
-// A backend is a target with the rewriting of its responses and its statistics.
+// A backend is a configured [Target] with its response rewriter and its entry in the upstream pool.
 type backend struct {
 	Target
 	rewriter
 	upstream  *upstream.Backend
-	authority []byte // Connect.Host, which would otherwise be copied for each request
+	authority []byte // authority caches Connect.Host, which would otherwise be copied for each request.
 }
 
 func newBackend(o *Options, t Target, b *upstream.Backend) *backend {
@@ -49,7 +49,7 @@ func (h *Handler) addBackends(o *Options) {
 // Pool returns the pool of the backends. Safe for any goroutine.
 func (h *Handler) Pool() *upstream.Pool { return h.upstreams }
 
-// newLease returns the lease for the request of v, which holds nothing yet.
+// newLease returns a lease for the request. No backend has been selected for it yet.
 func (s *site) newLease(v httpsite.Requester, isSubrequest bool) upstream.Lease {
 	var r upstream.Request
 	if o := &s.h.o.Upstream; o.Policy == upstream.Hash || o.Cookie != nil {

@@ -8,31 +8,32 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// BufferUsage counts the bytes of request bodies that all services of a member hold. It is safe for any goroutine.
+// BufferUsage counts the bytes of request bodies that all services of the gateway have buffered. It is safe for any
+// goroutine.
 type BufferUsage struct{ atomic.Int64 }
 
 // pieceBytes is the size of the pieces of a bodyBuffer. A large body is never copied as a whole, and its memory is freed as
 // the backend reads it.
 const pieceBytes = 64 << 10
 
-// A bodyBuffer holds the part of a request body that has yet to be sent, framed as the client has framed it.
+// A bodyBuffer holds the unsent part of a request body, in the client's transfer encoding.
 type bodyBuffer struct {
 	BufferState
 	usage   *BufferUsage
 	pieces  []*buffers.Buffer
-	framing http1.Body // is at the end of pieces while Collecting, and at their front while Decoding
+	framing http1.Body // framing is the chunk parser. It tracks the end of pieces while Collecting, and the front while Decoding.
 }
 
 // A BufferState is the progress of a buffered body. It is part of snapshots.
 type BufferState struct {
-	Length      int64 // of the content that was collected, without its framing
-	Collecting  bool  // no backend has been asked for yet
-	Complete    bool  // the client has sent all of it
+	Length      int64 // Length counts the body bytes buffered so far, without chunk framing.
+	Collecting  bool  // The body is still being buffered, and no backend has been selected.
+	Complete    bool  // The client has sent the whole body.
 	HasTrailers bool
-	Decoding    bool // the backend gets it without chunks
+	Decoding    bool // The chunk framing is removed as the body is sent to the backend.
 }
 
-// push adds p at the end.
+// push appends a copy of p to the buffer.
 func (b *bodyBuffer) push(p []byte) {
 	b.usage.Add(int64(len(p)))
 	for len(p) > 0 {
@@ -46,7 +47,7 @@ func (b *bodyBuffer) push(p []byte) {
 	}
 }
 
-// measure updates Length and HasTrailers for p, whose framing the server has checked.
+// measure updates Length and HasTrailers for the body bytes p, whose framing the server has already validated.
 func (b *bodyBuffer) measure(p []byte) {
 	for len(p) > 0 {
 		b.HasTrailers = b.HasTrailers || b.framing.Trailing() && p[0] != '\r' && p[0] != '\n'
@@ -55,7 +56,7 @@ func (b *bodyBuffer) measure(p []byte) {
 	}
 }
 
-// pop removes the first piece, and returns what the backend gets of it. The caller frees the result.
+// pop removes and returns the first piece, without chunk framing if Decoding is set. The caller must free the result.
 func (b *bodyBuffer) pop() *buffers.Buffer {
 	if len(b.pieces) == 0 {
 		return buffers.Get(0)
@@ -73,7 +74,7 @@ func (b *bodyBuffer) pop() *buffers.Buffer {
 	return piece
 }
 
-// free drops what is left.
+// free discards the buffered bytes, and releases their memory.
 func (b *bodyBuffer) free() {
 	for b.Decoding = false; len(b.pieces) > 0; {
 		buffers.Put(b.pop())

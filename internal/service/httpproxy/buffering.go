@@ -10,15 +10,16 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// With Options.BufferBytes, a request takes no lease while its body arrives. Its head waits in connection.early, as that of
-// a queued request does, and its body in connection.buffer:
+// If Options.BufferBytes is set, no backend is selected until the request body has arrived. Meanwhile the request head
+// waits in connection.early, as it does for a queued request, and the body in connection.buffer:
 //
 //	collecting ──▶ complete, or over a limit ──▶ lease ──▶ the buffer drains at the backend's pace ──▶ the rest is streamed
 //
-// The client is not paused while its body is collected, so the flow control of HTTP/2 never waits for a backend.
+// The client is not paused while its body is buffered, so HTTP/2 flow control never waits for a backend.
 
-// shouldBuffer reports whether the body of r is collected first. A gRPC call and an upgrade may wait for a response before
-// they end, and NTLM needs the client's own connection.
+// shouldBuffer reports whether to buffer the body of r before selecting a backend. gRPC calls and upgrades are not
+// buffered, because they may wait for a response before their body ends. Neither is NTLM, which needs a dedicated
+// backend connection.
 func (s *site) shouldBuffer(v httpsite.Visit, r *http1.Request) bool {
 	h := s.h
 	switch {
@@ -31,7 +32,7 @@ func (s *site) shouldBuffer(v httpsite.Visit, r *http1.Request) bool {
 	return false
 }
 
-// hasBufferRoom reports whether the member's budget allows n more bytes, and logs if it does not.
+// hasBufferRoom reports whether the gateway's budget for request bodies allows n more bytes, and logs a warning if not.
 func (h *Handler) hasBufferRoom(w *session.Worker, n int64) bool {
 	if h.o.BufferUsage.Load()+n <= h.o.BufferTotal {
 		return true
@@ -43,12 +44,12 @@ func (h *Handler) hasBufferRoom(w *session.Worker, n int64) bool {
 	return false
 }
 
-// beginBuffering is Visit for a request whose body is collected.
+// beginBuffering starts serving a request whose body is buffered before a backend is selected.
 func (s *site) beginBuffering(v httpsite.Visit, r *http1.Request) httpsite.Visitor {
 	h, w := s.h, v.Worker()
 	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: &h.backends[0], lease: s.newLease(v, false)}
 	c.begin(s, v, v, r)
-	if r.Expect100 { // collect responds to it
+	if r.Expect100 { // collect sends the 100 Continue itself.
 		r.DeleteHeader("Expect")
 	}
 	w.Out = s.appendRequest(w.Out[:0], c, r)
@@ -57,7 +58,8 @@ func (s *site) beginBuffering(v httpsite.Visit, r *http1.Request) httpsite.Visit
 	return visitor{c}
 }
 
-// collect takes the next bytes of the body, and asks for a backend once that is complete or over a limit.
+// collect buffers the next bytes of the request body. Once the body is complete or exceeds a limit, it selects a
+// backend.
 func (c *connection) collect(p []byte, whole bool) {
 	if c.req.expectsContinue {
 		if c.req.expectsContinue, c.req.continueSent = false, true; len(p) == 0 {
@@ -66,7 +68,7 @@ func (c *connection) collect(p []byte, whole bool) {
 	}
 	b := c.buffer
 	b.push(p)
-	if b.Complete = whole; !b.Collecting { // these bytes were on their way when the client was paused
+	if b.Complete = whole; !b.Collecting { // These bytes were already read when the client was paused.
 		return
 	}
 	b.measure(p)
@@ -93,12 +95,12 @@ func (c *connection) replaceChunksByLength() {
 		head = appendField(bytes.TrimSuffix(head, []byte("\r\n")), "Content-Length", strconv.FormatInt(b.Length, 10))
 		return append(head, "\r\n"...)
 	})
-	if err == nil { // else the head is as it was
+	if err == nil { // After an error the head is unchanged, so the body stays chunked.
 		b.Decoding, b.framing, c.trailers = true, c.trailers.body, nil
 	}
 }
 
-// drainBuffer sends as much of the buffer as the backend takes. Drained calls it again.
+// drainBuffer sends the buffered request body until the backend's send queue is full. Drained calls it again.
 func (c *connection) drainBuffer() {
 	b := c.buffer
 	for len(b.pieces) > 1 && !c.t.Over() {
@@ -113,10 +115,10 @@ func (c *connection) drainBuffer() {
 	defer buffers.Put(last)
 	c.buffer = nil
 	c.visit.Resume()
-	c.send(last.B, b.Complete) // after which c may carry another request
+	c.send(last.B, b.Complete) // After this call, c may already carry another request.
 }
 
-// dropBuffer returns the memory of a body that will not be sent.
+// dropBuffer frees a buffered request body that will not be sent.
 func (c *connection) dropBuffer() {
 	if c.buffer != nil {
 		c.buffer.free()

@@ -16,73 +16,74 @@ import (
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
-// A connection runs one exchange at a time on a socket to a backend, and belongs to its loop. The next request replaces
-// the whole exchange, and a retry the whole socket.
+// A connection is a backend connection that carries one request at a time. It may be used only on its event loop. The
+// next request replaces the embedded exchange, and a retry replaces the embedded socket.
 type connection struct {
 	h       *Handler
 	pool    *pool
 	w       *session.Worker
 	backend *backend
-	lease   upstream.Lease // counts the socket, and the request under way
-	dial    outcomes.Dial  // while a client waits for a connection
+	lease   upstream.Lease // lease counts the socket and the request in flight towards the backend's load.
+	dial    outcomes.Dial  // dial tracks the client's wait for a connection. It is 0 if no client waits.
 	socket
 	exchange
 }
 
 // A socket is the state that lasts from a dial to the close.
 type socket struct {
-	t           session.Transport // nil before it is dialed
-	since       time.Time         // when it was dialed, or became idle
-	expires     int64             // see Options.MaxAge; in monotonic nanoseconds, 0 for never
-	idleTimeout time.Duration     // how long it may stay idle
-	entry       *poolEntry        // nil until it is first idle
-	login       *login            // nil unless it is private
-	trust       any               // see Options.Trust
-	client      netip.Addr        // whom a tunnel has named for it; zero for other backends
-	mark        reuse.Mark        // of the loop when it was dialed
-	announced   bool              // the backend has said that it outlasts idleTimeout
-	connected   bool              // the dial has succeeded
-	reused      bool              // it has carried a request
-	inherited   bool              // the old process has dialed it, perhaps with other settings: it enters no pool
+	t           session.Transport // t is nil until the dial starts.
+	since       time.Time         // since is when the socket was dialed, or last became idle.
+	expires     int64             // expires is when Options.MaxAge ends, in monotonic nanoseconds, or 0 for never.
+	idleTimeout time.Duration     // idleTimeout is how long the socket may stay in the idle pool.
+	entry       *poolEntry        // entry is nil until the socket first enters the idle pool.
+	login       *login            // login is nil unless NTLM or Negotiate has tied the socket to one client.
+	trust       any               // trust is the result of Options.Trust at the time of the dial.
+	client      netip.Addr        // client is the client address sent through a reverse tunnel. It is zero for other backends.
+	mark        reuse.Mark        // mark is taken at the dial, to detect a later panic of the loop; see isIntact.
+	announced   bool              // The backend has announced a keep-alive timeout, and idleTimeout is below it.
+	connected   bool              // The dial has succeeded.
+	reused      bool              // The socket has already carried a request.
+	inherited   bool              // The previous process dialed the socket, perhaps with other settings, so it is never pooled.
 }
 
 // An exchange is the state of one request and its response.
 type exchange struct {
-	v           httpsite.Requester // nil while the connection is idle
-	visit       httpsite.Visit     // v if that is a client; nil for a subrequest, which has no body and no backpressure
+	v           httpsite.Requester // v is the request in flight, or nil while the connection is idle.
+	visit       httpsite.Visit     // This is v for a client's request, and nil for a subrequest, which has no body or backpressure.
 	site        *site
-	host        []byte // the authority in the client's request
-	public      []byte // the public host, if the backend has been told it
+	host        []byte // host is the authority in the client's request.
+	public      []byte // public is the client's host if it was forwarded to the backend, and otherwise empty.
 	req         requestInfo
-	requestSent bool            // all of it has been sent
-	stalled     bool            // the backend takes no more of its body
-	early       *buffers.Buffer // what is sent once the backend is connected
-	buffer      *bodyBuffer     // what follows early; nil unless the body is buffered
-	unacked     *buffers.Buffer // what was sent on a new connection, until the backend has it; nil if it must not be repeated
-	requestHead []byte          // the head, if a redirect or a status may have it sent again
-	trailers    *trailers       // of a chunked body; nil for others
-	redirect    *redirect       // the last one that was followed; nil without
+	requestSent bool            // The whole request has been written, or buffered in early.
+	stalled     bool            // The backend has stopped reading the request body.
+	early       *buffers.Buffer // early buffers the request until the backend is connected.
+	buffer      *bodyBuffer     // buffer holds the body that follows early. It is nil unless request buffering applies.
+	unacked     *buffers.Buffer // unacked holds a retryable request on a new connection until the backend has received it.
+	requestHead []byte          // requestHead is a copy of the request head, if a redirect or a retry status may need it.
+	trailers    *trailers       // trailers filters the trailers of a chunked request body. It is nil for other requests.
+	redirect    *redirect       // redirect is the last redirect that was followed, or nil.
 
-	// Of the response.
-	held         *buffers.Buffer // an unfinished head
+	// The remaining fields describe the response.
+	held         *buffers.Buffer // held buffers an incomplete response head.
 	body         http1.Body
-	responding   bool // its head has been sent to the client
-	keepAlive    bool // another request can follow
-	dechunk      bool // the client is to get the body without chunks
-	duplex       bool // the backend gets the rest of the request body although it has responded
-	responseDone bool // the response is complete, and the request body is not
-	throttled    bool // the client has read more slowly than the backend wrote
+	responding   bool // The response head has been sent to the client.
+	keepAlive    bool // The connection can carry another request afterwards.
+	dechunk      bool // The chunk framing is removed from the response body.
+	duplex       bool // The rest of the request body is still forwarded after the response has begun.
+	responseDone bool // The response is complete, but the request body is not.
+	throttled    bool // A slow client has paused reading from the backend.
 }
 
 const (
 	// continueTimeout is how long a backend has to respond to Expect: 100-continue, which many ignore.
 	continueTimeout = time.Second
-	// maxHead limits a response head, and maxEarly what is buffered of a request until the backend is connected, in bytes.
+	// maxHead limits the size of a response head, in bytes. maxEarly is how many bytes of a request are buffered during
+	// the dial before the client is paused.
 	maxHead  = 1 << 20
 	maxEarly = 64 << 10
 )
 
-// begin gives c a request.
+// begin resets the per-request state of c for the request r.
 func (c *connection) begin(s *site, v httpsite.Requester, visit httpsite.Visit, r *http1.Request) {
 	c.exchange = exchange{v: v, visit: visit, site: s, host: append(c.host[:0], r.Authority...), public: c.public[:0], requestHead: c.requestHead[:0]}
 	if r.Chunked {
@@ -115,7 +116,8 @@ func (x *exchange) resumeClient() {
 	}
 }
 
-// armTimeout bounds the wait for the backend. While it is the client's turn to send, there is no limit here.
+// armTimeout sets the timeout for the backend's response, or for its reading of the request body. No timeout applies
+// here while the proxy waits for the client to send.
 func (c *connection) armTimeout() {
 	c.stalled = c.connected && !c.requestSent && c.t.Over()
 	switch {
@@ -132,7 +134,7 @@ func (c *connection) armTimeout() {
 // Data implements [session.Handler].
 func (c *connection) Data(in []byte) {
 	switch {
-	case c.v == nil: // such as a 408, before the backend closes
+	case c.v == nil: // An idle connection received data, such as a 408 before the backend closes.
 		c.close()
 	case c.responding:
 		c.forwardBody(in)
@@ -174,7 +176,7 @@ func (c *connection) readHeads(in []byte) {
 	}
 }
 
-// forwardInterim passes an interim response on, but no second 100.
+// forwardInterim forwards a 1xx response to the client, but drops a second 100 Continue.
 func (c *connection) forwardInterim(r *http1.Response) {
 	if r.Status == 100 {
 		if c.req.continueSent {
@@ -186,7 +188,7 @@ func (c *connection) forwardInterim(r *http1.Response) {
 	c.visit.Inform(r.Status, r.Reason, c.site.responseFields(c, r))
 }
 
-// forwardResponse forwards the head of the final response, and in, which follows it.
+// forwardResponse forwards the final response head r to the client, and then the body bytes in that followed it.
 func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 	if r.Status == 101 {
 		c.switchProtocols(r, in)
@@ -210,10 +212,10 @@ func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 	}
 	c.dechunk = c.req.http10 && r.Chunked
 	c.keepAlive = r.Minor > 0 && !r.HasToken("Connection", "close") && !r.HasToken("Proxy-Connection", "close") && !c.h.o.NoKeepAlive && c.redirect == nil
-	c.keepAlive = c.keepAlive && (r.Status != 204 || !r.Chunked && r.ContentLength <= 0) // else something may follow
+	c.keepAlive = c.keepAlive && (r.Status != 204 || !r.Chunked && r.ContentLength <= 0) // A 204 that announces a body may be followed by one.
 	c.idleTimeout, c.announced = c.h.idleTimeoutOf(r)
-	// After an error or a redirect nobody wants the body, and a client that waits for 100 will not send it. A gRPC call
-	// ends with its response.
+	// The rest of the request body is not forwarded after an error or a redirect, or if the client still waits for 100
+	// Continue. A gRPC call ends with its response.
 	if c.duplex = c.visit != nil && r.Status < 300 && !c.req.expectsContinue && !c.backend.isGRPC; c.duplex {
 		c.visit.Duplex()
 	}
@@ -225,7 +227,7 @@ func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 	c.forwardBody(in)
 }
 
-// isUnframed reports whether the client's response ends with its connection.
+// isUnframed reports whether the response to the client is close-delimited: it has neither a length nor chunks.
 func (c *connection) isUnframed() bool { return c.dechunk || c.body.Endless() }
 
 // forwardBody forwards the next bytes of the response body.
@@ -234,7 +236,7 @@ func (c *connection) forwardBody(in []byte) {
 	for n < len(in) && !c.body.Done() {
 		data, m, err := c.body.Next(in[n:])
 		if err != nil {
-			c.onBodyError(errors.Unwrap(err)) // without the status, which is for a client's request
+			c.onBodyError(errors.Unwrap(err)) // Unwrap drops the HTTP status, which applies only to errors in a request.
 			return
 		}
 		if n += m; c.dechunk && len(data) > 0 {
@@ -252,7 +254,8 @@ func (c *connection) forwardBody(in []byte) {
 	c.endResponse()
 }
 
-// endResponse ends the visit behind a complete response, or once the backend has the request body too.
+// endResponse ends the request after a complete response. If the request body is still being forwarded, it defers that
+// until the body ends.
 func (c *connection) endResponse() {
 	if c.requestSent || !c.duplex {
 		c.finishRequest().End()
@@ -263,7 +266,7 @@ func (c *connection) endResponse() {
 	}
 }
 
-// pauseIfClientSlow stops reading while the client is slow.
+// pauseIfClientSlow stops reading from the backend while the client's send queue is full.
 func (c *connection) pauseIfClientSlow() {
 	if c.visit != nil && c.visit.Over() {
 		c.throttled = c.throttled || !c.visit.IsWaitingForCompressor()
@@ -271,7 +274,8 @@ func (c *connection) pauseIfClientSlow() {
 	}
 }
 
-// finishRequest detaches the request, whose response is complete, and keeps the connection alive if it can.
+// finishRequest detaches and returns the request, whose response is complete. It keeps the connection for reuse if
+// possible, and otherwise closes it.
 func (c *connection) finishRequest() httpsite.Requester {
 	v := c.v
 	c.v, c.visit, c.reused = nil, nil, true
@@ -294,13 +298,13 @@ func (c *connection) finishRequest() httpsite.Requester {
 // isIntact reports whether the loop has not panicked since the dial. A panic may leave half a request on any connection.
 func (c *connection) isIntact() bool { return c.w.Reuse.Allows(c.mark) }
 
-// close ends the connection in order. Its request, if it has one, is the caller's to finish.
+// close closes the backend connection gracefully. The caller must finish any request in flight.
 func (c *connection) close() {
 	c.v, c.visit = nil, nil
 	c.closeSocket(session.Transport.Close)
 }
 
-// closeSocket releases the connection, and calls end for its transport, which reports no further event.
+// closeSocket releases the connection's resources, and closes its transport with end. No further events are delivered.
 func (c *connection) closeSocket(end func(session.Transport)) {
 	if c.release(); c.t != nil {
 		c.t.SetHandler(session.Ignore{})
@@ -321,7 +325,8 @@ func (c *connection) release() {
 	c.Acknowledged()
 }
 
-// Drained implements [session.Handler]: the backend has read what the client has sent.
+// Drained implements [session.Handler]. It continues the request body, now that the backend's send queue has room
+// again.
 func (c *connection) Drained() {
 	switch {
 	case c.v == nil:
@@ -342,7 +347,7 @@ func (c *connection) Timeout() {
 		c.req.expectsContinue, c.req.continueSent = false, true
 		c.visit.Inform(100, []byte("Continue"), nil)
 		c.armTimeout()
-	case c.connected && c.visit == nil: // the gateway is the client that gives up
+	case c.connected && c.visit == nil: // A subrequest has timed out, so the gateway itself abandons the request.
 		c.lease.Endpoint().Unanswered(os.ErrDeadlineExceeded)
 		c.abandon()
 		c.abort(os.ErrDeadlineExceeded)

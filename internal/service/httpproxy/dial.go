@@ -17,18 +17,20 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// noTimeout stands for a wait without a limit. The queue is ordered by deadline, so a request keeps its place in an upgrade.
+// noTimeout stands for an unlimited wait. It still gives each request a deadline, by which the queue is ordered, so a
+// request keeps its position across a binary upgrade.
 const noTimeout = 100 * 365 * 24 * time.Hour
 
-// noLimits is for parsing a request that the proxy has written. The client's limits have been applied already, and the
-// proxy's own headers and path may exceed them.
+// noLimits is used to parse a request that the proxy itself has written. The client's limits have been applied already,
+// and the proxy's own headers and path may exceed them.
 var noLimits = http1.Limits{MaxBytes: 1 << 30, MaxHeaders: 1 << 30, MaxTarget: 1 << 30, DotSegments: true}
 
 func (c *connection) attempt() upstream.Attempt {
 	return upstream.Attempt{Lease: &c.lease, Loop: c.w.Loop, Caller: c}
 }
 
-// OnAcquired implements [upstream.Caller], as the following methods do. Nothing of the request has been sent yet.
+// OnAcquired implements [upstream.Caller]. It adapts the unsent request to the selected backend, and sends it on an
+// idle connection if there is one. It reports false if the request needs no further attempt.
 func (c *connection) OnAcquired(acquired error) bool {
 	err := c.followLease()
 	if err == nil && acquired == nil {
@@ -50,28 +52,28 @@ func (c *connection) BeginWait() (time.Time, bool) {
 	if c.req.queued.IsZero() {
 		c.req.queued = runclock.Now()
 	}
-	if c.lease.IsHeldByLimit() { // the site is only busy, and a verdict would cost its users their affinity
+	if c.lease.IsHeldByLimit() { // The service is only busy. Reporting a failure would make balancers move its clients.
 		c.endDial()
 	} else {
 		c.beginDial()
 	}
-	if c.req.expectsContinue { // stops the timeout for a body that the client may not send yet
+	if c.req.expectsContinue { // Pausing suspends the body timeout, since the client may not send its body yet.
 		c.visit.Pause()
 	}
 	return c.req.queued.Add(cmp.Or(max(c.h.o.ResponseTimeout, 0), noTimeout)), true
 }
 
-// Dial connects to the leased endpoint, or to where a redirect leads.
+// Dial connects to the leased endpoint, or to the target of the redirect being followed.
 func (c *connection) Dial() {
 	c.since, c.mark = time.Now(), c.w.Reuse.Mark()
-	if age := c.h.o.MaxAge; age > 0 { // with jitter, so that the connections of a burst do not expire together
+	if age := c.h.o.MaxAge; age > 0 { // Jitter keeps the connections of a burst from expiring together.
 		c.expires = monotonic.Nanos(c.since.Add(age - rand.N(age)/4))
 	}
 	if c.h.o.Trust != nil {
 		c.trust = c.h.o.Trust()
 	}
 	var to session.DialInfo
-	if c.redirect != nil { // it counts for the backend, but says nothing about the health of an endpoint
+	if c.redirect != nil { // The connection counts towards the backend's load, but not towards an endpoint's health.
 		c.lease.AcquireAt(c.h.upstreams.Lookup(c.backend.upstream.URI, netip.AddrPort{}))
 		to = session.DialInfo{Addr: c.redirect.addrs[0], Path: c.redirect.path}
 		to.Pacing = c.h.upstreams.Observe(c.backend.upstream.URI, to.Addr)
@@ -84,7 +86,7 @@ func (c *connection) Dial() {
 	c.w.Loop.Dial(to, c.open)
 }
 
-// beginDial starts the time in which the client has to get a connection, by any number of attempts.
+// beginDial records that the client has started waiting for a backend connection. One wait spans all attempts.
 func (c *connection) beginDial() {
 	if c.dial == 0 && c.visit != nil {
 		c.dial = c.h.o.Outcomes.BeginDial(httpsite.OriginOf(c.v))
@@ -98,7 +100,8 @@ func (c *connection) endDial() {
 	}
 }
 
-// MayRetry goes on by itself after a redirect, whose addresses are not those of the pool.
+// MayRetry logs a failed dial, and reports whether the pool may try another endpoint. For a redirect, whose addresses
+// are not the pool's, it dials the next address itself and reports false.
 func (c *connection) MayRetry(err error) bool {
 	c.logAttempt(err)
 	switch {
@@ -136,12 +139,12 @@ func (c *connection) reuseIdle() bool {
 	return true
 }
 
-// Connected is called by the transport.
+// Connected is called by the transport when the dial has succeeded. It sends the buffered request.
 func (c *connection) Connected() {
 	c.endDial()
 	c.connected = true
 	c.lease.Connected(time.Since(c.since))
-	if c.early != nil { // else the client has gone
+	if c.early != nil { // early is nil if the client has disconnected.
 		c.sendBuffered()
 	}
 }
@@ -155,11 +158,11 @@ func (c *connection) Acknowledged() {
 	c.unacked = nil
 }
 
-// onDialError goes on to the next address.
+// onDialError discards the failed socket, and lets the pool try the next endpoint.
 func (c *connection) onDialError(err error) {
 	c.t.SetHandler(session.Ignore{})
 	c.socket = socket{}
-	if c.visit == nil { // an authentication server
+	if c.visit == nil { // This is a subrequest to an authentication server.
 		err = outage.WithoutPinningAdvice(err)
 	}
 	c.attempt().Fail(upstream.Unreachable, err)
@@ -181,7 +184,7 @@ func (c *connection) retarget(b *backend) error {
 	})
 }
 
-// rewriteHead replaces the head of the unsent request by what rewrite makes of it.
+// rewriteHead replaces the head of the unsent request with the result of rewrite.
 func (c *connection) rewriteHead(rewrite func(*http1.Request) []byte) error {
 	var r http1.Request
 	n, err := r.Parse(c.early.B, noLimits)
@@ -190,13 +193,14 @@ func (c *connection) rewriteHead(rewrite func(*http1.Request) []byte) error {
 	}
 	head := rewrite(&r)
 	if len(c.requestHead) > 0 {
-		c.requestHead = append(c.requestHead[:0], head...) // a copy, since head may go to the buffer pool with c.early
+		c.requestHead = append(c.requestHead[:0], head...) // Copy head, because it may return to the buffer pool with c.early.
 	}
 	c.early.B = append(head[:len(head):len(head)], c.early.B[n:]...)
 	return nil
 }
 
-// appendHead writes the head of r with another target and host, "" for the same, and without the hidden headers.
+// appendHead appends the head of r to dst with the given target and host, and without the headers that hidden selects.
+// An empty host keeps the original, and hidden may be nil.
 func appendHead(dst []byte, r *http1.Request, target, host string, hidden func(name []byte) bool) []byte {
 	dst = append(append(dst, r.Method...), ' ')
 	dst = append(append(dst, target...), " HTTP/1.1\r\n"...)
@@ -211,21 +215,22 @@ func appendHead(dst []byte, r *http1.Request, target, host string, hidden func(n
 	return append(dst, "\r\n"...)
 }
 
-// CanRetry tells the engine whether the connection can be given up without loss when its backend is silent.
+// CanRetry tells the engine whether it may drop the connection to an unresponsive backend, because the connection is
+// idle or its request can be retried.
 func (c *connection) CanRetry() bool {
 	return c.v == nil || !c.req.noRetry && !c.responding && c.mayResend()
 }
 
-// mayResend reports whether a request that got no response may be sent again. Its visit counts those retries and c
-// those for a status, so a request gets only one of the two kinds.
+// mayResend reports whether a request that got no response may be sent again. The server counts such retries, while c
+// counts the retries for a status, so one request never gets both kinds.
 func (c *connection) mayResend() bool {
 	return c.req.resends == 0 && c.h.upstreams.MayResend(c.v.IsRetry())
 }
 
-// maxResends is how often a request is sent again at most because of a status.
+// maxResends limits how often a request is retried because of a response status.
 const maxResends = 2
 
-// retryElsewhere sends the request to another endpoint if the status of its response calls for that, and reports whether it has.
+// retryElsewhere retries the request at another endpoint if status is configured for that, and reports whether it did.
 func (c *connection) retryElsewhere(status int) bool {
 	canRepeat := len(c.requestHead) > 0 && !c.req.noRetry && c.login == nil && c.redirect == nil && !c.isHTTP2()
 	if !canRepeat || c.v.IsRetry() || c.req.resends == maxResends || !c.h.upstreams.MayResend(c.req.resends > 0) || !c.lease.RetryElsewhere(status) {
@@ -239,9 +244,9 @@ func (c *connection) retryElsewhere(status int) bool {
 	return true
 }
 
-// retry has a request that got no response served again, and reports whether that is safe. After a reused connection,
-// which a server may close at any time, the same endpoint may get it. Otherwise another endpoint does, except that a
-// sticky client stays until its own refuses connections.
+// retry serves a request again that got no response, if that is safe, and reports whether it did. If the connection was
+// reused, the same endpoint may get the request, because a server may close an idle connection at any time. Otherwise
+// another endpoint gets it, except that a sticky client stays until its endpoint refuses connections.
 func (c *connection) retry() bool {
 	if !c.mayResend() {
 		return false
@@ -251,7 +256,7 @@ func (c *connection) retry() bool {
 	}
 	if p := c.pool; (!c.reused || c.h.upstreams.ResendsElsewhere()) && !c.lease.IsSticky() {
 		p.avoid = c.lease.Endpoint()
-		defer func() { p.avoid = nil }() // also after a panic
+		defer func() { p.avoid = nil }() // The defer also clears it after a panic.
 	}
 	c.lease.Release()
 	retried := c.v.Retry()

@@ -11,9 +11,10 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// This file has the ways in which a connection to a backend ends, and what becomes of its request then.
+// This file handles the end of a backend connection, and decides whether its request is retried or fails.
 
-// ReadsToEnd has the transport deliver an early response even if the backend has closed without reading the request body.
+// ReadsToEnd is a marker method that makes the transport deliver an early response, even if the backend has closed
+// without reading the request body.
 func (c *connection) ReadsToEnd() {}
 
 // EOF implements [session.Handler].
@@ -57,7 +58,7 @@ func (c *connection) onDisconnect(err error) {
 	case errors.Is(err, h2client.ErrTooManyPings):
 		c.warnOfPings()
 		c.abort(err)
-	case c.throttled, !c.requestSent && !c.stalled && !c.req.expectsContinue: // servers give up on clients that are slow to read or send
+	case c.throttled, !c.requestSent && !c.stalled && !c.req.expectsContinue: // Servers drop clients that read or send slowly, so the backend is not at fault.
 		c.abort(err)
 	case errors.Is(err, io.EOF):
 		c.fail(io.ErrUnexpectedEOF)
@@ -72,18 +73,19 @@ func (c *connection) fail(err error) {
 	case c.isRejectedGRPC(err):
 	case e != nil:
 		e.Unanswered(err)
-	default: // a redirect that has not been resolved
+	default: // No endpoint is leased while a redirect is being resolved.
 		c.backend.upstream.Unanswered(err)
 	}
 	c.abort(err)
 }
 
-// isRejectedGRPC reports whether the request is a gRPC call to which the backend has given no HTTP/1.1 response.
+// isRejectedGRPC reports whether the request is a gRPC call that an HTTP/1.1 backend has dropped without a response.
 func (c *connection) isRejectedGRPC(err error) bool {
 	return c.req.grpc && !c.backend.isGRPC && c.connected && !c.responding && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// truncationError is err as the cause of an incomplete response, for which no end of the connection is orderly.
+// truncationError returns the error to log for an incomplete response. It turns nil and [io.EOF] into
+// [io.ErrUnexpectedEOF].
 func truncationError(err error) error {
 	if err == nil || errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
@@ -91,12 +93,12 @@ func truncationError(err error) error {
 	return err
 }
 
-// abort ends the connection, and responds with an error or cuts the response under way.
+// abort closes the backend connection. The client gets an error response, or is cut off if its response has begun.
 func (c *connection) abort(err error) {
 	c.logFailure(err)
 	v, visit, isGRPC := c.v, c.visit, c.isRejectedGRPC(err)
 	if c.stalled {
-		visitor{c}.Left() // an orderly close would wait for the backend to read
+		visitor{c}.Left() // Reset the connection, since a graceful close would wait for the backend to read.
 	} else {
 		c.close()
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
-// forwards reports whether use-forwarded lets a field of the client pass as it is.
+// forwards reports whether the option use-forwarded lets the client's header with this name pass unchanged.
 func (s *site) forwards(name []byte) bool {
 	switch s.h.o.Forwarded {
 	case mode.Exclude:
@@ -26,7 +26,7 @@ func (s *site) checksHosts(r *http1.Request) bool {
 	return !o.Hosts.Any && (o.Forwarded == mode.Inject || o.BehindProxies || s.relayed(r))
 }
 
-// receivedFields returns the fields of r, without the forwarded hosts that do not count.
+// receivedFields returns the header fields of r, without any forwarded hosts that the service does not allow.
 func (s *site) receivedFields(r *session.Request) []http1.Field {
 	fields := r.Head.Headers()
 	if !s.checksHosts(r.Head) {
@@ -37,7 +37,7 @@ func (s *site) receivedFields(r *session.Request) []http1.Field {
 	return fields
 }
 
-// isFromTrustedProxy reports whether a trusted proxy has named the client in a header.
+// isFromTrustedProxy reports whether the client's address was taken from a forwarding header.
 func isFromTrustedProxy(client session.Transport) bool {
 	return client != nil && client.Peer().NamedBy == transport.Header
 }

@@ -1,15 +1,15 @@
-// Package httpproxy passes plain HTTP requests on to back ends, on the event loops
-// (protocol.md §8.2, config.md §12.1 row "http.proxy").
+// Package httpproxy is an HTTP reverse proxy that runs on the event loops (protocol.md §8.2, config.md §12.1 row
+// "http.proxy").
 //
-// Requests and answers go on as they came, spelling and framing included. Only what is for one hop
-// is exchanged. Content streams in both directions unless Options.BufferBytes is set. A request of which nothing has
-// left goes to the next back end. Any other is repeated only if nothing speaks against it (RFC 9110 §9.2.2), and
-// the connection had waited and was ended just then, or another back end may be there for it.
-// Nothing but a 101 that answers an upgrade the client asked for opens a tunnel.
+// Requests and responses keep their header spelling and framing, and hop-by-hop headers are replaced. Bodies are
+// streamed in both directions unless Options.BufferBytes is set. A request that has not been sent yet may go to the
+// next backend. Any other is retried only if it is idempotent (RFC 9110 §9.2.2), and either its reused connection was
+// just closed or another backend may be available. A connection is upgraded only by a 101 that matches the client's
+// upgrade request.
 //
-//	client ──▶ site.Visit ──▶ lease  ──▶ path, Host, Forwarded, Via ──▶ connection ──▶ back end
-//	  ◀── Location, Set-Cookie ◀── response head ◀──────────────────────────┘ │
-//	                                                                         pool, one for each loop
+//	client ──▶ site.Visit ──▶ lease ──▶ path, Host, Forwarded, Via ──▶ connection ──▶ backend
+//	       ◀── Location, Set-Cookie ◀── response head ◀──────────────────────────┘ │
+//	                                                           pool, one for each loop
 //
 //	h := httpproxy.New(httpproxy.Options{
 //		Targets: []httpproxy.Target{{Connect: connect, Addrs: addrs}}, // http://localhost:8080/
@@ -40,51 +40,54 @@ type Mapping struct{ From, To string }
 
 // Options says where a [Handler] forwards to and how. The caller fills in the defaults.
 type Options struct {
-	Targets []Target // at least one
-	// Upstream says how the back end of a request is chosen. What it counts as connections are requests under way.
+	Targets []Target // Targets must have at least one backend.
+	// Upstream configures backend selection. Its connection counts and limits refer to requests in flight.
 	Upstream upstream.Options
-	// Trust changes when TLS trusts somebody else: connections from before carry no further request.
-	// nil: it never does.
+	// Trust returns a value that changes whenever the trusted TLS certificates do. Connections dialed before a change
+	// are not reused. It may be nil.
 	Trust func() any
-	// Workers are the workers of all loops.
+	// Workers returns the workers of all event loops.
 	Workers func() []*session.Worker
-	Loops   int // number of event loops; 0 is one
+	Loops   int // Loops is the number of event loops. Zero means one.
 
-	// PublicHost passes the Host header on as the client wrote it; otherwise a back end is
-	// called by the name in its Connect.
+	// PublicHost forwards the client's Host header. Otherwise the Host header names the backend, as in its Connect URL.
 	PublicHost bool
 	Forwarded  mode.Forwarded
-	// OmitsForwarded has Inject write only X-Forwarded-*, and remove a received Forwarded.
+	// OmitsForwarded makes the mode Inject write only the X-Forwarded-* headers, and remove a received Forwarded
+	// header.
 	OmitsForwarded bool
-	// DescribesWebSockets has [Handler.RequestFields] add X-Forwarded-For, -Host and -Proto although Forwarded is Ignore.
+	// DescribesWebSockets makes [Handler.RequestFields] add X-Forwarded-For, -Host and -Proto even if Forwarded is
+	// Ignore.
 	DescribesWebSockets bool
-	// Hosts are the forwarded hosts that a backend may be told of. They are checked if Forwarded is Inject, if BehindProxies
-	// says that the service has trusted proxies, and in a request from another member.
+	// Hosts lists the hosts that forwarding headers may name to a backend. The check applies if Forwarded is Inject, if
+	// BehindProxies says that the service has trusted proxies, and to requests that another member relays.
 	Hosts         headers.Hosts
 	BehindProxies bool
-	// NoVia leaves out the header by which a request is recognised that comes back to us.
-	// Some servers do not compress what they send to a proxy that names itself.
+	// NoVia omits the Via header, which is used to detect proxy loops. Some servers do not compress the response to a
+	// request with Via.
 	NoVia bool
-	// Request and Response change the headers that pass; nil changes none.
+	// Request and Response edit the forwarded headers. Either may be nil.
 	Request, Response *headers.Edit
-	// TokenMarker is the subprotocol behind which a client may offer its login token. Neither is passed on; "" = none.
+	// TokenMarker is the subprotocol after which a client may list its login token. Neither the marker nor the token is
+	// forwarded. It may be empty.
 	TokenMarker string
-	// Relayed is the header by which another member tells who its client is: no back end gets it, nor the
-	// X-Forwarded-For beside it, which says the same; "" = none.
+	// Relayed names the header in which a relaying member identifies its client, or is empty. That header is not
+	// forwarded, and neither is the member's X-Forwarded-For, which repeats it.
 	Relayed string
-	// Reserved are headers that the admission has set or removed. A client cannot send them as trailers either.
+	// Reserved lists the headers that the gateway sets or removes during authentication. They are dropped from trailers
+	// too.
 	Reserved []string
-	// Identity are the headers that an authentication server has set. They follow no redirect to another host.
+	// Identity lists the headers that an authentication server sets. They are dropped on a redirect to another host.
 	Identity []string
-	// Hidden tells the cookies that no back end may see; nil = all may be seen.
+	// Hidden reports whether a cookie is withheld from backends. If it is nil, all cookies are forwarded.
 	Hidden func(name []byte) bool
 
-	// Name is what we begin our name in Via with; "" = kzfast.
+	// Name is the prefix of the proxy's name in Via. The default is "kzfast".
 	Name string
 
-	// KeepLocation leaves Location as the back end wrote it (rewrite-location
-	// disabled). Otherwise the first of LocationMappings whose From begins it is
-	// applied, else the URI of a back end is replaced by the accept URI.
+	// KeepLocation leaves the Location header unchanged (rewrite-location disabled). Otherwise the first of
+	// LocationMappings whose From is a prefix of it applies. If none matches, a backend's URI is replaced by the accept
+	// URI.
 	KeepLocation     bool
 	LocationMappings []Mapping
 	LocationPaths    mode.LocationPaths
@@ -99,21 +102,20 @@ type Options struct {
 	RewriteCookiePath    bool
 	CookiePathMappings   []Mapping
 
-	// Redirects is how many redirects of the back end are followed for one request; 0 passes
-	// them all on. Elsewhere finds how to reach where one from the server at from leads, and calls then on the loop of w.
+	// Redirects is how many redirects the proxy follows for one request; with 0, the client gets them all. Elsewhere
+	// resolves the URL to which the server at from has redirected, and calls then with the result on the loop of w.
 	Redirects int
 	Elsewhere func(w *session.Worker, from netip.AddrPort, to *url.URL, then func(addrs []netip.AddrPort, path session.Path, err error))
 
-	// CompatErrors answers 504 whenever the back end fails
-	// (http.proxy.errors=compat). Otherwise that is for timeouts, 503 for want of a
-	// port or file descriptor here, all else 502.
+	// CompatErrors responds with 504 to every backend failure (http.proxy.errors=compat). Otherwise a timeout gets 504,
+	// a lack of local resources such as ports or file descriptors 503, and other failures 502.
 	CompatErrors bool
 
 	// NoKeepAlive opens a back-end connection per request and says
 	// "Connection: close" on it (http.keepalive=disabled).
 	NoKeepAlive bool
-	// KeepAliveTimeout is how long an idle back-end connection is kept. The back end must
-	// not end it first: a request that cannot be repeated would fail.
+	// KeepAliveTimeout is how long an idle backend connection stays open. It must be shorter than the backend's own
+	// timeout, or a request that cannot be retried may fail.
 	KeepAliveTimeout time.Duration
 	// MaxAge is how long after its dial a pooled connection may get a request; 0 is no limit.
 	MaxAge time.Duration
@@ -121,13 +123,13 @@ type Options struct {
 	KeepAliveConnections int
 	// KeepAlivePerAddress limits the connections to one endpoint that stay idle for a second or more; 0 is no limit.
 	KeepAlivePerAddress int
-	// Resources is called on the loops, which may start after New.
+	// Resources returns the limits that idle connections share. It is a function because the loops may start after New.
 	Resources func() Resources
 
-	// ConnectTimeout bounds the connect to each address.
+	// ConnectTimeout bounds each connection attempt.
 	ConnectTimeout time.Duration
-	// ResponseTimeout bounds the wait for a free back end, for it to take more of the request body, and for the response
-	// head after the request has been sent; 0 = none, since long polls wait for minutes.
+	// ResponseTimeout bounds each of three waits: for a free backend, for the backend to read more of the request body,
+	// and for the response head once the request is sent. Zero means no limit, since long polls wait for minutes.
 	ResponseTimeout time.Duration
 	// PingInterval and PingTimeout configure the keepalive pings to gRPC backends; an interval of 0 sends none.
 	PingInterval, PingTimeout time.Duration
@@ -137,29 +139,28 @@ type Options struct {
 	BufferBytes, BufferTotal int64
 	BufferUsage              *BufferUsage
 
-	Failures *upstream.Failures // nil counts nothing
-	Outcomes *outcomes.Recorder // of a balanced service; nil records nothing
+	Failures *upstream.Failures // Failures, if not nil, counts the error responses that backend failures cause.
+	Outcomes *outcomes.Recorder // Outcomes, if not nil, records the results of requests for the balancers.
 
-	// Logger is told when the back end fails and works again; nil = none.
+	// Logger reports when a backend fails and recovers. It may be nil.
 	Logger *slog.Logger
 }
 
-// A Handler forwards to its back ends. It is immutable but for its pools, each of which belongs to
-// one loop.
+// A Handler is the reverse proxy of one service. It is immutable except for its idle pools, one for each event loop.
 type Handler struct {
 	o          Options
 	via        string
-	injected   *headers.Forwarding // what Options.Request leaves of the fields of use-forwarded inject
-	special    headers.NameFilter  // see specialNames
-	pools      []*pool             // see poolOf
-	idleBudget *idle.Budget        // nil without Options.KeepAliveConnections
-	backends   []backend           // by target
-	sites      []*site             // by accept
+	injected   *headers.Forwarding // injected has the headers that use-forwarded inject adds, minus those that Options.Request overrides.
+	special    headers.NameFilter  // special matches the request headers that need processing; see specialNames.
+	pools      []*pool             // pools is indexed by event loop; see poolOf.
+	idleBudget *idle.Budget        // idleBudget enforces Options.KeepAliveConnections. It is nil if that is 0.
+	backends   []backend           // backends is indexed like Options.Targets.
+	sites      []*site             // There is one for each accept URI.
 	upstreams  *upstream.Pool
 	logs       throttle.Throttle
 }
 
-// New returns the handler of o.
+// New returns a reverse proxy with the options o.
 func New(o Options) *Handler {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -172,7 +173,7 @@ func New(o Options) *Handler {
 	return h
 }
 
-// uuid tells this handler from others in Via headers.
+// uuid returns a random UUID, which distinguishes this handler from others in Via headers.
 func uuid() string {
 	var b [16]byte
 	rand.Read(b[:])
@@ -180,10 +181,10 @@ func uuid() string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-// Start begins to look after the back ends. The first request connects.
+// Start starts the health checks of the backends. Connections for requests are dialed on demand.
 func (h *Handler) Start() { h.upstreams.Start() }
 
-// Stop ends the connections that wait for a request. Those with one are their clients'.
+// Stop closes the idle connections, and ends the health checks. Requests in flight continue.
 func (h *Handler) Stop() {
 	if h.o.Workers != nil {
 		for _, w := range h.o.Workers() {

@@ -14,7 +14,8 @@ import (
 // With kz:client.grace or kz:handover, package proxy serves WebSockets on behalf of a Handler. This file applies the
 // handler's header rules to their handshakes.
 
-// RequestFields returns the fields of a handshake after use-forwarded, and with Via. They borrow from r.
+// RequestFields returns the header fields to forward for the WebSocket handshake r, with use-forwarded applied and Via
+// added. The fields may alias r.
 func (h *Handler) RequestFields(r *session.Request) (fields []http1.Field) {
 	s := h.siteOf(r)
 	received, relayed, listed := s.receivedFields(r), s.relayed(r.Head), http1.ConnectionOptions(r.Fields)
@@ -38,8 +39,8 @@ func (h *Handler) RequestFields(r *session.Request) (fields []http1.Field) {
 	return fields
 }
 
-// describeClient appends the client of r to X-Forwarded-For among fields, and supplies X-Forwarded-Host and -Proto. What a
-// proxy in front may have said of the host and the scheme stays, so that the backend learns the same as from requests.
+// describeClient appends the client's address to X-Forwarded-For, and adds X-Forwarded-Host and -Proto. It keeps a host
+// and scheme that a proxy in front may have set, so that the backend sees the same values as for plain requests.
 func describeClient(fields []http1.Field, r *session.Request) []http1.Field {
 	addr := r.Client.RemoteAddr().Addr()
 	privatePeers := headers.Edit{KeepPrivate: true}
@@ -57,7 +58,8 @@ func describeClient(fields []http1.Field, r *session.Request) []http1.Field {
 }
 
 // ResponseRewriter returns a function that rewrites Location and cookies in the response to the handshake r, and pins a
-// session to the leased endpoint. It runs on the loop of w, and its result is valid until that handles another response.
+// sticky session to the leased endpoint. The function runs on the loop of w, and its result is valid until the loop
+// handles another response.
 func (h *Handler) ResponseRewriter(w *session.Worker, r *session.Request) func(*upstream.Lease, *http1.Response) []http1.Field {
 	s := h.siteOf(r)
 	c := &connection{h: h, pool: h.poolOf(w), w: w, exchange: exchange{site: s, host: bytes.Clone(r.Head.Authority)}}
@@ -70,12 +72,13 @@ func (h *Handler) ResponseRewriter(w *session.Worker, r *session.Request) func(*
 		if err != nil {
 			return res.Headers()
 		}
-		c.backend, c.lease = backend, *lease // the copy is only read
+		c.backend, c.lease = backend, *lease // The copy of the lease is only read.
 		return s.responseFields(c, res)
 	}
 }
 
-// siteOf returns the site with the accept path of r, and if possible with its host and port.
+// siteOf returns the handler of the accept URI that has the accept path of r, preferring one with the same host and
+// port.
 func (h *Handler) siteOf(r *session.Request) *site {
 	best, requested := h.sites[0], authority(session.Proto(r.Secure), string(r.Head.Authority))
 	for _, s := range h.sites {

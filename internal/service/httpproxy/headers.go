@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// appendAdded appends the fields that Options.Request adds for login.
+// appendAdded appends the header lines that Options.Request adds, with login supplying the user and roles.
 func (h *Handler) appendAdded(dst []byte, login headers.Login) []byte {
 	for _, f := range h.o.Request.Added(login) {
 		dst = appendField(dst, f.Name, f.Value)
@@ -15,18 +15,18 @@ func (h *Handler) appendAdded(dst []byte, login headers.Login) []byte {
 	return dst
 }
 
-// appendSource tells the backend the client IP and the stripped prefix.
+// appendSource appends the header lines that carry the client's IP address and the stripped path prefix.
 func (c *connection) appendSource(dst []byte, received []http1.Field) []byte {
 	edit := c.h.o.Request
 	source := headers.Source{Addr: c.v.RemoteAddr().Addr(), Prefix: c.backend.strippedPrefix(&c.site.accept), Received: received}
 	if edit.KeepsPrefix(source) {
-		c.public = c.public[:0] // the backend's redirects to the public host have paths of the proxy in front, not ours
+		c.public = c.public[:0] // Redirects to the public host use the paths of the proxy in front, so do not map them.
 	}
 	return edit.AppendSourceLines(dst, source)
 }
 
-// replacePrefixHeader corrects the prefix in the head that r has been parsed from, which was written for another backend.
-// A prefix that kz:forwarded.keep has let pass stays.
+// replacePrefixHeader corrects the prefix header in head after the request r was retargeted away from the backend from.
+// A received prefix that kz:forwarded.keep lets through is left alone.
 func (c *connection) replacePrefixHeader(head []byte, r *http1.Request, from *backend) []byte {
 	name, prefix := c.backend.prefixHeader, c.backend.strippedPrefix(&c.site.accept)
 	written, _ := r.Header(name)
@@ -40,7 +40,8 @@ func (c *connection) replacePrefixHeader(head []byte, r *http1.Request, from *ba
 	return append(appendField(bytes.TrimSuffix(head, []byte("\r\n")), name, prefix), "\r\n"...)
 }
 
-// protocolsWithoutToken returns the subprotocols that are for the backend, and whether r offers a login token besides.
+// protocolsWithoutToken returns the subprotocols to offer to the backend, and whether the client's list also held a
+// login token.
 func (s *site) protocolsWithoutToken(r *http1.Request) (protocols []byte, hasToken bool) {
 	if s.h.o.TokenMarker == "" {
 		return nil, false
@@ -49,8 +50,9 @@ func (s *site) protocolsWithoutToken(r *http1.Request) (protocols []byte, hasTok
 	return protocols, hasToken
 }
 
-// editResponse applies the options to the fields of r. Browsers fail a handshake that selects none of their subprotocols,
-// so the token's marker stands in if the backend has selected none.
+// editResponse applies Options.Response to the header fields of r. If the client sent a login token as a subprotocol
+// and the backend selected none, it selects the token's marker, because browsers fail a handshake without a
+// subprotocol.
 func (c *connection) editResponse(r *http1.Response, fields []http1.Field) []http1.Field {
 	o := &c.h.o
 	if r.Status < 200 && r.Status != 101 {

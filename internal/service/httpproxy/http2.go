@@ -14,7 +14,7 @@ import (
 // The transport of a connection to a gRPC backend is an [h2client.Conn], which translates between HTTP/1.1 and HTTP/2. This
 // file has what HTTP/1.1 cannot express: a call that ends without its connection, and one that is known to be unprocessed.
 
-// maxRefusals is how often a call is sent again after a backend has refused it.
+// maxRefusals limits how often a gRPC call is retried after a backend has refused it.
 const maxRefusals = 3
 
 func isGRPCBackend(connect *url.URL) bool {
@@ -43,13 +43,14 @@ func (c *connection) isHTTP2() bool {
 // isCall reports whether the request is a gRPC call to a gRPC backend.
 func (c *connection) isCall() bool { return c.req.grpc && c.backend.isGRPC }
 
-// endRequest reports whether the connection can carry another request. Over HTTP/2, it cancels what is left of this one.
+// endRequest reports whether the connection can carry another request. Over HTTP/2, it also cancels the current stream
+// if that is still open.
 func (c *connection) endRequest() (isReusable bool) {
 	t, ok := c.t.(*h2client.Conn)
 	if !ok {
 		return c.keepAlive && c.requestSent
 	}
-	c.idleTimeout, c.announced = c.h.o.KeepAliveTimeout, true // GOAWAY announces the end of a connection
+	c.idleTimeout, c.announced = c.h.o.KeepAliveTimeout, true // An HTTP/2 server announces its close with GOAWAY.
 	return t.EndCall() && !c.h.o.NoKeepAlive
 }
 
@@ -83,8 +84,8 @@ func (c *connection) Refused(request []byte) {
 	c.resend(request, resetError(http2.RefusedStream))
 }
 
-// isRefusedAtOnce reports whether a backend has greeted the new connection with GOAWAY, as one does that limits the age of
-// connections. That is no failure yet.
+// isRefusedAtOnce reports whether the backend sent GOAWAY at the start of a new connection, and the call can be
+// retried. Servers that limit the age of connections do this, so it does not count as a failure yet.
 func (c *connection) isRefusedAtOnce(err error) bool {
 	return errors.Is(err, h2client.ErrGoAway) && !c.connected && c.req.refusals < maxRefusals
 }
@@ -103,7 +104,8 @@ func (c *connection) resend(request []byte, refusal error) {
 	c.attempt().Continue(c.lease.AcquireAvoiding(avoid))
 }
 
-// warnOfPings logs a fault of the configuration, which says nothing about the backend's health.
+// warnOfPings logs that a gRPC backend has rejected our keepalive pings as too frequent. This is a configuration error,
+// and does not count against the backend's health.
 func (c *connection) warnOfPings() {
 	if c.h.logs.First("pings", c.w.Loop.Now()) {
 		c.h.o.Logger.Warn("backend ended a call with too_many_pings", "backend", c.backend.upstream.Figures().URI,

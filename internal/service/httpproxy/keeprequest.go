@@ -18,47 +18,49 @@ import (
 
 func init() { columns.Register("proxied request", new(KeptRequest)) }
 
-// A KeptRequest is the snapshot of a request in flight. One that has a connection to its backend keeps it, together with
-// that connection's timer. Of any other nothing has been sent: the new process chooses a backend and dials again.
+// A KeptRequest is the snapshot of a proxied request for a binary upgrade. A connected request keeps its backend
+// connection and that connection's timer. Any other has not been sent yet, so the new process selects a backend and
+// dials again.
 type KeptRequest struct {
-	BackEnd string         // URI for which the request was written
-	Stream  int            // number of the connection; -1 without
-	Addr    netip.AddrPort // of its endpoint; zero behind a redirect
-	Relayed bool           // the connection goes through another member
-	Unsent  []byte         // without a connection
-	Queued  time.Duration  // since it first waited for a free backend; 0 if it has not
+	BackEnd string         // BackEnd is the URI of the backend for which the request was written.
+	Stream  int            // Stream is the number of the backend connection in the snapshot, or -1 for none.
+	Addr    netip.AddrPort // Addr is the address of the endpoint. It is zero after a redirect.
+	Relayed bool           // The connection goes through another member.
+	Unsent  []byte         // Unsent is the buffered request, if there is no connection yet.
+	Queued  time.Duration  // Queued is the time since the request was first queued, or 0 if it never was.
 
-	QueuedAt time.Time // the same by upstream.WaitStartToWallClock; zero up to 1.7.0
+	QueuedAt time.Time // QueuedAt is when it was queued, from upstream.WaitStartToWallClock. Releases up to 1.7.0 lack it.
 
-	Key, Pin   uint64 // see upstream.Request
+	Key, Pin   uint64 // Key and Pin select the backend; see upstream.Request.
 	NewSession bool
 
 	Reused, Sent, Stalled bool
-	// Own says that the connection is private. Releases up to 1.6.0 also need it for an unsent request that will make it so.
+	// Own is set if NTLM or Negotiate ties the connection to one client. Releases up to 1.6.0 also need it for an
+	// unsent request that will do so.
 	Own bool
 
 	Host      []byte
 	Public    []byte
 	Asked     KeptAsked
 	Hints     LocationHints
-	Head      []byte // of the request, if redirects are followed
-	Redirect  string // the URL that is being followed
+	Head      []byte // Head is a copy of the request head, if a redirect or a retry status may need it.
+	Redirect  string // Redirect is the URL of the redirect being followed, or "".
 	Redirects int
 	Trailers  *KeptTrailers
-	Buffer    *KeptBuffer // of the request body; since version 5
+	Buffer    *KeptBuffer // Buffer is the buffered request body, or nil. It exists since snapshot version 5.
 
-	Held                                           []byte // an unfinished response head
+	Held                                           []byte // Held is an incomplete response head.
 	Body                                           http1.KeptBody
 	Responding, KeepAlive, Dechunk, Duplex, Trails bool
 }
 
-// A KeptAsked is the snapshot of what a response has to know of its request.
+// A KeptAsked is the snapshot of a requestInfo: the facts about a request that are needed to handle its response.
 type KeptAsked struct {
 	Age                                   time.Duration
 	Head, HTTP10, Waits, Told, Once, GRPC bool
 	Upgrade, Key                          string
 	HasToken                              bool
-	User, Roles                           string // see [headers.Login]
+	User, Roles                           string // User and Roles identify the authenticated user; see [headers.Login].
 }
 
 // A KeptTrailers is the snapshot of the filter for request trailers.
@@ -97,7 +99,7 @@ func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 	if !c.connected {
 		return k, true
 	}
-	if c.isHTTP2() { // the snapshot has no place for its windows and its header table
+	if c.isHTTP2() { // The snapshot cannot store HTTP/2 flow-control windows or the HPACK table.
 		return nil, false
 	}
 	k.Addr, k.Relayed = c.lease.Endpoint().Addr, c.lease.Endpoint().IsRelayed()
@@ -124,22 +126,22 @@ func (k *KeptRequest) Continue(v httpsite.Visit, at httpsite.Site, p session.Pas
 			c.lease.ExpectHandshake(v.RemoteAddr().Addr())
 		}
 		if c.buffer == nil || !c.buffer.Collecting {
-			if c.req.queued.IsZero() { // it had a slot, and so is ahead of those that wait
+			if c.req.queued.IsZero() { // The request already had a backend, so it goes ahead of queued requests.
 				c.req.queued = runclock.Now().Add(-k.Asked.Age)
 			}
-			c.w.Loop.Post(c.restart) // when all loops have restored their leases, which count against the limits
+			c.w.Loop.Post(c.restart) // Dial only after all loops have restored their leases, which count against the limits.
 		}
 	} else if !c.reconnect(k, p) {
 		c.dropBuffer()
 		return nil
 	}
-	if k.Own && c.inherited && c.backend.upstream.Index >= 0 { // any other inherited connection ends with its request
+	if k.Own && c.inherited && c.backend.upstream.Index >= 0 { // Any other inherited connection is closed after its request.
 		c.makePrivate()
 	}
 	return visitor{c}
 }
 
-// restore returns the connection of k, without a transport.
+// restore rebuilds the connection's state from k, except for its transport.
 func (k *KeptRequest) restore(s *site, v httpsite.Visit) (*connection, error) {
 	h, w, a := s.h, v.Worker(), &k.Asked
 	backend, err := h.backendOf(k.BackEnd)
@@ -175,7 +177,8 @@ func (k *KeptRequest) restore(s *site, v httpsite.Visit) (*connection, error) {
 	return c, err
 }
 
-// backendOf returns the backend with that URI. One that is not configured any more only completes its requests.
+// backendOf returns the backend with the given URI. If the URI is no longer configured, it returns a temporary backend
+// on which requests in flight can finish.
 func (h *Handler) backendOf(uri string) (*backend, error) {
 	b := h.upstreams.Lookup(uri, netip.AddrPort{}).Backend
 	if b.Index >= 0 {
@@ -188,7 +191,7 @@ func (h *Handler) backendOf(uri string) (*backend, error) {
 	return newBackend(&h.o, Target{Connect: connect}, b), nil
 }
 
-// reconnect takes over the connection to the backend, and reports whether that is still there.
+// reconnect takes over the backend connection from the previous process, and reports whether it was inherited.
 func (c *connection) reconnect(k *KeptRequest, p session.Passage) bool {
 	p.Continue(k.Stream, func(t session.Transport) session.Handler {
 		c.t, c.connected, c.inherited = t, true, true
@@ -202,10 +205,10 @@ func (c *connection) reconnect(k *KeptRequest, p session.Passage) bool {
 	return c.inherited
 }
 
-// restart finds a connection for a restored or buffered request of which nothing has been sent.
+// restart selects a backend for an unsent request, after a binary upgrade or once its body has been buffered.
 func (c *connection) restart() {
 	switch {
-	case c.v == nil: // the client has gone
+	case c.v == nil: // The client has disconnected.
 	case c.redirect != nil:
 		c.resolveRedirect()
 	default:

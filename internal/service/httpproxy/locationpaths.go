@@ -18,15 +18,17 @@ import (
 //
 // kz:location.paths chooses a column, or leaves the choice to the hints of each request.
 
-// LocationHints are what a request reveals about the Location in its response. They are part of a [KeptRequest].
+// LocationHints are the facts about a request that help to rewrite an ambiguous Location in its response. They are part
+// of a [KeptRequest].
 type LocationHints struct {
-	Proxied  bool   // it came through a proxy, which may serve other paths of the public host
-	Prefixed bool   // that proxy has stripped a prefix of its own
-	Root     bool   // it is for the accept's path itself
-	Twin     uint32 // see twinDigest
+	Proxied  bool   // The request came through a proxy, which may serve other paths of the public host.
+	Prefixed bool   // A proxy in front has stripped a path prefix.
+	Root     bool   // The request is for the path of the accept URI itself.
+	Twin     uint32 // Twin is a digest of the request's URL with the trailing slash toggled; see twinDigest.
 }
 
-// hintsOf examines a request only if it is for the accept's own path, or if the service changes paths.
+// hintsOf returns the hints for rewriting the Location in the response to r. It skips the work unless the request is
+// for the accept path itself, or the service maps paths.
 func (s *site) hintsOf(req *session.Request, r *http1.Request) (hints LocationHints) {
 	hints.Root = len(req.Below) == 0
 	if hints.Root || s.accept.isMapped {
@@ -43,11 +45,11 @@ func (s *site) hintsOf(req *session.Request, r *http1.Request) (hints LocationHi
 func (s *site) cameThroughProxy(client session.Transport, r *http1.Request) bool {
 	relayed := s.relayed(r)
 	switch {
-	case relayed && s.h.o.BehindProxies: // the relaying member has replaced the proxy's headers
+	case relayed && s.h.o.BehindProxies: // The relaying member has replaced the proxy's headers.
 		return true
 	case !relayed && isFromTrustedProxy(client):
 		return true
-	case r.Minor == 0: // a bare proxy_pass of nginx adds no header, but speaks HTTP/1.0
+	case r.Minor == 0: // A bare proxy_pass in nginx adds no header, but uses HTTP/1.0.
 		return true
 	}
 	return slices.ContainsFunc(r.Headers(), func(f http1.Field) bool {
@@ -56,14 +58,15 @@ func (s *site) cameThroughProxy(client session.Transport, r *http1.Request) bool
 	})
 }
 
-// isBackendPath reports whether the path of an ambiguous Location is the backend's. namesPublicHost tells the two kinds apart.
-// A redirect that only adds or removes the trailing slash of the request always has the backend's path.
+// isBackendPath reports whether the path of an ambiguous Location is in the backend's URL space, and so has to be
+// mapped. namesPublicHost says that the Location names the public host rather than the backend. A redirect that only
+// adds or removes the request's trailing slash is always mapped.
 func (rw *rewriter) isBackendPath(path string, namesPublicHost bool, a *accept, hints LocationHints) bool {
 	below, isBelow := strings.CutPrefix(path, rw.base)
 	switch {
 	case rw.locationPaths != mode.AutoPaths:
 		return rw.locationPaths == mode.BackendPaths
-	case a.root != a.path || rw.root != rw.base: // every release that takes paths without a trailing slash has mapped them
+	case a.root != a.path || rw.root != rw.base: // Every release that accepts paths without a trailing slash maps them.
 		return true
 	case isBelow && hints.isTwin(below):
 		return true

@@ -2,16 +2,17 @@ package httpproxy
 
 import "github.com/kzfast/kzfast/internal/httpproto/http1"
 
-// NTLM and Negotiate log in a connection rather than a request (RFC 4559 §6). A socket that has carried such a request is
-// private: it enters no pool, serves only the connection of that client, and ends with it.
+// NTLM and Negotiate authenticate a connection rather than a request (RFC 4559 §6). A backend socket that has carried
+// such a request is private: it is never pooled, serves only that client's connection, and is closed with it.
 
-// A login makes a socket private, and is the [httpsite.Companion] of its client's connection.
+// A login ties a backend socket to one client connection, as the [httpsite.Companion] of that connection.
 type login struct {
 	c         *connection
 	hasClient bool
 }
 
-// writeRequest sends p, which begins with the head of a request. No head reaches a socket in any other way.
+// writeRequest sends p, which begins with a request head, and makes the socket private if the request uses NTLM or
+// Negotiate. Every request head must be sent through it.
 func (c *connection) writeRequest(p []byte) {
 	if c.login == nil && http1.HeadLogsInConnection(p) {
 		c.makePrivate()
@@ -22,13 +23,14 @@ func (c *connection) writeRequest(p []byte) {
 func (c *connection) makePrivate() {
 	c.login = &login{c: c}
 	c.v.Attach(c.login)
-	c.login.hasClient = c.v.Attached() == c.login // a stream whose client is absent has none
+	c.login.hasClient = c.v.Attached() == c.login // The stream of a disconnected client has no connection to attach to.
 }
 
-// isIdle reports whether the socket of l is open, and has no request. A redial gives the connection another socket.
+// isIdle reports whether the private socket is still open and has no request in flight. It is false after a redial,
+// which replaces the socket.
 func (l *login) isIdle() bool { return l.c.login == l && l.c.connected && l.c.v == nil }
 
-// take returns the connection for the client's next request, or nil.
+// take returns the private connection for the client's next request, or nil if it is busy or closed.
 func (l *login) take() *connection {
 	if !l.c.isIntact() {
 		l.Close()

@@ -11,14 +11,14 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// Activate has h take the place of the handler that has used its [upstream.State] so far.
+// Activate makes h the current handler after a reload, in place of the previous one with the same [upstream.State].
 func (h *Handler) Activate() { h.upstreams.Activate() }
 
 // IsWaiting implements [httpsite.Visitor].
 func (c visitor) IsWaiting() bool { return !c.connected }
 
-// followLease moves an unsent request to the handler whose pool has served its lease, which after a reload may be a later
-// one. The request gets the headers that this handler sets.
+// followLease moves an unsent request to the handler whose pool selected its backend, which is a newer handler if a
+// reload happened meanwhile. It rewrites the request's headers by that handler's rules.
 func (c *connection) followLease() error {
 	from, to := c.h, c.lease.Owner().(*Handler)
 	if to == from {
@@ -42,8 +42,8 @@ func (c *connection) followLease() error {
 	})
 }
 
-// An upgradeClaim counts an upgraded connection with its backend. It replaces the visitor, so that the state of the request,
-// and after a reload its handler, can be freed.
+// An upgradeClaim counts an upgraded connection towards its backend's load. It replaces the request handler, so that
+// the request's state, and after a reload the old [Handler], can be freed.
 type upgradeClaim struct {
 	httpsite.NoVisitor
 	lease upstream.Lease
@@ -63,10 +63,10 @@ func (h *Handler) MigrateClaim(claim session.Claim) {
 	}
 }
 
-// Placement implements [session.Claim], as the following methods do.
+// Placement implements [session.Claim].
 func (t *upgradeClaim) Placement() session.Placement {
 	r := t.lease.Request()
-	if r.NewSession { // its pin is that of an earlier session
+	if r.NewSession { // The pin belongs to an earlier session.
 		r.Pin = 0
 	}
 	return session.Placement{Backend: t.lease.URI(), HashKey: r.Key, Pin: r.Pin, RelayedTo: t.lease.RelayedTo()}

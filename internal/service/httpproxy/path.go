@@ -6,7 +6,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 )
 
-// The path of the accept URI stands for that of the connect URI. Either may lack its trailing slash:
+// The proxy replaces the path of the accept URI with the path of the connect URI. Either may lack its trailing slash:
 //
 //	accept     connect   request       at the backend
 //	/api/      /v1/      /api/users    /v1/users
@@ -14,9 +14,10 @@ import (
 //	/graphql   /gql      /graphql/ws   /gql/ws
 //	/graphql   /         /graphql      /
 //
-// The path of a gRPC call names its method, and stays as it is.
+// The path of a gRPC call names its method, and is not changed.
 
-// appendPath appends the backend's path for a request to a. below is what follows the accept's path.
+// appendPath appends the path to request from the backend. below is the rest of the client's path after the accept URI
+// a.
 func (rw *rewriter) appendPath(dst []byte, a *accept, below []byte) []byte {
 	if rw.isGRPC {
 		return append(append(dst, a.root...), below...)

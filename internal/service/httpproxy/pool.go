@@ -13,28 +13,31 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// Resources are what the idle connections of all services draw on. The engine implements them.
+// Resources are the process-wide limits that the idle connections of all services share. The engine implements the
+// interface.
 type Resources interface {
-	// IdleBudget returns the budget of the process, which its owner enforces.
+	// IdleBudget returns the process-wide limit on idle connections. The implementation enforces it.
 	IdleBudget() *idle.Budget
-	// ReserveTimeWait reports whether there are ports enough to close a connection to addr in order.
+	// ReserveTimeWait reports whether there are enough local ports to close a connection to addr gracefully, which
+	// leaves it in TIME_WAIT.
 	ReserveTimeWait(addr netip.AddrPort) bool
 }
 
-// A pool has the idle connections of one service on one loop.
+// A pool holds the idle backend connections of one service on one event loop.
 type pool struct {
 	stacks map[idleKey]*idleStack
-	recent *idleStack // the last that was looked up, unless it has been deleted; see stack
+	recent *idleStack // recent caches the last stack that was looked up, or is nil.
 	closed bool
 
-	avoid *upstream.Endpoint // has just lost the request that is being retried
+	avoid *upstream.Endpoint // avoid is the endpoint that just failed the request being retried, or nil.
 
-	response http1.Response // scratch space, as are the following
+	response http1.Response // This and the following fields are scratch space.
 	fields   []http1.Field
 	http2    h2client.Scratch
 }
 
-// poolOf returns the pool of the calling loop. It is made on first use: with 64 loops, the pools would be 10 kB of each service.
+// poolOf returns the idle pool for the loop of w. Pools are allocated on first use, because with 64 loops they would
+// take 10 kB per service.
 func (h *Handler) poolOf(w *session.Worker) *pool {
 	if h.pools[w.Index] == nil {
 		h.pools[w.Index] = new(pool)
@@ -42,37 +45,38 @@ func (h *Handler) poolOf(w *session.Worker) *pool {
 	return h.pools[w.Index]
 }
 
-// An idleKey is equal for connections that can carry the same requests.
+// An idleKey groups the idle connections that can carry the same requests.
 type idleKey struct {
 	endpoint *upstream.Endpoint
-	client   netip.Addr // see connection.client
-	isCall   bool       // gRPC over HTTP/2: a multiplexer such as cmux picks the server by the first request of a connection
+	client   netip.Addr // client is set for a reverse tunnel; see socket.client.
+	isCall   bool       // The connection carries gRPC. A multiplexer such as cmux routes a connection by its first request.
 }
 
-// An idleStack has the idle connections of one key. The newest is reused first, so that a surplus times out. The stack
-// remains while its connections are in use, which spares each request a deletion and an insertion in the map.
+// An idleStack holds the idle connections with one key. The newest is reused first, so that surplus connections time
+// out. An empty stack stays while its connections are in use, which saves a map deletion and insertion per request.
 type idleStack struct {
 	pool   *pool
 	key    idleKey
 	newest *connection
-	conns  int // idle or in use
+	conns  int // conns counts the connections, both idle and in use.
 }
 
-// A poolEntry is the place of a connection in its stack and its budgets.
+// A poolEntry links a connection into its idleStack, and into the idle budgets of the process and the service.
 type poolEntry struct {
 	stack            *idleStack
 	isIdle           bool
 	older, newer     *connection
 	process, service idle.Entry
-	reserved         bool // it counts against Options.KeepAlivePerAddress
+	reserved         bool // The connection counts against Options.KeepAlivePerAddress.
 }
 
 // freshTime is how long a connection may have been idle for a request that must not be sent twice, unless the backend has
 // announced its timeout: some servers close idle connections after two seconds.
 const freshTime = time.Second
 
-// surplusTime is how long a connection is idle before it counts against Options.KeepAlivePerAddress. Busy connections
-// never touch that counter. With the delay of timers, a surplus lasts a second at most.
+// surplusTime is how long a connection stays idle before it counts against Options.KeepAlivePerAddress, so that busy
+// connections never touch that shared counter. Allowing for timer delay, connections above the limit last at most a
+// second.
 const surplusTime = 800 * time.Millisecond
 
 // newServiceBudget returns the budget for o.KeepAliveConnections, or nil if that sets no limit.
@@ -84,8 +88,8 @@ func newServiceBudget(o *Options) *idle.Budget {
 	return idle.NewBudget(max(o.Loops, 1), post, func(int) int { return o.KeepAliveConnections })
 }
 
-// take returns a connection for the request of v, with the result of acquiring its lease. The connection is an idle
-// one, or has yet to be dialed.
+// take selects a backend for the request, and returns a connection to it: an idle one, or one that has yet to be
+// dialed. err is the result of acquiring the lease, and the connection is never nil.
 func (s *site) take(v httpsite.Requester, lease upstream.Lease) (c *connection, err error) {
 	h, w := s.h, v.Worker()
 	p := h.poolOf(w)
@@ -125,7 +129,7 @@ func (h *Handler) idle(p *pool, at *upstream.Endpoint, isCall bool, v httpsite.R
 		switch c := s.newest; {
 		case !c.isIntact(), h.o.Trust != nil && c.trust != h.o.Trust(), key.client.IsValid() && c.t.Retired():
 			c.close()
-		case c.expires != 0 && monotonic.Now() >= c.expires: // one for each request, since a stack may hold thousands
+		case c.expires != 0 && monotonic.Now() >= c.expires: // Evict only one per request, since a stack may hold thousands.
 			c.Evict()
 			return nil
 		case noRetry && !c.isFresh():
@@ -140,7 +144,8 @@ func (h *Handler) idle(p *pool, at *upstream.Endpoint, isCall bool, v httpsite.R
 	return nil
 }
 
-// stack returns the stack of key, or nil. Most services have one, and among many services their maps are not in the CPU's cache.
+// stack returns the idle stack for key, or nil. It caches the last result: most services have only one stack, and with
+// many services a map lookup misses the CPU cache.
 func (p *pool) stack(key idleKey) *idleStack {
 	if p.recent == nil || p.recent.key != key {
 		p.recent = p.stacks[key]
@@ -151,13 +156,13 @@ func (p *pool) stack(key idleKey) *idleStack {
 // isFresh reports whether the backend is unlikely to close the idle connection just now.
 func (c *connection) isFresh() bool {
 	limit := freshTime
-	if c.announced && !c.throttled { // behind a slow client, the backend's timer has started before ours
+	if c.announced && !c.throttled { // With a slow client, the backend's idle timer started before ours.
 		limit = c.idleTimeout
 	}
 	return c.w.Loop.Now().Sub(c.since) <= limit
 }
 
-// put keeps c for the next request.
+// put adds c to the idle pool, or closes it if the pool is closed.
 func (p *pool) put(c *connection) {
 	if p.closed {
 		c.close()
@@ -197,12 +202,14 @@ func (p *pool) newEntry(key idleKey) *poolEntry {
 	return &poolEntry{stack: s}
 }
 
-// needsReservation reports whether c has yet to be counted with its endpoint in order to stay idle until its timeout.
+// needsReservation reports whether c must still be counted against Options.KeepAlivePerAddress to stay idle beyond
+// surplusTime.
 func (c *connection) needsReservation() bool {
 	return c.h.o.KeepAlivePerAddress > 0 && c.idleTimeout > surplusTime && !c.entry.reserved
 }
 
-// onIdleTimeout closes c, unless only surplusTime has passed and its endpoint has room for it.
+// onIdleTimeout closes the idle connection c. If only surplusTime has passed and the endpoint's idle limit has room, c
+// stays until its idle timeout instead.
 func (c *connection) onIdleTimeout() {
 	left := c.idleTimeout - c.w.Loop.Now().Sub(c.since)
 	if left <= 0 || !c.needsReservation() || !c.lease.Endpoint().ReserveIdle(c.h.o.KeepAlivePerAddress) {
@@ -213,7 +220,7 @@ func (c *connection) onIdleTimeout() {
 	c.t.SetTimeout(left)
 }
 
-// leavePool gives up the entry of c, if it has one.
+// leavePool removes c from its idle stack and the idle budgets, if it was ever pooled.
 func (c *connection) leavePool() {
 	e := c.entry
 	if e == nil {
@@ -261,13 +268,14 @@ func (p *pool) closeIdle(matches func(*upstream.Endpoint) bool) {
 	}
 }
 
-// empty closes all idle connections, and keeps none from now on.
+// empty closes all idle connections, and stops pooling new ones.
 func (p *pool) empty() {
 	p.closed = true
 	p.closeIdle(func(*upstream.Endpoint) bool { return true })
 }
 
-// Evict implements [idle.Conn]. The descriptor is free at the end of the turn.
+// Evict implements [idle.Conn]. It closes the idle connection, whose file descriptor is freed at the end of the loop's
+// turn.
 func (c *connection) Evict() {
 	if c.h.o.Resources().ReserveTimeWait(c.lease.Endpoint().Addr) {
 		c.closeSocket(session.Transport.CloseFast)

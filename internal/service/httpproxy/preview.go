@@ -5,8 +5,9 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// Preview is Visit without a connection: it returns the backend, and the request head that this would get. The head is nil
-// if v.Reply has a refusal. It is safe for any goroutine.
+// Preview is a dry run of a request. It returns the backend that would be selected, and the request head that would be
+// sent. If the proxy would reject the request, head is nil and the request's Reply holds the response. It is safe for
+// any goroutine.
 func (s *site) Preview(v httpsite.Visit) (to upstream.Preview, head []byte) {
 	if status := s.refuses(v, v.Request().Head); status != 0 {
 		v.Reply().Fail(status, "")
@@ -15,7 +16,7 @@ func (s *site) Preview(v httpsite.Visit) (to upstream.Preview, head []byte) {
 	return s.preview(v, v)
 }
 
-// PreviewSubrequest is the same for [Handler.Subrequest].
+// PreviewSubrequest is a dry run of [Handler.Subrequest]. It returns the selected backend and the request head.
 func (h *Handler) PreviewSubrequest(v httpsite.Requester) (to upstream.Preview, head []byte) {
 	return h.sites[0].preview(v, nil)
 }

@@ -2,13 +2,15 @@ package httpproxy
 
 import "github.com/kzfast/kzfast/internal/httpproto/http1"
 
-// A compressingVisit knows which ranges might continue a response that it has compressed.
+// A compressingVisit is a request whose response the server may compress. A byte range of the uncompressed body cannot
+// resume such a response.
 type compressingVisit interface {
 	RejectsRange(status int, fields []http1.Field) bool
 	RetryWithoutRange()
 }
 
-// retryWithoutRange has the request served again if a 206 with these fields is such a range, and reports whether it is.
+// retryWithoutRange fetches the whole response again, without Range, if the 206 response with these fields might be
+// used to resume a compressed download. It reports whether it did.
 func (c *connection) retryWithoutRange(fields []http1.Field) bool {
 	v, ok := c.v.(compressingVisit)
 	if !ok || !v.RejectsRange(206, fields) {

@@ -17,19 +17,19 @@ import (
 // schemes maps the schemes of redirects that are followed to those of HTTP. Balancers redirect to ws and wss.
 var schemes = map[string]string{"http": "http", "https": "https", "ws": "http", "wss": "https"}
 
-// A redirect is one that is followed for a client.
+// A redirect is a backend's redirect that the proxy follows on behalf of the client.
 type redirect struct {
 	to    *url.URL
-	from  netip.AddrPort   // the server that has sent it, and is tried first if to names it; may be zero
-	count int              // with those before it
-	addrs []netip.AddrPort // the one that is dialed, then those not yet tried
+	from  netip.AddrPort   // from is the server that sent the redirect, or zero. It is tried first if the target resolves to it.
+	count int              // count is the number of redirects followed for the request, including this one.
+	addrs []netip.AddrPort // addrs has the address being dialed, and then those not yet tried.
 	path  session.Path
 
-	cookie []byte // the Set-Cookie value of the gateway's own sticky cookie, or nil
+	cookie []byte // cookie is the Set-Cookie value of the gateway's own sticky cookie, or nil.
 }
 
-// followRedirect follows r if it is a redirect, and reports whether it has. The client gets a redirect that exceeds the
-// limit, needs the request body again, sets a cookie, or has an application's own scheme.
+// followRedirect follows r if it is a redirect, and reports whether it did. A redirect goes to the client instead if it
+// exceeds the limit, needs the request body again, sets a cookie, or has a scheme other than HTTP or WebSocket.
 func (c *connection) followRedirect(r *http1.Response) bool {
 	location, found := r.Header("Location")
 	count := 0
@@ -39,7 +39,7 @@ func (c *connection) followRedirect(r *http1.Response) bool {
 	if !found || len(c.requestHead) == 0 || count >= c.h.o.Redirects || r.Status < 301 || r.Status > 308 || r.Status == 304 || r.Count("Set-Cookie") > 0 {
 		return false
 	}
-	if r.Status < 307 && !bytes.HasPrefix(c.requestHead, []byte("GET ")) && !c.req.head { // it may want another method
+	if r.Status < 307 && !bytes.HasPrefix(c.requestHead, []byte("GET ")) && !c.req.head { // Such a redirect may change the method.
 		return false
 	}
 	from := c.requestURL()
@@ -78,7 +78,7 @@ func (c *connection) serverAddr() netip.AddrPort {
 func (c *connection) resolveRedirect() {
 	c.h.o.Elsewhere(c.w, c.redirect.from, c.redirect.to, func(addrs []netip.AddrPort, path session.Path, err error) {
 		switch {
-		case c.v == nil: // the client has gone
+		case c.v == nil: // The client has disconnected.
 		case err != nil || len(addrs) == 0:
 			err = cmp.Or(err, outage.ErrUnknownName)
 			c.fail(err)

@@ -12,24 +12,24 @@ import (
 
 // A requestInfo is what the proxy needs to know of a request in order to handle its response.
 type requestInfo struct {
-	at              time.Time // when a backend got it
-	bodyAt          time.Time // when the client last sent a part of its body
-	queued          time.Time // when it first waited for a free one; zero if it has not
-	head            bool      // HEAD: the response has no body
-	http10          bool      // HTTP/1.0: it has no chunks
-	expectsContinue bool      // the client waits for 100 Continue before it sends its body
-	continueSent    bool      // the client has been sent 100 Continue
-	noRetry         bool      // it must not be sent twice
-	grpc            bool      // it is a gRPC call
-	refusals        uint8     // how often a gRPC backend has refused it
-	resends         uint8     // how often the status of a response has sent it to another backend
-	hasToken        bool      // its subprotocols had a login token
-	upgrade         string    // the list of protocols that the backend may switch to, "" = none
-	key             string    // Sec-WebSocket-Key, "" unless there is exactly one
+	at              time.Time // at is when a backend was selected for the request.
+	bodyAt          time.Time // bodyAt is when the client last sent part of the body.
+	queued          time.Time // queued is when the request first waited for a free backend, or zero.
+	head            bool      // The method is HEAD, so the response has no body.
+	http10          bool      // The client uses HTTP/1.0, so the response must not be chunked.
+	expectsContinue bool      // The client waits for 100 Continue before it sends its body.
+	continueSent    bool      // The client has been sent 100 Continue.
+	noRetry         bool      // The request must not be sent twice.
+	grpc            bool      // The request is a gRPC call.
+	refusals        uint8     // refusals counts how often a gRPC backend has refused the call.
+	resends         uint8     // resends counts the retries because of a response status.
+	hasToken        bool      // The client's subprotocols included a login token.
+	upgrade         string    // upgrade lists the protocols that the backend may switch to, or is empty.
+	key             string    // key is the Sec-WebSocket-Key, or "" unless there is exactly one.
 
 	cookie upstream.CookieRequest
 	hints  LocationHints
-	login  headers.Login // set if the request names its user, or is unsent: a reload may then have it do so
+	login  headers.Login // login is the user for Options.Request. It is also saved for an unsent request, in case a reload needs it.
 }
 
 // waited returns how long the client has waited for the backend, without the time of its own upload.
@@ -40,7 +40,8 @@ func (c *connection) waited() time.Duration {
 	return c.w.Loop.Now().Sub(c.req.at)
 }
 
-// appendRequest appends the head of r as the backend of c gets it, and notes in c what the response depends on.
+// appendRequest appends the request head to send to the backend of c, and records in c.req what is needed to handle the
+// response.
 func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte {
 	h, v, b, a := s.h, c.v, c.backend, &c.req
 	req := v.Request()
@@ -68,7 +69,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 	a.hasToken = hasToken
 	upgrade, key, keys := a.upgrade, []byte(nil), 0
 	fields := s.receivedFields(req)
-	var chains []http1.Field // with the lists that earlier proxies have begun
+	var chains []http1.Field // chains is set if earlier proxies have added forwarding headers, which are then extended.
 	for rest := fields; len(rest) > 0; rest = rest[1:] {
 		if len(listed) == 0 {
 			if dst, rest = h.appendOrdinary(dst, rest); len(rest) == 0 {
@@ -100,7 +101,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 			}
 		case len("Upgrade"):
 			if upgrade != "" && http1.EqualFold(name, "Upgrade") {
-				dst, upgrade = appendField(dst, name, upgrade), "" // the first line has the whole list
+				dst, upgrade = appendField(dst, name, upgrade), "" // The first Upgrade line gets the whole list.
 			}
 		case len("Connection"):
 			if a.upgrade != "" && http1.EqualFold(name, "Connection") {
@@ -113,7 +114,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 			}
 		case len(headers.Protocol):
 			if hasToken && http1.EqualFold(name, headers.Protocol) {
-				if value, protocols = protocols, nil; len(value) == 0 { // the first line has the whole list
+				if value, protocols = protocols, nil; len(value) == 0 { // The first line gets the whole list.
 					continue
 				}
 			}
@@ -127,7 +128,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 	}
 	switch {
 	case named:
-	case h.o.PublicHost && len(r.Authority) > 0: // of an absolute target, which the rules have checked
+	case h.o.PublicHost && len(r.Authority) > 0: // The host comes from an absolute-form target, which has been validated.
 		dst = appendField(dst, "Host", public)
 	default:
 		dst = appendField(dst, "Host", b.Connect.Host)
@@ -157,8 +158,8 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 	return append(dst, '\r', '\n')
 }
 
-// specialNames returns the fields that appendRequest may change, drop or take note of. All others pass as they are, unless
-// Connection names them.
+// specialNames returns a filter for the headers that appendRequest may change, drop or inspect. All others are
+// forwarded unchanged, unless Connection names them.
 func specialNames(o *Options) (f headers.NameFilter) {
 	f.Add("TE", "Host", "Cookie", "Sec-WebSocket-Key", headers.Protocol, o.Relayed, o.Upstream.Sticky.SessionHeader)
 	f.Add(headers.RequestHop.Names()...)
@@ -187,7 +188,8 @@ func appendField[N, V string | []byte](dst []byte, name N, value V) []byte {
 	return append(append(dst, value...), '\r', '\n')
 }
 
-// keeps reports whether a header field of the client is for the backend. listed are the names in Connection.
+// keeps reports whether the client's header with this name is forwarded to the backend. listed has the names in the
+// Connection header.
 func (s *site) keeps(name, listed []byte) bool {
 	o := &s.h.o
 	switch {
@@ -197,7 +199,7 @@ func (s *site) keeps(name, listed []byte) bool {
 	return o.Relayed == "" || !headers.Alike(name, o.Relayed)
 }
 
-// relayed reports whether another member has passed the request on.
+// relayed reports whether another member has relayed the request.
 func (s *site) relayed(r *http1.Request) bool {
 	return s.h.o.Relayed != "" && r.Count(s.h.o.Relayed) > 0
 }

@@ -31,7 +31,7 @@ func (h *Handler) fail(v httpsite.Visit, err error) {
 func (s *site) responseFields(c *connection, r *http1.Response) []http1.Field {
 	listed, fields, sized := r.ConnectionOptions(), c.pool.fields[:0], false
 	if len(listed) > 0 && (r.Status == 101 || r.Status == 426) {
-		listed = nil // it names Upgrade, which is for the client too
+		listed = nil // Connection lists Upgrade here, which the client must get too.
 	}
 	for _, f := range r.Headers() {
 		switch len(f.Name) {
@@ -94,12 +94,12 @@ func (s *site) responseFields(c *connection, r *http1.Response) []http1.Field {
 	return c.pool.fields
 }
 
-// mapURL maps the target of a redirect in the response on c.
+// mapURL rewrites the redirect target to, from the response on c, into the client's URL space.
 func (s *site) mapURL(c *connection, to string) string {
 	return s.h.mapLocation(c.backend, to, s.accept.calledBy(string(c.host)), string(c.public), c.req.hints)
 }
 
-// hideBackend is mapURL for a URL that names a backend. Any other stays.
+// hideBackend rewrites a URL that names a backend, as mapURL does. It leaves paths and other URLs unchanged.
 func (s *site) hideBackend(c *connection, to string) string {
 	if isPathAbsolute(to) {
 		return to

@@ -11,18 +11,17 @@ import (
 	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
-// A rewriter turns a backend's names for itself into the gateway's. It is
-// immutable.
+// A rewriter maps a backend's URLs, cookie domains and cookie paths to the gateway's public ones. It is immutable.
 type rewriter struct {
 	location, domain, path    bool
 	locations, domains, paths []Mapping
-	fixed                     []http1.Field // that every request gets
-	prefixHeader              string        // kz:prefix.header
+	fixed                     []http1.Field // fixed has the headers that are added to every request.
+	prefixHeader              string        // prefixHeader is the header name from kz:prefix.header.
 	locationPaths             mode.LocationPaths
 
-	scheme, authority, host string // of the connect URI
-	base                    string // escaped path of the connect URI, ends in a slash
-	root                    string // that path as configured, which may lack the slash
+	scheme, authority, host string // These are the parts of the connect URI.
+	base                    string // base is the escaped path of the connect URI, and ends in a slash.
+	root                    string // root is the same path as configured, so it may lack the slash.
 	isGRPC                  bool
 }
 
@@ -42,8 +41,8 @@ func newRewriter(o *Options, c *url.URL) rewriter {
 // rewritesCookies reports whether Set-Cookie is rewritten.
 func (rw *rewriter) rewritesCookies() bool { return rw.domain || rw.path }
 
-// mapLocation is that of the backend which has answered, or of another one that it names. public is the public host if
-// the backend has been told it, and else empty.
+// mapLocation rewrites a Location sent by the backend by. It tries that backend's rules first, and then those of the
+// other backends, which the Location may name. public is the client's host if that was forwarded, and otherwise empty.
 func (h *Handler) mapLocation(by *backend, location string, a *accept, public string, hints LocationHints) string {
 	mapped := by.mapLocation(location, a, hints)
 	for i := 0; i < len(h.backends) && mapped == location && !isPathAbsolute(location); i++ {
@@ -80,14 +79,14 @@ func (rw *rewriter) mapLocation(location string, a *accept, hints LocationHints)
 	if mapped, ok := rw.replacePath(path, a.root, a.path); ok {
 		return a.origin() + mapped
 	}
-	if rw.hasAcceptPrefix(path, a) { // it lies outside the connect URI, so it is the client's
+	if rw.hasAcceptPrefix(path, a) { // The path is outside the connect URI, so it is already a public path.
 		return a.origin() + path
 	}
 	return location
 }
 
-// mapPublicLocation maps the path of a Location that names the public host. One that leads to an accept of the gateway
-// as it is stays: the backend knows its prefix, or redirects to another service.
+// mapPublicLocation maps the path of a Location that names the public host. A Location that already leads to one of the
+// gateway's accept URIs is unchanged: the backend knows its prefix, or redirects to another service.
 func (rw *rewriter) mapPublicLocation(location string, a *accept, public string, hints LocationHints) string {
 	if _, isMapped := rw.applyMappings(location); !isMapped && strings.HasPrefix(location, "//") {
 		return rw.mapWithScheme(location, func(whole string) string { return rw.mapPublicLocation(whole, a, public, hints) })
@@ -143,8 +142,8 @@ func splitLocation(location string) (u *url.URL, path string, ok bool) {
 	return u, "/" + strings.TrimPrefix(rest[end:], "/"), true
 }
 
-// hasAcceptPrefix reports whether a path of the backend begins with the prefix that the gateway has replaced, as the paths
-// of a backend do that has been configured with that prefix.
+// hasAcceptPrefix reports whether a path from the backend already begins with the accept path that the gateway strips,
+// as it does if the backend is configured with that prefix.
 func (rw *rewriter) hasAcceptPrefix(path string, a *accept) bool {
 	return !strings.HasPrefix(rw.base, a.path) && isAtOrBelow(path, a.path)
 }
@@ -154,8 +153,8 @@ func (rw *rewriter) sendsPrefix(a *accept) bool {
 	return rw.prefixHeader != "" && rw.strippedPrefix(a) != "" || rw.sendsFixedPrefix(a)
 }
 
-// sendsFixedPrefix reports whether that header was written for this backend, which therefore reads it. kz:prefix.header
-// is no such proof: kzfast run writes it for any backend.
+// sendsFixedPrefix reports whether a configured request header has the accept path as its value, which shows that the
+// backend knows its prefix. kz:prefix.header does not show this, because kzfast run sets it for any backend.
 func (rw *rewriter) sendsFixedPrefix(a *accept) bool {
 	prefix := []byte(strings.TrimSuffix(a.path, "/"))
 	return len(prefix) > 0 && slices.ContainsFunc(rw.fixed, func(f http1.Field) bool {
@@ -220,7 +219,7 @@ func (rw *rewriter) mapPath(path string, a *accept) string {
 	return path
 }
 
-// replacePrefix replaces from at the front of a path, when a segment ends there.
+// replacePrefix replaces the prefix from of path with to, and reports whether it matched at a segment boundary.
 func replacePrefix(path, from, to string) (string, bool) {
 	if path+"/" == from {
 		path = from

@@ -12,15 +12,15 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// A site is the proxy as clients reach it by one accept URI.
+// A site is the proxy's handler for one accept URI.
 type site struct {
 	h      *Handler
 	accept accept
 }
 
-// At returns the site of an accept URI, http or https. neighbors, which may be nil, returns the escaped paths of the
-// gateway's other accepts with the same host and port that may cover a path, to which a backend redirects. At must be called
-// before h serves a client.
+// At returns the handler for the http or https accept URI u. It must be called before h serves a client. neighbors may
+// be nil. Given the path of a backend's redirect, it returns the escaped paths of the gateway's other accept URIs on
+// the same host and port that may cover it.
 func (h *Handler) At(u *url.URL, neighbors func(path string) []string) httpsite.Site {
 	a := newAccept(u)
 	a.neighbors = neighbors
@@ -35,7 +35,8 @@ func (h *Handler) At(u *url.URL, neighbors func(path string) []string) httpsite.
 // Visit implements [httpsite.Site].
 func (s *site) Visit(v httpsite.Visit) httpsite.Visitor { return s.serve(v, v) }
 
-// Subrequest is Visit, at the first site of h, for the gateway's own GET without a body. It returns nil if that fails at once.
+// Subrequest proxies one of the gateway's own GET requests, which has no body, through the first accept URI of h. It
+// returns nil if the request fails at once.
 func (h *Handler) Subrequest(v httpsite.Requester) httpsite.Visitor { return h.sites[0].serve(v, nil) }
 
 func (s *site) serve(v httpsite.Requester, visit httpsite.Visit) httpsite.Visitor {
@@ -59,7 +60,7 @@ func (s *site) serve(v httpsite.Requester, visit httpsite.Visit) httpsite.Visito
 		return nil
 	}
 	c.begin(s, v, visit, r)
-	v.SetVisitor(visitor{c}) // which releases the lease if a panic ends the request
+	v.SetVisitor(visitor{c}) // Set it early, so that the lease is released if a panic ends the request.
 	w.Out = s.appendRequest(w.Out[:0], c, r)
 	c.logAttempt(nil)
 	if (h.o.Redirects > 0 || len(h.o.Upstream.RetryStatus) > 0) && !r.HasBody() {
@@ -79,7 +80,7 @@ func (s *site) serve(v httpsite.Requester, visit httpsite.Visit) httpsite.Visito
 	return visitor{c}
 }
 
-// refuses gives the status for a request that is not for any back end, or 0.
+// refuses returns the error status for a request that must not be forwarded (CONNECT, or a proxy loop), or else 0.
 func (s *site) refuses(v httpsite.Requester, r *http1.Request) int {
 	if string(v.Request().Method) == http.MethodConnect {
 		return http.StatusMethodNotAllowed
@@ -95,13 +96,13 @@ func (s *site) refuses(v httpsite.Requester, r *http1.Request) int {
 	return 0
 }
 
-// named reports whether a Via line has our name: the request has been here before.
+// named reports whether a Via header line names this handler, which means that the request has looped.
 func (h *Handler) named(line []byte) bool {
 	for hop := range http1.Items(line, ',') {
 		if len(hop) <= len(h.via) {
 			continue
 		}
-		if blank := bytes.IndexAny(hop, " \t"); blank >= 0 { // the protocol stands before the name
+		if blank := bytes.IndexAny(hop, " \t"); blank >= 0 { // The protocol version precedes the name.
 			name := http1.TrimBlanks(hop[blank:])
 			if http1.HasPrefix(name, h.via) && (len(name) == len(h.via) || name[len(h.via)] <= ' ') {
 				return true

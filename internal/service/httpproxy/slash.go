@@ -12,10 +12,11 @@ import (
 
 // The twin of a URL differs from it only in the trailing slash. Many servers redirect from one to the other.
 
-// twinDigest identifies the twin of a request without copying it. below is what follows the accept's path.
+// twinDigest returns the digest of the request's URL with the trailing slash toggled. below is the path after the
+// accept path.
 func twinDigest(below, query []byte) uint32 { return digest(below, query) ^ 1 }
 
-// digest returns a checksum whose lowest bit stands for the trailing slash.
+// digest returns a checksum of path and query, whose lowest bit says whether the path ends in a slash.
 func digest(path, query []byte) uint32 {
 	path, hasSlash := bytes.CutSuffix(path, []byte{'/'})
 	sum := crc32.Update(crc32.ChecksumIEEE(path)+1, crc32.IEEETable, query) << 1
@@ -31,12 +32,12 @@ func (h LocationHints) isTwin(target string) bool {
 	return h.Twin == digest([]byte(path), []byte(query))
 }
 
-// ServesRoot reports whether a request for /app may be redirected to the accept /app/: not while the backend redirects back.
-// It is safe for any goroutine.
+// ServesRoot reports whether a request for /app may be redirected to the accept URI /app/. It is false while the
+// backend redirects /app/ back to /app, which would loop. It is safe for any goroutine.
 func (s *site) ServesRoot([]byte) bool { return !s.accept.dropsSlash.Load() }
 
-// watchRoot learns from a response for the accept's own path whether the backend removes its slash. fields are as the client
-// gets them.
+// watchRoot records, from a response for the accept path itself, whether the backend redirects to that path without its
+// trailing slash. fields are the response headers after rewriting.
 func (s *site) watchRoot(c *connection, status int, fields []http1.Field) {
 	a := &s.accept
 	switch status {
@@ -45,7 +46,7 @@ func (s *site) watchRoot(c *connection, status int, fields []http1.Field) {
 			a.dropsSlash.Store(false)
 		}
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
-		if c.req.noRetry && status < http.StatusTemporaryRedirect { // a POST continues as a GET, which is no loop
+		if c.req.noRetry && status < http.StatusTemporaryRedirect { // A POST is followed with a GET, so this is not a loop.
 			return
 		}
 		location, _ := http1.Find(fields, "Location")

@@ -4,9 +4,9 @@ import "github.com/kzfast/kzfast/internal/session/httpsite"
 
 var _ httpsite.Proxy = visitor{}
 
-// Splice implements engine.Splicer for the response body. Heads and the framing of chunks are left to Data.
-// So is the last byte: only a read shows that a backend has sent more than it announced, which the next request would take
-// for its response.
+// Splice implements engine.Splicer for the response body. Response heads and chunk framing go through Data, and so does
+// the last byte: only a read reveals that a backend sent more than it announced, which the next request would take for
+// its response.
 func (c *connection) Splice(fd int) int {
 	n := c.body.Ahead() - 1
 	if c.visit == nil || !c.responding || n <= 0 {
@@ -18,8 +18,8 @@ func (c *connection) Splice(fd int) int {
 	return moved
 }
 
-// SpliceContent implements [httpsite.Proxy]. The filter of trailers has to see a whole body, and the first bytes
-// behind Expect: 100-continue end the wait for the backend.
+// SpliceContent implements [httpsite.Proxy]. It splices nothing while the request is buffered, or while Expect:
+// 100-continue is pending, because the first body bytes have to end that wait.
 func (c visitor) SpliceContent(fd, n int) int {
 	if c.t == nil || c.early != nil || c.buffer != nil || c.req.expectsContinue {
 		return 0

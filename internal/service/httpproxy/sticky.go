@@ -20,8 +20,8 @@ func (c *connection) affinityCookie(setCookie []byte) []byte {
 	return c.lease.AffinityCookieFor(setCookie)
 }
 
-// failoverCookie returns the Set-Cookie value that keeps a client on this connection's endpoint after it has moved
-// here, and otherwise nil. The cookie only applies to the present session, so it may outlive that and reach further.
+// failoverCookie returns the Set-Cookie value that pins a client to this connection's endpoint after a failover, and
+// otherwise nil. The cookie applies only to the current session, so its long lifetime and wide path are harmless.
 func (c *connection) failoverCookie() []byte {
 	if c.redirect != nil {
 		return nil
@@ -38,7 +38,8 @@ func (c *connection) failoverCookie() []byte {
 	return []byte(cookie)
 }
 
-// pinSession adds this connection's endpoint to a session ID among the fields of a response.
+// pinSession encodes this connection's endpoint into the session ID header of a response, so that later requests return
+// to it.
 func (c *connection) pinSession(fields []http1.Field) {
 	sticky := &c.h.o.Upstream.Sticky
 	if sticky.SessionHeader == "" {
@@ -60,7 +61,7 @@ func (c *connection) issueCookie() []byte {
 		return c.redirect.cookie
 	}
 	r := c.req.cookie
-	r.OverTLS = r.OverTLS || c.site.accept.scheme == "https" // an upgrade's snapshot does not have r
+	r.OverTLS = r.OverTLS || c.site.accept.scheme == "https" // A request restored after a binary upgrade has lost req.cookie.
 	return c.lease.IssueCookie(r)
 }
 
@@ -68,7 +69,7 @@ func (c *connection) issueCookie() []byte {
 func (c *connection) withStickyCookie(status int, fields []http1.Field) []http1.Field {
 	fields = slices.DeleteFunc(fields, c.h.o.Upstream.Cookie.IsSetBy)
 	isInterim := status < http.StatusOK && status != http.StatusSwitchingProtocols
-	if isInterim || c.visit == nil { // without a visit, package proxy serves the handshake and sets the cookie
+	if isInterim || c.visit == nil { // For a WebSocket handshake, package proxy sets the cookie.
 		return fields
 	}
 	cookie := c.issueCookie()
@@ -84,8 +85,8 @@ func (c *connection) withStickyCookie(status int, fields []http1.Field) []http1.
 // cacheDirective matches one directive of Cache-Control, whose quoted argument may contain commas (RFC 9111 §5.2).
 var cacheDirective = regexp.MustCompile(`(?:[^\s,"]|"[^"]*")+`)
 
-// keepFromSharedCaches makes a response private, or a cache would pin all its clients to one backend. Directives for
-// browsers stay.
+// keepFromSharedCaches marks a response with a sticky cookie as private, because a shared cache would pin all its
+// clients to one backend. Cache directives for browsers are kept.
 func keepFromSharedCaches(fields []http1.Field) []http1.Field {
 	control := []byte("private")
 	for _, directive := range cacheDirective.FindAll(http1.JoinLines(fields, "Cache-Control"), -1) {

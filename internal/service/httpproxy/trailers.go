@@ -11,19 +11,18 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// Trailers are lines that a back end may add to those of the head: what no client may say there may
-// stand in no trailer either.
+// A backend may merge trailers into the request's header, so a field that is dropped from the header is dropped from
+// the trailers too.
 
-// trailers are the end of a request whose content comes in chunks.
+// trailers filters the trailer fields of a chunked request body.
 type trailers struct {
 	s      *site
-	owners []*session.Route // of the request
+	owners []*session.Route // owners are the other routes whose reserved headers apply to the request.
 	body   http1.Body
-	line   []byte // that has not ended
+	line   []byte // line buffers an incomplete trailer line.
 }
 
-// pass returns what of p, the next bytes of the content with their frame, is for the back end. It may
-// change p.
+// pass returns p, the next bytes of the chunked body, without the forbidden trailers. It may modify p.
 func (t *trailers) pass(p []byte) []byte {
 	n := t.takeChunks(p)
 	kept, p := p[:n], p[n:]
@@ -46,7 +45,7 @@ func (t *trailers) pass(p []byte) []byte {
 			continue
 		}
 		if name, _, _ := bytes.Cut(t.line, []byte{':'}); t.keeps(http1.TrimBlanks(name)) {
-			if len(t.line) > len(part) { // it began in what came before, whose place is taken
+			if len(t.line) > len(part) { // The line began in an earlier read, so it does not fit into p.
 				kept = append(bytes.Clone(kept), t.line...)
 			} else {
 				kept = append(kept, part...)
@@ -57,7 +56,8 @@ func (t *trailers) pass(p []byte) []byte {
 	return kept
 }
 
-// takeChunks has the body see p up to the end of its last content, where no trailer can be, and returns that length.
+// takeChunks advances the chunk parser to the end of the last chunk data in p, and returns that offset. No trailer can
+// precede it.
 func (t *trailers) takeChunks(p []byte) (n int) {
 	for {
 		before := t.body
@@ -70,14 +70,16 @@ func (t *trailers) takeChunks(p []byte) (n int) {
 	}
 }
 
-// keeps reports whether a trailer is for the backend. None may route or frame the request (RFC 9110 §6.5.1).
+// keeps reports whether the trailer with this name is forwarded. Fields that route or frame a request never are (RFC
+// 9110 §6.5.1).
 func (t *trailers) keeps(name []byte) bool {
 	isReserved := slices.ContainsFunc(t.s.h.o.Reserved, func(reserved string) bool { return headers.Alike(name, reserved) })
 	isReserved = isReserved || slices.ContainsFunc(t.owners, func(o *session.Route) bool { return o.Options.Reserves != nil && o.Options.Reserves(name) })
 	return !isReserved && t.s.keeps(name, nil) && !headers.MayNameHost(name) && !http1.IsOneOf(name, "Host", "Content-Length", "Transfer-Encoding")
 }
 
-// onBodyError cuts a response whose chunks cannot be read. A backend whose trailers exceed our limit is not unhealthy.
+// onBodyError aborts a response whose chunked body cannot be parsed. That counts against the backend's health, unless
+// its trailers merely exceed our limit.
 func (c *connection) onBodyError(err error) {
 	if !errors.Is(err, http1.ErrTrailersTooLarge) {
 		c.fail(err)
@@ -90,7 +92,7 @@ func (c *connection) onBodyError(err error) {
 	c.abort(err)
 }
 
-// take has the body see all of p, whose frame is known to be good.
+// take advances the chunk parser over p, whose framing is already validated, and returns p.
 func (t *trailers) take(p []byte) []byte {
 	for rest := p; len(rest) > 0; {
 		_, n, err := t.body.Next(rest)

@@ -34,8 +34,8 @@ func offeredProtocols(r *http1.Request) string {
 	return string(bytes.TrimPrefix(list, []byte(", ")))
 }
 
-// switchesToOffered reports whether a 101 names a protocol, and none but those of the list offered. It names several if
-// they are layered.
+// switchesToOffered reports whether the 101 response r names at least one protocol, and only protocols from the list
+// offered. Several protocols mean that they are layered.
 func switchesToOffered(r *http1.Response, offered string) bool {
 	named := http1.JoinLines(r.Headers(), "Upgrade")
 	if len(named) == 0 || !r.HasToken("Connection", "upgrade") {
@@ -48,9 +48,9 @@ func switchesToOffered(r *http1.Response, offered string) bool {
 	return len(protocols) > 0 && len(http1.Listed([]byte(offered), protocols)) == len(protocols)
 }
 
-// switchProtocols completes the upgrade that the client has requested. A 101 that nobody asked for, that switches
-// to something else, or that lacks the right response to a WebSocket key is a fault of the backend
-// (RFC 6455 §4.1): the connection would carry requests that nobody checks (CVE-2024-23326).
+// switchProtocols completes the upgrade that the client requested. A 101 counts as a backend failure if it is
+// unsolicited, names another protocol, or has a wrong Sec-WebSocket-Accept (RFC 6455 §4.1). Otherwise the connection
+// could carry requests that the gateway does not check (CVE-2024-23326).
 func (c *connection) switchProtocols(r *http1.Response, in []byte) {
 	a, isWebSocket := &c.req, r.HasToken("Upgrade", "websocket")
 	accept, _ := r.Header("Sec-WebSocket-Accept")
@@ -59,7 +59,7 @@ func (c *connection) switchProtocols(r *http1.Response, in []byte) {
 		got, _ := r.Header("Upgrade")
 		c.fail(fmt.Errorf("%w: it names %.64q, but the request was for %.64q", errSwitched, got, a.upgrade))
 		return
-	case isWebSocket && a.key == "": // the client's fault
+	case isWebSocket && a.key == "": // The client sent no single key, so the backend is not at fault.
 		c.abort(errSwitched)
 		return
 	case isWebSocket && string(accept) != string(wsproto.AppendAccept(nil, []byte(a.key))):

@@ -7,10 +7,10 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// A visitor is the connection as the request's client sees it.
+// A visitor adapts a backend connection to [httpsite.Visitor], and so receives the events of the client.
 type visitor struct{ *connection }
 
-// Content implements [httpsite.Visitor], as the following methods do.
+// Content forwards or buffers the next bytes of the request body.
 func (c visitor) Content(p []byte, whole bool) {
 	if c.buffer != nil {
 		c.collect(p, whole)
@@ -20,7 +20,7 @@ func (c visitor) Content(p []byte, whole bool) {
 }
 
 func (c visitor) Drained() {
-	if c.t != nil { // else it waits for a back end, or until it is found out where a redirect leads
+	if c.t != nil { // t is nil while the request is queued, or a redirect is being resolved.
 		c.t.Resume()
 	}
 }
@@ -40,7 +40,7 @@ func (c visitor) Abandoned(session.Session) {
 		c.h.o.Outcomes.GiveUp(c.dial, httpsite.OriginOf(c.v))
 		c.dial = 0
 	}
-	if c.t == nil || c.v == nil || c.responding { // queued or answered
+	if c.t == nil || c.v == nil || c.responding { // The request is still queued, or already has a response.
 		return
 	}
 	c.logAttempt(nil)
@@ -50,12 +50,13 @@ func (c visitor) Abandoned(session.Session) {
 	c.abandon()
 }
 
-// OutlastsHalfClose implements [httpsite.Visitor], as the next methods do.
+// OutlastsHalfClose reports false: a client that has sent a FIN may be treated as disconnected.
 func (c visitor) OutlastsHalfClose() bool      { return false }
 func (c visitor) Outcomes() *outcomes.Recorder { return c.h.o.Outcomes }
 func (c visitor) HalfClosed()                  {}
 
-// abandon records that nobody waits for the response. The lease may take the connection, to see when it comes.
+// abandon records that the client no longer waits for the response. The lease may take over the connection, to see
+// whether the backend still responds.
 func (c *connection) abandon() {
 	if c.connected && c.lease.Abandon() && !c.isHTTP2() {
 		c.lease.Linger(c.t, bytesOf(c.held))
@@ -63,7 +64,8 @@ func (c *connection) abandon() {
 	}
 }
 
-// send passes on what the client sends.
+// send forwards the next bytes of the request body, and pauses the client if the backend's send queue is full. whole
+// marks the end of the body.
 func (c *connection) send(p []byte, whole bool) {
 	c.sendContent(p, whole)
 	switch {
@@ -89,7 +91,7 @@ func (c *connection) sendContent(p []byte, whole bool) {
 		c.t.Write(p)
 	}
 	if c.requestSent = whole; whole || len(p) > 0 {
-		c.req.continueSent = c.req.continueSent || c.req.expectsContinue // who sends at once needs no 100 any more (RFC 9110 §10.1.1)
+		c.req.continueSent = c.req.continueSent || c.req.expectsContinue // A client that has begun its body needs no 100 Continue (RFC 9110 §10.1.1).
 		c.req.expectsContinue = false
 		c.armTimeout()
 	}
@@ -98,10 +100,10 @@ func (c *connection) sendContent(p []byte, whole bool) {
 // Divert implements [httpsite.Proxy].
 func (c visitor) Divert(to httpsite.Visit) {
 	c.v, c.visit, c.dechunk = to, to, true
-	c.host, c.public, c.requestHead = nil, nil, nil // only the response head needs them
+	c.host, c.public, c.requestHead = nil, nil, nil // Only the response head needed these.
 }
 
-// ReadSize tells the transport how much a diverted response has room for.
+// ReadSize limits the next read from the backend to what the recipient of a diverted response can accept.
 func (c *connection) ReadSize(most int) int {
 	if v, ok := c.v.(interface{ ReadSize(most int) int }); ok {
 		return v.ReadSize(most)
@@ -109,5 +111,6 @@ func (c *connection) ReadSize(most int) int {
 	return most
 }
 
-// PromiseSlot is that of the lease, for the stream of an absent client.
+// PromiseSlot reports whether ending this request would unblock a client that waits at the backend's connection limit.
+// It is used for streams whose own clients are disconnected.
 func (c visitor) PromiseSlot() bool { return c.lease.PromiseSlot() }
