@@ -1,5 +1,5 @@
-// Package dialinfo has the value that describes one outgoing connection. Services fill it in, and package dialer
-// connects it. It is a package of its own so that both, and the fake loop of tests, can name it.
+// Package dialinfo describes one outgoing connection. Services fill in the description, and package dialer connects. It
+// is a separate package so that both, and the fake loop of tests, can import it.
 package dialinfo
 
 import (
@@ -11,18 +11,19 @@ import (
 
 // An Info says where a server is and how to reach it. With only Addr set, it is a plain TCP connection.
 type Info struct {
-	Addr     netip.AddrPort // of a host, a pipe, a forward proxy or a member that relays
-	Path     Path           // nil for plain TCP
-	Timeout  time.Duration  // for the connect; 0 is the default
-	Preamble []byte         // precedes TLS and all that is written, as a PROXY protocol header does
-	Client   netip.AddrPort // whom a tunnel names to its other end; zero for nobody
-	// IsProbe marks a health check or another query of the gateway itself. It does not count as a connection, and only its caller ends it for being slow.
+	Addr     netip.AddrPort // Addr is the address to dial: a host, a pipe, a forward proxy or a relaying member.
+	Path     Path           // Path is nil for plain TCP.
+	Timeout  time.Duration  // Timeout bounds the connection attempt. Zero selects the default.
+	Preamble []byte         // Preamble is sent before TLS and all other data, such as a PROXY protocol header.
+	Client   netip.AddrPort // Client is the client address to pass through a reverse tunnel, or zero.
+	// IsProbe marks a health check or another query of the gateway itself. It is not counted as a connection, and only
+	// its caller times it out.
 	IsProbe bool
-	// Pacing is the place of this one dial in the window of the server; see [Info.Again].
+	// Pacing is this dial's slot in the server's limit on concurrent dials. It is valid for one dial; see [Info.Again].
 	Pacing pacing.Ticket
 }
 
-// Again returns i for another connection to the same server, which is not paced.
+// Again returns a copy of i for a further connection to the same server, without the pacing ticket.
 func (i Info) Again() Info {
 	i.Pacing = pacing.Ticket{}
 	return i
@@ -35,5 +36,5 @@ type Path interface {
 	CarriesDatagrams() bool
 }
 
-// CarriesDatagrams is that method of p, which may be nil.
+// CarriesDatagrams reports whether p carries datagrams. It is false if p is nil.
 func CarriesDatagrams(p Path) bool { return p != nil && p.CarriesDatagrams() }

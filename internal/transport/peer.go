@@ -5,36 +5,37 @@ import (
 	"net/netip"
 )
 
-// A Peer says who the client of a [Transport] is, and how that is known. The zero value is a client that has connected
-// directly, without a certificate.
+// A Peer identifies the client of a [Transport], and records where that information came from. The zero value is a
+// client that has connected directly, without a certificate.
 type Peer struct {
 	NamedBy Source
-	Addr    netip.AddrPort // as named; zero for a direct client, whose address takes a system call (Transport.RemoteAddr)
-	Via     Transport      // the connection of whoever has named the client, which has a Peer of its own; nil for a direct client
-	Trusted bool           // the current request comes from a trusted proxy, or from a member that has proved it
+	Addr    netip.AddrPort // Addr is the address reported by NamedBy. It is zero for a direct client; use Transport.RemoteAddr.
+	Via     Transport      // Via is the connection of the proxy or member that reported the address, or nil for a direct client.
+	Trusted bool           // The current request comes from a trusted proxy, or from an authenticated member.
 
-	// Chain is the client's verified certificate with its authorities, and TLSChain that of the TLS handshake, which may
-	// be a proxy's. Either may belong to a cluster member, so logins use accept.CertificateOn.
+	// Chain is the client's verified certificate chain. TLSChain is the chain from the TLS handshake, which may be a
+	// proxy's. Either may belong to a cluster member, so logins use accept.CertificateOn.
 	Chain, TLSChain []*x509.Certificate
 }
 
-// IsUnvouchedRelay reports whether another member relays the client without proof of who that is, as in a cluster
-// without a key. The client then has the address of that member.
+// IsUnvouchedRelay reports whether another member relays the client without proof of the client's address, as in a
+// cluster without a key. The client then has the address of that member.
 func (p Peer) IsUnvouchedRelay() bool { return p.NamedBy == Header && !p.Trusted }
 
-// A Source is what has named the client of a connection.
+// A Source says where the client address of a connection comes from.
 type Source uint8
 
-// The sources. Header and Member hold for one request, and the others for the whole connection.
+// Header and Member apply to one request, and the other sources to the whole connection.
 const (
-	Socket   Source = iota // the client is the other end of the socket
-	Preamble               // the PROXY protocol, or a reverse tunnel
-	HTTP2                  // the connection that carries this stream
-	Header                 // X-Forwarded-For or Forwarded, or a voucher that has failed
-	Member                 // the voucher of a member that relays the request
+	Socket   Source = iota // The client is the socket's remote end.
+	Preamble               // The address comes from the PROXY protocol or a reverse tunnel.
+	HTTP2                  // The address is that of the HTTP/2 connection that carries the stream.
+	Header                 // The request has X-Forwarded-For or Forwarded, or a member's voucher that was not verified.
+	Member                 // The address comes from the verified voucher of a relaying member.
 )
 
-// SenderOf returns the connection of the proxy or member that has named the client of the current request, or t and false.
+// SenderOf returns the connection of the proxy or member that forwarded the current request. For a direct client it
+// returns t and false.
 func SenderOf(t Transport) (sender Transport, isForwarded bool) {
 	if p := t.Peer(); p.NamedBy == Header || p.NamedBy == Member {
 		return p.Via, true

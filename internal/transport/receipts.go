@@ -1,17 +1,19 @@
 package transport
 
-// Receipts tell the outer gateway of a tunnel that the bytes of a stream have reached the backend of the inner gateway.
-// [Transport.Sending] only tells that they have crossed the tunnel.
+// Receipts confirm to the outer gateway of a reverse tunnel that the bytes of a stream have reached the inner gateway's
+// backend. [Transport.Sending] only tells whether they have crossed the tunnel.
 type Receipts interface {
-	// Offer says, at the start of the stream, that the inner service answers a request for a receipt.
+	// Offer announces, at the start of the stream, that the inner service supports delivery receipts.
 	Offer()
-	// Request precedes the outer service's half-close. The inner one then ends both directions, with a receipt or without.
+	// Request asks for a receipt. The outer service calls it when it half-closes, and the inner service then closes
+	// both directions, with or without a receipt.
 	Request()
-	// IsRequested reports whether the outer service has done so.
+	// IsRequested reports whether the outer service has asked for a receipt.
 	IsRequested() bool
 	// Confirm sends the receipt.
 	Confirm()
-	// IsPending reports whether a receipt was offered and has not come. If the stream has ended without it, the transport fails.
+	// IsPending reports whether a receipt was offered and has not arrived. If the stream has ended without one, the
+	// call fails the transport.
 	IsPending() bool
 }
 

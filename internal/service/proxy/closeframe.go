@@ -44,7 +44,7 @@ func (f closeFrame) isCut() bool {
 	return f.code == wsproto.CodeGoingAway || f.code == wsproto.CodePolicyViolation || f.reason == session.KickReason
 }
 
-// isConfirmedBy reports whether frame, the close status of the backend connection far, acknowledges the client's close.
+// isConfirmedBy reports whether frame, the close status of the backend connection, acknowledges the client's close.
 func (t *teardown) isConfirmedBy(far session.Dialed, frame closeFrame) bool {
 	switch {
 	case t.p.confirmsAll(frame, far.Cause()):
@@ -55,8 +55,8 @@ func (t *teardown) isConfirmedBy(far session.Dialed, frame closeFrame) bool {
 	return frame.confirms(t.up.frame.code, far)
 }
 
-// hasFailed reports whether the backend far, which ended with frame, reported a server error or lost its connection. An
-// EOF without a Close frame is a failure only if messages to the backend may not have arrived.
+// hasFailed reports whether the backend, which ended with frame, reported a server error or lost its connection. An EOF
+// without a Close frame is a failure only if messages to the backend may not have arrived.
 func hasFailed(far session.Dialed, frame closeFrame) bool {
 	switch {
 	case isBytes(far):
@@ -67,7 +67,7 @@ func hasFailed(far session.Dialed, frame closeFrame) bool {
 	return far.Cause() != nil || outcomes.IsServerFault(uint16(frame.code))
 }
 
-// reportsFailure reports whether the Close frame of the backend far stands for a failure.
+// reportsFailure reports whether the backend's Close frame stands for a failure.
 func reportsFailure(far session.Channel, frame closeFrame) bool {
 	if frame == backendLostFrame {
 		return websocket.HasReportedFailure(far)
@@ -83,9 +83,9 @@ func (t *teardown) reportFailure(frame closeFrame) {
 	}
 }
 
-// markForced returns the Close frame to send to the backend after the client near has closed with frame. If the gateway
-// forced the client out, 1000 becomes 1001 or gains a reason. A backend that is closing at the same moment would mistake a
-// plain 1000 for a confirmation of delivery.
+// markForced returns the Close frame to send to the backend after the client has closed with frame. If the gateway
+// forced the client out, 1000 becomes 1001 or gains a reason. A backend that is closing at the same moment would
+// mistake a plain 1000 for a confirmation of delivery.
 func (t *teardown) markForced(near session.Channel, frame closeFrame) closeFrame {
 	isDrained := session.IsDrained(near) && t.up.state == open
 	isRemovedInBacklog := t.up.state == failed && t.p.farPaused && frame.reason != session.KickReason

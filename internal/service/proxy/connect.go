@@ -70,7 +70,7 @@ func (p *pair) attempt() upstream.Attempt {
 	return upstream.Attempt{Lease: &p.lease, Loop: p.w.Loop, Caller: caller{p}}
 }
 
-// dial connects to the next endpoint, waits for one, or turns the client away.
+// dial connects to the next endpoint, queues the client for one, or rejects the client.
 func (p *pair) dial() { p.attempt().Start() }
 
 // A caller adapts a pair to [upstream.Caller], the callbacks by which the backend pool drives dialing and retries.
@@ -169,7 +169,8 @@ func (p *pair) clientAddr() (addr netip.AddrPort) {
 	return addr
 }
 
-// abandonDial ends the dial of a client that has left, unless the pool wants to see the backend's response.
+// abandonDial aborts the dial for a client that has left. The pool may instead take over the connection, to see whether
+// the backend still responds.
 func (p *pair) abandonDial() {
 	ws := websocket.Of(p.far)
 	if ws == nil || p.state != stateDialing || !ws.AwaitsResponse() || !p.lease.Abandon() {
@@ -230,7 +231,8 @@ func (p *pair) onDialError(err error) {
 	}
 }
 
-// countUnserved counts a client that has got no backend, unless its own request was rejected.
+// countUnserved records that a client got no backend. If the backend rejected the client's own request, only the
+// response status is recorded.
 func (p *pair) countUnserved(err error) {
 	var rejected *wsproto.DisagreedError
 	if !errors.As(err, &rejected) || !p.forwardsRequest() || p.isServerFault(rejected.Status) {
@@ -285,7 +287,7 @@ func (p *pair) mayResend() bool {
 	return isHandedOver || p.s.upstreams.MayResend(p.sends > 1)
 }
 
-// logAttempt tells the access log of the dial that has just ended. err is nil unless it has failed.
+// logAttempt records the finished dial in the access log. err is nil unless the dial failed.
 func (p *pair) logAttempt(err error) { p.logBackend(p.lease.LogEntry(clock()-p.began, err)) }
 
 // logBackend adds the connection attempt u to the client's access log entry. During the client's handshake there is no

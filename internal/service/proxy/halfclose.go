@@ -25,7 +25,7 @@ func streamOf(ch session.Channel) *session.Stream {
 	return s
 }
 
-// passesFINs reports whether both the client and its backend far speak TCP, so that a FIN is passed on as a half-close.
+// passesFINs reports whether both the client and the backend speak TCP, so that a FIN is forwarded as a half-close.
 func (p *pair) passesFINs(far session.Channel) bool {
 	return isBytes(p.near) && isBytes(far) && !streamOf(p.near).AwaitsAnswer()
 }
@@ -103,7 +103,7 @@ func (t *teardown) closeForBackendFIN() bool {
 	return true
 }
 
-// Timeout handles the timer of the backend connection far while one side is half-closed. It retries a delayed FIN, checks
+// Timeout handles the timer of the backend connection while one side is half-closed. It retries a delayed FIN, checks
 // whether the client has reset its connection, and closes a client that stays idle after the backend's FIN.
 func (p *pair) Timeout(far *session.Stream) {
 	switch near := streamOf(p.near); {
@@ -125,7 +125,7 @@ func (p *pair) Timeout(far *session.Stream) {
 	}
 }
 
-// isHalfClosed reports whether the end of the backend far follows a half-close, and so is no loss of a backend.
+// isHalfClosed reports whether the backend connection ended after a half-close, which does not count as a lost backend.
 func isHalfClosed(p *pair, far session.Dialed) bool {
 	if errors.Is(far.Cause(), io.EOF) {
 		return p.hasClientClosed()
@@ -134,8 +134,8 @@ func isHalfClosed(p *pair, far session.Dialed) bool {
 	return wasPassedOn && isBytes(far) && far.Connection().HasEOF()
 }
 
-// isCutInMessage reports whether the WebSocket client near has disconnected in the middle of a message to the TCP backend
-// far. A FIN would make the truncated message look complete.
+// isCutInMessage reports whether a WebSocket client disconnected in the middle of a message to a TCP backend. A FIN
+// would make the truncated message look complete.
 func isCutInMessage(near, far session.Channel) bool {
 	ws := websocket.Of(near)
 	return isBytes(far) && ws != nil && ws.IsReceiving()

@@ -26,7 +26,7 @@ const (
 
 // A handover is the state that a client carries from one backend to the next. Times are those of [clock].
 type handover struct {
-	request *clientRequest // request is repeated to each backend. It is nil if nothing of the client's is forwarded.
+	request *clientRequest // request is sent again to each backend. It is nil if no part of the client's request is forwarded.
 	token   []byte         // token is the resume token for the next backend, or nil.
 	replayBuffer
 	waitingSince time.Duration

@@ -120,7 +120,7 @@ func (s *HandoverStats) logBatch() {
 	*b = handoverBatch{}
 }
 
-// stop ends the logging.
+// stop cancels the timer that logs the current batch.
 func (s *HandoverStats) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -18,7 +18,7 @@ import (
 
 // A handshake is the state of a client's handshake with a backend, until one has accepted it.
 type handshake struct {
-	*clientRequest                                  // The clientRequest is nil if nothing of the client's is forwarded.
+	*clientRequest                                  // The clientRequest is nil if no part of the client's request is forwarded.
 	protocols      []string                         // protocols are the subprotocols to offer. It is nil once the client has been told one.
 	client         netip.AddrPort                   // client is the address of the waiting client.
 	respond        func(*session.HandshakeResponse) // respond answers the client. It is nil once that has been done.
@@ -29,7 +29,7 @@ type handshake struct {
 	rewrite func(*upstream.Lease, *http1.Response) []http1.Field // rewrite applies the HTTP proxy's header rules to the response. It may be nil.
 
 	cookie   upstream.CookieRequest
-	forwards bool // The backend gets the client's request, and the client its response.
+	forwards bool // The client's request goes to the backend, and the backend's response to the client.
 }
 
 // CanForwardHandshake reports whether every backend has a WebSocket handshake, whose response [Service.ForwardHandshake] can wait for.
@@ -100,7 +100,7 @@ func (h *handshake) firstProtocol() string {
 	return h.protocols[0]
 }
 
-// ownResponse returns a 101 in which no backend has had a say.
+// ownResponse returns a 101 response that the gateway generates without a backend.
 func (h *handshake) ownResponse(p *pair) *session.HandshakeResponse {
 	protocol := cmp.Or(p.protocol, h.firstProtocol())
 	return &session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: protocol, Begun: p}
@@ -197,13 +197,14 @@ func decodeBody(r *http1.Response, p []byte) (body []byte, complete bool) {
 	return body, decoder.Done()
 }
 
-// responseFields copies those header fields of a response that are for the client. Date and Server are ours.
+// responseFields copies the header fields of the backend's response that are forwarded to the client. The gateway sets
+// Date and Server itself.
 func (p *pair) responseFields(r *http1.Response) (fields []http1.Field) {
 	listed := http1.ConnectionOptions(r.Headers())
 	received, sticky := r.Headers(), p.s.o.Upstream.Sticky
 	rewrite := p.handshake.rewrite
 	if rewrite != nil {
-		received, sticky = rewrite(&p.lease, r), upstream.Sticky{} // The site's rewriter has already handled the sticky cookie.
+		received, sticky = rewrite(&p.lease, r), upstream.Sticky{} // The HTTP proxy's rewriter has already handled the sticky cookie.
 	}
 	for _, f := range received {
 		switch {
@@ -233,7 +234,7 @@ func appendAffinityCookie(fields []http1.Field, f http1.Field, lease *upstream.L
 	return append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: cookie})
 }
 
-// respond gives the client the backend's response. It reports whether the session begins.
+// respond sends the prepared handshake response to the client, and reports whether the session has started.
 func (p *pair) respond() (begins bool) {
 	respond := p.handshake.respond
 	p.handshake.respond = nil

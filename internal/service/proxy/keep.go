@@ -121,7 +121,7 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	return k, ok
 }
 
-// Continue restores the proxied session of the client ch from the snapshot kept after a binary upgrade, and returns its
+// Continue restores the proxied session of the client ch from its snapshot after a binary upgrade, and returns its
 // receiver. If that fails, it closes ch and returns nil.
 func (s *Service) Continue(ch session.Channel, kept any, pass session.Passage) session.Receiver {
 	k, ok := kept.(*KeptPair)

@@ -63,8 +63,8 @@ func (s *Service) SnapshotLoopState(w *session.Worker, pass session.Passage) any
 	return k
 }
 
-// RestoreLoopState restores the service's state on the event loop of w after a binary upgrade: backend connections without a
-// client, backend health and statistics. It reports false if the snapshot kept comes from another type of service.
+// RestoreLoopState restores the service's state on the event loop of w after a binary upgrade: backend connections
+// without a client, backend health and statistics. It reports false if the snapshot comes from another type of service.
 func (s *Service) RestoreLoopState(w *session.Worker, kept any, pass session.Passage) bool {
 	k, ok := kept.(*KeptLoop)
 	if !ok {

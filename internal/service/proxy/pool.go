@@ -23,7 +23,7 @@ type pool struct {
 	replaying []*pair            // replaying has the pairs whose replay buffers are not empty.
 }
 
-// refillDelay is the pause before a pool tries a backend again that refused.
+// refillDelay is the backoff before the pool is refilled after a pre-opened connection has failed or closed.
 const refillDelay = time.Second
 
 // postToPools runs job on each event loop, if the service is configured to open backend connections in advance.
@@ -93,7 +93,7 @@ func (s *Service) empty(w *session.Worker) {
 	}
 }
 
-// takeSpares removes the prepared connections from the pool of a loop.
+// takeSpares removes and returns all pre-opened connections in the pool of a loop.
 func (s *Service) takeSpares(loop int) []*spare {
 	q := &s.pools[loop]
 	list := q.ready
@@ -102,7 +102,8 @@ func (s *Service) takeSpares(loop int) []*spare {
 	return list
 }
 
-// addSpare puts a connection into the pool of its loop, or closes it if s has no use for it.
+// addSpare adds a pre-opened connection to the pool of its loop. It closes the connection instead if s pre-opens none,
+// or if the endpoint is drained or no longer configured.
 func (s *Service) addSpare(r *spare) {
 	q := &s.pools[r.w.Index]
 	r.s = s
@@ -185,7 +186,7 @@ func (r *spare) Frame(ch session.Channel, f *wsproto.Frame) {
 // Drained does nothing, because nothing is written to an unused connection.
 func (r *spare) Drained(session.Channel) {}
 
-// Closed implements [session.Receiver]: the connection ended unused.
+// Closed handles the end of an unused connection, or a failed dial, and schedules a refill of the pool.
 func (r *spare) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	q := &r.s.pools[r.w.Index]
 	if !r.up {

@@ -20,8 +20,8 @@ import (
 
 // A Target is one backend.
 type Target struct {
-	// Addrs gives the addresses of the backend now. It is called on event
-	// loops and must not block; nil means that the name is not known (yet).
+	// Addrs returns the current addresses of the backend. It is called on event loops and must not block; nil means
+	// that the name has not been resolved.
 	Addrs func() []netip.AddrPort
 	URI   string // URI is the connect URI as configured, for the log.
 	// WebSocket has the options for a WebSocket backend. It is nil for a raw stream.
@@ -45,8 +45,7 @@ type Options struct {
 	State   *State   // State survives reloads. If it is nil, New creates one for a single event loop.
 	// Workers returns the workers of all loops. Only the strategy Prepared needs it.
 	Workers func() []*session.Worker
-	// MaxPending is the number of bytes queued for one side above which the
-	// other is not read from.
+	// MaxPending is the size in bytes of one side's send queue above which reading from the other side is paused.
 	MaxPending int
 	// MaxMessage is the size in bytes of the largest message that clients may send.
 	MaxMessage int
@@ -75,8 +74,8 @@ type Options struct {
 	BackendCompression bool
 	// Upstream says how a client's backend is chosen.
 	Upstream upstream.Options
-	// Site, if set, is the http.proxy whose backend pool the service shares. The pool's backends must be the Targets. The
-	// site's limits and header rules apply too, unless Separate is set.
+	// Site, if set, is the http.proxy whose backend pool the service shares. The pool's backends must be the Targets.
+	// That proxy's limits and header rules apply too, unless Separate is set.
 	Site     Site
 	Separate bool
 }
@@ -174,8 +173,8 @@ func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver 
 
 var _ session.Service = (*Service)(nil)
 
-// A State is the part of a proxy service that outlasts reloads. Each configuration has a [Service] of its own on top of
-// it, and one of them is active.
+// A State is the part of a proxy service that survives reloads. Each configuration creates a new [Service] with the
+// same State, and one of those services is active.
 type State struct {
 	active    atomic.Pointer[Service]
 	upstream  *upstream.State
@@ -184,7 +183,7 @@ type State struct {
 	prepared  atomic.Int64 // prepared counts the idle, pre-opened backend connections.
 }
 
-// NewState returns the state of a new service on that many event loops.
+// NewState returns the state for a new service that runs on the given number of event loops.
 func NewState(loops int) *State {
 	return &State{upstream: upstream.NewState(), pools: make([]pool, max(loops, 1))}
 }

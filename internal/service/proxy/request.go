@@ -20,8 +20,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// ServeHTTP sends the request body to the backend, and what the backend sends as the response body. An HTTP backend gets
-// a new request with that body, and nothing else of the client's.
+// ServeHTTP sends the request body to the backend, and returns the backend's output as the response body. An HTTP
+// backend gets a new request with that body, but without the client's path and headers.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	client, _ := httpadapter.ClientOf(r.Context())
 	s.serveDuplex(w, r, client.User, httpadapter.HalfClosed(r.Context()))
@@ -212,7 +212,7 @@ func (s *Service) client(c net.Conn, e *upstream.Endpoint) *http.Client {
 	}
 }
 
-// flushWriter sends each piece of a response at once.
+// A flushWriter flushes the response after each write.
 type flushWriter struct {
 	http.ResponseWriter
 	control *http.ResponseController

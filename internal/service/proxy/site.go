@@ -19,14 +19,14 @@ import (
 // backend pool, which the Site starts, stops and activates.
 type Site interface {
 	Pool() *upstream.Pool
-	// RequestFields returns the fields of a handshake that the site would forward, and those that it would add.
+	// RequestFields returns the header fields that the HTTP proxy would send to a backend for the handshake r.
 	RequestFields(r *session.Request) []http1.Field
-	// ResponseRewriter returns a function that applies the site's header rules to the backend's response to r.
+	// ResponseRewriter returns a function that applies the HTTP proxy's header rules to the backend's response to r.
 	ResponseRewriter(w *session.Worker, r *session.Request) func(*upstream.Lease, *http1.Response) []http1.Field
 }
 
-// openPool returns a new pool of the targets. If s has a [Site], it registers with that site's pool and returns it
-// instead.
+// openPool returns a new upstream pool for the targets. If s shares the pool of an HTTP proxy, it registers with that
+// pool and returns it instead.
 func (s *Service) openPool() *upstream.Pool {
 	if s.ownsPool() {
 		var backends []*upstream.Backend

@@ -10,19 +10,19 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file translates the ends of a byte stream that crosses a WebSocket. That WebSocket is a hop if it leads from one
-// gateway to another, and has TCP at both ends:
+// This file maps FINs and resets for a TCP stream that is carried over a WebSocket between two gateways:
 //
 //	client ──TCP──▶ outer gateway ──WebSocket──▶ inner gateway ──TCP──▶ backend
 //
 // The outer gateway announces its TCP client with streamField, and the inner one its TCP backend with
-// [websocket.ReportStream]. A Close frame then stands for a FIN, a lost connection for a reset, and 1001 for a cut.
+// [websocket.ReportStream]. A Close frame then stands for a FIN, a lost connection for a reset, and 1001 for an
+// interrupted stream.
 
 const streamHeader = "Kz-Stream"
 
 var streamField = http1.Field{Name: []byte(streamHeader), Value: []byte("Y")}
 
-// detectStream marks the pair of a new client that speaks TCP, or is a gateway that has such a client.
+// detectStream marks p as a byte stream if its new client speaks TCP, or is a gateway with a TCP client.
 func detectStream(p *pair, req *session.Request) {
 	if isBytes(p.near) {
 		newByteStream(p)
@@ -89,7 +89,7 @@ func (s *byteStream) forwardBackendClose(frame closeFrame) bool {
 		s.endBoth(frame)
 	case reportsFailure(p.far, frame):
 		p.near.Close(wsproto.CodeAbnormal, "")
-	case s.isOuterEnd(): // the inner gateway has no backend for further bytes
+	case s.isOuterEnd(): // The inner gateway has no backend left for further bytes.
 		return false
 	default:
 		p.near.CloseWrite(frame.code, frame.reason)

@@ -29,19 +29,19 @@ const (
 // for a stream that has carried nothing.
 type trafficMeter struct {
 	turn        turn
-	transfer    moment // when the stream last qualified as a transfer
+	transfer    moment // transfer is when the stream last qualified as a bulk transfer.
 	windowAt    uint32
-	windowBytes int32 // bytes forwarded in both directions since windowAt
+	windowBytes int32 // windowBytes counts the bytes forwarded in both directions since windowAt.
 }
 
-// A turn is what one end has sent since the other end last sent anything.
+// A turn is a run of data from one end of the stream, without any data from the other end in between.
 type turn struct {
 	beganAt    uint32
-	last       moment // when its latest bytes passed
-	upload     moment // when it last was part of a transfer; unset in a turn of the backend
+	last       moment // last is when the turn's latest bytes were forwarded.
+	upload     moment // upload is when the turn was last part of a bulk transfer. It is unset for the backend's turns.
 	fromClient bool
-	isAnswer   bool // the other end has sent something before
-	isBatch    bool // the client has resumed an upload after a pause, so it does not wait for replies
+	isAnswer   bool // The other end sent data before this turn.
+	isBatch    bool // The client has resumed an upload after a pause, so it does not wait for replies.
 }
 
 // A moment is the time of an event. The zero value means that the event has not happened.
@@ -56,7 +56,7 @@ func (m moment) isWithin(d time.Duration, now uint32) bool {
 	return m.isSet && session.DurationOf(now-m.tick) < d
 }
 
-// add counts n bytes that pass now.
+// add records that n bytes were forwarded at the tick now.
 func (m *trafficMeter) add(now uint32, n int, fromClient bool) {
 	if !m.turn.last.isSet || fromClient != m.turn.fromClient {
 		m.beginTurn(now, fromClient)
@@ -105,7 +105,7 @@ func (m *trafficMeter) awaitsReply(now uint32) bool {
 	return m.turn.upload.isWithin(replyTime, now) && !m.turn.isBatch
 }
 
-// isInRequest reports whether the client has sent the latest bytes, only just now.
+// isInRequest reports whether the latest bytes came from the client, less than requestEndTime ago.
 func (m *trafficMeter) isInRequest(now uint32) bool {
 	return m.turn.fromClient && m.wasActiveWithin(requestEndTime, now)
 }
@@ -114,8 +114,8 @@ func (m *trafficMeter) wasActiveWithin(d time.Duration, now uint32) bool {
 	return m.turn.last.isWithin(d, now)
 }
 
-// isOneWay reports whether the stream has lately carried a flow or an upload that the other end has not answered,
-// or the only bytes that it has ever carried.
+// isOneWay reports whether one end has recently sent data that the other has not answered: a continuous flow, an
+// upload, or the first bytes of the stream.
 func (m *trafficMeter) isOneWay(now uint32) bool {
 	isFlow := session.DurationOf(m.turn.last.tick-m.turn.beganAt) >= oneWayTime
 	return m.wasActiveWithin(idleTime, now) && (isFlow || !m.turn.isAnswer) || m.turn.upload.isWithin(replyTime+idleTime, now)

@@ -16,7 +16,7 @@ func (s *Conn) Reassign(r *session.Route, _ session.ClaimHolder) {
 	s.cutIfOrphaned()
 }
 
-// applyOptions makes the options of r those of the client's connection.
+// applyOptions applies the limits and timeouts of r to the client's connection.
 func (s *Conn) applyOptions(r *session.Route) {
 	if x := s.extra; x != nil && x.deflate != nil {
 		fresh := newCompression(&r.Options)
