@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// BridgePages returns the site that serves NAME.html of the directory for `/?.kr=NAME` (protocol.md §1.9).
+// BridgePages returns the handler that serves NAME.html from the directory for `/?.kr=NAME` (protocol.md §1.9).
 func (h *Handler) BridgePages() httpsite.Site {
 	b := &bridgePages{files: h}
 	b.disk = httpadapter.New(b, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: conditional, NoClient: true})
@@ -19,7 +19,7 @@ func (h *Handler) BridgePages() httpsite.Site {
 
 type bridgePages struct {
 	files *Handler
-	disk  *httpadapter.Site // runs ServeHTTP
+	disk  *httpadapter.Site // disk runs ServeHTTP in a goroutine.
 }
 
 // Visit implements [httpsite.Site].
@@ -30,7 +30,7 @@ func (b *bridgePages) Visit(v httpsite.Visit) httpsite.Visitor {
 	return b.disk.VisitWithLayout(v, http1.LayoutCloseLast)
 }
 
-// pageName returns the NAME of `?.kr=NAME`, and whether a page can have that name.
+// pageName returns the NAME of `?.kr=NAME`, and whether it is a valid page name.
 func pageName(u *url.URL) (name string, ok bool) {
 	name = u.Query().Get(".kr")
 	return name, name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789") == ""

@@ -13,25 +13,26 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// A popular file is compressed once, in the background; until then the server compresses each response. The copy is in the
-// [Memory] under the version and checksum of its original, not under a path. So it cannot be stale, and it serves every
-// path that leads to that file.
+// A popular file is compressed once, in the background; until then the server compresses each response. The compressed
+// copy is cached under the version and checksum of the original, not under a path. It therefore cannot be stale, and
+// serves every path that leads to the file.
 
-// compressedShare is the part of the memory that the original of a compressed copy may be as large as.
+// compressedShare limits the files that get a compressed copy to 1/compressedShare of the cache's size.
 const compressedShare = 4
 
-// compressions are the copies that are being made.
+// compressions tracks the background jobs that make compressed copies.
 type compressions struct {
-	pending [256]atomic.Bool // by the hash of the key
-	running sync.Mutex       // lets one run at a time; never taken for a request
+	pending [256]atomic.Bool // pending marks the scheduled jobs, indexed by a hash of the cache key.
+	running sync.Mutex       // running serializes the jobs. Requests never take it.
 }
 
-// A compressingVisit tells the coding in which the server would send a response.
+// A compressingVisit is a request that can tell which content coding the server would apply to its response.
 type compressingVisit interface {
 	ReplyCoding(fields []http1.Field, length int64) compression.Coding
 }
 
-// compressedCopy returns the copy of f that v would get, and changes the head of the original to match. Without one it returns nil.
+// compressedCopy returns the cached copy of f in the coding that the client would get, and the response header adjusted
+// to match. If there is no such copy, it returns nil and may schedule one.
 func (h *Handler) compressedCopy(v httpsite.Visit, f *file, head []http1.Field) (*kept, []http1.Field) {
 	m := h.memory
 	server, ok := v.(compressingVisit)
@@ -63,7 +64,8 @@ func (h *Handler) scheduleCompression(f *file, coding compression.Coding, key st
 	}
 }
 
-// compress is the goroutine that makes a copy. It rests for as long as it works, because it may share a core with a loop.
+// compress makes and caches a compressed copy of f, in a goroutine. It sleeps for as long as it works, because it may
+// share a core with an event loop.
 func (h *Handler) compress(f *file, coding compression.Coding, key string, pending *atomic.Bool) {
 	m := h.memory
 	defer pending.Store(false)
@@ -74,7 +76,7 @@ func (h *Handler) compress(f *file, coding compression.Coding, key string, pendi
 		return
 	}
 	content, ok := f.readAll(opened)
-	_ = opened.Close() // it was only read
+	_ = opened.Close() // The file was only read.
 	if !ok {
 		return
 	}
@@ -85,10 +87,10 @@ func (h *Handler) compress(f *file, coding compression.Coding, key string, pendi
 	}))
 }
 
-// maxRest bounds the rest after a piece whose compression was preempted.
+// maxRest caps the sleep after each compressed piece, whose measured time may include preemption.
 const maxRest = 5 * time.Millisecond
 
-// keepCopy adds a compressed copy, in place of any with that key.
+// keepCopy caches a compressed copy, replacing any entry with the same key.
 func (m *Memory) keepCopy(key string, content []byte) {
 	m.keeps.Lock()
 	defer m.keeps.Unlock()

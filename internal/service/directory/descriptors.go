@@ -11,23 +11,24 @@ import (
 	"github.com/kzfast/kzfast/internal/util/memfile"
 )
 
-// sendfile needs a descriptor, so a [Memory] holds one for each of a few popular files, for maxAge at most:
+// sendfile needs a file descriptor, so the cache holds one for each of a few popular files, for at most maxAge:
 //
 //	size            descriptor
-//	up to maxWhole  none: one copy costs no more
-//	up to maxKept   a memory file with a second copy of the content; TLS and snapshots use the first
+//	up to maxWhole  none: copying is as cheap
+//	up to maxKept   an in-memory file with a second copy of the content; TLS and snapshots use the first
 //	larger          the file itself, whose content stays in the page cache
 
 const (
-	// maxDescriptors and descriptorShare, a part of the limit of open files, bound those descriptors.
+	// The cache holds at most maxDescriptors descriptors, and at most 1/descriptorShare of the limit on open files.
 	maxDescriptors  = 256
 	descriptorShare = 64
-	// memoryFileShare is the part of the memory that second copies may take from other files.
+	// memoryFileShare limits the second copies in in-memory files to 1/memoryFileShare of the cache's size.
 	memoryFileShare = 4
-	// memoryFileAfter is the response to a plain connection with which a file gets a memory file. Making one costs about
-	// as much as it saves in two responses.
+	// memoryFileAfter is the number of responses without TLS after which a file gets an in-memory file for sendfile.
+	// Creating one costs about as much as it saves in two responses.
 	memoryFileAfter = 4
-	// memoryFileUntil is the last response that tries, so that loops do not go on counting together.
+	// memoryFileUntil is the number of responses after which no in-memory file is attempted, so that the loops stop
+	// contending for the counter.
 	memoryFileUntil = 256
 )
 
@@ -39,16 +40,17 @@ func descriptorLimit() int32 {
 	return int32(min(files.Cur/descriptorShare, maxDescriptors))
 }
 
-// A descriptor is what a kept file holds open.
+// A descriptor is the open file from which a cache entry is sent with sendfile.
 type descriptor struct {
-	file   io.Closer // a memfile.File or a *download.Shared
-	bytes  int64     // that it takes of the memory
+	file   io.Closer // file is a memfile.File or a *download.Shared.
+	bytes  int64     // bytes is how much of the cache's size the file uses.
 	expiry *time.Timer
 }
 
 func (m *Memory) hasDescriptors() bool { return m.descriptors.Load() < m.maxDescriptors }
 
-// share gives a large file a descriptor of opened, and reports whether there was one to spare. The caller has the lock.
+// share gives k, the cache entry of a large file, a shared descriptor of opened, and reports whether one was available.
+// The caller must hold the cache's lock.
 func (m *Memory) share(k *kept, opened *os.File) bool {
 	if !m.hasDescriptors() {
 		return false
@@ -60,8 +62,8 @@ func (m *Memory) share(k *kept, opened *os.File) bool {
 	return err == nil
 }
 
-// addMemoryFile gives k a memory file if there is room for it. The caller is a user of k, and is on a loop, which must not
-// wait for the lock.
+// addMemoryFile gives k an in-memory file for sendfile, if there is room. The caller must hold a reference to k. It
+// runs on an event loop, so it gives up rather than wait for the lock.
 func (m *Memory) addMemoryFile(k *kept) {
 	if !m.keeps.TryLock() {
 		return
@@ -75,8 +77,8 @@ func (m *Memory) addMemoryFile(k *kept) {
 	}
 }
 
-// hold makes file the descriptor of k. A file that nobody asks for must not keep it from others, nor keep the disk space
-// of a deleted file, so k expires.
+// hold makes file the descriptor of k, and schedules the expiry of k. Without the expiry, a file that is no longer
+// requested would tie up a descriptor, and a deleted file its disk space.
 func (m *Memory) hold(k *kept, file io.Closer, bytes int64) {
 	m.descriptors.Add(1)
 	m.used.Add(bytes)
@@ -84,7 +86,7 @@ func (m *Memory) hold(k *kept, file io.Closer, bytes int64) {
 	k.descriptor.Store(&descriptor{file, bytes, time.AfterFunc(m.descriptorLife, func() { m.expire(k) })})
 }
 
-// expire drops k. A compressed copy is costly to make again, and loses only its descriptor.
+// expire evicts k from the cache. A compressed copy is costly to remake, so it loses only its descriptor.
 func (m *Memory) expire(k *kept) {
 	if k.isCopy() && !k.users.dropped.Load() {
 		m.keepCopy(k.path, k.content)
@@ -92,16 +94,17 @@ func (m *Memory) expire(k *kept) {
 	m.drop(k)
 }
 
-// release closes the descriptor of a file that has no users any more.
+// release closes the descriptor of a cache entry that is no longer referenced.
 func (m *Memory) release(d *descriptor) {
 	d.expiry.Stop()
-	_ = d.file.Close() // no data is lost
+	_ = d.file.Close() // No data can be lost.
 	m.descriptors.Add(-1)
 	m.used.Add(-d.bytes)
 	m.inFiles.Add(-d.bytes)
 }
 
-// memoryFile returns a descriptor, or -1 if k has none. It stays open while the caller is a user of k.
+// memoryFile returns the descriptor of the in-memory file of k, or -1 if there is none. It stays open while the caller
+// holds a reference to k.
 func (k *kept) memoryFile() int {
 	if d := k.descriptor.Load(); d != nil {
 		return int(d.file.(memfile.File))

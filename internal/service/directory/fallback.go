@@ -18,20 +18,22 @@ import (
 // fetchDest is the header in which a browser says what it will do with the response.
 const fetchDest = "Sec-Fetch-Dest"
 
-// revalidated is the policy of a page without one. A browser that guessed a lifetime would keep the old page of an
-// application for each of its routes, with links to scripts that a deploy has removed.
+// revalidated is the default cache policy of the fallback page. A browser that guessed a lifetime would keep the old
+// page of an application for each of its routes, with links to scripts that a deploy has removed.
 var revalidated = newPolicy([]Directive{{Name: "no-cache"}})
 
-// fallbackKey stands for the path of the fallback in the memory. No request has it.
+// fallbackKey is the cache key of the fallback page. No request path can equal it.
 const fallbackKey = "\nfallback"
 
-// fallbackVary names the headers by which a route is told from an asset.
+// fallbackVary names the request headers that distinguish a single-page application's route from an asset.
 var fallbackVary = http1.Field{Name: []byte("Vary"), Value: []byte(fetchDest + ", Accept")}
 
-// HasFallback tells the server that paths with an escaped slash may be served.
+// HasFallback reports whether a fallback page is configured. If so, the server also passes on paths with an escaped
+// slash.
 func (h *Handler) HasFallback() bool { return h.fallback != "" }
 
-// failOrFallBack responds to a request that has found no file, with status or else with the fallback.
+// failOrFallBack responds to a request that matches no file: with the fallback page if it applies, and otherwise with
+// status.
 func (h *Handler) failOrFallBack(w http.ResponseWriter, r *http.Request, t target, status int) {
 	if !h.HasFallback() || !t.unnamed && (status != http.StatusNotFound || !h.mayBeRoute(t)) {
 		h.fail(w, r, status)
@@ -60,8 +62,9 @@ func (h *Handler) failOrFallBack(w http.ResponseWriter, r *http.Request, t targe
 	h.serveVariant(w, r, variant{file: f, key: fallbackKey, opened: opened})
 }
 
-// mayBeRoute reports whether a path without a file may be a route. One with a dot name is only where no directory could hold
-// such a file, so the response never tells whether a hidden file exists.
+// mayBeRoute reports whether a path without a file may be a route of a single-page application. A path with a dot
+// segment such as /a/.b qualifies only if its parent directory does not exist, so the response never reveals whether a
+// hidden file exists.
 func (h *Handler) mayBeRoute(t target) bool {
 	if t.name == "" || t.isWellKnown() {
 		return false
@@ -70,7 +73,8 @@ func (h *Handler) mayBeRoute(t target) bool {
 	return !t.hidden || t.name[0] != '.' && !h.has(parent, true)
 }
 
-// isFolderRoute reports whether t, a directory, has no page of its own, and is asked for as one. A redirect would only change the route.
+// isFolderRoute reports whether the directory t should get the fallback page, because it has no welcome file and is
+// requested as a page. A redirect to add the slash would only change the application's route.
 func (h *Handler) isFolderRoute(t target, request http.Header) bool {
 	return h.HasFallback() && t.depth > 0 && !h.indexes && h.mayBeRoute(t) && !h.has(path.Join(t.name, h.welcome), false) &&
 		h.has(h.fallback, false) && h.isPage(t.name, []byte(request.Get(fetchDest)), []byte(request.Get("Accept")))
@@ -82,15 +86,15 @@ func (h *Handler) isPage(name string, dest, accept []byte) bool {
 	switch string(dest) {
 	case "document", "iframe", "frame":
 		return true
-	case "", "empty": // no browser, one without TLS, or a script's fetch
+	case "", "empty": // The client is not a browser, is one without TLS, or is a script's fetch.
 		media := h.mediaType(name)
 		return media == "" || strings.HasPrefix(media, "text/html") || bytes.HasPrefix(accept, []byte("text/html"))
 	}
 	return false
 }
 
-// cachedFallback returns the fallback if it is in memory, and if the request would get it for want of a file. t is not hidden.
-// codings is the end of its key.
+// cachedFallback returns the cached fallback page if the request would get it in case t does not exist, and otherwise
+// nil. t must not be hidden. codings is the suffix of the cache key that encodes Accept-Encoding.
 func (h *Handler) cachedFallback(t target, request []http1.Field, codings []byte) *kept {
 	if !h.HasFallback() || t.isWellKnown() {
 		return nil
@@ -105,16 +109,16 @@ func (h *Handler) cachedFallback(t target, request []http1.Field, codings []byte
 
 func (k *kept) isFallback() bool { return strings.HasPrefix(k.path, fallbackKey) }
 
-// maxListed is the most names that a baseListing has.
+// maxListed is the maximum number of names in a baseListing.
 const maxListed = 1 << 10
 
 // A baseListing has the names in the base directory, so that a loop can tell most routes from files without looking them up.
 type baseListing struct {
-	names    []string // sorted, and in lower case for file systems that ignore it; nil if they are not known
+	names    []string // names is sorted, and lowercased for case-insensitive file systems. It is nil if unknown.
 	listedAt time.Time
 }
 
-// listBase gives k a listing, and a step that shows when that is out of date.
+// listBase stores a listing of the base directory in k, and adds the directory to the paths whose change invalidates k.
 func (h *Handler) listBase(k *kept) {
 	k.listedAt = time.Now()
 	dir, version, status := h.open(".")

@@ -15,27 +15,27 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A file is what answers say about a regular file, as it was at one moment. It is safe for
-// any goroutine.
+// A file holds the response metadata for one version of a regular file. It is safe for any goroutine.
 type file struct {
-	name         string // below the base
+	name         string // name is the path relative to the base directory.
 	version      state
-	sum          uint64 // of the content; see validators.go
+	sum          uint64 // sum is the checksum of the content; see validators.go.
 	size         int64
 	mtime        time.Time
 	tag          []byte
-	modified     []byte // Last-Modified; nil for none
-	isDateReused bool   // another version of the file has had the same Last-Modified
-	media        []byte // Content-Type
+	modified     []byte // modified is the value of Last-Modified, or nil to omit the header.
+	isDateReused bool   // Another version of the file has had the same Last-Modified.
+	media        []byte // media is the value of Content-Type.
 	policy       *policy
-	lifetime     atomic.Pointer[lifetime] // of the last answer
+	lifetime     atomic.Pointer[lifetime] // lifetime caches the caching headers of the last response.
 	variants
 }
 
-// unknownMedia keeps browsers from guessing that a file is a page, and running its scripts.
+// unknownMedia is the Content-Type for unknown extensions. It keeps browsers from sniffing a file as HTML and running
+// its scripts.
 const unknownMedia = "application/octet-stream"
 
-// newFile returns a file that is complete after setSum.
+// newFile returns the metadata for a version of the named file. The caller must complete it with setSum.
 func (h *Handler) newFile(name string, version state) *file {
 	f := &file{name: name, version: version, size: version.size, mtime: time.Unix(0, version.modified), policy: h.policy(name)}
 	f.media = []byte(cmp.Or(h.mediaType(name), unknownMedia))
@@ -65,9 +65,9 @@ var (
 	lastModified = []byte("Last-Modified")
 )
 
-// answer decides what a request for f gets at the time now: the status, the part of the file,
-// and the lines about it, which are appended to head in the order of [http1.InOrder]. A status
-// of 400 and above wants the page of that error.
+// answer evaluates a request for f at the time now. It returns the status, the byte range to send, and head with the
+// file's header fields appended in the order of [http1.InOrder]. For a status of 400 or above, the caller sends an
+// error page.
 func (h *Handler) answer(f *file, c conditions, get bool, now time.Time, head []http1.Field) (status int, part span, _ []http1.Field) {
 	status, part = h.precondition(c, f), span{0, f.size}
 	if status == http.StatusPreconditionFailed {
@@ -108,7 +108,7 @@ func (h *Handler) answer(f *file, c conditions, get bool, now time.Time, head []
 	return status, part, f.appendFields(head, status)
 }
 
-// lasts is how long f may be cached; nil leaves it to the client.
+// lasts returns the Cache-Control and Expires values for f at the time now, or nil if f has no cache policy.
 func (f *file) lasts(now time.Time) *lifetime {
 	if f.policy == nil {
 		return nil
@@ -121,9 +121,9 @@ func (f *file) lasts(now time.Time) *lifetime {
 	return l
 }
 
-// serveFile answers a request for path with the regular file opened. io.CopyN hands the file itself to
-// the response writer, which leaves a long one to the loop; a file that shrinks meanwhile
-// ends the connection, because fewer bytes than announced were written.
+// serveFile responds to a request for path with the regular file opened. io.CopyN passes the file itself to the
+// response writer, which lets the event loop send a large one. If the file shrinks meanwhile, the connection is closed,
+// because the body is shorter than announced.
 func (h *Handler) serveFile(w http.ResponseWriter, r *http.Request, path, name string, opened *os.File, version state) {
 	h.serveVariant(w, r, variant{h.newFile(name, version), path, opened})
 }
@@ -161,7 +161,7 @@ func (h *Handler) serveVariant(w http.ResponseWriter, r *http.Request, original 
 		return
 	}
 	if _, err := opened.Seek(part.start, io.SeekStart); err == nil {
-		_, _ = io.CopyN(w, opened, part.length) // the client sees that the body is short
+		_, _ = io.CopyN(w, opened, part.length) // After an error, the client sees a truncated body.
 	}
 }
 

@@ -8,11 +8,11 @@ import (
 
 func init() { columns.Register("sending", new(KeptSending)) }
 
-// A KeptSending is the snapshot of a response out of memory. Content is the whole file, which the snapshot has only once
-// for all of its clients.
+// A KeptSending is the snapshot of a response that is being sent from the cache. Content is the whole file, which the
+// snapshot stores only once for all of its clients.
 type KeptSending struct {
 	Content      []byte
-	Offset, Left int // of what is still to be sent
+	Offset, Left int // These are the start and length of the unsent part of Content.
 }
 
 // Keep implements [httpsite.Keeper].

@@ -12,36 +12,37 @@ import (
 )
 
 const (
-	// maxKept is the size in bytes of the largest file whose content is kept in memory.
+	// maxKept is the size in bytes of the largest file whose content is cached.
 	maxKept = 1 << 20
-	// quiet is how long a file has not changed when it is kept. It is longer than the steps in
-	// which any file system tells the time of a change, so that every later one shows.
+	// quiet is how long a file must have been unchanged before it is cached. It exceeds the timestamp granularity of
+	// every file system, so any later change alters the file's timestamps.
 	quiet = 2 * time.Second
-	// maxAge is how long a file is kept without being read again: what writes to it through a
-	// mapping of its memory may not show in its times.
+	// maxAge is how long a cached file is served before it is read again, because writes through mmap may not update
+	// its timestamps.
 	maxAge = 10 * time.Second
 )
 
-// epoch lets ages read only the monotonic clock, at half the cost of time.Now.
+// epoch is the origin for the ages of cache entries. time.Since reads only the monotonic clock, at half the cost of
+// time.Now.
 var epoch = time.Now()
 
-// A kept file is in memory, for requests with one path.
+// A kept is the cache entry for one request path, or for a compressed copy of a file.
 type kept struct {
 	*file
-	of          *Handler // nil for a compressed copy
-	path        string   // as it was sent
+	of          *Handler // of is the handler that owns the entry. It is nil for a compressed copy.
+	path        string   // path is the cache key: the request path as sent, and any accepted codings.
 	trail       trail
-	content     []byte       // nil for a large file
-	read        atomic.Int64 // when its content was read, or is about to be again, in nanoseconds since epoch
-	asked       atomic.Bool  // for, since somebody looked for room
+	content     []byte       // content is nil for a large file.
+	read        atomic.Int64 // read is when the content was last read or claimed for rereading, in nanoseconds since epoch.
+	asked       atomic.Bool  // The entry has been requested since the last eviction scan.
 	users       users
-	baseListing // of the fallback
+	baseListing // The listing is set only for the fallback page.
 
-	copies     atomic.Int32               // responses that were copied for want of a memory file
-	descriptor atomic.Pointer[descriptor] // nil for most
+	copies     atomic.Int32               // copies counts the responses that were copied because there was no in-memory file for sendfile.
+	descriptor atomic.Pointer[descriptor] // descriptor is nil for most entries.
 }
 
-// bytes is about what k takes.
+// bytes estimates the memory that k uses.
 func (k *kept) bytes() int64 {
 	const fixed = 512
 	n := len(k.content) + len(k.path) + fixed + len(k.users.counts)*int(unsafe.Sizeof(paddedCount{}))
@@ -54,15 +55,15 @@ func (k *kept) bytes() int64 {
 	return int64(n)
 }
 
-// ages reports whether it is time to read the file again. It tells one request only, while the
-// others go on.
+// ages reports whether the entry is older than maxAge, so that the file must be read again. Only one caller gets true;
+// the others keep using the entry.
 func (k *kept) ages() bool {
 	now, read := int64(time.Since(epoch)), k.read.Load()
 	return time.Duration(now-read) > maxAge && k.read.CompareAndSwap(read, now)
 }
 
-// keep puts opened, which f describes, into memory if any change to it will show: its content, or its descriptor if it
-// is too large.
+// keep caches the open file that f describes, provided that any later change to it can be detected. It stores the
+// content, or only a descriptor if the file is large.
 func (h *Handler) keep(key string, f *file, opened *os.File) {
 	m := h.memory
 	if m == nil || f.isLarge() && !m.hasDescriptors() || !m.wants(h, key) || !m.isQuiet(f.version) {
@@ -84,30 +85,31 @@ func (h *Handler) keep(key string, f *file, opened *os.File) {
 	if !f.isLarge() {
 		k.content, ok = f.readAll(opened)
 	}
-	if ok && m.keeps.TryLock() { // or else a later request tries again
+	if ok && m.keeps.TryLock() { // If the lock is busy, a later request caches the file.
 		defer m.keeps.Unlock()
 		m.keep(k, opened)
 	}
 }
 
-// isCurrent reports whether keeping f again would gain nothing. Routes that only a goroutine can tell from files all end at
-// the fallback, and must not each replace it.
+// isCurrent reports whether k is an up-to-date entry for the fallback page f. Many routes reach the fallback through
+// the slow path, and must not each replace its entry.
 func (k *kept) isCurrent(f *file) bool {
 	return k.isFallback() && k.version == f.version && k.sum == f.sum && k.trail.holds() && time.Since(k.listedAt) < k.of.memory.quiet
 }
 
-// readAll returns the content of opened, and whether that is what f describes.
+// readAll returns the content of opened, and whether it still matches the version that f describes.
 func (f *file) readAll(opened *os.File) ([]byte, bool) {
 	content := make([]byte, f.size)
-	n, _ := opened.ReadAt(content, 0) // n tells
+	n, _ := opened.ReadAt(content, 0) // A short read is detected from n.
 	now, err := stateIn(opened)
 	return content, n == len(content) && err == nil && now == f.version && (!f.needsSum() || xxhash.Sum64(content) == f.sum)
 }
 
-// isQuiet reports whether every later change will show in the state.
+// isQuiet reports whether the file has been unchanged for so long that any later change will alter its timestamps. It
+// is false if m is nil.
 func (m *Memory) isQuiet(s state) bool {
 	return m != nil && time.Since(time.Unix(0, s.changed)) >= m.quiet
 }
 
-// isLarge reports whether the content of f is too large for the memory.
+// isLarge reports whether the content of f is too large to cache.
 func (f *file) isLarge() bool { return f.size > maxKept }

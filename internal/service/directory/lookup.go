@@ -20,7 +20,8 @@ var (
 	errNotRegular = errors.New("it is not a regular file")
 )
 
-// lookUp is open for a file that would be the response.
+// lookUp opens the file that would be the response, and reports any failure to the operator. The status is 0 on
+// success.
 func (h *Handler) lookUp(name string) (*os.File, state, int) {
 	f, info, err := h.openFile(name)
 	if err != nil {
@@ -30,7 +31,8 @@ func (h *Handler) lookUp(name string) (*os.File, state, int) {
 	return f, info, 0
 }
 
-// report notes why name is not served, or with a nil error that it is.
+// report passes the result of looking up name to the observer, or else logs a failure at debug level. err is nil if the
+// file is served.
 func (h *Handler) report(name string, err error) {
 	log := h.options.Logger
 	if h.observe == nil && (err == nil || log == nil || !log.Enabled(context.Background(), slog.LevelDebug)) {

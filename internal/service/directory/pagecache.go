@@ -12,25 +12,27 @@ import (
 	"github.com/kzfast/kzfast/internal/download"
 )
 
-// A site may have more small files than the [Memory] holds. A loop reads those itself if the kernel has both name and content
-// in its caches, by system calls that fail rather than wait for the disk.
+// A directory may have more small files than the [Memory] holds. An event loop reads such a file itself if the kernel
+// has cached both its name and its content, using system calls that fail rather than wait for the disk.
 
 // errMayBlock says that a goroutine has to serve the request.
 var errMayBlock = errors.New("the file cannot be read without waiting")
 
-// A loopReader is what one loop needs for that.
+// A loopReader is one event loop's state for reading small files from the kernel's page cache.
 type loopReader struct {
-	recent  [256]uint64 // hashes of the keys that it has missed
+	recent  [256]uint64 // recent has the hashes of recent cache misses, to detect popular files.
 	content [maxWhole]byte
 }
 
-// A localDevice is the file system of a handler, once a goroutine has found that a loop may open files there.
+// A localDevice identifies a handler's file system, once a goroutine has found that it is local, so that event loops
+// may open files on it.
 type localDevice struct {
-	number  atomic.Uint64 // 0 for none
-	refused atomic.Bool   // the kernel or the file system lacks those system calls
+	number  atomic.Uint64 // number is the device number, or 0 if it is not known to be local.
+	refused atomic.Bool   // The kernel or the file system lacks the non-blocking system calls.
 }
 
-// noteDevice lets loops open files if both f and the base are local: a link or a mount may lie between them.
+// noteDevice lets event loops open files if both f and the base directory are on local file systems. It checks both,
+// because a link or a mount may lie between them.
 func (h *Handler) noteDevice(f *file, opened *os.File) {
 	d := &h.device
 	if d.refused.Load() || d.number.Load() == f.version.device || !download.IsLocal(opened) {
@@ -43,11 +45,11 @@ func (h *Handler) noteDevice(f *file, opened *os.File) {
 	if download.IsLocal(base) {
 		d.number.Store(f.version.device)
 	}
-	_ = base.Close() // nothing was written
+	_ = base.Close() // Nothing was written.
 }
 
-// readOnLoop returns the file of t for one response: its content lasts until the next call. It leaves a popular file to the
-// goroutine, which keeps it.
+// readOnLoop reads the small file t from the page cache without blocking. The content is valid until the next call on
+// that loop. For a popular file it returns errMayBlock, so that a goroutine serves and caches the file.
 func (h *Handler) readOnLoop(loop int, t target, key []byte) (*file, []byte, error) {
 	m, name := h.memory, t.name
 	if t.slash {
@@ -73,7 +75,7 @@ func (h *Handler) readOnLoop(loop int, t target, key []byte) (*file, []byte, err
 		return nil, nil, errMayBlock
 	}
 	if isPopular && m.isQuiet(version) {
-		m.wants(h, string(key)) // so that the goroutine's request is the second
+		m.wants(h, string(key)) // Count this request, so that the goroutine's is the second and caches the file.
 		return nil, nil, errMayBlock
 	}
 	f, content := h.newFile(name, version), r.content[:version.size]

@@ -2,7 +2,7 @@
 
 package directory
 
-// read fails here, where no system call promises not to wait for the disk.
+// read always fails on these systems, which have no system call that is guaranteed not to wait for the disk.
 func (*loopReader) read(h *Handler, _ string) (state, error) {
 	h.device.refused.Store(true)
 	return state{}, errMayBlock

@@ -48,7 +48,7 @@ func (*loopReader) lacksSiblings(h *Handler, name string) bool {
 	return true
 }
 
-// openCached opens name, unless that takes the disk, or leads out of dir or its file system.
+// openCached opens name+suffix in dir. It fails if the lookup would wait for the disk, or leave dir or its file system.
 func openCached(dir, name, suffix string) (int, error) {
 	base, err := rawOpen(unix.AT_FDCWD, dir, "", unix.OpenHow{Flags: unix.O_PATH | unix.O_CLOEXEC, Resolve: resolveCached})
 	if err != nil {
@@ -60,7 +60,7 @@ func openCached(dir, name, suffix string) (int, error) {
 	})
 }
 
-// noteError ends the attempts where they can never succeed, and returns err.
+// noteError disables non-blocking reads if err shows that they are unsupported, and returns err.
 func (d *localDevice) noteError(err error) error {
 	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EPERM) {
 		d.refused.Store(true)

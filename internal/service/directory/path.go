@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// A target is a request path in the terms of the base directory.
+// A target is a request path that has been resolved against the base directory.
 type target struct {
-	sent    string // the request path as it came
-	name    string // slash-separated, without dot segments; "." is the base itself
-	escaped string // the request path, prefix included, without trailing slash, safe in a Location
-	slash   bool   // the request path ended in a slash
-	hidden  bool   // some element of name begins with a dot, other than .well-known as the first
-	unnamed bool   // with status 400: it has an escaped slash or a backslash, as a route may; no other field is set
-	depth   int    // elements of name
+	sent    string // sent is the request path as the client sent it.
+	name    string // name is the relative file path, slash-separated and without dot segments. "." is the base itself.
+	escaped string // escaped is the request path with its prefix and no trailing slash. It is safe in a Location.
+	slash   bool   // The request path ended in a slash.
+	hidden  bool   // An element of name begins with a dot, other than a leading .well-known.
+	unnamed bool   // The path has an escaped slash or a backslash, so only the fallback can serve it. No other field is set.
+	depth   int    // depth is the number of elements in name.
 }
 
 // wellKnown is the directory in which other sites and programs look for a site's metadata (RFC 8615).
@@ -23,7 +23,8 @@ const wellKnown = ".well-known"
 
 func (t target) isWellKnown() bool { return strings.HasPrefix(t.name+"/", wellKnown+"/") }
 
-// isPlain reports whether path is a slash and then a name as it stands: no element is empty, escaped or hidden.
+// isPlain reports whether path can be used as a file name without decoding: it starts with a slash, and no element is
+// empty, escaped or hidden.
 func isPlain(path string) bool {
 	for i := range len(path) {
 		switch path[i] {
@@ -48,7 +49,7 @@ func resolve(prefix []string, escaped string) (t target, status int) {
 		t.name, t.escaped, t.depth = escaped[1:], escaped, strings.Count(escaped, "/")
 		return t, 0
 	}
-	raw, names := make([]byte, 0, 128), make([]byte, 0, 128) // with a slash before each segment
+	raw, names := make([]byte, 0, 128), make([]byte, 0, 128) // Both get a slash before each segment.
 	matched, isOutside := 0, false
 	for s := range strings.SplitSeq(escaped, "/") {
 		name, err := url.PathUnescape(s)

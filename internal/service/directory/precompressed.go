@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// extensions name the precompressed files beside a file.
+// extensions has the file extension of the precompressed file for each coding.
 var extensions = [...]string{compression.Gzip: ".gz", compression.Zstd: ".zst", compression.Brotli: ".br"}
 
 // staleAfter is how much older than its original a precompressed file may be. Tools copy a tree in any order, and some
@@ -23,15 +23,15 @@ var codingHeaders = []string{"Accept-Encoding", "Cache-Control", "Range"}
 // A variant is the file that serves a request: the one that it names, or a precompressed one.
 type variant struct {
 	*file
-	key    string // in the memory
+	key    string // key is the cache key.
 	opened *os.File
 }
 
 // variants is what a file knows of its precompressed siblings. It is zero without kz:compression.
 type variants struct {
-	coding compression.Coding // of the file itself
-	varies bool               // other clients may get another variant
-	others trail              // shows when a variant comes, changes or goes
+	coding compression.Coding // coding is the content coding of the file itself.
+	varies bool               // Other clients may get another variant.
+	others trail              // others has the paths to check in order to notice that a variant was added, changed or removed.
 }
 
 // needsHeader reports whether ServeHTTP reads a request header.
@@ -39,7 +39,8 @@ func (h *Handler) needsHeader(name []byte) bool {
 	return conditional(name) || h.precompressed && http1.IsOneOf(name, codingHeaders...) || h.fallback != "" && http1.IsOneOf(name, fetchDest, "Accept")
 }
 
-// accepted returns the codings in which a request may get a file. A range counts the bytes of the original.
+// accepted returns the content codings in which a file may be sent for the request. A range request gets none, because
+// its offsets refer to the uncompressed file.
 func (h *Handler) accepted(request []http1.Field) compression.Accepted {
 	if _, ranged := http1.Find(request, "Range"); ranged && h.ranges {
 		return compression.Accepted{}
@@ -47,7 +48,8 @@ func (h *Handler) accepted(request []http1.Field) compression.Accepted {
 	return compression.Accept(request)
 }
 
-// mayResumeCompressed reports whether the client may have the beginning of f in a coding, which no range continues.
+// mayResumeCompressed reports whether the client may be resuming a compressed download of f, which a range of the
+// uncompressed file would corrupt.
 func (h *Handler) mayResumeCompressed(f *file, c conditions) bool {
 	return c.has("If-Range") && compression.Accept(c) != (compression.Accepted{}) && h.maySendCompressed(f)
 }
@@ -56,7 +58,8 @@ func (h *Handler) maySendCompressed(f *file) bool {
 	return h.precompressed && (f.varies || f.size >= compression.MinLength && compression.IsCompressible(f.media))
 }
 
-// appendKey appends the key of the variant of path for a request. No path has the bytes that it adds.
+// appendKey appends the cache key for a request: its path, and the codings that it accepts as bytes that no path
+// contains.
 func (h *Handler) appendKey(dst, path []byte, request []http1.Field) []byte {
 	if dst = append(dst, path...); !h.precompressed {
 		return dst
@@ -65,16 +68,18 @@ func (h *Handler) appendKey(dst, path []byte, request []http1.Field) []byte {
 	return append(dst, byte(a[0]), byte(a[1]), byte(a[2]))
 }
 
-// mayHaveSiblings is false for the common formats that have a compression of their own.
+// mayHaveSiblings reports whether to look for precompressed variants of f. It is false for common formats that are
+// already compressed.
 func (h *Handler) mayHaveSiblings(f *file) bool {
 	return h.precompressed && !http1.IsOneOf(f.media, "image/png", "image/jpeg", "image/webp", "image/avif", "font/woff2", "video/mp4", "video/webm")
 }
 
-// findSiblings returns which variants of f exist, and notes their places. That precedes opening any, so that a later change shows.
+// findSiblings returns which precompressed variants of f exist, and records their states in f.others. It must be called
+// before any variant is opened, so that a later change is detected.
 func (h *Handler) findSiblings(f *file) (exists [len(extensions)]bool) {
 	place := filepath.Join(h.dir, f.name)
 	dir, ok := newStep(filepath.Dir(place), true)
-	if dir.listed = ok && h.memory.isQuiet(dir.state); dir.listed { // then it stands for all that are absent
+	if dir.listed = ok && h.memory.isQuiet(dir.state); dir.listed { // The directory's state then covers all absent variants.
 		f.others = append(f.others, dir)
 	}
 	f.others = append(f.others, step{place: place, follows: true, state: f.version})
@@ -119,7 +124,7 @@ func (h *Handler) openVariant(original variant, coding compression.Coding) (v va
 		return v, false
 	}
 	if info.isDir() || original.mtime.Sub(time.Unix(0, info.modified)) > staleAfter {
-		_ = opened.Close() // it was only read
+		_ = opened.Close() // The file was only read.
 		return v, false
 	}
 	f := h.newFile(name, info)
@@ -128,7 +133,7 @@ func (h *Handler) openVariant(original variant, coding compression.Coding) (v va
 	return variant{f, original.key, opened}, true
 }
 
-// appendFields appends the headers that tell a variant from the others.
+// appendFields appends Content-Encoding and Vary, where they apply.
 func (v *variants) appendFields(head []http1.Field, status int) []http1.Field {
 	if v.coding != compression.Identity && status != http.StatusNotModified {
 		head = append(head, v.coding.Field())

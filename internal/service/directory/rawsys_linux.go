@@ -7,10 +7,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// These system calls are answered from the kernel's caches, and bypass the scheduler as those of the engine do. One that it knows
-// of wakes its monitor thread, which costs a calm loop more than the call.
+// These system calls are served from the kernel's caches, and bypass the Go scheduler as the engine's do. A regular
+// system call wakes the runtime's monitor thread, which costs a lightly loaded loop more than the call itself.
 
-// pathRoom is the length of the paths that need no allocation.
+// pathRoom is the size of the stack buffer for a path. Longer paths are allocated.
 const pathRoom = 256
 
 func errorOf(errno unix.Errno) error {
@@ -28,7 +28,7 @@ func rawOpen(dir int, name, suffix string, how unix.OpenHow) (int, error) {
 
 func rawClose(fd int) { _, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0) }
 
-// rawRead reads from the beginning of a file, as far as that is in the page cache.
+// rawRead reads from the start of a file, but only the bytes that are in the page cache.
 func rawRead(fd int, p []byte) (int, error) {
 	vector := unix.Iovec{Base: unsafe.SliceData(p)}
 	vector.SetLen(len(p))
@@ -45,14 +45,15 @@ func rawState(dir int, name string, flags int) (state, error) {
 	return state{uint32(st.Mode) & unix.S_IFMT, unix.Mkdev(st.Dev_major, st.Dev_minor), st.Ino, int64(st.Size), nanos(st.Mtime), nanos(st.Ctime)}, errorOf(errno)
 }
 
-// again is [step.now] for a place that was looked up within maxAge.
+// again returns the current state of the step's path, like [step.now], but with a raw system call. The path must have
+// been looked up within maxAge, so that the kernel has it cached.
 func (s *step) again() state {
 	flags := unix.AT_SYMLINK_NOFOLLOW
 	if s.follows {
 		flags = 0
 	}
 	now, err := rawState(unix.AT_FDCWD, s.place, flags)
-	if err != nil && !errors.Is(err, unix.ENOENT) { // a sandbox may lack statx
+	if err != nil && !errors.Is(err, unix.ENOENT) { // A sandbox may lack statx.
 		now, _ = s.now()
 	}
 	return now

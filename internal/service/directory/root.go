@@ -11,7 +11,7 @@ func (h *Handler) ServesRoot(method []byte) bool {
 	return h.indexes && h.has(".", true) || h.has(h.welcome, false) || h.has(h.fallback, false)
 }
 
-// has reports whether name can be served as a directory, or else as a file.
+// has reports whether name can be opened, and is a directory if asDir is set, or a file if it is not.
 func (h *Handler) has(name string, asDir bool) bool {
 	if name == "" {
 		return false
@@ -26,6 +26,6 @@ func (h *Handler) peek(name string) (state, bool) {
 	if err != nil {
 		return state{}, false
 	}
-	_ = f.Close() // nothing was written
+	_ = f.Close() // Nothing was written.
 	return info, info.isDir() || !h.guard.knows(info)
 }

@@ -2,22 +2,22 @@ package directory
 
 import "github.com/kzfast/kzfast/internal/session/httpsite"
 
-// A sending gives a client a longer file out of memory, in pieces as it reads them.
+// A sending is the request handler that streams a file from memory, in pieces as the client reads them.
 type sending struct {
 	httpsite.NoVisitor
-	k      *kept // nil if content is not in the memory
+	k      *kept // k is the cache entry, or nil if content is a private copy.
 	memory *Memory
 	loop   int
 	visit  httpsite.Visit
 	response
 
-	content      []byte // of the whole file
-	file         int    // the same as a memory file, if hasFile
+	content      []byte // content is the whole file.
+	file         int    // file is the descriptor of an in-memory file with the same content, if hasFile is set.
 	hasFile      bool
-	offset, left int // of what is still to be sent
+	offset, left int // These are the start and length of the unsent part of content.
 }
 
-// Content implements [httpsite.Visitor]: the request is complete.
+// Content starts the response. The request has no body, so it is called once.
 func (s *sending) Content([]byte, bool) {
 	s.begin(s.visit)
 	s.file = s.memoryFile()
@@ -25,7 +25,8 @@ func (s *sending) Content([]byte, bool) {
 	s.Drained()
 }
 
-// memoryFile returns the file to send from, or -1 if that does not pay yet or the connection cannot use one.
+// memoryFile returns the descriptor for sendfile, or -1 if creating one does not pay off yet or the connection cannot
+// use one.
 func (s *sending) memoryFile() int {
 	k := s.k
 	if _, err := s.visit.SendFile(-1, 0, 0); err != nil || k == nil || s.left <= maxWhole {
@@ -41,7 +42,7 @@ func (s *sending) memoryFile() int {
 func (s *sending) Drained() {
 	for !s.visit.Over() {
 		n := s.send(min(s.left, s.visit.Room()))
-		if n == 0 { // Drained or Left follows
+		if n == 0 { // The server calls Drained or Left later.
 			return
 		}
 		s.offset, s.left = s.offset+n, s.left-n
@@ -66,7 +67,7 @@ func (s *sending) send(n int) int {
 	return n
 }
 
-// OutlastsHalfClose implements [httpsite.Visitor]. A client that is gone altogether answers the next write with a reset.
+// OutlastsHalfClose reports true. A client that has really disconnected responds to the next write with a reset.
 func (s *sending) OutlastsHalfClose() bool { return true }
 
 // Left implements [httpsite.Visitor].

@@ -52,7 +52,7 @@ func (h *Handler) cached(key []byte) *kept {
 	switch k := h.memory.find(h, key); {
 	case k == nil:
 	case k.ages():
-		if k.size <= maxWhole { // a loop may serve this request, and then nothing would replace k
+		if k.size <= maxWhole { // The loop may serve this request from the page cache, and then nothing would replace k.
 			h.memory.drop(k)
 		}
 	case k.trail.holds():
@@ -63,7 +63,8 @@ func (h *Handler) cached(key []byte) *kept {
 	return nil
 }
 
-// serve responds with f. k has its content or descriptor; if k is nil, content is only borrowed.
+// serve responds with the file f. k is its cache entry, with its content or descriptor. If k is nil, content is valid
+// only during the call.
 func (h *Handler) serve(v httpsite.Visit, f *file, content []byte, k *kept) httpsite.Visitor {
 	var lines [8]http1.Field
 	r, reply, w := v.Request().Head, v.Reply(), v.Worker()
@@ -104,7 +105,7 @@ func (h *Handler) serve(v httpsite.Visit, f *file, content []byte, k *kept) http
 	return nil
 }
 
-// A response is a head that is written when Visit has returned.
+// A response holds the status and header fields to write after Visit has returned.
 type response struct {
 	status int
 	fields []http1.Field
@@ -123,14 +124,14 @@ func (r *response) begin(v httpsite.Visit) {
 	v.Stream(r.length)
 }
 
-// A starting is the download of a large file before its head is written.
+// A starting is the request handler for the download of a large file, until its response header is written.
 type starting struct {
 	*download.Download
 	visit httpsite.Visit
 	response
 }
 
-// Content implements [httpsite.Visitor]: the request is complete.
+// Content starts the download. The request has no body, so it is called once.
 func (s *starting) Content([]byte, bool) {
 	s.begin(s.visit)
 	s.Start(s.visit)

@@ -6,11 +6,11 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// users counts the clients to which a kept file is being sent. Each loop has a counter of its own, as far as the size of the
-// file justifies, so that loops do not contend for a popular one.
+// users is the reference count of a cache entry: the number of clients to which it is being sent. Larger files have
+// more counters, up to one per event loop, so that loops do not contend for a popular file.
 type users struct {
 	counts  []paddedCount
-	dropped atomic.Bool // from the memory
+	dropped atomic.Bool // The entry has been evicted from the cache.
 	freed   atomic.Bool
 }
 
@@ -22,7 +22,7 @@ type paddedCount struct {
 // A file has one counter for each bytesPerCount of its content, up to maxCounts.
 const maxCounts, bytesPerCount = 64, 2 << 10
 
-// join begins a use of k on a loop. It reports false if k has been dropped.
+// join takes a reference to k on the given loop. It reports false if k has been evicted.
 func (m *Memory) join(k *kept, loop int) bool {
 	u := &k.users
 	if u.counts[loop%len(u.counts)].Add(1); u.dropped.Load() {
@@ -32,7 +32,7 @@ func (m *Memory) join(k *kept, loop int) bool {
 	return true
 }
 
-// leave ends that use.
+// leave releases a reference that join has taken on the same loop.
 func (m *Memory) leave(k *kept, loop int) {
 	u := &k.users
 	if u.counts[loop%len(u.counts)].Add(-1); u.dropped.Load() {
@@ -40,7 +40,7 @@ func (m *Memory) leave(k *kept, loop int) {
 	}
 }
 
-// retire follows the removal of k from its set. Its bytes count until its last user has left.
+// retire marks k as evicted. Its bytes count against the cache's size until the last reference is released.
 func (m *Memory) retire(k *kept) {
 	k.users.dropped.Store(true)
 	m.freeIfUnused(k)

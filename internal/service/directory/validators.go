@@ -20,13 +20,13 @@ import (
 // maxSummed is the size in bytes of the largest file whose checksum covers all of it. That of a larger one covers both ends.
 const maxSummed = 16 << 20
 
-// entityTag is weak, and equal at members that serve copies of one tree (protocol.md §8.1).
+// entityTag returns the weak ETag of f. It is the same on all members that serve copies of one tree (protocol.md §8.1).
 func (f *file) entityTag() []byte {
 	var b [16]byte
 	binary.BigEndian.PutUint64(b[:8], uint64(f.size))
 	binary.BigEndian.PutUint64(b[8:], uint64(f.mtime.UnixNano()))
 	hash := fnv.New64a()
-	_, _ = hash.Write([]byte(f.name)) // a hash never fails
+	_, _ = hash.Write([]byte(f.name)) // Writing to a hash never fails.
 	_, _ = hash.Write(b[:])
 	tag := append(make([]byte, 0, len(`W/""`)+16), `W/"`...)
 	return append(hex.AppendEncode(tag, binary.BigEndian.AppendUint64(b[:0], hash.Sum64()^f.sum)), '"')
@@ -43,7 +43,8 @@ func isPlaceholder(t time.Time) bool {
 	return t.Unix() < year1986 || t.Unix() == year2000
 }
 
-// needsSum is false for media that are costly to read, and whose time is evidently a clock's.
+// needsSum reports whether the ETag of f includes a checksum. It is false for large, incompressible files whose
+// modification time has a fractional second, and so comes from a real clock.
 func (f *file) needsSum() bool {
 	return f.size <= maxWhole || f.mtime.Nanosecond() == 0 || compression.IsCompressible(f.media)
 }
@@ -55,8 +56,8 @@ type knownSum struct {
 	at      time.Time
 }
 
-// sumLifetime is how long the checksum of an unchanged version is trusted. Large media are never copied, so only their tag
-// depends on it, and a player's every range must not read the whole file.
+// sumLifetime returns how long the cached checksum of an unchanged file is trusted. It is long for large media files:
+// only their ETag depends on it, and each range request of a player must not reread the whole file.
 func (f *file) sumLifetime() time.Duration {
 	if f.isLarge() && !compression.IsCompressible(f.media) {
 		return time.Hour
@@ -88,6 +89,6 @@ func readSum(opened *os.File, size int64) uint64 {
 	}
 	hash, buffer := xxhash.New(), buffers.Get(maxWhole)
 	defer buffers.Put(buffer)
-	_, _ = io.CopyBuffer(hash, content, buffer.B[:maxWhole]) // the response meets the same error
+	_, _ = io.CopyBuffer(hash, content, buffer.B[:maxWhole]) // Sending the response will hit the same error.
 	return hash.Sum64()
 }
