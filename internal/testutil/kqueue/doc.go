@@ -2,5 +2,6 @@
 // system calls. The command in overlay makes Go build the BSD files against it; ".ci/test kqueue" runs their tests.
 //
 // It reproduces where kqueue differs from epoll: reading and writing are separate filters with separate events, the end
-// of a connection is a flag, and a filter belongs to a descriptor rather than to its socket. The sockets are still Linux's.
+// of a connection is a flag, and a filter belongs to a descriptor rather than to its socket. The sockets are still Linux's,
+// but refuse the multicast joins that those systems refuse.
 package kqueue

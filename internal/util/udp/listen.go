@@ -50,12 +50,13 @@ func Listen(addr netip.AddrPort, interfaces ...string) (*net.UDPConn, error) {
 	return c, nil
 }
 
-func join(host *Host, c *net.UDPConn, group netip.Addr, name string) (err error) {
-	var on *net.Interface
-	if name != "" {
-		if on, err = host.byName(name); err != nil {
-			return err
-		}
+func join(host *Host, c *net.UDPConn, group netip.Addr, name string) error {
+	if name == "" {
+		return joinRouted(c, group)
+	}
+	on, err := host.byName(name)
+	if err != nil {
+		return err
 	}
 	return membershipOf(c, group).JoinGroup(on, groupAddr(group))
 }

@@ -71,8 +71,9 @@ func (s *Socket) isMember(host *Host, on *net.Interface, group netip.Addr) bool 
 		return false
 	}
 	m := membershipOf(s.UDPConn, group)
-	if m.JoinGroup(on, groupAddr(group)) != nil {
-		return true
+	if err := m.JoinGroup(on, groupAddr(group)); err != nil {
+		// In IPv6, FreeBSD tells a member EINVAL. It and macOS also refuse an interface that cannot multicast.
+		return errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, syscall.EINVAL)
 	}
 	_ = m.LeaveGroup(on, groupAddr(group)) // it has just joined
 	return false
@@ -100,9 +101,8 @@ func (s *Socket) moveTo(on *net.Interface, group netip.Addr) error {
 
 // joinByRoute joins as [Listen] does.
 func (s *Socket) joinByRoute(group netip.Addr) error {
-	m := membershipOf(s.UDPConn, group)
-	_ = m.LeaveGroup(nil, groupAddr(group)) // in IPv6, a dead membership would prevent this one
-	if err := m.JoinGroup(nil, groupAddr(group)); err != nil {
+	_ = leaveRouted(s.UDPConn, group) // in IPv6, a dead membership would prevent this one
+	if err := joinRouted(s.UDPConn, group); err != nil {
 		return fmt.Errorf("group %s: %w", group, err)
 	}
 	_ = s.findMembership(new(Host), group) // or the next Rejoin does

@@ -1,5 +1,5 @@
 // Overlay writes OUT/overlay.json, with which Go builds on Linux the files that it would build on macOS, against
-// package kqueue. It applies to the packages in and below the given directories, and changes none of their files.
+// package kqueue. It applies to the given files and to all below the given directories, and changes none of their files.
 //
 //	go run ./internal/testutil/kqueue/overlay bin/kqueue engine internal/listeners
 //	go test -overlay bin/kqueue/overlay.json ./engine
@@ -30,13 +30,15 @@ var (
 		"unix.SysctlUint32(", "kqueue.SysctlUint32(",
 		"unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_NWRITE)", "kqueue.Unacked(fd)",
 	)
+	// memberships finds the sockets with which package udp joins groups.
+	memberships   = regexp.MustCompile(`return (ipv[46]\.NewPacketConn\(c\))`)
 	constraint    = regexp.MustCompile(`(?m)^//go:build .*$`)
 	packageClause = regexp.MustCompile(`(?m)^package \w+$`)
 )
 
 func main() {
 	if len(os.Args) < 3 {
-		fmt.Fprintln(os.Stderr, "usage: overlay OUT DIRECTORY...")
+		fmt.Fprintln(os.Stderr, "usage: overlay OUT PATH...")
 		os.Exit(2)
 	}
 	if err := write(os.Args[1], os.Args[2:]); err != nil {
@@ -84,6 +86,9 @@ func (o *overlay) add(path string) error {
 		return err
 	}
 	text := poller.Replace(string(source))
+	if memberships.MatchString(text) {
+		text = importEmulator(memberships.ReplaceAllString(text, "return kqueue.Groups($1)"))
+	}
 	switch {
 	case !onMac:
 		o.Replace[path] = ""
@@ -115,7 +120,11 @@ func emulate(text string) string {
 	if emulated == text {
 		return text
 	}
-	return packageClause.ReplaceAllString(emulated, "$0; import "+emulator) + "\nvar _ unix.Errno // keeps the import in use\n"
+	return importEmulator(emulated) + "\nvar _ unix.Errno // keeps the import in use\n"
+}
+
+func importEmulator(text string) string {
+	return packageClause.ReplaceAllString(text, "$0; import "+emulator)
 }
 
 func writeFile(name, text string) error {
