@@ -61,7 +61,7 @@ func (b *BackEnd) target() api.Target {
 	}
 	for _, a := range b.addresses() {
 		f, recent := a.Figures(), a.LastMinute()
-		if b.service.isView() { // the site's rows have all traffic
+		if b.service.isView() { // The rows of the http.proxy count all traffic.
 			f, recent = outage.Figures{Connections: int64(a.ViewLeases())}, upstream.Traffic{}
 		}
 		row := api.Address{URI: b.AddressURI(a.Addr), State: a.state, Reason: a.reason, Sessions: int(f.Connections), Sent: f.Connects[outage.OK], LastMinute: trafficOf(recent)}
@@ -71,7 +71,7 @@ func (b *BackEnd) target() api.Target {
 		sum = upstream.Traffic{Served: sum.Served + recent.Served, Abandoned: sum.Abandoned + recent.Abandoned, Waited: sum.Waited + recent.Waited, Errors: sum.Errors + recent.Errors}
 		add(row, a.Addr)
 	}
-	for addr, r := range relayed { // this member's DNS lacks these
+	for addr, r := range relayed { // These addresses are not in this member's DNS answers.
 		if r.InUse {
 			add(api.Address{URI: b.AddressURI(addr), State: "down", Reason: "it is reached only through another member"}, addr)
 		}
@@ -81,7 +81,8 @@ func (b *BackEnd) target() api.Target {
 	return t
 }
 
-// addRelayed adds what goes through other members to the row of an address, so that a drain waits for that too.
+// addRelayed adds the connections that are relayed through other members to the row of an address, so that a drain
+// waits for them too.
 func (b *BackEnd) addRelayed(row *api.Address, r upstream.RelayedAddress) {
 	if b.service.isView() {
 		r.Clients = r.ViewClients
@@ -100,10 +101,10 @@ func trafficOf(t upstream.Traffic) api.BackEndTraffic {
 	return api.BackEndTraffic{Served: t.Served, Latency: t.Waited / float64(max(t.Served+t.Abandoned, 1)), Errors: t.Errors}
 }
 
-// maxMeasured is how many addresses of one service have their own series.
+// maxMeasured is how many addresses of one service get their own metric series.
 const maxMeasured = 100
 
-// measureAddresses emits the series of each address. Beyond the limit, it leaves out active ones first.
+// measureAddresses emits the metrics of each backend address. Beyond maxMeasured, healthy addresses are omitted first.
 func (s *Service) measureAddresses(e metrics.Emitter) {
 	var list []address
 	for _, b := range s.List {

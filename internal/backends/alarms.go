@@ -19,10 +19,10 @@ import (
 	"github.com/kzfast/kzfast/internal/util/timeslice"
 )
 
-// mostNamed is how many backends of a service an alarm names.
+// mostNamed is the maximum number of backends that one alarm lists.
 const mostNamed = 5
 
-// failing are the alarms for the conditions of backends.
+// failing maps each unhealthy condition of a backend to the name and wording of its alarm.
 var failing = []struct {
 	condition  outage.Condition
 	name, verb string
@@ -33,7 +33,8 @@ var failing = []struct {
 	{outage.Slow, "back_end_slow", "is slow"},
 }
 
-// Troubles has an alarm for each service and condition. It runs in time slices, since there may be thousands of services.
+// Troubles returns an alarm for each service and unhealthy condition of its backends. It runs in time slices, since
+// there may be thousands of services.
 func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
 	var slicer timeslice.Slicer
 	for _, s := range w.all {
@@ -43,7 +44,7 @@ func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
 			if ill := of[f.condition]; len(ill) > 0 {
 				t := s.trouble(ill, f.verb)
 				t.Name, t.Lasts = f.name, report.MishapTime
-				if ill[0].local() { // it is another one on each member
+				if ill[0].local() { // A local address is a different server on each member.
 					t.About += " of " + w.Member
 				}
 				list = append(list, t)
@@ -62,7 +63,7 @@ func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
 	return append(list, w.portTroubles(now, engine.EphemeralPorts())...)
 }
 
-// evaluate brings the health of all backends up to date, and returns the servers that are not well, by their condition.
+// evaluate updates the health of all backends, and returns the unhealthy servers by condition.
 func (s *Service) evaluate(now time.Time) map[outage.Condition][]server {
 	allWell := true
 	for _, b := range s.List {
@@ -82,7 +83,7 @@ func (s *Service) evaluate(now time.Time) map[outage.Condition][]server {
 	return of
 }
 
-// trouble describes backends of one service that have the same condition.
+// trouble returns the alarm for those backends of s that have the same unhealthy condition.
 func (s *Service) trouble(ill []server, verb string) (t api.Trouble) {
 	first, servers := ill[0].health, s.servers()
 	t.About, t.Severity, t.Since = s.Config.Name, api.Warning, first.Since
@@ -118,8 +119,8 @@ func (s *Service) trouble(ill []server, verb string) (t api.Trouble) {
 	return t
 }
 
-// besideOthers says what it means that some backends are down. Without an active check, one that accepts connections stays
-// in rotation.
+// besideOthers returns the alarm text that says where new clients go while some backends are down. Without an active
+// health check, a backend that accepts connections stays in rotation.
 func besideOthers(down []server) string {
 	if slices.ContainsFunc(down, func(v server) bool { return v.inRotation }) {
 		return "new clients are still sent there"
@@ -127,7 +128,7 @@ func besideOthers(down []server) string {
 	return "new clients go to the other backends"
 }
 
-// withoutBackend says what it means that no backend of s works.
+// withoutBackend returns the severity of the alarm, and the consequence for clients, when no backend of s works.
 func (s *Service) withoutBackend() (api.Severity, string) {
 	switch {
 	case s.Config.Broadcast != nil:
@@ -150,7 +151,7 @@ func (s *Service) withoutBackend() (api.Severity, string) {
 	return api.Critical, "its clients are rejected"
 }
 
-// lastResort returns what becomes of a new client while all backends are down.
+// lastResort returns what happens to a new client while all backends are down.
 func (s *Service) lastResort() (best upstream.ClientOutcome) {
 	if p := s.Config.Proxy; s.Config.Upstream().RefuseUnhealthy || s.Withdrawn.Load() || p != nil && p.HandsOver() {
 		return upstream.Rejected
@@ -163,7 +164,7 @@ func (s *Service) lastResort() (best upstream.ClientOutcome) {
 	return best
 }
 
-// remedy says what to do about a backend, and where it stands in the configuration.
+// remedy returns advice for an unhealthy backend, with the position of its <connect> in the configuration.
 func (b *BackEnd) remedy(h upstream.Health) string {
 	at := b.all.connectAt(b.service.Config, b.uri)
 	switch h.Condition {
@@ -181,20 +182,21 @@ func (b *BackEnd) remedy(h upstream.Health) string {
 	return report.RemedyAt(h.Reason, "<connect>", at)
 }
 
-// local tells whether a backend is on this host, as others of the same URI are on others.
+// local reports whether the backend is on this host, so that its URI names a different server on each member.
 func (b *BackEnd) local() bool {
 	a, err := netip.ParseAddr(b.uri.Host)
 	return !b.reversed && (b.uri.Host == "localhost" || b.uri.Scheme == "pipe" || b.carrier.Socket != "" || err == nil && a.IsLoopback())
 }
 
-// connectAt is where a connect URI of a service stands, or the service if the file writes it in another way.
+// connectAt returns the position of a service's connect URI in the configuration. If the file spells the URI
+// differently, it falls back to the first <connect>, or to the service.
 func (w *Monitor) connectAt(c *conf.Service, u conf.URI) conf.Pos {
 	w.indexed.Do(w.indexConnects)
 	service := "service " + c.Name
 	return cmp.Or(w.connects[connectKey{service, secrets.Hide(u.String())}], w.connects[connectKey{service, ""}], c.Pos)
 }
 
-// A connectKey names a <connect> by the path of its service and its value. "" stands for the first.
+// A connectKey identifies a <connect> by the path of its service and its value. An empty value selects the first.
 type connectKey struct{ service, value string }
 
 func (w *Monitor) indexConnects() {

@@ -1,5 +1,5 @@
-// Package backends shows operators the health of the backends of services, which package upstream keeps: it raises
-// alarms, and says what helps.
+// Package backends reports the health of the services' backends to operators, as status, metrics and alarms with
+// remedies. Package upstream tracks that health.
 package backends
 
 import (
@@ -20,50 +20,50 @@ type Monitor struct {
 	Config  *conf.Config
 	Member  string
 	all     []*Service
-	reached atomic.Pointer[func(*conf.Service, conf.URI) bool] // see Through
+	reached atomic.Pointer[func(*conf.Service, conf.URI) bool] // reached reports whether a backend has a reverse tunnel; see Through.
 
 	indexed  sync.Once
-	connects map[connectKey]conf.Pos // see connectAt
+	connects map[connectKey]conf.Pos // connects has the position of each <connect>; see connectAt.
 }
 
-// Through says how to find out whether a reversed backend has a tunnel. While it has none it is not judged: that has
-// an alarm of its own.
+// Through sets the function that reports whether a backend has its reverse tunnel. Failures do not count against a
+// backend without one, because a missing tunnel has its own alarm.
 func (w *Monitor) Through(reached func(*conf.Service, conf.URI) bool) { w.reached.Store(&reached) }
 
-// Service are those of one service.
+// A Service holds the backends of one service.
 type Service struct {
 	Config    *conf.Service
-	Withdrawn *atomic.Bool // the service is, because of them
+	Withdrawn *atomic.Bool // Withdrawn is set while the service is withdrawn, as when its backends are down.
 	Log       *slog.Logger
 	List      []*BackEnd
-	pool      *upstream.Pool // nil if it dials none
+	pool      *upstream.Pool // pool is nil if the service has no upstream pool.
 	sources   []netip.Addr
 
-	displaced atomic.Int64 // clients; see WatchRooms
-	batch     int          // how many of them are closed at a time
+	displaced atomic.Int64 // displaced counts the clients that are not on the backend that their hash selects; see WatchRooms.
+	batch     int          // batch is how many displaced clients are closed at a time.
 }
 
-// A BackEnd is one of a service, with its place in the configuration.
+// A BackEnd is one backend of a service, with its connect URI.
 type BackEnd struct {
 	*upstream.Backend
 	all      *Monitor
 	service  *Service
 	uri      conf.URI
-	carrier  conf.URI // what is dialed
-	reversed bool     // an inner gateway serves it
+	carrier  conf.URI // carrier is the URI that is actually dialed.
+	reversed bool     // The backend is reached through a reverse tunnel.
 }
 
-// Watch adds the backends of a service.
+// Watch starts monitoring list, the backends of the service s. pool may be nil.
 func (w *Monitor) Watch(s *Service, pool *upstream.Pool, list []*upstream.Backend) {
 	s.pool = pool
 	connects := s.Config.Connects
-	s.sources, _ = s.Config.ConnectOptions.SourceAddrs(conf.SystemResolver{}) // building the service has reported an error
+	s.sources, _ = s.Config.ConnectOptions.SourceAddrs(conf.SystemResolver{}) // Building the service has already reported any error.
 	byText := make(map[string]int)
 	for i, u := range slices.Backward(connects) {
 		byText[u.String()] = i
 	}
 	for i, b := range list {
-		uri := connects[i] // an http.proxy knows it by another scheme
+		uri := connects[i] // Match by position, since an http.proxy may list the backend with another scheme.
 		if at, ok := byText[b.URI]; ok {
 			uri = connects[at]
 		}
@@ -85,16 +85,17 @@ func (s *Service) connectTimeout() time.Duration {
 	return session.DialTimeout
 }
 
-// lacksTunnel reports whether b is reversed, and no inner gateway takes its clients.
+// lacksTunnel reports whether b needs a reverse tunnel, and no inner gateway provides one.
 func (b *BackEnd) lacksTunnel() bool {
 	reached := b.all.reached.Load()
 	return b.reversed && reached != nil && !(*reached)(b.service.Config, b.uri)
 }
 
-// excuseTime is how long it takes to serve the clients that have waited for a tunnel, and at least one look.
+// excuseTime is how long failures of a backend are still ignored after it lacked a tunnel. It covers the clients that
+// waited for the tunnel, and at least one more evaluation.
 const excuseTime = 2500 * time.Millisecond
 
-// Look brings the health of b up to date.
+// Look updates the health of b.
 func (b *BackEnd) Look(now time.Time) {
 	if b.lacksTunnel() {
 		b.Excuse(now.Add(excuseTime))

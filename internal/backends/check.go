@@ -12,8 +12,8 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// Check connects to each backend of which nothing bad is known and that is not drained. Those that fail or lack a
-// tunnel already have an alarm, and so a finding.
+// Check probes the backends for 'kzfast doctor', and returns a finding for each that is down. It skips drained
+// backends, and those that already have an alarm because they are unhealthy or lack a tunnel.
 func (w *Monitor) Check(ctx context.Context) []api.Finding {
 	var (
 		mu    sync.Mutex
@@ -40,7 +40,7 @@ func (w *Monitor) Check(ctx context.Context) []api.Finding {
 	return list
 }
 
-// check has a finding for b if it is down, or else for each replica that is down and has no alarm yet.
+// check returns a finding for b if it is down, or else for each replica that is down and has no alarm yet.
 func (b *BackEnd) check(ctx context.Context) (list []api.Finding) {
 	add := func(severity api.Severity, article, name string, err error) {
 		reason := outage.Reason(err)
@@ -62,6 +62,6 @@ func (b *BackEnd) check(ctx context.Context) (list []api.Finding) {
 }
 
 const (
-	checkTimeout = 800 * time.Millisecond // shorter than an examination
-	maxChecks    = 256                    // at the same time, as each takes a file
+	checkTimeout = 800 * time.Millisecond // This is below the doctor's time limit of one second.
+	maxChecks    = 256                    // This limits concurrent probes, since each takes a file descriptor.
 )

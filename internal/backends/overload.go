@@ -16,7 +16,7 @@ import (
 const (
 	// overloadedAfter is how long a backend must be overloaded for an alarm. A burst is over by then.
 	overloadedAfter = 2 * time.Second
-	// overloadedFor is how long the alarm lasts after that has ended.
+	// overloadedFor is how long the alarm lasts after the overload has ended.
 	overloadedFor = 10 * time.Second
 )
 
@@ -57,7 +57,7 @@ func (s *Service) overloaded(now time.Time) (t api.Trouble, ok bool) {
 	return s.overloadAlarm(s.List[0], p.Since, text, "if that message is a login, set <kz:connect.rate> to the logins per second that a backend can do, divided by the number of members"), true
 }
 
-// waitingFor returns an alarm if clients keep having to wait for that part of a backend.
+// waitingFor returns an alarm if clients have been waiting at the given bottleneck of a backend for overloadedAfter.
 func (s *Service) waitingFor(part bottleneck, now time.Time) (t api.Trouble, ok bool) {
 	if !s.pool.HasPaced() {
 		return t, false

@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	// scarcePercent of the ephemeral ports for one destination are in use when the alarm is raised.
+	// scarcePercent is the percentage of a destination's ephemeral ports in use at which the alarm is raised.
 	scarcePercent = 80
 	// exhaustedTime is how long the alarm lasts after a connect has found no port. Closed connections and other
 	// programs hold ports too, and only that failure shows them.
 	exhaustedTime = time.Minute
 )
 
-// A portPool names one supply of ephemeral ports: that of a source address, which is zero for the system's choice, for a
-// destination. Services share it.
+// A portPool identifies the ephemeral ports for one source address and destination, which all services share. from is
+// zero if the system chooses the source.
 type portPool struct {
 	from netip.Addr
 	to   netip.AddrPort
@@ -66,7 +66,7 @@ func (w *Monitor) portsInUse() map[portPool]float64 {
 	return used
 }
 
-// portTroubles has an alarm for each service that is about to run out of ports for a backend, or has.
+// portTroubles returns an alarm for each service that has run out of ephemeral ports for a backend, or is about to.
 func (w *Monitor) portTroubles(now time.Time, ports engine.PortRange) (list []api.Trouble) {
 	used := w.portsInUse()
 	var slicer timeslice.Slicer

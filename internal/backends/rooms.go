@@ -14,12 +14,14 @@ import (
 )
 
 const (
-	// roomInterval is the time between two counts of displaced clients, and between two batches of those that are closed.
+	// roomInterval is how often displaced clients are counted, and a batch of them is closed. A client is displaced if
+	// its hash key now selects another backend than the one that it is connected to.
 	roomInterval = time.Second
-	// A count visits every connection, so an unchanged pool without displaced clients is not counted. The counts go on
-	// for this long after a change, because clients that were connecting then arrive later.
+	// lateArrivals is how long counting continues after the routing has changed, to include clients that were still
+	// connecting. Counting visits every connection, so it is otherwise skipped while no client is displaced.
 	lateArrivals = 30 * time.Second
-	// The clients return within rehomeBatches intervals, as in a slow start, and a few rooms return at once.
+	// Displaced clients are moved within rehomeBatches intervals, as in a slow start. A batch has at least
+	// minRehomeBatch clients, so that a few move at once.
 	rehomeBatches  = 10
 	minRehomeBatch = 20
 )
@@ -61,7 +63,8 @@ func (s *Service) countDisplaced(ctx context.Context, loops []*session.Worker) {
 	}
 }
 
-// rehome has one batch of displaced clients reconnect. They stay while their home passes its probes but fails clients.
+// rehome makes one batch of displaced clients reconnect. A client stays if its new backend passes health checks but
+// fails real clients.
 func (s *Service) rehome(ctx context.Context, loops []*session.Worker) {
 	if s.batch == 0 || !s.Config.Upstream().Rehome {
 		return
@@ -75,8 +78,8 @@ func (s *Service) rehome(ctx context.Context, loops []*session.Worker) {
 	}
 }
 
-// splitRooms has an alarm if s has displaced clients that share their key with others. Those that are hashed by their
-// address have nothing to share.
+// splitRooms returns an alarm if clients with the same hash key, such as a chat room, are split across backends.
+// Hashing by client address raises no alarm, because such clients share no state.
 func (s *Service) splitRooms() (t api.Trouble, ok bool) {
 	n := s.displaced.Load()
 	if n == 0 || s.Config.Upstream().Hash == (upstream.Sticky{}) {

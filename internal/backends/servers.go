@@ -27,8 +27,8 @@ func (b *BackEnd) ListedAs() string { return b.figures().URI }
 // isDirect reports whether the endpoints of b are network addresses, rather than stand-ins for a pipe or a tunnel.
 func (b *BackEnd) isDirect() bool { return !b.reversed && b.carrier.Scheme != "pipe" }
 
-// AddressURI returns the URI by which operators know one address of b, or "" unless b is a name that can have it, or
-// that Unix socket.
+// AddressURI returns the URI under which operators see one address of b. It returns "" unless b is a host name that
+// could resolve to addr, or the Unix socket addr.
 func (b *BackEnd) AddressURI(addr netip.AddrPort) string {
 	if b.carrier.Socket != "" && unixsock.Path(addr) == b.carrier.Socket {
 		return unixsock.Format(addr)
@@ -47,7 +47,7 @@ func (b *BackEnd) AddressURI(addr netip.AddrPort) string {
 	return secrets.Hide(u.String())
 }
 
-// A server is the state of what operators judge as one: a replica, or a backend without replicas.
+// A server is the unit for which operators see a state: one replica of a backend, or a whole backend without replicas.
 type server struct {
 	*BackEnd
 	name    string

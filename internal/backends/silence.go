@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// A SilencePolicy connects the engine, which notices silent addresses, to the pools that use them. It outlasts reloads,
-// and is safe for any goroutine.
+// A SilencePolicy tells the upstream pools when the engine finds that an address has stopped acknowledging packets. It
+// survives reloads, and is safe for any goroutine.
 type SilencePolicy struct {
 	// Current returns the backends and the tasks of the running generation.
 	Current func() (*Monitor, *tasks.Group)
@@ -26,7 +26,8 @@ func (p *SilencePolicy) Watches(addr netip.AddrPort) bool {
 	})
 }
 
-// OnSilence has the endpoints at addr probed. They count as replaced once no service needs them for its clients.
+// OnSilence starts probes of the endpoints at the unresponsive address addr, and returns the silence timeout. replaced
+// is true if a service fails over from the address, and no other service still needs it for its clients.
 func (p *SilencePolicy) OnSilence(addr netip.AddrPort) (timeout time.Duration, replaced bool) {
 	backends, group := p.Current()
 	needed := false
@@ -37,7 +38,7 @@ func (p *SilencePolicy) OnSilence(addr netip.AddrPort) (timeout time.Duration, r
 			} else if e.Leases() > 0 {
 				needed = true
 			}
-			if group.Ctx.Err() == nil { // else the gateway is stopping
+			if group.Ctx.Err() == nil { // Start no probe while the gateway is stopping.
 				group.Go(func() { s.pool.MarkDownIfSilent(group.Ctx, e, p.SilentFor) })
 			}
 		}

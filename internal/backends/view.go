@@ -12,7 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// Show fills in what an operator sees of the backends of s.
+// Show adds the state of the backends of s to the service's status for the admin API.
 func (s *Service) Show(to *api.Service) {
 	servers := s.servers()
 	for _, v := range servers {
@@ -44,7 +44,7 @@ func (s *Service) Show(to *api.Service) {
 	}
 }
 
-// Measure is for a [metrics.Source].
+// Measure emits the metrics of the backends of s, as part of a [metrics.Source].
 func (s *Service) Measure(e metrics.Emitter) {
 	for _, b := range s.List {
 		measureBackEnd(e, s.Config.Name, b)
@@ -58,12 +58,13 @@ func (s *Service) Measure(e metrics.Emitter) {
 	}
 }
 
-// measureBackEnd counts each connection in either a service or its view, so that sums over all series are right.
+// measureBackEnd emits the metrics of b. A connection counts for either an http.proxy or its WebSocket service, so that
+// sums over all series are right.
 func measureBackEnd(e metrics.Emitter, service string, b *BackEnd) {
 	f, stats := b.OwnFigures(), b.Stats
 	if b.service.isView() {
 		f, stats = b.ViewFigures(), b.ViewStats()
-		clear(f.Probes[:]) // the service makes them
+		clear(f.Probes[:]) // The http.proxy runs and reports the probes.
 	}
 	e.Value(metrics.UpstreamUp, report.Number(f.Up), service, f.URI)
 	e.Value(metrics.UpstreamConnections, float64(f.Connections), service, f.URI)

@@ -16,8 +16,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// routeFor is the one route of an accept URI of a service, on however many
-// sockets. When several services have the URI, its target is the first's.
+// routeFor returns the route of an accept URI of a service, and creates it on first use. All sockets of the URI share
+// the route. If several services have the URI, routeOf maps it to the first one's route.
 func (g builder) routeFor(c *conf.Service, a *conf.Accept) (*front.Route, error) {
 	s := g.services.byConf[c]
 	if r := g.services.byAccept[a]; r != nil {
@@ -128,7 +128,8 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	return r, nil
 }
 
-// setShared gives r, the route of a, what takes a pass over all URIs of the service. Later routes share that with the first.
+// setShared sets the fields of r, the route of a, that depend on all accept URIs of the service. They are computed for
+// the first route, and reused for later ones.
 func (s *service) setShared(r *front.Route, a *conf.Accept) {
 	if len(s.routes) == 0 {
 		r.Hosts, r.Aliases, r.Mount = accept.HostsOf(s.conf), returns.AliasesOf(s.conf), mountOf(s.conf, a)

@@ -21,18 +21,18 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// A Log is that of the process.
+// A Log is the process's log, as operators and binary upgrades use it.
 type Log interface {
 	admin.Log
-	// Keep flushes the log and describes what operators have made of it and see of it. Resume takes that over in
-	// the new process.
+	// Keep flushes the log, and returns a snapshot of the state that operators have set or can view. Resume restores
+	// the snapshot in the new process.
 	Keep() []byte
 	Resume([]byte) error
 	// AccessPipes returns the open access logs that the new process has to inherit, by path.
 	AccessPipes() map[string]*os.File
 }
 
-// views shows operators each subject of this generation.
+// views returns the options that connect the admin API to the components of this generation.
 func (g *Gateway) views() admin.Options {
 	seen := g.tunnels.View()
 	g.backends.Through(seen.Reached)
@@ -61,7 +61,7 @@ func newManagement(g *Gateway) *management.Server {
 	})
 }
 
-// administer lets operators in.
+// administer starts the admin API, the Command Center and the admin socket.
 func (g *Gateway) administer() error {
 	options := g.views()
 	if g.given.Log != nil {
@@ -79,7 +79,7 @@ func (g *Gateway) administer() error {
 	return nil
 }
 
-// sources are read at each scrape. None takes a lock that a loop waits for.
+// sources returns the metric sources that each scrape reads. None takes a lock that an event loop waits for.
 func (g *Gateway) sources() []metrics.Source {
 	return []metrics.Source{
 		g.measure, g.listeners.Measure, g.stores.Measure, g.services.measure, g.logins.Measure, g.balancers.Measure, g.members.Measure,
@@ -121,14 +121,14 @@ func (g *Gateway) self() api.Member {
 	g.process.FillFigures(m.Figures)
 	m.Figures.Sessions, m.Figures.RefusedTotal, m.Figures.RedirectsTotal = g.Sessions(), g.refusals.Total(), g.balancers.SentOn()
 	m.State = g.members.Own.Now()
-	if m.State == api.Draining && g.cfg.Gateway.DrainFinishes { // drain --wait covers the calls of other members too
+	if m.State == api.Draining && g.cfg.Gateway.DrainFinishes { // 'kzfast drain --wait' also waits for the connections relayed for other members.
 		m.Sessions += g.relays.Carried()
 	}
 	m.Name, m.Since = g.members.Own.Told()
 	return m
 }
 
-// A view is what operators see of the members.
+// A view adapts the cluster membership to [admin.Members].
 type view struct {
 	*members.Members
 	self func() api.Member
@@ -139,7 +139,7 @@ var _ admin.GossipMeter = view{}
 // Self implements [admin.Members].
 func (v view) Self() api.Member { return v.self() }
 
-// withTunnels are the services and balancers, with what missing tunnels mean for them.
+// withTunnels wraps the admin views of services and balancers, and adds the effect of missing reverse tunnels.
 type withTunnels struct {
 	services admin.Services
 	admin.Balancer
@@ -160,7 +160,8 @@ func (w withTunnels) Balancers() []api.BalancerURI {
 	return list
 }
 
-// butMeetingPlaces steers all but the services that stand for meeting places: stopping one would end no tunnel.
+// butMeetingPlaces wraps an [admin.Steering], and refuses to stop or start the service of a rendezvous URI, because
+// stopping it would close no tunnel.
 type butMeetingPlaces struct {
 	admin.Steering
 	cfg *conf.Config
@@ -183,7 +184,7 @@ func (s butMeetingPlaces) steer(name string, do func(string) error) error {
 	return do(name)
 }
 
-// settings are what operators see of the configuration.
+// settings exposes the configuration to the admin API. It implements [admin.Settings].
 type settings struct {
 	member string
 	cfg    *conf.Config
@@ -225,5 +226,5 @@ func Inventory(g *Gateway, e metrics.Emitter) (backends map[string]upstream.Usag
 	return backends, g.listeners.Engine.Stats().Pending
 }
 
-// ArmedTimers is [engine.ArmedTimers] for the event loops of g.
+// ArmedTimers lists the pending timers on the event loops of g, for tests; see [engine.ArmedTimers].
 func ArmedTimers(g *Gateway) []string { return engine.ArmedTimers(g.listeners.Engine) }

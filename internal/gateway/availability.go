@@ -18,19 +18,19 @@ import (
 // A serviceState is the part of a service that outlasts reloads. It is also the key of the service's other objects in the
 // registry, so these follow a service that is renamed: see [catalog.FormerNames].
 type serviceState struct {
-	halted    atomic.Bool // by an operator
-	withdrawn atomic.Bool // it is neither advertised nor takes clients, because it is halted or its backends are down
+	halted    atomic.Bool // An operator has stopped the service.
+	withdrawn atomic.Bool // The service is not advertised and takes no clients, because it is halted or its backends are down.
 	presence  presence
 	feed      members.Feed
 	failures  upstream.Failures
 	recorder  outcomes.Recorder
 
-	failedBefore [3]atomic.Uint64 // responses with 502, 503 and 504 before the last upgrade
+	failedBefore [3]atomic.Uint64 // failedBefore counts the 502, 503 and 504 responses before the last binary upgrade.
 
-	pendingUp atomic.Pointer[bool] // the argument of a call of backendsChanged that waits for the lock
+	pendingUp atomic.Pointer[bool] // pendingUp is the argument of a backendsChanged call that waits for the lock.
 }
 
-// backendsChanged is told when the last backend of a service has gone down, and when the first has come up again.
+// backendsChanged is called when the last backend of a service has gone down, and when the first has come up again.
 // Thousands of services may share a backend, so the caller that gets the lock also handles those that wait for it.
 func (s *shared) backendsChanged(state *serviceState, up bool) {
 	state.pendingUp.Store(&up)
@@ -47,12 +47,12 @@ func (s *shared) backendsChanged(state *serviceState, up bool) {
 			changed = append(changed, v)
 		}
 	}
-	state.pendingUp.CompareAndSwap(&up, nil) // its service is not running
+	state.pendingUp.CompareAndSwap(&up, nil) // Clear it if the service is not in the running generation.
 	l.reconsider(byUpstream, changed...)
 }
 
-// reconsider withdraws each service if there is a reason, or brings it back when none is left. The other members are told
-// once, before any accept is closed. Held lock: availability.
+// reconsider withdraws each listed service that is halted or has no backend, and restores the others. It notifies the
+// other members once, before any accept URI is closed. l.availability must be held.
 func (l *services) reconsider(why cause, list ...*service) {
 	var changed []*service
 	for _, s := range list {
@@ -82,14 +82,14 @@ func (l *services) reconsider(why cause, list ...*service) {
 	}
 }
 
-// reconsiderAll is for after a reload, which may have given a withdrawn service new backends.
+// reconsiderAll reevaluates which services are withdrawn after a reload, which may have given them new backends.
 func (l *services) reconsiderAll() {
 	l.availability.Lock()
 	defer l.availability.Unlock()
 	l.reconsider(byUpstream, l.list...)
 }
 
-// lacksBackends reports whether the service is one that withdraws while its backends are down, and they are.
+// lacksBackends reports whether all backends are down, and the service is configured to withdraw in that case.
 func (s *service) lacksBackends() bool {
 	p := s.pool()
 	return p != nil && p.Unavailable()
@@ -104,7 +104,8 @@ func (s *service) lacksFeed() bool {
 // feedMoveRate is how many clients a second are asked to move to a member that has their feed.
 const feedMoveRate = 1000
 
-// sampleFeeds has each broadcast without a feed leave its clients to the members that have it; see [members.Feed].
+// sampleFeeds moves the clients of each broadcast service that has lost its feed to members that still have it; see
+// [members.Feed].
 func (l *services) sampleFeeds() {
 	changed, yielding := false, make(map[*session.Route]bool)
 	for _, s := range l.list {
@@ -122,7 +123,7 @@ func (l *services) sampleFeeds() {
 	}
 	if changed {
 		l.members.Own.Republish()
-	} else if len(yielding) > 0 { // the other balancers know by now
+	} else if len(yielding) > 0 { // The other members' balancers have seen the change by now.
 		session.MoveMatching(l.traffic.Sessions, feedMoveRate, func(c session.Session) bool {
 			about, _ := c.Worker().About(c)
 			return about.Balanced && yielding[about.Route]
@@ -130,7 +131,8 @@ func (l *services) sampleFeeds() {
 	}
 }
 
-// blameFeedPaths corrects the alarms about feeds that other members receive, and returns list.
+// blameFeedPaths rewords the alarms in list about a feed that other members still receive, to point at this member's
+// network. It returns list.
 func (l *services) blameFeedPaths(list []api.Trouble) []api.Trouble {
 	for i, t := range list {
 		if s := l.byName[t.About]; t.Name == "back_end_down" && s != nil && s.feed.Yields() {
@@ -141,8 +143,8 @@ func (l *services) blameFeedPaths(list []api.Trouble) []api.Trouble {
 	return list
 }
 
-// hasBackends returns an error if a running service has no healthy backend. It has the backends monitored from now on:
-// a member that its load balancer avoids gets no client that would notice their return.
+// hasBackends returns an error if a running service has no healthy backend. It also starts health checks, because a
+// member that its load balancer avoids gets no client that would reveal a backend's recovery.
 func (l *services) hasBackends() (err error) {
 	for _, s := range l.list {
 		if s.monitorHealth(); err == nil && !s.halted.Load() && (!s.isHealthy() || s.lacksFeed()) {
@@ -172,7 +174,7 @@ func (l *services) halt(name string, halted bool) error {
 	return nil
 }
 
-// refuseNew says whether new sessions are refused everywhere, as in a drain.
+// refuseNew sets whether all routes refuse new sessions, as in a drain.
 func (s *shared) refuseNew(refuse bool) {
 	s.availability.Lock()
 	defer s.availability.Unlock()
@@ -221,7 +223,7 @@ func (s *shared) setPortsClosed(closed bool) {
 	accept.ClientPorts{Listeners: g.listeners}.Apply()
 }
 
-// markRoutes closes the routes that may take no clients, and opens the others. Held lock: availability.
+// markRoutes updates the flags that close each route for a withdrawn service or a drain. l.availability must be held.
 func (l *services) markRoutes() {
 	accept.ClientPorts{Listeners: l.listeners}.SetClosed(l.portsClosed.Load())
 	for _, s := range l.list {
@@ -243,7 +245,7 @@ func (l *services) snapshotHalted() (names []string) {
 	return names
 }
 
-// restoreHalted has them stay stopped, before anything listens.
+// restoreHalted stops the named services again after a binary upgrade. It must run before the listeners open.
 func (l *services) restoreHalted(names []string) {
 	for _, name := range names {
 		if s := l.formerly(name); s != nil {

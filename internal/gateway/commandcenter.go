@@ -19,8 +19,8 @@ import (
 // the web root.
 const centerFolder = "commandcenter"
 
-// hasCenter reports whether a directory service is there for the Command Center. Files of
-// its page that are still on disk are served as files.
+// hasCenter reports whether the directory service c should serve the built-in Command Center, because it names
+// KAAZING's commandcenter folder. If that folder exists on disk, its files are served instead.
 func (l *services) hasCenter(c *conf.Service) bool {
 	dir := c.Directory.Directory
 	if dir != filepath.Join(l.cfg.WebDir, centerFolder) {
@@ -36,7 +36,7 @@ func (l *services) hasCenter(c *conf.Service) bool {
 	return true
 }
 
-// makeCenter has a directory service show the Command Center.
+// makeCenter makes the directory service s serve the Command Center.
 func (l *services) makeCenter(s *service) {
 	s.isCenter = true
 	s.site = func(a *conf.Accept) (httpsite.Site, error) {
@@ -46,7 +46,7 @@ func (l *services) makeCenter(s *service) {
 	}
 }
 
-// openCenters lets operators in at the directory services.
+// openCenters starts serving the Command Centers, and warns of insecure setups.
 func (l *services) openCenters() {
 	for _, c := range l.centers {
 		u := c.URI
@@ -61,9 +61,9 @@ func (l *services) openCenters() {
 	}
 }
 
-// sameOrigin names the services whose pages a browser cannot tell from those of the Command
-// Center at u: no cookie or header keeps their scripts out. It is a warning when pages come
-// from back ends; files may all be the operator's own, as in its samples.
+// sameOrigin names the services that share a web origin with the Command Center at u, and whose scripts can therefore
+// act as a logged-in operator. level is a warning unless all of them only serve files, which are probably the
+// operator's own.
 func sameOrigin(all []*service, u conf.URI) (names []string, level slog.Level) {
 	for _, s := range all {
 		if s.site != nil && !s.isCenter && slices.ContainsFunc(s.conf.Accepts, func(a *conf.Accept) bool {

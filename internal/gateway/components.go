@@ -16,7 +16,8 @@ type component struct {
 	stage    startStage
 	Snapshot func(*Gateway, *snapshot.Snapshot)
 	Restore  func(*Gateway, *snapshot.Snapshot)
-	// late has the snapshot taken when the loops have stopped. Otherwise they still run, and may be asked for their counts.
+	// If late is set, the snapshot is taken after the loops have stopped. Otherwise they still run, and can be asked
+	// for their counters.
 	late bool
 }
 
@@ -24,13 +25,14 @@ type component struct {
 type startStage uint8
 
 const (
-	beforeBuild   startStage = iota // only [shared] exists
-	beforeClients                   // the generation is built, but has neither joined its cluster nor served a client
-	afterJoin                       // before the cluster's first event; never without a cluster
-	afterClients                    // the clients of the old process go on
+	beforeBuild   startStage = iota // Only [shared] exists.
+	beforeClients                   // The generation is built, but has neither joined its cluster nor served a client.
+	afterJoin                       // The cluster is joined, but has delivered no event. It is skipped without a cluster.
+	afterClients                    // The clients of the old process have been restored.
 )
 
-// components lists them all. A new one also needs a field in [wire.State], and is restored in the order of this list.
+// components returns all components, in the order in which each stage restores them. A new one also needs a field in
+// [wire.State].
 func components() []component {
 	return []component{{
 		stage: beforeBuild, late: true,

@@ -16,7 +16,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// A condition tells probes whether this member lives, and whether it takes clients. It implements [admin.Condition].
+// A condition answers liveness and readiness probes. It implements [admin.Condition].
 type condition struct {
 	tasks    *tasks.Group
 	panics   *panics.Catcher
@@ -24,11 +24,10 @@ type condition struct {
 	own      *members.Advert
 	stores   *trust.Stores
 	services *services
-	pulse    singleflight.Group // see Alive
+	pulse    singleflight.Group // pulse merges concurrent liveness checks; see Alive.
 }
 
-// Alive implements [admin.Condition]. However often it is asked, one question at a time is
-// under way to the loops.
+// Alive returns an error unless all event loops respond. Concurrent calls share one check.
 func (c *condition) Alive(ctx context.Context) error {
 	answer := c.pulse.DoChan("", func() (any, error) { return nil, c.panics.Run("liveness check of the event loops", c.touchLoops) })
 	select {
@@ -81,7 +80,7 @@ func (c *condition) Ready(poller netip.Addr) error {
 	if err := c.stores.Ready(); err != nil && state == api.Up {
 		return err
 	}
-	c.own.Probes.Record(poller) // not earlier: a script that waits for the start is no load balancer
+	c.own.Probes.Record(poller) // Record only now, because a script that polls during the start is not a load balancer.
 	switch state {
 	case api.Up:
 		return nil

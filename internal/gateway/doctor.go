@@ -31,20 +31,20 @@ type doctor struct {
 	troubles     []func(time.Time) []api.Trouble
 }
 
-// An examination looks for one kind of fault and gives what it finds, nothing when all is well. It
-// may ask the network, and ends with ctx.
+// An examination is one check of 'kzfast doctor'. run returns the problems that it finds. It may use the network, and
+// must return when its context ends.
 type examination struct {
-	name string // as operators see it
-	well string // what it means that nothing was found; "" if that proves nothing
+	name string // name is the check's name in the report.
+	well string // well is the text to report if nothing is found, or "" if that proves nothing.
 	run  func(context.Context) []api.Finding
 }
 
-// doctor lists what is looked for. Each subject knows its own faults.
+// doctor returns the checks and alarm sources of this generation, which the components themselves implement.
 //
-// To add an alarm, write a function that gives what is wrong now: a name of its own for the alarm, what it is
-// About, so that two of them can be told apart, the cause and the remedy. Lasts keeps a mishap from
-// raising it. What several members see the same is one alarm, unless its name is in ownAlarms of
-// admin/api/alarm.go. Then add the name to the table in docs/reference/api.md.
+// To add an alarm, write a function that returns the current problems. Give each a unique name, an About that tells two
+// instances apart, the cause and the remedy. Set Lasts so that a brief glitch does not raise it. Identical alarms of
+// several members are merged, unless the name is in ownAlarms of admin/api/alarm.go. Then add the name to the table in
+// docs/reference/api.md.
 func (g *Gateway) doctor() *doctor {
 	d := &doctor{cfg: g.cfg, panics: &g.panics, member: g.members.ID}
 	d.examinations = []examination{
@@ -65,7 +65,7 @@ func (g *Gateway) doctor() *doctor {
 	backends := func(now time.Time) []api.Trouble { return g.services.blameFeedPaths(g.backends.Troubles(now)) }
 	d.troubles = []func(time.Time) []api.Trouble{backends, g.services.handoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.Troubles}
 	d.troubles = append(d.troubles, g.network.Troubles, g.report.Troubles, g.relayed.Troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
-	d.troubles = append(d.troubles, members.Verdicts{Members: g.members}.Troubles) // its member_unreached replaces that of g.members
+	d.troubles = append(d.troubles, members.Verdicts{Members: g.members}.Troubles) // Its member_unreached alarm replaces that of g.members.
 	d.troubles = append(d.troubles, func(time.Time) []api.Trouble { return missingAlarms(g.given.Missing) })
 	return d
 }
@@ -109,8 +109,7 @@ func (d *doctor) Troubles(now time.Time) (list []api.Trouble) {
 	return list
 }
 
-// fewFiles is a limit of open files that systems have by default, and that a gateway has
-// outgrown on its first busy day.
+// fewFiles is the open file limit below which the doctor warns. Common system defaults are too low for a busy gateway.
 const fewFiles = 4096
 
 func (d *doctor) checkFiles(context.Context) []api.Finding {
@@ -122,7 +121,8 @@ func (d *doctor) checkFiles(context.Context) []api.Finding {
 		"the process is limited to %d open files, and each client needs one", limit.Cur)}
 }
 
-// checkNames looks up the hosts of our accepts: clients are sent to them, or come by them.
+// checkNames reports the host names of accept URIs that do not resolve. Clients connect or are redirected to these
+// names.
 func (d *doctor) checkNames(ctx context.Context) (list []api.Finding) {
 	seen := make(map[string]bool)
 	for s := range d.cfg.Started {
@@ -158,7 +158,7 @@ func (d *doctor) ExplainRequest(q api.Inquiry) (*api.Explanation, error) {
 	return d.explain(q)
 }
 
-// missingAlarms returns an alarm for each resource that the process has gone on without.
+// missingAlarms returns an alarm for each resource that the process could not open, and runs without.
 func missingAlarms(resources *missing.Resources) (list []api.Trouble) {
 	for _, r := range resources.List() {
 		a := api.Alarm{

@@ -42,40 +42,40 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// Options of a gateway besides its configuration.
+// Options are the settings of a gateway that do not come from its configuration.
 type Options struct {
-	Logger  *slog.Logger     // nil discards
-	Version string           // software version told to other members
-	Access  *logs.AccessLog  // gets a record of every HTTP request and every session that ends; nil for none
-	Log     Log              // what operators see of the log, and change; nil: nothing
-	Metrics []metrics.Source // of the process around the gateway
-	Before  []byte           // state of the old process, which has called Upgrade; nil: there was none
-	Commit  func()           // called before anything of Before is changed; until then the old process could go on
+	Logger  *slog.Logger     // Logger may be nil, which discards the log.
+	Version string           // Version is the software version that other members see.
+	Access  *logs.AccessLog  // Access, if not nil, logs every HTTP request and every session that ends.
+	Log     Log              // Log, if not nil, lets operators view the log and change its levels.
+	Metrics []metrics.Source // Metrics are additional sources from the enclosing process.
+	Before  []byte           // Before is the snapshot from the old process's Upgrade, or nil for a fresh start.
+	Commit  func()           // Commit is called at the point after which an upgrade can no longer roll back.
 
-	// CanReturn reports whether the old process could go on now. If not, Start does without the listeners that it cannot
-	// open. nil means that it could.
+	// CanReturn reports whether an upgrade could still roll back to the old process. If not, Start continues without
+	// the listeners that it cannot open. nil means that it could.
 	CanReturn func() bool
-	Missing   *missing.Resources // what the process has gone on without; nil is a new set
+	Missing   *missing.Resources // Missing tracks the resources that the process runs without. If it is nil, New creates one.
 
-	Resolver *resolver.Resolver // of backends, members and tunnels; nil is a new one
-	Reloads  admin.Reloads      // replace the process; nil: nobody does
-	Reloaded func(api.Reload)   // is told how it went when all of Before goes on
-	Returned string             // why the new process has given Before back, if it has
+	Resolver *resolver.Resolver // Resolver resolves backends, members and tunnels. If it is nil, New creates one.
+	Reloads  admin.Reloads      // Reloads, if not nil, starts reloads and binary upgrades.
+	Reloaded func(api.Reload)   // Reloaded is called with the result of a reload or a binary upgrade.
+	Returned string             // Returned is why an upgrade was rolled back to this program, or "".
 
-	readOnly bool // of [TryBuild]
-	offline  bool // of [Offline]
+	readOnly bool // The build creates no directories; see [TryBuild].
+	offline  bool // The configuration may be for another host; see [Offline].
 }
 
-// A Gateway is one running member, or a standalone gateway, with one configuration: a generation, which a [Reload]
-// replaces. It holds what follows from the configuration, and finds counters and health in [shared]. Its methods are safe
-// for any goroutine, each of New, Start, Drain and Stop in that order.
+// A Gateway is a cluster member or a standalone gateway with one configuration: a generation, which a [Reload]
+// replaces. It holds what derives from the configuration, while counters and health live in [shared]. Its methods are
+// safe for any goroutine, but New, Start, Drain and Stop must be called in that order.
 type Gateway struct {
 	*shared
 	cfg   *conf.Config
 	log   *slog.Logger
-	scope *registry.Scope // in which it has looked up what outlasts it
-	given Options         // to New
-	tasks *tasks.Group    // end when the next generation takes over
+	scope *registry.Scope // scope tracks this generation's lookups of state that survives reloads.
+	given Options         // These are the options passed to New.
+	tasks *tasks.Group    // tasks end when the next generation takes over.
 
 	bulletin *bulletin.Bulletin
 	process  process.Info
@@ -83,7 +83,7 @@ type Gateway struct {
 	stores    *trust.Stores
 	dial      *dial.Dialer
 	logins    *login.Logins
-	acme      *acme.Manager // obtains certificates; nil without
+	acme      *acme.Manager // acme obtains certificates automatically. It is nil if that is off.
 	members   *members.Members
 	traffic   *traffic.Traffic
 	refusals  *refusals.Counter
@@ -97,8 +97,8 @@ type Gateway struct {
 	migration *migration.Migration
 	hasServed atomic.Bool // The loops run with this generation, or have done so.
 
-	before    *snapshot.Snapshot // from which Start goes on after an upgrade; nil: from nothing
-	committed bool               // the old process cannot go on any more
+	before    *snapshot.Snapshot // before is the snapshot that Start restores after a binary upgrade, or nil.
+	committed bool               // The upgrade can no longer roll back to the old process.
 }
 
 // New builds a gateway of cfg. Nothing listens yet, but names are resolved.
@@ -134,8 +134,8 @@ func newGeneration(cfg *conf.Config, o Options, previous *Gateway) (*Gateway, er
 	return g, nil
 }
 
-// activate has the state of the process follow the configuration of g. For all but the first generation, the loops are
-// parked meanwhile. Nothing that a generation does before may change what the running one sees.
+// activate applies the configuration of g to the state that generations share. Except for the first generation, the
+// loops are paused meanwhile. Until this call, a generation must not change anything that the running one sees.
 func (g *Gateway) activate() {
 	g.report.Plain.Store(g.cfg.Bare)
 	for _, s := range g.services.list {
@@ -150,13 +150,13 @@ func (g *Gateway) activate() {
 	g.balancers.Activate()
 }
 
-// discard frees what a generation that has never run has opened for itself, besides its services.
+// discard frees the resources of a generation that has never run, except its services.
 func (g *Gateway) discard() {
 	g.release()
 	g.stores.Close()
 }
 
-// release frees all that a generation has opened for itself but its services, listeners and certificate stores.
+// release frees the resources of a generation, except its services, listeners and certificate stores.
 func (g *Gateway) release() {
 	if g.acme != nil {
 		g.closeACME()
@@ -167,7 +167,7 @@ func (g *Gateway) release() {
 	}
 }
 
-// closeACME gives up on a folder that does not answer.
+// closeACME closes the ACME manager. It waits at most a second, because the storage directory may hang.
 func (g *Gateway) closeACME() {
 	ctx, closed := context.WithTimeout(context.Background(), time.Second)
 	go func() {
@@ -186,7 +186,7 @@ func (g builder) build(previous *Gateway) (err error) {
 	g.process = process.Info{Version: g.given.Version, Config: g.cfg, Loops: cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAXPROCS(0))}
 	if previous != nil {
 		g.shared = previous.shared
-		if g.cfg.Gateway.Loops == previous.cfg.Gateway.Loops { // the number of processors may have changed
+		if g.cfg.Gateway.Loops == previous.cfg.Gateway.Loops { // Keep the number of loops, even if the number of processors has changed.
 			g.process.Loops = previous.loops()
 		}
 	} else {
@@ -230,8 +230,8 @@ func (g builder) build(previous *Gateway) (err error) {
 	return err
 }
 
-// require opens r. A process that has inherited its configuration does not wait for that and does not fail: it raises an
-// alarm, and retries for as long as the generation lasts.
+// require opens the resource r. A process that has inherited its configuration neither blocks nor fails on r: it raises
+// an alarm, and retries for as long as the generation lasts.
 func (g builder) require(r missing.Resource) error {
 	if !g.cfg.Inherited() {
 		return r.Open()
@@ -253,12 +253,13 @@ func (g builder) readSnapshot() (err error) {
 	}
 	if g.secret == nil {
 		g.secret = make([]byte, 32)
-		rand.Read(g.secret) // never fails
+		rand.Read(g.secret) // rand.Read never fails.
 	}
 	return nil
 }
 
-// buildSubjects makes all subjects, and tells them of each other.
+// buildSubjects creates the components of the generation, such as members, listeners and logins, and wires them
+// together.
 func (g builder) buildSubjects() (err error) {
 	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores, Names: g.names}
 	g.logins = login.New(g.log, g.tasks, g.stores, accept.CertificateOn)
@@ -327,7 +328,7 @@ func (g builder) handleEvent(e cluster.Event) {
 	g.backendDrains.HandleEvent(e)
 }
 
-// full reports that there is no room for a client that needs a relay to another member.
+// full reports whether the gateway has no room for a client that needs a relay to another member.
 func (g *Gateway) full() bool { return g.listeners.Full() || g.members.Own.Full.Load() }
 
 // remedy says what to do about an address at which the gateway cannot listen.
@@ -335,14 +336,15 @@ func (g *Gateway) remedy(network string, addr netip.AddrPort, err error) string 
 	return accept.Remedy(network, addr, err, g.before != nil)
 }
 
-// verifyRelays has all loops find out whether clients still reach a member.
+// verifyRelays makes all loops probe their relayed connections to a member.
 func (g *Gateway) verifyRelays(member string) {
 	for _, w := range g.listeners.Workers {
 		w.Loop.Post(func() { w.VerifyRelays(member) })
 	}
 }
 
-// buildACME makes what obtains certificates, and the folders that it will put them in.
+// buildACME creates the ACME manager and its storage directories, if the configuration obtains certificates
+// automatically.
 func (g builder) buildACME(previous *Gateway) error {
 	if g.given.offline {
 		return nil

@@ -74,7 +74,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 			o.Trust = func() any { return g.stores.Roots() }
 		}
 	}
-	if o.Trust == nil && o.Redirects > 0 { // one may lead to TLS
+	if o.Trust == nil && o.Redirects > 0 { // A redirect may lead to an https URL.
 		if err := g.stores.OpenTrust(); err != nil {
 			o.Logger.Warn("truststore not read: redirects lead to servers of public authorities only", "err", err)
 		}
@@ -82,20 +82,21 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 	h := httpproxy.New(o)
 	s.run = h
 	s.site = func(a *conf.Accept) (httpsite.Site, error) {
-		u, _ := url.Parse(a.URI.String()) // conf has read it
+		u, _ := url.Parse(a.URI.String()) // Package conf has validated the URI.
 		return h.At(u, g.services.accepts.Neighbors(a)), nil
 	}
 	return nil
 }
 
-// An authServerKey is equal for the services that share the connections to an authentication server, and their pacing.
+// An authServerKey identifies the proxy to an authentication server. Services with equal keys share its connections and
+// pacing.
 type authServerKey struct {
 	url     conf.URI
 	timeout time.Duration
 }
 
-// buildForwardAuth gives s its rule, if it has kz:forward.auth. The first service with a server starts and stops the
-// proxy to it.
+// buildForwardAuth sets up forward authentication for s, if it has kz:forward.auth. The first service that uses an
+// authentication server starts and stops the proxy to it.
 func (g builder) buildForwardAuth(s *service) error {
 	f := &s.conf.ForwardAuth
 	if !f.IsOn() {
@@ -126,13 +127,14 @@ func (g builder) buildForwardAuth(s *service) error {
 	s.forwardAuth = &front.ForwardAuth{
 		ID: catalog.Digest(f.Server.String(), f.Headers, f.Users), Send: g.services.authServers[key].Subrequest, Target: []byte(target), Headers: f.Headers, Users: f.Users,
 		Identity: slices.Concat(f.Headers, f.Users),
-		Timeout:  2*f.Timeout + time.Second, // the proxy, which logs the failure, times the connect and the response head
+		Timeout:  2*f.Timeout + time.Second, // This is a backstop: the proxy times the connect and the response head, and logs the failure.
 	}
 	return nil
 }
 
-// watchAuthServer has the doctor probe b, the authentication server that user reaches through proxy. The pool's health
-// check accepts any response, so a second request, which does not affect routing, checks the status.
+// watchAuthServer registers a doctor's check of b, the authentication server that the service user reaches through
+// proxy. The pool's health check accepts any response, so a second request, which does not affect routing, checks the
+// status.
 func (g builder) watchAuthServer(user, proxy *conf.Service, b *upstream.Backend) error {
 	u, probe := proxy.Connects[0], b.Probe
 	path, err := g.dial.Path(proxy, u)
@@ -148,7 +150,7 @@ func (g builder) watchAuthServer(user, proxy *conf.Service, b *upstream.Backend)
 		}
 		for _, addr := range b.Addrs() {
 			status, err := g.dial.Status(ctx, proxy, u, session.DialInfo{Addr: addr, Path: path, IsProbe: true})
-			if err != nil { // Recheck has decided whether the server is reachable
+			if err != nil { // Recheck has already decided whether the server is reachable.
 				continue
 			}
 			if failure = auth.CheckProbeStatus(status); failure == nil {
@@ -160,15 +162,15 @@ func (g builder) watchAuthServer(user, proxy *conf.Service, b *upstream.Backend)
 	return nil
 }
 
-// webServer is a backend of an http.proxy.
+// webServer returns the http.proxy backend for the connect URI u.
 func webServer(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Target, err error) {
 	if t.Connect, err = u.URL(); err != nil {
 		return t, err
 	}
 	if !c.Carrier(u).TLS {
-		t.Connect.Scheme = strings.TrimSuffix(u.Scheme, "s") // http or grpc
+		t.Connect.Scheme = strings.TrimSuffix(u.Scheme, "s") // The result is http or grpc.
 	}
-	if u.Socket != "" { // requests use the host and the path of the URL, and the pool knows the backend by its text
+	if u.Socket != "" { // Requests use the URL's host and path, but the pool identifies the backend by the URL's text.
 		t.Connect.Opaque = strings.TrimPrefix(u.String(), u.Scheme+":")
 	}
 	path, err := g.dial.Path(c, u)
@@ -184,9 +186,8 @@ func mappings(list []conf.Mapping) []httpproxy.Mapping {
 	return out
 }
 
-// makeDirectory builds a directory service, with one handler for each accept
-// path. A base directory that does not exist is no reason not to start the
-// others: it is said once, and every request is answered 404.
+// makeDirectory builds a directory service, with one handler for each accept path. A missing base directory does not
+// prevent the start: it is logged once, and every request gets 404.
 func makeDirectory(g *Gateway, s *service) error {
 	p := s.conf.Directory
 	if g.services.hasCenter(s.conf) {
@@ -215,7 +216,7 @@ func makeDirectory(g *Gateway, s *service) error {
 		}
 		return err
 	}
-	_ = builder{g}.require(directoryResource(p.Directory, check)) // directory.New reports the same
+	_ = builder{g}.require(directoryResource(p.Directory, check)) // directory.New reports the same error.
 	if g.services.files == nil {
 		g.services.files = directory.NewMemory(mostInMemory)
 	}
@@ -223,7 +224,7 @@ func makeDirectory(g *Gateway, s *service) error {
 	if accept.Limited(s.conf.AcceptOptions.MaximumOutboundRate) > 0 {
 		o.Layout = http1.LayoutCloseLast
 	}
-	byPath := make(map[string]*directory.Handler) // accepts that differ in scheme or host share one
+	byPath := make(map[string]*directory.Handler) // Accept URIs that differ only in scheme or host share a handler.
 	s.site = func(a *conf.Accept) (httpsite.Site, error) {
 		o := o
 		o.Prefix = a.URI.Path
@@ -261,8 +262,7 @@ func directoryResource(dir string, check func() error) missing.Resource {
 	return missing.Resource{Name: "the directory " + dir, Critical: true, Remedy: "make it a directory that the gateway can read", Open: check}
 }
 
-// mostInMemory is how many bytes of files a gateway keeps in memory, if its memory limit does not
-// ask for less.
+// mostInMemory is the size of the file cache in bytes, unless the memory limit requires a smaller one.
 const mostInMemory = 64 << 20
 
 // buildBridge makes the route of the bridge pages, `/?.kr=NAME` on every authority

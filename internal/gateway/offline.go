@@ -34,7 +34,8 @@ func Offline(cfg *conf.Config) (explain func(api.Inquiry) (*api.Explanation, err
 	return g.explain, discard, nil
 }
 
-// TryBuild returns the error that [New] would. It creates no directory, so it cannot tell whether kz:storage is writable.
+// TryBuild builds and discards the gateway of cfg, and returns the error that [New] would. It creates no directory, so
+// it cannot tell whether kz:storage is writable.
 func TryBuild(cfg *conf.Config) error {
 	_, discard, err := buildUnstarted(cfg, false)
 	if err == nil {

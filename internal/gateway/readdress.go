@@ -17,7 +17,7 @@ import (
 // A hostNetwork connects a generation to the watcher of the host's network.
 type hostNetwork struct{ *Gateway }
 
-// watched returns what depends on the network, or nil if nothing does.
+// watched returns the parts of the gateway that must react to a change of the host's network, or nil if there are none.
 func (g hostNetwork) watched() *hostwatch.Gateway {
 	sockets, joined := accept.Network{Listeners: g.listeners}, g.members.Joined
 	if joined == nil && len(sockets.Watched()) == 0 && !slices.ContainsFunc(g.cfg.Services, receivesDatagrams) {

@@ -35,7 +35,7 @@ func (g *Gateway) Prepare(cfg *conf.Config, log *slog.Logger, access *logs.Acces
 	return &Reload{g, next}, nil
 }
 
-// Discard gives the new generation up.
+// Discard frees the new generation without activating it.
 func (r *Reload) Discard() {
 	for _, s := range r.next.services.list {
 		s.stop()
@@ -46,7 +46,7 @@ func (r *Reload) Discard() {
 // Obstacle says which change needs a new process, or returns "".
 func (r *Reload) Obstacle() string {
 	old, next := r.old.cfg.Gateway, r.next.cfg.Gateway
-	old.Loops, next.Loops = r.old.loops(), r.next.loops() // writing down the default changes nothing
+	old.Loops, next.Loops = r.old.loops(), r.next.loops() // Writing the default explicitly is not a change.
 	if option := conf.Changed(conf.NewProcess, &old, &next); option != "" {
 		return "<" + option + "> has changed"
 	}
@@ -69,12 +69,12 @@ func (r *Reload) CheckNetwork() error {
 	return cmp.Or(next.ClusterPort.CheckAddress(), r.old.forDryRun().CheckAddresses(plan))
 }
 
-// Commit puts the new generation into service, and returns it when the conversations have moved, except those that are
-// connecting to a backend. If it fails, nothing has changed, and the new generation has been discarded. number identifies
-// the reload to operators.
+// Commit activates the new generation, and returns it once the sessions have moved, except those that are connecting to
+// a backend. If it fails, nothing has changed, and the new generation has been discarded. number identifies the reload
+// to operators.
 func (r *Reload) Commit(number int64) (*Gateway, error) {
 	g := r.next
-	g.management.Changes.Lock() // operators' commands wait, and then go to the new generation
+	g.management.Changes.Lock() // Operators' commands wait, and then go to the new generation.
 	defer g.management.Changes.Unlock()
 	result, err := r.commit()
 	if err != nil {
@@ -83,7 +83,7 @@ func (r *Reload) Commit(number int64) (*Gateway, error) {
 	}
 	result.Number, result.From, result.To = number, g.given.Version, g.given.Version
 	g.tellReload(result)
-	g.bulletin.Started(g.process.Loaded, r.old.bulletin) // scripts wait for its last line
+	g.bulletin.Started(g.process.Loaded, r.old.bulletin) // Scripts wait for the last line that this prints.
 	return g, nil
 }
 
@@ -144,8 +144,8 @@ func (r *Reload) stopOld() {
 	for _, s := range r.old.services.list {
 		s.stop()
 	}
-	r.old.release()                       // before the new ACME manager starts, or both would order the same certificates
-	r.old.lifetime.Go(r.old.stores.Close) // a folder on a network may not answer
+	r.old.release()                       // Do this before the new ACME manager starts, or both would order the same certificates.
+	r.old.lifetime.Go(r.old.stores.Close) // Close in the background, because a network directory may hang.
 }
 
 // startNext starts the background work of the new generation, and points the admin API at it.
@@ -153,14 +153,14 @@ func (r *Reload) startNext() {
 	g := r.next
 	g.services.reconsiderAll()
 	if g.drain.IsDraining() {
-		g.tunnels.Drain(true) // those to a new outer gateway
+		g.tunnels.Drain(true) // This drains the tunnels to any new outer gateway.
 	}
 	g.startServices()
 	g.startTasks()
 	g.management.Reconfigure(g.views())
 }
 
-// tellReload tells operators how a reload went.
+// tellReload reports the result of a reload or a binary upgrade to operators.
 func (g *Gateway) tellReload(r api.Reload) {
 	if r.Finish(); g.given.Returned != "" {
 		r = api.Reload{Number: r.Number, State: api.Refused, Text: g.given.Returned}

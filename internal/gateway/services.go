@@ -28,7 +28,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// services are those that a gateway runs.
+// services holds the services of one generation, with indexes to find them and their routes.
 type services struct {
 	*shared
 	cfg       *conf.Config
@@ -39,21 +39,21 @@ type services struct {
 	refusals  *refusals.Counter
 	tunnels   *tunnels.Tunnels
 	relayed   *backendrelay.Services
-	acme      *acme.Manager      // nil without
-	files     *directory.Memory  // of all directories; nil without one
+	acme      *acme.Manager      // acme is nil without automatic certificates.
+	files     *directory.Memory  // files is the file cache of all directory services, or nil if there is none.
 	secrets   *directory.Secrets // likewise
 
-	catalog     *catalog.Catalog // describes them to reloads and upgrades
+	catalog     *catalog.Catalog // catalog describes the services to reloads and upgrades.
 	accepts     *accept.Index
 	centers     []*management.CommandCenter
 	list        []*service
 	byConf      map[*conf.Service]*service
 	byAccept    map[*conf.Accept]*front.Route
 	byName      map[string]*service
-	renamed     map[string]*service     // by its name in the previous configuration; nil for one that is gone
-	routeOf     map[string]*front.Route // by canonical accept URI
+	renamed     map[string]*service     // renamed maps a name in the previous configuration to the service, or to nil if it was removed.
+	routeOf     map[string]*front.Route // routeOf is keyed by canonical accept URI.
 	authServers map[authServerKey]*httpproxy.Handler
-	accepted    map[string]int // how many routes have each accept URI
+	accepted    map[string]int // accepted counts the routes that have each accept URI.
 }
 
 func newServices(g *Gateway) *services {
@@ -71,10 +71,10 @@ func (l *services) formerly(name string) *service {
 	if s, known := l.renamed[name]; known {
 		return s
 	}
-	return l.byName[name] // a snapshot describes only the services that have routes
+	return l.byName[name] // A snapshot lists only the services that have routes.
 }
 
-// newName returns the name of the service that formerly finds, or "".
+// newName returns the current name of a service of the previous configuration, or "" if it was removed.
 func (l *services) newName(name string) string {
 	if s := l.formerly(name); s != nil {
 		return s.conf.Name
@@ -97,7 +97,7 @@ func (l *services) drainable() []backenddrain.Backend {
 	return list
 }
 
-// closeOf ends the conversations that a service has now.
+// closeOf closes all current sessions of s with 1001.
 func (l *services) closeOf(s *service) {
 	session.CloseMatching(l.traffic.Sessions, wsproto.CodeGoingAway, func(w *session.Worker, c session.Session) bool {
 		a, open := w.About(c)
@@ -105,7 +105,7 @@ func (l *services) closeOf(s *service) {
 	})
 }
 
-// open is the number of open sessions.
+// open returns the number of open sessions.
 func (l *services) open() int {
 	n := 0
 	for _, s := range l.list {
@@ -114,8 +114,8 @@ func (l *services) open() int {
 	return n
 }
 
-// served is the number of sessions of our own services. Those that balancers
-// relay to other members count there.
+// served returns the number of sessions of all services but balancers. A session that a balancer relays counts at the
+// member that serves it.
 func (l *services) served() int {
 	n := 0
 	for _, s := range l.list {
@@ -126,7 +126,8 @@ func (l *services) served() int {
 	return n
 }
 
-// closedTo lists the services that a client of r meets and that refuse its page: that of r first.
+// closedTo lists the services that would refuse the web origin page for a client of r: the service of r first, and then
+// those linked to it through a balancer.
 func (l *services) closedTo(r *front.Route, page string) []*conf.Service {
 	own := l.traffic.ServiceOf[&r.Route]
 	list := []*conf.Service{own}
@@ -147,7 +148,7 @@ func (l *services) closedTo(r *front.Route, page string) []*conf.Service {
 	return list
 }
 
-// linked tells whether a balancer sends its clients to a service.
+// linked reports whether balancer sends its clients to the service s.
 func linked(balancer, s *conf.Service) bool {
 	return slices.ContainsFunc(balancer.Accepts, func(a *conf.Accept) bool { return slices.Contains(s.Balances, a.URI) })
 }
@@ -169,33 +170,33 @@ func (l *services) ConfigByPreviousName(name string) *conf.Service {
 // A service is one running service element.
 type service struct {
 	conf      *conf.Service
-	ws        session.Service                             // nil for balancers and HTTP services
-	site      func(a *conf.Accept) (httpsite.Site, error) // what answers plain HTTP at one accept; nil for nothing
-	protocols []string                                    // subprotocols of the service itself
-	pass      bool                                        // agrees to the client's subprotocol
-	handshake session.HandshakeFunc                       // nil unless a backend responds to the handshakes of clients
-	isCenter  bool                                        // site is the Command Center
+	ws        session.Service                             // ws is nil for balancers and HTTP services.
+	site      func(a *conf.Accept) (httpsite.Site, error) // This returns the HTTP handler for one accept URI. It is nil if there is none.
+	protocols []string                                    // protocols are the subprotocols that the service itself speaks.
+	pass      bool                                        // The service accepts any subprotocol that the client offers.
+	handshake session.HandshakeFunc                       // handshake is nil unless a backend responds to the handshakes of clients.
+	isCenter  bool                                        // The service's handler is the Command Center.
 	routes    []*front.Route
 
 	*serviceState
-	forwardAuth *front.ForwardAuth // nil without kz:forward.auth
-	authProxy   runner             // to its server; nil if another service has that
+	forwardAuth *front.ForwardAuth // forwardAuth is nil without kz:forward.auth.
+	authProxy   runner             // authProxy is the proxy to the authentication server, unless another service owns it.
 
-	run      runner // nil when there is nothing to start
+	run      runner // run is nil if the service has nothing to start.
 	stopped  sync.Once
 	backends backends.Service
 }
 
-// A runner is a service that does something of its own besides answering.
+// A runner is a service with background work, such as health checks or a feed subscription.
 type runner interface {
-	// Activate has it take the place of the same service of the previous generation, while the loops are parked.
+	// Activate replaces the same service of the previous generation. The loops are paused during the call.
 	Activate()
 	Start()
-	// Stop leaves alone what an active service of another generation uses.
+	// Stop ends the background work, but leaves alone what the active service of another generation uses.
 	Stop()
 }
 
-// eachRunner calls f for all that the service runs.
+// eachRunner calls f for each runner of the service.
 func (s *service) eachRunner(f func(runner)) {
 	for _, r := range [...]runner{s.authProxy, s.run} {
 		if r != nil {
@@ -215,14 +216,14 @@ func (s *service) sessions() (n int) {
 	return n
 }
 
-// unbind closes the service's accepts to new conversations, or opens them.
+// unbind closes the service's routes to new sessions, or reopens them.
 func (s *service) unbind(closed bool) {
 	for _, r := range s.routes {
 		r.Unbound.Store(closed)
 	}
 }
 
-// pool returns the pool of the service's back ends, nil for a service that dials none.
+// pool returns the service's upstream pool, or nil if it has none.
 func (s *service) pool() *upstream.Pool {
 	if r, ok := s.run.(interface{ Pool() *upstream.Pool }); ok {
 		return r.Pool()
@@ -230,7 +231,7 @@ func (s *service) pool() *upstream.Pool {
 	return nil
 }
 
-// upstreams returns the back ends of the service, those that it only listens to included.
+// upstreams returns the backends of the service, including the sources of a broadcast.
 func (s *service) upstreams() []*upstream.Backend {
 	if r, ok := s.run.(interface{ BackEnds() []*upstream.Backend }); ok {
 		return r.BackEnds()
@@ -241,40 +242,39 @@ func (s *service) upstreams() []*upstream.Backend {
 	return nil
 }
 
-// isHealthy reports whether the service has a back end that is up and not drained, or needs none. Safe for any
-// goroutine, as monitorHealth is.
+// isHealthy reports whether the service has a backend that is up and not drained, or needs none. It is safe for any
+// goroutine.
 func (s *service) isHealthy() bool {
 	p := s.pool()
 	return p == nil || p.Healthy()
 }
 
-// monitorHealth keeps isHealthy current while no clients come.
+// monitorHealth starts health checks, so that isHealthy stays current without client traffic. It is safe for any
+// goroutine.
 func (s *service) monitorHealth() {
 	if p := s.pool(); p != nil {
 		p.Monitor()
 	}
 }
 
-// A cause is why a service begins or ceases to take clients.
+// A cause is why a service starts or stops taking clients.
 type cause uint8
 
-// The causes.
 const (
-	byProcess  cause = iota // its start or stop
-	byUpstream              // a back end that is gone or back
-	byAdmin                 // an operator
-	byDrain                 // of the member
+	byProcess  cause = iota // The process starts or stops.
+	byUpstream              // The backends have gone down or recovered.
+	byAdmin                 // An operator has stopped or started the service.
+	byDrain                 // A drain of the member has begun or ended.
 	numCauses
 )
 
-// Values of the label reason.
+// These are the values of the metric label "reason" for each cause.
 var (
 	bindReasons   = [numCauses]string{"start", "upstream", "admin", "drain"}
 	unbindReasons = [numCauses]string{"stop", "upstream", "admin", "drain"}
 )
 
-// A presence is whether a service takes clients, and how often that has changed. Safe for
-// any goroutine.
+// A presence records whether a service takes clients, and counts the changes by cause. It is safe for any goroutine.
 type presence struct {
 	up             atomic.Bool
 	binds, unbinds [numCauses]atomic.Uint64
@@ -291,7 +291,7 @@ func (p *presence) set(up bool, why cause) {
 	}
 }
 
-// takes notes whether s takes clients after something has changed.
+// takes updates the metrics of whether s takes clients, and attributes any change to why.
 func (s *service) takes(why cause) {
 	drains := slices.ContainsFunc(s.routes, func(r *front.Route) bool { return r.Draining.Load() })
 	s.presence.set(!drains && !s.withdrawn.Load(), why)

@@ -27,7 +27,7 @@ func (l *services) Services() []api.Service {
 	return list
 }
 
-// service describes c, of which traffic has the counts; nil when there are none.
+// service returns the status of c for the admin API. traffic has its counters, and may be nil.
 func (l *services) service(c *conf.Service, traffic *api.Service) (s api.Service) {
 	if traffic != nil {
 		s = *traffic
@@ -61,14 +61,14 @@ func (l *services) service(c *conf.Service, traffic *api.Service) (s api.Service
 	return s
 }
 
-// health says how the backends of the service behind a route do; "" when they do well.
+// health returns the health of the backends behind the route r, or "" if all are healthy.
 func (l *services) health(r *front.Route) string {
 	var about api.Service
 	l.byConf[l.traffic.ServiceOf[&r.Route]].backends.Show(&about)
 	return string(about.Health)
 }
 
-// measure is a [metrics.Source].
+// measure emits the metrics of all services. It is a [metrics.Source].
 func (l *services) measure(e metrics.Emitter) {
 	if l.files != nil {
 		e.Value(metrics.HTTPFileBytes, float64(l.files.Used()))
@@ -103,7 +103,7 @@ func (s *service) handovers() *proxy.HandoverStats {
 	return p.Handovers()
 }
 
-// waiting returns the number of clients of s in the wait queue, which an http.proxy shares with its view.
+// waiting returns the number of clients of s in the wait queue, which an http.proxy shares with its WebSocket service.
 func (s *service) waiting(pool *upstream.Pool) int {
 	switch {
 	case s.conf.Site != nil:
@@ -114,7 +114,8 @@ func (s *service) waiting(pool *upstream.Pool) int {
 	return pool.Waiting()
 }
 
-// measureQueue has series only for a service whose clients have a reason to wait, since there may be thousands of services.
+// measureQueue emits the wait queue's metrics, but only for a service whose clients may have to wait, since there may
+// be thousands of services.
 func (s *service) measureQueue(e metrics.Emitter) {
 	pool, u := s.pool(), s.conf.Upstream()
 	mayWait := u.Maximum > 0 || u.Rate > 0 || u.RetryDuration > 0
@@ -122,7 +123,7 @@ func (s *service) measureQueue(e metrics.Emitter) {
 		return
 	}
 	e.Value(metrics.UpstreamWaiting, float64(s.waiting(pool)), s.conf.Name)
-	if s.conf.Site == nil { // a view shares the queue
+	if s.conf.Site == nil { // An http.proxy reports the delay of the queue that it shares.
 		e.Value(metrics.UpstreamQueueDelay, pool.LongestWait().Seconds(), s.conf.Name)
 	}
 }
@@ -175,13 +176,14 @@ func (l *services) inheritFailures(r *session.Route, counts *session.Counts) {
 	}
 }
 
-// explainFailures splits the failures of s, which the loops have counted by status, by their causes. What the gateway has
-// not caused has come from behind it. The causes are counted first and read last, so a race blames no backend.
+// explainFailures splits the error responses of s, which the loops count by status, by their causes. Any response that
+// the gateway did not cause was passed on from a backend. Causes are counted before the totals and read after them, so
+// a race never blames a backend.
 func (l *services) explainFailures(s *api.Service, run *service) {
 	totals := s.Failures
 	s.Failures = nil
 	run.failures.Each(func(status int, cause, reason string, count uint64) {
-		if cause != "unavailable" && cause != "other" { // the backend was not asked, or may have responded
+		if cause != "unavailable" && cause != "other" { // For these two causes, the backend was not asked or may have responded.
 			reason = "no response from the backend: " + reason
 		}
 		s.AddFailure(status, cause, reason, count)

@@ -31,8 +31,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// makers builds each service type that is served here. A type that is not in
-// the table was refused or tolerated by conf.
+// makers maps each supported service type to its constructor. Package conf has rejected or skipped any other type.
 var makers = map[string]func(g *Gateway, s *service) error{
 	"balancer":      makeBalancer,
 	"echo":          makeEcho,
@@ -59,7 +58,7 @@ func makeEcho(_ *Gateway, s *service) error {
 	return nil
 }
 
-// always is one site for all accepts of a service.
+// always returns a function that gives the same handler for every accept URI.
 func always(site httpsite.Site) func(*conf.Accept) (httpsite.Site, error) {
 	return func(*conf.Accept) (httpsite.Site, error) { return site, nil }
 }
@@ -78,7 +77,7 @@ func makeFixedResponse(_ *Gateway, s *service) error {
 	return nil
 }
 
-// upstreamOptions say how a service chooses among its backends.
+// upstreamOptions returns the options for backend selection and health checks of the service c.
 func upstreamOptions(s *service, g *Gateway) upstream.Options {
 	c, u := s.conf, s.conf.Upstream()
 	var hosts []string
@@ -93,7 +92,7 @@ func upstreamOptions(s *service, g *Gateway) upstream.Options {
 		Cookie:       stickyCookie(&u.Cookie),
 		OnLimit:      limitReporter(s.outcomes()),
 		SilentFor:    func(addr netip.AddrPort) time.Duration { return g.process.Engine.SilentFor(addr) },
-		DNSRetention: max(u.DNSRetention, time.Nanosecond), // the pool takes 0 for the longest
+		DNSRetention: max(u.DNSRetention, time.Nanosecond), // For the pool, 0 would mean the longest retention.
 	}
 }
 
@@ -138,7 +137,8 @@ func requestRules(c *conf.Service) (r headers.Rules) {
 	return r
 }
 
-// reservedHeaders returns [session.Options].Reserves.
+// reservedHeaders returns the function for [session.Options].Reserves, which matches the request headers that clients
+// of c may not set.
 func reservedHeaders(c *conf.Service, r *headers.Rules) func(name []byte) bool {
 	return func(name []byte) bool {
 		return r.Edit.Drops(name) || r.FiltersForwarding && headers.ResemblesForwarding(name) ||
@@ -148,7 +148,7 @@ func reservedHeaders(c *conf.Service, r *headers.Rules) func(name []byte) bool {
 
 // responseEdit returns what a service changes in responses to its clients, or nil.
 func responseEdit(cfg *conf.Config, c *conf.Service) *headers.Edit {
-	if len(c.Accepts) == 0 { // the proxy to an authentication server, whose responses the admission reads
+	if len(c.Accepts) == 0 { // This is the proxy to an authentication server, whose responses no client sees.
 		return nil
 	}
 	regular, _ := cfg.ResponseHeaders(c)
@@ -203,7 +203,7 @@ func makeProxy(g *Gateway, s *service) error {
 	}
 	redirects := c.ConnectOptions.MaximumRedirects
 	if c.ConnectOptions.ClientRequest {
-		redirects = 0 // the client is told where to
+		redirects = 0 // Redirects are passed on to the client.
 	}
 	for _, u := range c.Connects {
 		path, err := g.dial.Path(c, u)
@@ -242,7 +242,8 @@ func makeProxy(g *Gateway, s *service) error {
 	return nil
 }
 
-// shareSite has a proxy serve the WebSockets of an http.proxy, from its pool. Without a handover they have its timeouts too.
+// shareSite configures a proxy service to serve the WebSockets of an http.proxy, with the same upstream pool. Without
+// kz:handover, it also takes that proxy's timeouts.
 func shareSite(o *proxy.Options, site *service) {
 	p := site.conf.HTTPProxy
 	o.Site, o.Separate = site.run.(proxy.Site), p.SeparatesWebSockets()
@@ -274,7 +275,7 @@ func makeBroadcast(g *Gateway, s *service) error {
 		DropOldest: c.Broadcast.DropOldest, Logger: g.log.With("service", c.Name),
 	}
 	if c.Broadcast.ResumeIgnore != "" {
-		o.Resume.Ignore = regexp.MustCompile(c.Broadcast.ResumeIgnore) // conf has compiled it
+		o.Resume.Ignore = regexp.MustCompile(c.Broadcast.ResumeIgnore) // Package conf has validated the expression.
 	}
 	for _, u := range c.Connects {
 		path, err := g.dial.Path(c, u)
@@ -290,7 +291,8 @@ func makeBroadcast(g *Gateway, s *service) error {
 	return nil
 }
 
-// buildServices makes every service of the configuration. One that the previous generation has too gets its state.
+// buildServices builds every service of the configuration. A service that the previous generation also had inherits its
+// state.
 func (g builder) buildServices(previous *Gateway) error {
 	var old []catalog.Identity
 	if previous != nil {
@@ -308,7 +310,7 @@ func (g builder) buildServices(previous *Gateway) error {
 	}
 	for _, c := range g.cfg.Services {
 		if c.Tolerated != "" {
-			continue // the findings of the configuration say it
+			continue // The configuration's diagnostics report it.
 		}
 		s := &service{conf: c, serviceState: new(serviceState)}
 		if name, ok := former[c.Name]; ok {
@@ -328,7 +330,7 @@ func (g builder) buildServices(previous *Gateway) error {
 func (g builder) buildService(s *service) error {
 	s.backends = backends.Service{Config: s.conf, Withdrawn: &s.withdrawn, Log: g.log}
 	switch build := makers[s.conf.Type]; {
-	case s.conf.Type == conf.ReverseType: // a meeting place, whose route leads to the tunnels
+	case s.conf.Type == conf.ReverseType: // The route of a rendezvous URI leads to the tunnels.
 		return nil
 	case build == nil:
 		return fmt.Errorf("type %q is not supported", s.conf.Type)
@@ -361,7 +363,8 @@ type routeKey struct {
 	nth    int
 }
 
-// routeState returns the state for a new route. It follows the accept URI, as clients do, whichever service has that.
+// routeState returns the reload-surviving state for a new route. The state belongs to the accept URI, as clients do,
+// even if a reload gives the URI to another service.
 func (g builder) routeState(uri string) *session.RouteState {
 	key := routeKey{uri, g.services.accepted[uri]}
 	g.services.accepted[key.accept]++

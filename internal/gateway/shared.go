@@ -28,9 +28,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// shared is the state of the process, which all its generations have in common besides the engine. A reload copies none of
-// it, and an upgrade copies the [components]. It reaches the generations only through current, so that the collector
-// frees the others.
+// shared is the state of the process that all its generations have in common, besides the engine. A reload copies none
+// of it, and a binary upgrade copies the [components]. It refers only to the current generation, so that older ones can
+// be garbage collected.
 type shared struct {
 	current atomic.Pointer[Gateway]
 
@@ -48,13 +48,13 @@ type shared struct {
 	backendDrains *backenddrain.Drains
 	management    *management.Server
 	report        *report.Reporter
-	secret        []byte // for session tickets
+	secret        []byte // secret is the key material for TLS session tickets.
 
-	lifetime *tasks.Group   // ends with Stop
-	panics   panics.Catcher // of whatever answers operators, probes and other members
+	lifetime *tasks.Group   // lifetime has the tasks that run until Stop.
+	panics   panics.Catcher // panics catches panics in the handlers for operators, probes and other members.
 
-	availability sync.Mutex  // held to decide which services take clients, and while a reload switches generations
-	refusing     bool        // a drain has closed all routes
+	availability sync.Mutex  // availability is held to decide which services take clients, and while a reload switches generations.
+	refusing     bool        // A drain has closed all routes. It is guarded by availability.
 	isLeaving    bool        // Responses end keep-alive. It is guarded by availability.
 	portsClosed  atomic.Bool // A drain has closed the client ports. It is written under availability.
 }
@@ -74,7 +74,7 @@ func (s *shared) reportSendTimeout(peer netip.AddrPort) {
 	s.current.Load().refusals.AddSendTimeout(peer)
 }
 
-// relayReturns lets this member relay returning clients to the owners of their sessions.
+// relayReturns lets this member relay resume requests to the members that own their sessions.
 func (s *shared) relayReturns(g *Gateway) {
 	if joined := g.members.Joined; joined != nil {
 		s.resumable.Owner = joined.Self().Instance
@@ -98,7 +98,8 @@ func (s *shared) currentRoute(r *session.Route) *front.Route {
 	return g.refusals.RouteOf(r)
 }
 
-// migrateLater moves a conversation that has just begun on a retired route, once its service has opened it.
+// migrateLater moves a session that has just started on a retired route to the current route, once its service has
+// opened it.
 func (s *shared) migrateLater(w *session.Worker, c session.Session) {
 	w.Loop.Post(migration.IfOpen(w, c, func() { s.latestMigration().Move(w, c) }))
 }

@@ -27,13 +27,13 @@ func Launch(ctx context.Context, cfg *conf.Config, o Options) (*Gateway, error) 
 	return g, g.Start(ctx)
 }
 
-// Start joins the cluster, opens every listener and publishes what is
-// balanced. On an error everything opened is closed again.
+// Start joins the cluster, opens every listener and advertises the balanced services. On an error it closes what it has
+// opened, unless an upgrade can still roll back.
 func (g *Gateway) Start(ctx context.Context) (err error) {
 	g.process.Loaded = time.Now()
 	g.process.Began = g.process.Loaded
 	defer func() {
-		if err != nil && (g.before == nil || g.committed) { // else the old process can go on, and the cluster hears nothing
+		if err != nil && (g.before == nil || g.committed) { // Otherwise the upgrade rolls back, and the cluster must not notice.
 			_ = g.stop(ctx)
 		}
 	}()
@@ -49,7 +49,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	if err = g.listen(); err != nil {
 		return err
 	}
-	if err = g.administer(); err != nil { // before the services by which operators come in
+	if err = g.administer(); err != nil { // This precedes the services, some of which expose the admin API.
 		return err
 	}
 	g.startServices()
@@ -129,7 +129,7 @@ func (g *Gateway) startLoops() error {
 
 func (g *Gateway) limitConnections(e *engine.Engine) { e.SetMaxConns(g.cfg.Gateway.MaximumConnections) }
 
-// runOn gives a generation the loops.
+// runOn attaches the generation to the engine and its workers.
 func (g *Gateway) runOn(e *engine.Engine, sessions []*session.Worker) {
 	g.traffic.Run(sessions, g.scope)
 	g.listeners.Engine, g.dial.Engine, g.process.Engine = e, e, e
@@ -162,7 +162,7 @@ func (g *Gateway) frontOptions() *front.Options {
 	}
 }
 
-// configure has a worker report to this generation.
+// configure points the callbacks and timeouts of a worker at this generation.
 func (g *Gateway) configure(w *front.Worker) {
 	w.MoveTo, w.Ended, w.CutOff = g.listeners.Move, report.AccessLog{Log: g.given.Access}.Ended(), g.refusals.AddCutoff
 	w.CloseTimeout, w.FindOwners = g.cfg.Gateway.CloseTimeout, accept.Reassessment{Listeners: g.listeners}.OwnerFinder(g.refusals.RouteOf)
@@ -172,7 +172,7 @@ func (g *Gateway) configure(w *front.Worker) {
 // how many.
 func (g *Gateway) loops() int { return g.process.Loops }
 
-// endBy tells why a conversation has ended whose connection failed.
+// endBy classifies the error of a failed connection, for the metrics of ended sessions.
 func endBy(err error) session.End {
 	switch {
 	case errors.Is(err, engine.ErrSlowConsumer), errors.Is(err, engine.ErrMaxPending), errors.Is(err, engine.ErrSendTimeout):
@@ -183,13 +183,13 @@ func endBy(err error) session.End {
 	return session.ByFault
 }
 
-// maxListings is after how many balancers a start stops repeating the balancer map, which has a line for each of them.
+// maxListings limits how often the start prints the balancer map, which it does once for each balancer.
 const maxListings = 16
 
 func (g *Gateway) joinCluster(ctx context.Context) error {
 	var restore func()
 	if g.before != nil {
-		g.management.Changes.Lock() // until disown has restored all that operators have ordered
+		g.management.Changes.Lock() // disown unlocks it, after all operator commands have been restored.
 		g.restore(beforeClients)
 		restore = func() { g.restore(afterJoin) }
 	}
@@ -212,7 +212,7 @@ func (g *Gateway) joinCluster(ctx context.Context) error {
 	return nil
 }
 
-// listen takes clients. Those who were there before a reload go on first.
+// listen opens the listeners. After a binary upgrade, it restores the inherited connections before it accepts new ones.
 func (g *Gateway) listen() error {
 	if g.before != nil {
 		err := cmp.Or(g.listeners.Reserve(), g.management.CheckListenAddresses())
@@ -220,14 +220,14 @@ func (g *Gateway) listen() error {
 			return err
 		}
 	}
-	if err := g.listeners.Listen(true); err != nil { // conversations that go on may need a pipe at once
+	if err := g.listeners.Listen(true); err != nil { // Restored sessions may need a pipe at once.
 		return err
 	}
-	if joined := g.members.Joined; joined != nil { // a restored request may need a relay at once
+	if joined := g.members.Joined; joined != nil { // A restored request may need a relay at once.
 		g.relays.ReadOffers(joined)
 	}
 	g.restoreConnections()
-	if joined := g.members.Joined; joined != nil { // any earlier, a returning client would be told that its session is lost
+	if joined := g.members.Joined; joined != nil { // Any earlier, a resuming client would be told that its session is lost.
 		joined.HandleRelays(g.listeners.RelayHandler(joined.RelayServerTLS()))
 		g.relays.Serve(joined, g.listeners.Engine)
 	}

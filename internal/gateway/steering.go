@@ -12,7 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/drain"
 )
 
-// steering is what operators can do to this member. It implements [admin.Steering].
+// steering carries out operators' commands on this member. It implements [admin.Steering].
 type steering struct {
 	*drain.Drainer
 	*backenddrain.Drains

@@ -19,7 +19,7 @@ func stickyCookie(c *conf.StickyCookie) *upstream.Cookie {
 	return upstream.NewCookie(o)
 }
 
-// stickiness returns what the routes of s have to know of how it chooses a backend for a session.
+// stickiness returns whether s reads the request to choose a sticky backend, and whether it sets a sticky cookie.
 func stickiness(s *service) front.Stickiness {
 	p := s.conf.Proxy
 	if p == nil {

@@ -8,11 +8,11 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// stopTimeout bounds the end of a gateway after its drain.
+// stopTimeout bounds the stop of a gateway after its drain.
 const stopTimeout = 5 * time.Second
 
-// Shutdown drains g, and then stops it. The end of drain cuts the drain short, and ctx bounds only the stop. An error means
-// that a part of g still runs.
+// Shutdown drains g, and then stops it. Canceling the context drain cuts the drain short, and ctx bounds only the stop.
+// An error means that a part of g is still running.
 func Shutdown(ctx, drain context.Context, g *Gateway) error {
 	g.Drain(drain)
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
@@ -29,8 +29,8 @@ func (g *Gateway) Sessions() int { return g.services.open() }
 // Addrs lists the listening addresses.
 func (g *Gateway) Addrs() []string { return g.listeners.Addrs() }
 
-// Stop ends everything at once: listeners, sessions, membership. It returns
-// when nothing of the gateway runs any more, or with ctx.
+// Stop closes the listeners and sessions at once, and leaves the cluster. It returns when the gateway has fully
+// stopped, or when ctx ends.
 func (g *Gateway) Stop(ctx context.Context) error {
 	if g.bulletin.Stopping.IsZero() {
 		g.bulletin.Stops()
@@ -82,14 +82,14 @@ func (g *Gateway) stop(ctx context.Context) error {
 	case <-files.Done():
 	case <-ctx.Done():
 	}
-	if files.Err() == nil { // a folder on a network may keep its reader for ever
+	if files.Err() == nil { // A read from a network directory may block forever.
 		errs = append(errs, errors.New("the certificate directory is not responding"))
 	}
 	return errors.Join(errs...)
 }
 
-// stopListeners waits for answers under way.
-// Half of the time is kept for the loops and the cluster.
+// stopListeners waits for the responses in flight. It uses at most half of the remaining time, and leaves the rest for
+// the loops and the cluster.
 func (g *Gateway) stopListeners(ctx context.Context) {
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc

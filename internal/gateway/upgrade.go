@@ -115,7 +115,7 @@ func (g *Gateway) disown() {
 
 // awaitPrivilege raises an alarm for as long as g, or a later generation, has a port that its program could not open.
 func awaitPrivilege(g *Gateway) {
-	program, _ := process.Program() // without a path, it has no capability
+	program, _ := process.Program() // Without a path, the program counts as having no capability.
 	current := &g.current
 	check := func() error {
 		blocked := accept.Upgrade{Listeners: current.Load().listeners}.Privileged()

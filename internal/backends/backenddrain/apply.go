@@ -14,7 +14,7 @@ import (
 // A target identifies a backend across reloads, or one of its addresses.
 type target struct {
 	state *upstream.BackendState
-	addr  netip.AddrPort // zero for the whole backend
+	addr  netip.AddrPort // addr is zero for the whole backend.
 }
 
 // A match is a backend of this configuration that a subject names, as a whole or at one address.
@@ -37,10 +37,11 @@ func (m match) endpoints() []*upstream.Endpoint {
 	return slices.DeleteFunc(slices.Concat(current, retired), func(e *upstream.Endpoint) bool { return m.addr.IsValid() && e.Addr != m.addr })
 }
 
-// exists reports false for an address that the name does not have at present, here or at a member that relays to it.
+// exists reports whether m is a whole backend, or an address that its name currently resolves to, here or at a member
+// that relays to it.
 func (m match) exists() bool { return !m.addr.IsValid() || len(m.endpoints()) > 0 || m.isRelayed() }
 
-// isRelayed reports whether clients go there through another member, or have done so lately.
+// isRelayed reports whether clients reach m through another member, or did so recently.
 func (m match) isRelayed() bool {
 	all := m.Relayed()
 	_, ok := all[m.addr]
@@ -58,8 +59,8 @@ func (m match) connections() (n int) {
 	return n
 }
 
-// matches returns what s names. An address matches every name that might resolve to it, so that it gets no client when
-// it first appears in this member's DNS answers. Held lock: mu.
+// matches returns the backends and addresses that s names. An address matches every host name that might resolve to it,
+// so that it gets no client when it first appears in this member's DNS answers. d.mu must be held.
 func (d *Drains) matches(s subject) (list []match) {
 	addr := s.addr()
 	for i := range d.backends {
@@ -80,7 +81,8 @@ type decision struct {
 	order order
 }
 
-// decide replays the orders of the sets. The undrain of a name also ends the drains of its addresses. Held lock: mu.
+// decide applies the orders of the sets from oldest to newest, and returns the drains that remain. The undrain of a
+// host name also ends the drains of its addresses. d.mu must be held.
 func (d *Drains) decide(sets ...orders) map[target]decision {
 	drained := make(map[target]decision)
 	for _, o := range sorted(sets...) {
@@ -103,7 +105,7 @@ func (d *Drains) decide(sets ...orders) map[target]decision {
 // An activeDrain is a decision that is in effect for a target that exists.
 type activeDrain struct {
 	decision
-	cancel context.CancelFunc // of its eviction; nil until that starts
+	cancel context.CancelFunc // cancel stops the eviction of clients. It is nil until the eviction starts.
 }
 
 func (a *activeDrain) stopEviction() {
@@ -113,10 +115,11 @@ func (a *activeDrain) stopEviction() {
 	}
 }
 
-// Pinned sessions move before the deadline, which cuts all requests, so that their last ones can finish.
+// These bound how long before a drain's deadline sticky sessions move to another backend. The deadline aborts all
+// requests, so the margin lets their last ones finish.
 const (
-	minPinMargin = 2 * time.Second  // or half of a shorter drain
-	maxPinMargin = 30 * time.Second // outlasts a long poll
+	minPinMargin = 2 * time.Second  // A very short drain uses half of its length instead.
+	maxPinMargin = 30 * time.Second // This is longer than a long poll.
 )
 
 func (o order) pinsEnd() time.Time {
@@ -127,7 +130,7 @@ func (o order) pinsEnd() time.Time {
 	return o.deadline().Add(-min(max(length/10, minPinMargin), length/2, maxPinMargin))
 }
 
-// apply has the pools follow the orders. Held lock: mu.
+// apply updates the upstream pools to match the orders. d.mu must be held.
 func (d *Drains) apply() {
 	decisions := d.decide(d.local, d.shared)
 	drains := make(map[*upstream.BackendState]upstream.Drains)
@@ -161,10 +164,10 @@ func (d *Drains) apply() {
 	}
 }
 
-// activate logs a new drain, and starts its eviction. Held lock: mu.
+// activate logs a new drain, and starts evicting its clients. d.mu must be held.
 func (d *Drains) activate(t target, c decision) {
 	a := d.active[t]
-	if a == nil || time.Duration(a.order.Until-c.order.Until).Abs() > time.Second { // sharing moves a deadline slightly
+	if a == nil || time.Duration(a.order.Until-c.order.Until).Abs() > time.Second { // Sharing a drain shifts its deadline slightly.
 		left := max(time.Until(c.order.deadline()), 0).Round(time.Second / 10)
 		d.o.Log.Info("back end drained", "service", c.match.Service, "backend", c.match.uri(), "connections", c.match.connections(), "deadline", left.String())
 	}

@@ -20,7 +20,7 @@ import (
 func Normalize(typed string) string {
 	switch u, err := conf.ParseBackend(typed, ""); {
 	case err != nil:
-	case conf.SocketURI(u.Scheme, typed) != strings.TrimSpace(typed): // an address, not a backend
+	case conf.SocketURI(u.Scheme, typed) != strings.TrimSpace(typed): // The operator has typed a socket's address, not a backend URI.
 		return unixsock.Prefix + u.Socket
 	default:
 		typed = u.String()
@@ -28,7 +28,7 @@ func Normalize(typed string) string {
 	return secrets.Hide(typed)
 }
 
-// existing returns the matches of s that exist, or an error if there are none. Held lock: mu.
+// existing returns the matches of s that exist, or an error if there are none. d.mu must be held.
 func (d *Drains) existing(s subject) ([]match, error) {
 	list := slices.DeleteFunc(d.matches(s), func(m match) bool { return !m.exists() })
 	if len(list) == 0 {
@@ -43,14 +43,14 @@ func (d *Drains) DrainBackEnd(uri, service string, deadline time.Duration, force
 	if d.drain(s, deadline, force) == nil {
 		return nil
 	}
-	d.Discover(uri, service) // a replica that has just started is not in the cached DNS answer
+	d.Discover(uri, service) // A replica that has just started is not in the cached DNS answer.
 	return d.drain(s, deadline, force)
 }
 
 // discoverTime bounds Discover, which one command may call twice. Members wait 2 s for each other's responses.
 const discoverTime = 800 * time.Millisecond
 
-// Discover updates the addresses of all backends of the services that may have uri.
+// Discover refreshes the DNS addresses of all backends of the services that uri may belong to.
 func (d *Drains) Discover(uri, service string) {
 	d.mu.Lock()
 	backends, list := d.backends, d.matches(subject{uri, service})
@@ -114,7 +114,7 @@ func (d *Drains) hasAlternative(service string, leaving []match) bool {
 // recheckTime is how long an undrain waits for its probes. Members wait 2 s for each other's responses.
 const recheckTime = time.Second
 
-// UndrainBackEnd ends a drain on this member, and probes the backend. down is why it does not work, or "".
+// UndrainBackEnd ends a drain on this member, and probes the backend. down is the reason why the probe failed, or "".
 func (d *Drains) UndrainBackEnd(uri, service string) (down string, err error) {
 	list, err := d.undrain(subject{uri, service})
 	if err != nil {
@@ -173,14 +173,14 @@ func (d *Drains) remembers(uri string) bool {
 		slices.ContainsFunc(sorted(d.local, d.shared), func(o order) bool { return o.URI == uri })
 }
 
-// ShareDrain makes a drain the cluster's, so that it reaches members that are cut off or start later.
+// ShareDrain publishes a drain to the cluster, so that it also reaches members that are partitioned or start later.
 func (d *Drains) ShareDrain(uri, service string, deadline time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.share(d.newOrder(subject{uri, service}, deadline))
 }
 
-// ShareUndrain does the same for an undrain.
+// ShareUndrain publishes an undrain to the cluster, as [Drains.ShareDrain] does for a drain.
 func (d *Drains) ShareUndrain(uri, service string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -29,9 +29,9 @@ import (
 type Backend struct {
 	*upstream.Backend
 	Service    string
-	ListedAs   string                      // its URI, without secrets
-	AddressURI func(netip.AddrPort) string // returns "" for an address that its name cannot have
-	CloseIdle  func()                      // closes the service's unused connections to drained endpoints
+	ListedAs   string                      // ListedAs is the backend's URI, without secrets.
+	AddressURI func(netip.AddrPort) string // AddressURI returns the URI of one address, or "" if the backend cannot have it.
+	CloseIdle  func()                      // CloseIdle closes the service's idle connections to drained endpoints.
 }
 
 // Options connect [Drains] to the process.
@@ -47,18 +47,18 @@ type Drains struct {
 	o    Options
 	wake chan struct{}
 
-	mu       sync.Mutex // guards what follows; never held while waiting for a loop or the network
+	mu       sync.Mutex // mu guards the following fields. It is never held while waiting for a loop or the network.
 	backends []Backend
 	newName  func(service string) string
-	local    orders // for this member alone
-	shared   orders // for the cluster
+	local    orders // local has the orders for this member only.
+	shared   orders // shared has the orders for the whole cluster.
 	usage    map[order]*usage
 	active   map[target]*activeDrain
 	started  bool
 	exchange exchange
 }
 
-// New returns a set without drains.
+// New returns a [Drains] in which nothing is drained.
 func New(o Options) *Drains {
 	return &Drains{o: o, wake: make(chan struct{}, 1), local: orders{}, shared: orders{}, active: make(map[target]*activeDrain)}
 }
@@ -73,7 +73,8 @@ func (d *Drains) Configure(backends []Backend, newName func(service string) stri
 	d.reconcile()
 }
 
-// followRenames keeps a shared order under the old name too, for the members that have not been reloaded yet.
+// followRenames moves the orders to the new names of their services. A shared order also stays under the old name, for
+// members that have not reloaded yet.
 func (d *Drains) followRenames() {
 	d.local = d.local.renamed(d.newName)
 	for _, o := range d.shared.renamed(d.newName) {
@@ -81,8 +82,8 @@ func (d *Drains) followRenames() {
 	}
 }
 
-// Start begins to close clients by their deadlines, and to follow the DNS and the other members. The clients of a previous
-// process must have been restored.
+// Start begins to evict clients by the drains' deadlines, and to watch the DNS and the other members. It must be called
+// after the clients of a previous process have been restored.
 func (d *Drains) Start() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -91,7 +92,7 @@ func (d *Drains) Start() {
 	d.o.Tasks.Go(d.watch)
 }
 
-// HandleEvent has the drains of a member that joins late, or after a partition, applied without delay.
+// HandleEvent applies at once the drains of a member that joins, or returns after a partition.
 func (d *Drains) HandleEvent(e cluster.Event) {
 	if e.Kind == cluster.Changed {
 		coalesce.Signal(d.wake)
@@ -117,7 +118,7 @@ func (d *Drains) watch() {
 	}
 }
 
-// reconcile brings the orders, the pools and what other members see up to date. Held lock: mu.
+// reconcile updates the orders, applies them to the pools, and publishes them to the other members. d.mu must be held.
 func (d *Drains) reconcile() {
 	d.receive()
 	if len(d.local)+len(d.shared)+len(d.active) == 0 {

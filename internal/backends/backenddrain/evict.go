@@ -15,10 +15,11 @@ import (
 // evictInterval is the time between two batches of an eviction.
 const evictInterval = time.Second / 2
 
-// evict has the clients of a drain reconnect, spread over the available time: nobody knows how many the other backends
-// can take at once. Pinned sessions go last. If a reload removes the backend, ctx ends and its clients stay.
+// evict makes the clients of a drained backend reconnect. It spreads them over the time until the deadline, since the
+// capacity of the other backends is unknown. Sticky sessions go last. If a reload removes the backend, ctx ends and its
+// clients stay.
 func (d *Drains) evict(ctx context.Context, a *activeDrain, until time.Time) {
-	current := func() match { // a reload replaces it
+	current := func() match { // A reload replaces a.match.
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		return a.match
@@ -26,7 +27,7 @@ func (d *Drains) evict(ctx context.Context, a *activeDrain, until time.Time) {
 	t := current().target()
 	mustLeave := func(c session.Session) bool { return t.state.MustLeave(c.Served(), t.addr) }
 	all, began, sent := 0, time.Now(), 0
-	enough := until.Sub(began) * 9 / 10 // those that move need a while
+	enough := until.Sub(began) * 9 / 10 // Leave time for the last clients to reconnect.
 	for ctx.Err() == nil && current().isInUse() && time.Now().Before(until) {
 		all = max(all, current().connections())
 		part := float64(time.Since(began)+evictInterval) / float64(enough)

@@ -14,7 +14,7 @@ import (
 // list only some addresses, and members see them change at different times. So a member needs the drain of an address
 // that has left the DNS until a probe fails, and a shared drain lapses only when no member needs it.
 const (
-	// maxAbsence is how long the drain of an address lasts that has left the DNS but still responds.
+	// maxAbsence is how long a drain lasts for an address that has left the DNS but still responds.
 	maxAbsence = 10 * time.Minute
 	// maxUnused is how long a member keeps a drain that has never applied to it, while no other member needs it.
 	maxUnused    = 24 * time.Hour
@@ -23,21 +23,21 @@ const (
 
 // A usage is what this member knows about the need for one drain.
 type usage struct {
-	needed      bool // by this member
-	witness     bool // this member can tell when it is not needed any more
+	needed      bool // This member needs the drain.
+	witness     bool // This member can tell when the drain is no longer needed.
 	lastNeeded  time.Time
 	lastPresent time.Time
-	probe       func(context.Context) error // of the address; nil if there is none
+	probe       func(context.Context) error // probe checks the drained address. It may be nil.
 	probing     bool
 }
 
-// lapse ends the drains that later orders have overridden, or whose backend is gone. Held lock: mu.
+// lapse ends the drains that later orders have overridden, or whose backend is gone. d.mu must be held.
 func (d *Drains) lapse() {
 	next := make(map[order]*usage)
 	for _, o := range d.unneeded(d.local, d.decide(d.local, d.shared), next) {
 		d.local.merge(o.ended())
 	}
-	for _, o := range d.unneeded(d.shared, d.decide(d.shared), next) { // an exception for this member ends no shared drain
+	for _, o := range d.unneeded(d.shared, d.decide(d.shared), next) { // A local undrain must not end a shared drain.
 		d.shared.merge(o.ended())
 	}
 	d.usage = next
@@ -81,9 +81,9 @@ func (d *Drains) observe(u *usage, o order, decided []match) {
 		return
 	}
 	switch {
-	case len(decided) == 0: // overridden, or not configured here
+	case len(decided) == 0: // The drain is overridden, or its backend is not configured here.
 		u.needed, u.witness, u.probe = false, u.witness || len(d.matches(o.subject)) > 0, nil
-	case !u.witness: // the address may have left before this process began
+	case !u.witness: // The address may have left the DNS before this process started.
 		u.witness = time.Since(u.lastNeeded) > maxAbsence
 	case time.Since(u.lastPresent) > maxAbsence:
 		u.needed = false

@@ -21,10 +21,10 @@ const (
 	undrainMemory = 24 * time.Hour
 )
 
-// A subject is what an operator has named.
+// A subject is the backend or address, and optionally the service, that a drain command names.
 type subject struct {
-	URI     string `json:"uri"`               // of a backend or of one address
-	Service string `json:"service,omitempty"` // "" for all
+	URI     string `json:"uri"`               // URI names a backend or one of its addresses.
+	Service string `json:"service,omitempty"` // Service is "" for all services.
 }
 
 // addr returns the address that s may name, or zero.
@@ -46,10 +46,10 @@ func (s subject) host() string {
 // An order is a drain or an undrain. Times are in Unix nanoseconds. Other releases read its JSON, so only add fields.
 type order struct {
 	subject
-	// Version is when the order was given, or later: it is above that of every order that its member knew then.
+	// Version is the time of the order, raised if necessary to exceed every order that its member knew.
 	Version int64 `json:"version"`
-	Until   int64 `json:"until,omitempty"` // the deadline, if there is one
-	Ended   int64 `json:"ended,omitempty"` // 0 for a drain
+	Until   int64 `json:"until,omitempty"` // Until is the deadline, or 0 for none.
+	Ended   int64 `json:"ended,omitempty"` // Ended is the time of an undrain, or 0 for a drain.
 }
 
 func (o order) isDrain() bool { return o.Version != 0 && o.Ended == 0 }
@@ -100,7 +100,7 @@ func (s orders) renamed(newName func(string) string) orders {
 	return next
 }
 
-// newOrder returns a drain that overrides all known orders, whatever the clocks of other members say. Held lock: mu.
+// newOrder returns a drain that overrides all known orders, even if the members' clocks differ. d.mu must be held.
 func (d *Drains) newOrder(s subject, deadline time.Duration) order {
 	d.receive()
 	now := time.Now()
@@ -109,7 +109,7 @@ func (d *Drains) newOrder(s subject, deadline time.Duration) order {
 		o.Version = max(o.Version, all[len(all)-1].Version+1)
 	}
 	if deadline > 0 {
-		const century = 100 * 365 * 24 * time.Hour // much more would overflow
+		const century = 100 * 365 * 24 * time.Hour // A much longer deadline would overflow.
 		o.Until = now.Add(min(deadline, century)).UnixNano()
 	}
 	return o
@@ -121,14 +121,14 @@ func (o order) ended() order {
 	return o
 }
 
-// prune forgets undrains that are old or too many, unless they may be exceptions to a drain that goes on. Only sets that
-// were filled on several sides of a partition can lose drains. Held lock: mu.
+// prune forgets undrains that are old or too numerous, unless they may be exceptions to a drain that is still active.
+// It drops drains only if the sides of a partition have together exceeded maxOrders. d.mu must be held.
 func (d *Drains) prune() {
 	drains := slices.DeleteFunc(sorted(d.local, d.shared), func(o order) bool { return !o.isDrain() })
 	isException := func(undrain order) bool {
 		isOlder := func(o order) bool { return o.Version <= undrain.Version }
 		host := undrain.host()
-		_, err := netip.ParseAddrPort(host) // a name may cover any address
+		_, err := netip.ParseAddrPort(host) // A host name may cover any address.
 		return slices.ContainsFunc(drains, func(o order) bool { return isOlder(o) && (err != nil || strings.Contains(o.URI, host)) })
 	}
 	for _, set := range []orders{d.local, d.shared} {

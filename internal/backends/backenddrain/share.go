@@ -8,23 +8,23 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 )
 
-// An exchange is the state of sharing. Every member attaches all shared orders that it knows to its record, and merges
-// those of the others. So the orders last as long as any member does.
+// An exchange is the state for sharing orders with the cluster. Every member attaches all shared orders that it knows
+// to its membership record, and merges those of the others. The orders therefore last as long as any member does.
 type exchange struct {
-	cluster  *cluster.Cluster // nil if orders are not shared
+	cluster  *cluster.Cluster // cluster is nil if orders are not shared.
 	sent     []byte
 	received [][]byte
-	needed   map[order]bool // by other members
+	needed   map[order]bool // needed has the drains that other members still need.
 }
 
-// A sharedOrder is one element of an attachment.
+// A sharedOrder is an order as it is encoded in a member's attachment.
 type sharedOrder struct {
 	order
-	Needed bool `json:"needed,omitempty"` // by the sender; see lapse.go
+	Needed bool `json:"needed,omitempty"` // The sender still needs the drain; see lapse.go.
 }
 
-// Join applies the drains of the members that c has met before it returns, and shares drains from then on. The cluster
-// must have a key, or anybody could drain backends.
+// Join applies the drains of the members that c already knows, and shares drains from then on. The cluster must have a
+// key, or anybody could drain backends.
 func (d *Drains) Join(c *cluster.Cluster) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -32,7 +32,7 @@ func (d *Drains) Join(c *cluster.Cluster) {
 	d.reconcile()
 }
 
-// receive merges the orders of the other members. Held lock: mu.
+// receive merges the orders of the other members. d.mu must be held.
 func (d *Drains) receive() {
 	x := &d.exchange
 	if x.cluster == nil {
@@ -56,7 +56,7 @@ func (d *Drains) receive() {
 	}
 }
 
-// publish tells the other members of changes. Held lock: mu.
+// publish sends the shared orders to the other members if they have changed. d.mu must be held.
 func (d *Drains) publish() {
 	x := &d.exchange
 	if x.cluster == nil {
@@ -68,7 +68,7 @@ func (d *Drains) publish() {
 	}
 	var attachment []byte
 	if len(list) > 0 {
-		attachment, _ = json.Marshal(list) // strings and numbers cannot fail
+		attachment, _ = json.Marshal(list) // Encoding strings and numbers cannot fail.
 	}
 	if bytes.Equal(attachment, x.sent) {
 		return

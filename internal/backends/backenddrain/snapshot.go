@@ -17,7 +17,8 @@ type savedOrders struct {
 	Shared []order `json:"shared"`
 }
 
-// Snapshot returns the orders, and their effect on whole backends for a release that knows no orders.
+// Snapshot returns the encoded orders for a binary upgrade. It also lists the fully drained backends, for releases up
+// to 1.3.0, which cannot read orders.
 func (d *Drains) Snapshot() (encoded []byte, drained []Drained) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -26,7 +27,7 @@ func (d *Drains) Snapshot() (encoded []byte, drained []Drained) {
 			drained = append(drained, Drained{b.Service, b.ListedAs, a.order.deadline()})
 		}
 	}
-	encoded, _ = json.Marshal(savedOrders{sorted(d.local), sorted(d.shared)}) // strings and numbers cannot fail
+	encoded, _ = json.Marshal(savedOrders{sorted(d.local), sorted(d.shared)}) // Encoding strings and numbers cannot fail.
 	return encoded, drained
 }
 
@@ -53,7 +54,7 @@ func (d *Drains) Restore(encoded []byte, drained []Drained) {
 		d.shared.merge(o)
 	}
 	d.followRenames()
-	for _, o := range d.local { // it lapses if the new configuration lacks its backend
+	for _, o := range d.local { // A local drain lapses if the new configuration lacks its backend.
 		d.usage[o] = &usage{needed: true, witness: true, lastPresent: time.Now()}
 	}
 	d.reconcile()
@@ -62,8 +63,8 @@ func (d *Drains) Restore(encoded []byte, drained []Drained) {
 	}
 }
 
-// warnOfLostDeadlines reports the inherited drains that may have had a deadline. Release 1.3.0 forgets it once an
-// http.proxy has no connections, not counting the WebSockets with a grace period or a handover. Held lock: mu.
+// warnOfLostDeadlines logs the inherited drains that may have lost their deadline. Release 1.3.0 forgets the deadline
+// once an http.proxy has no connections, not counting WebSockets with a grace period or a handover. d.mu must be held.
 func (d *Drains) warnOfLostDeadlines() {
 	for _, a := range d.active {
 		if a.order.Until == 0 && a.match.ViewStats() != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A peer sees only bytes, so it cannot end a WebSocket in order. It announces its departure instead, and the member that
-// has the client acts on that.
+// A relaying peer sees only bytes, so it cannot close a WebSocket gracefully. It announces its shutdown instead, and
+// the member that has the client closes or moves it.
 
 const (
 	// moveBatch is how many clients are asked to leave in one round of Run.
@@ -37,7 +37,7 @@ func (all *Services) CheckDrain() error {
 				cutOff = append(cutOff, p.ID)
 			}
 		}
-		if len(cutOff) == 0 && s.State.links.Load() > 0 { // release 1.4.0 does not say that it is cut off
+		if len(cutOff) == 0 && s.State.links.Load() > 0 { // A member of release 1.4.0 does not announce that it needs a relay.
 			cutOff = []string{"another member"}
 		}
 		if slices.Sort(cutOff); len(cutOff) > 0 {
@@ -48,13 +48,15 @@ func (all *Services) CheckDrain() error {
 	return nil
 }
 
-// AnnounceStop tells the other members that this one cuts its links at the deadline. finishes is kz:drain.mode.
+// AnnounceStop tells the other members that this one will close its relayed connections at the deadline. finishes is
+// set if kz:drain.mode is finish.
 func (r *Relays) AnnounceStop(deadline time.Time, finishes bool) {
 	r.stop.Store(&stop{deadline, finishes})
 	r.wake()
 }
 
-// leavePeers takes clients off the carriers that drain, stop or have failed. Carriers are the members that have any.
+// leavePeers moves or closes the clients that are relayed through members that are draining, stopping or dead. carriers
+// lists the members that currently relay for this one.
 func (all *Services) leavePeers(ctx context.Context, others []cluster.Other, carriers []netip.AddrPort) {
 	var draining, stopping, due, failed []netip.AddrPort
 	for _, o := range others {
@@ -63,8 +65,8 @@ func (all *Services) leavePeers(ctx context.Context, others []cluster.Other, car
 		}
 		switch p := all.relays.directory.at(o.Addr); {
 		case !o.Online:
-			// The kernel of a frozen member acknowledges everything, so only the cluster notices it. It gets as long to
-			// return as a silent one.
+			// The kernel of a frozen member still acknowledges packets, so only the cluster detects the failure. The
+			// member gets the same timeout as an unresponsive backend.
 			if !o.Left && all.SilenceTimeout > 0 && time.Since(o.Since) >= all.SilenceTimeout {
 				failed = append(failed, o.Addr)
 			}
@@ -82,7 +84,7 @@ func (all *Services) leavePeers(ctx context.Context, others []cluster.Other, car
 		session.MoveMatching(all.Workers(), moveBatch, func(c session.Session) bool { return upstream.CanLeaveRelay(c.Served(), draining) })
 	}
 	if len(stopping) > 0 {
-		_, _ = session.SendBack(ctx, all.Workers(), moveBatch, func(c session.Session) bool { // fails only with ctx
+		_, _ = session.SendBack(ctx, all.Workers(), moveBatch, func(c session.Session) bool { // SendBack fails only when ctx ends.
 			return upstream.CanGoDirect(c.Served(), stopping) && needsClose(c)
 		})
 	}
@@ -96,7 +98,8 @@ func (all *Services) leavePeers(ctx context.Context, others []cluster.Other, car
 	}
 }
 
-// needsClose reports false for a request, which may still finish, and for a client that is handed over when its relay ends.
+// needsClose reports whether c has to be closed before its relay ends. An HTTP request may still finish, and a client
+// with a handover gets another backend.
 func needsClose(c session.Session) bool {
 	pair := session.PairOf(c)
 	isHandedOver := pair != nil && pair.OutlastsBackend()

@@ -25,7 +25,7 @@ type peer struct {
 	linked   bool
 	draining bool
 	advert   []byte
-	offer    offer // empty unless it takes clients
+	offer    offer // offer is empty unless the member is up.
 	stop     stop
 }
 
@@ -59,11 +59,11 @@ func (d *directory) update(c *cluster.Cluster) {
 			continue
 		}
 		p := &peer{Member: e.Member, cluster: c, linked: linked, advert: e.Advert}
-		if a, err := balance.DecodeAdvert(e.Advert); err == nil && a.State == balance.Up { // package members logs the error
-			p.offer, _ = decodeOffer(a.Backends) // what precedes an error is valid
+		if a, err := balance.DecodeAdvert(e.Advert); err == nil && a.State == balance.Up { // Package members logs a decoding error.
+			p.offer, _ = decodeOffer(a.Backends) // The entries before an error are valid.
 		} else if err == nil {
 			p.draining = a.State == balance.Draining
-			p.stop, _ = decodeStop(a.Backends) // as above
+			p.stop, _ = decodeStop(a.Backends) // The fields before an error are valid.
 		}
 		peers = append(peers, p)
 	}
@@ -74,9 +74,9 @@ func (d *directory) offers(k key) bool {
 	return slices.ContainsFunc(d.list(), func(p *peer) bool { return len(p.offer[k]) > 0 })
 }
 
-// routes lists the ways to a backend, by address and then by preference. Rendezvous hashing spreads the addresses over
-// the peers, and keeps each with its peer while others come and go: on localhost, another peer means another server.
-// A peer whose link is down comes last: it may only be busy, and is better than none.
+// routes lists the relays to a backend, ordered by address and then by preference. Rendezvous hashing spreads the
+// addresses over the peers, and keeps each with its peer while others come and go, because localhost is a different
+// server at each peer. A peer whose cluster link is down comes last, since it may only be busy.
 func (d *directory) routes(k key, tlsTimeout time.Duration) []upstream.Route {
 	var all []*route
 	for _, p := range d.list() {

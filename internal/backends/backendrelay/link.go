@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// connectTimeout ends before the other member gives up, so that this one learns of a silent backend.
+	// connectTimeout is shorter than the other member's timeout, so that this member detects an unresponsive backend.
 	connectTimeout = session.DialTimeout - time.Second
 	// setupTimeout bounds the time from the TLS handshake with the other member to the splice. A backend's
 	// TLSTimeout is added to it.
@@ -30,7 +30,7 @@ const (
 	finishPoll   = 50 * time.Millisecond
 )
 
-// Serve accepts the relays of other members on the loops of e.
+// Serve accepts the relay connections of other members on the loops of e.
 func (r *Relays) Serve(c *cluster.Cluster, e *engine.Engine) {
 	c.HandleBackendRelays(func(config *tls.Config) func(net.Conn) {
 		open := engine.NewHandshaker(config, engine.HandshakeOptions{}).Open(func(t *engine.TLS) engine.Handler {
@@ -48,7 +48,7 @@ func (r *Relays) Serve(c *cluster.Cluster, e *engine.Engine) {
 	})
 }
 
-// Carried returns the number of connections that this member carries for others.
+// Carried returns the number of connections that this member relays for others.
 func (r *Relays) Carried() int { return int(r.links.Load()) }
 
 // Finish waits until the other members have closed their links, or until the deadline.
@@ -61,28 +61,28 @@ func (r *Relays) Finish(ctx context.Context, deadline time.Time) {
 type linkState uint8
 
 const (
-	reading    linkState = iota // the request
-	dialing                     // the backend
-	confirming                  // the member has yet to echo dialer.RelayReady
+	reading    linkState = iota // The relay request is being read.
+	dialing                     // The backend is being dialed.
+	confirming                  // The other member has yet to echo dialer.RelayReady.
 	spliced
 )
 
-// A link splices a connection from another member to a backend. It belongs to one loop. It is no client of this member:
-// no rule applies to it, and it counts as a connection but holds no slot.
+// A link relays a connection from another member to a backend, on one event loop. It is not a client of this member: no
+// access rule applies, and it counts as a backend connection but not against the backend's limit.
 type link struct {
 	relays   *Relays
 	loop     *engine.Loop
 	member   memberEnd
 	backend  backendEnd
 	state    linkState
-	head     []byte // the request so far
+	head     []byte // head buffers the incomplete request.
 	request  request
 	service  *ServiceState
-	lease    upstream.Lease // while it dials
-	path     session.Path   // the same
-	ended    func()         // uncounts the connection to the backend
+	lease    upstream.Lease // lease is held only during the dial.
+	path     session.Path   // path is set only during the dial.
+	ended    func()         // ended removes the connection from the backend's count.
 	began    time.Time
-	deadline time.Time // of its wait for a backend that is paced
+	deadline time.Time // deadline ends the wait for a backend whose dials are paced.
 }
 
 func (r *Relays) newLink(loop *engine.Loop) *link {
@@ -99,7 +99,8 @@ func (k *link) readRequest(p []byte) {
 	}
 }
 
-// dial connects to the requested address, and reports false unless this member offers that.
+// dial starts connecting to the requested address. It reports false if this member does not offer the address, or is
+// full.
 func (k *link) dial() bool {
 	all := k.relays.active.Load()
 	b := all.backends[k.request.key]
@@ -109,7 +110,7 @@ func (k *link) dial() bool {
 	endpoints := b.service.reachable()
 	i := slices.IndexFunc(endpoints, func(e *upstream.Endpoint) bool { return e.Backend == b.Backend && e.Addr == k.request.addr })
 	if i < 0 {
-		k.relays.wake() // the advert may be outdated
+		k.relays.wake() // The advert may be outdated.
 		return false
 	}
 	k.state, k.service, k.path, k.head = dialing, b.service.State, b.path, nil
@@ -125,7 +126,7 @@ func (k *link) attempt() upstream.Attempt {
 	return upstream.Attempt{Lease: &k.lease, Loop: k.loop, Caller: k}
 }
 
-// OnAcquired implements [upstream.Caller], as the following methods do.
+// OnAcquired implements [upstream.Caller]. It exempts the link from the backend's connection limit.
 func (k *link) OnAcquired(error) bool {
 	k.lease.Idle()
 	return true
@@ -142,7 +143,7 @@ func (k *link) Dial() {
 	})
 }
 
-// MayRetry leaves the choice of another endpoint to the other member.
+// MayRetry reports false and fails the link, because the other member chooses the next endpoint.
 func (k *link) MayRetry(err error) bool {
 	k.relays.wake()
 	k.OnUnserved(err)
@@ -200,9 +201,9 @@ func (e *memberEnd) Timeout() { e.Conn.Abort() }
 
 func (e *memberEnd) Closed(err error) {
 	if e.link.state != spliced {
-		err = cmp.Or(err, io.ErrUnexpectedEOF) // aborts a dial
+		err = cmp.Or(err, io.ErrUnexpectedEOF) // An error aborts a dial in progress.
 		if e.link.backend.Conn == nil {
-			e.link.lease.Release() // it may be waiting
+			e.link.lease.Release() // The lease may still be queued.
 		}
 	}
 	e.ClosedAfterData(err)

@@ -49,7 +49,7 @@ func clientsOf(status upstream.RelayStatus) (sum int) {
 	return sum
 }
 
-// carriersOf lists the IDs of the members that carry clients.
+// carriersOf lists the IDs of the members through which clients are relayed.
 func carriersOf(status upstream.RelayStatus) string {
 	var ids []string
 	for addr := range status.Clients {
@@ -59,7 +59,7 @@ func carriersOf(status upstream.RelayStatus) string {
 	return strings.Join(ids, ", ")
 }
 
-// Measure is a [metrics.Source].
+// Measure emits the relay metrics of each service. It is a [metrics.Source].
 func (all *Services) Measure(e metrics.Emitter) {
 	for _, s := range all.list {
 		status, name := s.Pool.RelayStatus(), s.Config.Name

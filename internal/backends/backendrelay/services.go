@@ -20,20 +20,21 @@ import (
 	"github.com/kzfast/kzfast/internal/util/coalesce"
 )
 
-// Relays is the state of the process, for both directions. Its methods are safe for any goroutine.
+// Relays is the process's state for relaying backend connections, both through other members and for them. Its methods
+// are safe for any goroutine.
 type Relays struct {
 	directory directory
 	active    atomic.Pointer[Services]
-	stop      atomic.Pointer[stop] // of this member; nil until it shuts down
+	stop      atomic.Pointer[stop] // stop is this member's announced shutdown, or nil.
 	wakeup    chan struct{}
-	links     atomic.Int64 // that are connected to a backend
-	updating  sync.Mutex   // two generations overlap in a reload
+	links     atomic.Int64 // links counts the relayed connections that have reached a backend.
+	updating  sync.Mutex   // updating serializes updates, since two generations overlap during a reload.
 }
 
 // New returns relays that know no peer and no service.
 func New() *Relays { return &Relays{wakeup: make(chan struct{}, 1)} }
 
-// HandleEvent follows the other members. It does not block.
+// HandleEvent schedules an update of the other members' offers after a cluster event. It does not block.
 func (r *Relays) HandleEvent(e cluster.Event) {
 	if e.Kind != cluster.Load && e.Kind != cluster.Told {
 		r.wake()
@@ -51,8 +52,9 @@ func (r *Relays) wake() { coalesce.Signal(r.wakeup) }
 
 // Services are the services of one generation that have kz:connect.relay.
 type Services struct {
-	Workers func() []*session.Worker // of all loops
-	// TimeOut ends the connections to the cluster ports of members that have been dead for SilenceTimeout; 0 is never.
+	Workers func() []*session.Worker // Workers returns the workers of all event loops.
+	// TimeOut closes the connections to the cluster ports of members that have been dead for SilenceTimeout. It is
+	// never called if SilenceTimeout is 0.
 	TimeOut        func([]netip.AddrPort)
 	SilenceTimeout time.Duration
 
@@ -61,7 +63,7 @@ type Services struct {
 	isFull   func() bool
 	list     []*Service
 	backends map[key]*backend
-	offered  atomic.Pointer[[]byte] // in the latest advert
+	offered  atomic.Pointer[[]byte] // offered is the offer in this member's latest advert.
 	warnOnce sync.Once
 }
 
@@ -75,22 +77,22 @@ type Service struct {
 	Config    *conf.Service
 	Pool      *upstream.Pool
 	Withdrawn *atomic.Bool
-	CloseIdle func()                               // closes the idle connections to drained endpoints
-	Path      func(conf.URI) (*dialer.Path, error) // by which a connect is dialed
+	CloseIdle func()                               // CloseIdle closes the idle connections to drained endpoints.
+	Path      func(conf.URI) (*dialer.Path, error) // Path returns the dial path for a connect URI.
 	State     *ServiceState
 
 	directory   *directory
-	keys        []key           // by backend; "" for one that cannot be relayed
+	keys        []key           // keys has the key of each backend, or "" if it cannot be relayed.
 	tlsTimeouts []time.Duration // by backend; see [dialer.Path]
 }
 
 // A ServiceState is the part of a service that outlasts reloads.
 type ServiceState struct {
 	links  atomic.Int64
-	status upstream.RelayStatus // at the latest update; guarded by Relays.updating
+	status upstream.RelayStatus // status is the result of the latest update. Relays.updating guards it.
 }
 
-// A backend is one connect of a service.
+// A backend is one <connect> of a service, with the path by which this member dials it for others.
 type backend struct {
 	*upstream.Backend
 	service *Service
@@ -133,7 +135,7 @@ func (s *Service) reachable() []*upstream.Endpoint {
 	return slices.DeleteFunc(s.Pool.Reachable(), func(e *upstream.Endpoint) bool { return s.keys[e.Backend.Index] == "" })
 }
 
-// Activate has new links use these services.
+// Activate makes these services handle new relay requests.
 func (all *Services) Activate() { all.relays.active.Store(all) }
 
 // Offer returns the offer for a new advert of this member.
@@ -146,7 +148,7 @@ func (all *Services) Offer() []byte {
 func (all *Services) encodeOffer() (b []byte) {
 	for _, s := range all.list {
 		endpoints, before := s.reachable(), len(b)
-		slices.SortFunc(endpoints, func(x, y *upstream.Endpoint) int { // DNS rotates its answers
+		slices.SortFunc(endpoints, func(x, y *upstream.Endpoint) int { // Sort, because DNS rotates its answers.
 			return cmp.Or(x.Backend.Index-y.Backend.Index, x.Addr.Compare(y.Addr))
 		})
 		for i, e := range endpoints {
@@ -174,7 +176,7 @@ func (all *Services) encodeOffer() (b []byte) {
 	return b
 }
 
-// Run follows the peers, and calls republish when this member's offer has changed, until ctx ends.
+// Run tracks the peers' offers, and calls republish when this member's own offer has changed. It returns when ctx ends.
 func (all *Services) Run(ctx context.Context, c *cluster.Cluster, republish func()) {
 	for len(all.list) > 0 && ctx.Err() == nil {
 		if carriers := all.update(c); len(carriers) > 0 {
@@ -191,7 +193,7 @@ func (all *Services) Run(ctx context.Context, c *cluster.Cluster, republish func
 	}
 }
 
-// update follows the offers of the peers, and returns the cluster ports of those that carry clients of this member.
+// update reads the offers of the peers, and returns the cluster ports of those that relay clients of this member.
 func (all *Services) update(c *cluster.Cluster) (carriers []netip.AddrPort) {
 	all.relays.updating.Lock()
 	defer all.relays.updating.Unlock()

@@ -8,16 +8,18 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// A LinkSnapshot carries a link through an upgrade. Release 1.3.0 ignores it, and closes both connections.
+// A LinkSnapshot is the snapshot of a relayed connection for a binary upgrade. Release 1.3.0 ignores it, and closes
+// both connections.
 type LinkSnapshot struct {
-	Member, Backend       int // numbers of the streams
+	Member, Backend       int // These are the numbers of the two connections in the snapshot.
 	MemberEOF, BackendEOF bool
 	Spliced               bool
 	Key                   string
 	Addr                  netip.AddrPort
 }
 
-// Snapshot describes the links of a frozen loop. One that has not reached its backend ends, and its member tries again.
+// Snapshot returns the snapshots of the links on a stopped loop. A link that has not reached its backend is omitted,
+// and the other member retries.
 func (r *Relays) Snapshot(loop *engine.Loop, p session.Passage) (list []LinkSnapshot) {
 	if r.links.Load() == 0 {
 		return nil
@@ -40,7 +42,8 @@ func (k *link) snapshot(p session.Passage) (s LinkSnapshot, ok bool) {
 	return s, ok
 }
 
-// Restore continues a link in the new process, even if its service is gone: the client is another member's.
+// Restore continues a link in the new process, even if its service was removed, because the client belongs to another
+// member.
 func (r *Relays) Restore(loop *engine.Loop, s LinkSnapshot, p session.Passage) {
 	k := r.newLink(loop)
 	k.request, k.service = request{key: key(s.Key), addr: s.Addr}, new(ServiceState)
@@ -56,7 +59,7 @@ func (r *Relays) Restore(loop *engine.Loop, s LinkSnapshot, p session.Passage) {
 	k.count(1)
 	p.Continue(s.Backend, func(t session.Transport) session.Handler {
 		k.backend.Conn = t
-		p.Continue(s.Member, func(t session.Transport) session.Handler { // before the backend's TLS delivers what it holds
+		p.Continue(s.Member, func(t session.Transport) session.Handler { // Restore it before the backend's TLS delivers buffered data.
 			k.member.Conn = t
 			return &k.member
 		})

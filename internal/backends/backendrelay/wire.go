@@ -21,21 +21,21 @@ const (
 	tagKey = iota + 1
 	tagAddr
 	tagPrefix
-	tagDeadline // in Unix milliseconds
-	tagFinishes // 1 for kz:drain.mode finish
+	tagDeadline // The value is in Unix milliseconds.
+	tagFinishes // The value is 1 if kz:drain.mode is finish.
 )
 
 const (
-	maxOfferBytes   = 64 << 10  // a quarter of an advert
-	maxRequestBytes = 128 << 10 // twice the longest PROXY protocol header
+	maxOfferBytes   = 64 << 10  // This is a quarter of an advert's limit.
+	maxRequestBytes = 128 << 10 // This is twice the longest PROXY protocol header.
 	lengthBytes     = 4
 )
 
 // A key identifies one <connect> of one service on all members.
 type key string
 
-// keyOf covers the options on which both members must agree for the backend to understand the bytes, and the pinned
-// certificates, since it is the peer that verifies the backend.
+// keyOf returns the key of a service's backend. It hashes the options on which both members must agree for the backend
+// to understand the bytes, and the pinned certificates, because the relaying peer verifies the backend.
 func keyOf(c *conf.Service, connect conf.URI) key {
 	text := fmt.Appendf(nil, "%q %q %t %t", c.Name, connect.String(), c.Carrier(connect).TLS, c.ConnectOptions.ProxyProtocol)
 	sum := sha256.Sum256(append(text, strings.Join(c.ConnectOptions.Fingerprints, ",")...))
@@ -54,7 +54,7 @@ func (o offer) has(k key) bool {
 func appendKey(dst []byte, k key) []byte { return formats.AppendText(dst, tagKey, string(k)) }
 
 func appendAddr(dst []byte, addr netip.AddrPort) []byte {
-	raw, _ := addr.MarshalBinary() // it never fails
+	raw, _ := addr.MarshalBinary() // MarshalBinary never fails.
 	return formats.AppendText(dst, tagAddr, raw)
 }
 
@@ -73,10 +73,10 @@ func decodeOffer(b []byte) (offer, error) {
 	})
 }
 
-// A stop is the shutdown of a member. Release 1.4.0 neither announces nor reads it.
+// A stop is a member's announcement of its shutdown. Release 1.4.0 neither sends nor reads it.
 type stop struct {
-	deadline time.Time // by the member's clock; zero unless it shuts down
-	finishes bool      // its clients stay for as long as they can
+	deadline time.Time // deadline is by the member's own clock. It is zero unless the member is shutting down.
+	finishes bool      // The member lets its clients stay until the deadline.
 }
 
 func (s *stop) append(dst []byte) []byte {
@@ -86,7 +86,7 @@ func (s *stop) append(dst []byte) []byte {
 	return formats.AppendNumber(dst, tagDeadline, uint64(s.deadline.UnixMilli()))
 }
 
-// decodeStop reads the stop in an offer.
+// decodeStop returns the shutdown announcement in the encoded offer b.
 func decodeStop(b []byte) (s stop, err error) {
 	err = formats.Each(b, func(tag uint64, v []byte) error {
 		switch tag {
@@ -108,7 +108,7 @@ func decodeStop(b []byte) (s stop, err error) {
 type request struct {
 	key    key
 	addr   netip.AddrPort
-	prefix []byte // goes to the backend before its TLS handshake: a PROXY protocol header
+	prefix []byte // prefix is a PROXY protocol header, sent to the backend before the TLS handshake.
 }
 
 func (r *request) encode() []byte {

@@ -1,5 +1,5 @@
-// Package dial translates the configuration into what package dialer connects: the addresses of backends and of other
-// members, and the paths to them. It also has the health probes.
+// Package dial translates the configuration into the input of package dialer: the addresses of backends and of other
+// members, and the paths to them. It also implements the health checks.
 package dial
 
 import (
@@ -15,19 +15,21 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// A Dialer knows how to reach the backends of one generation. Safe for any goroutine once that is built.
+// A Dialer resolves and dials the backends of one generation. It is safe for any goroutine once the generation is
+// built.
 type Dialer struct {
 	Log    *slog.Logger
 	Tasks  *tasks.Group
 	Stores *trust.Stores
 	Names  *resolver.Resolver
-	Engine *engine.Engine // its loops dial for goroutines that block
+	Engine *engine.Engine // Engine runs the dials of callers outside the event loops.
 
-	proxies map[string]*forwardProxy  // by the host and port of a meeting place
-	held    map[string]*resolver.Name // the host names of backends; see Addrs
+	proxies map[string]*forwardProxy  // proxies has the forward proxies, by the host and port of a rendezvous URI.
+	held    map[string]*resolver.Name // held has the backend host names that are pinned in the DNS cache; see Addrs.
 }
 
-// At is what is dialed for a connect URI of a service: what carries it, or a proxy on the way.
+// At returns the URI that is actually dialed for a connect URI: that of a forward proxy if there is one, and otherwise
+// that of the underlying transport.
 func (d *Dialer) At(c *conf.Service, connect conf.URI) conf.URI {
 	if p := d.proxyFor(c, connect); p != nil {
 		return p.at
@@ -35,8 +37,8 @@ func (d *Dialer) At(c *conf.Service, connect conf.URI) conf.URI {
 	return c.Carrier(connect).URI
 }
 
-// Addrs returns what gives the addresses of that on event loops, without waiting. It is called while the generation is
-// built, and looks a host name up once. The name stays in the cache until Close.
+// Addrs returns a non-blocking function that gives the current addresses to dial for a connect URI. Addrs is called
+// while the generation is built, and resolves a host name once. The name stays in the DNS cache until Close.
 func (d *Dialer) Addrs(c *conf.Service, connect conf.URI) func() []netip.AddrPort {
 	u := d.At(c, connect)
 	if fixed, ok := fixedAddrs(u); ok {
@@ -69,7 +71,7 @@ func (d *Dialer) resolve(c *conf.Service, to conf.URI) []netip.AddrPort {
 	}
 	ctx, cancel := runclock.WithTimeout(d.Tasks.Ctx, resolver.Patience)
 	defer cancel()
-	addrs, _ := d.Names.Lookup(ctx, u.Host) // without addresses the client is told so
+	addrs, _ := d.Names.Lookup(ctx, u.Host) // Without addresses, the client gets an error.
 	return withPort(addrs, u.Port)
 }
 
@@ -83,7 +85,7 @@ func fixedAddrs(u conf.URI) (addrs []netip.AddrPort, ok bool) {
 	case literal:
 		return withPort([]netip.Addr{ip}, u.Port), true
 	case u.Iface != "":
-		addrs, _ = u.Resolve(conf.SystemResolver{}) // without addresses its clients are told so
+		addrs, _ = u.Resolve(conf.SystemResolver{}) // Without addresses, clients get an error.
 		return addrs, true
 	}
 	return nil, false
@@ -96,8 +98,8 @@ func withPort(ips []netip.Addr, port int) (list []netip.AddrPort) {
 	return list
 }
 
-// Address gives the address of a host, which may be a name. One that is not yet
-// known is looked up meanwhile.
+// Address returns the address of a host, which may be a name. If the name is not resolved yet, it reports false and
+// starts a lookup.
 func (d *Dialer) Address(host string, port uint16) (netip.AddrPort, bool) {
 	ip, err := netip.ParseAddr(host)
 	if err != nil {

@@ -15,11 +15,12 @@ import (
 
 // A forwardProxy is an HTTP proxy that is asked for connections by CONNECT (RFC 9110 §9.3.6).
 type forwardProxy struct {
-	at   conf.URI // tcp
+	at   conf.URI // at is the proxy's address as a tcp URI.
 	user *url.Userinfo
 }
 
-// proxyTo is the proxy on the way to a meeting place; nil for none.
+// proxyTo returns the forward proxy for a rendezvous URI, from the configuration or the environment, or nil if there is
+// none.
 func proxyTo(m *conf.Meeting) (_ *forwardProxy, err error) {
 	u := m.Proxy
 	if u == nil && !m.Direct {
@@ -37,7 +38,7 @@ func proxyTo(m *conf.Meeting) (_ *forwardProxy, err error) {
 	return &forwardProxy{at, u.User}, nil
 }
 
-// to returns the step of a path that asks p, which may be nil, for a connection to a host and port.
+// to returns the dialer's options for connecting through p to a host and port. It returns nil if p is nil.
 func (p *forwardProxy) to(address string) *dialer.ForwardProxy {
 	if p == nil {
 		return nil

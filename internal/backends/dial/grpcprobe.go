@@ -20,9 +20,9 @@ import (
 
 const (
 	grpcCheckPath = "/grpc.health.v1.Health/Check"
-	// grpcPrefixLen is the length of what precedes a message: a flag for compression, and its length.
+	// grpcPrefixLen is the size of a gRPC message's prefix: a compression flag and the length.
 	grpcPrefixLen = 5
-	// maxHealthResponse is the most bytes that are read of a response, whose message has two.
+	// maxHealthResponse limits the bytes read of a health response. A normal message has two.
 	maxHealthResponse = 4 << 10
 	// serving is the one healthy value of HealthCheckResponse.status.
 	serving = 1
@@ -30,8 +30,8 @@ const (
 
 var servingStatuses = map[uint64]string{0: "UNKNOWN", 2: "NOT_SERVING", 3: "SERVICE_UNKNOWN"}
 
-// checkGRPC calls grpc.health.v1.Health/Check on conn, a connection to the backend u. With kz:connect.probe the backend
-// must report SERVING. Without, any response shows that it is alive, even that it does not know the method.
+// checkGRPC calls grpc.health.v1.Health/Check on conn, a connection to the backend u. With kz:connect.probe, the
+// backend must report SERVING. Otherwise any response passes, even UNIMPLEMENTED.
 func checkGRPC(ctx context.Context, conn net.Conn, c *conf.Service, u conf.URI) error {
 	service, isStrict := conf.ParseGRPCProbe(c.Upstream().Probe)
 	target := url.URL{Scheme: "http", Host: u.Authority(), Path: grpcCheckPath}
@@ -139,7 +139,7 @@ func expectServing(r *http.Response) error {
 	return upstream.BadResponse(fmt.Sprintf("it reports the serving status %d", status))
 }
 
-// The wire types of Protocol Buffers.
+// These are the wire types of Protocol Buffers.
 const (
 	wireVarint  = 0
 	wireFixed64 = 1

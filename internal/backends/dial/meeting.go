@@ -12,15 +12,16 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A Meeting is the way from an inner gateway to the outer ones of a meeting place. Its methods are for one loop.
+// A Meeting dials the outer gateways at a rendezvous URI, for an inner gateway. It may be used only on one event loop.
 type Meeting struct {
 	d      *Dialer
-	proxy  *forwardProxy          // nil for none
-	config *tls.Config            // nil: plain
-	tls    map[string]*dialer.TLS // by host
+	proxy  *forwardProxy          // proxy is nil for a direct connection.
+	config *tls.Config            // config is nil without TLS.
+	tls    map[string]*dialer.TLS // tls caches the TLS settings by host.
 }
 
-// Meeting makes it, before anything is dialed: WebSockets to the same host and port take its proxy too.
+// Meeting returns the dialer for the rendezvous URI m. It must be called before any dial, because WebSockets to the
+// same host and port use its forward proxy too.
 func (d *Dialer) Meeting(m *conf.Meeting) (way *Meeting, err error) {
 	way = &Meeting{d: d, tls: make(map[string]*dialer.TLS)}
 	if way.proxy, err = proxyTo(m); err != nil {
@@ -38,7 +39,7 @@ func (d *Dialer) Meeting(m *conf.Meeting) (way *Meeting, err error) {
 	return way, err
 }
 
-// proxyFor is that on the way to a connect URI of a service; nil for none.
+// proxyFor returns the forward proxy for a connect URI of a service, or nil.
 func (d *Dialer) proxyFor(c *conf.Service, u conf.URI) *forwardProxy {
 	if u.Scheme != "ws" && u.Scheme != "wss" || c.Carrier(u).Option != "" || c.ConnectOptions.ProxyProtocol {
 		return nil
@@ -46,7 +47,8 @@ func (d *Dialer) proxyFor(c *conf.Service, u conf.URI) *forwardProxy {
 	return d.proxies[u.Authority()]
 }
 
-// Doors gives what is dialed for a host and port. pending says that the name is still being looked up.
+// Doors returns the addresses to dial for a host and port, which are the forward proxy's if there is one. pending is
+// set while the name is being resolved.
 func (m *Meeting) Doors(address string) (at []netip.AddrPort, pending bool) {
 	if m.proxy != nil {
 		address = m.proxy.at.Authority()
@@ -63,10 +65,11 @@ func (m *Meeting) Doors(address string) (at []netip.AddrPort, pending bool) {
 	return withPort(ips, int(port)), !settled
 }
 
-// mostHosts bounds those whose TLS is remembered: outer gateways name them.
+// mostHosts limits the cache of TLS settings, because outer gateways choose the host names.
 const mostHosts = 1024
 
-// Dial connects to one of the doors of address, behind which TLS has to show a certificate for host.
+// Dial connects to at, one of the resolved addresses of address. With TLS, the server's certificate must be valid for
+// host.
 func (m *Meeting) Dial(l *engine.Loop, host, address string, at netip.AddrPort, open func(session.Transport) session.Handler) {
 	over := m.tls[host]
 	if over == nil && m.config != nil {

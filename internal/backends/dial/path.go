@@ -19,7 +19,8 @@ import (
 // Path returns the path to the connect URI u of a service.
 func (d *Dialer) Path(c *conf.Service, u conf.URI) (*dialer.Path, error) { return d.path(c, u, true) }
 
-// path is Path for a server that gets our certificate only if it is the backend itself.
+// path implements Path. It offers our client certificate only if isBackend is set, and so not to the target of a
+// redirect.
 func (d *Dialer) path(c *conf.Service, u conf.URI, isBackend bool) (*dialer.Path, error) {
 	p, carrier := &dialer.Path{Proxy: d.proxyFor(c, u).to(u.Authority())}, c.Carrier(u)
 	switch {
@@ -54,8 +55,8 @@ func (d *Dialer) path(c *conf.Service, u conf.URI, isBackend bool) (*dialer.Path
 	return p, nil
 }
 
-// config is how the TLS backends of a service are spoken to, but for what is trusted: see
-// [trust.Stores.Roots]. Those that ask for a certificate get one of the key store. Sessions are
+// config returns the TLS configuration for the backends of a service, without the trusted roots; see
+// [trust.Stores.Roots]. A backend that asks for a client certificate gets one from the key store. TLS sessions are
 // resumed, since a proxy connects for each client.
 func (d *Dialer) config(c *conf.Service) (*tls.Config, error) {
 	return d.configOf(c, c.ConnectOptions.TLS)
@@ -68,24 +69,24 @@ func (d *Dialer) configOf(c *conf.Service, o conf.TLSOptions) (*tls.Config, erro
 	return t, d.Stores.OpenTrust()
 }
 
-// named is config for connections to host.
+// named returns a copy of config with host as the server name.
 func named(config *tls.Config, host string) *tls.Config {
 	c := config.Clone()
 	c.ServerName = host
 	return c
 }
 
-// DialContext connects for a goroutine that may block, on any of the loops.
+// DialContext is a blocking dial for callers outside the event loops. The connection runs on a random loop.
 func (d *Dialer) DialContext(ctx context.Context, to session.DialInfo) (net.Conn, error) {
 	conn, err := dialer.DialContext(ctx, d.Engine.Loop(rand.IntN(d.Engine.NumLoops())), to)
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" && ctx.Err() == nil && !upstream.IsDropped(err) {
-		d.Names.Unreachable(to.Addr.Addr()) // the engine reports a dial that hangs
+		d.Names.Unreachable(to.Addr.Addr()) // The engine itself reports a dial that hangs.
 	}
 	return conn, err
 }
 
-// Dialing says how to speak to a ws backend of c, of which as many redirects are followed; nil
-// for others.
+// Dialing returns the WebSocket options for the backend u of c, which follow up to the given number of redirects. It
+// returns nil if u is not a WebSocket URI.
 func (d *Dialer) Dialing(u conf.URI, c *conf.Service, redirects int) *session.Dialing {
 	if u.Scheme != "ws" && u.Scheme != "wss" {
 		return nil
@@ -99,7 +100,7 @@ func (d *Dialer) Dialing(u conf.URI, c *conf.Service, redirects int) *session.Di
 		d.Log.Warn("backend dialed again without compression", "event", "backend.compression_paused", "service", c.Name, "uri", u.String(), "reason", reason,
 			"remedy", "turn compression off in the backend, or set <kz:ws.compression> to disabled")
 	}
-	if redirects > 0 && !c.ConnectOptions.ProxyProtocol { // the next one would miss its head
+	if redirects > 0 && !c.ConnectOptions.ProxyProtocol { // The redirect's target would not get the PROXY protocol header.
 		how.Redirected = func(w *session.Worker, responder netip.AddrPort, location string, then func(session.DialInfo, *session.Dialing)) {
 			d.Tasks.Go(func() {
 				to, next := d.redirected(u, responder, location, c, redirects-1)

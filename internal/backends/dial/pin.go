@@ -15,7 +15,7 @@ func pin(config *tls.Config, c *conf.Service, u conf.URI) {
 	if fingerprints == nil || !slices.ContainsFunc(c.Connects, func(b conf.URI) bool { return b.Authority() == u.Authority() }) {
 		return
 	}
-	config.InsecureSkipVerify = true // the handshake still proves that the server has the certificate's key
+	config.InsecureSkipVerify = true // The handshake still proves that the server has the certificate's key.
 	// Unlike VerifyPeerCertificate, VerifyConnection also runs when a session is resumed.
 	config.VerifyConnection = func(s tls.ConnectionState) error {
 		if got := outage.Fingerprint(s.PeerCertificates[0]); !slices.Contains(fingerprints, got) {

@@ -73,7 +73,7 @@ func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.
 			if err := run(ctx, addr, expectOpen); !errors.Is(err, upstream.ErrNoResponse) {
 				return err
 			}
-			return nil // the connection has stayed open for a timeout that is shorter than dropTime
+			return nil // The connection stayed open for a timeout that is shorter than dropTime.
 		case u.Raw():
 			return run(ctx, addr, expectOpen)
 		}
@@ -83,7 +83,7 @@ func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.
 			dropped = err != nil && ctx.Err() == nil
 			return err
 		})
-		if dropped && (u.Scheme == "ws" || u.Scheme == "wss") { // some WebSocket servers drop all but a handshake
+		if dropped && (u.Scheme == "ws" || u.Scheme == "wss") { // Some WebSocket servers drop any request that is not a handshake.
 			return run(ctx, addr, expectOpen)
 		}
 		if dropped && hasHandover {

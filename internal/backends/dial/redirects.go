@@ -15,7 +15,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// withoutTransports returns c for a server to which a redirect leads: the transports of c lead to its backend.
+// withoutTransports returns a copy of c for dialing the target of a redirect. It drops the transport options, which
+// would lead to the configured backend.
 func withoutTransports(c *conf.Service) *conf.Service {
 	own := *c
 	own.ConnectOptions.Transports = nil
@@ -33,7 +34,7 @@ func responderFirst(addrs []netip.AddrPort, responder netip.AddrPort) []netip.Ad
 	return slices.Concat(addrs[i:], addrs[:i])
 }
 
-// Elsewhere connects to where an http back end of c redirects us.
+// Elsewhere returns a blocking function that dials the host to which an HTTP backend of c has redirected.
 func (d *Dialer) Elsewhere(c *conf.Service) func(context.Context, string, bool) (net.Conn, error) {
 	return func(ctx context.Context, address string, secure bool) (net.Conn, error) {
 		u, err := conf.ParseURI(session.Proto(secure) + "://" + address + "/")
@@ -52,8 +53,8 @@ func (d *Dialer) Elsewhere(c *conf.Service) func(context.Context, string, bool) 
 	}
 }
 
-// redirected finds where a ws back end sends us, and how to speak there; nil when that is no
-// WebSocket or cannot be resolved. It may block.
+// redirected resolves the redirect of a WebSocket backend, and returns the address and options for the next dial. The
+// options are nil if location is not a WebSocket URI or cannot be resolved. It may block.
 func (d *Dialer) redirected(from conf.URI, responder netip.AddrPort, location string, c *conf.Service, redirects int) (to session.DialInfo, _ *session.Dialing) {
 	base, err := from.URL()
 	if err != nil {
@@ -99,7 +100,8 @@ func socketsAt(c *conf.Service, u conf.URI) (addrs []netip.AddrPort) {
 	return addrs
 }
 
-// PageElsewhere finds how to reach where an http.proxy's back end redirects us.
+// PageElsewhere returns the function with which an http.proxy resolves the target of a backend's redirect. The lookup
+// runs in a goroutine, and the result is posted to the worker's loop.
 func (d *Dialer) PageElsewhere(c *conf.Service) func(*session.Worker, netip.AddrPort, *url.URL, func([]netip.AddrPort, session.Path, error)) {
 	return func(w *session.Worker, responder netip.AddrPort, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
 		at := to.String()
