@@ -12,22 +12,23 @@ import (
 )
 
 const (
-	// briefClose bounds a closing handshake on which no line depends.
+	// briefClose bounds the closing handshake if no sent line awaits confirmation.
 	briefClose = time.Second
-	// maxClose bounds any other, even if the server keeps reporting progress.
+	// maxClose bounds any other closing handshake, even if the server keeps reporting progress.
 	maxClose = 10 * time.Minute
-	// busyClose is the time for the answer of a server that keeps sending, besides the time for the lines. It exceeds a
-	// gateway's default close timeout.
+	// busyClose is how long a server that keeps sending may take to answer the Close frame, in addition to the time for
+	// processing the sent lines. It exceeds a gateway's default close timeout.
 	busyClose = 8 * time.Second
 )
 
-// lineTime returns how long the slowest server takes for a line, as a gateway assumes of its backends.
+// lineTime estimates how long a very slow server takes to process a line, at the rates that a gateway assumes for its
+// backends.
 func lineTime(line string) time.Duration {
 	return time.Second + time.Duration(len(line))*time.Second/(4<<10)
 }
 
-// A closer ends the client of a talk. A gateway answers the Close frame only when the backend has, so that answer confirms
-// the lines that got no reply.
+// A closer closes the WebSocket of 'kzfast client'. A gateway answers the Close frame only after the backend has, so
+// the answer confirms the delivery of lines that got no reply.
 type closer struct {
 	client   *client.Client
 	states   <-chan client.State
@@ -45,7 +46,7 @@ func (c *closer) begin() <-chan struct{} {
 
 func (c *closer) run(done chan<- struct{}) {
 	defer close(done)
-	_ = c.client.Close(closeNormal, "") // fails only for an invalid code
+	_ = c.client.Close(closeNormal, "") // Close fails only for an invalid code.
 }
 
 func (c *closer) closeBriefly() {
@@ -62,22 +63,22 @@ func (c *closer) confirmDelivery(ctx context.Context, t *talk) error {
 	return c.awaitAnswer(ctx, t)
 }
 
-// awaitAnswer waits for the answer to the Close frame, until the server has been silent for the talk's timeout. A server
-// that keeps sending gets time in proportion to the lines, counted from its latest reply.
+// awaitAnswer waits for the answer to the Close frame, until the server has been silent for --timeout. A server that
+// keeps sending gets time in proportion to the sent lines, counted from its latest reply.
 func (c *closer) awaitAnswer(ctx context.Context, t *talk) error {
 	allowed := busyClose + max(time.Until(t.handledAt), 0)
 	deadline, earlier := time.Now().Add(allowed), t.received
 	for {
 		select {
-		case <-c.progress: // perhaps only control frames, which say little more than silence
+		case <-c.progress: // The bytes may be only control frames, so they do not move the deadline.
 			if time.Since(deadline) > t.timeout {
 				return errStillSending
 			}
 		case <-c.states:
 		case m := <-c.messages:
-			left := time.Until(deadline) // the time that our output takes is not the server's
+			left := time.Until(deadline) // The time spent printing does not count against the server.
 			t.message(m)
-			if t.received-earlier <= t.asked { // it may be a reply
+			if t.received-earlier <= t.asked { // The message may be a reply.
 				left = allowed
 			}
 			if left < 0 {
@@ -111,8 +112,8 @@ func reportsFailure(code int) bool {
 	return code >= firstError && code <= lastError && code != noStatus
 }
 
-// A progressDialer gets a token whenever bytes arrive on one of its connections, such as the Pongs by which a gateway
-// reports that a slow backend is still reading.
+// A progressDialer is a channel that is signaled whenever bytes arrive on a connection that it has dialed, such as the
+// Pongs by which a gateway reports that a slow backend is still reading.
 type progressDialer chan struct{}
 
 func (d progressDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {

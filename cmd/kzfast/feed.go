@@ -127,7 +127,7 @@ func capture(ctx context.Context, c *client.Conn) (received []message, err error
 	for size := 0; size < maxCaptureBytes; {
 		m, err := c.Read(ctx)
 		if err != nil {
-			if ctx.Err() != nil { // the time is up
+			if ctx.Err() != nil { // The time is up.
 				err = nil
 			}
 			return received, err

@@ -19,12 +19,12 @@ type message struct {
 
 // A comparison aligns the messages of two connections.
 type comparison struct {
-	a, b  []message // without the ignored messages
-	from  int       // index of the first message of a that b also has
-	to    int       // index of the first mismatch after it, or of the end of either capture
-	shift int       // a[i] is aligned with b[i+shift]
-	same  bool      // the feeds match
-	kinds int       // distinct messages in a
+	a, b  []message // a and b are the two captures, without the ignored messages.
+	from  int       // from is the index of the first message of a that b also has.
+	to    int       // to is the index of the first mismatch after from, or of the end of either capture.
+	shift int       // a[i] is aligned with b[i+shift].
+	same  bool      // The feeds match.
+	kinds int       // kinds counts the distinct messages in a.
 }
 
 // compare checks whether two captures of about the same period hold the same feed. Messages that one received before the other
@@ -64,12 +64,12 @@ func hashMessages(all []message, ignore *regexp.Regexp, seed maphash.Seed) (kept
 	return kept, hashes
 }
 
-// run finds the first difference.
+// run finds the range of matching messages for c.shift, and sets from, to and same. x and y are the hashes of a and b.
 func (c *comparison) run(x, y []uint64) {
 	end := min(len(x), len(y)-c.shift)
 	c.from = max(0, -c.shift)
 	for c.from < end && x[c.from] != y[c.from+c.shift] {
-		c.from++ // skip a greeting or an initial snapshot
+		c.from++ // Skip a greeting or an initial snapshot.
 	}
 	for c.to = c.from; c.to < end && x[c.to] == y[c.to+c.shift]; {
 		c.to++
@@ -85,7 +85,7 @@ func (c *comparison) better(d *comparison) bool {
 
 // shifts returns the likely alignments, ordered by how many messages they match.
 func shifts(x, y []uint64) []int {
-	for _, width := range []int{8, 1} { // windows first, because single messages repeat too often
+	for _, width := range []int{8, 1} { // Try windows first, because single messages repeat too often.
 		votes, indexes := map[int]int{}, map[uint64][]int{}
 		for j, h := range windowHashes(y, width) {
 			indexes[h] = append(indexes[h], j)

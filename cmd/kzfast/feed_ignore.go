@@ -19,7 +19,7 @@ func proposeIgnore(a, b []message) *regexp.Regexp {
 	if !matchesWith(x, y, expression(parts)) {
 		return nil
 	}
-	for i := 0; i < len(parts); { // drop the parts that are not needed
+	for i := 0; i < len(parts); { // Drop the parts that are not needed.
 		if fewer := slices.Delete(slices.Clone(parts), i, i+1); matchesWith(x, y, expression(fewer)) {
 			parts = fewer
 		} else {

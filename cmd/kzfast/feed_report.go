@@ -29,7 +29,7 @@ func printComparison(out io.Writer, a, b []message, ignore *regexp.Regexp) (same
 		fmt.Fprintln(out, "Both received the same messages, except for parts that differ per connection:")
 		whole := c
 		c = compare(a, b, e)
-		if c.firstRawDiff() < 0 { // some messages reach only one connection
+		if c.firstRawDiff() < 0 { // Some messages reach only one connection.
 			printDifference(out, &whole, whole.to)
 		} else {
 			printDifference(out, &c, c.firstRawDiff())

@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/setup/draft"
 )
 
-// newFlags are the answers that are given as flags.
+// newFlags are the flags that describe a gateway to 'kzfast new' and 'kzfast run'.
 type newFlags struct {
 	behind, files, fronts, certificates, pages, hosts, proxies []string
 	handover, grace                                            string
@@ -22,13 +22,14 @@ type newFlags struct {
 	forwardAuthHeaders                                         []string
 	acme                                                       draft.ACME
 	firewall, sticky, noRedirect, compression, floating, force bool
-	named                                                      bool // FILE is given
+	named                                                      bool // The FILE argument was given.
 }
 
 var (
-	// basicFlags choose a gateway from flags over one from a file.
+	// basicFlags are the flags that make 'kzfast run' generate a configuration instead of reading a file.
 	basicFlags = []string{"behind", "files", "firewall", "front", "certificate", "pages", "hosts", "handover", "grace", "sticky", "trusted-proxies", "no-redirect"}
-	// extraFlags came after 1.3.0, so an existing file may use their variables as parameters. New flags belong here.
+	// extraFlags are newer than 1.3.0. Their environment variables never select a generated configuration, because an
+	// existing file may use the same names as parameters. New flags belong here.
 	extraFlags = []string{
 		"probe-listen", "access-log", "access-log-format", "health-check", "compression", "acme-directory", "acme-email", "acme-ca-file",
 		"grace-credentials", "pages-methods", "location-paths", "dns-retention", "forward-auth", "forward-auth-path", "forward-auth-headers",
@@ -78,7 +79,7 @@ type flagValue struct {
 	set        func(string) error
 }
 
-// setAll stops at the first value that is refused, and names its flag.
+// setAll passes each value to its setter. It stops at the first error, and prefixes it with the flag's name.
 func setAll(values []flagValue) error {
 	for _, v := range values {
 		if err := v.set(v.text); err != nil {
@@ -88,7 +89,7 @@ func setAll(values []flagValue) error {
 	return nil
 }
 
-// complete takes the answers in the order in which they would be asked for.
+// complete applies the flags to p, in the order that the plan requires.
 func (f *newFlags) complete(p *draft.Plan) error {
 	if err := f.completeRoutes(p); err != nil {
 		return err
@@ -137,7 +138,7 @@ func (f *newFlags) complete(p *draft.Plan) error {
 	})
 }
 
-// completeRoutes takes the backends and the files. Without either, the gateway echoes.
+// completeRoutes applies --behind and --files to p. Without either, the gateway is an echo server.
 func (f *newFlags) completeRoutes(p *draft.Plan) error {
 	if len(f.files) > 1 {
 		return fmt.Errorf("--files is given %d times; name one directory, or write a configuration file", len(f.files))

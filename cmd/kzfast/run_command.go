@@ -92,13 +92,13 @@ func newRun() *cobra.Command {
 	return cmd
 }
 
-// generate is [runFlags.generate] for the flags of plan. It prints the notes on them.
+// generate builds the configuration from the flags of plan, and prints any notes about them; see [runFlags.generate].
 func generate(cmd *cobra.Command, f runFlags, plan *filelessFlags, o *conf.Options) (name string, err error) {
 	notes := cmd.ErrOrStderr()
-	if f.rehearsal > 0 { // whose first line there is taken for the reason of a failure
+	if f.rehearsal > 0 { // In a preflight run, the first line of stderr is taken as the cause of a failure.
 		notes = io.Discard
 	}
-	if f.log == "json" { // both may share standard output
+	if f.log == "json" { // Both logs may share standard output.
 		plan.accessLogFormat = cmp.Or(plan.accessLogFormat, f.log)
 	}
 	name, err = plan.configure(o, notes)
@@ -120,8 +120,9 @@ func strayArgument(arg string) error {
 	return fmt.Errorf("run takes no argument; did you mean 'kzfast run --%s %s'?", flag, quoted(arg))
 }
 
-// readEnvironment sets the flags that the command line leaves out from their variables. If the command line chooses between
-// a file and flags, the variables of the other way are ignored. Those of extraFlags never choose. It adds the variables that it takes to taken.
+// readEnvironment sets each flag that the command line omits from its environment variable, and records the variables
+// used in taken. If the command line selects either a file or a generated configuration, the variables for the other
+// are ignored. The variables of extraFlags are read only for a generated configuration.
 func readEnvironment(cmd *cobra.Command, taken map[string]string) error {
 	flags := cmd.Flags()
 	names := []string{"log", "pprof", "verbose", "strict", "data-dir", "member"}
@@ -137,7 +138,8 @@ func readEnvironment(cmd *cobra.Command, taken map[string]string) error {
 	return readVariables(cmd, extraFlags, taken)
 }
 
-// readVariables sets those of the named flags that the command line leaves out.
+// readVariables sets each named flag that the command line omits from its environment variable, and records the
+// variable in taken.
 func readVariables(cmd *cobra.Command, names []string, taken map[string]string) error {
 	for _, name := range names {
 		value := strings.TrimSpace(os.Getenv(variableOf(name)))
@@ -152,7 +154,7 @@ func readVariables(cmd *cobra.Command, names []string, taken map[string]string) 
 	return nil
 }
 
-// setFromText sets a flag, and takes words in the forms that are usual in environment variables.
+// setFromText sets a flag from the value of an environment variable. Booleans may also be spelled yes, no, on or off.
 func setFromText(cmd *cobra.Command, flag, value string) error {
 	switch word := strings.ToLower(value); {
 	case flag == "log":

@@ -20,12 +20,12 @@ import (
 type filelessFlags struct {
 	newFlags
 	dataDir, member string
-	notes           []string // for the user, set by configure
+	notes           []string // notes are messages for the user, which configure sets.
 }
 
 func (f *filelessFlags) add(cmd *cobra.Command) {
 	f.newFlags.add(cmd)
-	_ = cmd.Flags().MarkHidden("firewall") // it is only explained
+	_ = cmd.Flags().MarkHidden("firewall") // The flag exists only to give a helpful error.
 	cmd.Flags().StringVar(&f.dataDir, "data-dir", "", "`directory` for generated certificates and the cluster key of a gateway without a file (default: ~/.local/state/kzfast)")
 	cmd.Flags().StringVar(&f.member, "member", "", "which `address` of --hosts this gateway is, optional with one DNS name; the same as -D member=ADDRESS")
 }
@@ -59,7 +59,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 	if member != "" {
 		o.Define["member"] = member
 	}
-	data, _ := f.dataPath() // prepareData reports the error, if the directory is needed
+	data, _ := f.dataPath() // prepareData reports the error if the directory is needed.
 	if err := p.CheckKeyDirectory(data); err != nil {
 		return "", fmt.Errorf("--files: %w", err)
 	}
@@ -82,7 +82,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 func memberOf(p *draft.Plan, given string) (string, error) {
 	i := slices.IndexFunc(p.Members, func(m string) bool { return strings.EqualFold(strings.Trim(m, "[]"), strings.Trim(given, "[]")) })
 	switch {
-	case p.Discovery() != "": // where it is optional
+	case p.Discovery() != "": // With one DNS name for all members, --member is optional.
 		return given, nil
 	case i >= 0:
 		return p.Members[i], nil
@@ -100,7 +100,7 @@ func (f *filelessFlags) prepareData(p *draft.Plan) (string, error) {
 	if err == nil {
 		err = os.MkdirAll(dir, 0o700)
 	}
-	if p.NeedsKeyFile() && !exists(dir, draft.KeyFile) { // a key of its own would keep this member apart
+	if p.NeedsKeyFile() && !exists(dir, draft.KeyFile) { // A newly generated key would keep this member out of the cluster.
 		return "", fmt.Errorf("--hosts needs the same key on all hosts; create it with 'kzfast keys --make %s' and copy it to the others, or put it into %s",
 			quoted(filepath.Join(dir, draft.KeyFile)), conf.ClusterKeyVariable)
 	}
@@ -113,7 +113,7 @@ func (f *filelessFlags) prepareData(p *draft.Plan) (string, error) {
 	return dir, nil
 }
 
-// dataPath follows systemd's StateDirectory= and the XDG Base Directory Specification.
+// dataPath returns the data directory: --data-dir, systemd's StateDirectory=, or else the XDG state directory.
 func (f *filelessFlags) dataPath() (string, error) {
 	ofService, _, _ := strings.Cut(os.Getenv("STATE_DIRECTORY"), ":")
 	if dir := cmp.Or(f.dataDir, ofService); dir != "" {

@@ -7,8 +7,9 @@ import (
 	"github.com/kzfast/kzfast/internal/setup/draft"
 )
 
-// completeRepeated is complete, but leaves out those earlier values of a repeated flag that cannot be served beside its last,
-// and returns a note for each. Release 1.2.0 read only the last value, so such commands are in use.
+// completeRepeated applies the flags to p like complete, but drops the earlier values of a repeated flag that conflict
+// with its last value, and returns a note for each. Release 1.2.0 read only the last value, so such commands are in
+// use.
 func (f newFlags) completeRepeated(p *draft.Plan) (notes []string, err error) {
 	blank := *p
 	try := func() error {
@@ -22,7 +23,7 @@ func (f newFlags) completeRepeated(p *draft.Plan) (notes []string, err error) {
 		name  string
 		given []string
 		taken *[]string
-	}{ // certificates first, since fronts and hosts may need them
+	}{ // Certificates come first, since fronts and hosts may need them.
 		{"certificate", f.certificates, &f.certificates}, {"front", f.fronts, &f.fronts}, {"hosts", f.hosts, &f.hosts}, {"pages", f.pages, &f.pages},
 	}
 	for _, flag := range flags {

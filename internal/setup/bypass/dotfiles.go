@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// minEntries are read of each directory, however many there are.
+// minEntries is the least number of entries that are read for each route, however many routes there are.
 const minEntries = 16
 
 var (
@@ -25,7 +25,7 @@ func findDotfiles(cfg *conf.Config, table *routeTable) (notes []string) {
 	})
 	var reported *conf.Service
 	for _, r := range routes {
-		if r.service == reported { // the routes of a service are adjacent
+		if r.service == reported { // The routes of a service are adjacent.
 			continue
 		}
 		name, ok := findDotfile(table, r, max(minEntries, maxEntries/len(routes)))
@@ -42,7 +42,7 @@ func findDotfiles(cfg *conf.Config, table *routeTable) (notes []string) {
 	return notes
 }
 
-// findDotfile returns the name of a dotfile that a request at r gets. It reads at most limit entries.
+// findDotfile returns the name of a dotfile that clients can fetch through r. It reads at most limit directory entries.
 func findDotfile(table *routeTable, r *route, limit int) (name string, ok bool) {
 	d := r.service.Directory
 	fits := func(name string) bool { return hasPrivateSegment(name) && table.takes(r, name, false) }

@@ -31,10 +31,10 @@ func findFile(d *conf.DirectoryProperties, start string, limit int, fits func(na
 	return "", false
 }
 
-// readEntries returns up to limit entries of a folder, sorted by name. What cannot be read has none, since it cannot be
-// served either.
+// readEntries returns up to limit entries of a folder, sorted by name. An unreadable folder has none, since it cannot
+// be served either.
 func readEntries(folder string, limit int) []fs.DirEntry {
-	if info, err := os.Stat(folder); err != nil || !info.IsDir() { // opening a FIFO would block
+	if info, err := os.Stat(folder); err != nil || !info.IsDir() { // Opening a FIFO would block.
 		return nil
 	}
 	f, err := os.Open(folder)

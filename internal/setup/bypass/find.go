@@ -24,14 +24,14 @@ func Find(cfg *conf.Config) []string {
 	return append(newSearch(cfg, table).run(), findDotfiles(cfg, table)...)
 }
 
-// A search compares the accepts that lead to one target. Accepts and protections meet in maps, and equal protections
-// count once, so it does not look at every pair.
+// A search compares the accept URIs that lead to the same target. It indexes routes and protections by location, and
+// merges equal protections, to avoid comparing every pair.
 type search struct {
 	cfg   *conf.Config
 	table *routeTable
 
-	entrances map[location][]entrance // weakest first
-	areas     []*area                 // in document order
+	entrances map[location][]entrance // entrances are sorted with the weakest rules first.
+	areas     []*area                 // areas are in the order of the configuration.
 
 	comparisons int
 	reported    map[finding]bool
@@ -42,7 +42,7 @@ type search struct {
 // else the two are virtual hosts of one backend. So each target has two locations, one with and one without that host.
 type location struct {
 	kind       kind
-	name, path string // without a trailing slash
+	name, path string // path has no trailing slash.
 	exact      bool
 	host       string
 }
@@ -61,7 +61,7 @@ type entrance struct {
 // An area is a protected location.
 type area struct {
 	areaKey
-	protections []protection // with different rules, strongest first
+	protections []protection // protections all have different rules, and the strongest comes first.
 }
 
 type areaKey struct {
@@ -114,7 +114,7 @@ func (s *search) indexEntrances() {
 	routes := slices.Clone(s.table.all)
 	slices.SortStableFunc(routes, func(x, y *route) int { return cmp.Compare(x.rules.strength(), y.rules.strength()) })
 	for _, r := range routes {
-		if !r.isReachable() || r.service.Balancer != nil { // the rules of the balanced service apply behind a balancer
+		if !r.isReachable() || r.service.Balancer != nil { // Behind a balancer, the rules of the balanced service apply.
 			continue
 		}
 		for _, t := range targetsOf(s.cfg, r) {
@@ -171,7 +171,7 @@ func (a *area) approaches(yield func(location) bool) {
 	}
 }
 
-// compare adds a note if a request can enter a by e, and lacks one of its rules.
+// compare adds a note if a request can reach the protected area a through e without meeting one of the area's rules.
 func (s *search) compare(e entrance, a *area) {
 	s.comparisons++
 	id := finding{e.service, a.kind, a.path}
@@ -187,7 +187,7 @@ func (s *search) compare(e entrance, a *area) {
 		if s.comparisons++; p.rules.strength() <= e.rules.strength() {
 			return
 		}
-		isOwned := a.exact && e.target.host != p.host && e.accept.Bind.Port == p.by.accept.Bind.Port // its rules cover the host there
+		isOwned := a.exact && e.target.host != p.host && e.accept.Bind.Port == p.by.accept.Bind.Port // On the same port, the protected accept's rules cover its host.
 		if rule := e.rules.lacks(p.rules); rule != "" && p.by.service != e.service && !isOwned {
 			if a.kind == files {
 				rest = s.fileBelow(e.route, rest)

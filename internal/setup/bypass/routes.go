@@ -30,7 +30,7 @@ func (r *route) path(rest string) string {
 	return trimSlash(r.accept.URI.Path) + rest
 }
 
-// url returns the URL of that path.
+// url returns the URL for the path rest below r, with a WebSocket scheme if webSocket is set.
 func (r *route) url(rest string, webSocket bool) string {
 	u := r.accept.URI.HTTP()
 	if webSocket {
@@ -45,7 +45,7 @@ func (r *route) url(rest string, webSocket bool) string {
 // A routeTable tells which accept takes a request. It ignores letter case and a trailing slash, as the gateway does for
 // protected accepts.
 type routeTable struct {
-	all    []*route // in document order
+	all    []*route // all is in the order of the configuration.
 	byPath map[routeKey][]*route
 }
 
@@ -57,7 +57,7 @@ type routeKey struct {
 func newRouteTable(cfg *conf.Config) *routeTable {
 	t := &routeTable{byPath: make(map[routeKey][]*route)}
 	for _, s := range cfg.Services {
-		if s.Tolerated != "" || s.Site != nil { // the latter repeats the accepts and rules of its http.proxy
+		if s.Tolerated != "" || s.Site != nil { // The WebSocket service of an http.proxy only repeats its accept URIs and rules.
 			continue
 		}
 		for _, a := range s.Accepts {

@@ -10,11 +10,11 @@ import (
 
 // A requirement is one condition that a client must meet. Requirements compare with ==.
 type requirement struct {
-	name  string // for messages
+	name  string // name describes the requirement in messages.
 	value string
 }
 
-// The names of requirements.
+// These are the names of requirements.
 const (
 	login        = "the login"
 	role         = "the required role"
@@ -70,7 +70,7 @@ func (r rules) with(q requirement) rules {
 
 func (r rules) admitsNobody() bool { return slices.Contains(r.required, refusal) }
 
-// strength orders rules: r can only lack something of rules with a greater strength.
+// strength returns a rank for the rules. They can lack a rule only of other rules with a greater strength.
 func (r rules) strength() int {
 	if r.deniesSome {
 		return 2*len(r.required) + 1

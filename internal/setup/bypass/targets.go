@@ -13,19 +13,19 @@ import (
 type kind int
 
 const (
-	backend  kind = iota // a server that speaks HTTP
-	files                // the file system
-	balanced             // a service behind a balancer
+	backend  kind = iota // The target is an HTTP server.
+	files                // The target is a directory.
+	balanced             // The target is a service behind a balancer.
 )
 
 // A target is where an accept leads.
 type target struct {
 	kind kind
-	name string // the address of a backend, or the name of a balanced service
-	path string // decoded
+	name string // name is the address of a backend, or the name of a balanced service.
+	path string // path is not percent-encoded.
 
-	host     string // the public host name that a backend is sent; "" if it gets its own
-	subpaths bool   // what follows the accept's path is appended to path
+	host     string // host is the public host name that the backend is sent, or "" if it gets its own.
+	subpaths bool   // The rest of the request's path is appended to path.
 }
 
 // targetsOf returns where the requests at r go. A balanced service is its own target too.
@@ -40,7 +40,7 @@ func targetsOf(cfg *conf.Config, r *route) (list []target) {
 	if len(s.Balances) > 0 {
 		list = append(list, target{kind: balanced, name: s.Name, subpaths: passesSubpaths(s)})
 	}
-	if s.Directory != nil && s.Directory.Directory != filepath.Join(cfg.WebDir, "commandcenter") { // whose files are no secret
+	if s.Directory != nil && s.Directory.Directory != filepath.Join(cfg.WebDir, "commandcenter") { // The Command Center's files are not secret.
 		list = append(list, target{kind: files, path: trimSlash(filepath.ToSlash(realPath(s.Directory.Directory))) + "/", subpaths: true})
 	}
 	for _, u := range s.Connects {
@@ -65,7 +65,7 @@ func backendTarget(r *route, connect conf.URI) target {
 	if decoded, err := url.PathUnescape(t.path); err == nil {
 		t.path = decoded
 	}
-	if s.IsGRPC() { // a method's path is never mapped
+	if s.IsGRPC() { // The path of a gRPC method is never mapped.
 		t.path = r.accept.URI.Path
 	}
 	if t.subpaths && s.ConnectOptions.PublicHost {
@@ -87,7 +87,7 @@ type protection struct {
 	target
 	by        *route
 	rules     rules
-	webSocket bool // only WebSockets get there
+	webSocket bool // The route takes only WebSockets.
 }
 
 // protectionsOf returns what r protects. An http.response that refuses its requests protects the paths at which they

@@ -18,7 +18,7 @@ import (
 	"github.com/kzfast/kzfast/internal/memory"
 )
 
-// A Load is what one member is to hold.
+// A Load is the number and kind of clients that one member is planned to hold.
 type Load struct {
 	Clients int64
 	memory.Client
@@ -28,20 +28,20 @@ func (l Load) sockets() int64 { return l.Clients * l.Sockets() }
 
 // A Host has the limits that are checked.
 type Host struct {
-	Sysctl    fs.FS // like /proc/sys
-	OpenFiles int64 // the hard limit; 0 when unknown
-	InShell   bool  // there is no systemd unit, so OpenFiles is the limit of this process
-	Memory    int64 // bytes of the machine or the control group; 0 when unknown
+	Sysctl    fs.FS // Sysctl is laid out like /proc/sys.
+	OpenFiles int64 // OpenFiles is the hard limit on open files, or 0 if unknown.
+	InShell   bool  // There is no systemd unit, so OpenFiles is the limit of this process.
+	Memory    int64 // Memory is the size of the machine or the cgroup in bytes, or 0 if unknown.
 	PageBytes int64
 }
 
-// ThisHost returns the limits of a gateway that the unit kzfast starts or, without that unit, this process.
+// ThisHost returns the limits of the systemd unit kzfast or, if there is no such unit, those of this process.
 func ThisHost() Host {
-	meter, _ := memory.NewMeter() // without control groups it still knows the machine
+	meter, _ := memory.NewMeter() // Without cgroups, the meter still knows the machine's memory.
 	h := Host{Sysctl: os.DirFS("/proc/sys"), OpenFiles: openFilesLimit(), InShell: true, Memory: meter.Limit(), PageBytes: int64(os.Getpagesize())}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	properties, _ := exec.CommandContext(ctx, "systemctl", "show", "kzfast", "--property=LoadState,LimitNOFILE,MemoryMax").Output() // none without systemd
+	properties, _ := exec.CommandContext(ctx, "systemctl", "show", "kzfast", "--property=LoadState,LimitNOFILE,MemoryMax").Output() // The output is empty without systemd.
 	return h.withUnit(string(properties))
 }
 
@@ -50,7 +50,7 @@ func (h Host) withUnit(properties string) Host {
 	if !strings.Contains(properties, "LoadState=loaded") {
 		return h
 	}
-	h.InShell, h.OpenFiles = false, math.MaxInt64 // "infinity"
+	h.InShell, h.OpenFiles = false, math.MaxInt64 // The default applies if the limit is "infinity".
 	for line := range strings.FieldsSeq(properties) {
 		name, value, _ := strings.Cut(line, "=")
 		switch n, err := strconv.ParseInt(value, 10, 64); {
@@ -67,17 +67,17 @@ func (h Host) withUnit(properties string) Host {
 // A Verdict says whether a limit suffices.
 type Verdict int
 
-// The verdicts.
+// These are the results of comparing a limit with the need.
 const (
 	Enough    Verdict = iota
-	Undecided         // the limit cannot be read, or the answer depends on the configuration
+	Undecided         // The limit cannot be read, or the result depends on the configuration.
 	TooLow
 )
 
-// A Place is where a setting goes.
+// A Place tells the operator where to apply a setting.
 type Place string
 
-// The places, in the order in which their settings must be applied.
+// The places are listed in the order in which their settings must be applied.
 const (
 	Sysctl        Place = "In /etc/sysctl.d/90-kzfast.conf, then run 'sysctl --system'"
 	Unit          Place = "Under [Service] in 'systemctl edit kzfast', then restart the member"
@@ -93,8 +93,8 @@ type Result struct {
 	Check   string
 	Verdict Verdict
 	Text    string
-	Place   Place  // of Line
-	Line    string // that raises the limit; "" when none is needed or none helps
+	Place   Place  // Place is where to put Line.
+	Line    string // Line is the setting that raises the limit, or "" if none is needed or none helps.
 }
 
 // Check compares each limit of h with what l needs.
@@ -127,7 +127,7 @@ func (h Host) numbers(name string, n int) (values []int64) {
 	return values
 }
 
-// compare makes the result for a limit that line would raise.
+// compare returns the result of checking the limit have against need. If it is too low, the result recommends line.
 func compare(check string, have, need int64, unit string, place Place, line string) Result {
 	r := Result{Check: check, Text: fmt.Sprintf("needs %d %s; the limit is %d", need, unit, have)}
 	if have < need {

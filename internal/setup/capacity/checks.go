@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/memory"
 )
 
-// filesFor is the limit of open files of which the sockets of l take 80 %, the most that a member uses
-// for connections. The other limits that count sockets get the same margin.
+// filesFor returns the open file limit that l needs. A member uses at most 80% of the limit for connections. The other
+// limits that count sockets get the same margin.
 func filesFor(l Load) int64 { return divideUp(l.sockets(), 8) * 10 }
 
 func (h Host) checkOpenFiles(l Load) Result {
@@ -33,8 +33,8 @@ func (h Host) checkSysctl(check, name string, need int64, unit string) Result {
 	return compare(check, have[0], need, unit, Sysctl, fmt.Sprintf("%s = %d", name, need))
 }
 
-// checkTCPMemory wants a page for each socket below the threshold at which the kernel shrinks buffers:
-// that is what one small message to every client takes.
+// checkTCPMemory checks that tcp_mem allows one page per socket before the kernel shrinks buffers. One small message to
+// every client takes that much.
 func (h Host) checkTCPMemory(l Load) Result {
 	const name = "net.ipv4.tcp_mem"
 	have := h.numbers(name, 3)
@@ -54,10 +54,11 @@ func (h Host) checkConntrack(l Load) Result {
 	return h.checkSysctl("conntrack", name, filesFor(l), "entries")
 }
 
-// The widest range of ephemeral ports that is suggested leaves the usual ports of servers alone.
+// This is the widest range of ephemeral ports that is recommended. It leaves out the usual ports of servers.
 const lowestPort, highestPort = 10240, 65535
 
-// checkPorts assumes one backend address. Each pair of a source and a backend address has all ports.
+// checkPorts checks that there are enough ephemeral ports for proxied clients. It assumes one backend address; each
+// further pair of source and backend address has its own ports.
 func (h Host) checkPorts(l Load) Result {
 	const name = "net.ipv4.ip_local_port_range"
 	if !l.Proxied {
@@ -81,8 +82,8 @@ func (h Host) checkPorts(l Load) Result {
 	return r
 }
 
-// usablePortsPercent is where the alarm ports_scarce is raised. Before Linux 6.8, connecting is slow
-// beyond half of the range.
+// usablePortsPercent returns the percentage of the port range at which the alarm ports_scarce is raised. Before Linux
+// 6.8, connecting is slow beyond half of the range.
 func (h Host) usablePortsPercent() int64 {
 	release, _ := fs.ReadFile(h.Sysctl, "kernel/osrelease")
 	var major, minor int

@@ -2,7 +2,8 @@ package check
 
 import "github.com/kzfast/kzfast/conf"
 
-// LoadAnywhere is [Load] for a file that need not be meant for this host.
+// LoadAnywhere is like [Load], but ignores problems that concern only this host, since the file may be meant for
+// another.
 func LoadAnywhere(file string, o conf.Options) (*conf.Config, error) {
 	cfg, faults, _ := validate(file, o)
 	if faults.Failed() {

@@ -8,13 +8,13 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// reportDefaults writes which options of a file get another value from o.Defaults: than from the older version
-// that the file names, or else than from 1.3.
+// reportDefaults prints the options of a file whose values change with the defaults version o.Defaults. It compares
+// with the version that the file names if that is older, and otherwise with 1.3.
 func reportDefaults(out io.Writer, file string, loaded *conf.Config, o conf.Options) {
 	if o.Defaults == conf.Defaults13 {
 		return
 	}
-	o.Files = loaded.Files() // a stream can be read only once
+	o.Files = loaded.Files() // Reuse the files, because a stream can be read only once.
 	changes, ok := conf.PreviewDefaults(file, o)
 	if !ok {
 		_, _ = fmt.Fprintf(out, "%s: is not valid with defaults %s\n", file, o.Defaults)

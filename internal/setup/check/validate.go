@@ -23,8 +23,8 @@ import (
 // A Builder builds the gateway of a configuration as a start does, and discards it.
 type Builder func(*conf.Config) error
 
-// validate reads a configuration. own are the findings that hold wherever it runs, and host those about this host. The
-// Config is nil if the file itself is invalid.
+// validate loads and checks a configuration. own has the diagnostics that apply on any host, and host those that apply
+// only on this one. cfg is nil if the file itself is invalid.
 func validate(file string, o conf.Options) (cfg *conf.Config, own, host conf.Diagnostics) {
 	if cfg, own = conf.Load(file, o); cfg == nil {
 		return nil, own, nil
@@ -39,11 +39,11 @@ func validate(file string, o conf.Options) (cfg *conf.Config, own, host conf.Dia
 	return cfg, own.Distinct(), append(cfg.CheckHost(names), here...).Distinct()
 }
 
-// forBuild returns the configuration that a gateway is built of.
+// forBuild returns a copy of cfg from which to build a gateway, without a truststore whose file is missing.
 func forBuild(cfg *conf.Config) *conf.Config {
 	built := *cfg
 	if st := cfg.TrustStore; st != nil && !st.Present {
-		built.TrustStore = nil // the configuration needs none, or this were an error; relays trust the system's roots
+		built.TrustStore = nil // Validation has failed if one is needed. Relays trust the system's roots.
 	}
 	return &built
 }
@@ -69,7 +69,7 @@ func filesAsDirectories(cfg *conf.Config) (found conf.Diagnostics) {
 	return found
 }
 
-// isNoDirectory is false for a path that does not exist.
+// isNoDirectory reports whether path is a file, or lies below one. It is false for a path that merely does not exist.
 func isNoDirectory(path string) bool {
 	info, err := os.Stat(path)
 	return errors.Is(err, syscall.ENOTDIR) || err == nil && !info.IsDir()

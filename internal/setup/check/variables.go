@@ -9,11 +9,11 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// A variable is an environment variable that older releases ignore. They cannot be asked: a release refuses a flag that it
-// does not know, but it never looks at such a variable.
+// A variable describes an environment variable that older releases ignore. It has to be listed here: a release rejects
+// an unknown flag, but silently ignores an unknown variable.
 type variable struct {
-	since   string   // the first release that reads it
-	neutral []string // values that ask for what older releases do anyway
+	since   string   // since is the first release that reads the variable.
+	neutral []string // neutral has the values that select what older releases do anyway.
 }
 
 var (
@@ -21,18 +21,19 @@ var (
 	off         = []string{"off"}
 )
 
-// variables has those that came after 'kzfast run' itself. KZFAST_DEFAULTS is left to [Rollback].
+// variables lists the environment variables that are newer than 'kzfast run' itself. [Rollback] handles
+// KZFAST_DEFAULTS.
 var variables = map[string]variable{
 	conf.ClusterKeyVariable:  {"1.3.0", nil},
 	"KZFAST_FILES":           {"1.3.0", nil},
 	"KZFAST_GRACE":           {"1.3.0", []string{"off", "0"}},
-	"KZFAST_NO_REDIRECT":     {"1.3.0", slices.Concat(switchedOff, []string{"1", "true", "yes", "on"})}, // older releases never redirect
+	"KZFAST_NO_REDIRECT":     {"1.3.0", slices.Concat(switchedOff, []string{"1", "true", "yes", "on"})}, // Older releases never redirect.
 	"KZFAST_STICKY":          {"1.3.0", switchedOff},
 	"KZFAST_TRUSTED_PROXIES": {"1.3.0", nil},
 
 	conf.DrainModeVariable:     {"1.4.0", []string{"gradual"}},
 	"KZFAST_ACCESS_LOG":        {"1.4.0", switchedOff},
-	"KZFAST_ACCESS_LOG_FORMAT": {"1.4.0", []string{"text", "json"}}, // it only matters with KZFAST_ACCESS_LOG
+	"KZFAST_ACCESS_LOG_FORMAT": {"1.4.0", []string{"text", "json"}}, // It matters only with KZFAST_ACCESS_LOG.
 	"KZFAST_ACME_CA_FILE":      {"1.4.0", nil},
 	"KZFAST_ACME_DIRECTORY":    {"1.4.0", nil},
 	"KZFAST_ACME_EMAIL":        {"1.4.0", nil},
@@ -46,7 +47,7 @@ var variables = map[string]variable{
 	"KZFAST_FORWARD_AUTH_HEADERS": {"1.5.0", nil},
 	"KZFAST_FORWARD_AUTH_PATH":    {"1.5.0", nil},
 	"KZFAST_GRACE_CREDENTIALS":    {"1.5.0", []string{"auto"}},
-	"KZFAST_LOCATION_PATHS":       {"1.5.0", nil}, // its default depends on the backends
+	"KZFAST_LOCATION_PATHS":       {"1.5.0", nil}, // Its default depends on the backends.
 	"KZFAST_PAGES_METHODS":        {"1.5.0", []string{"*"}},
 
 	"KZFAST_KAAZING_CONVENTIONS": {"1.5.1", []string{"on"}},
@@ -54,10 +55,11 @@ var variables = map[string]variable{
 	"KZFAST_STICKY_COOKIE": {"1.9.0", nil},
 }
 
-// RollbackVariables returns an error if a release would ignore an environment variable that has an effect now: one of
-// forFlags, which have set flags of this process, or one that stands in for an option of the file. The error has no values.
+// RollbackVariables returns an error if the given release would ignore an environment variable that is in effect now.
+// forFlags has the variables that set flags of this process; those that replace an option of the file are found by
+// loading it. The error names the variables, but not their values.
 func RollbackVariables(file string, o conf.Options, forFlags map[string]string, release string) error {
-	if !predatesVariables(release) { // an upgrade need not load the file once more
+	if !predatesVariables(release) { // An upgrade need not load the file again.
 		return nil
 	}
 	ignored := ignoredBy(release, forFlags)

@@ -19,8 +19,8 @@ func (p *Plan) ACME() ACME { return p.acme }
 // IsSet reports whether any option is given.
 func (a ACME) IsSet() bool { return a != ACME{} }
 
-// SetACMEDirectory takes the URL of a CA's directory, or nothing for Let's Encrypt. It comes before Front, because
-// a private CA issues certificates for private names too.
+// SetACMEDirectory sets the URL of the CA's directory; "" selects Let's Encrypt. It must be called before Front,
+// because a private CA issues certificates for private names too.
 func (p *Plan) SetACMEDirectory(answer string) error {
 	if u, err := url.Parse(answer); answer != "" && (err != nil || u.Scheme != "https" || u.Host == "") {
 		return fmt.Errorf("%q is not an https URL; write one such as https://acme.example.com/directory", answer)
@@ -29,7 +29,7 @@ func (p *Plan) SetACMEDirectory(answer string) error {
 	return nil
 }
 
-// SetACMEEmail takes the contact address for the CA, or nothing.
+// SetACMEEmail sets the contact address for the CA, which may be empty.
 func (p *Plan) SetACMEEmail(answer string) error {
 	if a, err := mail.ParseAddress(answer); answer != "" && (err != nil || a.Address != answer) {
 		return fmt.Errorf("%q is not an email address; write one such as ops@example.com", answer)
@@ -38,7 +38,7 @@ func (p *Plan) SetACMEEmail(answer string) error {
 	return nil
 }
 
-// SetACMECAFile takes a PEM file of the CAs that are trusted for the ACME server itself, or nothing.
+// SetACMECAFile sets the PEM file of the CAs to trust for the ACME server itself. It ignores an empty name.
 func (p *Plan) SetACMECAFile(file string) error {
 	if file == "" {
 		return nil
@@ -55,7 +55,8 @@ func (p *Plan) SetACMECAFile(file string) error {
 	return nil
 }
 
-// CheckACME fails if there are ACME options, but no certificate would be ordered. It follows SetCertificates.
+// CheckACME fails if there are ACME options, but no certificate would be ordered. It must be called after
+// SetCertificates.
 func (p *Plan) CheckACME() error {
 	switch {
 	case !p.acme.IsSet():

@@ -18,8 +18,8 @@ func (p *Plan) hasOnlyGRPC() bool {
 	return p.hasBackend(backEnd.GRPC) && !p.hasBackend(func(b backEnd) bool { return !b.GRPC() })
 }
 
-// SetHealthCheck takes the path at which all HTTP and WebSocket backends are checked, the check for all gRPC backends,
-// or nothing.
+// SetHealthCheck sets the path at which all HTTP and WebSocket backends are checked, or the check for all gRPC
+// backends. "" and "off" set none.
 func (p *Plan) SetHealthCheck(path string) error {
 	switch _, isGRPC := conf.ParseGRPCProbe(path); {
 	case path == "" || path == "off":
@@ -44,7 +44,7 @@ func (p *Plan) HealthCheck() string {
 	return p.healthCheck
 }
 
-// SetCompression says whether the responses of HTTP backends are compressed. Files always are.
+// SetCompression sets whether the responses of HTTP backends are compressed. Files always are.
 func (p *Plan) SetCompression(on bool) error {
 	if on && !p.hasBackend(func(b backEnd) bool { return b.HTTP() && !b.GRPC() }) {
 		return errors.New("only HTTP responses are compressed; name an http:// backend with --behind")
@@ -56,7 +56,7 @@ func (p *Plan) SetCompression(on bool) error {
 // Compresses reports whether kz:compression is written for a backend.
 func (p *Plan) Compresses() bool { return p.compression && p.back.HTTP() && !p.back.GRPC() }
 
-// SetLocationPaths takes the value of kz:location.paths for all HTTP backends, or nothing.
+// SetLocationPaths sets kz:location.paths for all HTTP backends. It ignores an empty value.
 func (p *Plan) SetLocationPaths(value string) error {
 	if value != "" && !p.hasBackend(backEnd.isHTTPProxy) {
 		return errors.New("only the redirects of an HTTP backend are mapped; name an http:// backend with --behind")
@@ -77,7 +77,7 @@ func (p *Plan) LocationPaths() string {
 	return ""
 }
 
-// SetDNSRetention takes the value of kz:connect.dns.retention, or nothing.
+// SetDNSRetention sets kz:connect.dns.retention. It ignores an empty value.
 func (p *Plan) SetDNSRetention(value string) error {
 	if value != "" && !p.Sticky && p.stickyCookie == "" {
 		return errors.New("only sticky sessions stay on an address that DNS no longer lists; add --sticky or --sticky-cookie")
@@ -88,15 +88,15 @@ func (p *Plan) SetDNSRetention(value string) error {
 // DNSRetention returns the value of kz:connect.dns.retention, or "" for the default.
 func (p *Plan) DNSRetention() string { return p.dnsRetention }
 
-// SetConventions takes the value of kz:kaazing.conventions for all services, or nothing.
+// SetConventions sets kz:kaazing.conventions for all services. It ignores an empty value.
 func (p *Plan) SetConventions(answer string) error {
 	return setOption(&p.conventions, "kz:kaazing.conventions", answer)
 }
 
-// Conventions returns that value, or "" for the default.
+// Conventions returns the value of kz:kaazing.conventions, or "" for the default.
 func (p *Plan) Conventions() string { return p.conventions }
 
-// setOption stores a value that the named option takes. It ignores an empty one.
+// setOption validates value for the named option, and stores it in to. It ignores an empty value.
 func setOption(to *string, name, value string) error {
 	if value = strings.TrimSpace(value); value == "" {
 		return nil

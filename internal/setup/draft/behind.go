@@ -16,24 +16,24 @@ import (
 
 // A backEnd is what clients reach through the gateway.
 type backEnd struct {
-	Name    string // of the service
+	Name    string // Name is the name of the service.
 	Type    string
-	Connect string   // "" for the gateway's own echo
-	Others  []string // further servers of the same kind
-	Path    string   // where clients usually expect it
+	Connect string   // Connect is the backend's URI, or "" if the gateway serves clients itself.
+	Others  []string // Others are the URIs of further servers of the same kind.
+	Path    string   // Path is the default path for clients.
 
-	Route     string // the path below the front that leads to it; "" for all others
-	Suffix    string // makes the names of its services unique
-	Directory string // of files, absolute
-	IsLogin   bool   // it has the pages of the authentication server
+	Route     string // Route is the path prefix that leads to this backend, or "" for all other paths.
+	Suffix    string // Suffix makes the names of its services unique.
+	Directory string // Directory is the absolute path of the files to serve, or "".
+	IsLogin   bool   // The backend serves the login pages of the authentication server.
 }
 
-// HTTP reports whether clients are browsers that ask for pages.
+// HTTP reports whether the service takes plain HTTP requests.
 func (b backEnd) HTTP() bool {
 	return b.Type == "http.proxy" || b.Type == "directory" || b.Type == "http.redirect"
 }
 
-// WebSocket reports whether clients speak the server's own protocol, and nothing but that.
+// WebSocket reports whether the backend is a WebSocket server (ws or wss).
 func (b backEnd) WebSocket() bool { return strings.HasPrefix(b.Connect, "ws") }
 
 // TakesRequests reports whether the server gets the paths and headers of clients.
@@ -42,7 +42,7 @@ func (b backEnd) TakesRequests() bool { return b.Type == "http.proxy" || b.WebSo
 // GRPC reports whether the server speaks gRPC.
 func (b backEnd) GRPC() bool { return strings.HasPrefix(b.Connect, "grpc") }
 
-// Stream reports whether the server speaks TCP, and knows nothing of messages.
+// Stream reports whether the backend is a raw TCP server.
 func (b backEnd) Stream() bool { return strings.HasPrefix(b.Connect, "tcp") }
 
 // Secure reports whether the server speaks TLS.
@@ -52,8 +52,8 @@ func (b backEnd) Secure() bool {
 	})
 }
 
-// AnyHost reports whether the server is there for whatever host it is asked: it is not called by a name of
-// the web, as one of several sites at an address is.
+// AnyHost reports whether the backend probably accepts any Host header, because it is addressed by a Unix socket, an IP
+// address or a name without dots. A full DNS name may select one of several virtual hosts.
 func (b backEnd) AnyHost() bool {
 	if unixsock.InURI(b.Connect) {
 		return true
@@ -66,12 +66,12 @@ func (b backEnd) AnyHost() bool {
 	return err == nil || !strings.Contains(u.Hostname(), ".")
 }
 
-// Recipe is the page about clients of a broker, "" when there is none.
+// Recipe returns the manual page for the clients of a message broker, or "" if there is none.
 func (b backEnd) Recipe() string {
 	return map[string]string{"mqtt": "recipes/mqtt.md", "stomp": "recipes/rabbitmq.md", "amqp": "recipes/rabbitmq.md", "redis": "recipes/redis.md"}[b.Name]
 }
 
-// brokers are message brokers by the protocol that their clients speak, with its usual port.
+// brokers maps the protocol of each known message broker to its default port.
 var brokers = map[string]string{"mqtt": "1883", "stomp": "61613", "amqp": "5672", "redis": "6379"}
 
 // parseBackEnd reads echo, the name of a broker's protocol, or a URI. A URI without a path takes that of the route.
@@ -153,7 +153,7 @@ func protocolAt(port string) string {
 	return "tcp"
 }
 
-// behindAt reports whether a server behind the gateway is at that port of a host, or of this machine.
+// behindAt reports whether any backend listens at host and port. All loopback names count as the same host.
 func (p *Plan) behindAt(host, port string) bool {
 	for _, b := range p.routes {
 		for _, connect := range b.Connects() {

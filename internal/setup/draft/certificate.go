@@ -16,13 +16,14 @@ import (
 // A pair names a certificate chain, with its key in the same file or in another one.
 type pair struct{ File, Key string }
 
-// A certificate is that of the gateway's addresses. Without files it is obtained automatically, or made for development.
+// A certificate holds the certificate files for the gateway's addresses. Without files, one is obtained by ACME or
+// generated for development.
 type certificate struct {
 	Pairs   []pair
-	trusted []byte // what an inner gateway has to be told to trust, in PEM
+	trusted []byte // trusted has the certificates that an inner gateway must be told to trust, in PEM.
 }
 
-// authority is the one that is asked unless a configuration says otherwise.
+// authority is the default ACME CA.
 var authority = acme.Options{Directory: conf.DefaultACME().Directory}
 
 // Secure reports whether any clients come over TLS.
@@ -31,28 +32,28 @@ func (p *Plan) Secure() bool { return len(p.secureHosts()) > 0 }
 // certifiedHost is the host after which a generated certificate is named.
 func (p *Plan) certifiedHost() string { return append(p.secureHosts(), p.front.Host)[0] }
 
-// ForDevelopment reports whether no authority gives a certificate for the gateway's address, and
-// none is named: then one is made that clients have to be told to trust.
+// ForDevelopment reports whether a development certificate is generated, because no files are named and no CA issues
+// one for the gateway's address. Clients must be told to trust it.
 func (p *Plan) ForDevelopment() bool {
 	return p.Secure() && !p.certificate.isNamed() && p.private(p.certifiedHost())
 }
 
-// private reports whether no authority gives a certificate for a host: it is an address, or a name that is known
-// in a company or at home only.
+// private reports whether the CA issues no certificate for host, as for an IP address or an internal name.
 func (p *Plan) private(host string) bool {
 	host = sampleHost(host)
-	if chosen := (acme.Options{Directory: p.acme.Directory}); chosen.Directory != "" { // it may be a company's own
+	if chosen := (acme.Options{Directory: p.acme.Directory}); chosen.Directory != "" { // The chosen CA may be a private one.
 		return chosen.Refuses(host) != ""
 	}
 	suffix, public := publicsuffix.PublicSuffix(host)
 	return authority.Refuses(host) != "" || !public && !strings.Contains(suffix, ".")
 }
 
-// Certificate takes the answer to which certificate clients get: nothing, a PEM file with a chain and
-// its key, or two files separated by a comma.
+// Certificate sets the certificate from the user's answer: nothing, a PEM file with a chain and its key, or two files
+// separated by a comma.
 func (p *Plan) Certificate(answer string) error { return p.SetCertificates([]string{answer}) }
 
-// SetCertificates takes several such answers, which together cover all host names.
+// SetCertificates sets several certificates, each in the form that [Plan.Certificate] takes. Together they must cover
+// all host names.
 func (p *Plan) SetCertificates(answers []string) (err error) {
 	p.certificate = certificate{}
 	var c certificate
@@ -86,7 +87,7 @@ func (p *Plan) SetCertificates(answers []string) (err error) {
 	return nil
 }
 
-// checkAutomatic says why the certificates of a secure front can be neither obtained nor generated.
+// checkAutomatic returns an error if the certificates for the TLS addresses can be neither obtained nor generated.
 func (p *Plan) checkAutomatic() error {
 	for _, f := range p.fronts {
 		switch {
@@ -108,7 +109,7 @@ func (p *Plan) HasCertificate() bool { return p.certificate.isNamed() }
 
 func (c certificate) isNamed() bool { return len(c.Pairs) > 0 }
 
-// Keystore returns the file that has everything, or "" if there are several.
+// Keystore returns the single file that holds both the chain and the key, or "" if there are several files.
 func (c certificate) Keystore() string {
 	if len(c.Pairs) != 1 || c.Pairs[0].Key != "" {
 		return ""
@@ -134,7 +135,7 @@ func (c certificate) String() string {
 	return strings.Join(names, ", ")
 }
 
-// fault says why it is no certificate for one of the hosts.
+// fault returns an error unless the certificate files are valid for all the hosts.
 func (c certificate) fault(hosts ...string) error {
 	store, err := c.open()
 	if err != nil {
@@ -149,24 +150,24 @@ func (c certificate) fault(hosts ...string) error {
 	return nil
 }
 
-// CertificateFile is the name of the file with a certificate for development and its key.
+// CertificateFile returns the name of the file with the development certificate and its key.
 func (p *Plan) CertificateFile() string {
 	file, _ := certs.FilesFor(p.certifiedHost())
 	return file
 }
 
-// AuthorityFile is the name of the file that clients must trust then.
+// AuthorityFile returns the name of the CA file that clients must trust for a development certificate.
 func (p *Plan) AuthorityFile() string {
 	_, file := certs.FilesFor(p.certifiedHost())
 	return file
 }
 
-// MakeCertificate makes one for development, for the gateway's address and its hosts.
+// MakeCertificate generates a development certificate for the gateway's address and its hosts.
 func (p *Plan) MakeCertificate() (store, authority []byte, err error) {
 	return certs.Make(time.Now().AddDate(certs.DevelopmentYears, 0, 0), p.Certified()...)
 }
 
-// Fits reports why the certificate for development in file, made for an earlier plan, is none for this one.
+// Fits returns an error unless the development certificate in file, from an earlier plan, covers the hosts of this one.
 func (p *Plan) Fits(file string) error {
 	store, err := certs.Open(certs.Options{File: file, Serving: true})
 	if err != nil {
@@ -181,7 +182,7 @@ func (p *Plan) Fits(file string) error {
 	return nil
 }
 
-// Certified are the hosts that clients ask a certificate of.
+// Certified returns the hosts that the certificate must cover.
 func (p *Plan) Certified() []string {
 	hosts := p.secureHosts()
 	for _, m := range p.Members {

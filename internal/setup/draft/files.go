@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// Files takes a directory to serve at the paths that no backend has, or nothing. It follows Behind, if there is a backend.
+// Files sets a directory to serve at the paths that no backend takes. It ignores an empty name, and must be called
+// after Behind if there is a backend.
 func (p *Plan) Files(dir string) error {
 	if dir == "" {
 		return nil
@@ -31,7 +32,8 @@ func (p *Plan) Files(dir string) error {
 	return p.setRoutes(append([]backEnd{{Name: "files", Type: "directory", Path: "/", Directory: dir}}, p.routes...))
 }
 
-// DirectoryURI returns the value of directory, in which a plain path would be below the web root.
+// DirectoryURI returns the directory as a file URI for <directory>, where a plain path would be relative to the web
+// root.
 func (b backEnd) DirectoryURI() string {
 	u := url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(b.Directory), "/")}
 	return u.String()
@@ -46,7 +48,7 @@ func (p *Plan) CheckKeyDirectory(dir string) error {
 	return nil
 }
 
-// serves reports whether a path is among the files, which leave out what is hidden.
+// serves reports whether clients could download path, because it is in the served directory and not hidden.
 func (p *Plan) serves(path string) bool {
 	if p.back.Directory == "" {
 		return false
@@ -57,7 +59,7 @@ func (p *Plan) serves(path string) bool {
 
 // resolved returns the absolute path without symbolic links, as far as it exists.
 func resolved(path string) string {
-	path, _ = filepath.Abs(path) // fails only without a working directory, in which case Files has failed
+	path, _ = filepath.Abs(path) // This fails only without a working directory, in which case Files has failed.
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		return target
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// The files of a plan with a firewall, all in one directory.
+// These are the files of a plan with a firewall, which are all written to one directory.
 const (
 	OuterFile      = "outer.xml"
 	InnerFile      = "inner.xml"
@@ -42,7 +42,7 @@ func (p *Plan) BehindFirewall(answer string) error {
 // InnerText returns the configuration of the gateway behind the firewall.
 func (p *Plan) InnerText() (string, error) {
 	inner := *p
-	inner.monitoring = monitoring{} // the port and the file are the outer gateway's
+	inner.monitoring = monitoring{} // The probe port and the access log belong to the outer gateway.
 	return inner.fill(InnerFile)
 }
 
@@ -75,8 +75,8 @@ func (p *Plan) TrustedFile() string {
 	return ""
 }
 
-// Trusted returns that file's content for a user-supplied certificate: the top of its chain, in PEM. It returns nil if the
-// system already trusts the certificate.
+// Trusted returns the content of [Plan.TrustedFile] for a user-supplied certificate: the top of its chain, in PEM. It
+// returns nil if the system already trusts the certificate.
 func (p *Plan) Trusted() []byte { return p.certificate.trusted }
 
 // anchors returns, in PEM, the top certificate of each chain for host that the system does not trust.

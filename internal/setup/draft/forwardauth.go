@@ -19,10 +19,11 @@ type forwardAuth struct {
 // URL returns the value of kz:forward.auth.
 func (f *forwardAuth) URL() string { return f.server.String() }
 
-// ForwardAuth returns nil unless an authentication server judges the clients.
+// ForwardAuth returns the options for forward authentication, or nil if it is off.
 func (p *Plan) ForwardAuth() *forwardAuth { return p.forwardAuth }
 
-// SetForwardAuth takes the URL of the server that judges the requests for all backends and files, or nothing.
+// SetForwardAuth sets the URL of the server that authorizes the requests for all backends and files. It ignores an
+// empty answer.
 func (p *Plan) SetForwardAuth(answer string) error {
 	if answer == "" {
 		return nil
@@ -40,7 +41,8 @@ func (p *Plan) SetForwardAuth(answer string) error {
 
 var errNoAuthServer = errors.New("no authentication server is named; add --forward-auth URL")
 
-// SetForwardAuthHeaders takes the headers that go from that server to the backends, or nothing.
+// SetForwardAuthHeaders sets the headers to copy from the authentication server's response to the backend's request. It
+// ignores an empty list.
 func (p *Plan) SetForwardAuthHeaders(names string) error {
 	switch {
 	case names == "":
@@ -51,8 +53,8 @@ func (p *Plan) SetForwardAuthHeaders(names string) error {
 	return setOption(&p.forwardAuth.Headers, "kz:forward.auth.headers", names)
 }
 
-// SetForwardAuthPath takes the path at which that server has its login pages and its callback, or nothing. Requests for it go
-// there unchecked. It follows Behind and Files.
+// SetForwardAuthPath sets the path of the authentication server's login pages and callback, to which requests are
+// proxied without a check. It ignores an empty path, and must be called after Behind and Files.
 func (p *Plan) SetForwardAuthPath(path string) error {
 	if path == "" {
 		return nil
@@ -80,8 +82,8 @@ func (p *Plan) coversLogin(f front) bool {
 	})
 }
 
-// claimHosts leaves p the hosts at which its address is not yet taken, and reports whether there are any. Fronts that differ
-// only in their paths share their login pages.
+// claimHosts drops the hosts of p whose addresses are in taken, adds the others to taken, and reports whether any
+// remain. Addresses that differ only in their paths thus share their login pages.
 func (p *Plan) claimHosts(taken map[front]bool) bool {
 	hosts := slices.DeleteFunc(p.frontHosts(), func(host string) bool { return taken[p.front.at(host)] })
 	if len(hosts) == 0 {

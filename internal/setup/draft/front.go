@@ -22,15 +22,15 @@ type front struct {
 	Host, Port, Path string
 }
 
-// A FrontError says that an answer does not go with what clients connect to: either can be changed.
+// A FrontError reports a conflict between an answer and the clients' address. The user may change either.
 type FrontError struct{ error }
 
 func frontError(format string, args ...any) error { return &FrontError{fmt.Errorf(format, args...)} }
 
-// Usual is what clients connect to unless somebody says otherwise.
+// Usual returns the default address for clients.
 func (p *Plan) Usual() string { return p.here(8000) }
 
-// here is an address of this machine, at that port or the next one that the server behind the gateway leaves free.
+// here returns a localhost address at port, or at the next higher port that no backend uses.
 func (p *Plan) here(port int) string {
 	for p.behindAt("localhost", strconv.Itoa(port)) {
 		port++
@@ -38,7 +38,7 @@ func (p *Plan) here(port int) string {
 	return p.address(front{Host: "localhost", Port: strconv.Itoa(port), Path: p.back.Path})
 }
 
-// Front takes the answer to what clients connect to: one address, or several separated by commas. A bare host is enough.
+// Front sets the addresses that clients connect to, from a comma-separated list. A bare host is enough.
 func (p *Plan) Front(answer string) error {
 	list := splitFronts(answer)
 	var fronts []front
@@ -126,7 +126,7 @@ func (p *Plan) parseFront(answer string) (f front, err error) {
 	if f.Port == "" {
 		f.Port = usualPort(f.Secure)
 	}
-	if f.Path == "" || p.back.HTTP() && !p.back.IsLogin && !strings.HasSuffix(f.Path, "/") { // relative links in pages need the slash
+	if f.Path == "" || p.back.HTTP() && !p.back.IsLogin && !strings.HasSuffix(f.Path, "/") { // Relative links in pages need the trailing slash.
 		f.Path += "/"
 	}
 	if err := conf.CheckAccept(p.address(f)); err != nil {
@@ -147,7 +147,7 @@ func (p *Plan) parseFront(answer string) (f front, err error) {
 	return f, nil
 }
 
-// asked is a host as browsers ask for it: bücher.example is xn--bcher-kva.example.
+// asked returns host as browsers send it, in lowercase and Punycode: bücher.example is xn--bcher-kva.example.
 func asked(host string) string {
 	if domain, ok := strings.CutPrefix(host, anySubdomain); ok {
 		return anySubdomain + asked(domain)
@@ -177,7 +177,7 @@ func usualPort(secure bool) string {
 	return "80"
 }
 
-// local reports whether a host is this machine for everybody.
+// local reports whether host is localhost or a loopback address.
 func local(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return host == "localhost" || err == nil && ip.IsLoopback()
@@ -189,7 +189,7 @@ func wildcard(host string) bool {
 	return err == nil && ip.IsUnspecified()
 }
 
-// Scheme is that of the accepts.
+// Scheme returns the scheme of the accept URIs.
 func (p *Plan) Scheme() string {
 	scheme := "ws"
 	if p.back.HTTP() {
@@ -201,10 +201,10 @@ func (p *Plan) Scheme() string {
 	return scheme
 }
 
-// Address is what clients connect to.
+// Address returns the URI that clients connect to.
 func (p *Plan) Address() string { return p.address(p.front) }
 
-// Addresses returns that for each host name.
+// Addresses returns the URI that clients connect to for each host name.
 func (p *Plan) Addresses() (list []string) {
 	for _, host := range p.frontHosts() {
 		list = append(list, p.address(p.front.at(host)))

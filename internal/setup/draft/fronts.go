@@ -38,7 +38,7 @@ func (f front) isAliasOf(other front) bool {
 	return f == other || f.at(other.Host) == other && !wildcard(f.Host) && !wildcard(other.Host)
 }
 
-// checkPair says why one gateway cannot serve both a and b.
+// checkPair returns an error if one gateway cannot serve both addresses a and b.
 func (p *Plan) checkPair(a, b front) error {
 	switch {
 	case p.Firewall:
@@ -73,7 +73,7 @@ func (f front) below(b backEnd) front {
 	return f
 }
 
-// selectGroup makes p the plan of first and its aliases.
+// selectGroup narrows p to the address first and its aliases.
 func (p *Plan) selectGroup(first front) {
 	p.front = first
 	p.aliases = p.hostsOf(func(f front) bool { return f != first && f.isAliasOf(first) })

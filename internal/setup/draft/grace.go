@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// Grace takes the value of kz:client.grace, or nothing.
+// Grace sets kz:client.grace. An empty answer, "off" and zero leave it unset.
 func (p *Plan) Grace(answer string) error {
 	answer = strings.TrimSpace(answer)
 	if answer == "" || strings.EqualFold(answer, "off") {
@@ -42,7 +42,7 @@ func (p *Plan) ClientGrace() string {
 	return p.grace
 }
 
-// SetCredentials takes the value of kz:client.credentials, or nothing. It follows Grace.
+// SetCredentials sets kz:client.credentials. It ignores an empty value, and must be called after Grace.
 func (p *Plan) SetCredentials(value string) error {
 	if value != "" && p.grace == "" {
 		return errors.New("only a client that resumes has to repeat credentials; add --grace")

@@ -15,8 +15,8 @@ import (
 // clusterPort is where members reach one another, as in gateway.xml.
 const clusterPort = "5942"
 
-// Hosts takes the answer to where the gateway runs: nothing for one host, the addresses of
-// several, separated by commas or spaces, or one DNS name that resolves to all of them.
+// Hosts sets where the gateway runs. The answer is empty for one host, or lists the addresses of several, separated by
+// commas or spaces, or is one DNS name that resolves to all of them.
 func (p *Plan) Hosts(answer string) error {
 	hosts := words(answer)
 	bare := make([]string, len(hosts))
@@ -69,7 +69,7 @@ func distinct(hosts []string) (list []string) {
 	return list
 }
 
-// checkHosts says why the hosts cannot serve one group of fronts.
+// checkHosts returns an error if the hosts cannot serve the current group of client addresses.
 func (p *Plan) checkHosts(hosts []string) error {
 	everywhere := (len(hosts) < 2 || p.Floating) && p.Named() || wildcard(p.front.Host)
 	switch {
@@ -90,7 +90,7 @@ func (p *Plan) checkHosts(hosts []string) error {
 	return p.checkMembers(hosts)
 }
 
-// checkMembers is checkHosts for the addresses of several hosts.
+// checkMembers makes the further checks of checkHosts for a list of several hosts.
 func (p *Plan) checkMembers(hosts []string) error {
 	for _, f := range p.fronts {
 		if f.Port == p.front.Port && f.Path != p.front.Path && p.sharePath(f, p.front) {
@@ -112,7 +112,7 @@ func (p *Plan) checkMembers(hosts []string) error {
 			return fmt.Errorf("%s is local to each host; use the address at which the other hosts reach it", h)
 		case p.behindAt(h, p.front.Port):
 			return frontError("%s:%s is the backend's address, so the gateway would connect to itself; let clients connect to another port", h, p.front.Port)
-		case !p.Firewall && !slices.ContainsFunc(p.routes, p.redirectsTo): // no client sees the host's own name
+		case !p.Firewall && !slices.ContainsFunc(p.routes, p.redirectsTo): // No client sees the host's own name.
 		case p.certificate.isNamed() && p.certificate.fault(h) != nil:
 			return frontError("clients are redirected to each host over wss: %w; use a certificate for all hosts, or names that it covers", p.certificate.fault(h))
 		case p.front.Secure && !p.certificate.isNamed() && !p.ForDevelopment() && p.private(h):
@@ -146,9 +146,9 @@ func (p *Plan) NeedsKeyFile() bool { return p.Clustered() && !p.KeyInEnvironment
 // OnOneMachine reports whether all members run on this machine, to try a cluster.
 func (p *Plan) OnOneMachine() bool { return len(p.Members) > 0 && !p.Named() }
 
-// Balanced reports whether a balancer sends clients to the members' own addresses. Behind a port alone or one DNS name,
-// clients cannot be expected to reach those, and each member serves the clients that come to it. So it does behind a
-// wildcard host, whose clients would lose their host names in a redirect, and behind a floating address.
+// Balanced reports whether a balancer redirects clients to the members' own addresses. Otherwise each member serves the
+// clients that come to it. There is no balancer for a bare port or a single DNS name, where clients may not reach the
+// members; for a wildcard host, which a redirect would lose; or for a floating address.
 func (p *Plan) Balanced() bool { return len(p.Members) > 0 && p.redirectsTo(p.back) }
 
 // redirectsTo reports whether a route gets a balancer if the members are listed.
@@ -162,7 +162,7 @@ func (p *Plan) ListensEverywhere() bool {
 	return p.Named() && (len(p.Members) == 0 || p.Floating || slices.ContainsFunc(p.socketHosts(), wildcard) && !allLocal(p.Members))
 }
 
-// Own is the address at which clients reach one member.
+// Own returns the address at which clients reach one member, with ${member} as its host.
 func (p *Plan) Own() string { return p.address(p.front.at("${member}")) }
 
 // SetsAddresses reports whether kz:addresses is written.

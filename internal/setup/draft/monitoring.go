@@ -17,10 +17,11 @@ type monitoring struct {
 	accessLog, accessLogFormat string
 }
 
-// SetProbeListen takes the address of /health, /ready and /metrics as PORT, :PORT or HOST:PORT, or nothing. It follows Hosts.
+// SetProbeListen sets the address of /health, /ready and /metrics, as PORT, :PORT or HOST:PORT. The answer may be
+// empty. It must be called after Hosts.
 func (p *Plan) SetProbeListen(answer string) error {
 	if answer == "" && p.Floating {
-		answer = "127.0.0.1:9001" // for keepalived
+		answer = "127.0.0.1:9001" // keepalived needs a port to probe.
 	}
 	if answer == "" || strings.EqualFold(answer, "off") {
 		return nil
@@ -68,7 +69,7 @@ func (p *Plan) ProbeListen() string {
 	}
 }
 
-// SetAccessLog takes stdout, a file, or nothing. It follows Files.
+// SetAccessLog sets the access log to stdout or a file, or leaves it off. It must be called after Files.
 func (p *Plan) SetAccessLog(answer string) error {
 	switch strings.ToLower(answer) {
 	case "", "off", "false", "no", "0":
@@ -89,7 +90,7 @@ func (p *Plan) SetAccessLog(answer string) error {
 	return nil
 }
 
-// SetAccessLogFormat takes text, json, or nothing. It has no effect without an access log.
+// SetAccessLogFormat sets the format to text or json, or "" for the default. It has no effect without an access log.
 func (p *Plan) SetAccessLogFormat(answer string) error {
 	format := strings.ToLower(answer)
 	if format != "" && format != "text" && format != "json" {

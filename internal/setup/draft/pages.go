@@ -10,8 +10,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// Pages takes the answer to which web sites may connect, besides the one at the gateway's own
-// address: origins, separated by commas or spaces.
+// Pages sets the web origins that may connect besides the gateway's own, from a list separated by commas or spaces.
 func (p *Plan) Pages(answer string) error {
 	p.Origins = nil
 	for _, o := range words(answer) {
@@ -33,7 +32,8 @@ func (p *Plan) Pages(answer string) error {
 	return nil
 }
 
-// SetPageMethods takes the methods that those origins may use, or nothing for all. It follows Pages.
+// SetPageMethods sets the methods that the allowed origins may use; an empty list allows all. It must be called after
+// Pages.
 func (p *Plan) SetPageMethods(list string) error {
 	if list != "" && (len(p.Origins) == 0 || !slices.ContainsFunc(p.Services(), (*Plan).servesRequests)) {
 		return errors.New("it limits the HTTP requests of other origins; add --pages, and --files or an http:// backend")
@@ -51,7 +51,7 @@ func (p *Plan) PageMethods() string {
 	return p.pageMethods
 }
 
-// siteOf finds the web site in what somebody has copied from a browser, or remembers.
+// siteOf extracts the web origin from a URL or a bare host name, to suggest a correction.
 func siteOf(text string) (site string, ok bool) {
 	if !strings.Contains(text, "://") {
 		text = "https://" + text

@@ -10,15 +10,16 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// A Plan is what the answers come to. Behind, Files and Firewall are answered first, then Front, then what concerns
-// both, then Hosts.
+// A Plan collects the user's answers, from which a configuration is generated. Call Behind, Files and BehindFirewall
+// first, then Front, then the setters that depend on both, and then Hosts.
 type Plan struct {
-	Origins []string // of web pages that may connect
-	Members []string // addresses of the hosts; none for one host, or with a DNS name for all
-	Storage string   // folder for certificates that are obtained; "" is one beside the configuration
-	// Firewall says that the gateway cannot connect to the server: a second gateway runs beside that, and connects out.
+	Origins []string // Origins are the web origins that may connect.
+	Members []string // Members are the addresses of the cluster's hosts. It is empty for one host, or with one DNS name for all.
+	Storage string   // Storage is the directory for ACME certificates. If empty, it is beside the configuration.
+	// Firewall says that the gateway cannot connect to the backend. An inner gateway then runs beside the backend, and
+	// opens a reverse tunnel.
 	Firewall bool
-	// Wildcard allows a front that takes every host name, for those who have no file to write it into.
+	// Wildcard allows a client address that accepts every host name, as needed without a configuration file.
 	Wildcard bool
 	// KeyInEnvironment says that the cluster key is in [conf.ClusterKeyVariable], and in no file.
 	KeyInEnvironment bool
@@ -39,23 +40,23 @@ type Plan struct {
 	// Reachable sets kz:addresses if members have names. Commands from before that option must not bind more than they did.
 	Reachable bool
 
-	handover    string // value of kz:handover; "" none
-	grace       string // value of kz:client.grace; "" none
+	handover    string // handover is the value of kz:handover, or "".
+	grace       string // grace is the value of kz:client.grace, or "".
 	routes      []backEnd
-	back        backEnd  // the route that stands for all; in the plan of a service, its own
-	fronts      []front  // all, the main one first
-	front       front    // the main one; in the plan of a group or a service, its own
-	aliases     []string // further host names of the front
-	discovery   string   // a DNS name of all members, instead of Members
-	proxies     []string // trusted networks
+	back        backEnd  // back is the main route or, in the plan of one service, that service's route.
+	fronts      []front  // fronts are all client addresses, the main one first.
+	front       front    // front is the main address or, in the plan of a group or a service, its own.
+	aliases     []string // aliases are further host names for front.
+	discovery   string   // discovery is a DNS name of all members, used instead of Members.
+	proxies     []string // proxies are the networks of trusted proxies.
 	certificate certificate
 	acme        ACME
 	monitoring  monitoring
-	healthCheck string // value of kz:connect.probe; "" none
+	healthCheck string // healthCheck is the value of kz:connect.probe, or "".
 	compression bool
 	forwardAuth *forwardAuth
 
-	// Values of options; "" leaves each to its default.
+	// These are the values of the options named beside them. An empty value selects the default.
 	credentials   string // kz:client.credentials
 	pageMethods   string // allow-methods
 	locationPaths string // kz:location.paths
@@ -84,7 +85,7 @@ var parameter = regexp.MustCompile(`\$+\{[^{}]+\}`)
 // literal escapes a path, which may look like it has parameters.
 func literal(path string) (string, error) { return escaped(parameter.ReplaceAllString(path, "$$$0")) }
 
-// Text is the configuration of the gateway that clients connect to.
+// Text returns the configuration of the gateway that clients connect to.
 func (p *Plan) Text() (string, error) { return p.fill("gateway.xml") }
 
 func (p *Plan) fill(page string) (string, error) {
@@ -93,7 +94,7 @@ func (p *Plan) fill(page string) (string, error) {
 	return b.String(), err
 }
 
-// What the template asks for.
+// The templates call the following accessors.
 
 func (p *Plan) Back() backEnd             { return p.back }
 func (p *Plan) Host() string              { return p.front.Host }
@@ -101,7 +102,7 @@ func (p *Plan) Port() string              { return p.front.Port }
 func (p *Plan) Named() bool               { return !allLocal(p.socketHosts()) }
 func (p *Plan) Certificates() certificate { return p.certificate }
 
-// Type is that of the service that clients connect to.
+// Type returns the type of the service that clients connect to.
 func (p *Plan) Type() string {
 	if p.Firewall && !p.back.HTTP() {
 		return "proxy"
@@ -109,7 +110,7 @@ func (p *Plan) Type() string {
 	return p.back.Type
 }
 
-// Privileged reports whether the port is one that ordinary users may not open everywhere.
+// Privileged reports whether the clients' port is below 1024, which may need privileges to open.
 func (p *Plan) Privileged() bool {
 	return len(p.front.Port) < 4 || len(p.front.Port) == 4 && p.front.Port < "1024"
 }

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// TrustProxies takes the addresses and networks of the proxies in front of the gateway, separated by commas or spaces.
+// TrustProxies sets the addresses and networks of the proxies in front of the gateway, from a list separated by commas
+// or spaces.
 func (p *Plan) TrustProxies(answer string) error {
 	list := words(answer)
 	for _, text := range list {

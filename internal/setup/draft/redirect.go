@@ -17,7 +17,7 @@ func (p *Plan) Redirects() (list []*Plan) {
 	}
 	for i, host := range hosts {
 		s := *p
-		s.aliases = hosts // they share the socket
+		s.aliases = hosts // All hosts share the socket.
 		s.back = backEnd{Name: "redirect", Type: "http.redirect"}
 		if i > 0 {
 			s.back.Suffix = "-" + strconv.Itoa(i+1)
@@ -28,18 +28,19 @@ func (p *Plan) Redirects() (list []*Plan) {
 	return list
 }
 
-// Location is the target of a redirect.
+// Location returns the URL to which port 80 redirects.
 func (p *Plan) Location() string {
 	return p.address(front{Secure: true, Host: p.front.Host, Port: usualPort(true), Path: "/"})
 }
 
-// backendHasPort80 reports whether a backend listens where the redirect would. It could not start after the gateway.
+// backendHasPort80 reports whether a backend uses port 80 of the gateway's host. With a redirect on that port, the
+// backend could not start after the gateway.
 func (p *Plan) backendHasPort80() bool {
 	if p.Firewall && p.Named() {
 		return false
 	}
 	hosts := slices.Concat([]string{"localhost"}, p.secureHosts(), p.Members)
-	addrs, _ := net.InterfaceAddrs() // without them, the names above must do
+	addrs, _ := net.InterfaceAddrs() // After an error, only the names above are checked.
 	for _, a := range addrs {
 		if network, err := netip.ParsePrefix(a.String()); err == nil {
 			hosts = append(hosts, network.Addr().String())

@@ -23,7 +23,7 @@ func parseRoute(text string) (string, error) {
 	return text, nil
 }
 
-// setRoutes takes all that is behind the gateway.
+// setRoutes sets all backends and file directories of the plan, and gives each a unique name suffix.
 func (p *Plan) setRoutes(routes []backEnd) error {
 	if err := checkTunnel(routes); p.Firewall && err != nil {
 		return err
@@ -34,14 +34,14 @@ func (p *Plan) setRoutes(routes []backEnd) error {
 		routes[i].Suffix = uniqueSuffix(taken, name)
 		taken[routes[i].Suffix] = name != ""
 	}
-	// The scheme of pages stands for the whole front: http.bind covers ws too.
+	// Prefer an HTTP route as the main one, because http.bind covers ws too.
 	p.routes, p.back = routes, routes[max(0, slices.IndexFunc(routes, backEnd.HTTP))]
 	return nil
 }
 
 var errOneTunnel = errors.New("a tunnel is written for one backend without a path or files; add those to the files afterwards")
 
-// checkTunnel says why no tunnel can be written for routes.
+// checkTunnel returns an error if routes cannot be served through a reverse tunnel.
 func checkTunnel(routes []backEnd) error {
 	switch {
 	case slices.ContainsFunc(routes, backEnd.GRPC):

@@ -8,12 +8,12 @@ import (
 	"strings"
 )
 
-// Behind takes the answer to what is behind the gateway: echo, the name of a broker's protocol, or the URIs of one or more
-// servers of one kind, separated by commas or spaces. Each may be for some paths only: /api,/ws=http://app:3000.
+// Behind sets the backends from the user's answer: echo, the name of a broker's protocol, or the URIs of one or more
+// servers of one kind, separated by commas or spaces. Each may be limited to some paths: /api,/ws=http://app:3000.
 func (p *Plan) Behind(answer string) error {
 	list := splitServers(answer)
 	var routes []backEnd
-	var paths []string // that wait for their server
+	var paths []string // paths collects the paths until their server is named.
 	for i, text := range list {
 		if strings.HasPrefix(text, "/") {
 			path, server, named := strings.Cut(text, "=")
@@ -117,7 +117,7 @@ func (p *Plan) ConnectPolicy() string {
 	return "least-connections"
 }
 
-// Handover takes the value of kz:handover, or nothing.
+// Handover sets kz:handover. An empty answer and "never" turn it off.
 func (p *Plan) Handover(answer string) error {
 	mode := strings.ToLower(strings.TrimSpace(answer))
 	switch {

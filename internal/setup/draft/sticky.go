@@ -6,7 +6,8 @@ import (
 	"strconv"
 )
 
-// SetStickyCookie takes the name of the cookie with which the gateway keeps each client on one backend, or nothing.
+// SetStickyCookie sets the name of the cookie with which the gateway pins each client to one backend. It ignores an
+// empty name.
 func (p *Plan) SetStickyCookie(name string) error {
 	if name != "" && !slices.ContainsFunc(p.Services(), (*Plan).canSetCookie) {
 		return errors.New("it needs HTTP or WebSocket clients, and a backend that the gateway chooses when they " +
@@ -15,8 +16,8 @@ func (p *Plan) SetStickyCookie(name string) error {
 	return setOption(&p.stickyCookie, "kz:connect.cookie", name)
 }
 
-// canSetCookie reports whether the service that chooses the backend sees the client's request. Behind a firewall, that
-// of a TCP server gets only a stream.
+// canSetCookie reports whether the service that chooses the backend sees the client's request. Behind a firewall, the
+// service of a TCP backend gets only a byte stream.
 func (p *Plan) canSetCookie() bool {
 	return p.back.Connect != "" && !p.back.IsLogin && !(p.Firewall && p.back.Stream())
 }
