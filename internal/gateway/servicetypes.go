@@ -148,7 +148,7 @@ func reservedHeaders(c *conf.Service, r *headers.Rules) func(name []byte) bool {
 
 // responseEdit returns what a service changes in responses to its clients, or nil.
 func responseEdit(cfg *conf.Config, c *conf.Service) *headers.Edit {
-	if len(c.Accepts) == 0 { // This is the proxy to an authentication server, whose responses no client sees.
+	if len(c.Accepts) == 0 { // This is the proxy to an authentication server, whose responses the gateway reads itself.
 		return nil
 	}
 	regular, _ := cfg.ResponseHeaders(c)

@@ -40,7 +40,7 @@ type socket struct {
 	trust       any               // trust is the result of Options.Trust at the time of the dial.
 	client      netip.Addr        // client is the client address sent through a reverse tunnel. It is zero for other backends.
 	mark        reuse.Mark        // mark is taken at the dial, to detect a later panic of the loop; see isIntact.
-	announced   bool              // The backend has announced a keep-alive timeout, and idleTimeout is below it.
+	announced   bool              // The backend has announced its keep-alive timeout, or uses HTTP/2.
 	connected   bool              // The dial has succeeded.
 	reused      bool              // The socket has already carried a request.
 	inherited   bool              // The previous process dialed the socket, perhaps with other settings, so it is never pooled.
