@@ -127,6 +127,7 @@ func (c *Config) CheckHost(r Resolver) Diagnostics {
 		h.checkSources(&rep, s)
 		checkUnixSockets(&rep, s)
 	}
+	h.checkZones(&rep, c)
 	if c.Cluster != nil {
 		h.checkCluster(&rep, c.Cluster)
 	}
