@@ -62,7 +62,7 @@ var directoryType = &serviceType{
 }
 
 var locationBlock = blockOf("location",
-	row("patterns", Name, "", "Glob patterns, separated by spaces").times(1, 1),
+	row("patterns", Name, "", "Glob patterns, separated by spaces. `**/*.js` matches in all folders, `*.js` only at the top").times(1, 1),
 	row("cache-control", CacheControl, "", "Directives. Ages may have units up to years, and `m+` counts from the modification time").times(1, 1),
 )
 
