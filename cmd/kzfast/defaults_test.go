@@ -113,8 +113,12 @@ func TestCheckShowsWhatAVersionChanges(t *testing.T) {
 	s := newBareSite(t)
 	for _, attribute := range []string{"", `kz:defaults="1.3"`, `kz:defaults="1.4"`} {
 		s.configure(attribute)
-		s.expect(0, `site.xml:2:1: service "files": <kz:dotfiles> is hide instead of serve`, "check", "--defaults", "1.4", "site.xml")
-		if got, err := s.command("check", "site.xml").Output(); err != nil || string(got) != "1 file(s): 0 error(s), 0 warning(s)\n" {
+		file := filepath.Join(t.TempDir(), "site.xml") // in the served directory, it would get a warning
+		if err := os.Rename(filepath.Join(s.dir, "site.xml"), file); err != nil {
+			t.Fatal(err)
+		}
+		s.expect(0, `site.xml:2:1: service "files": <kz:dotfiles> is hide instead of serve`, "check", "--defaults", "1.4", file)
+		if got, err := s.command("check", file).Output(); err != nil || string(got) != "1 file(s): 0 error(s), 0 warning(s)\n" {
 			t.Errorf("without the flag: %s, %v", got, err)
 		}
 	}
