@@ -59,7 +59,7 @@ func (a Attempt) Continue(err error) {
 // Proceed dials, waits or gives up, depending on err, the result of acquiring the lease.
 func (a Attempt) Proceed(err error) {
 	switch {
-	case err == nil && a.Lease.mayDial():
+	case err == nil && a.Lease.Admission().mayDial():
 		a.Caller.Dial()
 	case err == nil:
 		a.Start()
@@ -74,7 +74,7 @@ func (a Attempt) Proceed(err error) {
 // [ErrBusy].
 func (a Attempt) Wait() {
 	if deadline, waits := a.Caller.BeginWait(); waits {
-		a.Lease.Wait(deadline, a.Loop.Post, a.Continue)
+		a.Lease.Admission().Wait(deadline, a.Loop.Post, a.Continue)
 	} else {
 		a.Caller.OnUnserved(ErrBusy)
 	}
@@ -94,7 +94,7 @@ const (
 // as failures: after a drop by a full listen queue the client waits for its turn, and with Options.Redials the same
 // endpoint is dialed again.
 func (a Attempt) Fail(f Failure, err error) {
-	if l := a.Lease; l.releaseIfDropped(err) {
+	if l := a.Lease; l.Admission().releaseIfDropped(err) {
 		a.Wait()
 		return
 	}
@@ -102,7 +102,7 @@ func (a Attempt) Fail(f Failure, err error) {
 		a.Caller.Dial()
 		return
 	}
-	isStalled := a.Lease.isStalled(err)
+	isStalled := a.Lease.Admission().isStalled(err)
 	if !isStalled {
 		a.Lease.endpoint.suspendPacing(err)
 	}
@@ -132,7 +132,7 @@ func (l *Lease) DialInfo(direct session.Path) session.DialInfo {
 	if r := l.endpoint.relay; r != nil {
 		return session.DialInfo{Addr: r.Via, Path: r.Path}
 	}
-	return session.DialInfo{Addr: l.endpoint.Addr, Path: direct, Pacing: l.ticket()}
+	return session.DialInfo{Addr: l.endpoint.Addr, Path: direct, Pacing: l.Admission().ticket()}
 }
 
 // A DialFunc connects the endpoint of a lease for a goroutine that may block.
@@ -146,7 +146,7 @@ func (l *Lease) Connect(ctx context.Context, deadline time.Time, dial DialFunc) 
 		if err := l.AcquireContext(ctx, deadline); err != nil {
 			return nil, err
 		}
-		if !l.mayDial() {
+		if !l.Admission().mayDial() {
 			continue
 		}
 		began := time.Now()
@@ -161,7 +161,7 @@ func (l *Lease) Connect(ctx context.Context, deadline time.Time, dial DialFunc) 
 		case ctx.Err() != nil: // the client has left
 			l.Release()
 			return nil, err
-		case !l.releaseIfDropped(err):
+		case !l.Admission().releaseIfDropped(err):
 			l.endpoint.suspendPacing(err)
 			l.Fail(err)
 		}
@@ -177,7 +177,7 @@ func (l *Lease) takeBoundSlot() error {
 	switch e := l.retry.bound; {
 	case l.Err() != nil:
 		return l.Err()
-	case !e.reservePlace(l):
+	case !l.Admission().reservePlace(e):
 		return ErrBusy
 	default:
 		l.takeSlotAt(e)

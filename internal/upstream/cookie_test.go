@@ -126,12 +126,12 @@ func TestPinnedClientWaitsForItsFullBackend(t *testing.T) {
 	}
 	served := 0
 	post := func(fn func()) bool { fn(); return true }
-	waiter.Wait(time.Time{}, post, func(error) { served++ })
+	waiter.Admission().Wait(time.Time{}, post, func(error) { served++ })
 	other := r.connect(Request{})
 	newcomer := r.NewLease(Request{})
-	newcomer.Wait(time.Time{}, post, func(error) { served++ })
+	newcomer.Admission().Wait(time.Time{}, post, func(error) { served++ })
 	other.Release()
-	if served != 1 || newcomer.IsWaiting() {
+	if served != 1 || newcomer.Admission().IsWaiting() {
 		t.Fatal("a client without a cookie waits behind the pinned one")
 	}
 	r.held[0].Release()

@@ -10,13 +10,11 @@ import (
 // and its data has to be delivered. It counts as having timed out only if it has closed late, and then resets the backend's
 // reply.
 
-// HasWaited reports whether the client has been in the wait queue, and has no connection yet.
-func (l *Lease) HasWaited() bool { return l.retry != nil && !l.retry.deadline.IsZero() }
-
 // ClientClosed records the FIN of a TCP client whose data is waiting for a backend connection. It reports whether the
 // client has probably given up: a deliberate half-close comes right after the request, and a timeout much later.
-func (l *Lease) ClientClosed() (hasGivenUp bool) {
-	if !l.HasWaited() {
+func (a Admission) ClientClosed() (hasGivenUp bool) {
+	l := a.lease
+	if !a.HasWaited() {
 		return false
 	}
 	q, since := &l.pool.queue, l.retry.pacedSince
@@ -33,7 +31,7 @@ func (l *Lease) ClientClosed() (hasGivenUp bool) {
 	if w != nil && w.element != nil {
 		w.lease.retry.hasClosed = true
 	}
-	if l.isPaced() {
+	if a.isPaced() {
 		q.stall.noteDeparture(since)
 	}
 	return true
@@ -57,14 +55,14 @@ func (q *waitQueue) extendWait(w *waiter) bool {
 	return true
 }
 
-// Replied records the first reply of a TCP backend to a client that was queued. The rate of replies tells the wait queue
-// whether a backend that was frozen has caught up.
-func (l *Lease) Replied() { l.pool.queue.noteResponse(&l.endpoint.pacer) }
+// Replied records the first reply of a TCP backend to a client that was queued. The rate of replies tells the wait
+// queue whether a backend that was frozen has caught up.
+func (a Admission) Replied() { a.lease.pool.queue.noteResponse(&a.lease.endpoint.pacer) }
 
-// RecordWastedReply records that a TCP client had disconnected before the backend replied. That is a sign of overload, which makes
-// a long wait queue serve its newest clients first.
-func (l *Lease) RecordWastedReply() {
-	q := &l.pool.queue
+// RecordWastedReply records that a TCP client had disconnected before the backend replied. That is a sign of overload,
+// which makes a long wait queue serve its newest clients first.
+func (a Admission) RecordWastedReply() {
+	q := &a.lease.pool.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.wastedAt = time.Now()

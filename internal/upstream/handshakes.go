@@ -13,86 +13,93 @@ import (
 // Each endpoint limits how many WebSocket handshakes may await their response; see [pacing.Handshakes]. A lease counts
 // against that limit from when its endpoint is picked until the response arrives.
 
-// ExpectHandshake marks the lease as carrying a WebSocket handshake from the IP address client. It is then subject to the
-// endpoint's limit on unanswered handshakes, until [Lease.Responded].
-func (l *Lease) ExpectHandshake(client netip.Addr) {
-	r := l.retryState()
+// ExpectHandshake marks the lease as carrying a WebSocket handshake from the IP address client. It is then subject to
+// the endpoint's limit on unanswered handshakes, until [Lease.Responded].
+func (a Admission) ExpectHandshake(client netip.Addr) {
+	r := a.lease.retryState()
 	r.isHandshake, r.client = true, client
 }
 
-// ExpectSubrequest marks the lease as carrying a request to an authentication server on behalf of the IP address client.
-// Such a request is never a long poll, so the limit on unanswered handshakes applies to it too.
-func (l *Lease) ExpectSubrequest(client netip.Addr) {
-	if slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool { return e.pacer.Handshakes.Samples() }) {
-		l.ExpectHandshake(client)
-		l.retry.isSubrequest = true
+// ExpectSubrequest marks the lease as carrying a request to an authentication server on behalf of the IP address
+// client. Such a request is never a long poll, so the limit on unanswered handshakes applies to it too.
+func (a Admission) ExpectSubrequest(client netip.Addr) {
+	if slices.ContainsFunc(a.lease.pool.Endpoints(), func(e *Endpoint) bool { return e.pacer.Handshakes.Samples() }) {
+		a.ExpectHandshake(client)
+		a.lease.retry.isSubrequest = true
 	}
 }
 
-func (l *Lease) isSubrequest() bool { return l.retry != nil && l.retry.isSubrequest }
+func (a Admission) isSubrequest() bool { return a.lease.retry != nil && a.lease.retry.isSubrequest }
 
-// ExpectHandover marks the lease as reconnecting an established WebSocket session that has lost its backend. Such leases are
-// queued separately, so that a crowd of new clients cannot starve them.
-func (l *Lease) ExpectHandover() { l.retryState().isHandover = true }
+// ExpectHandover marks the lease as reconnecting an established WebSocket session that has lost its backend. Such
+// leases are queued separately, so that a crowd of new clients cannot starve them.
+func (a Admission) ExpectHandover() { a.lease.retryState().isHandover = true }
 
-func (l *Lease) isHandshake() bool { return l.retry != nil && l.retry.isHandshake }
+func (a Admission) isHandshake() bool { return a.lease.retry != nil && a.lease.retry.isHandshake }
 
-// isHeldBack reports whether l has found an endpoint at its limit on unanswered WebSocket handshakes.
-func (l *Lease) isHeldBack() bool { return l.retry != nil && !l.retry.heldBackAt.IsZero() }
+// isHeldBack reports whether the client has found an endpoint at its limit on unanswered WebSocket handshakes.
+func (a Admission) isHeldBack() bool {
+	return a.lease.retry != nil && !a.lease.retry.heldBackAt.IsZero()
+}
 
-// handshake returns the entry that counts l among its endpoint's unanswered handshakes, or nil.
-func (l *Lease) handshake() *pacing.Handshake {
-	if l.retry == nil {
+// handshake returns the entry that counts the client among its endpoint's unanswered handshakes, or nil.
+func (a Admission) handshake() *pacing.Handshake {
+	if a.lease.retry == nil {
 		return nil
 	}
-	return l.retry.handshake
+	return a.lease.retry.handshake
 }
 
-func (l *Lease) handshakeLimit() pacing.Limit {
-	limit := pacing.Limit{Fixed: l.pool.o.Handshakes, Adaptive: !l.pool.o.Unpaced, HasWaited: l.HasWaited()}
-	if l.isHeldBack() {
+// handshakeLimit returns the parameters of the limit on unanswered handshakes for this client.
+func (a Admission) handshakeLimit() pacing.Limit {
+	l := a.lease
+	limit := pacing.Limit{Fixed: l.pool.o.Handshakes, Adaptive: !l.pool.o.Unpaced, HasWaited: a.HasWaited()}
+	if a.isHeldBack() {
 		limit.Waited = time.Since(l.retry.heldBackAt)
 	}
 	return limit
 }
 
-// holdsBack reports whether l is for a handshake and e is at its limit on unanswered ones. If so, it records when l was
-// first delayed.
-func (e *Endpoint) holdsBack(l *Lease) bool {
-	if !l.isHandshake() || !e.pacer.Handshakes.IsFull(l.retry.client, l.handshakeLimit()) {
+// isHeldBackBy reports whether the client sends a handshake and e is at its limit on unanswered ones. If so, it records
+// when the client was first delayed.
+func (a Admission) isHeldBackBy(e *Endpoint) bool {
+	l := a.lease
+	if !a.isHandshake() || !e.pacer.Handshakes.IsFull(l.retry.client, a.handshakeLimit()) {
 		return false
 	}
-	if !l.isHeldBack() {
+	if !a.isHeldBack() {
 		l.retry.heldBackAt = time.Now()
 	}
 	l.pool.queue.hasPaced.Store(true)
 	return true
 }
 
-// reserveHandshake counts l against e's limit on unanswered handshakes, if that applies, and reports false if the limit is
-// reached.
-func (e *Endpoint) reserveHandshake(l *Lease) bool {
+// reserveHandshake counts the client against e's limit on unanswered handshakes, if that applies, and reports false if
+// the limit is reached.
+func (a Admission) reserveHandshake(e *Endpoint) bool {
+	l := a.lease
 	isUnlimited := l.pool.o.Unpaced && l.pool.o.Handshakes == 0
-	if !l.isHandshake() || isUnlimited {
+	if !a.isHandshake() || isUnlimited {
 		return true
 	}
-	l.retry.handshake = e.pacer.Handshakes.Begin(l.retry.client, l.handshakeLimit())
+	l.retry.handshake = e.pacer.Handshakes.Begin(l.retry.client, a.handshakeLimit())
 	return l.retry.handshake != nil
 }
 
-// cancelHandshake stops counting l as an unanswered handshake, and reports whether it was counted.
-func (l *Lease) cancelHandshake() bool {
-	h := l.handshake()
+// cancelHandshake stops counting the client as an unanswered handshake, and reports whether it was counted.
+func (a Admission) cancelHandshake() bool {
+	h := a.handshake()
 	if h != nil {
-		l.retry.handshake = nil
+		a.lease.retry.handshake = nil
 		h.End()
 	}
 	return h != nil
 }
 
-// endHandshake stops counting l as an unanswered handshake, and lets a queued client start its own.
-func (l *Lease) endHandshake() {
-	hadPlace := l.cancelHandshake()
+// endHandshake stops counting the client as an unanswered handshake, and lets a queued client start its own.
+func (a Admission) endHandshake() {
+	l := a.lease
+	hadPlace := a.cancelHandshake()
 	if !hadPlace {
 		return
 	}
@@ -104,35 +111,36 @@ func (l *Lease) endHandshake() {
 // Abandoned handshakes linger only while an endpoint is at half of its maximum or less, so that a burst still finds slots.
 const lingerSlotsDivisor = 2
 
-// Abandon records that the client has disconnected after its request was sent. It reports whether the backend connection
-// should stay open until the response, to track the backend's load. If so, the caller must
-// pass the connection to [Lease.Linger].
-func (l *Lease) Abandon() (lingers bool) {
+// Abandon records that the client has disconnected after its request was sent. It reports whether the backend
+// connection should stay open until the response, to track the backend's load. If so, the caller must pass the
+// connection to [Admission.Linger].
+func (a Admission) Abandon() (lingers bool) {
+	l := a.lease
 	if l.pool.Waiting() > 0 {
 		l.pool.queue.noteDeparture()
 	}
-	h := l.handshake()
+	h := a.handshake()
 	if h == nil {
 		return false
 	}
-	l.endAttempt(abandoned)
+	a.endAttempt(abandoned)
 	maximum := l.pool.o.Maximum // scarce slots are for clients that are still there
 	hasSpareSlots := maximum == 0 || lingerSlotsDivisor*l.endpoint.Leases() <= maximum
 	lingers = h.Abandon()
 	return lingers && hasSpareSlots
 }
 
-// awaitsResponse reports whether the backend is likely to respond to the handshake of l yet.
-func (l *Lease) awaitsResponse() bool { return l.handshake() != nil && l.handshake().IsQueued() }
+// awaitsResponse reports whether the backend is likely to respond to the client's handshake yet.
+func (a Admission) awaitsResponse() bool { return a.handshake() != nil && a.handshake().IsQueued() }
 
-// MayReuse reports whether l may take an idle connection. A WebSocket never returns it, so a crowd of them would leave
-// none for requests, which would then wait behind that crowd in the backend's listen queue.
-func (l *Lease) MayReuse() bool {
-	if l.handshake() == nil || l.isSubrequest() {
+// MayReuse reports whether the client may take an idle connection. A WebSocket never returns it, so a crowd of them
+// would leave none for requests, which would then wait behind that crowd in the backend's listen queue.
+func (a Admission) MayReuse() bool {
+	if a.handshake() == nil || a.isSubrequest() {
 		return true
 	}
-	_, pending := l.endpoint.pacer.Handshakes.Status()
-	return pending <= 1 && l.pool.Waiting() == 0
+	_, pending := a.lease.endpoint.pacer.Handshakes.Status()
+	return pending <= 1 && a.lease.pool.Waiting() == 0
 }
 
 // HandshakeThrottlePeriod returns the latest period in which clients had to wait because e had too many unanswered WebSocket handshakes.
@@ -141,11 +149,11 @@ func (e *Endpoint) HandshakeThrottlePeriod() pacing.Period {
 	return full
 }
 
-// RecordFirstReplyWait is called with a client's session when that ends. If the client was still waiting for the reply to its first
-// message, the wait is recorded for the overload alarm; see [pacing.FirstMessages].
-func (l *Lease) RecordFirstReplyWait(client any) {
+// RecordFirstReplyWait is called with a client's session when that ends. If the client was still waiting for the reply
+// to its first message, the wait is recorded for the overload alarm; see [pacing.FirstMessages].
+func (a Admission) RecordFirstReplyWait(client any) {
 	if waited := session.WaitedForFirstReply(client); waited > 0 {
-		l.pool.firstMessages.Unanswered(waited)
+		a.lease.pool.firstMessages.Unanswered(waited)
 	}
 }
 
@@ -154,7 +162,7 @@ func (l *Lease) RecordFirstReplyWait(client any) {
 func (p *Pool) FirstMessages() (pacing.Period, time.Duration) { return p.firstMessages.Status() }
 
 // An abandonedHandshake handles the connection of a WebSocket handshake whose client has left, until the backend responds.
-// See [Lease.Abandon].
+// See [Admission.Abandon].
 type abandonedHandshake struct {
 	t     session.Transport
 	lease Lease
@@ -165,10 +173,11 @@ type abandonedHandshake struct {
 // coarse timer will do.
 const lingerInterval = time.Second
 
-// Linger keeps the backend connection t open after its client has left, until the backend answers the WebSocket handshake or
-// is no longer expected to. It takes ownership of t and of the lease, and resets l. head is the part of the response that
-// has arrived.
-func (l *Lease) Linger(t session.Transport, head []byte) {
+// Linger keeps the backend connection t open after its client has left, until the backend answers the WebSocket
+// handshake or is no longer expected to. It takes ownership of t and of the lease, which it replaces with an empty one.
+// head is the part of the response that has arrived.
+func (a Admission) Linger(t session.Transport, head []byte) {
+	l := a.lease
 	t.SetHandler(&abandonedHandshake{t: t, lease: *l, head: head})
 	t.SetTimeout(lingerInterval)
 	*l = l.pool.NewLease(l.Request())
@@ -190,7 +199,7 @@ func (a *abandonedHandshake) Data(p []byte) {
 
 // Timeout waits another second if the backend is still likely to respond, and otherwise aborts the connection.
 func (a *abandonedHandshake) Timeout() {
-	if a.lease.awaitsResponse() {
+	if a.lease.Admission().awaitsResponse() {
 		a.t.SetTimeout(lingerInterval)
 	} else {
 		a.end()

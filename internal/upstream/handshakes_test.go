@@ -77,7 +77,7 @@ func shake(t *testing.T, p *Pool, client netip.Addr, patience time.Duration, ser
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	l := p.NewLease(Request{})
-	if l.ExpectHandshake(client); l.AcquireContext(ctx, time.Now().Add(30*time.Second)) != nil {
+	if l.Admission().ExpectHandshake(client); l.AcquireContext(ctx, time.Now().Add(30*time.Second)) != nil {
 		return false
 	}
 	l.Connected(0)
@@ -93,7 +93,7 @@ func shake(t *testing.T, p *Pool, client netip.Addr, patience time.Duration, ser
 	}
 	go func() {
 		defer end()
-		for lingers := l.Abandon(); lingers && l.awaitsResponse(); {
+		for lingers := l.Admission().Abandon(); lingers && l.Admission().awaitsResponse(); {
 			select {
 			case <-response:
 				l.Responded(101)
@@ -398,8 +398,8 @@ func TestRetryingClientsDoNotOvertakeAHandover(t *testing.T) {
 		for range 10 {
 			time.Sleep(time.Second / 2)
 			l := p.NewLease(Request{})
-			l.ExpectHandshake(clientAddr(0))
-			l.ExpectHandover()
+			l.Admission().ExpectHandshake(clientAddr(0))
+			l.Admission().ExpectHandover()
 			if err := l.AcquireContext(t.Context(), time.Now().Add(time.Second)); err != nil {
 				t.Error(err)
 			}

@@ -15,26 +15,29 @@ const maxOnHold = 10_000
 // isClosed reports whether e is down, and has not accepted its latest connection.
 func (e *Endpoint) isClosed() bool { return e.isDown() && e.lastConnect.load() != accepted }
 
-func (l *Lease) wasOnHold() bool { return l.retry != nil && !l.retry.holdUntil.IsZero() }
+func (r *retryState) wasOnHold() bool { return r != nil && !r.holdUntil.IsZero() }
 
-// holdsOutFor reports whether l has been put on hold, and must not dial e until that accepts connections again.
-func (l *Lease) holdsOutFor(e *Endpoint) bool {
-	return l.wasOnHold() && l.pool.o.RetryDuration > 0 && e.isClosed()
+// holdsOutFor reports whether the client has been put on hold, and must not dial e until that accepts connections
+// again.
+func (a Admission) holdsOutFor(e *Endpoint) bool {
+	return a.lease.retry.wasOnHold() && a.lease.pool.o.RetryDuration > 0 && e.isClosed()
 }
 
-// putOnHold is called when no endpoint is left for l. It reports whether l should wait for one to accept connections.
-func (l *Lease) putOnHold() bool {
+// putOnHold is called when no endpoint is left. It reports whether the client should wait for one to accept
+// connections.
+func (a Admission) putOnHold() bool {
+	l := a.lease
 	if l.pool.o.RetryDuration == 0 || l.rejected {
 		return false
 	}
 	r, now := l.retryState(), runclock.Now()
-	isFirst := !l.wasOnHold()
+	isFirst := !r.wasOnHold()
 	switch result := connectResultOf(r.err); {
 	case !isFirst && !now.Before(r.holdUntil):
 		return false
 	case isFirst && r.err != nil && result != refused && result != unreachable:
 		return false
-	case !l.isRefusedEverywhere(isFirst):
+	case !a.isRefusedEverywhere(isFirst):
 		return false
 	case isFirst:
 		r.holdUntil = now.Add(l.pool.o.RetryDuration)
@@ -43,15 +46,16 @@ func (l *Lease) putOnHold() bool {
 	return true
 }
 
-// isRefusedEverywhere reports whether no endpoint accepts connections, which includes a name without an address, but not a
-// pool that is drained. With ignoresSkipped, an endpoint that l has avoided for a resend counts as closed.
-func (l *Lease) isRefusedEverywhere(ignoresSkipped bool) bool {
-	endpoints := l.pool.Endpoints()
+// isRefusedEverywhere reports whether no endpoint accepts connections, which includes a name without an address, but
+// not a pool that is drained. With ignoresSkipped, an endpoint that the client has avoided for a resend counts as
+// closed.
+func (a Admission) isRefusedEverywhere(ignoresSkipped bool) bool {
+	endpoints := a.lease.pool.Endpoints()
 	hasClosed := len(endpoints) == 0
 	for _, e := range endpoints {
 		switch {
 		case e.Drained():
-		case e.isClosed(), ignoresSkipped && l.retry.hasSkipped(e):
+		case e.isClosed(), ignoresSkipped && a.lease.retry.hasSkipped(e):
 			hasClosed = true
 		default:
 			return false

@@ -31,7 +31,7 @@ func (q *waitQueue) laneOf(l *Lease) *lane {
 		return &q.lanes[overdueLane]
 	case l.retry.isHandover:
 		return &q.lanes[handoverLane]
-	case l.isHeldBack():
+	case l.Admission().isHeldBack():
 		return &q.lanes[heldBackLane]
 	case l.retry.isHandshake:
 		return &q.lanes[handshakeLane]
@@ -100,7 +100,7 @@ type cursor struct {
 // re-admit, so that nobody overtakes it.
 func (c *cursor) next() *waiter {
 	w := waiterAt(c.at)
-	if w == nil || w.lease.awaitsReview() {
+	if w == nil || w.awaitsReview() {
 		return nil
 	}
 	c.at = c.step(c.at)

@@ -56,15 +56,17 @@ func (h *healthChecker) retest(now time.Time) {
 	h.wakeUnlessIdle()
 }
 
-// waitsForLastResort reports whether l should wait for an endpoint that is both down and full, rather than fail.
-func (l *Lease) waitsForLastResort() bool {
+// waitsForLastResort reports whether the client should wait for an endpoint that is both down and full, rather than
+// fail.
+func (a Admission) waitsForLastResort() bool {
+	l := a.lease
 	if l.healthyOnly {
 		return false
 	}
-	if l.isPaced() || l.isHeldBack() { // the pacer fills up only while the backend takes connections
+	if a.isPaced() || a.isHeldBack() { // the pacer fills up only while the backend takes connections
 		return true
 	}
-	if l.wasOnHold() { // it considers only endpoints that accept connections again
+	if l.retry.wasOnHold() { // it considers only endpoints that accept connections again
 		return true
 	}
 	// Waiting helps only with active health checks, where an endpoint that is down may still serve clients and free their slots.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
-	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // ErrBusy is returned by [Lease.Acquire] when the client should wait for an endpoint.
@@ -18,7 +17,7 @@ const ErrDrained = outage.Unavailable("all backends are drained")
 
 // A Lease is one client's claim on an endpoint: a place in the wait queue, then a slot that counts against the
 // endpoint's limits, and a connection that counts in the backend's gauge. [Lease.Release] gives up whichever of these it
-// holds. A lease belongs to one goroutine or event loop, and may be moved unless it is waiting.
+// holds. Its [Admission] decides when the client may proceed. A lease belongs to one goroutine or event loop, and may be moved unless it is waiting.
 type Lease struct {
 	pool     *Pool
 	endpoint *Endpoint   // the endpoint that was acquired last
@@ -37,47 +36,24 @@ type Lease struct {
 
 // A retryState is what a lease remembers from its first attempt until one succeeds.
 type retryState struct {
-	failed   Set       // endpoints that have failed, and may be tried again after a wait
-	skipped  Set       // endpoints that are never tried again
-	err      error     // the error of the latest attempt
-	deadline time.Time // set by the first wait; later waits do not extend it
-	waiter   *waiter   // non-nil while the lease is in the wait queue
+	failed  Set   // endpoints that have failed, and may be tried again after a wait
+	skipped Set   // endpoints that are never tried again
+	err     error // the error of the latest attempt
 
-	promisedTo *waiter // the queued client for which this connection is being closed; see Lease.PromiseSlot
+	bound      *Endpoint // the only endpoint to use, if set by Lease.Bind
+	promisedTo *waiter   // the queued client for which this connection is being closed; see Lease.PromiseSlot
 
 	received      []*Endpoint // endpoints that may have received the request
 	relayFailures int
 	redials       int  // the number of refused connections that were dialed again
 	wasLost       bool // a connection that the server closed has been dialed again
 
-	bound      *Endpoint     // the only endpoint to use, if set by Lease.Bind
-	chosen     *Endpoint     // the endpoint among whose waiters a throttled client counts, or nil
-	pacedSince time.Time     // when the lease first met a full listen queue; zero if it has not
-	place      *pacing.Pacer // the connect limiter at which the next dial has a reservation, or nil
-	placedAt   time.Time
-	awaits     *pacing.Pacer // the connect limiter for which the client waits, if only one endpoint will do
-	heldBy     *Endpoint     // the endpoint at whose handshake limit a sticky client waits, or nil
-
-	requestState
+	admissionState
 }
 
-// A requestState is the part of a [retryState] that lasts until the response.
-type requestState struct {
-	repeats   int  // how often the first bytes were dropped and sent again
-	hasClosed bool // the TCP client has sent a FIN after a long wait
-	isOverdue bool // the wait for a backend has timed out once, and was extended to deliver a closed client's data
-	isRequest bool // the lease of a proxy service is for an HTTP request
-
-	isOnHold  bool      // the client waits for an endpoint to accept connections; see hold.go
-	holdUntil time.Time // when it fails instead, on the clock of package runclock; zero if it was never on hold
-
-	// These fields serve the limit on unanswered handshakes; see handshakes.go.
-	client       netip.Addr
-	handshake    *pacing.Handshake
-	isHandshake  bool
-	isSubrequest bool // the request goes to an authentication server, and is limited like a handshake
-	isHandover   bool
-	heldBackAt   time.Time
+// reset forgets all attempts and waits, and keeps only what lasts until the response.
+func (r *retryState) reset() {
+	*r = retryState{admissionState: admissionState{requestState: r.requestState}}
 }
 
 func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && r.failed.Has(e) }
@@ -125,7 +101,7 @@ func (l *Lease) Err() error {
 }
 
 // Acquire releases what the lease holds, and takes a slot on the best endpoint that it has not tried. The error is
-// [ErrBusy] if the client should [Lease.Wait]. Any other error is final, and is that of the last attempt if there was one.
+// [ErrBusy] if the client should [Admission.Wait]. Any other error is final, and is that of the last attempt if there was one.
 func (l *Lease) Acquire() error {
 	l.Release()
 	l.pool.health.noteClient()
@@ -154,14 +130,15 @@ func (l *Lease) policy() Policy {
 
 // takeSlot picks an endpoint and reserves a slot there, without regard to the wait queue. The lease must hold nothing.
 func (l *Lease) takeSlot() error {
+	a := l.Admission()
 	if r := l.retry; r != nil {
 		r.isOnHold = false
 		if r.bound != nil {
 			return l.takeBoundSlot()
 		}
 	}
-	if e := l.keptEndpoint(); e != nil {
-		return l.takeKeptSlot(e)
+	if e := a.keptEndpoint(); e != nil {
+		return a.takeKeptSlot(e)
 	}
 	p, policy := l.pool, l.policy()
 	for {
@@ -169,9 +146,9 @@ func (l *Lease) takeSlot() error {
 		c, shouldWait := p.pickOrRelay(l, policy)
 		switch {
 		case shouldWait && policy == InOrder:
-			l.waitInOrder(c.endpoint)
+			a.waitInOrder(c.endpoint)
 			return ErrBusy
-		case shouldWait, c.endpoint == nil && (l.putOnHold() || l.waitsForLookup()):
+		case shouldWait, c.endpoint == nil && (a.putOnHold() || a.waitsForLookup()):
 			return ErrBusy
 		case c.endpoint == nil && awaitedLookup && !p.awaitsLookup.Load(): // a DNS lookup has finished during the pick
 			continue
@@ -233,7 +210,7 @@ func (l *Lease) AcquireAvoiding(e *Endpoint) error {
 		if err == nil || errors.Is(err, ErrBusy) {
 			return err
 		}
-		*l.retry = retryState{requestState: l.retry.requestState}
+		l.retry.reset()
 	}
 	return l.Acquire()
 }
@@ -281,23 +258,18 @@ func (l *Lease) Reuse(idle *Lease) {
 }
 
 func (l *Lease) holdConn() {
-	l.cancelPlace()
+	l.Admission().cancelPlace()
 	r := l.retry
 	l.hasConn, l.retry = true, nil
 	if r != nil && r.isNeededUntilResponse(l.rejected) {
 		skipped := r.skipped
-		*r = retryState{requestState: r.requestState}
+		r.reset()
 		l.retry = r
 		if l.rejected {
 			r.skipped = skipped
 		}
 	}
-	l.endAttempt(succeeded)
-}
-
-// isNeededUntilResponse reports whether r has to outlive the connect, because the request may yet be sent again.
-func (r *requestState) isNeededUntilResponse(wasRejected bool) bool {
-	return r.repeats > 0 || r.isHandshake || wasRejected
+	l.Admission().endAttempt(succeeded)
 }
 
 // Fail records that the endpoint could not be connected, marks it down and releases the slot. If the cause is that this
@@ -334,7 +306,7 @@ func (l *Lease) Fail(err error) {
 		l.pool.health.markDown(l.endpoint, event, 0)
 	}
 	r.err = err
-	l.endAttempt(failed)
+	l.Admission().endAttempt(failed)
 	l.Release()
 }
 
@@ -362,8 +334,8 @@ func (l *Lease) Idle() {
 	}
 	l.hasSlot = false
 	l.endpoint.addLeases(-l.slot())
-	l.endHandshake()
-	l.endAttempt(abandoned)
+	l.Admission().endHandshake()
+	l.Admission().endAttempt(abandoned)
 	if l.pool.o.Maximum > 0 || !l.pool.IsActive() { // without a maximum, no client waits for a slot
 		l.pool.queue.dispatch()
 	}
@@ -385,7 +357,7 @@ func (l *Lease) Detach() (ended func()) {
 // Release leaves the wait queue, frees the slot and counts the connection as closed. It may be called any number of times,
 // and on the zero Lease.
 func (l *Lease) Release() {
-	if l.IsWaiting() {
+	if l.Admission().IsWaiting() {
 		l.pool.queue.cancel(l.retry.waiter)
 		l.retry.waiter = nil
 	}
@@ -394,16 +366,8 @@ func (l *Lease) Release() {
 		l.endpoint.ended()
 		l.countInView((*Stats).Ended)
 	}
-	l.cancelPlace()
+	l.Admission().cancelPlace()
 	l.Idle()
-}
-
-// endAttempt reports the first outcome of a dequeued client to the wait queue; later calls do nothing.
-func (l *Lease) endAttempt(o outcome) {
-	if l.dequeued {
-		l.dequeued = false
-		l.pool.queue.attemptEnded(o)
-	}
 }
 
 // CountUnserved counts a rejected client in the backend's outage log. err is the error of Acquire or Wait that caused the

@@ -51,7 +51,8 @@ func (e *Endpoint) rateClock(l *Lease) *atomic.Int64 {
 // isFull reports whether e cannot take l now, because of its limit on connections, rate, concurrent connects or unanswered
 // handshakes.
 func (e *Endpoint) isFull(l *Lease) bool {
-	return e.isAtLimit(l) || e.isWindowFull(l) || e.holdsBack(l)
+	a := l.Admission()
+	return e.isAtLimit(l) || a.isWindowFull(e) || a.isHeldBackBy(e)
 }
 
 // isAtLimit reports whether the endpoint is at its connection limit or its rate limit for l.
@@ -63,17 +64,18 @@ func (e *Endpoint) isAtLimit(l *Lease) bool {
 	return o.Rate > 0 && e.rateClock(l).Load() > monotonic.Nanos(time.Now().Add(rateBurst))
 }
 
-// IsHeldByLimit reports whether a configured limit may be why the client has to wait: some healthy endpoint of the pool has
-// reached its maximum number of connections, or of new clients per second.
-func (l *Lease) IsHeldByLimit() bool {
+// IsHeldByLimit reports whether a configured limit may be why the client has to wait: some healthy endpoint of the pool
+// has reached its maximum number of connections, or of new clients per second.
+func (a Admission) IsHeldByLimit() bool {
+	l := a.lease
 	return slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool { return !e.isDown() && e.isAtLimit(l) })
 }
 
 // reportLimit calls Options.OnLimit if w, which leaves the queue unserved, has waited at a configured limit.
 func (w *waiter) reportLimit() {
 	l := &w.lease
-	o := &l.pool.o
-	if o.OnLimit == nil || o.Maximum == 0 && o.Rate == 0 || l.isPaced() || l.isHeldBack() || !l.IsHeldByLimit() {
+	o, a := &l.pool.o, l.Admission()
+	if o.OnLimit == nil || o.Maximum == 0 && o.Rate == 0 || a.isPaced() || a.isHeldBack() || !a.IsHeldByLimit() {
 		return
 	}
 	o.OnLimit(slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool {
@@ -83,6 +85,7 @@ func (w *waiter) reportLimit() {
 
 // reserve counts l against the limits. It fails if another goroutine has taken the last slot.
 func (e *Endpoint) reserve(l *Lease) bool {
+	a := l.Admission()
 	for {
 		n := e.leases.Load()
 		if l.isAtMaximum(slots(n)) {
@@ -92,8 +95,8 @@ func (e *Endpoint) reserve(l *Lease) bool {
 			break
 		}
 	}
-	if !e.reserveHandshake(l) || !e.reservePlace(l) {
-		l.cancelHandshake()
+	if !a.reserveHandshake(e) || !a.reservePlace(e) {
+		a.cancelHandshake()
 		e.leases.Add(-l.slot())
 		return false
 	}

@@ -19,13 +19,14 @@ import (
 // waits in the pool's queue. But an endpoint that fails every client at once always has room, so while the pool has one, the
 // lease waits for the endpoint first picked for it.
 
-// isPaced reports whether l has run into an overflowing listen queue, and so must obey each endpoint's limit on concurrent
-// connects.
-func (l *Lease) isPaced() bool { return l.retry != nil && !l.retry.pacedSince.IsZero() }
+// isPaced reports whether the client has run into an overflowing listen queue, and so must obey each endpoint's limit
+// on concurrent connects.
+func (a Admission) isPaced() bool { return a.lease.retry != nil && !a.lease.retry.pacedSince.IsZero() }
 
-// beginPacing subjects l to the endpoints' limits on concurrent connects. since is when its client began to wait.
-func (l *Lease) beginPacing(since time.Time) {
-	if !l.isPaced() {
+// beginPacing subjects the client to the endpoints' limits on concurrent connects. since is when it began to wait.
+func (a Admission) beginPacing(since time.Time) {
+	l := a.lease
+	if !a.isPaced() {
 		l.retryState().pacedSince = since
 		l.pool.queue.hasPaced.Store(true)
 	}
@@ -34,14 +35,15 @@ func (l *Lease) beginPacing(since time.Time) {
 	}
 }
 
-// keptEndpoint returns the endpoint that was picked for l before its connect was throttled, or nil if l should pick again.
-// The first pick holds for up to one connect timeout, and only while some endpoint returns 5xx errors and would otherwise
-// attract every waiter.
-func (l *Lease) keptEndpoint() *Endpoint {
+// keptEndpoint returns the endpoint that was picked for the client before its connect was throttled, or nil to pick
+// again. The first pick holds for up to one connect timeout, and only while some endpoint returns 5xx errors and would
+// otherwise attract every waiter.
+func (a Admission) keptEndpoint() *Endpoint {
+	l := a.lease
 	if l.retry == nil || l.retry.chosen == nil {
 		return nil
 	}
-	if policy := l.policy(); policy == Hash || policy == InOrder || l.hasWaitedConnectTimeout() {
+	if policy := l.policy(); policy == Hash || policy == InOrder || a.hasWaitedConnectTimeout() {
 		return nil
 	}
 	isFailing := func(e *Endpoint) bool { return e.streakOf(l).errors.Load() > 0 && e.InRotation() && !e.Drained() }
@@ -52,15 +54,16 @@ func (l *Lease) keptEndpoint() *Endpoint {
 	if e == nil || !e.InRotation() || e.Drained() || e.pacer.IsStalled() {
 		return nil
 	}
-	if l.isAtMaximum(slots(e.leases.Load())) || e.holdsBack(l) {
+	if l.isAtMaximum(slots(e.leases.Load())) || a.isHeldBackBy(e) {
 		return nil
 	}
 	return e
 }
 
-// takeKeptSlot assigns l to e, the endpoint that was picked before its connect was throttled, or returns [ErrBusy] if e is
-// full. It does not advance the round robin, which has counted this client already.
-func (l *Lease) takeKeptSlot(e *Endpoint) error {
+// takeKeptSlot assigns the client to e, the endpoint that was picked before its connect was throttled, or returns
+// [ErrBusy] if e is full. It does not advance the round robin, which has counted this client already.
+func (a Admission) takeKeptSlot(e *Endpoint) error {
+	l := a.lease
 	if e.isFull(l) || !e.reserve(l) {
 		l.retry.awaits = &e.pacer
 		return ErrBusy
@@ -69,8 +72,8 @@ func (l *Lease) takeKeptSlot(e *Endpoint) error {
 	return nil
 }
 
-func (l *Lease) hasWaitedConnectTimeout() bool {
-	return time.Since(l.retry.pacedSince) >= l.pool.connectTimeout
+func (a Admission) hasWaitedConnectTimeout() bool {
+	return time.Since(a.lease.retry.pacedSince) >= a.lease.pool.connectTimeout
 }
 
 // hasWindow reports whether concurrent connects to e may be limited. If they go through another gateway, that one limits
@@ -82,27 +85,28 @@ func (e *Endpoint) hasWindow() bool {
 	return !e.Backend.pool.active.Load().o.Unpaced || unixsock.Is(e.Addr)
 }
 
-// isWindowFull reports whether l is being throttled, and e is at its limit on concurrent connects.
-func (e *Endpoint) isWindowFull(l *Lease) bool {
-	return l.isPaced() && e.hasWindow() && e.pacer.IsFull()
+// isWindowFull reports whether the client is being throttled, and e is at its limit on concurrent connects.
+func (a Admission) isWindowFull(e *Endpoint) bool {
+	return a.isPaced() && e.hasWindow() && e.pacer.IsFull()
 }
 
-// awaitsWindow reports whether l should wait for e, rather than go elsewhere, when e is at its limit on concurrent
-// connects. A sticky client waits. With InOrder, the next endpoint may be a standby, so a client waits for one connect
-// timeout first, if the maximum of e has room for it.
-func (l *Lease) awaitsWindow(e *Endpoint, policy Policy) bool {
-	if !l.isPaced() {
+// awaitsWindow reports whether the client should wait for e, rather than go elsewhere, when e is at its limit on
+// concurrent connects. A sticky client waits. With InOrder, the next endpoint may be a standby, so a client waits for
+// one connect timeout first, if the maximum of e has room for it.
+func (a Admission) awaitsWindow(e *Endpoint, policy Policy) bool {
+	if !a.isPaced() {
 		return false
 	}
 	if policy == InOrder {
-		return !l.hasWaitedConnectTimeout() && e.hasRoomForWaiter(l)
+		return !a.hasWaitedConnectTimeout() && a.fitsUnderMaximum(e)
 	}
 	return policy == Hash
 }
 
-// hasRoomForWaiter reports whether l fits under the maximum of e, together with the clients that already wait for e.
-// Without pacing each of those would hold a slot for a dial that hangs, and the next client would get a standby.
-func (e *Endpoint) hasRoomForWaiter(l *Lease) bool {
+// fitsUnderMaximum reports whether the client fits under the maximum of e, together with the clients that already wait
+// for e. Without pacing each of those would hold a slot for a dial that hangs, and the next client would get a standby.
+func (a Admission) fitsUnderMaximum(e *Endpoint) bool {
+	l := a.lease
 	if l.pool.o.Maximum == 0 {
 		return true
 	}
@@ -110,8 +114,10 @@ func (e *Endpoint) hasRoomForWaiter(l *Lease) bool {
 	return isCounted || !l.isAtMaximum(slots(e.leases.Load()+e.waiters.Load()))
 }
 
-// waitInOrder records that l waits for e and counts against its maximum. If e is nil, l takes any endpoint with room.
-func (l *Lease) waitInOrder(e *Endpoint) {
+// waitInOrder records that the client waits for e and counts against its maximum. If e is nil, it takes any endpoint
+// with room.
+func (a Admission) waitInOrder(e *Endpoint) {
+	l := a.lease
 	if l.retry == nil || l.pool.o.Maximum == 0 {
 		return
 	}
@@ -120,9 +126,11 @@ func (l *Lease) waitInOrder(e *Endpoint) {
 	}
 }
 
-// reservePlace reserves one of e's concurrent connects if l is being throttled, and reports false if all are in use.
-func (e *Endpoint) reservePlace(l *Lease) bool {
-	if !l.isPaced() || !e.hasWindow() {
+// reservePlace reserves one of e's concurrent connects if the client is being throttled, and reports false if all are
+// in use.
+func (a Admission) reservePlace(e *Endpoint) bool {
+	l := a.lease
+	if !a.isPaced() || !e.hasWindow() {
 		return true
 	}
 	if !e.pacer.Reserve() {
@@ -132,29 +140,31 @@ func (e *Endpoint) reservePlace(l *Lease) bool {
 	return true
 }
 
-// cancelPlace cancels the connect that l has reserved with its endpoint's pacer, if it has not dialed.
-func (l *Lease) cancelPlace() {
-	if r := l.retry; r != nil && r.place != nil {
+// cancelPlace cancels the connect that the client has reserved with its endpoint's pacer, if it has not dialed.
+func (a Admission) cancelPlace() {
+	if r := a.lease.retry; r != nil && r.place != nil {
 		place := r.place
 		r.place = nil
 		place.Cancel()
 	}
 }
 
-// mayDial reports whether the endpoint's limit on concurrent connects lets l dial now. If not, l is throttled from now on,
-// and has to acquire an endpoint again.
-func (l *Lease) mayDial() bool {
+// mayDial reports whether the endpoint's limit on concurrent connects lets the client dial now. If not, the client is
+// throttled from now on, and has to acquire an endpoint again.
+func (a Admission) mayDial() bool {
+	l := a.lease
 	hasPlace := l.retry != nil && l.retry.place != nil
 	if hasPlace || !l.endpoint.hasWindow() || !l.endpoint.pacer.IsFull() {
 		return true
 	}
-	l.beginPacing(time.Now())
-	l.endAttempt(failed)
+	a.beginPacing(time.Now())
+	a.endAttempt(failed)
 	return false
 }
 
-// ticket counts the next dial of l among the endpoint's concurrent connects, using its reservation if it has one.
-func (l *Lease) ticket() pacing.Ticket {
+// ticket counts the client's next dial among the endpoint's concurrent connects, using its reservation if it has one.
+func (a Admission) ticket() pacing.Ticket {
+	l := a.lease
 	r := cmp.Or(l.retry, &retryState{})
 	var reserved time.Time
 	if r.place != nil {
@@ -174,17 +184,17 @@ func IsDropped(err error) bool {
 	return ok
 }
 
-// releaseIfDropped reports whether err is a drop by a full listen queue. If so, it releases l and throttles its further
-// dials.
-func (l *Lease) releaseIfDropped(err error) bool {
+// releaseIfDropped reports whether err is a drop by a full listen queue. If so, it releases the lease and throttles its
+// further dials.
+func (a Admission) releaseIfDropped(err error) bool {
 	dropped, ok := errors.AsType[*pacing.DroppedError](err)
 	if ok {
-		l.beginPacing(dropped.Dialed)
+		a.beginPacing(dropped.Dialed)
 		if dropped.WasConnected {
-			l.retry.repeats++
+			a.lease.retry.repeats++
 		}
-		l.endAttempt(failed)
-		l.Release()
+		a.endAttempt(failed)
+		a.lease.Release()
 	}
 	return ok
 }
@@ -193,17 +203,17 @@ func (l *Lease) releaseIfDropped(err error) bool {
 // so that allows for a lost one and a late sample.
 const aliveWithin = 3 * time.Second
 
-// isStalled reports whether err is the connect timeout of a paced client at a backend whose host is alive: its process is
-// frozen, or takes that long for each connection.
-func (l *Lease) isStalled(err error) bool {
-	silentFor := l.pool.o.SilentFor
-	if !l.isPaced() || !isConnectTimeout(err) {
+// isStalled reports whether err is the connect timeout of a paced client at a backend whose host is alive: its process
+// is frozen, or takes that long for each connection.
+func (a Admission) isStalled(err error) bool {
+	silentFor := a.lease.pool.o.SilentFor
+	if !a.isPaced() || !isConnectTimeout(err) {
 		return false
 	}
 	if errors.Is(err, unixsock.ErrQueueFull) {
 		return true
 	}
-	return silentFor != nil && silentFor(l.endpoint.Addr) < aliveWithin
+	return silentFor != nil && silentFor(a.lease.endpoint.Addr) < aliveWithin
 }
 
 // suspendPacing stops pacing e if err shows that it takes no connections at all, so that its waiting clients fail over
@@ -222,13 +232,14 @@ func (e *Endpoint) noteRefusal(err error) {
 	}
 }
 
-// IsQueued reports whether the connection of l, which was dialed age ago, seems to be queued at a backend that is serving
-// others. If so, the caller should extend a default timeout, but not a configured one.
-func (l *Lease) IsQueued(age time.Duration) bool {
+// IsQueued reports whether the client's connection, which was dialed age ago, seems to be queued at a backend that is
+// serving others. If so, the caller should extend a default timeout, but not a configured one.
+func (a Admission) IsQueued(age time.Duration) bool {
+	l := a.lease
 	if l.endpoint.hasWindow() && l.endpoint.pacer.IsQueued(age) {
 		return true
 	}
-	return !l.pool.o.Unpaced && l.awaitsResponse()
+	return !l.pool.o.Unpaced && a.awaitsResponse()
 }
 
 // Observe returns the pacing ticket for a dial that bypasses load balancing, as after a redirect. The dial is not throttled.
@@ -294,7 +305,8 @@ func (p *Pool) HasQueuedHandshakes() bool {
 // rejects reports whether the throttled client w must fail rather than wait, because [Pool.RejectPaced] is preparing a
 // rollback. If so, it sets w's error. Held lock: mu.
 func (q *waitQueue) rejects(w *waiter) bool {
-	waitsForPacer := w.lease.isPaced() || w.lease.isHeldBack()
+	a := w.lease.Admission()
+	waitsForPacer := a.isPaced() || a.isHeldBack()
 	if !q.rejectsPaced.Load() || !waitsForPacer || w.lease.healthyOnly {
 		return false
 	}

@@ -22,7 +22,7 @@ func (r *rig) droppedLease(t *testing.T) *Lease {
 	if err := l.Acquire(); err != nil {
 		t.Fatal(err)
 	}
-	l.releaseIfDropped(&pacing.DroppedError{Dialed: time.Now()})
+	l.Admission().releaseIfDropped(&pacing.DroppedError{Dialed: time.Now()})
 	return &l
 }
 
@@ -68,10 +68,10 @@ func TestPacedWaiterCountsAsLoadAndBlocksNobody(t *testing.T) {
 		r, lp := newRig(t, 2, Options{Policy: LeastConnections}), new(loop)
 		paced := r.droppedLease(t)
 		fillWindow(paced.Endpoint())
-		paced.Wait(time.Time{}, lp.Post, func(error) { t.Error("the paced client has left the queue") })
+		paced.Admission().Wait(time.Time{}, lp.Post, func(error) { t.Error("the paced client has left the queue") })
 		for range 3 {
 			got, l := -1, r.NewLease(Request{})
-			l.Wait(time.Time{}, lp.Post, func(error) { got = l.Backend().Index })
+			l.Admission().Wait(time.Time{}, lp.Post, func(error) { got = l.Backend().Index })
 			lp.Settle()
 			l.Release()
 			if got != 1 {
@@ -107,14 +107,14 @@ func TestClientsThatWaitForAPrimaryCountAgainstItsMaximum(t *testing.T) {
 			for i := range leases {
 				l := &leases[i]
 				*l = r.NewLease(Request{})
-				l.ExpectHandshake(netip.Addr{})
+				l.Admission().ExpectHandshake(netip.Addr{})
 				err := l.Acquire()
-				for err == nil && !l.mayDial() {
+				for err == nil && !l.Admission().mayDial() {
 					err = l.Acquire()
 				}
 				switch {
 				case err != nil:
-					l.Wait(time.Time{}, lp.Post, func(error) {})
+					l.Admission().Wait(time.Time{}, lp.Post, func(error) {})
 				case l.Endpoint() != primary:
 					atStandby++
 					l.Responded(http.StatusSwitchingProtocols)
@@ -141,9 +141,9 @@ func TestPoolReportsTheLimitAtWhichAClientFails(t *testing.T) {
 			r, lp := newRig(t, 1, o), new(loop)
 			r.comes(0)
 			leaves, timesOut := r.NewLease(Request{}), r.NewLease(Request{})
-			leaves.Wait(time.Time{}, lp.Post, func(error) {})
+			leaves.Admission().Wait(time.Time{}, lp.Post, func(error) {})
 			leaves.Release()
-			timesOut.Wait(runclock.Now().Add(time.Millisecond), lp.Post, func(error) {})
+			timesOut.Admission().Wait(runclock.Now().Add(time.Millisecond), lp.Post, func(error) {})
 			time.Sleep(2 * time.Millisecond)
 			lp.Settle()
 			if want := o.Maximum > 0; !slices.Equal(got, []bool{want, want}) {

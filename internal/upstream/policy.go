@@ -98,6 +98,7 @@ func (c *choice) search() {
 
 func (c *choice) consider(i int) {
 	p, l, e := c.pool, &c.lease, c.from.candidates[i]
+	a := l.Admission()
 	c.considered++
 	isDown := e.isDown()
 	if isDown && c.policy == Hash {
@@ -105,19 +106,19 @@ func (c *choice) consider(i int) {
 	}
 	switch {
 	case !c.from.offers(i, l, c.policy), e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
-	case isDown && l.healthyOnly, l.avoidsSilent(e):
+	case isDown && l.healthyOnly, c.avoidsSilent(e):
 		c.mayBeFreed = c.mayBeFreed || l.healthyOnly
 	case !l.healthyOnly && l.retry.hasFailed(e), !l.healthyOnly && l.retry.wouldRepeat(e), isDown && p.refuses(e):
-	case isDown && l.holdsOutFor(e):
+	case isDown && a.holdsOutFor(e):
 	case c.policy == Hash: // a sticky client waits for its own endpoint, so limits are checked only after the pick
 		c.best.keepBetter(rank(e, isDown, l, c.policy), i)
-	case e.isAtLimit(l), !l.awaitsWindow(e, c.policy) && e.isWindowFull(l),
-		(c.policy != InOrder || !e.hasRoomForWaiter(l)) && e.holdsBack(l):
+	case e.isAtLimit(l), !a.awaitsWindow(e, c.policy) && a.isWindowFull(e),
+		(c.policy != InOrder || !a.fitsUnderMaximum(e)) && a.isHeldBackBy(e):
 		c.someFull = c.someFull || !isDown
 		if !isDown && e.Backend.weight > 0 {
 			c.primaryFull = true
 		}
-		c.mayBeFreed = c.mayBeFreed || l.waitsForLastResort()
+		c.mayBeFreed = c.mayBeFreed || a.waitsForLastResort()
 	default:
 		c.best.keepBetter(rank(e, isDown, l, c.policy), i)
 	}
@@ -125,17 +126,18 @@ func (c *choice) consider(i int) {
 
 func (c *choice) result() (best candidate, shouldWait bool) {
 	best = c.best
+	a := c.lease.Admission()
 	switch {
 	case best.endpoint == nil:
 		return best, c.someFull || c.mayBeFreed
-	case c.lease.awaitsWindow(best.endpoint, c.policy) && best.endpoint.isWindowFull(&c.lease):
+	case a.awaitsWindow(best.endpoint, c.policy) && a.isWindowFull(best.endpoint):
 		if c.policy == Hash {
 			c.lease.retry.awaits = &best.endpoint.pacer
 		}
 		return best, true
 	case c.policy == Hash && best.endpoint.isAtLimit(&c.lease): // a sticky client waits for its own endpoint
-		return candidate{}, best.tier < pinnedDown || c.lease.waitsForLastResort()
-	case best.endpoint.holdsBack(&c.lease): // a slow endpoint keeps its sticky clients, and is no reason to use a standby
+		return candidate{}, best.tier < pinnedDown || a.waitsForLastResort()
+	case a.isHeldBackBy(best.endpoint): // a slow endpoint keeps its sticky clients, and is no reason to use a standby
 		if c.policy == Hash {
 			c.lease.retry.heldBy = best.endpoint
 		}
@@ -230,15 +232,15 @@ type Preview struct {
 	IsRelayed bool      // the pool is cut off, and another member would connect the client
 }
 
-// Preview returns what [Lease.Acquire] would pick now, without changing any state. It ignores pacing.
-func (l *Lease) Preview() Preview {
-	for _, b := range l.pool.backends {
+// Preview returns what [Lease.Acquire] would pick now for r, without changing any state. It ignores pacing.
+func (p *Pool) Preview(r Request) Preview {
+	for _, b := range p.backends {
 		if b.CanRelayWithout((*Endpoint).Drained) {
 			return Preview{Backend: b.Index, IsRelayed: true}
 		}
 	}
-	trial := l.pool.NewLease(l.Request())
-	switch c, shouldWait := l.pool.pick(l.pool.current(), &trial, trial.policy()); {
+	trial := p.NewLease(r)
+	switch c, shouldWait := p.pick(p.current(), &trial, trial.policy()); {
 	case shouldWait:
 		return Preview{Err: ErrBusy}
 	case c.endpoint == nil:

@@ -19,7 +19,7 @@ func (l *Lease) PromiseSlot() bool {
 		if n > maxPromiseSearch {
 			break
 		}
-		if !w.isPromised && w.lease.needsSlotOf(l) {
+		if !w.isPromised && w.needsSlotOf(l) {
 			w.isPromised, l.retryState().promisedTo = true, w
 			return true
 		}
@@ -39,7 +39,9 @@ func (l *Lease) endPromise() {
 	l.retry.promisedTo = nil
 }
 
-func (l *Lease) needsSlotOf(holder *Lease) bool {
+// needsSlotOf reports whether w waits at a connection limit that the slot of holder counts against.
+func (w *waiter) needsSlotOf(holder *Lease) bool {
+	l := &w.lease
 	p, e := l.pool, holder.endpoint
 	switch {
 	case !l.isAtMaximum(slots(e.leases.Load())), p.view.SeparateLimits && l.framed != holder.framed:

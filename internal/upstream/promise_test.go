@@ -12,14 +12,14 @@ func TestPromiseEndsWithItsSlot(t *testing.T) {
 		r, lp := newRig(t, 1, Options{Maximum: 2}), new(loop)
 		first, second := r.connect(Request{}), r.connect(Request{})
 		patient, urgent := r.NewLease(Request{}), r.NewLease(Request{})
-		patient.Wait(time.Now().Add(time.Minute), lp.Post, func(error) {})
+		patient.Admission().Wait(time.Now().Add(time.Minute), lp.Post, func(error) {})
 		if !first.PromiseSlot() || second.PromiseSlot() {
 			t.Fatal("one client needs exactly one slot")
 		}
-		urgent.Wait(time.Now().Add(time.Second), lp.Post, func(error) {})
+		urgent.Admission().Wait(time.Now().Add(time.Second), lp.Post, func(error) {})
 		first.Release()
 		lp.Settle()
-		if urgent.IsWaiting() || !patient.IsWaiting() {
+		if urgent.Admission().IsWaiting() || !patient.Admission().IsWaiting() {
 			t.Fatal("the earlier deadline does not come first")
 		}
 		if !second.PromiseSlot() {
@@ -27,7 +27,7 @@ func TestPromiseEndsWithItsSlot(t *testing.T) {
 		}
 		second.Release()
 		lp.Settle()
-		if patient.IsWaiting() {
+		if patient.Admission().IsWaiting() {
 			t.Error("it still waits")
 		}
 	})

@@ -161,7 +161,7 @@ func (w *world) onAcquired(c *client, err error) {
 	switch {
 	case errors.Is(err, ErrBusy):
 		c.state = waiting
-		c.lease.Wait(time.Now().Add(3*time.Second), w.post, func(err error) { w.onAcquired(c, err) })
+		c.lease.Admission().Wait(time.Now().Add(3*time.Second), w.post, func(err error) { w.onAcquired(c, err) })
 	case err != nil:
 		w.leave(c)
 	default:
@@ -201,7 +201,7 @@ func (w *world) advance(c *client) {
 	if u := c.user; u != nil {
 		set := c.lease.FailoverCookie()
 		if u.backend == nil {
-			u.cookies["sid"], set = fmt.Sprint(w.rand.Uint64()), c.lease.AffinityCookie()
+			u.cookies["sid"], set = fmt.Sprint(w.rand.Uint64()), c.lease.pool.o.Sticky.affinityCookie(c.lease.endpoint)
 		}
 		if name, value, ok := strings.Cut(set, "="); ok {
 			u.cookies[name] = value

@@ -84,10 +84,10 @@ func (w *waiter) deadline() time.Time {
 
 // timeoutError returns the error of a waiter whose deadline has passed.
 func (w *waiter) timeoutError() error {
-	switch l := &w.lease; {
-	case l.retry.isOnHold:
-		return l.Err()
-	case l.isPaced(), l.isHeldBack():
+	switch a := w.lease.Admission(); {
+	case w.lease.retry.isOnHold:
+		return w.lease.Err()
+	case a.isPaced(), a.isHeldBack():
 		return outage.ErrBackedUp
 	}
 	return outage.ErrNoneFree
@@ -111,40 +111,13 @@ const (
 	abandoned
 )
 
-// forever is the wait of a client whose timeout is switched off.
-const forever = 100 * 365 * 24 * time.Hour
-
-// Wait joins the wait queue after Acquire has returned [ErrBusy]. It later calls done with the result of acquiring, or
-// with [outage.ErrNoneFree] or [outage.ErrBackedUp] at the deadline. After a Release, done is not called.
-//
-// The deadline is on the clock of package runclock, and zero means none. post must run a function on the lease's event loop, and
-// report false if that loop has ended.
-func (l *Lease) Wait(deadline time.Time, post func(func()) bool, done func(error)) {
-	w := l.newWaiter(deadline)
-	deliver := func() {
-		if l.retry == nil || l.retry.waiter != w {
-			w.lease.Release()
-			return
-		}
-		*l = w.lease
-		done(w.err)
-	}
-	w.notify = func() {
-		if !post(deliver) {
-			w.lease.Release()
-		}
-	}
-	l.retry.waiter = w
-	l.pool.queue.enqueue(w)
-}
-
 // AcquireContext is Acquire for a goroutine that may block: it waits until the deadline or the end of ctx.
 func (l *Lease) AcquireContext(ctx context.Context, deadline time.Time) error {
 	err := l.Acquire()
 	if !errors.Is(err, ErrBusy) {
 		return err
 	}
-	w, ready := l.newWaiter(deadline), make(chan struct{})
+	w, ready := l.Admission().newWaiter(deadline), make(chan struct{})
 	w.notify = func() { close(ready) }
 	l.pool.queue.enqueue(w)
 	select {
@@ -158,25 +131,6 @@ func (l *Lease) AcquireContext(ctx context.Context, deadline time.Time) error {
 	*l = w.lease
 	return w.err
 }
-
-func (l *Lease) newWaiter(deadline time.Time) *waiter {
-	l.Release()
-	r := l.retryState()
-	if deadline.IsZero() {
-		deadline = runclock.Now().Add(forever)
-	}
-	if r.deadline.IsZero() {
-		r.deadline = deadline
-	}
-	w := &waiter{lease: *l, since: cmp.Or(r.pacedSince, time.Now())}
-	w.lease.retry = &retryState{skipped: SetOf(r.skipped.list), received: slices.Clone(r.received), relayFailures: r.relayFailures, err: r.err, deadline: r.deadline}
-	w.lease.retry.pacedSince, w.lease.retry.bound, w.lease.retry.requestState = r.pacedSince, r.bound, r.requestState
-	w.chosen, w.lease.retry.chosen = r.chosen, r.chosen
-	return w
-}
-
-// IsWaiting reports whether the lease has joined the wait queue, and has not been told the result.
-func (l *Lease) IsWaiting() bool { return l.retry != nil && l.retry.waiter != nil }
 
 // Waiting returns the number of clients in the wait queue.
 func (p *Pool) Waiting() int { return int(p.queue.length.Load()) }
@@ -219,7 +173,7 @@ func (q *waitQueue) enqueue(w *waiter) {
 	}
 	// Try to serve w at once, since a slot may have been freed since Acquire. That is pointless behind other waiters, unless
 	// they wait for a particular endpoint or under different limits.
-	if w.lease.isPaced() { // try only w: OnRoom serves the other paced clients
+	if w.lease.Admission().isPaced() { // try only w: OnRoom serves the other paced clients
 		q.serveAndUnlock(serving{first: w, isAlone: true})
 		return
 	}
@@ -239,7 +193,7 @@ func (q *waitQueue) cancel(w *waiter) bool {
 		q.remove(w)
 		w.reportLimit()
 		q.patience.GiveUp(time.Since(w.since))
-		if w.lease.isPaced() {
+		if w.lease.Admission().isPaced() {
 			q.stall.noteDeparture(w.since)
 		}
 	}
@@ -360,7 +314,7 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 		if room != nil && room.IsFull() {
 			break
 		}
-		if w.lease.isPaced() && !w.isDue(time.Now()) {
+		if w.lease.Admission().isPaced() && !w.isDue(time.Now()) {
 			continue
 		}
 		w.lease.followReload()
@@ -369,7 +323,7 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 		w.recount()
 		switch lane := q.laneOf(&w.lease); {
 		case !errors.Is(w.err, ErrBusy):
-			if w.err == nil && w.lease.retry.place == nil && !w.lease.isHeldBack() { // else the endpoint's pacer limits it
+			if w.err == nil && w.lease.retry.place == nil && !w.lease.Admission().isHeldBack() { // else the endpoint's pacer limits it
 				w.lease.dequeued = true
 				q.connecting++
 			}
@@ -401,7 +355,7 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	if !p.hasStickyClients() && len(blocked.lease.retry.skipped.list) == 0 && blocked.lease.retry.bound == nil && blocked.lease.retry.awaits == nil {
 		return false
 	}
-	lastResort := blocked.lease.waitsForLastResort() && !p.Healthy()
+	lastResort := blocked.lease.Admission().waitsForLastResort() && !p.Healthy()
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
 		_, keepsSessions := e.KeepsSessions()
 		isUsable := lastResort || !e.isDown()

@@ -25,7 +25,7 @@ func TestReleaseWakesWaitersInOrder(t *testing.T) {
 		leases := make([]Lease, 4)
 		for i := range leases {
 			leases[i] = r.NewLease(Request{})
-			leases[i].Wait(time.Time{}, lp.Post, func(err error) {
+			leases[i].Admission().Wait(time.Time{}, lp.Post, func(err error) {
 				if err == nil {
 					served = append(served, i)
 				}
@@ -107,7 +107,7 @@ func TestRecoveredServerIsNotOverrun(t *testing.T) {
 		var connecting []*Lease
 		for range 1000 {
 			l := r.NewLease(Request{HealthyOnly: true})
-			l.Wait(time.Time{}, lp.Post, func(error) { connecting = append(connecting, &l) })
+			l.Admission().Wait(time.Time{}, lp.Post, func(error) { connecting = append(connecting, &l) })
 		}
 		time.Sleep(time.Minute)
 		r.off[0].Store(false)
@@ -198,7 +198,7 @@ func TestOvertakenDataOutlastsItsDeadline(t *testing.T) {
 		var served []int
 		wait := func(id int) *Lease {
 			l := r.NewLease(Request{})
-			l.Wait(time.Now().Add(30*time.Second), lp.Post, func(err error) {
+			l.Admission().Wait(time.Now().Add(30*time.Second), lp.Post, func(err error) {
 				if err == nil {
 					served = append(served, id)
 				}
@@ -207,9 +207,9 @@ func TestOvertakenDataOutlastsItsDeadline(t *testing.T) {
 			time.Sleep(time.Second)
 			return &l
 		}
-		wait(1).ClientClosed()
+		wait(1).Admission().ClientClosed()
 		wait(2)
-		holder.RecordWastedReply()
+		holder.Admission().RecordWastedReply()
 		time.Sleep(time.Minute)
 		wait(3)
 		holder.Release()

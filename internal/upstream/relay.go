@@ -152,7 +152,7 @@ func (l *Lease) failRelay(err error) {
 	l.pool.relays.failures.Add(1)
 	l.pool.relays.penalize(l.endpoint, penalty)
 	l.pool.log.Debug("relay failed", "member", l.endpoint.relay.Member, "addr", l.endpoint.Addr, "err", err)
-	l.endAttempt(failed)
+	l.Admission().endAttempt(failed)
 	l.Release()
 }
 
@@ -230,7 +230,7 @@ func (p *Pool) mayRelay(l *Lease) bool {
 	c := &p.relays.check
 	failed := c.failed.Load()
 	checkJustFailed := failed != nil && time.Since(*failed) < routeInterval
-	if checkJustFailed || l.wasJustRefused() {
+	if checkJustFailed || l.retry.wasJustRefused() {
 		return true
 	}
 	h := &p.health
@@ -247,8 +247,8 @@ func (p *Pool) mayRelay(l *Lease) bool {
 
 // wasJustRefused reports whether a direct attempt has failed since the client last waited. A timeout does not count:
 // the backend may have returned since the last SYN.
-func (l *Lease) wasJustRefused() bool {
-	return l.retry != nil && len(l.retry.failed.list) > 0 && outage.ResultOf(l.retry.err) != outage.Timeout
+func (r *retryState) wasJustRefused() bool {
+	return r != nil && len(r.failed.list) > 0 && outage.ResultOf(r.err) != outage.Timeout
 }
 
 // checkDirectPath probes all backends, looks up the names for which a peer knows another address, and serves the waiters.

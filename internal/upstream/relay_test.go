@@ -303,13 +303,12 @@ func TestFirstOfferIsUsedAtOnce(t *testing.T) {
 
 func TestPreviewKnowsOfRelays(t *testing.T) {
 	withRelays(t, 1, Options{}, func(t *testing.T, r *relayRig) {
-		l := r.NewLease(Request{})
-		if got := l.Preview(); got.IsRelayed || got.Endpoint == nil {
+		if got := r.Preview(Request{}); got.IsRelayed || got.Endpoint == nil {
 			t.Errorf("with a backend: %+v", got)
 		}
 		r.setCutOff(true)
 		r.wantPath(t, "a")
-		if got := l.Preview(); !got.IsRelayed {
+		if got := r.Preview(Request{}); !got.IsRelayed {
 			t.Errorf("cut off: %+v", got)
 		}
 	})

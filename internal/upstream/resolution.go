@@ -226,9 +226,10 @@ func (p *Pool) refresh() {
 	p.renew(p.resolved.Load())
 }
 
-// waitsForLookup reports whether l, whose attempts have failed, should wait for a new address. If so, it rules out the
-// endpoints that it has tried, which a wait would otherwise offer again.
-func (l *Lease) waitsForLookup() bool {
+// waitsForLookup reports whether the client, whose attempts have failed, should wait for a new address. If so, it rules
+// out the endpoints that it has tried, which a wait would otherwise offer again.
+func (a Admission) waitsForLookup() bool {
+	l := a.lease
 	if l.Err() == nil || !l.pool.awaitsLookup.Load() {
 		return false
 	}

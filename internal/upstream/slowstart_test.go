@@ -45,8 +45,8 @@ func TestOnlyRequestsGetASlowStart(t *testing.T) {
 		isSlow          bool
 	}{
 		{"request", false, false, func(*Lease) {}, true},
-		{"forward authentication", false, false, func(l *Lease) { l.ExpectSubrequest(netip.IPv6Loopback()) }, true},
-		{"WebSocket of an http.proxy", false, false, func(l *Lease) { l.ExpectHandshake(netip.IPv6Loopback()) }, false},
+		{"forward authentication", false, false, func(l *Lease) { l.Admission().ExpectSubrequest(netip.IPv6Loopback()) }, true},
+		{"WebSocket of an http.proxy", false, false, func(l *Lease) { l.Admission().ExpectHandshake(netip.IPv6Loopback()) }, false},
 		{"client of a proxy", true, false, func(*Lease) {}, false},
 		{"client of a proxy without pacing", true, true, func(*Lease) {}, true},
 	} {

@@ -159,20 +159,21 @@ func WaitStartFromWallClock(kept time.Time) time.Time {
 	return runclock.FromReal(now).Add(kept.Sub(now))
 }
 
-// SnapshotWaitDeadline returns the wall-clock time at which the client's wait for a backend times out, for a snapshot. It is zero if
-// the client has not waited.
-func (l *Lease) SnapshotWaitDeadline() time.Time {
+// SnapshotWaitDeadline returns the wall-clock time at which the client's wait for a backend times out, for a snapshot.
+// It is zero if the client has not waited.
+func (a Admission) SnapshotWaitDeadline() time.Time {
+	l := a.lease
 	if l.retry == nil || l.retry.deadline.IsZero() {
 		return time.Time{}
 	}
 	return WaitStartToWallClock(l.retry.deadline)
 }
 
-// RestoreDeadline sets the deadline that [Lease.SnapshotWaitDeadline] has saved. The queue is ordered by deadline, so this also
-// restores the client's position.
-func (l *Lease) RestoreDeadline(kept time.Time) {
+// RestoreDeadline sets the deadline that [Admission.SnapshotWaitDeadline] has saved. The queue is ordered by deadline,
+// so this also restores the client's position.
+func (a Admission) RestoreDeadline(kept time.Time) {
 	if !kept.IsZero() {
-		l.retryState().deadline = WaitStartFromWallClock(kept)
+		a.lease.retryState().deadline = WaitStartFromWallClock(kept)
 	}
 }
 

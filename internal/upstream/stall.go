@@ -105,7 +105,7 @@ func (q *waitQueue) beginRecovery(r *recovery) {
 	for w := range q.all() {
 		s := w.lease.retry
 		mayUseBackend := s.awaits == nil || s.awaits == r.pacer
-		if w.lease.isPaced() && !s.isHandover && mayUseBackend {
+		if w.lease.Admission().isPaced() && !s.isHandover && mayUseBackend {
 			paced = append(paced, w)
 			if !s.hasClosed && r.patientAt(w).Before(r.began) {
 				patient++

@@ -29,8 +29,8 @@ func newStalled(t *testing.T, giveUp func(i int, l *Lease)) *stalled {
 	for i := range 60 {
 		time.Sleep(100 * time.Millisecond)
 		c := &pacedClient{Lease: s.NewLease(Request{}), arrived: time.Now()}
-		c.beginPacing(c.arrived)
-		c.Wait(c.arrived.Add(30*time.Second), s.loop.Post, func(err error) {
+		c.Admission().beginPacing(c.arrived)
+		c.Admission().Wait(c.arrived.Add(30*time.Second), s.loop.Post, func(err error) {
 			if err != nil {
 				t.Errorf("client %d: %v", i, err)
 			}
@@ -106,7 +106,7 @@ func TestPatientClientsAreNotDeferredAfterAStall(t *testing.T) {
 func TestDataOfClosedClientsIsSpreadOutAfterAStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStalled(t, func(i int, l *Lease) {
-			if !l.ClientClosed() {
+			if !l.Admission().ClientClosed() {
 				t.Errorf("client %d has closed late, and has not given up", i)
 			}
 		})

@@ -127,8 +127,9 @@ func (l *Lease) nextPool() *Pool {
 	return l.pool
 }
 
-// awaitsReview reports whether l has to wait until a reload has checked that the new configuration still admits its client.
-func (l *Lease) awaitsReview() bool {
+// awaitsReview reports whether w has to wait until a reload has checked that the new configuration still admits it.
+func (w *waiter) awaitsReview() bool {
+	l := &w.lease
 	return l.pool.active.Load().isReviewing.Load() && l.nextPool() != l.pool
 }
 
@@ -144,10 +145,10 @@ func (l *Lease) followReload() bool {
 }
 
 // Migrate moves the lease to p, with its slot and its connection. It keeps its place in the wait queue if p has the same
-// queue. Otherwise it leaves the queue, which [Lease.IsWaiting] shows, and keeps its deadline for the next wait.
+// queue. Otherwise it leaves the queue, which [Admission.IsWaiting] shows, and keeps its deadline for the next wait.
 // The lease must not be in the middle of a connection attempt.
 func (l *Lease) Migrate(p *Pool) {
-	if l.IsWaiting() && !l.pool.queue.migrate(l.retry.waiter, p) {
+	if l.Admission().IsWaiting() && !l.pool.queue.migrate(l.retry.waiter, p) {
 		l.Release()
 	}
 	l.endPromise() // p may have another queue

@@ -29,7 +29,7 @@ func TestWaitersKeepTheirOrderAndDeadlinesInReloads(t *testing.T) {
 		leases := make([]Lease, 5)
 		wait := func(i int) {
 			leases[i] = first.NewLease(Request{})
-			leases[i].Wait(began.Add(10*time.Second), lp.Post, func(err error) {
+			leases[i].Admission().Wait(began.Add(10*time.Second), lp.Post, func(err error) {
 				if errors.Is(err, outage.ErrNoneFree) {
 					timedOut = append(timedOut, i)
 				} else if err == nil && leases[i].Owner() == "third" {
@@ -69,7 +69,7 @@ func TestWaiterAvoidsTheSameEndpointAfterAReload(t *testing.T) {
 	r.connect(Request{})
 	l.Skip(errOff)
 	got := -1
-	l.Wait(time.Time{}, lp.Post, func(error) { got = l.Backend().Index })
+	l.Admission().Wait(time.Time{}, lp.Post, func(error) { got = l.Backend().Index })
 	r.reload(t, 3, Options{Accepts: accepts, Maximum: 1})
 	if lp.Settle(); got != 2 {
 		t.Errorf("the client got backend %d, want the new one", got)
@@ -86,7 +86,7 @@ func TestNoClientFollowsAReloadBeforeItsReview(t *testing.T) {
 	leases := make([]Lease, 4)
 	for i := range leases {
 		leases[i] = r.NewLease(Request{})
-		leases[i].Wait(time.Time{}, lp.Post, func(error) { served = append(served, i) })
+		leases[i].Admission().Wait(time.Time{}, lp.Post, func(error) { served = append(served, i) })
 	}
 	next := newRig(t, 5, Options{Accepts: accepts, Maximum: 1, State: r.State})
 	next.AwaitReview()
@@ -125,13 +125,13 @@ func TestWaiterOfAnAcceptThatWasSplitOffKeepsItsPool(t *testing.T) {
 	var owners []any
 	wait := func(p *Pool) *Lease {
 		l := p.NewLease(Request{})
-		l.Wait(time.Time{}, lp.Post, func(error) { owners = append(owners, l.Owner()) })
+		l.Admission().Wait(time.Time{}, lp.Post, func(error) { owners = append(owners, l.Owner()) })
 		return &l
 	}
 	wait(r.Pool)
 	migrated := wait(r.Pool)
 	next := r.reload(t, 2, Options{Accepts: accepts[:1], Maximum: 1, Owner: "new"})
-	if migrated.Migrate(next.Pool); !migrated.IsWaiting() {
+	if migrated.Migrate(next.Pool); !migrated.Admission().IsWaiting() {
 		t.Error("a lease has lost its place in the same queue")
 	}
 	next.queue.dispatch()

@@ -14,17 +14,17 @@ import (
 // Responded records the status of the final response to the request or handshake of l.
 func (l *Lease) Responded(status int) {
 	l.endpoint.streakOf(l).record(status, &l.pool.picks)
-	if status != http.StatusSwitchingProtocols || l.isHandshake() { // a 101 without a handshake only means that a TCP backend has connected
+	if status != http.StatusSwitchingProtocols || l.Admission().isHandshake() { // a 101 without a handshake only means that a TCP backend has connected
 		l.pool.queue.noteResponse(&l.endpoint.pacer)
 	}
-	isAuthorized := l.isSubrequest() && status/100 == 2
+	isAuthorized := l.Admission().isSubrequest() && status/100 == 2
 	isAccepted := status == http.StatusSwitchingProtocols || isAuthorized
-	if h := l.handshake(); h != nil {
+	if h := l.Admission().handshake(); h != nil {
 		h.Answered(isAccepted)
-		l.endHandshake()
+		l.Admission().endHandshake()
 	}
 	if isAccepted { // free the retry state, which a long-lived connection does not need
-		l.cancelPlace()
+		l.Admission().cancelPlace()
 		l.retry = nil
 	}
 }
@@ -62,7 +62,7 @@ const (
 // streakOf returns e's count of consecutive 5xx responses to handshakes or to plain requests, whichever l is for. A server
 // may serve its pages, and fail its WebSockets.
 func (e *Endpoint) streakOf(l *Lease) *errorStreak {
-	if l.isHandshake() && !l.isSubrequest() {
+	if l.Admission().isHandshake() && !l.Admission().isSubrequest() {
 		return &e.handshakeErrors
 	}
 	return &e.requestErrors

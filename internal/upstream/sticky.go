@@ -100,9 +100,9 @@ func (s Sticky) valueOf(c *session.Request) []byte {
 	return value
 }
 
-// AffinityCookie returns the name=value that pins a new session to the leased endpoint.
-func (l *Lease) AffinityCookie() string {
-	return l.pool.o.Sticky.Cookie + affinitySuffix + "=" + strconv.FormatUint(l.endpoint.id, 16)
+// affinityCookie returns the name=value that pins a new session to e.
+func (s *Sticky) affinityCookie(e *Endpoint) string {
+	return s.Cookie + affinitySuffix + "=" + strconv.FormatUint(e.id, 16)
 }
 
 // AffinityCookieFor returns the Set-Cookie value that pins the client to the leased endpoint if the backend's setCookie
@@ -119,7 +119,7 @@ func (l *Lease) AffinityCookieFor(setCookie []byte) []byte {
 	if string(name) != o.Sticky.Cookie {
 		return nil
 	}
-	return append([]byte(l.AffinityCookie()), attributes...)
+	return append([]byte(o.Sticky.affinityCookie(l.endpoint)), attributes...)
 }
 
 // FailoverCookie returns the name=value that keeps an existing session on the leased endpoint, or "" if the client is

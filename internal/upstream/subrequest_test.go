@@ -19,9 +19,9 @@ func TestSubrequestsAreSampledUnlessTheServerIsSlow(t *testing.T) {
 			for j := range leases {
 				l := &leases[j]
 				*l = p.NewLease(Request{})
-				l.ExpectSubrequest(netip.IPv6Loopback())
-				if err := l.Acquire(); err != nil || !l.MayReuse() {
-					t.Fatalf("round %d: error %v, may reuse a connection: %t", i, err, l.MayReuse())
+				l.Admission().ExpectSubrequest(netip.IPv6Loopback())
+				if err := l.Acquire(); err != nil || !l.Admission().MayReuse() {
+					t.Fatalf("round %d: error %v, may reuse a connection: %t", i, err, l.Admission().MayReuse())
 				}
 				if l.retry != nil {
 					places++

@@ -71,9 +71,10 @@ func (e *Endpoint) isCrowdedOut(err error, began time.Time) bool {
 	return e.Pacing().Until.After(began) || e.pacer.IsQueued(time.Since(began))
 }
 
-// avoidsSilent reports whether l is a sticky client whose connect has timed out, and connects to e time out too. Moving
-// its session there would gain nothing.
-func (l *Lease) avoidsSilent(e *Endpoint) bool {
+// avoidsSilent reports whether the client is sticky, its connect has timed out, and connects to e time out too.
+// Moving its session there would gain nothing.
+func (c *choice) avoidsSilent(e *Endpoint) bool {
+	l := &c.lease
 	if l.retry == nil || !l.IsSticky() {
 		return false
 	}

@@ -85,7 +85,7 @@ func (c *connector) stop() {
 // dial starts connecting to a backend, unless the connector is stopped, is already waiting for one, or has a
 // connection, for example one inherited in a binary upgrade.
 func (c *connector) dial() {
-	if !c.stopped.Load() && c.ch == nil && !c.lease.IsWaiting() {
+	if !c.stopped.Load() && c.ch == nil && !c.lease.Admission().IsWaiting() {
 		c.attempt().Start()
 	}
 }

@@ -57,9 +57,9 @@ func (s *site) newLease(v httpsite.Requester, isSubrequest bool) upstream.Lease 
 	}
 	l := s.h.upstreams.NewLease(r)
 	if head := v.Request().Head; head.IsUpgrade() && !head.HasBody() {
-		l.ExpectHandshake(v.RemoteAddr().Addr())
+		l.Admission().ExpectHandshake(v.RemoteAddr().Addr())
 	} else if isSubrequest {
-		l.ExpectSubrequest(v.RemoteAddr().Addr())
+		l.Admission().ExpectSubrequest(v.RemoteAddr().Addr())
 	}
 	return l
 }

@@ -52,7 +52,7 @@ func (c *connection) BeginWait() (time.Time, bool) {
 	if c.req.queued.IsZero() {
 		c.req.queued = runclock.Now()
 	}
-	if c.lease.IsHeldByLimit() { // The service is only busy. Reporting a failure would make balancers move its clients.
+	if c.lease.Admission().IsHeldByLimit() { // The service is only busy. Reporting a failure would make balancers move its clients.
 		c.endDial()
 	} else {
 		c.beginDial()
@@ -123,7 +123,7 @@ func (c *connection) OnUnserved(err error) {
 
 // reuseIdle sends the request on an idle connection to the leased endpoint, and reports false if there is none.
 func (c *connection) reuseIdle() bool {
-	if c.v.IsRetry() || c.req.refusals+c.req.resends > 0 || !c.lease.MayReuse() {
+	if c.v.IsRetry() || c.req.refusals+c.req.resends > 0 || !c.lease.Admission().MayReuse() {
 		return false
 	}
 	idle := c.h.idle(c.pool, c.lease.Endpoint(), c.isCall(), c.v, c.req.noRetry)

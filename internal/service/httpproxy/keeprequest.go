@@ -123,7 +123,7 @@ func (k *KeptRequest) Continue(v httpsite.Visit, at httpsite.Site, p session.Pas
 	if k.Stream < 0 {
 		c.early = buffers.Clone(k.Unsent)
 		if c.req.key != "" {
-			c.lease.ExpectHandshake(v.RemoteAddr().Addr())
+			c.lease.Admission().ExpectHandshake(v.RemoteAddr().Addr())
 		}
 		if c.buffer == nil || !c.buffer.Collecting {
 			if c.req.queued.IsZero() { // The request already had a backend, so it goes ahead of queued requests.

@@ -73,7 +73,7 @@ func (t *upgradeClaim) Placement() session.Placement {
 }
 
 // Abandoned implements [httpsite.Visitor].
-func (t *upgradeClaim) Abandoned(c session.Session) { t.lease.RecordFirstReplyWait(c) }
+func (t *upgradeClaim) Abandoned(c session.Session) { t.lease.Admission().RecordFirstReplyWait(c) }
 
 // Outcomes implements [httpsite.Visitor].
 func (t *upgradeClaim) Outcomes() *outcomes.Recorder { return t.lease.Owner().(*Handler).o.Outcomes }

@@ -103,7 +103,7 @@ func (s *site) take(v httpsite.Requester, lease upstream.Lease) (c *connection, 
 	} else {
 		err = lease.AcquireAvoiding(p.avoid)
 	}
-	if err == nil && !attached && !v.IsRetry() && lease.MayReuse() {
+	if err == nil && !attached && !v.IsRetry() && lease.Admission().MayReuse() {
 		c = h.idle(p, lease.Endpoint(), h.backends[0].isGRPC && isGRPC(v.Request().Head), v, !v.Request().CanRetry())
 	}
 	switch {

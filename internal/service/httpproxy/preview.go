@@ -23,7 +23,7 @@ func (h *Handler) PreviewSubrequest(v httpsite.Requester) (to upstream.Preview, 
 
 func (s *site) preview(v httpsite.Requester, visit httpsite.Visit) (to upstream.Preview, head []byte) {
 	r, lease := v.Request().Head, s.newLease(v, visit == nil)
-	to = lease.Preview()
+	to = s.h.upstreams.Preview(lease.Request())
 	c := &connection{h: s.h, w: v.Worker(), backend: &s.h.backends[to.Backend]}
 	c.begin(s, v, visit, r)
 	return to, s.appendRequest(nil, c, r)

@@ -58,8 +58,8 @@ func (c visitor) HalfClosed()                  {}
 // abandon records that the client no longer waits for the response. The lease may take over the connection, to see
 // whether the backend still responds.
 func (c *connection) abandon() {
-	if c.connected && c.lease.Abandon() && !c.isHTTP2() {
-		c.lease.Linger(c.t, bytesOf(c.held))
+	if c.connected && c.lease.Admission().Abandon() && !c.isHTTP2() {
+		c.lease.Admission().Linger(c.t, bytesOf(c.held))
 		c.t, c.connected = nil, false
 	}
 }

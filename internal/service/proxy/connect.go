@@ -62,9 +62,9 @@ func (p *pair) init(client netip.AddrPort, req *session.Request) {
 
 func (p *pair) attempt() upstream.Attempt {
 	if p.s.hasHandshakes {
-		p.lease.ExpectHandshake(p.clientAddr().Addr())
+		p.lease.Admission().ExpectHandshake(p.clientAddr().Addr())
 		if p.handover != nil && p.handover.moved {
-			p.lease.ExpectHandover()
+			p.lease.Admission().ExpectHandover()
 		}
 	}
 	return upstream.Attempt{Lease: &p.lease, Loop: p.w.Loop, Caller: caller{p}}
@@ -173,11 +173,11 @@ func (p *pair) clientAddr() (addr netip.AddrPort) {
 // the backend still responds.
 func (p *pair) abandonDial() {
 	ws := websocket.Of(p.far)
-	if ws == nil || p.state != stateDialing || !ws.AwaitsResponse() || !p.lease.Abandon() {
+	if ws == nil || p.state != stateDialing || !ws.AwaitsResponse() || !p.lease.Admission().Abandon() {
 		p.far.Abort()
 		return
 	}
-	p.lease.Linger(ws.DetachHandshake())
+	p.lease.Admission().Linger(ws.DetachHandshake())
 	p.far, p.state = nil, stateIdle
 	p.release()
 }
@@ -266,7 +266,7 @@ func (p *pair) isServerFault(status int) bool {
 
 // IsQueued reports whether the handshake is waiting its turn at a busy backend, so that the default timeout does not
 // apply.
-func (p *pair) IsQueued() bool { return p.lease.IsQueued(clock() - p.began) }
+func (p *pair) IsQueued() bool { return p.lease.Admission().IsQueued(clock() - p.began) }
 
 // PromiseSlot reports whether ending this session would unblock a client that waits at the backend's connection limit. If
 // so, the caller must end the session soon. It is used for resumable sessions whose own clients are disconnected.

@@ -102,7 +102,7 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	if keepsHandover {
 		k.Trip = p.handover.snapshot(p)
 	} else {
-		k.WaitUntil = p.lease.SnapshotWaitDeadline()
+		k.WaitUntil = p.lease.Admission().SnapshotWaitDeadline()
 	}
 	isAborted := k.Closing && p.end.up.state != delivered
 	if isAborted || !p.isConnected() {
@@ -204,7 +204,7 @@ func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 		return false
 	case travels, k.Far == nil && !k.Closing && wantsBackend:
 		k.Far, p.state = nil, stateQueued
-		p.lease.RestoreDeadline(k.WaitUntil)
+		p.lease.Admission().RestoreDeadline(k.WaitUntil)
 		p.w.Loop.Post(p.redial) // Dial only after all loops have restored their leases, which count against the limits.
 		return true
 	case k.Far == nil:
@@ -226,7 +226,7 @@ func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 
 // redial finds a backend for a restored pair, unless it has ended or a reload has queued it meanwhile.
 func (p *pair) redial() {
-	if p.state == stateQueued && !p.lease.IsWaiting() && p.far == nil && p.needsBackend() {
+	if p.state == stateQueued && !p.lease.Admission().IsWaiting() && p.far == nil && p.needsBackend() {
 		p.dial()
 	}
 }

@@ -35,7 +35,7 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 		p.far.Rehome(p, d, to)
 		session.ReassignBackend(p.far, ch)
 		p.far.SetHighWater(s.o.MaxPending)
-	case p.state == stateQueued && !p.lease.IsWaiting():
+	case p.state == stateQueued && !p.lease.Admission().IsWaiting():
 		p.attempt().Wait()
 	}
 	p.resume(ch)

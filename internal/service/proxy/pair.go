@@ -247,7 +247,7 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 		return
 	}
 	if p.isConnected() {
-		p.lease.RecordFirstReplyWait(ch)
+		p.lease.Admission().RecordFirstReplyWait(ch)
 	}
 	frame := closeFrame{p.codeForBackend(code), string(reason)}
 	p.noteClosed()

@@ -216,7 +216,7 @@ func (s *Service) Preview(w *session.Worker, r *session.Request) upstream.Previe
 	p := &pair{s: s, w: w, protocol: r.Protocol, deflate: r.Deflate}
 	p.handshake = &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols}
 	p.init(client, r)
-	to := p.lease.Preview()
+	to := s.upstreams.Preview(p.lease.Request())
 	if d := s.o.Targets[to.Backend].WebSocket; d != nil {
 		p.dialWebSocket(d, session.DialInfo{})
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A TCP client that waits in the queue is read from, so that the queue learns when it gives up; see [upstream.Lease.ClientClosed].
+// A TCP client that waits in the queue is read from, so that the queue learns when it gives up; see [upstream.Admission.ClientClosed].
 
 const (
 	// maxQueuedInput is how many bytes of a queued client are buffered before reading stops.
@@ -54,10 +54,10 @@ func (p *pair) silence() time.Duration {
 // count, because it merely marks the end of an upload.
 func (p *pair) noteClosed() {
 	if p.awaitsReset() { // Writing the reply has run into the client's reset.
-		p.lease.RecordWastedReply()
+		p.lease.Admission().RecordWastedReply()
 	}
 	if p.early != nil && p.isQueuedStream() && !p.hasGivenUp && p.silence() >= overload.MaxDelay {
-		p.hasGivenUp = p.lease.ClientClosed()
+		p.hasGivenUp = p.lease.Admission().ClientClosed()
 	}
 }
 
@@ -67,7 +67,7 @@ func (p *pair) noteReply() {
 	far := streamOf(p.far)
 	p.hasWaited, p.hasGivenUp = false, p.hasGivenUp && far != nil
 	if far != nil {
-		p.lease.Replied()
+		p.lease.Admission().Replied()
 	}
 	if p.hasGivenUp {
 		p.earlyAt = clockMillis()
@@ -89,7 +89,7 @@ const maxResetWait = time.Second
 func (p *pair) checkReset(near, far *session.Stream) {
 	switch {
 	case near.WasReset():
-		p.lease.RecordWastedReply()
+		p.lease.Admission().RecordWastedReply()
 	case near.Connection().Sending() && p.silence() < maxResetWait:
 		far.SetTimeout(session.Tick)
 		return

@@ -1,0 +1,128 @@
+package upstream
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/util/pacing"
+	"github.com/kzfast/kzfast/internal/util/runclock"
+)
+
+// An Admission decides when the client of a [Lease] may proceed to a backend, while the lease says to which one. It
+// makes the client wait in the pool's queue for a free slot, for room in a listen queue (pacing.go), for the limit on
+// unanswered handshakes (handshakes.go), or for a backend that accepts connections again (hold.go). It also tells the
+// queue of clients that give up (stall.go).
+//
+// Like an [Attempt], it is a temporary value. Its state is allocated only for a client that waits, fails or sends a
+// handshake, and is freed when the backend has accepted that client, so an idle connection does not pay for it.
+type Admission struct{ lease *Lease }
+
+// Admission returns the admission of the lease's client. It is valid until the lease is moved.
+func (l *Lease) Admission() Admission { return Admission{l} }
+
+// An admissionState holds the waits and reservations of an [Admission] until its client is connected.
+type admissionState struct {
+	deadline time.Time // set by the first wait; later waits do not extend it
+	waiter   *waiter   // non-nil while the client is in the wait queue
+
+	pacedSince time.Time     // when the client first met a full listen queue; zero if it has not
+	place      *pacing.Pacer // the connect limiter at which the next dial has a reservation, or nil
+	placedAt   time.Time
+	chosen     *Endpoint     // the endpoint among whose waiters a throttled client counts, or nil
+	awaits     *pacing.Pacer // the connect limiter for which the client waits, if only one endpoint will do
+	heldBy     *Endpoint     // the endpoint at whose handshake limit a sticky client waits, or nil
+
+	requestState
+}
+
+// A requestState is the part of an [admissionState] that lasts until the response.
+type requestState struct {
+	repeats   int  // how often the first bytes were dropped and sent again
+	hasClosed bool // the TCP client has sent a FIN after a long wait
+	isOverdue bool // the wait for a backend has timed out once, and was extended to deliver a closed client's data
+	isRequest bool // the lease of a proxy service is for an HTTP request
+
+	isOnHold  bool      // the client waits for an endpoint to accept connections; see hold.go
+	holdUntil time.Time // when it fails instead, on the clock of package runclock; zero if it was never on hold
+
+	// These fields serve the limit on unanswered handshakes; see handshakes.go.
+	client       netip.Addr
+	handshake    *pacing.Handshake
+	isHandshake  bool
+	isSubrequest bool // the request goes to an authentication server, and is limited like a handshake
+	isHandover   bool
+	heldBackAt   time.Time
+}
+
+// isNeededUntilResponse reports whether r has to outlive the connect, because the request may yet be sent again.
+func (r *requestState) isNeededUntilResponse(wasRejected bool) bool {
+	return r.repeats > 0 || r.isHandshake || wasRejected
+}
+
+// forever is the wait of a client whose timeout is switched off.
+const forever = 100 * 365 * 24 * time.Hour
+
+// Wait joins the wait queue after Acquire has returned [ErrBusy]. It later calls done with the result of acquiring, or
+// with [outage.ErrNoneFree] or [outage.ErrBackedUp] at the deadline. After a Release, done is not called.
+//
+// The deadline is on the clock of package runclock, and zero means none. post must run a function on the lease's event
+// loop, and report false if that loop has ended.
+func (a Admission) Wait(deadline time.Time, post func(func()) bool, done func(error)) {
+	l := a.lease
+	w := a.newWaiter(deadline)
+	deliver := func() {
+		if l.retry == nil || l.retry.waiter != w {
+			w.lease.Release()
+			return
+		}
+		*l = w.lease
+		done(w.err)
+	}
+	w.notify = func() {
+		if !post(deliver) {
+			w.lease.Release()
+		}
+	}
+	l.retry.waiter = w
+	l.pool.queue.enqueue(w)
+}
+
+// newWaiter releases the lease, and returns an entry for the wait queue that has a copy of it. The copy forgets which
+// endpoints have failed, since they may recover during the wait.
+func (a Admission) newWaiter(deadline time.Time) *waiter {
+	l := a.lease
+	l.Release()
+	r := l.retryState()
+	if deadline.IsZero() {
+		deadline = runclock.Now().Add(forever)
+	}
+	if r.deadline.IsZero() {
+		r.deadline = deadline
+	}
+	w := &waiter{lease: *l, since: cmp.Or(r.pacedSince, time.Now()), chosen: r.chosen}
+	w.lease.retry = &retryState{
+		skipped: SetOf(r.skipped.list), received: slices.Clone(r.received), relayFailures: r.relayFailures,
+		err: r.err, bound: r.bound,
+		admissionState: admissionState{
+			deadline: r.deadline, pacedSince: r.pacedSince, chosen: r.chosen, requestState: r.requestState,
+		},
+	}
+	return w
+}
+
+// IsWaiting reports whether the lease has joined the wait queue, and has not been told the result.
+func (a Admission) IsWaiting() bool { return a.lease.retry != nil && a.lease.retry.waiter != nil }
+
+// HasWaited reports whether the client has been in the wait queue, and has no connection yet.
+func (a Admission) HasWaited() bool { return a.lease.retry != nil && !a.lease.retry.deadline.IsZero() }
+
+// endAttempt reports the first outcome of a dequeued client to the wait queue; later calls do nothing.
+func (a Admission) endAttempt(o outcome) {
+	l := a.lease
+	if l.dequeued {
+		l.dequeued = false
+		l.pool.queue.attemptEnded(o)
+	}
+}
