@@ -76,6 +76,8 @@ type choice struct {
 	considered            int
 	someFull, primaryFull bool // some healthy endpoint is full; some healthy one that is no backup is full
 	mayBeFreed            bool
+
+	knowsExemption, isExempt bool // the cached result of skipsSlowStart
 }
 
 // search considers all candidates that may win.
@@ -111,7 +113,7 @@ func (c *choice) consider(i int) {
 	case !l.healthyOnly && l.retry.hasFailed(e), !l.healthyOnly && l.retry.wouldRepeat(e), isDown && p.refuses(e):
 	case isDown && a.holdsOutFor(e):
 	case c.policy == Hash: // a sticky client waits for its own endpoint, so limits are checked only after the pick
-		c.best.keepBetter(rank(e, isDown, l, c.policy), i)
+		c.best.keepBetter(c.rank(e, isDown), i)
 	case e.isAtLimit(l), !a.awaitsWindow(e, c.policy) && a.isWindowFull(e),
 		(c.policy != InOrder || !a.fitsUnderMaximum(e)) && a.isHeldBackBy(e):
 		c.someFull = c.someFull || !isDown
@@ -120,7 +122,7 @@ func (c *choice) consider(i int) {
 		}
 		c.mayBeFreed = c.mayBeFreed || a.waitsForLastResort()
 	default:
-		c.best.keepBetter(rank(e, isDown, l, c.policy), i)
+		c.best.keepBetter(c.rank(e, isDown), i)
 	}
 }
 
@@ -157,42 +159,44 @@ func (c *candidate) keepBetter(rival candidate, index int) {
 	}
 }
 
-func rank(e *Endpoint, isDown bool, l *Lease, policy Policy) candidate {
-	c := candidate{endpoint: e, tier: primary, weight: e.Backend.weight}
-	if c.weight == 0 {
-		c.tier, c.weight = backup, 1
+// rank returns the tier and the score of e for the client.
+func (c *choice) rank(e *Endpoint, isDown bool) candidate {
+	l, policy := &c.lease, c.policy
+	r := candidate{endpoint: e, tier: primary, weight: e.Backend.weight}
+	if r.weight == 0 {
+		r.tier, r.weight = backup, 1
 	}
 	switch isPinned := policy == Hash && l.pin == e.id; {
 	case isPinned && isDown:
-		c.tier = pinnedDown
+		r.tier = pinnedDown
 	case isPinned:
-		c.tier = pinned
-	case isDown && c.tier == backup:
-		c.tier = backupDown
+		r.tier = pinned
+	case isDown && r.tier == backup:
+		r.tier = backupDown
 	case isDown:
-		c.tier = down
-	case e.untested.Load() && c.tier == backup:
-		c.tier = backupUntested
+		r.tier = down
+	case e.untested.Load() && r.tier == backup:
+		r.tier = backupUntested
 	case e.untested.Load():
-		c.tier = untested
+		r.tier = untested
 	}
 	switch policy {
 	case InOrder: // all scores are equal, so the first wins
 	case Hash:
-		c.score = rendezvous(e.id, l.key) / c.weight
+		r.score = rendezvous(e.id, l.key) / r.weight
 	case longLivedRoundRobin:
-		c.score = float64(e.longLivedTurn.Load())
+		r.score = float64(e.longLivedTurn.Load())
 	case RoundRobin, LeastConnections:
-		c.weight *= e.slowStartFactor(l)
-		c.score, c.tieBreak = e.scores(policy, c.weight)
+		r.weight *= c.slowStartFactor(e)
+		r.score, r.tieBreak = e.scores(policy, r.weight)
 		if policy == LeastConnections { // clients that pacing has queued for e count as its connections
-			c.score += float64(slots(e.waiters.Load()).all()) / c.weight
+			r.score += float64(slots(e.waiters.Load()).all()) / r.weight
 		}
 		if policy == LeastConnections && e.streakOf(l).sitsOut(l.pool) {
-			c.score += failingPenalty
+			r.score += failingPenalty
 		}
 	}
-	return c
+	return r
 }
 
 // scores returns the load-balancing score of e under policy, and a tie-breaker, before any per-client adjustment. Lower is

@@ -26,8 +26,16 @@ func (l *Lease) isLongLived() bool {
 	return !l.retry.isRequest && !l.retry.isSubrequest && (l.framed || l.retry.isHandshake)
 }
 
-func (l *Lease) skipsSlowStart() bool {
-	return l.isLongLived() && !l.pool.o.Unpaced && !l.pool.hasShortConnections()
+// exemptsLongLived reports whether long-lived connections skip the slow start. It scans the endpoints.
+func (p *Pool) exemptsLongLived() bool { return !p.o.Unpaced && !p.hasShortConnections() }
+
+// skipsSlowStart reports whether the client may go to a recovering endpoint at its full weight. It decides once for
+// each pick.
+func (c *choice) skipsSlowStart() bool {
+	if !c.knowsExemption {
+		c.knowsExemption, c.isExempt = true, c.lease.isLongLived() && c.lease.pool.exemptsLongLived()
+	}
+	return c.isExempt
 }
 
 // hasShortConnections reports whether a slow start is in progress, and the pool holds no more than one connection for each
@@ -51,8 +59,8 @@ func (p *Pool) hasShortConnections() bool {
 
 func (e *Endpoint) beginSlowStart() { e.slowStart.Store(monotonic.Now()) }
 
-// slowStartFactor returns the multiplier of the endpoint's weight for l, which ramps up to 1 after a recovery.
-func (e *Endpoint) slowStartFactor(l *Lease) float64 {
+// slowStartFactor returns the multiplier of the weight of e for the client, which ramps up to 1 after a recovery.
+func (c *choice) slowStartFactor(e *Endpoint) float64 {
 	began := e.slowStart.Load()
 	if began == 0 {
 		return 1
@@ -62,7 +70,7 @@ func (e *Endpoint) slowStartFactor(l *Lease) float64 {
 	case part >= 1:
 		e.slowStart.CompareAndSwap(began, 0)
 		return 1
-	case l.skipsSlowStart():
+	case c.skipsSlowStart():
 		return 1
 	}
 	return max(part, minSlowStart)
@@ -78,5 +86,5 @@ func (s *State) noteSlowTurn(e *Endpoint) {
 
 // needsOwnRound reports whether l must use [longLivedRoundRobin] in place of [RoundRobin].
 func (l *Lease) needsOwnRound() bool {
-	return l.pool.round.Load() < l.pool.slowTurnsUntil.Load() && l.skipsSlowStart()
+	return l.pool.round.Load() < l.pool.slowTurnsUntil.Load() && l.isLongLived() && l.pool.exemptsLongLived()
 }

@@ -277,13 +277,14 @@ func (p *Pool) RebalanceTarget(client any) *Backend {
 	if !l.hasConn || !l.hasSlot || l.pool.State != p.State || l.key == 0 || l.rejected {
 		return nil
 	}
-	var home candidate
 	r := p.current()
-	r.searchByHash(l, &home, func(i int) {
+	c := choice{pool: p, from: r, lease: *l, policy: Hash}
+	home := &c.best
+	r.searchByHash(l, home, func(i int) {
 		e := r.candidates[i]
 		takesClients := !e.isDown() && !e.untested.Load() && !e.Drained()
 		if takesClients || e.isSameServer(l.endpoint) {
-			home.keepBetter(rank(e, false, l, Hash), i)
+			home.keepBetter(c.rank(e, false), i)
 		}
 	})
 	if home.endpoint == nil || home.endpoint.id == l.endpoint.id {
