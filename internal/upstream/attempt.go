@@ -167,20 +167,3 @@ func (l *Lease) Connect(ctx context.Context, deadline time.Time, dial DialFunc) 
 		}
 	}
 }
-
-// Bind restricts l to the endpoint e, regardless of its health and limits. A failed attempt is then not retried.
-func (l *Lease) Bind(e *Endpoint) { l.retryState().bound = e }
-
-// takeBoundSlot assigns the client to the endpoint that [Lease.Bind] has fixed. It returns the error of an earlier attempt,
-// or [ErrBusy] if too many connects to that endpoint are in progress.
-func (l *Lease) takeBoundSlot() error {
-	switch e := l.retry.bound; {
-	case l.Err() != nil:
-		return l.Err()
-	case !l.Admission().reservePlace(e):
-		return ErrBusy
-	default:
-		l.takeSlotAt(e)
-		return nil
-	}
-}

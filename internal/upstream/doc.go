@@ -1,8 +1,8 @@
 // Package upstream balances the clients of a service over its backends and checks their health.
 //
 // A [Pool] has one [Backend] for each <connect> of the service, and one [Endpoint] for each address that the name of a
-// backend resolves to. A client holds a [Lease] on an endpoint for as long as it uses it. An [Attempt] gets it that lease
-// and a connection, for every kind of service:
+// backend resolves to. A client holds a [Lease] on an endpoint for as long as it uses it, and its [Admission] decides
+// when it may dial. An [Attempt] gets it that lease and a connection, for every kind of service:
 //
 //	Start ─▶ Acquire ─▶ Caller.Dial ─▶ Lease.Connected
 //	           ▲  └─▶ Wait    │
@@ -29,21 +29,24 @@
 //
 // The files are:
 //
+//	lease.go       a client's slot and connection; acquire.go: how it gets them
+//	retry.go       what follows from a failed dial, and why one refusal behind a virtual IP is no failure
+//	admission.go   when a client may proceed
 //	policy.go      which endpoint a client gets
 //	sticky.go      how a client is recognized, for sticky sessions
 //	limits.go      when an endpoint is full
 //	view.go        how the WebSockets of an http.proxy share its pool
-//	queue.go       clients that wait for a free endpoint; lane.go: how requests and WebSockets take turns
+//	queue.go       clients that wait for a free endpoint; waiter.go: one of them
+//	dispatch.go    how they are served; lane.go: how requests and WebSockets take turns
+//	stall.go       what the queue learns from clients that give up
 //	pacing.go      how connections are limited to what a listen queue takes
 //	handshakes.go  how handshakes are limited to what a backend answers in time
 //	status.go      what follows from a 5xx response, and when a request is sent again
 //	healthstate.go the states of an endpoint, and their transitions
 //	health.go      which endpoints are probed; schedule.go: when; probe.go: what follows from the result
-//	thresholds.go  how many active checks in a row change a state
 //	slowstart.go   how an endpoint that returns gets its share of the requests
 //	hold.go        clients that wait while every endpoint refuses connections
-//	activecheck.go the result of an active check, which both routing and operators see
-//	redial.go      why one refusal behind a virtual IP is no failure
+//	activecheck.go the result of an active check, and how many in a row change a state
 //	resolution.go  which addresses the backends have, and how a client follows one that moves
 //	omitted.go     sticky sessions on addresses that a DNS answer omits
 //	lastresort.go  what follows when a client reaches an endpoint that is down
@@ -55,7 +58,8 @@
 //	state.go       what outlasts a reload, and how leases move to the next pool
 //	snapshot.go    what a new process inherits
 //
-// Every gateway of a cluster (a member) has its own pools. They share no state, but hash clients alike.
+// Every gateway of a cluster (a member) has its own pools. They share only the drains of backends, and hash
+// clients alike.
 //
 // The package opens no connections itself: callers dial, and supply the probe. Acquiring and releasing a lease neither
 // locks nor allocates unless it is for a handshake, an attempt fails, clients are waiting, or the client is the first

@@ -32,7 +32,7 @@ type Options struct {
 	DrainKeepsSessions bool
 	// ResendOnce limits a request to two sends; see [Pool.MayResend].
 	ResendOnce bool
-	// Redials is how often a refused connection is dialed again before its endpoint counts as down; see redial.go.
+	// Redials is how often a refused connection is dialed again before its endpoint counts as down; see retry.go.
 	Redials int
 	// RetryDuration is how long a client is held while every endpoint refuses connections; see hold.go.
 	RetryDuration time.Duration

@@ -47,7 +47,7 @@ type probeState struct {
 	began      time.Time // when the latest probe began
 	last, next time.Time // when the latest probe ended, and when the interval or the backoff ends
 	failures   int       // the number of consecutive failed probes
-	streak     int       // the consecutive results that contradict the endpoint's state; see thresholds.go
+	streak     int       // the consecutive results that contradict the endpoint's state; see activecheck.go
 	upSince    time.Time
 	passed     time.Time // when a probe last succeeded
 	generation int       // incremented when the endpoint is marked down, so that an older probe cannot mark it up

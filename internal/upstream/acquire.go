@@ -1,0 +1,182 @@
+package upstream
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// ErrBusy is returned by [Lease.Acquire] when the client should wait for an endpoint.
+var ErrBusy = errors.New("no endpoint is free")
+
+// ErrDrained is the error of a client that comes while all backends are drained.
+const ErrDrained = outage.Unavailable("all backends are drained")
+
+// Acquire releases what the lease holds, and takes a slot on the best endpoint that it has not tried. The error is
+// [ErrBusy] if the client should [Admission.Wait]. Any other error is final, and is that of the last attempt if there was one.
+func (l *Lease) Acquire() error {
+	l.Release()
+	l.pool.health.noteClient()
+	if l.retry.hasAttempted() && !l.followReload() {
+		return ErrBusy
+	}
+	if l.pool.queue.isHeld.Load() {
+		return ErrBusy
+	}
+	if l.pool.o.Rate > 0 { // time may have freed a slot under the rate limit, and waiting clients get it first
+		l.pool.queue.dispatch()
+	}
+	return l.takeSlot()
+}
+
+// AcquireContext is Acquire for a goroutine that may block: it waits until the deadline or the end of ctx.
+func (l *Lease) AcquireContext(ctx context.Context, deadline time.Time) error {
+	err := l.Acquire()
+	if !errors.Is(err, ErrBusy) {
+		return err
+	}
+	w, ready := l.Admission().newWaiter(deadline), make(chan struct{})
+	w.notify = func() { close(ready) }
+	l.pool.queue.enqueue(w)
+	select {
+	case <-ready:
+	case <-ctx.Done():
+		if l.pool.queue.cancel(w) {
+			return ctx.Err()
+		}
+		<-ready
+	}
+	*l = w.lease
+	return w.err
+}
+
+// AcquireAvoiding is like Acquire, but picks e only if there is no other endpoint. It is for resending a request that
+// failed at e, which may be nil.
+func (l *Lease) AcquireAvoiding(e *Endpoint) error {
+	if e != nil {
+		l.retryState().skipped = SetOf([]*Endpoint{e})
+		err := l.Acquire()
+		if err == nil || errors.Is(err, ErrBusy) {
+			return err
+		}
+		l.retry.reset()
+	}
+	return l.Acquire()
+}
+
+// AcquireAt releases what the lease holds, and takes a slot at e regardless of its health and limits.
+func (l *Lease) AcquireAt(e *Endpoint) {
+	l.Release()
+	l.takeSlotAt(e)
+}
+
+// Bind restricts l to the endpoint e, regardless of its health and limits. A failed attempt is then not retried.
+func (l *Lease) Bind(e *Endpoint) { l.retryState().bound = e }
+
+// policy returns the load balancing policy for this client, which may differ from that of the pool.
+func (l *Lease) policy() Policy {
+	switch policy := l.pool.o.Policy; {
+	case policy == Hash && l.newSession:
+		return LeastConnections
+	case policy == RoundRobin && l.needsOwnRound():
+		return longLivedRoundRobin
+	default:
+		return policy
+	}
+}
+
+// takeSlot picks an endpoint and reserves a slot there, without regard to the wait queue. The lease must hold nothing.
+func (l *Lease) takeSlot() error {
+	a := l.Admission()
+	if r := l.retry; r != nil {
+		r.isOnHold = false
+		if r.bound != nil {
+			return l.takeBoundSlot()
+		}
+	}
+	if e := a.keptEndpoint(); e != nil {
+		return a.takeKeptSlot(e)
+	}
+	p, policy := l.pool, l.policy()
+	for {
+		awaitedLookup := p.awaitsLookup.Load()
+		c, shouldWait := p.pickOrRelay(l, policy)
+		switch {
+		case shouldWait && policy == InOrder:
+			a.waitInOrder(c.endpoint)
+			return ErrBusy
+		case shouldWait, c.endpoint == nil && (a.putOnHold() || a.waitsForLookup()):
+			return ErrBusy
+		case c.endpoint == nil && awaitedLookup && !p.awaitsLookup.Load(): // a DNS lookup has finished during the pick
+			continue
+		case c.endpoint == nil:
+			l.retryState().err = l.noEndpoint()
+			return l.retry.err
+		case !c.endpoint.reserve(l):
+			continue
+		case c.isPinned(): // it takes no turn from new clients
+			if c.endpoint.Drained() {
+				c.endpoint.pinnedRequests.Add(1)
+			}
+		case policy == LeastConnections:
+			c.endpoint.streakOf(l).notePick(&p.picks)
+			advanceTurn(&c.endpoint.turn, &p.round, c.weight)
+		case policy == RoundRobin:
+			advanceTurn(&c.endpoint.turn, &p.round, c.weight)
+			if c.weight < c.endpoint.Backend.weight {
+				p.noteSlowTurn(c.endpoint)
+			}
+		case policy == longLivedRoundRobin:
+			advanceTurn(&c.endpoint.longLivedTurn, &p.longLivedRound, c.weight)
+		}
+		l.holdSlot(c.endpoint)
+		return nil
+	}
+}
+
+// takeBoundSlot assigns the client to the endpoint that [Lease.Bind] has fixed. It returns the error of an earlier attempt,
+// or [ErrBusy] if too many connects to that endpoint are in progress.
+func (l *Lease) takeBoundSlot() error {
+	switch e := l.retry.bound; {
+	case l.Err() != nil:
+		return l.Err()
+	case !l.Admission().reservePlace(e):
+		return ErrBusy
+	default:
+		l.takeSlotAt(e)
+		return nil
+	}
+}
+
+func (l *Lease) takeSlotAt(e *Endpoint) {
+	e.addLeases(l.slot())
+	l.endpoint, l.hasSlot, l.lastResort = e, true, false
+}
+
+// holdSlot makes e the endpoint of l. The caller has already counted l against e's connection limit.
+func (l *Lease) holdSlot(e *Endpoint) {
+	e.rerank()
+	l.endpoint, l.hasSlot, l.lastResort = e, true, e.isDown()
+	if l.retry != nil {
+		l.retry.chosen = nil
+	}
+}
+
+// noEndpoint returns the error of a client for which no endpoint is left.
+func (l *Lease) noEndpoint() error {
+	endpoints := l.pool.Endpoints()
+	switch {
+	case l.Err() != nil:
+		return l.Err()
+	case len(endpoints) == 0:
+		return outage.ErrUnknownName
+	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.Drained() && !l.pool.refuses(e) }):
+		return outage.ErrNoneFree // the remaining endpoints are both down and full
+	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.Drained() }):
+		return ErrUnhealthy
+	}
+	return ErrDrained
+}

@@ -1,0 +1,194 @@
+package upstream
+
+import (
+	"cmp"
+	"container/list"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/util/pacing"
+	"github.com/kzfast/kzfast/internal/util/runclock"
+)
+
+// This file serves the wait queue: it picks endpoints for the waiters, and fails those whose deadline has passed.
+
+const (
+	// minTimerDelay keeps a high rate limit from firing the timer for every client.
+	minTimerDelay = time.Millisecond
+	// rateTimerDelay has the timer fire twice in each rateBurst, so that a late one loses none of the rate.
+	rateTimerDelay = rateBurst / 2
+	// waveInterval is how long throttled WebSocket handshakes are served newest first after a client has timed out. It is long,
+	// because the clients of a reconnect storm arrive and time out in waves.
+	waveInterval = 15 * time.Second
+)
+
+// dispatch serves the waiters that can be served. With an empty queue it costs one atomic load.
+func (q *waitQueue) dispatch() {
+	if q.length.Load() > 0 {
+		q.mu.Lock()
+		q.serveAndUnlock(serving{})
+	}
+}
+
+func (q *waitQueue) onTimer() {
+	q.mu.Lock()
+	q.serveAndUnlock(serving{isTimer: true})
+}
+
+// A serving selects the waiters that serveAndUnlock tries to serve. The zero value selects all.
+type serving struct {
+	first   *waiter       // if set, only this waiter and those behind it in its lane are tried
+	isAlone bool          // only the waiter in the field first is tried, and none behind it
+	room    *pacing.Pacer // if set, only waiters that can use this pacer are tried, until its window is full
+	isTimer bool          // also try the oldest clients at a handshake limit, which a long wait lets them bypass
+}
+
+// cursor returns an iterator over the waiters of n that s selects. It runs oldest first, or newest first if the wait is long
+// and clients are timing out. Held lock: mu.
+func (q *waitQueue) cursor(n *lane, s serving) cursor {
+	switch {
+	case n.first() == nil, s.first != nil && s.first.lane != n:
+		return cursor{}
+	case n == &q.lanes[overdueLane] && int(q.length.Load()) > n.waiters.Len():
+		return cursor{}
+	case s.isAlone:
+		return cursor{s.first.element, func(*list.Element) *list.Element { return nil }}
+	case q.patience.ServesNewest(n.delay()), n == &q.lanes[heldBackLane] && q.patience.ServesNewestFor(n.delay(), waveInterval):
+		return cursor{n.waiters.Back(), (*list.Element).Prev}
+	}
+	return cursor{cmp.Or(s.first, n.first()).element, (*list.Element).Next}
+}
+
+// serveAndUnlock tries to assign endpoints to the waiters that s selects, and fails all whose deadline has passed. It then
+// unlocks mu and notifies those whose wait has ended.
+func (q *waitQueue) serveAndUnlock(s serving) {
+	if q.isHeld.Load() {
+		q.mu.Unlock()
+		return
+	}
+	var served []*waiter
+	var cursors [numLanes]cursor
+	for i := range cursors {
+		cursors[i] = q.cursor(&q.lanes[i], s)
+	}
+	for i, misses := q.turn, 0; misses < numLanes; i = (i + 1) % numLanes {
+		if w := q.serveNext(&cursors[i], s.room); w != nil {
+			served, q.turn, misses = append(served, w), (i+1)%numLanes, 0
+		} else {
+			cursors[i], misses = cursor{}, misses+1
+		}
+	}
+	if s.isTimer { // a client that has been held back for long may pass, whatever the order of its lane
+		oldest := cursor{q.lanes[heldBackLane].waiters.Front(), (*list.Element).Next}
+		for w := q.serveNext(&oldest, nil); w != nil; w = q.serveNext(&oldest, nil) {
+			served = append(served, w)
+		}
+	}
+	for i := range q.lanes {
+		for w := q.lanes[i].first(); w != nil && runclock.Until(w.deadline()) <= 0; w = q.lanes[i].first() {
+			if q.extendWait(w) {
+				continue
+			}
+			w.err = w.timeoutError()
+			w.lease.retry.err = w.err
+			w.reportLimit()
+			q.remove(w)
+			served = append(served, w)
+		}
+	}
+	q.armTimer()
+	q.mu.Unlock()
+	for _, w := range served {
+		w.notify()
+	}
+}
+
+// serveNext removes and returns the next waiter at c that gets an endpoint or a final error, or nil. Held lock: mu.
+func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
+	var full []*Endpoint // endpoints found at their handshake limit, whose other sticky clients are skipped
+	for w := c.next(); w != nil && q.connecting < initialWindow+q.growth; w = c.next() {
+		awaits := w.lease.retry.awaits
+		awaitsOtherWindow := room != nil && awaits != nil && awaits != room
+		if awaitsOtherWindow || slices.Contains(full, w.lease.retry.heldBy) {
+			continue
+		}
+		if room != nil && room.IsFull() {
+			break
+		}
+		if w.lease.Admission().isPaced() && !w.isDue(time.Now()) {
+			continue
+		}
+		w.lease.followReload()
+		w.lease.retry.awaits, w.lease.retry.heldBy = nil, nil
+		w.err = w.lease.takeSlot()
+		w.recount()
+		switch lane := q.laneOf(&w.lease); {
+		case !errors.Is(w.err, ErrBusy):
+			if w.err == nil && w.lease.retry.place == nil && !w.lease.Admission().isHeldBack() { // else the endpoint's pacer limits it
+				w.lease.dequeued = true
+				q.connecting++
+			}
+			q.remove(w)
+			return w
+		case lane != w.lane:
+			w.lane.remove(w)
+			lane.insert(w)
+		case !q.mayServeOthers(w) && !q.mayServeOtherKind(w):
+			return nil
+		case w.lease.retry.heldBy != nil:
+			full = append(full, w.lease.retry.heldBy)
+		}
+	}
+	return nil
+}
+
+// mayServeOthers reports whether to keep scanning the queue past the waiter blocked, which got no endpoint: a later waiter
+// may be able to use an endpoint that this one cannot.
+func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
+	p := blocked.lease.pool
+	isRelaying := p.isRelayEngaged() && p.relays.since.Load() != nil
+	switch {
+	case !p.IsActive(), isRelaying && p.hasStickyClients(), isRelaying && p.hasView(): // the others may wait for other endpoints
+		return true
+	case blocked.lease.retry.isOnHold:
+		return false
+	}
+	if !p.hasStickyClients() && len(blocked.lease.retry.skipped.list) == 0 && blocked.lease.retry.bound == nil && blocked.lease.retry.awaits == nil {
+		return false
+	}
+	lastResort := blocked.lease.Admission().waitsForLastResort() && !p.Healthy()
+	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
+		_, keepsSessions := e.KeepsSessions()
+		isUsable := lastResort || !e.isDown()
+		takesClients := keepsSessions || !e.Drained()
+		return isUsable && takesClients && !e.isFull(&blocked.lease)
+	})
+}
+
+// armTimer sets the timer that rechecks the queue for expired deadlines, room under the rate limit and DNS changes.
+func (q *waitQueue) armTimer() {
+	if q.length.Load() == 0 {
+		return
+	}
+	delay := resolveInterval
+	for i := range q.lanes {
+		if w := q.lanes[i].first(); w != nil {
+			delay = min(delay, runclock.Until(w.deadline()))
+		}
+	}
+	if rate := q.state.active.Load().o.Rate; rate > 0 {
+		delay = min(delay, max(min(time.Second/time.Duration(rate), rateTimerDelay), minTimerDelay))
+	}
+	now := time.Now()
+	due := now.Add(delay)
+	switch {
+	case q.timer == nil:
+		q.timer = time.AfterFunc(delay, q.onTimer)
+	case now.Before(q.due) && q.due.Before(due): // a pending timer is never put off
+		return
+	default:
+		q.timer.Reset(delay)
+	}
+	q.due = due
+}
