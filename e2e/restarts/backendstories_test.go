@@ -4,7 +4,6 @@ package restarts
 
 import (
 	"math/rand/v2"
-	"slices"
 	"time"
 )
 
@@ -99,18 +98,9 @@ func restartDrainedBackends(r *run) {
 // recordUnusedTimes waits until each backend but a backup has served a client since its start, for returnTime at most.
 func (r *run) recordUnusedTimes() {
 	for i, b := range r.backends {
-		if r.deployment.upstream.isBackup(i) {
-			continue
+		if !r.deployment.upstream.isBackup(i) {
+			r.recordWait(unusedTime, b.startedAt, returnTime, b.hasServed)
 		}
-		isServedByIt := func(e event) bool { return e.Kind == served && e.Detail == b.name }
-		for time.Since(b.startedAt) < returnTime && !slices.ContainsFunc(r.ledger.since(b.startedAt), isServedByIt) {
-			r.pause(thinkTime)
-		}
-		unused, events := returnTime, r.ledger.since(b.startedAt)
-		if first := slices.IndexFunc(events, isServedByIt); first >= 0 {
-			unused = events[first].at.Sub(b.startedAt)
-		}
-		r.record(unusedTime, unused.Seconds())
 	}
 }
 

@@ -64,7 +64,7 @@ func failBackendOfPage(r *run) {
 	home := events[slices.IndexFunc(events, isPageServed)].Detail
 	b := r.backends[slices.IndexFunc(r.backends, func(b *backend) bool { return b.name == home })]
 	b.fallIll(http.StatusBadGateway, 100)
-	r.recordWait(pageWait, time.Minute, isPageServed)
+	r.recordWait(pageWait, time.Now(), time.Minute, isPageServed)
 	b.fault.Store(nil)
 }
 
@@ -74,15 +74,22 @@ func deployToFirstBackend(r *run) {
 	b.fallIll(http.StatusBadGateway, 100)
 	r.pause(12 * time.Second)
 	b.fault.Store(nil)
-	r.recordWait(readmissionTime, returnTime, func(e event) bool { return e.Kind == served && e.Detail == b.name })
+	r.recordWait(readmissionTime, time.Now(), returnTime, b.hasServed)
 }
 
-// recordWait records the time until an event that matches, or limit if there is none.
-func (r *run) recordWait(m measure, limit time.Duration, matches func(event) bool) {
-	began := time.Now()
-	harness.Holds(limit, func() bool { return slices.ContainsFunc(r.ledger.since(began), matches) })
-	r.record(m, time.Since(began).Seconds())
+// recordWait waits for an event that matches, and records the time from began until that event, or limit if none has
+// occurred by then.
+func (r *run) recordWait(m measure, began time.Time, limit time.Duration, matches func(event) bool) {
+	harness.Holds(limit-time.Since(began), func() bool { return slices.ContainsFunc(r.ledger.since(began), matches) })
+	wait, events := limit, r.ledger.since(began)
+	if first := slices.IndexFunc(events, matches); first >= 0 {
+		wait = events[first].at.Sub(began)
+	}
+	r.record(m, wait.Seconds())
 }
+
+// hasServed reports whether e says that b has served a client.
+func (b *backend) hasServed(e event) bool { return e.Kind == served && e.Detail == b.name }
 
 // reconnectWithBackoff adds up to 3 s to a resident's pause after a failed attempt, as libraries do.
 func reconnectWithBackoff(u *user) {
