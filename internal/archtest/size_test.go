@@ -38,6 +38,10 @@ var ceilings = map[string]int{
 	"internal/session.Worker methods":                 66,
 	"internal/session/websocket.Conn methods":         144,
 	"internal/session/websocket.KeptWebSocket fields": 27,
+	"internal/upstream.Endpoint methods":              55,
+	"internal/upstream.Lease methods":                 60,
+	"internal/upstream.Options fields":                29,
+	"internal/upstream.Pool methods":                  98,
 }
 
 // A size is that of a type.
@@ -46,7 +50,8 @@ type size struct {
 	methods map[string]bool // by name: files for several systems have the same
 }
 
-// TestSizes holds the types and folders of the gateway, its sessions and its administration to the limits above.
+// TestSizes holds the types and folders of the gateway, its sessions, its upstreams and its administration to the
+// limits above.
 func TestSizes(t *testing.T) {
 	check := func(name, what string, n, most int) {
 		t.Helper()
@@ -55,7 +60,7 @@ func TestSizes(t *testing.T) {
 			t.Errorf("%s has %d %s; %d are the most: cut it by subject", name, n, what, most)
 		}
 	}
-	roots := append([]string{"internal/admin", "internal/session", "internal/emulation", "internal/front", "internal/service/proxy"}, gatewayFolders...)
+	roots := append([]string{"internal/admin", "internal/session", "internal/emulation", "internal/front", "internal/service/proxy", "internal/upstream"}, gatewayFolders...)
 	for _, folder := range foldersBelow(t, roots...) {
 		files, types := measure(t, folder)
 		check(folder, "files", files, maxFiles)
