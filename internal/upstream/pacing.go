@@ -90,13 +90,10 @@ func (a Admission) isWindowFull(e *Endpoint) bool {
 	return a.isPaced() && e.hasWindow() && e.pacer.IsFull()
 }
 
-// awaitsWindow reports whether the client should wait for e, rather than go elsewhere, when e is at its limit on
+// awaitsWindow reports whether a paced client should wait for e, rather than go elsewhere, when e is at its limit on
 // concurrent connects. A sticky client waits. With InOrder, the next endpoint may be a standby, so a client waits for
 // one connect timeout first, if the maximum of e has room for it.
 func (a Admission) awaitsWindow(e *Endpoint, policy Policy) bool {
-	if !a.isPaced() {
-		return false
-	}
 	if policy == InOrder {
 		return !a.hasWaitedConnectTimeout() && a.fitsUnderMaximum(e)
 	}

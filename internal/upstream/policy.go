@@ -114,7 +114,7 @@ func (c *choice) consider(i int) {
 	case isDown && a.holdsOutFor(e):
 	case c.policy == Hash: // a sticky client waits for its own endpoint, so limits are checked only after the pick
 		c.best.keepBetter(c.rank(e, isDown), i)
-	case e.isAtLimit(l), !a.awaitsWindow(e, c.policy) && a.isWindowFull(e),
+	case e.isAtLimit(l), a.isPaced() && !a.awaitsWindow(e, c.policy) && a.isWindowFull(e),
 		(c.policy != InOrder || !a.fitsUnderMaximum(e)) && a.isHeldBackBy(e):
 		c.someFull = c.someFull || !isDown
 		if !isDown && e.Backend.weight > 0 {
@@ -132,7 +132,7 @@ func (c *choice) result() (best candidate, shouldWait bool) {
 	switch {
 	case best.endpoint == nil:
 		return best, c.someFull || c.mayBeFreed
-	case a.awaitsWindow(best.endpoint, c.policy) && a.isWindowFull(best.endpoint):
+	case a.isPaced() && a.awaitsWindow(best.endpoint, c.policy) && a.isWindowFull(best.endpoint):
 		if c.policy == Hash {
 			c.lease.retry.awaits = &best.endpoint.pacer
 		}
